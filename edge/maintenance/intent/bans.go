@@ -86,8 +86,13 @@ type banValue struct {
 
 // Bannable reports whether a ban can have this filter: one client id, prefix of client ids, user name or network, and nothing else.
 func Bannable(f group.Filter) bool {
-	return len(f.Query()) == 1 && (f.ClientID+f.ClientIDPrefix+f.Username != "" || f.Network.IsValid())
+	hasOneCondition := len(f.Query()) == 1
+	byNameOrNetwork := bannedName(f) != "" || f.Network.IsValid()
+	return hasOneCondition && byNameOrNetwork
 }
+
+// bannedName returns the client id, the prefix of client ids or the user name of a filter that has one of them.
+func bannedName(f group.Filter) string { return f.ClientID + f.ClientIDPrefix + f.Username }
 
 // banKey returns the kind and the key of a ban's record.
 func banKey(f group.Filter) (kind, key string) {
@@ -125,7 +130,8 @@ func (b *Book) Ban(f group.Filter, lasts time.Duration, local bool) (records.Rec
 func (b *Book) Unban(f group.Filter) error {
 	bans := b.bans()
 	_, banned := bans.Of(f)
-	if !banned && (!b.View.Shared || !Bannable(f)) {
+	mayBeOnItsWay := b.View.Shared && Bannable(f)
+	if !banned && !mayBeOnItsWay {
 		return ErrNotBanned
 	}
 	kind, key := banKey(f)
@@ -138,9 +144,12 @@ func (b *Book) Unban(f group.Filter) error {
 	return nil
 }
 
+// checkBan returns why a ban cannot be set, or nil. Replacing a ban is allowed even at the maximum number of bans.
 func (b *Book) checkBan(f group.Filter, lasts time.Duration) error {
-	bans, name := b.bans(), f.ClientID+f.ClientIDPrefix+f.Username
-	switch _, known := bans.Of(f); {
+	bans := b.bans()
+	_, replacesBan := bans.Of(f)
+	name := bannedName(f)
+	switch {
 	case !Bannable(f):
 		return errors.New("a block needs exactly one filter: a client id, the beginning of client ids, a user name or a network")
 	case len(name) > maxBannedID:
@@ -149,37 +158,53 @@ func (b *Book) checkBan(f group.Filter, lasts time.Duration) error {
 		return errors.New("a user name or the beginning of client ids can be blocked only if it is valid UTF-8: block the network instead")
 	case lasts < time.Second || lasts > maxBanTime:
 		return fmt.Errorf("the duration of a block must be from 1s to %dh", int(maxBanTime.Hours()))
-	case !known && bans.Len() >= maxBans:
+	case !replacesBan && bans.Len() >= maxBans:
 		return fmt.Errorf("there are %d blocks, which is the maximum: end one with `mqedge kick --undo`, or use EMQX's list of banned clients", maxBans)
 	}
 	return nil
 }
 
-// bans returns the bans that are in force. Of a pinned and a shared one, the longer counts.
+// bans returns the bans that are in force. If the same clients have a pinned and a shared ban, the longer one counts.
 func (b *Book) bans() (bans Bans) {
 	for _, r := range append(b.list(KindBan), b.list(KindGroupBan)...) {
 		if !r.Applies(b.Now) {
 			continue
 		}
-		v := decode[banValue](r)
-		ban := Ban{
-			ClientID: string(v.ID), ClientIDPrefix: string(v.Prefix), Username: string(v.Username), Network: v.Network,
-			Until: r.Until, Local: v.Pinned && b.View.Member, Stamp: r.Stamp, pinned: v.Pinned,
-		}
+		ban := b.decodeBan(r)
 		// The key covers the whole filter. If it differs, a later version has added a condition, without which the ban would be too wide.
-		if kind, key := banKey(ban.Filter()); kind != r.Kind || key != r.Key || r.Local && !v.Pinned && b.hasReplaced(r) {
+		kind, key := banKey(ban.Filter())
+		understood := kind == r.Kind && key == r.Key
+		if !understood {
 			continue
 		}
-		if !v.Pinned || b.View.Member {
-			ban.By = r.Host()
+		isLocalCopy := r.Local && !ban.pinned
+		if isLocalCopy && b.isReplacedByShared(r) {
+			continue
 		}
 		bans.Add(ban)
 	}
 	return bans
 }
 
-// hasReplaced reports whether a shared record has taken the place of a local copy.
-func (b *Book) hasReplaced(local records.Record) bool {
+// decodeBan returns the ban of a record. It names the host of the command, except for a ban that was set on this edge while it has no gossip.
+func (b *Book) decodeBan(r records.Record) Ban {
+	v := decode[banValue](r)
+	ban := Ban{
+		ClientID: string(v.ID), ClientIDPrefix: string(v.Prefix), Username: string(v.Username), Network: v.Network,
+		Until: r.Until, Local: v.Pinned && b.View.Member, Stamp: r.Stamp, pinned: v.Pinned,
+	}
+	setOnLoneEdge := v.Pinned && !b.View.Member
+	if !setOnLoneEdge {
+		ban.By = r.Host()
+	}
+	return ban
+}
+
+// isReplacedByShared reports whether a shared record has taken the place of a local copy. That happens only on an edge that shares commands.
+func (b *Book) isReplacedByShared(local records.Record) bool {
+	if !b.View.Shared {
+		return false
+	}
 	shared, found := b.Store.Get(local.Kind, local.Key, false, b.Now)
-	return b.View.Shared && found && replaces(shared, local)
+	return found && replaces(shared, local)
 }

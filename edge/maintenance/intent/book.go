@@ -49,20 +49,24 @@ type Book struct {
 
 // Configured notes what a new configuration has changed. Call it before the configuration serves clients.
 func (b *Book) Configured() error {
-	_, shared := note[struct{}](b, kindSharing, "drains")
-	var err error
-	switch {
-	case shared && !b.View.Shared:
-		KeepShared(b.Store, b.Now)
-		err = b.dropNote(kindSharing, "drains")
-	case !shared && b.View.Shared:
-		err = b.writeNote(kindSharing, "drains", struct{}{})
-	}
-	if err != nil {
+	if err := b.noteSharing(); err != nil {
 		return err
 	}
-	err = b.noteNames()
+	err := b.noteNames()
 	return errors.Join(err, b.endShares(b.names(kindUpstream), true))
+}
+
+// noteSharing notes that the edge has begun or ceased to share commands. When it ceases, the shared intents stay in force as local copies.
+func (b *Book) noteSharing() error {
+	_, wasSharing := note[struct{}](b, kindSharing, "drains")
+	switch {
+	case wasSharing == b.View.Shared:
+		return nil
+	case wasSharing:
+		KeepShared(b.Store, b.Now)
+		return b.dropNote(kindSharing, "drains")
+	}
+	return b.writeNote(kindSharing, "drains", struct{}{})
 }
 
 // KeepShared makes local copies of the shared intents, so that they stay in force when the edge stops sharing them or joins another cluster.
@@ -72,11 +76,14 @@ func KeepShared(s *records.Store, now time.Time) {
 	}
 	for _, kind := range []string{KindDrain, KindHostDrain, KindShare, KindBan, KindGroupBan} {
 		for _, r := range s.List(kind, now) {
-			own, found := s.Get(kind, r.Key, true, now)
-			if !r.Local && (!found || !isPinned(own, now)) {
-				r.Local = true
-				s.Merge(r, now)
+			if r.Local {
+				continue
 			}
+			if local, found := s.Get(kind, r.Key, true, now); found && isPinned(local, now) {
+				continue // A command with --local overrides the shared record.
+			}
+			r.Local = true
+			s.Merge(r, now)
 		}
 	}
 }
@@ -113,7 +120,7 @@ func (b *Book) list(kind string) []records.Record {
 // isLocal reports whether a command with or without --local writes local records.
 func (b *Book) isLocal(flag bool) bool { return flag || !b.View.Shared }
 
-// command writes the record of a command. A shared one also replaces what an earlier command with --local has written here.
+// command writes the record of a command. A shared record also replaces what an earlier command with --local has written here.
 func (b *Book) command(r records.Record) (records.Record, error) {
 	r, err := b.Store.Write(r, b.Now)
 	if err != nil || r.Local {
@@ -135,19 +142,21 @@ type pin struct {
 	Pinned bool `json:"pinned,omitempty"`
 }
 
+// isPinned reports whether a record is in force and was written by a command for this edge alone. Such a record holds whatever other edges write later.
 func isPinned(r records.Record, now time.Time) bool {
 	return r.Local && r.Applies(now) && decode[pin](r).Pinned
 }
 
-// replaces reports whether r decides instead of other. A shared record wins over its own copy.
+// replaces reports whether r decides instead of other. The later record wins, and a shared record wins over its own local copy.
 func replaces(r, other records.Record) bool {
-	if r.Stamp == other.Stamp && r.Local != other.Local {
+	oneIsCopy := r.Stamp == other.Stamp && r.Local != other.Local
+	if oneIsCopy {
 		return other.Local
 	}
 	return r.After(other)
 }
 
-// origin says for people where the command of a record was given. It is empty for an edge that has no others.
+// origin returns the words with which the status says where the command of a record was given. They are empty for a local command on an edge without gossip.
 func (b *Book) origin(r records.Record, pinned bool) string {
 	switch {
 	case !pinned:

@@ -40,7 +40,7 @@ func (b *Book) Drain(t Target, how How) (Command, error) {
 	}
 	write := func(kind, key string, v drainValue) error {
 		r, err := b.command(records.Record{Kind: kind, Key: key, Local: c.Local, Value: v.encode(), Until: b.Now.Add(drainTTL)})
-		if c.Stamp == 0 {
+		if c.Stamp == 0 { // The first record identifies the command.
 			c.Stamp = r.Stamp
 		}
 		return err
@@ -53,7 +53,8 @@ func (b *Book) Drain(t Target, how How) (Command, error) {
 			return c, withRemedy(err, "drain", c.Local)
 		}
 	}
-	endpoints, emptied := s.Of(t), s.EmptiedBy(t)
+	endpoints := s.Of(t)
+	emptied := s.EmptiedBy(t)
 	for _, e := range endpoints {
 		own := value
 		own.Guarded = !slices.Contains(emptied, e.Upstream)
@@ -67,28 +68,59 @@ func (b *Book) Drain(t Target, how How) (Command, error) {
 	return c, nil
 }
 
-// describe adds to the drain of an endpoint what is needed to recognise it later. All are the endpoints of the target.
-func (s *State) describe(v *drainValue, e EndpointState, t Target, all []EndpointState) {
-	v.Name, v.Node, v.Pod, v.Source, v.Former = e.Name, e.Node, e.Pod, s.Drains.listed[e.Place].Source, s.Drains.former[e.Upstream]
+// describe adds to the drain of an endpoint what is needed to recognise the endpoint later. Drained are all endpoints of the target.
+func (s *State) describe(v *drainValue, e EndpointState, t Target, drained []EndpointState) {
+	v.Name = e.Name
+	v.Node = e.Node
+	v.Pod = e.Pod
+	v.Source = s.Drains.listed[e.Place].Source
+	v.Former = s.Drains.former[e.Upstream]
 	if unnamedOn(e.Subject(), strings.Fields(t.Addresses)) {
 		v.DrainedWithHost = t.Host
 	}
-	v.Unique, v.SkippedUpstreams = e.Name+e.Node != "" && !balancer.IsOnHost(e.Address, t.Host), []string{}
+	// If the operator has named the host in the endpoint's address, the drain stays with that address and does not follow the endpoint.
+	drainedByAddress := balancer.IsOnHost(e.Address, t.Host)
+	v.Unique = !drainedByAddress && s.hasUniqueLabel(e)
+	v.SkippedUpstreams = s.skippedUpstreams(e, drained)
+}
+
+// hasUniqueLabel reports whether an endpoint has a name or a node, and no other current endpoint of its upstream has the same name and node.
+func (s *State) hasUniqueLabel(e EndpointState) bool {
+	own := e.Subject().label()
+	if own.isEmpty() {
+		return false
+	}
 	for _, other := range s.Endpoints {
-		switch {
-		case other.Place == e.Place, other.Gone, other.Removed:
-		case other.Upstream == e.Upstream:
-			v.Unique = v.Unique && other.Subject().label() != e.Subject().label()
-		case other.Address == e.Address && !slices.ContainsFunc(all, func(own EndpointState) bool { return own.Place == other.Place }):
-			v.SkippedUpstreams = append(v.SkippedUpstreams, other.Upstream)
+		isSibling := other.Upstream == e.Upstream && other.Address != e.Address
+		if isSibling && other.isCurrent() && other.Subject().label() == own {
+			return false
 		}
 	}
+	return true
+}
+
+// skippedUpstreams returns the other upstreams that have the address of an endpoint, and in which the command does not drain it. The result is never nil,
+// because nil marks the records of released versions.
+func (s *State) skippedUpstreams(e EndpointState, drained []EndpointState) []string {
+	skipped := []string{}
+	for _, other := range s.Endpoints {
+		inOtherUpstream := other.Address == e.Address && other.Upstream != e.Upstream
+		if inOtherUpstream && other.isCurrent() && !containsPlace(drained, other.Place) {
+			skipped = append(skipped, other.Upstream)
+		}
+	}
+	return skipped
+}
+
+func containsPlace(endpoints []EndpointState, p Place) bool {
+	return slices.ContainsFunc(endpoints, func(e EndpointState) bool { return e.Place == p })
 }
 
 // groupsOf returns the groups that a new drain of an endpoint is part of: that of its command, and those of the drain that it replaces.
 func (d *Drains) groupsOf(e Subject, group string, local bool) (groups []string) {
 	for _, r := range d.about(e) {
-		if r.live && r.place == e.Place && r.Local == local {
+		isReplaced := r.place == e.Place && r.Local == local
+		if r.live && isReplaced {
 			groups = r.Hosts
 		}
 	}
@@ -119,25 +151,8 @@ func (b *Book) Enable(t Target, local bool) error {
 			return err
 		}
 	}
-	// A drain may have been given under another name of the upstream, or at another address. Other edges may still use those, and a deletion has no value
-	// that could tell them of the change.
-	var keys []string
 	endpoints := s.Of(t)
-	for _, e := range endpoints {
-		for _, name := range s.Drains.former.all(e.Upstream) {
-			keys = append(keys, Place{name, e.Address}.Key())
-		}
-		for _, r := range s.Drains.about(e.Subject()) {
-			if r.live && r.Kind == KindDrain {
-				keys = append(keys, r.Key)
-			}
-		}
-	}
-	for _, r := range s.Drains.partsOf(records.Record{Key: t.group(), Local: local}) {
-		keys = append(keys, r.Key)
-	}
-	slices.Sort(keys)
-	for _, key := range slices.Compact(keys) {
+	for _, key := range s.Drains.keysToEnable(t, endpoints, local) {
 		if err := write(KindDrain, key); err != nil {
 			return err
 		}
@@ -148,9 +163,33 @@ func (b *Book) Enable(t Target, local bool) error {
 	return nil
 }
 
+// keysToEnable returns the sorted keys of all drains of endpoints that have to be deleted to enable a target.
+//
+// A drain may have been given under another name of the upstream, or at another address. Other edges may still use those, and a deletion has no value
+// that could tell them of the change. So each such key gets its own deletion.
+func (d *Drains) keysToEnable(t Target, endpoints []EndpointState, local bool) []string {
+	var keys []string
+	for _, e := range endpoints {
+		for _, name := range d.former.all(e.Upstream) {
+			keys = append(keys, Place{name, e.Address}.Key())
+		}
+		for _, r := range d.about(e.Subject()) {
+			if r.live && r.Kind == KindDrain {
+				keys = append(keys, r.Key)
+			}
+		}
+	}
+	for _, r := range d.partsOf(records.Record{Key: t.group(), Local: local}) {
+		keys = append(keys, r.Key)
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
+
 // overridePin lets a shared command that was given on this edge replace a pinned drain with another key, such as that of the endpoint's host.
 func (b *Book) overridePin(e EndpointState, local bool) {
-	if local || e.Drain == nil || !e.Drain.record.Pinned {
+	hasPinnedDrain := e.Drain != nil && e.Drain.record.Pinned
+	if local || !hasPinnedDrain {
 		return
 	}
 	if r, found := b.Store.Get(KindDrain, e.Key(), false, b.Now); found {
@@ -172,9 +211,12 @@ func (b *Book) Records(c Command) []records.Record {
 func (b *Book) Knows(c Command) (known, ended bool) {
 	kind, key := c.Target.record()
 	r, found := b.Store.Get(kind, key, c.Local, b.Now)
-	return found && r.Stamp >= c.Stamp, !r.Applies(b.Now)
+	known = found && r.Stamp >= c.Stamp
+	ended = !r.Applies(b.Now)
+	return known, ended
 }
 
+// withRemedy adds to the error of a shared command that the operator can use --local instead.
 func withRemedy(err error, command string, local bool) error {
 	if err == nil || local {
 		return err

@@ -39,16 +39,18 @@ type drainValue struct {
 	Guarded bool `json:"guarded,omitempty"`
 
 	// These describe the endpoint as the command has found it.
-	Name            string `json:"name,omitempty"`
-	Node            string `json:"node,omitempty"`
-	Pod             string `json:"pod,omitempty"` // Its UID.
-	Source          string `json:"source,omitempty"`
-	Unique          bool   `json:"unique,omitempty"` // The name and the node identify it in its upstream, so the drain can follow it to another address.
-	DrainedWithHost string `json:"beside,omitempty"` // It has no name, and is drained because it has the address of the host with this name.
+	Name   string `json:"name,omitempty"`
+	Node   string `json:"node,omitempty"`
+	Pod    string `json:"pod,omitempty"` // Its UID.
+	Source string `json:"source,omitempty"`
+	Unique bool   `json:"unique,omitempty"` // The name and the node identify it in its upstream, so the drain can follow it to another address.
+	// DrainedWithHost is set for an endpoint without a name that is drained only because it has the address of a drained host. It is the name of that host.
+	DrainedWithHost string `json:"beside,omitempty"`
 
-	Hosts            []string `json:"hosts,omitempty"`  // The keys of the groups that this drain is part of.
-	Former           []string `json:"former,omitempty"` // Former names of the upstream, which other edges may still use.
-	SkippedUpstreams []string `json:"spared,omitzero"`  // The other upstreams that had the address. It is nil in the records of released versions.
+	Hosts  []string `json:"hosts,omitempty"`  // The keys of the groups that this drain is part of.
+	Former []string `json:"former,omitempty"` // Former names of the upstream, which other edges may still use.
+	// SkippedUpstreams are the other upstreams that had the address, and in which the command did not drain it. It is nil in the records of released versions.
+	SkippedUpstreams []string `json:"spared,omitzero"`
 
 	Addresses string `json:"addresses,omitempty"` // For a host, as in [Target].
 	pin
@@ -58,7 +60,7 @@ type drainValue struct {
 type drainRecord struct {
 	records.Record
 	drainValue
-	live bool
+	live bool // The drain is in force: it is not a deletion, and has not expired.
 
 	// For the drain of an endpoint.
 	place Place
@@ -70,6 +72,9 @@ type drainRecord struct {
 }
 
 func (r *drainRecord) subject() Subject { return Subject{r.place, r.Name, r.Node} }
+
+// isPartOf reports whether the record is a drain in force that was written for the group with this key.
+func (r *drainRecord) isPartOf(group string) bool { return r.live && slices.Contains(r.Hosts, group) }
 
 // Drain is a drain by hand.
 type Drain struct {
@@ -89,12 +94,13 @@ type Drains struct {
 	away              map[label][]*drainRecord // Those whose endpoint is not at its address.
 
 	listed  map[Place]Endpoint // The endpoints of the view.
-	former  names
-	added   map[string]uint64 // As in [nameValue], by upstream.
-	changed uint64            // The stamp of the latest change of the upstreams.
-	book    Book              // Without the store and the pools.
+	former  names              // The former names of the upstreams. Each upstream of the configuration has an entry.
+	added   map[string]uint64  // As in [nameValue], by upstream.
+	changed uint64             // The stamp of the latest change of the upstreams.
+	book    Book               // Without the store and the pools.
 }
 
+// drains decodes and indexes the records of all drains.
 func (b *Book) drains() *Drains {
 	d := &Drains{listed: b.View.endpoints(), former: b.names(kindUpstream), book: Book{View: View{Member: b.View.Member, Over: b.View.Over}}}
 	for _, r := range b.list(KindDrain) {
@@ -103,9 +109,20 @@ func (b *Book) drains() *Drains {
 		}
 	}
 	if len(d.endpoints) > 0 {
-		d.byAddress, d.byPod, d.away = make(map[string][]*drainRecord), make(map[string][]*drainRecord), make(map[label][]*drainRecord)
 		d.added, d.changed = b.upstreamChanges()
+		d.indexEndpoints()
 	}
+	for _, r := range b.list(KindHostDrain) {
+		d.addGroup(r, b.Now)
+	}
+	return d
+}
+
+// indexEndpoints indexes each drain of an endpoint by its address, and also by what finds the endpoint at another address: its pod, or else its label.
+func (d *Drains) indexEndpoints() {
+	d.byAddress = make(map[string][]*drainRecord)
+	d.byPod = make(map[string][]*drainRecord)
+	d.away = make(map[label][]*drainRecord)
 	for i := range d.endpoints {
 		r := &d.endpoints[i]
 		d.byAddress[r.place.Address] = append(d.byAddress[r.place.Address], r)
@@ -115,26 +132,36 @@ func (b *Book) drains() *Drains {
 			d.locate(r)
 		}
 	}
-	for _, r := range b.list(KindHostDrain) {
-		group := drainRecord{Record: r, drainValue: decode[drainValue](r), live: r.Applies(b.Now)}
+}
+
+// addGroup adds the drain of a host or a node, or its deletion. It skips a drain that has no part left, because all its endpoints have been enabled.
+func (d *Drains) addGroup(r records.Record, now time.Time) {
+	group := drainRecord{Record: r, drainValue: decode[drainValue](r), live: r.Applies(now)}
+	if group.live {
 		parts := d.partsOf(r)
-		for _, part := range parts {
-			if pod := decode[drainValue](part).Pod; pod != "" && group.live {
-				group.pods = append(group.pods, pod)
-			}
+		if len(parts) == 0 {
+			return
 		}
-		if !group.live || len(parts) > 0 {
-			group.includes = d.members(groupOf(r.Key, group.Addresses))
-			d.groups = append(d.groups, group)
+		group.pods = podsOf(parts)
+	}
+	group.includes = d.members(groupOf(r.Key, group.Addresses))
+	d.groups = append(d.groups, group)
+}
+
+// podsOf returns the UIDs of the pods that some drains of endpoints were given for. It returns nil if none was given for a pod.
+func podsOf(drains []records.Record) (pods []string) {
+	for _, r := range drains {
+		if pod := decode[drainValue](r).Pod; pod != "" {
+			pods = append(pods, pod)
 		}
 	}
-	return d
+	return pods
 }
 
 // partsOf returns the drains of endpoints that keep the drain of a group in force.
 func (d *Drains) partsOf(group records.Record) (parts []records.Record) {
 	for _, r := range d.endpoints {
-		if r.live && r.Local == group.Local && slices.Contains(r.Hosts, group.Key) {
+		if r.Local == group.Local && r.isPartOf(group.Key) {
 			parts = append(parts, r.Record)
 		}
 	}
@@ -158,14 +185,16 @@ func (d *Drains) Of(e Subject) (Drain, bool) {
 // EnabledAfter reports whether a command with a later stamp has enabled an endpoint.
 func (d *Drains) EnabledAfter(e Subject, stamp uint64) bool {
 	r := d.deciding(e)
-	return r != nil && !r.live && r.Stamp > stamp
+	enabled := r != nil && !r.live
+	return enabled && r.Stamp > stamp
 }
 
 // ForAnother reports whether an endpoint has only taken the address or the name of one that a command has drained.
 func (d *Drains) ForAnother(c Command, e Subject) bool {
 	kind, key := c.Target.record()
 	return slices.ContainsFunc(slices.Concat(d.endpoints, d.groups), func(r drainRecord) bool {
-		return r.Kind == kind && r.Key == key && r.Stamp >= c.Stamp && d.excludes(&r, e)
+		ofCommand := r.Kind == kind && r.Key == key && r.Stamp >= c.Stamp // A later record with the same key also counts.
+		return ofCommand && d.isOtherEndpoint(&r, e)
 	})
 }
 
@@ -173,18 +202,31 @@ func (d *Drains) ForAnother(c Command, e Subject) bool {
 func (d *Drains) deciding(e Subject) *drainRecord {
 	var local, shared *drainRecord
 	for _, r := range d.about(e) {
-		latest := &shared
 		if r.Local {
-			latest = &local
-		}
-		if *latest == nil || r.After((*latest).Record) {
-			*latest = r
+			local = laterOf(local, r)
+		} else {
+			shared = laterOf(shared, r)
 		}
 	}
-	if local != nil && (shared == nil || local.live && local.Pinned || replaces(local.Record, shared.Record)) {
+	switch {
+	case local == nil:
+		return shared
+	case shared == nil:
+		return local
+	}
+	pinnedHere := local.live && local.Pinned
+	if pinnedHere || replaces(local.Record, shared.Record) {
 		return local
 	}
 	return shared
+}
+
+// laterOf returns the later of two records. The first may be nil.
+func laterOf(latest, r *drainRecord) *drainRecord {
+	if latest == nil || r.After(latest.Record) {
+		return r
+	}
+	return latest
 }
 
 // gone returns the drains whose endpoint is not in the view. It leaves out those of pods, because a pod never returns.
@@ -202,8 +244,12 @@ func (d *Drains) gone(v *View) (gone []EndpointState) {
 	}
 	for i := range d.endpoints {
 		r := &d.endpoints[i]
-		listed := len(gone) > 0 && gone[len(gone)-1].Place == r.place // A local and a shared record have the same key.
-		if !r.live || r.Pod != "" || present[r] || listed {
+		mayReturn := !present[r] && r.Pod == ""
+		if !r.live || !mayReturn {
+			continue
+		}
+		alreadyListed := len(gone) > 0 && gone[len(gone)-1].Place == r.place // A local record follows the shared one with the same key.
+		if alreadyListed {
 			continue
 		}
 		if drain, drained := d.Of(r.subject()); drained {
@@ -218,19 +264,28 @@ func (b *Book) prolongDrains() {
 	d := b.drains()
 	for _, u := range b.View.Upstreams {
 		for _, e := range u.Endpoints {
-			about := d.about(e.subject(u.Name))
-			if !slices.ContainsFunc(about, func(r *drainRecord) bool { return r.live }) {
-				continue
-			}
-			for _, r := range about {
-				if r.live || r.Deleted {
-					b.prolong(r.Record, drainTTL)
-				}
-				if r.live && r.Kind == KindHostDrain {
-					for _, part := range d.partsOf(r.Record) {
-						b.prolong(part, drainTTL)
-					}
-				}
+			b.prolongDrainsOf(e.subject(u.Name), d)
+		}
+	}
+}
+
+// prolongDrainsOf prolongs the drains and the deletions that concern an endpoint. It lets the deletions expire once they have no drain to override.
+// The drain of a group is prolonged with all its parts, because it ends with the last of them.
+func (b *Book) prolongDrainsOf(e Subject, d *Drains) {
+	about := d.about(e)
+	hasDrain := slices.ContainsFunc(about, func(r *drainRecord) bool { return r.live })
+	if !hasDrain {
+		return
+	}
+	for _, r := range about {
+		expired := !r.live && !r.Deleted
+		if expired {
+			continue
+		}
+		b.prolong(r.Record, drainTTL)
+		if r.live && r.Kind == KindHostDrain {
+			for _, part := range d.partsOf(r.Record) {
+				b.prolong(part, drainTTL)
 			}
 		}
 	}

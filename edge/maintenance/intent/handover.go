@@ -64,12 +64,17 @@ func (b *Book) Handover() Handover {
 		}
 	}
 	for _, r := range s.Drains.endpoints {
-		if _, drained := s.Drains.Of(r.subject()); r.live && !r.Local && !drained {
+		drainedOnOtherEdges := r.live && !r.Local
+		_, drainedHere := s.Drains.Of(r.subject())
+		if drainedOnOtherEdges && !drainedHere {
 			h.Exemptions = append(h.Exemptions, handedExemption{r.place, r.Stamp})
 		}
 	}
 	for route, share := range s.Shares {
-		h.Shares = append(h.Shares, handedShare{route, share.Size, share.InFile, share.By, share.Since, share.record.Stamp, !isPinned(share.record, b.Now)})
+		h.Shares = append(h.Shares, handedShare{
+			Route: route, Size: share.Size, InFile: share.InFile, By: share.By, Since: share.Since,
+			Stamp: share.record.Stamp, Shared: !isPinned(share.record, b.Now),
+		})
 	}
 	for _, r := range b.notes(kindEndedShare) {
 		if route, ok := parseRoute(r.Key); ok {
@@ -90,27 +95,29 @@ func (b *Book) Handover() Handover {
 
 func (b *Book) handedDrain(p Place, d *Drain) handedDrain {
 	h := handedDrain{Place: p, Reason: d.Reason, Keep: d.Keep, Stamp: d.Stamp, Shared: !d.record.Pinned}
-	if h.HasOver = d.record.Over != ""; h.HasOver {
+	if d.record.Over != "" {
+		h.HasOver = true
 		h.Over = d.Over
 	}
 	return h
 }
 
-// Restore writes the intents of a released version into a store. Shared ones become local copies, which give way to the records that gossip brings.
+// Restore writes the intents of a released version into a store. Shared ones become local copies, which the records from gossip replace.
 func (h Handover) Restore(s *records.Store, now time.Time) (err error) {
 	b := Book{Store: s, Now: now}
 	restore := func(r records.Record, stamp uint64, shared bool, by string) {
 		r.Local = true
 		if shared {
-			r.Stamp, r.Owner = stamp, by
+			r.Stamp = stamp
+			r.Owner = by
 			s.Merge(r, now)
 			return
 		}
 		_, failed := s.Write(r, now)
 		err = errors.Join(err, failed)
 	}
-	for _, x := range h.Exemptions {
-		restore(deletion(KindDrain, x.Key(), true, now.Add(drainTTL)), x.Stamp+1, true, "")
+	for _, exemption := range h.Exemptions { // Each becomes a deletion that is just later than the drain which it overrides.
+		restore(deletion(KindDrain, exemption.Key(), true, now.Add(drainTTL)), exemption.Stamp+1, true, "")
 	}
 	for _, d := range h.Drains {
 		v := drainValue{Keep: d.Keep, pin: pin{!d.Shared}}
@@ -125,13 +132,16 @@ func (h Handover) Restore(s *records.Store, now time.Time) (err error) {
 		r := records.Record{Kind: KindShare, Key: sh.Key(), Value: encode(v), Until: now.Add(ttlOfShare(!sh.Shared))}
 		restore(r, sh.Stamp, sh.Shared, strings.TrimPrefix(sh.By, "by hand on "))
 	}
-	for _, x := range h.EndedShares {
-		err = errors.Join(err, b.writeNote(kindEndedShare, x.Key(), unusedShare{Stamp: x.Stamp}))
+	for _, ended := range h.EndedShares {
+		err = errors.Join(err, b.writeNote(kindEndedShare, ended.Key(), unusedShare{Stamp: ended.Stamp}))
 	}
-	for _, x := range h.Bans {
-		if x.Ban.Until.After(now) {
-			restore(banRecord(x.Ban.Filter(), x.Ban.Until, true, x.Stamp == 0), x.Stamp, x.Stamp != 0, x.Ban.By)
+	for _, handed := range h.Bans {
+		ban := handed.Ban
+		if !ban.Until.After(now) {
+			continue
 		}
+		shared := handed.Stamp != 0
+		restore(banRecord(ban.Filter(), ban.Until, true, !shared), handed.Stamp, shared, ban.By)
 	}
 	return err
 }

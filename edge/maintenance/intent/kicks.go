@@ -27,12 +27,14 @@ type kickValue struct {
 
 // CheckKick returns the error that [Book.Kick] would return for its arguments.
 func (b *Book) CheckKick(f group.Filter, lasts time.Duration) error {
-	switch size := len(encode(kickValue{f.Query().Encode()})); {
-	case lasts != 0:
+	if lasts != 0 {
 		return b.checkBan(f, lasts)
-	case len(f.Query()) == 0:
+	}
+	query := f.Query()
+	if len(query) == 0 {
 		return errors.New("a kick needs a filter, such as a user name: it never disconnects all clients")
-	case size > records.MaxSharedValue:
+	}
+	if size := len(encode(kickValue{query.Encode()})); size > records.MaxSharedValue {
 		return fmt.Errorf("the filters take %d bytes, which exceeds the maximum of %d: use fewer or shorter ones", size, records.MaxSharedValue)
 	}
 	return nil
@@ -51,12 +53,18 @@ func (b *Book) Kick(f group.Filter, lasts time.Duration, local bool) (records.Re
 	return b.Store.Write(r, b.Now)
 }
 
-// kicks returns the kicks that are in force. It skips those with a filter of a later version, because the rest of it would select too many.
+// kicks returns the kicks that are in force. It skips a kick whose filter is empty or has a condition of a later version, because it would select too
+// many clients.
 func (b *Book) kicks() (kicks []Kick) {
 	for _, r := range b.list(KindKick) {
-		q, malformed := url.ParseQuery(decode[kickValue](r).Filter)
-		f, unknown := group.ParseStrictly(q)
-		if r.Applies(b.Now) && len(q) > 0 && malformed == nil && unknown == nil {
+		if !r.Applies(b.Now) {
+			continue
+		}
+		query, err := url.ParseQuery(decode[kickValue](r).Filter)
+		if err != nil || len(query) == 0 {
+			continue
+		}
+		if f, err := group.ParseStrictly(query); err == nil {
 			kicks = append(kicks, Kick{f, r.Stamp})
 		}
 	}

@@ -38,57 +38,89 @@ func (b *Book) noteNames() error {
 	return errors.Join(b.noteNamesOf(kindUpstream, upstreams), b.noteNamesOf(kindListener, listeners))
 }
 
+// named is an upstream or a listener of the configuration, with the hashes of its sources or addresses.
 type named struct {
 	name    string
 	sources []uint32
 }
 
+// noteNamesOf brings the notes of all upstreams or all listeners up to date. A new name that has a source of a removed one continues it.
 func (b *Book) noteNamesOf(kind string, current []named) (err error) {
 	before := b.notes(kind)
-	isCurrent := make(map[string]bool, len(current))
-	for _, n := range current {
-		isCurrent[n.name] = true
-	}
-	removed := slices.DeleteFunc(slices.Clone(before), func(r records.Record) bool { return isCurrent[r.Key] })
-	gone, withSource := make([]nameValue, len(removed)), make(map[uint32][]int) // The latter has indexes of removed.
-	for i, r := range removed {
-		gone[i] = decode[nameValue](r)
-		for _, s := range gone[i].Sources {
-			if len(withSource[s]) <= maxFormerNames { // No more of them could be kept.
-				withSource[s] = append(withSource[s], i)
-			}
-		}
-	}
-	var latestDrain uint64
-	for _, r := range b.list(KindDrain) {
-		latestDrain = max(latestDrain, r.Stamp)
-	}
+	isFirstConfiguration := len(before) == 0
+	removed := findRemoved(before, current)
+	latestDrain := b.latestDrainStamp()
 	for _, n := range current {
 		value, known := note[nameValue](b, kind, n.name)
+		unchanged := known && slices.Equal(value.Sources, n.sources)
 		// A removal renews the other records, so that their stamps tell when the configuration has last changed.
-		if known && len(removed) == 0 && slices.Equal(value.Sources, n.sources) {
+		if unchanged && len(removed.notes) == 0 {
 			continue
 		}
 		value.Sources = n.sources
-		if !known && len(before) > 0 {
+		if !known && !isFirstConfiguration {
 			value.Added = latestDrain
-			var continued []int
-			for _, s := range n.sources {
-				continued = append(continued, withSource[s]...)
-			}
-			slices.Sort(continued)
-			for _, i := range slices.Compact(continued) {
-				value.Former = append(append(value.Former, removed[i].Key), gone[i].Former...)
-			}
+			value.Former = removed.continuedBy(n)
 		}
 		value.Former = slices.DeleteFunc(value.Former, func(name string) bool { return name == n.name })
 		value.Former = value.Former[:min(len(value.Former), maxFormerNames)]
 		err = cmp.Or(err, b.writeNote(kind, n.name, value))
 	}
-	for _, r := range removed {
+	for _, r := range removed.notes {
 		err = cmp.Or(err, b.dropNote(kind, r.Key))
 	}
 	return err
+}
+
+// latestDrainStamp returns the stamp of the latest drain of an endpoint or its deletion, or 0 if there is none.
+func (b *Book) latestDrainStamp() (latest uint64) {
+	for _, r := range b.list(KindDrain) {
+		latest = max(latest, r.Stamp)
+	}
+	return latest
+}
+
+// removedNames are the upstreams or the listeners that a new configuration has removed.
+type removedNames struct {
+	notes    []records.Record
+	former   [][]string       // The former names of each of notes.
+	bySource map[uint32][]int // Indexes of notes.
+}
+
+// findRemoved returns those of the earlier notes whose names are not current.
+func findRemoved(before []records.Record, current []named) removedNames {
+	isCurrent := make(map[string]bool, len(current))
+	for _, n := range current {
+		isCurrent[n.name] = true
+	}
+	removed := removedNames{
+		notes:    filter(before, func(r records.Record) bool { return !isCurrent[r.Key] }),
+		bySource: make(map[uint32][]int),
+	}
+	for i, r := range removed.notes {
+		value := decode[nameValue](r)
+		removed.former = append(removed.former, value.Former)
+		for _, source := range value.Sources {
+			if len(removed.bySource[source]) <= maxFormerNames { // A note could not keep any further names.
+				removed.bySource[source] = append(removed.bySource[source], i)
+			}
+		}
+	}
+	return removed
+}
+
+// continuedBy returns the removed names that have a source in common with a new one, each followed by its own former names.
+func (r removedNames) continuedBy(n named) (former []string) {
+	var continued []int
+	for _, source := range n.sources {
+		continued = append(continued, r.bySource[source]...)
+	}
+	slices.Sort(continued)
+	for _, i := range slices.Compact(continued) {
+		former = append(former, r.notes[i].Key)
+		former = append(former, r.former[i]...)
+	}
+	return former
 }
 
 func hashSources(sources []string) []uint32 {
@@ -115,7 +147,8 @@ func (b *Book) names(kind string) names {
 func (b *Book) upstreamChanges() (added map[string]uint64, latest uint64) {
 	added = make(map[string]uint64)
 	for _, r := range b.notes(kindUpstream) {
-		added[r.Key], latest = decode[nameValue](r).Added, max(latest, r.Stamp)
+		added[r.Key] = decode[nameValue](r).Added
+		latest = max(latest, r.Stamp)
 	}
 	return added, latest
 }

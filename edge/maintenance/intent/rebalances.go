@@ -52,7 +52,8 @@ func (b *Book) Rebalance(upstream string, over time.Duration, local bool) error 
 func (b *Book) followRebalances(upstreams names) (err error) {
 	for _, r := range b.list(KindRebalance) {
 		begun, _ := note[rebalancing](b, kindRebalancing, r.Key)
-		if !r.Applies(b.Now) || r.Stamp <= begun.Stamp {
+		alreadyBegun := r.Stamp <= begun.Stamp
+		if !r.Applies(b.Now) || alreadyBegun {
 			continue
 		}
 		over, invalid := time.ParseDuration(decode[rebalanceValue](r).Over)
@@ -62,8 +63,9 @@ func (b *Book) followRebalances(upstreams names) (err error) {
 		err = errors.Join(err, b.writeRebalancing(r.Key, rebalancing{Stamp: r.Stamp, Over: over}))
 	}
 	for _, r := range b.notes(kindRebalancing) {
-		if v := decode[rebalancing](r); !v.Done && b.upstreamNamed(r.Key, upstreams) == nil {
-			err = errors.Join(err, b.FinishRebalance(Rebalance{Stamp: v.Stamp, key: r.Key}))
+		begun := decode[rebalancing](r)
+		if !begun.Done && !b.hasUpstream(r.Key, upstreams) {
+			err = errors.Join(err, b.FinishRebalance(Rebalance{Stamp: begun.Stamp, key: r.Key}))
 		}
 	}
 	return err
@@ -75,14 +77,11 @@ func (b *Book) writeRebalancing(key string, v rebalancing) error {
 	return err
 }
 
-// upstreamNamed returns the upstream of the configuration that has or had a name, or nil.
-func (b *Book) upstreamNamed(name string, upstreams names) *Upstream {
-	for i, u := range b.View.Upstreams {
-		if !u.Removed && slices.Contains(upstreams.all(u.Name), name) {
-			return &b.View.Upstreams[i]
-		}
-	}
-	return nil
+// hasUpstream reports whether an upstream of the configuration has or had a name.
+func (b *Book) hasUpstream(name string, upstreams names) bool {
+	return slices.ContainsFunc(b.View.Upstreams, func(u Upstream) bool {
+		return !u.Removed && slices.Contains(upstreams.all(u.Name), name)
+	})
 }
 
 // rebalances returns at most one rebalance for each upstream. A command adds nothing to automatic rebalancing.
@@ -96,17 +95,23 @@ func (b *Book) rebalances(upstreams names) (all []Rebalance) {
 			all = append(all, Rebalance{Upstream: u.Name, Rate: u.RebalanceRate})
 			continue
 		}
-		latest, key := rebalancing{Done: true}, ""
-		for _, r := range begun {
-			if v := decode[rebalancing](r); v.Stamp > latest.Stamp && slices.Contains(upstreams.all(u.Name), r.Key) {
-				latest, key = v, r.Key
-			}
-		}
-		if !latest.Done {
-			all = append(all, Rebalance{Upstream: u.Name, Over: latest.Over, Stamp: latest.Stamp, key: key})
+		if manual, running := manualRebalance(u.Name, begun, upstreams); running {
+			all = append(all, manual)
 		}
 	}
 	return all
+}
+
+// manualRebalance returns the latest rebalance that was begun for an upstream under any of its names, and reports whether it is still running.
+func manualRebalance(upstream string, begun []records.Record, upstreams names) (latest Rebalance, running bool) {
+	for _, r := range begun {
+		v := decode[rebalancing](r)
+		if v.Stamp > latest.Stamp && slices.Contains(upstreams.all(upstream), r.Key) {
+			latest = Rebalance{Upstream: upstream, Over: v.Over, Stamp: v.Stamp, key: r.Key}
+			running = !v.Done
+		}
+	}
+	return latest, running
 }
 
 // FinishRebalance notes that a rebalance has done what it can.

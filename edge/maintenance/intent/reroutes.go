@@ -13,27 +13,36 @@ type Reroute struct {
 	Listener string
 	Stamp    uint64 // It changes with the shares.
 
-	targets, dropped     []string
+	targets, dropped     []string          // The upstreams that have a share, and those that have lost theirs.
 	upstreams, listeners map[string]string // Their current names, by the former ones.
 }
 
-// Concerns reports whether the clients of a listener are meant. They stay with the former name of a renamed one.
+// Concerns reports whether the eviction applies to the clients of a listener. The connections of a renamed listener keep its former name.
 func (r *Reroute) Concerns(listener string) bool {
 	return listener == r.Listener || r.listeners[listener] == r.Listener
 }
 
-// Evicts reports whether a client that is connected to one upstream has to leave because it would now reach another. ByShare says whether a share takes part in
-// that decision.
+// Evicts reports whether a client that is connected to one upstream has to leave because it would now reach another. DecidedByShare says whether a share takes
+// part in that decision.
 //
 // A client is evicted only to enter or leave the upstream of a share. Other changes of the routes apply when it connects again.
-func (r *Reroute) Evicts(from, to string, byShare bool) bool {
+func (r *Reroute) Evicts(from, to string, decidedByShare bool) bool {
 	if renamed, found := r.upstreams[from]; found {
 		from = renamed
 	}
-	if to == "" || to == from {
+	hasOtherUpstream := to != "" && to != from
+	if !hasOtherUpstream {
 		return false
 	}
-	return slices.Contains(r.dropped, from) || byShare && (slices.Contains(r.targets, from) || slices.Contains(r.targets, to))
+	if slices.Contains(r.dropped, from) { // Its upstream has lost its share.
+		return true
+	}
+	if !decidedByShare {
+		return false
+	}
+	leavesShare := slices.Contains(r.targets, from)
+	entersShare := slices.Contains(r.targets, to)
+	return leavesShare || entersShare
 }
 
 // routing is the value of the local record of a listener that has or had shares. Its key is the name of the listener.
@@ -44,43 +53,67 @@ type routing struct {
 	Dropped  []string `json:"dropped,omitempty"` // Upstreams that lost their share meanwhile.
 }
 
-// followShares ends the shares that the file has replaced, and begins an eviction for each listener whose shares have changed.
+// followShares ends the shares that the file has replaced, and begins an eviction for each listener whose shares have changed. It ends the eviction of a
+// listener that has been removed, because its clients could not come back.
 func (b *Book) followShares(upstreams names) error {
 	err := b.endShares(upstreams, false)
-	byHand := b.shares(upstreams)
+	manual := b.shares(upstreams)
 	for _, l := range b.View.Listeners {
-		before, known := note[routing](b, kindRouting, l.Name)
-		if !known && len(l.Routes) == 0 {
-			continue
-		}
-		next, hash := routing{Evicting: true}, xxhash.New()
-		for _, r := range l.Routes {
-			size := r.InFile
-			if s, set := byHand[Route{l.Name, r.Upstream}]; set && r.Settable {
-				size = s.Size
-			}
-			fmt.Fprintf(hash, "%q %q %d\n", r.Name, r.Upstream, size)
-			next.Targets = append(next.Targets, r.Upstream)
-		}
-		if next.Shares = hash.Sum64(); known && next.Shares == before.Shares {
-			continue
-		}
-		for _, was := range append(before.Targets, before.Dropped...) {
-			kept := slices.ContainsFunc(next.Targets, func(name string) bool { return slices.Contains(upstreams.all(name), was) })
-			if !kept && !slices.Contains(next.Dropped, was) {
-				next.Dropped = append(next.Dropped, was)
-			}
-		}
-		err = errors.Join(err, b.writeNote(kindRouting, l.Name, next))
+		err = errors.Join(err, b.followRouting(l, manual, upstreams))
 	}
 	for _, r := range b.notes(kindRouting) {
-		if !slices.ContainsFunc(b.View.Listeners, func(l Listener) bool { return l.Name == r.Key }) {
-			err = errors.Join(err, b.dropNote(kindRouting, r.Key)) // Its clients could not come back.
+		configured := slices.ContainsFunc(b.View.Listeners, func(l Listener) bool { return l.Name == r.Key })
+		if !configured {
+			err = errors.Join(err, b.dropNote(kindRouting, r.Key))
 		}
 	}
 	return err
 }
 
+// followRouting begins an eviction if the shares in force on a listener differ from those that were last noted.
+func (b *Book) followRouting(l Listener, manual map[Route]Share, upstreams names) error {
+	before, noted := note[routing](b, kindRouting, l.Name)
+	neverHadShares := !noted && len(l.Routes) == 0
+	if neverHadShares {
+		return nil
+	}
+	next := routingOf(l, manual)
+	unchanged := noted && next.Shares == before.Shares
+	if unchanged {
+		return nil
+	}
+	next.Evicting = true
+	next.Dropped = droppedUpstreams(before, next.Targets, upstreams)
+	return b.writeNote(kindRouting, l.Name, next)
+}
+
+// routingOf returns the hash and the upstreams of the shares that are in force on a listener. A share that was set manually replaces that of the file.
+func routingOf(l Listener, manual map[Route]Share) (current routing) {
+	hash := xxhash.New()
+	for _, r := range l.Routes {
+		size := r.InFile
+		if share, found := manual[Route{l.Name, r.Upstream}]; found && r.Settable {
+			size = share.Size
+		}
+		fmt.Fprintf(hash, "%q %q %d\n", r.Name, r.Upstream, size)
+		current.Targets = append(current.Targets, r.Upstream)
+	}
+	current.Shares = hash.Sum64()
+	return current
+}
+
+// droppedUpstreams returns the upstreams that have had a share since the last finished eviction, and are not among the current targets under any name.
+func droppedUpstreams(before routing, targets []string, upstreams names) (dropped []string) {
+	for _, earlier := range append(before.Targets, before.Dropped...) {
+		stillHasShare := slices.ContainsFunc(targets, func(target string) bool { return slices.Contains(upstreams.all(target), earlier) })
+		if !stillHasShare && !slices.Contains(dropped, earlier) {
+			dropped = append(dropped, earlier)
+		}
+	}
+	return dropped
+}
+
+// reroutes returns a reroute for each listener whose clients have not all been evicted since its shares changed.
 func (b *Book) reroutes(upstreams names, listeners map[string]string) (all []Reroute) {
 	for _, r := range b.notes(kindRouting) {
 		v := decode[routing](r)
@@ -101,6 +134,7 @@ func (b *Book) reroutes(upstreams names, listeners map[string]string) (all []Rer
 // FinishReroute notes that all clients of a listener have been evicted.
 func (b *Book) FinishReroute(listener string) error {
 	v, _ := note[routing](b, kindRouting, listener)
-	v.Evicting, v.Dropped = false, nil
+	v.Evicting = false
+	v.Dropped = nil
 	return b.writeNote(kindRouting, listener, v)
 }

@@ -20,12 +20,17 @@ type label struct{ name, node string }
 
 func (s Subject) label() label { return label{s.Name, s.Node} }
 
-// contradicts reports whether two labels cannot be those of one endpoint. The host of a container does not count, because its agent may get another name.
+func (l label) isEmpty() bool { return l == label{} }
+
+// contradicts reports whether two labels cannot be those of one endpoint. The nodes decide if both labels have one, and otherwise the names. The host of
+// a container does not count, because its agent may get another name.
 func (l label) contradicts(other label) bool {
-	if l.node != "" && other.node != "" {
+	bothHaveNodes := l.node != "" && other.node != ""
+	if bothHaveNodes {
 		return shortNode(l.node) != shortNode(other.node)
 	}
-	return l.name != "" && other.name != "" && l.name != other.name
+	bothHaveNames := l.name != "" && other.name != ""
+	return bothHaveNames && l.name != other.name
 }
 
 // shortNode returns the name of a node without the host of its container.
@@ -36,70 +41,117 @@ func shortNode(node string) string {
 
 func hostOf(address string) string { return address[:max(strings.LastIndexByte(address, ':'), 0)] }
 
-// about returns all records that concern an endpoint.
+// about returns all records that concern an endpoint: those at its address, those that have followed it from another address, the deletions of both,
+// and those of its host or node.
 func (d *Drains) about(e Subject) (found []*drainRecord) {
 	for _, r := range d.byAddress[e.Address] {
-		if d.reaches(r, e.Upstream) && !d.excludes(r, e) {
+		if d.reaches(r, e.Upstream) && !d.isOtherEndpoint(r, e) {
 			found = append(found, r)
 		}
 	}
-	for _, r := range slices.Concat(d.byPod[d.listed[e.Place].Pod], d.away[e.label()]) {
-		if r.place.Address != e.Address && d.names(r, e.Upstream) {
+	samePodOrLabel := slices.Concat(d.byPod[d.listed[e.Place].Pod], d.away[e.label()])
+	for _, r := range samePodOrLabel {
+		if r.place.Address != e.Address && d.namesUpstream(r, e.Upstream) {
 			found = append(found, r)
 		}
 	}
-	// A deletion has no value that could say more than its key, so it concerns whatever a drain with that key does.
-	for _, r := range found {
-		for _, other := range d.byAddress[r.place.Address] {
-			if other.Key == r.Key && !other.live && !slices.Contains(found, other) {
-				found = append(found, other)
-			}
-		}
-	}
+	found = d.withDeletions(found)
 	for i := range d.groups {
-		if r := &d.groups[i]; r.includes(e) && !d.excludes(r, e) {
-			found = append(found, r)
+		group := &d.groups[i]
+		if group.includes(e) && !d.isOtherEndpoint(group, e) {
+			found = append(found, group)
 		}
 	}
 	return found
 }
 
-// names reports whether a record has the current or a former name of an upstream. The connections of a removed upstream can belong to any other now.
-func (d *Drains) names(r *drainRecord, upstream string) bool {
-	former, configured := d.former[upstream]
-	return !configured || r.place.Upstream == upstream || slices.Contains(former, r.place.Upstream) || slices.Contains(r.Former, upstream)
+// withDeletions appends the deleted and expired records that have the key of one of the given records. A deletion has no value that could say more than
+// its key, so it concerns whatever a drain with that key does.
+func (d *Drains) withDeletions(found []*drainRecord) []*drainRecord {
+	for _, r := range found {
+		for _, other := range d.byAddress[r.place.Address] {
+			isDeletion := other.Key == r.Key && !other.live
+			if isDeletion && !slices.Contains(found, other) {
+				found = append(found, other)
+			}
+		}
+	}
+	return found
 }
 
-// reaches reports whether a record concerns its address in an upstream. A drain passes to every upstream that may be the successor of its own: one that was
-// added later, and any other once a later configuration leaves its own without the address. It never passes to one that the command could have
-// named, and did not.
-func (d *Drains) reaches(r *drainRecord, upstream string) bool {
-	if d.names(r, upstream) {
+// namesUpstream reports whether a record has the current or a former name of an upstream. Every record names an upstream that has been removed, because
+// its connections can belong to any other upstream now.
+func (d *Drains) namesUpstream(r *drainRecord, upstream string) bool {
+	former, configured := d.former[upstream]
+	if !configured || r.place.Upstream == upstream {
 		return true
 	}
-	if !r.live || slices.ContainsFunc(d.former.all(upstream), func(name string) bool { return slices.Contains(r.SkippedUpstreams, name) }) {
+	renamedHere := slices.Contains(former, r.place.Upstream)
+	renamedOnCommandingEdge := slices.Contains(r.Former, upstream)
+	return renamedHere || renamedOnCommandingEdge
+}
+
+// reaches reports whether a record concerns its address in an upstream. Besides the upstream that it names, a drain passes to every upstream that may be
+// the successor of that one. It never passes to an upstream that the command could have named, and did not.
+func (d *Drains) reaches(r *drainRecord, upstream string) bool {
+	if d.namesUpstream(r, upstream) {
+		return true
+	}
+	if !r.live {
 		return false
 	}
-	own, listed := d.listed[r.place]
-	return r.Stamp <= d.added[upstream] || r.SkippedUpstreams != nil && r.Stamp < d.changed && !(listed && own.exists())
+	skippedByCommand := slices.ContainsFunc(d.former.all(upstream), func(name string) bool { return slices.Contains(r.SkippedUpstreams, name) })
+	if skippedByCommand {
+		return false
+	}
+	addedAfterDrain := r.Stamp <= d.added[upstream]
+	return addedAfterDrain || d.hasLeftUpstream(r)
 }
 
-// excludes reports whether an endpoint has only taken the address or the name of the one that was drained.
-func (d *Drains) excludes(r *drainRecord, e Subject) bool {
-	now := d.listed[e.Place]
-	if now.Pod != "" && (r.Pod != "" && r.Pod != now.Pod || r.pods != nil && !slices.Contains(r.pods, now.Pod)) {
+// hasLeftUpstream reports whether the configuration has changed since a drain, and the drain's own upstream no longer has the address. It is false for the
+// drains of released versions, because those do not say which upstreams the command has skipped.
+func (d *Drains) hasLeftUpstream(r *drainRecord) bool {
+	fromReleasedVersion := r.SkippedUpstreams == nil
+	if fromReleasedVersion {
+		return false
+	}
+	reconfiguredSince := r.Stamp < d.changed
+	own, listed := d.listed[r.place]
+	stillThere := listed && own.exists()
+	return reconfiguredSince && !stillThere
+}
+
+// isOtherEndpoint reports whether an endpoint has only taken the address or the name of the one that was drained. That is so if it is another pod, if
+// the drained endpoint has moved away, or if the source that named the drained endpoint gives this one another name.
+func (d *Drains) isOtherEndpoint(r *drainRecord, e Subject) bool {
+	current := d.listed[e.Place]
+	if r.isForOtherPod(current.Pod) {
 		return true
 	}
-	was := r.subject().label()
-	if r.moved && (r.DrainedWithHost != "" || was != e.label()) {
+	drained := r.subject().label()
+	hostHasMoved := r.moved && r.DrainedWithHost != ""
+	endpointHasMoved := r.moved && drained != e.label()
+	if hostHasMoved || endpointHasMoved {
 		return true
 	}
 	// A name in a file may be changed at will, and each source has its own names.
-	comparable := now.Source != "" && now.Source != "static" && (r.Source == "" || r.Source == now.Source)
-	return comparable && was.contradicts(e.label())
+	namedByDiscovery := current.Source != "" && current.Source != "static"
+	sameSource := r.Source == "" || r.Source == current.Source
+	return namedByDiscovery && sameSource && drained.contradicts(e.label())
 }
 
-// locate notes whether the endpoint of a drain has left its address.
+// isForOtherPod reports whether a drain was given for pods, and the pod with this UID is not one of them. It is false for an endpoint that is not a pod.
+func (r *drainRecord) isForOtherPod(uid string) bool {
+	if uid == "" {
+		return false
+	}
+	endpointWasOtherPod := r.Pod != "" && r.Pod != uid
+	groupHadOtherPods := r.pods != nil && !slices.Contains(r.pods, uid)
+	return endpointWasOtherPod || groupHadOtherPods
+}
+
+// locate notes whether the endpoint of a drain has left its address. An endpoint that was drained with a host has moved if that host is now at other
+// addresses only. An endpoint with a unique label is away if the label is not at the address, and has moved if the label is at another one.
 func (d *Drains) locate(r *drainRecord) {
 	if r.DrainedWithHost != "" {
 		hosts := d.hostsOf(r.DrainedWithHost)
@@ -108,17 +160,20 @@ func (d *Drains) locate(r *drainRecord) {
 	if !r.Unique {
 		return
 	}
-	own, elsewhere := r.subject().label(), false
+	drained := r.subject().label()
+	foundElsewhere := false
 	for p, e := range d.listed {
-		if e.label() != own || !e.exists() || !d.names(r, p.Upstream) {
+		hasLabel := e.label() == drained && e.exists()
+		if !hasLabel || !d.namesUpstream(r, p.Upstream) {
 			continue
 		}
 		if p.Address == r.place.Address {
-			return
+			return // The endpoint is still at its address.
 		}
-		elsewhere = true
+		foundElsewhere = true
 	}
-	r.moved, d.away[own] = elsewhere, append(d.away[own], r)
+	r.moved = foundElsewhere
+	d.away[drained] = append(d.away[drained], r)
 }
 
 // hostsOf returns the hosts of the endpoints with this name or node.
@@ -132,30 +187,40 @@ func (d *Drains) hostsOf(name string) (hosts []string) {
 	return slices.Compact(hosts)
 }
 
-// members returns a function that reports whether an endpoint belongs to the node or the host of a target.
+// members returns a function that reports whether an endpoint belongs to the node or the host of a target. A host has the endpoints that its name
+// identifies, and the unnamed endpoints at its addresses.
 func (d *Drains) members(t Target) func(Subject) bool {
 	if t.Node != "" {
 		return func(e Subject) bool { return e.Node == t.Node }
 	}
-	nodes := []string{t.Host}
+	identified := d.identifiedBy(t.Host)
+	// The command has judged the addresses by what its edge knew then. What this edge knows now can only rule some of them out.
+	current := d.hostsOf(t.Host)
+	addresses := slices.DeleteFunc(strings.Fields(t.Addresses), func(address string) bool {
+		hostHasMoved := len(current) > 0 && !slices.Contains(current, address)
+		return hostHasMoved || d.hasOtherNamedEndpoint(address, identified)
+	})
+	return func(e Subject) bool { return identified(e) || unnamedOn(e, addresses) }
+}
+
+// identifiedBy returns a function that reports whether an endpoint has a host as its name, as its node or in its address, or is on the same node as an
+// endpoint with that name.
+func (d *Drains) identifiedBy(host string) func(Subject) bool {
+	nodes := []string{host}
 	for _, e := range d.listed {
-		if e.Name == t.Host && e.Node != "" {
+		if e.Name == host && e.Node != "" {
 			nodes = append(nodes, e.Node)
 		}
 	}
-	named := func(e Subject) bool { return onHost(e, t.Host) || slices.Contains(nodes, e.Node) }
-	// The command has judged the addresses by what its edge knew then. What this edge knows now can only rule some of them out.
-	addresses, current := strings.Fields(t.Addresses), d.hostsOf(t.Host)
-	addresses = slices.DeleteFunc(addresses, func(host string) bool {
-		return len(current) > 0 && !slices.Contains(current, host) || d.shares(host, named)
-	})
-	return func(e Subject) bool { return named(e) || unnamedOn(e, addresses) }
+	return func(e Subject) bool { return onHost(e, host) || slices.Contains(nodes, e.Node) }
 }
 
-// shares reports whether a host has an endpoint with a name or a node besides its own ones.
-func (d *Drains) shares(host string, own func(Subject) bool) bool {
+// hasOtherNamedEndpoint reports whether a host has an endpoint with a name or a node that own does not select. The unnamed endpoints there may then
+// belong to that other node.
+func (d *Drains) hasOtherNamedEndpoint(host string, own func(Subject) bool) bool {
 	for p, e := range d.listed {
-		if e.label() != (label{}) && balancer.IsOnHost(p.Address, host) && !own(Subject{p, e.Name, e.Node}) {
+		namedOnHost := !e.label().isEmpty() && balancer.IsOnHost(p.Address, host)
+		if namedOnHost && !own(Subject{p, e.Name, e.Node}) {
 			return true
 		}
 	}
@@ -165,21 +230,35 @@ func (d *Drains) shares(host string, own func(Subject) bool) bool {
 // onHost reports whether an endpoint has this host in its address, or as its name.
 func onHost(e Subject, host string) bool { return e.Name == host || balancer.IsOnHost(e.Address, host) }
 
+// unnamedOn reports whether an endpoint has neither a name nor a node, and has one of these hosts in its address.
 func unnamedOn(e Subject, hosts []string) bool {
-	return e.label() == label{} && slices.ContainsFunc(hosts, func(host string) bool { return balancer.IsOnHost(e.Address, host) })
+	return e.label().isEmpty() && slices.ContainsFunc(hosts, func(host string) bool { return balancer.IsOnHost(e.Address, host) })
 }
 
 // Means returns a function that reports whether a target from [State.Find] includes an endpoint.
 func (d *Drains) Means(t Target) func(Subject) bool {
-	if kind, key := t.record(); kind == KindHostDrain {
-		member := d.members(t)
-		return func(e Subject) bool {
-			return member(e) || slices.ContainsFunc(d.about(e), func(r *drainRecord) bool { return r.live && slices.Contains(r.Hosts, key) })
-		}
+	if t.group() != "" {
+		return d.meansGroup(t)
 	}
-	named := &drainRecord{place: Place{t.Upstream, t.Endpoint}}
+	return d.meansEndpoint(t)
+}
+
+// meansGroup selects the members of a host or a node, and the endpoints that are still drained as a part of it.
+func (d *Drains) meansGroup(t Target) func(Subject) bool {
+	isMember := d.members(t)
+	group := t.group()
+	isPart := func(r *drainRecord) bool { return r.isPartOf(group) }
+	return func(e Subject) bool { return isMember(e) || slices.ContainsFunc(d.about(e), isPart) }
+}
+
+// meansEndpoint selects the target's address in the target's upstream under any of its names, and in each upstream to which a drain has passed from there.
+func (d *Drains) meansEndpoint(t Target) func(Subject) bool {
+	asRecord := &drainRecord{place: Place{t.Upstream, t.Endpoint}}
+	ofTargetUpstream := func(r *drainRecord) bool { return r.place.Upstream == t.Upstream }
 	return func(e Subject) bool {
-		return e.Address == t.Endpoint &&
-			(d.names(named, e.Upstream) || slices.ContainsFunc(d.about(e), func(r *drainRecord) bool { return r.place.Upstream == t.Upstream }))
+		if e.Address != t.Endpoint {
+			return false
+		}
+		return d.namesUpstream(asRecord, e.Upstream) || slices.ContainsFunc(d.about(e), ofTargetUpstream)
 	}
 }

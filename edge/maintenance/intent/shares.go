@@ -26,11 +26,14 @@ type Route struct {
 // Key returns the key of the route's records.
 func (r Route) Key() string { return url.PathEscape(r.Listener) + " " + url.PathEscape(r.Upstream) }
 
+// parseRoute is the reverse of [Route.Key]. It reports whether the key has both names.
 func parseRoute(key string) (Route, bool) {
-	listener, upstream, _ := strings.Cut(key, " ")
-	l, err := url.PathUnescape(listener)
-	u, err2 := url.PathUnescape(upstream)
-	return Route{l, u}, err == nil && err2 == nil && l != "" && u != ""
+	escapedListener, escapedUpstream, _ := strings.Cut(key, " ")
+	listener, listenerErr := url.PathUnescape(escapedListener)
+	upstream, upstreamErr := url.PathUnescape(escapedUpstream)
+	wellFormed := listenerErr == nil && upstreamErr == nil
+	complete := listener != "" && upstream != ""
+	return Route{listener, upstream}, wellFormed && complete
 }
 
 // Share is a share that was set manually. It replaces the one in the file until the file has another, or lacks the route.
@@ -51,21 +54,19 @@ type shareValue struct {
 	pin
 }
 
-// SetShare sets the share of a route by hand. To set the share of the file ends the one that was set before.
+// SetShare sets the share of a route manually. Setting the share that the file has ends the one that was set before.
 func (b *Book) SetShare(route Route, size, inFile int, local bool) error {
-	if size < 0 || size > AllClients {
+	if !isValidShare(size) {
 		return errors.New("a share must be from 0% to 100%")
 	}
 	local = b.isLocal(local)
-	keys := []string{route.Key()}
-	for _, r := range recordsOfRoute(b.list(KindShare), route, b.names(kindListener), b.names(kindUpstream)) {
-		if r.Applies(b.Now) && !slices.Contains(keys, r.Key) {
-			keys = append(keys, r.Key) // Other edges may still use the former names.
-		}
-	}
-	for _, key := range keys {
-		r := records.Record{Kind: KindShare, Key: key, Local: local, Value: encode(shareValue{&size, inFile, b.Now.Unix(), pin{local}}), Until: b.Now.Add(ttlOfShare(local))}
-		if size == inFile && local != b.View.Shared { // With --local, the share of the file overrides that of the other edges.
+	// With --local on an edge that shares commands, even the share of the file needs a record, because it has to override that of the other edges.
+	overridesOtherEdges := local && b.View.Shared
+	returnsToFile := size == inFile && !overridesOtherEdges
+	value := shareValue{Share: &size, File: inFile, Since: b.Now.Unix(), pin: pin{local}}
+	for _, key := range b.shareKeys(route) {
+		r := records.Record{Kind: KindShare, Key: key, Local: local, Value: encode(value), Until: b.Now.Add(ttlOfShare(local))}
+		if returnsToFile {
 			r = deletion(KindShare, key, local, b.Now.Add(shareTTL))
 		}
 		if _, err := b.command(r); err != nil {
@@ -75,6 +76,19 @@ func (b *Book) SetShare(route Route, size, inFile int, local bool) error {
 	return nil
 }
 
+func isValidShare(size int) bool { return size >= 0 && size <= AllClients }
+
+// shareKeys returns the key of a route, followed by the keys of the shares that are set under its former names. Other edges may still use those names.
+func (b *Book) shareKeys(route Route) []string {
+	keys := []string{route.Key()}
+	for _, r := range recordsOfRoute(b.list(KindShare), route, b.names(kindListener), b.names(kindUpstream)) {
+		if r.Applies(b.Now) && !slices.Contains(keys, r.Key) {
+			keys = append(keys, r.Key)
+		}
+	}
+	return keys
+}
+
 func ttlOfShare(local bool) time.Duration {
 	if local {
 		return noteTTL
@@ -82,43 +96,65 @@ func ttlOfShare(local bool) time.Duration {
 	return shareTTL
 }
 
-// shares returns the shares that are in force.
+// shares returns the manually set shares that are in force.
 func (b *Book) shares(upstreams names) map[Route]Share {
-	var valid map[Route]Share
+	var inForce map[Route]Share
 	b.eachRoute(upstreams, func(route Route, inFile int, about []records.Record) {
-		var latest *records.Record
-		for i, r := range about {
-			switch {
-			case r.Local && !b.holds(r, inFile): // A local share that has ended makes way for the shared one.
-			case latest == nil, isPinned(r, b.Now) && !isPinned(*latest, b.Now):
-				latest = &about[i]
-			case isPinned(r, b.Now) == isPinned(*latest, b.Now) && replaces(r, *latest):
-				latest = &about[i]
-			}
-		}
-		if latest == nil || !b.holds(*latest, inFile) {
+		r, found := b.decidingShare(about, inFile)
+		if !found || !b.isShareInForce(r, inFile) {
 			return
 		}
-		if valid == nil {
-			valid = make(map[Route]Share)
+		if inForce == nil {
+			inForce = make(map[Route]Share)
 		}
-		v := decode[shareValue](*latest)
-		valid[route] = Share{Size: *v.Share, InFile: v.File, By: "by hand" + b.origin(*latest, v.Pinned), Since: time.Unix(v.Since, 0), record: *latest}
+		v := decode[shareValue](r)
+		inForce[route] = Share{Size: *v.Share, InFile: v.File, By: "by hand" + b.origin(r, v.Pinned), Since: time.Unix(v.Since, 0), record: r}
 	})
-	return valid
+	return inForce
 }
 
-// holds reports whether a record sets a share, and the file has had the same share ever since.
-func (b *Book) holds(r records.Record, inFile int) bool {
+// decidingShare returns the record that outranks the others of a route. It may be a deletion, or a shared share that has ended on this edge. A local
+// share that has ended is skipped, so that the shared one applies again.
+func (b *Book) decidingShare(about []records.Record, inFile int) (deciding records.Record, found bool) {
+	for _, r := range about {
+		if r.Local && !b.isShareInForce(r, inFile) {
+			continue
+		}
+		if !found || b.outranks(r, deciding) {
+			deciding = r
+			found = true
+		}
+	}
+	return deciding, found
+}
+
+// outranks reports whether the record of a share decides instead of another. A pinned record wins over one that is not pinned. Otherwise the later one wins.
+func (b *Book) outranks(r, other records.Record) bool {
+	pinned := isPinned(r, b.Now)
+	if pinned != isPinned(other, b.Now) {
+		return pinned
+	}
+	return replaces(r, other)
+}
+
+// isShareInForce reports whether a record sets a valid share, and the file has had the same share ever since the command.
+func (b *Book) isShareInForce(r records.Record, inFile int) bool {
+	if !r.Applies(b.Now) {
+		return false
+	}
 	v := decode[shareValue](r)
-	if !r.Applies(b.Now) || v.Share == nil || *v.Share < 0 || *v.Share > AllClients || v.File != inFile {
+	if v.Share == nil || !isValidShare(*v.Share) {
+		return false
+	}
+	if v.File != inFile {
 		return false
 	}
 	unused, _ := note[unusedShare](b, kindEndedShare, r.Key)
-	return unused.Stamp != r.Stamp
+	endedOrPending := unused.Stamp == r.Stamp
+	return !endedOrPending
 }
 
-// eachRoute calls f for each route whose share can be set and that has records.
+// eachRoute calls f for each route whose share can be set, with the records about it. It calls f for none if no route has records.
 func (b *Book) eachRoute(upstreams names, f func(route Route, inFile int, about []records.Record)) {
 	all := b.list(KindShare)
 	if len(all) == 0 {
@@ -127,7 +163,8 @@ func (b *Book) eachRoute(upstreams names, f func(route Route, inFile int, about 
 	listeners := b.names(kindListener)
 	for _, l := range b.View.Listeners {
 		for _, r := range l.Routes {
-			if route := (Route{l.Name, r.Upstream}); r.Settable {
+			if r.Settable {
+				route := Route{l.Name, r.Upstream}
 				f(route, r.InFile, recordsOfRoute(all, route, listeners, upstreams))
 			}
 		}
@@ -136,15 +173,21 @@ func (b *Book) eachRoute(upstreams names, f func(route Route, inFile int, about 
 
 // recordsOfRoute returns the records about a route under its current and former names.
 func recordsOfRoute(all []records.Record, route Route, listeners, upstreams names) (about []records.Record) {
-	ofListener, ofUpstream := listeners.all(route.Listener), upstreams.all(route.Upstream)
+	listenerNames := listeners.all(route.Listener)
+	upstreamNames := upstreams.all(route.Upstream)
 	for _, r := range all {
-		if named, ok := parseRoute(r.Key); ok && slices.Contains(ofListener, named.Listener) && slices.Contains(ofUpstream, named.Upstream) {
+		named, ok := parseRoute(r.Key)
+		if !ok {
+			continue
+		}
+		if slices.Contains(listenerNames, named.Listener) && slices.Contains(upstreamNames, named.Upstream) {
 			about = append(about, r)
 		}
 	}
 	return about
 }
 
+// prolongShares prolongs the shares that are in force here, and the notes about those that this edge does not use while others do.
 func (b *Book) prolongShares() {
 	for _, s := range b.shares(b.names(kindUpstream)) {
 		b.prolong(s.record, ttlOfShare(s.record.Local))

@@ -45,6 +45,12 @@ type EndpointState struct {
 // Subject returns what identifies the endpoint.
 func (e EndpointState) Subject() Subject { return Subject{e.Place, e.Name, e.Node} }
 
+// isCurrent reports whether the endpoint is still in the view, and in an upstream of the current configuration.
+func (e EndpointState) isCurrent() bool { return !e.Gone && !e.Removed }
+
+// drainedAsLast reports whether the endpoint is drained by a command that left its upstream no other endpoint.
+func (e EndpointState) drainedAsLast() bool { return e.Drain != nil && !e.Drain.record.Guarded }
+
 // Desired returns the desired state.
 func (b *Book) Desired() State {
 	s := State{Drains: b.drains(), Bans: b.bans(), Kicks: b.kicks()}
@@ -52,21 +58,38 @@ func (b *Book) Desired() State {
 	for _, u := range b.View.Upstreams {
 		s.upstreams = append(s.upstreams, u.Name)
 		for _, e := range u.Endpoints {
-			state := EndpointState{Place: Place{u.Name, e.Address}, Name: e.Name, Node: e.Node, Pod: e.Pod, Connections: e.Connections, Absent: e.Absent, Removed: u.Removed, Down: e.Down}
-			state.Failing, state.Outside, state.Withdrawn = e.Failing, e.Outside, !e.offered() && slices.Contains(withdrawals, state.Place)
-			if drain, found := s.Drains.Of(state.Subject()); found {
-				state.Drain = &drain
-			}
-			s.Endpoints = append(s.Endpoints, state)
+			s.Endpoints = append(s.Endpoints, stateOf(u, e, s.Drains, withdrawals))
 		}
 	}
 	s.Endpoints = append(s.Endpoints, s.Drains.gone(&b.View)...)
-	s.Emptied = s.emptied(func(e EndpointState) bool { return e.Drain != nil && !e.Drain.record.Guarded })
+	s.Emptied = s.emptied(EndpointState.drainedAsLast)
 	s.Shares = b.shares(s.Drains.former)
 	s.RenamedListeners = b.names(kindListener).current()
 	s.Reroutes = b.reroutes(s.Drains.former, s.RenamedListeners)
 	s.Rebalances = b.rebalances(s.Drains.former)
 	return s
+}
+
+// stateOf returns an endpoint of the view with the reasons for its clients to leave. A noted withdrawal counts only while no source offers the endpoint.
+func stateOf(u Upstream, e Endpoint, drains *Drains, withdrawals []Place) EndpointState {
+	place := Place{u.Name, e.Address}
+	state := EndpointState{
+		Place:       place,
+		Name:        e.Name,
+		Node:        e.Node,
+		Pod:         e.Pod,
+		Connections: e.Connections,
+		Absent:      e.Absent,
+		Removed:     u.Removed,
+		Withdrawn:   !e.offered() && slices.Contains(withdrawals, place),
+		Down:        e.Down,
+		Failing:     e.Failing,
+		Outside:     e.Outside,
+	}
+	if drain, found := drains.Of(state.Subject()); found {
+		state.Drain = &drain
+	}
+	return state
 }
 
 // EmptiedBy returns the upstreams that have no endpoint left once a target is drained.
@@ -75,22 +98,36 @@ func (s *State) EmptiedBy(t Target) []string {
 	return s.emptied(func(e EndpointState) bool { return means(e.Subject()) })
 }
 
-// emptied returns the upstreams of the configuration in which a command has drained the last endpoint, and no other exists that is not drained. One that is
-// unready or down exists, because the clients can wait for it.
-func (s *State) emptied(last func(EndpointState) bool) (upstreams []string) {
-	renamed := s.Drains.former.current()
+// emptied returns the upstreams of the configuration that have a selected endpoint, and no endpoint left besides the selected and the drained ones.
+func (s *State) emptied(selected func(EndpointState) bool) (upstreams []string) {
+	currentNames := s.Drains.former.current()
 	for _, e := range s.Endpoints {
-		upstream := cmp.Or(renamed[e.Upstream], e.Upstream)
-		if _, configured := s.Drains.former[upstream]; !configured || !last(e) || slices.Contains(upstreams, upstream) {
+		upstream := cmp.Or(currentNames[e.Upstream], e.Upstream)
+		if _, configured := s.Drains.former[upstream]; !configured {
 			continue
 		}
-		if !slices.ContainsFunc(s.Endpoints, func(other EndpointState) bool {
-			return other.Upstream == upstream && other.Drain == nil && s.Drains.listed[other.Place].exists() && !last(other)
-		}) {
+		if !selected(e) || slices.Contains(upstreams, upstream) {
+			continue
+		}
+		if !s.hasEndpointLeft(upstream, selected) {
 			upstreams = append(upstreams, upstream)
 		}
 	}
 	return upstreams
+}
+
+// hasEndpointLeft reports whether an upstream has an endpoint that exists and is neither drained nor selected. An endpoint that is unready or down exists,
+// because the clients can wait for it.
+func (s *State) hasEndpointLeft(upstream string, selected func(EndpointState) bool) bool {
+	for _, e := range s.Endpoints {
+		if e.Upstream != upstream || e.Drain != nil {
+			continue
+		}
+		if s.Drains.listed[e.Place].exists() && !selected(e) {
+			return true
+		}
+	}
+	return false
 }
 
 // Follow notes the events that [Book.Desired] could not tell from the view later: withdrawals, changes of shares, and rebalances that have begun. Call it before

@@ -63,67 +63,110 @@ func (s *State) Find(t Target) (Target, error) {
 	case t.Upstream == "" && s.meansNode(t.Endpoint):
 		return s.findNode(t.Endpoint)
 	}
-	candidates := slices.DeleteFunc(slices.Clone(s.Endpoints), func(e EndpointState) bool { return t.Upstream != "" && e.Upstream != t.Upstream })
-	if t.Upstream != "" && len(candidates) == 0 && !slices.Contains(s.upstreams, t.Upstream) {
-		return t, notFound("there is no upstream %.80q (upstreams: %s)", t.Upstream, listOf(s.upstreams))
-	}
-	switch found := match(candidates, t.Endpoint); {
-	case len(found) == 1 && found[0].Gone && s.Drains.listed[found[0].Place].Address != "": // Its address would mean the endpoint that has it now.
-		return Target{Host: t.Endpoint}, nil
-	case len(found) == 1:
-		return Target{Upstream: found[0].Upstream, Endpoint: found[0].Address}, nil
-	case len(found) == 0 && t.Upstream == "":
-		return t, notFound("there is no endpoint %.80q (endpoints: %s)%s", t.Endpoint, listOf(describe(candidates, EndpointState.label)), orNode(candidates))
-	case len(found) == 0:
-		return t, notFound("upstream %s has no endpoint %.80q (endpoints: %s)", t.Upstream, t.Endpoint, listOf(describe(candidates, EndpointState.label)))
-	case t.Upstream == "":
-		return t, notFound("%.80q matches %d endpoints: specify %s, or use --host for all endpoints of a host%s", t.Endpoint, len(found),
-			strings.Join(describe(found, EndpointState.Key), " or "), orNode(found))
-	default:
-		return t, notFound("%d endpoints of upstream %s have the name %.80q: specify an address (%s), or use `--host %s` for all of them", len(found), t.Upstream, t.Endpoint,
-			strings.Join(describe(found, func(e EndpointState) string { return e.Address }), " or "), t.Endpoint)
-	}
+	return s.findEndpoint(t)
 }
 
-// match returns the endpoints with this address, or else with this name or node. It prefers those that are still part of the configuration.
-func match(candidates []EndpointState, text string) []EndpointState {
-	continued := func(removed EndpointState) bool {
-		return slices.ContainsFunc(candidates, func(e EndpointState) bool { return e.Address == removed.Address && !e.Gone && !e.Removed })
+// findEndpoint returns the one endpoint that a target names. It searches all upstreams unless the target has one.
+func (s *State) findEndpoint(t Target) (Target, error) {
+	candidates := s.Endpoints
+	if t.Upstream != "" {
+		candidates = filter(s.Endpoints, func(e EndpointState) bool { return e.Upstream == t.Upstream })
+		upstreamKnown := len(candidates) > 0 || slices.Contains(s.upstreams, t.Upstream)
+		if !upstreamKnown {
+			return t, notFound("there is no upstream %.80q (upstreams: %s)", t.Upstream, listOf(s.upstreams))
+		}
 	}
-	for _, is := range []func(EndpointState) bool{
-		func(e EndpointState) bool { return e.Address == text && !e.Gone && !e.Removed },
+	found := match(candidates, t.Endpoint)
+	switch {
+	case len(found) == 0:
+		return t, noSuchEndpoint(t, candidates)
+	case len(found) > 1:
+		return t, ambiguousEndpoint(t, found)
+	}
+	e := found[0]
+	addressReused := e.Gone && s.Drains.listed[e.Place].Address != ""
+	if addressReused { // The address would mean the endpoint that has it now, so the target keeps the name that was typed.
+		return Target{Host: t.Endpoint}, nil
+	}
+	return Target{Upstream: e.Upstream, Endpoint: e.Address}, nil
+}
+
+func noSuchEndpoint(t Target, candidates []EndpointState) error {
+	alternatives := listOf(describe(candidates, EndpointState.label))
+	if t.Upstream == "" {
+		return notFound("there is no endpoint %.80q (endpoints: %s)%s", t.Endpoint, alternatives, orNode(candidates))
+	}
+	return notFound("upstream %s has no endpoint %.80q (endpoints: %s)", t.Upstream, t.Endpoint, alternatives)
+}
+
+func ambiguousEndpoint(t Target, found []EndpointState) error {
+	if t.Upstream == "" {
+		return notFound("%.80q matches %d endpoints: specify %s, or use --host for all endpoints of a host%s", t.Endpoint, len(found),
+			strings.Join(describe(found, EndpointState.Key), " or "), orNode(found))
+	}
+	return notFound("%d endpoints of upstream %s have the name %.80q: specify an address (%s), or use `--host %s` for all of them", len(found), t.Upstream, t.Endpoint,
+		strings.Join(describe(found, func(e EndpointState) string { return e.Address }), " or "), t.Endpoint)
+}
+
+// match returns the endpoints with this address, or else with this name, or else with this node. It prefers those that are still part of the configuration.
+func match(candidates []EndpointState, text string) []EndpointState {
+	// An endpoint of a removed upstream is superseded if a current endpoint has its address.
+	superseded := func(e EndpointState) bool {
+		return e.Removed && slices.ContainsFunc(candidates, func(other EndpointState) bool { return other.Address == e.Address && other.isCurrent() })
+	}
+	inOrderOfPreference := []func(EndpointState) bool{
+		func(e EndpointState) bool { return e.Address == text && e.isCurrent() },
 		func(e EndpointState) bool { return e.Address == text },
-		func(e EndpointState) bool { return e.Name == text && !e.Gone && (!e.Removed || !continued(e)) },
+		func(e EndpointState) bool { return e.Name == text && !e.Gone && !superseded(e) },
 		func(e EndpointState) bool { return e.Name == text },
-		func(e EndpointState) bool { return e.Node == text && !e.Gone && !e.Removed },
-	} {
-		if found := slices.DeleteFunc(slices.Clone(candidates), func(e EndpointState) bool { return !is(e) }); len(found) > 0 {
+		func(e EndpointState) bool { return e.Node == text && e.isCurrent() },
+	}
+	for _, matches := range inOrderOfPreference {
+		if found := filter(candidates, matches); len(found) > 0 {
 			return found
 		}
 	}
 	return nil
 }
 
-// meansNode reports whether a single argument is the name of a node. It is not if that would change what it means as the name of an endpoint.
+// filter returns a new slice with the elements that keep selects.
+func filter[T any](all []T, keep func(T) bool) (kept []T) {
+	for _, element := range all {
+		if keep(element) {
+			kept = append(kept, element)
+		}
+	}
+	return kept
+}
+
+// meansNode reports whether a single argument is to be read as the name of a node. It is not if it also names an endpoint of another node, or if it is
+// only the short name of a node, and also names exactly one of that node's several endpoints.
 func (s *State) meansNode(text string) bool {
 	node, err := s.findNode(text)
 	if err != nil {
 		return false
 	}
-	found := slices.DeleteFunc(match(s.Endpoints, text), func(e EndpointState) bool { return e.Gone })
-	if slices.ContainsFunc(found, func(e EndpointState) bool { return e.Node != node.Node }) {
+	endpoints := filter(match(s.Endpoints, text), func(e EndpointState) bool { return !e.Gone })
+	namesOtherNode := slices.ContainsFunc(endpoints, func(e EndpointState) bool { return e.Node != node.Node })
+	if namesOtherNode {
 		return false
 	}
-	return text == node.Node || len(found) != 1 || len(s.Of(node)) == 1
+	isFullName := text == node.Node
+	if isFullName {
+		return true
+	}
+	namesOneOfSeveral := len(endpoints) == 1 && len(s.Of(node)) != 1
+	return !namesOneOfSeveral
 }
 
-// findNode also accepts the name of a container without its host, if only one host has such a container.
+// findNode returns the node with this name. It also accepts the name of a container without its host, if only one host has such a container.
 func (s *State) findNode(name string) (Target, error) {
 	all := nodesOf(s.Endpoints)
 	if slices.Contains(all, name) {
 		return Target{Node: name}, nil
 	}
-	switch found := slices.DeleteFunc(slices.Clone(all), func(node string) bool { return shortNode(node) != name }); len(found) {
+	found := filter(all, func(node string) bool { return shortNode(node) == name })
+	switch len(found) {
 	case 0:
 		return Target{}, notFound("there is no node %.80q (nodes: %s)", name, listOf(all))
 	case 1:
@@ -145,16 +188,20 @@ func orNode(endpoints []EndpointState) string {
 	return ""
 }
 
+// findHost returns the target for a host that has endpoints, with the addresses at which the unnamed endpoints can belong to no other node.
 func (s *State) findHost(host string) (Target, error) {
 	t := Target{Host: host}
 	if ip, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil {
 		t.Host = ip.Unmap().String()
 	}
-	if host == "" || strings.HasPrefix(host, nodePrefix) || len(s.Of(t)) == 0 {
-		return t, notFound("no endpoint is on host %.80q (hosts: %s)", host, listOf(describe(s.Endpoints, func(e EndpointState) string { return hostOf(e.Address) })))
+	validName := host != "" && !strings.HasPrefix(host, nodePrefix)
+	if !validName || len(s.Of(t)) == 0 {
+		hosts := describe(s.Endpoints, func(e EndpointState) string { return hostOf(e.Address) })
+		return t, notFound("no endpoint is on host %.80q (hosts: %s)", host, listOf(hosts))
 	}
-	named := s.Drains.members(t)
-	t.Addresses = strings.Join(slices.DeleteFunc(s.Drains.hostsOf(host), func(address string) bool { return s.Drains.shares(address, named) }), " ")
+	isMember := s.Drains.members(t)
+	exclusive := filter(s.Drains.hostsOf(host), func(address string) bool { return !s.Drains.hasOtherNamedEndpoint(address, isMember) })
+	t.Addresses = strings.Join(exclusive, " ")
 	return t, nil
 }
 
@@ -162,8 +209,9 @@ func (s *State) findHost(host string) (Target, error) {
 func (s *State) Of(t Target) (found []EndpointState) {
 	means := s.Drains.Means(t)
 	for _, e := range s.Endpoints {
-		// A gone endpoint gives way to the one that has its place now, because both have the same key.
-		if means(e.Subject()) && !(e.Gone && slices.ContainsFunc(found, func(other EndpointState) bool { return other.Place == e.Place })) {
+		// A gone endpoint is skipped if the target also means the one that has its place now, because both have the same key.
+		replaced := e.Gone && containsPlace(found, e.Place)
+		if !replaced && means(e.Subject()) {
 			found = append(found, e)
 		}
 	}
@@ -175,9 +223,11 @@ func (s *State) LeftOut(t Target) (found []EndpointState) {
 	if t.Host == "" {
 		return nil
 	}
-	means, addresses := s.Drains.Means(t), s.Drains.hostsOf(t.Host)
+	means := s.Drains.Means(t)
+	addresses := s.Drains.hostsOf(t.Host)
 	for _, e := range s.Endpoints {
-		if !e.Gone && unnamedOn(e.Subject(), addresses) && !means(e.Subject()) {
+		unnamedOnHost := !e.Gone && unnamedOn(e.Subject(), addresses)
+		if unnamedOnHost && !means(e.Subject()) {
 			found = append(found, e)
 		}
 	}
@@ -193,7 +243,8 @@ func (s *State) WithoutNodes(t Target) (targets []Target) {
 		targets = append(targets, Target{Host: t.Host})
 	}
 	for _, e := range s.Of(t) {
-		if t.Host == "" || !onHost(e.Subject(), t.Host) {
+		coveredByHost := t.Host != "" && onHost(e.Subject(), t.Host)
+		if !coveredByHost {
 			targets = append(targets, Target{Upstream: e.Upstream, Endpoint: e.Address})
 		}
 	}

@@ -91,7 +91,8 @@ func (v *View) endpoints() map[Place]Endpoint {
 	for _, u := range v.Upstreams {
 		for _, e := range u.Endpoints {
 			if u.Removed {
-				e.Absent, e.Discovery = true, Unknown
+				e.Absent = true
+				e.Discovery = Unknown
 			}
 			all[Place{u.Name, e.Address}] = e
 		}

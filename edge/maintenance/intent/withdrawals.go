@@ -15,19 +15,23 @@ func (b *Book) withdrawals() (places []Place) {
 	return places
 }
 
-// followWithdrawals notes new withdrawals, and ends those whose endpoint is back or has no connections left.
+// followWithdrawals notes new withdrawals, and ends those whose endpoint is back or has no connections left. Settled is as in [Book.Follow].
 func (b *Book) followWithdrawals(settled bool) (err error) {
 	known := b.withdrawals()
 	for _, u := range b.View.Upstreams {
 		for _, e := range u.Endpoints {
-			if p := (Place{u.Name, e.Address}); e.Discovery == Withdrawn && e.Connections > 0 && !slices.Contains(known, p) {
+			p := Place{u.Name, e.Address}
+			clientsMustLeave := e.Discovery == Withdrawn && e.Connections > 0
+			if clientsMustLeave && !slices.Contains(known, p) {
 				err = errors.Join(err, b.writeNote(kindWithdrawal, p.Key(), struct{}{}))
 			}
 		}
 	}
 	for _, p := range known {
 		e, listed := b.endpoint(p)
-		if listed && e.offered() || settled && e.Connections == 0 {
+		offeredAgain := listed && e.offered()
+		allClientsLeft := settled && e.Connections == 0
+		if offeredAgain || allClientsLeft {
 			err = errors.Join(err, b.dropNote(kindWithdrawal, p.Key()))
 		}
 	}
@@ -36,13 +40,24 @@ func (b *Book) followWithdrawals(settled bool) (err error) {
 
 // offered reports whether a source offers the endpoint. A terminating pod is not offered, although it stays in the pool while it serves.
 func (e Endpoint) offered() bool {
-	return e.Discovery == Announced || !e.Absent && e.Discovery != Withdrawn
+	switch e.Discovery {
+	case Announced:
+		return true
+	case Withdrawn:
+		return false
+	}
+	return !e.Absent
 }
 
+// endpoint returns the endpoint of the view at a place.
 func (b *Book) endpoint(p Place) (Endpoint, bool) {
-	if u := b.View.Upstream(p.Upstream); u != nil {
-		if i := slices.IndexFunc(u.Endpoints, func(e Endpoint) bool { return e.Address == p.Address }); i >= 0 {
-			return u.Endpoints[i], true
+	u := b.View.Upstream(p.Upstream)
+	if u == nil {
+		return Endpoint{}, false
+	}
+	for _, e := range u.Endpoints {
+		if e.Address == p.Address {
+			return e, true
 		}
 	}
 	return Endpoint{}, false
