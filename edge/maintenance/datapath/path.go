@@ -68,14 +68,16 @@ type Path struct {
 
 // Configure replaces the configuration. The listeners get their settings with the next call of [Path.Apply], together with the shares that were set by hand.
 func (p *Path) Configure(c Config) {
-	pools, listeners := p.removedPools, p.removedListeners
+	pools := p.removedPools
+	listeners := p.removedListeners
 	for _, u := range p.config.Upstreams {
 		pools = append(pools, u.Pool)
 	}
 	for _, l := range p.config.Listeners {
 		listeners = append(listeners, l.Proxy)
 	}
-	p.config, p.shares = c, make(map[string][]route.Share)
+	p.config = c
+	p.shares = make(map[string][]route.Share)
 	p.sessionTests = make(map[intent.Place]*sessionTest)
 	p.SetRemoved(pools, listeners)
 }
@@ -115,53 +117,71 @@ func Connected(pool *balancer.Pool) []balancer.EndpointStatus {
 	return append(slices.DeleteFunc(pool.Status().Endpoints, func(e balancer.EndpointStatus) bool { return e.Connections == 0 }), pool.Absent()...)
 }
 
+// endpoints returns the endpoints of the pool, followed by those that have left it but are only unready or still have connections.
 func (u Upstream) endpoints() (all []intent.Endpoint) {
 	var down []string
 	if u.CloseOnDown {
 		down = u.Pool.Down()
 	}
-	add := func(e balancer.EndpointStatus, absent bool, a intent.Announcement) {
-		all = append(all, u.judged(e, intent.Endpoint{
-			Address: e.Address, Name: e.Name, Node: e.Node, Source: e.Source, Connections: int(e.Connections),
-			Absent: absent, Down: slices.Contains(down, e.Address), Failing: !absent && !e.Up && !e.Refusing, Discovery: a,
-		}))
+	describe := func(status balancer.EndpointStatus) intent.Endpoint {
+		return u.withDelivery(status, intent.Endpoint{
+			Address: status.Address, Name: status.Name, Node: status.Node, Source: status.Source,
+			Connections: int(status.Connections), Down: slices.Contains(down, status.Address),
+		})
 	}
-	for _, e := range u.Pool.Status().Endpoints {
-		add(e, false, intent.Unknown)
+	for _, status := range u.Pool.Status().Endpoints {
+		e := describe(status)
+		e.Failing = !status.Up && !status.Refusing
+		all = append(all, e)
 	}
-	for _, e := range u.Merger.Absent() {
-		a := u.announcement(e.Address)
-		if a == intent.Unknown && e.Source != "" { // It was unready before a reload or an upgrade, and gossip has yet to learn of it again.
-			a = intent.Announced
-		}
-		add(e, true, a)
+	for _, status := range u.Merger.Absent() {
+		announcement := u.announcementOfAbsent(status)
+		e := describe(status)
+		e.Absent = true
+		e.Discovery = announcement
+		all = append(all, e)
 	}
 	pods := u.Merger.Pods()
 	for i := range all {
 		if pod, listed := pods.At(all[i].Address); listed {
-			all[i].Pod, all[i].Discovery = pod.UID, u.announcement(pod.Address)
+			all[i].Pod = pod.UID
+			all[i].Discovery = u.announcement(pod.Address)
 		}
 	}
 	return all
 }
 
-// judged adds the verdicts of the delivery checks to an endpoint.
-func (u Upstream) judged(s balancer.EndpointStatus, e intent.Endpoint) intent.Endpoint {
+// announcementOfAbsent returns what discovery says of an endpoint that is not in the pool. An endpoint that has a source but is unknown counts as
+// announced: it was unready before a reload or an upgrade, and gossip has yet to learn of it again.
+func (u Upstream) announcementOfAbsent(status balancer.EndpointStatus) intent.Announcement {
+	announcement := u.announcement(status.Address)
+	if announcement == intent.Unknown && status.Source != "" {
+		return intent.Announced
+	}
+	return announcement
+}
+
+// withDelivery adds the results of the delivery checks to an endpoint. One check suffices to find it outside its cluster, or to evict its clients.
+func (u Upstream) withDelivery(s balancer.EndpointStatus, e intent.Endpoint) intent.Endpoint {
 	for _, check := range u.Delivery {
 		outside, evict := check.Result().Outside(s.Node, s.Address)
-		e.Outside, e.Down = e.Outside || outside, e.Down || evict
+		e.Outside = e.Outside || outside
+		e.Down = e.Down || evict
 	}
 	return e
 }
 
+// announcement returns what discovery says of an address. Kubernetes decides if it lists a pod there, and gossip otherwise.
 func (u Upstream) announcement(address string) intent.Announcement {
-	switch pod, listed := u.Merger.Pods().At(address); {
+	pod, listed := u.Merger.Pods().At(address)
+	switch {
 	case pod.Terminating:
 		return intent.Withdrawn
 	case listed:
 		return intent.Announced
 	}
-	switch withdrawn, known := u.Gossip.Withdrawn(address); {
+	withdrawn, known := u.Gossip.Withdrawn(address)
+	switch {
 	case !known:
 		return intent.Unknown
 	case withdrawn:
@@ -177,7 +197,8 @@ func isDown(upstreams []intent.Upstream, address string) bool {
 	})
 }
 
-// anyAnnouncement returns what discovery says of an endpoint of a removed upstream, which may now belong to any other.
+// anyAnnouncement returns what discovery says of an endpoint of a removed upstream, which may now belong to any other. The endpoint is announced if it
+// is for any upstream, even if it is withdrawn for another.
 func (p *Path) anyAnnouncement(address string) (found intent.Announcement) {
 	for _, u := range p.config.Upstreams {
 		switch a := u.announcement(address); a {
@@ -190,14 +211,18 @@ func (p *Path) anyAnnouncement(address string) (found intent.Announcement) {
 	return found
 }
 
+// shareRoutes returns the routes of a listener that have a share.
 func (l Listener) shareRoutes() (routes []intent.ShareRoute) {
 	if l.Settings.Routes == nil {
 		return nil
 	}
 	for i, c := range l.Settings.Routes.Choices {
-		if at, settable := l.Settable[c.Upstream]; c.Share != 0 {
-			routes = append(routes, intent.ShareRoute{Name: c.Name, Upstream: c.Upstream, InFile: c.Share.Thousandths(), Settable: settable && at == i})
+		if c.Share == 0 {
+			continue
 		}
+		settableIndex, found := l.Settable[c.Upstream]
+		settable := found && settableIndex == i
+		routes = append(routes, intent.ShareRoute{Name: c.Name, Upstream: c.Upstream, InFile: c.Share.Thousandths(), Settable: settable})
 	}
 	return routes
 }
@@ -211,24 +236,31 @@ func (p *Path) Apply(s *intent.State) (routes uint64) {
 		drain(pool, s.Drains)
 	}
 	for _, l := range p.removedListeners {
-		l.Retire(p.config.Listeners[s.RenamedListeners[l.Name()]].Proxy)
+		successor := p.config.Listeners[s.RenamedListeners[l.Name()]].Proxy // It is nil unless the listener was renamed.
+		l.Retire(successor)
 	}
 	for name, l := range p.config.Listeners {
-		shares := l.shares(name, s)
-		if before, configured := p.shares[name]; configured && slices.Equal(shares, before) {
-			continue
-		}
-		settings := *l.Settings
-		if shares != nil {
-			settings.Routes = settings.Routes.WithShares(shares)
-		}
-		l.Proxy.Configure(&settings)
-		p.shares[name] = shares
-		p.routes++
+		p.configureListener(name, l, l.shares(name, s))
 	}
 	return p.routes
 }
 
+// configureListener gives a listener its settings with these shares, unless it has them already. Nil means the shares of the file.
+func (p *Path) configureListener(name string, l Listener, shares []route.Share) {
+	before, configured := p.shares[name]
+	if configured && slices.Equal(shares, before) {
+		return
+	}
+	settings := *l.Settings
+	if shares != nil {
+		settings.Routes = settings.Routes.WithShares(shares)
+	}
+	l.Proxy.Configure(&settings)
+	p.shares[name] = shares
+	p.routes++
+}
+
+// drain tells a pool which of its endpoints are drained, including those that it gets later.
 func drain(pool *balancer.Pool, drains *intent.Drains) {
 	pool.SetDrains(func(address, name, node string) (string, bool) {
 		d, drained := drains.Of(intent.Subject{Place: intent.Place{Upstream: pool.Name(), Address: address}, Name: name, Node: node})
@@ -298,29 +330,34 @@ func (p *Path) Takes(upstream string) bool {
 // MovesLive reports whether an upstream is configured to move its clients live.
 func (p *Path) MovesLive(upstream string) bool { return p.config.Upstreams[upstream].MoveLive }
 
-// Offers reports whether an endpoint works and gets new clients. It also returns its name, or else its address.
+// Offers reports whether an endpoint works and gets new clients. It also returns its node, or else its name, or else its address.
 func (p *Path) Offers(place intent.Place) (name string, offered bool) {
-	if u, found := p.config.Upstreams[place.Upstream]; found {
-		for _, e := range u.Pool.Status().Endpoints {
-			if e.Address == place.Address {
-				return cmp.Or(e.Node, e.Name, e.Address), e.Up && !e.Draining
-			}
+	u, found := p.config.Upstreams[place.Upstream]
+	if !found {
+		return place.Address, false
+	}
+	for _, e := range u.Pool.Status().Endpoints {
+		if e.Address == place.Address {
+			return cmp.Or(e.Node, e.Name, e.Address), e.Up && !e.Draining
 		}
 	}
 	return place.Address, false
 }
 
-// Surplus returns by how many connections the endpoints of an upstream exceed their fair share.
-func (p *Path) Surplus(upstream string, threshold bool) (surplus map[string]int, waitsFor string) {
+// Surplus returns by how many connections the endpoints of an upstream exceed their fair share. With applyThreshold, the upstream's threshold is tolerated.
+// Automatic rebalancing gets no surplus until the endpoints have been stable for settleTime.
+func (p *Path) Surplus(upstream string, applyThreshold bool) (surplus map[string]int, waitsFor string) {
 	u, found := p.config.Upstreams[upstream]
 	if !found {
 		return nil, ""
 	}
-	if u.RebalanceRate > 0 && time.Since(u.Merger.Changed()) < settleTime {
+	automatic := u.RebalanceRate > 0
+	if automatic && time.Since(u.Merger.Changed()) < settleTime {
 		return nil, "the endpoints have changed within the last minute"
 	}
-	if !threshold {
-		u.Threshold = 0
+	threshold := 0
+	if applyThreshold {
+		threshold = u.Threshold
 	}
-	return u.Pool.Surplus(u.Threshold, u.RebalanceRate > 0)
+	return u.Pool.Surplus(threshold, automatic)
 }

@@ -16,9 +16,9 @@ const (
 
 // sessionTest finds out whether an endpoint keeps sessions at all.
 type sessionTest struct {
-	began time.Time
-	done  chan struct{}
-	none  bool // It is valid once done is closed.
+	began     time.Time
+	done      chan struct{}
+	keepsNone bool // The result. It is valid once done is closed.
 }
 
 // SharesSessions reports whether the endpoints of an upstream are to find each other's sessions. A removed upstream has the default.
@@ -33,21 +33,25 @@ func (p *Path) KeepsSessions(place intent.Place) (keeps, known bool) {
 	if keepsNone == nil {
 		return true, true
 	}
-	t := p.sessionTests[place]
-	if t == nil || time.Since(t.began) > sessionTestMemory {
-		t = &sessionTest{began: time.Now(), done: make(chan struct{})}
-		p.sessionTests[place] = t
-		go func() {
-			ctx, cancel := context.WithTimeout(context.Background(), sessionTestTimeout)
-			defer cancel()
-			t.none = keepsNone(ctx, place.Address)
-			close(t.done)
-		}()
+	test := p.sessionTests[place]
+	hasRecentTest := test != nil && time.Since(test.began) <= sessionTestMemory
+	if !hasRecentTest {
+		test = &sessionTest{began: time.Now(), done: make(chan struct{})}
+		p.sessionTests[place] = test
+		go test.run(keepsNone, place.Address)
 	}
 	select {
-	case <-t.done:
-		return !t.none, true
+	case <-test.done:
+		return !test.keepsNone, true
 	default:
 		return true, false
 	}
+}
+
+// run tests the endpoint at an address, and closes done.
+func (t *sessionTest) run(keepsNone func(ctx context.Context, address string) bool, address string) {
+	ctx, cancel := context.WithTimeout(context.Background(), sessionTestTimeout)
+	defer cancel()
+	t.keepsNone = keepsNone(ctx, address)
+	close(t.done)
 }
