@@ -83,30 +83,36 @@ func (l *arrivalLog) add(a served.Arrival) {
 	l.count++
 }
 
+// page returns the arrivals that follow those which another edge has read. It begins with the oldest one if the log has dropped some of them.
 func (l *arrivalLog) page(r arrivalsRequest, now time.Time) *arrivalsPage {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	first := min(max(r.After, l.count-uint64(len(l.entries))), l.count)
+	first := min(max(r.After, l.oldest()), l.count)
 	p := &arrivalsPage{Sent: r.Sent, Next: min(first+maxPage, l.count)}
 	p.More = p.Next < l.count
 	indexes := make(map[unique.Handle[outcome]]int)
 	for n := first; n < p.Next; n++ {
 		a := l.entries[n%maxArrivals]
 		age := max(now.Sub(time.Unix(0, a.at)), 0)
-		p.Entries = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(p.Entries, a.key), uint64(age.Microseconds()))
+		p.Entries = binary.BigEndian.AppendUint64(p.Entries, a.key)
+		p.Entries = binary.BigEndian.AppendUint64(p.Entries, uint64(age.Microseconds()))
 		if _, listed := indexes[a.outcome]; !listed {
-			indexes[a.outcome], p.Outcomes = len(p.Outcomes), append(p.Outcomes, a.outcome.Value())
+			indexes[a.outcome] = len(p.Outcomes)
+			p.Outcomes = append(p.Outcomes, a.outcome.Value())
 		}
 		p.Indexes = binary.AppendUvarint(p.Indexes, uint64(indexes[a.outcome]))
 	}
 	return p
 }
 
+// oldest returns the number of the oldest arrival that the log still has. l.mu is held.
+func (l *arrivalLog) oldest() uint64 { return l.count - uint64(len(l.entries)) }
+
 // missing returns the latest arrivals that have found no session, in their order.
 func (l *arrivalLog) missing() (found []served.Arrival) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for n := l.count - uint64(len(l.entries)); n < l.count; n++ {
+	for n := l.oldest(); n < l.count; n++ {
 		a := l.entries[n%maxArrivals]
 		if o := a.outcome.Value(); o.Session == served.Missing {
 			found = append(found, o.arrival(a.key, time.Unix(0, a.at)))
@@ -118,42 +124,72 @@ func (l *arrivalLog) missing() (found []served.Arrival) {
 // Arrived takes note of a client that an upstream has accepted or refused.
 func (c *Coordinator) Arrived(a served.Arrival, now time.Time) {
 	c.tracker.Arrived(a)
-	// A client without a session is looked for only if it had one before, which is too rare to let such clients fill the log all the time.
-	s := c.latest.Load()
-	if a.Endpoint != "" && (a.Persistent || a.HasID && s.draining) && now.Sub(a.At) < maxArrivalAge && (s.view.Member || s.process.Upgrading) {
+	if c.latest.Load().logsArrival(a, now) {
 		c.arrivals.add(a)
 	}
 }
 
-// logged reports whether a member keeps a log that can be read.
-func (p peer) logged() bool { return !p.Dead && (p.role == reporting || p.role == independent) }
-
-// hasRead reports whether this edge has read all arrivals at the other edges up to a time. c.mu is held.
-func (c *Coordinator) hasRead(until, now time.Time) bool {
-	return until.IsZero() || !slices.ContainsFunc(c.peers(now), func(p peer) bool { return p.logged() && c.exchange.cursors[p.Name].read.Before(until) })
+// logsArrival reports whether an arrival belongs in the log: the client was accepted lately, and another edge or the next process may look for it.
+func (s *snapshot) logsArrival(a served.Arrival, now time.Time) bool {
+	accepted := a.Endpoint != ""
+	hasReaders := s.view.Member || s.process.Upgrading
+	if !accepted || !hasReaders {
+		return false
+	}
+	// A client without a session is looked for only if it had one before, which is too rare to let such clients fill the log except during a drain.
+	mayHaveHadSession := a.HasID && s.draining
+	if !a.Persistent && !mayHaveHadSession {
+		return false
+	}
+	return now.Sub(a.At) < maxArrivalAge
 }
 
-// fetchArrivals asks the other edges for their logs while clients of this one are away, and a command waits or more clients are to be evicted. It
-// also asks after a client has returned, which may have been at another edge first. c.mu is held.
-func (c *Coordinator) fetchArrivals(s *snapshot, now time.Time) {
-	x := &c.exchange
-	if now.Sub(x.fetched) < queryInterval {
-		return
+// hasArrivalLog reports whether a member is alive, and is an edge of a version that logs its arrivals.
+func (p peer) hasArrivalLog() bool {
+	versionHasLog := p.role == reporting || p.role == independent
+	return !p.Dead && versionHasLog
+}
+
+// hasRead reports whether this edge has read all arrivals at the other edges up to a time. It is true for the zero time. c.mu is held.
+func (c *Coordinator) hasRead(until, now time.Time) bool {
+	if until.IsZero() {
+		return true
 	}
-	wanted := now.Sub(x.queried) <= waitMemory || slices.ContainsFunc(s.evictions, func(e evict.Status) bool { return e.Queued > 0 })
-	if !(wanted && c.tracker.Expects()) && !slices.ContainsFunc(c.tracker.Counts(), func(n evict.Count) bool { return !c.hasRead(n.Returned, now) }) {
-		return
-	}
-	x.fetched = now
-	peers := c.peers(now)
-	maps.DeleteFunc(x.cursors, func(name string, _ cursor) bool {
-		return !slices.ContainsFunc(peers, func(p peer) bool { return p.Name == name })
-	})
-	for _, p := range peers {
-		if p.logged() {
-			c.send(p.Name, message{Fetch: &arrivalsRequest{x.cursors[p.Name].next, now}})
+	for _, p := range c.peers(now) {
+		if p.hasArrivalLog() && c.exchange.cursors[p.Name].read.Before(until) {
+			return false
 		}
 	}
+	return true
+}
+
+// fetchArrivals asks the other edges for their logs if this edge needs them, but not more often than at queryInterval. c.mu is held.
+func (c *Coordinator) fetchArrivals(s *snapshot, now time.Time) {
+	justFetched := now.Sub(c.exchange.fetched) < queryInterval
+	if justFetched || !c.needsArrivals(s, now) {
+		return
+	}
+	c.exchange.fetched = now
+	peers := c.peers(now)
+	maps.DeleteFunc(c.exchange.cursors, func(name string, _ cursor) bool { return !containsPeer(peers, name) })
+	for _, p := range peers {
+		if p.hasArrivalLog() {
+			c.send(p.Name, message{Fetch: &arrivalsRequest{c.exchange.cursors[p.Name].next, now}})
+		}
+	}
+}
+
+// needsArrivals reports whether this edge has to read the logs of the others. It has to while some of its clients are away, if a command waits or more
+// clients are to be evicted. It also has to after a client has returned, because that client may have been at another edge first. c.mu is held.
+func (c *Coordinator) needsArrivals(s *snapshot, now time.Time) bool {
+	commandWaits := now.Sub(c.exchange.queried) <= waitMemory
+	moreToEvict := slices.ContainsFunc(s.evictions, func(e evict.Status) bool { return e.Queued > 0 })
+	returnsMatter := commandWaits || moreToEvict
+	if returnsMatter && c.tracker.Expects() {
+		return true
+	}
+	hasUncheckedReturn := func(count evict.Count) bool { return !c.hasRead(count.Returned, now) }
+	return slices.ContainsFunc(c.tracker.Counts(), hasUncheckedReturn)
 }
 
 // takeArrivals ends the absence of the clients that another edge has connected. c.mu is held.
@@ -168,11 +204,19 @@ func (c *Coordinator) takeArrivals(from string, p *arrivalsPage, now time.Time) 
 		// The page was made after the request was sent, so this is the earliest time at which the client can have arrived.
 		c.tracker.ArrivedElsewhere(o.arrival(binary.BigEndian.Uint64(entries), p.Sent.Add(-age)), now)
 	}
+	c.advanceCursor(from, p, now)
+}
+
+// advanceCursor notes how far this edge has read the log of another, and asks for the next page if there is one. A page that is late or repeated neither
+// moves the cursor back nor causes a request. c.mu is held.
+func (c *Coordinator) advanceCursor(from string, p *arrivalsPage, now time.Time) {
 	at := c.exchange.cursors[from]
-	if !p.More && p.Sent.After(at.read) {
+	isLastPage := !p.More
+	if isLastPage && p.Sent.After(at.read) {
 		at.read = p.Sent
 	}
-	if p.More && p.Next > at.next {
+	hasNewArrivals := p.Next > at.next
+	if !isLastPage && hasNewArrivals {
 		c.send(from, message{Fetch: &arrivalsRequest{p.Next, now}})
 	}
 	at.next = max(at.next, p.Next)

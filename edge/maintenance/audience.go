@@ -19,21 +19,20 @@ type audience struct {
 	uncounted, presumedAgents []string
 }
 
+// audienceOf sorts the other members into the edges that a command concerns, the edges that it does not reach, and the presumed agents.
 func (c *Coordinator) audienceOf(b *intent.Book, local bool) audience {
-	a := audience{uncounted: []string{}}
-	if members := c.o.Peers.Members(); len(members) > 0 {
-		a.self = members[0].Host
-	}
+	a := audience{self: c.ownHost(), uncounted: []string{}}
+	commandIsShared := b.View.Shared && !local
 	for _, p := range c.peers(b.Now) {
 		switch {
 		case p.role == presumedAgent:
 			if !p.Dead && !local {
 				a.presumedAgents = append(a.presumedAgents, p.Host)
 			}
-		case local || !b.View.Shared || p.Dead || p.role == independent:
-			a.uncounted = append(a.uncounted, p.Host)
-		default:
+		case commandIsShared && p.followsCommands():
 			a.edges = append(a.edges, p)
+		default:
+			a.uncounted = append(a.uncounted, p.Host)
 		}
 	}
 	return a
@@ -42,11 +41,13 @@ func (c *Coordinator) audienceOf(b *intent.Book, local bool) audience {
 // askAll sends a request to each of the members, which may repeat, and returns their responses in the same order. The state is [Silent] for
 // those that have not responded in time.
 func (c *Coordinator) askAll(ctx context.Context, members []string, request func(i int, id uint64) message) []forecastResponse {
-	open, responses := make(map[uint64]int), make(chan forecastResponse, len(members))
+	open := make(map[uint64]int) // The indexes of the requests without a response, by their ID.
+	responses := make(chan forecastResponse, len(members))
 	c.mu.Lock()
 	for i := range members {
 		id := c.o.Random.Uint64()
-		open[id], c.exchange.forecasts[id] = i, responses
+		open[id] = i
+		c.exchange.forecasts[id] = responses
 	}
 	c.mu.Unlock()
 	defer func() {
@@ -85,7 +86,9 @@ func (c *Coordinator) takeResponse(r forecastResponse) {
 
 // countState says whether this process has all connections of the edge, and so can count them. c.mu is held.
 func (c *Coordinator) countState() ReportState {
-	if process := c.o.Process(); !c.configured || c.frozen || process.Upgrading || process.Predecessor {
+	process := c.o.Process()
+	inCharge := c.configured && !c.frozen
+	if !inCharge || process.mayLackConnections() {
 		return Upgrading
 	}
 	return Complete

@@ -58,6 +58,7 @@ func (c *Coordinator) command(local bool, now time.Time, write func(*intent.Book
 	return o, nil
 }
 
+// apply is the part of a command that needs the lock. It fails once the next process has got the state.
 func (c *Coordinator) apply(local bool, now time.Time, write func(*intent.Book) error, after func(*snapshot)) (Outcome, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -77,6 +78,7 @@ func (c *Coordinator) apply(local bool, now time.Time, write func(*intent.Book) 
 	return o, nil
 }
 
+// scope returns the text of [Outcome].On for a command with or without --local.
 func scope(v *intent.View, local bool) string {
 	switch {
 	case v.Shared && !local:
@@ -117,7 +119,8 @@ func endpointsOf(states []intent.EndpointState) (endpoints []Endpoint) {
 // Drain stops new connections to an endpoint, a node or a host, and evicts its clients unless they are to stay.
 func (c *Coordinator) Drain(t intent.Target, how intent.How, now time.Time) (change Change, err error) {
 	o, err := c.command(how.Local, now, func(b *intent.Book) (err error) {
-		if t, change, err = find(b, t); err != nil {
+		t, change, err = find(b, t)
+		if err != nil {
 			return err
 		}
 		command, err := b.Drain(t, how)
@@ -131,10 +134,13 @@ func (c *Coordinator) Drain(t intent.Target, how intent.How, now time.Time) (cha
 // Enable ends the drain of an endpoint, a node or a host. Clients that have not been evicted yet stay.
 func (c *Coordinator) Enable(t intent.Target, local bool, now time.Time) (change Change, err error) {
 	o, err := c.command(local, now, func(b *intent.Book) (err error) {
-		if t, change, err = find(b, t); err != nil {
+		t, change, err = find(b, t)
+		if err != nil {
 			return err
 		}
-		change.Emptied, change.LeftOut = nil, nil
+		// These describe the effects of a drain.
+		change.Emptied = nil
+		change.LeftOut = nil
 		return b.Enable(t, local)
 	}, nil)
 	change.Outcome = o
@@ -144,7 +150,8 @@ func (c *Coordinator) Enable(t intent.Target, local bool, now time.Time) (change
 // Rebalance spreads the connections of an upstream evenly over its endpoints, once. It returns the time that this is to take.
 func (c *Coordinator) Rebalance(upstream string, how intent.How, now time.Time) (over time.Duration, o Outcome, err error) {
 	o, err = c.command(how.Local, now, func(b *intent.Book) error {
-		if over = b.View.Over; how.Over != nil {
+		over = b.View.Over
+		if how.Over != nil {
 			over = *how.Over
 		}
 		return b.Rebalance(upstream, over, how.Local)
@@ -160,8 +167,10 @@ func (c *Coordinator) SetShare(r intent.Route, size, inFile int, local bool, now
 		before = c.latest.Load().reroute(r.Listener).ID
 		return b.SetShare(r, size, inFile, local)
 	}, func(s *snapshot) {
-		if e := s.reroute(r.Listener); e.ID != before {
-			clients = e.Closed + e.Queued
+		eviction := s.reroute(r.Listener)
+		beganWithCommand := eviction.ID != before
+		if beganWithCommand {
+			clients = eviction.Closed + eviction.Queued
 		}
 	})
 	return clients, o, err
@@ -177,6 +186,7 @@ type Banning struct {
 
 // Ban keeps clients out for a time, and closes their connections. Unlike [Coordinator.Kick], it does not wait for other edges.
 func (c *Coordinator) Ban(f group.Filter, lasts time.Duration, local bool, now time.Time) (result Banning, err error) {
+	// One eviction serves all bans, so the result is its counts after the command minus those before it.
 	count := func(s *snapshot, sign int) {
 		for _, e := range s.evictions {
 			if e.ID == evict.BansGoal {
@@ -223,9 +233,13 @@ func encodeCommand(c intent.Command) string {
 	return base64.RawURLEncoding.EncodeToString(data)
 }
 
+// decodeCommand is the reverse of encodeCommand. Every command has a stamp, so a text without one is invalid.
 func decodeCommand(text string) (c intent.Command, err error) {
 	data, err := base64.RawURLEncoding.DecodeString(text)
-	if err != nil || json.Unmarshal(data, &c) != nil || c.Stamp == 0 {
+	if err == nil {
+		err = json.Unmarshal(data, &c)
+	}
+	if err != nil || c.Stamp == 0 {
 		return c, fmt.Errorf("%.80q does not identify a drain command: use the value of command from the response to the drain request", text)
 	}
 	return c, nil

@@ -18,7 +18,7 @@ import (
 
 const (
 	idleInterval    = time.Second            // Between two steps during a drain or an eviction.
-	busyInterval    = 250 * time.Millisecond // The same while connections are being closed.
+	busyInterval    = 250 * time.Millisecond // Between two steps while connections are being closed.
 	closeInterval   = 10 * time.Millisecond  // Between two batches of closes.
 	prolongInterval = 10 * time.Minute
 )
@@ -43,6 +43,9 @@ type Process struct {
 	// Shortage says what keeps the process from accepting connections. It is empty if there is nothing.
 	Shortage string
 }
+
+// mayLackConnections reports whether another process of the edge may have some of its connections.
+func (p Process) mayLackConnections() bool { return p.Upgrading || p.Predecessor }
 
 // Options do not change while the process runs.
 type Options struct {
@@ -73,9 +76,9 @@ type Coordinator struct {
 	configured bool
 	frozen     bool           // The next process has got the state.
 	stopOver   *time.Duration // Set when the process ends. Its clients leave over this time.
-	stopping   bool
-	prolonged  time.Time
-	complaint  string // The latest error of the store, which is logged once.
+	stopping   bool           // The process is about to end.
+	prolonged  time.Time      // When the records were last prolonged.
+	complaint  string         // The latest error of the store, which is logged once.
 }
 
 // snapshot is the result of a step. Readers use it without the lock, because a step may visit a million connections.
@@ -141,24 +144,32 @@ func (c *Coordinator) Run(ctx context.Context) {
 		case <-timer.C:
 		}
 		c.mu.Lock()
-		if now := time.Now(); due || now.Sub(stepped) >= busyInterval {
+		now := time.Now()
+		if due || now.Sub(stepped) >= busyInterval {
 			c.step(now)
 			stepped = now
 		} else {
 			c.reconciler.Advance(now)
 		}
-		switch s := c.latest.Load(); {
-		case c.reconciler.Busy():
-			timer.Reset(closeInterval)
-		case s.process.Upgrading || slices.ContainsFunc(s.evictions, func(e evict.Status) bool { return e.Connections > 0 }):
-			timer.Reset(busyInterval)
-		case s.draining || len(s.evictions) > 0:
-			timer.Reset(idleInterval)
-		default:
-			timer.Reset(beat.Until(beat.Calm))
-		}
+		timer.Reset(c.nextInterval())
 		c.mu.Unlock()
 	}
+}
+
+// nextInterval returns how long Run waits unless it is woken. The more there is to do, the shorter the wait is. c.mu is held.
+func (c *Coordinator) nextInterval() time.Duration {
+	if c.reconciler.Busy() {
+		return closeInterval
+	}
+	s := c.latest.Load()
+	clientsLeft := slices.ContainsFunc(s.evictions, func(e evict.Status) bool { return e.Connections > 0 })
+	if s.process.Upgrading || clientsLeft {
+		return busyInterval
+	}
+	if s.draining || len(s.evictions) > 0 {
+		return idleInterval
+	}
+	return beat.Until(beat.Calm)
 }
 
 // BeginStop ends the evictions whose clients could not come back, because the process is about to end.
@@ -173,7 +184,8 @@ func (c *Coordinator) BeginStop(now time.Time) {
 func (c *Coordinator) CloseClients(over time.Duration, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.stopping, c.stopOver = true, &over
+	c.stopping = true
+	c.stopOver = &over
 	c.step(now)
 	c.Wake()
 }
@@ -187,43 +199,31 @@ func (c *Coordinator) book(now time.Time) *intent.Book {
 	return &intent.Book{Store: c.o.Store, View: c.o.Path.View(), Now: now}
 }
 
-// step needs c.mu.
+// step computes the desired state, puts it in force for new connections, and then reconciles the existing ones. c.mu is held.
 func (c *Coordinator) step(now time.Time) {
 	if !c.configured {
 		return
 	}
-	before, process := c.latest.Load(), c.o.Process()
+	before := c.latest.Load()
+	process := c.o.Process()
 	process.Upgrading = process.Upgrading || c.frozen
 	b := c.book(now)
-	c.complain(b.Follow(!process.Upgrading))
-	if now.Sub(c.prolonged) >= prolongInterval {
-		b.Prolong()
-		c.prolonged = now
-	}
+	c.maintainRecords(b, process)
 	next := &snapshot{view: b.View, state: b.Desired(), finished: before.finished, evictions: before.evictions, live: before.live, process: process}
-	// A client in a live move may have no connection to its old endpoint any more, but its session is still there.
-	inFlight := c.reconciler.InFlight()
-	for i, e := range next.state.Endpoints {
-		next.state.Endpoints[i].Connections = max(e.Connections, inFlight[e.Place])
-		next.draining = next.draining || e.Drain != nil
-	}
+	next.draining = slices.ContainsFunc(next.state.Endpoints, func(e intent.EndpointState) bool { return e.Drain != nil })
+	c.countMovesInFlight(&next.state)
+
 	// New connections come first, so that no evicted client returns to where it was.
 	routes := c.o.Path.Apply(&next.state)
 	published := *next
 	c.latest.Store(&published)
 
 	c.tracker.Watch(c.watched(&next.state, process), now)
-	goals := evict.Goals(&next.state, b.View.Over)
-	if version := c.o.Path.CRLVersion(); version != 0 {
-		goals = append(goals, evict.Revocations(version))
-	}
-	if c.stopping {
-		goals = evict.Stopping(goals, c.stopOver)
-	}
-	c.reconciler.Reconcile(goals, evict.Conditions{
+	c.reconciler.Reconcile(c.goals(next), evict.Conditions{
 		Upgrading: process.Upgrading, Shortage: process.Shortage, Emptied: next.state.Emptied, Endpoints: next.state.Endpoints, Routes: routes,
 	}, now)
-	next.evictions, next.live = c.reconciler.Evictions(), c.liveMoves(&next.view)
+	next.evictions = c.reconciler.Evictions()
+	next.live = c.liveMoves(&next.view)
 	c.finishEvictions(b, next)
 	c.latest.Store(next)
 	if !process.Upgrading {
@@ -234,10 +234,42 @@ func (c *Coordinator) step(now time.Time) {
 	c.fetchArrivals(next, now)
 }
 
-// watched returns the endpoints whose sessions are counted. One that is drained stays among them after its last connection has ended.
+// maintainRecords notes what has happened since the last step, and prolongs the records when that is due. c.mu is held.
+func (c *Coordinator) maintainRecords(b *intent.Book, process Process) {
+	c.complain(b.Follow(!process.Upgrading))
+	if b.Now.Sub(c.prolonged) >= prolongInterval {
+		b.Prolong()
+		c.prolonged = b.Now
+	}
+}
+
+// countMovesInFlight raises the connections of each endpoint to the number of live moves that are leaving it. A client in a live move may have no
+// connection to its old endpoint any more, but its session is still there. c.mu is held.
+func (c *Coordinator) countMovesInFlight(s *intent.State) {
+	inFlight := c.reconciler.InFlight()
+	for i, e := range s.Endpoints {
+		s.Endpoints[i].Connections = max(e.Connections, inFlight[e.Place])
+	}
+}
+
+// goals returns which connections have to leave: because of the intents, of a revoked certificate, or of the end of the process. c.mu is held.
+func (c *Coordinator) goals(s *snapshot) []evict.Goal {
+	goals := evict.Goals(&s.state, s.view.Over)
+	if version := c.o.Path.CRLVersion(); version != 0 {
+		goals = append(goals, evict.Revocations(version))
+	}
+	if c.stopping {
+		goals = evict.Stopping(goals, c.stopOver)
+	}
+	return goals
+}
+
+// watched returns the endpoints whose sessions are counted: those whose clients have to leave. An endpoint stays among them after its last connection
+// has ended if it is drained, or while an upgrade may still bring connections.
 func (c *Coordinator) watched(s *intent.State, p Process) (places []evict.Watched) {
 	for _, e := range s.Endpoints {
-		if e.Drain != nil || e.Withdrawn || e.Down {
+		clientsMustLeave := e.Drain != nil || e.Withdrawn || e.Down
+		if clientsMustLeave {
 			places = append(places, evict.Watched{Place: e.Place, Name: e.Name, Node: e.Node})
 		}
 	}
@@ -249,27 +281,34 @@ func (c *Coordinator) watched(s *intent.State, p Process) (places []evict.Watche
 	return places
 }
 
-// finishEvictions records the end of the evictions that have one.
+// finishEvictions records the end of each rebalance and reroute that is done. No other kind of eviction is ever done.
 func (c *Coordinator) finishEvictions(b *intent.Book, s *snapshot) {
 	for _, e := range s.evictions {
-		switch {
-		case !e.Done:
-		case e.Rebalance != nil:
-			c.complain(b.FinishRebalance(*e.Rebalance))
-		default:
-			c.complain(b.FinishReroute(e.Reroute.Listener))
-			finished := make(map[string]evict.Status)
-			for _, l := range s.view.Listeners {
-				if earlier, found := s.finished[l.Name]; found {
-					finished[l.Name] = earlier
-				}
-			}
-			finished[e.Reroute.Listener] = e
-			s.finished = finished
+		if !e.Done {
+			continue
 		}
+		if e.Rebalance != nil {
+			c.complain(b.FinishRebalance(*e.Rebalance))
+			continue
+		}
+		c.complain(b.FinishReroute(e.Reroute.Listener))
+		s.keepFinished(e)
 	}
 }
 
+// keepFinished keeps a finished reroute for the status, and forgets those of removed listeners. It makes a new map, because earlier snapshots share the old one.
+func (s *snapshot) keepFinished(e evict.Status) {
+	finished := make(map[string]evict.Status)
+	for _, l := range s.view.Listeners {
+		if earlier, found := s.finished[l.Name]; found {
+			finished[l.Name] = earlier
+		}
+	}
+	finished[e.Reroute.Listener] = e
+	s.finished = finished
+}
+
+// complain logs an error of the store, unless it is the same as the previous one.
 func (c *Coordinator) complain(err error) {
 	if err != nil && err.Error() != c.complaint {
 		c.complaint = err.Error()

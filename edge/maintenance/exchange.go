@@ -3,7 +3,6 @@ package maintenance
 import (
 	"encoding/json"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
@@ -70,6 +69,21 @@ func newExchange() exchange {
 	}
 }
 
+// waitFor returns the wait of a command, which it adds if necessary. It returns nil if too many commands wait. It first forgets the commands that have
+// not asked for waitMemory.
+func (x *exchange) waitFor(command intent.Command, now time.Time) *waiting {
+	maps.DeleteFunc(x.waits, func(_ intent.Command, w *waiting) bool { return now.Sub(w.sent) > waitMemory })
+	if w := x.waits[command]; w != nil {
+		return w
+	}
+	if len(x.waits) >= maxWaits {
+		return nil
+	}
+	w := &waiting{responses: make(map[string]queryResponse)}
+	x.waits[command] = w
+	return w
+}
+
 // Receive handles a message of another member.
 func (c *Coordinator) Receive(from string, data []byte, now time.Time) {
 	var m message
@@ -77,37 +91,57 @@ func (c *Coordinator) Receive(from string, data []byte, now time.Time) {
 		c.o.Log.Warn("ignoring an invalid message from another edge", "member", from, "error", err)
 		return
 	}
-	if m.Fetch != nil {
+	switch {
+	case m.Fetch != nil:
 		c.send(from, message{Arrivals: c.arrivals.page(*m.Fetch, now)})
-		return
-	}
-	if m.Count != nil {
+	case m.Count != nil:
 		c.send(from, message{Forecast: &forecastResponse{ID: m.Count.ID, EdgeForecast: c.countClients(m.Count.Target, now)}})
-		return
-	}
-	if m.Kick != nil {
+	case m.Kick != nil:
 		c.send(from, message{Forecast: c.serveKick(m.Kick, now)})
-		return
+	default:
+		c.receiveWithLock(from, m, now)
 	}
+}
+
+// receiveWithLock takes c.mu, and handles the messages that need it throughout. It ignores them until the coordinator is configured.
+func (c *Coordinator) receiveWithLock(from string, m message, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if !c.configured {
+		return
+	}
 	switch {
-	case !c.configured:
 	case m.Query != nil:
-		for _, r := range m.Query.Records {
-			if !r.Local && (r.Kind == intent.KindDrain || r.Kind == intent.KindHostDrain) {
-				c.o.Store.Merge(r, now)
-			}
-		}
-		c.send(from, message{Report: &queryResponse{m.Query.Command, m.Query.Sent, c.report(m.Query.Command, now)}})
+		c.serveQuery(from, m.Query, now)
 	case m.Report != nil:
-		if w := c.exchange.waits[m.Report.Command]; w != nil && !m.Report.Sent.Before(w.responses[from].Sent) {
-			w.responses[from] = *m.Report
-		}
+		c.takeReport(from, m.Report)
 	case m.Arrivals != nil:
 		c.takeArrivals(from, m.Arrivals, now)
 	case m.Forecast != nil:
 		c.takeResponse(*m.Forecast)
+	}
+}
+
+// serveQuery stores the shared drains that come with a query, and responds with the report of this edge. c.mu is held.
+func (c *Coordinator) serveQuery(from string, q *query, now time.Time) {
+	for _, r := range q.Records {
+		isDrain := r.Kind == intent.KindDrain || r.Kind == intent.KindHostDrain
+		if isDrain && !r.Local {
+			c.o.Store.Merge(r, now)
+		}
+	}
+	c.send(from, message{Report: &queryResponse{q.Command, q.Sent, c.report(q.Command, now)}})
+}
+
+// takeReport keeps the report of another edge for the command that waits for it, unless that edge has responded to a later query. c.mu is held.
+func (c *Coordinator) takeReport(from string, r *queryResponse) {
+	w := c.exchange.waits[r.Command]
+	if w == nil {
+		return
+	}
+	outdated := r.Sent.Before(w.responses[from].Sent)
+	if !outdated {
+		w.responses[from] = *r
 	}
 }
 
@@ -118,23 +152,15 @@ func (c *Coordinator) send(member string, m message) {
 
 // ask sends a query about a command to the other edges, unless one has just been sent. It returns their latest responses. c.mu is held.
 func (c *Coordinator) ask(command intent.Command, peers []peer, now time.Time) map[string]queryResponse {
-	waits := c.exchange.waits
-	maps.DeleteFunc(waits, func(_ intent.Command, w *waiting) bool { return now.Sub(w.sent) > waitMemory })
-	w := waits[command]
+	w := c.exchange.waitFor(command, now)
 	if w == nil {
-		if len(waits) >= maxWaits {
-			return nil
-		}
-		w = &waiting{responses: make(map[string]queryResponse)}
-		waits[command] = w
+		return nil
 	}
 	if now.Sub(w.sent) < queryInterval {
 		return w.responses
 	}
 	w.sent = now
-	maps.DeleteFunc(w.responses, func(name string, _ queryResponse) bool {
-		return !slices.ContainsFunc(peers, func(p peer) bool { return p.Name == name })
-	})
+	maps.DeleteFunc(w.responses, func(name string, _ queryResponse) bool { return !containsPeer(peers, name) })
 	for _, p := range peers {
 		if p.role != reporting || p.Dead {
 			continue

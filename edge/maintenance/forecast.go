@@ -109,7 +109,8 @@ func (c *Coordinator) Forecast(ctx context.Context, t intent.Target, local bool,
 	}
 	f.Edges = append(f.Edges, c.askForecasts(ctx, t, asked)...)
 	for _, e := range f.Edges {
-		if f.addAll(e.Live, e.Reasons); e.Gains != nil {
+		f.addAll(e.Live, e.Reasons)
+		if e.Gains != nil {
 			f.Gains = f.Gains.plus(*e.Gains)
 		} else if e.Reconnect > 0 {
 			f.GainsUnknown = append(f.GainsUnknown, e.Edge)
@@ -127,20 +128,27 @@ func (c *Coordinator) askForecasts(ctx context.Context, t intent.Target, peers [
 	for i, p := range peers {
 		parts[i] = EdgeForecast{Edge: p.Host, State: Complete}
 		for _, target := range targetsFor(p, &c.latest.Load().state, t) {
-			members, targets, owners = append(members, p.Name), append(targets, target), append(owners, i)
+			members = append(members, p.Name)
+			targets = append(targets, target)
+			owners = append(owners, i)
 		}
 	}
-	for i, r := range c.askAll(ctx, members, func(i int, id uint64) message { return message{Count: &forecastRequest{id, targets[i]}} }) {
+	request := func(i int, id uint64) message { return message{Count: &forecastRequest{id, targets[i]}} }
+	for i, r := range c.askAll(ctx, members, request) {
 		parts[owners[i]].merge(r.EdgeForecast)
 	}
 	return parts
 }
 
-// merge adds the response about one of the targets.
+// merge adds the response about one of the targets. The edge is complete only if all its responses are, and silent if one of them is missing.
 func (e *EdgeForecast) merge(r EdgeForecast) {
 	e.addAll(r.Live, r.Reasons)
 	if r.Gains != nil {
-		e.Gains = new(cmp.Or(e.Gains, &Gains{}).plus(*r.Gains))
+		sum := *r.Gains
+		if e.Gains != nil {
+			sum = sum.plus(*e.Gains)
+		}
+		e.Gains = &sum
 	}
 	if r.State != Complete && e.State != Silent {
 		e.State = r.State
@@ -150,13 +158,52 @@ func (e *EdgeForecast) merge(r EdgeForecast) {
 // countClients returns the part of this edge. It visits the connections without the lock, so that no eviction has to wait.
 func (c *Coordinator) countClients(t intent.Target, now time.Time) EdgeForecast {
 	c.mu.Lock()
-	state, conns := c.book(now).Desired(), c.o.Path.Conns()
+	state := c.book(now).Desired()
+	conns := c.o.Path.Conns()
 	part := EdgeForecast{State: c.countState()}
-	type origin struct {
-		obstacle     string // That of all its clients, or "".
-		endsSessions bool
+	origins := c.originsOf(t, &state, now)
+	c.mu.Unlock()
+
+	var remedies [served.SessionExpiry + 1]int
+	for conn := range conns {
+		info := conn.Info()
+		from, concerned := origins[intent.Place{Upstream: info.Upstream, Address: info.Endpoint}]
+		if !concerned || info.State != served.Open {
+			continue
+		}
+		destination, _ := conn.Destination()
+		clientObstacle := evict.Obstacle(conn, &info, destination)
+		prospect := conn.Prospect()
+		takeoverEndsSession := prospect.Transient && from.endsSessions
+		if clientObstacle == "" && takeoverEndsSession {
+			clientObstacle = served.SessionEnded
+		}
+		part.add(cmp.Or(clientObstacle, from.obstacle), 1)
+
+		// A key of live_move helps a client only if nothing else would keep it from moving once its upstream has `move: live`.
+		staysInUpstream := destination == info.Upstream
+		if clientObstacle != "" && staysInUpstream && from.couldMoveLive() {
+			remedies[prospect.Remedy]++
+		}
 	}
-	origins, emptied := make(map[intent.Place]origin), state.EmptiedBy(t)
+	part.Gains = &Gains{remedies[served.Grace], remedies[served.Translate], remedies[served.SessionExpiry]}
+	return part
+}
+
+// origin is what an endpoint means for the live moves of the clients that leave it.
+type origin struct {
+	obstacle     string // What keeps all its clients from moving live, or "".
+	endsSessions bool   // Its node ends a session with expiry 0 at a takeover.
+}
+
+// couldMoveLive reports whether the clients of the endpoint can move live, or could if their upstream had `move: live`.
+func (o origin) couldMoveLive() bool { return o.obstacle == "" || o.obstacle == served.NotEnabled }
+
+// originsOf describes the endpoints of a target as they would be during its drain. Of several obstacles, the first in the switch is reported, and that
+// of the reconciler only if there is no other. c.mu is held.
+func (c *Coordinator) originsOf(t intent.Target, state *intent.State, now time.Time) map[intent.Place]origin {
+	origins := make(map[intent.Place]origin)
+	emptied := state.EmptiedBy(t)
 	for _, e := range state.Of(t) {
 		obstacle, endsSessions := c.reconciler.Origin(e.Place, now)
 		switch {
@@ -171,24 +218,5 @@ func (c *Coordinator) countClients(t intent.Target, now time.Time) EdgeForecast 
 		}
 		origins[e.Place] = origin{obstacle, endsSessions}
 	}
-	c.mu.Unlock()
-	var remedies [served.SessionExpiry + 1]int
-	for conn := range conns {
-		i := conn.Info()
-		from, concerned := origins[intent.Place{Upstream: i.Upstream, Address: i.Endpoint}]
-		if !concerned || i.State != served.Open {
-			continue
-		}
-		destination, _ := conn.Destination()
-		own, prospect := evict.Obstacle(conn, &i, destination), conn.Prospect()
-		if own == "" && prospect.Transient && from.endsSessions {
-			own = served.SessionEnded
-		}
-		part.add(cmp.Or(own, from.obstacle), 1)
-		if own != "" && destination == i.Upstream && (from.obstacle == "" || from.obstacle == served.NotEnabled) {
-			remedies[prospect.Remedy]++
-		}
-	}
-	part.Gains = &Gains{remedies[served.Grace], remedies[served.Translate], remedies[served.SessionExpiry]}
-	return part
+	return origins
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// handoverError is more than the time of a connection's accept changes when it passes to another process.
+// handoverError is an upper bound for how much a connection's recorded time of accept shifts when the connection passes to another process.
 const handoverError = 100 * time.Millisecond
 
 // Handover is the progress of the evictions, for the next process. The intents are part of the snapshot of the store.

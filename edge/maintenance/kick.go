@@ -74,8 +74,9 @@ func (c *Coordinator) Kick(ctx context.Context, f group.Filter, o KickOptions) (
 	if k.Ban == nil {
 		k.Unsaved = "" // A restart closes the connections anyway.
 	}
-	for i, r := range c.askAll(ctx, members, func(_ int, id uint64) message { return message{Kick: &kickRequest{ID: id, Record: &record}} }) {
-		if r.State != Complete {
+	request := func(_ int, id uint64) message { return message{Kick: &kickRequest{ID: id, Record: &record}} }
+	for i, r := range c.askAll(ctx, members, request) {
+		if r.State != Complete { // An edge is complete only if it has both counted its clients and applied the kick.
 			k.Edges[1+i].State = r.State
 		}
 	}
@@ -89,15 +90,19 @@ func (c *Coordinator) countGroup(ctx context.Context, f group.Filter, b *intent.
 	k.Edges[0].Matching, k.Edges[0].State = c.countMatching(f)
 	var tooOld []EdgeKick
 	for _, p := range a.edges {
-		if p.knowsGroups || p.role == undecided {
-			members, k.Edges = append(members, p.Name), append(k.Edges, EdgeKick{Edge: p.Host})
-		} else {
+		mayKnowGroups := p.knowsGroups || p.role == undecided
+		if !mayKnowGroups {
 			tooOld = append(tooOld, EdgeKick{Edge: p.Host, State: TooOld})
+			continue
 		}
+		members = append(members, p.Name)
+		k.Edges = append(k.Edges, EdgeKick{Edge: p.Host})
 	}
 	query := f.Query().Encode()
-	for i, r := range c.askAll(ctx, members, func(_ int, id uint64) message { return message{Kick: &kickRequest{ID: id, Filter: query}} }) {
-		k.Edges[1+i].State, k.Edges[1+i].Matching = r.State, r.Matching
+	request := func(_ int, id uint64) message { return message{Kick: &kickRequest{ID: id, Filter: query}} }
+	for i, r := range c.askAll(ctx, members, request) {
+		k.Edges[1+i].State = r.State
+		k.Edges[1+i].Matching = r.Matching
 	}
 	k.Edges = append(k.Edges, tooOld...)
 	for _, e := range k.Edges {
@@ -106,45 +111,52 @@ func (c *Coordinator) countGroup(ctx context.Context, f group.Filter, b *intent.
 	return k, members
 }
 
-// countMatching visits the connections without the lock, so that no eviction has to wait.
+// countMatching counts the connections of a group that are not closing yet. It visits them without the lock, so that no eviction has to wait.
 func (c *Coordinator) countMatching(f group.Filter) (n int, state ReportState) {
 	c.mu.Lock()
-	conns, state := c.o.Path.Conns(), c.countState()
+	conns := c.o.Path.Conns()
+	state = c.countState()
 	c.mu.Unlock()
 	for conn := range conns {
-		if traits := conn.Traits(); f.Matches(&traits) && conn.Info().State != served.Closing {
+		traits := conn.Traits()
+		if f.Matches(&traits) && conn.Info().State != served.Closing {
 			n++
 		}
 	}
 	return n, state
 }
 
-// serveKick responds to the request of another edge.
+// serveKick responds to the request of another edge. A filter that this version cannot parse comes from a later one, so this edge is too old for it.
 func (c *Coordinator) serveKick(r *kickRequest, now time.Time) *forecastResponse {
 	response := &forecastResponse{ID: r.ID}
 	if r.Record != nil {
 		response.State = c.applyKick(*r.Record, now)
 		return response
 	}
-	q, malformed := url.ParseQuery(r.Filter)
-	if f, unknown := group.ParseStrictly(q); malformed != nil || unknown != nil {
+	query, malformed := url.ParseQuery(r.Filter)
+	f, unknown := group.ParseStrictly(query)
+	if malformed != nil || unknown != nil {
 		response.State = TooOld
-	} else {
-		response.Matching, response.State = c.countMatching(f)
+		return response
 	}
+	response.Matching, response.State = c.countMatching(f)
 	return response
 }
 
-// applyKick puts the record of another edge in force without waiting for gossip.
+// applyKick puts the shared kick or ban of another edge in force without waiting for gossip. The state is [TooOld] for any other record, and [Unaware]
+// if the record does not apply here afterwards.
 func (c *Coordinator) applyKick(r records.Record, now time.Time) ReportState {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if r.Local || r.Kind != intent.KindKick && r.Kind != intent.KindBan && r.Kind != intent.KindGroupBan {
+	isKickOrBan := r.Kind == intent.KindKick || r.Kind == intent.KindBan || r.Kind == intent.KindGroupBan
+	if r.Local || !isKickOrBan {
 		return TooOld
 	}
 	c.o.Store.Merge(r, now)
 	c.step(now)
-	if stored, found := c.o.Store.Get(r.Kind, r.Key, false, now); !found || !stored.Applies(now) || !c.latest.Load().view.Shared {
+	stored, found := c.o.Store.Get(r.Kind, r.Key, false, now)
+	inForce := found && stored.Applies(now)
+	if !inForce || !c.latest.Load().view.Shared {
 		return Unaware
 	}
 	return c.countState()

@@ -30,12 +30,14 @@ type LiveMoves struct {
 func (c *Coordinator) liveMoves(v *intent.View) (all []LiveMoves) {
 	totals := c.reconciler.LiveTotals()
 	for _, u := range v.Upstreams {
-		if s := totals[u.Name]; c.o.Path.MovesLive(u.Name) {
-			all = append(all, LiveMoves{
-				Upstream: u.Name, Moved: s.Moved, Fallbacks: s.Fallbacks, stats: s,
-				PauseP50: s.PauseWithin(50).Seconds(), PauseP99: s.PauseWithin(99).Seconds(), PauseMax: s.PauseMax.Seconds(),
-			})
+		if !c.o.Path.MovesLive(u.Name) {
+			continue
 		}
+		stats := totals[u.Name]
+		all = append(all, LiveMoves{
+			Upstream: u.Name, Moved: stats.Moved, Fallbacks: stats.Fallbacks, stats: stats,
+			PauseP50: stats.PauseWithin(50).Seconds(), PauseP99: stats.PauseWithin(99).Seconds(), PauseMax: stats.PauseMax.Seconds(),
+		})
 	}
 	return all
 }
@@ -50,10 +52,14 @@ func (c *Coordinator) logLive(next *snapshot) {
 		return
 	}
 	for _, e := range c.reconciler.Ended() {
-		if s, d := e.Results, describe(e); s.Moved > 0 || len(s.Fallbacks) > 0 {
-			c.o.Log.Info("live move of clients ended", "reason", d.Reason, "upstream", d.Upstream, "endpoint", balancer.LogName(d.Endpoint),
-				"moved_live", s.Moved, "fallbacks", listCounts(s.Fallbacks), "longest_pause", s.PauseMax.Round(time.Millisecond/10).String())
+		results := e.Results
+		triedLiveMoves := results.Moved > 0 || len(results.Fallbacks) > 0
+		if !triedLiveMoves {
+			continue
 		}
+		eviction := describe(e)
+		c.o.Log.Info("live move of clients ended", "reason", eviction.Reason, "upstream", eviction.Upstream, "endpoint", balancer.LogName(eviction.Endpoint),
+			"moved_live", results.Moved, "fallbacks", listCounts(results.Fallbacks), "longest_pause", results.PauseMax.Round(time.Millisecond/10).String())
 	}
 }
 

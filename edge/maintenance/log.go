@@ -15,20 +15,23 @@ import (
 
 // logChanges logs the differences between two steps.
 func (c *Coordinator) logChanges(before, next *snapshot) {
-	if inherited := before.state.Drains == nil && next.process.Upgrading; !inherited { // The events of the previous process have those.
+	isFirstStep := before.state.Drains == nil
+	inherited := isFirstStep && next.process.Upgrading
+	if !inherited { // The previous process has logged the drains and bans that it hands over.
 		c.logDrains(&before.state, &next.state)
 		c.logBans(&before.state.Bans, &next.state.Bans)
 	}
 	for _, e := range next.evictions {
-		var was evict.Status
-		if i := slices.IndexFunc(before.evictions, func(earlier evict.Status) bool { return earlier.ID == e.ID }); i >= 0 {
-			was = before.evictions[i]
+		was := before.eviction(e.ID)
+		c.logProgress(was, e, next.process.Upgrading)
+		if !next.process.Upgrading {
+			c.logPause(was, e)
 		}
-		c.logEviction(was, e, next.process.Upgrading)
 	}
 	c.logLive(next)
 }
 
+// logDrains logs each endpoint that has been drained, drained again by another command, or enabled. A new pod at the same address is another endpoint.
 func (c *Coordinator) logDrains(before, next *intent.State) {
 	type endpoint struct {
 		intent.Place
@@ -44,22 +47,31 @@ func (c *Coordinator) logDrains(before, next *intent.State) {
 		}
 	}
 	for _, e := range next.Endpoints {
-		was, d := drained[endpoint{e.Place, e.Pod}], e.Drain
-		if was == nil && d == nil || was != nil && d != nil && was.Stamp == d.Stamp {
+		drain := e.Drain
+		if sameDrain(drained[endpoint{e.Place, e.Pod}], drain) {
 			continue
 		}
 		log := c.o.Log.With("upstream", e.Upstream, "endpoint", e.Address, "name", balancer.LogName(e.Name))
 		switch {
-		case d == nil:
+		case drain == nil:
 			log.Info("endpoint enabled by hand")
-		case d.Keep:
-			log.Info("endpoint drained by hand; its connections stay", "reason", d.Reason)
+		case drain.Keep:
+			log.Info("endpoint drained by hand; its connections stay", "reason", drain.Reason)
 		default:
-			log.Info("endpoint drained by hand", "reason", d.Reason, "connections", e.Connections, "over", d.Over.String())
+			log.Info("endpoint drained by hand", "reason", drain.Reason, "connections", e.Connections, "over", drain.Over.String())
 		}
 	}
 }
 
+// sameDrain reports whether two drains come from the same command, or are both nil.
+func sameDrain(a, b *intent.Drain) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return a.Stamp == b.Stamp
+}
+
+// logBans logs the bans that have begun or ended.
 func (c *Coordinator) logBans(before, next *intent.Bans) {
 	for f, b := range next.All() {
 		if _, known := before.Of(f); !known {
@@ -75,9 +87,10 @@ func (c *Coordinator) logBans(before, next *intent.Bans) {
 
 // logOf returns a logger that has the parameters of a filter as fields.
 func (c *Coordinator) logOf(f group.Filter) *slog.Logger {
-	log, q := c.o.Log, f.Query()
-	for _, name := range slices.Sorted(maps.Keys(q)) {
-		log = log.With(name, q.Get(name))
+	log := c.o.Log
+	query := f.Query()
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		log = log.With(name, query.Get(name))
 	}
 	return log
 }
@@ -89,29 +102,51 @@ func subjectOf(ban group.Filter) string {
 	return "group of clients"
 }
 
-// logEviction logs the beginning, the pauses and the end of an eviction. Was is zero for a new one.
-func (c *Coordinator) logEviction(was, e evict.Status, upgrading bool) {
-	switch clients := e.Closed + e.Queued; {
-	case e.Rebalance != nil && e.Rebalance.Rate == 0 && was.ID == "":
+// logProgress logs the beginning of a manual rebalance, the connections that a revocation or a kick has closed, and the beginning and the end of a
+// reroute. Was is the eviction at the previous step, and zero for a new one.
+func (c *Coordinator) logProgress(was, e evict.Status, upgrading bool) {
+	isNew := was.ID == ""
+	countInherited := isNew && upgrading // The previous process has logged those connections.
+	closedMore := e.Closed > was.Closed && !countInherited
+	switch {
+	case isManualRebalance(e) && isNew:
 		c.o.Log.Info("rebalancing by hand", "upstream", e.Rebalance.Upstream, "over", e.Over.String())
-	case e.Reason == reason.Revoked && e.Closed > was.Closed && (was.ID != "" || !upgrading): // A new process inherits the count.
+	case e.Reason == reason.Revoked && closedMore:
 		c.o.Log.Info("connections with revoked certificates closed", "connections", e.Closed-was.Closed)
-	case e.Kick != nil && e.Closed > was.Closed && (was.ID != "" || !upgrading):
+	case e.Kick != nil && closedMore:
 		c.logOf(e.Kick.Filter).Info("group of clients disconnected by hand", "connections", e.Closed-was.Closed)
-	case e.Reroute != nil && clients > 0:
-		if was.Closed+was.Queued == 0 {
-			c.o.Log.Info("shares changed: clients move to another upstream", "listener", e.Reroute.Listener, "clients", clients, "over", e.Over.String())
-		}
-		if e.Done && !was.Done {
-			c.o.Log.Info("clients moved to another upstream", "listener", e.Reroute.Listener, "clients", e.Closed)
-		}
+	case e.Reroute != nil:
+		c.logReroute(was, e)
 	}
-	if upgrading || e.Queued == 0 || (e.Paused == "") == (was.Paused == "") {
+}
+
+// logReroute logs when a reroute first has clients to evict, and when it has evicted them all.
+func (c *Coordinator) logReroute(was, e evict.Status) {
+	clients := e.Closed + e.Queued
+	if clients <= 0 {
 		return
 	}
-	d := describe(e)
-	log := c.o.Log.With("reason", d.Reason, "listener", balancer.LogName(d.Listener), "upstream", balancer.LogName(d.Upstream), "endpoint", balancer.LogName(d.Endpoint), "left", d.Left)
-	if e.Paused != "" {
+	justBegun := was.Closed+was.Queued == 0
+	if justBegun {
+		c.o.Log.Info("shares changed: clients move to another upstream", "listener", e.Reroute.Listener, "clients", clients, "over", e.Over.String())
+	}
+	justFinished := e.Done && !was.Done
+	if justFinished {
+		c.o.Log.Info("clients moved to another upstream", "listener", e.Reroute.Listener, "clients", e.Closed)
+	}
+}
+
+// logPause logs that an eviction with clients left has paused or continues. It does not log a change from one reason for a pause to another.
+func (c *Coordinator) logPause(was, e evict.Status) {
+	paused := e.Paused != ""
+	wasPaused := was.Paused != ""
+	if e.Queued == 0 || paused == wasPaused {
+		return
+	}
+	eviction := describe(e)
+	log := c.o.Log.With("reason", eviction.Reason, "listener", balancer.LogName(eviction.Listener), "upstream", balancer.LogName(eviction.Upstream),
+		"endpoint", balancer.LogName(eviction.Endpoint), "left", eviction.Left)
+	if paused {
 		log.Warn("move of clients paused", "why", e.Paused)
 	} else {
 		log.Info("move of clients continues")

@@ -29,9 +29,10 @@ func (c *Coordinator) Describe(out chan<- *prometheus.Desc) {
 	out <- pauseDesc
 }
 
-// Collect implements [prometheus.Collector]. Listeners without routes have no series.
+// Collect implements [prometheus.Collector]. A listener without routes has series only while clients of its former shares are still to be evicted.
 func (c *Coordinator) Collect(out chan<- prometheus.Metric) {
-	s, paused := c.latest.Load(), 0
+	s := c.latest.Load()
+	paused := 0
 	for _, e := range s.evictions {
 		if e.Paused != "" && e.Queued > 0 {
 			paused++
@@ -65,7 +66,8 @@ func collectLive(out chan<- prometheus.Metric, upstream string, s evict.LiveStat
 	for why, n := range s.Fallbacks {
 		out <- prometheus.MustNewConstMetric(fallbackDesc, prometheus.CounterValue, float64(n), upstream, why)
 	}
-	buckets, within := make(map[float64]uint64), 0
+	buckets := make(map[float64]uint64)
+	within := 0
 	for i, bound := range evict.PauseBounds() {
 		within += s.Pauses[i]
 		buckets[bound.Seconds()] = uint64(within)

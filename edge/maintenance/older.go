@@ -28,10 +28,7 @@ func (c *Coordinator) reports(command intent.Command, peers []peer, now time.Tim
 	for t, peers := range asked {
 		responses := c.ask(intent.Command{Target: t, Stamp: command.Stamp}, peers, now)
 		for _, p := range peers {
-			part := Report{State: Silent}
-			if r, found := responses[p.Name]; found && now.Sub(r.Sent) <= reportLifetime {
-				part = r.Report
-			}
+			part := recentReport(responses, p.Name, now)
 			if sum, found := reports[p.Name]; found {
 				part = sum.plus(part)
 			}
@@ -41,7 +38,16 @@ func (c *Coordinator) reports(command intent.Command, peers []peer, now time.Tim
 	return reports
 }
 
-// plus joins two reports of an edge that knows no nodes. The result is complete only if both are.
+// recentReport returns the report of a member. The member is silent if it has not responded to a query that was sent within reportLifetime.
+func recentReport(responses map[string]queryResponse, member string, now time.Time) Report {
+	r, found := responses[member]
+	if !found || now.Sub(r.Sent) > reportLifetime {
+		return Report{State: Silent}
+	}
+	return r.Report
+}
+
+// plus joins two reports of an edge that knows no nodes. The result is complete only if both are, and it is enabled if either is.
 func (r Report) plus(other Report) Report {
 	sum := Report{
 		State: r.State, Connections: r.Connections + other.Connections, Away: r.Away + other.Away, Stranded: r.Stranded + other.Stranded,

@@ -26,10 +26,11 @@ const (
 )
 
 const (
+	// ownTTL is the lifetime of the records in which a member describes itself.
 	ownTTL = time.Hour
 	// leftInterval is the minimum time between two records of kind edge.
 	leftInterval = 2 * time.Second
-	// maxLeft is the number of endpoints that fit into one.
+	// maxLeft is the number of endpoints that fit into a record of kind edge.
 	maxLeft          = 28
 	followersTimeout = 2 * time.Second
 	// newMemberGrace is how long the role of a member may take to arrive after the member itself.
@@ -91,32 +92,70 @@ type peer struct {
 	knowsNodes, knowsGroups bool
 }
 
+// followsCommands reports whether a member is alive, and is not known to ignore the commands of other edges.
+func (p peer) followsCommands() bool { return !p.Dead && p.role != independent }
+
+func containsPeer(peers []peer, name string) bool {
+	return slices.ContainsFunc(peers, func(p peer) bool { return p.Name == name })
+}
+
+// ownHost returns the host of this edge. It is empty without gossip.
+func (c *Coordinator) ownHost() string {
+	if members := c.o.Peers.Members(); len(members) > 0 {
+		return members[0].Host
+	}
+	return ""
+}
+
 // peers returns the other members that are edges, or may be.
 func (c *Coordinator) peers(now time.Time) (peers []peer) {
 	members := c.o.Peers.Members()
-	for _, m := range members[min(1, len(members)):] {
-		p := peer{Member: m}
-		edge, isEdge := shared[edgeValue](c.o.Store, kindEdge, m.Name, now)
-		if p.left = edge.Left; isEdge && p.left == nil {
-			p.left = map[string]int{}
+	if len(members) == 0 {
+		return nil
+	}
+	for _, m := range members[1:] {
+		if p, mayBeEdge := c.peerOf(m, now); mayBeEdge {
+			peers = append(peers, p)
 		}
-		switch r, known := shared[roleValue](c.o.Store, kindRole, m.Name, now); {
-		case known && !r.Edge:
-			continue
-		case known && r.Shares:
-			p.role, p.knowsNodes, p.knowsGroups = reporting, r.Nodes, r.Groups
-		case known:
-			p.role = independent
-		case now.Sub(m.Since) < newMemberGrace:
-			p.role = undecided
-		case isEdge || !m.Announces: // Commit 85c2d3c does not say what it is, but a member that announces nothing is no agent.
-			p.role = released
-		default:
-			p.role = presumedAgent
-		}
-		peers = append(peers, p)
 	}
 	return peers
+}
+
+// peerOf describes a member by the records that it has published. MayBeEdge is false only if the member says that it is not an edge.
+func (c *Coordinator) peerOf(m Member, now time.Time) (p peer, mayBeEdge bool) {
+	p = peer{Member: m}
+	edge, hasEdgeRecord := shared[edgeValue](c.o.Store, kindEdge, m.Name, now)
+	p.left = edge.Left
+	if hasEdgeRecord && p.left == nil {
+		p.left = map[string]int{}
+	}
+	stated, hasRoleRecord := shared[roleValue](c.o.Store, kindRole, m.Name, now)
+	switch {
+	case !hasRoleRecord:
+		p.role = presumeRole(m, hasEdgeRecord, now)
+	case !stated.Edge:
+		return peer{}, false
+	case stated.Shares:
+		p.role = reporting
+		p.knowsNodes = stated.Nodes
+		p.knowsGroups = stated.Groups
+	default:
+		p.role = independent
+	}
+	return p, true
+}
+
+// presumeRole returns the role of a member that has not stated one, because it is new or of a released version.
+func presumeRole(m Member, hasEdgeRecord bool, now time.Time) role {
+	switch {
+	case now.Sub(m.Since) < newMemberGrace:
+		return undecided
+	case hasEdgeRecord:
+		return released
+	case !m.Announces: // Commit 85c2d3c does not say what it is, but a member that announces nothing is not an agent.
+		return released
+	}
+	return presumedAgent
 }
 
 // shared returns the value of a shared record, as far as this version understands it.
@@ -129,7 +168,7 @@ func shared[T any](s *records.Store, kind, key string, now time.Time) (value T, 
 	return value, true
 }
 
-// publish tells the other members what this one is and how far it has got. c.mu is held.
+// publish tells the other members what this one is. An edge that shares commands also tells them how far it has got. c.mu is held.
 func (c *Coordinator) publish(s *snapshot, now time.Time) {
 	if !s.view.Member || c.frozen {
 		return
@@ -138,32 +177,54 @@ func (c *Coordinator) publish(s *snapshot, now time.Time) {
 	if len(members) == 0 {
 		return
 	}
-	self, isEdge := members[0].Name, len(s.view.Upstreams) > 0
-	c.share(kindRole, self, roleValue{isEdge, s.view.Shared, true, true}, 0, now)
-	if !isEdge || !s.view.Shared || s.process.Upgrading { // During an upgrade, the other process has some of the connections.
+	self := members[0].Name
+	isEdge := len(s.view.Upstreams) > 0
+	c.publishRecord(kindRole, self, roleValue{Edge: isEdge, Shares: s.view.Shared, Nodes: true, Groups: true}, 0, now)
+	followsCommands := isEdge && s.view.Shared
+	if !followsCommands || s.process.Upgrading { // During an upgrade, the other process has some of the connections.
 		return
 	}
-	c.share(kindEdge, self, leftOf(&s.state), leftInterval, now)
+	c.publishRecord(kindEdge, self, leftOf(&s.state), leftInterval, now)
 	for _, l := range s.view.Listeners {
 		for _, r := range l.Routes {
-			key := intent.Route{Listener: l.Name, Upstream: r.Upstream}.Key()
-			if share, found := c.o.Store.Get(intent.KindShare, key, false, now); found && r.Settable && c.exchange.followed[key] != share.Stamp {
-				c.exchange.followed[key] = share.Stamp
-				value := evictingValue{Route: key, Stamp: share.Stamp}
-				if e := s.reroute(l.Name); e.Began.Equal(now) {
-					value.Clients = e.Closed + e.Queued
-				}
-				c.share(kindEvicting, self, value, 0, now)
+			if r.Settable {
+				c.publishFollowed(s, self, intent.Route{Listener: l.Name, Upstream: r.Upstream}, now)
 			}
 		}
 	}
 }
 
-// share writes a record of this member if its value has changed, but not more often than at an interval, or if it would expire soon.
-func (c *Coordinator) share(kind, self string, value any, interval time.Duration, now time.Time) {
+// publishFollowed tells the other edges, once for each command, that this edge has followed the shared share of a route and how many clients it evicts
+// for that reason. c.mu is held.
+func (c *Coordinator) publishFollowed(s *snapshot, self string, route intent.Route, now time.Time) {
+	key := route.Key()
+	share, found := c.o.Store.Get(intent.KindShare, key, false, now)
+	if !found {
+		return
+	}
+	alreadyPublished := c.exchange.followed[key] == share.Stamp
+	if alreadyPublished {
+		return
+	}
+	c.exchange.followed[key] = share.Stamp
+	value := evictingValue{Route: key, Stamp: share.Stamp}
+	eviction := s.reroute(route.Listener)
+	beganInThisStep := eviction.Began.Equal(now)
+	if beganInThisStep {
+		value.Clients = eviction.Closed + eviction.Queued
+	}
+	c.publishRecord(kindEvicting, self, value, 0, now)
+}
+
+// publishRecord writes a record of this member if its value has changed, or if a third of its lifetime has passed. It does not write more often than at
+// an interval.
+func (c *Coordinator) publishRecord(kind, self string, value any, interval time.Duration, now time.Time) {
 	data, _ := json.Marshal(value) // This cannot fail for these types.
 	if r, found := c.o.Store.Get(kind, self, false, now); found {
-		if age := ownTTL - r.Until.Sub(now); age < interval || age < ownTTL/3 && bytes.Equal(r.Value, data) {
+		age := ownTTL - r.Until.Sub(now)
+		tooSoon := age < interval
+		upToDate := age < ownTTL/3 && bytes.Equal(r.Value, data)
+		if tooSoon || upToDate {
 			return
 		}
 	}
@@ -213,6 +274,8 @@ func (c *Coordinator) AwaitFollowers(ctx context.Context, route intent.Route) (e
 	}
 }
 
+// followers returns how many edges have followed the latest shared share of a route, and how many clients they evict. All is false while an edge that
+// is expected to follow has not done so.
 func (c *Coordinator) followers(route intent.Route, now time.Time) (edges, clients int, all bool) {
 	share, found := c.o.Store.Get(intent.KindShare, route.Key(), false, now)
 	if !found || !c.latest.Load().view.Shared {
@@ -220,9 +283,14 @@ func (c *Coordinator) followers(route intent.Route, now time.Time) (edges, clien
 	}
 	all = true
 	for _, p := range c.peers(now) {
-		if m, _ := shared[evictingValue](c.o.Store, kindEvicting, p.Name, now); m.Route == route.Key() && m.Stamp == share.Stamp {
-			edges, clients = edges+1, clients+m.Clients
-		} else if !p.Dead && p.role != independent && p.role != presumedAgent {
+		published, _ := shared[evictingValue](c.o.Store, kindEvicting, p.Name, now)
+		hasFollowed := published.Route == route.Key() && published.Stamp == share.Stamp
+		expectedToFollow := p.followsCommands() && p.role != presumedAgent
+		switch {
+		case hasFollowed:
+			edges++
+			clients += published.Clients
+		case expectedToFollow:
 			all = false
 		}
 	}

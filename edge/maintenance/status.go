@@ -53,7 +53,8 @@ type Eviction struct {
 
 // Drains returns the drains that are in force here, and the evictions.
 func (c *Coordinator) Drains(now time.Time) Drains {
-	if c.latest.Load().process.Upgrading && !c.o.Process().Upgrading {
+	upgradeJustEnded := c.latest.Load().process.Upgrading && !c.o.Process().Upgrading
+	if upgradeJustEnded {
 		c.Step(now) // The latest step has seen only some of the connections.
 	}
 	s := cmp.Or(c.settled.Load(), c.latest.Load())
@@ -61,35 +62,53 @@ func (c *Coordinator) Drains(now time.Time) Drains {
 	if members := c.o.Peers.Members(); len(members) > 0 {
 		d.Edges = append(d.Edges, members[0].Host)
 	}
-	others := slices.DeleteFunc(c.peers(now), func(p peer) bool { return !s.view.Shared || p.Dead || p.left == nil || p.role == independent })
+	others := slices.DeleteFunc(c.peers(now), func(p peer) bool {
+		publishesDrains := p.followsCommands() && p.left != nil
+		return !s.view.Shared || !publishesDrains
+	})
 	for _, p := range others {
 		d.Edges = append(d.Edges, p.Host)
 	}
 	for _, e := range s.state.Endpoints {
-		if e.Drain == nil {
-			continue
+		if e.Drain != nil {
+			d.Drained = append(d.Drained, describeDrained(e, others))
 		}
-		one := DrainedEndpoint{Upstream: e.Upstream, Endpoint: e.Address, Name: e.Name, Node: e.Node, Reason: e.Drain.Reason, Gone: e.Gone, Connections: int64(e.Connections), Elsewhere: []EdgeLoad{}}
-		for _, p := range others {
-			if n, published := p.left[leftKey(e.Place)]; published {
-				one.Elsewhere = append(one.Elsewhere, EdgeLoad{p.Host, n})
-			}
-		}
-		d.Drained = append(d.Drained, one)
 	}
 	slices.SortFunc(d.Drained, func(a, b DrainedEndpoint) int {
 		return cmp.Or(strings.Compare(a.Upstream, b.Upstream), strings.Compare(a.Endpoint, b.Endpoint))
 	})
-	for _, ev := range s.evictions {
-		if ev.Queued > 0 || ev.Paused != "" && ev.Rebalance != nil && ev.Rebalance.Rate == 0 {
-			d.Evictions = append(d.Evictions, describe(ev))
+	for _, e := range s.evictions {
+		pausedManualRebalance := e.Paused != "" && isManualRebalance(e)
+		if e.Queued > 0 || pausedManualRebalance {
+			d.Evictions = append(d.Evictions, describe(e))
 		}
 	}
 	return d
 }
 
+// describeDrained describes a drained endpoint, with the connections that the other edges have published for it.
+func describeDrained(e intent.EndpointState, others []peer) DrainedEndpoint {
+	drained := DrainedEndpoint{
+		Upstream: e.Upstream, Endpoint: e.Address, Name: e.Name, Node: e.Node,
+		Reason: e.Drain.Reason, Gone: e.Gone, Connections: int64(e.Connections), Elsewhere: []EdgeLoad{},
+	}
+	for _, p := range others {
+		if n, published := p.left[leftKey(e.Place)]; published {
+			drained.Elsewhere = append(drained.Elsewhere, EdgeLoad{p.Host, n})
+		}
+	}
+	return drained
+}
+
+// isManualRebalance reports whether an eviction is a rebalance that a command has begun. Only automatic rebalancing has a rate.
+func isManualRebalance(e evict.Status) bool { return e.Rebalance != nil && e.Rebalance.Rate == 0 }
+
 func describe(e evict.Status) Eviction {
-	eviction := Eviction{Reason: e.Reason, Upstream: e.Place.Upstream, Endpoint: e.Place.Address, Left: e.Queued, Evicted: e.Closed + e.Results.Moved, Live: e.Results.Moved, Remaining: e.Remaining.Seconds(), Paused: e.Paused, WaitsFor: e.WaitsFor}
+	eviction := Eviction{
+		Reason: e.Reason, Upstream: e.Place.Upstream, Endpoint: e.Place.Address,
+		Left: e.Queued, Evicted: e.Closed + e.Results.Moved, Live: e.Results.Moved,
+		Remaining: e.Remaining.Seconds(), Paused: e.Paused, WaitsFor: e.WaitsFor,
+	}
 	if e.Reroute != nil {
 		eviction.Listener = e.Reroute.Listener
 	}
@@ -132,7 +151,8 @@ func (c *Coordinator) Shares(listener string) *Shares {
 	if i < 0 {
 		return nil
 	}
-	routes, shares := s.view.Listeners[i].Routes, &Shares{ByHand: []ByHand{}}
+	routes := s.view.Listeners[i].Routes
+	shares := &Shares{ByHand: []ByHand{}}
 	for _, r := range routes {
 		if set, found := s.state.Shares[intent.Route{Listener: listener, Upstream: r.Upstream}]; found && r.Settable {
 			shares.ByHand = append(shares.ByHand, ByHand{r.Name, r.Upstream, float64(set.InFile) / 1000, set.By, set.Since})
@@ -148,6 +168,16 @@ func (c *Coordinator) Shares(listener string) *Shares {
 	return shares
 }
 
+// eviction returns the eviction with this ID. It is zero if there is none.
+func (s *snapshot) eviction(id string) evict.Status {
+	for _, e := range s.evictions {
+		if e.ID == id {
+			return e
+		}
+	}
+	return evict.Status{}
+}
+
 // reroute returns the latest eviction of a listener's shares. It is zero if there was none.
 func (s *snapshot) reroute(listener string) evict.Status {
 	for _, e := range s.evictions {
@@ -158,6 +188,7 @@ func (s *snapshot) reroute(listener string) evict.Status {
 	return s.finished[listener]
 }
 
+// subjectAt returns the endpoint at a place with its names, or only the place if the snapshot has no endpoint there.
 func (s *snapshot) subjectAt(p intent.Place) intent.Subject {
 	if i := slices.IndexFunc(s.state.Endpoints, func(e intent.EndpointState) bool { return e.Place == p }); i >= 0 {
 		return s.state.Endpoints[i].Subject()

@@ -33,10 +33,10 @@ type Wait struct {
 	// the drain.
 	ReturnTime time.Duration
 
-	unfinished map[string]string // The hosts of the edges whose latest report was not complete and empty, by member.
-	latest     map[uint32]Report // By the run of their edge.
-	empty      time.Time         // Since when no edge has reported a connection.
-	silent     time.Time         // Since when only silent edges have been in the way.
+	unfinished  map[string]string // The hosts of the edges whose latest report was not complete and empty, by member.
+	latest      map[uint32]Report // By the run of their edge.
+	emptySince  time.Time         // Since when no edge has reported a connection.
+	silentSince time.Time         // Since when only silent edges have been in the way.
 }
 
 // Summary adds up the reports of all edges.
@@ -55,11 +55,17 @@ type Summary struct {
 func (p Progress) Sum() Summary {
 	s := Summary{Hosts: make(map[ReportState][]string)}
 	for i, e := range p.Edges {
-		s.Connections, s.Stranded, s.Opaque = s.Connections+e.Connections, s.Stranded+e.Stranded, s.Opaque+e.Opaque
+		s.Connections += e.Connections
+		s.Stranded += e.Stranded
+		s.Opaque += e.Opaque
 		lost := total(e.Lost)
-		s.Absent, s.Lost, s.LostAt, s.Losing = s.Absent+e.Away-lost, s.Lost+lost, addCounts(s.LostAt, e.Lost), s.Losing || e.Losing
+		s.Absent += e.Away - lost
+		s.Lost += lost
+		s.LostAt = addCounts(s.LostAt, e.Lost)
+		s.Losing = s.Losing || e.Losing
 		s.Evicted.addAll(e.Evicted.Live, e.Evicted.Reasons)
-		if isOtherEdge := i > 0; isOtherEdge && e.Paused != "" {
+		isOtherEdge := i > 0
+		if isOtherEdge && e.Paused != "" {
 			e.Paused += " (on " + e.Edge + ")"
 		}
 		s.Paused = cmp.Or(s.Paused, e.Paused)
@@ -72,41 +78,63 @@ func (p Progress) Sum() Summary {
 }
 
 // Complete returns the progress with what the wait has seen earlier. Call it for each progress, and pass its result to [Wait.Judge].
-//
-// An edge forgets its absent clients when it restarts, and stops reporting them when it leaves. That does not bring them back, so they are added to this edge's.
-// And an edge that is declared dead before it was empty stays silent, because it may only be cut off from gossip.
 func (w *Wait) Complete(p Progress) Progress {
 	if len(p.Edges) == 0 {
 		return p
 	}
-	if w.latest == nil {
-		w.latest, w.unfinished = make(map[uint32]Report), make(map[string]string)
-	}
+	w.remember(p.Edges)
 	p.Edges = slices.Clone(p.Edges)
-	for _, e := range p.Edges {
-		if w.unfinished[e.Member] = e.Edge; e.State == Complete && e.Connections == 0 {
+	w.addDeadEdges(&p)
+	w.addForgottenClients(&p)
+	return p
+}
+
+// remember notes the latest report of each run, and which edges have not yet reported that they are empty.
+func (w *Wait) remember(edges []EdgeProgress) {
+	if w.latest == nil {
+		w.latest = make(map[uint32]Report)
+		w.unfinished = make(map[string]string)
+	}
+	for _, e := range edges {
+		finished := e.State == Complete && e.Connections == 0
+		if finished {
 			delete(w.unfinished, e.Member)
+		} else {
+			w.unfinished[e.Member] = e.Edge
 		}
 		if e.Run != 0 {
 			w.latest[e.Run] = e.Report
 		}
 	}
-	for _, member := range p.Dead {
-		if host, found := w.unfinished[member]; found {
-			p.Edges = append(p.Edges, EdgeProgress{host, Report{State: Silent, Member: member}})
-			p.Uncounted = slices.DeleteFunc(slices.Clone(p.Uncounted), func(other string) bool { return other == host })
-		}
-	}
-	for run, r := range w.latest {
-		if !slices.ContainsFunc(p.Edges, func(e EdgeProgress) bool { return e.Run == run }) {
-			p.Edges[0].Away += r.Away
-			p.Edges[0].Lost = addCounts(p.Edges[0].Lost, r.Lost)
-		}
-	}
-	return p
 }
 
-// Judge returns the result after another look at the progress.
+// addDeadEdges lists each edge as silent that gossip has declared dead before it was empty. It may only be cut off from gossip, and still have clients.
+func (w *Wait) addDeadEdges(p *Progress) {
+	for _, member := range p.Dead {
+		host, unfinished := w.unfinished[member]
+		if !unfinished {
+			continue
+		}
+		p.Edges = append(p.Edges, EdgeProgress{host, Report{State: Silent, Member: member}})
+		p.Uncounted = slices.DeleteFunc(slices.Clone(p.Uncounted), func(other string) bool { return other == host })
+	}
+}
+
+// addForgottenClients adds the absent clients of each run that no longer reports to those of this edge. An edge forgets its absent clients when it
+// restarts, and stops reporting them when it leaves, but neither brings them back.
+func (w *Wait) addForgottenClients(p *Progress) {
+	own := &p.Edges[0]
+	for run, last := range w.latest {
+		stillReports := slices.ContainsFunc(p.Edges, func(e EdgeProgress) bool { return e.Run == run })
+		if !stillReports {
+			own.Away += last.Away
+			own.Lost = addCounts(own.Lost, last.Lost)
+		}
+	}
+}
+
+// Judge returns the result after another look at the progress. It waits first for the endpoints to be empty, then for the evicted clients to return, and
+// then for the edges that are silent. An enabled endpoint ends the wait at once, and so does an eviction that has paused because of lost sessions.
 func (w *Wait) Judge(p Progress, now time.Time) WaitResult {
 	s := p.Sum()
 	if len(s.Hosts[Enabled]) > 0 {
@@ -115,38 +143,57 @@ func (w *Wait) Judge(p Progress, now time.Time) WaitResult {
 	if s.Losing && s.Lost > 0 { // Success is impossible, and the pause may need the operator.
 		return Lost
 	}
-	if len(p.Edges) == 0 || s.Connections > 0 || len(s.Hosts[Upgrading]) > 0 {
-		w.empty, w.silent = time.Time{}, time.Time{}
+
+	mayHaveConnections := len(p.Edges) == 0 || s.Connections > 0 || len(s.Hosts[Upgrading]) > 0
+	if mayHaveConnections {
+		w.emptySince = time.Time{}
+		w.silentSince = time.Time{}
 		return Waiting
 	}
-	if w.empty.IsZero() {
-		w.empty = now
+	if w.emptySince.IsZero() {
+		w.emptySince = now
 	}
-	if s.Absent > 0 && now.Sub(w.empty) < w.ReturnTime {
-		w.silent = time.Time{}
+	emptyFor := now.Sub(w.emptySince)
+
+	clientsMayReturn := s.Absent > 0 && emptyFor < w.ReturnTime
+	if clientsMayReturn {
+		w.silentSince = time.Time{}
 		return Waiting
 	}
-	// A state that a later version has added counts as silence.
-	if slices.ContainsFunc(p.Edges, func(e EdgeProgress) bool { return e.State != Complete && e.State != TooOld }) {
-		if w.silent.IsZero() {
-			w.silent = now
-		}
-		if now.Sub(w.silent) < maxSilence {
-			return Waiting
-		}
-	} else {
-		w.silent = time.Time{}
+	if w.awaitsSilentEdge(p, now) {
+		return Waiting
 	}
+	return w.resultWhenEmpty(s, emptyFor)
+}
+
+// awaitsSilentEdge reports whether an edge that could send a complete report has not done so, and has had less than maxSilence for it. It starts and
+// resets that time. A state that a later version has added counts as silence.
+func (w *Wait) awaitsSilentEdge(p Progress, now time.Time) bool {
+	isSilent := func(e EdgeProgress) bool { return e.State != Complete && e.State != TooOld }
+	if !slices.ContainsFunc(p.Edges, isSilent) {
+		w.silentSince = time.Time{}
+		return false
+	}
+	if w.silentSince.IsZero() {
+		w.silentSince = now
+	}
+	return now.Sub(w.silentSince) < maxSilence
+}
+
+// resultWhenEmpty returns the result once the endpoints are empty and the times for absent clients and silent edges are over. A lost session weighs more
+// than a missing report, and that weighs more than an absent client.
+func (w *Wait) resultWhenEmpty(s Summary, emptyFor time.Duration) WaitResult {
+	reportMissing := len(s.Hosts) > 0
+	absenceCounts := w.ReturnTime > 0
 	switch {
 	case s.Lost > 0:
 		return Lost
-	case len(s.Hosts) > 0:
+	case reportMissing && emptyFor < maxSilence:
 		// An edge of a released version publishes its connections every two seconds, so it may not have published any for this drain yet.
-		if now.Sub(w.empty) < maxSilence {
-			return Waiting
-		}
+		return Waiting
+	case reportMissing:
 		return Unreported
-	case s.Absent > 0 && w.ReturnTime > 0:
+	case s.Absent > 0 && absenceCounts:
 		return NotBack
 	}
 	return Done
