@@ -28,8 +28,8 @@ func (c *conn) obstacle() string {
 		return served.Busy
 	case kept != nil:
 		return kept.Obstacle().String()
-	case c.kind != takeover.None:
-		return c.kind.String()
+	case c.moveObstacle != takeover.None:
+		return c.moveObstacle.String()
 	case !canSplit(c.listener.relay, &c.client):
 		return served.Unsupported
 	case c.liveRoute() != nil:

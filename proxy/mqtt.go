@@ -145,12 +145,12 @@ func (h *mqttHandler) decide(s *setup) error {
 func (h *mqttHandler) keepConnect(s *setup) {
 	f, route, webSocket := h.waiting.framing, s.decision.Upstream(), h.upgrade != nil
 	packet := f.packets(h.first, true)
-	s.kind = takeover.Classify(packet, webSocket)
+	s.moveObstacle = takeover.Classify(packet, webSocket)
 	if !route.MoveLive || !canSplit(s.listener.relay, &s.client) {
 		return
 	}
 	h.kept, h.translator = route.LiveMove.Prepare(packet, webSocket)
-	if h.translator == nil && s.kind == takeover.None {
+	if h.translator == nil && s.moveObstacle == takeover.None {
 		h.kept = takeover.Prepare(packet)
 	}
 	switch {
@@ -167,7 +167,7 @@ func (h *mqttHandler) followResponse(s *setup, r *reach.Response) {
 	case r.Translated:
 		h.first, r.ReasonCode = h.kept, translate.ReturnCode(r.ReasonCode)
 	case s.login.Translated != nil:
-		h.kept, h.translator, s.kind = nil, nil, takeover.NotTranslated
+		h.kept, h.translator, s.moveObstacle = nil, nil, takeover.NotTranslated
 	}
 	if h.translator != nil && s.client.connect.expiry == 0 {
 		r.HasSessionExpiry = false // The grace does not make a session one that a drain has to wait for.
@@ -221,7 +221,7 @@ func (h *mqttHandler) follower(s *setup, response []byte) livemove.Packets {
 		o.WebSocket = h.upgrade.Request()
 	}
 	connack, _, _ := mqtt.SplitPacket(f.packets(response, false)) // Follow rejects nil.
-	packets, s.kind = livemove.Follow(packets, h.kept, connack, o, s.client.commonName())
+	packets, s.moveObstacle = livemove.Follow(packets, h.kept, connack, o, s.client.commonName())
 	return packets
 }
 

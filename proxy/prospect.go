@@ -18,8 +18,8 @@ func (c *conn) Prospect() (p served.Prospect) {
 		hasGrace := livemove.TranslatorOf(relay.FollowerOf(c.pair)) != nil
 		p.Transient = c.client.connect.expiry == 0 && !hasGrace
 	}
-	kind := takeover.ReasonNamed(obstacle)
-	keyMayHelp := p.Transient || isDueToConnect(kind)
+	cause := takeover.ReasonNamed(obstacle)
+	keyMayHelp := p.Transient || isDueToConnect(cause)
 	if !keyMayHelp || !canSplit(c.listener.relay, &c.client) {
 		return p
 	}
@@ -27,7 +27,7 @@ func (c *conn) Prospect() (p served.Prospect) {
 	if route := c.liveRoute(); route != nil {
 		keys = route.LiveMove
 	}
-	p.Remedy = missingKey(keys, c.client.describe(kind))
+	p.Remedy = missingKey(keys, c.client.describe(cause))
 	return p
 }
 

@@ -136,7 +136,7 @@ func (c *conn) save(d *relay.Detached) SavedConn {
 		s.Connect = &SavedConnect{
 			ClientID: g.ClientID, Username: g.Username, Level: g.Level, CleanStart: g.CleanStart, KeepAlive: g.KeepAlive,
 			Assigned: client.connect.assigned(), Agreed: client.keepAlive, Code: client.connackCode,
-			Persistent: client.connect.expiry > 0, Transient: client.connect.expiry == 0, Obstacle: c.kind.String(),
+			Persistent: client.connect.expiry > 0, Transient: client.connect.expiry == 0, Obstacle: c.moveObstacle.String(),
 			Expiry: client.connect.expiry,
 		}
 	}
@@ -164,7 +164,7 @@ func (s *SavedConn) restore(l *Listener, lease balancer.Lease, source ports.Use)
 		received: s.ReceivedBefore, answered: s.AnsweredBefore, byShare: s.ByShare,
 	}
 	if s.Connect != nil {
-		c.kind = takeover.ReasonNamed(s.Connect.Obstacle)
+		c.moveObstacle = takeover.ReasonNamed(s.Connect.Obstacle)
 	}
 	return c
 }
