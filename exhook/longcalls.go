@@ -59,7 +59,7 @@ func (l *longCall) Info() served.Info {
 // Traits is zero, because the call ends with its connection.
 func (l *longCall) Traits() group.Client { return group.Client{} }
 
-func (l *longCall) Destination() (upstream string, byShare bool) { return l.list.upstream, false }
+func (l *longCall) Destination() (upstream string, routedByShare bool) { return l.list.upstream, false }
 
 func (l *longCall) Misplaced() bool { return false }
 

@@ -24,16 +24,16 @@ type conn struct {
 
 	// mu guards the remaining fields. Once the connection is served, client and the counts are constant and may be read without it, and
 	// places belongs to whoever ends the connection. A live move changes endpoint, but never after the end.
-	mu           sync.Mutex
-	phase        phase
-	places       places
-	moveObstacle takeover.Reason // why its CONNECT and CONNACK keep an MQTT client from moving live
-	byShare      bool            // a share has taken part in where the client belongs
-	received     uint32          // bytes from the client during setup
-	answered     uint32          // bytes to the client during setup
-	pair         relay.Pair      // never nil; a [pendingPair] or a live move stands in for it
-	client       client
-	endpoint     endpointLink
+	mu            sync.Mutex
+	phase         phase
+	places        places
+	moveObstacle  takeover.Reason // why its CONNECT and CONNACK keep an MQTT client from moving live
+	routedByShare bool            // a route with a share decides the client's upstream, or once did
+	received      uint32          // bytes from the client during setup
+	answered      uint32          // bytes to the client during setup
+	pair          relay.Pair      // never nil; a [pendingPair] or a live move stands in for it
+	client        client
+	endpoint      endpointLink
 }
 
 // phase is how far a connection has come.

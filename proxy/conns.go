@@ -32,7 +32,7 @@ type traffic interface {
 	// lease returns the lease of the latest endpoint. own means that the whole connection is served by it.
 	lease() (l balancer.Lease, own bool)
 	// destination implements [served.Conn].Destination for a connection with an endpoint of its own, under the given settings.
-	destination(s *Settings) (upstream string, byShare bool)
+	destination(s *Settings) (upstream string, routedByShare bool)
 	// responses returns the responses in progress that may never end.
 	responses() []served.Conn
 	// closeIfIdle closes the connection if the client would lose nothing but the connection.
@@ -94,7 +94,7 @@ func (c *conn) Traits() group.Client {
 }
 
 // Destination implements [served.Conn].
-func (c *conn) Destination() (upstream string, byShare bool) {
+func (c *conn) Destination() (upstream string, routedByShare bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s, t := c.listener.nextSettings(), c.traffic()
@@ -153,13 +153,13 @@ func (t oneEndpoint) lease() (balancer.Lease, bool) {
 	return l, t.conn.phase >= phaseServed && l.Upstream() != ""
 }
 
-func (t oneEndpoint) destination(s *Settings) (upstream string, byShare bool) {
+func (t oneEndpoint) destination(s *Settings) (upstream string, routedByShare bool) {
 	c, client := t.conn, t.conn.client.forRoutes()
 	switch {
 	case !s.Allows(client.Source) || s.Bans(client.ClientID, client.Username, client.Source):
 		return "", false
 	case s.Routes == nil:
-		return s.Route.Name, c.byShare
+		return s.Route.Name, c.routedByShare
 	case c.client.protocol().forwardable && c.client.extra.request == nil && s.Routes.Table.ReadsRequests():
 		return c.endpoint.lease.Upstream(), false // no route compared its request when it connected
 	}
@@ -167,8 +167,8 @@ func (t oneEndpoint) destination(s *Settings) (upstream string, byShare bool) {
 		upstream = choice.Upstream
 	}
 	// Removing a route with a share is a change of that share too, and afterwards the routes cannot tell which clients it applied to.
-	c.byShare = c.byShare || s.Routes.Table.Splits(&client)
-	return upstream, c.byShare
+	c.routedByShare = c.routedByShare || s.Routes.Table.Splits(&client)
+	return upstream, c.routedByShare
 }
 
 func (oneEndpoint) responses() []served.Conn { return nil }

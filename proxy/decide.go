@@ -34,7 +34,7 @@ func (s *setup) decide(r *access.Request) error {
 	s.login.Caller, s.login.Timeout, s.login.OneEndpoint = s.pending, d.Upstream().ConnackTimeout, s.settings.OneEndpoint
 	if routes := s.settings.Routes; routes != nil {
 		client := s.client.forRoutes()
-		s.byShare = routes.Table.Splits(&client)
+		s.routedByShare = routes.Table.Splits(&client)
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func (e *endlessResponse) Traits() group.Client {
 	return group.Client{Address: address}
 }
 
-func (e *endlessResponse) Destination() (upstream string, byShare bool) {
+func (e *endlessResponse) Destination() (upstream string, routedByShare bool) {
 	return e.requests.upstreamFor(e.requests.conn.listener.nextSettings(), e.response.Request), false
 }
 

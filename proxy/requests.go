@@ -82,7 +82,7 @@ func (c *requests) closeIfIdle(why string) { c.CloseWhenIdle(relay.Reason(why)) 
 
 func (c *requests) lease() (balancer.Lease, bool) { return c.Lease() }
 
-func (c *requests) destination(s *Settings) (upstream string, byShare bool) {
+func (c *requests) destination(s *Settings) (upstream string, routedByShare bool) {
 	return c.upstreamFor(s, c.Upgrade()), false
 }
 

@@ -120,7 +120,7 @@ func (c *conn) save(d *relay.Detached) SavedConn {
 		ID: c.id, Saved: now, Age: now.Sub(c.since()), Protocol: client.protocol().name, Peer: client.peer(), Client: x.proxied,
 		Source: source.Source(), SourceEndpoint: source.Endpoint(), ConnectTime: e.connectTime.duration(), Failed: e.earlier(),
 		SentBefore: e.sent, ReceivedBefore: c.received, AnsweredBefore: c.answered,
-		Pair: d.Saved, TLSVersion: client.tlsVersion.String(), ByShare: c.byShare, Details: x.details,
+		Pair: d.Saved, TLSVersion: client.tlsVersion.String(), ByShare: c.routedByShare, Details: x.details,
 	}
 	if r := x.reported; r != nil {
 		s.Reported = &SavedReport{r.client, r.commonName, r.serverName}
@@ -161,7 +161,7 @@ func (s *SavedConn) restore(l *Listener, lease balancer.Lease, source ports.Use)
 	c := &conn{
 		listener: l, id: s.ID, accepted: time.Since(l.began) - s.age(), pair: noPair, client: s.client(&l.tlsExtras),
 		endpoint: linkTo(&reach.Endpoint{Lease: lease, Source: source, ConnectTime: s.ConnectTime, Sent: int(s.SentBefore)}, s.Failed),
-		received: s.ReceivedBefore, answered: s.AnsweredBefore, byShare: s.ByShare,
+		received: s.ReceivedBefore, answered: s.AnsweredBefore, routedByShare: s.ByShare,
 	}
 	if s.Connect != nil {
 		c.moveObstacle = takeover.ReasonNamed(s.Connect.Obstacle)

@@ -32,7 +32,7 @@ func TestAllThatIsKnownOfAConnectionIsHandedOver(t *testing.T) {
 	lease := pool.AdoptConnection("10.0.0.9:1883", "", "")
 	defer lease.Done(balancer.Served)
 	c := &conn{
-		listener: l, id: 7, accepted: -time.Hour, moveObstacle: takeover.TopicAliases, byShare: true, received: 10, answered: 11,
+		listener: l, id: 7, accepted: -time.Hour, moveObstacle: takeover.TopicAliases, routedByShare: true, received: 10, answered: 11,
 		client: client{
 			connect: packConnect(mqtt.Connect{Level: 5, CleanStart: true, SessionExpiry: 60, KeepAlive: 60, ClientID: "\xff", Username: "ann"}),
 			extra: &extra{
@@ -82,7 +82,7 @@ func TestAllThatIsKnownOfAConnectionIsHandedOver(t *testing.T) {
 	if d := (got.accepted - c.accepted).Abs(); d > time.Since(began) { // The clock is read twice during the handover.
 		t.Errorf("it is %v older or younger", d)
 	}
-	of := func(c *conn) [5]any { return [5]any{c.id, c.moveObstacle, c.byShare, c.received, c.answered} }
+	of := func(c *conn) [5]any { return [5]any{c.id, c.moveObstacle, c.routedByShare, c.received, c.answered} }
 	if of(got) != of(c) {
 		t.Errorf("got %v, want %v", of(got), of(c))
 	}

@@ -33,11 +33,11 @@ type setup struct {
 	session  served.Session
 
 	// These have the same meaning in conn, and publish copies them there.
-	client       client
-	endpoint     endpointLink
-	places       places
-	moveObstacle takeover.Reason
-	byShare      bool
+	client        client
+	endpoint      endpointLink
+	places        places
+	moveObstacle  takeover.Reason
+	routedByShare bool
 
 	resumed    bool // it has carried requests, and was admitted before them
 	headerRead bool // the PROXY header was read, if there is one
@@ -142,7 +142,7 @@ func (s *setup) publish() {
 	c := s.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.client, c.endpoint, c.places, c.moveObstacle, c.byShare = s.client, s.endpoint, s.places, s.moveObstacle, s.byShare
+	c.client, c.endpoint, c.places, c.moveObstacle, c.routedByShare = s.client, s.endpoint, s.places, s.moveObstacle, s.routedByShare
 	c.received, c.answered = s.stream.received, s.stream.answered
 }
 

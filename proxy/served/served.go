@@ -20,7 +20,7 @@ type Conn interface {
 	// Destination returns the upstream that the client would reach if it connected again now, and whether a share takes part in that decision,
 	// or did when the client connected or at an earlier call. The upstream is empty if the client would be refused, if its listener has been
 	// removed, or if Info has no upstream.
-	Destination() (upstream string, byShare bool)
+	Destination() (upstream string, routedByShare bool)
 	// Misplaced reports whether the client might reach another endpoint of its upstream if it connected again now. It is false if its hash key
 	// belongs to the endpoint that it has.
 	Misplaced() bool
