@@ -117,8 +117,8 @@ func (s *setup) refuseProxyHeader() error {
 
 // takePlace counts the connection towards MaxConnections. If all places are taken, it waits for one.
 func (s *setup) takePlace() error {
-	if s.listener.places.take() {
-		s.places |= placed
+	if s.listener.connLimit.take() {
+		s.countedIn |= listenerLimit
 		return nil
 	}
 	if s.settings.MaxWaiting > 0 && !s.settings.SendsHeader(s.client.peer().Addr()) && !s.isForwarder() {
@@ -126,12 +126,12 @@ func (s *setup) takePlace() error {
 			return err
 		}
 	}
-	if err := s.listener.places.await(s.stream.tcp, s.settings.MaxWaiting, s.settings.MaxWait, s.mayHalfClose()); err != nil {
+	if err := s.listener.connLimit.await(s.stream.tcp, s.settings.MaxWaiting, s.settings.MaxWait, s.mayHalfClose()); err != nil {
 		r := notPassed(err, reason.MaxConnections)
 		r.limit = err == errTooMany
 		return r
 	}
-	s.places |= placed
+	s.countedIn |= listenerLimit
 	s.renewSettings()
 	return nil
 }
@@ -142,13 +142,13 @@ func (s *setup) admitClient(fields *forwarded.Fields) error {
 		return err
 	}
 	limit, client := s.settings.MaxConnectionsPerIP, s.client.from().Addr()
-	if limit == 0 || !s.settings.Limits(client) || s.places&placedByIP != 0 {
+	if limit == 0 || !s.settings.Limits(client) || s.countedIn&perIPLimit != 0 {
 		return nil
 	}
 	if !s.listener.perIP.take(client, limit) {
 		return &refusal{reason: reason.MaxPerIP, status: 503, limit: true}
 	}
-	s.places |= placedByIP
+	s.countedIn |= perIPLimit
 	return nil
 }
 

@@ -127,7 +127,7 @@ func TestMaxConnectionsHoldsInABurstAndPlacesAreReleased(t *testing.T) {
 		for _, c := range served {
 			c.Close()
 		}
-		testwait.Until(t, "all places free", func() bool { return r.places.taken.Load() == 0 })
+		testwait.Until(t, "all places free", func() bool { return r.connLimit.taken.Load() == 0 })
 		r.lines(t, (round+1)*clients)
 	}
 	for _, l := range r.lines(t, 3*clients) {
@@ -199,5 +199,5 @@ func TestALimitThatComesWithAReloadHoldsForNewConnections(t *testing.T) {
 	}
 	r.Configure(before) // the places taken under the limits are still given back
 	served[0].Close()
-	testwait.Until(t, "its place is given back", func() bool { return r.places.taken.Load() == 4 })
+	testwait.Until(t, "its place is given back", func() bool { return r.connLimit.taken.Load() == 4 })
 }

@@ -42,11 +42,11 @@ func (l *Listener) Adopt(a Adoption) error {
 		saved.Pair.Idle = l.settings.Load().keepAliveTimeout(c.client.keepAlive)
 	}
 	l.dropUserTimeouts(saved, a.Files)
-	l.places.taken.Add(1)
-	c.places = placed
+	l.connLimit.taken.Add(1)
+	c.countedIn = listenerLimit
 	if l.settings.Load().MaxConnectionsPerIP > 0 {
 		l.perIP.take(c.client.from().Addr(), math.MaxInt)
-		c.places |= placedByIP
+		c.countedIn |= perIPLimit
 	}
 	c.count(1)
 	l.adopted.Add(1)

@@ -23,10 +23,10 @@ type conn struct {
 	closing    atomic.Bool   // it was told to end, has ended, or was handed over to another process
 
 	// mu guards the remaining fields. Once the connection is served, client and the counts are constant and may be read without it, and
-	// places belongs to whoever ends the connection. A live move changes endpoint, but never after the end.
+	// countedIn belongs to whoever ends the connection. A live move changes endpoint, but never after the end.
 	mu            sync.Mutex
 	phase         phase
-	places        places
+	countedIn     limitSet
 	moveObstacle  takeover.Reason // why its CONNECT and CONNACK keep an MQTT client from moving live
 	routedByShare bool            // a route with a share decides the client's upstream, or once did
 	received      uint32          // bytes from the client during setup
@@ -142,15 +142,15 @@ func (c *conn) leave() {
 	l := c.listener
 	c.closing.Store(true)
 	l.conns.remove(c)
-	l.release(c.places, &c.client)
+	l.release(c.countedIn, &c.client)
 }
 
-// release returns the places of a client in the limits.
-func (l *Listener) release(held places, c *client) {
-	if held&placed != 0 {
-		l.places.release()
+// release stops counting a client towards the given limits.
+func (l *Listener) release(countedIn limitSet, c *client) {
+	if countedIn&listenerLimit != 0 {
+		l.connLimit.release()
 	}
-	if held&placedByIP != 0 {
+	if countedIn&perIPLimit != 0 {
 		l.perIP.release(c.from().Addr())
 	}
 }

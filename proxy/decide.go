@@ -60,7 +60,7 @@ func (s *setup) setClient(client *access.Client) {
 	before := s.client.from().Addr()
 	s.client.edit().reported = &reported{client: client.Named(), commonName: client.CommonName(), serverName: client.ServerName()}
 	s.publish()
-	if now := s.client.from().Addr(); s.places&placedByIP != 0 && now != before { // a reload has changed trust_forwarded
+	if now := s.client.from().Addr(); s.countedIn&perIPLimit != 0 && now != before { // a reload has changed trust_forwarded
 		s.listener.perIP.release(before)
 		s.listener.perIP.take(now, math.MaxInt)
 	}

@@ -33,11 +33,11 @@ type Listener struct {
 	serving sync.WaitGroup // connections, from accept to the access log
 	lastID  atomic.Uint64
 
-	places         placeQueue
-	perIP          addressCounts
-	halfOpen       atomic.Int64 // counts towards MaxHalfOpen
-	callers        atomic.Int64 // connections for gRPC calls that are served
-	onlyCalls      atomic.Bool  // the process is stopping, and accepts connections only for them
+	connLimit      connectionLimit // for MaxConnections
+	perIP          addressCounts   // for MaxConnectionsPerIP
+	halfOpen       atomic.Int64    // counts towards MaxHalfOpen
+	callers        atomic.Int64    // connections for gRPC calls that are served
+	onlyCalls      atomic.Bool     // the process is stopping, and accepts connections only for them
 	awaited        awaitedList
 	connectPacer   *pacer       // for ConnectRate
 	handshakePacer *pacer       // for FullHandshakes
@@ -118,7 +118,7 @@ func (l *Listener) use(s *Settings) {
 	l.web.Configure(web.Settings{
 		HeaderTimeout: s.HandshakeTimeout, IdleTimeout: s.IdleTimeout, HealthPath: s.HealthPath, Ready: s.Ready, Challenge: s.Challenge,
 	})
-	l.places.configure(s.MaxConnections)
+	l.connLimit.configure(s.MaxConnections)
 	l.awaited.limit.Store(int64(s.SlowClients))
 }
 

@@ -58,8 +58,8 @@ func (s *setup) sendRefusal(answer []byte) {
 		return
 	}
 	s.releaseHalfOpen()
-	s.listener.release(s.places, &s.client)
-	s.places = 0
+	s.listener.release(s.countedIn, &s.client)
+	s.countedIn = 0
 	if s.stream.send(answer) == nil {
 		relay.Linger(s.stream.conn)
 	}

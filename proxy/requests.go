@@ -127,7 +127,7 @@ func (c *requests) continueWithMQTT(unread []byte) (web.Successor, error) {
 	previous := c.conn
 	s := newSetup(newArrival(previous.listener, tcp))
 	s.stream.conn, s.peer, s.resumed = client, c.peer, true
-	s.client, s.places, previous.places = previous.client, previous.places, 0
+	s.client, s.countedIn, previous.countedIn = previous.client, previous.countedIn, 0
 	s.setProtocol(MQTTOverWebSocket)
 	s.forwards = s.isForwarder()
 	next := successor{s.conn}

@@ -35,7 +35,7 @@ type setup struct {
 	// These have the same meaning in conn, and publish copies them there.
 	client        client
 	endpoint      endpointLink
-	places        places
+	countedIn     limitSet
 	moveObstacle  takeover.Reason
 	routedByShare bool
 
@@ -142,7 +142,7 @@ func (s *setup) publish() {
 	c := s.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.client, c.endpoint, c.places, c.moveObstacle, c.routedByShare = s.client, s.endpoint, s.places, s.moveObstacle, s.routedByShare
+	c.client, c.endpoint, c.countedIn, c.moveObstacle, c.routedByShare = s.client, s.endpoint, s.countedIn, s.moveObstacle, s.routedByShare
 	c.received, c.answered = s.stream.received, s.stream.answered
 }
 

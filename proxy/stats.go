@@ -59,7 +59,7 @@ func (l *Listener) counters() Stats {
 		ActiveGRPC:   int(l.callers.Load()),
 		HalfOpen:     int(l.halfOpen.Load()),
 		WaitingFull:  l.handshakePacer.waiting(),
-		WaitingPlace: int(l.places.waiting.Load()),
+		WaitingPlace: int(l.connLimit.waiting.Load()),
 		Accepted:     l.accepted.Load(),
 		Served:       l.served.Load(),
 		Adopted:      l.adopted.Load(),

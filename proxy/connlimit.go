@@ -10,16 +10,17 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// places are the limits that a connection counts towards.
-type places byte
+// limitSet is the set of limits that a connection counts towards.
+type limitSet byte
 
 const (
-	placed     places = 1 << iota // in listener.places
-	placedByIP                    // in listener.perIP
+	listenerLimit limitSet = 1 << iota // MaxConnections, counted in listener.connLimit
+	perIPLimit                         // MaxConnectionsPerIP, counted in listener.perIP
 )
 
-// placeQueue counts connections towards [Settings].MaxConnections. Those beyond it wait for others to end, in the order of arrival.
-type placeQueue struct {
+// connectionLimit counts connections towards [Settings].MaxConnections. Each connection within the limit has a place. Those beyond it
+// wait for others to end, in the order of arrival.
+type connectionLimit struct {
 	limit   atomic.Int64 // 0 means none.
 	taken   atomic.Int64
 	waiting atomic.Int64 // The length of entries, so that connections end without the lock while none waits.
@@ -29,29 +30,31 @@ type placeQueue struct {
 }
 
 // configure applies a limit, also to the connections that wait.
-func (q *placeQueue) configure(limit int) {
-	q.limit.Store(int64(limit))
-	q.admitWaiting()
+func (l *connectionLimit) configure(limit int) {
+	l.limit.Store(int64(limit))
+	l.admitWaiting()
 }
 
 // take takes a place, if one is free and nobody waits for it.
-func (q *placeQueue) take() bool { return q.waiting.Load() == 0 && take(&q.taken, int(q.limit.Load())) }
+func (l *connectionLimit) take() bool {
+	return l.waiting.Load() == 0 && take(&l.taken, int(l.limit.Load()))
+}
 
-func (q *placeQueue) release() {
-	q.taken.Add(-1)
-	q.admitWaiting()
+func (l *connectionLimit) release() {
+	l.taken.Add(-1)
+	l.admitWaiting()
 }
 
 // await returns nil when a connection in its setup has got a place. Its errors and halfClose are those of [pacer.pass].
-func (q *placeQueue) await(stream *relay.Conn, maxWaiting int, maxWait time.Duration, halfClose bool) error {
-	e := q.enter(stream, maxWaiting)
+func (l *connectionLimit) await(stream *relay.Conn, maxWaiting int, maxWait time.Duration, halfClose bool) error {
+	e := l.enter(stream, maxWaiting)
 	if e == nil {
 		return errTooMany
 	}
-	q.admitWaiting() // a place may have become free just before
+	l.admitWaiting() // a place may have become free just before
 	until := time.Now().Add(maxWait)
 	defer time.AfterFunc(maxWait, stream.Wake).Stop()
-	for q.has(e) {
+	for l.has(e) {
 		err := stream.Park()
 		switch {
 		case err != nil:
@@ -60,7 +63,7 @@ func (q *placeQueue) await(stream *relay.Conn, maxWaiting int, maxWait time.Dura
 		case !time.Now().Before(until):
 			err = errTooMany
 		}
-		if err != nil && q.leave(e) {
+		if err != nil && l.leave(e) {
 			return err
 		}
 	}
@@ -68,63 +71,63 @@ func (q *placeQueue) await(stream *relay.Conn, maxWaiting int, maxWait time.Dura
 }
 
 // admitWaiting gives free places to the connections that wait longest. It is called when there may be free ones.
-func (q *placeQueue) admitWaiting() {
-	if q.waiting.Load() == 0 {
+func (l *connectionLimit) admitWaiting() {
+	if l.waiting.Load() == 0 {
 		return
 	}
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for e := q.entries.Front(); e != nil && take(&q.taken, int(q.limit.Load())); e = q.entries.Front() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for e := l.entries.Front(); e != nil && take(&l.taken, int(l.limit.Load())); e = l.entries.Front() {
 		stream := e.Value.(*relay.Conn)
-		q.remove(e)
+		l.remove(e)
 		stream.Wake()
 	}
 }
 
 // enter adds a connection, unless limit are on the list. Then it returns nil.
-func (q *placeQueue) enter(stream *relay.Conn, limit int) *list.Element {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.entries.Len() >= limit {
+func (l *connectionLimit) enter(stream *relay.Conn, limit int) *list.Element {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.entries.Len() >= limit {
 		return nil
 	}
-	q.waiting.Add(1)
-	return q.entries.PushBack(stream)
+	l.waiting.Add(1)
+	return l.entries.PushBack(stream)
 }
 
-// remove takes an entry off the list. q.mu is held.
-func (q *placeQueue) remove(e *list.Element) {
-	q.entries.Remove(e)
+// remove takes an entry off the list. l.mu is held.
+func (l *connectionLimit) remove(e *list.Element) {
+	l.entries.Remove(e)
 	e.Value = nil // the mark of an entry that is off the list
-	q.waiting.Add(-1)
+	l.waiting.Add(-1)
 }
 
 // leave takes an entry off the list. It returns false if that has been done, because the connection has got its place.
-func (q *placeQueue) leave(e *list.Element) bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
+func (l *connectionLimit) leave(e *list.Element) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if e.Value == nil {
 		return false
 	}
-	q.remove(e)
+	l.remove(e)
 	return true
 }
 
-func (q *placeQueue) has(e *list.Element) bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
+func (l *connectionLimit) has(e *list.Element) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	return e.Value != nil
 }
 
-// take adds a connection to places. It returns false if limit is reached; a limit of 0 means none. Release the place
+// take adds a connection to count. It returns false if limit is reached; a limit of 0 means none. Release the place
 // with Add(-1).
-func take(places *atomic.Int64, limit int) bool {
+func take(count *atomic.Int64, limit int) bool {
 	for {
-		n := places.Load()
+		n := count.Load()
 		if limit > 0 && n >= int64(limit) {
 			return false
 		}
-		if places.CompareAndSwap(n, n+1) {
+		if count.CompareAndSwap(n, n+1) {
 			return true
 		}
 	}
