@@ -36,31 +36,31 @@ func (c *requests) Begun() {
 	}
 }
 
-func (c *requests) Decide(r *http.Request) web.Verdict {
+func (c *requests) Decide(r *http.Request) web.Action {
 	s := c.conn.listener.settings.Load() // a reload applies to the next request
 	if !c.redirect && s.asksForMQTT(&c.peer, r) {
-		return web.Verdict{Take: c.continueWithMQTT}
+		return web.Action{Take: c.continueWithMQTT}
 	}
 	d, release, refused := c.conn.listener.decideRequest(s, &c.sender, requestOf(s.protocolOf(r), r))
 	if why := c.needsHandshake(s, &d.Client, refused); why != "" {
 		c.conn.closeGracefully(why, 0)
 	}
-	v := web.Verdict{Client: d.Client, Outgoing: d.Outgoing, Release: release}
+	action := web.Action{Client: d.Client, Outgoing: d.Outgoing, Release: release}
 	switch {
 	case refused != nil && refused.reason != reason.NoRoute:
-		v.Refusal = &web.Failure{Status: refused.status, Reason: refused.reason, Text: refused.text(), Err: refused.err}
+		action.Refusal = &web.Failure{Status: refused.status, Reason: refused.reason, Text: refused.text(), Err: refused.err}
 	case c.redirect:
-		v.Redirect = web.ToSamePort
-		return v
+		action.Redirect = web.ToSamePort
+		return action
 	case s.RedirectHTTPS, d.Redirected():
-		v.Redirect, v.RedirectPort = web.ToTLSPort, s.RedirectPort
+		action.Redirect, action.RedirectPort = web.ToTLSPort, s.RedirectPort
 	case refused != nil, d.Upstream().Requests == nil:
-		v.Refusal = &web.Failure{Status: http.StatusNotFound, Reason: reason.NoRoute, Text: "no route serves this request"}
+		action.Refusal = &web.Failure{Status: http.StatusNotFound, Reason: reason.NoRoute, Text: "no route serves this request"}
 	default:
-		v.Upstream = d.Upstream().Requests
+		action.Upstream = d.Upstream().Requests
 	}
 	c.conn.listener.taken.add(d.Choice)
-	return v
+	return action
 }
 
 func (c *requests) Log(request accesslog.Record, err error) { c.conn.logRequest(request, err) }

@@ -28,15 +28,15 @@ import (
 
 // budgetRig is a server with a budget, in front of an application that holds requests for /hold until the test ends.
 type budgetRig struct {
-	server  *Server
-	budget  *budget.Budget
-	pool    *balancer.Pool
-	verdict Verdict
-	lines   chan accesslog.Record
-	open    sync.WaitGroup
+	server *Server
+	budget *budget.Budget
+	pool   *balancer.Pool
+	action Action
+	lines  chan accesslog.Record
+	open   sync.WaitGroup
 }
 
-func (r *budgetRig) Decide(*http.Request) Verdict       { return r.verdict }
+func (r *budgetRig) Decide(*http.Request) Action        { return r.action }
 func (r *budgetRig) Begun()                             {}
 func (r *budgetRig) Log(line accesslog.Record, _ error) { r.lines <- line }
 func (r *budgetRig) Done(relay.Result)                  { r.open.Done() }
@@ -73,7 +73,7 @@ func newBudgetRig(t *testing.T, free budget.Amount) *budgetRig {
 	r.pool.Update([]balancer.Endpoint{{Addr: app.Listener.Addr().String()}})
 	u := NewUpstream(r.pool)
 	u.Configure(UpstreamSettings{Dialer: dial.Dialer{Timeout: time.Minute}})
-	r.verdict.Upstream = u
+	r.action.Upstream = u
 	r.server = NewServer(slog.New(slog.DiscardHandler), r.budget, nil)
 	r.server.Configure(Settings{HeaderTimeout: time.Minute, IdleTimeout: time.Minute})
 	t.Cleanup(func() {
@@ -268,7 +268,7 @@ func TestRequestsThatGetNoHandlerDoNotBlockAnHTTP2Connection(t *testing.T) {
 
 func TestAnOwnResponseThatWaitsForAWindowStaysCharged(t *testing.T) {
 	r := newBudgetRig(t, budget.Amount{Memory: 2 << 20})
-	r.verdict = Verdict{Refusal: &Failure{Status: http.StatusNotFound, Reason: "no_route"}}
+	r.action = Action{Refusal: &Failure{Status: http.StatusNotFound, Reason: "no_route"}}
 	c, _ := r.connect(t, true)
 	go io.Copy(io.Discard, c) // ends with the connection
 	io.WriteString(c, http2.ClientPreface)

@@ -30,15 +30,15 @@ type Owner interface {
 	// Begun is called once: when the first request has come, or before Done if there was none.
 	Begun()
 	// Decide is called for each request, except for health checks and ACME challenges.
-	Decide(r *http.Request) Verdict
+	Decide(r *http.Request) Action
 	// Log writes the line for a request. It adds what is known of the connection. err is for operators; nil for none.
 	Log(r accesslog.Record, err error)
 	// Done is called once, when the connection is closed and no request is in progress.
 	Done(relay.Result)
 }
 
-// Verdict says what happens to a request. One of Upstream, Redirect, Refusal and Take is set.
-type Verdict struct {
+// Action says what happens to a request. One of Upstream, Redirect, Refusal and Take is set.
+type Action struct {
 	Client   access.Client
 	Outgoing access.Outgoing
 	Upstream *Upstream

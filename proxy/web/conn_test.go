@@ -14,7 +14,7 @@ import (
 
 func TestAGracefulCloseDuringAResponseLetsTheNextRequestThrough(t *testing.T) {
 	r := newBudgetRig(t, budget.Amount{Memory: 1 << 30, Files: 100})
-	r.verdict = Verdict{Redirect: ToSamePort}
+	r.action = Action{Redirect: ToSamePort}
 	client, c := r.connect(t, false)
 	exchange := func(duringResponse func()) *http.Response {
 		t.Helper()

@@ -46,7 +46,7 @@ func TestOnlyAnUpgradeToWebSocketIsOfferedToTheEndpoint(t *testing.T) {
 func TestARequestThatOffersH2CIsAnsweredLikeAnyOther(t *testing.T) {
 	r := newBudgetRig(t, budget.Amount{Memory: 1 << 30, Files: 100})
 	r.server.Configure(Settings{HeaderTimeout: time.Minute, IdleTimeout: time.Minute, HealthPath: "/health", Ready: func() bool { return false }})
-	r.verdict.Outgoing.AddSlash = "/app/"
+	r.action.Outgoing.AddSlash = "/app/"
 	for path, want := range map[string]int{"/health": http.StatusServiceUnavailable, "/app": http.StatusMovedPermanently} {
 		if status, _ := r.get(t, path, h2cOffer); status != want {
 			t.Errorf("%s: the status is %d, want %d", path, status, want)

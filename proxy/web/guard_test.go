@@ -53,7 +53,7 @@ type faultyOwner struct {
 	ended chan relay.Result
 }
 
-func (o faultyOwner) Decide(r *http.Request) Verdict {
+func (o faultyOwner) Decide(r *http.Request) Action {
 	o.conn.enter("Decide")
 	return o.budgetRig.Decide(r)
 }

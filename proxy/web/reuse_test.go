@@ -31,7 +31,7 @@ func (r *budgetRig) serveBy(t *testing.T, handler http.HandlerFunc) *atomic.Int6
 	u := NewUpstream(pool)
 	u.Configure(UpstreamSettings{Dialer: dial.Dialer{Timeout: time.Minute}})
 	u.current.Load().http.IdleConnTimeout = 0
-	r.verdict.Upstream = u
+	r.action.Upstream = u
 	t.Cleanup(app.Close)
 	return &opened
 }

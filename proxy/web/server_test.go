@@ -43,7 +43,7 @@ func TestARequestThatStartsAfterTheCloseDoesNotEndTheConnectionAgain(t *testing.
 
 type owner struct{ done func() }
 
-func (owner) Decide(*http.Request) Verdict { return Verdict{Redirect: ToSamePort} }
-func (owner) Begun()                       {}
-func (owner) Log(accesslog.Record, error)  {}
-func (o owner) Done(relay.Result)          { o.done() }
+func (owner) Decide(*http.Request) Action { return Action{Redirect: ToSamePort} }
+func (owner) Begun()                      {}
+func (owner) Log(accesslog.Record, error) {}
+func (o owner) Done(relay.Result)         { o.done() }
