@@ -268,7 +268,7 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 		c.code, c.text = v.code, v.text
 		f.replaceable = f.cause == causeRefused && d.providers.replaceable(p)
 	}
-	var next verdict
+	var next retryDecision
 	if c.sends, next = retry(c.sends, f); next.avoid {
 		c.tried = append(c.tried, p.id)
 	}

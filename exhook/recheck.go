@@ -60,7 +60,7 @@ func (d *dispatcher) resumeRechecked(q *callQueue, c *call) bool {
 	q.remove(c)
 	c.rechecking = false
 	if away {
-		c.sends, _ = retry(c.sends, setback{cause: causeOutage}) // recheckTried has asked for the verdict
+		c.sends, _ = retry(c.sends, setback{cause: causeOutage}) // recheckTried has asked for the decision
 		c.tried, c.exhausted = c.tried[:0], false
 	}
 	if c.exhausted {

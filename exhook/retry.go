@@ -69,8 +69,8 @@ type setback struct {
 	providers   int       // The number of providers. It matters for causeOutage.
 }
 
-// verdict is what happens to a call after a setback.
-type verdict struct {
+// retryDecision is what happens to a call after a setback.
+type retryDecision struct {
 	again bool // The call is sent again.
 	avoid bool // It does not go to the same provider, now or later.
 }
@@ -78,7 +78,7 @@ type verdict struct {
 // retry decides whether a call is sent again, and returns its new counts. Nothing else repeats a call, except for one hedge of an
 // idempotent hook. The deadline of the call ends all retries. An acknowledged notification has no deadline, and is sent again without limit
 // for as long as no provider processes it.
-func retry(s sends, f setback) (sends, verdict) {
+func retry(s sends, f setback) (sends, retryDecision) {
 	unprocessed := f.cause == causeRefused || f.cause == causeUnsent
 	switch {
 	case f.early: // Nobody waits for it, and a second delivery is better than none.
@@ -86,36 +86,36 @@ func retry(s sends, f setback) (sends, verdict) {
 			s.counted--
 		}
 		worthwhile := unprocessed || retryable(f.code) || f.code == codes.DeadlineExceeded
-		return s, verdict{again: worthwhile && s.counted < maxDeliveries, avoid: !unprocessed}
+		return s, retryDecision{again: worthwhile && s.counted < maxDeliveries, avoid: !unprocessed}
 	case f.cause == causeUnimplemented: // The provider is avoided by all calls of the method.
-		return s, verdict{again: f.replaceable}
+		return s, retryDecision{again: f.replaceable}
 	case f.cause == causeOutage: // The call starts again. It may have to find out for each provider that it is away.
 		s.counted = 0
 		s.outages++
-		return s, verdict{again: s.repeatable && s.outages <= maxOutages+f.providers}
+		return s, retryDecision{again: s.repeatable && s.outages <= maxOutages+f.providers}
 	}
 
 	s.repeatable = unprocessed || idempotent(f.hook)
 	switch {
 	case f.cause == causeRefused && f.hook == hook.None:
-		return s, verdict{again: s.counted <= f.retries, avoid: true}
+		return s, retryDecision{again: s.counted <= f.retries, avoid: true}
 	case unprocessed: // The provider may get it on its next connection, or once more on this one if no other can replace it.
 		s.counted--
 		s.unprocessed++
-		return s, verdict{again: s.unprocessed <= maxUnprocessed, avoid: f.cause == causeRefused && (s.unprocessed > 1 || f.replaceable)}
+		return s, retryDecision{again: s.unprocessed <= maxUnprocessed, avoid: f.cause == causeRefused && (s.unprocessed > 1 || f.replaceable)}
 	case !s.repeatable || f.cause == causeOverBudget:
-		return s, verdict{avoid: true}
+		return s, retryDecision{avoid: true}
 	case f.cause == causeLost && f.retries > 0 && s.outages < maxOutages:
 		// When all providers stop at once, the call would otherwise fail before it could wait for their return.
 		s.counted--
 		s.outages++
-		return s, verdict{again: s.counted <= f.retries}
+		return s, retryDecision{again: s.counted <= f.retries}
 	case f.failedTrial: // The client must not pay for the trial.
 		s.counted--
-		return s, verdict{again: true, avoid: true}
+		return s, retryDecision{again: true, avoid: true}
 	}
 	worthwhile := f.code != codes.DeadlineExceeded && (f.cause != causeStatus || retryable(f.code))
-	return s, verdict{again: worthwhile && s.counted <= f.retries, avoid: true}
+	return s, retryDecision{again: worthwhile && s.counted <= f.retries, avoid: true}
 }
 
 // idempotent hooks change nothing, so two providers may be asked.

@@ -53,7 +53,7 @@ func TestHowOftenACallIsSent(t *testing.T) {
 	} {
 		var s sends
 		sent, returned := 0, 0
-		for v := (verdict{again: true}); v.again && sent < unlimited; sent++ {
+		for v := (retryDecision{again: true}); v.again && sent < unlimited; sent++ {
 			s.counted++
 			if s, v = retry(s, c.setback); !v.avoid {
 				returned++
