@@ -69,7 +69,7 @@ func (d *dispatcher) Call(rpc *grpcrelay.Call) {
 	if d.providers.woken {
 		d.sendWaiting(false) // they came earlier
 	}
-	d.providers.pacer.Stir()
+	d.providers.pacer.RequestTick()
 	c := d.newCall(rpc)
 	d.calls++
 	if !rpc.Buffered() {

@@ -81,7 +81,7 @@ func (p *provider) begin(c class) {
 // wake notes that calls or notifications that wait may find a provider now. They are tried before the turn ends.
 func (s *providerSet) wake() {
 	s.woken = true
-	s.pacer.Stir()
+	s.pacer.RequestTick()
 }
 
 // ended removes a call, so that others may be sent.

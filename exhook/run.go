@@ -29,7 +29,7 @@ func (u *Upstream) Run(ctx context.Context) {
 		case <-ctx.Done():
 		case <-changed:
 			changed = u.providers.pool.Changed()
-			pacer.Stir()
+			pacer.RequestTick()
 		case d := <-u.providers.dials:
 			working.Go(func() { u.dial(ctx, d) })
 		}
@@ -67,7 +67,7 @@ func (u *Upstream) tick() {
 	u.publish(now)
 	u.dispatcher.sendWaiting(true)
 	if !u.settled() {
-		u.providers.pacer.Stir()
+		u.providers.pacer.RequestTick()
 	}
 }
 

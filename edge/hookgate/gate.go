@@ -155,7 +155,7 @@ func (g *Gate) Run(ctx context.Context) {
 		g.mu.Lock()
 		g.step(time.Now())
 		if interval = stepEvery; len(g.reports) == 0 || len(g.config.Upstreams) == 0 { // No endpoint can be excluded.
-			interval = beat.Calm
+			interval = beat.IdleInterval
 		}
 		g.mu.Unlock()
 	}

@@ -98,7 +98,7 @@ func (a *admission) check() time.Duration {
 	a.table.growAhead(s.files)
 	switch capacity := min(byMemory, byFiles); {
 	case s.starting == 0 && !a.shared() && byMemory >= maxRate && byFiles >= 1 && before != nil && before.files.open == s.files.open:
-		return beat.Calm
+		return beat.IdleInterval
 	case capacity >= maxRate:
 		return checkInterval
 	case s.starting > 0:

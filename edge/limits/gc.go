@@ -68,7 +68,7 @@ func (p *pacer) run(ctx context.Context) {
 			return
 		case <-collected:
 			collected = nextCollection()
-		case <-beat.After(beat.Calm):
+		case <-beat.After(beat.IdleInterval):
 		}
 	}
 }

@@ -169,7 +169,7 @@ func (c *Coordinator) nextInterval() time.Duration {
 	if s.draining || len(s.evictions) > 0 {
 		return idleInterval
 	}
-	return beat.Until(beat.Calm)
+	return beat.Until(beat.IdleInterval)
 }
 
 // BeginStop ends the evictions whose clients could not come back, because the process is about to end.

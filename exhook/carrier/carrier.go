@@ -30,7 +30,7 @@ type Carrier struct {
 	handovers map[*downstream]pendingHandover // belongs to the loop
 	shutdowns []chan struct{}                 // closed when no client is left; not nil: draining. Belongs to the loop
 	pacer     *beat.Pacer
-	ticking   bool // The pacer was stirred since the last tick. Belongs to the loop
+	ticking   bool // A tick was requested since the last one. Belongs to the loop
 }
 
 // tickEvery is the interval for deadlines while there are calls. The loop's own ticks are too coarse: EMQX would miss
@@ -58,7 +58,7 @@ func (c *Carrier) tick() {
 func (c *Carrier) keepTicking() {
 	if !c.ticking && c.calls.Busy() {
 		c.ticking = true
-		c.pacer.Stir()
+		c.pacer.RequestTick()
 	}
 }
 

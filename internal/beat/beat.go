@@ -18,22 +18,22 @@ func Until(interval time.Duration) time.Duration {
 // After is time.After for [Until].
 func After(interval time.Duration) <-chan time.Time { return time.After(Until(interval)) }
 
-// Calm is the interval of work that can wait while nothing happens.
-const Calm = 2 * time.Second
+// IdleInterval is the interval of work that can wait while nothing happens.
+const IdleInterval = 2 * time.Second
 
-// Pacer ticks quickly while something happens, and otherwise at the interval [Calm].
+// Pacer ticks quickly while something happens, and otherwise at the [IdleInterval].
 type Pacer struct {
-	quick   time.Duration
-	stirred atomic.Bool
-	woken   chan struct{}
+	quick         time.Duration
+	tickRequested atomic.Bool
+	woken         chan struct{}
 }
 
-// NewPacer returns a calm pacer with its quick interval.
+// NewPacer returns an idle pacer with its quick interval.
 func NewPacer(quick time.Duration) *Pacer { return &Pacer{quick: quick, woken: make(chan struct{}, 1)} }
 
-// Stir makes a tick follow within the quick interval. It may be called from anywhere, and costs almost nothing if it is repeated.
-func (p *Pacer) Stir() {
-	if p.stirred.Load() || p.stirred.Swap(true) {
+// RequestTick makes a tick follow within the quick interval. It may be called from anywhere, and costs almost nothing if it is repeated.
+func (p *Pacer) RequestTick() {
+	if p.tickRequested.Load() || p.tickRequested.Swap(true) {
 		return
 	}
 	select {
@@ -45,8 +45,8 @@ func (p *Pacer) Stir() {
 // Run calls tick until ctx ends.
 func (p *Pacer) Run(ctx context.Context, tick func()) {
 	for {
-		wait, woken := Until(Calm), p.woken
-		if p.stirred.Swap(false) {
+		wait, woken := Until(IdleInterval), p.woken
+		if p.tickRequested.Swap(false) {
 			wait, woken = p.quick, nil
 		}
 		select {

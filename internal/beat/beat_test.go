@@ -26,7 +26,7 @@ func TestWaitsThatBeginApartEndTogether(t *testing.T) {
 	})
 }
 
-func TestAPacerIsQuickOnlyWhileItIsStirred(t *testing.T) {
+func TestAPacerIsQuickOnlyWhileTicksAreRequested(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, began := beat.NewPacer(100*time.Millisecond), time.Now()
 		ctx, cancel := context.WithTimeout(t.Context(), 7*time.Second)
@@ -36,7 +36,7 @@ func TestAPacerIsQuickOnlyWhileItIsStirred(t *testing.T) {
 		running.Go(func() { p.Run(ctx, func() { ticks = append(ticks, time.Since(began).Milliseconds()) }) })
 		time.Sleep(3 * time.Second)
 		for range 6 { // Frequent calls must neither add ticks nor postpone them.
-			p.Stir()
+			p.RequestTick()
 			time.Sleep(30 * time.Millisecond)
 		}
 		running.Wait()

@@ -225,7 +225,7 @@ func (l *loop) nextWait(quiet int) (timeout time.Duration, short bool) {
 	if len(l.pairs) == len(l.free) && l.running.Load() == 0 && len(l.idle) == 0 && len(l.streams.groups) == 0 {
 		return -1, false
 	}
-	timeout = beat.Until(beat.Calm) // for the sweep
+	timeout = beat.Until(beat.IdleInterval) // for the sweep
 	if due := l.nextDue(); due != 0 {
 		timeout = min(timeout, time.Until(l.relay.began.Add(time.Duration(due)*tick)))
 	}

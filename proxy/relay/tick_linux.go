@@ -12,8 +12,8 @@ import (
 const (
 	// sweepTicks is how many ticks it takes to check all pairs.
 	sweepTicks = int(5 * time.Second / tick)
-	// calmTicks is more than a loop with pairs ever leaves out.
-	calmTicks = int64(2 * beat.Calm / tick)
+	// maxIdleTicks is more ticks than an idle loop with pairs ever skips.
+	maxIdleTicks = int64(2 * beat.IdleInterval / tick)
 )
 
 // nextDue returns the next tick at which something must be done even without an event, or 0 if only the sweep is left.
@@ -21,7 +21,7 @@ func (l *loop) nextDue() int64 {
 	if len(l.idle) > 0 || l.load.Load() >= spareLoad || l.backlogs.Scarce() || slices.ContainsFunc(l.streams.groups, (*loopGroup).needsTicks) {
 		return l.now + 1
 	}
-	return earlier(l.wheel.next(calmTicks), l.deadlines.next(calmTicks))
+	return earlier(l.wheel.next(maxIdleTicks), l.deadlines.next(maxIdleTicks))
 }
 
 // beginTick also makes up for the ticks that a loop without work has left out.
@@ -42,7 +42,9 @@ func (l *loop) beginTick() {
 }
 
 // sweepShare returns how many of n slots are to be checked after some ticks.
-func sweepShare(n int, ticks int64) int { return min((n/sweepTicks+1)*int(min(ticks, calmTicks)), n) }
+func sweepShare(n int, ticks int64) int {
+	return min((n/sweepTicks+1)*int(min(ticks, maxIdleTicks)), n)
+}
 
 func (l *loop) tickContinues() bool { return l.wheelBehind || len(l.over) > 0 || l.unswept > 0 }
 

@@ -14,9 +14,9 @@ func TestAnIdleLoopSleepsUntilSomethingIsDue(t *testing.T) {
 		group *GroupOptions
 		want  time.Duration
 	}{
-		"only the sweep":        {time.Minute, nil, beat.Calm},
+		"only the sweep":        {time.Minute, nil, beat.IdleInterval},
 		"an idle timeout":       {time.Second, nil, time.Second + tick},
-		"a group without ticks": {0, &GroupOptions{}, beat.Calm},
+		"a group without ticks": {0, &GroupOptions{}, beat.IdleInterval},
 		"a group with ticks":    {0, &GroupOptions{Tick: func() {}}, tick},
 	} {
 		onMachine(t, 1, func(t *testing.T, m *rigged) {

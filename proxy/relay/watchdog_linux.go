@@ -22,7 +22,7 @@ func (w *watchdog) check() (again time.Duration) {
 		w.reported = make([]int64, len(w.relay.loops))
 	}
 	if again = beat.Until(stallAfter); w.relay.totalLoad() == 0 {
-		again = beat.Until(beat.Calm)
+		again = beat.Until(beat.IdleInterval)
 	}
 	for i, l := range w.relay.loops {
 		since, d := l.currentTurn()
