@@ -67,6 +67,11 @@ func (c *conn) missedKeepAlive(res relay.Result) bool {
 		res.Reason == relay.UpstreamClosed && res.ClientSilence+silenceTolerance >= keepAlives(c.client.keepAlive, multiplier)
 }
 
+// endedByEndpoint reports whether the endpoint has closed or reset the connection.
+func endedByEndpoint(why relay.Reason) bool {
+	return why == relay.UpstreamClosed || why == relay.UpstreamReset
+}
+
 // rememberEnd keeps why a client was not served although its connection has reached an endpoint. It returns that as text, or "".
 func (c *conn) rememberEnd(res relay.Result) string {
 	if failure, ok := errors.AsType[livemove.Error](res.Err); ok {
@@ -78,7 +83,7 @@ func (c *conn) rememberEnd(res relay.Result) string {
 	switch {
 	case c.client.connackCode > 0:
 		why, x = reason.UpstreamDeclined, refused.ExplainConnack(endpoint, c.client.connect.level, byte(c.client.connackCode))
-	case res.Reason != relay.UpstreamClosed && res.Reason != relay.UpstreamReset:
+	case !endedByEndpoint(res.Reason):
 		return ""
 	case c.client.protocol().opaque && res.FromUpstream == 0:
 		x = refused.Explanation{What: endpoint + " closed the connection without an answer", Remedy: "check that the endpoint speaks the client's protocol, and that it and send_proxy agree about the PROXY protocol"}

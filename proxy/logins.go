@@ -84,12 +84,13 @@ func (c *conn) noteEnd(res relay.Result) {
 		c.listener.logins.Cancel(c.id)
 		return
 	}
-	c.listener.logins.End(c.id, c.client.forLogins(), c.endedByEndpoint(res), time.Now())
+	c.listener.logins.End(c.id, c.client.forLogins(), c.loginFailure(res), time.Now())
 }
 
-// endedByEndpoint returns the failure of a connection that its endpoint has ended soon, or nil.
-func (c *conn) endedByEndpoint(res relay.Result) *logins.Failure {
-	if res.Reason != relay.UpstreamClosed && res.Reason != relay.UpstreamReset {
+// loginFailure returns the failure of a connection that its endpoint has ended, or nil. [logins.Log.End] applies it only if the connection has not
+// lasted. The log of logins also takes doubtful failures, so it gets more of them than [conn.rememberEnd] keeps.
+func (c *conn) loginFailure(res relay.Result) *logins.Failure {
+	if !endedByEndpoint(res.Reason) {
 		return nil
 	}
 	f := &logins.Failure{
