@@ -16,30 +16,34 @@ func Classify(connect []byte, webSocket bool) Reason {
 	if err != nil {
 		return Malformed
 	}
-	obstacle := classify(&f)
+	if obstacle := classify(&f); obstacle != None {
+		return obstacle
+	}
 	// When a WebSocket connection closes and ends its session, EMQX drops a will that has a delay. So none may be added.
-	if obstacle == None && webSocket && hasUndelayedWill(&f) {
+	if webSocket && hasUndelayedWill(&f) {
 		return WillWithoutDelay
 	}
-	return obstacle
+	return None
 }
 
+// classify returns the first obstacle in a CONNECT that applies whatever the transport is, or None.
 func classify(f *mqtt.ConnectFields) Reason {
+	beforeMQTT5 := f.Level != mqtt.Level5
 	// Before MQTT 5, one flag both discards the previous session and ends the new one with its connection. A takeover has to clear
 	// it, so the session would outlive the client. Discarding it afterwards could hit the device's next connection.
-	clean := f.Level != mqtt.Level5 && f.Flags&mqtt.CleanStartFlag != 0
+	cleanSession := beforeMQTT5 && f.Flags&mqtt.CleanStartFlag != 0
 	switch {
 	case f.Level == mqtt.Level31: // Its CONNACK has no Session Present.
 		return Version31
-	case clean && hasWill(f):
+	case cleanSession && hasWill(f):
 		return CleanSessionWithWill
-	case clean:
+	case cleanSession:
 		return CleanSession
 	case f.Properties.Has(mqtt.AuthenticationMethod):
 		return EnhancedAuthentication
-	case hasUndelayedWill(f) && (f.Level != mqtt.Level5 || f.Properties.Int(mqtt.SessionExpiry, 0) > 0):
+	case hasUndelayedWill(f) && !mayAddWillDelay(f):
 		return WillWithoutDelay
-	case f.Level != mqtt.Level5 && len(f.ClientID) == 0:
+	case beforeMQTT5 && len(f.ClientID) == 0: // Only MQTT 5 tells the client which id it was assigned.
 		return UnknownClientID
 	}
 	return None
@@ -51,12 +55,22 @@ func hasUndelayedWill(f *mqtt.ConnectFields) bool {
 	return hasWill(f) && f.WillProperties.Int(mqtt.WillDelay, 0) == 0
 }
 
+// mayAddWillDelay reports whether a will can be given a delay that nobody notices. That needs MQTT 5 and a session that ends with its
+// connection, because the end of the session publishes the will.
+func mayAddWillDelay(f *mqtt.ConnectFields) bool {
+	return f.Level == mqtt.Level5 && f.Properties.Int(mqtt.SessionExpiry, 0) == 0
+}
+
 // Prepare returns the first CONNECT as it must be sent for the client to move later. That is connect itself, unless its will needs a
 // delay. The will is still published as soon as the client is lost, because the session ends then (MQTT 5.0 section 3.1.3.2.2).
 // Prepare is only for clients in which [Classify] has found no obstacle.
 func Prepare(connect []byte) []byte {
 	f, err := mqtt.SplitConnect(connect)
-	if err != nil || classify(&f) != None || !hasUndelayedWill(&f) {
+	if err != nil {
+		return connect
+	}
+	needsDelay := classify(&f) == None && hasUndelayedWill(&f)
+	if !needsDelay {
 		return connect
 	}
 	f.WillProperties = f.WillProperties.With(mqtt.WillDelay, addedWillDelay)
@@ -71,6 +85,9 @@ type terms struct {
 	SessionExpiry uint32
 	Limits        [8]uint32 // A higher value allows the client more.
 }
+
+// receiveMaximumIndex is the position of Receive Maximum in terms.Limits.
+const receiveMaximumIndex = 0
 
 func newTerms(connect *mqtt.ConnectFields, connack mqtt.Properties) terms {
 	return terms{
@@ -95,7 +112,8 @@ func newTerms(connect *mqtt.ConnectFields, connack mqtt.Properties) terms {
 // but does not enforce it.
 func (t terms) honours(agreed terms) bool {
 	for i, limit := range t.Limits {
-		if i > 0 && limit < agreed.Limits[i] {
+		stricter := limit < agreed.Limits[i]
+		if stricter && i != receiveMaximumIndex {
 			return false
 		}
 	}

@@ -50,67 +50,80 @@ type Move struct {
 	in, out [3][]byte // by Peer
 	closed  [3]bool
 
-	ticks      int    // since the present wait began
-	stalls     int    // ticks in that time that did not count
-	pingsAhead uint16 // PINGRESPs that the old node owes the client before those that are meant for the Move
-	pings      int    // PINGRESPs that it owes the Move
-	heard      bool   // the client has sent something since the last tick
-	oldHeard   bool   // so has the old node
+	ticks       int    // The ticks since the present wait began.
+	stalls      int    // The ticks in that time that did not count, because the client was slow.
+	ownPings    int    // The PINGRESPs that the old node owes the Move.
+	clientPings uint16 // The PINGRESPs that the old node owes the client. They come before those for the Move.
+	clientHeard bool   // The client has sent something since the last tick.
+	oldHeard    bool   // The old node has sent something since the last tick.
 
-	failure   Reason // the most telling one of the logins
-	unsure    bool   // a node may have begun a takeover
-	died      bool   // it has closed without a response
-	farewell  []byte // a node's DISCONNECT, which the client gets only if its connection ends
-	takenOver bool   // the old node has said so
-	closing   bool   // a DISCONNECT may have passed before the move
+	failure          Reason // The most informative reason among the failed logins.
+	maybeTakenOver   bool   // A new node may have begun a takeover, so either node may have the session.
+	newNodeDied      bool   // A node has got CONNECT and has closed without a response.
+	nodeDisconnect   []byte // A node's DISCONNECT, which the client gets only if its connection ends.
+	oldSaidTakenOver bool   // nodeDisconnect is the old node's, and says that the session was taken over.
+	closingBefore    bool   // A DISCONNECT may have passed before the move.
 }
 
 // Begin starts a move. Both directions may be in the middle of a packet.
 func (s *Session) Begin() *Move {
-	m := &Move{session: s, closing: s.Obstacle() == Closing}
+	m := &Move{session: s, closingBefore: s.Obstacle() == Closing}
 	m.run()
 	return m
 }
 
-// Ready reports whether it is decided if a CONNECT may be sent now, and the reason if it may not.
+// Ready reports whether it is decided if a CONNECT may be sent now, and the reason if it may not. A CONNECT may be sent if both the client and
+// the old node are still there, and that node has processed everything that it was sent.
 func (m *Move) Ready() (obstacle Reason, decided bool) {
-	settled := m.phase == holding && m.pings == 0
 	switch {
 	case m.closed[Old]:
 		return OldNodeClosed, true
 	case m.session.Obstacle() != None:
 		return m.session.Obstacle(), true
-	case m.closed[Client] || m.goodbye() != nil:
+	case m.clientIsLeaving():
 		return Closing, true
-	case !settled && m.ticks >= Patience:
+	case m.oldHasCaughtUp():
+		return None, true
+	case m.ticks >= Patience:
 		return OldNodeSilent, true
-	case !settled && m.ticks+m.stalls >= Patience:
+	case m.ticks+m.stalls >= Patience:
 		return SlowClient, true
 	}
-	return None, settled
+	return None, false
 }
 
 // Failed reports that a node has got the CONNECT and does not serve the client. The caller has closed that connection. With Refused and
 // SessionMissing, the node has responded and keeps nothing of the client. All other reasons leave open what it has done.
 func (m *Move) Failed(why Reason) {
-	if why == SessionMissing || m.failure != SessionMissing && !m.unsure {
+	// The move reports a missing session above all, then the first login with an unknown outcome, and otherwise the latest refusal.
+	earlierSaysMore := m.failure == SessionMissing || m.maybeTakenOver
+	if why == SessionMissing || !earlierSaysMore {
 		m.failure = why
 	}
-	m.unsure = m.unsure || why != Refused && why != SessionMissing // Authentication precedes the takeover.
-	m.died = m.died || why == NewNodeClosed
+	outcomeKnown := why == Refused || why == SessionMissing // Authentication precedes the takeover.
+	if !outcomeKnown {
+		m.maybeTakenOver = true
+	}
+	if why == NewNodeClosed {
+		m.newNodeDied = true
+	}
 	m.pingOld() // The response shows that the old connection is intact.
 }
 
 // Accepted reports that a node has responded with Session Present. It is the peer New from now on, and its bytes begin with that CONNACK.
 func (m *Move) Accepted() {
-	if m.phase == holding {
-		m.phase, m.ticks, m.unsure = accepted, 0, true
+	if m.phase != holding {
+		return
 	}
+	m.phase = accepted
+	m.ticks = 0
+	m.maybeTakenOver = true
 }
 
 // GiveUp reports that no further login will be tried. The reason counts only if none has failed.
 func (m *Move) GiveUp(why Reason) {
-	m.result.Reason, m.phase = cmp.Or(m.result.Reason, m.failure, why), returning
+	m.result.Reason = cmp.Or(m.result.Reason, m.failure, why)
+	m.phase = returning
 	m.run()
 }
 
@@ -123,12 +136,17 @@ func (m *Move) End() {
 
 // Receive reports bytes from a peer, in pieces of any size. It copies them.
 func (m *Move) Receive(from Peer, p []byte) {
-	if m.phase != finished && !m.closed[from] {
-		m.in[from] = append(m.in[from], p...)
-		m.heard = m.heard || from == Client
-		m.oldHeard = m.oldHeard || from == Old
-		m.run()
+	if !m.listensTo(from) {
+		return
 	}
+	m.in[from] = append(m.in[from], p...)
+	switch from {
+	case Client:
+		m.clientHeard = true
+	case Old:
+		m.oldHeard = true
+	}
+	m.run()
 }
 
 // Closed reports that no more bytes will come from a peer. If that is the client and the outcome is not Ended, the caller passes the
@@ -141,7 +159,7 @@ func (m *Move) Closed(p Peer) {
 // Tick reports that about half a second has passed, which is shorter than any keepalive.
 func (m *Move) Tick() {
 	// The PINGRESP of a node that is still sending is behind those bytes. A client that is served meanwhile can wait for it.
-	servedByOld := m.phase == returning && !m.unsure && m.oldHeard
+	servedByOld := m.phase == returning && !m.maybeTakenOver && m.oldHeard
 	if !servedByOld {
 		m.ticks++
 	}
@@ -167,8 +185,10 @@ func (m *Move) Output(to Peer) []byte {
 
 // Reads reports whether the caller should read from a peer now. Obeying it bounds the memory of the Move.
 func (m *Move) Reads(p Peer) bool {
-	needed := p == Old && m.phase != rescuing || p == New && m.phase == replaying
-	return m.phase != finished && !m.closed[p] && (needed || len(m.in[p]) < maxHeld)
+	if !m.listensTo(p) {
+		return false
+	}
+	return m.consumesPacketsOf(p) || len(m.in[p]) < maxHeld
 }
 
 // WantsRescue reports whether the new node may have died with the only copy of the will. The caller then closes New, logs in at the old node
@@ -177,7 +197,8 @@ func (m *Move) WantsRescue() bool { return m.phase == rescuing }
 
 // Deserted reports whether the client has closed during a login, and has left nothing that a node should get.
 func (m *Move) Deserted() bool {
-	return m.phase == holding && m.closed[Client] && len(m.in[Client]) == 0
+	leftNothing := m.closed[Client] && len(m.in[Client]) == 0
+	return m.phase == holding && leftNothing
 }
 
 // Result returns the result, and whether the move has finished. The last Output must still be written.
@@ -186,5 +207,27 @@ func (m *Move) Result() (Result, bool) { return m.result, m.phase == finished }
 // MayDisconnect reports whether the caller may send the client a DISCONNECT after the outcome Ended. It may not if the client has
 // received one, or only a part of a packet.
 func (m *Move) MayDisconnect() bool {
-	return m.session.atBoundary(server) && m.farewell == nil && !m.closing
+	mayHaveOne := m.nodeDisconnect != nil || m.closingBefore
+	return m.session.atBoundary(server) && !mayHaveOne
 }
+
+// listensTo reports whether further bytes of a peer are of any use.
+func (m *Move) listensTo(p Peer) bool { return m.phase != finished && !m.closed[p] }
+
+// consumesPacketsOf reports whether the packets of a peer are handled as soon as they are complete. Otherwise they pile up.
+func (m *Move) consumesPacketsOf(p Peer) bool {
+	switch p {
+	case Old:
+		return m.phase != rescuing
+	case New:
+		return m.phase == replaying
+	}
+	return false
+}
+
+// clientIsLeaving reports whether the client has closed its connection or has sent a normal DISCONNECT.
+func (m *Move) clientIsLeaving() bool { return m.closed[Client] || m.heldDisconnect() != nil }
+
+// oldHasCaughtUp reports whether the client is held, and the old node has responded to every PINGREQ of the Move. The node has then processed
+// everything that the client sent before.
+func (m *Move) oldHasCaughtUp() bool { return m.phase == holding && m.ownPings == 0 }

@@ -27,27 +27,36 @@ const (
 // Patience is how many ticks a Move waits for the old node before it gives up. It waits longer where giving up ends the connection.
 const Patience = 6
 
-// sessionTakenOver is a reason code of DISCONNECT (MQTT 5.0 section 3.14.2.1).
-const sessionTakenOver = 0x8e
+const (
+	// newNodePatience is how many ticks a takeover may take after the new node has accepted the client.
+	newNodePatience = 2 * Patience
+	// returnPatience is how many ticks a client that is to stay waits for the old node's PINGRESPs.
+	returnPatience = 3 * Patience
+)
 
-// run does everything that the events so far allow.
+// Reason codes of DISCONNECT (MQTT 5.0 section 3.14.2.1).
+const (
+	normalDisconnection = 0x00
+	sessionTakenOver    = 0x8e
+)
+
+// run does everything that the events so far allow. It goes on until a phase has to wait.
 func (m *Move) run() {
-	for previous := finished; m.phase != previous && m.phase != finished; {
-		previous = m.phase
-		if m.readOld(); m.phase == previous {
-			m.step()
+	for m.phase != finished {
+		before := m.phase
+		m.readOld()
+		m.step()
+		if m.phase == before {
+			return
 		}
 	}
 }
 
+// step does the work of the present phase. In the phases holding and rescuing, the work is the caller's.
 func (m *Move) step() {
 	switch m.phase {
 	case pausing:
-		m.completePacket(Client, Old, client)
-		if _, decided := m.Ready(); !decided && m.session.atBoundary(client) {
-			m.pingsAhead, m.phase = m.session.pings, holding
-			m.pingOld()
-		}
+		m.pause()
 	case accepted:
 		m.compareTerms()
 	case draining:
@@ -59,31 +68,71 @@ func (m *Move) step() {
 	}
 }
 
+// pause begins to hold the client at the end of its current packet, unless an obstacle has appeared by then.
+func (m *Move) pause() {
+	m.completePacket(Client, Old, client)
+	if _, hasObstacle := m.Ready(); hasObstacle { // Before the client is held, Ready can only decide against a CONNECT.
+		return
+	}
+	if !m.session.atBoundary(client) {
+		return
+	}
+	m.clientPings = m.session.pings
+	m.phase = holding
+	m.pingOld()
+}
+
+// pingOld sends the old node a PINGREQ whose response is kept from the client. A new wait begins, unless a response is still outstanding.
 func (m *Move) pingOld() {
-	if m.pings++; m.pings == 1 {
+	if m.ownPings == 0 {
 		m.ticks, m.stalls = 0, 0
 	}
+	m.ownPings++
 	m.out[Old] = append(m.out[Old], mqtt.PingreqType, 0)
 }
 
 // keepAlive keeps the client and the old node from giving each other up while the client is held. A PINGREQ does not change the session, so
 // it does no harm in a takeover. The old node gets none for a silent client.
 func (m *Move) keepAlive() {
-	if m.phase == holding && !m.closed[Client] && (m.heard || !m.Reads(Client)) {
+	if m.phase == holding && m.clientSeemsAlive() {
 		m.pingOld()
 	}
-	m.heard = false
-	if m.phase == finished || m.session.Obstacle() != None || m.session.pings > 0 || !m.session.atBoundary(client) || !m.session.atBoundary(server) {
-		return
+	m.clientHeard = false
+	if m.mayRespondToPings() {
+		m.respondToPings()
 	}
-	kept, rest := m.in[Client][:0], m.in[Client]
+}
+
+// clientSeemsAlive reports whether the client has sent something since the last tick, or could not because it is not being read.
+func (m *Move) clientSeemsAlive() bool {
+	if m.closed[Client] {
+		return false
+	}
+	return m.clientHeard || !m.Reads(Client)
+}
+
+// mayRespondToPings reports whether the Move may respond to the client's PINGREQs in place of a node. Both directions must be between two
+// packets, and the old node must have responded to the client's earlier PINGREQs.
+func (m *Move) mayRespondToPings() bool {
+	if m.phase == finished || m.session.Obstacle() != None {
+		return false
+	}
+	betweenPackets := m.session.atBoundary(client) && m.session.atBoundary(server)
+	return betweenPackets && m.session.pings == 0
+}
+
+// respondToPings removes the PINGREQs from the client's held packets, and sends the client a PINGRESP for each.
+func (m *Move) respondToPings() {
+	kept := m.in[Client][:0]
+	rest := m.in[Client]
 	for {
 		packet, _, err := mqtt.SplitPacket(rest)
 		if err != nil {
 			m.in[Client] = append(kept, rest...)
 			return
 		}
-		if rest = rest[len(packet):]; packet[0] == mqtt.PingreqType {
+		rest = rest[len(packet):]
+		if packet[0] == mqtt.PingreqType {
 			m.deliver([]byte{mqtt.PingrespType, 0})
 		} else {
 			kept = append(kept, packet...)
@@ -97,37 +146,67 @@ func (m *Move) readOld() {
 		return
 	}
 	m.completePacket(Old, Client, server)
-	for m.phase != finished {
-		packet, body, problem := m.next(Old)
-		switch {
-		case problem != None:
-			m.in[Old], m.closed[Old], m.result.Reason = nil, true, problem
+	for {
+		packet, body, problem := m.nextPacket(Old)
+		if problem != None {
+			m.result.Reason = problem
+			m.ignoreOld()
 			return
-		case packet == nil:
+		}
+		if packet == nil {
 			return
-		case packet[0]>>4 == disconnect:
-			m.farewell, m.takenOver = packet, len(body) > 0 && body[0] == sessionTakenOver
-			m.in[Old], m.closed[Old] = nil, true
-		case packet[0]>>4 != pingresp || m.pings == 0:
-			m.deliver(packet)
-		case m.pingsAhead > 0:
-			m.pingsAhead--
-			m.deliver(packet)
+		}
+		switch packet[0] >> 4 {
+		case disconnect:
+			m.nodeDisconnect = packet
+			m.oldSaidTakenOver = disconnectCode(body) == sessionTakenOver
+			m.ignoreOld()
+		case pingresp:
+			m.assignPingresp(packet)
 		default:
-			m.pings--
+			m.deliver(packet)
 		}
 	}
 }
 
+// ignoreOld treats the old connection as closed, and drops what has not been used of it.
+func (m *Move) ignoreOld() {
+	m.in[Old] = nil
+	m.closed[Old] = true
+}
+
+// assignPingresp gives a PINGRESP of the old node to whoever has sent the oldest open PINGREQ, the client or the Move.
+func (m *Move) assignPingresp(packet []byte) {
+	switch {
+	case m.ownPings == 0:
+		m.deliver(packet)
+	case m.clientPings > 0:
+		m.clientPings--
+		m.deliver(packet)
+	default:
+		m.ownPings--
+	}
+}
+
+// disconnectCode returns the reason code in the body of a DISCONNECT. A normal one may leave it out.
+func disconnectCode(body []byte) byte {
+	if len(body) == 0 {
+		return normalDisconnection
+	}
+	return body[0]
+}
+
+// compareTerms reads the new node's CONNACK, and ends the connection if that node does not honour what the client was told by its first one.
 func (m *Move) compareTerms() {
-	packet, _, problem := m.next(New)
+	packet, _, problem := m.nextPacket(New)
 	if packet == nil {
 		m.awaitNew(problem)
 		return
 	}
-	_, properties, _ := parseConnack(packet, m.session.level)  // The caller has checked it,
-	connect, _ := mqtt.SplitConnect([]byte(m.session.connect)) // and the Session this.
-	if !newTerms(&connect, properties).honours(m.session.terms.Value()) {
+	_, properties, _ := parseConnack(packet, m.session.level)  // The caller has checked the CONNACK.
+	connect, _ := mqtt.SplitConnect([]byte(m.session.connect)) // Session.Init has checked the CONNECT.
+	offered := newTerms(&connect, properties)
+	if !offered.honours(m.session.terms.Value()) {
 		m.end(LimitsDiffer)
 		return
 	}
@@ -135,21 +214,41 @@ func (m *Move) compareTerms() {
 	m.phase = draining
 }
 
+// drain waits for the end of the old connection. The move goes on only if the takeover has ended it, and no harm was done.
 func (m *Move) drain() {
-	switch {
-	case !m.closed[Old]:
+	if !m.closed[Old] {
 		m.awaitNew(None) // EMQX 5.10 and 6 send CONNACK before they end the old connection.
-	case m.result.Reason != None, !m.session.atBoundary(server), !m.takenOver && (m.farewell != nil || m.session.terms.Value().Will):
-		// The client has only a part of a packet, or the old node has ended the connection itself and may have published the will.
-		m.fail(cmp.Or(m.result.Reason, OldNodeClosed), m.closed[New])
-	default:
-		m.in[Old], m.farewell, m.phase = nil, nil, replaying
+		return
 	}
+	if !m.oldEndedHarmlessly() {
+		m.fail(cmp.Or(m.result.Reason, OldNodeClosed), m.closed[New])
+		return
+	}
+	m.in[Old] = nil
+	m.nodeDisconnect = nil
+	m.phase = replaying
 }
 
+// oldEndedHarmlessly reports whether the client can go on with the new node after the way in which the old connection has ended.
+func (m *Move) oldEndedHarmlessly() bool {
+	switch {
+	case m.result.Reason != None: // The old node has sent a packet that could not be passed on.
+		return false
+	case !m.session.atBoundary(server): // The client has only a part of a packet.
+		return false
+	case m.oldSaidTakenOver:
+		return true
+	case m.nodeDisconnect != nil: // The old node has ended the connection for a reason of its own.
+		return false
+	}
+	// The old node has closed without a reason. If that was not because of the takeover, it may have published the will.
+	return !m.session.hasWill()
+}
+
+// replay passes on what the new node repeats of the session. The move has succeeded when that node's PINGRESP follows.
 func (m *Move) replay() {
 	for m.phase == replaying {
-		packet, body, problem := m.next(New)
+		packet, body, problem := m.nextPacket(New)
 		if packet == nil {
 			m.awaitNew(problem)
 			return
@@ -160,11 +259,12 @@ func (m *Move) replay() {
 		case pubrel: // The old node responded to every PUBREC before its PINGRESP, so the client has this one.
 		case pingresp:
 			if m.closed[New] {
-				continue // to its DISCONNECT, if there is one
+				continue // The node cannot serve the client, but its DISCONNECT may follow.
 			}
 			m.resume(New, Result{Outcome: Moved})
 		case disconnect:
-			m.farewell, m.takenOver = packet, false
+			m.nodeDisconnect = packet
+			m.oldSaidTakenOver = false
 			m.end(NewNodeClosed)
 		default:
 			m.fail(UnexpectedPacket, m.closed[New])
@@ -175,17 +275,20 @@ func (m *Move) replay() {
 // deliverOnce passes on a PUBLISH of the new node, unless it repeats one that the client has. A repeated message is new to the client
 // if the old connection lost its last bytes.
 func (m *Move) deliverOnce(packet, body []byte) {
-	if packet[0]&dupFlag != 0 && packet[0]&qosFlags != 0 {
-		id, ok := packetID(body)
-		if !ok {
-			m.fail(UnexpectedPacket, m.closed[New])
-			return
-		}
-		if m.session.awaits(id) {
-			return
-		}
-		packet[0] &^= dupFlag
+	repeated := packet[0]&dupFlag != 0 && hasPacketID(packet[0])
+	if !repeated {
+		m.deliver(packet)
+		return
 	}
+	id, ok := packetID(body)
+	if !ok {
+		m.fail(UnexpectedPacket, m.closed[New])
+		return
+	}
+	if m.session.awaits(id) {
+		return
+	}
+	packet[0] &^= dupFlag
 	m.deliver(packet)
 }
 
@@ -208,13 +311,13 @@ func (m *Move) awaitNew(problem Reason) {
 		m.fail(problem, m.closed[New])
 	case m.closed[New]:
 		m.fail(NewNodeClosed, true)
-	case m.ticks >= 2*Patience:
+	case m.ticks >= newNodePatience:
 		m.fail(TimedOut, true)
 	}
 }
 
-// next takes the next packet of a node. It returns nil if that packet is not complete.
-func (m *Move) next(from Peer) (packet, body []byte, problem Reason) {
+// nextPacket takes the next packet of a node. It returns nil if that packet is not complete.
+func (m *Move) nextPacket(from Peer) (packet, body []byte, problem Reason) {
 	packet, body, err := mqtt.SplitPacket(m.in[from])
 	switch {
 	case err == nil:
@@ -229,20 +332,23 @@ func (m *Move) next(from Peer) (packet, body []byte, problem Reason) {
 
 // completePacket passes on the rest of a packet that began before the move.
 func (m *Move) completePacket(from, to Peer, sender side) {
-	if st := m.session.position(sender); st.Step != firstByte {
-		n := m.session.follow(sender, &st, m.in[from])
-		m.session.setPosition(sender, st)
-		m.out[to] = append(m.out[to], m.in[from][:n]...)
-		m.in[from] = m.in[from][n:]
+	st := m.session.position(sender)
+	if st.Step == firstByte {
+		return
 	}
+	n := m.session.follow(sender, &st, m.in[from])
+	m.session.setPosition(sender, st)
+	m.out[to] = append(m.out[to], m.in[from][:n]...)
+	m.in[from] = m.in[from][n:]
 }
 
+// deliver sends bytes to the client, and shows them to the session.
 func (m *Move) deliver(p []byte) {
 	m.session.FromServer(p)
 	m.out[Client] = append(m.out[Client], p...)
 }
 
-// release passes on what was held back of the client.
+// release sends the client's held bytes to a node.
 func (m *Move) release(node Peer) {
 	m.session.FromClient(m.in[Client])
 	m.out[node] = append(m.out[node], m.in[Client]...)

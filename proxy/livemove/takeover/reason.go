@@ -1,7 +1,5 @@
 package takeover
 
-import "slices"
-
 // Reason says why a client cannot move, or why a move failed. The values are part of a saved [Session], so new ones go at the end.
 type Reason uint8
 
@@ -72,7 +70,12 @@ func Reasons() []Reason {
 
 // ReasonNamed is the inverse of [Reason.String]. An unknown name is None.
 func ReasonNamed(name string) Reason {
-	return Reason(max(slices.IndexFunc(reasons[:], func(r struct{ name, text string }) bool { return r.name == name }), 0))
+	for i := range reasons {
+		if reasons[i].name == name {
+			return Reason(i)
+		}
+	}
+	return None
 }
 
 // String returns the stable name that logs, metrics and the API use. It is "" for None.

@@ -19,6 +19,14 @@ type saved struct {
 	Obstacle         Reason
 }
 
+// isUsable reports whether this version can move such a client, and knows the saved obstacle and steps. A newer version may have more of them.
+func (v *saved) isUsable() bool {
+	canMove := Classify(v.Connect, false) == None
+	knownObstacle := int(v.Obstacle) < len(reasons)
+	knownSteps := v.Client.Step <= lost && v.Server.Step <= lost
+	return canMove && knownObstacle && knownSteps
+}
+
 // Save encodes the Session for [Session.Restore]. The result contains the password. Save must not be called during a move.
 func (s *Session) Save() []byte {
 	b, _ := json.Marshal(saved{ // Numbers and bytes can always be encoded.
@@ -31,11 +39,14 @@ func (s *Session) Save() []byte {
 // Restore makes a zero Session go on where the saved one was. It returns false if this version cannot read b.
 func (s *Session) Restore(b []byte) bool {
 	var v saved
-	if json.Unmarshal(b, &v) != nil || Classify(v.Connect, false) != None || int(v.Obstacle) >= len(reasons) || max(v.Client.Step, v.Server.Step) > lost {
+	if json.Unmarshal(b, &v) != nil || !v.isUsable() {
 		return false
 	}
-	s.connect, s.terms, s.level = string(v.Connect), unique.Make(v.Terms), v.Terms.Level
-	s.runStart, s.runLen, s.pings = v.RunStart, v.RunLen, v.Pings
+	s.connect = string(v.Connect)
+	s.terms = unique.Make(v.Terms)
+	s.level = v.Terms.Level
+	s.runStart, s.runLen = v.RunStart, v.RunLen
+	s.pings = v.Pings
 	s.block(v.Obstacle)
 	s.setPosition(client, v.Client)
 	s.setPosition(server, v.Server)

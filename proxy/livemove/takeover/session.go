@@ -32,6 +32,8 @@ type overflow struct {
 	strays  map[uint16]struct{} // identifiers outside the run
 }
 
+func (o *overflow) isEmpty() bool { return o.streams == [2]stream{} && len(o.strays) == 0 }
+
 // Init makes a zero Session that of a client, given its CONNECT and the CONNACK that it received. If the client can never move, it
 // returns the reason. The node must have been sent what [Prepare] returned.
 func (s *Session) Init(connect, connack []byte) Reason {
@@ -58,7 +60,9 @@ func (s *Session) Init(connect, connack []byte) Reason {
 	f.Flags &^= mqtt.CleanStartFlag
 	// The next node must not use topic aliases, because it could define one in a repeated message that the client never sees.
 	f.Properties = f.Properties.Without(mqtt.TopicAliasMaximum)
-	s.connect, s.terms, s.level = string(f.Append(make([]byte, 0, 512))), unique.Make(newTerms(&f, properties)), f.Level
+	s.connect = string(f.Append(make([]byte, 0, 512)))
+	s.terms = unique.Make(newTerms(&f, properties))
+	s.level = f.Level
 	return None
 }
 
@@ -106,6 +110,9 @@ func (s *Session) ServerSkippable() int { return s.position(server).skippable() 
 // SkipServer is like SkipClient, for bytes from the server.
 func (s *Session) SkipServer(n int) { s.skip(server, n) }
 
+func (s *Session) hasWill() bool { return s.terms.Value().Will }
+
+// show follows the next bytes of one side, packet by packet.
 func (s *Session) show(from side, p []byte) {
 	st := s.position(from)
 	for len(p) > 0 {
@@ -114,6 +121,7 @@ func (s *Session) show(from side, p []byte) {
 	s.setPosition(from, st)
 }
 
+// skip passes over n bytes of one side. If one of them had to be read, the position in the packets is lost for good.
 func (s *Session) skip(from side, n int) {
 	st := s.position(from)
 	switch {
@@ -139,13 +147,18 @@ func (s *Session) atBoundary(from side) bool { return s.position(from).Step == f
 func (s *Session) setPosition(from side, st stream) {
 	if st.Step != firstByte {
 		s.grow().streams[from] = st
-	} else if o := s.overflow; o != nil {
-		if o.streams[from] = (stream{}); o.streams == [2]stream{} && len(o.strays) == 0 {
-			s.overflow = nil
-		}
+		return
+	}
+	if s.overflow == nil {
+		return
+	}
+	s.overflow.streams[from] = stream{}
+	if s.overflow.isEmpty() {
+		s.overflow = nil
 	}
 }
 
+// grow returns the overflow, which it allocates if there is none.
 func (s *Session) grow() *overflow {
 	if s.overflow == nil {
 		s.overflow = &overflow{}
@@ -153,19 +166,23 @@ func (s *Session) grow() *overflow {
 	return s.overflow
 }
 
+// block records an obstacle, unless there is one already.
 func (s *Session) block(obstacle Reason) { s.obstacle.CompareAndSwap(uint32(None), uint32(obstacle)) }
 
-// began notes the first byte of a packet.
+// began notes the first byte of a packet. A DISCONNECT of either side is an obstacle, and the client's open PINGREQs are counted.
 func (s *Session) began(from side, first byte) {
 	switch kind := first >> 4; {
 	case kind == disconnect:
 		s.block(Closing)
 	case kind == pingreq && from == client:
-		if s.pings++; s.pings == math.MaxUint16 {
+		s.pings++
+		if s.pings == math.MaxUint16 {
 			s.block(Malformed)
 		}
-	case kind == pingresp && from == server && s.pings > 0:
-		s.pings--
+	case kind == pingresp && from == server:
+		if s.pings > 0 {
+			s.pings--
+		}
 	}
 }
 
@@ -179,29 +196,43 @@ func (s *Session) strays() map[uint16]struct{} {
 // awaits reports whether the client has the message with this identifier, and has not responded to it.
 func (s *Session) awaits(id uint16) bool {
 	_, stray := s.strays()[id]
-	return stray || id-s.runStart < s.runLen
+	return stray || s.inRun(id)
 }
 
+// inRun reports whether an identifier is part of the run, which may wrap around.
+func (s *Session) inRun(id uint16) bool { return id-s.runStart < s.runLen }
+
+// delivered notes that the client was sent the message with this identifier. The identifier begins or extends the run if it can, and is a stray
+// otherwise.
 func (s *Session) delivered(id uint16) {
+	if s.awaits(id) { // The message is repeated.
+		return
+	}
+	extendsRun := id == s.runStart+s.runLen && s.runLen < math.MaxUint16
 	switch {
-	case s.awaits(id):
 	case s.runLen == 0:
 		s.runStart, s.runLen = id, 1
-	case id == s.runStart+s.runLen && s.runLen < math.MaxUint16:
+	case extendsRun:
 		s.runLen++
 	default:
 		s.addStray(id)
 	}
 }
 
+// acknowledged notes that the client has responded to the message with this identifier. Those before it in the run become strays.
 func (s *Session) acknowledged(id uint16) {
-	if id-s.runStart >= s.runLen {
+	if !s.inRun(id) {
 		delete(s.strays(), id)
 		return
 	}
-	for ; s.runStart != id; s.runStart, s.runLen = s.runStart+1, s.runLen-1 {
+	for s.runStart != id {
 		s.addStray(s.runStart)
+		s.dropFirstOfRun()
 	}
+	s.dropFirstOfRun()
+}
+
+func (s *Session) dropFirstOfRun() {
 	s.runStart++
 	s.runLen--
 }

@@ -23,6 +23,9 @@ const (
 	qosFlags = 0x06
 )
 
+// hasPacketID reports whether a PUBLISH with this first byte has a packet identifier, which it has with QoS 1 and 2.
+func hasPacketID(first byte) bool { return first&qosFlags != 0 }
+
 // side is the sender of a stream.
 type side uint8
 
@@ -95,14 +98,14 @@ func (st *stream) settle() {
 	switch {
 	case st.Left == 0:
 		st.Step = firstByte
-	case st.Value > 0:
-	case st.Step == topic && st.First&qosFlags != 0:
+	case st.Value > 0: // The field has more bytes.
+	case st.Step == topic && hasPacketID(st.First):
 		st.Step = idHigh
 	case st.Step == topic:
 		st.Step = propertiesLength1
 	case st.Step == key:
 		st.Step = valueHigh
-	case st.Step == value && st.Left > st.Properties:
+	case st.Step == value && st.Left > st.Properties: // The properties go on.
 		st.Step = propertyID
 	case st.Step == value:
 		st.Step = remainder
@@ -142,22 +145,42 @@ func (s *Session) follow(from side, st *stream, p []byte) int {
 // readLength reads a byte of the packet's length. After the last one it decides which fields are of interest.
 func (s *Session) readLength(from side, st *stream, b byte) {
 	st.Left |= uint32(b&0x7f) << (7 * (st.Step - length1))
-	kind, fromClient := st.First>>4, from == client
+	continues := b >= 0x80
 	switch {
-	case b >= 0x80 && st.Step == length4:
+	case continues && st.Step == length4: // A length has at most four bytes.
 		s.block(Malformed)
 		st.Step = lost
-	case b >= 0x80:
+	case continues:
 		st.Step++
 	case st.Left == 0:
 		st.Step = firstByte
-	case kind == publish && (fromClient && s.level == mqtt.Level5 || !fromClient && st.First&qosFlags != 0):
-		st.Step = topicHigh
-	case fromClient && (kind == puback || kind == pubrec):
-		st.Step = idHigh
+	case from == client:
+		st.Step = firstStepOfClient(st.First, s.level)
 	default:
-		st.Step = remainder
+		st.Step = firstStepOfServer(st.First)
 	}
+}
+
+// firstStepOfClient returns the step after the fixed header of a client's packet. A PUBLISH of MQTT 5 is searched for a topic alias, and
+// the response to a message is read for its identifier.
+func firstStepOfClient(first, level byte) step {
+	switch kind := first >> 4; {
+	case kind == publish && level == mqtt.Level5:
+		return topicHigh
+	case kind == puback, kind == pubrec:
+		return idHigh
+	}
+	return remainder
+}
+
+// firstStepOfServer returns the step after the fixed header of a server's packet. Only a message that needs a response is read, for its
+// identifier.
+func firstStepOfServer(first byte) step {
+	needsResponse := first>>4 == publish && hasPacketID(first)
+	if needsResponse {
+		return topicHigh
+	}
+	return remainder
 }
 
 // readField reads a byte of the variable header.
@@ -171,11 +194,12 @@ func (s *Session) readField(from side, st *stream, b byte) {
 		st.Step++
 	case idLow:
 		id := st.Value | uint16(b)
-		st.Value, st.Step = 0, remainder
+		st.Value = 0
+		st.Step = remainder
 		switch {
 		case from == server:
 			s.delivered(id)
-		case st.First>>4 == publish:
+		case st.First>>4 == publish: // Of a client's PUBLISH, only the properties matter.
 			st.Step = propertiesLength1
 		default:
 			s.acknowledged(id)
@@ -183,26 +207,37 @@ func (s *Session) readField(from side, st *stream, b byte) {
 	case propertyID:
 		s.readPropertyID(st, mqtt.Property(b))
 	default:
-		st.Properties |= uint32(b&0x7f) << (7 * (st.Step - propertiesLength1))
-		switch {
-		case st.Properties > st.Left, b >= 0x80 && st.Step == propertiesLength4:
-			s.block(Malformed)
-			st.Step = remainder
-		case b >= 0x80:
-			st.Step++
-		default: // As after a value, settle looks whether a property follows.
-			st.Properties, st.Step = st.Left-st.Properties, value
-		}
+		s.readPropertiesLength(st, b)
 	}
 }
 
+// readPropertiesLength reads a byte of the length of the properties. After the last one it notes where the properties end.
+func (s *Session) readPropertiesLength(st *stream, b byte) {
+	st.Properties |= uint32(b&0x7f) << (7 * (st.Step - propertiesLength1))
+	continues := b >= 0x80
+	tooManyBytes := continues && st.Step == propertiesLength4
+	exceedsPacket := st.Properties > st.Left
+	switch {
+	case exceedsPacket, tooManyBytes:
+		s.block(Malformed)
+		st.Step = remainder
+	case continues:
+		st.Step++
+	default:
+		st.Properties = st.Left - st.Properties
+		st.Step = value // As after a value, settle looks whether a property follows.
+	}
+}
+
+// readPropertyID decides how the value of a property in a client's PUBLISH is skipped. A topic alias or an unknown property is an obstacle.
 func (s *Session) readPropertyID(st *stream, id mqtt.Property) {
 	switch size, strings := id.Layout(); {
 	case id == mqtt.TopicAlias: // Aliases belong to the connection, so the next node would not know them.
 		s.block(TopicAliases)
 		st.Step = remainder
 	case size > 0:
-		st.Value, st.Step = uint16(size), value
+		st.Value = uint16(size)
+		st.Step = value
 	case strings == 1:
 		st.Step = valueHigh
 	case strings == 2:
