@@ -26,18 +26,17 @@ type Client struct {
 
 // Changes reports whether the settings change a client so that it can move live. They do not if it can move as it is, or could not move anyway.
 func (s Settings) Changes(c Client) bool {
-	switch {
-	case s.Grace == 0, c.EnhancedAuth:
+	if s.Grace == 0 {
 		return false
-	case c.Level == mqtt.Level5:
-		return c.Expiry < s.Grace || s.delaysWill(c)
-	case !s.Translate, c.WebSocket:
-		return false
-	case c.CleanStart:
-		return true
 	}
-	movesAsItIs := c.Level == mqtt.Level311 && !c.Will
-	return s.SessionExpiry > 0 && !movesAsItIs
+	if c.EnhancedAuth { // Only the client itself can authenticate at another node.
+		return false
+	}
+	if c.Level == mqtt.Level5 {
+		sessionEndsEarly := c.Expiry < s.Grace
+		return sessionEndsEarly || s.delaysWill(c)
+	}
+	return s.translates(c)
 }
 
 // Prepare returns the CONNECT packet that an endpoint gets in place of the client's, and the translator for all further bytes. It returns nil
@@ -68,6 +67,19 @@ func (s Settings) Prepare(connect []byte, webSocket bool) ([]byte, *Translator) 
 		t.frames = ws.NewDecoder(true)
 	}
 	return f.Append(nil), t
+}
+
+// translates reports whether a client before MQTT 5 is presented as one of MQTT 5. A clean session always needs that. A persistent one needs it
+// with a will or with MQTT 3.1, and gets it only if the settings say how long the session is to last.
+func (s Settings) translates(c Client) bool {
+	if !s.Translate || c.WebSocket {
+		return false
+	}
+	if c.CleanStart {
+		return true
+	}
+	movesAsItIs := c.Level == mqtt.Level311 && !c.Will
+	return s.SessionExpiry > 0 && !movesAsItIs
 }
 
 // delaysWill reports whether the client has a will that would be published before the grace has passed.

@@ -8,9 +8,8 @@ func (t *Translator) disconnect(dst []byte, h *header) []byte {
 		h.malformed = true
 		return dst
 	}
-	if h.end > MaxHeld {
-		t.up.Copy = uint32(h.left())
-		return append(dst, h.bytes[:h.at]...)
+	if h.end > MaxHeld { // The packet is too large to hold, so its properties cannot be examined.
+		return t.passUnchanged(dst, h)
 	}
 	if !h.skip(h.left()) {
 		return dst

@@ -6,7 +6,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// fromServer translates the header of an endpoint's packet.
+// fromServer translates the header of an endpoint's packet for a client before MQTT 5. It drops properties, and the reason codes that the
+// client's version lacks. That version has no DISCONNECT from the server, so one ends the stream.
 func (t *Translator) fromServer(dst []byte, h *header) ([]byte, error) {
 	d := &t.down
 	switch kind := h.bytes[0] >> 4; kind {
@@ -15,19 +16,23 @@ func (t *Translator) fromServer(dst []byte, h *header) ([]byte, error) {
 			dst = d.dropProperties(dst, h, false)
 		}
 	case suback:
-		if h.skip(2) {
+		if h.skip(packetIDSize) {
 			dst = d.dropProperties(dst, h, true)
 		}
 	case puback, pubrec, pubrel, pubcomp, unsuback:
-		if h.skip(2) {
-			dst, d.Drop = h.append(dst, 2, h.at), uint32(h.left())
+		if h.skip(packetIDSize) {
+			dst = h.append(dst, packetIDSize, h.at)
+			d.Drop = uint32(h.left())
 		}
 	case connack:
 		if h.skip(2) {
-			dst, d.Drop = t.connack(dst, h.bytes[h.body], h.bytes[h.body+1]), uint32(h.left())
+			flags, code := h.bytes[h.body], h.bytes[h.body+1]
+			dst = t.connack(dst, flags, code)
+			d.Drop = uint32(h.left())
 		}
 	case pingresp:
-		dst, d.Drop = h.append(dst, 0, h.at), uint32(h.left())
+		dst = h.append(dst, 0, h.at)
+		d.Drop = uint32(h.left())
 	case disconnect:
 		return dst, io.EOF
 	default:
@@ -36,16 +41,23 @@ func (t *Translator) fromServer(dst []byte, h *header) ([]byte, error) {
 	return dst, nil
 }
 
-// dropProperties appends the fields that were read, if the length of the properties is complete too.
+// dropProperties appends the fields that were read, if the length of the properties is complete too. The properties are then dropped, and the rest
+// of the packet is copied. codes says whether that rest consists of the reason codes of a SUBACK.
 func (d *direction) dropProperties(dst []byte, h *header, codes bool) []byte {
-	fields := h.at
+	fieldsEnd := h.at
 	properties := h.length()
-	if h.malformed = h.malformed || h.complete() && properties > h.left(); !h.complete() {
+	if !h.complete() {
+		return dst
+	}
+	if properties > h.left() {
+		h.malformed = true
 		return dst
 	}
 	rest := h.left() - properties
-	d.Drop, d.Copy, d.Codes = uint32(properties), uint32(rest), codes
-	return h.append(dst, fields-h.body+rest, fields)
+	d.Drop = uint32(properties)
+	d.Copy = uint32(rest)
+	d.Codes = codes
+	return h.append(dst, fieldsEnd-h.body+rest, fieldsEnd)
 }
 
 // simplifyCodes replaces the reasons for which subscriptions have failed with the only one of MQTT 3.1.1 (section 3.9.3).
@@ -55,30 +67,55 @@ func simplifyCodes(codes []byte) {
 	}
 }
 
+// connack appends the CONNACK for a client before MQTT 5. Session Present is kept only if the client is accepted and its version has that flag.
 func (t *Translator) connack(dst []byte, flags, code byte) []byte {
-	if t.terms.Level == mqtt.Level31 || code != 0 {
+	const sessionPresent = 0x01
+	maySayPresent := code == 0 && t.terms.Level != mqtt.Level31
+	if !maySayPresent {
 		flags = 0
 	}
-	return append(dst, connack<<4, 2, flags&1, ReturnCode(code))
+	return append(dst, connack<<4, 2, flags&sessionPresent, ReturnCode(code))
 }
 
-// RefusesVersion reports whether the code of a CONNACK says that the protocol version is unsupported. A broker that does not know MQTT 5
-// says so with the return code of MQTT 3.1.1 (section 3.2.2.3), and others with the reason code of MQTT 5.0 (section 3.2.2.2).
-func RefusesVersion(code byte) bool { return code == 1 || code == 0x84 }
+// Reason codes of a CONNACK of MQTT 5.0 (section 3.2.2.2).
+const (
+	firstFailure            = 0x80
+	unsupportedVersion      = 0x84
+	invalidClientID         = 0x85
+	badCredentials          = 0x86
+	notAuthorized           = 0x87
+	banned                  = 0x8a
+	badAuthenticationMethod = 0x8c
+)
 
-// ReturnCode returns what EMQX tells a client before MQTT 5 in place of a CONNACK's reason code (MQTT 3.1.1 section 3.2.2.3).
+// Return codes of a CONNACK of MQTT 3.1.1 (section 3.2.2.3).
+const (
+	returnUnacceptableVersion = 1
+	returnIdentifierRejected  = 2
+	returnServerUnavailable   = 3
+	returnBadCredentials      = 4
+	returnNotAuthorized       = 5
+)
+
+// RefusesVersion reports whether the code of a CONNACK says that the protocol version is unsupported. A broker that does not know MQTT 5
+// says so with the return code of MQTT 3.1.1, and others with the reason code of MQTT 5.0.
+func RefusesVersion(code byte) bool {
+	return code == returnUnacceptableVersion || code == unsupportedVersion
+}
+
+// ReturnCode returns what EMQX tells a client before MQTT 5 in place of a CONNACK's reason code.
 func ReturnCode(code byte) byte {
 	switch {
-	case code < 0x80: // This is success, or the refusal of a broker that does not know MQTT 5.
+	case code < firstFailure: // This is success, or the refusal of a broker that does not know MQTT 5.
 		return code
-	case code <= 0x84:
-		return 1 // unacceptable protocol version
-	case code == 0x85:
-		return 2 // identifier rejected
-	case code == 0x86:
-		return 4 // bad user name or password
-	case code == 0x87, code == 0x8a, code == 0x8c:
-		return 5 // not authorized
+	case code <= unsupportedVersion: // The codes before it are unspecific errors and protocol errors.
+		return returnUnacceptableVersion
+	case code == invalidClientID:
+		return returnIdentifierRejected
+	case code == badCredentials:
+		return returnBadCredentials
+	case code == notAuthorized, code == banned, code == badAuthenticationMethod:
+		return returnNotAuthorized
 	}
-	return 3 // server unavailable
+	return returnServerUnavailable
 }

@@ -13,6 +13,9 @@ import (
 // MaxHeld is the size of the largest header: the fixed one, a topic, a packet identifier and the length of the properties.
 const MaxHeld = 5 + 2 + 65535 + 2 + 4
 
+// packetIDSize is the size of a packet identifier.
+const packetIDSize = 2
+
 // ErrMalformed is part of the error for bytes that cannot be translated.
 var ErrMalformed = errors.New("cannot translate a malformed MQTT packet")
 
@@ -37,22 +40,22 @@ const (
 type Translator struct {
 	up, down direction
 	terms    terms
-	frames   *ws.Decoder // Those of the client. It is nil without WebSocket.
+	frames   *ws.Decoder // It decodes the client's frames, and is nil without WebSocket.
 }
 
 // terms are what is remembered of CONNECT.
 type terms struct {
 	Grace  uint32
 	Expiry uint32 // The session expiry that the client would have without the grace.
-	Level  byte   // Of the client.
+	Level  byte   // The client's protocol level.
 	Bridge bool
 }
 
 // direction is the position in the packets of one sender. The fields are exported because they are saved for an upgrade.
 type direction struct {
 	Held    []byte // The beginning of a header.
-	Drop    uint32 // How many of the next bytes are left out,
-	Copy    uint32 // and how many after those are passed on.
+	Drop    uint32 // How many of the next bytes are dropped.
+	Copy    uint32 // How many bytes after the dropped ones are passed on.
 	Filters uint32 // The bytes of a SUBSCRIBE that follow.
 	Codes   bool   // The bytes to pass on are the reason codes of a SUBACK.
 	Ended   bool   // Nothing more is passed on.
@@ -88,27 +91,33 @@ func (t *Translator) FromServer(dst, p []byte) ([]byte, error) {
 // Buffered returns the memory that incomplete headers take.
 func (t *Translator) Buffered() int { return cap(t.up.Held) + cap(t.down.Held) }
 
+// rewrite appends the translation of the next bytes of one direction to dst. The header of each packet is translated, and decides how many of the
+// bytes after it are dropped and copied. An error ends the direction.
 func (t *Translator) rewrite(d *direction, dst, p []byte) (_ []byte, err error) {
 	for len(p) > 0 && !d.Ended {
-		var n int
+		var used int
 		switch {
 		case d.Drop > 0:
-			n = min(len(p), int(d.Drop))
-			d.Drop -= uint32(n)
+			used = min(len(p), int(d.Drop))
+			d.Drop -= uint32(used)
 		case d.Copy > 0:
-			n = min(len(p), int(d.Copy))
-			d.Copy -= uint32(n)
-			if dst = append(dst, p[:n]...); d.Codes {
-				simplifyCodes(dst[len(dst)-n:])
+			used = min(len(p), int(d.Copy))
+			d.Copy -= uint32(used)
+			dst = append(dst, p[:used]...)
+			if d.Codes {
+				simplifyCodes(dst[len(dst)-used:])
 			}
 		case len(d.Held) == 0:
-			if dst, n, err = t.header(d, dst, p); n > len(p) {
-				d.Held, n = append(d.Held, p...), len(p)
+			dst, used, err = t.header(d, dst, p)
+			if incomplete := used > len(p); incomplete {
+				d.Held = append(d.Held, p...)
+				used = len(p)
 			}
 		default:
-			dst, n, err = t.completeHeader(d, dst, p)
+			dst, used, err = t.completeHeader(d, dst, p)
 		}
-		p, d.Ended = p[n:], err != nil
+		p = p[used:]
+		d.Ended = err != nil
 	}
 	return dst, err
 }
@@ -117,7 +126,8 @@ func (t *Translator) rewrite(d *direction, dst, p []byte) (_ []byte, err error) 
 func (t *Translator) completeHeader(d *direction, dst, p []byte) (_ []byte, taken int, err error) {
 	for {
 		var need int
-		if dst, need, err = t.header(d, dst, d.Held); need <= len(d.Held) {
+		dst, need, err = t.header(d, dst, d.Held)
+		if need <= len(d.Held) {
 			d.Held = nil // An idle connection holds no buffer.
 			return dst, taken, err
 		}
@@ -125,7 +135,8 @@ func (t *Translator) completeHeader(d *direction, dst, p []byte) (_ []byte, take
 			return dst, taken, nil
 		}
 		n := min(need-len(d.Held), len(p)-taken)
-		d.Held, taken = append(d.Held, p[taken:taken+n]...), taken+n
+		d.Held = append(d.Held, p[taken:taken+n]...)
+		taken += n
 	}
 }
 
@@ -137,7 +148,8 @@ func (t *Translator) header(d *direction, dst, b []byte) (_ []byte, size int, er
 	}
 	h := header{bytes: b, at: 1, end: MaxHeld}
 	length := h.length()
-	h.body, h.end = h.at, h.at+length
+	h.body = h.at
+	h.end = h.at + length
 	if h.complete() {
 		if d == &t.up {
 			dst = t.fromClient(dst, &h)
@@ -162,12 +174,13 @@ type header struct {
 	malformed bool
 }
 
+// complete reports whether all fields that were read are valid and within the bytes.
 func (h *header) complete() bool { return !h.malformed && h.at <= len(h.bytes) }
 
 // left returns the number of bytes of the packet that have not been read.
 func (h *header) left() int { return h.end - h.at }
 
-// skip reads n bytes, and reports whether they are there.
+// skip reads n bytes, and reports whether they are there. Reading beyond the end of the packet makes it malformed.
 func (h *header) skip(n int) bool {
 	if h.complete() {
 		h.malformed = n > h.left()
@@ -178,25 +191,36 @@ func (h *header) skip(n int) bool {
 
 // text skips a string (MQTT 5.0 section 1.5.4).
 func (h *header) text() bool {
-	return h.skip(2) && h.skip(int(h.bytes[h.at-2])<<8|int(h.bytes[h.at-1]))
+	if !h.skip(2) {
+		return false
+	}
+	length := binary.BigEndian.Uint16(h.bytes[h.at-2:])
+	return h.skip(int(length))
 }
 
 // length reads a variable byte integer (MQTT 5.0 section 1.5.5).
 func (h *header) length() (value int) {
 	for shift := 0; h.skip(1); shift += 7 {
 		b := h.bytes[h.at-1]
-		if value |= int(b&0x7f) << shift; b < 0x80 {
+		value |= int(b&0x7f) << shift
+		if b < 0x80 {
 			break
 		}
-		h.malformed = shift == 21
+		h.malformed = shift == 3*7 // The fourth byte must be the last.
 	}
 	return value
 }
 
-// topicAndID reads the fields of a PUBLISH that precede its properties.
+// topicAndID reads the fields of a PUBLISH that precede its properties, and reports whether they are there. With QoS 0 there is no identifier.
 func (h *header) topicAndID() bool {
-	const qos = 0x06
-	return h.text() && (h.bytes[0]&qos == 0 || h.skip(2))
+	const qosFlags = 0x06
+	if !h.text() {
+		return false
+	}
+	if h.bytes[0]&qosFlags == 0 {
+		return true
+	}
+	return h.skip(packetIDSize)
 }
 
 // append appends the fixed header with another length, and the fields up to a position.
