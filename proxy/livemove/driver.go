@@ -36,7 +36,7 @@ type driver struct {
 
 	ready    chan<- string // Set while the search waits. It gets why no CONNECT may be sent, or "".
 	rescue   chan struct{} // Closed when the search is to publish the will.
-	rescuing bool
+	rescuing bool          // rescue has been closed.
 
 	loginFailed bool // A node has got CONNECT, so the client may yet lose its connection.
 	searchEnded bool // No login is outstanding, and none will begin.
@@ -72,7 +72,8 @@ func startDriver(m *Move, detached *relay.Detached) *driver {
 func (d *driver) add(e *reach.Endpoint) error {
 	return d.group.Add(e.Conn, func(s relay.Stream) relay.Handler {
 		l := d.legs[takeover.New]
-		l.endpoint, l.sent = *e, uint64(e.Sent)
+		l.endpoint = *e
+		l.sent = uint64(e.Sent)
 		l.Receive(e.Unread)
 		if !d.abandoned {
 			d.guard(d.machine.Accepted)
@@ -108,9 +109,10 @@ func (d *driver) abandon() {
 	d.closeAll()
 }
 
-// giveUp is called when no endpoint has taken the client.
+// giveUp is called when no endpoint has taken the client. If the state machine has not begun, the client simply goes on with its endpoint.
 func (d *driver) giveUp(why string) {
-	d.result.Reason, d.ready = why, nil
+	d.result.Reason = why
+	d.ready = nil
 	if d.machine == nil {
 		d.enter(rejoining)
 		return
@@ -127,15 +129,19 @@ func (d *driver) stop() {
 	d.deadline = time.Time{}
 }
 
+// enter begins a stage, or restarts its time. While the state machine runs, the deadline is that of its next tick.
 func (d *driver) enter(s stage) {
-	d.stage, d.deadline = s, time.Now().Add(d.options.StageTimeout)
+	timeout := d.options.StageTimeout
 	if s == moving {
-		d.deadline = time.Now().Add(d.options.StageTimeout / takeover.Patience)
+		timeout /= takeover.Patience
 	}
+	d.stage = s
+	d.deadline = time.Now().Add(timeout)
 }
 
 func (d *driver) overdue() bool { return time.Now().After(d.deadline) }
 
+// step does the work of the present stage, and of each further stage that the driver enters by that.
 func (d *driver) step() {
 	if d.stage == starting || d.stage == over {
 		return
@@ -154,43 +160,49 @@ func (d *driver) step() {
 	}
 }
 
-// align starts the state machine when both directions are between two packets, and with WebSocket between two messages.
+// align relays each direction up to the end of its current packet, and with WebSocket of its message. It pauses a direction that is there.
 func (d *driver) align() {
-	client, f := d.legs[takeover.Client], d.follower
-	client.forwardUntil(d.server, f.AtClientBoundary, f.ClientSkippable)
-	d.server.forwardUntil(client, f.AtServerBoundary, f.ServerSkippable)
-	switch {
-	case d.ready == nil:
-	case client.closed || d.server.closed:
-		d.answer(takeover.Closing.String())
-	case f.AtClientBoundary() && f.AtServerBoundary():
-		d.machine = f.session.Begin()
-		d.enter(moving)
-	case d.overdue():
-		d.answer(served.MidPacket)
+	client := d.legs[takeover.Client]
+	follower := d.follower
+	client.forwardUntil(d.server, follower.AtClientBoundary, follower.ClientSkippable)
+	d.server.forwardUntil(client, follower.AtServerBoundary, follower.ServerSkippable)
+	if d.searchWaits() {
+		d.beginIfAligned()
 	}
-	client.stream.Pause(f.AtClientBoundary() || d.server.isFull())
-	d.server.stream.Pause(f.AtServerBoundary() || client.isFull())
+	client.stream.Pause(follower.AtClientBoundary() || d.server.isFull())
+	d.server.stream.Pause(follower.AtServerBoundary() || client.isFull())
 }
 
-// answer tells the search, if it waits, what keeps it from sending CONNECT.
-func (d *driver) answer(obstacle string) {
-	if d.ready != nil {
-		d.ready <- obstacle
-		d.ready = nil
+// beginIfAligned starts the state machine when both directions are between two packets. It ends the search if the connection closes before
+// that, or if a packet takes too long.
+func (d *driver) beginIfAligned() {
+	aligned := d.follower.AtClientBoundary() && d.follower.AtServerBoundary()
+	switch {
+	case d.eitherSideClosed():
+		d.notifySearch(takeover.Closing.String())
+	case aligned:
+		d.machine = d.follower.session.Begin()
+		d.enter(moving)
+	case d.overdue():
+		d.notifySearch(served.MidPacket)
 	}
+}
+
+// eitherSideClosed reports whether the client or the endpoint that serves it is closed.
+func (d *driver) eitherSideClosed() bool { return d.legs[takeover.Client].closed || d.server.closed }
+
+// searchWaits reports whether the search waits to learn if it may send CONNECT.
+func (d *driver) searchWaits() bool { return d.ready != nil }
+
+// notifySearch tells the waiting search what keeps it from sending CONNECT, or "" if nothing does.
+func (d *driver) notifySearch(obstacle string) {
+	d.ready <- obstacle
+	d.ready = nil
 }
 
 // move feeds the state machine and does what it asks for.
 func (d *driver) move() {
-	for _, l := range d.legs {
-		if _, done := d.machine.Result(); !done {
-			l.feed()
-		}
-	}
-	if _, done := d.machine.Result(); !done && d.overdue() {
-		d.tick()
-	}
+	d.feedMachine()
 	for _, l := range d.legs {
 		l.writePackets(d.machine.Output(l.peer))
 	}
@@ -200,24 +212,62 @@ func (d *driver) move() {
 	}
 	d.clientGone.Store(d.legs[takeover.Client].closed)
 	d.deserted.Store(d.machine.Deserted())
-	if obstacle, decided := d.machine.Ready(); decided && d.ready != nil {
-		switch {
-		case obstacle == takeover.OldNodeSilent:
-			d.options.From.Suspect()
-		case obstacle == takeover.SlowClient && !d.loginFailed: // The client stays, but it may be minutes until the node's PINGRESP has been kept from it.
-			d.report(served.MoveResult{Reason: served.SlowClient})
-		}
-		d.answer(obstacle.String())
+	if d.searchWaits() {
+		d.decideOnConnect()
 	}
-	if d.machine.WantsRescue() && !d.rescuing {
-		d.rescuing = true
-		d.legs[takeover.New].close()
-		close(d.rescue)
+	if d.machine.WantsRescue() {
+		d.beginRescue()
 	}
 	d.pauseLegs()
 }
 
-// tick tells the state machine that time has passed.
+// feedMachine gives the state machine what the legs have received, and a tick if one is due. Once the state machine has finished, the bytes
+// stay in their legs for the next stage.
+func (d *driver) feedMachine() {
+	for _, l := range d.legs {
+		if d.machineFinished() {
+			return
+		}
+		l.feed()
+	}
+	if !d.machineFinished() && d.overdue() {
+		d.tick()
+	}
+}
+
+func (d *driver) machineFinished() bool {
+	_, done := d.machine.Result()
+	return done
+}
+
+// decideOnConnect tells the waiting search whether it may send CONNECT, as soon as the state machine knows that.
+func (d *driver) decideOnConnect() {
+	obstacle, decided := d.machine.Ready()
+	if !decided {
+		return
+	}
+	if obstacle == takeover.OldNodeSilent {
+		d.options.From.Suspect()
+	}
+	// It may be minutes until a slow client has taken everything before the node's PINGRESP, so the result is reported ahead of the end.
+	slowClientStays := obstacle == takeover.SlowClient && !d.loginFailed
+	if slowClientStays {
+		d.report(served.MoveResult{Reason: served.SlowClient})
+	}
+	d.notifySearch(obstacle.String())
+}
+
+// beginRescue closes the new node and makes the search publish the will, unless that has been done.
+func (d *driver) beginRescue() {
+	if d.rescuing {
+		return
+	}
+	d.rescuing = true
+	d.legs[takeover.New].close()
+	close(d.rescue)
+}
+
+// tick tells the state machine that time has passed. Time in which a slow client has held up the nodes does not count against them.
 func (d *driver) tick() {
 	if d.pressure.delayedNodes(d.saved.Idle) {
 		d.machine.Stall()
@@ -227,49 +277,71 @@ func (d *driver) tick() {
 	d.enter(moving)
 }
 
-// pauseLegs stops reading what could not be passed on.
+// pauseLegs stops reading from each peer whose bytes could not be passed on, or of which the state machine holds enough.
 func (d *driver) pauseLegs() {
 	client, old, next := d.legs[takeover.Client], d.legs[takeover.Old], d.legs[takeover.New]
 	d.pressure.observe(client)
-	client.stream.Pause(old.isFull() || next.isFull() || d.pressure.floods(client) || !d.machine.Reads(takeover.Client))
+	clientCausesBacklog := old.isFull() || next.isFull() || d.pressure.floods(client)
+	client.stream.Pause(clientCausesBacklog || !d.machine.Reads(takeover.Client))
 	for _, node := range []*leg{old, next} {
-		if node.stream != nil {
-			node.stream.Pause(client.isFull() || node.isFull() || !d.machine.Reads(node.peer))
+		if node.stream == nil {
+			continue
 		}
+		nodeCausesBacklog := client.isFull() || node.isFull() // A node's own backlog grows with the pongs for its WebSocket pings.
+		node.stream.Pause(nodeCausesBacklog || !d.machine.Reads(node.peer))
 	}
 }
 
-// conclude acts on the result of the state machine.
+// conclude acts on the result of the state machine. The connection ends, or the client is joined with the node that has its session.
 func (d *driver) conclude(r takeover.Result) {
-	client, old, next := d.legs[takeover.Client], d.legs[takeover.Old], d.legs[takeover.New]
-	if d.result.Reason = r.Reason.String(); r.Reason != takeover.SessionMissing {
-		d.result.Endpoint, d.result.LeftEmpty = "", false
+	d.result.Reason = r.Reason.String()
+	if r.Reason != takeover.SessionMissing { // Only that reason names the endpoint of a failed login.
+		d.result.Endpoint = ""
+		d.result.LeftEmpty = false
 	}
 	switch r.Outcome {
-	case takeover.Moved:
-		previous := d.options.Replace(next.endpoint, d.saved.ToUpstream+old.sent, d.saved.FromUpstream+old.read)
-		d.saved.ToUpstream += old.sent
-		d.saved.FromUpstream += old.read
-		d.result.Outcome, d.result.Endpoint = served.Moved, next.endpoint.Lease.Addr()
-		d.server, old.endpoint, next.endpoint = next, previous, reach.Endpoint{}
-		old.close()
 	case takeover.Ended:
-		if !client.closed {
-			c := d.closed()
-			if c.why == "" {
-				c = closing{d.options.Reason, d.options.FinalPacket}
-			}
-			d.end = relay.Result{Reason: c.why, Err: Error(r.Reason)}
-			if d.machine.MayDisconnect() {
-				client.write(c.final)
-			}
-		}
+		d.disconnectClient(r.Reason)
 		d.closeAll()
 		return
+	case takeover.Moved:
+		d.switchToNewNode()
 	}
+	client := d.legs[takeover.Client]
 	client.stopDecoding(d.server)
 	d.server.stopDecoding(client)
 	d.enter(rejoining)
+}
+
+// switchToNewNode makes the new node the endpoint of the connection, and closes the old one.
+func (d *driver) switchToNewNode() {
+	old, next := d.legs[takeover.Old], d.legs[takeover.New]
+	previous := d.options.Replace(next.endpoint, d.saved.ToUpstream+old.sent, d.saved.FromUpstream+old.read)
+	d.saved.ToUpstream += old.sent
+	d.saved.FromUpstream += old.read
+	d.result.Outcome = served.Moved
+	d.result.Endpoint = next.endpoint.Lease.Addr()
+	d.server = next
+	next.endpoint = reach.Endpoint{} // The connection owns the new endpoint now.
+	old.endpoint = previous          // The leg releases the old one when its stream has ended.
+	old.close()
+}
+
+// disconnectClient records why a failed move ends the connection, and sends the client the final packet if it can take one. A close that was
+// requested during the move overrides the reason and the packet of the options. A client that has closed is itself the reason.
+func (d *driver) disconnectClient(failure takeover.Reason) {
+	client := d.legs[takeover.Client]
+	if client.closed {
+		return
+	}
+	c := d.firstClose()
+	if c.why == "" {
+		c = closing{d.options.Reason, d.options.FinalPacket}
+	}
+	d.end = relay.Result{Reason: c.why, Err: Error(failure)}
+	if d.machine.MayDisconnect() {
+		client.write(c.final)
+	}
 }
 
 // rejoin gives the client and its endpoint back to the relay. With TLS 1.3 that must wait until the new endpoint is between two records.
@@ -277,15 +349,25 @@ func (d *driver) rejoin() {
 	client := d.legs[takeover.Client]
 	client.forwardAll(d.server)
 	d.server.forwardAll(client)
-	if client.closed || d.server.closed {
+	if d.eitherSideClosed() {
 		d.closeAll()
 		return
 	}
 	o := relay.Options{Counters: d.options.Counters, Follow: Translating(d.follower, d.translator)}
-	switch pair := d.options.Relay.Join(client.stream, d.server.stream, d.counts(), o, d.options.Done); {
-	case pair != nil:
-		d.result.Pause = time.Since(d.began)
-		d.leave(pair)
+	pair := d.options.Relay.Join(client.stream, d.server.stream, d.counts(), o, d.options.Done)
+	if pair == nil {
+		d.awaitJoin()
+		return
+	}
+	d.result.Pause = time.Since(d.began)
+	d.leave(pair)
+}
+
+// awaitJoin goes on relaying while the streams cannot be joined. When the time is up, the connection ends, unless a slow client has kept the
+// endpoint from being read.
+func (d *driver) awaitJoin() {
+	client := d.legs[takeover.Client]
+	switch {
 	case d.overdue() && d.pressure.delayedNodes(d.saved.Idle):
 		d.enter(rejoining)
 	case d.overdue():
@@ -299,27 +381,27 @@ func (d *driver) rejoin() {
 
 // counts returns the state of the pair with what has passed during the move.
 func (d *driver) counts() relay.Saved {
-	s, client := d.saved, d.legs[takeover.Client]
-	s.FromClient, s.ToClient = s.FromClient+client.read, s.ToClient+client.sent
-	s.FromUpstream, s.ToUpstream = s.FromUpstream+d.server.read, s.ToUpstream+d.server.sent
-	if s.Client.Silence += time.Since(d.began); client.read > 0 {
+	client := d.legs[takeover.Client]
+	s := d.saved
+	s.FromClient += client.read
+	s.ToClient += client.sent
+	s.FromUpstream += d.server.read
+	s.ToUpstream += d.server.sent
+	if client.read > 0 {
 		s.Client.Silence = 0
+	} else {
+		s.Client.Silence += time.Since(d.began)
 	}
 	return s
 }
 
 // closeAll ends the connection. The endpoints get no DISCONNECT, so that they publish the will.
 func (d *driver) closeAll() {
-	switch client := d.legs[takeover.Client]; {
-	case d.end.Reason != "":
-	case client.closed:
-		d.end = client.ending(relay.ClientClosed, relay.ClientReset)
-	case d.server.closed:
-		d.end = d.server.ending(relay.UpstreamClosed, relay.UpstreamReset)
-	default:
-		d.end.Reason = cmp.Or(d.closed().why, d.options.Reason)
+	if d.end.Reason == "" {
+		d.end = d.causeOfEnd()
 	}
-	d.result.Outcome, d.result.Reason = served.Ended, cmp.Or(d.result.Reason, takeover.Closing.String())
+	d.result.Outcome = served.Ended
+	d.result.Reason = cmp.Or(d.result.Reason, takeover.Closing.String())
 	d.cancel()
 	for _, l := range d.legs {
 		l.close()
@@ -327,20 +409,40 @@ func (d *driver) closeAll() {
 	d.enter(ending)
 }
 
+// causeOfEnd returns why the connection ends: because the client or else its endpoint has closed, because a close was requested, or for the
+// reason of the move.
+func (d *driver) causeOfEnd() relay.Result {
+	if client := d.legs[takeover.Client]; client.closed {
+		return client.ending(relay.ClientClosed, relay.ClientReset)
+	}
+	if d.server.closed {
+		return d.server.ending(relay.UpstreamClosed, relay.UpstreamReset)
+	}
+	end := d.end
+	end.Reason = cmp.Or(d.firstClose().why, d.options.Reason)
+	return end
+}
+
 // awaitEnd calls Done when the relay has closed the client and its endpoint, which takes a limited time.
 func (d *driver) awaitEnd() {
-	if !d.legs[takeover.Client].gone || !d.server.gone {
+	bothClosed := d.legs[takeover.Client].socketClosed && d.server.socketClosed
+	if !bothClosed {
 		return
 	}
-	if d.abandoned && !d.searchEnded { // The state machine would have waited for that.
+	// The client must not be released while a login is outstanding. The state machine sees to that, unless it has been abandoned.
+	loginMayBeOutstanding := d.abandoned && !d.searchEnded
+	if loginMayBeOutstanding {
 		return
 	}
 	s := d.counts()
-	d.end.FromClient, d.end.ToClient, d.end.FromUpstream, d.end.ToUpstream = s.FromClient, s.ToClient, s.FromUpstream, s.ToUpstream
+	d.end.FromClient, d.end.ToClient = s.FromClient, s.ToClient
+	d.end.FromUpstream, d.end.ToUpstream = s.FromUpstream, s.ToUpstream
 	d.options.Done(d.end)
 	d.leave(nil)
 }
 
+// leave finishes the move. pair is nil if the connection has ended. The client's silence is reported only if the state machine has run, whose
+// PINGREQs restart the endpoint's keepalive.
 func (d *driver) leave(pair relay.Pair) {
 	d.stage = over
 	d.group.Release()

@@ -51,7 +51,8 @@ func Follow(packets Packets, connect, connack []byte, o Opening, commonName stri
 	}
 	o.Header.Source = netip.AddrPort{}
 	if o.Header.TLS.CommonName == commonName {
-		o.Header.TLS.CommonName, o.OwnName = "", true
+		o.Header.TLS.CommonName = ""
+		o.OwnName = true
 	}
 	f.opening = unique.Make(o)
 	return f, takeover.None

@@ -21,13 +21,13 @@ type leg struct {
 	frames   *ws.Decoder    // nil without WebSocket
 	endpoint reach.Endpoint // what to release when the stream has ended; zero if that belongs to the client's connection
 
-	received   []byte // and not used yet
+	received   []byte // What was received and has not been used yet.
 	read, sent uint64
 
-	closed bool  // nothing more is received or written
-	told   bool  // the state machine knows that
-	gone   bool  // the socket is closed
-	err    error // why, as in Ended
+	closed        bool  // Nothing more is received or written.
+	closeReported bool  // The state machine knows that the leg is closed.
+	socketClosed  bool  // The relay has closed the socket.
+	err           error // Why the leg was closed, as in Ended.
 }
 
 func (d *driver) newLeg(peer takeover.Peer) *leg {
@@ -38,6 +38,7 @@ func (d *driver) newLeg(peer takeover.Peer) *leg {
 	return l
 }
 
+// begin gives the leg its stream, which stays paused until the driver's next step.
 func (l *leg) begin(s relay.Stream) relay.Handler {
 	l.stream = s
 	s.Pause(true)
@@ -47,18 +48,18 @@ func (l *leg) begin(s relay.Stream) relay.Handler {
 	return l
 }
 
+// Receive keeps bytes for the driver's next step. It closes a client whose bytes cannot be translated.
 func (l *leg) Receive(b []byte) {
 	l.read += uint64(len(b))
-	if l.peer == takeover.Client {
+	if l.isClient() {
 		l.counters().FromClient.Add(uint64(len(b)))
 	}
-	t := l.driver.translator
-	if l.peer != takeover.Client || t == nil {
+	if !l.isTranslated() {
 		l.received = append(l.received, b...)
 		return
 	}
 	var err error
-	l.driver.guard(func() { l.received, err = t.FromClient(l.received, b) })
+	l.driver.guard(func() { l.received, err = l.driver.translator.FromClient(l.received, b) })
 	if err != nil && !l.closed {
 		l.err = err
 		l.close()
@@ -71,11 +72,17 @@ func (l *leg) Ended(err error) {
 	if !l.closed {
 		l.err = err
 	}
-	l.closed, l.gone = true, true
+	l.closed = true
+	l.socketClosed = true
 	l.endpoint.Release()
 }
 
 func (l *leg) counters() *relay.Counters { return l.driver.options.Counters }
+
+func (l *leg) isClient() bool { return l.peer == takeover.Client }
+
+// isTranslated reports whether the bytes of this leg pass through a translator, which only those of some clients do.
+func (l *leg) isTranslated() bool { return l.isClient() && l.driver.translator != nil }
 
 // isFull reports whether so much waits for the peer that nothing more may be read for it.
 func (l *leg) isFull() bool { return l.stream != nil && l.stream.Backlog() > maxLegBacklog }
@@ -83,7 +90,7 @@ func (l *leg) isFull() bool { return l.stream != nil && l.stream.Backlog() > max
 func (l *leg) close() {
 	l.closed = true
 	switch {
-	case l.gone:
+	case l.socketClosed:
 		l.endpoint.Release() // It may have been given the old endpoint after its end.
 	case l.stream != nil:
 		l.stream.Close()
@@ -100,84 +107,103 @@ func (l *leg) ending(closed, reset relay.Reason) relay.Result {
 
 // write sends bytes. If the translator ends the stream to the client, the endpoint has disconnected it and closes too.
 func (l *leg) write(b []byte) {
-	if t := l.driver.translator; t != nil && l.peer == takeover.Client {
-		b, _ = t.FromServer(nil, b)
+	if l.isTranslated() {
+		b, _ = l.driver.translator.FromServer(nil, b)
 	}
-	if len(b) == 0 || l.closed || l.stream == nil {
+	writable := l.stream != nil && !l.closed
+	if len(b) == 0 || !writable {
 		return
 	}
 	l.stream.Write(b)
 	l.sent += uint64(len(b))
-	if l.peer == takeover.Client {
+	if l.isClient() {
 		l.counters().ToClient.Add(uint64(len(b)))
 	}
 }
 
-// show passes bytes of the client, or else bytes for it, to a follower, and counts their messages.
-func (l *leg) show(f Packets, ofClient bool, b []byte) {
-	if ofClient {
-		messages, _ := f.FromClient(b)
-		l.counters().MessagesFromClient.Add(uint64(messages))
-		return
-	}
+// showFromClient passes bytes of the client to a follower, and counts their messages.
+func (l *leg) showFromClient(f Packets, b []byte) {
+	messages, _ := f.FromClient(b)
+	l.counters().MessagesFromClient.Add(uint64(messages))
+}
+
+// showToClient passes bytes for the client to a follower, and counts their messages.
+func (l *leg) showToClient(f Packets, b []byte) {
 	messages, _ := f.FromServer(b)
 	l.counters().MessagesToClient.Add(uint64(messages))
 }
 
 // forward relays the first n bytes of what was received.
 func (l *leg) forward(to *leg, n int) {
-	l.show(l.driver.follower, l.peer == takeover.Client, l.received[:n])
+	if l.isClient() {
+		l.showFromClient(l.driver.follower, l.received[:n])
+	} else {
+		l.showToClient(l.driver.follower, l.received[:n])
+	}
 	to.write(l.received[:n])
 	l.received = l.received[n:]
 }
 
 func (l *leg) forwardAll(to *leg) { l.forward(to, len(l.received)) }
 
+// forwardUntil relays what was received up to the next boundary. It passes single bytes wherever the follower cannot skip any.
 func (l *leg) forwardUntil(to *leg, atBoundary func() bool, skippable func() int) {
 	for len(l.received) > 0 && !atBoundary() {
-		l.forward(to, min(max(skippable(), 1), len(l.received)))
+		n := max(skippable(), 1)
+		l.forward(to, min(n, len(l.received)))
 	}
 }
 
-// feed passes what was received to the state machine, which shows it to the session.
+// feed passes what was received to the state machine, which shows it to the session. If the leg has closed, it reports that once.
 func (l *leg) feed() {
-	d, packets := l.driver, l.received
+	d := l.driver
+	packets := l.received
 	l.received = nil
-	if l.peer == takeover.Client {
-		l.show(d.follower.packets, true, packets)
+	if l.isClient() {
+		l.showFromClient(d.follower.packets, packets)
 	}
 	if l.frames != nil {
-		var pongs []byte
-		var ok bool
-		packets, pongs, ok = l.frames.Decode(packets)
-		l.write(pongs)
-		if !ok && !l.closed {
-			l.close()
-		}
+		packets = l.decodeFrames(packets)
 	}
 	if len(packets) > 0 {
 		d.machine.Receive(l.peer, packets)
 	}
-	if l.closed && !l.told {
-		l.told = true
+	if l.closed && !l.closeReported {
+		l.closeReported = true
 		d.machine.Closed(l.peer)
 	}
 }
 
-// writePackets sends output of the state machine.
-func (l *leg) writePackets(b []byte) {
-	switch {
-	case len(b) == 0:
-		return
-	case l.frames != nil && l.peer == takeover.Client:
-		b = ws.AppendFrame(nil, b)
-	case l.frames != nil:
-		b = ws.AppendClientFrame(nil, b)
+// decodeFrames returns the payload of WebSocket frames, and responds to their pings. A close frame or an invalid one closes the leg.
+func (l *leg) decodeFrames(b []byte) []byte {
+	payload, pongs, ok := l.frames.Decode(b)
+	l.write(pongs)
+	if !ok && !l.closed {
+		l.close()
 	}
-	if l.peer == takeover.Client {
-		l.show(l.driver.follower.packets, false, b)
+	return payload
+}
+
+// writePackets sends output of the state machine, with WebSocket in one frame.
+func (l *leg) writePackets(b []byte) {
+	if len(b) == 0 {
+		return
+	}
+	if l.frames != nil {
+		b = l.encodeFrame(b)
+	}
+	if l.isClient() {
+		l.showToClient(l.driver.follower.packets, b)
 	}
 	l.write(b)
+}
+
+// encodeFrame returns a WebSocket frame for the peer. Towards a node, mqedge is the client.
+func (l *leg) encodeFrame(payload []byte) []byte {
+	if l.isClient() {
+		return ws.AppendFrame(nil, payload)
+	}
+	return ws.AppendClientFrame(nil, payload)
 }
 
 // stopDecoding prepares another leg for the frames of l as they come, which may be in the middle of one.
@@ -186,8 +212,8 @@ func (l *leg) stopDecoding(to *leg) {
 		return
 	}
 	b := l.frames.Remainder()
-	if to.peer == takeover.Client {
-		l.show(l.driver.follower.packets, false, b)
+	if to.isClient() {
+		l.showToClient(l.driver.follower.packets, b)
 	}
 	to.write(b)
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
-	"github.com/mqedge/mqedge/proxy/ws"
 )
 
 const (
@@ -79,7 +78,7 @@ type Move struct {
 	mu                   sync.Mutex
 	pair                 relay.Pair         // nil while the driver has the sockets
 	pending              []func(relay.Pair) // closes for the next pair
-	closing              closing            // The first of them.
+	closing              closing            // The first close that was requested.
 	fromClient, toClient uint64             // when the pair was taken apart
 }
 
@@ -98,6 +97,7 @@ func New(o Options) (m *Move, obstacle string) {
 	return m, obstacle
 }
 
+// prepare returns a move that has been charged to the budget, or the reason why the client cannot move now.
 func prepare(o Options) (*Move, string) {
 	_, follower := Unwrap(relay.FollowerOf(o.Pair))
 	if follower == nil {
@@ -105,20 +105,8 @@ func prepare(o Options) (*Move, string) {
 	}
 	o.StageTimeout = cmp.Or(o.StageTimeout, defaultStageTimeout)
 	m := &Move{options: o, follower: follower, translator: TranslatorOf(relay.FollowerOf(o.Pair)), pair: o.Pair}
-	login, opening := &m.options.Login, follower.opening.Value()
-	opening.Header.Source = login.From
-	if opening.OwnName {
-		opening.Header.TLS.CommonName = o.CommonName
-	}
-	if opening.WebSocket != (ws.Request{}) {
-		login.Upgrade = opening.WebSocket
-	}
 	m.search.Move = m
-	login.Caller, login.Client, login.Takeover, login.Search.Unfit = &m.search, &m.search, &m.search, []balancer.EndpointID{o.From.ID()}
-	connect, level := follower.session.Connect()
-	login.Connect, login.Level = login.Frame(connect), level
-	var err error
-	if login.Header, err = login.Dialer.AppendHeader(nil, &opening); err != nil {
+	if err := m.search.prepareLogin(); err != nil {
 		return nil, takeover.Unreachable.String()
 	}
 	if !o.Relay.Budget().TakeSpare(budget.Backlog, cost()) { // Other clients need backlogs too.
@@ -144,11 +132,11 @@ func (m *Move) Run() { m.search.run() }
 func (m *Move) split() (_ *driver, failure string) {
 	pair := m.takePair()
 	res := m.options.Relay.Detach([]relay.Pair{pair})[0]
-	if d := res.Detached; d != nil {
-		if d.CanSplit() {
-			return startDriver(m, d), ""
+	if detached := res.Detached; detached != nil {
+		if detached.CanSplit() {
+			return startDriver(m, detached), ""
 		}
-		d.Resume()
+		detached.Resume()
 	}
 	m.setPair(pair)
 	if res.Stays == relay.StaysTLS {
@@ -158,10 +146,11 @@ func (m *Move) split() (_ *driver, failure string) {
 }
 
 // takePair makes all closes wait for the next pair.
-func (m *Move) takePair() (pair relay.Pair) {
+func (m *Move) takePair() relay.Pair {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	pair, m.pair = m.pair, nil
+	pair := m.pair
+	m.pair = nil
 	m.fromClient, m.toClient = pair.Bytes()
 	return pair
 }
@@ -173,7 +162,8 @@ func (m *Move) setPair(pair relay.Pair) {
 	for _, apply := range m.pending {
 		apply(pair)
 	}
-	m.pair, m.pending = pair, nil
+	m.pair = pair
+	m.pending = nil
 }
 
 // finish ends the attempt. pair is nil if the connection has ended.
@@ -212,9 +202,12 @@ func (m *Move) Close(why relay.Reason) {
 // CloseGracefully implements [relay.Pair]. The move may go on for maxWait, but sends no further CONNECT.
 func (m *Move) CloseGracefully(why relay.Reason, final []byte, maxWait time.Duration) {
 	until := time.Now().Add(maxWait)
-	m.close(func(p relay.Pair) { p.CloseGracefully(why, final, max(time.Until(until), 0)) }, closing{why, final}, max(maxWait, minCloseWait))
+	apply := func(p relay.Pair) { p.CloseGracefully(why, final, max(time.Until(until), 0)) }
+	m.close(apply, closing{why, final}, max(maxWait, minCloseWait))
 }
 
+// close ends the move and applies a close to the pair. While the driver has the sockets, the close is kept for the next pair, and the move may go
+// on for the time wait.
 func (m *Move) close(apply func(relay.Pair), c closing, wait time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -230,8 +223,8 @@ func (m *Move) close(apply func(relay.Pair), c closing, wait time.Duration) {
 	time.AfterFunc(wait, m.cancel)
 }
 
-// closed returns the first close, which is zero if there was none.
-func (m *Move) closed() closing {
+// firstClose returns the first close that was requested, which is zero if there was none.
+func (m *Move) firstClose() closing {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.closing

@@ -12,34 +12,61 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/served"
+	"github.com/mqedge/mqedge/proxy/ws"
 )
 
 // search is the part of a move that blocks: its logins. It implements [reach.Caller], [reach.Client] and [reach.Takeover]. The driver does not
 // release the client before the search has told it that no login is outstanding.
 type search struct {
 	*Move
-	driver   *driver     // nil before the first Hold
-	obstacle string      // Why Hold has ended the search.
-	keep     func() bool // Keeps the end of the context from resetting the latest connection.
+	driver      *driver     // nil before the first Hold
+	obstacle    string      // Why Hold has ended the search.
+	cancelReset func() bool // Keeps the end of the context from resetting the latest connection. It returns false if it comes too late.
 }
 
+// prepareLogin completes the login of the options, so that an endpoint is sent what the client's first one got. The present endpoint is skipped.
+func (s *search) prepareLogin() error {
+	login := &s.options.Login
+	opening := s.follower.opening.Value()
+	opening.Header.Source = login.From
+	if opening.OwnName {
+		opening.Header.TLS.CommonName = s.options.CommonName
+	}
+	if opening.WebSocket != (ws.Request{}) {
+		login.Upgrade = opening.WebSocket
+	}
+	login.Caller = s
+	login.Client = s
+	login.Takeover = s
+	login.Search.Unfit = []balancer.EndpointID{s.options.From.ID()}
+	connect, level := s.follower.session.Connect()
+	login.Connect = login.Frame(connect)
+	login.Level = level
+	var err error
+	login.Header, err = login.Dialer.AppendHeader(nil, &opening)
+	return err
+}
+
+// run logs in at other endpoints and gives the driver the result. It then waits for the end of the move, because the driver may need one more
+// login to publish the will.
 func (s *search) run() {
 	var next reach.Endpoint
 	var response reach.Response
 	var err error
-	if !s.guarded(func() { next, response, err = s.options.Login.Run() }) {
+	returned := s.guarded(func() { next, response, err = s.options.Login.Run() })
+	if !returned {
 		s.endAfterPanic()
 		return
 	}
 	d := s.driver
-	if d == nil {
+	if d == nil { // The pair was never taken apart.
 		s.finish(served.MoveResult{Reason: s.reasonFor(err)}, s.pair, 0)
 		return
 	}
 	if err != nil {
 		d.do(func() { d.giveUp(s.reasonFor(err)) })
 	} else {
-		s.handOver(&next, &response)
+		s.passToDriver(&next, &response)
 	}
 	select {
 	case <-d.rescue:
@@ -61,12 +88,15 @@ func (s *search) endAfterPanic() {
 	d.group.Do(d.stop)
 }
 
-// handOver gives the driver the endpoint that has accepted the client.
-func (s *search) handOver(next *reach.Endpoint, r *reach.Response) {
+// passToDriver gives the driver the endpoint that has accepted the client. If the end of the move has reset that connection, or
+// the driver cannot take it, the login counts as timed out.
+func (s *search) passToDriver(next *reach.Endpoint, r *reach.Response) {
 	d := s.driver
 	next.Unread = r.Bytes
-	if s.keep() && d.add(next) == nil {
-		return
+	if intact := s.cancelReset(); intact {
+		if err := d.add(next); err == nil {
+			return
+		}
 	}
 	next.Conn.Close()
 	next.Release()
@@ -76,8 +106,9 @@ func (s *search) handOver(next *reach.Endpoint, r *reach.Response) {
 
 // reasonFor returns why the client stays after a search that has ended with err.
 func (s *search) reasonFor(err error) string {
+	interrupted := err == reach.ErrCanceled || err == reach.ErrClientLeft || s.ctx.Err() != nil
 	switch {
-	case err == reach.ErrCanceled, err == reach.ErrClientLeft, s.ctx.Err() != nil:
+	case interrupted:
 		return cmp.Or(s.obstacle, served.Busy)
 	case dial.IsLocal(err):
 		return served.LocalLimit
@@ -87,28 +118,32 @@ func (s *search) reasonFor(err error) string {
 	return takeover.Unreachable.String()
 }
 
+// Open connects to an endpoint. The end of the move resets that connection, and no longer the previous one.
 func (s *search) Open(d *dial.Dialer, addr string, header []byte) (dial.Conn, []byte, error) {
 	c, err := d.DialFor(s.ctx, s.options.Relay, addr, header)
 	if err != nil {
 		return dial.Conn{}, nil, err
 	}
-	if d.Timeout > 0 { // for the request for a WebSocket
+	if d.Timeout > 0 { // The deadline limits the request for a WebSocket.
 		c.SetDeadline(time.Now().Add(d.Timeout))
 	}
-	if s.keep != nil {
-		s.keep()
+	if s.cancelReset != nil {
+		s.cancelReset()
 	}
-	s.keep = c.ResetWhen(s.ctx)
+	s.cancelReset = c.ResetWhen(s.ctx)
 	return *c, nil, nil
 }
 
-func (s *search) Canceled() bool { return s.closed().why != "" }
+// Canceled reports whether a close of the connection was requested.
+func (s *search) Canceled() bool { return s.firstClose().why != "" }
 
+// Left reports whether nobody needs the login any more, because the client has gone or the move has ended.
 func (s *search) Left() bool { return s.deserted.Load() || s.ctx.Err() != nil }
 
 // Authenticate fails, because the client's CONNECT has no authentication method.
 func (s *search) Authenticate(io.ReadWriter, []byte) error { return mqtt.ErrNotConnack }
 
+// Hold waits until the driver holds the client, and reports whether CONNECT may be sent. Its first call takes the pair apart.
 func (s *search) Hold() bool {
 	if s.driver == nil && !s.Canceled() {
 		s.driver, s.obstacle = s.split()
@@ -126,16 +161,21 @@ func (s *search) Hold() bool {
 	return s.obstacle == "" && !s.Canceled()
 }
 
+// Failed tells the driver that an endpoint has got CONNECT and does not serve the client. Of the endpoints that have not found the session, the
+// result names the first on which an empty session is left, or else the latest.
 func (s *search) Failed(why takeover.Reason, addr string, leftEmpty bool) {
 	d := s.driver
 	d.do(func() {
 		d.loginFailed = true
-		if d.machine.Failed(why); why == takeover.SessionMissing && !d.result.LeftEmpty {
-			d.result.Endpoint, d.result.LeftEmpty = addr, leftEmpty
+		d.machine.Failed(why)
+		if why == takeover.SessionMissing && !d.result.LeftEmpty {
+			d.result.Endpoint = addr
+			d.result.LeftEmpty = leftEmpty
 		}
 	})
 }
 
+// CleanConnect returns the CONNECT that discards an empty session. It returns nil if the client has gone, whose next connection that could hit.
 func (s *search) CleanConnect() []byte {
 	if s.clientGone.Load() {
 		return nil
