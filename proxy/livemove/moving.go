@@ -1,0 +1,154 @@
+package livemove
+
+import (
+	"github.com/mqedge/mqedge/proxy/livemove/takeover"
+	"github.com/mqedge/mqedge/proxy/reach"
+	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/served"
+)
+
+// This file has what a driver does in the stage moving, in which the state machine decides where bytes go.
+
+// move feeds the state machine and does what it asks for.
+func (d *driver) move() {
+	d.feedMachine()
+	for _, l := range d.legs {
+		l.writePackets(d.machine.Output(l.peer))
+	}
+	if result, done := d.machine.Result(); done {
+		d.conclude(result)
+		return
+	}
+	d.clientGone.Store(d.legs[takeover.Client].closed)
+	d.deserted.Store(d.machine.Deserted())
+	if d.searchWaits() {
+		d.decideOnConnect()
+	}
+	if d.machine.WantsRescue() {
+		d.beginRescue()
+	}
+	d.pauseLegs()
+}
+
+// feedMachine gives the state machine what the legs have received, and a tick if one is due. Once the state machine has finished, the bytes
+// stay in their legs for the next stage.
+func (d *driver) feedMachine() {
+	for _, l := range d.legs {
+		if d.machineFinished() {
+			return
+		}
+		l.feed()
+	}
+	if !d.machineFinished() && d.overdue() {
+		d.tick()
+	}
+}
+
+func (d *driver) machineFinished() bool {
+	_, done := d.machine.Result()
+	return done
+}
+
+// decideOnConnect tells the waiting search whether it may send CONNECT, as soon as the state machine knows that.
+func (d *driver) decideOnConnect() {
+	obstacle, decided := d.machine.Ready()
+	if !decided {
+		return
+	}
+	if obstacle == takeover.OldNodeSilent {
+		d.options.From.Suspect()
+	}
+	// It may be minutes until a slow client has taken everything before the node's PINGRESP, so the result is reported ahead of the end.
+	slowClientStays := obstacle == takeover.SlowClient && !d.loginFailed
+	if slowClientStays {
+		d.report(served.MoveResult{Reason: served.SlowClient})
+	}
+	d.notifySearch(obstacle.String())
+}
+
+// beginRescue closes the new node and makes the search publish the will, unless that has been done.
+func (d *driver) beginRescue() {
+	if d.rescuing {
+		return
+	}
+	d.rescuing = true
+	d.legs[takeover.New].close()
+	close(d.rescue)
+}
+
+// tick tells the state machine that time has passed. Time in which a slow client has held up the nodes does not count against them.
+func (d *driver) tick() {
+	if d.pressure.delayedNodes(d.saved.Idle) {
+		d.machine.Stall()
+	} else {
+		d.machine.Tick()
+	}
+	d.enter(moving)
+}
+
+// pauseLegs stops reading from each peer whose bytes could not be passed on, or of which the state machine holds enough.
+func (d *driver) pauseLegs() {
+	client, old, next := d.legs[takeover.Client], d.legs[takeover.Old], d.legs[takeover.New]
+	d.pressure.observe(client)
+	clientCausesBacklog := old.isFull() || next.isFull() || d.pressure.floods(client)
+	client.stream.Pause(clientCausesBacklog || !d.machine.Reads(takeover.Client))
+	for _, node := range []*leg{old, next} {
+		if node.stream == nil {
+			continue
+		}
+		nodeCausesBacklog := client.isFull() || node.isFull() // A node's own backlog grows with the pongs for its WebSocket pings.
+		node.stream.Pause(nodeCausesBacklog || !d.machine.Reads(node.peer))
+	}
+}
+
+// conclude acts on the result of the state machine. The connection ends, or the client is joined with the node that has its session.
+func (d *driver) conclude(r takeover.Result) {
+	d.result.Reason = r.Reason.String()
+	if r.Reason != takeover.SessionMissing { // Only that reason names the endpoint of a failed login.
+		d.result.Endpoint = ""
+		d.result.LeftEmpty = false
+	}
+	switch r.Outcome {
+	case takeover.Ended:
+		d.disconnectClient(r.Reason)
+		d.closeAll()
+		return
+	case takeover.Moved:
+		d.switchToNewNode()
+	}
+	client := d.legs[takeover.Client]
+	client.stopDecoding(d.server)
+	d.server.stopDecoding(client)
+	d.enter(rejoining)
+}
+
+// switchToNewNode makes the new node the endpoint of the connection, and closes the old one.
+func (d *driver) switchToNewNode() {
+	old, next := d.legs[takeover.Old], d.legs[takeover.New]
+	previous := d.options.Replace(next.endpoint, d.saved.ToUpstream+old.sent, d.saved.FromUpstream+old.read)
+	d.saved.ToUpstream += old.sent
+	d.saved.FromUpstream += old.read
+	d.result.Outcome = served.Moved
+	d.result.Endpoint = next.endpoint.Lease.Addr()
+	d.server = next
+	next.endpoint = reach.Endpoint{} // The connection owns the new endpoint now.
+	old.endpoint = previous          // The leg releases the old one when its stream has ended.
+	old.close()
+}
+
+// disconnectClient records why a failed move ends the connection, and sends the client the final packet if it can take one. A close that was
+// requested during the move overrides the reason and the packet of the options. A client that has closed is itself the reason.
+func (d *driver) disconnectClient(failure takeover.Reason) {
+	client := d.legs[takeover.Client]
+	if client.closed {
+		return
+	}
+	c := d.firstClose()
+	if c.why == "" {
+		c = closing{d.options.Reason, d.options.FinalPacket}
+	}
+	d.end = relay.Result{Reason: c.why, Err: Error(failure)}
+	if d.machine.MayDisconnect() {
+		client.write(c.final)
+	}
+}
