@@ -14,22 +14,23 @@ const (
 	allBrokers     = initialBrokers + 1
 )
 
-// cluster is a set of brokers that forward what their clients publish to each other, as EMQX nodes do. After hook
-// they also make hook calls.
+// cluster is the brokers of the fleet, which share their sessions and messages as EMQX nodes do. After hook they also
+// make hook calls.
 type cluster struct {
-	calls *calls
+	shared *broker.Cluster
+	calls  *calls
 
 	mu      sync.RWMutex
-	addrs   [allBrokers]string         // constant after the first start
-	hooks   string                     // address for hook calls; "" for none
-	brokers [allBrokers]*broker.Broker // nil while not running
-	nodes   [allBrokers]*hooks.Node    // nil while not running or not hooked
+	addrs   [allBrokers]string       // constant after the first start
+	hooks   string                   // address for hook calls; "" for none
+	brokers [allBrokers]*broker.Node // nil while not running
+	nodes   [allBrokers]*hooks.Node  // nil while not running or not hooked
 }
 
 // startCluster starts the initial brokers. If possible, each has a loopback address of its own, so that no outgoing
 // connection can take the port of a killed broker.
 func startCluster() (*cluster, error) {
-	c := &cluster{calls: newCalls()}
+	c := &cluster{shared: broker.NewCluster(), calls: newCalls()}
 	for i := range c.addrs {
 		c.addrs[i] = loopback(fmt.Sprintf("127.0.0.%d", 11+i)) + ":0"
 	}
@@ -47,7 +48,7 @@ func (c *cluster) revive(i int) error {
 	if err := c.load(i); err != nil {
 		return err
 	}
-	b, err := broker.Start(broker.Options{
+	b, err := c.shared.Start(broker.Options{
 		Addr: c.addr(i), Name: fmt.Sprintf("broker-%d", i+1), ProxyProtocol: true,
 		OnEvent: func(e broker.Event) {
 			if n := c.node(i); n != nil && e.Kind == broker.Connected {
@@ -55,7 +56,6 @@ func (c *cluster) revive(i int) error {
 			}
 		},
 		OnMessage: func(m broker.Message) {
-			c.forward(i, m)
 			if n := c.node(i); n != nil {
 				n.Published(m.ClientID, m.Topic, m.Payload, m.QoS)
 			}
@@ -80,7 +80,7 @@ func (c *cluster) kill(i int) {
 		n.Close() // first, because clients may wait for the answer to a call
 	}
 	if b != nil {
-		b.Close() // without the lock, because it waits for clients, which may be in forward
+		b.Close() // without the lock, because it waits for clients, whose callbacks take it
 	}
 }
 
@@ -156,15 +156,7 @@ func (c *cluster) node(i int) *hooks.Node {
 	return c.nodes[i]
 }
 
-func (c *cluster) forward(from int, m broker.Message) {
-	for i, b := range c.running() {
-		if i != from && b != nil {
-			_ = b.Publish(m) // it fails only if the broker is being killed
-		}
-	}
-}
-
-func (c *cluster) running() [allBrokers]*broker.Broker {
+func (c *cluster) running() [allBrokers]*broker.Node {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.brokers

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/demo/fakecluster"
+	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/edge/delivery"
 )
 
@@ -32,7 +32,7 @@ func (d *demo) connectBesideLoneNode(ctx context.Context) (stray int64, err erro
 	}
 	defer stop()
 	lone := nodes[2]
-	lone.SetFault(fakecluster.Alone)
+	lone.SetFault(broker.Alone)
 	u := clusterUpstream(nodes)
 	u.Health.Delivery = &configs.Delivery{OnSplit: string(delivery.Avoid), Topic: configs.DeliveryTopic}
 	if err := d.front.reloadWithCluster(ctx, u); err != nil {

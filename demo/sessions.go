@@ -8,25 +8,25 @@ import (
 	"net"
 
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/demo/fakecluster"
+	"github.com/mqedge/mqedge/demo/broker"
 )
 
-// Some scenes have their own nodes and devices, because the other brokers do not share their sessions.
+// Some scenes have their own nodes and devices, so that they do not disturb the fleet.
 const (
 	clusterName    = "cluster" // The name of the listener and of the upstream.
 	clusterDevices = 8
 )
 
 // startNodes starts nodes that share their sessions.
-func startNodes(size int) (nodes []*fakecluster.Node, stop func(), err error) {
+func startNodes(size int) (nodes []*broker.Node, stop func(), err error) {
 	stop = func() {
 		for _, n := range nodes {
 			n.Close()
 		}
 	}
-	cluster := fakecluster.New()
+	cluster := broker.NewCluster()
 	for range size {
-		n, err := cluster.Start(fakecluster.Options{Host: "127.0.0.1"})
+		n, err := cluster.Start(broker.Options{ProxyProtocol: true})
 		if err != nil {
 			stop()
 			return nil, nil, err
@@ -42,7 +42,7 @@ func clusterListener() *configs.Listener {
 	return &l
 }
 
-func clusterUpstream(nodes []*fakecluster.Node) *configs.Upstream {
+func clusterUpstream(nodes []*broker.Node) *configs.Upstream {
 	u := configs.DefaultUpstream()
 	u.SendProxy, u.Move = "v2", "live"
 	for _, n := range nodes {

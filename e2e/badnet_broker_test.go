@@ -11,7 +11,7 @@ import (
 
 // remoteBroker is a broker on a host of its own. It records when the connections of its clients begin and end.
 type remoteBroker struct {
-	*broker.Broker
+	*broker.Node
 	mu      sync.Mutex
 	clients map[string]brokerHistory // by id
 }
@@ -27,7 +27,7 @@ func startRemoteBroker(t testing.TB, h *host, address string) *remoteBroker {
 	t.Helper()
 	b := &remoteBroker{clients: make(map[string]brokerHistory)}
 	must.Succeed(t, h.do(func() (err error) {
-		b.Broker, err = broker.Start(broker.Options{Addr: address, OnEvent: b.note})
+		b.Node, err = broker.Start(broker.Options{Addr: address, OnEvent: b.note})
 		return err
 	}))
 	t.Cleanup(b.Close)

@@ -12,21 +12,20 @@ import (
 	"github.com/mochi-mqtt/server/v2/packets"
 
 	"github.com/mqedge/mqedge/demo/broker"
-	"github.com/mqedge/mqedge/demo/fakecluster"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // checkedCluster is three nodes, which the configuration calls n1, n2 and n3.
 type checkedCluster struct {
-	nodes  [3]*fakecluster.Node
+	nodes  [3]*broker.Node
 	logins atomic.Int64 // Of delivery checks, with the right password.
 }
 
 func startCheckedCluster(t testing.TB) *checkedCluster {
-	c, cluster := new(checkedCluster), fakecluster.New()
+	c, cluster := new(checkedCluster), broker.NewCluster()
 	for i := range c.nodes {
-		_, c.nodes[i] = startStandIn(t, cluster, fakecluster.Options{Host: "127.0.0.2", Authenticate: c.authenticate})
+		_, c.nodes[i] = startStandIn(t, cluster, broker.Options{Addr: "127.0.0.2:0", Authenticate: c.authenticate})
 	}
 	return c
 }
@@ -70,7 +69,7 @@ func (e *edge) awaitVerdicts(upstream, verdict string, want int) {
 }
 
 // connectSix returns how many of six new clients have gone to a node.
-func (e *edge) connectSix(prefix string, n *fakecluster.Node) int {
+func (e *edge) connectSix(prefix string, n *broker.Node) int {
 	e.t.Helper()
 	before := e.endpoint("emqx", n.Addr()).Connects
 	for i := range 6 {
@@ -81,7 +80,7 @@ func (e *edge) connectSix(prefix string, n *fakecluster.Node) int {
 
 func TestANodeOutsideItsClusterGetsNoClientsAcrossAReloadAndAnUpgrade(t *testing.T) {
 	t.Parallel()
-	for checked, fault := range map[string]fakecluster.Fault{"emqx": fakecluster.Alone, "ws": fakecluster.NotDelivering} {
+	for checked, fault := range map[string]broker.Fault{"emqx": broker.Alone, "ws": broker.NotDelivering} {
 		t.Run(checked, func(t *testing.T) {
 			t.Parallel()
 			c := startCheckedCluster(t)
@@ -108,7 +107,7 @@ func TestANodeOutsideItsClusterGetsNoClientsAcrossAReloadAndAnUpgrade(t *testing
 			e.upgrade()
 			wantExcluded("after an upgrade")
 
-			lone.SetFault(fakecluster.Healthy)
+			lone.SetFault(broker.Healthy)
 			e.awaitVerdicts(checked, "passes", 3)
 			if got := e.connectSix("joined", lone); got == 0 {
 				t.Error("the node gets no clients after it has joined")
@@ -127,7 +126,7 @@ func TestTheDeliveryCheckSpeaksTheProtocolOfTheEndpoints(t *testing.T) {
 		t.Run(row.changed, func(t *testing.T) {
 			t.Parallel()
 			c := startCheckedCluster(t)
-			c.nodes[2].SetFault(fakecluster.Alone)
+			c.nodes[2].SetFault(broker.Alone)
 			e := start(t, strings.NewReplacer(row.listener, row.changed, "move: live,", "").Replace(c.config(row.checked, checkLogin)))
 			e.awaitVerdicts(row.checked, "outside", 1)
 			if got := e.connectSix("device", c.nodes[2]); got != 0 {
@@ -157,7 +156,7 @@ func TestCloseDisconnectsTheClientsOfANodeOutsideItsCluster(t *testing.T) {
 		id := fmt.Sprint("device-", i)
 		connectStrictly(t, dial(t, e.addr("mqtt")), id, plainKind.connect(id, ""))
 	}
-	c.nodes[0].SetFault(fakecluster.NotDelivering)
+	c.nodes[0].SetFault(broker.NotDelivering)
 	e.awaitMetric(`mqedge_connections_closed_total{listener="mqtt",reason="outside_cluster"}`, 2)
 	e.awaitActive("mqtt", 4)
 }
@@ -165,7 +164,7 @@ func TestCloseDisconnectsTheClientsOfANodeOutsideItsCluster(t *testing.T) {
 func TestARefusedDeliveryCheckOnlyReportsWhatToAllow(t *testing.T) {
 	t.Parallel()
 	c := startCheckedCluster(t)
-	c.nodes[2].SetFault(fakecluster.Alone)
+	c.nodes[2].SetFault(broker.Alone)
 	e := start(t, c.config("emqx", "password: wrong, topic: checks/edge"))
 	e.awaitVerdicts("emqx", "unchecked", 3)
 	e.awaitStatus("the login is refused: Bad User Name or Password", "health.delivery.username", "checks/edge/#")
@@ -184,12 +183,12 @@ func TestTwoEdgesCheckOneClusterWithoutDisturbingEachOther(t *testing.T) {
 	t.Parallel()
 	c := startCheckedCluster(t)
 	first, second := start(t, c.config("emqx", checkLogin)), start(t, c.config("emqx", checkLogin))
-	c.nodes[1].SetFault(fakecluster.Hung)
+	c.nodes[1].SetFault(broker.Hung)
 	for _, e := range []*edge{first, second} {
 		e.awaitStatus("the delivery of node n2", "cannot be checked")
 		e.awaitVerdicts("emqx", "passes", 2)
 	}
-	c.nodes[1].SetFault(fakecluster.Healthy)
+	c.nodes[1].SetFault(broker.Healthy)
 	for _, e := range []*edge{first, second} {
 		e.awaitVerdicts("emqx", "passes", 3)
 	}
@@ -197,12 +196,12 @@ func TestTwoEdgesCheckOneClusterWithoutDisturbingEachOther(t *testing.T) {
 
 func TestARestartedNodeGetsNoClientsBeforeItIsHeard(t *testing.T) {
 	t.Parallel()
-	cluster, at := fakecluster.New(), testport.ReserveAt(t, "127.0.0.3")
+	cluster, at := broker.NewCluster(), testport.ReserveAt(t, "127.0.0.3")
 	c := &checkedCluster{}
-	options := fakecluster.Options{Host: "127.0.0.2"}
+	options := broker.Options{Addr: "127.0.0.2:0"}
 	for i := range c.nodes {
 		if i == 2 {
-			options = fakecluster.Options{Host: at.Addr().String(), Port: int(at.Port())}
+			options = broker.Options{Addr: at.String()}
 		}
 		_, c.nodes[i] = startStandIn(t, cluster, options)
 	}
@@ -213,9 +212,7 @@ func TestARestartedNodeGetsNoClientsBeforeItIsHeard(t *testing.T) {
 	if dead := e.endpoint("emqx", at.String()); dead.Up || dead.Draining {
 		t.Errorf("the dead node is %+v", dead)
 	}
-	restarted, err := fakecluster.New().Start(options)
-	must.Succeed(t, err)
-	t.Cleanup(restarted.Close)
+	_, restarted := startStandIn(t, broker.NewCluster(), options)
 	if got := e.connectSix("device", restarted); got != 0 {
 		t.Errorf("the node got %d clients", got)
 	}
@@ -231,7 +228,7 @@ func TestDoctorFindsANodeOutsideItsCluster(t *testing.T) {
 	if text := strings.Join(strings.Fields(out), " "); code != 0 || !containsAll(text, []string{"upstream ws: the delivery of messages cannot be checked on 3 nodes", "published to mqedge/delivery/#"}) {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
-	c.nodes[0].SetFault(fakecluster.NotDelivering)
+	c.nodes[0].SetFault(broker.NotDelivering)
 	out, code = doctorOf(t, config, "--root", root)
 	if code != 1 || !containsAll(out, []string{"upstream emqx: its 3 nodes do not form one cluster", "n1 (" + c.nodes[0].Addr() + ")"}) || strings.Contains(out, "n2 ("+c.nodes[1].Addr()) {
 		t.Errorf("exit code %d:\n%s", code, out)

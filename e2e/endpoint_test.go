@@ -19,7 +19,7 @@ import (
 
 // recorder is a broker that records its clients.
 type recorder struct {
-	*broker.Broker
+	*broker.Node
 	mu      sync.Mutex
 	clients map[string]broker.Client // by id, the latest
 	refused []broker.Event
@@ -39,7 +39,7 @@ func startBrokerWith(t testing.TB, o broker.Options) *recorder {
 	o.OnEvent, o.Addr = r.note, reserved(t, cmp.Or(o.Addr, "127.0.0.1:0"))
 	b, err := broker.Start(o)
 	must.Succeed(t, err)
-	r.Broker = b
+	r.Node = b
 	t.Cleanup(b.Close)
 	return r
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/mochi-mqtt/server/v2/packets"
 
 	"github.com/mqedge/mqedge/demo/broker"
-	"github.com/mqedge/mqedge/demo/fakecluster"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
@@ -31,9 +30,9 @@ func runInit(t *testing.T, dir string, args ...string) (output, file string) {
 	return string(out), string(text)
 }
 
-func startNodesForInit(t *testing.T, o fakecluster.Options) (addresses []string, last *fakecluster.Node) {
-	cluster := fakecluster.New()
-	o.Host = "127.0.0.2"
+func startNodesForInit(t *testing.T, o broker.Options) (addresses []string, last *broker.Node) {
+	cluster := broker.NewCluster()
+	o.Addr = "127.0.0.2:0"
 	for range 3 {
 		_, last = startStandIn(t, cluster, o)
 		addresses = append(addresses, last.Addr())
@@ -43,7 +42,7 @@ func startNodesForInit(t *testing.T, o fakecluster.Options) (addresses []string,
 
 func TestTheFileOfInitKeepsADefaultClientConnectedInADrain(t *testing.T) {
 	t.Parallel()
-	nodes, _ := startNodesForInit(t, fakecluster.Options{})
+	nodes, _ := startNodesForInit(t, broker.Options{})
 	dir := t.TempDir()
 	out, file := runInit(t, dir, append(nodes, "--live-moves")...)
 	if !containsAll(out, []string{"publishing test messages", "the nodes deliver each other's messages"}) {
@@ -78,20 +77,20 @@ func TestInitWritesWhatWorksAndSaysHowToGetTheRest(t *testing.T) {
 			return []string{plain(t), startBroker(t).Addr()}
 		}, "the nodes disagree", ""},
 		"a login is needed": {func(t *testing.T) []string {
-			nodes, _ := startNodesForInit(t, fakecluster.Options{Authenticate: refuse})
+			nodes, _ := startNodesForInit(t, broker.Options{Authenticate: refuse})
 			return nodes
 		}, "create a user mqedge", "#delivery: {username"},
 		"one node needs a login": {func(t *testing.T) []string {
-			nodes, _ := startNodesForInit(t, fakecluster.Options{Authenticate: refuse})
+			nodes, _ := startNodesForInit(t, broker.Options{Authenticate: refuse})
 			return nodes[:1]
 		}, "-u USER -P PASSWORD", "#delivery: {}"},
 		"a node outside its cluster": {func(t *testing.T) []string {
-			nodes, last := startNodesForInit(t, fakecluster.Options{})
-			last.SetFault(fakecluster.Alone)
+			nodes, last := startNodesForInit(t, broker.Options{})
+			last.SetFault(broker.Alone)
 			return nodes
 		}, "do not form one cluster", "  delivery: {}"},
 		"hooks": {func(t *testing.T) []string {
-			nodes, _ := startNodesForInit(t, fakecluster.Options{})
+			nodes, _ := startNodesForInit(t, broker.Options{})
 			return append(nodes, "--hooks", deadAddress(t))
 		}, "exhook.servers", "topic: $SYS/mqedge"},
 	} {

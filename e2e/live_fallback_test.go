@@ -9,7 +9,7 @@ import (
 
 	"github.com/mochi-mqtt/server/v2/packets"
 
-	"github.com/mqedge/mqedge/demo/fakecluster"
+	"github.com/mqedge/mqedge/demo/broker"
 )
 
 // awaitObstacle waits until the list of connections has this many clients that cannot move for a reason.
@@ -87,17 +87,17 @@ func TestLiveMovesAreForecastByADryRun(t *testing.T) {
 }
 
 // startControlledRig starts an edge in front of stand-ins, of which node b has these options.
-func startControlledRig(t testing.TB, o fakecluster.Options) (*liveRig, *fakecluster.Node) {
+func startControlledRig(t testing.TB, o broker.Options) (*liveRig, *broker.Node) {
 	t.Helper()
-	c := fakecluster.New()
-	a, _ := startStandIn(t, c, fakecluster.Options{Host: "127.0.0.2"})
-	o.Host = "127.0.0.3"
+	c := broker.NewCluster()
+	a, _ := startStandIn(t, c, broker.Options{Addr: "127.0.0.2:0"})
+	o.Addr = "127.0.0.3:0"
 	b, node := startStandIn(t, c, o)
 	return newLiveRig(t, a, b).start(), node
 }
 
 // authenticateOnCue returns options for a node that reports the address of each client, and then waits for the code of its CONNACK.
-func authenticateOnCue() (o fakecluster.Options, clients <-chan string, codes chan<- byte) {
+func authenticateOnCue() (o broker.Options, clients <-chan string, codes chan<- byte) {
 	arrived, cue := make(chan string, 16), make(chan byte, 16)
 	o.Authenticate = func(ctx context.Context, connect packets.Packet, client net.Addr) byte {
 		if string(connect.Connect.Password) != livePassword {
@@ -116,7 +116,7 @@ func authenticateOnCue() (o fakecluster.Options, clients <-chan string, codes ch
 
 func TestLiveMovesDoNotReplayEnhancedAuthentication(t *testing.T) {
 	t.Parallel()
-	r, _ := startControlledRig(t, fakecluster.Options{})
+	r, _ := startControlledRig(t, broker.Options{})
 	d := r.device("tcp", clientKind{name: "scram", version: 5, authMethod: "SCRAM-SHA-256"})
 	r.drainTo(r.b, r.a)
 	d.awaitEnd()
@@ -127,7 +127,7 @@ func TestLiveMovesThatAreRefusedLeaveTheOldConnection(t *testing.T) {
 	t.Parallel()
 	for transport, upstream := range map[string]string{"tls": "emqx", "ws": "emqx-ws"} {
 		refused := make(chan struct{}, 16)
-		r, _ := startControlledRig(t, fakecluster.Options{Authenticate: func(context.Context, packets.Packet, net.Addr) byte {
+		r, _ := startControlledRig(t, broker.Options{Authenticate: func(context.Context, packets.Packet, net.Addr) byte {
 			refused <- struct{}{}
 			return packets.ErrNotAuthorized.Code
 		}})
@@ -145,7 +145,7 @@ func TestLiveMovesThatAreRefusedLeaveTheOldConnection(t *testing.T) {
 
 func TestAClientStaysAndIsTriedAgainIfTheNewNodeIsUnreachable(t *testing.T) {
 	t.Parallel()
-	a, _ := startStandIn(t, fakecluster.New(), fakecluster.Options{Host: "127.0.0.2"})
+	a, _ := startStandIn(t, broker.NewCluster(), broker.Options{Addr: "127.0.0.2:0"})
 	dead := deadAddress(t)
 	host, _, _ := strings.Cut(dead, ":")
 	r := newLiveRig(t, a, liveNode{host, dead, deadAddress(t)}).start()
@@ -163,8 +163,8 @@ func TestAClientStaysAndIsTriedAgainIfTheNewNodeIsUnreachable(t *testing.T) {
 
 func TestLiveMovesFallBackIfTheNewNodeHasNoSession(t *testing.T) {
 	t.Parallel()
-	a, _ := startStandIn(t, fakecluster.New(), fakecluster.Options{Host: "127.0.0.2"})
-	b, _ := startStandIn(t, fakecluster.New(), fakecluster.Options{Host: "127.0.0.3"})
+	a, _ := startStandIn(t, broker.NewCluster(), broker.Options{Addr: "127.0.0.2:0"})
+	b, _ := startStandIn(t, broker.NewCluster(), broker.Options{Addr: "127.0.0.3:0"})
 	r := newLiveRig(t, a, b).start()
 	d := r.device("tcp", willKind)
 	r.drainTo(b, a)
@@ -174,7 +174,7 @@ func TestLiveMovesFallBackIfTheNewNodeHasNoSession(t *testing.T) {
 
 func TestLiveMovesFallBackIfTheNewNodeHasLowerLimits(t *testing.T) {
 	t.Parallel()
-	r, _ := startControlledRig(t, fakecluster.Options{MaxPacketSize: 1024})
+	r, _ := startControlledRig(t, broker.Options{MaxPacketSize: 1024})
 	d := r.device("tcp", willKind)
 	r.drainTo(r.b, r.a)
 	d.awaitEnd()
@@ -204,9 +204,9 @@ func TestLiveMovesPublishTheWillOfAClientThatVanishesMeanwhile(t *testing.T) {
 
 func TestLiveMovesPublishTheWillIfTheNewNodeFailsMeanwhile(t *testing.T) {
 	t.Parallel()
-	for reason, fail := range map[string]func(*fakecluster.Node){
-		"new_node_closed": (*fakecluster.Node).Close,
-		"timeout":         func(*fakecluster.Node) {},
+	for reason, fail := range map[string]func(*broker.Node){
+		"new_node_closed": (*broker.Node).Close,
+		"timeout":         func(*broker.Node) {},
 	} {
 		t.Run(reason, func(t *testing.T) {
 			o, clients, _ := authenticateOnCue()

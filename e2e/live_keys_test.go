@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/demo/fakecluster"
+	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
@@ -70,9 +70,9 @@ func TestADryRunForeseesWhatEachKeyOfLiveMoveGains(t *testing.T) {
 
 func TestANodeOfEMQX6IsRecognisedAndRememberedAcrossAnUpgrade(t *testing.T) {
 	t.Parallel()
-	c := fakecluster.New()
-	a, _ := startStandIn(t, c, fakecluster.Options{Host: "127.0.0.2", Version: fakecluster.EMQX63})
-	b, _ := startStandIn(t, c, fakecluster.Options{Host: "127.0.0.3"})
+	c := broker.NewCluster()
+	a, _ := startStandIn(t, c, broker.Options{Addr: "127.0.0.2:0", Version: broker.EMQX63})
+	b, _ := startStandIn(t, c, broker.Options{Addr: "127.0.0.3:0"})
 	r := newLiveRig(t, a, b).start()
 	r.device("tcp", plainKind)
 	r.device("tls", plainKind)

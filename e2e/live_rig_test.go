@@ -12,8 +12,8 @@ import (
 	"github.com/gorilla/websocket"
 	"github.com/mochi-mqtt/server/v2/packets"
 
+	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/demo/codec"
-	"github.com/mqedge/mqedge/demo/fakecluster"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
@@ -36,9 +36,9 @@ func liveNodes(t testing.TB) (a, b liveNode) {
 	t.Helper()
 	value := os.Getenv(realClusterVariable)
 	if value == "" {
-		c := fakecluster.New()
-		a, _ = startStandIn(t, c, fakecluster.Options{Host: "127.0.0.2"})
-		b, _ = startStandIn(t, c, fakecluster.Options{Host: "127.0.0.3"})
+		c := broker.NewCluster()
+		a, _ = startStandIn(t, c, broker.Options{Addr: "127.0.0.2:0"})
+		b, _ = startStandIn(t, c, broker.Options{Addr: "127.0.0.3:0"})
 		return a, b
 	}
 	f := strings.Fields(value)
@@ -51,12 +51,17 @@ func liveNodes(t testing.TB) (a, b liveNode) {
 	return node(f[0]), node(f[1])
 }
 
-func startStandIn(t testing.TB, c *fakecluster.Cluster, o fakecluster.Options) (liveNode, *fakecluster.Node) {
+// startStandIn adds a node to a cluster. It requires the PROXY protocol, and has a WebSocket port on the host of o.Addr.
+func startStandIn(t testing.TB, c *broker.Cluster, o broker.Options) (liveNode, *broker.Node) {
 	t.Helper()
+	host, _, err := net.SplitHostPort(o.Addr)
+	must.Succeed(t, err)
+	o.WebSocketAddr = net.JoinHostPort(host, "0")
+	o.ProxyProtocol = true
 	n, err := c.Start(o)
 	must.Succeed(t, err)
 	t.Cleanup(n.Close)
-	return liveNode{o.Host, n.Addr(), n.WebSocketAddr()}, n
+	return liveNode{host, n.Addr(), n.WebSocketAddr()}, n
 }
 
 // liveRig is an edge in front of two nodes.

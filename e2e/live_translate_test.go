@@ -12,8 +12,8 @@ import (
 
 	"github.com/mochi-mqtt/server/v2/packets"
 
+	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/demo/codec"
-	"github.com/mqedge/mqedge/demo/fakecluster"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
@@ -100,9 +100,9 @@ func TestTranslatedClientsMayPublishBeforeTheirConnack(t *testing.T) {
 
 func TestTranslatedClientsInASlowLiveMoveSurviveAnUpgrade(t *testing.T) {
 	t.Parallel()
-	cluster := fakecluster.New()
-	a, _ := startStandIn(t, cluster, fakecluster.Options{Host: "127.0.0.2"})
-	b, slow := startStandIn(t, cluster, fakecluster.Options{Host: "127.0.0.3"})
+	cluster := broker.NewCluster()
+	a, _ := startStandIn(t, cluster, broker.Options{Addr: "127.0.0.2:0"})
+	b, slow := startStandIn(t, cluster, broker.Options{Addr: "127.0.0.3:0"})
 	r := startTranslatingRig(t, a, b)
 	d := r.device("tcp", cleanWillKind)
 	slow.SetLoginDelay(8 * time.Second) // An upgrade waits only 5 s for other connections.
@@ -129,8 +129,8 @@ func (l *versionLog) take() []byte {
 }
 
 // answering returns options for a node that answers the devices' logins of MQTT 5 with a code, and accepts all others.
-func (l *versionLog) answering(code byte) fakecluster.Options {
-	return fakecluster.Options{Host: "127.0.0.2", Authenticate: func(_ context.Context, connect packets.Packet, _ net.Addr) byte {
+func (l *versionLog) answering(code byte) broker.Options {
+	return broker.Options{Addr: "127.0.0.2:0", Authenticate: func(_ context.Context, connect packets.Packet, _ net.Addr) byte {
 		if connect.Connect.ClientIdentifier[0] == 'b' { // a backend
 			return 0
 		}
@@ -151,7 +151,7 @@ func TestTranslationIsLeftOutForANodeThatWouldTreatTheClientDifferently(t *testi
 			var log versionLog
 			o := log.answering(code)
 			o.ServerKeepAlive = 30
-			a, _ := startStandIn(t, fakecluster.New(), o)
+			a, _ := startStandIn(t, broker.NewCluster(), o)
 			r := startTranslatingRig(t, a, liveNode{"127.0.0.3", "127.0.0.3:1", "127.0.0.3:2"})
 			c := dial(t, r.addr("tcp"))
 			backend := connectBackend(t, a, "first")
@@ -177,7 +177,7 @@ func TestTranslatedClientsGetRefusalsInTheirOwnVersion(t *testing.T) {
 	t.Parallel()
 	for code, want := range map[byte]string{packets.ErrBadUsernameOrPassword.Code: "\x20\x02\x00\x04", packets.ErrServerUnavailable.Code: "\x20\x02\x00\x03"} {
 		var log versionLog
-		a, _ := startStandIn(t, fakecluster.New(), log.answering(code))
+		a, _ := startStandIn(t, broker.NewCluster(), log.answering(code))
 		r := startTranslatingRig(t, a, liveNode{"127.0.0.3", "127.0.0.3:1", "127.0.0.3:2"})
 		c := dial(t, r.addr("tcp"))
 		_, err := c.Write(testmqtt.Connect("device", 60))

@@ -20,7 +20,6 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/demo/broker"
-	"github.com/mqedge/mqedge/demo/fakecluster"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
 	"github.com/mqedge/mqedge/internal/test/testneed"
@@ -70,7 +69,7 @@ type busyEdge struct {
 	*upgradable
 	recommended bool // It has everything enabled that the manual recommends.
 
-	nodes   [3]*fakecluster.Node
+	nodes   [3]*broker.Node
 	refuses [3]atomic.Bool
 	header  atomic.Bool // The devices send a PROXY header, as a load balancer would.
 }
@@ -78,9 +77,9 @@ type busyEdge struct {
 func startBusyEdge(t *testing.T) *busyEdge { return (&busyEdge{}).start(t) }
 
 func (s *busyEdge) start(t *testing.T) *busyEdge {
-	cluster := fakecluster.New()
+	cluster := broker.NewCluster()
 	for i := range s.nodes {
-		_, s.nodes[i] = startStandIn(t, cluster, fakecluster.Options{Host: "127.0.0.2", Authenticate: func(_ context.Context, p packets.Packet, _ net.Addr) byte {
+		_, s.nodes[i] = startStandIn(t, cluster, broker.Options{Addr: "127.0.0.2:0", Authenticate: func(_ context.Context, p packets.Packet, _ net.Addr) byte {
 			switch refused := s.refuses[i].Load() || strings.HasPrefix(p.Connect.ClientIdentifier, "bad-"); {
 			case !refused:
 				return 0
@@ -217,11 +216,11 @@ func TestEachFaultIsAProblemWithTheRecommendedSettings(t *testing.T) {
 
 // eachFaultIsAProblem looks at the dashboard too, unless page is nil.
 func eachFaultIsAProblem(t *testing.T, recommended bool, page func(admin string) (string, error)) {
-	fault := func(f fakecluster.Fault, upstream string) func(*busyEdge) func() {
+	fault := func(f broker.Fault, upstream string) func(*busyEdge) func() {
 		return func(s *busyEdge) func() {
 			s.with("", "send_proxy: v2, "+upstream)
 			s.nodes[1].SetFault(f)
-			return func() { s.nodes[1].SetFault(fakecluster.Healthy) }
+			return func() { s.nodes[1].SetFault(broker.Healthy) }
 		}
 	}
 	flags := func(all ...*atomic.Bool) func() {
@@ -251,10 +250,10 @@ func eachFaultIsAProblem(t *testing.T, recommended bool, page func(admin string)
 			s.reload(mqttTo("emqx", "connack_timeout: 4s, endpoints: "+endpoints(startBrokerWith(s.t, broker.Options{ProxyProtocol: true}).Addr())))
 			return func() { s.with("", "send_proxy: v2") }
 		}, "proxy_mismatch", "send_proxy is off"},
-		"a full node":        {fault(fakecluster.Full, "health: {passive: {fail_timeout: 5s}}"), "endpoint_down", "is down"},
-		"a hung node":        {fault(fakecluster.Hung, "health: {active: {type: mqtt, interval: 1s, timeout: 3s}}"), "endpoint_down", "check failed"},
-		"a lone node":        {fault(fakecluster.Alone, "health: {delivery: {}}"), "node_outside_cluster", "outside its cluster"},
-		"a blocked RPC port": {fault(fakecluster.NotDelivering, "health: {delivery: {}}"), "node_outside_cluster", "outside its cluster"},
+		"a full node":        {fault(broker.Full, "health: {passive: {fail_timeout: 5s}}"), "endpoint_down", "is down"},
+		"a hung node":        {fault(broker.Hung, "health: {active: {type: mqtt, interval: 1s, timeout: 3s}}"), "endpoint_down", "check failed"},
+		"a lone node":        {fault(broker.Alone, "health: {delivery: {}}"), "node_outside_cluster", "outside its cluster"},
+		"a blocked RPC port": {fault(broker.NotDelivering, "health: {delivery: {}}"), "node_outside_cluster", "outside its cluster"},
 		"a dead node": {func(s *busyEdge) func() {
 			s.nodes[1].Close()
 			return func() { s.command("drain", "emqx", s.nodes[1].Addr()) }
@@ -266,14 +265,14 @@ func eachFaultIsAProblem(t *testing.T, recommended bool, page func(admin string)
 		"a paused drain": {func(s *busyEdge) func() {
 			s.with("", "send_proxy: v2, health: {active: {type: mqtt, interval: 1s, timeout: 10s, fall: 1}}")
 			for _, n := range s.nodes[1:] {
-				n.SetFault(fakecluster.Full)
+				n.SetFault(broker.Full)
 				s.awaitState(n.Addr(), false, "check failed")
 			}
 			crowd(s.t, s.edge, 4) // Only now are they certain to reach the node that is drained.
 			s.command("drain", "emqx", s.nodes[0].Addr())
 			return func() {
-				s.nodes[1].SetFault(fakecluster.Healthy)
-				s.nodes[2].SetFault(fakecluster.Healthy)
+				s.nodes[1].SetFault(broker.Healthy)
+				s.nodes[2].SetFault(broker.Healthy)
 			}
 		}, "drain_paused", "no endpoint of emqx"},
 		"a full listener": {func(s *busyEdge) func() {
@@ -428,7 +427,7 @@ func TestCompatAnOlderEdgeIsNotShownWithoutProblems(t *testing.T) {
 func TestALockoutOnATCPListenerIsCritical(t *testing.T) {
 	t.Parallel()
 	var refuses atomic.Bool
-	_, node := startStandIn(t, fakecluster.New(), fakecluster.Options{Host: "127.0.0.2", Authenticate: func(context.Context, packets.Packet, net.Addr) byte {
+	_, node := startStandIn(t, broker.NewCluster(), broker.Options{Addr: "127.0.0.2:0", Authenticate: func(context.Context, packets.Packet, net.Addr) byte {
 		if refuses.Load() {
 			return packets.Err3NotAuthorized.Code
 		}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
-	"github.com/mqedge/mqedge/demo/fakecluster"
+	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
@@ -201,7 +201,7 @@ func TestCompatANodeOutsideItsClusterStaysWithoutClientsAfterAHandover(t *testin
 		lone := c.nodes[2]
 		l := startUpgradableWith(t, first, c.config("emqx", checkLogin))
 		l.awaitVerdicts("emqx", "passes", 3)
-		lone.SetFault(fakecluster.Alone)
+		lone.SetFault(broker.Alone)
 		l.awaitVerdicts("emqx", "outside", 1)
 
 		// Until its check has logged in, the new process knows only the verdicts that it has inherited.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/demo/fakecluster"
+	"github.com/mqedge/mqedge/demo/broker"
 )
 
 var (
@@ -15,10 +15,10 @@ var (
 
 // newLoneRig prepares an edge whose node b is outside the cluster.
 func newLoneRig(t *testing.T, settings string) *liveRig {
-	c := fakecluster.New()
-	a, _ := startStandIn(t, c, fakecluster.Options{Host: "127.0.0.2"})
-	b, lone := startStandIn(t, c, fakecluster.Options{Host: "127.0.0.3"})
-	lone.SetFault(fakecluster.Alone)
+	c := broker.NewCluster()
+	a, _ := startStandIn(t, c, broker.Options{Addr: "127.0.0.2:0"})
+	b, lone := startStandIn(t, c, broker.Options{Addr: "127.0.0.3:0"})
+	lone.SetFault(broker.Alone)
 	r := newLiveRig(t, a, b)
 	r.configure(r.config(settings))
 	return r

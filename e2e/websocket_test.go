@@ -3,17 +3,14 @@ package e2e
 import (
 	"bufio"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"testing"
 
 	paho3 "github.com/eclipse/paho.mqtt.golang"
-	mochi "github.com/mochi-mqtt/server/v2"
-	"github.com/mochi-mqtt/server/v2/hooks/auth"
-	"github.com/mochi-mqtt/server/v2/listeners"
 	"github.com/pires/go-proxyproto"
 
+	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
@@ -71,22 +68,11 @@ upstreams:
 	}
 }
 
-// startWebSocketBroker returns the address of a broker that accepts only MQTT over WebSocket.
+// startWebSocketBroker returns the address of a broker's port for MQTT over WebSocket.
 func startWebSocketBroker(t testing.TB) string {
 	t.Helper()
-	address := deadAddress(t)
-	b := mochi.New(&mochi.Options{Logger: slog.New(slog.DiscardHandler)})
-	must.Succeed(t, b.AddHook(new(auth.AllowHook), nil))
-	must.Succeed(t, b.AddListener(listeners.NewWebsocket(listeners.Config{ID: "ws", Address: address})))
-	must.Succeed(t, b.Serve())
-	t.Cleanup(func() { b.Close() })
-	eventually(t, func() string {
-		c, err := net.Dial("tcp", address)
-		if err != nil {
-			return err.Error()
-		}
-		c.Close()
-		return ""
-	})
-	return address
+	b, err := broker.Start(broker.Options{WebSocketAddr: deadAddress(t)})
+	must.Succeed(t, err)
+	t.Cleanup(b.Close)
+	return b.WebSocketAddr()
 }

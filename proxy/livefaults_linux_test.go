@@ -12,7 +12,7 @@ import (
 	"github.com/mochi-mqtt/server/v2/packets"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/demo/fakecluster"
+	standin "github.com/mqedge/mqedge/demo/broker" // The tests of this package have their own broker.
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
 	"github.com/mqedge/mqedge/internal/test/testwait"
@@ -35,15 +35,15 @@ var (
 type clusterRig struct {
 	*rig
 	t       *testing.T
-	cluster *fakecluster.Cluster
-	old     *fakecluster.Node
+	cluster *standin.Cluster
+	old     *standin.Node
 	client  net.Conn
 	hung    atomic.Value // The address whose probes fail.
 }
 
-func newClusterRig(t *testing.T, v fakecluster.Version, login testmqtt.Login) *clusterRig {
-	r, s := &clusterRig{t: t, cluster: fakecluster.New()}, settings(MQTT)
-	r.old = r.node(fakecluster.Options{Version: v})
+func newClusterRig(t *testing.T, v standin.Version, login testmqtt.Login) *clusterRig {
+	r, s := &clusterRig{t: t, cluster: standin.NewCluster()}, settings(MQTT)
+	r.old = r.node(standin.Options{Version: v})
 	pool := balancer.New("test", balancer.Options{Policy: balancer.RoundRobin, MaxFails: 1, FailTimeout: time.Hour})
 	pool.Update([]balancer.Endpoint{{Addr: r.old.Addr()}})
 	verified := make(chan struct{})
@@ -65,8 +65,8 @@ func (r *clusterRig) Probe(_ context.Context, addr string) error {
 	return nil
 }
 
-func (r *clusterRig) node(o fakecluster.Options) *fakecluster.Node {
-	o.Host = "127.0.0.1"
+func (r *clusterRig) node(o standin.Options) *standin.Node {
+	o.ProxyProtocol = true
 	n, err := r.cluster.Start(o)
 	must.Succeed(r.t, err)
 	r.t.Cleanup(n.Close)
@@ -81,7 +81,7 @@ func (r *clusterRig) next(c net.Conn) []byte {
 }
 
 // direct logs in at a node, and reports whether the session is present.
-func (r *clusterRig) direct(n *fakecluster.Node, login testmqtt.Login) (c net.Conn, present bool) {
+func (r *clusterRig) direct(n *standin.Node, login testmqtt.Login) (c net.Conn, present bool) {
 	c, err := net.Dial("tcp", n.Addr())
 	must.Succeed(r.t, err)
 	r.t.Cleanup(func() { c.Close() })
@@ -91,7 +91,7 @@ func (r *clusterRig) direct(n *fakecluster.Node, login testmqtt.Login) (c net.Co
 }
 
 // wills returns a function that counts the wills which have been published on a node since its last call.
-func (r *clusterRig) wills(n *fakecluster.Node) func() int {
+func (r *clusterRig) wills(n *standin.Node) func() int {
 	c, _ := r.direct(n, testmqtt.Login{Level: 4, ClientID: "backend"})
 	send(r.t, c, testmqtt.Packet(0x82, []byte{0, 1}, testmqtt.String("status"), []byte{0}))
 	r.next(c)
@@ -104,7 +104,7 @@ func (r *clusterRig) wills(n *fakecluster.Node) func() int {
 }
 
 // move tries first, and then the others.
-func (r *clusterRig) move(first *fakecluster.Node, others ...*fakecluster.Node) served.MoveResult {
+func (r *clusterRig) move(first *standin.Node, others ...*standin.Node) served.MoveResult {
 	endpoints := []balancer.Endpoint{{Addr: r.old.Addr()}, {Addr: first.Addr()}}
 	for _, n := range others {
 		endpoints = append(endpoints, balancer.Endpoint{Addr: n.Addr(), Backup: true})
@@ -134,26 +134,26 @@ func (r *clusterRig) wantServed() {
 
 func TestALiveMovePassesAFaultyNodeAndBlamesIt(t *testing.T) {
 	t.Parallel()
-	for name, fault := range map[string]fakecluster.Fault{
-		"full": fakecluster.Full, "alone": fakecluster.Alone, "hung": fakecluster.Hung, "evacuating": fakecluster.Healthy,
+	for name, fault := range map[string]standin.Fault{
+		"full": standin.Full, "alone": standin.Alone, "hung": standin.Hung, "evacuating": standin.Healthy,
 	} {
 		for kind, login := range map[string]testmqtt.Login{"3.1.1": persistent311, "5": persistent5, "5 clean": clean5} {
 			t.Run(name+", "+kind, func(t *testing.T) {
 				t.Parallel()
-				r := newClusterRig(t, fakecluster.EMQX58, login)
-				var o fakecluster.Options
-				if fault == fakecluster.Healthy {
+				r := newClusterRig(t, standin.EMQX58, login)
+				var o standin.Options
+				if fault == standin.Healthy {
 					o.Authenticate = func(_ context.Context, p packets.Packet, _ net.Addr) byte {
 						return map[byte]byte{4: 3, 5: mqtt.UseAnotherServer}[p.ProtocolVersion]
 					}
 				}
-				faulty, healthy := r.node(o), r.node(fakecluster.Options{})
+				faulty, healthy := r.node(o), r.node(standin.Options{})
 				faulty.SetFault(fault)
 				watched := healthy
 				switch fault {
-				case fakecluster.Hung:
+				case standin.Hung:
 					r.hung.Store(faulty.Addr())
-				case fakecluster.Alone:
+				case standin.Alone:
 					watched = faulty
 				}
 				wills := r.wills(watched)
@@ -175,9 +175,9 @@ func TestALiveMovePassesAFaultyNodeAndBlamesIt(t *testing.T) {
 func TestALiveMoveLeavesNothingOnANodeOutsideTheCluster(t *testing.T) {
 	t.Parallel()
 	for _, login := range []testmqtt.Login{persistent311, persistent5} {
-		r := newClusterRig(t, fakecluster.EMQX58, login)
-		alone := r.node(fakecluster.Options{})
-		alone.SetFault(fakecluster.Alone)
+		r := newClusterRig(t, standin.EMQX58, login)
+		alone := r.node(standin.Options{})
+		alone.SetFault(standin.Alone)
 		got := r.move(alone)
 		if got.Pause = 0; got != (served.MoveResult{Reason: served.SessionMissing, Endpoint: alone.Addr()}) {
 			t.Errorf("%+v", got)
@@ -191,9 +191,9 @@ func TestALiveMoveLeavesNothingOnANodeOutsideTheCluster(t *testing.T) {
 
 func TestALiveMoveDoesNotResortToAnEjectedNode(t *testing.T) {
 	t.Parallel()
-	r := newClusterRig(t, fakecluster.EMQX58, clean5)
-	hung, healthy := r.node(fakecluster.Options{}), r.node(fakecluster.Options{})
-	hung.SetFault(fakecluster.Hung)
+	r := newClusterRig(t, standin.EMQX58, clean5)
+	hung, healthy := r.node(standin.Options{}), r.node(standin.Options{})
+	hung.SetFault(standin.Hung)
 	r.hung.Store(hung.Addr())
 	r.move(hung, healthy)
 	r.old = healthy
@@ -205,11 +205,11 @@ func TestALiveMoveDoesNotResortToAnEjectedNode(t *testing.T) {
 
 func TestASessionThatEMQX6EndsPublishesOneWill(t *testing.T) {
 	t.Parallel()
-	r := newClusterRig(t, fakecluster.EMQX63, clean5)
-	next := r.node(fakecluster.Options{Version: fakecluster.EMQX63})
+	r := newClusterRig(t, standin.EMQX63, clean5)
+	next := r.node(standin.Options{Version: standin.EMQX63})
 	wills := r.wills(next)
 	go func() { receiveEnd(t, r.client); r.client.Close() }()
-	if got := r.move(next, r.node(fakecluster.Options{})); got.Outcome != served.Ended || got.Reason != served.SessionEnded {
+	if got := r.move(next, r.node(standin.Options{})); got.Outcome != served.Ended || got.Reason != served.SessionEnded {
 		t.Errorf("%+v", got)
 	}
 	if n := wills(); n != 1 || len(r.blamed()) > 0 {
@@ -219,8 +219,8 @@ func TestASessionThatEMQX6EndsPublishesOneWill(t *testing.T) {
 
 func TestAClientMovesToANodeThatBeginsToStateReceiveMaximum(t *testing.T) {
 	t.Parallel()
-	r := newClusterRig(t, fakecluster.EMQX44, clean5)
-	if got := r.move(r.node(fakecluster.Options{})); got.Outcome != served.Moved {
+	r := newClusterRig(t, standin.EMQX44, clean5)
+	if got := r.move(r.node(standin.Options{})); got.Outcome != served.Moved {
 		t.Errorf("%+v", got)
 	}
 }

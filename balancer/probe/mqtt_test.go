@@ -428,7 +428,7 @@ func mustMismatch(t *testing.T, err error, expects bool, words ...string) {
 	mustFail(t, err, words...)
 }
 
-func start(t *testing.T, o broker.Options) *broker.Broker {
+func start(t *testing.T, o broker.Options) *broker.Node {
 	t.Helper()
 	b, err := broker.Start(o)
 	if err != nil {

@@ -36,7 +36,7 @@ func TestAClientPublishesToAnother(t *testing.T) {
 }
 
 func TestBrokersThatPassMessagesOnMakeNoLoop(t *testing.T) {
-	var a, b *broker.Broker
+	var a, b *broker.Node
 	a = start(t, broker.Options{OnMessage: func(m broker.Message) { _ = b.Publish(m) }})
 	b = start(t, broker.Options{OnMessage: func(m broker.Message) { _ = a.Publish(m) }})
 	received := make(chan string, 8)
@@ -76,7 +76,7 @@ func TestTwoBrokersInOneProcessKnowOnlyTheirOwnClients(t *testing.T) {
 	connect(t, a, "on-a", dialPlain)
 	connect(t, b, "on-b", dialPlain)
 	for _, each := range []struct {
-		broker *broker.Broker
+		broker *broker.Node
 		client string
 	}{{a, "on-a"}, {b, "on-b"}} {
 		clients := each.broker.Clients()
@@ -186,7 +186,7 @@ func TestATakenPortIsAnError(t *testing.T) {
 	}
 }
 
-func start(t *testing.T, opts broker.Options) *broker.Broker {
+func start(t *testing.T, opts broker.Options) *broker.Node {
 	t.Helper()
 	b, err := broker.Start(opts)
 	if err != nil {
@@ -211,7 +211,7 @@ func dialWith(header []byte) dialer {
 	}
 }
 
-func connect(t *testing.T, b *broker.Broker, id string, dial dialer, more ...func(*paho.ClientOptions)) paho.Client {
+func connect(t *testing.T, b *broker.Node, id string, dial dialer, more ...func(*paho.ClientOptions)) paho.Client {
 	t.Helper()
 	opts := paho.NewClientOptions().AddBroker("tcp://" + b.Addr()).SetClientID(id).SetAutoReconnect(false).SetConnectTimeout(timeout)
 	opts.SetCustomOpenConnectionFn(func(uri *url.URL, _ paho.ClientOptions) (net.Conn, error) { return dial(uri.Host) })
@@ -245,7 +245,7 @@ func wait(t *testing.T, token paho.Token) {
 }
 
 // mqttConn is a bare connection that has got its CONNACK.
-func mqttConn(t *testing.T, b *broker.Broker, id string) net.Conn {
+func mqttConn(t *testing.T, b *broker.Node, id string) net.Conn {
 	t.Helper()
 	c := dial(t, b.Addr(), testmqtt.Connect(id, 60))
 	expectConnack(t, c)

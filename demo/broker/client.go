@@ -2,7 +2,7 @@ package broker
 
 import "net/netip"
 
-// Client is what the broker knows of a connected MQTT client.
+// Client is what a node knows of a connected MQTT client.
 type Client struct {
 	ID string
 	// Addr is the source address in the PROXY header, or that of the TCP peer if there is no header or it has no
@@ -56,13 +56,4 @@ type Event struct {
 	Kind   EventKind
 	Client Client
 	Err    error
-}
-
-// Message is a published message. The payload must not be changed.
-type Message struct {
-	ClientID string // the sender; ignored by Publish
-	Topic    string
-	Payload  []byte
-	QoS      byte
-	Retain   bool
 }

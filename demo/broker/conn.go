@@ -1,90 +1,171 @@
 package broker
 
 import (
-	"bufio"
+	"cmp"
+	"crypto/rand"
 	"errors"
-	"fmt"
-	"net"
-	"net/netip"
-	"os"
-	"sync/atomic"
+	"io"
+	"sync"
 	"time"
+
+	"github.com/mochi-mqtt/server/v2/packets"
+
+	"github.com/mqedge/mqedge/demo/codec"
 )
 
-// connectTimeout is the time from the PROXY header to a complete CONNECT; it is EMQX's mqtt.idle_timeout.
-const connectTimeout = 15 * time.Second
+const (
+	maxInflight   = 32    // EMQX's mqtt.max_inflight.
+	maxTopicAlias = 65535 // EMQX's mqtt.max_topic_alias.
+	// maxUnsent is how many packets may wait for a client that does not read. The whole queue of a resumed session must fit.
+	maxUnsent = 2 * maxQueued
+)
 
-// conn is an accepted connection. The goroutine that serves it reads its header, not the accept loop.
+var errNotReading = errors.New("the client does not read its packets")
+
+// conn is a connection whose CONNECT was accepted.
 type conn struct {
-	net.Conn
-	r      *bufio.Reader
-	killed *atomic.Bool // of the broker; once set, nothing more is sent
-	header header
-	client Client // set when CONNECT was accepted; guarded by listener.mu
+	node      *Node
+	socket    *socket
+	client    Client
+	keepAlive time.Duration // 0 is none.
+	window    int           // How many messages may be unacknowledged.
+
+	// The lock of the cluster guards the remaining fields.
+	aliases map[uint16]string
+	session *session // nil once the session has left the connection.
+	unsent  []*packets.Packet
+	changed sync.Cond // It tells the writer about unsent and closed.
+	closed  bool
+	cause   error // Why the connection was closed; nil after the client's DISCONNECT.
 }
 
-func newConn(c net.Conn, killed *atomic.Bool) *conn {
-	return &conn{Conn: c, r: bufio.NewReader(c), killed: killed}
+// newConn assigns an id to a client that has none.
+func newConn(s *socket, connect packets.Packet) *conn {
+	c := &conn{node: s.node, socket: s, client: s.identity(), aliases: make(map[uint16]string)}
+	c.changed.L = &c.node.cluster.mu
+	c.client.ID = connect.Connect.ClientIdentifier
+	if c.client.ID == "" {
+		c.client.ID = rand.Text()
+	}
+	c.client.Username = string(connect.Connect.Username)
+	c.client.CleanSession = connect.Connect.Clean
+	c.client.ProtocolVersion = connect.ProtocolVersion
+	c.client.Keepalive = connect.Connect.Keepalive
+
+	keepAlive := connect.Connect.Keepalive
+	if c.isMQTT5() {
+		keepAlive = cmp.Or(c.node.opts.ServerKeepAlive, keepAlive)
+	}
+	c.keepAlive = seconds(uint32(keepAlive))
+	c.window = int(min(cmp.Or(connect.Properties.ReceiveMaximum, maxInflight), maxInflight))
+	return c
 }
 
-// readProxyHeader reads the PROXY header. Without one the connection is kept until the timeout or a line feed, as by
-// most listeners of EMQX.
-func (c *conn) readProxyHeader(o *Options) error {
-	timeout := o.ProxyTimeout
-	if err := c.SetReadDeadline(time.Now().Add(timeout)); err != nil {
-		return err
+func (c *conn) isMQTT5() bool { return c.client.ProtocolVersion == 5 }
+
+// keepAliveDeadline returns when the next packet must have arrived (MQTT 5.0 section 3.1.2.10), or the zero time for never.
+func (c *conn) keepAliveDeadline(now time.Time) time.Time {
+	if c.keepAlive == 0 {
+		return time.Time{}
 	}
-	h, err := readHeader(c.r)
-	switch {
-	case o.SocketBackend && h.version == 2 && !h.source.IsValid():
-		return errLocal
-	case !o.SocketBackend && errors.Is(err, errNoHeader):
-		c.skipLine()
-	case errors.Is(err, os.ErrDeadlineExceeded):
-		return fmt.Errorf("%w (waited %s)", errNoHeader, timeout)
-	}
-	if err != nil {
-		return err
-	}
-	c.header = h
-	return nil
+	return now.Add(c.keepAlive * 3 / 2)
 }
 
-func (c *conn) skipLine() {
-	for {
-		if b, err := c.r.ReadByte(); err != nil || b == '\n' {
+// resolveAlias returns the topic of a PUBLISH, or "" if its alias is unknown. A PUBLISH with a topic and an alias defines that alias.
+func (c *conn) resolveAlias(publish packets.Packet) string {
+	alias := publish.Properties.TopicAlias
+	if alias == 0 {
+		return publish.TopicName
+	}
+	if publish.TopicName != "" {
+		c.aliases[alias] = publish.TopicName
+	}
+	return c.aliases[alias]
+}
+
+// write sends the packets of the connection, and closes it after the last one.
+func (c *conn) write(stream io.WriteCloser) {
+	defer stream.Close()
+	for pk := c.awaitUnsent(); pk != nil; pk = c.awaitUnsent() {
+		c.node.awaitRunning()
+		if codec.Write(stream, c.client.ProtocolVersion, *pk) != nil {
 			return
 		}
 	}
 }
 
-func (c *conn) Read(b []byte) (int, error) { return c.r.Read(b) }
-
-// Write fails once the broker is being killed, because a dead process sends no will, DISCONNECT or close_notify.
-func (c *conn) Write(b []byte) (int, error) {
-	if c.killed.Load() {
-		return 0, net.ErrClosed
+// awaitUnsent returns the next packet to write, or nil after the last one.
+func (c *conn) awaitUnsent() *packets.Packet {
+	c.node.cluster.mu.Lock()
+	defer c.node.cluster.mu.Unlock()
+	for len(c.unsent) == 0 {
+		if c.closed {
+			return nil
+		}
+		c.changed.Wait()
 	}
-	return c.Conn.Write(b)
+	pk := c.unsent[0]
+	c.unsent = c.unsent[1:]
+	return pk
 }
 
-// RemoteAddr returns the client's address according to the PROXY header.
-func (c *conn) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(c.clientAddr()) }
-
-func (c *conn) clientAddr() netip.AddrPort {
-	if c.header.source.IsValid() {
-		return c.header.source
+// send closes the connection of a client that does not read, as EMQX's force_shutdown does.
+func (c *conn) send(pk packets.Packet) {
+	if c.closed {
+		return
 	}
-	return addrPort(c.Conn.RemoteAddr())
+	if len(c.unsent) == maxUnsent {
+		c.close(errNotReading)
+		return
+	}
+	c.unsent = append(c.unsent, &pk)
+	c.changed.Signal()
 }
 
-// identity returns what is known of the client before its CONNECT.
-func (c *conn) identity() Client {
-	return Client{
-		Addr:             c.clientAddr(),
-		ProxyVersion:     c.header.version,
-		ProxySource:      c.header.source,
-		ProxyDestination: c.header.destination,
-		TLVs:             c.header.tlvs,
+// acknowledgeConnect sends the CONNACK that accepts the client.
+func (c *conn) acknowledgeConnect(connect packets.Packet, sessionPresent bool) {
+	opts := &c.node.opts
+	ack := codec.New(packets.Connack, 0)
+	ack.SessionPresent = sessionPresent
+	ack.Properties = packets.Properties{
+		MaximumPacketSize:    opts.MaxPacketSize,
+		TopicAliasMaximum:    maxTopicAlias,
+		ServerKeepAlive:      opts.ServerKeepAlive,
+		ServerKeepAliveFlag:  opts.ServerKeepAlive != 0,
+		AuthenticationMethod: connect.Properties.AuthenticationMethod,
 	}
+	if opts.Version != EMQX44 {
+		ack.Properties.ReceiveMaximum = maxInflight
+	}
+	if connect.Connect.ClientIdentifier == "" {
+		ack.Properties.AssignedClientID = c.client.ID
+	}
+	c.send(ack)
+}
+
+func (c *conn) reply(kind byte, id uint16, code packets.Code) {
+	pk := codec.New(kind, id)
+	pk.ReasonCode = code.Code
+	if kind == packets.Puback && code == packets.CodeNoMatchingSubscribers {
+		pk.Properties.ReasonString = code.Reason // Without a property the library omits a code that is no error.
+	}
+	c.send(pk)
+}
+
+// disconnect closes the connection, and tells a client of MQTT 5 why.
+func (c *conn) disconnect(code packets.Code) {
+	if c.isMQTT5() {
+		c.reply(packets.Disconnect, 0, code)
+	}
+	c.close(code)
+}
+
+// close ends the connection after its unsent packets. The first cause is kept.
+func (c *conn) close(cause error) {
+	if c.closed {
+		return
+	}
+	c.closed = true
+	c.cause = cause
+	c.changed.Signal()
 }

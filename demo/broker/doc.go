@@ -1,15 +1,35 @@
-// Package broker is an embedded MQTT broker that replaces an EMQX node in the demo and in end-to-end tests.
+// Package broker stands in for EMQX in the demo and in tests. [Start] runs a single node, and [Cluster.Start] runs one of several nodes
+// that share their sessions and messages. A node can be of another [Version], have a [Fault], or be slow to log clients in.
 //
-// Each connection passes the same steps: accept, read the PROXY header (if required), TLS (if configured), MQTT.
+// # Connections
+//
+// Each connection passes the same steps: accept, PROXY header (if required), TLS (if configured), WebSocket upgrade (on that port), MQTT.
 // PROXY headers are handled as strictly as by EMQX, so an edge that works with this broker works with EMQX:
 //
-//   - with [Options.ProxyProtocol] every connection needs a header, v1 or v2, whole or in pieces; without one it is
-//     closed after 3 s, or at once if what came ends in a line feed; LOCAL without an address block, UNSPEC, UNIX and
-//     datagram headers, malformed TLVs and control characters in names are refused;
-//   - without it a header is garbage to the MQTT parser.
+//   - With [Options.ProxyProtocol] every connection needs a header, v1 or v2, whole or in pieces. Without one it is closed after 3 s, or
+//     at once if what came ends in a line feed. LOCAL without an address block, UNSPEC, UNIX and datagram headers, malformed TLVs and
+//     control characters in names are refused.
+//   - Without that option a header is garbage to the MQTT parser.
 //
-// MQTT itself is mochi-mqtt. Everybody may connect, publish and subscribe. Sessions are in memory, so Close and Start
-// on the same address are like killing a node and starting it without sessions.
+// # Sessions
+//
+// Nodes treat sessions as EMQX 5.8.9 does (emqx_channel.erl, emqx_session_mem.erl):
+//
+//   - A CONNECT is authenticated first. A refusal leaves an existing connection of the client as it is.
+//   - A CONNECT without clean start takes the session over, whatever its expiry. The old connection gets DISCONNECT 0x8E in MQTT 5, and
+//     whatever else arrives on it is ignored. The new connection gets all unacknowledged packets again.
+//   - A takeover publishes the old will unless that has a delay. The end of a session publishes it in any case. Only a normal
+//     DISCONNECT clears it. A delayed will is lost if the session ends with a WebSocket connection, or if DISCONNECT lowers
+//     its expiry to 0.
+//   - The latest CONNECT decides how long a session outlives its connection. For MQTT 3.1.1 without a clean session it is two hours.
+//   - Topic aliases belong to a connection.
+//   - A connection is closed after one and a half times its keepalive without a packet.
+//   - Sessions are in memory, on the node of their latest connection. They are lost when that node is closed.
+//
+// # Messages
+//
+// Every client may publish and subscribe to every topic, with each QoS, with wildcards and with retained messages. There are no shared
+// subscriptions, subscription identifiers or message expiry, and QoS is the only option of a subscription that has an effect.
 //
 // The package knows nothing of mqedge.
 package broker

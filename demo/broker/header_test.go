@@ -35,7 +35,7 @@ func FuzzAHeaderReadsTheSameWholeAndInPieces(f *testing.F) {
 func TestTheHeaderTimeoutIsThatOfEMQXUnlessGiven(t *testing.T) {
 	b := must.Value(Start(Options{ProxyProtocol: true}))(t)
 	defer b.Close()
-	if got := b.listener.opts.ProxyTimeout; got != 3*time.Second {
+	if got := b.opts.ProxyTimeout; got != 3*time.Second {
 		t.Errorf("the timeout is %s, want 3s", got)
 	}
 }

@@ -14,7 +14,7 @@ import (
 // New returns an empty packet of a type, with the flags that this type must have.
 func New(kind byte, id uint16) packets.Packet {
 	pk := packets.Packet{FixedHeader: packets.FixedHeader{Type: kind}, PacketID: id}
-	if kind == packets.Pubrel || kind == packets.Subscribe {
+	if kind == packets.Pubrel || kind == packets.Subscribe || kind == packets.Unsubscribe {
 		pk.FixedHeader.Qos = 1
 	}
 	return pk
@@ -81,6 +81,10 @@ func methodsOf(pk *packets.Packet) (methods, error) {
 		return methods{pk.SubscribeDecode, pk.SubscribeEncode}, nil
 	case packets.Suback:
 		return methods{pk.SubackDecode, pk.SubackEncode}, nil
+	case packets.Unsubscribe:
+		return methods{pk.UnsubscribeDecode, pk.UnsubscribeEncode}, nil
+	case packets.Unsuback:
+		return methods{pk.UnsubackDecode, pk.UnsubackEncode}, nil
 	case packets.Pingreq, packets.Pingresp:
 		return methods{pk.PingreqDecode, pk.PingreqEncode}, nil
 	case packets.Disconnect:

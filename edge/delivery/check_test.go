@@ -14,7 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/demo/fakecluster"
+	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testport"
@@ -24,13 +24,13 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func startNodes(t *testing.T, count int) (nodes []*fakecluster.Node, endpoints []balancer.Endpoint) {
-	return startNodesIn(t, fakecluster.New(), count)
+func startNodes(t *testing.T, count int) (nodes []*broker.Node, endpoints []balancer.Endpoint) {
+	return startNodesIn(t, broker.NewCluster(), count)
 }
 
-func startNodesIn(t *testing.T, cluster *fakecluster.Cluster, count int) (nodes []*fakecluster.Node, endpoints []balancer.Endpoint) {
+func startNodesIn(t *testing.T, cluster *broker.Cluster, count int) (nodes []*broker.Node, endpoints []balancer.Endpoint) {
 	for range count {
-		n, err := cluster.Start(fakecluster.Options{Host: "127.0.0.1"})
+		n, err := cluster.Start(broker.Options{ProxyProtocol: true})
 		must.Succeed(t, err)
 		t.Cleanup(n.Close)
 		nodes, endpoints = append(nodes, n), append(endpoints, balancer.Endpoint{Addr: n.Addr()})
@@ -80,24 +80,24 @@ func await(t *testing.T, c *delivery.Check, want map[int]delivery.Verdict, unhea
 func TestEachFaultOfANodeHasItsVerdictInALargeCluster(t *testing.T) {
 	nodes, endpoints := startNodes(t, 15)
 	c := startCheck(t, endpoints)
-	for fault, verdict := range map[fakecluster.Fault]delivery.Verdict{
-		fakecluster.Alone: delivery.Outside, fakecluster.NotDelivering: delivery.Outside, fakecluster.Hung: delivery.Unchecked,
+	for fault, verdict := range map[broker.Fault]delivery.Verdict{
+		broker.Alone: delivery.Outside, broker.NotDelivering: delivery.Outside, broker.Hung: delivery.Unchecked,
 	} {
 		await(t, c, nil)
 		nodes[7].SetFault(fault)
 		await(t, c, map[int]delivery.Verdict{7: verdict})
-		nodes[7].SetFault(fakecluster.Healthy)
+		nodes[7].SetFault(broker.Healthy)
 	}
 	await(t, c, nil)
 }
 
 func TestANodeThatClosesOrDoesNotRespondIsWithheldUntilItIsHeard(t *testing.T) {
 	nodes, endpoints := startNodes(t, 5)
-	nodes[0].SetFault(fakecluster.Full)
+	nodes[0].SetFault(broker.Full)
 	nodes[1].SetLoginDelay(time.Hour)
 	c := startCheck(t, endpoints)
 	await(t, c, map[int]delivery.Verdict{0: delivery.Down, 1: delivery.Unchecked}, 0, 1)
-	nodes[0].SetFault(fakecluster.Healthy)
+	nodes[0].SetFault(broker.Healthy)
 	await(t, c, map[int]delivery.Verdict{1: delivery.Unchecked}, 1)
 }
 
@@ -133,7 +133,7 @@ func TestALostLinkWithholdsItsNodeAtOnce(t *testing.T) {
 
 func TestNoExclusionOutlastsTheCheck(t *testing.T) {
 	nodes, endpoints := startNodes(t, 3)
-	nodes[2].SetFault(fakecluster.Alone)
+	nodes[2].SetFault(broker.Alone)
 	config, removed, kept := configOf(endpoints), configOf(endpoints).Pool, configOf(endpoints).Pool
 	config.Followers = []*balancer.Pool{removed, kept}
 	c := delivery.New(delivery.Options{Interval: 100 * time.Millisecond, Log: slog.New(slog.DiscardHandler)})
@@ -156,12 +156,12 @@ func TestNoExclusionOutlastsTheCheck(t *testing.T) {
 }
 
 func TestAHookThatEditsPayloadsDoesNotBlindTheCheck(t *testing.T) {
-	cluster := fakecluster.New()
+	cluster := broker.NewCluster()
 	cluster.EditPayloads = func(payload []byte) []byte { return []byte("edited") }
 	nodes, endpoints := startNodesIn(t, cluster, 3)
 	c := startCheck(t, endpoints)
 	await(t, c, nil)
-	nodes[1].SetFault(fakecluster.Alone)
+	nodes[1].SetFault(broker.Alone)
 	await(t, c, map[int]delivery.Verdict{1: delivery.Outside})
 }
 

@@ -1,4 +1,4 @@
-package fakecluster
+package broker
 
 import (
 	"bufio"
@@ -29,7 +29,7 @@ type client struct {
 }
 
 func start(t *testing.T, c *Cluster, v Version) *Node {
-	n, err := c.Start(Options{Host: "127.0.0.1", Version: v})
+	n, err := c.Start(Options{ProxyProtocol: true, Version: v})
 	must.Succeed(t, err)
 	t.Cleanup(n.Close)
 	return n
@@ -86,7 +86,7 @@ func TestTheOldNodeDecidesAboutTheSessionAndTheWillAtATakeover(t *testing.T) {
 		"6.3 with expiry 1":        {from: EMQX63, to: EMQX63, first: kind{level: 5, expiry: 1, willDelay: 1}, present: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			cluster := New()
+			cluster := NewCluster()
 			from, to := start(t, cluster, c.from), start(t, cluster, c.to)
 			published, old := watchWills(t, to), connect(t, from, "device", c.first)
 			next := c.first
@@ -103,7 +103,7 @@ func TestTheOldNodeDecidesAboutTheSessionAndTheWillAtATakeover(t *testing.T) {
 
 func TestOnlyEMQX44StatesNoReceiveMaximum(t *testing.T) {
 	for v, want := range map[Version]uint16{EMQX44: 0, EMQX58: 32, EMQX63: 32} {
-		if got := connect(t, start(t, New(), v), "device", kind{level: 5}).connack.Properties.ReceiveMaximum; got != want {
+		if got := connect(t, start(t, NewCluster(), v), "device", kind{level: 5}).connack.Properties.ReceiveMaximum; got != want {
 			t.Errorf("version %d states %d, want %d", v, got, want)
 		}
 	}
@@ -112,7 +112,7 @@ func TestOnlyEMQX44StatesNoReceiveMaximum(t *testing.T) {
 func TestADisconnectThatLowersTheExpiryToZeroLosesADelayedWill(t *testing.T) {
 	for _, v := range []Version{EMQX44, EMQX58, EMQX63} {
 		for k, want := range map[kind]bool{{level: 5, expiry: 60, willDelay: 60}: false, {level: 5, expiry: 60}: true, {level: 5, willDelay: 60}: true} {
-			n := start(t, New(), v)
+			n := start(t, NewCluster(), v)
 			published, c := watchWills(t, n), connect(t, n, "device", k)
 			_, err := io.WriteString(c.conn, "\xe0\x07\x04\x05\x11\x00\x00\x00\x00") // "with will", and Session Expiry 0
 			must.Succeed(t, err)

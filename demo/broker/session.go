@@ -1,6 +1,7 @@
-package fakecluster
+package broker
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -8,6 +9,16 @@ import (
 
 	"github.com/mqedge/mqedge/demo/codec"
 )
+
+const (
+	// defaultExpiry is EMQX's mqtt.session_expiry_interval, which applies to MQTT 3.1.1.
+	defaultExpiry = 2 * time.Hour
+	// maxQueued is far above EMQX's mqtt.max_mqueue_len of 1,000. Tests publish as fast as they can, and a subscriber that falls behind on
+	// a busy host must not look like an edge that loses messages.
+	maxQueued = 50_000
+)
+
+var errSessionDropped = errors.New("the node has dropped its sessions")
 
 // session is the state of a client id. The lock of the cluster guards it.
 type session struct {
@@ -17,24 +28,53 @@ type session struct {
 	expiry time.Duration
 	timers []*time.Timer // For the will delay and the expiry, while the client is offline.
 
-	will      *packets.Packet
+	will      *message
 	willDelay time.Duration
 
-	subscriptions map[string]byte  // The maximum QoS, by topic.
-	queue         []packets.Packet // Messages that have not been sent.
+	subscriptions map[string]byte  // The maximum QoS, by topic filter.
+	queue         []message        // Messages that have not been sent.
 	inflight      []packets.Packet // Unacknowledged PUBLISH and PUBREL packets.
 	lastID        uint16
 	awaitingRel   map[uint16]bool // The client's QoS 2 messages between PUBREC and PUBREL.
 }
 
-func (s *session) deliver(topic string, payload []byte, qos byte) {
-	pk := codec.New(packets.Publish, 0)
-	pk.TopicName, pk.Payload, pk.FixedHeader.Qos = topic, payload, qos
-	if qos == 0 && s.conn != nil {
-		s.conn.send(pk)
+func newSession(id string) *session {
+	return &session{id: id, subscriptions: make(map[string]byte), awaitingRel: make(map[uint16]bool)}
+}
+
+// attach gives the session a connection, whose CONNECT replaces the expiry and the will.
+func (s *session) attach(c *conn, connect packets.Packet) {
+	s.node = c.node
+	s.conn = c
+	c.session = s
+	s.expiry = seconds(connect.Properties.SessionExpiryInterval)
+	if !c.isMQTT5() && !connect.Connect.Clean {
+		s.expiry = defaultExpiry
+	}
+	s.will = willOf(connect.Connect)
+	s.willDelay = seconds(connect.Connect.WillProperties.WillDelayInterval)
+}
+
+// subscribedTo reports whether a subscription matches a topic, and returns the highest QoS of those that do.
+func (s *session) subscribedTo(topic string) (maxQoS byte, subscribed bool) {
+	for filter, qos := range s.subscriptions {
+		if matches(filter, topic) {
+			maxQoS = max(maxQoS, qos)
+			subscribed = true
+		}
+	}
+	return maxQoS, subscribed
+}
+
+// deliver sends or queues a message. A full queue drops its oldest message.
+func (s *session) deliver(m message, maxQoS byte) {
+	m.qos = min(m.qos, maxQoS)
+	if m.qos == 0 && s.conn != nil {
+		s.conn.send(m.packet())
 		return
 	}
-	if s.queue = append(s.queue, pk); len(s.queue) > maxQueued {
+	s.queue = append(s.queue, m)
+	if len(s.queue) > maxQueued {
 		s.queue = s.queue[1:]
 	}
 	s.flush()
@@ -43,7 +83,7 @@ func (s *session) deliver(topic string, payload []byte, qos byte) {
 // flush sends queued messages while the client's receive maximum allows it.
 func (s *session) flush() {
 	for s.conn != nil && len(s.queue) > 0 && len(s.inflight) < s.conn.window {
-		pk := s.queue[0]
+		pk := s.queue[0].packet()
 		s.queue = s.queue[1:]
 		if pk.FixedHeader.Qos > 0 {
 			s.lastID = max(s.lastID+1, 1)
@@ -100,11 +140,25 @@ func (s *session) subscribe(pk packets.Packet) {
 	s.conn.send(ack)
 }
 
+func (s *session) unsubscribe(pk packets.Packet) {
+	ack := codec.New(packets.Unsuback, pk.PacketID)
+	for _, f := range pk.Filters {
+		code := packets.CodeSuccess
+		if _, subscribed := s.subscriptions[f.Filter]; !subscribed {
+			code = packets.CodeNoSubscriptionExisted
+		}
+		delete(s.subscriptions, f.Filter)
+		ack.ReasonCodes = append(ack.ReasonCodes, code.Code)
+	}
+	s.conn.send(ack)
+}
+
 // detach separates the session from its connection and stops its timers.
 func (s *session) detach() {
 	if s.conn != nil {
-		s.conn.close()
-		s.conn.session, s.conn = nil, nil
+		s.conn.close(errSessionDropped) // In all other cases the connection is closed already, with its own cause.
+		s.conn.session = nil
+		s.conn = nil
 	}
 	for _, t := range s.timers {
 		t.Stop()

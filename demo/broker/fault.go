@@ -1,4 +1,4 @@
-package fakecluster
+package broker
 
 import "time"
 
@@ -38,7 +38,7 @@ func (n *Node) awaitRunning() Fault {
 	c := n.cluster
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for n.fault == Hung && n.ctx.Err() == nil {
+	for n.fault == Hung && !n.killed() {
 		c.faultChanged.Wait()
 	}
 	return n.fault
@@ -46,10 +46,15 @@ func (n *Node) awaitRunning() Fault {
 
 // sharesSessions reports whether a client of one node can take over a session on the other. The lock of the cluster is held.
 func (n *Node) sharesSessions(other *Node) bool {
-	return n == other || n.fault != Alone && other.fault != Alone
+	bothJoined := n.fault != Alone && other.fault != Alone
+	return n == other || bothJoined
 }
 
 // deliversTo reports whether messages that are published on the node reach the other. The lock of the cluster is held.
 func (n *Node) deliversTo(other *Node) bool {
-	return n == other || n.sharesSessions(other) && n.fault != NotDelivering && other.fault != NotDelivering
+	if n == other {
+		return true
+	}
+	blocked := n.fault == NotDelivering || other.fault == NotDelivering
+	return n.sharesSessions(other) && !blocked
 }

@@ -1,0 +1,164 @@
+package broker
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/mochi-mqtt/server/v2/packets"
+)
+
+// Cluster has the sessions and the retained messages of all its nodes.
+type Cluster struct {
+	// EditPayloads is a message.publish hook. It may be set before the first node starts.
+	EditPayloads func([]byte) []byte
+
+	mu           sync.Mutex
+	faultChanged sync.Cond
+	sessions     map[string][]*session      // By client id. An id has several if a node is alone.
+	retained     map[string]retainedMessage // By topic.
+}
+
+// NewCluster returns a cluster without nodes.
+func NewCluster() *Cluster {
+	c := &Cluster{sessions: make(map[string][]*session), retained: make(map[string]retainedMessage)}
+	c.faultChanged.L = &c.mu
+	return c
+}
+
+// open gives an authenticated connection its session and its CONNACK.
+func (c *Cluster) open(conn *conn, connect packets.Packet) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	id := conn.client.ID
+	s := c.findSession(id, conn.node)
+	present := false
+	if s != nil {
+		present = c.displace(s, connect.Connect.Clean)
+	}
+	if !present {
+		s = newSession(id)
+		c.sessions[id] = append(c.sessions[id], s)
+	}
+	s.attach(conn, connect)
+	conn.acknowledgeConnect(connect, present)
+	s.resume()
+}
+
+// closed is called when nothing more can be read from a connection. It returns why the connection has ended, which is nil after the
+// client's DISCONNECT.
+func (c *Cluster) closed(conn *conn, readErr error) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	conn.close(readErr)
+	if conn.session != nil && !conn.node.killed() { // A killed node publishes no wills.
+		c.offline(conn.session)
+	}
+	return conn.cause
+}
+
+// findSession returns the session that a client can take over on a node, or nil.
+func (c *Cluster) findSession(id string, n *Node) *session {
+	for _, s := range c.sessions[id] {
+		if n.sharesSessions(s.node) {
+			return s
+		}
+	}
+	return nil
+}
+
+// allSessions iterates over the sessions of all nodes. The caller may end them meanwhile.
+func (c *Cluster) allSessions(yield func(*session) bool) {
+	for _, sessions := range c.sessions {
+		for _, s := range sessions {
+			if !yield(s) {
+				return
+			}
+		}
+	}
+}
+
+// displace ends the previous connection of a session, and reports whether the session goes on. The node that has the session decides.
+func (c *Cluster) displace(s *session, cleanStart bool) (present bool) {
+	version := s.node.opts.Version
+	if s.conn != nil {
+		s.conn.disconnect(packets.ErrSessionTakenOver)
+		if version == EMQX44 {
+			s.will = nil
+		}
+	}
+	s.detach()
+	endsWithConnection := s.expiry == 0 && version == EMQX63
+	if cleanStart || endsWithConnection {
+		c.end(s)
+		return false
+	}
+	if s.willDelay == 0 {
+		c.publishWill(s)
+	}
+	return true
+}
+
+// offline ends the connection of a session.
+func (c *Cluster) offline(s *session) {
+	endsWithWebSocket := s.expiry == 0 && s.conn.socket.transport == overWebSocket
+	if endsWithWebSocket && s.willDelay > 0 {
+		s.will = nil // EMQX loses it.
+	}
+	s.detach()
+	if s.expiry == 0 {
+		c.end(s)
+		return
+	}
+	c.after(s, s.expiry, c.end)
+	if s.willDelay == 0 {
+		c.publishWill(s)
+	} else {
+		c.after(s, s.willDelay, c.publishWill)
+	}
+}
+
+// after calls f unless the session is resumed or ended first.
+func (c *Cluster) after(s *session, d time.Duration, f func(*session)) {
+	var t *time.Timer
+	t = time.AfterFunc(d, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if slices.Contains(s.timers, t) {
+			f(s)
+		}
+	})
+	s.timers = append(s.timers, t)
+}
+
+// end removes a session, and publishes its will.
+func (c *Cluster) end(s *session) {
+	s.detach()
+	// The slice is copied, because allSessions may be ranging over it.
+	others := slices.DeleteFunc(slices.Clone(c.sessions[s.id]), func(other *session) bool { return other == s })
+	if len(others) == 0 {
+		delete(c.sessions, s.id)
+	} else {
+		c.sessions[s.id] = others
+	}
+	c.publishWill(s)
+}
+
+func (c *Cluster) publishWill(s *session) {
+	if will := s.will; will != nil {
+		s.will = nil
+		c.route(s.node, *will)
+	}
+}
+
+// dropSessionsOf ends the sessions of a node without their wills.
+func (c *Cluster) dropSessionsOf(n *Node) {
+	for s := range c.allSessions {
+		if s.node == n {
+			s.will = nil
+			c.end(s)
+		}
+	}
+}
+
+func seconds(n uint32) time.Duration { return time.Duration(n) * time.Second }
