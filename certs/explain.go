@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
+
+	"github.com/mqedge/mqedge/internal/tlserror"
 )
 
 // Explain adds a remedy to an error of a TLS handshake if crypto/tls rejects what OpenSSL accepts.
@@ -21,18 +22,20 @@ func Explain(err error) error {
 	return err
 }
 
-// Remedy returns what [Explain] adds to an error, or "". It is one of a few texts. It compares texts because crypto/tls and crypto/x509 have no types for most of these errors.
+// Remedy returns what [Explain] adds to an error, or "". It is one of a few texts.
 func Remedy(err error) string {
 	if remedy := remedyForCertificates(err); remedy != "" {
 		return remedy
 	}
-	text := err.Error()
-	if _, offered, found := strings.Cut(text, "no cipher suite supported by both client and server; client offered: ["); found {
-		offered, _, _ = strings.Cut(offered, "]")
-		return remedyForSuites(strings.Fields(offered))
+	if errors.Is(err, errPSSKey) {
+		return remedyPSSKey
+	}
+	text := tlserror.Of(err)
+	if offered, noneInCommon := text.OfferedSuites(); noneInCommon {
+		return remedyForSuites(offered)
 	}
 	for _, e := range remedies {
-		if strings.Contains(text, e.part) {
+		if text.Has(e.phrase) {
 			return e.remedy
 		}
 	}
@@ -107,27 +110,29 @@ const (
 	remedySignature    = "the client may only support SHA-1: tls.legacy serves such clients with RSA key exchange, which needs an RSA certificate"
 )
 
-var remedies = []struct{ part, remedy string }{
-	{"tls: error decoding message", // the alert that crypto/tls sends
+var remedies = []struct {
+	phrase tlserror.Phrase
+	remedy string
+}{
+	{tlserror.UndecodableMessage,
 		"Go cannot parse the client's handshake message. Usually the server name (SNI) is empty or ends with a dot, which Go does not support: configure the name in the client without the dot"},
-	{"invalid PrintableString", "Go does not support a PrintableString with characters such as _ or @: issue the certificate again with UTF8String"},
-	{"invalid ECDSA parameters",
+	{tlserror.InvalidPrintableString, "Go does not support a PrintableString with characters such as _ or @: issue the certificate again with UTF8String"},
+	{tlserror.ExplicitCurve,
 		"Go does not support explicit curve parameters: convert the key with " + convertECKey("KEY") + ", and issue the certificate again for KEY.new, " +
 			remedyLibreSSL},
-	{"invalid uncompressed public key",
+	{tlserror.CompressedPoint,
 		"Go does not support compressed points: convert the key with " + convertECKey("KEY") + ", and issue the certificate again for KEY.new"},
-	{errPSSKey.Error(), remedyPSSKey},
-	{"unsupported public key of type <nil>", "Go supports RSA, ECDSA and Ed25519 keys, but not RSA-PSS or Ed448: issue the certificate again for a supported key"},
-	{"algorithm unimplemented", "Go does not support the signature algorithm. For RSA-PSS, sign again with -sigopt rsa_pss_saltlen:-1, or without PSS"},
-	{"local error: tls: missing extension", "the client may use only a pre-shared key (TLS-PSK), which Go does not support: give it a certificate, or " + remedyPassThrough},
-	{"unsupported elliptic curve", "Go supports P-256, P-384 and P-521: issue the certificate again with one of them"},
-	{"-bit keys are insecure", "Go supports only RSA keys of at least 1024 bits: issue the certificate again with a longer key"},
-	{"insecure algorithm SHA1", remedySHA1},
-	{"insecure algorithm ECDSA-SHA1", remedySHA1},
-	{"insecure algorithm MD5", "Go does not support MD5: issue the certificate again"},
-	{"negative serial number", "tls.legacy accepts it"},
-	{"relies on legacy Common Name", "set tls.server_name to the certificate's common name to accept it"},
-	{"missing signature_algorithms from TLS 1.2 peer", remedySignature},
-	{"peer doesn't support any of the certificate's signature algorithms", remedySignature},
-	{"client didn't provide a certificate", RemedyNoCertificate},
+	{tlserror.UnsupportedKey, "Go supports RSA, ECDSA and Ed25519 keys, but not RSA-PSS or Ed448: issue the certificate again for a supported key"},
+	{tlserror.UnsupportedSignature, "Go does not support the signature algorithm. For RSA-PSS, sign again with -sigopt rsa_pss_saltlen:-1, or without PSS"},
+	{tlserror.MissingExtension, "the client may use only a pre-shared key (TLS-PSK), which Go does not support: give it a certificate, or " + remedyPassThrough},
+	{tlserror.UnsupportedCurve, "Go supports P-256, P-384 and P-521: issue the certificate again with one of them"},
+	{tlserror.ShortRSAKey, "Go supports only RSA keys of at least 1024 bits: issue the certificate again with a longer key"},
+	{tlserror.SignedWithSHA1, remedySHA1},
+	{tlserror.SignedWithECDSASHA1, remedySHA1},
+	{tlserror.SignedWithMD5, "Go does not support MD5: issue the certificate again"},
+	{tlserror.NegativeSerial, "tls.legacy accepts it"},
+	{tlserror.OnlyCommonName, "set tls.server_name to the certificate's common name to accept it"},
+	{tlserror.NoSignatureAlgorithms, remedySignature},
+	{tlserror.NoCommonSignatureSchemes, remedySignature},
+	{tlserror.NoClientCertificate, RemedyNoCertificate},
 }

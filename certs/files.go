@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/certs/rsasign"
+	"github.com/mqedge/mqedge/internal/tlserror"
 )
 
 // ReadCertificates returns the certificates of a PEM file, at least one. Other blocks are allowed, but a damaged block is an error that
@@ -122,7 +123,7 @@ func (p KeyPair) Load() (*tls.Certificate, error) {
 				cert.name, chain[0].Subject, key.name, i+2, ErrOrder)
 		}
 	}
-	if strings.Contains(err.Error(), "does not match") {
+	if tlserror.Of(err).Has(tlserror.KeyMismatch) {
 		return nil, fmt.Errorf("%s is not the key of %s: configure a certificate and a key that belong together", key.name, cert.name)
 	}
 	return nil, fmt.Errorf("%s cannot be used with %s: %s", key.name, cert.name, strings.TrimPrefix(err.Error(), "tls: "))

@@ -14,8 +14,9 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strings"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/tlserror"
 )
 
 // maxPresented limits the certificates of a peer that a verifier looks at, because it compares each with the others.
@@ -140,7 +141,8 @@ func (v *verifier) explain(err error) error {
 		return x509.UnknownAuthorityError{Cert: unknown.Cert}
 	}
 	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
-	if !ok || invalid.Reason != x509.Expired || v.grace == 0 || strings.Contains(invalid.Detail, "before") {
+	hasExpired := ok && invalid.Reason == x509.Expired && !tlserror.IsNotYetValid(invalid)
+	if !hasExpired || v.grace == 0 {
 		return err
 	}
 	expired := invalid.Cert.NotAfter.Add(-v.grace)

@@ -6,12 +6,12 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/tlserror"
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 
@@ -122,7 +122,7 @@ func (s *providerSet) connectionOpened(d dialRequest, conn *grpcrelay.Provider, 
 
 // dialFailed records that an endpoint could not be connected to.
 func (s *providerSet) dialFailed(d dialRequest, err error) {
-	if strings.Contains(err.Error(), "tls: no application protocol") { // crypto/tls has no exported type for the alerts of a peer.
+	if tlserror.Of(err).Has(tlserror.NoApplicationProtocol) {
 		err = fmt.Errorf("the endpoint offers only HTTP/1.1, but gRPC needs HTTP/2 (%w): enable HTTP/2 in it, or use its gRPC port", err)
 	}
 	d.lease.DoneError(dial.Outcome(err), err)

@@ -5,10 +5,10 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/internal/tlserror"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/proxyheader"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -107,16 +107,15 @@ func sentCertificate(state *tls.ConnectionState, err error) *x509.Certificate {
 
 // explainHandshake adds to an error of crypto/tls what it means, if that is not obvious.
 func explainHandshake(err error) error {
-	text := err.Error()
 	if record, ok := errors.AsType[tls.RecordHeaderError](err); ok && proxyheader.Resembles(record.RecordHeader[:]) {
 		return proxyheader.ErrUnexpected
 	}
+	text := tlserror.Of(err)
 	switch {
-	case strings.Contains(text, "bad record MAC"):
+	case text.Has(tlserror.BadRecordMAC):
 		return fmt.Errorf("%w (OpenSSL and some other clients cause this error when they do not trust the server's certificate)", err)
-	case strings.Contains(text, "unsupported versions"):
-		named := strings.NewReplacer("300", "SSL 3.0", "301", "TLS 1.0", "302", "TLS 1.1", "303", "TLS 1.2", "304", "TLS 1.3").Replace(text)
-		return fmt.Errorf("%s: see tls.min_version", named)
+	case text.Has(tlserror.UnsupportedVersions):
+		return fmt.Errorf("%s: see tls.min_version", text.WithVersionNames())
 	}
 	return certs.Explain(err)
 }

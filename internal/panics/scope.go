@@ -34,6 +34,7 @@ var scopes = map[string]scope{
 	"certs.(*Tickets).":        shared,
 
 	"internal/safetext.": own,
+	"internal/tlserror.": own,
 
 	"proxy.":                    own,
 	"proxy.(*addressCounts).":   shared,

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/internal/tlserror"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -153,8 +154,8 @@ func IsProxyMismatch(why string, err error) bool {
 
 // RejectsServer reports whether a client has checked the server's certificate and rejected it, which scanners do not. err may be nil.
 func RejectsServer(err error) bool {
-	text := Text("", err)
-	return strings.Contains(text, "bad record MAC") || strings.Contains(text, "remote error: tls:") && strings.Contains(text, "certificate")
+	text := tlserror.Of(err)
+	return text.Has(tlserror.BadRecordMAC) || text.IsCertificateAlert()
 }
 
 // Text returns the details of a refusal, or its reason in words if there are none.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/internal/tlserror"
 )
 
 // explainTLS explains a handshake that failed.
@@ -19,8 +20,8 @@ func explainTLS(err error, f Facts) Explanation {
 	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return explainCertificate(bad, time.Now())
 	}
-	text, offered := err.Error(), f.TLSVersion
-	if offered != 0 && strings.Contains(text, "unsupported versions") {
+	text := tlserror.Of(err)
+	if offered := f.TLSVersion; offered != 0 && text.Has(tlserror.UnsupportedVersions) {
 		remedy := "set tls.min_version"
 		if offered == tls.VersionTLS13 {
 			remedy = "raise tls.max_version"
@@ -28,20 +29,21 @@ func explainTLS(err error, f Facts) Explanation {
 		return Explanation{tls.VersionName(offered) + " is not accepted", remedy}
 	}
 	for _, e := range handshakeErrors {
-		if !strings.Contains(text, e.part) {
+		if !text.Has(e.phrase) {
 			continue
 		}
-		if f.Invalid != nil && (e.Explanation == untrusted || e.Explanation == outdated) {
+		rejectsCertificate := e.Explanation == untrusted || e.Explanation == outdated
+		if rejectsCertificate && f.Invalid != nil {
 			return explainInvalid("the client rejected the server's certificate", f.Invalid)
 		}
 		return e.Explanation
 	}
-	if _, alert, found := strings.Cut(text, "remote error: tls: "); found {
+	if alert, sent := text.PeerAlert(); sent {
 		return Explanation{"the client ended the TLS handshake: " + alert, "see the client's log"}
 	}
 	remedy := certs.Remedy(err)
-	text = strings.TrimSuffix(text, " ("+remedy+")") // added by certs.Explain
-	return Explanation{"the TLS handshake failed: " + strings.TrimPrefix(text, "tls: "), remedy}
+	cause := strings.TrimSuffix(string(text), " ("+remedy+")") // certs.Explain has added the remedy.
+	return Explanation{"the TLS handshake failed: " + strings.TrimPrefix(cause, "tls: "), remedy}
 }
 
 // explainInvalid explains what a client did with a chain that is known not to be valid.
@@ -67,16 +69,16 @@ var outdated = Explanation{
 
 // handshakeErrors are errors of crypto/tls, and alerts that clients send.
 var handshakeErrors = []struct {
-	part string
+	phrase tlserror.Phrase
 	Explanation
 }{
-	{"remote error: tls: unknown certificate", untrusted}, // also "unknown certificate authority"
-	{"remote error: tls: bad certificate", untrusted},
-	{"bad record MAC", untrusted}, // by OpenSSL, in TLS 1.3
-	{"remote error: tls: expired certificate", outdated},
-	{"first record does not look like a TLS handshake", Explanation{"the client does not use TLS, which this listener requires", "turn on TLS in the client, or let it connect to a port without TLS"}},
-	{"client didn't provide a certificate", Explanation{"the client has no certificate, which tls.client_auth requires", certs.RemedyNoCertificate}},
-	{"unsupported application protocols", Explanation{"the client offers only application protocols (ALPN) that the listener does not have", "add one of the client's protocols to tls.alpn"}},
+	{tlserror.PeerUnknownCertificate, untrusted},
+	{tlserror.PeerBadCertificate, untrusted},
+	{tlserror.BadRecordMAC, untrusted},
+	{tlserror.PeerExpiredCertificate, outdated},
+	{tlserror.NotTLS, Explanation{"the client does not use TLS, which this listener requires", "turn on TLS in the client, or let it connect to a port without TLS"}},
+	{tlserror.NoClientCertificate, Explanation{"the client has no certificate, which tls.client_auth requires", certs.RemedyNoCertificate}},
+	{tlserror.ClientProtocolsUnknown, Explanation{"the client offers only application protocols (ALPN) that the listener does not have", "add one of the client's protocols to tls.alpn"}},
 }
 
 // explainCertificate explains why a client's certificate was not accepted.
