@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/mqedge/mqedge/proxy/proxyheader"
 )
 
 // Protocol levels of the CONNECT packet (MQTT 3.1.1 section 3.1.2.2, MQTT 5.0
@@ -93,7 +95,7 @@ func ParseConnect(b []byte, max int) (Connect, int, error) {
 		return c, 0, ErrIncomplete
 	}
 	if !BeginsConnect(b[0]) {
-		return c, 0, fmt.Errorf("%w: %s", ErrNotConnect, guess(b))
+		return c, 0, fmt.Errorf("%w: %w", ErrNotConnect, guess(b))
 	}
 	length, n, err := varint(b[1:])
 	if err != nil {
@@ -201,17 +203,17 @@ func (r *reader) username(hasWill bool, level byte) (string, error) {
 }
 
 // guess describes what a stream that is not MQTT seems to be, to help operators.
-func guess(b []byte) string {
+func guess(b []byte) error {
 	starts := func(s string) bool {
 		return len(b) >= min(len(s), 3) && string(b[:min(len(b), len(s))]) == s[:min(len(b), len(s))]
 	}
 	switch {
 	case starts("PROXY "), starts("\r\n\r\n\x00\r\nQUIT\n"):
-		return "it looks like a PROXY protocol header from a peer that is not in proxy_protocol.trust"
+		return proxyheader.ErrUnexpected
 	case b[0] == tlsHandshake && (len(b) == 1 || b[1] == 0x03):
-		return "it looks like TLS on a listener without tls"
+		return errors.New("it looks like TLS on a listener without tls")
 	case starts("GET "), starts("POST "), starts("HEAD "), starts("OPTIONS "):
-		return "it looks like HTTP"
+		return errors.New("it looks like HTTP")
 	}
-	return fmt.Sprintf("it begins with %#02x", b[0])
+	return fmt.Errorf("it begins with %#02x", b[0])
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/mqedge/mqedge/internal/tlserror"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/proxyheader"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
@@ -149,7 +150,7 @@ func ExplainRequest(r *accesslog.Record, err error, f Facts) (x Explanation) {
 
 // IsProxyMismatch reports whether a load balancer and the listener disagree about the PROXY protocol. err may be nil.
 func IsProxyMismatch(why string, err error) bool {
-	return why == reason.ProxyInvalid || why == reason.ProxyUntrusted || strings.Contains(Text(why, err), "PROXY protocol header")
+	return why == reason.ProxyInvalid || why == reason.ProxyUntrusted || errors.Is(err, proxyheader.ErrUnexpected)
 }
 
 // RejectsServer reports whether a client has checked the server's certificate and rejected it, which scanners do not. err may be nil.

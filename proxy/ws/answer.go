@@ -95,7 +95,7 @@ func checkStatusLine(line []byte, whole bool) error {
 	const version = "HTTP/1.1 "
 	n := min(len(line), len(version))
 	if string(line[:n]) != version[:n] {
-		return wrong("not HTTP/1.1: %s", guess(line))
+		return wrong("not HTTP/1.1: %w", guess(line))
 	}
 	if !whole {
 		return nil

@@ -2,6 +2,7 @@ package ws
 
 import (
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/proxy/forwarded"
+	"github.com/mqedge/mqedge/proxy/proxyheader"
 )
 
 // MaxUpgrade is a suitable limit for [ReadRequest]. Requests are long because of cookies and tokens; EMQX accepts 4
@@ -35,13 +37,14 @@ type Upgrade struct {
 // that the client sent, so it can be used for [AppendRefusal].
 type RefusalError struct {
 	Status int // of HTTP: 400, 405, 426 or 431
-	text   string
+	err    error
 }
 
-func (e *RefusalError) Error() string { return e.text }
+func (e *RefusalError) Error() string { return e.err.Error() }
+func (e *RefusalError) Unwrap() error { return e.err }
 
 func refused(status int, format string, args ...any) error {
-	return &RefusalError{Status: status, text: fmt.Sprintf(format, args...)}
+	return &RefusalError{Status: status, err: fmt.Errorf(format, args...)}
 }
 
 // ReadRequest reads a client's request of at most limit bytes, and checks it according to RFC 6455 section 4.2.1. It
@@ -88,7 +91,7 @@ func checkRequestLine(line []byte, whole bool) error {
 			break
 		}
 		if c < 'A' || c > 'Z' || i == 16 {
-			return refused(http.StatusBadRequest, "not an HTTP request: %s", guess(line))
+			return refused(http.StatusBadRequest, "not an HTTP request: %w", guess(line))
 		}
 	}
 	if !whole {
@@ -97,7 +100,7 @@ func checkRequestLine(line []byte, whole bool) error {
 	parts := strings.Split(string(line), " ")
 	switch {
 	case parts[0] == "", parts[0] == "PROXY":
-		return refused(http.StatusBadRequest, "not an HTTP request: %s", proxyHeader)
+		return refused(http.StatusBadRequest, "not an HTTP request: %w", proxyheader.ErrUnexpected)
 	case len(parts) != 3 || parts[2] != "HTTP/1.1":
 		return refused(http.StatusBadRequest, "WebSocket requires an HTTP/1.1 request")
 	case parts[0] != http.MethodGet:
@@ -181,17 +184,15 @@ func isOurs(name string) bool {
 	return strings.HasPrefix(name, "sec-websocket-") || forwarded.Reserved(name)
 }
 
-const proxyHeader = "it looks like a PROXY protocol header from a peer that is not in proxy_protocol.trust"
-
 // guess describes what a stream that is not HTTP seems to be, to help operators.
-func guess(b []byte) string {
+func guess(b []byte) error {
 	switch {
 	case b[0] == 0x10:
-		return "it looks like MQTT without WebSocket"
+		return errors.New("it looks like MQTT without WebSocket")
 	case b[0] == 0x15, b[0] == 0x16:
-		return "it looks like TLS"
+		return errors.New("it looks like TLS")
 	case b[0] == '\r':
-		return proxyHeader
+		return proxyheader.ErrUnexpected
 	}
-	return fmt.Sprintf("it begins with %#02x", b[0])
+	return fmt.Errorf("it begins with %#02x", b[0])
 }
