@@ -36,7 +36,7 @@ var allowed = map[string][]string{
 	"edge/lists":                  {"internal/listfile", "internal/watch", "proxy/route", "internal/problem"},
 	"edge/maintenance/datapath":   {"balancer", "edge/delivery", "edge/endpoints", "edge/maintenance/intent", "proxy", "proxy/route", "proxy/served"},
 	"edge/upgrade/handover/conns": {"edge/upgrade", "exhook", "proxy", "proxy/reason"},
-	"edge/problems":               {"internal/panics", "admin", "edge/upgrade", "exhook", "internal/numtext", "internal/problem", "proxy/logins", "proxy/ports", "proxy/reason", "internal/beat"},
+	"edge/problems":               {"internal/panics", "admin", "edge/upgrade", "exhook", "internal/numtext", "internal/problem", "proxy/logins", "proxy/ports", "proxy/reason", "internal/beat", "proxy/refused"},
 	"proxy/logins":                {},
 	"edge/sampler":                {"balancer", "discovery/gossip", "edge/journal", "exhook", "proxy", "proxy/reason", "internal/beat"},
 	"edge/upgrade/sockets":        {"edge/upgrade/handover", "edge/upgrade", "proxy"},

@@ -142,7 +142,7 @@ func (s *setup) remember(r *refusal) string {
 // explain explains a refusal.
 func (s *setup) explain(r *refusal, f refused.Facts) refused.Explanation {
 	if r.reason == reason.NoEndpoint {
-		return refused.Explanation{What: "upstream " + s.decision.Upstream().Name + " has no endpoint that accepts new clients", Remedy: "run mqedge status to see why"}
+		return refused.Explanation{What: "upstream " + s.decision.Upstream().Name + " has no endpoint that accepts new clients", Remedy: refused.RemedyNoEndpoint}
 	}
 	if e, tried := errors.AsType[*reach.Error](r.err); tried && r.reason != reason.LocalLimit { // whose error has a remedy
 		return e.Explain()

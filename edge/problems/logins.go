@@ -2,12 +2,12 @@ package problems
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy/logins"
+	"github.com/mqedge/mqedge/proxy/refused"
 )
 
 // logins reports the listeners, upstreams and endpoints at which most logins fail.
@@ -17,7 +17,7 @@ func (f *finder) logins() {
 		kind := kindOf(h)
 		f.add(kind, subject, "most logins at %s fail, and %s: %s cannot log in; the most common reason is %s: %s",
 			name, describeFleet(h), numtext.Count(h.Clients, "client"), h.Cause.Reason, h.Cause.What)
-		readingIt := strings.Contains(h.Cause.Remedy, "mqedge status")
+		readingIt := refused.PointsToStatus(h.Cause.Remedy)
 		if kind != problem.EndpointLoginsFailing && !readingIt {
 			f.advise(h.Cause.Remedy)
 		}

@@ -140,7 +140,7 @@ func ExplainRequest(r *accesslog.Record, err error, f Facts) (x Explanation) {
 		for _, a := range r.Attempts {
 			x.What += a.Addr + ": "
 		}
-		x = Explanation{x.What + balancer.Describe(err), "see mqedge status"}
+		x = Explanation{x.What + balancer.Describe(err), RemedySeeStatus}
 	}
 	if r.Method != "" {
 		x.What = fmt.Sprintf("%s %s%s: %s", r.Method, r.Host, r.Path, x.What)
@@ -165,6 +165,18 @@ func Text(why string, err error) string {
 		return strings.ReplaceAll(why, "_", " ")
 	}
 	return err.Error()
+}
+
+// These remedies send the operator to mqedge status.
+const (
+	RemedySeeStatus  = "see mqedge status"
+	RemedyNoEndpoint = "run mqedge status to see why"
+)
+
+// PointsToStatus reports whether a remedy only sends the operator to mqedge status. It takes a text, because an upgrade passes on the
+// remedy for failing logins as one.
+func PointsToStatus(remedy string) bool {
+	return remedy == RemedySeeStatus || remedy == RemedyNoEndpoint
 }
 
 const (
