@@ -85,5 +85,5 @@ func remedyFor(err error) string {
 	case dial.IsTimeout(err), errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
 		return "check the network and the firewalls between this host and EMQX"
 	}
-	return "see mqedge status"
+	return refused.RemedySeeStatus
 }
