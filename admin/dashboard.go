@@ -63,7 +63,7 @@ func (s *Server) access(g *guard) http.HandlerFunc {
 		switch no, err := g.change(r); {
 		case err != nil:
 			s.o.Logger.Error("admin: a changing call cannot be authorized", "error", err)
-			a.Allowed, a.Reason = false, "mqedge cannot use its admin.token_file: see its log for the reason"
+			a.Allowed, a.Reason = false, tokenUnusable
 		case no != nil:
 			a.Allowed, a.Reason = false, no.text
 		}

@@ -27,6 +27,16 @@ type refusal struct {
 	text   string
 }
 
+// tokenKey is in every refusal that a token would have prevented, in all versions. Responses have no code for that, so [ConcernsToken]
+// searches for this text.
+const tokenKey = "admin.token_file"
+
+// tokenUnusable is the response if the token file cannot be read. The reason is not for clients without a token.
+const tokenUnusable = "mqedge cannot use its " + tokenKey + ": see its log for the reason"
+
+// ConcernsToken reports whether an error that a server has sent is about the token or its file.
+func ConcernsToken(err error) bool { return strings.Contains(err.Error(), tokenKey) }
+
 func newGuard(loopback bool, tokenFile string, protectReads bool) *guard {
 	return &guard{loopback: loopback, tokenFile: tokenFile, protectReads: protectReads, origins: http.NewCrossOriginProtection()}
 }
@@ -50,8 +60,8 @@ func (g *guard) change(r *http.Request) (*refusal, error) {
 		return g.token(r, "changes need")
 	}
 	if !g.loopback {
-		return &refusal{http.StatusForbidden, "changes are refused because the admin address is not a loopback address and has no token: set admin.token_file, " +
-			"or bind admin to 127.0.0.1"}, nil
+		return &refusal{http.StatusForbidden, "changes are refused because the admin address is not a loopback address and has no token: set " + tokenKey +
+			", or bind admin to 127.0.0.1"}, nil
 	}
 	if err := g.origins.Check(r); err != nil {
 		return &refusal{http.StatusForbidden, "changes are refused from web pages of another origin"}, nil
@@ -75,8 +85,8 @@ func (g *guard) token(r *http.Request, whatNeeds string) (*refusal, error) {
 	scheme, got, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	got = strings.TrimPrefix(strings.TrimSpace(got), "\uFEFF") // Scripts send the file as it is.
 	if !strings.EqualFold(scheme, "Bearer") || subtle.ConstantTimeCompare([]byte(got), want) != 1 {
-		return &refusal{http.StatusUnauthorized, whatNeeds + " the header Authorization: Bearer TOKEN with the token from admin.token_file; " +
-			"pass that file to a command with --token-file"}, nil
+		return &refusal{http.StatusUnauthorized, whatNeeds + " the header Authorization: Bearer TOKEN with the token from " + tokenKey +
+			"; pass that file to a command with --token-file"}, nil
 	}
 	return nil, nil
 }

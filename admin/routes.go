@@ -191,7 +191,7 @@ func (s *Server) dispatch(g *guard, m methods) http.Handler {
 		no, err := check(r)
 		if err != nil {
 			s.o.Logger.Error("admin: a call cannot be authorized", "error", err)
-			fail(w, http.StatusInternalServerError, "mqedge cannot use its admin.token_file: see its log for the reason")
+			fail(w, http.StatusInternalServerError, tokenUnusable)
 			return
 		}
 		if no != nil {

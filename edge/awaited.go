@@ -22,7 +22,7 @@ const (
 	endingWithin = 5 * time.Second
 	// askTimeout applies to a request to the admin address.
 	askTimeout = time.Second
-	// reasonDraining is the answer of a draining process to /readyz.
+	// reasonDraining is the response of a draining process to /readyz. Other processes, of any version, have only this text to go on.
 	reasonDraining = "draining"
 	// remindEvery is the time between two log messages about addresses that are still taken.
 	remindEvery = time.Minute

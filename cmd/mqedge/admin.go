@@ -99,7 +99,7 @@ func (f *adminFlags) ask(request func(context.Context, *admin.Client) error) err
 	}
 	if _, unanswered := errors.AsType[*admin.UnansweredError](err); unanswered && f.addrNote != "" {
 		err = fmt.Errorf("%w\n%s", err, f.addrNote)
-	} else if f.tokenNote != "" && strings.Contains(err.Error(), "admin.token_file") {
+	} else if f.tokenNote != "" && admin.ConcernsToken(err) {
 		err = fmt.Errorf("%w\n%s", err, f.tokenNote)
 	}
 	return &failure{code: exitFailed, err: err}

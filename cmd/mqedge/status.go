@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -76,9 +75,9 @@ func newHealth() *cobra.Command {
 					ask, good = c.Live, "alive"
 				}
 				err := ask(ctx)
-				_, notReady := errors.AsType[*admin.NotReadyError](err)
+				why, notReady := errors.AsType[*admin.NotReadyError](err)
 				if asJSON && (err == nil || notReady) {
-					return errors.Join(printJSON(cmd.OutOrStdout(), newHealthReport(err)), err)
+					return errors.Join(printJSON(cmd.OutOrStdout(), newHealthReport(why)), err)
 				}
 				if err != nil {
 					return err
@@ -100,9 +99,10 @@ type healthReport struct {
 	Reason  string `json:"reason"` // why not
 }
 
-func newHealthReport(err error) healthReport {
-	if err != nil {
-		return healthReport{Reason: strings.TrimPrefix(err.Error(), "not ready: ")}
+// newHealthReport takes nil for a healthy process.
+func newHealthReport(notReady *admin.NotReadyError) healthReport {
+	if notReady != nil {
+		return healthReport{Reason: notReady.Reason}
 	}
 	return healthReport{Healthy: true}
 }
