@@ -68,7 +68,7 @@ func (c *control) ForecastDrain(ctx context.Context, t intent.Target, local bool
 
 func (c *control) Enable(t intent.Target, local bool) (maintenance.Change, error) {
 	change, err := c.maintenance.Enable(t, local, time.Now())
-	if change.Unsaved == errNoStateFile.Error() {
+	if errors.Is(change.SaveError, errNoStateFile) {
 		change.Unsaved = "" // Without a file, a restart cannot bring the drain back.
 	}
 	return change, err

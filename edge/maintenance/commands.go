@@ -22,6 +22,8 @@ type Outcome struct {
 	On string `json:"on,omitempty"`
 	// Unsaved says why a restart will end the effect of the command. It is empty if the command is in the state file.
 	Unsaved string `json:"unsaved,omitempty"`
+	// SaveError is what Options.Save has returned. Only the process that ran the command has it.
+	SaveError error `json:"-"`
 }
 
 // Change is what a drain or its end has changed.
@@ -53,6 +55,7 @@ func (c *Coordinator) command(local bool, now time.Time, write func(*intent.Book
 		return o, err
 	}
 	if err := c.o.Save(); err != nil { // The command stays in force: a full disk must not keep an operator from draining a node.
+		o.SaveError = err
 		o.Unsaved = err.Error()
 	}
 	return o, nil
