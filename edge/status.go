@@ -146,7 +146,8 @@ func (c *calls) describe(u *admin.Upstream) {
 			ep.DownSince = p.Since
 		}
 		// The pool and the provider may both have the error of a failed connection.
-		if cause, _, _ := strings.Cut(strings.TrimPrefix(p.Reason, "not connected: "), ", next try"); !strings.Contains(ep.Reason, cause) {
+		cause := cmp.Or(p.ConnectError, p.Reason)
+		if !strings.Contains(ep.Reason, cause) {
 			ep.Reason = strings.TrimPrefix(ep.Reason+"; "+p.Reason, "; ")
 		}
 	}

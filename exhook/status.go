@@ -41,6 +41,8 @@ type ProviderStatus struct {
 	LastError string   `json:"last_error"` // the latest call that it failed, and what it said
 
 	Since time.Time `json:"-"` // of the present state of Connected
+	// ConnectError is the error of the failed connection that Reason describes, or "".
+	ConnectError string `json:"-"`
 
 	specs [hook.V3 + 1][]hook.Spec // what Hooks describes, by version
 }
@@ -105,16 +107,17 @@ func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 	if p.lastFailure.method != "" {
 		s.LastError = p.lastFailure.method[strings.LastIndexByte(p.lastFailure.method, '/')+1:] + ": " + p.lastFailure.Error()
 	}
+	if !p.ready && p.err != nil {
+		s.ConnectError = p.err.Error()
+	}
 	for _, n := range nodes {
 		at := p.loads[n.slot]
 		if at.state == answered && at.problem == "" {
 			s.Nodes = append(s.Nodes, n.broker.Node)
 		}
-		if at.problem != "" && !strings.Contains(s.Reason, at.problem) {
-			s.Reason = strings.TrimPrefix(s.Reason+"; "+at.problem, "; ")
-		}
-		if at.state == asked && !strings.Contains(s.Reason, waitsForLoaded) {
-			s.Reason = strings.TrimPrefix(s.Reason+"; "+waitsForLoaded, "; ")
+		s.addReason(at.problem)
+		if at.state == asked {
+			s.addReason(waitsForLoaded)
 		}
 	}
 	s.Loaded = p.ready && len(s.Nodes) == len(nodes)
@@ -127,6 +130,17 @@ func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 		}
 	}
 	return s
+}
+
+// addReason adds a text to the reason unless that has it already, because most nodes have the same trouble with a provider. The text may
+// be empty.
+func (s *ProviderStatus) addReason(text string) {
+	switch {
+	case s.Reason == "":
+		s.Reason = text
+	case !strings.Contains(s.Reason, text):
+		s.Reason += "; " + text
+	}
 }
 
 const waitsForLoaded = "has not answered OnProviderLoaded yet"
