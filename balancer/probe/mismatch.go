@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/dial"
@@ -25,6 +26,10 @@ func (m *ProxyMismatch) What() string {
 	}
 	return "the endpoint does not expect a PROXY header, but send_proxy is on"
 }
+
+// IsNamedIn reports whether the reason of an endpoint describes this mismatch. A pool keeps the causes of failures only as texts, because
+// it also takes them from other processes.
+func (m *ProxyMismatch) IsNamedIn(reason string) bool { return strings.Contains(reason, m.What()) }
 
 // Remedy names the key to change on either side.
 func (m *ProxyMismatch) Remedy() string {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"strings"
 	"sync"
 	"time"
 
@@ -32,6 +31,9 @@ type sighting struct {
 // once clients have no trouble.
 const recent = time.Minute
 
+// isRecent is false for the zero value.
+func (s sighting) isRecent(now time.Time) bool { return s.mismatch != nil && now.Sub(s.at) <= recent }
+
 // NewMismatches returns a set for one value of send_proxy: what was found with another one says nothing.
 func NewMismatches(upstream string, log *slog.Logger) *Mismatches {
 	return &Mismatches{upstream: upstream, log: log, found: make(map[string]sighting)}
@@ -49,7 +51,7 @@ func (m *Mismatches) Explain(addr, reason string, now time.Time) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	seen := m.found[addr]
-	if seen.mismatch == nil || now.Sub(seen.at) > recent || strings.Contains(reason, seen.mismatch.What()) {
+	if !seen.isRecent(now) || seen.mismatch.IsNamedIn(reason) {
 		return reason
 	}
 	if reason != "" {
@@ -64,7 +66,7 @@ func (m *Mismatches) Problems(pool *balancer.Pool, now time.Time) (all []problem
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, e := range members {
-		if seen := m.found[e.Addr]; seen.mismatch != nil && now.Sub(seen.at) <= recent {
+		if seen := m.found[e.Addr]; seen.isRecent(now) {
 			text := "the PROXY protocol is enabled on only one side of endpoint " + e.Addr + " of upstream " + m.upstream + ": " + seen.mismatch.What()
 			all = append(all, problem.New(problem.ProxyMismatch, "endpoint "+e.Addr+" of "+m.upstream, text).WithRemedy(seen.mismatch.Remedy()))
 		}
