@@ -100,7 +100,7 @@ func reasonCode(code byte) string {
 		name = "normal disconnection" // in a CONNACK it is no failure
 	case code == 0x8e:
 		name += ", because another edge probes with the same client id"
-	case strings.HasPrefix(name, "code "): // the specification has no name for it
+	case !mqtt.IsKnownReasonCode(code): // The name has the number already.
 		return name
 	}
 	return fmt.Sprintf("0x%02X %s", code, name)

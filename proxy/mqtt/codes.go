@@ -56,6 +56,9 @@ func CodeName(level, code byte) string {
 	return name
 }
 
+// IsKnownReasonCode reports whether MQTT 5.0 has a name for a code of CONNACK or DISCONNECT.
+func IsKnownReasonCode(code byte) bool { return reasonCodeName(code) != "" }
+
 // MQTT 3.1.1 section 3.2.2.3
 var returnCodeNames = [...]string{
 	"Connection accepted",
