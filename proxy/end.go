@@ -46,7 +46,7 @@ func (c *conn) countEnd(res relay.Result) (why string, status int) {
 // [Listener.Stats] reports both kinds as refused.
 func (c *conn) countDeclined() (status int) {
 	l, d := c.listener, reach.Declined{Level: c.client.connect.level, Code: byte(c.client.connackCode)}
-	text := reason.UpstreamDeclined + ": " + c.endpoint.lease.Addr() + ": " + d.Error()
+	text := withDetail(reason.UpstreamDeclined, c.endpoint.lease.Addr()+": "+d.Error())
 	l.lastRefusal.Store(&text)
 	l.countCode(d.Level, d.Code)
 	if mqtt.Retryable(d.Level, d.Code) {

@@ -24,7 +24,7 @@ func (r *refusal) Error() string {
 	if r.err == nil {
 		return r.reason
 	}
-	return r.reason + ": " + r.err.Error()
+	return withDetail(r.reason, r.err.Error())
 }
 
 func (r *refusal) Unwrap() error { return r.err }

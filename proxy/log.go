@@ -57,7 +57,7 @@ func (c *conn) logRequest(request accesslog.Record, err error) {
 	}
 	c.listener.log.Debug("request not served", "client", c.client.from(), "reason", request.Reason, "error", err)
 	if reason.ForOperators(request.Reason) {
-		text := request.Reason + ": " + err.Error()
+		text := withDetail(request.Reason, err.Error())
 		c.listener.lastRefusal.Store(&text)
 	}
 }

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"strconv"
+	"strings"
 
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -41,6 +42,14 @@ type Stats struct {
 	// ClosedEarly counts the closed connections that their endpoint ended without an answer, or just after it had accepted the client.
 	ClosedEarly uint64 `json:"closed_early_total,omitempty"`
 }
+
+// LastRefusalDetail returns the details of the latest refusal, if it had this reason and has details.
+func (s *Stats) LastRefusalDetail(why string) (detail string, found bool) {
+	return strings.CutPrefix(s.LastRefusal, withDetail(why, ""))
+}
+
+// withDetail returns the text of a refusal as LastRefusal has it. The API has the reason and the details in this one field.
+func withDetail(why, detail string) string { return why + ": " + detail }
 
 // Stats returns the counters.
 func (l *Listener) Stats() Stats {

@@ -142,7 +142,7 @@ func (s *Sampler) addRefusals(listener string, before, now proxy.Stats, at time.
 			continue
 		}
 		attrs := []journal.Attribute{{Name: "listener", Value: listener}, {Name: "refused", Value: why}}
-		if detail, found := strings.CutPrefix(now.LastRefusal, why+": "); found {
+		if detail, found := now.LastRefusalDetail(why); found {
 			attrs = append(attrs, journal.Attribute{Name: "reason", Value: detail})
 		}
 		s.journal.AddEvent(at, slog.LevelWarn, "connections were refused", attrs, n)
