@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/internal/portset"
@@ -100,6 +99,7 @@ func (u upstream) short(h *Host, now, better portset.Range) Finding {
 			f.Details = append(f.Details, fmt.Sprintf("%s: %s has max_connections %s, but source ports for only %s", e.key, e.address, numtext.Grouped(e.maxConnections), numtext.Grouped(each)))
 		}
 	}
+	list := "List"
 	if better != now {
 		f.Sysctls = []Setting{{rangeKey, fmt.Sprintf("%d %d", better.Low, better.High)}}
 		wider := u.capacity(h, better)
@@ -107,9 +107,9 @@ func (u upstream) short(h *Host, now, better portset.Range) Finding {
 			return f
 		}
 		f.Why += fmt.Sprintf("A wider range is enough for %s connections; for more, ", numtext.Grouped(wider.connections))
+		list = "list" // It continues that sentence.
 	}
-	f.Why += fmt.Sprintf("list more addresses of this host in upstreams.%s.source_addresses, or give EMQX a second listener on another port, and set the same node on both endpoints.", u.name)
-	f.Why = strings.Replace(f.Why, ". list", ". List", 1)
+	f.Why += list + fmt.Sprintf(" more addresses of this host in upstreams.%s.source_addresses, or give EMQX a second listener on another port, and set the same node on both endpoints.", u.name)
 	return f
 }
 
