@@ -71,12 +71,8 @@ func (n Note) String() string {
 
 // Note adds information about a place.
 func (d *Draft) Note(at Place, format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
-	d.add(at, Information, text, strings.Contains(text, nothingToSet))
+	d.add(at, Information, fmt.Sprintf(format, args...), false)
 }
-
-// nothingToSet is how the importers' tables mark a directive that needs no decision.
-const nothingToSet = "nothing to set"
 
 // Detail adds information that leaves the reader nothing to decide.
 func (d *Draft) Detail(at Place, format string, args ...any) {

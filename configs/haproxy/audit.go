@@ -157,6 +157,8 @@ func (im *importer) audit(sections ...*section) {
 func (im *importer) remarks(s *section) {
 	switch {
 	case s.skipped:
+	case s.kind == "peers":
+		im.Detail(s.head.place(), peersDetail)
 	case sectionNotes()[s.kind] != "":
 		im.note(s.head, "%s", sectionNotes()[s.kind])
 	case s.kind == "backend" && !im.reached[s]:
@@ -167,9 +169,12 @@ func (im *importer) remarks(s *section) {
 	default:
 		for _, l := range s.lines {
 			for _, k := range l.remarks {
-				if k.class == limiting {
+				switch k.class {
+				case limiting:
 					im.stricter(l, "%s", k.note)
-				} else {
+				case automatic:
+					im.Detail(l.place(), "%s", k.note)
+				default:
 					im.note(l, "%s", k.note)
 				}
 			}

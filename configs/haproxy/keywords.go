@@ -10,11 +10,12 @@ import (
 type class int
 
 const (
-	risky    class = iota // It is left out, which may admit more than HAProxy does. Keywords that are not in the table are of this class.
-	harmless              // It is left out, and the same clients are served.
-	limiting              // It is left out, and fewer clients may be served.
-	setting               // It is translated. Nothing would be opened without it.
-	guard                 // It is translated, and decides who is served or what endpoints get.
+	risky     class = iota // It is left out, which may admit more than HAProxy does. Keywords that are not in the table are of this class.
+	harmless               // It is left out, and the same clients are served.
+	automatic              // It is harmless, and its note is only a detail, because mqedge has nothing to set instead.
+	limiting               // It is left out, and fewer clients may be served.
+	setting                // It is translated. Nothing would be opened without it.
+	guard                  // It is translated, and decides who is served or what endpoints get.
 )
 
 // keyword is a row of the table.
@@ -53,7 +54,7 @@ func keywords() table {
 	t.addRules()
 	t.addParameters()
 	t.add("resolvers", setting, many, "", "nameserver, timeout resolve")
-	t.add("resolvers", harmless, many, "mqedge retries DNS lookups, and keeps the endpoints if a lookup fails: nothing to set",
+	t.add("resolvers", automatic, many, "mqedge retries DNS lookups, and keeps the endpoints if a lookup fails: nothing to set",
 		"resolve_retries, resolve_timeout, resolution_pool_size, timeout retry, hold, accepted_payload_size, parse-resolv-conf")
 	return t
 }
@@ -67,6 +68,7 @@ func (t table) add(scope string, c class, args int, note, names string) {
 
 func (t table) addGlobal() {
 	ignore := func(note, names string) { t.add("global", harmless, many, note, names) }
+	detail := func(note, names string) { t.add("global", automatic, many, note, names) }
 	t.add("global", setting, many, "", "log, log-tag, tune.ssl.maxrecord, tune.ssl.hard-maxrecord")
 	t.add("global", guard, many, "", `ssl-default-bind-ciphers, ssl-default-bind-ciphersuites, ssl-default-bind-curves, ssl-default-bind-sigalgs,
 		ssl-default-bind-client-sigalgs`)
@@ -74,9 +76,9 @@ func (t table) addGlobal() {
 	t.add("global", guard, many, "variables are replaced by their values in the result; mqedge's own file can use ${VAR} too",
 		"setenv, presetenv")
 	ignore("", "description, zero-warning, quiet, debug, expose-experimental-directives, expose-deprecated-directives")
-	ignore(byManager, `chroot, user, group, uid, gid, daemon, pidfile, master-worker, mworker-max-reloads, node, log-send-hostname, setcap, set-dumpable,
+	detail(byManager, `chroot, user, group, uid, gid, daemon, pidfile, master-worker, mworker-max-reloads, node, log-send-hostname, setcap, set-dumpable,
 		insecure-fork-wanted, insecure-setuid-wanted, unix-bind, strict-limits, harden.*`)
-	ignore("mqedge is a single process that uses all cores: nothing to set",
+	detail("mqedge is a single process that uses all cores: nothing to set",
 		"nbproc, nbthread, cpu-map, cpu-set, cpu-policy, thread-group, thread-groups, numa-cpu-mapping")
 	ignore("the service manager sets the limit of open files (LimitNOFILE or ulimit -n); to limit the connections of a listener, set "+
 		"max_connections", "maxconn, ulimit-n, maxsock, maxpipes, fd-hard-limit")
@@ -84,9 +86,9 @@ func (t table) addGlobal() {
 		"maxconnrate, maxsessrate, maxsslrate, maxsslconn")
 	ignore(byAdmin, "stats, stats-file")
 	ignore("skipped, because mqedge does not support finite-field Diffie-Hellman (DHE)", "ssl-dh-param-file, tune.ssl.default-dh-param")
-	ignore("mqedge resumes TLS sessions only with tickets, whose keys rotate automatically: nothing to set",
+	detail("mqedge resumes TLS sessions only with tickets, whose keys rotate automatically: nothing to set",
 		"tune.ssl.cachesize, tune.ssl.lifetime")
-	ignore("mqedge sizes its buffers automatically, and mqtt.max_connect_size limits the CONNECT packet: nothing to set", "tune.bufsize")
+	detail("mqedge sizes its buffers automatically, and mqtt.max_connect_size limits the CONNECT packet: nothing to set", "tune.bufsize")
 	ignore(goDefaults, `ssl-default-server-*,
 		ssl-engine, ssl-mode-async, ssl-provider, ssl-provider-path, ssl-propquery, ssl-security-level, ssl-skip-self-issued-ca, ssl-load-extra-files,
 		ssl-load-extra-del-ext, issuers-chain-path, ocsp-update.*, key-base`)
@@ -96,7 +98,7 @@ func (t table) addGlobal() {
 	ignore("the equivalent is drain.deadline, which is 60s by default", "hard-stop-after, close-spread-time")
 	ignore("the equivalent is drain.delay, which is 0s by default", "grace")
 	ignore("skipped, because mqedge does not read HAProxy's state files", "server-state-file, server-state-base")
-	ignore("mqedge spreads its health checks automatically: nothing to set", "spread-checks, max-spread-checks")
+	detail("mqedge spreads its health checks automatically: nothing to set", "spread-checks, max-spread-checks")
 	ignore(noTuning, `tune.*, profiling.*, httpclient.*, localpeer, external-check, h1-case-adjust, h1-case-adjust-file, h1-accept-payload-with-any-method,
 		h2-workaround-bogus-websocket-clients, maxcomprate, maxcompcpuusage, maxzlibmem, nopoll, noepoll, nokqueue, noevports, nosplice, nogetaddrinfo,
 		noreuseport, no-memory-trimming, no-quic, limited-quic, busy-polling, cluster-secret, pp2-never-send-local, anonkey, set-var, set-var-fmt,
@@ -105,6 +107,7 @@ func (t table) addGlobal() {
 
 func (t table) addProxy() {
 	ignore := func(note, names string) { t.add("proxy", harmless, many, note, names) }
+	detail := func(note, names string) { t.add("proxy", automatic, many, note, names) }
 	t.add("proxy", setting, 0, "", "enabled, option tcpka, option clitcpka, option srvtcpka, option allbackups, option tcp-check")
 	t.add("proxy", setting, 1, "", `maxconn, backlog, retries, timeout client, timeout server, timeout tunnel, timeout connect, timeout check, clitcpka-idle,
 		srvtcpka-idle, monitor-uri, log-tag, rate-limit sessions, tcp-request inspect-delay`)
@@ -117,16 +120,16 @@ func (t table) addProxy() {
 	t.add("proxy", guard, many, "", "acl, default-server, option forwardfor, redirect")
 	ignore("", `description, no log, option tcp-smart-accept, option tcp-smart-connect, option splice-auto, option splice-request, option splice-response,
 		tcp-check comment, http-check comment`)
-	ignore("mqedge logs every connection when it ends, with the reason: nothing to set", `option tcplog, option httplog, option httpslog, option dontlognull,
+	detail("mqedge logs every connection when it ends, with the reason: nothing to set", `option tcplog, option httplog, option httpslog, option dontlognull,
 		option dontlog-normal, option logasap, option log-health-checks, option log-separate-errors, option contstats, option socket-stats, option http-ignore-probes,
 		log-format-sd, capture, declare capture, unique-id-format`)
 	ignore(byAdmin, "stats")
 	ignore(byReadyz, "monitor-net")
-	ignore(byManager, "id, guid, bind-process")
+	detail(byManager, "id, guid, bind-process")
 	ignore(noMail, "email-alert")
 	ignore(noTables, "option persist, force-persist, ignore-persist, persist, hash-preserve-affinity")
 	ignore(noQueue, "timeout queue, fullconn")
-	ignore("a half-closed MQTT connection ends after 5 s, and one with protocol tcp after idle_timeout: nothing to set",
+	detail("a half-closed MQTT connection ends after 5 s, and one with protocol tcp after idle_timeout: nothing to set",
 		"timeout client-fin, timeout server-fin")
 	ignore("skipped, because mqedge repeats unanswered keepalive probes for as long as tcp.user_timeout says",
 		"clitcpka-cnt, clitcpka-intvl, srvtcpka-cnt, srvtcpka-intvl")
@@ -270,10 +273,12 @@ func (t table) parameters(scope string, words []string) []parameter {
 	return all
 }
 
-// sectionNotes are for sections that mqedge does not need. A rule that refers to one has its own note.
+// peersDetail is the note for a peers section.
+const peersDetail = "with balance: hash, all edges pick the same endpoint for a client without sharing a stick table: nothing to set"
+
+// sectionNotes are for other sections that mqedge does not need. A rule that refers to one has its own note.
 func sectionNotes() map[string]string {
 	return map[string]string{
-		"peers":       "with balance: hash, all edges pick the same endpoint for a client without sharing a stick table: nothing to set",
 		"userlist":    "skipped, because mqedge does not check passwords",
 		"mailers":     noMail,
 		"program":     "skipped, because mqedge starts no programs: use the service manager for that",

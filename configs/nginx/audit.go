@@ -124,12 +124,15 @@ func (a audit) judge(d *directive) (valid bool) {
 	case entry:
 	case !known:
 		a.looser(d, "%s", r.note)
-	case r.note == "" || d.translated || r.effect != harmless && !a.applies(d):
+	case r.note == "" || d.translated || !r.effect.isHarmless() && !a.applies(d):
 	case r.effect == looser:
 		a.looser(d, "%s", r.note)
 	case r.effect == stricter:
 		a.stricter(d, "%s", r.note)
-	case d.section() != inHTTP || a.applies(d):
+	case d.section() == inHTTP && !a.applies(d):
+	case r.effect == automatic:
+		a.Detail(d.place(), "%s", r.note)
+	default:
 		a.note(d, "%s", r.note)
 	}
 	return true

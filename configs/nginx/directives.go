@@ -12,8 +12,11 @@ const (
 	looser     effect = iota // It may refuse clients, and mqedge lacks it. This is also the effect of a directive that is not in the table.
 	stricter                 // Without it, some clients or requests are no longer served.
 	harmless                 // Without it, the same clients and requests are served.
+	automatic                // It is harmless, and its note is only a detail, because mqedge has nothing to set instead.
 	translated               // The importer reads it wherever it applies, and reports the values that it cannot translate.
 )
+
+func (e effect) isHarmless() bool { return e == harmless || e == automatic }
 
 // section is a set of the parts of a configuration. The place within a part, such as server or location, is checked in syntax.go.
 type section int
@@ -62,10 +65,10 @@ func directives() []row {
 		{translated, inUpstream, "server hash ip_hash least_conn least_time random sticky resolver", ""},
 
 		// The process.
-		{harmless, inMain, "daemon user pid lock_file working_directory env worker_priority", "the service manager, such as systemd, sets this: nothing to set"},
-		{harmless, inMain, "worker_processes worker_cpu_affinity master_process thread_pool timer_resolution pcre_jit", oneProcess},
+		{automatic, inMain, "daemon user pid lock_file working_directory env worker_priority", "the service manager, such as systemd, sets this: nothing to set"},
+		{automatic, inMain, "worker_processes worker_cpu_affinity master_process thread_pool timer_resolution pcre_jit", oneProcess},
 		{harmless, inMain, "worker_rlimit_nofile", openFiles},
-		{harmless, inMain, "events", "nothing to set; " + openFiles},
+		{automatic, inMain, "events", "nothing to set; " + openFiles},
 		{harmless, inMain, "worker_shutdown_timeout", "the equivalent is drain.deadline, which is 60s by default"},
 		{harmless, inMain, "load_module", "mqedge has no modules: nothing to load"},
 		{harmless, inMain, "ssl_engine", "skipped, because mqedge does not support OpenSSL engines"},
@@ -76,9 +79,9 @@ func directives() []row {
 		{harmless, inMain | inServers, "error_log", "mqedge logs to stderr; log.level sets the level, which is info by default"},
 
 		// TLS.
-		{harmless, inServers, "ssl_prefer_server_ciphers", "mqedge chooses among the allowed cipher suites " +
+		{automatic, inServers, "ssl_prefer_server_ciphers", "mqedge chooses among the allowed cipher suites " +
 			"itself: nothing to set"},
-		{harmless, inServers, "ssl_session_cache ssl_session_timeout", "mqedge resumes TLS sessions only with tickets, whose keys rotate " +
+		{automatic, inServers, "ssl_session_cache ssl_session_timeout", "mqedge resumes TLS sessions only with tickets, whose keys rotate " +
 			"automatically: nothing to set"},
 		{harmless, inServers, "ssl_session_ticket_key", "mqedge cannot use nginx's key files, so ticket keys are kept in memory; set " +
 			"tls.ticket_keys_file to keep them across restarts and share them between edges"},
@@ -96,25 +99,25 @@ func directives() []row {
 
 		// Connections and upstreams.
 		{translated, inStream, "proxy_buffer_size", ""},
-		{harmless, inStream, "proxy_downstream_buffer proxy_upstream_buffer preread_buffer_size", "mqedge sizes its " +
+		{automatic, inStream, "proxy_downstream_buffer proxy_upstream_buffer preread_buffer_size", "mqedge sizes its " +
 			"buffers automatically: nothing to set"},
 		{harmless, inStream, "preread_timeout", "the equivalent is mqtt.connect_timeout, the time for the whole CONNECT packet, which is " +
 			"60s by default"},
 		{harmless, inServers, "proxy_upload_rate proxy_download_rate proxy_limit_rate limit_rate limit_rate_after", "skipped, because " +
 			"mqedge does not limit bandwidth"},
-		{harmless, inStream, "proxy_half_close", "mqedge always forwards a half-close with protocol tcp, and MQTT does not use " +
+		{automatic, inStream, "proxy_half_close", "mqedge always forwards a half-close with protocol tcp, and MQTT does not use " +
 			"half-closes: nothing to set"},
 		{harmless, inStream, "proxy_requests proxy_responses", "skipped, because it only applies to UDP"},
 		{harmless, inStream, "proxy_session_drop", "clients stay connected when their endpoint goes down: " +
 			"to disconnect them, set health.on_down: close and configure health.active"},
-		{harmless, inServers, "limit_conn_log_level", "refused connections are counted in the metrics and written to the access log: " +
+		{automatic, inServers, "limit_conn_log_level", "refused connections are counted in the metrics and written to the access log: " +
 			"nothing to set"},
 		{harmless, inServers, "resolver", "it is only imported for upstream servers with the resolve parameter and for names in variables; " +
 			"other names use the system's resolver, unless the upstream has dns.resolver"},
 		{harmless, inServers | inUpstream, "health_check health_check_timeout match check check_http_send check_http_expect_alive check_keepalive_requests check_shm_size",
 			"skipped: configure health.active instead, whose checks understand MQTT and EMQX"},
-		{harmless, inServers, "status_zone", "counters of listeners and upstreams are at /metrics: nothing to set"},
-		{harmless, inUpstream, "keepalive keepalive_requests keepalive_time keepalive_timeout", "mqedge reuses connections to endpoints " +
+		{automatic, inServers, "status_zone", "counters of listeners and upstreams are at /metrics: nothing to set"},
+		{automatic, inUpstream, "keepalive keepalive_requests keepalive_time keepalive_timeout", "mqedge reuses connections to endpoints " +
 			"automatically: nothing to set"},
 		{harmless, inUpstream, "fair queue", "skipped, because mqedge has no equivalent"},
 		{stricter, inUpstream, "state ntlm", "skipped, because mqedge has no equivalent"},
