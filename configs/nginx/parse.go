@@ -163,12 +163,17 @@ func lexOptions() crossplane.LexOptions {
 	return crossplane.LexOptions{Lexers: []crossplane.RegisterLexer{(&crossplane.Lua{}).RegisterLexer()}}
 }
 
+var errUnreadable = errors.New("cannot read the file")
+
 // reader opens files for the parser, each only once. It checks that their blocks are well formed.
 type reader struct {
 	dump dump // nil: the files are those of this machine
 	kept map[string][]byte
 	size int64
 	err  error // the first
+
+	// unreadable has the texts of the errors that wrap errUnreadable. The parser passes on only the text of an error.
+	unreadable []string
 }
 
 func (r *reader) open(file string) (io.ReadCloser, error) {
@@ -181,6 +186,9 @@ func (r *reader) open(file string) (io.ReadCloser, error) {
 		}
 		if err != nil {
 			r.err = errors.Join(r.err, err)
+			if errors.Is(err, errUnreadable) {
+				r.unreadable = append(r.unreadable, err.Error())
+			}
 			return nil, err
 		}
 		r.kept[file] = data
@@ -200,13 +208,14 @@ func (r *reader) errors(payload *crossplane.Payload, root *directive) error {
 				continue
 			}
 			found = true
-			if include := root.includeOf(p.What, *p.File, *p.Line); include != nil && strings.Contains(p.What, "cannot read the file") && include.needless() {
+			unreadable := slices.Contains(r.unreadable, p.What)
+			if include := root.includeOf(p.What, *p.File, *p.Line); include != nil && unreadable && include.needless() {
 				include.unread = p.What
 				include.assumeUsualContent()
 				continue
 			}
 			remedy := ""
-			if strings.Contains(p.What, "cannot read the file") {
+			if unreadable {
 				remedy = ": copy it to this host, or import the output of `nginx -T` from the original host"
 			}
 			errs = append(errs, fmt.Errorf("%s:%d: include: %s%s", *p.File, *p.Line, p.What, remedy))
@@ -258,18 +267,18 @@ func (r *reader) read(file string) ([]byte, error) {
 	if r.dump != nil {
 		data, err := r.dump.read(file)
 		if err != nil {
-			return nil, fmt.Errorf("%s: cannot read the file: %w", file, err)
+			return nil, fmt.Errorf("%s: %w: %w", file, errUnreadable, err)
 		}
 		return data, nil
 	}
 	f, err := os.Open(file)
 	if err != nil {
-		return nil, fmt.Errorf("%s: cannot read the file: %w", file, fileerror.Cause(err))
+		return nil, fmt.Errorf("%s: %w: %w", file, errUnreadable, fileerror.Cause(err))
 	}
 	defer f.Close()
 	data, err := io.ReadAll(io.LimitReader(f, maxSize+1-r.size))
 	if err != nil {
-		return nil, fmt.Errorf("%s: cannot read the file: %w", file, fileerror.Cause(err))
+		return nil, fmt.Errorf("%s: %w: %w", file, errUnreadable, fileerror.Cause(err))
 	}
 	if r.size += int64(len(data)); r.size > maxSize {
 		return nil, fmt.Errorf("%s: with this file the configuration exceeds the maximum of %d MiB", file, maxSize>>20)
