@@ -63,15 +63,21 @@ func (a Addresses) Prefixes() []netip.Prefix {
 }
 
 // String names the addresses for a message, such as "10.0.0.0/8, 192.0.2.1" or "everybody except 10.0.0.0/8".
-func (a Addresses) String() string {
+func (a Addresses) String() string { return a.describe("everybody") }
+
+// Origin is like String, for a message that has the word "from" before it.
+func (a Addresses) Origin() string { return a.describe("everywhere") }
+
+// describe takes the word for all addresses.
+func (a Addresses) describe(all string) string {
 	allow, deny := a.Lists()
 	switch {
 	case a.Empty():
 		return "nobody"
 	case allow == nil && deny == nil:
-		return "everybody"
+		return all
 	case allow == nil:
-		return "everybody except " + enumerate(deny)
+		return all + " except " + enumerate(deny)
 	case deny == nil:
 		return enumerate(allow)
 	}

@@ -187,7 +187,7 @@ func (im *importer) noteDifference(l *line, unknown []string, served, in, out co
 	if !in.Empty() {
 		who := "clients"
 		if !served.Without(in).Empty() {
-			who += " from " + strings.Replace(in.String(), "everybody", "everywhere", 1)
+			who += " from " + in.Origin()
 		}
 		instead := ""
 		if strings.Contains(about, "_rate") {
@@ -197,7 +197,7 @@ func (im *importer) noteDifference(l *line, unknown []string, served, in, out co
 	}
 	if !out.Empty() {
 		im.stricter(l, "HAProxy accepts some clients from %s, depending on %s, which mqedge cannot check, so it refuses them",
-			strings.Replace(out.String(), "everybody", "everywhere", 1), about)
+			out.Origin(), about)
 	}
 }
 
