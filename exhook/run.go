@@ -157,5 +157,5 @@ func (u *Upstream) Deliver(ctx context.Context) error {
 
 // Problem returns why the state file cannot be written, or nil.
 func (u *Upstream) Problem() error {
-	return u.stateFile.problem.Err(problem.StateNotSaved, "upstream "+u.name, "upstreams."+u.name+".exhook.state_file cannot be written, so a restart will forget the hooks and the EMQX nodes")
+	return u.stateFile.problem.Err(problem.StateNotSaved, problem.UpstreamSubject(u.name), "upstreams."+u.name+".exhook.state_file cannot be written, so a restart will forget the hooks and the EMQX nodes")
 }

@@ -101,7 +101,7 @@ func (l *Listener) countOutdated(s *Settings) error {
 	if callers > 0 {
 		text += fmt.Sprintf("; calls are refused on %s, including any hooks of EMQX", numtext.Count(callers, "gRPC connection"))
 	}
-	return problem.New(problem.ClientsOutdated, "listener "+l.name, text)
+	return problem.New(problem.ClientsOutdated, problem.ListenerSubject(l.name), text)
 }
 
 // outdatedBy returns why the settings would refuse the client's handshake, or "". HTTP connections count only once they carry a WebSocket,

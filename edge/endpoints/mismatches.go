@@ -68,7 +68,7 @@ func (m *Mismatches) Problems(pool *balancer.Pool, now time.Time) (all []problem
 	for _, e := range members {
 		if seen := m.found[e.Addr]; seen.isRecent(now) {
 			text := "the PROXY protocol is enabled on only one side of endpoint " + e.Addr + " of upstream " + m.upstream + ": " + seen.mismatch.What()
-			all = append(all, problem.New(problem.ProxyMismatch, "endpoint "+e.Addr+" of "+m.upstream, text).WithRemedy(seen.mismatch.Remedy()))
+			all = append(all, problem.New(problem.ProxyMismatch, problem.EndpointSubject(e.Addr, m.upstream), text).WithRemedy(seen.mismatch.Remedy()))
 		}
 	}
 	return all

@@ -31,7 +31,7 @@ func served(l *admin.Listener) int { return max(l.Active-l.HalfOpen-l.Waiting, 0
 
 // listener has the rules for one listener.
 func (f *finder) listener(l *admin.Listener) {
-	subject := "listener " + l.Name
+	subject := problem.ListenerSubject(l.Name)
 	placed, acceptErrors := l.Active-l.WaitingPlace, f.trends.increase(subject, "accept errors", l.AcceptErrors)
 	switch {
 	case l.MaxConnections > 0 && placed >= l.MaxConnections:

@@ -23,15 +23,13 @@ func (f *finder) drainedSubjects() map[string]bool {
 	for _, u := range f.Upstreams {
 		for _, e := range u.Endpoints {
 			include(subjectOf(&u, &e), e.IsDrained())
-			include(nodeSubject(cmp.Or(e.Node, e.Address), u.Name), e.IsDrained())
+			include(problem.NodeSubject(cmp.Or(e.Node, e.Address), u.Name), e.IsDrained())
 			for _, name := range f.EMQXNodes[[2]string{u.Name, e.Address}] {
 				for _, hooks := range f.Upstreams {
-					include(nodeSubject(name, hooks.Name), e.IsDrained())
+					include(problem.NodeSubject(name, hooks.Name), e.IsDrained())
 				}
 			}
 		}
 	}
 	return drained
 }
-
-func nodeSubject(node, upstream string) string { return "node " + node + " of " + upstream }

@@ -15,7 +15,7 @@ const minLost = 3
 // hooks has the rules for ExHook.
 func (f *finder) hooks(u *admin.Upstream) {
 	for _, n := range u.UnmatchedNodes {
-		f.add(problem.NodeUnmatched, nodeSubject(n.Node, u.Name),
+		f.add(problem.NodeUnmatched, problem.NodeSubject(n.Node, u.Name),
 			"EMQX node %s cannot be matched to an endpoint of upstream %s, so it would get clients even while its hooks are missing: %s", n.Node, u.Name, n.Reason)
 	}
 	if u.ExHook == nil {
@@ -23,7 +23,7 @@ func (f *finder) hooks(u *admin.Upstream) {
 	}
 	for _, n := range u.ExHook.Nodes {
 		name := cmp.Or(n.Node, "(unnamed)")
-		switch subject := nodeSubject(name, u.Name); n.Hooks {
+		switch subject := problem.NodeSubject(name, u.Name); n.Hooks {
 		case exhook.HooksMissing:
 			f.add(problem.HooksMissing, subject, "EMQX node %s runs without the hooks of upstream %s, and may accept every client: %s", name, u.Name, n.Reason)
 		case exhook.HooksPartial:
@@ -32,11 +32,11 @@ func (f *finder) hooks(u *admin.Upstream) {
 	}
 	for _, d := range u.ExHook.Drift {
 		if len(d.Unknown) > 0 { // A hook that nobody wants any more only costs time.
-			f.add(problem.HooksDiffer, nodeSubject(d.Node, u.Name), "EMQX node %s does not call these hooks of upstream %s: %s", d.Node, u.Name, strings.Join(d.Unknown, ", "))
+			f.add(problem.HooksDiffer, problem.NodeSubject(d.Node, u.Name), "EMQX node %s does not call these hooks of upstream %s: %s", d.Node, u.Name, strings.Join(d.Unknown, ", "))
 		}
 	}
 	if n := u.ExHook.Waiting; n > 0 {
-		f.add(problem.ClientsWaiting, "upstream "+u.Name, "%d calls of upstream %s wait, because every hook server has as many as in_flight allows", n, u.Name)
+		f.add(problem.ClientsWaiting, problem.UpstreamSubject(u.Name), "%d calls of upstream %s wait, because every hook server has as many as in_flight allows", n, u.Name)
 		f.advise("add hook servers, or raise in_flight if they have spare capacity")
 	}
 	for _, h := range u.ExHook.Hooks {
@@ -46,7 +46,7 @@ func (f *finder) hooks(u *admin.Upstream) {
 
 // calls reports the calls of a hook that no hook server has handled.
 func (f *finder) calls(u *admin.Upstream, h *exhook.HookStatus) {
-	subject := "upstream " + u.Name + " " + h.Name
+	subject := problem.UpstreamSubject(u.Name) + " " + h.Name
 	all := f.trends.increase(subject, "calls", h.Calls)
 	// A fallback may also count as an error.
 	failed := max(f.trends.increase(subject, "fallbacks", h.Fallbacks), f.trends.increase(subject, "errors", h.Errors))

@@ -45,9 +45,9 @@ func (f *finder) connected() map[logins.Subject]int {
 func (f *finder) namesOf(s logins.Subject) (subject, name string) {
 	switch {
 	case s.Listener != "":
-		return "listener " + s.Listener, "listener " + s.Listener
+		return problem.ListenerSubject(s.Listener), problem.ListenerSubject(s.Listener)
 	case s.Endpoint == "":
-		return "upstream " + s.Upstream, "upstream " + s.Upstream
+		return problem.UpstreamSubject(s.Upstream), problem.UpstreamSubject(s.Upstream)
 	}
 	u := &admin.Upstream{Name: s.Upstream}
 	e, _ := f.Endpoint(s.Upstream, s.Endpoint)

@@ -23,7 +23,7 @@ func (f *finder) upstreams() {
 			continue
 		}
 		if u.DiscoveryError != "" {
-			f.add(problem.DiscoveryFailing, "upstream "+u.Name, "the pods of upstream %s cannot be watched in Kubernetes: %s", u.Name, u.DiscoveryError)
+			f.add(problem.DiscoveryFailing, problem.UpstreamSubject(u.Name), "the pods of upstream %s cannot be watched in Kubernetes: %s", u.Name, u.DiscoveryError)
 		}
 		f.availability(&u)
 		f.slowness(&u)
@@ -32,13 +32,13 @@ func (f *finder) upstreams() {
 	}
 	for _, e := range f.Drains.Evictions {
 		if from := cmp.Or(e.Endpoint, e.Listener); e.Paused != "" {
-			f.add(problem.DrainPaused, "upstream "+e.Upstream+" "+from, "the move of clients from %s (%s) is paused with %d left: %s", cmp.Or(from, e.Upstream), e.Reason, e.Left, e.Paused)
+			f.add(problem.DrainPaused, problem.UpstreamSubject(e.Upstream)+" "+from, "the move of clients from %s (%s) is paused with %d left: %s", cmp.Or(from, e.Upstream), e.Reason, e.Left, e.Paused)
 		}
 	}
 }
 
 func subjectOf(u *admin.Upstream, e *admin.Endpoint) string {
-	return "endpoint " + e.Address + " of " + u.Name
+	return problem.EndpointSubject(e.Address, u.Name)
 }
 
 func nameOf(u *admin.Upstream, e *admin.Endpoint) string {
@@ -67,7 +67,7 @@ func (f *finder) availability(u *admin.Upstream) {
 		}
 		f.limit(subjectOf(u, &e), "max_connections of "+nameOf(u, &e), e.Connections, int64(e.MaxConnections))
 	}
-	switch subject := "upstream " + u.Name; {
+	switch subject := problem.UpstreamSubject(u.Name); {
 	case len(u.Endpoints) == 0:
 		f.add(problem.NoEndpoint, subject, "%s has no endpoints", subject)
 	case !usable:
@@ -111,7 +111,7 @@ func (f *finder) sourcePorts(u *admin.Upstream) {
 			most, what = p.Used, fmt.Sprintf("source ports from %s to %s", p.Source, p.Endpoint)
 		}
 	}
-	if f.limit("upstream "+u.Name+" source ports", what, int64(most), int64(set.Ports())); len(f.found) > before {
+	if f.limit(problem.UpstreamSubject(u.Name)+" source ports", what, int64(most), int64(set.Ports())); len(f.found) > before {
 		f.advise("add source_addresses to the upstream")
 	}
 }

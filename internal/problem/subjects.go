@@ -1,0 +1,18 @@
+package problem
+
+// These functions return the subjects that several packages use. They must be spelled alike, because a drain silences the problems of an
+// endpoint or a node by their subject.
+
+// ListenerSubject returns the subject of a problem of a listener.
+func ListenerSubject(name string) string { return "listener " + name }
+
+// UpstreamSubject returns the subject of a problem of a whole upstream.
+func UpstreamSubject(name string) string { return "upstream " + name }
+
+// EndpointSubject returns the subject of a problem of an endpoint.
+func EndpointSubject(address, upstream string) string {
+	return "endpoint " + address + " of " + upstream
+}
+
+// NodeSubject returns the subject of a problem of an EMQX node.
+func NodeSubject(node, upstream string) string { return "node " + node + " of " + upstream }
