@@ -133,7 +133,7 @@ func (r *Result) problem() error {
 	var all []error
 	for _, n := range r.Nodes {
 		about := func(kind problem.Kind, format string, args ...any) problem.Problem {
-			return problem.New(kind, "node "+n.Name+" of "+r.upstream, "upstream "+r.upstream+": "+fmt.Sprintf(format, args...))
+			return problem.New(kind, problem.NodeSubject(n.Name, r.upstream), "upstream "+r.upstream+": "+fmt.Sprintf(format, args...))
 		}
 		switch n.Verdict {
 		case Outside:
