@@ -47,6 +47,9 @@ type identity struct {
 	subject string
 }
 
+func identityOf(p problem.Problem) identity { return identity{p.Kind, p.Subject} }
+
+// entry is a problem that the rules have found.
 type entry struct {
 	problem.Problem
 	listed    bool      // It has lasted for the delay of its kind.
@@ -99,10 +102,10 @@ func (l *List) Restore(previous []problem.Problem) {
 	clear(l.entries)
 	for _, p := range previous {
 		e := &entry{Problem: p, listed: true}
-		if p.Kind.Delay() > 0 { // The others are known at once.
+		if p.Kind.Delay() > 0 { // This process finds a problem without a delay at once.
 			e.keepUntil = time.Now().Add(inheritedFor)
 		}
-		l.entries[identity{p.Kind, p.Subject}] = e
+		l.entries[identityOf(p)] = e
 	}
 }
 
@@ -120,36 +123,59 @@ func (l *List) RestoreLogins(previous []logins.History) {
 	l.judge.Restore(previous)
 }
 
+// update applies the rules to the present facts. A problem ends as soon as the rules no longer find it, unless it [entry.lingers].
 func (l *List) update() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
 	gone := maps.Clone(l.entries)
-	loginsChange := false // Failing logins have another kind or subject, which is not listed yet.
+	var pending []problem.Kind // Of the problems that are found, but not listed yet.
 	for _, p := range find(l.o.Facts(now), &l.trends, &l.judge, now) {
-		id := identity{p.Kind, p.Subject}
-		delete(gone, id)
-		e := l.entries[id]
-		if e == nil {
-			e = &entry{Problem: problem.Problem{Since: now}}
-			l.entries[id] = e
-		}
-		p.Since, e.keepUntil = e.Since, time.Time{}
-		e.Problem = p
-		if !e.listed && now.Sub(p.Since) >= p.Kind.Delay() {
-			e.listed = true
-			l.o.Log.Warn("problem began", "kind", string(p.Kind), "severity", string(p.Severity), "subject", p.Subject, "reason", p.Message, "remedy", p.Remedy)
-		}
-		loginsChange = loginsChange || (isAboutLogins(p.Kind) && !e.listed)
-	}
-	for id, e := range gone {
-		awaitsSuccessor := loginsChange && e.listed && isAboutLogins(e.Kind)
-		if now.Before(e.keepUntil) || awaitsSuccessor {
-			continue
-		}
-		delete(l.entries, id)
-		if e.listed {
-			l.o.Log.Info("problem ended", "kind", string(e.Kind), "subject", e.Subject, "after", now.Sub(e.Since).Round(time.Second).String())
+		delete(gone, identityOf(p))
+		e := l.confirm(p, now)
+		if !e.listed {
+			pending = append(pending, p.Kind)
 		}
 	}
+	for _, e := range gone {
+		if !e.lingers(pending, now) {
+			l.end(e, now)
+		}
+	}
+}
+
+// confirm records that a problem exists now, and lists it once it has lasted for the delay of its kind. It needs l.mu.
+func (l *List) confirm(p problem.Problem, now time.Time) *entry {
+	e := l.entries[identityOf(p)]
+	if e == nil {
+		e = &entry{Problem: problem.Problem{Since: now}}
+		l.entries[identityOf(p)] = e
+	}
+	p.Since = e.Since
+	e.Problem = p
+	e.keepUntil = time.Time{}
+	hasLasted := now.Sub(p.Since) >= p.Kind.Delay()
+	if hasLasted && !e.listed {
+		e.listed = true
+		l.o.Log.Warn("problem began", "kind", string(p.Kind), "severity", string(p.Severity), "subject", p.Subject, "reason", p.Message, "remedy", p.Remedy)
+	}
+	return e
+}
+
+// end removes a problem, and logs that if it was listed. It needs l.mu.
+func (l *List) end(e *entry, now time.Time) {
+	delete(l.entries, identityOf(e.Problem))
+	if e.listed {
+		l.o.Log.Info("problem ended", "kind", string(e.Kind), "subject", e.Subject, "after", now.Sub(e.Since).Round(time.Second).String())
+	}
+}
+
+// lingers reports whether a problem stays although the rules no longer find it. One of the previous process stays until this process
+// could have confirmed it. A listed one stays while a problem that may replace it waits for its delay, so that the list has no gap.
+func (e *entry) lingers(pending []problem.Kind, now time.Time) bool {
+	if now.Before(e.keepUntil) {
+		return true
+	}
+	replaces := func(k problem.Kind) bool { return k.MayReplace(e.Kind) }
+	return e.listed && slices.ContainsFunc(pending, replaces)
 }

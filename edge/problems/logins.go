@@ -54,10 +54,6 @@ func (f *finder) namesOf(s logins.Subject) (subject, name string) {
 	return subjectOf(u, &e), nameOf(u, &e)
 }
 
-func isAboutLogins(k problem.Kind) bool {
-	return k == problem.LoginsFailing || k == problem.EndpointLoginsFailing || k == problem.LoginsRefused
-}
-
 func kindOf(h logins.History) problem.Kind {
 	switch {
 	case h.Level != logins.LockedOut:

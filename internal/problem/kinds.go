@@ -129,5 +129,13 @@ func Kinds() []Kind { return slices.Sorted(maps.Keys(kinds)) }
 // Severity returns the severity that all problems of the kind have.
 func (k Kind) Severity() Severity { return kinds[k].severity }
 
+// MayReplace reports whether a problem of this kind may describe the same trouble as one of an earlier kind, for any subject. Failing
+// logins change their kind and their subject as they spread or shrink.
+func (k Kind) MayReplace(earlier Kind) bool { return k.isAboutLogins() && earlier.isAboutLogins() }
+
+func (k Kind) isAboutLogins() bool {
+	return k == LoginsFailing || k == EndpointLoginsFailing || k == LoginsRefused
+}
+
 // Delay returns how long the condition must last until it is a problem.
 func (k Kind) Delay() time.Duration { return kinds[k].delay }
