@@ -8,54 +8,75 @@ import (
 )
 
 const (
-	// minFailures is the number of requests or calls from which their failures are judged.
+	// minFailures is how many requests or calls must fail before their share is judged.
 	minFailures = 10
-	// minReconnecting leaves out a few bad devices.
+	// minReconnecting is how many client ids must reconnect often. Every fleet has a few bad devices.
 	minReconnecting = 10
 )
 
-// clients has the rules for listeners.
+// clients has the rules for listeners and their clients.
 func (f *finder) clients() {
 	connected := 0
 	for _, l := range f.Listeners {
 		connected += max(served(&l)-l.ActiveGRPC, 0)
-		f.listener(&l)
+		f.listenerLimits(&l)
+		f.waitingClients(&l)
+		f.requests(&l)
 	}
-	if n := f.Reconnecting; significant(n, connected, minReconnecting) {
-		f.add(problem.ClientsReconnecting, "edge", "%s client ids reconnect unusually often", numtext.Grouped(n))
+	if significant(f.Reconnecting, connected, minReconnecting) {
+		f.add(problem.ClientsReconnecting, "edge", "%s client ids reconnect unusually often", numtext.Grouped(f.Reconnecting))
 	}
 }
 
 // served returns the number of connections that have finished their setup.
 func served(l *admin.Listener) int { return max(l.Active-l.HalfOpen-l.Waiting, 0) }
 
-// listener has the rules for one listener.
-func (f *finder) listener(l *admin.Listener) {
+// listenerLimits reports a listener that is full, that cannot accept connections, or that is nearly full.
+func (f *finder) listenerLimits(l *admin.Listener) {
 	subject := problem.ListenerSubject(l.Name)
-	placed, acceptErrors := l.Active-l.WaitingPlace, f.trends.increase(subject, "accept errors", l.AcceptErrors)
+	admitted := l.Active - l.WaitingPlace // Connections that wait for max_connections do not count towards it.
+	isFull := l.MaxConnections > 0 && admitted >= l.MaxConnections
+	acceptFails := f.trends.increase(subject, "accept errors", l.AcceptErrors) > 0
 	switch {
-	case l.MaxConnections > 0 && placed >= l.MaxConnections:
+	case isFull:
 		f.add(problem.AtLimit, subject, "%s accepts no new clients, because it has the %d connections that max_connections allows", subject, l.MaxConnections)
-	case acceptErrors > 0:
+	case acceptFails:
 		f.add(problem.AtLimit, subject, "%s cannot accept connections, probably for lack of open files", subject)
 	default:
-		f.limit(subject, "max_connections of "+subject, int64(placed), int64(l.MaxConnections))
+		f.limit(subject, "max_connections of "+subject, int64(admitted), int64(l.MaxConnections))
 	}
-	if n := l.Waiting - l.WaitingPlace; n > 0 {
-		f.add(problem.ClientsWaiting, subject, "clients connect to %s faster than its rates allow, and %s wait", subject, numtext.Grouped(n))
+}
+
+// waitingClients reports a listener whose clients wait because of connect_rate or tls.full_handshakes.
+func (f *finder) waitingClients(l *admin.Listener) {
+	waitingForRate := l.Waiting - l.WaitingPlace
+	if waitingForRate <= 0 {
+		return
 	}
+	subject := problem.ListenerSubject(l.Name)
+	f.add(problem.ClientsWaiting, subject, "clients connect to %s faster than its rates allow, and %s wait", subject, numtext.Grouped(waitingForRate))
+}
+
+// requests reports a listener on which most of the recent HTTP requests have failed.
+func (f *finder) requests(l *admin.Listener) {
+	subject := problem.ListenerSubject(l.Name)
 	var total uint64
 	for _, n := range l.Requests {
 		total += n
 	}
 	// If an endpoint hangs, clients usually give up before there is a status.
 	failed := f.trends.increase(subject, "failed", l.Requests["5xx"]+l.RefusedRequests[reason.ClientGone])
-	if all := max(f.trends.increase(subject, "requests", total), failed); mostly(failed, all) {
+	all := max(f.trends.increase(subject, "requests", total), failed)
+	if mostFail(failed, all) {
 		f.add(problem.RequestsFailing, subject, "most HTTP requests on %s fail: %d of the latest %d had a 5xx status, or their clients gave up", subject, failed, all)
 	}
 }
 
-func mostly(failed, all uint64) bool { return failed >= minFailures && 2*failed > all }
+// mostFail reports whether more than half of the requests or calls have failed, and there are enough failures to judge.
+func mostFail(failed, all uint64) bool { return failed >= minFailures && 2*failed > all }
 
-// significant reports whether n reaches a minimum, and is either 1 % of all or 100.
-func significant(n, all, minimum int) bool { return n >= max(min(all/100, 100), minimum) }
+// significant reports whether n reaches a minimum, and also reaches 1 % of all or 100.
+func significant(n, all, minimum int) bool {
+	onePercent := all / 100
+	return n >= minimum && n >= min(onePercent, 100)
+}

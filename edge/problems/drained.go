@@ -17,13 +17,17 @@ func (f *finder) silenceDrained() {
 func (f *finder) drainedSubjects() map[string]bool {
 	drained := make(map[string]bool)
 	include := func(subject string, endpointIsDrained bool) {
-		others, found := drained[subject]
-		drained[subject] = endpointIsDrained && (others || !found)
+		othersAreDrained, hasOthers := drained[subject]
+		if hasOthers && !othersAreDrained {
+			return
+		}
+		drained[subject] = endpointIsDrained
 	}
 	for _, u := range f.Upstreams {
 		for _, e := range u.Endpoints {
 			include(subjectOf(&u, &e), e.IsDrained())
 			include(problem.NodeSubject(cmp.Or(e.Node, e.Address), u.Name), e.IsDrained())
+			// The problems of a node's hooks have the name by which it calls them, and the upstream of the hook servers.
 			for _, name := range f.EMQXNodes[[2]string{u.Name, e.Address}] {
 				for _, hooks := range f.Upstreams {
 					include(problem.NodeSubject(name, hooks.Name), e.IsDrained())

@@ -49,11 +49,19 @@ func find(facts Facts, t *trends, j *logins.Judge, now time.Time) []problem.Prob
 	f.logins()
 	f.upstreams()
 	f.silenceDrained()
-	// Everything that makes an edge unready should have a more specific kind.
-	if !f.Ready && !f.Stopping && !slices.ContainsFunc(f.found, func(p problem.Problem) bool { return p.Severity == problem.Critical }) {
+	f.readiness()
+	return f.found
+}
+
+// readiness reports an edge that is not ready, unless a more specific problem explains that. It must be the last rule.
+func (f *finder) readiness() {
+	if f.Ready || f.Stopping {
+		return
+	}
+	isCritical := func(p problem.Problem) bool { return p.Severity == problem.Critical }
+	if !slices.ContainsFunc(f.found, isCritical) {
 		f.add(problem.NotReady, "edge", "the edge is not ready: %s", f.Reason)
 	}
-	return f.found
 }
 
 func (f *finder) add(kind problem.Kind, subject, format string, args ...any) {
@@ -69,9 +77,12 @@ func (f *finder) advise(remedy string) {
 // nearPercent is the part of a limit from which an operator should plan for more.
 const nearPercent = 80
 
-// limit reports the use of something that is limited. A limit of 0 means none.
+// isNearLimit reports whether at least nearPercent of a limit are in use. A limit of 0 means none.
+func isNearLimit(used, limit int64) bool { return limit > 0 && 100*used >= nearPercent*limit }
+
+// limit reports something whose use is near its limit.
 func (f *finder) limit(subject, what string, used, limit int64) {
-	if limit > 0 && 100*used >= nearPercent*limit {
+	if isNearLimit(used, limit) {
 		f.add(problem.NearLimit, subject, "%s: %d %% of the limit are in use", what, 100*used/limit)
 	}
 }

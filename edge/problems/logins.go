@@ -17,11 +17,16 @@ func (f *finder) logins() {
 		kind := kindOf(h)
 		f.add(kind, subject, "most logins at %s fail, and %s: %s cannot log in; the most common reason is %s: %s",
 			name, describeFleet(h), numtext.Count(h.Clients, "client"), h.Cause.Reason, h.Cause.What)
-		readingIt := refused.PointsToStatus(h.Cause.Remedy)
-		if kind != problem.EndpointLoginsFailing && !readingIt {
+		if prefersRemedyOfCause(kind, h.Cause) {
 			f.advise(h.Cause.Remedy)
 		}
 	}
+}
+
+// prefersRemedyOfCause reports whether the remedy for the most common failure is better than the usual one of the kind. It is not for a
+// single endpoint, which should be drained first, and not if it points to the status, which the operator is reading already.
+func prefersRemedyOfCause(kind problem.Kind, cause logins.Failure) bool {
+	return kind != problem.EndpointLoginsFailing && !refused.PointsToStatus(cause.Remedy)
 }
 
 // connected returns the connections of everything that should serve clients.
@@ -33,7 +38,7 @@ func (f *finder) connected() map[logins.Subject]int {
 	for _, u := range f.Upstreams {
 		for _, e := range u.Endpoints {
 			all[logins.Subject{Upstream: u.Name}] += int(e.Connections)
-			if e.State() == "up" {
+			if isInService(&e) {
 				all[logins.Subject{Upstream: u.Name, Endpoint: e.Address}] = int(e.Connections)
 			}
 		}
@@ -45,15 +50,16 @@ func (f *finder) connected() map[logins.Subject]int {
 func (f *finder) namesOf(s logins.Subject) (subject, name string) {
 	switch {
 	case s.Listener != "":
-		return problem.ListenerSubject(s.Listener), problem.ListenerSubject(s.Listener)
+		return problem.ListenerSubject(s.Listener), "listener " + s.Listener
 	case s.Endpoint == "":
-		return problem.UpstreamSubject(s.Upstream), problem.UpstreamSubject(s.Upstream)
+		return problem.UpstreamSubject(s.Upstream), "upstream " + s.Upstream
 	}
 	u := &admin.Upstream{Name: s.Upstream}
 	e, _ := f.Endpoint(s.Upstream, s.Endpoint)
 	return subjectOf(u, &e), nameOf(u, &e)
 }
 
+// kindOf returns a critical kind for a subject that has lost its fleet, and otherwise a warning.
 func kindOf(h logins.History) problem.Kind {
 	switch {
 	case h.Level != logins.LockedOut:
@@ -64,11 +70,13 @@ func kindOf(h logins.History) problem.Kind {
 	return problem.LoginsFailing
 }
 
+// describeFleet says how many clients a subject serves, and how many it had if it has lost some in a lockout.
 func describeFleet(h logins.History) string {
+	hasLostClients := h.Level == logins.LockedOut && h.Connected < h.Peak()
 	switch {
 	case h.Peak() == 0:
 		return "it has no connected clients"
-	case h.Level == logins.LockedOut && h.Connected < h.Peak():
+	case hasLostClients:
 		return fmt.Sprintf("it serves %s of recently %s", numtext.Grouped(h.Connected), numtext.Count(h.Peak(), "client"))
 	}
 	return "it serves " + numtext.Count(h.Connected, "client")

@@ -14,7 +14,7 @@ const (
 	failedUpgradeFor = time.Hour
 	// panicFor is how long a recovered panic is a problem. It is over at once, but somebody has to see it.
 	panicFor = time.Hour
-	// minStalls leaves out a single pause of the host, which is only logged.
+	// minStalls is how often event loops must stall. A single pause of the host is only logged.
 	minStalls = 3
 )
 
@@ -23,18 +23,14 @@ func (f *finder) process() {
 	if f.Stopping {
 		f.add(problem.Stopping, "edge", "the process is stopping, and accepts no new clients")
 	}
-	if f.Shortage != "" {
-		f.add(problem.AtLimit, "edge", "the edge accepts no new clients: %s", f.Shortage)
-	} else {
-		f.limit("edge memory", "memory", int64(f.Limits.Memory), int64(f.Limits.MemoryLimit))
-		f.limit("edge open files", "open files", int64(f.Limits.Files), int64(f.Limits.FileLimit))
-	}
+	f.resources()
 	if n := f.trends.increase("edge", "stalls", f.Stalls); n >= minStalls {
 		f.add(problem.RelayStalled, "edge", "event loops were blocked %d times for more than a second, and relayed nothing meanwhile", n)
 	}
-	if p := f.Panics; p.Count > 0 && f.now.Sub(p.Latest) < panicFor {
+	panickedRecently := f.Panics.Count > 0 && f.now.Sub(f.Panics.Latest) < panicFor
+	if panickedRecently {
 		f.add(problem.InternalError, "edge", "mqedge has run into a bug and closed the connection, %s so far; the latest was in %s: %s",
-			numtext.Count(int(p.Count), "time"), p.Place, p.Value)
+			numtext.Count(int(f.Panics.Count), "time"), f.Panics.Place, f.Panics.Value)
 	}
 	if n := f.trends.increase("edge", "log", f.LostLogLines); n > 0 {
 		f.add(problem.LogFailing, "edge log", "the log has lost %s, because its reader is too slow", numtext.Count(int(n), "line"))
@@ -42,9 +38,26 @@ func (f *finder) process() {
 	if r := f.FailedReload; r != nil {
 		f.add(problem.ReloadFailed, "edge", "the latest reload failed, and the previous configuration is in force: %s", strings.Join(r.Problems, "; "))
 	}
-	switch r := f.Upgrade; {
-	case r == nil:
-	case r.State == upgrade.Failed && f.now.Sub(r.At) < failedUpgradeFor:
+	if f.Upgrade != nil {
+		f.upgrade(f.Upgrade)
+	}
+}
+
+// resources reports memory and open files that have run out, or else those that are near their limit.
+func (f *finder) resources() {
+	if f.Shortage != "" {
+		f.add(problem.AtLimit, "edge", "the edge accepts no new clients: %s", f.Shortage)
+		return
+	}
+	f.limit("edge memory", "memory", int64(f.Limits.Memory), int64(f.Limits.MemoryLimit))
+	f.limit("edge open files", "open files", int64(f.Limits.Files), int64(f.Limits.FileLimit))
+}
+
+// upgrade reports an upgrade that has failed recently, or whose previous process still has connections.
+func (f *finder) upgrade(r *upgrade.Report) {
+	failedRecently := r.State == upgrade.Failed && f.now.Sub(r.At) < failedUpgradeFor
+	switch {
+	case failedRecently:
 		f.add(problem.UpgradeFailed, "edge", "the upgrade failed, and the previous version continues: %s", r.Error)
 	case r.Draining > 0:
 		f.add(problem.UpgradeStuck, "edge", "the previous process still has %s after the upgrade", numtext.Count(r.Draining, "connection"))
@@ -54,7 +67,8 @@ func (f *finder) process() {
 // discovery has the rules for gossip and for what this process announces.
 func (f *finder) discovery() {
 	for _, m := range f.Members {
-		if !m.Alive && !m.Left && !m.Unconfirmed {
+		unreachable := !m.Alive && !m.Left && !m.Unconfirmed
+		if unreachable {
 			f.add(problem.MemberUnreachable, "gossip member "+m.Host, "gossip member %s (%s) is unreachable; its endpoints stay in use while they respond", m.Host, m.Addr)
 		}
 	}
@@ -62,7 +76,8 @@ func (f *finder) discovery() {
 		f.add(problem.DiscoveryFailing, "gossip docker", "the Docker Engine does not respond, so the last known containers stay announced: %s", d.Error)
 	}
 	for _, a := range f.Announced.Announcements {
-		switch subject := "gossip announcement " + a.Address + " of " + a.Service; a.State {
+		subject := "gossip announcement " + a.Address + " of " + a.Service
+		switch a.State {
 		case "refused":
 			f.add(problem.DiscoveryFailing, subject, "%s of service %s cannot be announced: %s", a.Address, a.Service, a.Reason)
 			f.advise("correct the labels of the container, or gossip.announce")
@@ -75,13 +90,18 @@ func (f *finder) discovery() {
 // certificates has the rules for certificates that cannot be loaded or obtained. Their stores report the expiry.
 func (f *finder) certificates() {
 	for _, c := range f.Certificates {
-		switch subject := "certificate " + c.CertFile; {
-		case c.Error == "":
-		case c.ACME == nil:
+		if c.Error == "" {
+			continue
+		}
+		subject := "certificate " + c.CertFile
+		fromFiles := c.ACME == nil
+		wasIssued := !c.NotAfter.IsZero()
+		switch {
+		case fromFiles:
 			f.add(problem.FileUnusable, subject, "the changed TLS files of %s cannot be used, so the previous ones stay in use: %s", strings.Join(c.Listeners, ", "), c.Error)
-		case !c.NotAfter.IsZero():
+		case wasIssued:
 			f.add(problem.CertificateNotRenewed, subject, "the certificate for %s was %s", strings.Join(c.Names, ", "), c.Error)
-		case c.ACME.Error != "":
+		case c.ACME.Error != "": // The first order has failed. While it only takes its time, there is no problem.
 			f.add(problem.CertificateUrgent, subject, "clients cannot connect to %s: %s", strings.Join(c.Names, ", "), c.Error)
 			f.advise("remove the cause, then run mqedge reload to try again at once")
 		}

@@ -8,7 +8,7 @@ const window = 15 * time.Second
 // trends turns counters into their recent increase. The zero value is ready.
 type trends struct {
 	older, newer map[counter]uint64 // The values at the beginning of the previous window, and of this one.
-	began        time.Time          // Of this window.
+	began        time.Time          // When this window began.
 }
 
 type counter struct{ subject, name string }
@@ -16,7 +16,9 @@ type counter struct{ subject, name string }
 // advance is called before the counters of a moment are passed to increase. It also forgets counters that no longer exist.
 func (t *trends) advance(now time.Time) {
 	if now.Sub(t.began) >= window {
-		t.older, t.newer, t.began = t.newer, make(map[counter]uint64), now
+		t.older = t.newer
+		t.newer = make(map[counter]uint64)
+		t.began = now
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/internal/problem"
+	"github.com/mqedge/mqedge/proxy/ports"
 )
 
 // An endpoint is slow if its median response takes slowSeconds, or slowerSeconds and slowerFactor times as long as at the others.
@@ -19,7 +20,8 @@ const (
 // upstreams has the rules for endpoints.
 func (f *finder) upstreams() {
 	for _, u := range f.Upstreams {
-		if u.Removed || u.Protocol == "" { // No listener uses it.
+		hasNoListener := u.Removed || u.Protocol == ""
+		if hasNoListener {
 			continue
 		}
 		if u.DiscoveryError != "" {
@@ -30,10 +32,17 @@ func (f *finder) upstreams() {
 		f.sourcePorts(&u)
 		f.hooks(&u)
 	}
+	f.pausedEvictions()
+}
+
+// pausedEvictions reports the drains and other moves of clients that cannot continue.
+func (f *finder) pausedEvictions() {
 	for _, e := range f.Drains.Evictions {
-		if from := cmp.Or(e.Endpoint, e.Listener); e.Paused != "" {
-			f.add(problem.DrainPaused, problem.UpstreamSubject(e.Upstream)+" "+from, "the move of clients from %s (%s) is paused with %d left: %s", cmp.Or(from, e.Upstream), e.Reason, e.Left, e.Paused)
+		if e.Paused == "" {
+			continue
 		}
+		from := cmp.Or(e.Endpoint, e.Listener)
+		f.add(problem.DrainPaused, problem.UpstreamSubject(e.Upstream)+" "+from, "the move of clients from %s (%s) is paused with %d left: %s", cmp.Or(from, e.Upstream), e.Reason, e.Left, e.Paused)
 	}
 }
 
@@ -41,62 +50,86 @@ func subjectOf(u *admin.Upstream, e *admin.Endpoint) string {
 	return problem.EndpointSubject(e.Address, u.Name)
 }
 
+// nameOf returns how messages name an endpoint.
 func nameOf(u *admin.Upstream, e *admin.Endpoint) string {
 	return "endpoint " + e.Label() + " of upstream " + u.Name
 }
 
+// isDown reports whether an endpoint should serve, but does not. One that has left its pool is down only if its source says that it has
+// failed. A hook server is also down while it lacks the OnProviderLoaded of every node.
 func isDown(e *admin.Endpoint) bool {
 	if e.Absent != "" {
 		return e.Failing
 	}
-	return !e.Up || e.Provider != nil && !e.Provider.Loaded && len(e.Provider.Nodes) == 0
+	servesNoNode := e.Provider != nil && !e.Provider.Loaded && len(e.Provider.Nodes) == 0
+	return !e.Up || servesNoNode
 }
 
+// isInService reports whether an endpoint is neither absent, drained, ejected, down nor withheld.
+func isInService(e *admin.Endpoint) bool { return e.State() == "up" }
+
+// isUsable reports whether an endpoint can take another client or call.
 func isUsable(e *admin.Endpoint) bool {
-	return e.State() == "up" && !isDown(e) && (e.MaxConnections == 0 || e.Connections < int64(e.MaxConnections))
+	hasCapacity := e.MaxConnections == 0 || e.Connections < int64(e.MaxConnections)
+	return isInService(e) && !isDown(e) && hasCapacity
 }
 
-// availability reports each endpoint that is down, and an upstream that has no usable one.
+// availability reports each endpoint that is down or nearly full, and an upstream that has no usable endpoint.
 func (f *finder) availability(u *admin.Upstream) {
-	usable, example := false, ""
+	subject := problem.UpstreamSubject(u.Name)
+	if len(u.Endpoints) == 0 {
+		f.add(problem.NoEndpoint, subject, "%s has no endpoints", subject)
+		return
+	}
+	anyUsable := false
 	for _, e := range u.Endpoints {
-		usable = usable || isUsable(&e)
-		example = cmp.Or(example, e.Label()+": "+cmp.Or(e.Reason, e.State()))
+		if isUsable(&e) {
+			anyUsable = true
+		}
 		if isDown(&e) {
 			f.add(problem.EndpointDown, subjectOf(u, &e), "%s is down: %s", nameOf(u, &e), e.Reason)
 		}
 		f.limit(subjectOf(u, &e), "max_connections of "+nameOf(u, &e), e.Connections, int64(e.MaxConnections))
 	}
-	switch subject := problem.UpstreamSubject(u.Name); {
-	case len(u.Endpoints) == 0:
-		f.add(problem.NoEndpoint, subject, "%s has no endpoints", subject)
-	case !usable:
-		f.add(problem.NoEndpoint, subject, "no endpoint of %s is in service (%s)", subject, example)
+	if !anyUsable {
+		example := &u.Endpoints[0]
+		f.add(problem.NoEndpoint, subject, "no endpoint of %s is in service (%s: %s)", subject, example.Label(), cmp.Or(example.Reason, example.State()))
 	}
 }
 
-// slowness reports the slow endpoints. A response time counts only while it is confirmed by new clients or calls.
+// slowness reports the endpoints in service that respond slowly, or much more slowly than is usual in their upstream. A response time
+// counts only while new clients or calls confirm it.
 func (f *finder) slowness(u *admin.Upstream) {
+	usual := usualResponseTime(u)
+	for _, e := range u.Endpoints {
+		seconds, count := e.Responses()
+		confirmed := f.trends.increase(subjectOf(u, &e), "responses", count) > 0
+		if !confirmed || !isInService(&e) {
+			continue
+		}
+		slowerThanOthers := seconds >= slowerSeconds && seconds >= slowerFactor*usual
+		switch {
+		case slowerThanOthers:
+			f.add(problem.EndpointSlow, subjectOf(u, &e), "%s takes %.1f s to respond, and the others %.0f ms", nameOf(u, &e), seconds, 1000*usual)
+		case seconds >= slowSeconds:
+			f.add(problem.EndpointSlow, subjectOf(u, &e), "%s takes %.1f s to respond", nameOf(u, &e), seconds)
+		}
+	}
+}
+
+// usualResponseTime returns the lower median of the response times of the endpoints in service, in seconds. It is 0 if none has responded.
+func usualResponseTime(u *admin.Upstream) float64 {
 	var times []float64
 	for _, e := range u.Endpoints {
-		if seconds, _ := e.Responses(); seconds > 0 && e.State() == "up" {
+		if seconds, _ := e.Responses(); seconds > 0 && isInService(&e) {
 			times = append(times, seconds)
 		}
 	}
-	slices.Sort(times)
-	for _, e := range u.Endpoints {
-		seconds, count := e.Responses()
-		if f.trends.increase(subjectOf(u, &e), "responses", count) == 0 || seconds < slowerSeconds || e.State() != "up" {
-			continue
-		}
-		usual, comparison := times[(len(times)-1)/2], ""
-		if seconds >= slowerFactor*usual {
-			comparison = fmt.Sprintf(", and the others %.0f ms", 1000*usual)
-		}
-		if comparison != "" || seconds >= slowSeconds {
-			f.add(problem.EndpointSlow, subjectOf(u, &e), "%s takes %.1f s to respond%s", nameOf(u, &e), seconds, comparison)
-		}
+	if len(times) == 0 {
+		return 0
 	}
+	slices.Sort(times)
+	return times[(len(times)-1)/2]
 }
 
 // sourcePorts reports the pair of a source address and an endpoint that uses the most ports, if few are left.
@@ -105,13 +138,18 @@ func (f *finder) sourcePorts(u *admin.Upstream) {
 	if set == nil {
 		return
 	}
-	before, most, what := len(f.found), 0, ""
-	for _, p := range set.Pairs() {
-		if p.Used > most {
-			most, what = p.Used, fmt.Sprintf("source ports from %s to %s", p.Source, p.Endpoint)
+	var busiest ports.Pair
+	for _, pair := range set.Pairs() {
+		if pair.Used > busiest.Used {
+			busiest = pair
 		}
 	}
-	if f.limit(problem.UpstreamSubject(u.Name)+" source ports", what, int64(most), int64(set.Ports())); len(f.found) > before {
-		f.advise("add source_addresses to the upstream")
+	used := int64(busiest.Used)
+	limit := int64(set.Ports())
+	if !isNearLimit(used, limit) {
+		return
 	}
+	what := fmt.Sprintf("source ports from %s to %s", busiest.Source, busiest.Endpoint)
+	f.limit(problem.UpstreamSubject(u.Name)+" source ports", what, used, limit)
+	f.advise("add source_addresses to the upstream")
 }
