@@ -11,23 +11,28 @@ const (
 	minPersistent      = 5
 	persistentAttempts = 3
 	persistentFor      = 15 * time.Second
-	persistentWithin   = time.Minute // Of the latest attempt.
+	persistentWithin   = time.Minute // The latest attempt must be younger than this.
 )
 
 // failures are the failing clients of a subject.
 type failures []*Failing
 
-// credible returns those that are probably devices. lost is the number of connections that the subject has lost.
+// credible returns the failing clients that are probably devices. lost is the number of connections that the subject has lost.
+//
+// A doubtful failure counts if clients have been served from its address. Failures from other addresses count only if several such
+// strangers keep trying.
 func (all failures) credible(lost int, now time.Time) (devices failures) {
 	var strangers failures
 	for _, f := range all {
 		switch {
-		case f.Failure.Doubt == MayBeComplete && (lost < minFleet || f.Neighbours == 0):
+		case f.looksComplete(lost):
+			continue
 		case f.Failure.Doubt == NoDoubt:
 			devices = append(devices, f)
-		case f.Neighbours > 0:
+		case f.isFromKnownAddress():
+			// A scanner may come through the same load balancer, so the entry stands for no more devices than are missing.
 			limited := *f
-			limited.Neighbours = min(f.Neighbours, max(lost, 1)) // A scanner may come through the same load balancer.
+			limited.Neighbours = min(f.Neighbours, max(lost, 1))
 			devices = append(devices, &limited)
 		case f.isPersistent(now):
 			strangers = append(strangers, f)
@@ -39,9 +44,21 @@ func (all failures) credible(lost int, now time.Time) (devices failures) {
 	return devices
 }
 
+// isFromKnownAddress reports whether clients have been served from the same address.
+func (f *Failing) isFromKnownAddress() bool { return f.Neighbours > 0 }
+
+// looksComplete reports whether a short exchange is taken for the normal end of its protocol. It is a failure only if the subject has lost
+// a fleet, and clients from that address used to stay connected.
+func (f *Failing) looksComplete(lost int) bool {
+	usedToStay := lost >= minFleet && f.isFromKnownAddress()
+	return f.Failure.Doubt == MayBeComplete && !usedToStay
+}
+
+// isPersistent reports whether a client has tried several times over a while, and has not given up.
 func (f *Failing) isPersistent(now time.Time) bool {
 	keptTrying := f.Attempts >= persistentAttempts && f.Latest.Sub(f.Since) >= persistentFor
-	return keptTrying && now.Sub(f.Latest) < persistentWithin
+	stillTries := now.Sub(f.Latest) < persistentWithin
+	return keptTrying && stillTries
 }
 
 // since returns those that began to fail after a time.
@@ -49,7 +66,8 @@ func (all failures) since(t time.Time) failures {
 	return slices.DeleteFunc(slices.Clone(all), func(f *Failing) bool { return !f.Since.After(t) })
 }
 
-// clients returns how many clients an entry may stand for.
+// clients returns how many clients an entry may stand for. One without a name stands for as many as were served from its address, but
+// for no more than it has made attempts.
 func (f *Failing) clients() int {
 	if f.Client.Name != 0 {
 		return 1
@@ -65,8 +83,8 @@ func (all failures) clients() (n int) {
 	return n
 }
 
-// devices allows for a device that makes up a name for each attempt. So an address has only as many devices as were served from there, or
-// as have come again with the same name.
+// devices counts the failing devices. A device may make up a name for each attempt, so an address counts for no more devices than were
+// served from there, or than have come again with the same name.
 func (all failures) devices() (n int) {
 	type address struct{ clients, repeated, neighbours int }
 	addresses := make(map[uint64]address)
@@ -74,13 +92,15 @@ func (all failures) devices() (n int) {
 		a := addresses[f.Client.Address]
 		a.clients += f.clients()
 		a.neighbours = max(a.neighbours, f.Neighbours)
-		if f.Attempts > 1 || f.Elsewhere {
+		cameAgain := f.Attempts > 1 || f.Elsewhere
+		if cameAgain {
 			a.repeated++
 		}
 		addresses[f.Client.Address] = a
 	}
 	for _, a := range addresses {
-		n += min(a.clients, max(a.neighbours, a.repeated, 1))
+		plausible := max(a.neighbours, a.repeated, 1)
+		n += min(a.clients, plausible)
 	}
 	return n
 }

@@ -13,7 +13,7 @@ const (
 	// minFailures is the lead from which a single device is reported, if the fleet is missing.
 	minFailures = 5
 
-	// A lockout needs as many devices as the fleet has, within these bounds. Fewer of a large fleet fail in a row by chance.
+	// A lockout needs as many failing devices as the fleet has, within these bounds. In a large fleet, fewer may fail in a row by chance.
 	minLockedOut, maxLockedOut = 2, 5
 	// Many clients are 1 % of those that are served, within these bounds. The upper one fits into a [Log].
 	minFleet, maxMany = 10, 1000
@@ -32,13 +32,13 @@ const (
 type History struct {
 	Subject
 	Level   Level   `json:"level,omitempty"`
-	Clients int     `json:"clients,omitempty"` // How many fail, unless the level is Fine,
-	Cause   Failure `json:"cause,omitzero"`    // and why most of them do.
+	Clients int     `json:"clients,omitempty"` // How many clients fail. It is 0 if the level is Fine.
+	Cause   Failure `json:"cause,omitzero"`    // Why most of them fail.
 	Through string  `json:"through,omitempty"` // The listener of the latest failure.
 
 	Connected int       `json:"connected,omitempty"`
 	Fleet     [2]Fleet  `json:"fleet"`              // In this period and the previous one.
-	Began     time.Time `json:"began"`              // This period.
+	Began     time.Time `json:"began"`              // When this period began.
 	WholeAt   time.Time `json:"whole_at,omitzero"`  // When nearly all of the fleet was last connected.
 	ServedAt  time.Time `json:"served_at,omitzero"` // The latest login that was served.
 	FineAt    time.Time `json:"fine_at,omitzero"`   // When the level was last Fine.
@@ -47,24 +47,31 @@ type History struct {
 
 // Fleet is what a subject has served in a period.
 type Fleet struct {
-	Peak   int `json:"peak,omitempty"` // Of its connections.
+	Peak   int `json:"peak,omitempty"` // The most connections at one time.
 	Logins int `json:"logins,omitempty"`
 }
 
 // Peak returns the most connections that the subject has recently had.
 func (h *History) Peak() int { return max(h.Fleet[0].Peak, h.Fleet[1].Peak) }
 
+// lost returns how many connections are missing from the recent peak.
 func (h *History) lost() int { return h.Peak() - h.Connected }
 
+// logins returns how many logins the subject has recently served.
+func (h *History) logins() int { return h.Fleet[0].Logins + h.Fleet[1].Logins }
+
+// mostFail reports whether most of the latest attempts have failed.
 func (h *History) mostFail() bool { return h.Lead > 0 }
 
-// isMissingFleet also holds if the subject has never served anybody.
+// isMissingFleet reports whether at least half of the recent peak is gone. That also holds if the subject has never served anybody.
 func (h *History) isMissingFleet() bool { return h.Connected <= h.Peak()/2 }
 
 // observe adds what has happened since the previous call.
 func (h *History) observe(connected int, t Tally, now time.Time) {
-	if now.Sub(h.Began) >= period && h.Level == Fine { // An outage must not become the normal state.
-		h.Fleet = [2]Fleet{1: h.Fleet[0]}
+	periodIsOver := now.Sub(h.Began) >= period
+	if periodIsOver && h.Level == Fine { // An outage must not become the normal state.
+		h.Fleet[1] = h.Fleet[0]
+		h.Fleet[0] = Fleet{}
 		h.Began = now
 	}
 	h.Connected = max(connected-t.Unsettled, 0)
@@ -77,59 +84,82 @@ func (h *History) observe(connected int, t Tally, now time.Time) {
 	h.Lead = min(max(h.Lead+t.Failed-t.Served, minLead), maxLead)
 }
 
-// judge sets the level. A pause of the attempts does not lower it, because devices that are locked out try less and less often.
+// judge sets the level. It falls only if a client was served or blocked. A pause of the attempts is no improvement, because devices that
+// are locked out try less and less often.
 func (h *History) judge(all failures, t Tally, now time.Time) {
 	if h.hasGotMovedClients() {
-		h.Level, h.Lead = Fine, 0
+		h.Level = Fine
+		h.Lead = 0
 	}
-	level, failing := Fine, failures(nil)
-	if h.mostFail() || h.Level == LockedOut { // A few backends may log in more often than the fleet still tries.
+	level := Fine
+	var failing failures
+	// A lockout may last although most attempts succeed: a few backends may log in more often than the fleet still tries.
+	if h.mostFail() || h.Level == LockedOut {
 		failing = all.credible(h.lost(), now)
 		level = h.levelOf(failing)
 	}
-	if level < h.Level && t.Served+t.Blocked == 0 {
+	hasProgress := t.Served+t.Blocked > 0
+	if level < h.Level && !hasProgress {
 		return
 	}
-	h.Level, h.Clients, h.Cause = level, 0, Failure{}
+	h.Level = level
 	if level == Fine {
+		h.Clients = 0
+		h.Cause = Failure{}
 		h.FineAt = now
 		return
 	}
-	h.Clients, h.Cause = failing.clients(), failing.cause()
+	h.Clients = failing.clients()
+	h.Cause = failing.cause()
 }
 
 // hasGotMovedClients reports whether an endpoint that was locked out serves clients again. Those that have moved live are in no log.
 func (h *History) hasGotMovedClients() bool {
-	return h.Endpoint != "" && h.Level == LockedOut && !h.isMissingFleet() && h.Connected >= maxLockedOut
+	if !h.isEndpoint() || h.Level != LockedOut {
+		return false
+	}
+	return !h.isMissingFleet() && h.Connected >= maxLockedOut
 }
 
+// levelOf returns the level that these failing clients justify. Without a lockout, a subject is refusing if most attempts fail, and either
+// its fleet is missing while a device keeps failing, or many clients fail.
 func (h *History) levelOf(failing failures) Level {
-	many := min(max(h.Connected/100, minFleet), maxMany)
-	switch {
-	case h.isMissingFleet() && h.isLockedOut(failing), h.locksOutVisitors(failing):
+	if h.locksOutFleet(failing) || h.locksOutVisitors(failing) {
 		return LockedOut
-	case !h.mostFail():
+	}
+	if !h.mostFail() {
 		return Fine
-	case h.isMissingFleet() && len(failing) > 0 && h.Lead >= minFailures:
+	}
+	keepsFailing := len(failing) > 0 && h.Lead >= minFailures
+	if h.isMissingFleet() && keepsFailing {
 		return Refusing
-	case failing.clients() >= many:
+	}
+	many := min(max(h.Connected/100, minFleet), maxMany)
+	if failing.clients() >= many {
 		return Refusing
 	}
 	return Fine
 }
 
-// isLockedOut reports whether the failures explain why the fleet is missing. It may also be asleep, or have gone to another edge.
-func (h *History) isLockedOut(failing failures) bool {
+// locksOutFleet reports whether the fleet is missing, and the failures explain why. Otherwise it may be asleep, or have gone to another
+// edge. They explain it if enough devices have begun to fail since the latest success, or if half as many fail as the fleet had.
+func (h *History) locksOutFleet(failing failures) bool {
+	if !h.isMissingFleet() {
+		return false
+	}
 	// Clients that already failed while the fleet was served are not part of it.
-	nobodyGetsIn := failing.since(later(h.WholeAt, h.ServedAt)).devices() >= h.enoughForLockout()
+	sinceLastSuccess := failing.since(later(h.WholeAt, h.ServedAt))
+	nobodyGetsIn := sinceLastSuccess.devices() >= h.enoughForLockout()
 	ofFleet := failing.since(h.WholeAt.Add(-deadConnectionTime))
-	lostOnesFail := h.lost() >= minFleet && ofFleet.devices() >= min(h.Peak()/2, maxMany)
+	halfOfFleet := min(h.Peak()/2, maxMany)
+	lostOnesFail := h.lost() >= minFleet && ofFleet.devices() >= halfOfFleet
 	return nobodyGetsIn || lostOnesFail
 }
 
-// locksOutVisitors is for a fleet that connects only for a moment, beside fewer clients that stay.
+// locksOutVisitors reports whether a fleet that connects only for a moment is locked out. Its connections are not missed, because there
+// were few at any time. It is locked out if at least as many visitors have begun to fail since the latest login as clients stay connected.
 func (h *History) locksOutVisitors(failing failures) bool {
-	if h.Endpoint != "" { // They get in elsewhere.
+	if h.isEndpoint() { // Visitors get in at another endpoint.
 		return false
 	}
 	visits := h.logins() - h.Peak()
@@ -137,10 +167,9 @@ func (h *History) locksOutVisitors(failing failures) bool {
 	return lockedOut >= max(h.Connected, minFleet)
 }
 
-func (h *History) logins() int { return h.Fleet[0].Logins + h.Fleet[1].Logins }
-
+// enoughForLockout returns how many devices must fail, without a success in between, to show that nobody gets in.
 func (h *History) enoughForLockout() int {
-	if h.Endpoint != "" { // An empty endpoint is the first choice of every device with a wrong password.
+	if h.isEndpoint() { // An empty endpoint is the first choice of every device with a wrong password.
 		return maxLockedOut
 	}
 	devices := h.Peak()

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// lastingTime is how long a trouble must last to explain those of narrower subjects.
+// lastingTime is how long a listener or an upstream must be in trouble until the failures at the subjects behind it are put down to that.
+// Before, its trouble may still pass, because failures are known sooner than successes.
 const lastingTime = 10 * time.Second
 
 // Subject is a listener, an upstream, or an endpoint with its upstream.
@@ -14,6 +15,9 @@ type Subject struct {
 	Upstream string `json:"upstream,omitempty"`
 	Endpoint string `json:"endpoint,omitempty"`
 }
+
+func (s Subject) isListener() bool { return s.Listener != "" }
+func (s Subject) isEndpoint() bool { return s.Endpoint != "" }
 
 // Judge applies one rule to all subjects. The zero value knows none.
 type Judge struct {
@@ -25,65 +29,94 @@ type Judge struct {
 func (j *Judge) Update(reports map[string]Report, connected map[Subject]int, now time.Time) (troubled []History) {
 	tallies, through := talliesOf(reports)
 	failing := failuresOf(reports)
+	j.track(connected, now)
+	for s, h := range j.histories {
+		h.observe(connected[s], tallies[s], now)
+		h.Through = cmp.Or(through[s], h.Through)
+		h.judge(failing[s], tallies[s], now)
+	}
+	troubled = j.troubled(now)
+	j.acquitCovered(now)
+	return troubled
+}
+
+// track keeps a history for each of these subjects, and for no other.
+func (j *Judge) track(connected map[Subject]int, now time.Time) {
 	histories := make(map[Subject]*History, len(connected))
-	for s, n := range connected {
+	for s := range connected {
 		h := j.histories[s]
 		if h == nil {
 			h = &History{Subject: s, Began: now, FineAt: now}
 		}
-		h.observe(n, tallies[s], now)
-		h.Through = cmp.Or(through[s], h.Through)
 		histories[s] = h
 	}
 	j.histories = histories
-	for s, h := range histories {
-		h.judge(failing[s], tallies[s], now)
+}
+
+// troubled returns the subjects whose trouble is their own. No wider subject may be as bad, and an endpoint is blamed only if the other
+// endpoints of its upstream succeed.
+func (j *Judge) troubled(now time.Time) (all []History) {
+	for _, h := range j.histories {
+		if h.Level == Fine || j.isCovered(h, now) {
+			continue
+		}
+		if h.isEndpoint() && !j.othersSucceed(h) {
+			continue
+		}
+		all = append(all, *h)
 	}
-	var covered []*History
-	for _, h := range histories {
-		switch {
-		case h.Level == Fine:
-		case j.widerLevel(h, now.Add(-lastingTime)) >= h.Level: // The failures are not its own, so they must not count once that trouble ends.
+	return all
+}
+
+// acquitCovered forgets the trouble of the subjects that a wider one has covered for lastingTime. The failures are not their own, so they
+// must not count once the wider trouble ends.
+func (j *Judge) acquitCovered(now time.Time) {
+	var covered []*History // They are changed afterwards, because an upstream that is covered may itself cover its endpoints.
+	for _, h := range j.histories {
+		if h.Level != Fine && j.isCovered(h, now.Add(-lastingTime)) {
 			covered = append(covered, h)
-		case j.widerLevel(h, now) >= h.Level: // That may pass, because failures are known sooner than successes.
-		case h.Endpoint == "" || j.othersSucceed(h):
-			troubled = append(troubled, *h)
 		}
 	}
 	for _, h := range covered {
-		h.Level, h.Lead = Fine, min(h.Lead, 0)
+		h.Level = Fine
+		h.Lead = min(h.Lead, 0)
 	}
-	return troubled
 }
 
-// widerLevel returns the highest level of the subjects through which clients reach this one, and whose trouble had begun by a time.
-func (j *Judge) widerLevel(h *History, begun time.Time) Level {
-	levelOf := func(s Subject) Level {
-		if wider := j.histories[s]; wider != nil && !wider.FineAt.After(begun) {
-			return wider.Level
-		}
-		return Fine
+// isCovered reports whether a subject through which clients reach this one is at least as bad, and has been in trouble since the given
+// time or longer. Clients reach an upstream through a listener, and an endpoint through both.
+func (j *Judge) isCovered(h *History, since time.Time) bool {
+	covers := func(s Subject) bool {
+		wider := j.histories[s]
+		return wider != nil && wider.Level >= h.Level && !wider.FineAt.After(since)
 	}
+	listener := Subject{Listener: h.Through}
 	switch {
-	case h.Listener != "":
-		return Fine
-	case h.Endpoint == "":
-		return levelOf(Subject{Listener: h.Through})
+	case h.isListener():
+		return false
+	case h.isEndpoint():
+		return covers(listener) || covers(Subject{Upstream: h.Upstream})
 	}
-	return max(levelOf(Subject{Listener: h.Through}), levelOf(Subject{Upstream: h.Upstream}))
+	return covers(listener)
 }
 
 // othersSucceed reports whether the other endpoints of the upstream serve most attempts, and have served one since this endpoint did.
+// Endpoints that are locked out themselves do not count.
 func (j *Judge) othersSucceed(endpoint *History) bool {
-	lead, servedSince := 0, false
-	for s, other := range j.histories {
-		if s.Upstream != endpoint.Upstream || s.Endpoint == "" || other.Level == LockedOut || other == endpoint {
+	lead := 0
+	servedSince := false
+	for _, other := range j.histories {
+		isSibling := other != endpoint && other.isEndpoint() && other.Upstream == endpoint.Upstream
+		if !isSibling || other.Level == LockedOut {
 			continue
 		}
 		lead += other.Lead
-		servedSince = servedSince || other.ServedAt.After(endpoint.ServedAt)
+		if other.ServedAt.After(endpoint.ServedAt) {
+			servedSince = true
+		}
 	}
-	return lead < 0 && servedSince
+	mostSucceed := lead < 0
+	return mostSucceed && servedSince
 }
 
 // Save returns the state for [Judge.Restore] in the next process.
@@ -102,9 +135,10 @@ func (j *Judge) Restore(all []History) {
 	}
 }
 
-// talliesOf also returns a listener through which attempts at each subject have failed.
+// talliesOf adds up the attempts at each subject. It also returns a listener through which attempts at the subject have failed.
 func talliesOf(reports map[string]Report) (tallies map[Subject]Tally, through map[Subject]string) {
-	tallies, through = make(map[Subject]Tally), make(map[Subject]string)
+	tallies = make(map[Subject]Tally)
+	through = make(map[Subject]string)
 	for listener, r := range reports {
 		for place, t := range r.Tallies {
 			for _, s := range subjectsOf(listener, place) {
@@ -118,13 +152,15 @@ func talliesOf(reports map[string]Report) (tallies map[Subject]Tally, through ma
 	return tallies, through
 }
 
+// failuresOf returns the failing clients of each subject. A client that another endpoint has served since counts only against the
+// endpoint at which it failed.
 func failuresOf(reports map[string]Report) map[Subject]failures {
 	failing := make(map[Subject]failures)
 	for listener, r := range reports {
 		for i := range r.Failing {
 			f := &r.Failing[i]
 			for _, s := range subjectsOf(listener, f.Place) {
-				if !f.Elsewhere || s.Endpoint != "" {
+				if s.isEndpoint() || !f.Elsewhere {
 					failing[s] = append(failing[s], f)
 				}
 			}
@@ -133,6 +169,7 @@ func failuresOf(reports map[string]Report) map[Subject]failures {
 	return failing
 }
 
+// subjectsOf returns the subjects that an attempt has reached.
 func subjectsOf(listener string, p Place) []Subject {
 	all := []Subject{{Listener: listener}}
 	if p.Upstream != "" {

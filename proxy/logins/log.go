@@ -31,6 +31,9 @@ type login struct {
 	at time.Time
 }
 
+// hasLasted reports whether the connection is old enough for its result to be final.
+func (one login) hasLasted(now time.Time) bool { return now.Sub(one.at) >= settleTime }
+
 // Report is what a log knows at one moment.
 type Report struct {
 	Tallies map[Place]Tally
@@ -79,7 +82,7 @@ func (l *Log) Block(c Client) {
 func (l *Log) Begin(connection uint64, a Attempt, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.unsettled) >= maxEntries {
+	if len(l.unsettled) >= maxEntries { // The result cannot be awaited, so the attempt counts as it looks now.
 		l.record(login{a, now})
 		return
 	}
@@ -106,7 +109,7 @@ func (l *Log) End(connection uint64, c Client, failure *Failure, now time.Time) 
 		return
 	}
 	delete(l.unsettled, connection)
-	if now.Sub(one.at) < settleTime {
+	if !one.hasLasted(now) {
 		one.Failure = failure
 	}
 	l.record(one)
@@ -130,19 +133,20 @@ func (l *Log) Report(now time.Time) Report {
 // settle counts the connections that have lasted as served, and the others as unsettled. It needs l.mu, as do the following methods.
 func (l *Log) settle(now time.Time) {
 	for connection, one := range l.unsettled {
-		if now.Sub(one.at) < settleTime {
+		if !one.hasLasted(now) {
 			t := l.tallies[one.Place]
 			t.Unsettled++
 			put(&l.tallies, one.Place, t)
 			continue
 		}
 		delete(l.unsettled, connection)
-		if one.Failure == nil {
+		if one.Failure == nil { // Begin has recorded a failure already.
 			l.record(one)
 		}
 	}
 }
 
+// record counts an attempt whose result is known.
 func (l *Log) record(one login) {
 	t := l.tallies[one.Place]
 	if one.Failure != nil {
@@ -157,6 +161,7 @@ func (l *Log) record(one login) {
 	put(&l.tallies, one.Place, t)
 }
 
+// noteFailing adds an attempt to the failures of its client. They begin anew if the client has been served since the previous one.
 func (l *Log) noteFailing(one login) {
 	f, known := l.failing[one.Client.identity()]
 	if !known || f.Elsewhere {
@@ -168,6 +173,7 @@ func (l *Log) noteFailing(one login) {
 	put(&l.failing, one.Client.identity(), f)
 }
 
+// noteServed sets the client's bit for its address and that of its load balancer. Clients without a name are told apart by their port.
 func (l *Log) noteServed(c Client) {
 	device := c.Name
 	if device == 0 {
@@ -184,13 +190,16 @@ func (l *Log) noteServed(c Client) {
 func (l *Log) noteRecovery(one login) {
 	for _, identity := range [...]uint64{one.Client.Name, one.Client.Address} {
 		f, found := l.failing[identity]
+		if !found {
+			continue
+		}
 		sharedAddress := f.Client.Name == 0 && l.servedFrom(identity) > 1
+		failedAtOtherEndpoint := f.Place.Endpoint != "" && f.Place != one.Place
 		switch {
-		case !found:
-		case sharedAddress && f.Attempts > 1: // The failures may be those of its neighbours.
+		case sharedAddress && f.Attempts > 1: // The failures may be those of its neighbours, so only half of them are forgotten.
 			f.Attempts /= 2
 			l.failing[identity] = f
-		case f.Place.Endpoint != "" && f.Place != one.Place:
+		case failedAtOtherEndpoint: // That still counts against the other endpoint.
 			f.Elsewhere = true
 			l.failing[identity] = f
 		default:
@@ -199,6 +208,7 @@ func (l *Log) noteRecovery(one login) {
 	}
 }
 
+// servedFrom returns about how many clients have been served from an address. If all bits are set, it may be any number.
 func (l *Log) servedFrom(address uint64) int {
 	n := bits.OnesCount64(l.served[address])
 	if n == 64 {
