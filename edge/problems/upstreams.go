@@ -56,7 +56,7 @@ func nameOf(u *admin.Upstream, e *admin.Endpoint) string {
 }
 
 // isDown reports whether an endpoint should serve, but does not. One that has left its pool is down only if its source says that it has
-// failed. A hook server is also down while it lacks the OnProviderLoaded of every node.
+// failed. A hook server is also down while no node's OnProviderLoaded has succeeded on it.
 func isDown(e *admin.Endpoint) bool {
 	if e.Absent != "" {
 		return e.Failing
