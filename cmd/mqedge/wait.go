@@ -29,7 +29,7 @@ type wait struct {
 	missing maintenance.Gains // The clients that reconnect for lack of a key.
 }
 
-// until polls the progress of a drain until there is a verdict, and writes what is known to out. It shows the progress if errs is a terminal.
+// until polls the progress of a drain until the wait has a result, and writes what is known to out. It shows the progress if errs is a terminal.
 func (w wait) until(ctx context.Context, progress func(context.Context) (maintenance.Progress, error), out, errs io.Writer) error {
 	line := statusLine{errs}
 	defer line.show("")
@@ -44,9 +44,9 @@ func (w wait) until(ctx context.Context, progress func(context.Context) (mainten
 		switch p, err := progress(ctx); {
 		case err == nil:
 			responded, p = time.Now(), judge.Complete(p)
-			if verdict := judge.Judge(p, responded); verdict != maintenance.Waiting {
+			if result := judge.Judge(p, responded); result != maintenance.Waiting {
 				line.show("")
-				return w.conclude(verdict, p, out)
+				return w.conclude(result, p, out)
 			}
 			s := p.Sum()
 			if waitingFor = terminal.WaitingFor(s); s.Lost > 0 {
@@ -71,8 +71,8 @@ func (w wait) until(ctx context.Context, progress func(context.Context) (mainten
 }
 
 // conclude writes the result of a wait, and returns an error with the exit code unless the drain is finished.
-func (w wait) conclude(verdict maintenance.WaitResult, p maintenance.Progress, out io.Writer) error {
-	if verdict == maintenance.Ended {
+func (w wait) conclude(result maintenance.WaitResult, p maintenance.Progress, out io.Writer) error {
+	if result == maintenance.Ended {
 		return errors.New("the drain was ended by another command, or by a restart")
 	}
 	s := p.Sum()
@@ -80,7 +80,7 @@ func (w wait) conclude(verdict maintenance.WaitResult, p maintenance.Progress, o
 		return &failure{exitNotBack, fmt.Errorf("do not stop the node: %s", terminal.WaitingFor(s))}
 	}
 	_, err := io.WriteString(out, terminal.Drained(p, w.missing))
-	switch verdict {
+	switch result {
 	case maintenance.Done:
 		return err
 	case maintenance.NotBack:
