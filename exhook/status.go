@@ -134,12 +134,12 @@ func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 
 // addReason adds a text to the reason unless that has it already, because most nodes have the same trouble with a provider. The text may
 // be empty.
-func (s *ProviderStatus) addReason(text string) {
+func (p *ProviderStatus) addReason(text string) {
 	switch {
-	case s.Reason == "":
-		s.Reason = text
-	case !strings.Contains(s.Reason, text):
-		s.Reason += "; " + text
+	case p.Reason == "":
+		p.Reason = text
+	case !strings.Contains(p.Reason, text):
+		p.Reason += "; " + text
 	}
 }
 
