@@ -32,21 +32,25 @@ upstreams:
 	return e
 }
 
-// fill connects silent clients until memory is short. Then each sends most of a CONNECT that is too small for the budget to refuse.
-// That makes the shortage so large that no garbage collection ends it.
+// fill connects clients that only begin a CONNECT until memory is short. A shortage would close silent ones sooner, on a busy host even before
+// it is reported. Then each sends most of the rest, which is too small for the budget to refuse. That makes the shortage so large that no
+// garbage collection ends it.
 func fill(t *testing.T, e *edge) (hogs []net.Conn) {
 	t.Helper()
 	addr := e.addr("mqtt")
 	for range 1000 { // about twice as many as mqedge accepts
-		hogs = append(hogs, dial(t, addr))
+		c := dial(t, addr)
+		_, err := c.Write([]byte{packetConnect})
+		must.Succeed(t, err)
+		hogs = append(hogs, c)
 	}
 	e.awaitMetric("mqedge_memory_pressure", 1)
 	before := e.metrics()["mqedge_memory_used_bytes"]
 	const size = 16 << 10
-	packet := append(binary.AppendUvarint([]byte{packetConnect}, size), "\x00\x04MQTT\x04\x02\x00\x00\x3f\xf4"+strings.Repeat("x", size-13)...)
+	rest := append(binary.AppendUvarint(nil, size), "\x00\x04MQTT\x04\x02\x00\x00\x3f\xf4"+strings.Repeat("x", size-13)...)
 	for _, c := range hogs {
 		c.SetDeadline(time.Now().Add(patience()))
-		_, err := c.Write(packet)
+		_, err := c.Write(rest)
 		must.Succeed(t, err)
 	}
 	eventually(t, func() string {
