@@ -50,7 +50,7 @@ func KeyOfAddr(a netip.Addr) Key {
 // of the keys that its weight gives it, and the relative order of candidates is the same on every edge.
 type rendezvous struct {
 	endpoints []*endpointState // by weight and address
-	seeds     []uint64         // of the endpoints; a separate slice, since a pick mostly reads these
+	seeds     []uint64         // The seeds of the endpoints are in a separate slice, because a pick mostly reads only them.
 	groups    []group
 	keyless   *randomTwo
 }

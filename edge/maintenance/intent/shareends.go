@@ -80,7 +80,7 @@ func (s shareSituation) actionForDifferentFile() shareAction {
 	return shareAwaitFile
 }
 
-// endShares ends each share on this edge whose route is not in the file, or has another share there. JustLoaded says that the file has just been loaded.
+// endShares ends each share on this edge whose route is not in the file, or has another share there. justLoaded says that the file has just been loaded.
 func (b *Book) endShares(upstreams names, justLoaded bool) (err error) {
 	sizesInFile := make(map[string]int) // By the key of a share's record.
 	b.eachRoute(upstreams, func(_ Route, size int, about []records.Record) {
