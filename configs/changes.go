@@ -100,8 +100,6 @@ func missingFrom(other, list reflect.Value) (indexes []int) {
 	return indexes
 }
 
-func isSecret(tag reflect.StructTag) bool { return tag.Get("kind") == "secret" }
-
 // summary returns a value for people to read.
 func summary(v reflect.Value, tag reflect.StructTag) string { return inline(v, tag, false) }
 
@@ -110,7 +108,7 @@ func inline(v reflect.Value, tag reflect.StructTag, complete bool) string {
 	var parts []string
 	switch v = reflect.Indirect(v); {
 	case isSecret(tag) && !complete:
-		return "(hidden)"
+		return hidden
 	case isScalar(v.Type()):
 		text := printedScalar(v, tag).Value
 		if text == "" || strings.ContainsAny(text, " ,;\"\n") {

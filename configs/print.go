@@ -3,24 +3,24 @@ package configs
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"net/netip"
 	"reflect"
-	"slices"
 	"strconv"
 	"time"
 
 	"gopkg.in/yaml.v3"
-
-	"github.com/mqedge/mqedge/proxy/forwarded"
 )
 
 // YAML returns the whole configuration, including defaults and passwords. Parsing it returns an equal Config. Empty conditions are left out,
 // because they would cause warnings.
 func (c *Config) YAML() []byte { return printer{}.file(c) }
 
+// Public is YAML without the values of the fields that are tagged as secrets. It has the empty conditions too, because clients of the API
+// rely on these fields.
+func (c *Config) Public() []byte { return printer{emptyConditions: true, hideSecrets: true}.file(c) }
+
 // printer writes values as in a file.
-type printer struct{ emptyConditions bool }
+type printer struct{ emptyConditions, hideSecrets bool }
 
 func (p printer) file(c *Config) []byte {
 	var b bytes.Buffer
@@ -34,67 +34,11 @@ func (p printer) file(c *Config) []byte {
 	return b.Bytes()
 }
 
-func (a *Active) hideSecrets() {
-	for _, secret := range []*string{&a.Password, &a.Authorization} {
-		if *secret != "" {
-			*secret = "(hidden)"
-		}
-	}
-}
-
-// Public is YAML without passwords. It has the empty conditions too, because clients of the API rely on these fields.
-func (c *Config) Public() []byte {
-	public := *c
-	public.Upstreams = maps.Clone(c.Upstreams)
-	for name, u := range c.Upstreams {
-		hidden := *u
-		hidden.Health.Active.hideSecrets()
-		public.Upstreams[name] = &hidden
-	}
-	public.Listeners = maps.Clone(c.Listeners)
-	for name, l := range c.Listeners {
-		public.Listeners[name] = l.public()
-	}
-	if g := c.Gossip; g != nil {
-		hidden := *g
-		hidden.Announce = slices.Clone(g.Announce)
-		for i := range hidden.Announce {
-			hidden.Announce[i].Check.hideSecrets()
-		}
-		public.Gossip = &hidden
-	}
-	return printer{emptyConditions: true}.file(&public)
-}
-
-// public returns a copy of the listener without secrets.
-func (l *Listener) public() *Listener {
-	hidden := *l
-	if l.TLS != nil && l.TLS.ACME != nil && l.TLS.ACME.ExternalAccount != nil {
-		tls, acme, account := *l.TLS, *l.TLS.ACME, *l.TLS.ACME.ExternalAccount
-		account.MACKey = "(hidden)"
-		hidden.TLS, tls.ACME, acme.ExternalAccount = &tls, &acme, &account
-	}
-	hidden.RequestHeaders, hidden.Routes = publicHeaders(l.RequestHeaders), slices.Clone(l.Routes)
-	for i, r := range l.Routes {
-		hidden.Routes[i].RequestHeaders = publicHeaders(r.RequestHeaders)
-	}
-	return &hidden
-}
-
-// publicHeaders hides all literal values, because any header can carry a token.
-func publicHeaders(headers map[string]string) map[string]string {
-	public := maps.Clone(headers)
-	for name, value := range headers {
-		if rule, err := forwarded.ParseRule(name, value); err != nil || rule.MayBeSecret() {
-			public[name] = "(hidden)"
-		}
-	}
-	return public
-}
-
 // node returns v as it is written in a file.
 func (p printer) node(v reflect.Value, tag reflect.StructTag) *yaml.Node {
 	switch {
+	case p.hideSecrets && isSecret(tag):
+		return p.node(withoutSecret(v), "")
 	case isScalar(v.Type()):
 		return printedScalar(v, tag)
 	case v.Kind() == reflect.Pointer:

@@ -1,0 +1,35 @@
+package configs
+
+import (
+	"maps"
+	"reflect"
+
+	"github.com/mqedge/mqedge/proxy/forwarded"
+)
+
+// hidden is shown in place of a secret.
+const hidden = "(hidden)"
+
+func isSecret(tag reflect.StructTag) bool { return tag.Get("kind") == "secret" }
+
+// withoutSecret returns what others may see of a field that is tagged as a secret.
+func withoutSecret(v reflect.Value) reflect.Value {
+	if v.IsZero() {
+		return v
+	}
+	if headers, ok := reflect.TypeAssert[map[string]string](v); ok {
+		return reflect.ValueOf(publicHeaders(headers))
+	}
+	return reflect.ValueOf(hidden)
+}
+
+// publicHeaders hides all literal values, because any header can carry a token.
+func publicHeaders(headers map[string]string) map[string]string {
+	public := maps.Clone(headers)
+	for name, value := range headers {
+		if rule, err := forwarded.ParseRule(name, value); err != nil || rule.MayBeSecret() {
+			public[name] = hidden
+		}
+	}
+	return public
+}
