@@ -12,7 +12,7 @@ import (
 //	one_of    the allowed words; "-" stands for the empty one
 //	min, max  the bounds, written as in a file
 //	kind      what a text stands for, see (*decoder).text; "size" for a number of bytes, "secret" for a value that no message shows,
-//	          "auto" for a number or a duration that may also be Auto
+//	          "auto" or "off" for a number or a duration that may also be that word
 //	single    a list of one item may be written without brackets
 //	required  the key must be there and not be empty; the text is the remedy
 //	restricts the key selects clients or peers, and selects all of them if it and its KEY_file are empty; writing it so causes a warning
@@ -191,7 +191,7 @@ func (u *Upstream) MovesLive() bool { return u.Move == "live" }
 
 // LiveMove says how clients are changed that could not move live otherwise.
 type LiveMove struct {
-	Grace         time.Duration `yaml:"grace" max:"1h"` // 0: none, unless Translate is set
+	Grace         time.Duration `yaml:"grace" kind:"off" max:"1h"` // 0: none, unless Translate is set; Off: only for persistent sessions
 	Translate     bool          `yaml:"translate"`
 	SessionExpiry time.Duration `yaml:"session_expiry"` // 0: persistent clients are not translated
 }

@@ -252,8 +252,8 @@ func (d *decoder) fits(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p p
 
 func wanted(t reflect.Type, tag reflect.StructTag) string {
 	switch {
-	case t == reflect.TypeFor[time.Duration]() && tag.Get("kind") == "auto":
-		return "auto or a duration such as 5s"
+	case t == reflect.TypeFor[time.Duration]() && wordOf(tag) != "":
+		return wordOf(tag) + " or a duration such as 5s"
 	case t == reflect.TypeFor[time.Duration]():
 		return "a duration such as 5s"
 	case t == reflect.TypeFor[Factor]():
@@ -262,8 +262,8 @@ func wanted(t reflect.Type, tag reflect.StructTag) string {
 		return "a percentage such as 5%"
 	case t.Kind() == reflect.Int64:
 		return "a size such as 64KiB"
-	case tag.Get("kind") == "auto":
-		return "a whole number or auto"
+	case wordOf(tag) != "":
+		return "a whole number or " + wordOf(tag)
 	case t.Kind() == reflect.Int:
 		return "a whole number"
 	case t.Kind() == reflect.Bool:

@@ -24,6 +24,3 @@ func parseFactor(text string) (int64, error) {
 }
 
 func formatFactor(n int64) string { return strconv.FormatFloat(Factor(n).Float(), 'f', -1, 64) }
-
-// Auto is the value of a number or a duration that mqedge chooses. Keys of the kind "auto" can have it.
-const Auto = -1

@@ -127,8 +127,8 @@ func valueText(t reflect.Type, tag reflect.StructTag) string {
 	default:
 		return cmp.Or(kindTexts()[tag.Get("kind")], "a string")
 	}
-	if tag.Get("kind") == "auto" {
-		text = "auto or " + text
+	if word := wordOf(tag); word != "" {
+		text = word + " or " + text
 	}
 	switch {
 	case lowest != "" && highest != "":

@@ -311,13 +311,13 @@ upstreams:
     move: reconnect
     # Lets more kinds of clients move live, by changing what EMQX sees of them. It applies to clients that connect afterwards.
     live_move:
-      # EMQX keeps the session and the will of a lost MQTT 5 client for at least this long, rounded up to seconds. Then clients can move
-      # whatever their session expiry and will. 0s changes nothing.
+      # EMQX keeps the session and the will of a lost client for at least this long, rounded up to seconds, which has side effects. EMQX 6
+      # needs 1s to move clean sessions. Before EMQX 6 use "off", which never prolongs a session, and delays only the wills of persistent
+      # ones, by 1s. 0s means 1s with translate, and otherwise changes nothing.
       grace: 0s
-      # Speaks MQTT 5 to EMQX for those clients of MQTT 3.1 and 3.1.1 that could not move otherwise, except over WebSocket. It implies a
-      # grace of 1s.
+      # Speaks MQTT 5 to EMQX for those clients of MQTT 3.1 and 3.1.1 that could not move otherwise, except over WebSocket. Set grace too.
       translate: false
-      # EMQX's mqtt.session_expiry_interval, by default 2h. Only with this key are clients with a persistent session translated.
+      # Must equal EMQX's mqtt.session_expiry_interval, which it replaces. Only with this key are clients with a persistent session translated.
       session_expiry: 0s
     # Whether a client finds its persistent MQTT session on every endpoint, as in an EMQX cluster. If moved clients do not, the move pauses and
     # drain --wait fails. Set it to false for independent brokers, such as several Mosquitto servers, where every move starts a new session.

@@ -79,8 +79,8 @@ func (p printer) list(v reflect.Value, tag reflect.StructTag) *yaml.Node {
 }
 
 func printedScalar(v reflect.Value, tag reflect.StructTag) *yaml.Node {
-	if tag.Get("kind") == "auto" && v.Int() == Auto {
-		return text("auto")
+	if word := wordOf(tag); word != "" && v.Int() == wordValue {
+		return text(word)
 	}
 	switch value := v.Interface().(type) {
 	case time.Duration:

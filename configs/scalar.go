@@ -178,8 +178,9 @@ func checkChoice(text string, list []string, p path) error {
 
 // parseNumber parses a duration, a size or a count, depending on the type and the tag.
 func parseNumber(text string, t reflect.Type, tag reflect.StructTag) (int64, error) {
-	if tag.Get("kind") == "auto" && text == "auto" {
-		return Auto, nil
+	word := wordOf(tag)
+	if word != "" && text == word {
+		return wordValue, nil
 	}
 	parse, show := parseCount, func(n int64) string { return strconv.FormatInt(n, 10) }
 	switch {
@@ -193,8 +194,8 @@ func parseNumber(text string, t reflect.Type, tag reflect.StructTag) (int64, err
 		parse, show = parseSize, formatSize
 	}
 	n, err := parse(text)
-	if err != nil && tag.Get("kind") == "auto" {
-		return 0, fmt.Errorf("%w; auto is allowed too", err)
+	if err != nil && word != "" {
+		return 0, fmt.Errorf("%w; %s is allowed too", err, word)
 	}
 	if err != nil {
 		return 0, err

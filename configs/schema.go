@@ -70,8 +70,8 @@ func (b schemaBuilder) shape(v reflect.Value, tag reflect.StructTag, p path) obj
 			return s // ${…} is a valid text
 		}
 		allowed := []any{s, object{"$ref": "#/$defs/expanded"}}
-		if tag.Get("kind") == "auto" {
-			allowed = append(allowed, object{"const": "auto"})
+		if word := wordOf(tag); word != "" {
+			allowed = append(allowed, object{"const": word})
 		}
 		return object{"anyOf": allowed}
 	case t.Kind() == reflect.Pointer:

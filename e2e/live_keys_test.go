@@ -10,6 +10,8 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
+const graceOff = `move: live, live_move: {translate: true, grace: "off"}`
+
 // forecast makes a dry run of the drain of a node.
 func (r *liveRig) forecast(n liveNode) (f maintenance.Forecast) {
 	r.t.Helper()
@@ -51,6 +53,8 @@ func TestADryRunForeseesWhatEachKeyOfLiveMoveGains(t *testing.T) {
 		{"move: live", 6, maintenance.Gains{Grace: 6, Translate: 6, SessionExpiry: 4}},
 		{"move: live, live_move: {grace: 1s}", 12, maintenance.Gains{Translate: 6, SessionExpiry: 4}},
 		{"move: live, live_move: {translate: true}", 18, maintenance.Gains{SessionExpiry: 4}},
+		{`move: live, live_move: {grace: "off"}`, 10, maintenance.Gains{Grace: 2, Translate: 6, SessionExpiry: 4}},
+		{graceOff, 16, maintenance.Gains{Grace: 2, SessionExpiry: 4}},
 		{translating, 22, maintenance.Gains{}},
 	} {
 		r.reload(r.config(c.settings))
@@ -66,6 +70,44 @@ func TestADryRunForeseesWhatEachKeyOfLiveMoveGains(t *testing.T) {
 		}
 		r.awaitOn(a, 0)
 	}
+}
+
+func TestADrainPromisesALiveMoveAfterAReconnectOnlyIfThatHelps(t *testing.T) {
+	t.Parallel()
+	for transport, helps := range map[string]bool{"tcp": true, "ws": false} {
+		t.Run(transport, func(t *testing.T) {
+			a, b := liveNodes(t)
+			r := newLiveRig(t, a, b).start()
+			r.device(transport, cleanWillKind)
+			r.reload(r.config(graceOff))
+			r.enable(b)
+			r.awaitOn(a, 1)
+			for _, flag := range []string{"--dry-run", "--wait"} {
+				if out := r.command("drain", "--host", a.host, flag); strings.Contains(out, "after they have reconnected") != helps {
+					t.Errorf("drain %s says: %s", flag, out)
+				}
+			}
+		})
+	}
+}
+
+func TestWithTheGraceOffADrainOfEMQX6SaysWhatItNeeds(t *testing.T) {
+	t.Parallel()
+	c := broker.NewCluster()
+	a, _ := startStandIn(t, c, broker.Options{Addr: "127.0.0.2:0", Version: broker.EMQX63})
+	b, _ := startStandIn(t, c, broker.Options{Addr: "127.0.0.3:0", Version: broker.EMQX63})
+	r := newLiveRig(t, a, b)
+	r.configure(r.config(graceOff))
+	r.start()
+	r.device("tcp", cleanWillKind)
+	r.device("tls", cleanWillKind)
+	r.upgrade() // The next process must know that these translated sessions have no grace.
+	r.enable(b)
+	out := r.command("drain", "--host", a.host, "--over", "0s", "--wait")
+	if !containsAll(out, []string{"2 had to reconnect", "live_move.grace: 1s"}) {
+		t.Errorf("the drain says: %s", out)
+	}
+	r.awaitLog("ends sessions with expiry 0", a.tcp)
 }
 
 func TestANodeOfEMQX6IsRecognisedAndRememberedAcrossAnUpgrade(t *testing.T) {

@@ -180,15 +180,18 @@ func sourceAddresses(upstream string, texts []string) ([]netip.Addr, error) {
 
 // routeTo translates all but the pool, the dialler and the calls.
 func routeTo(u *configs.Upstream) *proxy.Route {
-	m := u.LiveMove
-	if m.Translate {
+	return &proxy.Route{
+		ConnackTimeout: u.ConnackTimeout, Tries: u.Tries, HashKey: hashKey(u), MoveLive: u.MovesLive(), LiveMove: liveMoveSettings(u.LiveMove),
+	}
+}
+
+func liveMoveSettings(m configs.LiveMove) translate.Settings {
+	off := m.Grace == configs.Off
+	if m.Translate || off {
 		m.Grace = max(m.Grace, time.Second)
 	}
 	seconds := func(d time.Duration) uint32 { return uint32(min((d+time.Second-1)/time.Second, math.MaxUint32)) }
-	return &proxy.Route{
-		ConnackTimeout: u.ConnackTimeout, Tries: u.Tries, HashKey: hashKey(u), MoveLive: u.MovesLive(),
-		LiveMove: translate.Settings{Grace: seconds(m.Grace), Translate: m.Translate, SessionExpiry: seconds(m.SessionExpiry)},
-	}
+	return translate.Settings{Grace: seconds(m.Grace), KeepZeroExpiry: off, Translate: m.Translate, SessionExpiry: seconds(m.SessionExpiry)}
 }
 
 // settings translates all but TLS, the addresses of clients, the limit for slow ones, and the routes.

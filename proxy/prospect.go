@@ -15,7 +15,8 @@ func (c *conn) Prospect() (p served.Prospect) {
 	defer c.mu.Unlock()
 	obstacle := c.obstacle()
 	if obstacle == "" {
-		hasGrace := livemove.TranslatorOf(relay.FollowerOf(c.pair)) != nil
+		translator := livemove.TranslatorOf(relay.FollowerOf(c.pair))
+		hasGrace := translator != nil && translator.HasGrace()
 		p.Transient = c.client.connect.expiry == 0 && !hasGrace
 	}
 	cause := takeover.ReasonNamed(obstacle)
@@ -26,6 +27,10 @@ func (c *conn) Prospect() (p served.Prospect) {
 	var keys translate.Settings
 	if route := c.liveRoute(); route != nil {
 		keys = route.LiveMove
+	}
+	if p.Transient && keys.KeepZeroExpiry { // The keys may translate the client, but they leave its session transient.
+		p.Remedy = served.Grace
+		return p
 	}
 	p.Remedy = missingKey(keys, c.client.describe(cause))
 	return p
@@ -57,9 +62,9 @@ func (c *client) describe(obstacle takeover.Reason) translate.Client {
 // serves for a time.
 func missingKey(keys translate.Settings, c translate.Client) served.Remedy {
 	if keys.Changes(c) { // The client has connected before the key was set.
-		return served.NoRemedy
+		return served.Reconnect
 	}
-	keys.Grace = max(keys.Grace, 1)
+	keys.Grace, keys.KeepZeroExpiry = max(keys.Grace, 1), false
 	if keys.Changes(c) {
 		return served.Grace
 	}

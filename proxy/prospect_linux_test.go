@@ -121,3 +121,23 @@ func TestTheDryRunNamesTheFirstKeyWithWhichAClientMovesLive(t *testing.T) {
 		})
 	}
 }
+
+func TestWithTheGraceOffTheDryRunNamesItForExactlyTheClientsThatItWouldHelp(t *testing.T) {
+	withGrace := translate.Settings{Grace: 1, Translate: true, SessionExpiry: 7200}
+	off := withGrace
+	off.KeepZeroExpiry = true
+	for _, c := range everyKindOfClient() {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			t.Parallel()
+			prospect, moves := connectWith(t, off, c)
+			_, movesWithGrace := connectWith(t, withGrace, c)
+			want := served.NoRemedy
+			if movesWithGrace && !moves {
+				want = served.Grace
+			}
+			if prospect.Remedy != want {
+				t.Errorf("the remedy is %d, want %d", prospect.Remedy, want)
+			}
+		})
+	}
+}

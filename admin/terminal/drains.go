@@ -70,7 +70,7 @@ func Drained(p maintenance.Progress, missing maintenance.Gains) string {
 	lines := []string{emptyEdges(p)}
 	if s.Evicted.Live+s.Evicted.Reconnect > 0 {
 		lines = append(lines, howClientsLeave(s.Evicted, "moved live", "had to reconnect"))
-		lines = append(lines, connectedEarlier(s.Evicted, missing)...)
+		lines = append(lines, connectedEarlier(missing)...)
 	}
 	var blind []string
 	for _, e := range p.Edges {

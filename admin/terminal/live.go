@@ -21,7 +21,7 @@ func DryRun(f maintenance.Forecast, keep bool) string {
 	if keep {
 		lines[0] = numtext.Count(f.Live+f.Reconnect, "client") + " will stay connected"
 	} else {
-		lines = slices.Concat(lines, gainOfMoveLive(f), connectedEarlier(f.Clients, f.Gains), gains(f))
+		lines = slices.Concat(lines, gainOfMoveLive(f), connectedEarlier(f.Gains), gains(f))
 	}
 	if len(f.Edges) > 1 && Unasked(f) == "" {
 		lines = append(lines, fmt.Sprintf("these are the clients of %d edges", len(f.Edges)))
@@ -49,13 +49,9 @@ func gainOfMoveLive(f maintenance.Forecast) []string {
 	return []string{fmt.Sprintf("with move: live, %s of them could move live; the key applies to clients that connect after it is set", numtext.Grouped(gain))}
 }
 
-// connectedEarlier explains the clients whose obstacle a key of live_move removes, if missing keys do not account for all of them.
-func connectedEarlier(c maintenance.Clients, missing maintenance.Gains) []string {
-	removable := 0
-	for _, r := range []takeover.Reason{takeover.CleanSession, takeover.CleanSessionWithWill, takeover.WillWithoutDelay, takeover.Version31} {
-		removable += c.Reasons[r.String()]
-	}
-	if removable <= missing.Grace+missing.Translate+missing.SessionExpiry {
+// connectedEarlier explains the clients that cannot move although their upstream has the key that they need.
+func connectedEarlier(g maintenance.Gains) []string {
+	if g.AfterReconnect == 0 {
 		return nil
 	}
 	return []string{"clients that connected before a key of live_move was set can move live only after they have reconnected"}
@@ -81,6 +77,9 @@ func gains(f maintenance.Forecast) (lines []string) {
 	}
 	if len(lines) > 0 {
 		lines = append(lines, "these keys apply to clients that connect while they and move: live are set")
+	}
+	if f.Gains.Grace+f.Gains.Translate > 0 {
+		lines = append(lines, `grace: "off" has the fewest side effects, but clean sessions need grace: 1s on EMQX 6, and with a will over WebSocket`)
 	}
 	for _, host := range f.GainsUnknown {
 		lines = append(lines, host+" is too old to say what the keys of live_move would gain")
@@ -127,7 +126,7 @@ func obstacleText(why string) string {
 	case served.NotMQTT:
 		return "not MQTT"
 	case served.SessionEnded:
-		return "session expiry 0, which this EMQX hands over only if the client connected with live_move.grace set"
+		return "session expiry 0, which this EMQX hands over only if the client connected with live_move.grace: 1s"
 	case served.NoEndpoint:
 		return "without another endpoint"
 	}

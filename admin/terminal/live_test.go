@@ -20,7 +20,7 @@ func TestADryRunSaysHowClientsWouldLeave(t *testing.T) {
 		keep    bool
 		want    string
 	}{
-		{live, false, "8,120 clients can move live; 1,880 will reconnect (1,850 clean session with a will, 30 topic aliases)\n" + earlier},
+		{live, false, "8,120 clients can move live; 1,880 will reconnect (1,850 clean session with a will, 30 topic aliases)\n"},
 		{live, true, "10,000 clients will stay connected\n"},
 		{maintenance.Clients{Live: 1}, false, "1 client can move live; 0 will reconnect\n"},
 		{
@@ -41,6 +41,7 @@ func TestADryRunSaysWhatEachKeyWouldGain(t *testing.T) {
 with live_move.translate, 1,850 more could move live
 with live_move.translate and live_move.session_expiry, 7 more could move live
 these keys apply to clients that connect while they and move: live are set
+grace: "off" has the fewest side effects, but clean sessions need grace: 1s on EMQX 6, and with a will over WebSocket
 `
 	if got := DryRun(f, false); !strings.HasSuffix(got, want) || strings.Contains(DryRun(f, true), "live_move") {
 		t.Errorf("got\n%s", got)
@@ -53,13 +54,13 @@ these keys apply to clients that connect while they and move: live are set
 
 func TestClientsThatConnectedBeforeLiveMoveWasSetAreExplained(t *testing.T) {
 	clients := maintenance.Clients{Reconnect: 5, Reasons: map[string]int{"clean_session": 3, "will_without_delay": 2}}
-	for gains, want := range map[maintenance.Gains]bool{{}: true, {SessionExpiry: 2}: true, {Translate: 3, SessionExpiry: 2}: false} {
+	for gains, want := range map[maintenance.Gains]bool{{}: false, {AfterReconnect: 3, SessionExpiry: 2}: true, {Translate: 3, SessionExpiry: 2}: false} {
 		if got := DryRun(maintenance.Forecast{Clients: clients, Gains: gains}, false); strings.Contains(got, earlier) != want {
 			t.Errorf("with the gains %+v, got\n%s", gains, got)
 		}
 	}
 	edge := maintenance.EdgeProgress{Report: maintenance.Report{Evicted: clients}}
-	if got := Drained(maintenance.Progress{Edges: []maintenance.EdgeProgress{edge}}, maintenance.Gains{}); !strings.Contains(got, earlier) {
+	if got := Drained(maintenance.Progress{Edges: []maintenance.EdgeProgress{edge}}, maintenance.Gains{AfterReconnect: 5}); !strings.Contains(got, earlier) {
 		t.Errorf("after a drain, got\n%s", got)
 	}
 }

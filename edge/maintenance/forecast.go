@@ -40,10 +40,12 @@ type Gains struct {
 	Grace         int `json:"grace"`
 	Translate     int `json:"translate"`
 	SessionExpiry int `json:"session_expiry"` // Together with translate.
+	// AfterReconnect counts the clients that connected before their key was set. Older versions do not report it.
+	AfterReconnect int `json:"after_reconnect"`
 }
 
 func (g Gains) plus(other Gains) Gains {
-	return Gains{g.Grace + other.Grace, g.Translate + other.Translate, g.SessionExpiry + other.SessionExpiry}
+	return Gains{g.Grace + other.Grace, g.Translate + other.Translate, g.SessionExpiry + other.SessionExpiry, g.AfterReconnect + other.AfterReconnect}
 }
 
 // Clients counts the clients of some endpoints by how they leave them.
@@ -164,7 +166,7 @@ func (c *Coordinator) countClients(t intent.Target, now time.Time) EdgeForecast 
 	origins := c.originsOf(t, &state, now)
 	c.mu.Unlock()
 
-	var remedies [served.SessionExpiry + 1]int
+	var remedies [served.Reconnect + 1]int
 	for conn := range conns {
 		info := conn.Info()
 		from, concerned := origins[intent.Place{Upstream: info.Upstream, Address: info.Endpoint}]
@@ -186,7 +188,7 @@ func (c *Coordinator) countClients(t intent.Target, now time.Time) EdgeForecast 
 			remedies[prospect.Remedy]++
 		}
 	}
-	part.Gains = &Gains{remedies[served.Grace], remedies[served.Translate], remedies[served.SessionExpiry]}
+	part.Gains = &Gains{remedies[served.Grace], remedies[served.Translate], remedies[served.SessionExpiry], remedies[served.Reconnect]}
 	return part
 }
 

@@ -45,7 +45,7 @@ func (c *Coordinator) liveMoves(v *intent.View) (all []LiveMoves) {
 // logLive logs the nodes that end sessions, and the result of each eviction that has ended. c.mu is held.
 func (c *Coordinator) logLive(next *snapshot) {
 	for _, node := range c.reconciler.NewEndingNodes() {
-		c.o.Log.Warn("node ends sessions with expiry 0 at a takeover, as EMQX 6 does; such clients reconnect unless their upstream has live_move.grace",
+		c.o.Log.Warn("node ends sessions with expiry 0 at a takeover, as EMQX 6 does; such clients reconnect unless their upstream has live_move.grace: 1s",
 			"node", balancer.LogName(node))
 	}
 	if next.process.Upgrading { // The next process continues the evictions, and logs them.

@@ -30,11 +30,11 @@ const (
 type Prospect struct {
 	// Transient is set if the client could move, but its endpoint knows its session with expiry 0. See [SessionEnded].
 	Transient bool
-	// Remedy removes the obstacle, or makes the session one that is not transient. It is [NoRemedy] if the upstream has that key already.
+	// Remedy removes the obstacle, or makes the session one that is not transient.
 	Remedy Remedy
 }
 
-// Remedy is a key of live_move. Each needs or implies those before it.
+// Remedy is what a client lacks to move live. Most are keys of live_move, of which each needs or implies those before it.
 type Remedy uint8
 
 // The remedies.
@@ -43,6 +43,7 @@ const (
 	Grace
 	Translate
 	SessionExpiry
+	Reconnect // The upstream has the key, but the client connected before it was set.
 )
 
 // MoveOutcome is what became of a client in [Conn].Move.

@@ -11,6 +11,8 @@ type Settings struct {
 	Translate bool   // Clients before MQTT 5 may be translated.
 	// SessionExpiry is how long EMQX keeps the persistent sessions of clients before MQTT 5. Without it, they are not translated.
 	SessionExpiry uint32
+	// KeepZeroExpiry exempts the sessions that end with their connections from the grace. EMQX before 6 hands them over without it.
+	KeepZeroExpiry bool
 }
 
 // Client is what decides whether [Settings] change a client. The times are in seconds, and are 0 before MQTT 5.
@@ -34,7 +36,7 @@ func (s Settings) Changes(c Client) bool {
 	}
 	if c.Level == mqtt.Level5 {
 		sessionEndsEarly := c.Expiry < s.Grace
-		return sessionEndsEarly || s.delaysWill(c)
+		return !s.exempts(c.Expiry) && (sessionEndsEarly || s.delaysWill(c))
 	}
 	return s.translates(c)
 }
@@ -50,7 +52,7 @@ func (s Settings) Prepare(connect []byte, webSocket bool) ([]byte, *Translator) 
 	if !s.Changes(c) {
 		return nil, nil
 	}
-	t := &Translator{terms: terms{Level: c.Level, Bridge: f.Bridge(), Grace: s.Grace, Expiry: c.Expiry}}
+	t := &Translator{terms: terms{Level: c.Level, Bridge: f.Bridge(), Expiry: c.Expiry}}
 	if t.Translates() {
 		if valid := f.ToLevel5(); !valid {
 			return nil, nil
@@ -59,7 +61,11 @@ func (s Settings) Prepare(connect []byte, webSocket bool) ([]byte, *Translator) 
 			t.terms.Expiry = s.SessionExpiry
 		}
 	}
-	f.Properties = f.Properties.With(mqtt.SessionExpiry, max(t.terms.Expiry, s.Grace))
+	if !s.exempts(t.terms.Expiry) {
+		t.terms.Grace = s.Grace
+		f.Properties = f.Properties.With(mqtt.SessionExpiry, max(t.terms.Expiry, s.Grace))
+	}
+	// An exempt session needs the delay too, or a takeover would publish its will. The end of the session still publishes it at once.
 	if s.delaysWill(c) {
 		f.WillProperties = f.WillProperties.With(mqtt.WillDelay, s.Grace)
 	}
@@ -81,6 +87,9 @@ func (s Settings) translates(c Client) bool {
 	movesAsItIs := c.Level == mqtt.Level311 && !c.Will
 	return s.SessionExpiry > 0 && !movesAsItIs
 }
+
+// exempts reports whether a session with this expiry gets no grace.
+func (s Settings) exempts(expiry uint32) bool { return s.KeepZeroExpiry && expiry == 0 }
 
 // delaysWill reports whether the client has a will that would be published before the grace has passed.
 func (s Settings) delaysWill(c Client) bool { return c.Will && c.WillDelay < s.Grace }

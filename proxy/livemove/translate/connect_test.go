@@ -46,6 +46,7 @@ func (l login) packet(t *testing.T) []byte {
 func TestOnlyClientsThatNeedItAreChanged(t *testing.T) {
 	grace, translating := translate.Settings{Grace: 2}, translate.Settings{Grace: 2, Translate: true}
 	all := translate.Settings{Grace: 2, Translate: true, SessionExpiry: 7200}
+	off := translate.Settings{Grace: 1, KeepZeroExpiry: true, Translate: true, SessionExpiry: 7200}
 	anonymous := func(pk *packets.Packet) { pk.Connect.ClientIdentifier = "" }
 	for name, c := range map[string]struct {
 		settings  translate.Settings
@@ -72,6 +73,14 @@ func TestOnlyClientsThatNeedItAreChanged(t *testing.T) {
 		"3.1":                            {translating, login{version: 3}, false, "2 2"},
 		"3.1, persistent":                {all, login{version: 3, persistent: true, willDelay: -1}, false, "7200 0"},
 		"3.1 without an id":              {all, login{version: 3, change: anonymous}, false, ""},
+		"off, the default of MQTT 5":     {off, login{version: 5}, false, ""},
+		"off, the same over WebSocket":   {off, login{version: 5}, true, ""},
+		"off, resumed with expiry 0":     {off, login{version: 5, persistent: true}, false, ""},
+		"off, persistent":                {off, login{version: 5, expiry: 60}, false, "60 1"},
+		"off, persistent over WebSocket": {off, login{version: 5, expiry: 60}, true, "60 1"},
+		"off, 3.1.1":                     {off, login{version: 4}, false, "0 1"},
+		"off, 3.1 without a will":        {off, login{version: 3, willDelay: -1}, false, "0 0"},
+		"off, 3.1.1 and persistent":      {off, login{version: 4, persistent: true}, false, "7200 1"},
 		"a password without a user name": {all, login{version: 4, change: func(pk *packets.Packet) { pk.Connect.UsernameFlag = false }}, false, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

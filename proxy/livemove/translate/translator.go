@@ -45,7 +45,7 @@ type Translator struct {
 
 // terms are what is remembered of CONNECT.
 type terms struct {
-	Grace  uint32
+	Grace  uint32 // It is 0 if the session is exempt.
 	Expiry uint32 // The session expiry that the client would have without the grace.
 	Level  byte   // The client's protocol level.
 	Bridge bool
@@ -63,6 +63,9 @@ type direction struct {
 
 // Translates reports whether the client and the endpoint speak different versions.
 func (t *Translator) Translates() bool { return t.terms.Level != mqtt.Level5 }
+
+// HasGrace reports whether the endpoint keeps the session after the connection, whatever the client has asked for.
+func (t *Translator) HasGrace() bool { return t.terms.Grace > 0 }
 
 // FromClient appends to dst what the endpoint gets for the next bytes of the client. After an error, that is what came before the fault, and
 // later bytes are dropped.
