@@ -53,8 +53,8 @@ func (l *Login) rulesOutTranslation(r Response) bool {
 // mayBeDueToTranslation reports whether a translated login has failed in a way that the client's own CONNECT might avoid.
 func (l *Login) mayBeDueToTranslation(r Response, err error) bool {
 	if err == nil {
-		// The client would be told that its protocol version is unacceptable, although the endpoint has not seen that version.
-		return translate.RefusesVersion(translate.ReturnCode(r.ReasonCode))
+		// Only the endpoint knows what it makes of the packet that the client has really sent.
+		return translate.RefusesPacket(r.ReasonCode)
 	}
 	// Some brokers close the connection for a version that they do not know. EMQX closes it while it boots or is full, and a second
 	// connection would only add to its load.

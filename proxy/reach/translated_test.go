@@ -134,6 +134,7 @@ func TestAFailureWithoutAStatedCauseAffectsOnlyOneLogin(t *testing.T) {
 		"malformed packet":              connack5(0x81),
 		"protocol error":                connack5(0x82),
 		"implementation specific error": connack5(0x83),
+		"packet too large":              connack5(0x95),
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := newScriptedEndpoint(t, response, accepted, accepted5)

@@ -1,10 +1,6 @@
 package translate
 
-import (
-	"io"
-
-	"github.com/mqedge/mqedge/proxy/mqtt"
-)
+import "io"
 
 // fromServer translates the header of an endpoint's packet for a client before MQTT 5. It drops properties, and the reason codes that the
 // client's version lacks. That version has no DISCONNECT from the server, so one ends the stream.
@@ -27,7 +23,7 @@ func (t *Translator) fromServer(dst []byte, h *header) ([]byte, error) {
 	case connack:
 		if h.skip(2) {
 			flags, code := h.bytes[h.body], h.bytes[h.body+1]
-			dst = t.connack(dst, flags, code)
+			dst = appendConnack(dst, flags, code)
 			d.Drop = uint32(h.left())
 		}
 	case pingresp:
@@ -67,11 +63,10 @@ func simplifyCodes(codes []byte) {
 	}
 }
 
-// connack appends the CONNACK for a client before MQTT 5. Session Present is kept only if the client is accepted and its version has that flag.
-func (t *Translator) connack(dst []byte, flags, code byte) []byte {
+// appendConnack appends the CONNACK for a client before MQTT 5. MQTT 3.1 does not define Session Present, but EMQX sets it there too.
+func appendConnack(dst []byte, flags, code byte) []byte {
 	const sessionPresent = 0x01
-	maySayPresent := code == 0 && t.terms.Level != mqtt.Level31
-	if !maySayPresent {
+	if code != 0 {
 		flags = 0
 	}
 	return append(dst, connack<<4, 2, flags&sessionPresent, ReturnCode(code))
@@ -86,6 +81,7 @@ const (
 	notAuthorized           = 0x87
 	banned                  = 0x8a
 	badAuthenticationMethod = 0x8c
+	packetTooLarge          = 0x95
 )
 
 // Return codes of a CONNACK of MQTT 3.1.1 (section 3.2.2.3).
@@ -101,6 +97,12 @@ const (
 // says so with the return code of MQTT 3.1.1, and others with the reason code of MQTT 5.0.
 func RefusesVersion(code byte) bool {
 	return code == returnUnacceptableVersion || code == unsupportedVersion
+}
+
+// RefusesPacket reports whether the code of a CONNACK may be about the form of the CONNECT, and not about its client. EMQX responds with
+// Packet Too Large to every CONNECT of MQTT 5 that it cannot parse, where older versions of MQTT get only a close.
+func RefusesPacket(code byte) bool {
+	return code == packetTooLarge || ReturnCode(code) == returnUnacceptableVersion
 }
 
 // ReturnCode returns what EMQX tells a client before MQTT 5 in place of a CONNACK's reason code.

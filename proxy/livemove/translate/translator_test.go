@@ -96,7 +96,7 @@ func TestSinglePackets(t *testing.T) {
 		"other packets of MQTT 5":          {connect5, fromClient, "\x30\x06\x00\x01t\x00\xe0\x00", "\x30\x06\x00\x01t\x00\xe0\x00", nil},
 		"the endpoint's packets in MQTT 5": {connect5, fromServer, "\xe0\x01\x8e", "\xe0\x01\x8e", nil},
 		"CONNACK":                          {connect311, fromServer, "\x20\x06\x01\x00\x03\x21\x00\x20", "\x20\x02\x01\x00", nil},
-		"CONNACK in 3.1":                   {connect31, fromServer, "\x20\x03\x01\x00\x00", "\x20\x02\x00\x00", nil},
+		"CONNACK in 3.1":                   {connect31, fromServer, "\x20\x03\x01\x00\x00", "\x20\x02\x01\x00", nil},
 		"a wrong password":                 {connect311, fromServer, "\x20\x03\x00\x86\x00", "\x20\x02\x00\x04", nil},
 		"a ban":                            {connect311, fromServer, "\x20\x03\x00\x8a\x00", "\x20\x02\x00\x05", nil},
 		"a busy node":                      {connect311, fromServer, "\x20\x03\x00\x89\x00", "\x20\x02\x00\x03", nil},
