@@ -1,0 +1,52 @@
+package configs
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+)
+
+// fillSecrets creates every section below v, with one item in each list, and gives every secret the value. It returns their number.
+func fillSecrets(v reflect.Value, tag reflect.StructTag, value string) (filled int) {
+	switch t := v.Type(); {
+	case isScalar(t) && isSecret(tag):
+		v.SetString(value)
+		return 1
+	case isScalar(t):
+		return 0
+	case t.Kind() == reflect.Pointer:
+		v.Set(reflect.New(t.Elem()))
+		return fillSecrets(v.Elem(), tag, value)
+	case t.Kind() == reflect.Slice:
+		v.Set(reflect.MakeSlice(t, 1, 1))
+		return fillSecrets(v.Index(0), tag, value)
+	case t.Kind() == reflect.Map:
+		item := reflect.New(t.Elem()).Elem()
+		filled = fillSecrets(item, tag, value)
+		v.Set(reflect.MakeMap(t))
+		v.SetMapIndex(reflect.ValueOf("name"), item)
+		return filled
+	}
+	for _, f := range fieldsOf(v.Type()) {
+		filled += fillSecrets(v.Field(f.index), f.tag, value)
+	}
+	return filled
+}
+
+func TestNoFieldThatIsTaggedAsASecretIsShown(t *testing.T) {
+	var first, second Config
+	secrets := fillSecrets(reflect.ValueOf(&first).Elem(), "", "hush-1")
+	fillSecrets(reflect.ValueOf(&second).Elem(), "", "hush-2")
+	for name, output := range map[string]string{
+		"the public configuration": string(first.Public()),
+		"the changes of a reload":  strings.Join(Changes(&first, &second), "\n"),
+		"an added item":            summary(reflect.ValueOf(first), ""),
+	} {
+		if strings.Contains(output, "hush") {
+			t.Errorf("%s has a secret:\n%s", name, output)
+		}
+	}
+	if kept := strings.Count(string(first.YAML()), "hush"); kept != secrets || secrets == 0 {
+		t.Errorf("the configuration itself has %d of %d secrets", kept, secrets)
+	}
+}
