@@ -13,6 +13,7 @@ type ExHook struct {
 	OnFailure      OnFailure     `yaml:"on_failure"`
 	EarlyAck       []string      `yaml:"early_ack" kind:"notification"`
 	EarlyAckQueue  int           `yaml:"early_ack_queue" default:"65536" min:"1" max:"10000000"`
+	HideTakeovers  bool          `yaml:"hide_takeovers"`
 	CallAs         string        `yaml:"call_as" one_of:"- v2 v3"` // "": as EMQX calls
 	InFlight       InFlight      `yaml:"in_flight"`
 

@@ -428,6 +428,9 @@ upstreams:
       # How many early_ack notifications can wait. Together they can use 64 MiB or twice max_message_size, whichever is more. Further
       # notifications are dropped and counted.
       #early_ack_queue: 65536
+      # mqedge itself answers client.disconnected with the reason takenover. From EMQX 5.9 on, that call follows the client.connected of the
+      # new connection, so a hook server that tracks presence would show every moved device as offline.
+      #hide_takeovers: false
       # The ExHook protocol version in which hook servers are called. "" keeps the version that EMQX uses, which is v3 from EMQX 5.9 on.
       # Calls in v1, from EMQX 4, are not converted.
       #call_as: ""

@@ -108,7 +108,7 @@ func callSettings(u *configs.Upstream, r *relay.Relay, d dial.Dialer) exhook.Set
 func hooks(x *configs.ExHook) *exhook.Hooks {
 	h := &exhook.Hooks{
 		StateFile: x.StateFile, Timeout: x.Timeout, HedgeAfter: x.HedgeAfter, EarlyAckQueue: x.EarlyAckQueue,
-		MaxMessage: int(x.MaxMessageSize), RetryCancelled: x.RetryCancelled,
+		MaxMessage: int(x.MaxMessageSize), RetryCancelled: x.RetryCancelled, HideTakeovers: x.HideTakeovers,
 		Limits: exhook.Limits{Deciding: x.InFlight.Deciding, Publish: x.InFlight.Publish, Notifying: x.InFlight.Notifying},
 		OnFailure: map[hook.Hook]hook.Fallback{
 			hook.ClientAuthenticate: fallback(hook.ClientAuthenticate, x.OnFailure.Authenticate),

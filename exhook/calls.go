@@ -112,6 +112,10 @@ func (d *dispatcher) Call(rpc *grpcrelay.Call) {
 	if c.node != nil {
 		d.nodes.hookCalled(c.node, rpc.Source())
 	}
+	if d.rules.hideTakeovers && hook.ReportsTakeover(c.hook, rpc.Message()) {
+		rpc.Reply([]byte(hook.EmptySuccess))
+		return
+	}
 	if d.rules.early[c.hook] {
 		d.notifications.add(rpc.Header(), c.method, rpc.Message())
 		rpc.Reply([]byte(hook.EmptySuccess))

@@ -74,6 +74,8 @@ type Hooks struct {
 	// EarlyAck lists the notifications that are acknowledged before delivery. EarlyAckQueue bounds how many may wait. Default 65536.
 	EarlyAck      []hook.Hook
 	EarlyAckQueue int
+	// HideTakeovers keeps the calls for which [hook.ReportsTakeover] holds from the providers.
+	HideTakeovers bool
 	// CallAs is the protocol version in which providers are called, where hook.Method.In can convert. 0: the version of EMQX.
 	CallAs hook.Version
 	// MaxMessage bounds requests and responses, in bytes. Larger ones get the response of OnFailure. Default 4 MiB.
@@ -135,6 +137,7 @@ type rules struct {
 	callAs               hook.Version
 	onFailure            [hookSlots]hook.Fallback
 	early                [hookSlots]bool
+	hideTakeovers        bool
 	maxNotifications     int
 	maxNotificationBytes int // of all notifications that wait
 	maxMessage           int
@@ -162,6 +165,7 @@ func newRules(s Settings) *rules {
 	limits := h.Limits.withDefaults()
 	r.timeout, r.hedge, r.callAs = h.Timeout, h.HedgeAfter, h.CallAs
 	r.waiting, r.maxNotifications, r.specs, r.stateFile = limits.Waiting, h.EarlyAckQueue, h.Configured, h.StateFile
+	r.hideTakeovers = h.HideTakeovers
 	set(&r.maxNotifications, 65536)
 	if h.MaxMessage > 0 {
 		r.maxMessage = h.MaxMessage

@@ -451,7 +451,7 @@ func loadedRequest(node string) []byte {
 var metaField = map[hook.Hook]protowire.Number{
 	hook.ProviderUnloaded: 1, hook.ClientConnect: 3, hook.ClientConnack: 4, hook.ClientConnected: 2, hook.ClientDisconnected: 3,
 	hook.ClientAuthenticate: 3, hook.ClientAuthorize: 5, hook.SessionCreated: 2, hook.MessageIngress: 3, hook.MessagePublish: 2, hook.MessageDelivered: 3,
-	hook.MessageAcked: 3, hook.MessageDropped: 3,
+	hook.MessageAcked: 3, hook.MessageDropped: 3, hook.SessionTerminated: 3,
 }
 
 // request returns a request as EMQX sends it.
