@@ -252,3 +252,23 @@ func TestStatusAndDoctorSayWhereAMatchIsNotCertain(t *testing.T) {
 		t.Errorf("doctor does not report what the file shows:\n%s", out)
 	}
 }
+
+func TestUnusedHooksAreAProblemUntilANodeLoadsThemAtTheEdgeOrAtASidecar(t *testing.T) {
+	t.Parallel()
+	for _, place := range []string{"edge", "sidecar"} {
+		t.Run(place, func(t *testing.T) {
+			t.Parallel()
+			g := newGated(t)
+			e := g.prepare(g.section("") + g.config(""))
+			members := map[string]*edge{"edge": e, "sidecar": g.prepare(g.section("") + hooking("exhook: {}", g.provider))}
+			for _, member := range []*edge{e, members["sidecar"]} {
+				member.launch()
+				member.awaitReady()
+			}
+			mustConnect(t, e.addr("mqtt"), nil, "device")
+			e.awaitProblem("hooks_unused", "upstream hooks")
+			g.loadedNode(members[place], g.good)
+			e.awaitNoProblems()
+		})
+	}
+}

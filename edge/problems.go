@@ -32,7 +32,7 @@ func (e *Edge) facts(now time.Time) problems.Facts {
 		Status:   admin.StatusOf(s),
 		Reported: slices.Concat(s.failures(), s.expiries(now), g.addressesInUse()),
 		Stopping: e.life.draining.Load(), Stalls: e.stalls.Load(), Panics: e.guard.History(), LostLogLines: e.journal.Lost(),
-		Logins: make(map[string]logins.Report), Ports: e.current.ports(), EMQXNodes: e.hookGate.Nodes(),
+		Logins: make(map[string]logins.Report), Ports: e.current.ports(), EMQXNodes: e.hookGate.Nodes(), HooksInUse: e.hookGate.Reported(),
 	}
 	if r := f.FailedReload; r != nil {
 		f.FailedReload = &admin.FailedReload{At: r.At, Problems: firstOf(r.Problems, maxProblemLines)}

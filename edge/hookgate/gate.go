@@ -122,6 +122,25 @@ func (g *Gate) Nodes() map[[2]string][]string {
 	return nodes
 }
 
+// Reported returns the upstreams of hooks at which a node is known to have asked for its hooks or called them. A report of another member
+// counts for all of them, because the names of upstreams need not agree between members.
+func (g *Gate) Reported() map[string]bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	reported, self := make(map[string]bool), g.self()
+	for name := range g.config.Observers {
+		observer := hash(name)
+		for _, r := range g.reports {
+			applies := r.Member != self || r.Observer == observer
+			if applies && !r.ended() {
+				reported[name] = true
+				break
+			}
+		}
+	}
+	return reported
+}
+
 // Resolved returns the addresses of the host names that matches depend on, for the process that replaces this one.
 func (g *Gate) Resolved() map[string][]string {
 	g.mu.Lock()

@@ -23,6 +23,7 @@ type Facts struct {
 	Shortage     string                   // Why the process accepts no connections for lack of memory or files, or "".
 	Logins       map[string]logins.Report // By listener.
 	EMQXNodes    map[[2]string][]string   // The names by which nodes call hooks, by upstream and address of their endpoints.
+	HooksInUse   map[string]bool          // By upstream, including what gossip reports.
 	Ports        map[string]*ports.Set    // By upstream.
 	Stalls       uint64                   // Of the event loops, in total.
 	Panics       panics.History

@@ -26,6 +26,7 @@ func healthy() (f Facts) {
 		return admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: addr, Up: true, Connections: 500, AnswerSeconds: 0.002}}
 	}
 	f.Ready = true
+	f.HooksInUse = map[string]bool{"emqx": true}
 	f.Listeners = []admin.Listener{{Name: "mqtt", Stats: proxy.Stats{Active: 1000}}}
 	f.Upstreams = []admin.Upstream{{
 		Name: "emqx", Protocol: "mqtt", Endpoints: []admin.Endpoint{endpoint("a:1"), endpoint("b:1")},
@@ -102,6 +103,29 @@ func TestEachStateHasItsKindOrNone(t *testing.T) {
 			}
 			if got := p.after(time.Minute); c.want != "" && (got == "") != c.ends {
 				t.Errorf("%s: a minute later: %q", name, got)
+			}
+		})
+	}
+}
+
+func TestHooksThatNoNodeHasReachedAreAProblemOnceDevicesAreServed(t *testing.T) {
+	noClients := func(u *admin.Upstream) { u.Endpoints[0].Connections, u.Endpoints[1].Connections = 0, 0 }
+	for name, c := range map[string]struct {
+		change func(*admin.Upstream)
+		want   string
+	}{
+		"connected devices":      {func(*admin.Upstream) {}, "hooks_unused"},
+		"a device that has left": {func(u *admin.Upstream) { noClients(u); u.Endpoints[0].ConnectsTotal = 1 }, "hooks_unused"},
+		"no device yet":          {noClients, ""},
+		"only HTTP clients":      {func(u *admin.Upstream) { u.Protocol = "http" }, ""},
+		"a node without a name":  {func(u *admin.Upstream) { u.ExHook.Nodes = []exhook.NodeStatus{{Hooks: exhook.HooksUnconfirmed}} }, ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newProcess()
+			p.facts.HooksInUse = nil
+			c.change(&p.facts.Upstreams[0])
+			if got := p.after(time.Minute); got != c.want {
+				t.Errorf("%s: got %q, want %q", name, got, c.want)
 			}
 		})
 	}

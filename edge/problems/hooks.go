@@ -2,6 +2,7 @@ package problems
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/admin"
@@ -21,6 +22,7 @@ func (f *finder) hooks(u *admin.Upstream) {
 	if u.ExHook == nil {
 		return
 	}
+	f.unusedHooks(u)
 	f.hooksOfNodes(u)
 	if n := u.ExHook.Waiting; n > 0 {
 		f.add(problem.ClientsWaiting, problem.UpstreamSubject(u.Name), "%d calls of upstream %s wait, because every hook server has as many as in_flight allows", n, u.Name)
@@ -29,6 +31,23 @@ func (f *finder) hooks(u *admin.Upstream) {
 	for _, h := range u.ExHook.Hooks {
 		f.calls(u, &h)
 	}
+}
+
+// unusedHooks reports hooks that no node has ever reached. Nothing else shows a wrong URL, because such a node serves its clients normally.
+func (f *finder) unusedHooks(u *admin.Upstream) {
+	offered := u.Protocol != "" && !u.Removed
+	used := len(u.ExHook.Nodes) > 0 || f.HooksInUse[u.Name]
+	if offered && !used && slices.ContainsFunc(f.Upstreams, hasServedDevices) {
+		f.add(problem.HooksUnused, problem.UpstreamSubject(u.Name),
+			"devices are served, but no EMQX node is known to have loaded or called the hooks of upstream %s, so EMQX may accept every client", u.Name)
+	}
+}
+
+func hasServedDevices(u admin.Upstream) bool {
+	if u.Protocol == "grpc" || u.Protocol == "http" {
+		return false
+	}
+	return slices.ContainsFunc(u.Endpoints, func(e admin.Endpoint) bool { return e.Connections > 0 || e.ConnectsTotal > 0 })
 }
 
 // hooksOfNodes reports the EMQX nodes that do not call all hooks that the hook servers want.

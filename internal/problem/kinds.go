@@ -35,6 +35,7 @@ const (
 // Problems of hooks.
 const (
 	HooksMissing     Kind = "hooks_missing"
+	HooksUnused      Kind = "hooks_unused"
 	HooksDiffer      Kind = "hooks_differ"
 	HookCallsFailing Kind = "hook_calls_failing"
 	HookCallsLost    Kind = "hook_calls_lost"
@@ -97,6 +98,7 @@ var kinds = map[Kind]struct {
 	DrainPaused:           {Warning, brief, "remove the cause, and it continues by itself; mqedge enable ends a drain"},
 
 	HooksMissing:     {Critical, 0, "start a hook server, or enable the exhook on that node"},
+	HooksUnused:      {Warning, lasting, "check the exhook's url in EMQX; if the nodes call sidecars or another edge, join those by gossip, or remove the hooks here"},
 	HooksDiffer:      {Warning, brief, "list all hooks in exhook.hooks, then disable and enable the exhook in EMQX, which admits every client in between"},
 	HookCallsFailing: {Critical, brief, "check the log and the load of the hook servers"},
 	HookCallsLost:    {Warning, 0, "check the log and the load of the hook servers, or add more of them"},
