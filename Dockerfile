@@ -19,6 +19,8 @@ COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /mqedge /mqedge
 # For state files: a new volume there belongs to the user below. Group 0 is that of `docker run --user NUMBER`.
 COPY --from=build --chown=65532:0 /state /var/lib
+# What ${STATE_DIRECTORY} means in a configuration, unless that variable is set.
+ENV MQEDGE_IMAGE_STATE_DIRECTORY=/var/lib/mqedge
 # No user exists in here but this number; ports below 1024 need
 # --sysctl net.ipv4.ip_unprivileged_port_start=0, which Docker sets by default.
 USER 65532:65532

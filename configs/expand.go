@@ -62,6 +62,9 @@ func (d *decoder) lookUp(inner string) (string, error) {
 		return "", fmt.Errorf("%s cannot be expanded: %s", quote("${"+inner+"}"), expandForms)
 	}
 	value, set := os.LookupEnv(name)
+	if name == stateDirectory && !set {
+		value, set = os.LookupEnv(imageStateDirectory)
+	}
 	switch {
 	case hasDefault && value == "":
 		return fallback, nil

@@ -11,13 +11,21 @@ import (
 // stateFileSuffix ends the default name of the state file.
 const stateFileSuffix = ".records"
 
+// The environment variables that name a directory for state.
+const (
+	stateDirectory = "STATE_DIRECTORY" // systemd sets it.
+	// imageStateDirectory is what ${STATE_DIRECTORY} means in the container image. The image does not set that variable itself, because
+	// [Config.StatePath] would then change for containers that have their volume elsewhere, or are read-only.
+	imageStateDirectory = "MQEDGE_IMAGE_STATE_DIRECTORY"
+)
+
 // StatePath returns state_file or its default, or "" if there is no place for it. In the state directory the file is named after the
 // configuration file, so that an edge and an agent with the same directory do not overwrite each other's records.
 func (c *Config) StatePath(configFile string) string {
 	if c.StateFile != "" {
 		return c.StateFile
 	}
-	if dirs := filepath.SplitList(os.Getenv("STATE_DIRECTORY")); len(dirs) > 0 && filepath.IsAbs(dirs[0]) {
+	if dirs := filepath.SplitList(os.Getenv(stateDirectory)); len(dirs) > 0 && filepath.IsAbs(dirs[0]) {
 		return filepath.Join(dirs[0], filepath.Base(cmp.Or(configFile, "mqedge"))+stateFileSuffix)
 	}
 	if c.Gossip != nil && c.Gossip.StateFile != "" {

@@ -1,9 +1,12 @@
 package configs
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 const withoutStateFile = `
@@ -40,5 +43,25 @@ func TestAnUnusableStateFileIsReported(t *testing.T) {
 		if _, problems := Parse(name, []byte(text+withoutStateFile)); len(problems) != 1 || !strings.Contains(problems[0].String(), want) {
 			t.Errorf("%s: got %v, want %q", text, problems, want)
 		}
+	}
+}
+
+func TestTheRecommendedPathLeadsToAWritablePlaceEverywhere(t *testing.T) {
+	const text = `gossip: {bind: 127.0.0.1:7946, state_file: "${STATE_DIRECTORY:-.}/gossip.json"}`
+	for name, c := range map[string]struct{ variable, gossip, records string }{
+		"directory": {"OTHER", "/etc/mqedge/gossip.json", "/etc/mqedge/gossip.json.records"},
+		"service":   {stateDirectory, "/state/gossip.json", "/state/edge.yaml.records"},
+		"image":     {imageStateDirectory, "/state/gossip.json", "/state/gossip.json.records"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv(stateDirectory, "") // This restores the variable after the test.
+			must.Succeed(t, os.Unsetenv(stateDirectory))
+			t.Setenv(c.variable, "/state")
+			cfg, problems := Parse("/etc/mqedge/edge.yaml", []byte(text+withoutStateFile))
+			must.Succeed(t, problems.Err())
+			if records := cfg.StatePath("edge.yaml"); cfg.Gossip.StateFile != c.gossip || records != c.records {
+				t.Errorf("got %s and %s", cfg.Gossip.StateFile, records)
+			}
+		})
 	}
 }

@@ -138,6 +138,7 @@ func (r release) image(base v1.Image, p program, licenses []byte) (v1.Image, err
 // imageConfig has the settings of the Dockerfile. A test compares them.
 func (r release) imageConfig() v1.Config {
 	return v1.Config{
+		Env:          []string{"MQEDGE_IMAGE_STATE_DIRECTORY=/var/lib/mqedge"},
 		User:         "65532:65532",
 		ExposedPorts: map[string]struct{}{"8883/tcp": {}, "8884/tcp": {}, "9901/tcp": {}},
 		StopSignal:   "SIGTERM",

@@ -122,6 +122,7 @@ func TestTheImageHasTheSettingsOfTheDockerfile(t *testing.T) {
 	}
 	h := c.Healthcheck
 	want := strings.Join([]string{
+		"ENV " + strings.Join(c.Env, " "),
 		"USER " + c.User,
 		"EXPOSE " + strings.ReplaceAll(strings.Join(slices.Sorted(maps.Keys(c.ExposedPorts)), " "), "/tcp", ""),
 		"STOPSIGNAL " + c.StopSignal,
