@@ -32,6 +32,10 @@ type Login struct {
 	WebSocket                    bool
 	ClientID, Username, Password string
 	Topics                       []string // The client subscribes to them.
+
+	// Only a test takeover asks for more than a clean session.
+	resume        bool
+	sessionExpiry uint32
 }
 
 // Client is an MQTT client that stays connected, with a clean session and QoS 0. It must publish at least once a minute. One goroutine may
@@ -41,7 +45,8 @@ type Client struct {
 	r    *bufio.Reader
 	w    io.Writer
 
-	packetID uint16 // Of the latest SUBSCRIBE.
+	packetID       uint16 // Of the latest SUBSCRIBE.
+	sessionPresent bool
 }
 
 // Open connects, logs in and subscribes. The context must have a deadline, and only limits that.
@@ -87,7 +92,9 @@ func (l Login) open(c *conn, addr string) (*Client, error) {
 		}
 	}
 	client := &Client{conn: c, r: bufio.NewReader(stream), w: stream}
-	packet, err := mqtt.AppendConnect(nil, mqtt.Connect{Level: mqtt.Level5, CleanStart: true, KeepAlive: clientKeepAlive, ClientID: l.ClientID, Username: l.Username}, l.Password)
+	packet, err := mqtt.AppendConnect(nil, mqtt.Connect{
+		Level: mqtt.Level5, CleanStart: !l.resume, SessionExpiry: l.sessionExpiry, KeepAlive: clientKeepAlive, ClientID: l.ClientID, Username: l.Username,
+	}, l.Password)
 	if err != nil {
 		return nil, err
 	}
@@ -101,6 +108,7 @@ func (l Login) open(c *conn, addr string) (*Client, error) {
 	if !answer.accepted() {
 		return nil, loginRefused(answer)
 	}
+	client.sessionPresent = answer.present
 	return client, nil
 }
 

@@ -20,3 +20,21 @@ func (m MQTT) KeepsNoSessions(ctx context.Context, addr string) bool {
 	}
 	return err == nil && !answer.present
 }
+
+// SurvivesTakeover reports whether an endpoint hands a session with this expiry, in seconds, from an open connection to a second one. The
+// context must have a deadline.
+func (l Login) SurvivesTakeover(ctx context.Context, addr string, expiry uint32) (bool, error) {
+	l.sessionExpiry = expiry
+	first, err := l.Open(ctx, addr)
+	if err != nil {
+		return false, err
+	}
+	defer first.Close()
+	l.resume = true
+	second, err := l.Open(ctx, addr)
+	if err != nil {
+		return false, err
+	}
+	defer second.Close()
+	return second.sessionPresent, nil
+}

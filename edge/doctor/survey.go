@@ -1,10 +1,13 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 
@@ -13,6 +16,9 @@ import (
 	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/proxy/dial"
 )
+
+// takeoverTimeout allows for the four logins of [SurveyGrace].
+const takeoverTimeout = 4 * askTimeout
 
 // NodeSurvey is what a node has shown before there is a configuration.
 type NodeSurvey struct {
@@ -76,6 +82,37 @@ func SurveyDelivery(ctx context.Context, nodes []NodeSurvey, topic string) *deli
 		endpoints = append(endpoints, balancer.Endpoint{Addr: n.Address})
 	}
 	return checkOnce(ctx, "emqx", endpoints, delivery.Account{Topic: topic}, nodes[0].dialer())
+}
+
+// SurveyGrace reports whether a node hands a clean session over only with a grace, as EMQX 6 does. One such node decides. Otherwise the error
+// says why a node could not be tested.
+func SurveyGrace(ctx context.Context, nodes []NodeSurvey) (needed bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, takeoverTimeout)
+	defer cancel()
+	needs, failures := make([]bool, len(nodes)), make([]error, len(nodes))
+	var tests sync.WaitGroup
+	for i, n := range nodes {
+		tests.Go(func() { needs[i], failures[i] = n.needsGrace(ctx) })
+	}
+	tests.Wait()
+	if slices.Contains(needs, true) {
+		return true, nil
+	}
+	return false, cmp.Or(failures...)
+}
+
+// needsGrace takes sessions over within one node, so that the state of the cluster does not matter.
+func (n NodeSurvey) needsGrace(ctx context.Context) (bool, error) {
+	for _, expiry := range []uint32{0, 1} {
+		survives, err := probe.Login{Dialer: n.dialer(), ClientID: probeName()}.SurvivesTakeover(ctx, n.Address, expiry)
+		if err != nil {
+			return false, fmt.Errorf("%s: %w", n.Address, err)
+		}
+		if survives {
+			return expiry > 0, nil
+		}
+	}
+	return false, fmt.Errorf("%s hands no session over", n.Address)
 }
 
 func checkOnce(ctx context.Context, upstream string, endpoints []balancer.Endpoint, account delivery.Account, dialer dial.Dialer) *delivery.Result {
