@@ -28,7 +28,7 @@ type recommendation struct {
 func upstreamsOf(t *testing.T, text string) map[string]recommendation {
 	t.Helper()
 	var file struct{ Upstreams map[string]recommendation }
-	text = regexp.MustCompile(`#(active|delivery|move|live_move):`).ReplaceAllString(text, "$1:")
+	text = regexp.MustCompile(`#(active|delivery|move|live_move|translate|grace):`).ReplaceAllString(text, "$1:")
 	must.Succeed(t, yaml.Unmarshal([]byte(text), &file))
 	return file.Upstreams
 }
@@ -78,5 +78,18 @@ func TestTheREADMEShowsWhatItsCommandWrites(t *testing.T) {
 	must.Succeed(t, yaml.Unmarshal(s.File(), &written))
 	if !reflect.DeepEqual(shown, written) {
 		t.Errorf("the README has %v, and the file %v", shown, written)
+	}
+}
+
+func TestEveryRecommendedStateFileIsInTheStateDirectory(t *testing.T) {
+	path := regexp.MustCompile(`state_file: "?(\S+)`)
+	for _, pattern := range []string{"../configs/examples/*.yaml", "../configs/starter/*.tmpl", "../deploy/packages/*.yaml", "*/*.md"} {
+		for _, file := range glob(t, pattern) {
+			for _, found := range path.FindAllStringSubmatch(read(t, file), -1) {
+				if !strings.HasPrefix(found[1], "${STATE_DIRECTORY:-.}/") {
+					t.Errorf("%s has %s, which does not work both in a directory and in the service", file, found[0])
+				}
+			}
+		}
 	}
 }

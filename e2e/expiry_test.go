@@ -39,6 +39,9 @@ upstreams:
 	}
 	named := "the CA certificate CN=issuer in " + chain + " expired on"
 	testwait.Until(t, "refused names the intermediate", func() bool { return prints(named, "refused") })
+	if out, _ := runInit(t, t.TempDir(), "127.0.0.1", "--offline", "--cert", chain, "--key", chain); !strings.Contains(out, named) {
+		t.Errorf("init says: %s", out)
+	}
 	if !prints("EXPIRED", "status") {
 		t.Error("the status does not show the end of the chain")
 	}

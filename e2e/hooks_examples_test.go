@@ -45,7 +45,7 @@ func TestTheSidecarExampleServesHooks(t *testing.T) {
 	state := t.TempDir() + "/exhook.json"
 	e := start(t, example(t, "exhook-sidecar.yaml", map[string]string{
 		"127.0.0.1:9000": "127.0.0.1:0", "10.0.0.21:9000": a.addr, "10.0.0.22:9000": b.addr, "10.0.0.23:9000": c.addr,
-		"/var/lib/mqedge/exhook.json": state,
+		"${STATE_DIRECTORY:-.}/exhook.json": state,
 	}))
 	node := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
 	checkHooks(t, node)
@@ -78,7 +78,7 @@ func TestTheCentralExampleServesHooksAndABridgeOverTLS(t *testing.T) {
 		"127.0.0.1:9901": "127.0.0.1:0", "0.0.0.0:9443": "127.0.0.1:0", "0.0.0.0:9444": "127.0.0.2:0", "10.0.0.0/8": "127.0.0.0/8",
 		"certs/cert.pem": pair.cert, "certs/key.pem": pair.key, "certs/emqx-ca.pem": pki.file(), "certs/providers-ca.pem": pki.file(),
 		"provider-1.example.com:9000": decide[0].addr, "provider-2.example.com:9000": decide[1].addr, "provider-3.example.com:9000": decide[2].addr,
-		"bridge-1.example.com:9000": bridge[0].addr, "bridge-2.example.com:9000": bridge[1].addr, "/var/lib/mqedge": dir,
+		"bridge-1.example.com:9000": bridge[0].addr, "bridge-2.example.com:9000": bridge[1].addr, "${STATE_DIRECTORY:-.}": dir,
 	}))
 	shown := credentials.NewTLS(pki.trusting(pki.issue("emqx", ca.Leaf{CommonName: "emqx", Client: true})))
 	checkHooks(t, startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", shown))

@@ -8,10 +8,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
+	paho3 "github.com/eclipse/paho.mqtt.golang"
 	"github.com/mochi-mqtt/server/v2/packets"
+	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
@@ -42,9 +46,18 @@ func startNodesForInit(t *testing.T, o broker.Options) (addresses []string, last
 
 func TestTheFileOfInitKeepsADefaultClientConnectedInADrain(t *testing.T) {
 	t.Parallel()
-	nodes, _ := startNodesForInit(t, broker.Options{})
+	t.Run("EMQX 5", func(t *testing.T) { initKeepsADefaultClient(t, broker.Options{}, `  grace: "off"`) })
+	t.Run("EMQX 6", func(t *testing.T) { initKeepsADefaultClient(t, broker.Options{Version: broker.EMQX63}, "  grace: 1s") })
+}
+
+func initKeepsADefaultClient(t *testing.T, o broker.Options, grace string) {
+	t.Parallel()
+	nodes, _ := startNodesForInit(t, o)
 	dir := t.TempDir()
 	out, file := runInit(t, dir, append(nodes, "--live-moves")...)
+	if !strings.Contains(file, grace) {
+		t.Errorf("%s\n%s", out, file)
+	}
 	if !containsAll(out, []string{"publishing test messages", "the nodes deliver each other's messages"}) {
 		t.Error(out)
 	}
@@ -61,6 +74,44 @@ func TestTheFileOfInitKeepsADefaultClientConnectedInADrain(t *testing.T) {
 	if !strings.Contains(drains, "1 client moved live; 0 had to reconnect") || strings.Contains(drains, "1 had to reconnect") {
 		t.Error(drains)
 	}
+}
+
+func TestTheCommentsOfInitAddPlainMQTTAndWebSocket(t *testing.T) {
+	t.Parallel()
+	_, node := startStandIn(t, broker.NewCluster(), broker.Options{Addr: "127.0.0.2:0"})
+	pki := newAuthority(t)
+	pair := pki.server()
+	_, file := runInit(t, t.TempDir(), node.Addr(), "--live-moves", "--cert", pair.cert, "--key", pair.key)
+	file = regexp.MustCompile(`(?m)^( +)#(\S)`).ReplaceAllString(file, "$1$2")
+	e := start(t, strings.NewReplacer(":11883", ":0", ":18084", ":0", "127.0.0.2:8083", node.WebSocketAddr()).Replace(file))
+
+	browser := dial311(t, "wss://"+e.addr("wss")+"/mqtt", "browser", func(o *paho3.ClientOptions) { o.SetTLSConfig(pki.trusting()) })
+	browser.subscribe("chat")
+	dial311(t, "tcp://"+e.addr("mqtt"), "device").publish("chat", "hello")
+	if got := receive(t, browser); got != "hello" {
+		t.Errorf("received %q", got)
+	}
+}
+
+func TestTheSidecarOfInitRemembersItsHooksInTheStateDirectory(t *testing.T) {
+	t.Parallel()
+	server, dir, state := startProvider(t, "127.0.0.1:0", "client.authenticate"), t.TempDir(), t.TempDir()
+	runInit(t, dir, "203.0.113.11", "--offline", "--hooks", server.addr)
+	file := string(must.Value(os.ReadFile(filepath.Join(dir, "sidecar.yaml")))(t))
+	startAndLoad := func(server, text string) {
+		e := newEdge(t, strings.NewReplacer(":9902", ":0", ":9000", ":0").Replace(text))
+		e.cmd.Env = append(e.cmd.Env, "STATE_DIRECTORY="+state)
+		e.launch()
+		e.awaitReady()
+		hooks, err := startEMQX(t, e.addr("hooks"), "emqx@203.0.113.11", insecure.NewCredentials()).load()
+		if err != nil || len(hooks) == 0 {
+			t.Fatalf("with %s, the node gets the hooks %v: %v", server, hooks, err)
+		}
+		e.signal(syscall.SIGTERM)
+		e.exit()
+	}
+	startAndLoad("a hook server", file)
+	startAndLoad("no hook server", strings.ReplaceAll(file, server.addr, deadAddress(t)))
 }
 
 func TestInitWritesWhatWorksAndSaysHowToGetTheRest(t *testing.T) {
@@ -84,6 +135,16 @@ func TestInitWritesWhatWorksAndSaysHowToGetTheRest(t *testing.T) {
 			nodes, _ := startNodesForInit(t, broker.Options{Authenticate: refuse})
 			return nodes[:1]
 		}, "-u USER -P PASSWORD", "#delivery: {}"},
+		"a takeover cannot be tested": {func(t *testing.T) []string {
+			nodes, _ := startNodesForInit(t, broker.Options{Authenticate: refuse, Version: broker.EMQX63})
+			return []string{nodes[0], "--live-moves"}
+		}, "If the nodes run EMQX 6", `  grace: "off"`},
+		"only one node needs a grace": {func(t *testing.T) []string {
+			cluster := broker.NewCluster()
+			older, _ := startStandIn(t, cluster, broker.Options{Addr: "127.0.0.2:0"})
+			newer, _ := startStandIn(t, cluster, broker.Options{Addr: "127.0.0.3:0", Version: broker.EMQX63})
+			return []string{older.tcp, newer.tcp, "--live-moves"}
+		}, "all wills come a second later", "  grace: 1s"},
 		"a node outside its cluster": {func(t *testing.T) []string {
 			nodes, last := startNodesForInit(t, broker.Options{})
 			last.SetFault(broker.Alone)

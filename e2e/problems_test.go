@@ -121,7 +121,7 @@ func withRecommended(keys string) string {
 			keys = strings.Replace(keys, "health: {", "health: {"+key+value+", ", 1)
 		}
 	}
-	return "move: live, live_move: {translate: true, session_expiry: 2h}, " + keys
+	return graceOff + ", " + keys
 }
 
 // awaitVisits waits until the edge has seen half of its devices.

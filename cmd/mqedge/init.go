@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -20,6 +21,7 @@ import (
 // The files that init creates.
 const (
 	initFile     = "mqedge.yaml"
+	sidecarFile  = "sidecar.yaml"
 	testCertFile = "cert.pem"
 	testKeyFile  = "key.pem"
 )
@@ -32,13 +34,15 @@ func newInit() *cobra.Command {
 		Short:      "Write the recommended configuration for some EMQX nodes",
 		SuggestFor: []string{"setup", "new"},
 		Long: `Write mqedge.yaml into the current directory, with TLS in front of these EMQX nodes.
-A NODE is a host, with a port unless that is 1883. No file is ever overwritten.
+A NODE is a host, with a port unless that is 1883. A single NODE can also be a name
+with the addresses of all nodes. No file is ever overwritten.
 
 init asks each node whether it expects the PROXY protocol. With several nodes it also
-tries the delivery check, which publishes a few test messages. It writes what works,
-and prints what to change in EMQX to get the rest. --offline asks nothing.
+tries the delivery check, which publishes a few test messages, and with --live-moves a
+takeover. It writes what works, and prints what to change in EMQX to get the rest.
 
-Without --cert it creates a test certificate, cert.pem and key.pem.
+Without --cert it creates a test certificate, cert.pem and key.pem. With --hooks and
+nodes on other hosts it also writes sidecar.yaml, which must run beside each of them.
 
 Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes disagree,
 2 wrong usage. Nothing is written unless it is 0.`,
@@ -56,15 +60,16 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 			if err := completeSetup(&s, args); err != nil {
 				return err
 			}
-			if err := checkAbsent(s); err != nil {
-				return &failure{exitFailed, err}
-			}
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
 			defer stop()
 			r := initReport{out: cmd.OutOrStdout()}
+			addresses := r.locate(&s, lookUpHosts(ctx, s.Nodes))
+			if err := checkAbsent(s); err != nil {
+				return &failure{exitFailed, err}
+			}
 			if offline {
 				r.assume(s)
-			} else if err := r.survey(ctx, &s); err != nil {
+			} else if err := r.survey(ctx, &s, addresses); err != nil {
 				return &failure{exitFailed, fmt.Errorf("%w\nnothing was written", err)}
 			}
 			if err := writeSetup(&s); err != nil {
@@ -78,6 +83,7 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 	cmd.Flags().StringVar(&s.Cert, "cert", "", "`FILE` with the certificate and its intermediate certificates")
 	cmd.Flags().StringVar(&s.Key, "key", "", "`FILE` with the private key")
 	cmd.Flags().BoolVar(&s.LiveMoves, "live-moves", false, "keep devices connected while their node is drained")
+	cmd.Flags().StringVar(&s.SessionExpiry, "session-expiry", "", "EMQX's mqtt.session_expiry_interval as a `DURATION`, to move all persistent sessions of MQTT 3 live")
 	cmd.Flags().StringSliceVar(&s.Hooks, "hooks", nil, "balance EMQX's hooks over the hook servers at these `ADDRESSES`, separated by commas")
 	cmd.Flags().BoolVar(&offline, "offline", false, "do not contact the nodes, and assume that they allow everything")
 	return cmd
@@ -87,6 +93,9 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 func completeSetup(s *starter.Setup, nodes []string) error {
 	if (s.Cert == "") != (s.Key == "") {
 		return errors.New("--cert and --key belong together: give both, or neither for a test certificate")
+	}
+	if err := checkSessionExpiry(*s); err != nil {
+		return err
 	}
 	for node := range strings.SplitSeq(strings.Join(nodes, ","), ",") { // As with --hooks.
 		address := starter.WithPort(node, "1883")
@@ -112,6 +121,23 @@ func completeSetup(s *starter.Setup, nodes []string) error {
 	return nil
 }
 
+func checkSessionExpiry(s starter.Setup) error {
+	if s.SessionExpiry == "" {
+		return nil
+	}
+	if !s.LiveMoves {
+		return errors.New("--session-expiry is only for live moves: add --live-moves")
+	}
+	expiry, err := configs.ParseDuration(s.SessionExpiry)
+	if err != nil {
+		return fmt.Errorf("--session-expiry: %w", err)
+	}
+	if expiry < time.Second {
+		return errors.New("--session-expiry is below the minimum of 1s: leave it out if EMQX keeps no sessions")
+	}
+	return nil
+}
+
 // argumentOf returns the part of the command line that a key of the file comes from.
 func argumentOf(key string) string {
 	switch {
@@ -129,8 +155,14 @@ func argumentOf(key string) string {
 
 // checkAbsent fails early if a file is in the way, so that no node is asked in vain.
 func checkAbsent(s starter.Setup) error {
-	if _, err := os.Lstat(initFile); err == nil {
-		return fmt.Errorf("%s already exists and was not changed: rename it, or run init in another directory", initFile)
+	names := []string{initFile}
+	if s.NeedsSidecars() {
+		names = append(names, sidecarFile)
+	}
+	for _, name := range names {
+		if _, err := os.Lstat(name); err == nil {
+			return fmt.Errorf("%s already exists and was not changed: rename it, or run init in another directory", name)
+		}
 	}
 	for _, name := range []string{testCertFile, testKeyFile} {
 		if _, err := os.Lstat(name); err == nil && s.Cert == "" {
@@ -158,6 +190,9 @@ func writeSetup(s *starter.Setup) error {
 		files = []file{{testCertFile, cert, 0o644}, {testKeyFile, key, 0o600}}
 	}
 	files = append(files, file{initFile, s.File(), 0o644})
+	if s.NeedsSidecars() {
+		files = append(files, file{sidecarFile, s.SidecarFile(), 0o644})
+	}
 	for i, f := range files {
 		if err := createFile(f.name, f.content, f.mode); err != nil {
 			for _, written := range files[:i] {

@@ -16,6 +16,7 @@ import (
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/starter"
+	"github.com/mqedge/mqedge/edge"
 	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/edge/doctor"
 )
@@ -27,7 +28,8 @@ type initReport struct {
 	out    io.Writer
 	advice []string
 
-	needsLogin bool // No node accepts a client without one.
+	needsLogin  bool // No node accepts a client without one.
+	graceTested bool // A takeover has shown whether the nodes need a grace.
 }
 
 func (r *initReport) say(format string, args ...any) { fmt.Fprintf(r.out, format+"\n", args...) }
@@ -39,19 +41,24 @@ func (r *initReport) advise(lines ...string) { r.advice = append(r.advice, strin
 func (r *initReport) assume(s starter.Setup) {
 	r.advise("The nodes were not asked. Each must expect the PROXY protocol, or else set send_proxy: \"off\":", "  "+enableProxy,
 		"When they run, mqedge doctor checks that, and whether the delivery check needs a login.")
-	if len(s.Hooks) > 0 && len(s.Nodes) > 1 {
+	if len(s.Hooks) > 0 && s.IsCluster() {
 		r.adviseHookSafeTopic()
 	}
 }
 
 // survey asks the nodes, and changes the setup to what works with them.
-func (r *initReport) survey(ctx context.Context, s *starter.Setup) error {
-	nodes := doctor.SurveyNodes(ctx, s.Nodes)
+func (r *initReport) survey(ctx context.Context, s *starter.Setup, addresses []string) error {
+	nodes := doctor.SurveyNodes(ctx, addresses)
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
+	names := s.NodeNames()
 	for i, n := range nodes {
-		r.say("%s %s: %s", starter.NodeName(i), n.Address, describeSurvey(n))
+		label := n.Address
+		if !s.DNS {
+			label = names[i] + " " + n.Address
+		}
+		r.say("%s: %s", label, describeSurvey(n))
 	}
 	if slices.ContainsFunc(nodes, func(n doctor.NodeSurvey) bool { return n.Failure != "" }) {
 		return errors.New("not every node responds to MQTT: check its address and its port without TLS, wait until EMQX has started, or add --offline")
@@ -66,6 +73,9 @@ func (r *initReport) survey(ctx context.Context, s *starter.Setup) error {
 	r.needsLogin = !slices.ContainsFunc(nodes, func(n doctor.NodeSurvey) bool { return !n.NeedsLogin })
 	if len(nodes) > 1 {
 		r.surveyDelivery(ctx, s, nodes)
+	}
+	if s.LiveMoves {
+		r.surveyGrace(ctx, s, nodes)
 	}
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
@@ -137,14 +147,21 @@ func (r *initReport) conclude(s starter.Setup) {
 		r.say("created a test certificate for localhost: %s and %s; replace them before devices connect", s.Cert, s.Key)
 	}
 	r.say("wrote %s", initFile)
+	if s.NeedsSidecars() {
+		r.say("wrote %s", sidecarFile)
+	}
+	_, warnings := edge.Load(initFile)
+	for _, w := range warnings {
+		r.say("%v", w)
+	}
+	if s.IsCluster() && s.Topic == "" {
+		r.advise("Subscribers of # and rules see the messages of the delivery check, below " + configs.DeliveryTopic + ". Let them ignore those.")
+	}
 	if s.LiveMoves {
-		r.advise("Live moves have side effects: EMQX sees devices of MQTT 3 as MQTT 5 clients, wills come a second later, and workers",
-			"of shared subscriptions lose QoS 0 messages for a second when they stop. EMQX's mqtt.session_expiry_interval must be",
-			"2h and its mqtt.server_keepalive off, as they are by default.")
+		r.adviseLiveMoves(s)
 	}
 	if len(s.Hooks) > 0 {
-		r.advise("Let EMQX call its hooks through mqedge, which accepts them only from this host:",
-			fmt.Sprintf(`  exhook.servers = [{name = hooks, url = "http://%s", failed_action = deny}]`, s.HookBind()))
+		r.adviseHooks(s)
 	}
 	if l, err := net.Listen("tcp", s.Bind); err != nil {
 		r.advise(fmt.Sprintf("mqedge cannot listen on %s at the moment: %v.", s.Bind, errors.Unwrap(err)), "Free that address, or change bind in "+initFile+".")

@@ -35,7 +35,10 @@ upstreams:
       active: {type: mqtt}
       delivery: {}                  # no clients for a node that is outside its cluster; add username and password if EMQX needs them
     move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
-    live_move: {translate: true, session_expiry: 2h}
+    live_move:
+      translate: true
+      grace: "off"                  # change it to 1s before you use EMQX 6
+      #session_expiry: 2h           # moves all persistent sessions of MQTT 3 too; it must equal EMQX's mqtt.session_expiry_interval
     endpoints:
       - {address: 10.0.32.11:1883, node: node1}
       - {address: 10.0.32.12:1883, node: node2}

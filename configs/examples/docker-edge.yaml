@@ -19,12 +19,15 @@ upstreams:
       active: {type: mqtt}
       delivery: {}                            # no clients for a node that is outside its cluster; add a login if EMQX needs one
     move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
-    live_move: {translate: true, session_expiry: 2h}
+    live_move:
+      translate: true
+      grace: "off"                  # change it to 1s before you use EMQX 6
+      #session_expiry: 2h           # moves all persistent sessions of MQTT 3 too; it must equal EMQX's mqtt.session_expiry_interval
     slow_start: {connects_per_second: 200, for: 30s}
 
 gossip:
   key_file: gossip.keys
   join: [10.0.0.1:7946, 10.0.0.2:7946]        # the edges
   allow: [10.0.0.0/8]
-  state_file: /var/lib/mqedge/gossip.json     # keeps the known endpoints across a restart
+  state_file: ${STATE_DIRECTORY:-.}/gossip.json    # keeps the known endpoints across a restart
   docker: {}

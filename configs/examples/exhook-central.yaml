@@ -54,7 +54,7 @@ upstreams:
         - {name: client.authenticate}
         - {name: client.authorize}
         - {name: message.publish}
-      state_file: /var/lib/mqedge/hooks.json
+      state_file: ${STATE_DIRECTORY:-.}/hooks.json
       timeout: 2s
       retries: 2
       hedge_after: 200ms
@@ -72,5 +72,5 @@ upstreams:
     health:
       active: {type: grpc}
     exhook:
-      state_file: /var/lib/mqedge/bridge.json
+      state_file: ${STATE_DIRECTORY:-.}/bridge.json
       early_ack: [client.connected, client.disconnected, session.subscribed, session.unsubscribed, message.delivered]

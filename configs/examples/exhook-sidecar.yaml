@@ -4,8 +4,7 @@
 # of its own node are affected.
 #
 # What to change: the endpoints, and the list under hooks, which must name the hooks that your hook servers register. Without that
-# list, a node that starts while no hook server is up could run without hooks and accept every client. The directory of state_file
-# must exist and be writable.
+# list, a node that starts while no hook server is up could run without hooks and accept every client.
 #
 # On EMQX 5 and later, set this once for the cluster:
 #   exhook.servers = [{name = hooks, url = "http://127.0.0.1:9000", request_timeout = 5s, failed_action = deny, pool_size = 8}]
@@ -30,6 +29,7 @@ upstreams:
         - {name: client.authenticate}
         - {name: client.authorize}
         - {name: message.publish, topics: ["site/#"]}
-      state_file: /var/lib/mqedge/exhook.json
+      state_file: ${STATE_DIRECTORY:-.}/exhook.json
+      #hide_takeovers: true         # with live moves, if your hook servers track which devices are online
       timeout: 2s                   # less than request_timeout; limits how long a publish waits for a hook server that hangs
       hedge_after: 200ms            # after this time, authenticate and authorize calls also go to a second hook server

@@ -23,11 +23,14 @@ upstreams:
       active: {type: mqtt}
       delivery: {}                  # no clients for a node that is outside its cluster; add username and password if EMQX needs them
     move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
-    live_move: {translate: true, session_expiry: 2h}
+    live_move:
+      translate: true
+      grace: "off"                  # change it to 1s before you use EMQX 6
+      #session_expiry: 2h           # moves all persistent sessions of MQTT 3 too; it must equal EMQX's mqtt.session_expiry_interval
     # source_addresses: [127.0.1.1, 127.0.1.2]   # each address allows 28,000 more connections to each endpoint
 
 gossip:
   name: edge
   bind: 127.0.0.1:7946              # with agents on other hosts: 0.0.0.0:7946
   key_file: gossip.keys             # create it with mqedge keygen gossip.keys, and copy it to every host
-  state_file: /var/lib/mqedge/gossip.json   # keeps the known instances across a restart
+  state_file: ${STATE_DIRECTORY:-.}/gossip.json    # keeps the known instances across a restart

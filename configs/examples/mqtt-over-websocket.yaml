@@ -28,7 +28,9 @@ upstreams:
       active: {type: tcp}
       delivery: {}                  # no clients for a node that is outside its cluster; add username and password if EMQX needs them
     move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
-    live_move: {translate: true, session_expiry: 2h}
+    live_move:
+      translate: true               # has no effect over WebSocket, where most clients of MQTT 3 reconnect in a drain
+      grace: "off"                  # change it to 1s before you use EMQX 6
     endpoints:
       - {address: 10.0.0.11:8083, node: node1}
       - {address: 10.0.0.12:8083, node: node2}

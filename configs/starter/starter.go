@@ -3,7 +3,7 @@ package starter
 
 import (
 	"bytes"
-	_ "embed"
+	"embed"
 	"net"
 	"net/netip"
 	"regexp"
@@ -16,48 +16,53 @@ import (
 // HookSafeTopic is the recommended topic of the delivery check for users of hooks.
 const HookSafeTopic = "$SYS/mqedge"
 
-const firstHookPort = 9000
+// SidecarAdmin is the admin address of a sidecar. An agent on the same host has the default one.
+const SidecarAdmin = "127.0.0.1:9902"
 
-//go:embed mqedge.yaml.tmpl
-var text string
+//go:embed *.tmpl
+var templates embed.FS
 
 // Setup has the choices. The zero value of each optional field is the recommendation.
 type Setup struct {
 	Nodes, Hooks []string // Addresses with ports.
 	Bind         string
 
+	RemoteNodes []string // Those of Nodes that are not on this host.
+	DNS         bool     // The only item of Nodes is a name for the addresses of all nodes.
+
 	Cert, Key       string // Without them, the listener has no TLS.
 	TestCertificate bool
 
-	LiveMoves    bool
+	LiveMoves     bool
+	NeedsGrace    bool   // The nodes end a clean session in a takeover.
+	SessionExpiry string // EMQX's mqtt.session_expiry_interval; "" if it is not known.
+
 	NoProxy      bool   // The nodes do not expect the PROXY protocol.
 	CheckRefused bool   // They do not let the delivery check work without a login.
 	Topic        string // Of the delivery check; "" is the default.
 }
 
 // File returns the configuration file. It is valid if the addresses and the certificate are.
-func (s Setup) File() []byte {
+func (s Setup) File() []byte { return s.render("mqedge.yaml.tmpl") }
+
+// SidecarFile returns the configuration of an mqedge that serves the hooks of a node on another host.
+func (s Setup) SidecarFile() []byte { return s.render("sidecar.yaml.tmpl") }
+
+// NeedsSidecars reports whether some nodes cannot reach the hooks of the edge.
+func (s Setup) NeedsSidecars() bool { return len(s.Hooks) > 0 && len(s.RemoteNodes) > 0 }
+
+// IsCluster reports whether there are several nodes.
+func (s Setup) IsCluster() bool { return len(s.Nodes) > 1 || s.DNS }
+
+func (s Setup) render(name string) []byte {
 	var file bytes.Buffer
-	t := template.Must(template.New("").Funcs(template.FuncMap{"value": value, "node": NodeName}).Parse(text))
-	if err := t.Execute(&file, s); err != nil {
+	functions := template.FuncMap{"value": value, "host": hostOf, "port": portOf, "sidecarAdmin": func() string { return SidecarAdmin }}
+	t := template.Must(template.New("").Funcs(functions).ParseFS(templates, "*.tmpl"))
+	if err := t.ExecuteTemplate(&file, name, s); err != nil {
 		panic(err) // Only a mistake in the template can cause it.
 	}
 	return file.Bytes()
 }
-
-// HookBind returns the address that EMQX is to call. Its port is not that of a hook server, which may be on this host.
-func (s Setup) HookBind() string {
-	for port := firstHookPort; ; port++ {
-		suffix := ":" + strconv.Itoa(port)
-		hasPort := func(address string) bool { return strings.HasSuffix(address, suffix) }
-		if !hasPort(s.Bind) && !slices.ContainsFunc(s.Hooks, hasPort) {
-			return "127.0.0.1" + suffix
-		}
-	}
-}
-
-// NodeName returns the name of the node with an index.
-func NodeName(index int) string { return "node" + strconv.Itoa(index+1) }
 
 // WithPort adds a port to a host name or an IP address. It leaves everything else as it is, including mistakes.
 func WithPort(address, port string) string {
@@ -72,7 +77,8 @@ var plain = regexp.MustCompile(`^[\w/.][\w/.:-]*\w$`)
 
 // value returns a text as YAML, in which nothing is expanded.
 func value(text string) string {
-	if plain.MatchString(text) && strings.ContainsAny(text, "./:") { // A bare word could mean null.
+	isKeyword := slices.Contains([]string{"null", "true", "false"}, strings.ToLower(text))
+	if plain.MatchString(text) && !isKeyword {
 		return text
 	}
 	return strconv.Quote(strings.ReplaceAll(text, "${", "$${"))

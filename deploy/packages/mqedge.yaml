@@ -19,6 +19,6 @@ upstreams:
       active: {type: mqtt}          # connects to each node every 5 s
       #delivery: {}                 # with several nodes: no clients for one that is outside its cluster
     #move: live                     # with these two keys, devices stay connected while their node is drained
-    #live_move: {translate: true, session_expiry: 2h}
+    #live_move: {translate: true, grace: "off"}    # EMQX 6 needs grace: 1s
     endpoints:
       - {address: 127.0.0.1:1883, node: node1}    # one line for each node

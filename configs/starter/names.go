@@ -1,0 +1,60 @@
+package starter
+
+import (
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+var digits = regexp.MustCompile(`\d+`)
+
+// NodeNames returns the name by which commands know each node. They are node1, node2 and so on, unless the hosts have other numbers in their own
+// names. An operator who drains node1 must not find that the host node1 or emqx-1 still has its devices.
+func (s Setup) NodeNames() (names []string) {
+	for i, node := range s.Nodes {
+		number := strconv.Itoa(i + 1)
+		if hasOtherNumber(hostOf(node), number) {
+			return namesOfHosts(s.Nodes)
+		}
+		names = append(names, "node"+number)
+	}
+	return names
+}
+
+func hasOtherNumber(host, number string) bool {
+	isOther := func(found string) bool { return strings.TrimLeft(found, "0") != number }
+	return !isIP(host) && slices.ContainsFunc(digits.FindAllString(host, -1), isOther)
+}
+
+// namesOfHosts returns the shortest form of the addresses that tells them apart.
+func namesOfHosts(addresses []string) []string {
+	hostAndPort := func(address string) string { return hostOf(address) + "-" + portOf(address) }
+	names := make([]string, len(addresses))
+	for _, form := range []func(string) string{shortHost, hostOf, hostAndPort} {
+		distinct := make(map[string]bool)
+		for i, address := range addresses {
+			names[i] = strings.ReplaceAll(form(address), ":", "-") // A name must not have the colons of IPv6.
+			distinct[names[i]] = true
+		}
+		if len(distinct) == len(names) {
+			break
+		}
+	}
+	return names
+}
+
+// shortHost returns the host of an address without its domain.
+func shortHost(address string) string {
+	host := hostOf(address)
+	if !isIP(host) {
+		host, _, _ = strings.Cut(host, ".")
+	}
+	return host
+}
+
+func isIP(host string) bool {
+	_, err := netip.ParseAddr(host)
+	return err == nil
+}

@@ -1,0 +1,70 @@
+package starter
+
+import (
+	"net"
+	"slices"
+	"strconv"
+)
+
+// The usual ports, which EMQX has by default too, except for that of the hooks.
+const (
+	mqttPort            = 1883
+	webSocketPort       = 8083
+	secureWebSocketPort = 8084
+	hookPort            = 9000
+)
+
+// besideNode is added to a usual port that a node on this host may have.
+const besideNode = 10000
+
+// HookBind returns the address that EMQX is to call. Its port is not that of a hook server, which may be on this host.
+func (s Setup) HookBind() string { return s.unusedAddress("127.0.0.1", hookPort) }
+
+// PlainBind returns the address of the optional listener without TLS.
+func (s Setup) PlainBind() string { return s.optionalBind(mqttPort) }
+
+// WebSocketBind returns the address of the optional listener for WebSocket.
+func (s Setup) WebSocketBind() string { return s.optionalBind(secureWebSocketPort) }
+
+// WebSocketNodes returns a proposal for the address of each node's WebSocket listener. Nodes on one host get consecutive ports.
+func (s Setup) WebSocketNodes() (addresses []string) {
+	earlier := make(map[string]int)
+	for _, node := range s.Nodes {
+		host := hostOf(node)
+		addresses = append(addresses, net.JoinHostPort(host, strconv.Itoa(webSocketPort+earlier[host])))
+		earlier[host]++
+	}
+	return addresses
+}
+
+func (s Setup) optionalBind(port int) string {
+	if hasLocalNode := len(s.RemoteNodes) < len(s.Nodes); hasLocalNode {
+		port += besideNode
+	}
+	return s.unusedAddress(hostOf(s.Bind), port)
+}
+
+// unusedAddress returns an address with the first port, from this one on, that nothing else in the setup may have on this host.
+func (s Setup) unusedAddress(host string, port int) string {
+	used := make(map[string]bool)
+	for _, address := range slices.Concat([]string{s.Bind}, s.Hooks, s.Nodes) {
+		if !slices.Contains(s.RemoteNodes, address) {
+			used[portOf(address)] = true
+		}
+	}
+	for used[strconv.Itoa(port)] {
+		port++
+	}
+	return net.JoinHostPort(host, strconv.Itoa(port))
+}
+
+// hostOf returns "" for an invalid address, which the check of the file reports. So does portOf.
+func hostOf(address string) string {
+	host, _, _ := net.SplitHostPort(address)
+	return host
+}
+
+func portOf(address string) string {
+	_, port, _ := net.SplitHostPort(address)
+	return port
+}
