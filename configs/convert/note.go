@@ -16,7 +16,7 @@ const OwnAuthority = "gRPC calls get the endpoint's address as :authority, and n
 	"if the servers need a certain name, set authority in the upstream"
 
 // ProtectedPage is the note about a statistics or status page with a password or access rules.
-const ProtectedPage = "this page is protected, so mqedge's dashboard stays on loopback: admin.token with admin.protect_reads: true " +
+const ProtectedPage = "this page is protected, so mqedge's dashboard stays on loopback: admin.token_file with admin.protect_reads: true " +
 	"makes it safe to open admin.bind to the network"
 
 // Place is a position in the imported configuration.
