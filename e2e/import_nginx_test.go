@@ -122,7 +122,7 @@ func TestTheImportAcceptsTheSameFilesAsNginx(t *testing.T) {
 		{"server { listen 1883; proxy_pass 127.0.0.1:8883; proxy_ssl on; proxy_ssl_verify off; proxy_bind 127.0.0.1; proxy_socket_keepalive on; }", true},
 		{"server { listen 1883 so_keepalive=30m::10 backlog=511; proxy_pass 127.0.0.1:11883; tcp_nodelay off; }", true},
 		{"include part.inc; server { listen 1883; proxy_pass parts; }", true},
-		{"include nothing/*.conf; server { listen 1883; proxy_pass 127.0.0.1:11883; }", true},
+		{"include nothing-*.conf; server { listen 1883; proxy_pass 127.0.0.1:11883; }", true},
 		{"server { listen 1883; proxy_pass 127.0.0.1:11883 }", false},
 		{"server { listen 1883; proxy_pass 127.0.0.1:11883;", false},
 		{"server { listen 1883; proxy_pass 127.0.0.1:11883;; }", false},

@@ -13,7 +13,8 @@ func (im *importer) account(block *directive) {
 	var outer []convert.Span
 	for at := block; at != nil; at = at.parent {
 		for _, d := range im.inheritable(at) {
-			if d.name != "mail" {
+			hasOtherServers := d.name == "mail" || d.unread != "" && d.isTopLevel()
+			if !hasOtherServers {
 				outer = append(outer, d.span())
 			}
 		}

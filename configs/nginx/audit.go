@@ -117,8 +117,9 @@ func (a audit) judge(d *directive) (valid bool) {
 	switch {
 	case d.unread != "" && d.isUsual():
 		a.noteMissing(d)
+	case d.unread != "" && d.isTopLevel(): // nginx allows no access rules there. See noteUnread.
 	case d.unread != "":
-		a.looser(d, "%s, and it may contain access rules", d.unread)
+		a.looser(d, "%s, and it may contain access rules: %s", d.unread, copyRemedy)
 	case d.name == "include":
 		a.Detail(d.place(), "no file matches this pattern, so nothing is included")
 	case entry:

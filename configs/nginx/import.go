@@ -41,6 +41,7 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 		im.account(mail)
 	}
 	im.accessLog(streams)
+	im.noteUnread(root)
 	result := im.Finish(file, "nginx", "nginx.conf:12")
 	if im.Empty() && result.LostBrokers == nil {
 		return result, nothing(file, streams, result.Notes)

@@ -13,7 +13,6 @@ import (
 
 	crossplane "github.com/nginxinc/nginx-go-crossplane"
 
-	"github.com/mqedge/mqedge/configs/convert"
 	"github.com/mqedge/mqedge/internal/fileerror"
 	"github.com/mqedge/mqedge/internal/textfile"
 )
@@ -115,24 +114,6 @@ func (d *directive) lastBlock(name, file string, line int) (found *directive) {
 	return found
 }
 
-// findMissingDirectories marks includes within servers and maps whose pattern names a directory that cannot be read. nginx accepts that, but
-// here it usually means that the file was copied without its rules.
-func (d *directive) findMissingDirectories(base string) {
-	for _, child := range d.block {
-		child.findMissingDirectories(base)
-		if child.name != "include" || len(child.args) != 1 || child.unread != "" || d.parent == nil || d.parent.parent == nil {
-			continue
-		}
-		dir := filepath.Dir(child.args[0])
-		if !filepath.IsAbs(dir) {
-			dir = filepath.Join(base, dir)
-		}
-		if _, err := os.ReadDir(dir); err != nil {
-			child.unread = fmt.Sprintf("%s: cannot read the directory: %v", convert.Quote(dir), fileerror.Cause(err))
-		}
-	}
-}
-
 func (d *directive) add(parsed crossplane.Directives, next *int) {
 	var above []string
 	for _, p := range parsed {
@@ -216,7 +197,7 @@ func (r *reader) errors(payload *crossplane.Payload, root *directive) error {
 			}
 			remedy := ""
 			if unreadable {
-				remedy = ": copy it to this host, or import the output of `nginx -T` from the original host"
+				remedy = ": " + copyRemedy
 			}
 			errs = append(errs, fmt.Errorf("%s:%d: include: %s%s", *p.File, *p.Line, p.What, remedy))
 		}

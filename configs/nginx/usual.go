@@ -11,7 +11,7 @@ func (d *directive) usualContent() (lines []string, usual bool) {
 	path := strings.Join(d.args, " ")
 	switch name := strings.ToLower(filepath.Base(path)); {
 	case d.section() != inHTTP:
-		return nil, d.parent.parent == nil && strings.Contains(path, "/modules")
+		return nil, d.isTopLevel() && strings.Contains(path, "/modules")
 	case name == "proxy_params": // This is the file of Debian and Ubuntu.
 		return []string{
 			"proxy_set_header Host $host", "proxy_set_header X-Real-IP $remote_addr",
