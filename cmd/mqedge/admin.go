@@ -25,9 +25,7 @@ import (
 type adminFlags struct {
 	cmd             *cobra.Command
 	addr, tokenFile string
-
-	// What the default configuration file has to do with a missing response, and with a missing token.
-	addrNote, tokenNote string
+	origin          adminOrigin
 }
 
 func (f *adminFlags) add(cmd *cobra.Command) {
@@ -53,6 +51,7 @@ func (f *adminFlags) client() (*admin.Client, error) {
 	}
 	c := admin.NewClient(addr)
 	c.Token = token
+	f.origin.hasToken = token != "" || f.tokenFile != ""
 	return c, nil
 }
 
@@ -64,21 +63,13 @@ func (f *adminFlags) configured(file string) (addr, token string) {
 		return fallback, ""
 	}
 	section, err := adminSection(file)
+	f.origin = adminOrigin{file: file, unused: err}
 	if err != nil {
-		f.addrNote = fmt.Sprintf("The admin address in %s is not used, because %v.", file, err)
 		return fallback, ""
 	}
-	if section.Bind != fallback {
-		f.addrNote = fmt.Sprintf("The address is admin.bind in %s. Use --admin for another one.", file)
-	}
-	if section.TokenFile == "" {
-		return section.Bind, ""
-	}
-	if info, err := os.Stat(section.TokenFile); err == nil && !info.Mode().IsRegular() { // A pipe could block.
-		return section.Bind, ""
-	}
-	if token, err = readToken(section.TokenFile); err != nil {
-		f.tokenNote = fmt.Sprintf("admin.token_file in %s cannot be used: %v", file, err)
+	f.origin.ownAddr = section.Bind != fallback
+	if section.TokenFile != "" {
+		token, f.origin.tokenErr = readConfiguredToken(section.TokenFile)
 	}
 	return section.Bind, token
 }
@@ -97,12 +88,7 @@ func (f *adminFlags) ask(request func(context.Context, *admin.Client) error) err
 	if err == nil {
 		return nil
 	}
-	if _, unanswered := errors.AsType[*admin.UnansweredError](err); unanswered && f.addrNote != "" {
-		err = fmt.Errorf("%w\n%s", err, f.addrNote)
-	} else if f.tokenNote != "" && admin.ConcernsToken(err) {
-		err = fmt.Errorf("%w\n%s", err, f.tokenNote)
-	}
-	return &failure{code: exitFailed, err: err}
+	return &failure{code: exitFailed, err: f.origin.explain(err)}
 }
 
 // adminSection returns the admin section of a default configuration file, if it describes an edge on this host. The user has not named the
@@ -113,14 +99,14 @@ func adminSection(file string) (configs.Admin, error) {
 	}
 	section, known := configs.LoadAdmin(file)
 	if !known {
-		return configs.Admin{}, errors.New("it cannot be read: mqedge check shows why")
+		return configs.Admin{}, errMistake
 	}
 	host, port, err := net.SplitHostPort(section.Bind)
 	if err != nil || port == "0" {
 		return configs.Admin{}, errors.New("admin.bind has no fixed port")
 	}
 	if !isLocal(host) {
-		return configs.Admin{}, errors.New("it is not an address of this host")
+		return configs.Admin{}, errors.New("admin.bind is not an address of this host")
 	}
 	return section, nil
 }
@@ -149,6 +135,18 @@ func isLocal(host string) bool {
 		})
 	}
 	return err == nil && !slices.ContainsFunc(ips, isRemote)
+}
+
+// readConfiguredToken is readToken for a file that the user has not named.
+func readConfiguredToken(file string) (string, error) {
+	if err := checkRegular(file); err != nil {
+		return "", err
+	}
+	token, err := readToken(file)
+	if err == nil && token == "" {
+		return "", fmt.Errorf("%s is empty", file)
+	}
+	return token, err
 }
 
 func readToken(file string) (string, error) {

@@ -29,7 +29,7 @@ are none, with 1 for warnings, and with 2 if one is critical or mqedge does not 
 			return f.ask(func(ctx context.Context, c *admin.Client) error {
 				s, err := c.Status(ctx)
 				if check {
-					return checkStatus(cmd.OutOrStdout(), s, err)
+					return checkStatus(cmd.OutOrStdout(), s, f.origin.explain(err))
 				}
 				if err != nil {
 					return err

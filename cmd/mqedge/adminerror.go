@@ -1,0 +1,110 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/configs"
+)
+
+// errMistake means that the admin section of a file cannot be read. [adminOrigin.cause] finds the reason.
+var errMistake = errors.New("it cannot be read: mqedge check shows why")
+
+// adminOrigin says how a command has got its address and its token. The zero value means that no configuration file was involved.
+type adminOrigin struct {
+	file     string
+	unused   error // Why nothing in the file is used.
+	ownAddr  bool  // The file has another address than the default.
+	hasToken bool  // From the file or from --token-file.
+	tokenErr error // Why the token file in the configuration cannot be used.
+}
+
+// explain returns the error of a request, with its cause if that is in the configuration file.
+func (o adminOrigin) explain(err error) error {
+	if err == nil || o.file == "" {
+		return err
+	}
+	if suggestsWrongAddress(err) {
+		return o.explainAddress(err)
+	}
+	if admin.ConcernsToken(err) && !o.hasToken {
+		return o.explainToken(err)
+	}
+	return err
+}
+
+// suggestsWrongAddress reports whether nothing has responded, or a program that is not mqedge.
+func suggestsWrongAddress(err error) bool {
+	_, unanswered := errors.AsType[*admin.UnansweredError](err)
+	return unanswered || strings.HasSuffix(err.Error(), "admin address?")
+}
+
+func (o adminOrigin) explainAddress(err error) error {
+	if o.ownAddr {
+		return fmt.Errorf("%w\nthe address is admin.bind in %s; use --admin for another one", err, o.file)
+	}
+	if cause := o.cause(hidesAddress); cause != nil {
+		return fmt.Errorf("%w\nthe default address was tried, because %s cannot be used: %w", err, o.file, cause)
+	}
+	return err
+}
+
+func (o adminOrigin) explainToken(err error) error {
+	cause := o.tokenErr
+	if cause == nil {
+		cause = o.cause(hidesAdmin)
+	}
+	if cause == nil {
+		return err
+	}
+	cause = fmt.Errorf("cannot get the admin token from %s: %w", o.file, cause)
+	if asksForToken := strings.Contains(err.Error(), "Authorization: Bearer"); asksForToken {
+		return cause
+	}
+	return errors.Join(err, cause) // The response says more, such as all mistakes that a reload has found.
+}
+
+// cause returns why the file is not used, or its first relevant mistake, or nil. It checks the whole file, which can be slow, so it is
+// called only after a request has failed.
+func (o adminOrigin) cause(relevant func(configs.Problem) bool) error {
+	if o.unused != nil && !errors.Is(o.unused, errMistake) {
+		return o.unused
+	}
+	if err := checkRegular(o.file); err != nil {
+		return err
+	}
+	_, problems := configs.Load(o.file)
+	if i := slices.IndexFunc(problems, relevant); i >= 0 {
+		return errors.New(admin.Printable(problems[i].String()))
+	}
+	return o.unused
+}
+
+func hidesAddress(p configs.Problem) bool { return hidesAdmin(p) && p.Path != "admin.token_file" }
+
+// hidesAdmin reports whether a problem concerns the whole file, its admin section, or a key that may be a misspelt or misplaced part of
+// that section. Others say nothing about a failed request: a user without the service's variables and keys always has some.
+func hidesAdmin(p configs.Problem) bool {
+	if p.Warning {
+		return false
+	}
+	section, _, _ := strings.Cut(p.Path, ".")
+	if section == "" || section == "admin" {
+		return true
+	}
+	mayBeAdmin := p.Path == section || strings.HasSuffix(p.Path, ".admin")
+	_, unknown := configs.Keys().Find(p.Path)
+	return mayBeAdmin && unknown != nil
+}
+
+// checkRegular returns an error for a file that exists and is not regular. Reading a pipe could block.
+func checkRegular(file string) error {
+	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a regular file", file)
+	}
+	return nil
+}
