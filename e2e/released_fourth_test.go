@@ -18,9 +18,13 @@ import (
 // These tests cover the formats that the fourth release has added: translated connections, drains of nodes, blocks of groups, the verdicts
 // of the delivery check, and problems. Each format is written by either version and read by the other.
 
+// inBothOrdersSinceTheFourth runs a test in both orders with each release that has these formats.
+func inBothOrdersSinceTheFourth(t *testing.T, test func(t *testing.T, first, second string)) {
+	withReleases(t, func(t *testing.T, r release) { r.inBothOrders(t, test) }, fourthRelease, fifthRelease)
+}
+
 func TestCompatTranslatedClientsStayConnectedAndMoveLiveAfterAHandover(t *testing.T) {
-	t.Parallel()
-	fourthRelease.inBothOrders(t, func(t *testing.T, first, second string) {
+	inBothOrdersSinceTheFourth(t, func(t *testing.T, first, second string) {
 		a, b := liveNodes(t)
 		r := newLiveRig(t, a, b)
 		r.configure(r.config(translating))
@@ -40,8 +44,7 @@ func TestCompatTranslatedClientsStayConnectedAndMoveLiveAfterAHandover(t *testin
 }
 
 func TestCompatATranslatedClientIsHandedOverInTheMiddleOfAPacket(t *testing.T) {
-	t.Parallel()
-	fourthRelease.inBothOrders(t, func(t *testing.T, first, second string) {
+	inBothOrdersSinceTheFourth(t, func(t *testing.T, first, second string) {
 		a, b := liveNodes(t)
 		r := newLiveRig(t, a, b)
 		r.configure(r.config(translating))
@@ -129,8 +132,7 @@ func (e *edge) acceptsClientFrom(source net.IP) bool {
 }
 
 func TestCompatNodeDrainsAndGroupBlocksReachReleasedAndCurrentEdges(t *testing.T) {
-	t.Parallel()
-	fourthRelease.inBothOrders(t, func(t *testing.T, first, second string) {
+	inBothOrdersSinceTheFourth(t, func(t *testing.T, first, second string) {
 		const reason = "drained by hand on host-1"
 		s := newSite(t, fourthRelease)
 		member := func(program string) *edge {
@@ -163,8 +165,7 @@ func TestCompatNodeDrainsAndGroupBlocksReachReleasedAndCurrentEdges(t *testing.T
 }
 
 func TestCompatNodeDrainsAndGroupBlocksSurviveAnUpgradeAndARestart(t *testing.T) {
-	t.Parallel()
-	fourthRelease.inBothOrders(t, func(t *testing.T, first, second string) {
+	inBothOrdersSinceTheFourth(t, func(t *testing.T, first, second string) {
 		const reason = "drained by hand"
 		s := newSite(t, fourthRelease)
 		config := s.nameNode(s.upstreamsAndListeners()) // Without gossip nothing else has the records.
@@ -195,8 +196,7 @@ func TestCompatNodeDrainsAndGroupBlocksSurviveAnUpgradeAndARestart(t *testing.T)
 }
 
 func TestCompatANodeOutsideItsClusterStaysWithoutClientsAfterAHandover(t *testing.T) {
-	t.Parallel()
-	fourthRelease.inBothOrders(t, func(t *testing.T, first, second string) {
+	inBothOrdersSinceTheFourth(t, func(t *testing.T, first, second string) {
 		c := startCheckedCluster(t)
 		lone := c.nodes[2]
 		l := startUpgradableWith(t, first, c.config("emqx", checkLogin))
@@ -219,8 +219,7 @@ func TestCompatANodeOutsideItsClusterStaysWithoutClientsAfterAHandover(t *testin
 }
 
 func TestCompatAProblemKeepsItsBeginningAndIsShownByTheOtherVersion(t *testing.T) {
-	t.Parallel()
-	fourthRelease.inBothOrders(t, func(t *testing.T, first, second string) {
+	inBothOrdersSinceTheFourth(t, func(t *testing.T, first, second string) {
 		const kind = "certificate_urgent"
 		expired := newAuthority(t).issue("edge", ca.Leaf{CommonName: "edge", NotAfter: time.Now().Add(-time.Minute)})
 		l := startUpgradableWith(t, first, fmt.Sprintf(oneCertificate, expired.yaml(), endpoints(startFake(t, acknowledge).address())))

@@ -35,6 +35,7 @@ var (
 	secondRelease = release{commit: "155e789", hasShares: true, handsOverClients: true}.builtOnce()
 	thirdRelease  = release{commit: "14d0f7ea", hasShares: true, handsOverClients: true}.builtOnce()
 	fourthRelease = release{commit: "b0be74ef", hasShares: true, handsOverClients: true, hasReferencePages: true}.builtOnce()
+	fifthRelease  = release{commit: "02dbe286", hasShares: true, handsOverClients: true, hasReferencePages: true}.builtOnce()
 )
 
 // builtOnce returns the release with a function that builds it once for all tests.
@@ -45,7 +46,7 @@ func (r release) builtOnce() release {
 
 // eachRelease runs a test with every released version, in parallel.
 func eachRelease(t *testing.T, test func(*testing.T, release)) {
-	withReleases(t, test, firstRelease, secondRelease, thirdRelease, fourthRelease)
+	withReleases(t, test, firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease)
 }
 
 // eachReleaseBeforeTheFourth is eachRelease with the versions that know neither groups of clients nor problems.

@@ -43,7 +43,7 @@ func TestCompatAWaitDoesNotNeedAReportFromAReleasedAgent(t *testing.T) {
 }
 
 func TestCompatWaitsAndDryRunsCountTheClientsOfBothVersions(t *testing.T) {
-	withReleases(t, waitsCountBothVersions, thirdRelease, fourthRelease)
+	withReleases(t, waitsCountBothVersions, thirdRelease, fourthRelease, fifthRelease)
 }
 
 func waitsCountBothVersions(t *testing.T, r release) {
