@@ -213,8 +213,11 @@ func (c *Client) noAnswer(err error) error {
 	return &UnansweredError{fmt.Errorf("no answer from %s: %w: is mqedge running, and is this its admin.bind address?", c.addr, err)}
 }
 
+// ErrOtherProgram is part of the error for a response that mqedge would not send.
+var ErrOtherProgram = errors.New("is this mqedge's admin address?")
+
 func (c *Client) unexpected(status int, method, path string) error {
-	return fmt.Errorf("%s answered %d to %s %s: is this mqedge's admin address?", c.addr, status, method, path)
+	return fmt.Errorf("%s answered %d to %s %s: %w", c.addr, status, method, path, ErrOtherProgram)
 }
 
 // dialable replaces a host that is good for binding only.

@@ -140,7 +140,7 @@ func (c *Client) connections(ctx context.Context, f group.Filter, limit int) (li
 		return ConnectionList{}, false, err
 	}
 	if list.Total, err = strconv.Atoi(header.Get(totalHeader)); err != nil {
-		return ConnectionList{}, false, fmt.Errorf("the response of %s lacks the number of connections: is this mqedge's admin address?", c.addr)
+		return ConnectionList{}, false, fmt.Errorf("the response of %s lacks the number of connections: %w", c.addr, ErrOtherProgram)
 	}
 	if n, err := strconv.Atoi(header.Get(unidentifiedHeader)); err == nil {
 		list.Unidentified = &n

@@ -37,6 +37,12 @@ const tokenUnusable = "mqedge cannot use its " + tokenKey + ": see its log for t
 // ConcernsToken reports whether an error that a server has sent is about the token or its file.
 func ConcernsToken(err error) bool { return strings.Contains(err.Error(), tokenKey) }
 
+// tokenHeader is how a refusal describes the header that a request lacks.
+const tokenHeader = "Authorization: Bearer TOKEN"
+
+// AsksForToken reports whether an error that a server has sent only says that the request lacks the token.
+func AsksForToken(err error) bool { return strings.Contains(err.Error(), tokenHeader) }
+
 func newGuard(loopback bool, tokenFile string, protectReads bool) *guard {
 	return &guard{loopback: loopback, tokenFile: tokenFile, protectReads: protectReads, origins: http.NewCrossOriginProtection()}
 }
@@ -85,7 +91,7 @@ func (g *guard) token(r *http.Request, whatNeeds string) (*refusal, error) {
 	scheme, got, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	got = strings.TrimPrefix(strings.TrimSpace(got), "\uFEFF") // Scripts send the file as it is.
 	if !strings.EqualFold(scheme, "Bearer") || subtle.ConstantTimeCompare([]byte(got), want) != 1 {
-		return &refusal{http.StatusUnauthorized, whatNeeds + " the header Authorization: Bearer TOKEN with the token from " + tokenKey +
+		return &refusal{http.StatusUnauthorized, whatNeeds + " the header " + tokenHeader + " with the token from " + tokenKey +
 			"; pass that file to a command with --token-file"}, nil
 	}
 	return nil, nil

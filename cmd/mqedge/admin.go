@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"os/signal"
 	"slices"
@@ -123,18 +124,20 @@ func isOwn(file string) bool {
 
 // isLocal reports whether the host of a bind address is this host.
 func isLocal(host string) bool {
-	ips, err := net.LookupIP(cmp.Or(host, "0.0.0.0"))
-	isRemote := func(ip net.IP) bool {
-		if ip.IsLoopback() || ip.IsUnspecified() {
-			return false
-		}
-		own, _ := net.InterfaceAddrs() // Without them, no other address counts as local.
-		return !slices.ContainsFunc(own, func(a net.Addr) bool {
-			network, ok := a.(*net.IPNet)
-			return ok && network.IP.Equal(ip)
-		})
-	}
+	ips, err := net.DefaultResolver.LookupNetIP(context.Background(), "ip", cmp.Or(host, "0.0.0.0"))
 	return err == nil && !slices.ContainsFunc(ips, isRemote)
+}
+
+// isRemote reports whether an address is not one of this host.
+func isRemote(ip netip.Addr) bool {
+	if ip = ip.Unmap(); ip.IsLoopback() || ip.IsUnspecified() {
+		return false
+	}
+	own, _ := net.InterfaceAddrs() // Without them, no other address counts as local.
+	return !slices.ContainsFunc(own, func(a net.Addr) bool {
+		network, ok := a.(*net.IPNet)
+		return ok && network.IP.Equal(ip.AsSlice())
+	})
 }
 
 // readConfiguredToken is readToken for a file that the user has not named.

@@ -40,7 +40,7 @@ func (o adminOrigin) explain(err error) error {
 // suggestsWrongAddress reports whether nothing has responded, or a program that is not mqedge.
 func suggestsWrongAddress(err error) bool {
 	_, unanswered := errors.AsType[*admin.UnansweredError](err)
-	return unanswered || strings.HasSuffix(err.Error(), "admin address?")
+	return unanswered || errors.Is(err, admin.ErrOtherProgram)
 }
 
 func (o adminOrigin) explainAddress(err error) error {
@@ -62,7 +62,7 @@ func (o adminOrigin) explainToken(err error) error {
 		return err
 	}
 	cause = fmt.Errorf("cannot get the admin token from %s: %w", o.file, cause)
-	if asksForToken := strings.Contains(err.Error(), "Authorization: Bearer"); asksForToken {
+	if admin.AsksForToken(err) {
 		return cause
 	}
 	return errors.Join(err, cause) // The response says more, such as all mistakes that a reload has found.

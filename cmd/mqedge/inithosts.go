@@ -65,15 +65,6 @@ func (h resolvedHost) isLocal() bool {
 	return len(ips) > 0 && !slices.ContainsFunc(ips, isRemote)
 }
 
-func isRemote(ip netip.Addr) bool {
-	own, _ := net.InterfaceAddrs() // After an error, init only writes a file for sidecars in vain.
-	isIP := func(a net.Addr) bool {
-		network, ok := a.(*net.IPNet)
-		return ok && network.IP.Equal(ip.AsSlice())
-	}
-	return !ip.IsLoopback() && !slices.ContainsFunc(own, isIP)
-}
-
 // locate notes in the setup where its nodes are, and returns the addresses to ask.
 func (r *initReport) locate(s *starter.Setup, hosts []resolvedHost) []string {
 	for i, h := range hosts {
