@@ -63,5 +63,5 @@ func withRecommended(block string, u *configs.Upstream, protocol string) string 
 		block += "\n      #active: {type: " + checks[protocol] + "}"
 	}
 	return block + "\n      #delivery: {} # These keys are recommended if the brokers are a cluster." +
-		"\n    #move: live\n    #live_move: {translate: true, session_expiry: 2h}"
+		"\n    #move: live\n    #live_move: {translate: true, grace: \"off\"} # EMQX 6 needs grace: 1s."
 }

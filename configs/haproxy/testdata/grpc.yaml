@@ -46,7 +46,7 @@ upstreams:
       active: {type: emqx, interval: 2s}
       #delivery: {} # These keys are recommended if the brokers are a cluster.
     #move: live
-    #live_move: {translate: true, session_expiry: 2h}
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 
   exhook: # grpc.cfg:15
     balance: round_robin

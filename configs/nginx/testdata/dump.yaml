@@ -22,4 +22,4 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster.
     #move: live
-    #live_move: {translate: true, session_expiry: 2h}
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.

@@ -159,7 +159,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster.
     #move: live
-    #live_move: {translate: true, session_expiry: 2h}
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 
   tcp_5432: # protocols.conf:20
     balance: round_robin

@@ -98,7 +98,7 @@ upstreams:
       #active: {type: tcp}
       #delivery: {} # These keys are recommended if the brokers are a cluster.
     #move: live
-    #live_move: {translate: true, session_expiry: 2h}
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 
   emqx_8085: # sites.conf:6
     balance: round_robin
