@@ -157,3 +157,21 @@ func TestCompatADryRunDoesNotTakeAnOlderEdgeForOneWithoutGains(t *testing.T) {
 		return ""
 	})
 }
+
+func TestCompatClientsWithoutAGraceStayConnectedAndMoveLiveAfterGoingBack(t *testing.T) {
+	withReleases(t, func(t *testing.T, older release) {
+		program := older.program(t)
+		a, b := liveNodes(t)
+		r := newLiveRig(t, a, b)
+		r.configure(r.config(graceOff))
+		d := r.start().device("tls", cleanWillKind)
+		r.configure(r.config("move: live, live_move: {translate: true, grace: 1s}")) // The guide says so.
+		underTraffic([]*liveDevice{d}, func() {
+			r.upgradeTo(program)
+			r.drainTo(b, a, "--wait")
+		})
+		d.awaitWills(0)
+		d.stream.Close()
+		d.awaitWills(1)
+	}, fourthRelease, fifthRelease)
+}
