@@ -17,11 +17,12 @@ type Cluster struct {
 	faultChanged sync.Cond
 	sessions     map[string][]*session      // By client id. An id has several if a node is alone.
 	retained     map[string]retainedMessage // By topic.
+	sharedTurns  map[string]int             // The messages of each shared subscription since its latest member joined.
 }
 
 // NewCluster returns a cluster without nodes.
 func NewCluster() *Cluster {
-	c := &Cluster{sessions: make(map[string][]*session), retained: make(map[string]retainedMessage)}
+	c := &Cluster{sessions: make(map[string][]*session), retained: make(map[string]retainedMessage), sharedTurns: make(map[string]int)}
 	c.faultChanged.L = &c.mu
 	return c
 }
@@ -131,7 +132,7 @@ func (c *Cluster) after(s *session, d time.Duration, f func(*session)) {
 	s.timers = append(s.timers, t)
 }
 
-// end removes a session, and publishes its will.
+// end removes a session, publishes its will, and passes on the messages of its shared subscriptions.
 func (c *Cluster) end(s *session) {
 	s.detach()
 	// The slice is copied, because allSessions may be ranging over it.
@@ -142,6 +143,7 @@ func (c *Cluster) end(s *session) {
 		c.sessions[s.id] = others
 	}
 	c.publishWill(s)
+	c.redispatch(s)
 }
 
 func (c *Cluster) publishWill(s *session) {

@@ -28,8 +28,11 @@
 //
 // # Messages
 //
-// Every client may publish and subscribe to every topic, with each QoS, with wildcards and with retained messages. There are no shared
-// subscriptions, subscription identifiers or message expiry, and QoS is the only option of a subscription that has an effect.
+// Every client may publish and subscribe to every topic, with each QoS, with wildcards and with retained messages. There are no
+// subscription identifiers or message expiry, and QoS is the only option of a subscription that has an effect.
+//
+// The members of a shared subscription get its messages in turn, also while they are offline. When a member's session ends, the others get
+// its unfinished messages, except those with QoS 0 and those that were already sent with QoS 2.
 //
 // The package knows nothing of mqedge.
 package broker

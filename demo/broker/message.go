@@ -24,6 +24,7 @@ type message struct {
 	qos        byte
 	retain     bool
 	properties *packets.Properties // Those that subscribers get; nil is none.
+	shared     string              // The shared subscription by which a session gets it, if any.
 }
 
 // retainedMessage is the latest message of a topic with the retain flag.
@@ -35,7 +36,7 @@ type retainedMessage struct {
 func messageOf(publish packets.Packet) message {
 	return message{
 		topic: publish.TopicName, payload: publish.Payload, qos: publish.FixedHeader.Qos, retain: publish.FixedHeader.Retain,
-		properties: forwarded(publish.Properties),
+		properties: forwarded(publish.Properties), shared: publish.Origin,
 	}
 }
 
@@ -62,6 +63,7 @@ func (m message) packet() packets.Packet {
 	pk.Payload = m.payload
 	pk.FixedHeader.Qos = m.qos
 	pk.FixedHeader.Retain = m.retain
+	pk.Origin = m.shared // The field is not encoded.
 	if m.properties != nil {
 		pk.Properties = *m.properties
 		pk.Mods.AllowResponseInfo = true // Otherwise the library omits the response topic and the correlation data.
@@ -85,6 +87,9 @@ func (c *Cluster) route(from *Node, m message) packets.Code {
 			s.deliver(m, maxQoS)
 			code = packets.CodeSuccess
 		}
+	}
+	if c.routeShared(from, m) {
+		code = packets.CodeSuccess
 	}
 	return code
 }

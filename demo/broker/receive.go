@@ -23,6 +23,9 @@ func (c *Cluster) receive(conn *conn, pk packets.Packet) *Message {
 		s.released(pk.PacketID)
 	case packets.Subscribe:
 		s.subscribe(pk)
+		for _, f := range pk.Filters {
+			c.share(f.Filter)
+		}
 		c.sendRetained(s, pk.Filters)
 	case packets.Unsubscribe:
 		s.unsubscribe(pk)
