@@ -1,6 +1,9 @@
 package broker
 
-import "net/netip"
+import (
+	"net/netip"
+	"time"
+)
 
 // Client is what a node knows of a connected MQTT client.
 type Client struct {
@@ -18,6 +21,8 @@ type Client struct {
 	CleanSession    bool
 	ProtocolVersion byte   // 3, 4 (MQTT 3.1.1) or 5
 	Keepalive       uint16 // seconds, as the client asked
+
+	SessionExpiry time.Duration // How long the session will outlive this connection.
 }
 
 // TLVs are the extensions of a PROXY v2 header that are relevant to an MQTT broker. Missing ones are empty.

@@ -51,6 +51,10 @@ func newConn(s *socket, connect packets.Packet) *conn {
 	c.client.CleanSession = connect.Connect.Clean
 	c.client.ProtocolVersion = connect.ProtocolVersion
 	c.client.Keepalive = connect.Connect.Keepalive
+	c.client.SessionExpiry = seconds(connect.Properties.SessionExpiryInterval)
+	if !c.isMQTT5() && !connect.Connect.Clean {
+		c.client.SessionExpiry = c.node.opts.SessionExpiry
+	}
 
 	keepAlive := connect.Connect.Keepalive
 	if c.isMQTT5() {

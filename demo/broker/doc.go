@@ -21,7 +21,9 @@
 //   - A takeover publishes the old will unless that has a delay. The end of a session publishes it in any case. Only a normal
 //     DISCONNECT clears it. A delayed will is lost if the session ends with a WebSocket connection, or if DISCONNECT lowers
 //     its expiry to 0.
-//   - The latest CONNECT decides how long a session outlives its connection. For MQTT 3.1.1 without a clean session it is two hours.
+//   - The latest CONNECT decides how long a session outlives its connection. Before MQTT 5, a persistent session lasts for
+//     [Options.SessionExpiry].
+//   - CONNACK has Session Present even in MQTT 3.1, which does not define it.
 //   - Topic aliases belong to a connection.
 //   - A connection is closed after one and a half times its keepalive without a packet.
 //   - Sessions are in memory, on the node of their latest connection. They are lost when that node is closed.

@@ -37,6 +37,8 @@ type Options struct {
 	Version         Version
 	ServerKeepAlive uint16 // The keepalive that CONNACK sets in MQTT 5; 0 is none.
 	MaxPacketSize   uint32 // The limit that CONNACK announces; 0 is EMQX's default of 1 MiB.
+	// SessionExpiry is EMQX's mqtt.session_expiry_interval, which applies to persistent sessions before MQTT 5. 0 is its default of 2 h.
+	SessionExpiry time.Duration
 
 	// Authenticate returns the code for the CONNACK of a client, whose address is that of [Client.Addr]. It may block until ctx ends,
 	// and is called concurrently. Without it all clients are accepted.
@@ -58,6 +60,7 @@ func (o Options) withDefaults() Options {
 	o.Addr = cmp.Or(o.Addr, "127.0.0.1:0")
 	o.ProxyTimeout = cmp.Or(o.ProxyTimeout, 3*time.Second)
 	o.MaxPacketSize = cmp.Or(o.MaxPacketSize, 1<<20)
+	o.SessionExpiry = cmp.Or(o.SessionExpiry, 2*time.Hour)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
 }

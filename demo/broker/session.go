@@ -10,13 +10,9 @@ import (
 	"github.com/mqedge/mqedge/demo/codec"
 )
 
-const (
-	// defaultExpiry is EMQX's mqtt.session_expiry_interval, which applies to MQTT 3.1.1.
-	defaultExpiry = 2 * time.Hour
-	// maxQueued is far above EMQX's mqtt.max_mqueue_len of 1,000. Tests publish as fast as they can, and a subscriber that falls behind on
-	// a busy host must not look like an edge that loses messages.
-	maxQueued = 50_000
-)
+// maxQueued is far above EMQX's mqtt.max_mqueue_len of 1,000. Tests publish as fast as they can, and a subscriber that falls behind on
+// a busy host must not look like an edge that loses messages.
+const maxQueued = 50_000
 
 var errSessionDropped = errors.New("the node has dropped its sessions")
 
@@ -47,10 +43,7 @@ func (s *session) attach(c *conn, connect packets.Packet) {
 	s.node = c.node
 	s.conn = c
 	c.session = s
-	s.expiry = seconds(connect.Properties.SessionExpiryInterval)
-	if !c.isMQTT5() && !connect.Connect.Clean {
-		s.expiry = defaultExpiry
-	}
+	s.expiry = c.client.SessionExpiry
 	s.will = willOf(connect.Connect)
 	s.willDelay = seconds(connect.Connect.WillProperties.WillDelayInterval)
 }

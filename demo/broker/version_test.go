@@ -48,6 +48,9 @@ func connect(t *testing.T, n *Node, id string, k kind) *client {
 		ProtocolName: []byte("MQTT"), ClientIdentifier: id, Clean: k.clean,
 		WillFlag: true, WillTopic: "wills", WillPayload: []byte("offline"), WillProperties: packets.Properties{WillDelayInterval: k.willDelay},
 	}
+	if k.level == 3 {
+		pk.Connect.ProtocolName = []byte("MQIsdp")
+	}
 	c.connack = c.exchange(pk)
 	return c
 }
