@@ -11,6 +11,8 @@
 //     control characters in names are refused.
 //   - Without that option a header is garbage to the MQTT parser.
 //
+// A CONNECT that cannot be parsed gets CONNACK 0x95 in MQTT 5, and only a close in older versions.
+//
 // # Sessions
 //
 // Nodes treat sessions as EMQX 5.8.9 does (emqx_channel.erl, emqx_session_mem.erl):

@@ -49,6 +49,9 @@ func (n *Node) steps(s *socket) Event {
 	defer stream.Close()
 	r := bufio.NewReader(stream)
 	connect, err := readConnect(s, r)
+	if errors.Is(err, errMalformed) && connect.ProtocolVersion == 5 {
+		refuse(stream, 5, packets.ErrPacketTooLarge.Code) // EMQX has this code for every error of its parser.
+	}
 	if err != nil {
 		return refused(err)
 	}
@@ -68,27 +71,9 @@ func (n *Node) steps(s *socket) Event {
 	return Event{Kind: Disconnected, Client: c.client, Err: cause}
 }
 
-// readConnect reads the first packet. It fails at the first byte if that does not begin a CONNECT.
-func readConnect(s *socket, r *bufio.Reader) (packets.Packet, error) {
-	if err := s.SetReadDeadline(time.Now().Add(connectTimeout)); err != nil {
-		return packets.Packet{}, err
-	}
-	first, err := r.Peek(1)
-	if err != nil {
-		return packets.Packet{}, err
-	}
-	if first[0] != packets.Connect<<4 {
-		return packets.Packet{}, packets.ErrProtocolViolationRequireFirstConnect
-	}
-	return codec.Read(r, 0)
-}
-
-// login returns nil if a CONNECT is accepted. It sends the CONNACK of a refusal, unless the CONNECT is malformed or the node is killed.
+// login returns nil if a CONNECT is accepted. It sends the CONNACK of a refusal, unless the node is killed.
 func (n *Node) login(s *socket, stream io.Writer, connect packets.Packet) error {
-	code, err := validate(connect)
-	if err != nil {
-		return err
-	}
+	code := validate(connect)
 	if code == 0 {
 		code = n.authenticate(s, connect)
 	}
@@ -98,29 +83,8 @@ func (n *Node) login(s *socket, stream io.Writer, connect packets.Packet) error 
 	if code == 0 {
 		return nil
 	}
-	refusal := codec.New(packets.Connack, 0)
-	refusal.ReasonCode = code
-	_ = codec.Write(stream, connect.ProtocolVersion, refusal) // The connection is closed in any case.
+	refuse(stream, connect.ProtocolVersion, code)
 	return fmt.Errorf("login refused with code %#x", code)
-}
-
-// validate returns the code that refuses a CONNECT whoever has sent it, or 0. It returns an error if the CONNECT is malformed.
-func validate(connect packets.Packet) (code byte, err error) {
-	switch result := connect.ConnectValidate(); result {
-	case packets.CodeSuccess:
-	case packets.ErrProtocolViolationFlagNoPassword, packets.ErrProtocolViolationWillFlagNoPayload:
-		// MQTT allows an empty password and an empty will message, although the library does not.
-	case packets.ErrProtocolViolationProtocolVersion:
-		return packets.Err3UnsupportedProtocolVersion.Code, nil
-	default:
-		return 0, result
-	}
-	// Before MQTT 5 a client is not told its assigned id, so it could never resume its session.
-	needsID := connect.ProtocolVersion < 5 && !connect.Connect.Clean
-	if needsID && connect.Connect.ClientIdentifier == "" {
-		return packets.Err3ClientIdentifierNotValid.Code, nil
-	}
-	return 0, nil
 }
 
 // authenticate waits for the login delay, and returns the code for CONNACK. The code is meaningless if the node has been killed.

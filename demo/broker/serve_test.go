@@ -21,6 +21,13 @@ func TestAnInvalidCONNECTIsRefused(t *testing.T) {
 		"an unknown version":      {testmqtt.Login{Level: 6, ClientID: "device"}.Packet(), "\x20\x02\x00\x01"},
 		"a session without an id": {testmqtt.Login{Level: 4, Persistent: true}.Packet(), "\x20\x02\x00\x02"},
 		"the reserved flag":       {[]byte("\x10\x0d\x00\x04MQTT\x04\x03\x00\x3c\x00\x01c"), ""},
+		"the same in MQTT 5":      {[]byte("\x10\x0e\x00\x04MQTT\x05\x03\x00\x3c\x00\x00\x01c"), "\x20\x03\x00\x95\x00"},
+		"a QoS without a will":    {[]byte("\x10\x0d\x00\x04MQTT\x04\x0a\x00\x3c\x00\x01c"), ""},
+		"a trailing byte":         {[]byte("\x10\x0e\x00\x04MQTT\x04\x02\x00\x3c\x00\x01cx"), ""},
+		"another protocol":        {[]byte("\x10\x0e\x00\x04AMQP\x05\x02\x00\x3c\x00\x00\x01c"), ""},
+		"a will for a wildcard":   {[]byte("\x10\x12\x00\x04MQTT\x04\x06\x00\x3c\x00\x01c\x00\x01#\x00\x00"), "\x20\x02\x00\x03"},
+		"MQTT 3.1 without an id":  {testmqtt.Login{Level: 3}.Packet(), "\x20\x02\x00\x02"},
+		"resuming without an id":  {testmqtt.Login{Level: 5, Persistent: true}.Packet(), "\x20\x03\x00\x85\x00"},
 		"another packet":          {[]byte("\xc0\x00"), ""},
 	} {
 		if got, err := readAll(dial(t, b.Addr(), c.connect)); string(got) != c.want {
