@@ -74,14 +74,20 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, p path) {
 		named[f.key] = f
 	}
 	broken := map[string]bool{}
+	afterSecret := false
 	for _, e := range d.entries(n, p) {
 		at := p.key(e.key.Value)
 		d.mark(e, at)
 		f, known := named[e.key.Value]
+		if !known && afterSecret && mayFollowComma(e, n) {
+			d.splitSecret(e, p)
+			continue
+		}
 		if !known {
 			d.unknown(e, fields, p)
 			continue
 		}
+		afterSecret = isSecret(f.tag)
 		before := len(d.problems)
 		d.value(e.value, v.Field(f.index), f.tag, at)
 		broken[f.key] = len(d.problems) > before
@@ -189,7 +195,11 @@ func spelledOut(item *yaml.Node, tag reflect.StructTag) *yaml.Node {
 // names decodes a mapping whose keys are chosen by the operator.
 func (d *decoder) names(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p path) {
 	v.SetZero() // {} means the same as no key
-	for _, e := range d.entries(n, p) {
+	for i, e := range d.entries(n, p) {
+		if afterSecret := i > 0 && isSecret(tag); afterSecret && mayFollowComma(e, n) {
+			d.splitSecret(e, p)
+			continue
+		}
 		name := e.key.Value
 		at := p.name(name)
 		d.mark(e, at)
@@ -229,7 +239,7 @@ func (d *decoder) scalar(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p
 	case curly: // they may be meant as a part of the value
 		d.warnf(p.text, "%s", straightQuotes(unlessSecret(n.Value, tag)))
 	case err != nil && text != n.Value:
-		d.errorf(p.text, "%v (expanded from %s)", err, quote(n.Value))
+		d.errorf(p.text, "%v (expanded from %s)", err, quote(unlessSecret(n.Value, tag)))
 	case err != nil:
 		d.errorf(p.text, "%v", err)
 	}

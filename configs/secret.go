@@ -4,6 +4,8 @@ import (
 	"maps"
 	"reflect"
 
+	"gopkg.in/yaml.v3"
+
 	"github.com/mqedge/mqedge/proxy/forwarded"
 )
 
@@ -32,4 +34,14 @@ func publicHeaders(headers map[string]string) map[string]string {
 		}
 	}
 	return public
+}
+
+// mayFollowComma reports whether an entry may be the rest of the previous value. In braces, YAML ends an unquoted value at a comma.
+func mayFollowComma(e entry, mapping *yaml.Node) bool {
+	return mapping.Style&yaml.FlowStyle != 0 && isNull(e.value)
+}
+
+// splitSecret reports such an entry without its text, because the status shows the mistakes of a failed reload to everybody.
+func (d *decoder) splitSecret(e entry, section path) {
+	d.add(position{e.key.Line, e.key.Column}, section.text, "a key has no value: if it is a part of the value before the comma, quote that value", false)
 }

@@ -50,3 +50,17 @@ func TestNoFieldThatIsTaggedAsASecretIsShown(t *testing.T) {
 		t.Errorf("the configuration itself has %d of %d secrets", kept, secrets)
 	}
 }
+
+func TestTheMessageAboutAnUnquotedSecretDoesNotShowIt(t *testing.T) {
+	for _, place := range []string{
+		"upstreams: {emqx: {health: {delivery: {username: u, password: VALUE }}}}",
+		"listeners: {web: {request_headers: {Authorization: VALUE }}}",
+	} {
+		for _, value := range []string{"!hush", "a,hush", "a,b,hush", "*hush", "&hush", "[hush]", "{hush}", "@hush", "%hush", "a: hush", "|hush"} {
+			_, problems := Parse("mqedge.yaml", []byte(strings.Replace(place, "VALUE", value, 1)))
+			if err := problems.Err(); err == nil || strings.Contains(err.Error(), "hush") {
+				t.Errorf("%s: %v", value, err)
+			}
+		}
+	}
+}

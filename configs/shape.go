@@ -23,8 +23,11 @@ func (d *decoder) hasShape(n *yaml.Node, t reflect.Type, tag reflect.StructTag, 
 	case t.Kind() == reflect.Slice:
 		want = yaml.SequenceNode
 	}
+	knownTag := slices.Contains([]string{"!!map", "!!seq", "!!str", "!!int", "!!float", "!!bool", "!!timestamp", "!!merge"}, n.ShortTag())
 	switch {
-	case !slices.Contains([]string{"!!map", "!!seq", "!!str", "!!int", "!!float", "!!bool", "!!timestamp", "!!merge"}, n.ShortTag()):
+	case !knownTag && isSecret(tag):
+		d.errorf(p.text, "a value that begins with ! is a YAML tag, which is not supported: quote the value")
+	case !knownTag:
 		d.errorf(p.text, "the YAML tag %s is not supported: remove it", n.ShortTag())
 	case n.Kind != want:
 		d.errorf(p.text, "expected %s, found %s: %s", kindName(want), kindName(n.Kind), d.reshaped(n, t, tag, p))
