@@ -87,6 +87,7 @@ func (f *adminFlags) ask(request func(context.Context, *admin.Client) error) err
 		return f
 	}
 	if err == nil {
+		f.origin.noteDefaultAddress(f.cmd.ErrOrStderr())
 		return nil
 	}
 	return &failure{code: exitFailed, err: f.origin.explain(err)}

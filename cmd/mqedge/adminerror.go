@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -37,6 +38,14 @@ func (o adminOrigin) explain(err error) error {
 	return err
 }
 
+// noteDefaultAddress is for a request that has succeeded although the file cannot be read. It may have reached another mqedge on this host.
+func (o adminOrigin) noteDefaultAddress(w io.Writer) {
+	if errors.Is(o.unused, errMistake) {
+		fmt.Fprintf(w, "note: this is the mqedge at the default address %s, because %s cannot be used: %v\n",
+			configs.Default().Admin.Bind, o.file, o.cause(hidesAddress))
+	}
+}
+
 // suggestsWrongAddress reports whether nothing has responded, or a program that is not mqedge.
 func suggestsWrongAddress(err error) bool {
 	_, unanswered := errors.AsType[*admin.UnansweredError](err)
@@ -69,7 +78,7 @@ func (o adminOrigin) explainToken(err error) error {
 }
 
 // cause returns why the file is not used, or its first relevant mistake, or nil. It checks the whole file, which can be slow, so it is
-// called only after a request has failed.
+// called only after something has failed.
 func (o adminOrigin) cause(relevant func(configs.Problem) bool) error {
 	if o.unused != nil && !errors.Is(o.unused, errMistake) {
 		return o.unused

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -129,6 +130,20 @@ func TestEveryCommandNamesWhyItHasNoToken(t *testing.T) {
 		}
 		if got := output(line + " --token-file wrong"); strings.Contains(got, "TEST_UNSET") {
 			t.Errorf("%s with a wrong token: %s", line, got)
+		}
+	}
+}
+
+func TestACommandThatSucceedsAtTheDefaultAddressSaysWhyItWentThere(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for config, noted := range map[string]bool{"admin:\n\tbind: 127.0.0.1:9902": true, "log: {level: loud}": false} {
+		writeLocalConfig(t, config)
+		var out strings.Builder
+		f := adminFlags{cmd: newRoot()}
+		f.cmd.SetErr(&out)
+		must.Succeed(t, f.ask(func(context.Context, *admin.Client) error { return nil }))
+		if strings.Contains(out.String(), "mqedge.yaml:") != noted {
+			t.Errorf("with %q, the command says %q", config, &out)
 		}
 	}
 }
