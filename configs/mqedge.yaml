@@ -312,7 +312,7 @@ upstreams:
     # Lets more kinds of clients move live, by changing what EMQX sees of them. It applies to clients that connect afterwards.
     live_move:
       # EMQX keeps the session and the will of a lost client for at least this long, rounded up to seconds, which has side effects. EMQX 6
-      # needs 1s to move clean sessions. Before EMQX 6 use "off", which never prolongs a session, and delays only the wills of persistent
+      # needs 1s to move clean sessions. With EMQX 4 or 5 use "off", which never prolongs a session, and delays only the wills of persistent
       # ones, by 1s. 0s means 1s with translate, and otherwise changes nothing.
       grace: 0s
       # Speaks MQTT 5 to EMQX for those clients of MQTT 3.1 and 3.1.1 that could not move otherwise, except over WebSocket. Set grace too.

@@ -79,7 +79,7 @@ func gains(f maintenance.Forecast) (lines []string) {
 		lines = append(lines, "these keys apply to clients that connect while they and move: live are set")
 	}
 	if f.Gains.Grace+f.Gains.Translate > 0 {
-		lines = append(lines, `grace: "off" has the fewest side effects, but clean sessions need grace: 1s on EMQX 6, and with a will over WebSocket`)
+		lines = append(lines, `clean sessions need grace: 1s on EMQX 6, and with a will over WebSocket; otherwise grace: "off" has fewer side effects`)
 	}
 	for _, host := range f.GainsUnknown {
 		lines = append(lines, host+" is too old to say what the keys of live_move would gain")

@@ -35,6 +35,6 @@ func (r *initReport) adviseLiveMoves(s starter.Setup) {
 	}
 	if s.SessionExpiry == "" {
 		r.advise("Devices with a persistent session will reconnect in a drain if they use MQTT 3.1, or MQTT 3.1.1 with a will. To move them",
-			"too, set live_move.session_expiry, or --session-expiry, to EMQX's mqtt.session_expiry_interval.")
+			"too, set live_move.session_expiry to EMQX's mqtt.session_expiry_interval, as --session-expiry does.")
 	}
 }

@@ -155,7 +155,7 @@ func (r *initReport) conclude(s starter.Setup) {
 		r.say("%v", w)
 	}
 	if s.IsCluster() && s.Topic == "" {
-		r.advise("Subscribers of # and rules see the messages of the delivery check, below " + configs.DeliveryTopic + ". Let them ignore those.")
+		r.advise("Subscribers of # and rules see the messages of the delivery check while it is on. Let them ignore " + configs.DeliveryTopic + "/#.")
 	}
 	if s.LiveMoves {
 		r.adviseLiveMoves(s)

@@ -35,7 +35,7 @@ func namesOfHosts(addresses []string) []string {
 	for _, form := range []func(string) string{shortHost, hostOf, hostAndPort} {
 		distinct := make(map[string]bool)
 		for i, address := range addresses {
-			names[i] = strings.ReplaceAll(form(address), ":", "-") // A name must not have the colons of IPv6.
+			names[i] = strings.ReplaceAll(form(address), ":", "_") // A name must not have the colons of IPv6.
 			distinct[names[i]] = true
 		}
 		if len(distinct) == len(names) {

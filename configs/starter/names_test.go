@@ -17,7 +17,7 @@ func TestNoNodeHasANameThatSuggestsAnotherHost(t *testing.T) {
 		"node2.example node1.example": "node2 node1",
 		"emqx-0.emqx emqx-1.emqx":     "emqx-0 emqx-1",
 		"mqtt.dc2 mqtt.dc1":           "mqtt.dc2 mqtt.dc1",
-		"10.0.0.1 node1 fd00::1":      "10.0.0.1 node1 fd00--1",
+		"10.0.0.1 node1 fd00::1":      "10.0.0.1 node1 fd00__1",
 		"node1 node1:1884":            "node1-1883 node1-1884",
 		"null true 007.example":       "null true 007",
 	} {
