@@ -35,9 +35,8 @@ func (f *finder) hooks(u *admin.Upstream) {
 
 // unusedHooks reports hooks that no node has ever reached. Nothing else shows a wrong URL, because such a node serves its clients normally.
 func (f *finder) unusedHooks(u *admin.Upstream) {
-	offered := u.Protocol != "" && !u.Removed
 	used := len(u.ExHook.Nodes) > 0 || f.HooksInUse[u.Name]
-	if offered && !used && slices.ContainsFunc(f.Upstreams, hasServedDevices) {
+	if !used && slices.ContainsFunc(f.Upstreams, hasServedDevices) {
 		f.add(problem.HooksUnused, problem.UpstreamSubject(u.Name),
 			"devices are served, but no EMQX node is known to have loaded or called the hooks of upstream %s, so EMQX may accept every client", u.Name)
 	}
