@@ -46,7 +46,7 @@ func (d *decoder) reshaped(n *yaml.Node, t reflect.Type, tag reflect.StructTag, 
 	}
 	values := singleValues(n)
 	if len(values) > 0 && n.Kind == yaml.ScalarNode {
-		if remedy := typingMistake(values[0], everyField(t)); remedy != "" && tag.Get("kind") != "secret" {
+		if remedy := typingMistake(values[0], everyField(t)); remedy != "" && !isSecret(tag) {
 			return remedy
 		}
 	}

@@ -31,7 +31,7 @@ func typingMistake(text string, keys []field) string {
 			return "a key needs a colon and a space after it: write " + strings.TrimSpace(m[1]+m[2]+": "+unlessSecret(strings.TrimSpace(m[3]+m[4]), keys[i].tag))
 		}
 	}
-	if slices.ContainsFunc(keys, func(f field) bool { return f.tag.Get("kind") == "secret" && strings.Contains(text, f.key) }) {
+	if slices.ContainsFunc(keys, func(f field) bool { return isSecret(f.tag) && strings.Contains(text, f.key) }) {
 		return ""
 	}
 	switch {
@@ -80,7 +80,7 @@ func everyField(t reflect.Type) []field {
 
 // unlessSecret returns a value as a message may show it.
 func unlessSecret(value string, tag reflect.StructTag) string {
-	if tag.Get("kind") == "secret" {
+	if isSecret(tag) {
 		return unknownValue
 	}
 	return value
