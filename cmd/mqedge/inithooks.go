@@ -26,12 +26,12 @@ func (r *initReport) adviseHooks(s starter.Setup) {
 
 func (r *initReport) adviseSidecars(s starter.Setup) {
 	r.advise("These nodes are not on this host, and cannot reach that address: "+strings.Join(s.RemoteNodes, ", "),
-		"Each needs a sidecar in its own network namespace. Copy "+sidecarFile+" there, and run:",
+		"Each needs a sidecar that shares its network namespace. Copy "+sidecarFile+" there, and run:",
 		"  mqedge run "+sidecarFile,
 		"  mqedge status --admin "+starter.SidecarAdmin+"    # lists the node once it has loaded its hooks",
 		"With a gossip section in both files, the edge sends no devices to a node whose sidecar sees it lose its hooks. Nobody",
 		"notices a node that starts while its sidecar is down. Without gossip, the edge lists the warning hooks_unused unless a",
-		"node calls it. In that case check each sidecar yourself, and remove the hooks from "+initFile+".")
+		"node calls it. If all nodes use sidecars, you can check those yourself and remove the hooks from "+initFile+".")
 	if slices.ContainsFunc(s.Hooks, isLoopbackAddress) {
 		r.advise("A sidecar cannot reach the hook servers at this host's loopback address. Unless each node has its own, correct the",
 			"endpoints in "+sidecarFile+".")
