@@ -25,7 +25,8 @@ type dispatcher struct {
 	turnEnded     func()
 
 	calls         int // in progress
-	waiting       [classes]callQueue
+	waiting       [priorities]callQueue
+	lateLogins    lateLogins
 	freeCalls     []*call
 	endedCalls    []*call   // reused after the turn
 	scratch       []byte    // for responses made here
@@ -54,14 +55,17 @@ type call struct {
 	long      *longCall // nil unless it is listed; see LongCalls
 
 	queued     bool
+	waited     bool // It is queued, or has been.
 	next, prev *call
 }
 
 // attempt is a call at one provider.
 type attempt struct {
-	call     *call
-	provider *provider
-	lease    balancer.Lease
+	call      *call
+	provider  *provider
+	lease     balancer.Lease
+	load      int           // See sample.
+	sentAfter time.Duration // The age of the call when it was sent. It is only set if it may be hedged.
 }
 
 // Call implements grpcrelay.Handler.
@@ -73,7 +77,7 @@ func (d *dispatcher) Call(rpc *grpcrelay.Call) {
 	c := d.newCall(rpc)
 	d.calls++
 	if !rpc.Buffered() {
-		c.class, c.path = general, rpc.Method()
+		c.class, c.priority, c.path = general, priorityGeneral, rpc.Method()
 		_, isHook := hook.ParseMethod(c.path)
 		c.mayBeLong = !isHook
 		if name := d.rules.HashHeader; name != "" {
@@ -122,6 +126,7 @@ func (d *dispatcher) Call(rpc *grpcrelay.Call) {
 		return
 	}
 	c.key, c.topic = balancer.KeyOfBytes(fields.ClientID), fields.Topic
+	c.priority = d.lateLogins.priorityOf(c.key, c.hook)
 	if d.rules.timeout > 0 {
 		rpc.SetTimer(d.rules.timeout)
 	}
@@ -191,7 +196,7 @@ func (d *dispatcher) send(c *call) {
 
 // enqueue lets the call wait. It returns false if the queue is full.
 func (d *dispatcher) enqueue(c *call) bool {
-	q := &d.waiting[c.class]
+	q := &d.waiting[c.priority]
 	if q.length >= d.rules.waiting {
 		return false
 	}
@@ -206,14 +211,14 @@ func (d *dispatcher) forward(c *call, p *provider, lease balancer.Lease) bool {
 	if a.call != nil {
 		a = &c.attempts[1]
 	}
-	*a = attempt{c, p, lease}
-	p.begin(c.class)
+	p.begin(&c.requirements)
+	*a = attempt{call: c, provider: p, lease: lease, load: p.hookCalls}
 	o := grpcrelay.ForwardOptions{Data: a}
 	if c.hook != hook.None && c.version != c.method.Version {
 		o.Path = hook.Method{Version: c.version, Hook: c.hook}.Path()
 	}
 	if err := c.rpc.Forward(p.conn, o); err != nil {
-		d.providers.ended(p, c.class)
+		d.providers.ended(p, &c.requirements)
 		a.lease.Done(balancer.Broken)
 		*a = attempt{}
 		c.tried = append(c.tried, p.id)
@@ -228,6 +233,7 @@ func (d *dispatcher) forward(c *call, p *provider, lease balancer.Lease) bool {
 	}
 	if !c.hedged && idempotent(c.hook) {
 		if c.hedgeAfter = d.hedgeDelay(c, p); c.hedgeAfter > 0 {
+			a.sentAfter = c.rpc.Took()
 			d.setTimer(c, c.hedgeAfter)
 		}
 	}
@@ -242,16 +248,32 @@ func (d *dispatcher) setTimer(c *call, after time.Duration) {
 	c.rpc.SetTimer(after)
 }
 
+// allowedTime returns the time from the arrival of a hook call until it expires.
+func (d *dispatcher) allowedTime(c *call) time.Duration {
+	allowed := deliveryTimeout
+	if left, ok := c.rpc.TimeLeft(); ok {
+		allowed = c.rpc.Took() + left
+	}
+	if d.rules.timeout > 0 {
+		return min(allowed, d.rules.timeout)
+	}
+	return allowed
+}
+
 // Forwarded implements grpcrelay.Handler.
 func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	a := o.Data.(*attempt)
 	c, p := a.call, a.provider
-	d.providers.ended(p, c.class)
+	d.providers.ended(p, &c.requirements)
 	d.long.unlist(c)
 	if o.Abandoned && c.hook != hook.None && d.rules.Hooks.RetryCancelled {
 		o.Unprocessed = true
 	}
 	v := d.judge(c, p, o)
+	if c.hook != hook.None {
+		p.measure(sample{hook: c.hook, load: a.load, took: o.Took, allowed: d.allowedTime(c)}, v)
+		v.excused = v.failure && d.providers.merelyBusy(p, c.hook, v.code, o.Took)
+	}
 	shown := v.redacted(d.rules, c.method, rpc.Message())
 	p.record(c.hook, shown, o.Took, &a.lease)
 	if v.failure || v.fromProvider && !v.ok && c.hook != hook.None { // other services may use errors as normal responses
@@ -307,8 +329,10 @@ func (d *dispatcher) TimerExpired(rpc *grpcrelay.Call) {
 		return
 	}
 	if c.hedgeAfter > 0 && !c.hedged && rpc.InFlight() == 1 && !rpc.Answered() {
-		c.hedged = true
-		d.hedge(c)
+		if d.hedge(c); !c.hedged {
+			d.setTimer(c, hedgeRetry)
+			return
+		}
 	}
 	if t := d.rules.timeout; t > 0 {
 		d.setTimer(c, t)
@@ -339,7 +363,7 @@ func (d *dispatcher) Ended(rpc *grpcrelay.Call, e grpcrelay.End) {
 	c := rpc.Data.(*call)
 	d.calls--
 	if c.queued {
-		d.waiting[c.class].remove(c)
+		d.waiting[c.priority].remove(c)
 	}
 	if c.hook == hook.ProviderLoaded {
 		d.loader.loadedEnded(rpc, e)

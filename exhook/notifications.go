@@ -3,8 +3,6 @@ package exhook
 import (
 	"time"
 
-	"google.golang.org/grpc/codes"
-
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
@@ -19,14 +17,16 @@ type notificationQueue struct {
 	nodes     *nodeRegistry
 	providers *providerSet
 
-	byClient map[balancer.Key]*clientQueue
-	ready    queueList      // queues whose first notification can be sent
-	paused   []*clientQueue // queues that wait before a retry, or because of hold
-	length   int            // all notifications, including those in flight
-	bytes    int
-	memory   budget.Meter // is charged for bytes
-	free     []*notification
-	hold     hold
+	byClient   map[balancer.Key]*clientQueue
+	ready      queueList      // queues whose first notification can be sent
+	paused     []*clientQueue // queues that wait before a retry, or because of hold
+	length     int            // all notifications, including those in flight
+	bytes      int
+	memory     budget.Meter // is charged for bytes
+	free       []*notification
+	hold       hold
+	outages    outages
+	overflowed bool // A notification has found no room, and none has left since.
 }
 
 // queueList is a linked list of the queues of clients.
@@ -60,6 +60,9 @@ type notification struct {
 	header   *grpcrelay.Header
 	message  []byte
 	attempts int
+	refusals int  // The attempts that a full provider has refused.
+	failed   bool // An attempt of this process has failed, whether or not it has counted.
+	load     int  // See sample.
 	provider *provider
 	lease    balancer.Lease
 	done     func(grpcrelay.Response)
@@ -69,7 +72,6 @@ type notification struct {
 }
 
 const (
-	firstRetryDelay      = 200 * time.Millisecond
 	maxFreeNotifications = 1024
 	maxKeptMessage       = 4 << 10
 	notificationOverhead = 256 // memory in addition to the message
@@ -87,6 +89,7 @@ func (ns *notificationQueue) add(header *grpcrelay.Header, m hook.Method, messag
 	full := ns.length >= ns.rules.maxNotifications && !ns.hold.all // the wait for the previous process must not cost notifications
 	if ns.providers.stopping || full || ns.bytes+size > ns.rules.maxNotificationBytes || !ns.take(size) {
 		ns.stats.earlyDropped[m.Hook].Add(1)
+		ns.overflowed = true
 		return
 	}
 	ns.stats.earlyQueued[m.Hook].Add(1)
@@ -132,7 +135,8 @@ func (ns *notificationQueue) newNotification(header *grpcrelay.Header, m hook.Me
 	}
 	n.header, n.message = header, append(n.message[:0], message...)
 	fields, _ := hook.Scan(m, n.message)
-	n.hook, n.version, n.class, n.early = m.Hook, ns.rules.versionFor(m), classOf(m.Hook), true
+	n.hook, n.version, n.class, n.priority = m.Hook, ns.rules.versionFor(m), classOf(m.Hook), priorityAcknowledged
+	n.failed, n.refusals = false, 0
 	n.key, n.topic = balancer.KeyOfBytes(fields.ClientID), fields.Topic
 	n.node = ns.nodes.find(m.Version, fields.Node) // not caller: an old call from a handover does not show that the node has its hooks
 	ns.length++
@@ -144,7 +148,7 @@ func (ns *notificationQueue) newNotification(header *grpcrelay.Header, m hook.Me
 // the others. With all it tries them even if no provider has capacity.
 func (ns *notificationQueue) send(all bool) {
 	var waiting queueList
-	for misses := 0; ns.ready.first != nil && misses < maxMisses && (all || ns.providers.hasCapacity(&requirements{class: notifying, early: true})); {
+	for misses := 0; ns.ready.first != nil && misses < maxMisses && (all || ns.providers.hasCapacity(priorityAcknowledged)); {
 		q := ns.ready.first
 		if ns.ready.first, q.next = q.next, nil; ns.sendNext(q) {
 			misses = 0
@@ -169,81 +173,25 @@ func (ns *notificationQueue) sendNext(q *clientQueue) bool {
 	case notWanted:
 		ns.remove(n)
 		return true
+	case busy:
+		return false
 	default:
 		n.tried = n.tried[:0] // they may do better next time
 		return false
 	}
 	n.provider, n.lease, q.inFlight = p, lease, true
-	p.begin(n.class)
-	p.window.inFlight++
+	p.begin(&n.requirements)
+	n.load = p.hookCalls
 	err := p.conn.Call(grpcrelay.OwnCall{
 		Header: n.header, Path: hook.Method{Version: n.version, Hook: n.hook}.Path(), Message: n.message, Timeout: deliveryTimeout, Done: n.done,
 	})
 	if err != nil {
 		q.inFlight = false
-		ns.providers.ended(p, n.class)
-		p.window.end(time.Now(), 0, result{inconclusive: true})
+		ns.providers.ended(p, &n.requirements)
 		n.lease.Done(balancer.Broken)
 		return false
 	}
 	return true
-}
-
-// answered handles the provider's response.
-func (ns *notificationQueue) answered(n *notification, r grpcrelay.Response) {
-	p := n.provider
-	n.queue.inFlight = false
-	ns.providers.ended(p, n.class)
-	v := result{ok: r.Code == codes.OK, code: r.Code, text: r.Text}
-	closed := p.conn == nil || !p.conn.Ready()
-	switch {
-	case v.ok:
-	case r.Unprocessed, closed && r.Code == codes.Unavailable:
-		v.inconclusive = true
-	default:
-		v.failure = isProviderFailure(r.Code) || r.Code == codes.Canceled
-		v.fromProvider = r.Code == codes.Internal || r.Code == codes.Unknown || r.Code == codes.ResourceExhausted
-	}
-	p.window.end(time.Now(), r.Took, v)
-	v = v.redacted(ns.rules, hook.Method{Version: n.version, Hook: n.hook}, n.message)
-	p.record(n.hook, v, r.Took, &n.lease)
-	if v.ok {
-		ns.remove(n)
-		return
-	}
-	if !v.inconclusive {
-		ns.providers.recordFailure(p, n.header.Path(), v)
-	}
-	f := setback{cause: causeStatus, code: r.Code, early: true}
-	if r.Unprocessed {
-		f.cause = causeUnsent
-	}
-	s, next := retry(sends{counted: n.attempts + 1}, f)
-	if n.attempts = s.counted; next.avoid {
-		n.tried = append(n.tried, p.id)
-	}
-	if !next.again {
-		ns.stats.earlyDropped[n.hook].Add(1)
-		ns.remove(n)
-		return
-	}
-	n.queue.retryAt = time.Now().Add(firstRetryDelay << n.attempts)
-	ns.paused = append(ns.paused, n.queue)
-}
-
-// tick makes queues ready whose retry is due.
-func (ns *notificationQueue) tick(now time.Time) {
-	ns.memory.Settle()
-	waiting := ns.paused[:0]
-	for _, q := range ns.paused {
-		if now.Before(q.retryAt) {
-			waiting = append(waiting, q)
-		} else {
-			ns.ready.push(q)
-		}
-	}
-	clear(ns.paused[len(waiting):])
-	ns.paused = waiting
 }
 
 // remove removes the first notification of its queue, delivered or not.
@@ -260,6 +208,7 @@ func (ns *notificationQueue) remove(n *notification) {
 // release frees a notification that has left its queue.
 func (ns *notificationQueue) release(n *notification) {
 	ns.length--
+	ns.overflowed = false
 	ns.bytes -= len(n.message) + notificationOverhead
 	ns.memory.Add(-len(n.message) - notificationOverhead)
 	n.requirements = requirements{tried: n.tried[:0]}

@@ -3,12 +3,8 @@ package exhook_test
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
 	"testing"
 	"time"
-
-	"google.golang.org/grpc/codes"
-	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
@@ -118,34 +114,6 @@ func TestEarlyAcknowledgedHooksWaitForAProviderThatIsDown(t *testing.T) {
 		}
 		if n := len(a.got()); n != 10 {
 			t.Errorf("%d delivered", n)
-		}
-	})
-}
-
-func TestEarlyAcknowledgedHooksAreTriedAgainAndThenDropped(t *testing.T) {
-	simulate(t, func(t *testing.T, in *pipes) {
-		a := in.provider(t, "client.connected")
-		var failures atomic.Int32
-		a.answers(func(ctx context.Context, h received, _ []byte) ([]byte, error) {
-			if h.hook != hook.ProviderLoaded && failures.Add(-1) >= 0 {
-				return nil, grpcstatus.Error(codes.Unavailable, "not now")
-			}
-			return nil, nil
-		})
-		r := aRig(t, setup{settings: exhook.Settings{Hooks: earlyHooks(0)}}, a)
-		r.mustLoad(node1)
-		failures.Store(2)
-		r.mustCall(hook.ClientConnected, "c", "")
-		testwait.Until(t, "delivered", func() bool { return len(a.got()) == 3 })
-		testwait.Until(t, "off the queue", func() bool { return r.u.Status().EarlyWaiting == 0 })
-		if s := r.hookStatus("client.connected"); s.EarlyDropped != 0 {
-			t.Errorf("%+v", s)
-		}
-		failures.Store(100)
-		r.mustCall(hook.ClientConnected, "c", "")
-		testwait.Until(t, "dropped", func() bool { return r.hookStatus("client.connected").EarlyDropped == 1 })
-		if n := len(a.got()); n != 3+3 { // each is tried three times
-			t.Errorf("%d attempts", n-3)
 		}
 	})
 }

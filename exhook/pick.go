@@ -10,14 +10,14 @@ import (
 
 // requirements are what a provider must meet to get a call.
 type requirements struct {
-	hook    hook.Hook    // None: not a hook
-	version hook.Version // in which the provider is called
-	class   class
-	early   bool // an acknowledged notification
-	key     balancer.Key
-	topic   []byte
-	node    *node                 // the caller; nil: unknown
-	tried   []balancer.EndpointID // have failed this call
+	hook     hook.Hook    // None: not a hook
+	version  hook.Version // in which the provider is called
+	class    class
+	priority priority
+	key      balancer.Key
+	topic    []byte
+	node     *node                 // the caller; nil: unknown
+	tried    []balancer.EndpointID // have failed this call
 
 	path        string // of a call that is not a hook
 	anyProvider bool   // no provider is known to implement path, so try any
@@ -62,13 +62,13 @@ func (s *providerSet) pick(need *requirements, lastResort bool) (*provider, bala
 	}
 	unfit := len(s.unfit)
 	for _, p := range s.all {
-		if !p.trialAdmits(need) {
+		if !p.trialAdmits(need) || s.outpaced(p, need) {
 			s.unfit = append(s.unfit, p.id)
 		}
 	}
 	p, lease, state := s.pickFromPool(need)
 	if state == unavailable && !soon && len(s.unfit) > unfit {
-		s.unfit = s.unfit[:unfit] // a provider on trial is better than none
+		s.unfit = s.unfit[:unfit] // A provider that is slow or on trial is better than none.
 		p, lease, state = s.pickFromPool(need)
 	}
 	switch {
@@ -176,8 +176,9 @@ func (p *provider) reconnecting(patience time.Duration) availability {
 	return unavailable
 }
 
-// hasCapacity reports whether any provider takes such calls.
-func (s *providerSet) hasCapacity(need *requirements) bool {
+// hasCapacity reports whether any provider takes calls of a priority.
+func (s *providerSet) hasCapacity(of priority) bool {
+	need := &requirements{class: of.class(), priority: of}
 	for _, p := range s.all {
 		if p.ready && p.conn.FreeStreams() > 0 && !s.full(p, need) {
 			return true
@@ -186,13 +187,30 @@ func (s *providerSet) hasCapacity(need *requirements) bool {
 	return false
 }
 
+// owesShare reports whether a provider that is short of streams has one free, and has fewer calls of a priority than their share.
+func (s *providerSet) owesShare(to priority) bool {
+	return slices.ContainsFunc(s.all, func(p *provider) bool {
+		if !p.ready || p.conn.FreeStreams() == 0 {
+			return false
+		}
+		streams := p.conn.InFlight() + p.conn.FreeStreams()
+		return p.conn.FreeStreams() < p.conn.InFlight() && p.byAccount[to] < to.share(streams)
+	})
+}
+
+// atLimit reports whether the provider's limit holds back calls of a priority.
+func (p *provider) atLimit(of priority) bool {
+	applies := p.limit.enforced || of == priorityAcknowledged
+	return applies && p.hookCalls >= p.limit.size && p.byAccount[of.account()] >= of.share(p.limit.size)
+}
+
 // full reports whether a provider is at its limit for such calls.
 func (s *providerSet) full(p *provider, need *requirements) bool {
 	c := need.class
 	if c == general {
 		return false
 	}
-	if p.calls[c] >= s.rules.limits[c] || need.early && p.window.full() {
+	if p.calls[c] >= s.rules.limits[c] || p.atLimit(need.priority) {
 		return true
 	}
 	if c == deciding {

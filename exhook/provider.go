@@ -24,6 +24,7 @@ type providerSet struct {
 	byID        map[balancer.EndpointID]*provider
 	connections map[*grpcrelay.Provider]struct{} // including those of removed providers that still have calls
 	unfit       []balancer.EndpointID            // scratch of pick
+	stalledAt   time.Time                        // See othersStalled.
 	stopping    bool
 	woken       bool // see wake
 }
@@ -60,8 +61,15 @@ type provider struct {
 
 	unimplemented map[string]bool // methods that are not hooks, on this connection
 
-	calls       [classes]int // in flight
-	window      window       // of acknowledged notifications
+	// The calls in flight.
+	calls     [classes]int
+	byAccount [priorities]int
+	hookCalls int
+
+	limit    limit
+	paces    [hookSlots]pace
+	progress time.Time // When the hook call that it has last answered was sent.
+
 	total       uint64
 	latency     time.Duration // moving average
 	consecutive [hookSlots]uint8
@@ -72,10 +80,18 @@ type provider struct {
 	valueless [hookSlots]bool // a response without a value was logged for this hook
 }
 
-func (p *provider) begin(c class) {
-	p.calls[c]++
+func (p *provider) begin(need *requirements) {
+	p.count(need, 1)
 	p.total++
 	p.used = true
+}
+
+func (p *provider) count(need *requirements, change int) {
+	p.calls[need.class] += change
+	p.byAccount[need.priority.account()] += change
+	if need.class != general {
+		p.hookCalls += change
+	}
 }
 
 // wake notes that calls or notifications that wait may find a provider now. They are tried before the turn ends.
@@ -85,18 +101,12 @@ func (s *providerSet) wake() {
 }
 
 // ended removes a call, so that others may be sent.
-func (s *providerSet) ended(p *provider, c class) {
-	p.calls[c]--
+func (s *providerSet) ended(p *provider, need *requirements) {
+	p.count(need, -1)
 	s.wake()
 }
 
-func (p *provider) inFlight() int {
-	n := 0
-	for _, k := range p.calls {
-		n += k
-	}
-	return n
-}
+func (p *provider) inFlight() int { return p.hookCalls + p.calls[general] }
 
 // syncEndpoints adds and removes providers as the pool's endpoints change. slots is the number of node slots.
 func (s *providerSet) syncEndpoints(now time.Time, slots int) {
@@ -113,7 +123,7 @@ func (s *providerSet) syncEndpoints(now time.Time, slots int) {
 	for _, m := range members {
 		p := before[m.ID]
 		if p == nil {
-			p = &provider{id: m.ID, addr: m.Addr, since: now, dialAt: now, loads: make([]load, slots), window: newWindow()}
+			p = &provider{id: m.ID, addr: m.Addr, since: now, dialAt: now, loads: make([]load, slots), limit: limit{size: firstLimit}}
 		}
 		s.all, s.byID[m.ID] = append(s.all, p), p
 	}

@@ -1,13 +1,36 @@
 package exhook
 
-// callQueue has the calls of one class that wait for a provider, oldest first.
+import "slices"
+
+// callQueue has the calls of one priority that wait for a provider, oldest first.
 type callQueue struct {
 	first, last *call
 	length      int
+	// old is set from the first call that has waited too long until the queue is empty. The newest call then goes first, because the oldest
+	// would expire at the provider. Doing so earlier would sacrifice calls while the providers are catching up after a pause.
+	old bool
+}
+
+func (q *callQueue) markOld() { q.old = q.length > 0 }
+
+// head returns the call whose turn it is.
+func (q *callQueue) head() *call {
+	if q.old {
+		return q.last
+	}
+	return q.first
+}
+
+// after returns the call whose turn follows that of c.
+func (q *callQueue) after(c *call) *call {
+	if q.old {
+		return c.prev
+	}
+	return c.next
 }
 
 func (q *callQueue) push(c *call) {
-	c.queued, c.prev = true, q.last
+	c.queued, c.waited, c.prev = true, true, q.last
 	if q.last != nil {
 		q.last.next = c
 	} else {
@@ -30,31 +53,51 @@ func (q *callQueue) remove(c *call) {
 	}
 	c.queued, c.next, c.prev = false, nil, nil
 	q.length--
+	q.old = q.old && q.length > 0
 }
 
 // maxMisses is how many calls in a row are tried in vain in one turn.
 const maxMisses = 256
 
-// sendWaiting tries the calls that wait, by the order of classes, and then the notifications. Calls that must wait on go to the end,
-// so that those for a busy provider do not hold up the others. A queue for which no provider has capacity is left alone, unless all
-// is true, as it is at every tick.
+// sendWaiting tries the calls and notifications that wait, by priority. A queue for which no provider has capacity is left alone, unless
+// all is true, as it is at every tick.
 func (d *dispatcher) sendWaiting(all bool) {
 	d.providers.woken = false
-	for c := range d.waiting {
-		q := &d.waiting[c]
-		misses := 0
-		for n := q.length; n > 0 && q.first != nil && misses < maxMisses && (all || d.providers.hasCapacity(&requirements{class: class(c)})); n-- {
-			c := q.first
-			if d.resume(q, c) {
-				misses = 0
-				continue
-			}
-			misses++
-			q.remove(c)
-			q.push(c)
+	// A share may exceed the limit, but not the provider's streams. So messages must get those before logins have taken them all.
+	for q := &d.waiting[priorityPublish]; q.length > 0 && d.providers.owesShare(priorityPublish); {
+		before := q.length
+		if d.resume(q, q.head()); q.length == before {
+			break
 		}
 	}
-	d.notifications.send(all)
+	for p := range priorities {
+		switch {
+		case p == priorityAcknowledged:
+			d.notifications.send(all)
+		case d.waiting[p].length > 0:
+			d.sendQueue(p, all)
+		}
+	}
+}
+
+// sendQueue passes over the calls that must wait on, so that those for a busy provider do not hold up the others.
+func (d *dispatcher) sendQueue(p priority, all bool) {
+	q := &d.waiting[p]
+	misses := 0
+	c := q.head()
+	for range q.length {
+		worthTrying := all || misses < maxMisses && d.providers.hasCapacity(p)
+		if c == nil || !c.queued || !worthTrying {
+			return
+		}
+		next := q.after(c)
+		if d.resume(q, c) {
+			misses = 0
+		} else {
+			misses++
+		}
+		c = next
+	}
 }
 
 // resume sends or answers a call that waits. It returns false if the call must wait on.
@@ -76,4 +119,9 @@ func (d *dispatcher) resume(q *callQueue, c *call) bool {
 		d.send(c) // answers it
 	}
 	return true
+}
+
+// hooksWait reports whether EMQX waits for a call that is queued.
+func (d *dispatcher) hooksWait() bool {
+	return slices.ContainsFunc(d.waiting[:priorityGeneral], func(q callQueue) bool { return q.length > 0 })
 }

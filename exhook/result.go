@@ -20,6 +20,7 @@ type result struct {
 	fromProvider bool // the status came from the provider, not from the relay
 	failure      bool // counts against the provider
 	inconclusive bool // the connection was lost or the attempt cancelled, which tells nothing about the provider
+	excused      bool // The failure is shown, but does not affect the health.
 	code         codes.Code
 	text         string
 	caller       balancer.Key // The client that may have caused the failure, or 0.
@@ -72,7 +73,7 @@ func (d *dispatcher) judge(c *call, p *provider, o grpcrelay.Outcome) result {
 	case !v.failure:
 	case c.mayBeLong:
 		v.caller = balancer.KeyOfAddr(c.rpc.Source())
-	case v.fromProvider && (v.code == codes.Unknown || v.code == codes.Internal): // The handler may have failed on one device's data.
+	case v.fromProvider && isHandlerError(v.code): // The handler may have failed on one device's data.
 		v.caller = c.key
 	}
 	return v
@@ -87,6 +88,9 @@ func isProviderFailure(c codes.Code) bool {
 		return false
 	}
 }
+
+// isHandlerError reports whether gRPC libraries use a status for an exception in a handler.
+func isHandlerError(c codes.Code) bool { return c == codes.Unknown || c == codes.Internal }
 
 // minBlameTime is how long a provider must have had to be blamed for not responding.
 const minBlameTime = 500 * time.Millisecond
@@ -116,6 +120,10 @@ func (d *dispatcher) fail(c *call, code codes.Code, text string) {
 		return
 	}
 	d.stats.fallbacks[c.hook].Add(1)
+	if code == codes.DeadlineExceeded && c.waited {
+		d.waiting[c.priority].markOld()
+		d.lateLogins.expired(c.key, c.hook)
+	}
 	request := c.rpc.Message()
 	if c.truncated != nil {
 		request = c.truncated
@@ -147,13 +155,13 @@ func (p *provider) record(h hook.Hook, v result, took time.Duration, lease *bala
 	switch {
 	case v.inconclusive:
 		lease.Done(balancer.Broken)
+	case v.excused:
+		p.failures++
+		lease.Done(balancer.Broken)
 	case !v.failure:
 		*row = 0
 		if h != hook.None { // other calls may be long streams
-			if p.latency == 0 {
-				p.latency = took
-			}
-			p.latency += (took - p.latency) / 16
+			p.latency = movingAverage(p.latency, took)
 			lease.Answered(took)
 			p.trial.callAnswered(took)
 		}

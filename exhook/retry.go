@@ -13,7 +13,7 @@ const (
 	maxUnprocessed = 64
 	// maxOutages is how often a call is sent again because of an outage. The request itself may be what crashes providers.
 	maxOutages = 3
-	// maxDeliveries is how often providers may have received an acknowledged notification.
+	// maxDeliveries is how often an acknowledged notification may fail while others succeed.
 	maxDeliveries = 3
 )
 
@@ -36,7 +36,7 @@ const (
 	causeUnsent                     // The provider has not processed the call, because the connection was ending.
 	causeOverBudget                 // There was no memory for the response.
 	causeUnimplemented              // The provider does not implement a method that is not a hook.
-	causeOutage                     // A provider that answered UNAVAILABLE has failed its recheck as well; see recheck.go.
+	causeOutage                     // The providers are away; see recheck.go, and outage.go for acknowledged notifications.
 )
 
 func causeOf(h hook.Hook, o grpcrelay.Outcome, v result) cause {
@@ -77,15 +77,15 @@ type retryDecision struct {
 
 // retry decides whether a call is sent again, and returns its new counts. Nothing else repeats a call, except for one hedge of an
 // idempotent hook. The deadline of the call ends all retries. An acknowledged notification has no deadline, and is sent again without limit
-// for as long as no provider processes it.
+// for as long as no provider processes it or an outage lasts.
 func retry(s sends, f setback) (sends, retryDecision) {
 	unprocessed := f.cause == causeRefused || f.cause == causeUnsent
 	switch {
 	case f.early: // Nobody waits for it, and a second delivery is better than none.
-		if unprocessed {
+		if unprocessed || f.cause == causeOutage {
 			s.counted--
 		}
-		worthwhile := unprocessed || retryable(f.code) || f.code == codes.DeadlineExceeded
+		worthwhile := unprocessed || transient(f.code)
 		return s, retryDecision{again: worthwhile && s.counted < maxDeliveries, avoid: !unprocessed}
 	case f.cause == causeUnimplemented: // The provider is avoided by all calls of the method.
 		return s, retryDecision{again: f.replaceable}
@@ -127,3 +127,6 @@ func idempotent(h hook.Hook) bool {
 func retryable(c codes.Code) bool {
 	return c == codes.Unavailable || c == codes.ResourceExhausted || c == codes.Canceled
 }
+
+// transient reports whether the reason for a status may be gone at a later attempt.
+func transient(c codes.Code) bool { return isProviderFailure(c) || c == codes.Canceled }

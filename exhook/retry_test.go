@@ -48,7 +48,9 @@ func TestHowOftenACallIsSent(t *testing.T) {
 
 		"an early notification gets UNAVAILABLE": {setback{hook: connected, early: true, code: codes.Unavailable}, maxDeliveries, 0},
 		"an early notification times out":        {setback{hook: connected, early: true, code: codes.DeadlineExceeded}, maxDeliveries, 0},
-		"an early notification gets INTERNAL":    {setback{hook: connected, early: true, code: codes.Internal, retries: 2}, 1, 0},
+		"an early notification gets INTERNAL":    {setback{hook: connected, early: true, code: codes.Internal}, maxDeliveries, 0},
+		"an early notification is invalid":       {setback{hook: connected, early: true, code: codes.InvalidArgument, retries: 2}, 1, 0},
+		"an early notification meets an outage":  {setback{hook: connected, early: true, cause: causeOutage, code: codes.Unknown}, unlimited, 0},
 		"an early notification is unprocessed":   {setback{hook: connected, early: true, cause: causeUnsent}, unlimited, unlimited},
 	} {
 		var s sends

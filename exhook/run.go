@@ -52,6 +52,7 @@ func (u *Upstream) tick() {
 	u.group.LimitMessages(u.rules.maxMessage)
 	u.providers.syncEndpoints(now, len(u.nodes.slots))
 	for _, p := range u.providers.all {
+		p.limit.tick(now, u.dispatcher.hooksWait())
 		u.loader.sendUnloads(p, now)
 		if u.providers.maintain(p, now) {
 			u.loader.loadAll(p, now) // repeats those that have failed
@@ -63,6 +64,7 @@ func (u *Upstream) tick() {
 	}
 	u.loader.checkLoading()
 	u.notifications.tick(now)
+	u.dispatcher.lateLogins.tick(now)
 	u.saveState()
 	u.publish(now)
 	u.dispatcher.sendWaiting(true)

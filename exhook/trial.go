@@ -96,7 +96,7 @@ func (p *provider) trialAdmits(need *requirements) bool {
 	switch {
 	case !t.active || need.hook == hook.None:
 		return true
-	case p.inFlight() > p.calls[general] || len(need.tried) > 0:
+	case p.hookCalls > 0 || len(need.tried) > 0:
 		return false
 	case idempotent(need.hook) || t.answered >= idempotentTrialCalls || time.Since(t.began) > maxIdempotentWait:
 		return true

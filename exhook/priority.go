@@ -1,0 +1,131 @@
+package exhook
+
+import (
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/exhook/hook"
+)
+
+// priority is the order in which calls that wait are sent. Each has its own queue. The later steps of a login come before the earlier
+// ones, so that providers finish the logins that they have begun.
+type priority uint8
+
+const (
+	prioritySession priority = iota // The hooks between the authentication and the CONNACK.
+	priorityAuthorize
+	priorityAuthenticate
+	priorityConnect
+	priorityPublish
+	priorityEvent        // The other hooks that EMQX waits for.
+	priorityAcknowledged // These wait in the notificationQueue.
+	priorityLateLogin    // See lateLogins.
+	priorityGeneral      // Calls that are not hooks. They do not compete for the limit.
+
+	priorities
+)
+
+func priorityOf(h hook.Hook) priority {
+	switch h {
+	case hook.SessionCreated, hook.SessionResumed, hook.SessionDiscarded, hook.SessionTakenover, hook.ClientConnected, hook.ClientConnack:
+		return prioritySession
+	case hook.ClientAuthorize:
+		return priorityAuthorize
+	case hook.ClientAuthenticate:
+		return priorityAuthenticate
+	case hook.ClientConnect:
+		return priorityConnect
+	case hook.MessagePublish, hook.MessageIngress:
+		return priorityPublish
+	default:
+		return priorityEvent
+	}
+}
+
+// String returns the name of the queue in the status and the metrics.
+func (p priority) String() string {
+	return [priorities]string{"session", "authorize", "authenticate", "connect", "publish", "events", "early_ack", "late_logins", "other"}[p]
+}
+
+// share returns how many calls a provider with this limit gets even if other calls fill it. So no priority starves, and none is blocked by
+// a hook that hangs.
+func (p priority) share(limit int) int {
+	switch p {
+	case prioritySession, priorityAuthenticate, priorityConnect:
+		return max(limit/4, 1)
+	case priorityPublish: // EMQX publishes a message unfiltered if its call expires.
+		return max(limit/3, 1)
+	case priorityLateLogin:
+		return 0
+	default:
+		return max(limit/10, 1)
+	}
+}
+
+// account returns the priority whose share the calls use. The steps of a login have one together, so that their order holds within it.
+func (p priority) account() priority {
+	if p == prioritySession || p == priorityConnect {
+		return priorityAuthenticate
+	}
+	return p
+}
+
+// class returns the unit of Limits that the calls belong to.
+func (p priority) class() class {
+	switch p {
+	case priorityAuthorize, priorityAuthenticate, priorityLateLogin:
+		return deciding
+	case priorityPublish:
+		return publish
+	case priorityGeneral:
+		return general
+	default:
+		return notifying
+	}
+}
+
+// lateLogins remembers the logins of which a call has just expired in a queue. EMQX goes on to the next hook of such a login, although it
+// has failed or its device is about to give up. In a storm, those calls would take most of the capacity from logins that can succeed.
+type lateLogins struct {
+	current, previous map[loginStep]bool
+	rotatedAt         time.Time
+}
+
+type loginStep struct {
+	client balancer.Key
+	hook   hook.Hook
+}
+
+// lateLoginMemory is how long the next call of a login is expected. It also bounds the maps, because only queued calls are added.
+const lateLoginMemory = time.Second
+
+// expired records a call that has waited in vain.
+func (l *lateLogins) expired(client balancer.Key, h hook.Hook) {
+	if l.current == nil {
+		l.current = make(map[loginStep]bool)
+	}
+	switch h {
+	case hook.ClientConnect:
+		l.current[loginStep{client, hook.ClientAuthenticate}] = true
+	case hook.ClientAuthenticate:
+		l.current[loginStep{client, hook.ClientConnack}] = true
+	default:
+	}
+}
+
+// priorityOf returns the priority of a call that has arrived.
+func (l *lateLogins) priorityOf(client balancer.Key, h hook.Hook) priority {
+	step := loginStep{client, h}
+	if !l.current[step] && !l.previous[step] {
+		return priorityOf(h)
+	}
+	delete(l.current, step) // The device's next login starts afresh.
+	delete(l.previous, step)
+	return priorityLateLogin
+}
+
+func (l *lateLogins) tick(now time.Time) {
+	if now.Sub(l.rotatedAt) >= lateLoginMemory {
+		l.current, l.previous, l.rotatedAt = nil, l.current, now
+	}
+}

@@ -1,0 +1,109 @@
+package exhook
+
+import (
+	"time"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/mqedge/mqedge/exhook/grpcrelay"
+	"github.com/mqedge/mqedge/exhook/hook"
+)
+
+const (
+	firstRetryDelay = 200 * time.Millisecond
+	// outageRetries is how many notifications are sent again at each tick of an outage, to find its end.
+	outageRetries = 2
+)
+
+// answered handles the provider's response.
+func (ns *notificationQueue) answered(n *notification, r grpcrelay.Response) {
+	p, now := n.provider, time.Now()
+	n.queue.inFlight = false
+	ns.providers.ended(p, &n.requirements)
+	v := ns.judge(now, n, r).redacted(ns.rules, hook.Method{Version: n.version, Hook: n.hook}, n.message)
+	p.measure(sample{hook: n.hook, load: n.load, took: r.Took, allowed: deliveryTimeout}, v)
+	p.record(n.hook, v, r.Took, &n.lease)
+	if v.ok {
+		ns.outages.delivered(now, n.hook)
+		ns.remove(n)
+		return
+	}
+	if !v.inconclusive {
+		ns.providers.recordFailure(p, n.header.Path(), v)
+	}
+	s, next := retry(sends{counted: n.attempts + 1}, setback{cause: ns.recordSetback(now, n, r), code: r.Code, early: true})
+	if n.attempts = s.counted; next.avoid {
+		n.tried = append(n.tried, p.id)
+	}
+	if !next.again {
+		ns.stats.earlyDropped[n.hook].Add(1)
+		ns.remove(n)
+		return
+	}
+	n.queue.retryAt = now.Add(firstRetryDelay << n.attempts)
+	ns.paused = append(ns.paused, n.queue)
+}
+
+// judge turns a response into a result.
+func (ns *notificationQueue) judge(now time.Time, n *notification, r grpcrelay.Response) result {
+	p := n.provider
+	v := result{ok: r.Code == codes.OK, code: r.Code, text: r.Text}
+	closed := p.conn == nil || !p.conn.Ready()
+	switch {
+	case v.ok:
+	case r.Unprocessed, closed && r.Code == codes.Unavailable:
+		v.inconclusive = true
+	default:
+		v.failure = transient(r.Code)
+		v.fromProvider = isHandlerError(r.Code) || r.Code == codes.ResourceExhausted
+		// The retries of an outage have no end, and must not eject the provider for the hooks that work.
+		probesOutage := n.failed && ns.outages.affect(now, n.hook)
+		v.excused = probesOutage || ns.providers.merelyBusy(p, n.hook, r.Code, r.Took)
+		if isHandlerError(r.Code) {
+			v.caller = n.key
+		}
+	}
+	return v
+}
+
+// recordSetback tells the limit and the outages of a failed attempt, and returns its cause.
+func (ns *notificationQueue) recordSetback(now time.Time, n *notification, r grpcrelay.Response) cause {
+	switch {
+	case r.Unprocessed:
+		return causeUnsent
+	case r.Code == codes.ResourceExhausted && n.refusals < maxUnprocessed && n.provider.limit.refused(n.load):
+		n.refusals++ // The same status can also mean that the message is too large.
+		return causeRefused
+	case !transient(r.Code):
+		return causeStatus
+	}
+	ns.outages.failed(now, n.hook, r.Code, !n.failed)
+	n.failed = true
+	// A queue that is full of notifications which can never succeed must make room for one that can.
+	if ns.outages.affect(now, n.hook) && !ns.overflowed {
+		return causeOutage
+	}
+	return causeStatus
+}
+
+// tick makes queues ready whose retry is due.
+func (ns *notificationQueue) tick(now time.Time) {
+	ns.memory.Settle()
+	var retries [hookSlots]int
+	waiting := ns.paused[:0]
+	for _, q := range ns.paused {
+		n := q.first
+		due := !now.Before(q.retryAt)
+		if due && n.failed && ns.outages.affect(now, n.hook) {
+			retries[n.hook]++
+			due = retries[n.hook] <= outageRetries
+		}
+		if due {
+			ns.ready.push(q)
+		} else {
+			waiting = append(waiting, q)
+		}
+	}
+	clear(ns.paused[len(waiting):])
+	ns.paused = waiting
+}
