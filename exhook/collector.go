@@ -24,7 +24,7 @@ var (
 	nodesDesc = prometheus.NewDesc("mqedge_exhook_nodes",
 		"EMQX nodes by the state of their hooks: loaded, unconfirmed, partial or missing.", []string{"upstream", "hooks"}, nil)
 	nodeCallsDesc = prometheus.NewDesc("mqedge_exhook_node_calls_total",
-		"Calls by the EMQX node that made them. Nodes beyond the first 64 are counted together as other.", []string{"upstream", "node"}, nil)
+		"Calls by the EMQX node that made them. At most 64 nodes have a label, and the rest are counted as other. A node that calls takes the label of one that has been silent for 30 seconds.", []string{"upstream", "node"}, nil)
 )
 
 type collector struct{ upstreams func() []*Upstream }

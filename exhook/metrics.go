@@ -1,7 +1,7 @@
 package exhook
 
 import (
-	"strings"
+	"maps"
 	"sync/atomic"
 	"time"
 
@@ -65,22 +65,12 @@ type CallStats struct {
 // Stats are counted since the upstream was made. [Status] has the counts of each hook.
 type Stats struct {
 	Calls []CallStats
-	Nodes map[string]uint64 // calls of hooks by EMQX node; "other" beyond 64 nodes
+	Nodes map[string]uint64 // calls of hooks by EMQX node; "other" for those without one of the 64 labels
 }
-
-// maxNodeStats bounds a label whose values come from EMQX.
-const maxNodeStats = 64
 
 // Stats is cheap enough for every scrape.
 func (u *Upstream) Stats() Stats {
-	s := Stats{Nodes: map[string]uint64{}}
-	for _, n := range u.status.Load().Nodes {
-		name := strings.ToValidUTF8(n.Node, "\uFFFD") // nodes of several clusters may share a name
-		if _, known := s.Nodes[name]; !known && len(s.Nodes) >= maxNodeStats {
-			name = "other"
-		}
-		s.Nodes[name] += n.Calls
-	}
+	s := Stats{Nodes: maps.Clone(u.status.Load().callsByLabel)}
 	for h := range hook.Hook(hookSlots) {
 		method := "other"
 		if h != hook.None {

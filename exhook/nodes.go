@@ -33,7 +33,8 @@ type node struct {
 	asking  *grpcrelay.Call   // its OnProviderLoaded in progress
 	client  *grpcrelay.Client // the connection of the latest response, while EMQX may not have received it
 
-	calls atomic.Uint64
+	calls        atomic.Uint64
+	countedCalls uint64 // The part of calls that nodeLabels has seen.
 }
 
 // nodeRegistry knows the EMQX nodes, and whether they have their hooks. It belongs to the loop.
@@ -46,6 +47,7 @@ type nodeRegistry struct {
 	all          []*node // oldest first
 	byName       [hook.V3 + 1]map[string]*node
 	slots        []bool // in use
+	labels       nodeLabels
 	ticks        int64
 	hooksChanged bool // a node has lost or regained its hooks in this turn
 }

@@ -22,6 +22,7 @@ type Status struct {
 
 	Relay grpcrelay.Stats `json:"-"` // what was wrong with connections and calls of clients
 
+	callsByLabel map[string]uint64 // See Stats.Nodes.
 	observations []Observation
 	checksNobody bool // The hooks are known, and none of them checks clients.
 }
@@ -85,6 +86,7 @@ func (u *Upstream) publish(now time.Time) {
 		s.Waiting += u.dispatcher.waiting[i].length
 	}
 	s.observations, s.checksNobody = u.hooks.observations()
+	s.callsByLabel = u.nodes.labels.update(now, nodes)
 	loading := slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return !n.unloadedAt.IsZero() })
 	for _, p := range u.providers.all {
 		s.Providers = append(s.Providers, p.status(loading, now))

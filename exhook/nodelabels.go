@@ -1,0 +1,107 @@
+package exhook
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// maxNodeLabels bounds a label whose values come from EMQX.
+	maxNodeLabels = 64
+	// labelKeptFor is how long a silent node keeps a label that another node needs. A node that dies does not unload its hooks, so only its
+	// silence shows that it is gone.
+	labelKeptFor = 30 * time.Second
+	otherNodes   = "other"
+)
+
+// nodeLabels decides which nodes have their own series in the metrics. A call stays in the series in which it was first counted, so no
+// counter falls when a label passes to another node. It belongs to the loop.
+type nodeLabels struct {
+	byName map[string]*nodeSeries // Nodes of several clusters may share a name.
+	other  uint64
+}
+
+// nodeSeries counts the calls of the nodes with one name.
+type nodeSeries struct {
+	name      string
+	labelled  bool
+	calls     uint64 // Those that were made while it had a label.
+	uncounted uint64
+	calledAt  time.Time
+	present   bool // The update in progress has found its node.
+}
+
+func (s *nodeSeries) silent(now time.Time) bool { return now.Sub(s.calledAt) > labelKeptFor }
+
+// update counts the calls since the previous update, and returns the totals by label.
+func (l *nodeLabels) update(now time.Time, nodes []*node) map[string]uint64 {
+	all := l.seriesOf(now, nodes)
+	assignLabels(now, all)
+	totals := make(map[string]uint64)
+	for _, s := range all {
+		if s.labelled {
+			s.calls += s.uncounted
+			totals[s.name] = s.calls
+		} else {
+			l.other += s.uncounted
+		}
+		s.uncounted, s.present = 0, false
+	}
+	if l.other > 0 {
+		totals[otherNodes] += l.other
+	}
+	return totals
+}
+
+// seriesOf returns the series of the nodes with their new calls, and forgets all others.
+func (l *nodeLabels) seriesOf(now time.Time, nodes []*node) (all []*nodeSeries) {
+	if l.byName == nil {
+		l.byName = make(map[string]*nodeSeries)
+	}
+	for _, n := range nodes {
+		name := strings.ToValidUTF8(n.broker.Node, "\uFFFD")
+		s := l.byName[name]
+		if s == nil {
+			s = &nodeSeries{name: name}
+			l.byName[name] = s
+		}
+		if !s.present {
+			s.present, all = true, append(all, s)
+		}
+		if calls := n.calls.Load(); calls > n.countedCalls {
+			s.uncounted += calls - n.countedCalls
+			s.calledAt, n.countedCalls = now, calls
+		}
+	}
+	maps.DeleteFunc(l.byName, func(_ string, s *nodeSeries) bool { return !s.present })
+	return all
+}
+
+// assignLabels hands out the free labels. Nodes that call then take those of the nodes that have been silent longest.
+func assignLabels(now time.Time, all []*nodeSeries) {
+	free := maxNodeLabels
+	for _, s := range all {
+		if s.labelled {
+			free--
+		}
+	}
+	var silent, calling []*nodeSeries
+	for _, s := range all {
+		if !s.labelled && free > 0 {
+			s.labelled = true
+			free--
+		}
+		switch {
+		case s.labelled && s.silent(now):
+			silent = append(silent, s)
+		case !s.labelled && !s.silent(now):
+			calling = append(calling, s)
+		}
+	}
+	slices.SortStableFunc(silent, func(a, b *nodeSeries) int { return a.calledAt.Compare(b.calledAt) })
+	for i := range min(len(silent), len(calling)) {
+		silent[i].labelled, calling[i].labelled = false, true
+	}
+}
