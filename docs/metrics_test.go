@@ -71,7 +71,7 @@ func metricType(name string) string {
 	switch {
 	case strings.HasSuffix(name, "_total"):
 		return "counter"
-	case strings.HasSuffix(name, "_seconds") && !regexp.MustCompile(`_(expiry|timestamp)_`).MatchString(name):
+	case strings.HasSuffix(name, "_seconds") && !regexp.MustCompile(`_(expiry|oldest|timestamp)_`).MatchString(name):
 		return "histogram"
 	}
 	return "gauge"

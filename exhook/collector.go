@@ -18,7 +18,15 @@ var (
 	driftDesc = prometheus.NewDesc("mqedge_exhook_drift",
 		"EMQX nodes whose loaded hooks differ from those that the hook servers register now.", []string{"upstream"}, nil)
 	waitingCallsDesc = prometheus.NewDesc("mqedge_grpc_calls_waiting",
-		"Calls that are waiting because all hook servers have reached in_flight.", []string{"upstream"}, nil)
+		"Calls that are waiting for a hook server that is available and has capacity, without the notifications of early_ack.", []string{"upstream"}, nil)
+	queueWaitingDesc = prometheus.NewDesc("mqedge_exhook_queue_waiting",
+		"Calls that are waiting for a hook server, by queue: session, authorize, authenticate, connect, publish, events, early_ack, late_logins or other.", []string{"upstream", "queue"}, nil)
+	queueOldestDesc = prometheus.NewDesc("mqedge_exhook_queue_oldest_seconds",
+		"How long the oldest call of a queue has waited, or 0 if the queue is empty.", []string{"upstream", "queue"}, nil)
+	earlyFailingDesc = prometheus.NewDesc("mqedge_exhook_early_ack_failing",
+		"1 while acknowledged notifications wait because all deliveries of their hook fail.", []string{"upstream"}, nil)
+	limitDesc = prometheus.NewDesc("mqedge_exhook_provider_limit",
+		"The calls in flight to which an overloaded hook server is limited, or 0 if it is not overloaded.", []string{"upstream", "endpoint"}, nil)
 	badCallsDesc = prometheus.NewDesc("mqedge_grpc_refused_total",
 		"Errors of callers: calls that exceed a limit or are not gRPC, streams that violate HTTP/2, and connections that were closed for such errors.", []string{"upstream", "reason"}, nil)
 	nodesDesc = prometheus.NewDesc("mqedge_exhook_nodes",
@@ -36,6 +44,7 @@ func NewCollector(upstreams func() []*Upstream) prometheus.Collector { return co
 func (c collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		callsDesc, callSecondsDesc, loadedDesc, fallbacksDesc, earlyQueuedDesc, earlyDroppedDesc, driftDesc, waitingCallsDesc, badCallsDesc, nodesDesc, nodeCallsDesc,
+		queueWaitingDesc, queueOldestDesc, earlyFailingDesc, limitDesc,
 	} {
 		out <- d
 	}
@@ -74,7 +83,9 @@ func (u *Upstream) collect(out chan<- prometheus.Metric) {
 			loaded = 1
 		}
 		out <- prometheus.MustNewConstMetric(loadedDesc, prometheus.GaugeValue, loaded, u.name, p.Address)
+		out <- prometheus.MustNewConstMetric(limitDesc, prometheus.GaugeValue, float64(p.Limit), u.name, p.Address)
 	}
+	u.collectQueues(out, status.Queues)
 	out <- prometheus.MustNewConstMetric(driftDesc, prometheus.GaugeValue, float64(len(status.Drift)), u.name)
 	out <- prometheus.MustNewConstMetric(waitingCallsDesc, prometheus.GaugeValue, float64(status.Waiting), u.name)
 	byHooks := map[NodeHooks]int{HooksLoaded: 0, HooksUnconfirmed: 0, HooksPartial: 0, HooksMissing: 0}
@@ -87,4 +98,16 @@ func (u *Upstream) collect(out chan<- prometheus.Metric) {
 	for node, n := range s.Nodes {
 		out <- prometheus.MustNewConstMetric(nodeCallsDesc, prometheus.CounterValue, float64(n), u.name, node)
 	}
+}
+
+func (u *Upstream) collectQueues(out chan<- prometheus.Metric, queues []QueueStatus) {
+	failing := 0.0
+	for _, q := range queues {
+		out <- prometheus.MustNewConstMetric(queueWaitingDesc, prometheus.GaugeValue, float64(q.Waiting), u.name, q.Name)
+		out <- prometheus.MustNewConstMetric(queueOldestDesc, prometheus.GaugeValue, q.OldestSeconds, u.name, q.Name)
+		if q.Failing {
+			failing = 1
+		}
+	}
+	out <- prometheus.MustNewConstMetric(earlyFailingDesc, prometheus.GaugeValue, failing, u.name)
 }

@@ -19,9 +19,11 @@ type Status struct {
 	Drift        []DriftStatus    `json:"drift"`         // where EMQX was told of other hooks than providers register now
 	Waiting      int              `json:"waiting"`       // calls that wait for a provider
 	EarlyWaiting int              `json:"early_waiting"` // notifications that are answered and not delivered yet
+	Queues       []QueueStatus    `json:"queues"`        // by priority; a large early_ack queue is measured once a second
 
 	Relay grpcrelay.Stats `json:"-"` // what was wrong with connections and calls of clients
 
+	backlog      backlog
 	callsByLabel map[string]uint64 // See Stats.Nodes.
 	observations []Observation
 	checksNobody bool // The hooks are known, and none of them checks clients.
@@ -35,6 +37,7 @@ type ProviderStatus struct {
 	Nodes     []string `json:"nodes"`  // whose OnProviderLoaded it has answered
 	Hooks     []string `json:"hooks"`  // that it registered
 	InFlight  int      `json:"in_flight"`
+	Limit     int      `json:"limit"` // of hook calls in flight while it is overloaded; otherwise 0
 	Calls     uint64   `json:"calls"`
 	Failures  uint64   `json:"failures"`
 	Seconds   float64  `json:"seconds"`    // what its answers take, averaged over the latest
@@ -75,7 +78,7 @@ func (u *Upstream) Status() *Status {
 }
 
 func newStatus(name string) *Status {
-	return &Status{Name: name, Providers: []ProviderStatus{}, Nodes: []NodeStatus{}, Drift: []DriftStatus{}}
+	return &Status{Name: name, Providers: []ProviderStatus{}, Nodes: []NodeStatus{}, Drift: []DriftStatus{}, Queues: []QueueStatus{}}
 }
 
 // publish replaces the status.
@@ -85,6 +88,8 @@ func (u *Upstream) publish(now time.Time) {
 	for i := range u.dispatcher.waiting {
 		s.Waiting += u.dispatcher.waiting[i].length
 	}
+	s.backlog = u.notifications.backlog(now, u.status.Load().backlog)
+	s.Queues = u.dispatcher.queues(s.backlog.QueueStatus)
 	s.observations, s.checksNobody = u.hooks.observations()
 	s.callsByLabel = u.nodes.labels.update(now, nodes)
 	loading := slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return !n.unloadedAt.IsZero() })
@@ -105,6 +110,9 @@ func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 	s := ProviderStatus{
 		Address: p.addr, Connected: p.ready, InFlight: p.inFlight(), Calls: p.total, Failures: p.failures, Seconds: p.latency.Seconds(),
 		Nodes: []string{}, Hooks: []string{}, Reason: p.reason(now), Since: p.since,
+	}
+	if p.limit.enforced {
+		s.Limit = p.limit.size
 	}
 	if p.lastFailure.method != "" {
 		s.LastError = p.lastFailure.method[strings.LastIndexByte(p.lastFailure.method, '/')+1:] + ": " + p.lastFailure.Error()

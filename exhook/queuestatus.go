@@ -1,0 +1,65 @@
+package exhook
+
+import "time"
+
+// QueueStatus describes the calls of one priority that wait for a provider. Calls in flight are not included.
+type QueueStatus struct {
+	Name          string  `json:"name"`
+	Waiting       int     `json:"waiting"`
+	OldestSeconds float64 `json:"oldest_seconds"` // The time since the call that has waited longest arrived, or 0.
+	Failing       bool    `json:"failing"`        // Deliveries fail because of an outage. It is only set for early_ack.
+}
+
+// Acknowledged reports whether the queue has the notifications of early_ack, for which EMQX does not wait.
+func (q QueueStatus) Acknowledged() bool { return q.Name == priorityAcknowledged.String() }
+
+// backlog is a measurement of the notificationQueue.
+type backlog struct {
+	QueueStatus
+	measuredAt time.Time
+}
+
+// A measurement visits every client that has notifications. With many of them it is made less often, because it holds up the loop.
+const (
+	largeBacklog         = 4096
+	largeBacklogInterval = time.Second
+)
+
+// queues describes all queues, including the empty ones, in the order in which they are served.
+func (d *dispatcher) queues(acknowledged QueueStatus) []QueueStatus {
+	all := make([]QueueStatus, priorities)
+	for p := range priorities {
+		q := &d.waiting[p]
+		all[p] = QueueStatus{Name: p.String(), Waiting: q.length}
+		if q.first != nil {
+			all[p].OldestSeconds = q.first.rpc.Took().Seconds()
+		}
+	}
+	all[priorityAcknowledged] = acknowledged
+	return all
+}
+
+// backlog measures the notifications that wait, unless the previous measurement is recent enough.
+func (ns *notificationQueue) backlog(now time.Time, previous backlog) backlog {
+	if len(ns.byClient) > largeBacklog && now.Sub(previous.measuredAt) < largeBacklogInterval {
+		return previous
+	}
+	s := QueueStatus{Name: priorityAcknowledged.String(), Waiting: ns.length}
+	oldest := now.UnixNano()
+	for _, q := range ns.byClient {
+		n := q.first
+		// Only a success ends an outage, so one whose notifications have all been dropped must not count.
+		if n.failed && !s.Failing {
+			s.Failing = ns.outages.affect(now, n.hook)
+		}
+		if q.inFlight {
+			s.Waiting--
+			n = n.next
+		}
+		if n != nil {
+			oldest = min(oldest, n.acknowledged)
+		}
+	}
+	s.OldestSeconds = now.Sub(time.Unix(0, oldest)).Seconds()
+	return backlog{s, now}
+}
