@@ -55,6 +55,7 @@ func TestTheDashboard(t *testing.T) {
 		"says how an upgrade goes":                                   followsAnUpgrade,
 		"stays usable with 500 endpoints":                            filters,
 		"says which EMQX nodes run without hooks":                    saysWhoHasNoHooks,
+		"shows the queues of hooks":                                  showsHookQueues,
 		"says what there is not":                                     saysNothingIsThere,
 		"fits on a telephone":                                        fits,
 		"can be read in light and in dark":                           canBeRead,
@@ -309,6 +310,20 @@ func saysWhoHasNoHooks(t *testing.T, b *browser) {
 		}
 	})
 	p.until(`!document.querySelector("#pools").textContent.includes("some hooks missing")`)
+	p.clean()
+}
+
+func showsHookQueues(t *testing.T, b *browser) {
+	s := admintest.Busy()
+	u := s.Now.Upstreams[1]
+	u.Endpoints[0].Provider.Limit = 12
+	u.ExHook.Queues = []exhook.QueueStatus{{Name: "early_ack", Waiting: 7654, OldestSeconds: 4.2, Failing: true}}
+	p, _ := watch(t, b, s)
+	for _, text := range []string{"early_ack", "7,654", "4.2 s", "deliveries are failing", "limited to 12 calls in flight"} {
+		p.says(text)
+	}
+	s.Locked(func() { u.ExHook.Queues = []exhook.QueueStatus{{Name: "early_ack"}} })
+	p.says("No call is waiting")
 	p.clean()
 }
 

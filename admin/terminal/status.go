@@ -145,7 +145,26 @@ func (p *page) upstream(u admin.Upstream, now time.Time) {
 	}
 	p.table(rows)
 	if u.ExHook != nil {
+		p.queues(u.ExHook.Queues)
 		p.exhook(u.ExHook)
+	}
+}
+
+// queues lists the queues in which calls wait for a provider.
+func (p *page) queues(queues []exhook.QueueStatus) {
+	rows := []row{{cells: []string{"QUEUE", ">WAITING", ">OLDEST"}}}
+	for _, q := range queues {
+		if q.Waiting == 0 {
+			continue
+		}
+		r := row{cells: []string{q.Name, strconv.Itoa(q.Waiting), duration(q.OldestSeconds)}}
+		if q.Failing {
+			r.note = "deliveries are failing"
+		}
+		rows = append(rows, r)
+	}
+	if len(rows) > 1 {
+		p.table(rows)
 	}
 }
 
@@ -207,7 +226,11 @@ func provider(v *exhook.ProviderStatus) string {
 	if v.LastError != "" {
 		failed = "latest failed call: " + v.LastError
 	}
-	return sentence(loaded, registered(v.Hooks), took, failed)
+	limited := ""
+	if v.Limit > 0 {
+		limited = fmt.Sprintf("overloaded, limited to %d calls in flight", v.Limit)
+	}
+	return sentence(loaded, registered(v.Hooks), took, limited, failed)
 }
 
 // maxListed is how many nodes or hooks of a provider are named. More are counted.

@@ -21,6 +21,7 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy"
 )
@@ -248,6 +249,22 @@ func TestTheStatusShowsProblemsAndEveryKindOfRefusal(t *testing.T) {
 	} {
 		if !strings.Contains(got.String(), want) {
 			t.Errorf("%q is missing from\n%s", want, &got)
+		}
+	}
+}
+
+func TestStatusShowsHookQueuesThatAreNotEmpty(t *testing.T) {
+	s := admintest.Busy().Now
+	s.Upstreams[1].Endpoints[0].Provider.Limit = 12
+	s.Upstreams[1].ExHook.Queues = []exhook.QueueStatus{{Name: "session"}, {Name: "early_ack", Waiting: 70, OldestSeconds: 4.2, Failing: true}}
+	var out strings.Builder
+	if err := Render(&out, s, 200); err != nil {
+		t.Fatal(err)
+	}
+	words := strings.Join(strings.Fields(out.String()), " ")
+	for _, want := range []string{"QUEUE WAITING OLDEST early_ack 70 4.2s deliveries are failing", "limited to 12 calls in flight"} {
+		if !strings.Contains(words, want) {
+			t.Errorf("%q is missing:\n%s", want, &out)
 		}
 	}
 }

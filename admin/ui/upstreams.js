@@ -176,6 +176,13 @@ class View {
       { label: "Version", kind: "text", value: (r) => r.version },
       { label: "Calls/s", kind: "number", sort: (r) => r.rate || 0, value: (r) => rate(r.rate) },
     ], { sortable: true, stack: true }), "EMQX nodes", "No EMQX node has called yet.");
+    this.queueTable ||= this.addTable(new Table(`Queues of ${this.name}`, [
+      { label: "Queue", kind: "name", value: (r) => r.name },
+      { label: "State", kind: "state", value: (r) => (r.failing ? state("warn", "deliveries are failing", "") : state("info", "waiting", "")) },
+      { label: "Calls", kind: "number", value: (r) => count(r.waiting) },
+      { label: "Oldest", kind: "number", value: (r) => (r.oldest_seconds < 60 ? seconds : span)(r.oldest_seconds) },
+    ], { stack: true }), "Queues", "No call is waiting for a hook server.");
+    this.fillTable(this.queueTable, (x.queues || []).filter((q) => q.waiting).map((q) => ({ ...q, key: q.name })));
     if (!this.page.polled) return;
     const rates = this.page.rates;
     this.fillTable(this.hookTable, x.hooks.map((h) => ({
@@ -204,6 +211,7 @@ function why(e, drained) {
   for (const other of drained?.elsewhere || []) parts.push(`${plural(other.connections, "connection")} left on ${other.edge}`);
   const p = e.provider;
   if (p) {
+    if (p.limit) parts.push(`overloaded, limited to ${plural(p.limit, "call")} in flight`);
     if (p.nodes?.length) parts.push("loaded for " + p.nodes.join(", "));
     if (p.hooks?.length) parts.push(plural(p.hooks.length, "hook"));
     if (p.last_error) parts.push("the last failed call: " + p.last_error);
