@@ -2,16 +2,25 @@ package problems
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
 // minLost is how many calls must be lost. A hook server that stops normally may lose the one that it is handling.
 const minLost = 3
+
+// Shorter waits are normal for hook servers that keep up.
+const (
+	minCallWait         = 100 * time.Millisecond
+	minNotificationWait = 3 * time.Second // It is longer than the retries of a notification that fails by itself.
+)
 
 // hooks has the rules for ExHook.
 func (f *finder) hooks(u *admin.Upstream) {
@@ -24,13 +33,47 @@ func (f *finder) hooks(u *admin.Upstream) {
 	}
 	f.unusedHooks(u)
 	f.hooksOfNodes(u)
-	if n := u.ExHook.Waiting; n > 0 {
-		f.add(problem.ClientsWaiting, problem.UpstreamSubject(u.Name), "%d calls of upstream %s wait, because every hook server has as many as in_flight allows", n, u.Name)
-		f.advise("add hook servers, or raise in_flight if they have spare capacity")
-	}
+	f.waitingCalls(u)
 	for _, h := range u.ExHook.Hooks {
 		f.calls(u, &h)
 	}
+}
+
+// waitingCalls reports the queues in which calls wait long. More hook servers help only if the present ones work.
+func (f *finder) waitingCalls(u *admin.Upstream) {
+	var queues []string
+	failing := false
+	for _, q := range u.ExHook.Queues {
+		waited := time.Duration(q.OldestSeconds * float64(time.Second))
+		if waited < minWait(q) {
+			continue
+		}
+		queues = append(queues, fmt.Sprintf("%s in queue %s for up to %v", numtext.Grouped(q.Waiting), q.Name, waited.Round(100*time.Millisecond)))
+		failing = failing || q.Failing
+	}
+	if len(queues) == 0 {
+		return
+	}
+	cause, remedy := "the hook servers do not keep up", "add hook servers; if they have spare capacity, check in_flight"
+	switch {
+	case !slices.ContainsFunc(u.Endpoints, takesCalls):
+		cause, remedy = "no hook server is connected and in service", "start a hook server, or see in mqedge status why the present ones get no calls"
+	case failing:
+		cause, remedy = "deliveries of notifications fail", "check the log of the hook servers and what they depend on, such as a database"
+	}
+	f.add(problem.ClientsWaiting, problem.UpstreamSubject(u.Name), "calls of upstream %s wait, and %s: %s", u.Name, cause, strings.Join(queues, ", "))
+	f.advise(remedy)
+}
+
+func minWait(q exhook.QueueStatus) time.Duration {
+	if q.Acknowledged() {
+		return minNotificationWait
+	}
+	return minCallWait
+}
+
+func takesCalls(e admin.Endpoint) bool {
+	return e.Provider != nil && e.Provider.Connected && !e.Draining && !isDown(&e)
 }
 
 // unusedHooks reports hooks that no node has ever reached. Nothing else shows a wrong URL, because such a node serves its clients normally.

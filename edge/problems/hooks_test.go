@@ -1,0 +1,51 @@
+package problems
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/mqedge/mqedge/exhook"
+)
+
+func TestLastingHookQueuesAreAProblemWithTheirCause(t *testing.T) {
+	type queues = []exhook.QueueStatus
+	logins := exhook.QueueStatus{Name: "authenticate", Waiting: 1200, OldestSeconds: 4.21}
+	backlog := exhook.QueueStatus{Name: "early_ack", Waiting: 7, OldestSeconds: 90}
+	failing := backlog
+	failing.Failing = true
+	for name, c := range map[string]struct {
+		queues          queues
+		connected       bool
+		message, remedy string
+	}{
+		"short waits":        {queues{{Name: "publish", Waiting: 50, OldestSeconds: 0.02}}, true, "", ""},
+		"only in flight":     {queues{{Name: "early_ack"}}, true, "", ""},
+		"a retry":            {queues{{Name: "early_ack", Waiting: 1, OldestSeconds: 1.4}}, true, "", ""},
+		"overload":           {queues{logins}, true, "1,200 in queue authenticate for up to 4.2s", "add hook servers"},
+		"a backlog":          {queues{backlog}, true, "7 in queue early_ack for up to 1m30s", "add hook servers"},
+		"failing deliveries": {queues{logins, failing}, true, "deliveries of notifications fail", "check the log"},
+		"no server":          {queues{failing}, false, "no hook server is connected", "start a hook server"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newProcess()
+			u := &p.facts.Upstreams[0]
+			u.ExHook.Queues, u.ExHook.Waiting, u.ExHook.EarlyWaiting = c.queues, 50, 50
+			if c.connected {
+				u.Endpoints[0].Provider = &exhook.ProviderStatus{Connected: true, Loaded: true}
+			}
+			if got := p.after(20 * time.Second); got != "" {
+				t.Errorf("%s: after 20 seconds: %s", name, got)
+			}
+			if got := p.after(20 * time.Second); (got == "clients_waiting") != (c.message != "") {
+				t.Errorf("%s: after 40 seconds: %q", name, got)
+			}
+			for _, got := range p.Current() {
+				if !strings.Contains(got.Message, c.message) || !strings.HasPrefix(got.Remedy, c.remedy) {
+					t.Errorf("%s: %+v", name, got)
+				}
+			}
+		})
+	}
+}
