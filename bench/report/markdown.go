@@ -45,6 +45,7 @@ func (s Scenario) markdown(b *strings.Builder) {
 	if rate {
 		head = append(head, "calls/s")
 	}
+	head = append(head, s.shareNames()...)
 	head = append(head, "rounds")
 	line(b, head)
 	b.WriteString(strings.Repeat("|---", len(head)) + "|\n")
@@ -66,8 +67,12 @@ func (s Scenario) markdown(b *strings.Builder) {
 		if rate {
 			cells = append(cells, row.median(Measurement.rate))
 		}
+		for _, name := range s.shareNames() {
+			cells = append(cells, row.share(name))
+		}
 		line(b, append(cells, row.rounds(sum.N)))
 	}
+	s.verdicts(b)
 	s.harness(b)
 	s.remarks(b)
 }

@@ -42,6 +42,8 @@ type Scenario struct {
 
 	MoreIsBetter bool `json:"more_is_better,omitempty"`
 	ShowsLatency bool `json:"shows_latency,omitempty"` // in the summary
+
+	Target *Target `json:"target,omitempty"`
 }
 
 // better reports whether a is better than b. Any number is better than NaN.
@@ -70,6 +72,8 @@ type Measurement struct {
 	Connections int      `json:"connections"`
 
 	EndpointConnections int64 `json:"endpoint_connections,omitempty"` // that the proxy opened for HTTP requests
+
+	Shares map[string]float64 `json:"shares,omitempty"` // Percentages that are shown beside the value, by name.
 
 	Messages int64   `json:"messages,omitempty"` // in both directions
 	Rate     float64 `json:"rate,omitempty"`     // messages or calls per second, if the scenario does not set it

@@ -30,22 +30,31 @@ func (s Scenario) summaryCells(own Row) []string {
 		title += ", " + own.Peer
 	}
 	cells := []string{"`" + s.Name + "`", title, s.cell(own)}
-	record := math.NaN()
 	for _, family := range References() {
 		best, found := s.best(family)
 		if !found {
 			cells = append(cells, "–")
 			continue
 		}
-		if median := stats.Median(best.values()); s.better(median, record) {
-			record = median
-		}
 		cells = append(cells, s.cell(best))
 	}
+	record := s.record()
 	if !(record >= smallest) {
 		return append(cells, "–")
 	}
 	return append(cells, number(stats.Median(own.values())/record, "%.2f"))
+}
+
+// record returns the best median of nginx and HAProxy, or NaN if they have none.
+func (s Scenario) record() float64 {
+	record := math.NaN()
+	for _, family := range References() {
+		best, _ := s.best(family)
+		if median := stats.Median(best.values()); s.better(median, record) {
+			record = median
+		}
+	}
+	return record
 }
 
 // best returns the configuration of a family with the best median.
@@ -78,8 +87,12 @@ func (s Scenario) cell(r Row) string {
 	if n := stats.Median(r.each(Measurement.endpointConnections)); n > 0 {
 		text += fmt.Sprintf(", %.0f connections", n)
 	}
-	if i := slices.IndexFunc(r.Rounds, func(m Measurement) bool { return m.Note != "" }); i >= 0 {
-		text += ", " + r.Rounds[i].Note
+	parts := []string{text}
+	for _, name := range s.shareNames() {
+		parts = append(parts, r.share(name)+" of "+name)
 	}
-	return text
+	if i := slices.IndexFunc(r.Rounds, func(m Measurement) bool { return m.Note != "" }); i >= 0 {
+		parts = append(parts, r.Rounds[i].Note)
+	}
+	return strings.Join(parts, ", ")
 }
