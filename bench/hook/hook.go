@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // Methods, as in :path.
@@ -16,20 +17,17 @@ const (
 // Registered is the hook that a LoadedResponse asks for.
 const Registered = "client.authenticate"
 
-const (
-	prefixSize = 5 // of a gRPC message: a zero for "not compressed", then four bytes of length
-	node       = "emqx@10.0.0.11"
-)
+// PrefixSize is the size of the prefix of a gRPC message: a zero for "not compressed", then four bytes of length.
+const PrefixSize = 5
+
+const node = "emqx@10.0.0.11"
 
 // ErrMessage is returned for data that is not the expected message.
 var ErrMessage = errors.New("malformed gRPC message")
 
 // Header returns the header of a request for a method, in the order of EMQX's client.
 func Header(path, authority string) [][2]string {
-	kind := "emqx.exhook.v2.ClientAuthenticateRequest"
-	if path == ProviderLoaded {
-		kind = "emqx.exhook.v2.ProviderLoadedRequest"
-	}
+	kind := "emqx.exhook.v2." + strings.TrimPrefix(path, service+"On") + "Request"
 	return [][2]string{
 		{":scheme", "http"}, {":path", path}, {":method", "POST"}, {":authority", authority},
 		{"content-type", "application/grpc+proto"}, {"user-agent", "grpc-erlang/0.1.0"}, {"grpc-encoding", "identity"},
@@ -79,7 +77,7 @@ func AppendAuthenticateAnswer(dst, client []byte) []byte {
 	dst = appendNumber(dst, 1, 2)
 	dst = appendNumber(dst, 3, 1)
 	dst = appendBytes(dst, 15, client)
-	binary.BigEndian.PutUint32(dst[begin+1:], uint32(len(dst)-begin-prefixSize))
+	binary.BigEndian.PutUint32(dst[begin+1:], uint32(len(dst)-begin-PrefixSize))
 	return dst
 }
 
@@ -124,10 +122,10 @@ func message(body []byte) []byte {
 }
 
 func body(message []byte) ([]byte, error) {
-	if len(message) < prefixSize || message[0] != 0 || uint64(binary.BigEndian.Uint32(message[1:])) != uint64(len(message)-prefixSize) {
+	if len(message) < PrefixSize || message[0] != 0 || uint64(binary.BigEndian.Uint32(message[1:])) != uint64(len(message)-PrefixSize) {
 		return nil, ErrMessage
 	}
-	return message[prefixSize:], nil
+	return message[PrefixSize:], nil
 }
 
 // Wire types of protobuf.
