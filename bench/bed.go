@@ -33,6 +33,7 @@ type bedOptions struct {
 	cert  *certificate // nil is plain TCP
 	tls12 bool         // instead of TLS 1.3
 	grpc  bool         // hook servers in place of the sink, and plain TCP
+	busy  bool         // the hook servers have few workers and take time
 	http  bool         // a site in place of the sink, and plain TCP
 	apart bool         // the proxy has one core, and everything else the others
 	seed  uint64
@@ -41,8 +42,10 @@ type bedOptions struct {
 // newBed starts the three processes. Call close even after an error.
 func newBed(ctx context.Context, opts bedOptions) (*bed, error) {
 	b := &bed{clean: opts.peer.Tuned == "translate", tls12: opts.tls12, http: opts.http, seed: opts.seed}
-	proxied, upstream := peers.Options{Dir: opts.dir, TLS12: opts.tls12, Calls: opts.grpc, HTTP: opts.http}, "sink"
+	proxied, upstream := peers.Options{Dir: opts.dir, TLS12: opts.tls12, Calls: opts.grpc, Overload: opts.busy, HTTP: opts.http}, "sink"
 	switch {
+	case opts.busy:
+		upstream = "workers"
 	case opts.grpc:
 		upstream = "provider"
 	case opts.http:

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// overload is how many times longer the handshakes of the fleet need than a client waits.
-	overload = 6
+	// overloadFactor is how many times longer the handshakes of the fleet need than a client waits.
+	overloadFactor = 6
 	// patientConns is how many clients measure the full rate. They fit into the accept queue of every proxy, so none repeats its SYN.
 	patientConns = 3000
 	// maxSlowdown ends the storm of a proxy that collapses: no attempt begins after so many times what the full rate would need.
@@ -43,7 +43,7 @@ func impatientStorm(ctx context.Context, b *bed, _ settings) (m report.Measureme
 // ones are. Otherwise all would pause together, and the proxy would have nothing to do.
 func impatientFleet(clients load.Options, fullRate float64) load.StormOptions {
 	needed := time.Duration(float64(clients.Conns) / fullRate * float64(time.Second))
-	patience := needed / overload
+	patience := needed / overloadFactor
 	return load.StormOptions{
 		Options: clients, Timeout: patience, GiveUp: maxSlowdown * needed,
 		Spread: patience, Pause: patience / 6, Jitter: patience / 3,

@@ -16,6 +16,7 @@ import (
 
 	"github.com/mqedge/mqedge/bench/exchange"
 	"github.com/mqedge/mqedge/bench/load"
+	"github.com/mqedge/mqedge/bench/overload"
 	"github.com/mqedge/mqedge/bench/process"
 	"github.com/mqedge/mqedge/bench/provider"
 	"github.com/mqedge/mqedge/bench/sink"
@@ -58,6 +59,8 @@ func command(ctx context.Context, args []string) error {
 			}
 			defer p.Close()
 			return serve(p.Addrs(), p.Stats, os.Stdin, os.Stdout)
+		case "workers":
+			return serveWorkers(args[1:], os.Stdin, os.Stdout)
 		case "site":
 			s, err := site.Listen(args[1:]...)
 			if err != nil {
@@ -85,6 +88,20 @@ func command(ctx context.Context, args []string) error {
 		return err
 	}
 	return benchmark(ctx, s, os.Stdout, os.Stderr)
+}
+
+// serveWorkers runs hook servers with pools of workers. Each line that it reads from in pauses them.
+func serveWorkers(addrs []string, in io.Reader, out io.Writer) error {
+	servers, err := overload.Listen(addrs...)
+	if err != nil {
+		return err
+	}
+	defer servers.Close()
+	pauseAll := func() struct{} {
+		servers.Pause(pauseFor)
+		return struct{}{}
+	}
+	return serve(servers.Addrs(), pauseAll, in, out)
 }
 
 // serve writes the addresses of an upstream. Then it writes the statistics for each line that it reads from in.

@@ -117,7 +117,7 @@ func build(ctx context.Context, dir string, tags ...string) (string, error) {
 
 // scenario measures all peers in each round. The order rotates, so that slow changes of the host affect all peers equally.
 func (r *runner) scenario(ctx context.Context, sc scenario, present []peers.Peer) (report.Scenario, error) {
-	measured := report.Scenario{Name: sc.name, Title: sc.title, Unit: sc.unit, MoreIsBetter: sc.more, ShowsLatency: sc.latency}
+	measured := report.Scenario{Name: sc.name, Title: sc.title, Unit: sc.unit, MoreIsBetter: sc.more, ShowsLatency: sc.latency, Target: sc.target}
 	var taking []peers.Peer
 	for _, p := range present {
 		if !sc.takes(p, r.settings) {
@@ -166,7 +166,7 @@ func (r *runner) measureUndisturbed(ctx context.Context, sc scenario, p peers.Pe
 
 func (r *runner) measure(ctx context.Context, sc scenario, p peers.Peer, seed uint64) (report.Measurement, error) {
 	r.beds++
-	opts := bedOptions{dir: filepath.Join(r.dir, fmt.Sprint(r.beds)), peer: p, cert: r.certs[sc.key], tls12: sc.tls12, grpc: sc.grpc, http: sc.http, apart: sc.apart, seed: seed}
+	opts := bedOptions{dir: filepath.Join(r.dir, fmt.Sprint(r.beds)), peer: p, cert: r.certs[sc.key], tls12: sc.tls12, grpc: sc.grpc, busy: sc.busy, http: sc.http, apart: sc.apart, seed: seed}
 	if err := os.Mkdir(opts.dir, 0o755); err != nil {
 		return report.Measurement{}, err
 	}
@@ -181,6 +181,7 @@ func (r *runner) measure(ctx context.Context, sc scenario, p peers.Peer, seed ui
 		return m, err
 	}
 	switch {
+	case sc.busy: // Calls that are reset or expire are part of the result.
 	case sc.grpc:
 		err = b.checkProviders(&m)
 	case sc.http:

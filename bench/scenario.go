@@ -23,6 +23,7 @@ type scenario struct {
 	key               keyType
 	tls12             bool     // instead of TLS 1.3
 	grpc              bool     // calls to hook servers
+	busy              bool     // the hook servers have few workers and take time
 	http              bool     // requests to a site
 	apart             bool     // the proxy has one core, and everything else the others
 	more              bool     // more is better
@@ -32,10 +33,11 @@ type scenario struct {
 	slow              bool     // not with --quick
 	extra             bool     // only if it is named
 	measure           measure
+	target            *report.Target
 }
 
 func scenarios() []scenario {
-	return slices.Concat(idleScenarios(), messageScenarios(), setupScenarios(), limitScenarios(), bulkScenarios(), callScenarios())
+	return slices.Concat(idleScenarios(), messageScenarios(), setupScenarios(), limitScenarios(), bulkScenarios(), callScenarios(), overloadScenarios())
 }
 
 // Each scenario compares with the variants that can be the best in it. All variants would take hours.
@@ -44,6 +46,7 @@ var (
 	forSmall   = []string{"", "4k-w1"}
 	forBulk    = []string{"64k", "64k-w1"}
 	forCalls   = []string{"grpc", "grpc-w1"}
+	forBusy    = []string{"grpc-w1", "limit-w1"}
 	forRequest = []string{"", "w1"}
 )
 
@@ -123,6 +126,20 @@ func callScenarios() []scenario {
 	}
 }
 
+// overloadScenarios measure what becomes of logins when the hook servers are the bottleneck.
+func overloadScenarios() []scenario {
+	all := []scenario{
+		{name: "overload-logins", title: "capacity that serves logins in time, at 3 times the capacity (more is better)", more: true, target: &report.Target{Value: 90}, measure: tooManyLogins},
+		{name: "overload-messages", title: "logins that succeed beside messages at twice the capacity (more is better)", more: true, target: &report.Target{Value: 99}, measure: tooManyMessages},
+		{name: "overload-pause", title: "logins that fail at 85 % load with a pause of 2 s", target: &report.Target{BestPeer: true}, measure: pausedServers},
+	}
+	for i := range all {
+		all[i].unit, all[i].against = "%", forBusy
+		all[i].grpc, all[i].busy, all[i].slow = true, true, true
+	}
+	return all
+}
+
 func bulkScenarios() (all []scenario) {
 	for _, key := range []keyType{ecdsaKey, noKey} {
 		for _, way := range []string{"up", "down"} {
@@ -160,7 +177,7 @@ func (s scenario) takes(p peers.Peer, set settings) bool {
 	switch {
 	case p.Name == peers.Libcrypto:
 		return s.key == rsaKey
-	case p.Tuned != "" && (s.http || s.grpc != (p.Tuned == "grpc")):
+	case !s.suits(p.Tuned):
 		return false
 	case p.Tuned == "translate" && strings.HasPrefix(s.name, "bulk"): // The sink knows the bulk protocol only in MQTT 3.1.1.
 		return false
@@ -170,6 +187,20 @@ func (s scenario) takes(p peers.Peer, set settings) bool {
 		return p.Variant() == ""
 	}
 	return slices.Contains(s.against, p.Variant())
+}
+
+// suits reports whether a tuned variant is made for the work of the scenario.
+func (s scenario) suits(tuned string) bool {
+	switch tuned {
+	case "":
+		return true
+	case "grpc":
+		return s.grpc
+	case "limit":
+		return s.busy
+	default:
+		return !s.grpc && !s.http
+	}
 }
 
 func (s scenario) rounds(set settings) int {

@@ -26,6 +26,7 @@ func TestVariantsTakePartWhereTheyCanBeTheBest(t *testing.T) {
 		"setup-plain":     "nginx nginx-4k-w1 haproxy haproxy-4k-w1 mqedge",
 		"bulk-plain-up-8": "nginx-64k nginx-64k-w1 haproxy-64k haproxy-64k-w1 mqedge",
 		"grpc-full":       "nginx-grpc nginx-grpc-w1 haproxy-grpc haproxy-grpc-w1 mqedge",
+		"overload-pause":  "nginx-grpc-w1 nginx-limit-w1 haproxy-grpc-w1 haproxy-limit-w1 mqedge",
 		"http-256":        "nginx nginx-w1 haproxy haproxy-w1 mqedge",
 	} {
 		if got := taking(name, settings{}); got != want {
@@ -35,7 +36,7 @@ func TestVariantsTakePartWhereTheyCanBeTheBest(t *testing.T) {
 			t.Errorf("%s, quick: %s", name, got)
 		}
 	}
-	named := settings{quick: true, peers: []string{"nginx-64k", "nginx-grpc", "mqedge-live"}}
+	named := settings{quick: true, peers: []string{"nginx-64k", "nginx-grpc", "nginx-limit", "mqedge-live"}}
 	for name, want := range map[string]string{"msg-tls-4k": "nginx-64k mqedge-live", "grpc-5k": "nginx-grpc", "http-8": ""} {
 		if got := taking(name, named); got != want {
 			t.Errorf("%s with named peers: %s, want %s", name, got, want)

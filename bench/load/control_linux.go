@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"time"
+
+	"github.com/mqedge/mqedge/bench/overload"
 )
 
 // Request is a request to a generator in another process. Exactly one field is set.
@@ -23,22 +25,24 @@ type Request struct {
 	Again   bool           `json:"again,omitempty"`
 	Close   bool           `json:"close,omitempty"` // closes the connected clients
 
-	Saturate  *SaturateOptions `json:"saturate,omitempty"`
-	Broadcast int              `json:"broadcast,omitempty"` // size of the payload
-	HTTP      time.Duration    `json:"http,omitempty"`      // for how long requests are sent
+	Overload  *overload.Options `json:"overload,omitempty"`
+	Saturate  *SaturateOptions  `json:"saturate,omitempty"`
+	Broadcast int               `json:"broadcast,omitempty"` // size of the payload
+	HTTP      time.Duration     `json:"http,omitempty"`      // for how long requests are sent
 }
 
 // Reply is the answer to a Request.
 type Reply struct {
-	Outcome  *Outcome        `json:"outcome,omitempty"` // to Connect, Bulk, Ping, Broadcast, Dial and Again
-	Result   *RunResult      `json:"result,omitempty"`  // to Run
-	Setup    *SetupResult    `json:"setup,omitempty"`
-	Storm    *StormResult    `json:"storm,omitempty"`
-	Soak     *SoakResult     `json:"soak,omitempty"`
-	Calls    *CallResult     `json:"calls,omitempty"`
-	HTTP     *RequestResult  `json:"http,omitempty"`
-	Saturate *SaturateResult `json:"saturate,omitempty"`
-	Error    string          `json:"error,omitempty"`
+	Outcome  *Outcome         `json:"outcome,omitempty"` // to Connect, Bulk, Ping, Broadcast, Dial and Again
+	Result   *RunResult       `json:"result,omitempty"`  // to Run
+	Setup    *SetupResult     `json:"setup,omitempty"`
+	Storm    *StormResult     `json:"storm,omitempty"`
+	Soak     *SoakResult      `json:"soak,omitempty"`
+	Calls    *CallResult      `json:"calls,omitempty"`
+	HTTP     *RequestResult   `json:"http,omitempty"`
+	Saturate *SaturateResult  `json:"saturate,omitempty"`
+	Overload *overload.Result `json:"overload,omitempty"`
+	Error    string           `json:"error,omitempty"`
 }
 
 // Serve answers requests in JSON until in ends. Then it closes the connections.
@@ -119,6 +123,9 @@ func (s *state) answer(ctx context.Context, r Request) (Reply, error) {
 	case r.Calls != nil:
 		result, err := s.callers.Run(*r.Calls)
 		return Reply{Calls: &result}, err
+	case r.Overload != nil:
+		result, err := overload.Run(ctx, *r.Overload)
+		return Reply{Overload: &result}, err
 	case r.Again:
 		outcome := s.callers.Again()
 		return Reply{Outcome: &outcome}, nil

@@ -20,6 +20,7 @@ type Peer struct {
 	Family string // the name of the peer that this is a variant of
 	// Tuned names the purpose of a tuned variant; "" is the default configuration. "4k" and "64k" are sizes of buffers. With 64k,
 	// HAProxy can also splice plain TCP. "grpc" is for calls. "live" is mqedge with move: live, and "translate" adds live_move.translate.
+	// "limit" bounds the calls at each overloaded hook server.
 	Tuned string
 	// OneWorker replaces the two workers of nginx, or the two threads of HAProxy, with one. That often costs less CPU time.
 	OneWorker bool
@@ -49,7 +50,7 @@ func All(mqedge string, root Root) []Peer {
 	}
 	var all []Peer
 	for _, program := range []Peer{nginx, haproxy} {
-		for _, p := range []Peer{program, program.buffers(4), program.buffers(64), program.tuned("grpc")} {
+		for _, p := range []Peer{program, program.buffers(4), program.buffers(64), program.tuned("grpc"), program.tuned("limit")} {
 			all = append(all, p, p.withOneWorker())
 		}
 	}
@@ -145,6 +146,7 @@ type Options struct {
 	Cert, Key string   // PEM files; Cert has the key too, as HAProxy requires; "" for plain TCP
 	TLS12     bool     // the clients use TLS 1.2, for which HAProxy would prefer P-256 to X25519
 	Calls     bool     // plain gRPC to hook servers instead of connections
+	Overload  bool     // with Calls: the hook servers have ten workers each, and too much work
 	HTTP      bool     // plain HTTP/1.1 requests instead of connections
 	// WebSockets are endpoints for MQTT over WebSocket. With them, which only mqedge supports, it has four listeners. See Process.Addrs.
 	WebSockets []string
@@ -159,6 +161,7 @@ type settings struct {
 	Workers         int
 	Tuned           bool // for calls, or with move: live
 	Translate       bool
+	Limit           bool
 	Module          string // nginx's stream module, unless it is built in
 }
 
@@ -169,11 +172,14 @@ func (p Peer) writeConfig(ctx context.Context, s settings) (path string, err err
 		}
 	}
 	s.BufferSize, s.Tuned, s.Translate = p.bufferSize, p.Tuned != "", p.Tuned == "translate"
+	s.Limit = p.Tuned == "limit"
 	if s.Workers = 2; p.OneWorker {
 		s.Workers = 1
 	}
 	folder := "templates/"
 	switch {
+	case s.Overload:
+		folder += "overload/"
 	case s.Calls:
 		folder += "grpc/"
 	case s.HTTP:

@@ -1,0 +1,22 @@
+# The upstream is that of configs/examples/exhook-sidecar.yaml. A test keeps them equal.
+log: {level: warn}
+access_log: {path: {{.Dir}}/access.log, format: nginx}
+admin: {bind: {{.AdminAddr}}}
+drain: {over: 0s, deadline: 1s}
+listeners:
+  bench: {bind: {{.Addr}}, protocol: grpc, upstream: hooks}
+upstreams:
+  hooks:
+    balance: hash
+    exhook:
+      hooks:
+        - {name: client.authenticate}
+        - {name: client.authorize}
+        - {name: message.publish, topics: ["site/#"]}
+      state_file: {{.Dir}}/exhook.json
+      timeout: 2s
+      hedge_after: 200ms
+    endpoints:
+{{- range .Endpoints}}
+      - {address: {{.}}}
+{{- end}}
