@@ -12,8 +12,8 @@
 //   - Every other hook goes to one provider that registered it. If none did, EMQX gets the neutral response at once. See
 //     pick.go.
 //   - If no provider responds, EMQX gets the configured response. See result.go.
-//   - Notifications may be acknowledged before they are delivered. See notifications.go.
-//   - Limits keep a flood of one class of calls from starving the others. Calls over a limit wait. See queue.go.
+//   - Notifications may be acknowledged before they are delivered. See notifications.go and redelivery.go.
+//   - An overloaded provider gets only the calls that it can answer soon. The others wait, by priority. See limit.go and priority.go.
 //
 // The upstream only connects its parts, which its struct lists. Read calls.go for the life of a call, retry.go for how often it is
 // sent, and connection.go for the life of a connection to a provider.

@@ -27,6 +27,7 @@ type limit struct {
 
 	base      [hookSlots]time.Duration // The shortest time for each hook. It is 0 until the first response.
 	fastest   time.Duration            // The shortest time of any hook.
+	spread    time.Duration            // A moving average, because the calls of one round may be alike by chance.
 	round     round
 	reference measurement // The first congested round with the present delay, or zero.
 }
@@ -76,15 +77,17 @@ func (l *limit) endRound(now time.Time) {
 }
 
 func (l *limit) adjust(now time.Time, m measurement) {
+	l.spread += (m.spread - l.spread) / 4
+	m.spread = max(m.spread, l.spread)
 	l.congested = m.delay > m.tolerance()
 	change := m.trendSince(l.reference)
-	if l.enforced && change == falling {
+	if l.enforced && change == falling && m.load < l.reference.load {
 		l.relievedAt = now
 	}
 	switch {
 	case !l.congested:
 		l.grow(m)
-		if change != steady {
+		if change != steady || !l.enforced {
 			l.reference = measurement{}
 		}
 	case l.loadIsInnocent(now, m, change):
@@ -108,7 +111,8 @@ func (l *limit) reduce(now time.Time, m measurement, change trend) {
 	l.size = max(int(m.loadFor(m.relievedTime()))+1, minLimit)
 	// After a pause, the delay is long but falls. Such a provider catches up without help.
 	queueGrows := change == rising && m.load > l.reference.load
-	if queueGrows || m.expired {
+	beyondChance := m.delay > 3*m.spread
+	if queueGrows && beyondChance || m.expired {
 		l.enforced, l.neededAt = true, now
 	}
 	if change != steady {

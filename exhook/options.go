@@ -83,13 +83,13 @@ type Hooks struct {
 	Limits     Limits
 }
 
-// Limits keep a flood of one class of calls from starving the others. In addition, a quarter of a provider's
+// Limits are upper bounds for the limit that follows each provider's capacity. In addition, a quarter of a provider's
 // MAX_CONCURRENT_STREAMS is reserved for deciding calls.
 type Limits struct {
 	// Deciding (authenticate, authorize), Publish (message.publish, message.ingress) and Notifying (the rest) bound the calls in flight
 	// of a class at each provider. Defaults 1024, 512, 512.
 	Deciding, Publish, Notifying int
-	// Waiting bounds how many calls of each class may wait for a provider. Default 16384.
+	// Waiting bounds how many calls of each priority may wait for a provider. Default 16384.
 	Waiting int
 }
 

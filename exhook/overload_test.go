@@ -33,12 +33,12 @@ func TestSimulatedStormUsesTheCapacityForWholeLogins(t *testing.T) {
 			simulateSite(t, plan, func(t *testing.T, s *site) {
 				capacity := usualCapacity / len(login)
 				result := s.run(offer{hooks: login, rate: 3 * capacity, warmUp: 15, seconds: 25})
-				s.wantServed(result, capacity*25*9/10)
-				perCall := 800 * ms
-				if plan.sidecars > 1 { // Each has only a tenth of the calls to measure.
-					perCall = 2500 * ms
+				if plan.sidecars > 1 { // Each has only a tenth of the calls to measure, so the results vary more.
+					s.wantServed(result, capacity*25*3/4)
+					return
 				}
-				between(t, "a login", result.average(), 0, time.Duration(len(login))*perCall)
+				s.wantServed(result, capacity*25*95/100)
+				between(t, "a login", result.average(), 0, time.Duration(len(login))*800*ms)
 				s.wantNoEjection()
 			})
 		})

@@ -1,6 +1,7 @@
 package exhook
 
 import (
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -20,8 +21,6 @@ const (
 	slowMargin = 200 * time.Millisecond
 	// recentAnswer is how long a response shows that a provider works.
 	recentAnswer = 2 * time.Second
-	// busyMemory is how long a response excuses calls that were too slow. It is less than the time that EMQX gives a call by default.
-	busyMemory = 4500 * time.Millisecond
 )
 
 func movingAverage(average, took time.Duration) time.Duration {
@@ -76,10 +75,19 @@ func (s *providerSet) merelyBusy(p *provider, h hook.Hook, code codes.Code, took
 		if s.othersStalled(p, h, took) {
 			s.stalledAt = time.Now() // They do not all recover at the same moment.
 		}
-		return p.answeredWithin(h, max(took, busyMemory)) || time.Since(s.stalledAt) < recentAnswer
+		return p.answeredWithin(h, max(took, s.busyMemory(p))) || time.Since(s.stalledAt) < recentAnswer
 	default:
 		return false
 	}
+}
+
+// busyMemory returns how long a response of p excuses calls that were too slow.
+func (s *providerSet) busyMemory(p *provider) time.Duration {
+	othersOverloaded := slices.ContainsFunc(s.all, func(other *provider) bool { return other != p && other.limit.enforced })
+	if othersOverloaded { // Other processes may have filled p, and need a while to reduce their limits.
+		return 15 * time.Second
+	}
+	return 4500 * time.Millisecond // With EMQX's default timeout, the first calls that expire at a provider that hangs already count.
 }
 
 // othersStalled reports whether the other providers have calls too, and none has answered the hook in this time. They probably wait for a

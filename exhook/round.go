@@ -86,7 +86,7 @@ func (m measurement) workTime() time.Duration { return m.took - m.delay }
 // tolerance is the longest delay that is not congestion. Slow calls vary more, but half of the time that they can spare must remain.
 func (m measurement) tolerance() time.Duration {
 	spare := m.allowed - m.workTime()
-	return min(max(queueTime, m.workTime()/2, m.spread), max(spare/2, minQueueTime))
+	return min(max(queueTime, m.workTime()/2, m.spread*3/2), max(spare/2, minQueueTime))
 }
 
 // relievedTime is the time of a call that a reduced limit aims at. For slow calls it is less than workTime. That corrects a base time which
