@@ -407,15 +407,17 @@ upstreams:
       # The file that keeps the registered hooks and the known EMQX nodes across a restart. It contains no passwords. Each upstream needs
       # its own file, in a writable directory.
       #state_file: ""
-      #timeout: 0s                  # The timeout for a call. 0 uses EMQX's own timeout minus a margin of 10%; the margin is at most 250 ms.
+      # The timeout for a call. 0 uses EMQX's own timeout minus a margin of 10%; the margin is at most 250 ms. A shorter time refuses logins
+      # that would have survived a pause of the hook servers.
+      #timeout: 0s
       # How many other hook servers are tried if client.authenticate or client.authorize fails. A call that a hook server has not processed
       # is always sent again, and does not count as a retry.
       #retries: 1
       # Treats a call as not processed if the hook server sends GOAWAY and then responds only with CANCELLED, as grpcio does when it stops.
       # Turn this off if your handlers can return CANCELLED themselves and a message must never arrive twice.
       #retry_cancelled: true
-      # If client.authenticate or client.authorize has had no response for this long, the call is also sent to a second hook server. 200ms
-      # is a good value. 0 turns hedging off.
+      # If client.authenticate or client.authorize has had no response for this long, the call is also sent to a second hook server that
+      # has spare capacity. 200ms is a good value. 0 turns hedging off.
       #hedge_after: 0s
       # What mqedge answers if no hook server responds in time. error leaves the decision to EMQX's failed_action.
       #on_failure:
@@ -434,8 +436,8 @@ upstreams:
       # The ExHook protocol version in which hook servers are called. "" keeps the version that EMQX uses, which is v3 from EMQX 5.9 on.
       # Calls in v1, from EMQX 4, are not converted.
       #call_as: ""
-      # Limits the concurrent calls to each hook server by class, so that messages cannot block logins. Up to 16,384 further calls of each
-      # class wait. A call that times out while it waits gets the on_failure response.
+      # Upper bounds for the concurrent calls to each hook server. mqedge finds a lower limit by itself when a server is overloaded. Up to
+      # 16,384 further calls wait in each queue. A call that times out while it waits gets the on_failure response.
       #in_flight:
         #deciding: 1024             # The limit for client.authenticate and client.authorize.
         #publish: 512               # The limit for message.publish and message.ingress.

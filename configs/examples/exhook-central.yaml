@@ -55,7 +55,6 @@ upstreams:
         - {name: client.authorize}
         - {name: message.publish}
       state_file: ${STATE_DIRECTORY:-.}/hooks.json
-      timeout: 2s
       retries: 2
       hedge_after: 200ms
       on_failure:

@@ -31,5 +31,4 @@ upstreams:
         - {name: message.publish, topics: ["site/#"]}
       state_file: ${STATE_DIRECTORY:-.}/exhook.json
       #hide_takeovers: true         # with live moves, if your hook servers track which devices are online
-      timeout: 2s                   # less than request_timeout; limits how long a publish waits for a hook server that hangs
       hedge_after: 200ms            # after this time, authenticate and authorize calls also go to a second hook server

@@ -122,7 +122,6 @@ sidecar:
           # What your hook servers register. Without this list, an EMQX node that starts before them accepts every client.
           hooks: [{name: client.authenticate}, {name: client.authorize}, {name: message.publish}]
           state_file: /var/lib/mqedge/exhook.json
-          timeout: 2s
           hedge_after: 200ms
   resources:
     requests: {cpu: 50m, memory: 48Mi}

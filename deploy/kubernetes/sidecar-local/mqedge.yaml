@@ -28,4 +28,3 @@ upstreams:
         - {name: client.authorize}
         - {name: message.publish}
       state_file: /var/lib/mqedge/exhook.json
-      timeout: 2s

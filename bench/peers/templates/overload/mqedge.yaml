@@ -14,7 +14,6 @@ upstreams:
         - {name: client.authorize}
         - {name: message.publish, topics: ["site/#"]}
       state_file: {{.Dir}}/exhook.json
-      timeout: 2s
       hedge_after: 200ms
     endpoints:
 {{- range .Endpoints}}

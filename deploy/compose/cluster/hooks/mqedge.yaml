@@ -21,5 +21,4 @@ upstreams:
         - {name: client.authorize}
         - {name: message.publish}
       state_file: /var/lib/mqedge/exhook.json
-      timeout: 2s
       hedge_after: 200ms
