@@ -50,6 +50,10 @@ func (p *provider) answeredWithin(h hook.Hook, d time.Duration) bool {
 	return time.Since(p.paces[h].answeredAt) < d
 }
 
+// responsive reports whether the provider has just answered any hook in good time. A failure that has harmed no client is then no reason to
+// take it from the hooks that work.
+func (p *provider) responsive() bool { return time.Since(p.progress) < recentAnswer }
+
 // outpaced reports whether a much faster provider can take the call. The slow one still gets one call at a time, which shows its recovery.
 func (s *providerSet) outpaced(p *provider, need *requirements) bool {
 	own := p.paces[need.hook].average

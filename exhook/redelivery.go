@@ -58,7 +58,7 @@ func (ns *notificationQueue) judge(now time.Time, n *notification, r grpcrelay.R
 		v.fromProvider = isHandlerError(r.Code) || r.Code == codes.ResourceExhausted
 		// The retries of an outage have no end, and must not eject the provider for the hooks that work.
 		probesOutage := n.failed && ns.outages.affect(now, n.hook)
-		v.excused = probesOutage || ns.providers.merelyBusy(p, n.hook, r.Code, r.Took)
+		v.excused = probesOutage || p.responsive() || ns.providers.merelyBusy(p, n.hook, r.Code, r.Took)
 		if isHandlerError(r.Code) {
 			v.caller = n.key
 		}

@@ -142,3 +142,14 @@ func TestAServerThatRefusesExcessNotificationsLosesNone(t *testing.T) {
 		s.wantStoredAfter(10*time.Second, s.run(offer{hooks: connectedOnly, rate: 1000, seconds: 1}).served)
 	})
 }
+
+func TestFailingNotificationsDoNotEjectAServerThatAnswersLogins(t *testing.T) {
+	broken := failingIf(codes.Unavailable, func(call received) bool { return call.hook == hook.ClientConnected })
+	simulateSite(t, storingSite(broken), func(t *testing.T, s *site) {
+		logins := s.start(offer{hooks: authenticateOnly, rate: 20, seconds: 8})
+		time.Sleep(2 * time.Second)
+		s.run(offer{hooks: connectedOnly, rate: 200, seconds: 2})
+		s.wantAllServed(logins())
+		s.wantNoEjection()
+	})
+}

@@ -45,7 +45,7 @@ func (d *dispatcher) judge(c *call, p *provider, o grpcrelay.Outcome) result {
 	switch {
 	case o.Cancelled && c.won:
 		// The hedge was faster.
-		v.failure = o.Took >= c.hedgeAfter
+		v.failure = o.Took >= c.hedgeAfter && !p.responsive()
 		v.inconclusive = !v.failure
 		v.code, v.text = codes.DeadlineExceeded, "a hedged call to another hook server was answered first"
 	case !o.FromProvider && (o.Code == codes.DeadlineExceeded || o.Cancelled && c.timedOut):
