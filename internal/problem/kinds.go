@@ -100,7 +100,7 @@ var kinds = map[Kind]struct {
 	HooksMissing:     {Critical, 0, "start a hook server, or enable the exhook on that node"},
 	HooksUnused:      {Warning, lasting, "check the exhook's url in EMQX; if the nodes call sidecars or another edge, join those by gossip, or remove the hooks here"},
 	HooksDiffer:      {Warning, brief, "list all hooks in exhook.hooks, then disable and enable the exhook in EMQX, which admits every client in between"},
-	HookCallsFailing: {Critical, brief, "check the log and the load of the hook servers"},
+	HookCallsFailing: {Critical, brief, "check the log and the load of the hook servers, or add more of them"},
 	HookCallsLost:    {Warning, 0, "check the log and the load of the hook servers, or add more of them"},
 	NodeUnmatched:    {Warning, brief, "set the node of its endpoint to the name of the EMQX node"},
 
