@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
@@ -27,7 +28,7 @@ func forSidecars(t *testing.T, test func(t *testing.T, plan sitePlan)) {
 	}
 }
 
-func TestSimulatedStormUsesTheCapacityForWholeLogins(t *testing.T) {
+func TestUnderLoadStormUsesTheCapacityForWholeLogins(t *testing.T) {
 	for _, login := range [][]hook.Hook{authenticateOnly, wholeLogin, wholeLogin[1:]} {
 		forSidecars(t, func(t *testing.T, plan sitePlan) {
 			simulateSite(t, plan, func(t *testing.T, s *site) {
@@ -45,7 +46,7 @@ func TestSimulatedStormUsesTheCapacityForWholeLogins(t *testing.T) {
 	}
 }
 
-func TestSimulatedStormAtSlowServers(t *testing.T) {
+func TestUnderLoadStormAtSlowServers(t *testing.T) {
 	for name, c := range map[string]struct {
 		sitePlan
 		capacity int
@@ -63,7 +64,7 @@ func TestSimulatedStormAtSlowServers(t *testing.T) {
 	}
 }
 
-func TestSimulatedStormThatBeginsWithAPause(t *testing.T) {
+func TestUnderLoadStormThatBeginsWithAPause(t *testing.T) {
 	forSidecars(t, func(t *testing.T, plan sitePlan) {
 		var pause period
 		plan.work = pause.pausing(plan.work)
@@ -74,7 +75,7 @@ func TestSimulatedStormThatBeginsWithAPause(t *testing.T) {
 	})
 }
 
-func TestSimulatedLoginsPassTooManyMessages(t *testing.T) {
+func TestUnderLoadLoginsPassTooManyMessages(t *testing.T) {
 	forSidecars(t, func(t *testing.T, plan sitePlan) {
 		simulateSite(t, plan, func(t *testing.T, s *site) {
 			messages := s.start(offer{hooks: []hook.Hook{hook.MessagePublish}, rate: 2 * usualCapacity, seconds: 35})
@@ -84,7 +85,7 @@ func TestSimulatedLoginsPassTooManyMessages(t *testing.T) {
 	})
 }
 
-func TestSimulatedDevicesThatAreOnlinePassALoginStorm(t *testing.T) {
+func TestUnderLoadDevicesThatAreOnlinePassALoginStorm(t *testing.T) {
 	for name, streams := range map[string]uint32{"the limit is full": math.MaxInt32, "the streams are full": 12} {
 		t.Run(name, func(t *testing.T) {
 			plan := usualSite(1)
@@ -98,7 +99,7 @@ func TestSimulatedDevicesThatAreOnlinePassALoginStorm(t *testing.T) {
 	}
 }
 
-func TestSimulatedFloodOfAuthorizationsStarvesNothing(t *testing.T) {
+func TestUnderLoadFloodOfAuthorizationsStarvesNothing(t *testing.T) {
 	simulateSite(t, usualSite(1), func(t *testing.T, s *site) {
 		flood := s.start(offer{hooks: []hook.Hook{hook.ClientAuthorize}, rate: 2 * usualCapacity, seconds: 25})
 		s.wantAllServed(s.run(offer{hooks: []hook.Hook{hook.ClientConnect, hook.ClientAuthenticate, hook.ClientDisconnected}, rate: 5, warmUp: 5, seconds: 15}))
@@ -106,7 +107,7 @@ func TestSimulatedFloodOfAuthorizationsStarvesNothing(t *testing.T) {
 	})
 }
 
-func TestSimulatedPauseCostsNoLogin(t *testing.T) {
+func TestUnderLoadPauseCostsNoLogin(t *testing.T) {
 	for _, length := range []time.Duration{2 * time.Second, 3500 * ms} {
 		forSidecars(t, func(t *testing.T, plan sitePlan) {
 			var pause period
@@ -120,7 +121,7 @@ func TestSimulatedPauseCostsNoLogin(t *testing.T) {
 	}
 }
 
-func TestSimulatedHedgesDoNotOverloadServersThatAreSlowerThanHedgeAfter(t *testing.T) {
+func TestUnderLoadHedgesDoNotOverloadServersThatAreSlowerThanHedgeAfter(t *testing.T) {
 	forSidecars(t, func(t *testing.T, plan sitePlan) {
 		plan.work = taking(200*ms, 600*ms) // The capacity is 50 calls a second.
 		simulateSite(t, plan, func(t *testing.T, s *site) {
@@ -132,7 +133,7 @@ func TestSimulatedHedgesDoNotOverloadServersThatAreSlowerThanHedgeAfter(t *testi
 	})
 }
 
-func TestSimulatedServerWithRoomIsNotThrottled(t *testing.T) {
+func TestUnderLoadServerWithRoomIsNotThrottled(t *testing.T) {
 	heavyTail := func(int, received) (time.Duration, error) {
 		return min(time.Duration(math.Exp(rand.NormFloat64()/2)*float64(time.Second)), 4*time.Second), nil
 	}
@@ -167,7 +168,7 @@ func TestSimulatedServerWithRoomIsNotThrottled(t *testing.T) {
 	}
 }
 
-func TestSimulatedServerWithRoomSlowsDownGradually(t *testing.T) {
+func TestUnderLoadServerWithRoomSlowsDownGradually(t *testing.T) {
 	var slowing period
 	work := func(int, received) (time.Duration, error) { return 2010*ms - slowing.left()/10, nil }
 	simulateSite(t, sitePlan{servers: 1, workers: unlimited, work: work}, func(t *testing.T, s *site) {
@@ -176,7 +177,7 @@ func TestSimulatedServerWithRoomSlowsDownGradually(t *testing.T) {
 	})
 }
 
-func TestSimulatedServerWithRoomGetsItsCallsBackAfterALongPause(t *testing.T) {
+func TestUnderLoadServerWithRoomGetsItsCallsBackAfterALongPause(t *testing.T) {
 	var pause period
 	simulateSite(t, sitePlan{servers: 2, workers: unlimited, work: pause.pausing(taking(900*ms, 1100*ms))}, func(t *testing.T, s *site) {
 		pause.set(5*time.Second, 15*time.Second)
@@ -185,7 +186,7 @@ func TestSimulatedServerWithRoomGetsItsCallsBackAfterALongPause(t *testing.T) {
 	})
 }
 
-func TestSimulatedHookThatHangsDoesNotThrottleTheOthers(t *testing.T) {
+func TestUnderLoadHookThatHangsDoesNotThrottleTheOthers(t *testing.T) {
 	work := func(_ int, call received) (time.Duration, error) {
 		if call.hook == hook.MessagePublish {
 			return 10 * time.Second, nil
@@ -210,7 +211,7 @@ func oneServerTakes(d time.Duration) work {
 	}
 }
 
-func TestSimulatedSlowServerLosesItsCallsUntilItRecovers(t *testing.T) {
+func TestUnderLoadSlowServerLosesItsCallsUntilItRecovers(t *testing.T) {
 	var slow period
 	plan := sitePlan{servers: 3, workers: unlimited, work: slow.choosing(oneServerTakes(1500*ms), taking(20*ms, 200*ms))}
 	simulateSite(t, plan, func(t *testing.T, s *site) {
@@ -226,7 +227,7 @@ func TestSimulatedSlowServerLosesItsCallsUntilItRecovers(t *testing.T) {
 	})
 }
 
-func TestSimulatedHedgesSaveTheLoginsAtAServerThatHangs(t *testing.T) {
+func TestUnderLoadHedgesSaveTheLoginsAtAServerThatHangs(t *testing.T) {
 	forSidecars(t, func(t *testing.T, plan sitePlan) {
 		var hanging period
 		plan.servers, plan.work = 3, hanging.choosing(oneServerTakes(time.Minute), plan.work)
@@ -237,7 +238,7 @@ func TestSimulatedHedgesSaveTheLoginsAtAServerThatHangs(t *testing.T) {
 	})
 }
 
-func TestSimulatedOverloadDoesNotHoldBackOtherServices(t *testing.T) {
+func TestUnderLoadOverloadDoesNotHoldBackOtherServices(t *testing.T) {
 	simulateSite(t, usualSite(1), func(t *testing.T, s *site) {
 		storm := s.start(offer{hooks: authenticateOnly, rate: 2 * usualCapacity, seconds: 15})
 		time.Sleep(8 * time.Second)
@@ -246,6 +247,30 @@ func TestSimulatedOverloadDoesNotHoldBackOtherServices(t *testing.T) {
 				t.Error(err)
 			}
 		}
+		storm()
+	})
+}
+
+func TestUnderLoadOverloadDoesNotPreventAHandover(t *testing.T) {
+	simulateSite(t, usualSite(1), func(t *testing.T, s *site) {
+		storm := s.start(offer{hooks: authenticateOnly, rate: 3 * usualCapacity, seconds: 20})
+		forClients := func(f func(*grpcrelay.Client)) {
+			loop := s.sidecars[0].loop
+			loop.event(func() {
+				for client := range loop.clients {
+					f(client)
+				}
+			})
+		}
+		time.Sleep(15 * time.Second)
+		forClients((*grpcrelay.Client).PrepareHandover)
+		time.Sleep(3 * time.Second)
+		ready := false
+		forClients(func(client *grpcrelay.Client) { ready = client.HandoverState() == grpcrelay.HandoverReady })
+		if !ready {
+			t.Error("the connection still has open calls")
+		}
+		forClients((*grpcrelay.Client).CancelHandover)
 		storm()
 	})
 }

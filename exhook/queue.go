@@ -125,3 +125,18 @@ func (d *dispatcher) resume(q *callQueue, c *call) bool {
 func (d *dispatcher) hooksWait() bool {
 	return slices.ContainsFunc(d.waiting[:priorityGeneral], func(q callQueue) bool { return q.length > 0 })
 }
+
+// expireForHandover ends the calls that newer ones have passed, if their connection is about to be handed over. They would only wait for
+// their deadline, and a connection that always has such a call could never move.
+func (d *dispatcher) expireForHandover() {
+	for p := range d.waiting {
+		q := &d.waiting[p]
+		for c := q.first; q.old && c != nil; {
+			next := c.next
+			if c.queued && c.rpc.Client().AwaitsHandover() && c.rpc.Took() > d.allowedTime(c)/5 {
+				d.expire(c, "the hook servers are overloaded")
+			}
+			c = next
+		}
+	}
+}

@@ -64,6 +64,7 @@ func (u *Upstream) tick() {
 	}
 	u.loader.checkLoading()
 	u.notifications.tick(now)
+	u.dispatcher.expireForHandover()
 	u.dispatcher.lateLogins.tick(now)
 	u.saveState()
 	u.publish(now)

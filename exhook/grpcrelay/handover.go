@@ -79,6 +79,12 @@ func (cl *Client) PrepareHandover() {
 	}
 }
 
+// AwaitsHandover reports whether [Client.PrepareHandover] is in effect.
+func (cl *Client) AwaitsHandover() bool {
+	_, awaits := cl.group.handovers[cl]
+	return awaits
+}
+
 // CancelHandover serves the calls that were held back, and all later ones.
 func (cl *Client) CancelHandover() {
 	delete(cl.group.handovers, cl)
