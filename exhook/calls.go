@@ -271,7 +271,7 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	}
 	v := d.judge(c, p, o)
 	if c.hook != hook.None {
-		p.measure(sample{hook: c.hook, load: a.load, took: o.Took, allowed: d.allowedTime(c)}, v)
+		p.measure(rpc.Now(), sample{hook: c.hook, load: a.load, took: o.Took, allowed: d.allowedTime(c)}, v)
 		v.excused = v.failure && d.providers.merelyBusy(p, c.hook, v.code, o.Took)
 	}
 	shown := v.redacted(d.rules, c.method, rpc.Message())

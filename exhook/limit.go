@@ -62,7 +62,7 @@ func (l *limit) add(now time.Time, s sample) {
 		// The first call of a hook may have stood in a queue, so the hook counts as fast until acceptDelay finds otherwise.
 		*base = min(cmp.Or(*base, l.fastest), s.took)
 	}
-	if s.took > now.Sub(l.reducedAt) { // Only later calls show the effect of the reduction.
+	if l.enforced && s.took > now.Sub(l.reducedAt) { // Only later calls show the effect of the reduction.
 		return
 	}
 	l.round.add(now, s, s.took-*base)

@@ -32,12 +32,12 @@ func movingAverage(average, took time.Duration) time.Duration {
 
 // measure learns from the end of an attempt how fast the provider is. Errors say nothing about that, and neither does a call that has
 // expired because it was sent late.
-func (p *provider) measure(s sample, v result) {
+func (p *provider) measure(now time.Time, s sample, v result) {
 	s.expired = v.code == codes.DeadlineExceeded && s.took >= s.allowed/2
 	if !v.ok && !s.expired {
 		return
 	}
-	now, pace := time.Now(), &p.paces[s.hook]
+	pace := &p.paces[s.hook]
 	p.limit.add(now, s)
 	pace.average = movingAverage(pace.average, s.took)
 	if v.ok {

@@ -116,7 +116,8 @@ func (l *lateLogins) expired(client balancer.Key, h hook.Hook) {
 // priorityOf returns the priority of a call that has arrived.
 func (l *lateLogins) priorityOf(client balancer.Key, h hook.Hook) priority {
 	step := loginStep{client, h}
-	if !l.current[step] && !l.previous[step] {
+	late := len(l.current)+len(l.previous) > 0 && (l.current[step] || l.previous[step]) // The lengths save two lookups in every call.
+	if !late {
 		return priorityOf(h)
 	}
 	delete(l.current, step) // The device's next login starts afresh.

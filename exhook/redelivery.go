@@ -21,7 +21,7 @@ func (ns *notificationQueue) answered(n *notification, r grpcrelay.Response) {
 	n.queue.inFlight = false
 	ns.providers.ended(p, &n.requirements)
 	v := ns.judge(now, n, r).redacted(ns.rules, hook.Method{Version: n.version, Hook: n.hook}, n.message)
-	p.measure(sample{hook: n.hook, load: n.load, took: r.Took, allowed: deliveryTimeout}, v)
+	p.measure(now, sample{hook: n.hook, load: n.load, took: r.Took, allowed: deliveryTimeout}, v)
 	p.record(n.hook, v, r.Took, &n.lease)
 	if v.ok {
 		ns.outages.delivered(now, n.hook)

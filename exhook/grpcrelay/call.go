@@ -113,6 +113,9 @@ func (c *Call) TimeLeft() (time.Duration, bool) {
 	return time.Duration(c.deadline - c.group.now()), c.deadline != 0
 }
 
+// Now returns the time of the current turn, which saves reading the clock for each call.
+func (c *Call) Now() time.Time { return c.group.start.Add(time.Duration(c.group.now())) }
+
 // Took returns the time since the call began.
 func (c *Call) Took() time.Duration { return time.Duration(c.group.now() - c.startedAt) }
 
