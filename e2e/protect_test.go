@@ -3,6 +3,7 @@ package e2e
 import (
 	"net/http"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -17,7 +18,7 @@ func TestAReloadProtectsReadingButNotTheProbes(t *testing.T) {
 		t.Fatalf("reading is not open by default: %s", errs)
 	}
 	e.configure("admin: {bind: 127.0.0.1:0, token_file: token, protect_reads: true}\n" + rest)
-	e.hup()
+	e.signal(syscall.SIGHUP) // hup would wait for a metric that the reload protects.
 	eventually(t, func() string {
 		if out, errs, code := run(t, "status", "--admin", e.admin); code == 0 || !strings.Contains(errs, "--token-file") {
 			return "without the token: " + out + errs
