@@ -37,7 +37,7 @@ type ProviderStatus struct {
 	Nodes     []string `json:"nodes"`  // whose OnProviderLoaded it has answered
 	Hooks     []string `json:"hooks"`  // that it registered
 	InFlight  int      `json:"in_flight"`
-	Limit     int      `json:"limit"` // of hook calls in flight while it is overloaded; otherwise 0
+	Limit     int      `json:"limit"` // The limit for hook calls in flight. It is 0 unless the provider is overloaded.
 	Calls     uint64   `json:"calls"`
 	Failures  uint64   `json:"failures"`
 	Seconds   float64  `json:"seconds"`    // what its answers take, averaged over the latest
