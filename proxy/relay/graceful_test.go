@@ -396,7 +396,11 @@ func finalPacketReachesTheSender(t *testing.T, g *rig) (inTime bool) {
 	all := strings.Repeat(p, 512<<10/len(p))
 	_, err := io.WriteString(g.server, all)
 	must.Succeed(t, err)
-	g.stuck(t)
+	// The close would leave out the packets that the relay has not read yet.
+	testwait.Until(t, "all packets are in the client's socket", func() bool {
+		_, toClient := g.pair.Bytes()
+		return toClient == uint64(len(all))
+	})
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	defer g.client.Close()
