@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"sync"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testport"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 // tcpOptions are what the kernel says of a socket.
@@ -60,7 +62,9 @@ func TestAcceptedConnectionsHaveTheOptionsOfTheListeningSocket(t *testing.T) {
 		addr := ln.Addr().String()
 		a, err := r.Acceptor(ln.(*net.TCPListener))
 		must.Succeed(t, err)
-		ended, accepted := make(chan struct{}), make(chan *Conn)
+		// The options are kept by the client's address, because another test may still dial a port that it has released.
+		var accepted sync.Map
+		ended := make(chan struct{})
 		go func() {
 			defer close(ended)
 			a.Run(func() {
@@ -69,7 +73,10 @@ func TestAcceptedConnectionsHaveTheOptionsOfTheListeningSocket(t *testing.T) {
 					if err != nil {
 						return
 					}
-					r.Go(c, func() { accepted <- c; <-accepted; c.Close() })
+					r.Go(c, func() {
+						defer c.Close()
+						accepted.Store(c.RemoteAddr().String(), optionsOf(t, c))
+					})
 				}
 			})
 		}()
@@ -86,10 +93,13 @@ func TestAcceptedConnectionsHaveTheOptionsOfTheListeningSocket(t *testing.T) {
 			{TCP{}, tcpOptions{noDelay: 1}},
 		} {
 			must.Succeed(t, a.Configure(c.tcp))
-			dialled(t, addr)
-			conn := <-accepted
-			got := optionsOf(t, conn)
-			accepted <- nil
+			from := dialled(t, addr).LocalAddr().String()
+			var got tcpOptions
+			testwait.Until(t, "the connection is accepted", func() (found bool) {
+				options, _ := accepted.Load(from)
+				got, found = options.(tcpOptions)
+				return found
+			})
 			got.noDelay = 1 // of the listening socket is none of Configure's business
 			if got != c.want {
 				t.Errorf("%d loops, %+v: accepted with %+v, want %+v", loops, c.tcp, got, c.want)
