@@ -151,7 +151,7 @@ func (u *upgrader) startSuccessor(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot encode the handover state: %w", err)
 	}
-	u.successor, err = upgrade.Start(upgrade.Options{Path: o.Program, Args: o.Args, State: state, Sockets: files, Without: o.Without})
+	u.successor, err = upgrade.Start(upgrade.Command{Path: o.Program, Args: o.Args, Without: o.Without}, state, files)
 	u.state.Close() // The channel must end with the new process.
 	if err != nil {
 		return err

@@ -291,7 +291,7 @@ func TestTheNewProcessInheritsAChannel(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	s, err := Start(Options{Path: os.Args[0], State: []byte("echo"), Sockets: []*os.File{end}})
+	s, err := Start(Command{Path: os.Args[0]}, []byte("echo"), []*os.File{end})
 	end.Close()
 	if err != nil {
 		t.Fatal(err)

@@ -17,6 +17,9 @@ const (
 	maxState   = 256 << 20 // bytes
 )
 
+// firstInheritedFD follows the standard files.
+const firstInheritedFD = 3
+
 // parentInterval is the time between two checks whether the old process has ended.
 const parentInterval = 100 * time.Millisecond
 
@@ -42,14 +45,21 @@ func Inherit() (*Predecessor, error) {
 	if err != nil || n < 0 || n > maxSockets {
 		return nil, fmt.Errorf("the environment variable %s has the invalid value %q: mqedge sets it during upgrades, so do not set it yourself", variable, text)
 	}
-	state := os.NewFile(stateFD, "state")
-	p := &Predecessor{parent: os.Getppid(), answer: os.NewFile(answerFD, "answer"), released: make(chan struct{})}
-	closeOnExec(stateFD)
-	closeOnExec(answerFD)
-	for i := range n {
-		closeOnExec(firstSocketFD + i)
-		p.Sockets = append(p.Sockets, os.NewFile(uintptr(firstSocketFD+i), "socket "+strconv.Itoa(i)))
+	var files []*os.File
+	for fd := firstInheritedFD; fd < firstInheritedFD+firstSocket+n; fd++ {
+		closeOnExec(fd)
+		files = append(files, os.NewFile(uintptr(fd), "inherited file "+strconv.Itoa(fd)))
 	}
+	return NewPredecessor(files)
+}
+
+// NewPredecessor takes ownership of the files that the old process has given to its [Launcher], and reads the state.
+func NewPredecessor(files []*os.File) (p *Predecessor, err error) {
+	if len(files) < firstSocket {
+		return nil, fmt.Errorf("the previous process passed only %d files", len(files))
+	}
+	state := files[statePipe]
+	p = &Predecessor{Sockets: files[firstSocket:], parent: os.Getppid(), answer: files[answerPipe], released: make(chan struct{})}
 	in := bufio.NewReader(state)
 	if p.State, err = readState(in); err != nil {
 		return p, fmt.Errorf("cannot read the state of the previous process: %w", err)

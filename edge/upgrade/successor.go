@@ -7,21 +7,16 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 )
 
-// variable tells a process that an upgrade started it, and how many sockets it inherits.
-const variable = "MQEDGE_UPGRADE"
-
-// The descriptors that the new process inherits after the standard files.
+// The order of the files that the new process gets.
 const (
-	stateFD = 3 + iota
-	answerFD
-	firstSocketFD
+	statePipe = iota
+	answerPipe
+	firstSocket
 )
 
 // The answers. The reason follows the second one.
@@ -30,28 +25,42 @@ const (
 	failed = "failed: "
 )
 
-const maxAnswer = 16 << 10 // bytes
+const (
+	maxAnswer   = 16 << 10 // bytes
+	unknownExit = "exit status unknown"
+	// exitWithin is how long an abandoned process is waited for. One in a paused container does not end until it runs again.
+	exitWithin = 5 * time.Second
+)
 
-// Options describe the new process.
-type Options struct {
-	Path    string   // of the program
-	Args    []string // without the program
-	State   []byte
-	Sockets []*os.File
-	Without []string // environment variables that it must not inherit
+// Launcher provides the new process. Its String method names that process in the log.
+type Launcher interface {
+	// Launch passes copies of the files to the new process.
+	Launch(files []*os.File) (Process, error)
+	fmt.Stringer
+}
+
+// Process controls the new process.
+type Process interface {
+	// Pid returns the process id, or 0 for a process in another container.
+	Pid() int
+	// Kill ends the process without a drain. It does not wait, and may be called more than once.
+	Kill()
+	// Wait returns when the process has ended, and describes how. It is called once.
+	Wait() string
 }
 
 // Successor is the new process.
 type Successor struct {
-	cmd    *exec.Cmd
-	state  *os.File // write end
-	answer *os.File
-	ended  chan struct{} // closed when the process has ended
+	process Process
+	state   *os.File // write end
+	answer  *os.File
+	ended   chan struct{} // closed when the process has ended
+	end     string        // It is set before ended is closed.
 }
 
-// Start starts the new process with the standard files of this one. The caller must call [Successor.Serves], and keeps the
-// ownership of the sockets.
-func Start(o Options) (*Successor, error) {
+// Start passes the state and the sockets to a new process. The caller must call [Successor.Serves], and keeps the ownership of the
+// sockets.
+func Start(l Launcher, state []byte, sockets []*os.File) (*Successor, error) {
 	stateOut, stateIn, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -63,50 +72,32 @@ func Start(o Options) (*Successor, error) {
 		return nil, err
 	}
 	defer answerIn.Close()
-	s := &Successor{cmd: exec.Command(o.Path, o.Args...), state: stateIn, answer: answerOut, ended: make(chan struct{})}
-	s.cmd.Args[0] = os.Args[0] // the name in lists of processes
-	s.cmd.Stdin, s.cmd.Stdout, s.cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
-	s.cmd.Env = append(environment(append(o.Without, variable)), variable+"="+strconv.Itoa(len(o.Sockets)))
-	s.cmd.ExtraFiles = append([]*os.File{stateOut, answerIn}, o.Sockets...)
-	start := startChild
-	if notified() { // systemd drains the service and restarts it after a crash only if the main process is its own child
-		start = startSibling
-	}
-	wait, err := start(s.cmd)
+	process, err := l.Launch(append([]*os.File{statePipe: stateOut, answerPipe: answerIn}, sockets...))
 	if err != nil {
 		stateIn.Close()
 		answerOut.Close()
 		return nil, err
 	}
+	s := &Successor{process: process, state: stateIn, answer: answerOut, ended: make(chan struct{})}
 	go func() {
 		defer close(s.ended)
-		wait()
+		s.end = process.Wait()
+		stateIn.Close() // Any earlier, an abandoned process would take this for its release.
 	}()
 	go func() { // the state may be larger than the buffer of the pipe
-		fmt.Fprintf(stateIn, "%d\n", len(o.State))
-		stateIn.Write(o.State) // an error means that the process ended, which Serves reports
+		fmt.Fprintf(stateIn, "%d\n", len(state))
+		stateIn.Write(state) // an error means that the process ended, which Serves reports
 	}()
 	return s, nil
 }
 
-func startChild(cmd *exec.Cmd) (wait func(), err error) {
-	return func() { cmd.Wait() }, cmd.Start() // ProcessState has the result
-}
-
-func environment(without []string) []string {
-	return slices.DeleteFunc(os.Environ(), func(v string) bool {
-		name, _, _ := strings.Cut(v, "=")
-		return slices.Contains(without, name)
-	})
-}
-
-// Pid is the process id.
-func (s *Successor) Pid() int { return s.cmd.Process.Pid }
+// Pid returns the process id, or 0 for a process in another container.
+func (s *Successor) Pid() int { return s.process.Pid() }
 
 // Serves waits until the new process serves. If it fails or ctx ends first, Serves kills it and returns the reason.
 func (s *Successor) Serves(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() {
-		s.cmd.Process.Kill()
+		s.process.Kill()
 		s.answer.SetReadDeadline(time.Now()) // its child processes may keep the pipe open
 	})
 	text, err := bufio.NewReader(io.LimitReader(s.answer, maxAnswer)).ReadString('\n')
@@ -128,11 +119,13 @@ func (s *Successor) Serves(ctx context.Context) error {
 	return fmt.Errorf("the new process exited before it was ready (%s): see the log", s.End())
 }
 
-// Abandon kills the new process and waits for its end.
+// Abandon kills the new process and waits for its end, but not longer than exitWithin.
 func (s *Successor) Abandon() {
-	s.cmd.Process.Kill()
-	<-s.ended
-	s.state.Close()
+	s.process.Kill()
+	select {
+	case <-s.ended:
+	case <-time.After(exitWithin):
+	}
 }
 
 // Release tells the new process that this one has released what only one process can have.
@@ -141,10 +134,12 @@ func (s *Successor) Release() { s.state.Close() }
 // Ended is closed when the new process has ended.
 func (s *Successor) Ended() <-chan struct{} { return s.ended }
 
-// End describes how the new process ended. Call it after that.
+// End describes how the new process ended.
 func (s *Successor) End() string {
-	if s.cmd.ProcessState == nil { // it was a child of systemd
-		return "exit status unknown"
+	select {
+	case <-s.ended:
+		return s.end
+	default:
+		return unknownExit
 	}
-	return s.cmd.ProcessState.String()
 }

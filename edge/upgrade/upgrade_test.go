@@ -101,7 +101,7 @@ func startSuccessor(t *testing.T, state []byte) (*Successor, net.Listener) {
 	}
 	defer f.Close()
 	t.Setenv("SECRET", "1")
-	s, err := Start(Options{Path: os.Args[0], State: state, Sockets: []*os.File{f}, Without: []string{"SECRET"}})
+	s, err := Start(Command{Path: os.Args[0], Without: []string{"SECRET"}}, state, []*os.File{f})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -177,7 +177,7 @@ func TestChildrenOfAHangingNewProcessAreNotWaitedFor(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer held.Close()
-	s, err := Start(Options{Path: "/bin/sh", Args: []string{"-c", "cat <&5 & wait"}, Sockets: []*os.File{held}})
+	s, err := Start(Command{Path: "/bin/sh", Args: []string{"-c", "cat <&5 & wait"}}, nil, []*os.File{held})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -199,7 +199,7 @@ func TestChildrenOfAHangingNewProcessAreNotWaitedFor(t *testing.T) {
 
 func TestAMissingProgramIsAnError(t *testing.T) {
 	eachParent(t, func(t *testing.T) {
-		if _, err := Start(Options{Path: t.TempDir() + "/gone"}); !errors.Is(err, os.ErrNotExist) {
+		if _, err := Start(Command{Path: t.TempDir() + "/gone"}, nil, nil); !errors.Is(err, os.ErrNotExist) {
 			t.Error(err)
 		}
 	})
