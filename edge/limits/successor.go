@@ -27,9 +27,7 @@ const (
 // the kernel could kill either. Both together have to stay below each limit, also below GOMEMLIMIT. It collects garbage
 // first, which takes a second for each few gigabytes.
 func (l *Limits) FitsSuccessor() error {
-	debug.FreeOSMemory()
-	goUsed, _ := goMemory()
-	s := successor{fresh: l.fresh.Load() + l.parsing.Load(), overlap: max(percentOf(goUsed, overlapShare), minOverlap)}
+	s, goUsed := l.measureSuccessor()
 	if !l.options.SetMemoryLimit { // else it is not the operator's
 		inGo := successor{fresh: l.freshGo.Load() + l.parsing.Load(), overlap: s.overlap}
 		if err := inGo.fits(memory{source: "GOMEMLIMIT", limit: uint64(debug.SetMemoryLimit(-1)), used: goUsed}, maxShare); err != nil {
@@ -48,6 +46,13 @@ func (l *Limits) FitsSuccessor() error {
 	}
 	l.share()
 	return nil
+}
+
+// measureSuccessor collects garbage. It returns what the next process needs, and the memory of this one's Go runtime.
+func (l *Limits) measureSuccessor() (s successor, goUsed uint64) {
+	debug.FreeOSMemory()
+	goUsed, _ = goMemory()
+	return successor{fresh: l.fresh.Load() + l.parsing.Load(), overlap: max(percentOf(goUsed, overlapShare), minOverlap)}, goUsed
 }
 
 // share checks the limits more often for a while, because another process changes what is in use.
