@@ -18,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/edge/upgrade/container"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/group"
@@ -163,6 +164,8 @@ func (*complete) FailedReload() *FailedReload {
 }
 
 func (*complete) LatestUpgrade() *upgrade.Report { return &upgrade.Report{} }
+
+func (*complete) Successors() []container.Process { return []container.Process{{}} }
 
 func (*complete) Certificates() []Certificate {
 	return []Certificate{{

@@ -84,7 +84,7 @@ func StatusOf(src Source) Status {
 	st := Status{
 		Time: time.Now(), Limits: src.Limits(), Listeners: orEmpty(src.Listeners()), Upstreams: orEmpty(src.Upstreams()),
 		Members: orEmpty(src.Members()), Announced: src.Announcements(), Certificates: orEmpty(src.Certificates()), Drains: src.Drains(),
-		Upgrade: src.LatestUpgrade(), FailedReload: src.FailedReload(), Reconnecting: src.Reconnecting(),
+		Upgrade: src.LatestUpgrade(), Successors: src.Successors(), FailedReload: src.FailedReload(), Reconnecting: src.Reconnecting(),
 	}
 	st.Ready, st.Reason = src.Ready()
 	return st

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin/admintest"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/edge/upgrade/container"
 )
 
 func followsAnUpgrade(t *testing.T, b *browser) {
@@ -22,6 +23,8 @@ func followsAnUpgrade(t *testing.T, b *browser) {
 	s.Upgraded(upgrade.Report{State: upgrade.Done, Moved: 9950, Took: 1234 * time.Millisecond, Draining: 12, Reasons: map[string]int{"tls": 7, "connecting": 5}})
 	p.until(`document.querySelector("#upgrade").textContent.match(/Upgraded \d+ s ago: 9,950 connections moved in 1.2 s, 12 draining/)`)
 	p.says("could not move: 7 with an old TLS version")
+	s.Locked(func() { s.Now.Successors = []container.Process{{Version: "1.2.3", Started: time.Now()}} })
+	p.says("mqedge 1.2.3 is waiting in another container")
 	for _, width := range []int64{1440, 360} {
 		for _, colours := range []string{"light", "dark"} {
 			p.do(screen(width, 900, width == 360), scheme(colours))

@@ -18,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/edge/upgrade/container"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/reconnect"
@@ -33,10 +34,11 @@ type Source interface {
 	Certificates() []Certificate
 	Drains() Drains
 	Blocked() []Block
-	FailedReload() *FailedReload    // nil unless the latest reload has failed
-	Problems() []Problem            // The list of problems, the most severe first.
-	Failures() []string             // For [Status].Problems.
-	LatestUpgrade() *upgrade.Report // nil if there was none
+	FailedReload() *FailedReload     // nil unless the latest reload has failed
+	Problems() []Problem             // The list of problems, the most severe first.
+	Failures() []string              // For [Status].Problems.
+	LatestUpgrade() *upgrade.Report  // nil if there was none
+	Successors() []container.Process // Those that wait in other containers, the newest first.
 	Limits() limits.Usage
 	// Connections returns how many match, and up to limit of them, each as it is when the iterator reaches it.
 	Connections(f group.Filter, limit int) (total int, some iter.Seq[proxy.Connection])

@@ -28,6 +28,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/edge/upgrade/container"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/reconnect"
@@ -189,6 +190,8 @@ func (p *process) Stop(context.Context) error {
 }
 
 func (p *process) LatestUpgrade() *upgrade.Report { return nil }
+
+func (p *process) Successors() []container.Process { return nil }
 
 func outcome(local bool) maintenance.Outcome {
 	return maintenance.Outcome{On: map[bool]string{true: "this edge alone", false: "all edges"}[local]}

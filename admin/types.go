@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/edge/upgrade/container"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy"
@@ -46,6 +47,8 @@ type Status struct {
 	Attention    []Problem       `json:"attention,omitzero"`      // The list of problems. It is nil only if the edge is too old to have one.
 	Upgrade      *upgrade.Report `json:"upgrade,omitempty"`       // the latest one
 	Time         time.Time       `json:"time"`                    // of the answer
+
+	Successors []container.Process `json:"successors,omitempty"` // They wait in other containers. The first one takes over in an upgrade or a stop.
 }
 
 // Problem is one entry of /api/v1/problems.

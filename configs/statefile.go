@@ -26,12 +26,26 @@ func (c *Config) StatePath(configFile string) string {
 		return c.StateFile
 	}
 	if dirs := filepath.SplitList(os.Getenv(stateDirectory)); len(dirs) > 0 && filepath.IsAbs(dirs[0]) {
-		return filepath.Join(dirs[0], filepath.Base(cmp.Or(configFile, "mqedge"))+stateFileSuffix)
+		return defaultStateFile(dirs[0], configFile)
 	}
 	if c.Gossip != nil && c.Gossip.StateFile != "" {
 		return c.Gossip.StateFile + stateFileSuffix
 	}
 	return ""
+}
+
+// ContainerStatePath is [Config.StatePath], or else where the state file would be in the image's directory. Containers that replace each
+// other meet beside it, so a volume for that directory is enough for a configuration without a state file.
+func (c *Config) ContainerStatePath(configFile string) string {
+	path := c.StatePath(configFile)
+	if dir := os.Getenv(imageStateDirectory); path == "" && dir != "" {
+		return defaultStateFile(dir, configFile)
+	}
+	return path
+}
+
+func defaultStateFile(dir, configFile string) string {
+	return filepath.Join(dir, filepath.Base(cmp.Or(configFile, "mqedge"))+stateFileSuffix)
 }
 
 // ownStateFile checks the top-level state_file, if it is written. An unwritable directory is only a warning, because the check may run as

@@ -27,12 +27,18 @@ func (e *Edge) apply(components *component.Set, c *configs.Config, problems conf
 	}
 	g := old.next(c)
 	g.reads++ // Certificate files are read again, too.
+	identity := containerIdentity(c, e.options.ConfigFile)
 	if old.config == nil && e.options.Predecessor == nil {
+		e.journal.Configure(c.Log.Level, c.Log.Format) // The process may have to wait, and logs why.
+		if waiter := e.successors.Claim(identity); waiter != nil {
+			return &MustWaitError{waiter}
+		}
 		g.awaited = e.addresses.awaitStart(c)
 	}
 	if err := e.install(components, g); err != nil {
 		return err
 	}
+	e.successors.Configure(identity)
 	for _, p := range problems {
 		e.log.Warn("configuration: " + p.String())
 	}

@@ -13,9 +13,14 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
+	"github.com/mqedge/mqedge/edge/upgrade/container"
 	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/route"
 )
+
+// containerStartsWithin is how long an upgrade waits for a container that was started just before the command. It is below the timeout of
+// the admin client.
+const containerStartsWithin = 3 * time.Second
 
 // control passes the commands of the admin server to the parts that carry them out. It implements [admin.Control].
 type control struct {
@@ -23,6 +28,7 @@ type control struct {
 	maintenance *maintenance.Coordinator
 	reloader    *reloader
 	reopen      func() error
+	successors  *container.Registry
 	upgrade     func(context.Context) error // It may be nil, like stop; see [Options].
 	stop        func()
 }
@@ -33,6 +39,9 @@ func (c *control) Upgrade(ctx context.Context) error {
 	if c.upgrade == nil {
 		return errors.New("this process cannot be upgraded, because it was not started with mqedge run")
 	}
+	arriving, cancel := context.WithTimeout(ctx, containerStartsWithin)
+	defer cancel()
+	c.successors.AwaitCandidate(arriving)
 	return c.upgrade(ctx)
 }
 

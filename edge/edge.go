@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -23,6 +24,7 @@ import (
 	"github.com/mqedge/mqedge/edge/problems"
 	"github.com/mqedge/mqedge/edge/sampler"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/edge/upgrade/container"
 	"github.com/mqedge/mqedge/edge/upgrade/handover/conns"
 	"github.com/mqedge/mqedge/edge/upgrade/sockets"
 	"github.com/mqedge/mqedge/internal/filecache"
@@ -63,6 +65,10 @@ type Options struct {
 	RecoverPanics bool
 	// Predecessor is the process that this one takes the place of, nil if there is none.
 	Predecessor *upgrade.Predecessor
+	// InContainer says that a container ends with this process, so that only a process in another container can replace it.
+	InContainer bool
+	// Launched is when the process began, which may have waited since. Of several containers that wait, the newest takes over.
+	Launched time.Time
 	// Sockets were passed by systemd, with its names for them: one with the address or the name of a listener is used by it,
 	// one with the address of admin.bind or the name admin by the admin address. They are the edge's.
 	Sockets []*os.File
@@ -102,6 +108,9 @@ func New(o Options) *Edge {
 	if o.RecoverPanics {
 		e.guard = panics.NewGuard(e.log)
 	}
+	if o.InContainer {
+		e.successors = container.NewRegistry(container.Process{Version: o.Version, Started: cmp.Or(o.Launched, e.started)}, e.log)
+	}
 	e.records = records.New(ownerWithoutGossip())
 	e.peers = peers.New(peers.Options{Log: e.log, Answers: &e.answers})
 	e.maintenance = maintenance.New(maintenance.Options{
@@ -122,7 +131,7 @@ func New(o Options) *Edge {
 func (e *Edge) Log() *slog.Logger { return e.log }
 
 // Start loads the configuration and opens everything. If it returns nil, clients are served, and the caller must call Run. An error leaves nothing open; for a
-// file that cannot be used it is a [*ConfigError].
+// file that cannot be used it is a [*ConfigError], and if another container serves, a [*MustWaitError].
 //
 // If another mqedge drains and has the same addresses, Start waits until some of the listeners' are free. The edge claims the others later.
 func (e *Edge) Start() error {
@@ -150,6 +159,7 @@ func (e *Edge) Start() error {
 		})
 	}
 	if err != nil {
+		e.successors.Close()
 		e.relay.Close()
 		return err
 	}
@@ -242,6 +252,7 @@ func (e *Edge) ReopenLogs() error {
 func (e *Edge) Run(drain, stop context.Context) {
 	defer start(e.journal.Run)() // ends last
 	defer e.names.Close()
+	defer e.successors.Close()
 	defer start(e.limits.Run)()
 	<-e.limits.Applied() // clients that already wait in the kernel's queue could otherwise take every file
 	endRelay := start(func(ctx context.Context) { e.relay.Run(ctx) })
@@ -256,6 +267,7 @@ func (e *Edge) Run(drain, stop context.Context) {
 	select {
 	case <-drain.Done():
 		e.upgrades.AwaitRelease(stop) // The connections of the previous process are still arriving.
+		e.successors.Close()
 		e.life.drain(s.drain)
 	case <-stop.Done():
 	}
@@ -286,9 +298,13 @@ func (e *Edge) status() *status {
 	return &status{
 		current: &e.current, journal: e.journal, maintenance: e.maintenance, hookGate: e.hookGate, limits: e.limits, names: e.names,
 		reconnects: &e.reconnects, upgrades: e.upgrades, problems: e.problems, readiness: e.readiness, reloader: e.reloader,
+		successors: e.successors,
 	}
 }
 
 func (e *Edge) control() *control {
-	return &control{current: &e.current, maintenance: e.maintenance, reloader: e.reloader, reopen: e.ReopenLogs, upgrade: e.options.Upgrade, stop: e.options.Stop}
+	return &control{
+		current: &e.current, maintenance: e.maintenance, reloader: e.reloader, reopen: e.ReopenLogs,
+		successors: e.successors, upgrade: e.options.Upgrade, stop: e.options.Stop,
+	}
 }

@@ -71,7 +71,7 @@ func (in *incomingHandover) openChannel(f *os.File) error {
 	in.receiver = conns.NewReceiver(conns.ReceiverOptions{
 		Channel: c, Receiver: in.accepts, Adopt: in.adopt, Complete: in.complete, Draining: in.upgrades.SetPreviousClients, Logger: in.log,
 		Hooks: func() []string { return slices.Collect(maps.Keys(in.holding)) }, Prepare: in.prepare, Notifications: in.addNotifications,
-		TakesLate: in.late.isOpen, AcceptsLate: in.late.accepts, AdoptLate: in.late.adopt,
+		TakesLate: in.late.isOpen, AcceptsLate: in.late.accepts, AdoptLate: in.late.adopt, Unkillable: in.previous.OtherContainer,
 	})
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/edge/peers"
 	"github.com/mqedge/mqedge/edge/problems"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/edge/upgrade/container"
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
 	"github.com/mqedge/mqedge/edge/upgrade/sockets"
 	"github.com/mqedge/mqedge/internal/filecache"
@@ -49,8 +50,9 @@ type residents struct {
 	readiness        *readiness
 	problems         *problems.List
 	upgrades         *upgrade.Tracker
-	inheritedSockets sockets.Set // See [lifecycle].
-	probeName        string      // what the client ids of probes begin with
+	successors       *container.Registry // It is nil outside containers.
+	inheritedSockets sockets.Set         // See [lifecycle].
+	probeName        string              // what the client ids of probes begin with
 }
 
 // declare says what each resident passes on in an upgrade. A test fails if one is missing here.
@@ -75,6 +77,7 @@ func (r *residents) declare() []component.Resident {
 		{Name: "reconnects", Value: &r.reconnects, State: component.Keep(reconnects, restoreReconnects, "reconnects").Optional(), Refresh: true},
 		{Name: "problems", Value: r.problems, State: component.Keep(r.problems.Latest, r.problems.Restore, "problems").Optional()},
 		{Name: "logins", Value: r.problems, State: component.Keep(r.problems.SaveLogins, r.problems.RestoreLogins, "logins").Optional()},
+		{Name: "successors", Value: r.successors, Stateless: "the containers that still wait connect to the next process themselves"},
 		{Name: "generation", Value: &r.current, Stateless: "the next process reads the configuration itself"},
 		{Name: "data path", Value: &r.path, Stateless: "it only joins the listeners and pools"},
 		{Name: "peers", Value: r.peers, Stateless: "what it shares is in the store of records"},

@@ -21,6 +21,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance/datapath"
 	"github.com/mqedge/mqedge/edge/problems"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/edge/upgrade/container"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/dial"
@@ -39,6 +40,7 @@ type status struct {
 	names       *dial.Names
 	reconnects  *reconnect.Tracker
 	upgrades    *upgrade.Tracker
+	successors  *container.Registry
 	problems    *problems.List
 	readiness   *readiness
 	reloader    *reloader
@@ -281,6 +283,8 @@ func (s *status) Config() []byte { return s.current.Load().config.Public() }
 func (s *status) FailedReload() *admin.FailedReload { return s.reloader.failure() }
 
 func (s *status) LatestUpgrade() *upgrade.Report { return s.upgrades.Report() }
+
+func (s *status) Successors() []container.Process { return s.successors.Waiting() }
 
 func (s *status) Ready() (bool, string) { return s.readiness.ready() }
 

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/edge/upgrade/container"
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
 	"github.com/mqedge/mqedge/edge/upgrade/handover/conns"
 	"github.com/mqedge/mqedge/edge/upgrade/sockets"
@@ -24,21 +26,28 @@ const settleWithin = 5 * time.Second
 
 // UpgradeOptions describe the next process.
 type UpgradeOptions struct {
-	Program string        // its path
-	Args    []string      // without the program
-	Without []string      // variables of the environment that it must not get
-	Within  time.Duration // the maximum time until it serves
+	Command   upgrade.Command
+	Candidate *container.Candidate // If it is set, it takes over, and Command is not run.
+	Within    time.Duration        // the maximum time until it serves
 	// Serving is called when the new process serves and this one has released the admin address, gossip and state files. The new one waits for it. May be nil.
 	Serving func(pid int)
+}
+
+func (o UpgradeOptions) launcher() upgrade.Launcher {
+	if o.Candidate != nil {
+		return o.Candidate
+	}
+	return o.Command
 }
 
 // Upgrade starts a process that serves on the same sockets instead of this one. After it returns nil, the caller ends the drain context of [Edge.Run]. On error,
 // or if ctx ends before the new process serves, this process continues unchanged. Reloads fail meanwhile. Only one call at a time is allowed.
 func (e *Edge) Upgrade(ctx context.Context, o UpgradeOptions) error {
+	e.upgrades.AwaitRelease(ctx) // The connections of the previous process may still be arriving.
 	e.upgrades.Begin(time.Now())
 	u := &upgrader{
 		options: o, state: handover.New(e.options.Version), life: e.life, current: &e.current, upgrades: e.upgrades, relay: e.relay,
-		fits: e.limits.FitsSuccessor, saveLatest: e.components.SaveAgain, outgoing: &e.outgoing, log: e.log,
+		limits: e.limits, saveLatest: e.components.SaveAgain, outgoing: &e.outgoing, log: e.log,
 	}
 	for _, l := range e.current.Load().listeners {
 		u.state.Connections += l.proxy.Stats().Active
@@ -46,10 +55,10 @@ func (e *Edge) Upgrade(ctx context.Context, o UpgradeOptions) error {
 	if err := u.run(ctx); err != nil {
 		e.components.Resume()
 		e.upgrades.Fail(time.Now(), err)
-		e.log.Error("upgrade failed, this process goes on", "program", o.Program, "error", err)
+		e.log.Error("upgrade failed, this process goes on", "program", o.launcher().String(), "error", err)
 		return err
 	}
-	e.log.Info("upgraded: the new process serves, this one drains", "pid", u.successor.Pid())
+	e.log.Info("upgraded: the new process serves, this one drains", u.successorField())
 	return nil
 }
 
@@ -70,7 +79,7 @@ type upgrader struct {
 	current    *inForce
 	upgrades   *upgrade.Tracker
 	relay      *relay.Relay
-	fits       func() error // says why the host has no capacity for a second process
+	limits     *limits.Limits
 	saveLatest func(*handover.State) error
 	outgoing   *atomic.Pointer[conns.Sender] // gets sender, for the shutdown
 	log        *slog.Logger
@@ -101,6 +110,26 @@ func (u *upgrader) run(ctx context.Context) (err error) {
 		u.successor.Abandon()
 	}
 	return err
+}
+
+// fits returns why the new process would not have the capacity to take over.
+func (u *upgrader) fits() error {
+	if u.options.Candidate == nil {
+		return u.limits.FitsSuccessor()
+	}
+	capacity, err := u.options.Candidate.Capacity()
+	if err != nil {
+		return err
+	}
+	return u.limits.FitsContainer(capacity)
+}
+
+// successorField names the new process in the log.
+func (u *upgrader) successorField() slog.Attr {
+	if c := u.options.Candidate; c != nil {
+		return slog.String("program", c.String())
+	}
+	return slog.Int("pid", u.successor.Pid())
 }
 
 // handOver passes the connections and the remaining work to the new process, which serves already.
@@ -146,12 +175,12 @@ func (u *upgrader) save(components *component.Set) error {
 // startSuccessor returns when the new process serves.
 func (u *upgrader) startSuccessor(ctx context.Context) error {
 	o := u.options
-	u.log.Info("upgrading", "program", o.Program)
+	u.log.Info("upgrading", "program", o.launcher().String())
 	state, files, err := u.state.Encode()
 	if err != nil {
 		return fmt.Errorf("cannot encode the handover state: %w", err)
 	}
-	u.successor, err = upgrade.Start(upgrade.Command{Path: o.Program, Args: o.Args, Without: o.Without}, state, files)
+	u.successor, err = upgrade.Start(o.launcher(), state, files)
 	u.state.Close() // The channel must end with the new process.
 	if err != nil {
 		return err
@@ -174,6 +203,10 @@ func (u *upgrader) handOverConnections(ctx context.Context) (err error) {
 		took, report.Moved = time.Since(report.At), total
 		u.upgrades.Publish(report)
 	}})
+	if err != nil && u.options.Candidate != nil { // Every version that can wait in a container can also adopt connections.
+		u.successor.Abandon()
+		return errors.New("the new container exited or stopped responding before any connection had moved: see its log")
+	}
 	if err != nil {
 		u.log.Info("connections cannot move to the new process; draining them instead", "reason", err)
 		report.Reasons, report.Draining = map[string]int{"version": report.Connections}, report.Connections
@@ -247,7 +280,7 @@ func (u *upgrader) watchSuccessor(ctx context.Context) {
 	s := u.successor
 	select {
 	case <-s.Ended():
-		u.log.Error("the new process has exited, and this process no longer accepts connections; start mqedge again", "pid", s.Pid(), "how", s.End())
+		u.log.Error("the new process has exited, and this process no longer accepts connections; start mqedge again", u.successorField(), "how", s.End())
 	case <-ctx.Done():
 	}
 }

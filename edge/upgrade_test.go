@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
@@ -27,7 +28,8 @@ func successor(t *testing.T, then string) (o UpgradeOptions, say *os.File) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { say.Close() })
-	return UpgradeOptions{Program: "/bin/sh", Args: []string{"-c", "read word <" + fifo + "; echo serves >&4; " + then}, Within: time.Minute}, say
+	shell := upgrade.Command{Path: "/bin/sh", Args: []string{"-c", "read word <" + fifo + "; echo serves >&4; " + then}}
+	return UpgradeOptions{Command: shell, Within: time.Minute}, say
 }
 
 // handoverState returns the state that an upgrade would pass on, without sockets: the next edge opens its own.

@@ -10,6 +10,7 @@ import (
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/edge/upgrade/container"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/refused"
@@ -84,6 +85,10 @@ func (s source) Problems() []admin.Problem {
 
 func (s source) Failures() []string {
 	return get(s.Scene, func() []string { return slices.Clone(s.Now.Problems) })
+}
+
+func (s source) Successors() []container.Process {
+	return get(s.Scene, func() []container.Process { return s.Now.Successors })
 }
 
 func (s source) LatestUpgrade() *upgrade.Report {

@@ -53,6 +53,9 @@ func (p *page) heading(s admin.Status) {
 	if s.Reconnecting > 0 {
 		p.line(0, reconnectingText(s.Reconnecting))
 	}
+	for i, successor := range s.Successors {
+		p.line(0, successorText(successor, i == 0, s.Time))
+	}
 	if r := latestUpgrade(s); r != nil {
 		p.line(0, upgradeText(r, s.Time))
 		if why := r.Explanation(); why != "" {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/edge/upgrade/container"
 	"github.com/mqedge/mqedge/internal/numtext"
 )
 
@@ -98,6 +99,15 @@ func handedOver(r *upgrade.Report) string {
 			return ": " + numtext.Count(r.Draining, "connection") + " draining"
 		}
 		text += fmt.Sprintf(", %s draining", numtext.Grouped(r.Draining))
+	}
+	return text
+}
+
+// successorText describes a process that waits in another container.
+func successorText(p container.Process, newest bool, now time.Time) string {
+	text := fmt.Sprintf("mqedge %s has been waiting in another container for %s", p.Version, age(now.Sub(p.Started)))
+	if newest {
+		text += "; it takes over on mqedge upgrade, or when this one stops"
 	}
 	return text
 }

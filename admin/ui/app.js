@@ -14,7 +14,7 @@ import { Reconnects } from "./reconnects.js";
 import { RefusedClients } from "./refused.js";
 import { Routes } from "./routes.js";
 import { Certificates, Events, Members, spoken } from "./side.js";
-import { showUpgrade } from "./upgrade.js";
+import { showSuccessor, showUpgrade } from "./upgrade.js";
 import { Upstreams } from "./upstreams.js";
 
 const every = 2000, late = 3 * every; // milliseconds
@@ -107,6 +107,7 @@ function show(s, h, e, blocked, reconnecting) {
   members.update(s.members);
   plots.update(s);
   showUpgrade(s, now);
+  showSuccessor(s);
   attention.update(s.attention, now);
   document.title = (s.attention?.length ? `(${s.attention.length}) ` : "") + (s.host ? `${s.host} · mqedge` : "mqedge");
   const news = events.add(e);

@@ -1,4 +1,4 @@
-// The latest upgrade.
+// The latest upgrade, and the container that waits for the next one.
 
 import { $, showState, state } from "./dom.js";
 import { count, plural, seconds, span } from "./format.js";
@@ -28,4 +28,13 @@ export function showUpgrade(s, now) {
   const r = latest(s, now);
   $("upgrade").hidden = !r || r.state === "failed";
   if (!$("upgrade").hidden) showState($("upgrade"), described(r));
+}
+
+// showSuccessor names the version that would take over, because a forgotten container gets the clients at the next stop.
+export function showSuccessor(s) {
+  const next = s.successors?.[0];
+  $("successor").hidden = !next;
+  if (!next) return;
+  const when = "it takes over on mqedge upgrade, or when this one stops";
+  showState($("successor"), state("drain", `mqedge ${next.version} is waiting in another container`, when));
 }

@@ -42,6 +42,9 @@ Reloads and upgrades read the file that was chosen at the start.
                     and pass the connections to it; if that fails, continue
   SIGTERM, SIGINT   drain and exit; a second signal exits at once
 
+In a container, wait while another container serves with the same state file,
+network and listener. That one passes its connections on SIGUSR2 or SIGTERM.
+
 Exit codes: 0 ended by a signal, 1 could not start, 2 invalid command line or configuration.`,
 		Example: "  mqedge run /etc/mqedge/mqedge.yaml",
 		Args:    takes(0, 1),
@@ -70,31 +73,30 @@ func run(file string, isDefault bool) error {
 		return startFailure(err)
 	}
 	upgrades := make(upgradeRequests)
-	e := edge.New(edge.Options{
+	options := edge.Options{
 		Version: version(), Loops: eventLoops(), PaceGC: os.Getenv("GOGC") == "",
 		RecoverPanics: true, WatchMemory: true, LimitMemory: os.Getenv("GOMEMLIMIT") == "",
-		ConfigFile:  file,
+		ConfigFile: file, InContainer: upgrade.CheckContainer(predecessor) != nil, Launched: time.Now(),
 		Predecessor: predecessor, Sockets: sockets, Holder: holder, Upgrade: upgrades.ask,
 		Stop: sync.OnceFunc(func() { signals <- syscall.SIGTERM }), // a second signal would end it at once
-	})
-	interrupted, err := start(e)
-	if interrupted {
+	}
+	s, err := startUnlessInterrupted(options, signals)
+	if errors.Is(err, errInterrupted) {
 		return nil
 	}
 	if err != nil {
-		predecessor.Fail(err)
 		return startFailure(err)
 	}
 	if noProgram != nil {
-		e.Log().Warn("upgrades are not possible, because the path of the program is unknown", "error", noProgram)
+		s.edge.Log().Warn("upgrades are not possible, because the path of the program is unknown", "error", noProgram)
 	}
 	args := os.Args[1:]
 	if isDefault {
-		e.Log().Info("using the default configuration file", "file", file)
+		s.edge.Log().Info("using the default configuration file", "file", file)
 		// An upgrade names the file, because the new process could find another default file, or be a version without defaults.
 		args = []string{"run", "-c", file}
 	}
-	newService(e, program, args).run(signals, upgrades, predecessor)
+	newService(s, program, args).run(signals, upgrades)
 	return nil
 }
 
@@ -127,21 +129,6 @@ func eventLoops() int {
 	// its threads would leave a single loop only a third of its core.
 	runtime.GOMAXPROCS(loops + min(loops, 2))
 	return loops
-}
-
-// start reports whether a signal arrived before the edge served. It may have to wait for another process that drains.
-func start(e *edge.Edge) (interrupted bool, err error) {
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
-	defer signal.Stop(signals)
-	started := make(chan error, 1)
-	go func() { started <- e.Start() }()
-	select {
-	case err := <-started:
-		return false, err
-	case <-signals:
-		return true, nil
-	}
 }
 
 // holder names the process that listens on the port of an address, or returns "" if this user cannot see it.

@@ -28,15 +28,14 @@ const (
 
 // service is a running edge with its signals, upgrades and notifications for systemd.
 type service struct {
-	edge    *edge.Edge
+	started
 	program string   // path of the program that an upgrade starts
 	args    []string // arguments of that program
 	systemd systemd.Notifier
 
-	draining    context.Context // ends when drain is called
-	drain       context.CancelFunc
-	stop        context.CancelFunc
-	predecessor *upgrade.Predecessor
+	draining context.Context // ends when drain is called
+	drain    context.CancelFunc
+	stop     context.CancelFunc
 
 	upgrading   bool        // used by run only
 	upgraded    chan error  // the result of an upgrade
@@ -46,9 +45,9 @@ type service struct {
 	ended       chan struct{} // closed when the edge has stopped
 }
 
-func newService(e *edge.Edge, program string, args []string) *service {
+func newService(s started, program string, args []string) *service {
 	return &service{
-		edge: e, program: program, args: args, systemd: systemd.Notifier{Failed: logOnce(e.Log())},
+		started: s, program: program, args: args, systemd: systemd.Notifier{Failed: logOnce(s.edge.Log())},
 		upgraded: make(chan error, 1), ended: make(chan struct{}),
 	}
 }
@@ -75,25 +74,28 @@ func logOnce(log *slog.Logger) func(error) {
 	}
 }
 
-// run serves until a signal or an upgrade ends it. predecessor is nil unless this process was started by an upgrade.
-func (s *service) run(signals <-chan os.Signal, upgrades upgradeRequests, predecessor *upgrade.Predecessor) {
+// run serves until a signal or an upgrade ends it.
+func (s *service) run(signals <-chan os.Signal, upgrades upgradeRequests) {
 	draining, drain := context.WithCancel(context.Background())
 	stopping, stop := context.WithCancel(context.Background())
-	s.draining, s.drain, s.stop, s.predecessor = draining, drain, stop, predecessor
+	s.draining, s.drain, s.stop = draining, drain, stop
 	defer drain()
 	defer stop()
 	go func() {
 		defer close(s.ended)
 		s.edge.Run(draining, stopping)
 	}()
-	predecessor.Serve()
+	s.predecessor.Serve()
 	s.background.Go(func() {
 		select {
-		case <-predecessor.Released(): // until then systemd ignores what this process sends
+		case <-s.predecessor.Released(): // until then systemd ignores what this process sends
 			s.notifySystemd(draining)
 		case <-draining.Done():
 		}
 	})
+	for _, sig := range s.pending {
+		s.handle(sig)
+	}
 	for {
 		select {
 		case <-s.ended:
@@ -101,7 +103,7 @@ func (s *service) run(signals <-chan os.Signal, upgrades upgradeRequests, predec
 			return
 		case err := <-s.upgraded:
 			s.upgrading = false
-			if err == nil {
+			if err == nil || s.terminating.Load() {
 				drain()
 			}
 		case answer := <-upgrades:
@@ -131,10 +133,23 @@ func (s *service) handle(sig os.Signal) (exitNow bool) {
 		if !s.edge.Replaced() { // after an upgrade systemd watches the new process
 			s.systemd.Stopping(s.edge.LeaveWithin(), "draining")
 		}
-		s.drain()
+		s.terminate()
 	}
 	return false
 }
+
+// terminate begins the drain. If another container can take the connections, the drain follows that upgrade, whether it succeeds or not.
+func (s *service) terminate() {
+	containerWaits := len(s.edge.Successors().Waiting()) > 0
+	if containerWaits && !s.upgrading && s.draining.Err() == nil {
+		s.upgrade()
+	}
+	if handsOver := s.upgrading && s.inContainer(); !handsOver {
+		s.drain()
+	}
+}
+
+func (s *service) inContainer() bool { return s.edge.Successors() != nil }
 
 func (s *service) reload() {
 	s.reloading.Lock()
@@ -155,29 +170,39 @@ var (
 	errNoProgram = errors.New("the path of the running program is unknown")
 )
 
-// upgrade starts the program again in the background, or returns why not. The file may have been replaced since this process started.
+// upgrade begins an upgrade in the background, or returns why not.
 func (s *service) upgrade() error {
-	container := upgrade.CheckContainer(s.predecessor)
-	for _, refusal := range []struct {
-		when bool
-		why  error
-	}{{s.upgrading, errUpgrading}, {s.program == "", errNoProgram}, {container != nil, container}} {
-		if refusal.when {
-			s.edge.Log().Error("no upgrade", "error", refusal.why) // The packages' install script searches for this message.
-			if !s.upgrading {
-				s.edge.RefuseUpgrade(refusal.why)
-			}
-			return refusal.why
+	options, err := s.chooseSuccessor()
+	if err != nil {
+		s.edge.Log().Error("no upgrade", "error", err) // The packages' install script searches for this message.
+		if !s.upgrading {
+			s.edge.RefuseUpgrade(err)
 		}
+		return err
 	}
 	s.upgrading = true
-	go func() {
-		s.upgraded <- s.edge.Upgrade(s.draining, edge.UpgradeOptions{
-			Program: s.program, Args: s.args, Without: systemd.Private[:], Within: upgradeTimeout,
-			Serving: s.handOver,
-		})
-	}()
+	go func() { s.upgraded <- s.edge.Upgrade(s.draining, options) }()
 	return nil
+}
+
+// chooseSuccessor chooses a waiting container, or else the program's file, which may have been replaced since this process started.
+func (s *service) chooseSuccessor() (o edge.UpgradeOptions, err error) {
+	if s.upgrading {
+		return o, errUpgrading
+	}
+	o.Within = upgradeTimeout
+	if o.Candidate, err = s.edge.Successors().Newest(); err == nil {
+		return o, nil
+	}
+	if endsContainer := upgrade.CheckContainer(s.predecessor); endsContainer != nil {
+		return o, fmt.Errorf("%w; %w", endsContainer, err)
+	}
+	if s.program == "" {
+		return o, errNoProgram
+	}
+	o.Command = upgrade.Command{Path: s.program, Args: s.args, Without: systemd.Private[:]}
+	o.Serving = s.handOver
+	return o, nil
 }
 
 // handOver makes the new process the main process of the service. A SIGTERM that arrived during the upgrade was meant for the

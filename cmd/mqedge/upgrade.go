@@ -20,6 +20,10 @@ func newUpgrade() *cobra.Command {
 the new process has taken over the connections. To upgrade to another version,
 replace the program file first.
 
+In a container, first start a second one with the same options and the new image.
+It waits, and this command passes the connections to it. Both need the host's
+network and a shared volume for /var/lib/mqedge.
+
 Exit codes: 0 upgraded, 1 mqedge did not respond, or the upgrade failed and the old process
 continues.`,
 		Args: takes(0, 0),

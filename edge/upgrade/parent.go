@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -10,7 +11,8 @@ import (
 // CheckContainer returns an error if a container would end with this process, since the new process would end too. A process that
 // was started by an upgrade is only checked for being process 1: its predecessor has ended without ending the container.
 func CheckContainer(predecessor *Predecessor) error {
-	return readParentage().check(predecessor != nil)
+	startedByUpgrade := predecessor != nil && !predecessor.OtherContainer
+	return readParentage().check(startedByUpgrade)
 }
 
 // parentage tells whether a container ends with a process.
@@ -39,18 +41,17 @@ var (
 )
 
 func (p parentage) check(successor bool) error {
-	const instead = "start a new container instead"
 	switch {
 	case p.pid == 1:
-		return fmt.Errorf("mqedge is process 1 of a container, so the container would stop when this process exits: %s", instead)
+		return errors.New("mqedge is process 1 of a container, so the container would stop when this process exits")
 	case successor:
 		return nil
 	case p.parent == 0:
-		return fmt.Errorf("this process was started from outside its container, which may stop when this process exits: %s", instead)
+		return errors.New("this process was started from outside its container, which may stop when this process exits")
 	case slices.Contains(engines, p.parentName):
-		return fmt.Errorf("mqedge is the main process of a container, so the container would stop when this process exits: %s", instead)
+		return errors.New("mqedge is the main process of a container, so the container would stop when this process exits")
 	case p.parent == 1 && p.contained && !slices.Contains(managers, p.parentName) && !(p.parentName == "" && p.notified):
-		return fmt.Errorf("mqedge's parent is process 1 of a container (%q), which may exit together with this process and stop the container: %s", p.parentName, instead)
+		return fmt.Errorf("mqedge's parent is process 1 of a container (%q), which may exit together with this process and stop the container", p.parentName)
 	}
 	return nil
 }

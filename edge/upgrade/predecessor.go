@@ -28,6 +28,8 @@ const parentInterval = 100 * time.Millisecond
 type Predecessor struct {
 	State   []byte
 	Sockets []*os.File
+	// OtherContainer says that the old process cannot kill this one.
+	OtherContainer bool
 
 	parent   int // the process id of this process's parent at its start
 	answer   *os.File

@@ -281,6 +281,27 @@ func TestTheNewProcessAdoptsABatchIfTheOldOneEndsAfterSendingIt(t *testing.T) {
 	expectEcho(t, clients)
 }
 
+func TestAProcessThatCannotBeKilledLeavesAnUnconfirmedBatchToTheOldOne(t *testing.T) {
+	echo := startEcho(t)
+	before, after := newProcess(t, echo), newProcess(t, echo)
+	clients := before.connect(t, 3)
+	old, next := channels(t)
+	r, _ := after.receiver(next)
+	r.options.Unkillable = true
+	run(t, r)
+	_, err := expect(old, hello)
+	must.Succeed(t, err)
+	all := proxy.NewHandover([]*proxy.Listener{before.listener}, r.options.Receiver()).Next(batchSize)
+	must.Succeed(t, (&Sender{options: SenderOptions{Channel: old}}).offer(all))
+	resume(all)
+	old.Close()
+	<-r.Ended()
+	if n := after.listener.Stats().Active; n > 0 {
+		t.Fatalf("both processes serve %d connections", n)
+	}
+	expectEcho(t, clients)
+}
+
 func TestAVersionThatCannotAdoptConnectionsIsRecognised(t *testing.T) {
 	old, next := channels(t)
 	next.Close()

@@ -20,5 +20,5 @@
 //	                                              received
 //
 // If anything fails before complete, the old process kills the new one and continues with the connections that it still has. If the old one
-// ends after a batch was received, the new one serves it.
+// ends after a batch was received, the new one serves it, unless it is in another container: see [ReceiverOptions].
 package conns

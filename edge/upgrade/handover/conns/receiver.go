@@ -24,6 +24,10 @@ type ReceiverOptions struct {
 	Draining func(n, unserved int)                      // the old process still has that many; some are still being set up
 	Logger   *slog.Logger
 
+	// Unkillable says that this process may still run when the old one has given it up. The end of the channel then does not show that the
+	// old process has ended, so a batch is only served when that has said so.
+	Unkillable bool
+
 	// These take the place of Receiver and Adopt after Complete. If they are nil, the old process keeps its late connections.
 	TakesLate   func() bool // false once this process stops
 	AcceptsLate func(*proxy.SavedConn) bool
@@ -60,7 +64,11 @@ func (r *Receiver) Run(ctx context.Context) {
 		discard(held) // the old process serves them again
 		return
 	}
-	r.adopt(held)
+	if r.options.Unkillable {
+		discard(held)
+	} else {
+		r.adopt(held)
+	}
 	if !errors.Is(err, io.EOF) {
 		r.options.Logger.Error("cannot take over any more connections from the previous process", "error", err)
 	}

@@ -1,0 +1,233 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
+)
+
+const waitsToTakeOver = "another container serves; waiting to take over"
+
+// containerHost runs each mqedge as process 1 of a PID namespace, with a shared directory for the state.
+type containerHost struct {
+	t      *testing.T
+	volume string
+	admin  string
+	config string
+	keys   string // for gossip
+}
+
+func newContainerHost(t *testing.T, config string) *containerHost {
+	t.Helper()
+	testneed.Feature(t, "namespaces", tryPIDNamespace)
+	admin := reserved(t, "127.0.0.1:0")
+	return &containerHost{t: t, volume: t.TempDir(), admin: admin, config: fmt.Sprintf("admin: {bind: %q}\n%s", admin, config)}
+}
+
+// newEdgeHost returns a host whose containers have the listener mqtt.
+func newEdgeHost(t *testing.T) *containerHost {
+	t.Helper()
+	return newContainerHost(t, fmt.Sprintf("listeners: {mqtt: {bind: %q, upstream: emqx}}\nupstreams: {emqx: {endpoints: %s}}\n",
+		reserved(t, "127.0.0.1:0"), endpoints(startFake(t, acknowledge).address())))
+}
+
+func (h *containerHost) launch(changes ...func(*edge)) *edge {
+	h.t.Helper()
+	e := newEdge(h.t, h.config)
+	mustWrite(h.t, e.path("keys"), []byte(h.keys))
+	e.cmd.Env = append(e.cmd.Env, "MQEDGE_IMAGE_STATE_DIRECTORY="+h.volume)
+	e.cmd.SysProcAttr.Cloneflags = syscall.CLONE_NEWPID
+	for _, change := range changes {
+		change(e)
+	}
+	e.launch()
+	return e
+}
+
+func (h *containerHost) serving() *edge {
+	h.t.Helper()
+	e := h.launch()
+	e.awaitReady()
+	return e
+}
+
+func (h *containerHost) waiting(changes ...func(*edge)) *edge {
+	h.t.Helper()
+	e := h.launch(changes...)
+	e.awaitLog(waitsToTakeOver)
+	return e
+}
+
+// command runs a command against the serving container, and checks its exit code and its output.
+func (h *containerHost) command(name string, wantCode int, want ...string) {
+	h.t.Helper()
+	stdout, stderr, code := run(h.t, name, "--admin", h.admin)
+	if code != wantCode || !containsAll(stdout+stderr, want) {
+		h.t.Fatalf("mqedge %s: exit code %d, want %d and %q:\n%s%s", name, code, wantCode, want, stdout, stderr)
+	}
+}
+
+// replace starts another container, and returns it when the old one has exited.
+func (h *containerHost) replace(old *edge) *edge {
+	h.t.Helper()
+	next := h.waiting()
+	h.command("upgrade", 0, "upgraded")
+	expectExit(old, 0)
+	next.awaitReady()
+	return next
+}
+
+func expectExit(e *edge, want int) {
+	e.t.Helper()
+	if code := e.exit(); code != want {
+		e.t.Fatalf("exit code %d, want %d", code, want)
+	}
+}
+
+func TestANewContainerTakesTheConnectionsOnUpgradeAndOnStop(t *testing.T) {
+	t.Parallel()
+	h := newEdgeHost(t)
+	first := h.serving()
+	d := mustConnect(t, first.addr("mqtt"), nil, "stays")
+	second := h.replace(first)
+	must.Succeed(t, d.ping())
+
+	third := h.waiting()
+	h.command("status", 0, "has been waiting in another container")
+	second.signal(syscall.SIGTERM)
+	expectExit(second, 0)
+	third.awaitReady()
+	must.Succeed(t, d.ping())
+	mustConnect(t, third.addr("mqtt"), nil, "new")
+	h.command("upgrade", 1, "no other container waits", h.volume, "with -p")
+}
+
+func TestTheNewestContainerTakesOverAndTheOthersGoOnWaiting(t *testing.T) {
+	t.Parallel()
+	h := newEdgeHost(t)
+	first := h.serving()
+	d := mustConnect(t, first.addr("mqtt"), nil, "stays")
+	forgotten := h.waiting()
+	forgotten.signal(syscall.SIGUSR2)
+	newest := h.replace(first)
+	newest.awaitLog("another container waits")
+	h.command("upgrade", 0, "1 connection moved")
+	expectExit(newest, 0)
+	forgotten.awaitReady()
+	must.Succeed(t, d.ping())
+	forgotten.awaitMetric(`mqedge_upgrades_total{result="failed"}`, 0)
+}
+
+func TestAnUnfitContainerIsRefusedBeforeAnythingMoves(t *testing.T) {
+	t.Parallel()
+	for want, launch := range map[string]func(*containerHost){
+		"raise --ulimit nofile from 64": func(h *containerHost) { h.waiting(func(e *edge) { e.limitOpenFiles(64) }) },
+		"raise GOMEMLIMIT from 8.0 MiB": func(h *containerHost) {
+			h.waiting(func(e *edge) { e.cmd.Env = append(e.cmd.Env, "GOMEMLIMIT=8MiB") })
+		},
+		"unknown key": func(h *containerHost) {
+			e := h.waiting()
+			e.configure(h.config + "added: meanwhile\n")
+			h.t.Cleanup(func() { e.exit() })
+		},
+		"unpause or remove it": func(h *containerHost) {
+			e := h.waiting()
+			e.signal(syscall.SIGSTOP)
+			h.t.Cleanup(func() { e.signal(syscall.SIGCONT) })
+		},
+	} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			h := newEdgeHost(t)
+			old := h.serving()
+			d := mustConnect(t, old.addr("mqtt"), nil, "stays")
+			launch(h)
+			h.command("upgrade", 1, want)
+			must.Succeed(t, d.ping())
+			h.replace(old)
+			must.Succeed(t, d.ping())
+		})
+	}
+}
+
+func TestAWaitingContainerStartsNormallyIfTheOtherCannotHandOver(t *testing.T) {
+	t.Parallel()
+	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM} {
+		t.Run(signal.String(), func(t *testing.T) {
+			t.Parallel()
+			h := newEdgeHost(t)
+			old := h.serving()
+			tooSmall := h.waiting(func(e *edge) { e.limitOpenFiles(200) })
+			old.signal(signal)
+			old.exit()
+			tooSmall.awaitReady()
+			mustConnect(t, tooSmall.addr("mqtt"), nil, "new")
+			if left, _ := os.ReadDir(h.volume); len(left) != 1 {
+				t.Errorf("the volume should have only the socket of the new process: %v", left)
+			}
+		})
+	}
+}
+
+func TestDifferentContainersWithOneVolumeDoNotWaitForEachOther(t *testing.T) {
+	t.Parallel()
+	h, other := newEdgeHost(t), newEdgeHost(t)
+	other.volume = h.volume
+	h.serving()
+	other.serving()
+
+	published := newContainerHost(t, "")
+	published.volume = h.volume
+	published.config = strings.Replace(h.config, "upstream: emqx", "upstream: emqx, freebind: true", 1)
+	published.config = strings.Replace(published.config, h.admin, "0.0.0.0:0", 1) // Its loopback interface is down.
+	published.launch(func(e *edge) { e.cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWNET }).awaitLog("msg=serving")
+	h.command("upgrade", 1, "no other container waits")
+}
+
+func TestAContainerWithoutAVolumeServesAndSaysWhatAnUpgradeNeeds(t *testing.T) {
+	t.Parallel()
+	h := newEdgeHost(t)
+	h.volume = filepath.Join(h.volume, "missing")
+	mustConnect(t, h.serving().addr("mqtt"), nil, "served")
+	h.command("upgrade", 1, "writable volume", h.volume)
+}
+
+func TestReplacingTheContainerOfASidecarFailsNoCall(t *testing.T) {
+	t.Parallel()
+	h := newContainerHost(t, fmt.Sprintf(`
+listeners: {hooks: {bind: %q, protocol: grpc, upstream: hooks}}
+upstreams: {hooks: {exhook: {}, endpoints: %s}}
+`, reserved(t, "127.0.0.1:0"), endpoints(startSlowProvider(t).addr)))
+	sidecar := h.serving()
+	w := dialWire(t, sidecar.addr("hooks"))
+	w.authenticate("first")
+	w.awaitAnswers(1)
+	check := keepBusy(t, w)
+	h.replace(h.replace(sidecar))
+	check()
+}
+
+func TestReplacingTheContainerOfAnAgentWithdrawsNoEndpoint(t *testing.T) {
+	t.Parallel()
+	c, node := newCluster(t), startBrokerWith(t, broker.Options{})
+	h := newContainerHost(t, c.section(fmt.Sprintf("{service: emqx, address: %s}", node.Addr())))
+	h.keys = c.keys
+	agent := h.serving()
+	e := c.prepare("listeners: {mqtt: {bind: '127.0.0.1:0', upstream: emqx}}\nupstreams: {emqx: {gossip: emqx}}\n" + c.section(""))
+	e.launch()
+	e.awaitReady()
+	d := mustConnect(t, e.addr("mqtt"), nil, "stays")
+	h.replace(h.replace(agent)).awaitLog("gossip started")
+	must.Succeed(t, d.ping())
+	mustConnect(t, e.addr("mqtt"), nil, "new")
+	if strings.Contains(e.stderr.String(), "was withdrawn") {
+		t.Error("the edge lost the endpoint of an agent that was replaced")
+	}
+}

@@ -1,0 +1,38 @@
+package container
+
+import (
+	"time"
+
+	"github.com/mqedge/mqedge/edge/limits"
+)
+
+// responseTimeout is how long the other process may take to respond. It leaves time to stop normally before Docker's SIGKILL after 10 s.
+const responseTimeout = 5 * time.Second
+
+// kind says what a message is. The values are part of the protocol.
+type kind string
+
+const (
+	kindHello    kind = "hello"
+	kindWait     kind = "wait"
+	kindMeasure  kind = "measure"
+	kindCapacity kind = "capacity"
+	kindFiles    kind = "files"
+	kindStart    kind = "start"
+	kindExit     kind = "exit"
+)
+
+// message is what the processes send each other. They may be of any two versions, so fields and kinds can be added, but not changed.
+type message struct {
+	Kind     kind
+	Process  Process         // hello, wait
+	Network  string          // hello
+	Identity Identity        // hello
+	Capacity limits.Capacity // capacity
+}
+
+// Process describes a process to the other one, and in the status.
+type Process struct {
+	Version string    `json:"version"`
+	Started time.Time `json:"started"`
+}

@@ -1,0 +1,166 @@
+package container
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+)
+
+// arrivalInterval is the time between two looks for a process that is about to wait.
+const arrivalInterval = 20 * time.Millisecond
+
+var (
+	errNoDirectory = errors.New("neither state_file nor STATE_DIRECTORY is set")
+	errClosed      = errors.New("mqedge is shutting down")
+	errNobodyWaits = errors.New("no other container waits to take over")
+)
+
+// Registry knows the processes that wait to replace this one. Its methods may be called concurrently. A nil Registry is that of a process
+// outside containers, for which nobody waits.
+type Registry struct {
+	self Process
+	log  *slog.Logger
+
+	mu      sync.Mutex
+	server  *server
+	failure error // It says why server is nil.
+}
+
+// NewRegistry returns a registry that does not listen yet. The caller must call [Registry.Close].
+func NewRegistry(self Process, log *slog.Logger) *Registry {
+	return &Registry{self: self, log: log, failure: errNoDirectory}
+}
+
+// Claim returns a waiter if another process serves with this identity. Otherwise it returns nil, and later processes wait for this one.
+//
+// A directory that cannot be used is no error, because many containers are never replaced in this way. [Registry.Newest] reports it.
+func (r *Registry) Claim(id Identity) *Waiter {
+	if r == nil {
+		return nil
+	}
+	dir, hello, err := r.prepare(id)
+	if err != nil {
+		r.use(nil, err)
+		return nil
+	}
+	defer dir.unlock()
+	if w := findServing(dir, hello, r.log); w != nil {
+		return w
+	}
+	r.use(serve(dir, hello, r.log))
+	return nil
+}
+
+// Configure sets the identity of a process that serves. If that has changed, the waiting processes start over.
+func (r *Registry) Configure(id Identity) {
+	if r == nil {
+		return
+	}
+	if s, err := r.current(); err == nil && s.own.Identity.equal(id) {
+		return
+	}
+	dir, hello, err := r.prepare(id)
+	if err != nil {
+		r.use(nil, err)
+		return
+	}
+	defer dir.unlock()
+	r.use(serve(dir, hello, r.log))
+}
+
+// Close makes the waiting processes start over, and later ones no longer wait. A candidate that was launched is not affected.
+func (r *Registry) Close() {
+	if r != nil {
+		r.use(nil, errClosed)
+	}
+}
+
+// Waiting returns the processes that wait, the newest first.
+func (r *Registry) Waiting() (all []Process) {
+	for _, c := range r.candidates() {
+		all = append(all, c.process)
+	}
+	return all
+}
+
+// AwaitCandidate returns when a process waits, or when ctx ends. It returns at once if no process can find this one.
+func (r *Registry) AwaitCandidate(ctx context.Context) {
+	for ctx.Err() == nil {
+		if _, err := r.Newest(); !errors.Is(err, errNobodyWaits) {
+			return
+		}
+		time.Sleep(arrivalInterval)
+	}
+}
+
+// Newest returns the waiting process that has started last. The error tells the operator how to provide one.
+func (r *Registry) Newest() (*Candidate, error) {
+	if all := r.candidates(); len(all) > 0 {
+		return all[0], nil
+	}
+	s, err := r.current()
+	switch {
+	case r == nil:
+		return nil, errors.New("start a new container instead")
+	case errors.Is(err, errClosed):
+		return nil, err
+	case err != nil:
+		return nil, fmt.Errorf("another container can take over only if both have a writable volume for the state file, but %w", err)
+	}
+	return nil, fmt.Errorf("%w: start one with the same user, configuration file and volume for %s, and see its log; "+
+		"both need the same network namespace, as with --network host, so with -p the container can only be restarted",
+		errNobodyWaits, filepath.Dir(s.own.Identity.StateFile))
+}
+
+// candidates returns the processes that wait, the newest first.
+func (r *Registry) candidates() []*Candidate {
+	s, err := r.current()
+	if err != nil {
+		return nil
+	}
+	all := s.waiting()
+	slices.SortFunc(all, func(a, b *Candidate) int { return b.process.Started.Compare(a.process.Started) })
+	return all
+}
+
+// prepare locks the directory of an identity, and describes this process.
+func (r *Registry) prepare(id Identity) (dir directory, hello message, err error) {
+	if id.StateFile == "" {
+		return dir, hello, errNoDirectory
+	}
+	network, err := os.Readlink("/proc/self/ns/net")
+	if err != nil {
+		return dir, hello, err
+	}
+	dir, err = lockDirectory(filepath.Dir(id.StateFile))
+	return dir, message{Kind: kindHello, Process: r.self, Network: network, Identity: id}, err
+}
+
+func (r *Registry) current() (*server, error) {
+	if r == nil {
+		return nil, errors.ErrUnsupported
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.server, r.failure
+}
+
+// use replaces the server by another one, or by the reason why there is none. A registry that is closed stays so.
+func (r *Registry) use(next *server, failure error) {
+	unused := next
+	r.mu.Lock()
+	if !errors.Is(r.failure, errClosed) {
+		unused = r.server
+		r.server, r.failure = next, failure
+	}
+	r.mu.Unlock()
+	if unused != nil {
+		unused.close()
+	}
+}
