@@ -157,7 +157,7 @@ func (c *checker) watch(ctx context.Context, e *endpointState) {
 		}
 		c.noteWait(e, time.Since(due))
 		began := e.pool.now()
-		err := probeWithin(ctx, c.Timeout, c.Prober, e.addr)
+		err := ProbeWithin(ctx, c.Timeout, c.Prober, e.addr)
 		<-c.slots
 		if ctx.Err() != nil {
 			return // the probe was interrupted, which says nothing about the endpoint
@@ -175,8 +175,8 @@ var errBusy = errors.New("mqedge did not get enough CPU time to read the respons
 // ownDelay is how much longer than its timeout a probe may take before the delay is attributed to this process.
 const ownDelay = 250 * time.Millisecond
 
-// probeWithin runs one probe with a time limit. A timeout that is noticed much too late is inconclusive, because this process was stalled.
-func probeWithin(ctx context.Context, limit time.Duration, prober Prober, addr string) error {
+// ProbeWithin runs one probe with a time limit. A timeout that is noticed much too late is inconclusive, because this process was stalled.
+func ProbeWithin(ctx context.Context, limit time.Duration, prober Prober, addr string) error {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -212,7 +212,7 @@ func (e *endpointState) recordCheck(err error, began time.Duration, rise, fall i
 	}
 	e.recordProbe(err)
 	before := e.check.status
-	e.check = e.check.after(err, rise, fall)
+	e.check = e.check.After(err, rise, fall)
 	e.check.began = began
 	retryAt := e.retryAt.Load()
 	ejectedAsUnreachable := retryAt != 0 && e.wasUnreachable()
@@ -232,7 +232,7 @@ func (e *endpointState) recordCheck(err error, began time.Duration, rise, fall i
 func (e *endpointState) endCheck() {
 	e.mu.Lock()
 	before := e.check.status
-	e.check = check{}
+	e.check = CheckState{}
 	changed := e.publishCheckStatus(before)
 	e.mu.Unlock()
 	if changed {

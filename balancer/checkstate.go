@@ -15,8 +15,8 @@ const (
 	failing
 )
 
-// check is the state of an endpoint's active check. The zero value is that of a new endpoint.
-type check struct {
+// CheckState is the state of an endpoint's active check, in a pool or in an agent. The zero value is that of a new endpoint.
+type CheckState struct {
 	status checkStatus
 	rises  int    // successes in a row
 	falls  int    // failures in a row
@@ -25,19 +25,34 @@ type check struct {
 	began time.Duration // the pool time at which the latest probe began; 0 if the status does not come from a probe of Check
 }
 
-// after returns the state after one more probe. Draining is the endpoint's own statement, so it takes effect at the first answer.
-func (c check) after(err error, rise, fall int) check {
+// FailingCheck returns the state of an endpoint that is known to fail, for example from the previous process.
+func FailingCheck(reason string) CheckState { return CheckState{status: failing, reason: reason} }
+
+// LeavingCheck returns the state of an endpoint that is to get no new connections until a probe succeeds.
+func LeavingCheck(reason string) CheckState { return CheckState{status: leaving, reason: reason} }
+
+// Failing reports whether the endpoint is down.
+func (c CheckState) Failing() bool { return c.status == failing }
+
+// Leaving reports whether the endpoint wants no new connections.
+func (c CheckState) Leaving() bool { return c.status == leaving }
+
+// After returns the state after one more probe. Draining is the endpoint's own statement, so it takes effect at the first answer.
+func (c CheckState) After(err error, rise, fall int) CheckState {
+	if IsInconclusive(err) {
+		return c
+	}
 	if err == nil {
 		return c.afterSuccess(rise)
 	}
 	if draining, ok := errors.AsType[Draining](err); ok {
-		return check{status: leaving, reason: "draining: " + draining.Reason}
+		return LeavingCheck("draining: " + draining.Reason)
 	}
 	return c.afterFailure(err, fall)
 }
 
 // afterSuccess returns the state after a successful probe. A failing endpoint passes after rise successes in a row, any other at once.
-func (c check) afterSuccess(rise int) check {
+func (c CheckState) afterSuccess(rise int) CheckState {
 	c.rises++
 	c.falls = 0
 	needsMoreSuccesses := c.status == failing && c.rises < rise
@@ -51,7 +66,7 @@ func (c check) afterSuccess(rise int) check {
 
 // afterFailure returns the state after a failed probe. An endpoint is failing after fall failures in a row. Until then, one that is leaving
 // keeps the reason that it has stated.
-func (c check) afterFailure(err error, fall int) check {
+func (c CheckState) afterFailure(err error, fall int) CheckState {
 	c.rises = 0
 	c.falls++
 	if c.falls >= fall {

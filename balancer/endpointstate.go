@@ -54,7 +54,7 @@ type endpointState struct {
 
 	mu sync.Mutex // guards the fields below, checkStatus, and every change of retryAt except to an earlier time
 	passive
-	check  check
+	check  CheckState
 	downAt int64 // the pool time since when it is not up; 0 while it is
 }
 

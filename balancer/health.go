@@ -197,7 +197,7 @@ func (e *endpointState) forget() {
 	e.workedBefore.Store(false)
 	e.failedBefore.Store(false)
 	e.passive = passive{}
-	e.check = check{}
+	e.check = CheckState{}
 	e.downAt = 0
 }
 

@@ -90,7 +90,7 @@ func (e *endpointState) confirmDown(cause string) (reason string, out bool) {
 		return "", false
 	}
 	if e.pool.checked.Load() {
-		e.check = check{status: failing, falls: e.check.falls + 1, reason: "check failed: " + cause}
+		e.check = CheckState{status: failing, falls: e.check.falls + 1, reason: "check failed: " + cause}
 		e.checkStatus.Store(uint32(failing))
 		e.noteUpOrDown()
 		return e.check.reason, true

@@ -103,9 +103,9 @@ func (e *endpointState) adopt(h HealthState, checked bool, s *snapshot) {
 func (e *endpointState) adoptCheck(h HealthState) {
 	switch {
 	case h.Failing:
-		e.check = check{status: failing, reason: h.Check}
+		e.check = FailingCheck(h.Check)
 	case h.Leaving:
-		e.check = check{status: leaving, reason: h.Check}
+		e.check = LeavingCheck(h.Check)
 	default:
 		return
 	}

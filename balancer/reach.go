@@ -39,7 +39,7 @@ func (p *Pool) Reach(ctx context.Context, prober Prober, timeout time.Duration, 
 		if e := p.nextToReach(); e != nil {
 			e.reachAt.Store(int64(p.now() + timeout + reachPause))
 			probes.Go(func() {
-				err := probeWithin(ctx, timeout, prober, e.addr)
+				err := ProbeWithin(ctx, timeout, prober, e.addr)
 				e.reachAt.Store(int64(p.now() + reachPause))
 				switch {
 				case isAlive(err):

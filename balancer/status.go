@@ -86,7 +86,7 @@ type observation struct {
 	ejected   bool
 	refusing  bool   // as in [EndpointStatus]
 	failures  string // the failures that still count, in words
-	check     check
+	check     CheckState
 	downSince time.Time
 	active    int64
 	excluded  bool // An exclusion keeps new connections away now.

@@ -124,7 +124,7 @@ func (v *verifier) verify(ctx context.Context, e *endpointState) {
 	began := v.pool.now()
 	ejection := e.ejections.Load()
 	e.suspected.Store(false)
-	err := probeWithin(ctx, verifyTimeout, v.prober, e.addr)
+	err := ProbeWithin(ctx, verifyTimeout, v.prober, e.addr)
 	switch {
 	case ctx.Err() != nil, IsInconclusive(err): // the result says nothing, so the probe is still needed
 		e.suspect()

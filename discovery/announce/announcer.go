@@ -139,7 +139,7 @@ func (a *Announcer) announce() {
 	for _, e := range a.entries {
 		if e.health.announced {
 			one := e.Announcement
-			one.Health = e.health.current
+			one.Health = e.health.current()
 			all = append(all, one)
 		}
 	}

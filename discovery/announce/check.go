@@ -30,9 +30,7 @@ func (a *Announcer) check(ctx context.Context, e *entry) {
 	prober := e.Prober(a.clientID + "-" + e.Service)
 	for {
 		if addr := a.checkedAddr(e); addr != "" {
-			probing, cancel := context.WithTimeout(ctx, e.Check.Timeout)
-			err := prober.Probe(probing, addr)
-			cancel()
+			err := balancer.ProbeWithin(ctx, e.Check.Timeout, prober, addr)
 			if ctx.Err() != nil {
 				return
 			}
@@ -74,22 +72,12 @@ func (e Endpoint) prober(clientID string) balancer.Prober {
 	if e.Facts[FactSendProxy] == AnyProxy {
 		proxy = 2
 	}
-	switch c.Type {
-	case "mqtt":
-		return probe.MQTT{Dialer: dial.Dialer{Proxy: proxy}, ClientID: clientID, Username: c.Username, Password: c.Password, Levels: new(probe.Levels)}
-	case "http":
-		if c.Addr != "" {
-			proxy = 0 // another port, such as that of a dashboard
-		}
-		return probe.HTTP{Dialer: dial.Dialer{Proxy: proxy}, Path: c.Path, Authorization: c.Authorization}
-	case "grpc":
-		return probe.GRPC{}
-	case "emqx":
-		_, port, _ := net.SplitHostPort(c.Addr)
-		number, _ := strconv.Atoi(port) // 0 = the usual port of the dashboard
-		return &probe.EMQX{Path: c.Path, Port: number, Authorization: c.Authorization}
-	}
-	return probe.TCP{Dialer: dial.Dialer{Proxy: proxy}}
+	_, port, _ := net.SplitHostPort(c.Addr)
+	number, _ := strconv.Atoi(port) // It is 0 if the check has no address of its own.
+	return probe.New(probe.Options{
+		Type: c.Type, Dialer: dial.Dialer{Proxy: proxy}, Port: number, Path: c.Path, Authorization: c.Authorization,
+		ClientID: clientID, Username: c.Username, Password: c.Password, Levels: new(probe.Levels),
+	})
 }
 
 // checkedAddr returns the address to check, or "" while that is unknown.
@@ -125,14 +113,14 @@ func (a *Announcer) checked(e *entry, err error) {
 		log, failures = log.With("container", e.container), containerFailures
 	}
 	switch {
-	case e.health.announced != before.announced || e.health.current != before.current:
+	case e.health.announced != before.announced || e.health.current() != before.current():
 		level, reason := slog.LevelInfo, "the check succeeded"
 		if err != nil {
 			level, reason = slog.LevelWarn, e.failure
 		}
-		log.Log(context.Background(), level, "endpoint is announced as "+e.health.current.String(), "reason", reason)
+		log.Log(context.Background(), level, "endpoint is announced as "+e.health.current().String(), "reason", reason)
 		a.announce()
-	case !e.health.announced && e.health.falls == failures:
+	case !e.health.announced && e.health.attempts == failures:
 		log.Warn("endpoint is not announced until its health check succeeds", "error", err)
 	}
 }

@@ -16,13 +16,14 @@ func TestEveryTypeOfCheckAsksInItsOwnWay(t *testing.T) {
 		sendProxy string
 		want      balancer.Prober
 	}{
-		"tcp":                    {Check{Type: "tcp"}, "v1", probe.TCP{Dialer: dial.Dialer{Proxy: 1}}},
-		"tcp, any header":        {Check{Type: "tcp"}, "on", probe.TCP{Dialer: dial.Dialer{Proxy: 2}}},
-		"mqtt":                   {Check{Type: "mqtt", Username: "u", Password: "p"}, "v2", probe.MQTT{Levels: new(probe.Levels), Dialer: dial.Dialer{Proxy: 2}, ClientID: "id", Username: "u", Password: "p"}},
-		"mqtt, no header":        {Check{Type: "mqtt"}, "off", probe.MQTT{Levels: new(probe.Levels), ClientID: "id"}},
+		"tcp":                    {Check{Type: "tcp"}, "v1", probe.AtPort{Prober: probe.TCP{Dialer: dial.Dialer{Proxy: 1}}}},
+		"tcp, any header":        {Check{Type: "tcp"}, "on", probe.AtPort{Prober: probe.TCP{Dialer: dial.Dialer{Proxy: 2}}}},
+		"mqtt":                   {Check{Type: "mqtt", Username: "u", Password: "p"}, "v2", probe.AtPort{Prober: probe.MQTT{Levels: new(probe.Levels), Dialer: dial.Dialer{Proxy: 2}, ClientID: "id", Username: "u", Password: "p"}}},
+		"mqtt, no header":        {Check{Type: "mqtt"}, "off", probe.AtPort{Prober: probe.MQTT{Levels: new(probe.Levels), ClientID: "id"}}},
 		"http":                   {Check{Type: "http", Path: "/x"}, "v1", probe.HTTP{Dialer: dial.Dialer{Proxy: 1}, Path: "/x"}},
-		"http at another port":   {Check{Type: "http", Path: "/x", Addr: ":80"}, "v1", probe.HTTP{Path: "/x"}},
-		"grpc":                   {Check{Type: "grpc"}, "", probe.GRPC{}},
+		"http at another port":   {Check{Type: "http", Path: "/x", Addr: ":80"}, "v1", probe.HTTP{Path: "/x", Port: 80}},
+		"grpc":                   {Check{Type: "grpc"}, "v2", probe.AtPort{Prober: probe.GRPC{Dialer: dial.Dialer{Proxy: 2}}}},
+		"grpc at another port":   {Check{Type: "grpc", Addr: ":90"}, "v2", probe.AtPort{Port: 90, Prober: probe.GRPC{}}},
 		"emqx at its usual port": {Check{Type: "emqx"}, "", &probe.EMQX{}},
 		"emqx at another port":   {Check{Type: "emqx", Path: "/x", Addr: ":8081"}, "", &probe.EMQX{Path: "/x", Port: 8081}},
 		"emqx in a container":    {Check{Type: "emqx", Addr: "10.0.0.5:28083"}, "", &probe.EMQX{Port: 28083}},

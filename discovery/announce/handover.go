@@ -27,7 +27,7 @@ func (a *Announcer) Handover() Handover {
 	h := Handover{Containers: a.containers}
 	for _, e := range a.entries {
 		if e.health.announced {
-			h.Endpoints = append(h.Endpoints, HandedEndpoint{e.Service, e.Addr, e.health.current, e.run})
+			h.Endpoints = append(h.Endpoints, HandedEndpoint{e.Service, e.Addr, e.health.current(), e.run})
 		}
 	}
 	return h
@@ -39,7 +39,7 @@ func (h Handover) entries() []*entry {
 	for _, one := range h.Endpoints {
 		out = append(out, &entry{
 			Endpoint: Endpoint{Announcement: gossip.Announcement{Service: one.Service, Addr: one.Address}},
-			run:      one.Run, health: healthState{announced: true, current: one.Health},
+			run:      one.Run, health: announcedAs(one.Health),
 		})
 	}
 	return out

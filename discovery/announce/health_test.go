@@ -35,7 +35,7 @@ func TestTheHealthStateFollowsFromTheChecks(t *testing.T) {
 		for _, err := range c.checks {
 			h = h.after(err, 2, 3)
 		}
-		if h.announced != c.announced || h.current != c.health {
+		if h.announced != c.announced || h.current() != c.health {
 			t.Errorf("%s: %+v", name, h)
 		}
 	}

@@ -94,10 +94,10 @@ func (e *entry) state() (state, reason string) {
 		return "waiting", "its first health check has not finished yet"
 	case !e.health.announced:
 		return "waiting", "its health check has not succeeded yet: " + e.failure
-	case e.health.current == gossip.Up:
+	case e.health.current() == gossip.Up:
 		return "up", cmp.Or(e.failure, e.note)
 	}
-	return e.health.current.String(), e.failure
+	return e.health.current().String(), e.failure
 }
 
 // MarshalJSON implements json.Marshaler.

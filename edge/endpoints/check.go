@@ -83,31 +83,13 @@ func (c *Check) poolOptions() balancer.CheckOptions {
 	}}
 }
 
-// newProber returns what asks the endpoints. EMQX's dashboard speaks plain HTTP on its port, whatever the other listeners do. c.mu is held.
+// newProber returns the prober for one port. c.mu is held.
 func (c *Check) newProber(d dial.Dialer, port int) balancer.Prober {
 	o := &c.options
-	switch o.Type {
-	case "mqtt":
-		return probe.AtPort{Port: port, Prober: probe.MQTT{Dialer: d, ClientID: o.ClientID, Username: o.Username, Password: o.Password, Levels: &c.levels}}
-	case "http":
-		if port != 0 {
-			d = d.Plain()
-		}
-		return probe.HTTP{Dialer: d, Path: o.Path, Port: port, Authorization: o.Authorization}
-	case "grpc":
-		if port != 0 {
-			d.Proxy, d.Calls.AddPath = 0, ""
-		}
-		return probe.AtPort{Port: port, Prober: probe.GRPC{Dialer: d}}
-	case "emqx":
-		p := &probe.EMQX{Dialer: d.Plain(), Path: o.Path, Port: port, Authorization: o.Authorization}
-		if before, ok := c.probers[port].(*probe.EMQX); ok {
-			p.Inherit(before)
-		}
-		return p
-	}
-	d.TLS = nil
-	return probe.AtPort{Port: port, Prober: probe.TCP{Dialer: d}}
+	return probe.New(probe.Options{
+		Type: o.Type, Dialer: d, Port: port, Path: o.Path, Authorization: o.Authorization,
+		ClientID: o.ClientID, Username: o.Username, Password: o.Password, Levels: &c.levels, Replaces: c.probers[port],
+	})
 }
 
 // Probe implements [balancer.Prober]. It passes on what the result says about the endpoint and about PROXY protocol.

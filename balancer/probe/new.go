@@ -1,0 +1,47 @@
+package probe
+
+import (
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/dial"
+)
+
+// Options describe a health check as the configuration file or the labels of a container do.
+type Options struct {
+	Type   string      // tcp, mqtt, http, grpc or emqx
+	Dialer dial.Dialer // It reaches the endpoint as clients do.
+	Port   int         // 0 means the endpoint's port, or with emqx that of the dashboard.
+
+	Path, Authorization          string  // For http and emqx.
+	ClientID, Username, Password string  // For mqtt.
+	Levels                       *Levels // As in [MQTT].
+
+	Replaces balancer.Prober // The new prober keeps what this one has learned. It may be nil.
+}
+
+// New returns the prober for a health check. An HTTP or gRPC server on another port is not the one that clients use, so it gets no PROXY
+// header. EMQX's dashboard speaks plain HTTP, whatever the other listeners do.
+func New(o Options) balancer.Prober {
+	d := o.Dialer
+	switch o.Type {
+	case "mqtt":
+		return AtPort{Port: o.Port, Prober: MQTT{Dialer: d, ClientID: o.ClientID, Username: o.Username, Password: o.Password, Levels: o.Levels}}
+	case "http":
+		if o.Port != 0 {
+			d = d.Plain()
+		}
+		return HTTP{Dialer: d, Path: o.Path, Port: o.Port, Authorization: o.Authorization}
+	case "grpc":
+		if o.Port != 0 {
+			d.Proxy, d.Calls.AddPath = 0, ""
+		}
+		return AtPort{Port: o.Port, Prober: GRPC{Dialer: d}}
+	case "emqx":
+		p := &EMQX{Dialer: d.Plain(), Path: o.Path, Port: o.Port, Authorization: o.Authorization}
+		if before, ok := o.Replaces.(*EMQX); ok {
+			p.Inherit(before)
+		}
+		return p
+	}
+	d.TLS = nil
+	return AtPort{Port: o.Port, Prober: TCP{Dialer: d}}
+}
