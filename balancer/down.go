@@ -5,9 +5,11 @@ import (
 	"time"
 )
 
-// Takes reports whether a new client would get a working endpoint: one that is healthy, and neither drained, excluded, leaving nor full.
-func (p *Pool) Takes() bool {
-	for _, m := range p.current.Load().members {
+// Takes reports whether a new client would get a healthy endpoint that is neither drained, excluded, impaired, leaving nor full.
+func (p *Pool) Takes() bool { return p.current.Load().takes() }
+
+func (s *snapshot) takes() bool {
+	for _, m := range s.members {
 		if m.takes() {
 			return true
 		}
@@ -40,10 +42,11 @@ func (p *Pool) Down() []string {
 	return down
 }
 
-// takes reports whether the endpoint serves, and is neither excluded nor full.
-func (m *member) takes() bool {
-	return m.serves() && m.excluded == "" && !m.state.full(m.state.active.Load())
-}
+// takes reports whether the endpoint has a share and is not full.
+func (m *member) takes() bool { return m.hasShare() && !m.state.full(m.state.active.Load()) }
+
+// hasShare reports whether the endpoint serves, and is neither excluded nor impaired.
+func (m *member) hasShare() bool { return m.serves() && m.excluded == "" && m.Impaired == "" }
 
 // serves reports whether the endpoint is healthy, and neither drained nor terminating.
 func (m *member) serves() bool { return !m.draining && !m.Terminating && !m.state.unhealthy() }

@@ -16,6 +16,10 @@ type Endpoint struct {
 
 	// Terminating means that the endpoint still works but is about to end. It is picked only if no other endpoint can be, not even a backup.
 	Terminating bool `json:",omitempty"`
+
+	// Impaired is why the source doubts that the endpoint works, or "". An impaired endpoint keeps its connections. It is picked only if no
+	// primary or backup endpoint can be, and no client is moved to it.
+	Impaired string `json:",omitempty"`
 }
 
 // Policy is how one of the available endpoints is chosen. All policies except First respect weights.

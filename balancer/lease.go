@@ -141,11 +141,13 @@ func (l *Lease) Suspect() {
 
 // Ejected reports whether the endpoint has been ejected since it was picked.
 func (l *Lease) Ejected() bool {
-	return l.endpoint != nil && !l.LastResort() && l.endpoint.ejected()
+	return l.endpoint != nil && l.ejection == 0 && l.endpoint.ejected()
 }
 
-// LastResort reports whether the endpoint was picked although it was ejected.
-func (l *Lease) LastResort() bool { return l.ejection != 0 }
+// LastResort reports whether the endpoint was picked although it was ejected, or is impaired. No client should be moved to it.
+func (l *Lease) LastResort() bool {
+	return l.endpoint != nil && (l.ejection != 0 || l.endpoint.impaired())
+}
 
 // succeed ends the ejection during which the endpoint was picked, if there was one.
 func (l *Lease) succeed(p proof) {

@@ -17,7 +17,7 @@ type Pool struct {
 	current atomic.Pointer[snapshot]
 
 	// turns is the position of the rotation of each tier. It is not in the pickers, so that frequent updates do not restart the rotation.
-	turns [2]atomic.Uint64
+	turns [3]atomic.Uint64
 
 	accepted atomic.Uint64 // logins; see Lease.LoginAccepted
 	worked   atomic.Bool   // see HasWorked
@@ -144,6 +144,7 @@ func (p *Pool) Update(endpoints []Endpoint) {
 	p.drains = p.drained()
 	p.excluded = p.exclude(members)
 	p.markPresent(present)
+	p.current.Load().startRecoveredSlowly(members)
 	changes := p.publish(p.current.Load().Options, members)
 	p.mu.Unlock()
 	select {

@@ -1,15 +1,18 @@
 package balancer
 
+import "sync/atomic"
+
 // snapshot is the state of a pool at one moment. It is immutable, except for the endpoints that it points to.
 type snapshot struct {
 	Options
 	members []member // in the order of Update
 	public  []Member // the same, for callers
-	tiers   []tier   // primary before backup; without empty ones
+	tiers   []tier   // primary, backup and impaired; without empty ones
 	single  bool     // the pool has only one endpoint
 
 	replaced chan struct{} // closed when another snapshot becomes the current one
 
+	unimpaired  int         // how many of the tiers come before that of the impaired endpoints
 	terminating []candidate // not in the tiers; see [Endpoint.Terminating]
 
 	weakest    Firmness  // the lowest firmness among the exclusions
@@ -63,9 +66,9 @@ func snapshotFrom(minimum Firmness, p *Pool, o Options, members []member) *snaps
 	return s
 }
 
-// buildTiers sorts the members that are neither drained manually nor excluded into primary, backup and terminating candidates.
+// buildTiers sorts the members that are neither drained manually nor excluded into primary, backup, impaired and terminating candidates.
 func (s *snapshot) buildTiers(p *Pool) {
-	var primary, backup []candidate
+	var primary, backup, impaired []candidate
 	for _, m := range s.members {
 		if m.draining || m.excluded != "" {
 			continue
@@ -77,16 +80,23 @@ func (s *snapshot) buildTiers(p *Pool) {
 		switch {
 		case m.Terminating:
 			s.terminating = append(s.terminating, c)
+		case m.Impaired != "":
+			impaired = append(impaired, c)
 		case m.Backup:
 			backup = append(backup, c)
 		default:
 			primary = append(primary, c)
 		}
 	}
-	for i, candidates := range [][]candidate{primary, backup} {
-		if len(candidates) > 0 {
-			s.tiers = append(s.tiers, tier{candidates, newPicker(s.Policy, candidates, &p.turns[i])})
-		}
+	s.addTier(primary, &p.turns[0])
+	s.addTier(backup, &p.turns[1])
+	s.unimpaired = len(s.tiers)
+	s.addTier(impaired, &p.turns[2])
+}
+
+func (s *snapshot) addTier(candidates []candidate, turns *atomic.Uint64) {
+	if len(candidates) > 0 {
+		s.tiers = append(s.tiers, tier{candidates, newPicker(s.Policy, candidates, turns)})
 	}
 }
 
@@ -101,24 +111,17 @@ func (s *snapshot) member(id EndpointID) *member {
 }
 
 // pick reserves a connection on an endpoint, or returns nil. While it finds none, it gives up one preference after the other: slow start,
-// then backoff and silence, then sparing the terminating endpoints, and, if all endpoints are unhealthy, health.
+// then backoff and silence, then sparing the impaired and terminating endpoints, and, if all endpoints are unhealthy, health.
 func (s *snapshot) pick(q query) *endpointState {
 	s = s.inUse()
 	q.snapshot = s
-	for _, ignoreBackoff := range [...]bool{false, true} {
-		q.ignoreBackoff = ignoreBackoff || s.Strict
-		q.ignoreSlowStart = false
-		if e := s.byPolicy(q); e != nil {
-			return e
-		}
-		q.ignoreSlowStart = true
-		if !s.SlowStart.on() {
-			continue
-		}
-		if e := s.byPolicy(q); e != nil {
-			return e
-		}
+	if e := s.pickAmong(s.tiers[:s.unimpaired], q); e != nil {
+		return e
 	}
+	if e := s.pickImpaired(q); e != nil {
+		return e
+	}
+	q.ignoreBackoff, q.ignoreSlowStart = true, true
 	if e := q.takeAny(s.terminating); e != nil {
 		return e
 	}
@@ -128,12 +131,31 @@ func (s *snapshot) pick(q query) *endpointState {
 	return s.pickUnhealthy(q)
 }
 
+// pickAmong picks a healthy endpoint of these tiers, if necessary despite slow start, backoff and silence.
+func (s *snapshot) pickAmong(tiers []tier, q query) *endpointState {
+	for _, ignoreBackoff := range [...]bool{false, true} {
+		q.ignoreBackoff = ignoreBackoff || s.Strict
+		q.ignoreSlowStart = false
+		if e := byPolicy(tiers, q); e != nil {
+			return e
+		}
+		q.ignoreSlowStart = true
+		if !s.SlowStart.on() {
+			continue
+		}
+		if e := byPolicy(tiers, q); e != nil {
+			return e
+		}
+	}
+	return nil
+}
+
 // pickUnhealthy picks regardless of health. A connection with a fixed order of endpoints keeps that order. For any other the choice is
 // random, since dead endpoints have the fewest connections and a policy would prefer them.
 func (s *snapshot) pickUnhealthy(q query) *endpointState {
 	q.ignoreHealth = true
 	if s.ranks(q.Key) {
-		return s.byPolicy(q)
+		return byPolicy(s.tiers, q)
 	}
 	for _, t := range s.tiers {
 		if e := q.takeAny(t.candidates); e != nil {
@@ -150,12 +172,12 @@ func (s *snapshot) ranks(key Key) bool {
 }
 
 // byPolicy tries one tier after the other. A first attempt does not use a backup only because all primaries are in backoff or silent.
-func (s *snapshot) byPolicy(q query) *endpointState {
-	for i, t := range s.tiers {
+func byPolicy(tiers []tier, q query) *endpointState {
+	for i, t := range tiers {
 		if e := t.pick(q); e != nil {
 			return e
 		}
-		backupIsNext := i+1 < len(s.tiers)
+		backupIsNext := i+1 < len(tiers)
 		staysWithPrimaries := backupIsNext && !q.isRetry()
 		if !staysWithPrimaries || q.ignoreBackoff {
 			continue

@@ -29,7 +29,8 @@ type EndpointStatus struct {
 
 	// Drained means that it is out of service on purpose: by a command, because its pod is terminating, or because it asked for it when checked.
 	Drained bool `json:"drained,omitempty"`
-	// Excluded means that mqedge withholds new connections from it, because its node lacks its hooks or is not known to be in its cluster.
+	// Excluded means that mqedge withholds new connections from it, because it is impaired, or its node lacks its hooks or is not known to
+	// be in its cluster.
 	Excluded bool `json:"excluded,omitempty"`
 
 	// Refusing means that it is down only because it has refused new clients, as a full node does. It may still serve those that it has.
@@ -89,7 +90,7 @@ type observation struct {
 	check     CheckState
 	downSince time.Time
 	active    int64
-	excluded  bool // An exclusion keeps new connections away now.
+	excluded  bool // An exclusion or an impairment keeps new connections away now.
 }
 
 func (s *snapshot) observe(m member, now time.Duration) observation {
@@ -103,7 +104,7 @@ func (s *snapshot) observe(m member, now time.Duration) observation {
 	}
 	e.mu.Unlock()
 	o.active = e.active.Load()
-	o.excluded = s.keepsOut(m)
+	o.excluded = s.keepsOut(m) || s.spares(m)
 	return o
 }
 
@@ -117,10 +118,14 @@ func (s *snapshot) reasons(m member, o observation) []string {
 	if m.Terminating {
 		reasons = append(reasons, "pod is terminating")
 	}
-	if o.excluded {
-		reasons = append(reasons, m.excluded)
-	} else if m.excluded != "" {
-		reasons = append(reasons, m.excluded+", in use because there is no alternative")
+	for _, why := range []string{m.excluded, m.Impaired} {
+		switch {
+		case why == "":
+		case o.excluded || m.draining:
+			reasons = append(reasons, why)
+		default:
+			reasons = append(reasons, why+", in use because there is no alternative")
+		}
 	}
 	if o.check.reason != "" {
 		reasons = append(reasons, o.check.reason)

@@ -11,7 +11,7 @@ import (
 // surplus: a rebalance that stopped at a share would leave some connections of a key behind.
 //
 // Endpoints that have failed and never worked are ignored. With all, every other endpoint has to be in use. Without it, those that are
-// drained, excluded or unhealthy are ignored too, with their connections.
+// drained, excluded, impaired or unhealthy are ignored too, with their connections.
 //
 // There is no surplus while an endpoint that counts could not take its share: because it is not in use, starts slowly, or is full. Then
 // waitsFor is a sentence that names this endpoint.
@@ -80,13 +80,14 @@ func (p *Pool) balanced(s *snapshot, all bool) (counted []*member, waitsFor stri
 		if m.state.neverWorked() {
 			continue
 		}
-		inUse := m.serves() && m.excluded == ""
-		if !inUse && !all {
+		if !m.hasShare() && !all {
 			continue
 		}
 		switch {
 		case m.excluded != "":
 			return nil, m.sentence("is excluded: " + m.excluded)
+		case m.Impaired != "":
+			return nil, m.sentence("is only a last resort: " + m.Impaired)
 		case m.outOnPurpose(m.state.checkResult()):
 			return nil, m.sentence("is drained")
 		case m.state.unhealthy():
@@ -119,7 +120,7 @@ func (l *Lease) Misplaced(key Key) bool {
 		return true
 	}
 	q := query{PickInfo: PickInfo{Key: key}, pool: p, snapshot: s, own: l.endpoint}
-	for _, t := range s.tiers {
+	for _, t := range s.tiers[:s.unimpaired] {
 		r, ok := t.picker.(ranking)
 		if !ok {
 			break
