@@ -23,7 +23,7 @@ func TestDocker(t *testing.T) {
 	t.Parallel()
 	h := needDocker(t)
 	t.Run("containers are served from their start to their end", h.startToEnd)
-	t.Run("containers that do not work are left", h.unhealthy)
+	t.Run("unhealthy and paused containers keep their clients", h.unhealthy)
 	t.Run("an Engine that is away changes nothing", h.engineAway)
 	t.Run("a reload begins and ends it", h.reloaded)
 	t.Run("doctor names who has the port of a container", h.taken)
@@ -185,21 +185,41 @@ func (h *dockerHost) unhealthy(t *testing.T) {
 	steady := h.run(t, "-p", "1883", "--label", "mqedge.service="+dockerService, "--label", "mqedge.port=1883",
 		"--label", "mqedge.check=none", "-e", "EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true")
 	c := h.runImage(t, image, "-p", "1883", "--label", "mqedge.service="+dockerService, "--label", "mqedge.port=1883",
-		"--label", "mqedge.check=mqtt", "-e", "EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true")
+		"--label", "mqedge.check=tcp", "-e", "EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true")
 	all := []string{host + steady.published(1883), host + c.published(1883)}
 	e.awaitEndpoints("emqx", all...)
 
+	clients := 0
+	connectFour := func() {
+		for range 4 {
+			clients++
+			connect5With(t, dial(t, e.addr("mqtt")), fmt.Sprint("device-", clients), func(*paho5.Disconnect) {})
+		}
+	}
+	awaitImpairment := func(state string, want bool) {
+		t.Helper()
+		eventually(t, func() string {
+			if ep := e.endpoint("emqx", all[1]); strings.Contains(ep.Reason, "its container as "+state) != want {
+				return fmt.Sprintf("%+v", ep)
+			}
+			return ""
+		})
+	}
+	connectFour()
 	c.docker("exec", c.name, "/broker", "sick")
-	e.awaitEndpoints("emqx", all[0])
-	agent.awaitLog("container is no longer announced", c.name, "unhealthy")
+	awaitImpairment("unhealthy", true)
+	connectFour()
 	c.docker("exec", c.name, "/broker", "well")
-	e.awaitEndpoints("emqx", all...)
+	awaitImpairment("", false)
 
 	c.docker("pause", c.name)
-	e.awaitEndpoints("emqx", all[0])
-	agent.awaitLog("container is no longer announced", c.name, "paused")
+	awaitImpairment("paused", true)
 	c.docker("unpause", c.name)
-	e.awaitEndpoints("emqx", all...)
+	awaitImpairment("", false)
+	e.awaitActive("mqtt", 8)
+	if got := e.endpoint("emqx", all[1]).Connections; got != 2 {
+		t.Errorf("the container has %d clients, want the 2 from before it became unhealthy", got)
+	}
 
 	c.docker("kill", "-s", "HUP", steady.name) // does not end it
 	for label, remedy := range map[string]string{

@@ -20,12 +20,12 @@ const (
 // AnyProxy is the value of [FactSendProxy] for an endpoint that accepts a PROXY header of either version.
 const AnyProxy = "on"
 
-// NameOf returns the name of an announced endpoint, or "".
-func NameOf(facts map[string]string) string { return cmp.Or(facts[FactName], facts[FactContainer]) }
+// nameOf returns the name of an announced endpoint, or "".
+func nameOf(facts map[string]string) string { return cmp.Or(facts[FactName], facts[FactContainer]) }
 
-// NodeOf returns the node of an announced endpoint, or "". That of a container is CONTAINER@HOST, because containers on different hosts may
+// nodeOf returns the node of an announced endpoint, or "". That of a container is CONTAINER@HOST, because containers on different hosts may
 // have the same name. The edge derives it, so it does not depend on the version of the agent.
-func NodeOf(e gossip.Endpoint) string {
+func nodeOf(e gossip.Endpoint) string {
 	if container := e.Facts[FactContainer]; container != "" {
 		return container + "@" + e.Host
 	}

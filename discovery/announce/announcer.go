@@ -125,6 +125,7 @@ func (a *Announcer) update() {
 	a.entries = a.wanted()
 	for i, e := range a.entries {
 		a.entries[i] = a.resume(e, before[e.key()])
+		a.entries[i].setContainerState(e.docker)
 	}
 	a.announce()
 	select {
@@ -133,14 +134,12 @@ func (a *Announcer) update() {
 	}
 }
 
-// announce gives the node all endpoints that have passed a check. a.mu is held.
+// announce gives the node all endpoints that no longer wait for their first check. a.mu is held.
 func (a *Announcer) announce() {
 	var all []gossip.Announcement
 	for _, e := range a.entries {
 		if e.health.announced {
-			one := e.Announcement
-			one.Health = e.health.current()
-			all = append(all, one)
+			all = append(all, e.announcement())
 		}
 	}
 	if err := a.config.Node.Announce(all); err != nil { // each of them was accepted before

@@ -114,11 +114,11 @@ func (a *Announcer) checked(e *entry, err error) {
 	}
 	switch {
 	case e.health.announced != before.announced || e.health.current() != before.current():
-		level, reason := slog.LevelInfo, "the check succeeded"
+		level, reason := slog.LevelInfo, cmp.Or(e.docker.reason, "the check succeeded")
 		if err != nil {
 			level, reason = slog.LevelWarn, e.failure
 		}
-		log.Log(context.Background(), level, "endpoint is announced as "+e.health.current().String(), "reason", reason)
+		log.Log(context.Background(), level, "endpoint is announced as "+e.announcement().Health.String(), "reason", reason)
 		a.announce()
 	case !e.health.announced && e.health.attempts == failures:
 		log.Warn("endpoint is not announced until its health check succeeds", "error", err)

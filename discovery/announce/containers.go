@@ -22,7 +22,8 @@ func (a *Announcer) ofContainer(c docker.Container, o docker.Endpoint) *entry {
 		facts[FactName] = o.Name
 	}
 	interval := cmp.Or(o.Check.Interval, defaults.Check.Interval)
-	return &entry{container: c.Name, run: runOf(c), note: o.Note, Endpoint: Endpoint{
+	state := containerState{phase: c.Phase, impairment: c.Impairment, reason: c.Reason}
+	return &entry{container: c.Name, run: runOf(c), note: o.Note, docker: state, Endpoint: Endpoint{
 		Announcement: gossip.Announcement{
 			Service: o.Service, Addr: o.Addr, Weight: cmp.Or(uint32(o.Weight), defaults.Weight), Tags: o.Tags, Facts: facts,
 		},

@@ -18,6 +18,7 @@ type entry struct {
 	refused   string // why it cannot be announced; "" if it can
 
 	// Guarded by Announcer.mu.
+	docker  containerState
 	health  healthState
 	failure string // of the latest check; "" if it succeeded
 }
@@ -28,7 +29,7 @@ type endpointKey struct{ service, addr string }
 // key uses the address as configured; see also [Announcer.reached].
 func (e *entry) key() endpointKey { return endpointKey{e.Service, e.Addr} }
 
-// same reports whether two entries differ only in their health.
+// same reports whether two entries differ only in their health and in the state of their container.
 func (e *entry) same(other *entry) bool {
 	return e.container == other.container && e.run == other.run && e.note == other.note && e.refused == other.refused &&
 		reflect.DeepEqual(e.Endpoint, other.Endpoint)

@@ -35,7 +35,7 @@ type EngineStatus struct {
 type ContainerStatus struct {
 	Name      string   `json:"name"`
 	Announced int      `json:"offers"`   // endpoints
-	Reason    string   `json:"reason"`   // why there are none
+	Reason    string   `json:"reason"`   // why there are none, or why it is impaired
 	Wrong     bool     `json:"wrong"`    // the reason is a mistake rather than a state
 	Warnings  []string `json:"warnings"` // labels that mean nothing
 }
@@ -94,6 +94,8 @@ func (e *entry) state() (state, reason string) {
 		return "waiting", "its first health check has not finished yet"
 	case !e.health.announced:
 		return "waiting", "its health check has not succeeded yet: " + e.failure
+	case e.docker.impairment != "":
+		return e.announcement().Health.String(), e.docker.reason
 	case e.health.current() == gossip.Up:
 		return "up", cmp.Or(e.failure, e.note)
 	}

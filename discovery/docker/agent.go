@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -49,6 +50,8 @@ type Agent struct {
 	// Only used by Run.
 	known            map[string]*inspected // by id
 	rootless         bool                  // the Engine's host network is not that of the host
+	foundAtStart     []string              // the ids in the first list; the agent has not seen these containers start
+	hasListed        bool
 	published        []Container
 	hasPublished     bool
 	disconnectLogged bool
@@ -58,12 +61,14 @@ type Agent struct {
 
 // inspected is what the Engine reported about a container.
 type inspected struct {
-	details     details
-	failed      string     // why the latest inspection failed; details are older
-	unavailable string     // the reason, from an event after the latest inspection
-	stopping    time.Time  // when it received a stop signal; zero if not
-	target      *details   // the container whose network it uses, if not its own
-	previous    *Container // from the previous agent; then only the id and the run are set in details
+	details    details
+	failed     string     // why the latest inspection failed; details are older
+	ended      string     // why it does not run, from an event after the latest inspection
+	impairment Impairment // from an event after the latest inspection
+	phase      Phase
+	stopping   time.Time  // when it received a stop signal; zero if not
+	target     *details   // the container whose network it uses, if not its own
+	previous   *Container // from the previous agent; then only the id and the run are set in details
 }
 
 // New opens no connection.
@@ -86,11 +91,11 @@ func New(o Options) (*Agent, error) {
 
 // Run calls notify with all containers that have labels of mqedge, whenever one of them changes, until ctx ends. It does not call it before
 // the Engine has answered, and continues while the Engine does not answer. before is the latest result of the agent that this one replaces.
-// It is used for a container until the Engine has reported it, and to remember which ones are stopping.
+// It is used for a container until the Engine has reported it, and to remember which ones have booted or are stopping.
 func (a *Agent) Run(ctx context.Context, before []Container, notify func([]Container)) {
 	defer a.engine.close()
 	for _, c := range before {
-		k := &inspected{previous: &c, stopping: c.Stopping}
+		k := &inspected{previous: &c, stopping: c.Stopping, phase: c.handedPhase()}
 		k.details.ID, k.details.State.StartedAt = c.ID, c.Run
 		a.known[c.ID] = k
 	}
@@ -234,9 +239,8 @@ func (a *Agent) handleEvents(ctx context.Context, f watchState) error {
 
 // applyEvent updates a container by what an event says, without an inspection.
 func (a *Agent) applyEvent(k *inspected, c change) {
-	if c.unavailable != "" {
-		k.unavailable = c.unavailable
-	}
+	k.ended = cmp.Or(c.ended, k.ended)
+	k.impairment = cmp.Or(c.impairment, k.impairment)
 	if c.signal != "" && k.details.stops(c.signal) {
 		k.stopping = time.Now()
 	}
@@ -261,6 +265,9 @@ func (a *Agent) inspectAll(ctx context.Context, l *inspections) error {
 	ids, err := a.list(ctx)
 	if err != nil {
 		return err
+	}
+	if !a.hasListed {
+		a.foundAtStart, a.hasListed = ids, true
 	}
 	for id := range a.known {
 		if !slices.Contains(ids, id) {
@@ -330,7 +337,7 @@ func (a *Agent) update(r inspection) error {
 		a.forget(r.id)
 		return nil
 	}
-	next := &inspected{details: r.details, target: r.target}
+	next := &inspected{details: r.details, target: r.target, phase: r.details.phase(a.knownPhase(r.id, r.details), time.Now())}
 	if before := a.known[r.id]; before != nil && !before.stopping.IsZero() &&
 		r.details.runs() && before.details.State.StartedAt == r.details.State.StartedAt && time.Since(before.stopping) < stopMemory {
 		next.stopping = before.stopping

@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -31,10 +32,10 @@ func TestAContainerHasEndpointsFromItsStartToItsEnd(t *testing.T) {
 	w.sees("name-a"+announced, "name-b"+announced)
 	f.has("b", labels, health("unhealthy"))
 	f.event("health_status: unhealthy", "b", "")
-	w.sees("name-a"+announced, "name-b: it is unhealthy: no answer [1m")
+	w.sees("name-a"+announced, "name-b"+announced+" it is unhealthy: no answer [1m")
 	f.has("b", labels, func(s map[string]any) { s["Paused"] = true })
 	f.event("pause", "b", "")
-	w.sees("name-a"+announced, "name-b: it is paused")
+	w.sees("name-a"+announced, "name-b"+announced+" it is paused")
 	f.has("b", labels)
 	f.event("unpause", "b", "")
 	w.sees("name-a"+announced, "name-b"+announced)
@@ -58,7 +59,7 @@ func TestAContainerHasEndpointsFromItsStartToItsEnd(t *testing.T) {
 	}
 }
 
-func TestTheStateOfAContainerDecidesWhetherItHasEndpoints(t *testing.T) {
+func TestTheStateOfAContainerIsExplained(t *testing.T) {
 	for want, state := range map[string]string{
 		"":                 `{"Running":true,"Status":"running"}`,
 		"|":                `{"Running":true,"Health":{"Status":"healthy"}}`,
@@ -79,7 +80,7 @@ func TestTheStateOfAContainerDecidesWhetherItHasEndpoints(t *testing.T) {
 			t.Fatal(err)
 		}
 		want = strings.Trim(want, "|")
-		if got := d.unavailable(); !strings.HasPrefix(got, want) || (got == "") != (want == "") {
+		if got := cmp.Or(d.ended(), d.explain(d.impairment())); !strings.HasPrefix(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s: %q, want %q", state, got, want)
 		}
 	}
@@ -111,7 +112,7 @@ func TestOfSeveralEventsAtOnceNoneIsForgotten(t *testing.T) {
 		p.add(ev)
 	}
 	changes, _ := p.takeAll()
-	if c := changes["a"]; c.signal != "15" || c.unavailable != "it is unhealthy" {
+	if c := changes["a"]; c.signal != "15" || c.impairment != Unhealthy {
 		t.Errorf("%+v", c)
 	}
 }

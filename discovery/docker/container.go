@@ -18,10 +18,13 @@ type Container struct {
 
 	Stopping time.Time // when it received a stop signal; zero if not
 
+	Phase      Phase      `json:",omitempty"`
+	Impairment Impairment `json:",omitempty"`
+
 	OnHost bool // it has the host's network
 
 	Endpoints []Endpoint `json:"Offers"` // the name in the handover of released versions
-	Reason    string     // why it has no endpoints
+	Reason    string     // why it has no endpoints, or is impaired
 	Wrong     bool       // the reason is a mistake in the labels, not a state
 	Warnings  []string   // about unknown labels
 }
@@ -72,10 +75,7 @@ type details struct {
 		StartedAt  string
 		ExitCode   int
 		Error      string // why the Engine could not start it
-		Health     *struct {
-			Status string
-			Log    []struct{ Output string }
-		}
+		Health     healthcheck
 	}
 	RestartCount int
 	HostConfig   struct {
@@ -83,14 +83,15 @@ type details struct {
 		PortBindings map[string][]mapping // ports to publish
 	}
 	Config struct {
-		Hostname   string
-		Image      string
-		Env        []string
-		Cmd        []string
-		Entrypoint []string
-		WorkingDir string
-		Labels     map[string]string
-		StopSignal string
+		Hostname    string
+		Image       string
+		Env         []string
+		Cmd         []string
+		Entrypoint  []string
+		WorkingDir  string
+		Labels      map[string]string
+		StopSignal  string
+		Healthcheck struct{ StartPeriod time.Duration }
 	}
 	NetworkSettings struct {
 		Ports    map[string][]mapping
@@ -112,7 +113,7 @@ type attachment struct {
 
 const rtmin = 34 // the first real-time signal that the C library leaves to programs
 
-func (d details) runs() bool { return d.State.Running && !d.State.Paused && !d.State.Restarting }
+func (d details) runs() bool { return d.State.Running && !d.State.Restarting }
 
 // joins returns the container whose network this one uses.
 func (d details) joins() (id string, ok bool) {
@@ -139,12 +140,10 @@ func (d details) stops(signal string) bool {
 	}
 }
 
-// unavailable returns why the container's endpoints cannot be used at the moment, or "".
-func (d details) unavailable() string {
+// ended returns why the container does not run, or "".
+func (d details) ended() string {
 	s := d.State
 	switch {
-	case s.Paused:
-		return "it is paused"
 	case s.Restarting && s.ExitCode != 0:
 		return fmt.Sprintf("it is restarting after it exited with code %d: check its log, and run mqedge doctor to look for port conflicts", s.ExitCode)
 	case s.Restarting:
@@ -153,18 +152,6 @@ func (d details) unavailable() string {
 		return "the Docker Engine could not start it: " + clean(s.Error)
 	case !s.Running:
 		return "it has stopped"
-	case s.Health == nil:
-		return ""
-	case s.Health.Status == "starting":
-		return "its Docker health check has not succeeded yet"
-	case s.Health.Status == "unhealthy":
-		text := "it is unhealthy"
-		if n := len(s.Health.Log); n > 0 {
-			if output := clean(s.Health.Log[n-1].Output); output != "" {
-				text += ": " + output
-			}
-		}
-		return text
 	}
 	return ""
 }
@@ -193,20 +180,26 @@ func (k *inspected) container(id string, own hostAddress) Container {
 	}
 	c := Container{ID: id, Name: clean(strings.TrimPrefix(d.Name, "/")), Run: d.State.StartedAt, Stopping: k.stopping, OnHost: k.onHost()}
 	c.Name = cmp.Or(c.Name, id[:min(len(id), 12)])
+	c.Phase = k.phase
 	switch {
 	case k.failed != "" && d.Name == "":
 		c.Reason = k.failed
 		return c
-	case k.unavailable != "":
-		c.Reason = k.unavailable
+	case k.ended != "":
+		c.Reason = k.ended
 	case !k.stopping.IsZero():
 		c.Reason = "it is being stopped"
 	default:
-		c.Reason = d.unavailable()
+		c.Reason = d.ended()
+	}
+	runs := c.Reason == ""
+	if runs {
+		c.Impairment = cmp.Or(k.impairment, d.impairment())
+		c.Reason = d.explain(c.Impairment)
 	}
 	specs, warnings, err := parseLabels(d.Config.Labels)
 	c.Warnings = warnings
-	if err == nil && c.Reason == "" {
+	if err == nil && runs && c.Phase != Booting {
 		c.Endpoints, err = k.endpoints(specs, own)
 	}
 	if err != nil {
@@ -219,10 +212,12 @@ func (k *inspected) container(id string, own hostAddress) Container {
 func (k *inspected) fromPrevious() Container {
 	c := *k.previous
 	switch {
-	case k.unavailable != "":
-		c.Endpoints, c.Reason, c.Wrong = nil, k.unavailable, false
+	case k.ended != "":
+		c.Endpoints, c.Reason, c.Wrong = nil, k.ended, false
 	case !k.stopping.IsZero():
 		c.Endpoints, c.Reason, c.Wrong, c.Stopping = nil, "it is being stopped", false, k.stopping
+	case k.impairment != "" && !c.Wrong:
+		c.Impairment, c.Reason = k.impairment, k.details.explain(k.impairment)
 	}
 	return c
 }
@@ -282,7 +277,11 @@ func (k *inspected) endpoint(s spec, own hostAddress) (Endpoint, error) {
 // summary contains what must change for the container to be logged again.
 func (c Container) summary() string {
 	var b strings.Builder
-	b.WriteString(c.Run + "|" + c.Reason)
+	state := c.Reason
+	if c.Impairment != "" && !c.Wrong { // The reason quotes the HEALTHCHECK, whose output may differ each time.
+		state = string(c.Impairment)
+	}
+	b.WriteString(c.Run + "|" + state)
 	for _, o := range c.Endpoints {
 		b.WriteString("|" + o.Service + " " + o.Addr)
 	}

@@ -4,9 +4,9 @@
 // mqedge.*, and follows the stream of events. After each connection, and every 30 seconds, it inspects all of them again, in case an event was
 // lost. While the Engine does not answer, its containers are assumed to run on.
 //
-// A container has the endpoints of its labels while it runs, is not paused and does not fail its own health check. It has none from the
-// moment that it receives a stop signal. If the labels contain no port and the container is EMQX, the port is that of its environment
-// variables.
+// A container has the endpoints of its labels from when it is first healthy (see [Phase]) until it receives a stop signal or ends. A bad
+// state in between is only reported, as an [Impairment]. If the labels contain no port and the container is EMQX, the port is that of its
+// environment variables.
 //
 // The package uses four requests of plain HTTP, for which the official client would add thirty modules. Podman's compatible socket has them
 // too.

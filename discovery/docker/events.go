@@ -26,9 +26,10 @@ type event struct {
 
 // change combines the events of a container since it was last inspected.
 type change struct {
-	labelled    bool   // it has labels of mqedge
-	unavailable string // why it does not run; "" if unknown
-	signal      string // that it received
+	labelled   bool       // it has labels of mqedge
+	ended      string     // why it does not run; "" if unknown
+	impairment Impairment // "" if unknown
+	signal     string     // that it received
 }
 
 // pending collects changes. The reader never blocks, since an Engine drops events that are not read.
@@ -67,7 +68,8 @@ func (p *pending) add(ev event) {
 	} else {
 		next.labelled = next.labelled || before.labelled
 		if !ev.isStart() {
-			next.unavailable, next.signal = cmp.Or(next.unavailable, before.unavailable), cmp.Or(next.signal, before.signal)
+			next.ended, next.signal = cmp.Or(next.ended, before.ended), cmp.Or(next.signal, before.signal)
+			next.impairment = cmp.Or(next.impairment, before.impairment)
 		}
 		p.changes[id] = next
 	}
@@ -92,14 +94,14 @@ func (ev event) change() (id string, c change, matters bool) {
 	action, detail, _ := strings.Cut(ev.Action, ":")
 	switch action {
 	case "die", "died", "stop":
-		c.unavailable = "it has stopped"
+		c.ended = "it has stopped"
 	case "destroy", "remove":
-		c.unavailable = "it was removed"
+		c.ended = "it was removed"
 	case "pause":
-		c.unavailable = "it is paused"
+		c.impairment = Paused
 	case "health_status":
 		if strings.TrimSpace(detail) == "unhealthy" {
-			c.unavailable = "it is unhealthy"
+			c.impairment = Unhealthy
 		}
 	case "kill":
 		c.signal = ev.Actor.Attributes["signal"]

@@ -27,7 +27,7 @@ func FuzzInspection(f *testing.F) {
 		if json.Unmarshal(response, &d) != nil || d.ID == "" {
 			return
 		}
-		if why := d.unavailable(); !d.runs() && why == "" {
+		if why := d.ended(); !d.runs() && why == "" {
 			t.Error("a container that does not run is available")
 		}
 		c := (&inspected{details: d}).container(d.ID, own)

@@ -13,6 +13,7 @@ type State struct {
 type report struct {
 	text      string
 	endpoints bool // it had endpoints
+	impaired  bool
 	warned    bool
 }
 
@@ -28,7 +29,8 @@ func (a *Agent) Socket() string { return a.o.Socket }
 
 // report logs changes of a container.
 func (a *Agent) report(c Container) {
-	before, now := a.reported[c.ID], report{c.summary(), len(c.Endpoints) > 0, true}
+	before := a.reported[c.ID]
+	now := report{text: c.summary(), endpoints: len(c.Endpoints) > 0, impaired: c.Impairment != "", warned: true}
 	if before.text == now.text {
 		return
 	}
@@ -38,6 +40,10 @@ func (a *Agent) report(c Container) {
 		a.log.Warn("container cannot be announced", "container", c.Name, "reason", c.Reason)
 	case before.endpoints && !now.endpoints:
 		a.log.Info("container is no longer announced", "container", c.Name, "reason", c.Reason)
+	case now.endpoints && now.impaired:
+		a.log.Warn("container is not healthy; it keeps its clients, and new ones avoid it", "container", c.Name, "reason", c.Reason)
+	case before.endpoints && before.impaired:
+		a.log.Info("container is healthy again", "container", c.Name)
 	default:
 		for _, o := range c.Endpoints {
 			a.log.Info("found an endpoint in a container", "container", c.Name, "service", o.Service, "address", o.Addr, "check", o.Check.Type)

@@ -71,7 +71,7 @@ func Inspect(ctx context.Context, o Options) (Survey, error) {
 		case r.err != nil:
 			return Survey{}, r.err
 		}
-		k := &inspected{details: r.details, target: r.target}
+		k := &inspected{details: r.details, target: r.target, phase: r.details.phase("", time.Now())}
 		if r.err != nil {
 			k.failed = r.err.Error()
 		}

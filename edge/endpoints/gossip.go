@@ -80,7 +80,7 @@ func (g *Gossip) Run(ctx context.Context) {
 func (g *Gossip) update(endpoints []gossip.Endpoint) {
 	endpoints = slices.Clone(endpoints)
 	for i := range endpoints {
-		endpoints[i].Name, endpoints[i].Node = announce.NameOf(endpoints[i].Facts), announce.NodeOf(endpoints[i])
+		endpoints[i] = announce.Interpret(endpoints[i])
 	}
 	g.merge(endpoints)
 	g.noteWithdrawals(endpoints)
@@ -178,6 +178,8 @@ func (g *Gossip) Absence(addr string) string {
 		return "removed"
 	case ep.State == gossip.Left:
 		return "withdrawn"
+	case ep.Health == gossip.Draining && ep.Impaired != "":
+		return ep.Impaired
 	case ep.Health == gossip.Draining:
 		return "its agent reports that it is draining"
 	case ep.Health == gossip.Down:
