@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"time"
 
 	"github.com/mqedge/mqedge/discovery/docker"
 	"github.com/mqedge/mqedge/discovery/gossip"
@@ -24,6 +25,7 @@ type Announcer struct {
 
 	mu         sync.Mutex // also held while the node is called, to keep the order of announcements
 	config     Config
+	startup    startup
 	containers []docker.Container // the latest from Docker
 	entries    []*entry           // those that cannot be announced come last
 }
@@ -32,7 +34,7 @@ type Announcer struct {
 func New(o Options) *Announcer {
 	return &Announcer{
 		log: o.Log, clientID: o.ClientID, changed: make(chan struct{}, 1),
-		containers: o.Before.Containers, entries: o.Before.entries(),
+		containers: o.Before.Containers, entries: o.Before.entries(), startup: startup{over: len(o.Before.Endpoints) > 0},
 	}
 }
 
@@ -50,6 +52,7 @@ func (a *Announcer) Configure(c Config) {
 // Run checks the endpoints and follows the containers until ctx ends.
 func (a *Announcer) Run(ctx context.Context) {
 	running := make(map[any]func()) // functions that stop a task
+	overdue := time.After(maxStartup)
 	for ctx.Err() == nil {
 		wanted := a.tasks()
 		for key, stop := range running {
@@ -66,6 +69,8 @@ func (a *Announcer) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-a.changed:
+		case <-overdue:
+			a.startupOverdue()
 		}
 	}
 	for _, stop := range running {
@@ -113,6 +118,7 @@ func (a *Announcer) setContainers(from *docker.Agent, all []docker.Container) {
 		return // it has been replaced and is about to end
 	}
 	a.containers = all
+	a.startup.listed = true
 	a.update()
 }
 
@@ -136,6 +142,10 @@ func (a *Announcer) update() {
 
 // announce gives the node all endpoints that no longer wait for their first check. a.mu is held.
 func (a *Announcer) announce() {
+	if a.config.Docker != nil && a.startup.waits(a.entries) {
+		return
+	}
+	a.startup.over = true
 	var all []gossip.Announcement
 	for _, e := range a.entries {
 		if e.health.announced {

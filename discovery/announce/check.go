@@ -112,15 +112,18 @@ func (a *Announcer) checked(e *entry, err error) {
 	if e.container != "" {
 		log, failures = log.With("container", e.container), containerFailures
 	}
+	changed := e.health.announced != before.announced || e.health.current() != before.current()
 	switch {
-	case e.health.announced != before.announced || e.health.current() != before.current():
+	case changed:
 		level, reason := slog.LevelInfo, cmp.Or(e.docker.reason, "the check succeeded")
 		if err != nil {
 			level, reason = slog.LevelWarn, e.failure
 		}
 		log.Log(context.Background(), level, "endpoint is announced as "+e.announcement().Health.String(), "reason", reason)
-		a.announce()
 	case !e.health.announced && e.health.attempts == failures:
 		log.Warn("endpoint is not announced until its health check succeeds", "error", err)
+	}
+	if changed || !a.startup.over {
+		a.announce()
 	}
 }

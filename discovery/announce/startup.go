@@ -1,0 +1,43 @@
+package announce
+
+import (
+	"slices"
+	"time"
+)
+
+// maxStartup is how long endpoints that are ready wait for the Docker Engine, and for the first checks of containers.
+const maxStartup = 3 * time.Second
+
+// startup delays the first announcement of a process that follows Docker. That announcement replaces the one of a previous process that
+// was killed, so edges would move the clients of every container that it lacks.
+type startup struct {
+	over    bool
+	listed  bool // The Engine has reported its containers.
+	overdue bool // maxStartup has passed.
+}
+
+// waits reports whether it is too early to announce the entries. There is no time limit while none of them is ready.
+func (s startup) waits(entries []*entry) bool {
+	if s.over {
+		return false
+	}
+	incomplete := !s.listed || slices.ContainsFunc(entries, (*entry).awaitsFirstCheck)
+	anyReady := slices.ContainsFunc(entries, func(e *entry) bool { return e.health.announced })
+	mustNotWait := s.overdue && anyReady
+	return incomplete && !mustNotWait
+}
+
+// awaitsFirstCheck reports whether the entry is not announced only because no check has finished yet. Announcer.mu is held.
+func (e *entry) awaitsFirstCheck() bool {
+	return e.refused == "" && !e.health.announced && e.health.attempts == 0
+}
+
+// startupOverdue announces what is ready after maxStartup.
+func (a *Announcer) startupOverdue() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.startup.overdue = true
+	if a.config.Docker != nil {
+		a.announce()
+	}
+}
