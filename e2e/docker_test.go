@@ -193,7 +193,9 @@ func (h *dockerHost) unhealthy(t *testing.T) {
 	connectFour := func() {
 		for range 4 {
 			clients++
-			connect5With(t, dial(t, e.addr("mqtt")), fmt.Sprint("device-", clients), func(*paho5.Disconnect) {})
+			conn := dial(t, e.addr("mqtt"))
+			connect5With(t, conn, fmt.Sprint("device-", clients), func(*paho5.Disconnect) {})
+			must.Succeed(t, conn.SetDeadline(time.Time{})) // The client has to outlast a slow Engine.
 		}
 	}
 	awaitImpairment := func(state string, want bool) {
