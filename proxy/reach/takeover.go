@@ -25,7 +25,7 @@ type Takeover interface {
 // takeOver is try for a live move. Each CONNECT that may have reached the endpoint and has not taken the session over is reported to the move.
 func (l *Login) takeOver(began time.Time) (Response, error) {
 	a := &l.current
-	if a.lease.LastResort() { // An ejected endpoint is not worth trying, because this client has a working one.
+	if a.lease.LastResort() { // An ejected or impaired endpoint is not worth trying, because this client has a working one.
 		return Response{}, errEjected
 	}
 	r, err := l.logIn(l.Connect, l.Level, began)
