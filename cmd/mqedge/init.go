@@ -35,7 +35,8 @@ func newInit() *cobra.Command {
 		SuggestFor: []string{"setup", "new"},
 		Long: `Write mqedge.yaml into the current directory, with TLS in front of these EMQX nodes.
 A NODE is a host, with a port unless that is 1883. A single NODE can also be a name
-with the addresses of all nodes. No file is ever overwritten.
+with the addresses of all nodes. No file is ever overwritten. In the container image,
+init writes into the directory that is mounted at /etc/mqedge.
 
 init asks each node whether it expects the PROXY protocol. With several nodes it also
 tries the delivery check, which publishes a few test messages, and with --live-moves a
@@ -57,6 +58,11 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if configs.InImage() {
+				if err := enterMountedDirectory(); err != nil {
+					return &failure{exitFailed, err}
+				}
+			}
 			if err := completeSetup(&s, args); err != nil {
 				return err
 			}

@@ -168,7 +168,11 @@ func (r *initReport) conclude(s starter.Setup) {
 	} else {
 		l.Close()
 	}
-	r.advise("Start the edge, and send a first message from another terminal:", "  mqedge run", "  "+r.firstMessage(s))
+	start := "mqedge run"
+	if configs.InImage() {
+		start = runInImage()
+	}
+	r.advise("Start the edge, and send a first message from another terminal:", "  "+start, "  "+r.firstMessage(s))
 	r.say("\n%s", strings.Join(r.advice, "\n\n"))
 }
 

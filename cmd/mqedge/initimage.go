@@ -1,0 +1,35 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+)
+
+// initInImage is a command line with which init works in the container image.
+const initInImage = `docker run --rm --network host --user "$(id -u)" -v "$PWD:/etc/mqedge" IMAGE init NODE...`
+
+// enterMountedDirectory prepares init for the container image, where files in the root directory would vanish with the container. Unless
+// the user has chosen a directory, it enters the one from which the image reads its configuration, which exists only if it is mounted.
+// A WORKDIR in the image would also change the meaning of relative paths for all other commands.
+func enterMountedDirectory() error {
+	dir, err := os.Getwd()
+	if err != nil {
+		return err
+	}
+	if dir == "/" {
+		dir = filepath.Dir(systemConfig)
+	}
+	if err := unix.Access(dir, unix.W_OK|unix.X_OK); err != nil {
+		return fmt.Errorf("user %d cannot write to %s in the container: %w\nmount a writable directory of the host, and run init as its owner:\n  %s",
+			os.Geteuid(), dir, err, initInImage)
+	}
+	return os.Chdir(dir)
+}
+
+// runInImage returns the command that starts an edge with the files of init. It names this user, because no other can read the key.
+func runInImage() string {
+	return fmt.Sprintf(`docker run --rm --network host --user %d -v DIRECTORY:/etc/mqedge:ro -v mqedge:/var/lib/mqedge IMAGE`, os.Geteuid())
+}
