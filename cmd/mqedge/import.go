@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
 	"github.com/mqedge/mqedge/configs/haproxy"
 	"github.com/mqedge/mqedge/configs/nginx"
@@ -44,7 +45,7 @@ func newImport() *cobra.Command {
 }
 
 func newImportNginx() *cobra.Command {
-	var o convert.Options
+	o := convert.Options{ForImage: configs.InImage()}
 	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "nginx FILE",

@@ -19,6 +19,8 @@ type Options struct {
 	Accept []string
 	// AcceptLeftOut has the places of the servers that may be left out although they lead to a broker, or [AcceptAll].
 	AcceptLeftOut []string
+	// ForImage says that the result will run in the container image, which has no directory for logs.
+	ForImage bool
 }
 
 // ErrNothing is returned for a file that contains nothing for mqedge. The notes of the Result say why.

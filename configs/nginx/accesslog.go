@@ -63,6 +63,10 @@ func (im *importer) log(d *directive, streams []*directive) bool {
 		return false
 	case path == "/dev/stdout":
 		path = "-"
+	case im.forImage && !strings.HasPrefix(path, "/dev/"):
+		im.note(d, "in a container, the log goes to standard output; to keep %s, mount a writable directory and set access_log.path",
+			convert.Quote(path))
+		path = "-"
 	case !filepath.IsAbs(path):
 		path = im.File(path)
 		im.note(d, "nginx resolves %s relative to its prefix directory; mqedge writes to %s", convert.Quote(d.args[0]), convert.Quote(path))

@@ -19,7 +19,7 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 		return nil, err
 	}
 	im := importer{
-		Draft: draft, protocol: o.Protocol,
+		Draft: draft, protocol: o.Protocol, forImage: o.ForImage,
 		blocks: map[string]*directive{}, targets: map[*directive]*target{}, made: map[string]string{}, variables: map[string]*definition{}, redirecting: map[string]bool{},
 		outer: map[*directive][]*directive{}, audited: map[*directive]bool{}, sockets: map[string][]socket{},
 		members: map[*directive]convert.Stream{},
@@ -64,6 +64,7 @@ func nothing(file string, streams []*directive, notes []convert.Note) error {
 type importer struct {
 	*convert.Draft
 	protocol string
+	forImage bool
 
 	blocks    map[string]*directive  // upstreams of the current stream block, by name
 	targets   map[*directive]*target // by upstream

@@ -229,7 +229,7 @@ func duplicateStdout() (*os.File, error) {
 func openRemedy(path string, err error) string {
 	switch {
 	case errors.Is(err, syscall.ENOENT), errors.Is(err, syscall.ENOTDIR):
-		return "create the directory " + filepath.Dir(path)
+		return "create the directory " + filepath.Dir(path) + `, or set the path to "-" for standard output`
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
 		return fmt.Sprintf("give write permission to mqedge's user (uid %d)", os.Getuid())
 	case errors.Is(err, syscall.EISDIR):
