@@ -21,8 +21,7 @@ COPY --from=build /mqedge /mqedge
 COPY --from=build --chown=65532:0 /state /var/lib
 # What ${STATE_DIRECTORY} means in a configuration, unless that variable is set.
 ENV MQEDGE_IMAGE_STATE_DIRECTORY=/var/lib/mqedge
-# No user exists in here but this number; ports below 1024 need
-# --sysctl net.ipv4.ip_unprivileged_port_start=0, which Docker sets by default.
+# The image has no names for users. docs/guides/docker.md says how this one can listen on ports below 1024.
 USER 65532:65532
 EXPOSE 8883 8884 9901
 STOPSIGNAL SIGTERM

@@ -109,7 +109,8 @@ func bindError(addr string, err error) error {
 	case errors.Is(err, syscall.EADDRINUSE):
 		remedy = "another process uses this port, or mqedge itself uses it with another address: see `ss -ltnp`"
 	case errors.Is(err, syscall.EACCES):
-		remedy = "ports below 1024 need CAP_NET_BIND_SERVICE, or a lower net.ipv4.ip_unprivileged_port_start"
+		remedy = "ports below 1024 need CAP_NET_BIND_SERVICE, or a lower net.ipv4.ip_unprivileged_port_start; " +
+			"with Docker's --network host, lower it on the host, because --cap-add works only with --user 0"
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		remedy = "this host has no such address: see `ip address`"
 	}

@@ -54,7 +54,8 @@ func refused(b bind, h *Host) (Finding, bool) {
 		return taken(b, h), true
 	case errors.Is(err, syscall.EACCES):
 		f.What += ", which is a privileged port"
-		f.Why = "Ports below net.ipv4.ip_unprivileged_port_start require root or CAP_NET_BIND_SERVICE. Give mqedge that capability, or lower the setting."
+		f.Why = "Ports below net.ipv4.ip_unprivileged_port_start require root or CAP_NET_BIND_SERVICE. Give mqedge that capability, " +
+			"or lower the setting. With Docker's --network host, lower it on the host, because --cap-add works only with --user 0."
 		f.Commands = append(dropIn("ports", "AmbientCapabilities=CAP_NET_BIND_SERVICE"), fmt.Sprintf("sysctl -w net.ipv4.ip_unprivileged_port_start=%d", b.port))
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		f.What += ", which is not an address of this host"
