@@ -9,7 +9,7 @@ import (
 // Memory in bytes. See docs/guides/sizing.md.
 const (
 	perConnection = 16 << 10 // of mqedge and of the kernel's two sockets, with a margin for traffic
-	baseMemory    = 64 << 20 // of the process without connections
+	baseMemory    = 16 << 20 // of the process without connections
 	acceptPercent = 90       // of the limit; beyond that mqedge stops accepting
 )
 
@@ -40,6 +40,12 @@ func memory(s subject) []Finding {
 			f.Why += " Use a larger host, several edges, or a lower max_connections."
 		}
 		return []Finding{f}
+	case room == 0:
+		return []Finding{{
+			Severity: Warning, What: fmt.Sprintf("%s of memory leaves almost nothing for connections", mebibytes(limit)),
+			Why: fmt.Sprintf("This is %s. Allow %s for mqedge itself, and %d KiB for each connection.",
+				of, mebibytes(baseMemory), perConnection>>10),
+		}}
 	case s.needs.maxConnections == 0 && limit == m.Limit:
 		return []Finding{{
 			Severity: Note, What: fmt.Sprintf("%s of memory is enough for about %s connections", mebibytes(limit), numtext.Grouped(room)),
