@@ -2,10 +2,10 @@ package validate_test
 
 import (
 	"context"
-	"maps"
 	"net"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,6 +23,7 @@ var projects = map[string][]string{
 	"cluster":      {"../compose/cluster/compose.yaml"},
 	"with hooks":   {"../compose/cluster/compose.yaml", "../compose/cluster/compose.hooks.yaml"},
 	"EMQX hosts":   {"../compose/host-network/broker/compose.yaml"},
+	"with sidecar": {"../compose/host-network/broker/compose.yaml", "../compose/host-network/broker/compose.hooks.yaml"},
 	"edges' hosts": {"../compose/host-network/edge/compose.yaml"},
 }
 
@@ -95,6 +96,56 @@ func TestComposeServicesMatchTheirConfigurations(t *testing.T) {
 		}
 		if n == 0 {
 			t.Errorf("%s has no mqedge", name)
+		}
+	}
+}
+
+// onHostNetwork returns the services of mqedge on a host that has all roles, and those that start only on request.
+func onHostNetwork(t *testing.T) (services, spares []types.ServiceConfig) {
+	t.Helper()
+	for _, name := range []string{"with sidecar", "edges' hosts"} {
+		project := compose(t, projects[name])
+		for _, s := range project.Services {
+			if strings.HasPrefix(s.Image, "mqedge:") {
+				services = append(services, s)
+			}
+		}
+		for _, s := range project.DisabledServices {
+			spares = append(spares, s)
+		}
+	}
+	return services, spares
+}
+
+func TestEveryServiceOnTheHostNetworkCanBeReplaced(t *testing.T) {
+	services, spares := onHostNetwork(t)
+	for _, s := range services {
+		holdsState := func(v types.ServiceVolumeConfig) bool { return v.Target == "/var/lib/mqedge" && v.Source != "" }
+		sharesVolumes := func(spare types.ServiceConfig) bool { return reflect.DeepEqual(spare.Volumes, s.Volumes) }
+		if !slices.ContainsFunc(s.Volumes, holdsState) || !slices.ContainsFunc(spares, sharesVolumes) {
+			t.Errorf("%s needs a named volume for its state, and a spare with the same volumes", s.Name)
+		}
+	}
+}
+
+func TestAHostCanHaveAllRoles(t *testing.T) {
+	services, _ := onHostNetwork(t)
+	owners := make(map[string]string)
+	for _, s := range services {
+		config := mountedConfig(t, s.Name, s)
+		binds := []string{config.Admin.Bind}
+		if config.Gossip != nil {
+			binds = append(binds, config.Gossip.Bind)
+		}
+		for _, l := range config.Listeners {
+			binds = append(binds, l.Bind...)
+		}
+		for _, bind := range binds {
+			_, port, _ := net.SplitHostPort(bind)
+			if other := owners[port]; other != "" {
+				t.Errorf("%s and %s both listen on port %s", s.Name, other, port)
+			}
+			owners[port] = s.Name
 		}
 	}
 }
@@ -176,10 +227,12 @@ func TestEMQXIsOnlyReachableThroughMqedge(t *testing.T) {
 			if len(s.Ports) > 0 {
 				t.Errorf("%s: %s publishes ports, but trusts PROXY headers", name, s.Name)
 			}
-			for key := range maps.Keys(s.Environment) {
-				if strings.HasPrefix(key, "EMQX_EXHOOK__SERVERS__1__URL") && *s.Environment[key] != "http://mqedge-hooks:9000" {
-					t.Errorf("%s: %s calls %s", name, s.Name, *s.Environment[key])
-				}
+			hooks := "http://mqedge-hooks:9000"
+			if s.NetworkMode == "host" {
+				hooks = "http://127.0.0.1:9000"
+			}
+			if url := s.Environment["EMQX_EXHOOK__SERVERS__1__URL"]; url != nil && *url != hooks {
+				t.Errorf("%s: %s calls %s", name, s.Name, *url)
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package validate_test
 
 import (
+	"cmp"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -13,8 +14,9 @@ import (
 func withoutFiles(t *testing.T, text string) *configs.Config {
 	t.Helper()
 	text = regexp.MustCompile(`(?m)^ *(tls:.*|- \{cert_file.*|certificates:|token_file.*|key_file.*)\n`).ReplaceAllString(text, "")
-	if strings.Contains(text, "\ngossip:\n") {
-		text = strings.Replace(text, "\ngossip:\n", "\ngossip:\n  bind: 127.0.0.1:7946\n", 1) // loopback needs no key
+	if m := regexp.MustCompile(`\ngossip:\n(?:  bind: \S*:(\d+).*\n)?`).FindStringSubmatch(text); m != nil {
+		port := cmp.Or(m[1], "7946")
+		text = strings.Replace(text, m[0], "\ngossip:\n  bind: 127.0.0.1:"+port+"\n", 1) // loopback needs no key
 		text = regexp.MustCompile(`(?m)^  advertise: .*\n`).ReplaceAllString(text, "")
 	}
 	c, problems := configs.Parse(filepath.Join(t.TempDir(), "mqedge.yaml"), []byte(text))

@@ -42,7 +42,7 @@ services:
     volumes: ["emqx2:/opt/emqx/data"]
     labels: {mqedge.service: emqx, mqedge.port: "21872", mqedge.check: mqtt}
 
-  agent:
+  agent: &agent
     image: mqedge:latest
     network_mode: host
     restart: always
@@ -51,6 +51,7 @@ services:
       EDGES: ${EDGES:?host:port of an edge, or a name that resolves to all of them, such as edges.example.internal:7946}
     volumes:
       - ./mqedge:/etc/mqedge:ro
+      - agent:/var/lib/mqedge
       - /var/run/docker.sock:/var/run/docker.sock:ro
     group_add: ["${DOCKER_GID:?the group of /var/run/docker.sock, as stat -c %g prints it}"]
     secrets: [gossip.keys]
@@ -60,9 +61,14 @@ services:
     security_opt: ["no-new-privileges:true"]
     stop_grace_period: 30s
 
+  agent-spare: # serves only while the agent is replaced; see README.md
+    <<: *agent
+    profiles: [spare]
+
 secrets:
   gossip.keys: {file: ./gossip.keys}
 
 volumes:
   emqx1: {}
   emqx2: {}
+  agent: {}

@@ -2,7 +2,7 @@
 # network, because Docker's port mapping costs a copy of each byte and may hide the addresses of clients.
 
 services:
-  mqedge:
+  mqedge: &mqedge
     image: mqedge:latest
     network_mode: host
     restart: always
@@ -20,6 +20,10 @@ services:
     ulimits:
       nofile: {soft: 1048576, hard: 1048576}
     stop_grace_period: 75s # drain.delay + drain.deadline + 11 s, and a little
+
+  spare: # serves only while mqedge is replaced; see README.md
+    <<: *mqedge
+    profiles: [spare]
 
 secrets:
   gossip.keys: {file: ./gossip.keys}

@@ -6,6 +6,7 @@ admin:
 drain: {over: 1s, deadline: 10s}    # it has no clients to part with
 
 gossip:
+  bind: 0.0.0.0:7947                # 7946 may be that of an edge on the same host
   advertise: ${HOST_IP}
   join: ["${EDGES}"]
   key_file: /run/secrets/gossip.keys
