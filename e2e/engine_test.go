@@ -93,7 +93,7 @@ func (h *dockerHost) run(t testing.TB, options ...string) container {
 
 func (h *dockerHost) runImage(t testing.TB, image string, options ...string) container {
 	t.Helper()
-	c := container{t, fmt.Sprintf("mqedge-test-%s-%d", runID, dockerNames.Add(1))}
+	c := container{t, uniqueDockerName()}
 	t.Cleanup(func() {
 		c.docker("rm", "-f", c.name)
 		if t.Failed() {
