@@ -42,6 +42,9 @@ func (c *control) Upgrade(ctx context.Context) error {
 	arriving, cancel := context.WithTimeout(ctx, containerStartsWithin)
 	defer cancel()
 	c.successors.AwaitCandidate(arriving)
+	if ctx.Err() != nil { // The command has ended, for example with its container. That is no failed upgrade.
+		return ctx.Err()
+	}
 	return c.upgrade(ctx)
 }
 

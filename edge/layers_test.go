@@ -15,7 +15,7 @@ const module = "github.com/mqedge/mqedge/"
 // allowed is who may import whom. Code further down knows nothing of code
 // further up, and only edge, the command and the demo see the file format.
 var allowed = map[string][]string{
-	"cmd/mqedge":                  {"admin", "admin/terminal", "balancer", "certs/rsasign", "configs", "configs/convert", "configs/haproxy", "configs/nginx", "configs/starter", "certs", "edge/delivery", "demo", "edge", "edge/doctor", "edge/maintenance/intent", "edge/maintenance", "edge/systemd", "edge/upgrade", "internal/safetext", "edge/journal", "internal/numtext", "proxy/group", "internal/textfile", "internal/problem"},
+	"cmd/mqedge":                  {"admin", "admin/terminal", "balancer", "certs/rsasign", "configs", "configs/convert", "configs/haproxy", "configs/nginx", "configs/starter", "certs", "edge/delivery", "demo", "edge", "edge/doctor", "edge/maintenance/intent", "edge/maintenance", "edge/systemd", "edge/upgrade", "edge/upgrade/container", "internal/safetext", "edge/journal", "internal/numtext", "proxy/group", "internal/textfile", "internal/problem"},
 	"demo":                        {"admin", "certs", "certs/ca", "configs", "demo/broker", "demo/hooks", "demo/codec", "discovery/gossip", "edge", "edge/delivery", "edge/maintenance/intent", "internal/numtext", "internal/wordwrap", "admin/terminal"},
 	"demo/broker":                 {"demo/codec"},
 	"demo/hooks":                  {},

@@ -15,6 +15,7 @@ import (
 	"github.com/mqedge/mqedge/edge"
 	"github.com/mqedge/mqedge/edge/systemd"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/edge/upgrade/container"
 )
 
 const (
@@ -191,8 +192,9 @@ func (s *service) chooseSuccessor() (o edge.UpgradeOptions, err error) {
 		return o, errUpgrading
 	}
 	o.Within = upgradeTimeout
-	if o.Candidate, err = s.edge.Successors().Newest(); err == nil {
-		return o, nil
+	o.Candidate, err = s.edge.Successors().Newest()
+	if err == nil || errors.Is(err, container.ErrNobodyWaits) {
+		return o, err
 	}
 	if endsContainer := upgrade.CheckContainer(s.predecessor); endsContainer != nil {
 		return o, fmt.Errorf("%w; %w", endsContainer, err)

@@ -15,10 +15,12 @@ import (
 // arrivalInterval is the time between two looks for a process that is about to wait.
 const arrivalInterval = 20 * time.Millisecond
 
+// ErrNobodyWaits means that another container could take over, but none has asked to.
+var ErrNobodyWaits = errors.New("no other container waits to take over")
+
 var (
 	errNoDirectory = errors.New("neither state_file nor STATE_DIRECTORY is set")
 	errClosed      = errors.New("mqedge is shutting down")
-	errNobodyWaits = errors.New("no other container waits to take over")
 )
 
 // Registry knows the processes that wait to replace this one. Its methods may be called concurrently. A nil Registry is that of a process
@@ -92,7 +94,7 @@ func (r *Registry) Waiting() (all []Process) {
 // AwaitCandidate returns when a process waits, or when ctx ends. It returns at once if no process can find this one.
 func (r *Registry) AwaitCandidate(ctx context.Context) {
 	for ctx.Err() == nil {
-		if _, err := r.Newest(); !errors.Is(err, errNobodyWaits) {
+		if _, err := r.Newest(); !errors.Is(err, ErrNobodyWaits) {
 			return
 		}
 		time.Sleep(arrivalInterval)
@@ -115,7 +117,7 @@ func (r *Registry) Newest() (*Candidate, error) {
 	}
 	return nil, fmt.Errorf("%w: start one with the same user, configuration file and volume for %s, and see its log; "+
 		"both need the same network namespace, as with --network host, so with -p the container can only be restarted",
-		errNobodyWaits, filepath.Dir(s.own.Identity.StateFile))
+		ErrNobodyWaits, filepath.Dir(s.own.Identity.StateFile))
 }
 
 // candidates returns the processes that wait, the newest first.
