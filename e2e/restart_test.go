@@ -282,3 +282,47 @@ func TestADrainingEdgeKeepsTheProvidersThatItAnnounces(t *testing.T) {
 	}
 	t.Logf("%d calls were answered, %d failed", caller.good.Load(), caller.failed.Load())
 }
+
+func TestAReplacementServesAnnouncedEndpointsWhileTheOldProcessHasTheGossipPort(t *testing.T) {
+	t.Parallel()
+	c, node, later, mqtt := newCluster(t), startFake(t, acknowledge), startFake(t, acknowledge), deadAddress(t)
+	config := fmt.Sprintf(`
+admin: {bind: %q}
+drain: {over: 1h, deadline: 2h}
+listeners:
+  mqtt: {bind: %q, upstream: emqx}
+upstreams:
+  emqx: {gossip: emqx}
+`, deadAddress(t), mqtt) + c.section("")
+	old, next := c.prepare(config), c.prepare(config)
+	old.launch()
+	c.agentWith(fmt.Sprintf("{service: emqx, address: %s}", node.address()))
+	old.awaitReady()
+	stays := crowd(t, old, 3)
+	old.signal(syscall.SIGTERM)
+	old.awaitLog("msg=draining")
+
+	next.launch()
+	var early *device
+	eventually(t, func() string {
+		if !strings.Contains(next.stderr.String(), "msg=serving") {
+			return "the replacement has not started"
+		}
+		var err error
+		if early, err = connect(mqtt, nil, "early"); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+	defer early.Close()
+
+	for _, d := range stays {
+		d.Close()
+	}
+	old.exit()
+	next.awaitLog("gossip started")
+	next.awaitReady()
+	c.agentWith(fmt.Sprintf("{service: emqx, address: %s}", later.address()))
+	next.awaitEndpoints("emqx", node.address(), later.address())
+	must.Succeed(t, early.ping())
+}

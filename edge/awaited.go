@@ -43,6 +43,8 @@ func (g *generation) awaits(r sockets.Role, addr string) bool {
 	return sockets.Awaits(g.awaited, r, addr)
 }
 
+func (g *generation) awaitsGossip() bool { return g.awaits(sockets.GossipStreams, "") }
+
 // awaitStart returns when this process can serve clients, with the addresses that it does not get yet. A process that drains has closed its MQTT listeners, but
 // answers EMQX's hooks until it ends.
 //
@@ -59,7 +61,7 @@ func (w *addressWaiter) awaitStart(c *configs.Config) []sockets.Awaited {
 		if drains {
 			alone = time.Now()
 		}
-		if serves(c, taken) && (drains || !sockets.Awaits(taken, sockets.Admin, "")) {
+		if serves(c, taken, drains) && (drains || !sockets.Awaits(taken, sockets.Admin, "")) {
 			for _, a := range taken {
 				w.log.Warn("address is in use by another process; mqedge will listen on it as soon as it is free", "key", a.Key, "address", a.Addr, "draining", drains, "holder", w.holder(a.Addr, drains))
 			}
@@ -116,9 +118,10 @@ func (w *addressWaiter) own(c *configs.Config) []sockets.Awaited {
 	return out
 }
 
-// serves reports whether a process can serve anybody without the addresses that are taken.
-func serves(c *configs.Config, taken []sockets.Awaited) bool {
-	if sockets.Awaits(taken, sockets.GossipStreams, "") {
+// serves reports whether a process can serve anybody without the addresses that are taken. If a process that drains has the gossip port,
+// this one gets the announced endpoints from it.
+func serves(c *configs.Config, taken []sockets.Awaited, drains bool) bool {
+	if sockets.Awaits(taken, sockets.GossipStreams, "") && !drains {
 		for _, u := range c.Upstreams {
 			if u.Gossip != "" {
 				return false // it would have no endpoints

@@ -44,6 +44,12 @@ type member struct {
 	announcer *announce.Announcer
 }
 
+// nodeSettings decide whether a node is replaced.
+type nodeSettings struct {
+	configs.Gossip
+	observes bool // Another process still has the port.
+}
+
 // useGossip adds the member, if one is configured, and the state that it shares with other edges.
 func (p *planner) useGossip() (err error) {
 	inForce := p.g.inForce
@@ -64,14 +70,14 @@ func (p *planner) useGossip() (err error) {
 	if err != nil {
 		return err
 	}
-	if c := p.g.config.Gossip; c == nil || p.g.awaits(sockets.GossipStreams, "") {
+	if c := p.g.config.Gossip; c == nil {
 		p.plan.Then(func() { p.peers.Join(peers.Member{}) })
 	} else if p.g.gossip, err = p.useMember(c); err != nil {
 		return err
 	}
 	upgraded := p.plan.Inherited() != nil
 	p.plan.Then(func() {
-		if m := p.g.gossip; m != nil && p.first() && len(m.config.Join) > 0 && !upgraded { // after an upgrade the process knows the drains already
+		if m := p.g.gossip; m != nil && p.first() && !upgraded { // after an upgrade the process knows the drains already
 			m.waitForOthers()
 		}
 		p.peers.Configure(peersConfig(p.g))
@@ -105,7 +111,7 @@ func (p *planner) useMember(c *configs.Gossip) (*member, error) {
 
 // useNode adds the node. One that is replaced does not leave the cluster: the new one announces the same endpoints, and they must stay in use in between.
 func (p *planner) useNode(c *configs.Gossip) (*gossip.Node, error) {
-	settings := *c
+	settings := nodeSettings{*c, p.g.awaitsGossip()}
 	settings.Announce, settings.Share, settings.Docker = nil, nil, nil // they change while it runs
 	runs := true
 	var known json.RawMessage
@@ -136,21 +142,25 @@ func (p *planner) useNode(c *configs.Gossip) (*gossip.Node, error) {
 // openNode returns a node with open sockets, unless it takes those of the replaced one.
 func (p *planner) openNode(c *configs.Gossip, replaced *gossip.Node, known []byte) (*gossip.Node, error) {
 	var before gossip.Predecessor
-	if known != nil {
-		var err error
-		if before, err = inheritedNode(&p.inheritedSockets, c.Bind, known); err != nil {
-			return nil, err
-		}
+	var err error
+	switch {
+	case known != nil:
+		before, err = inheritedNode(&p.inheritedSockets, c.Bind, known)
+	case replaced != nil && replaced.Observes():
+		before.Known, err = replaced.Known() // With its members, even a node without gossip.join finds the others at once.
+	}
+	if err != nil {
+		return nil, err
 	}
 	node, err := gossip.New(gossip.Options{
-		Predecessor: before,
-		Name:        c.Name, Bind: c.Bind, Advertise: c.Advertise, Join: c.Join, KeyFile: c.KeyFile, Label: c.Label,
+		Predecessor: before, Observe: p.g.awaitsGossip(),
+		Name: c.Name, Bind: c.Bind, Advertise: c.Advertise, Join: c.Join, KeyFile: c.KeyFile, Label: c.Label,
 		Allow: c.Allow, StateFile: c.StateFile, Records: p.records, Admit: p.peers.Admit, Receive: p.receive, Log: p.log,
 	})
 	if err != nil {
 		return nil, err
 	}
-	if replaced != nil && p.old.config.Gossip.Bind == c.Bind {
+	if replaced != nil && !replaced.Observes() && p.old.config.Gossip.Bind == c.Bind {
 		return node, nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), listenTimeout)
@@ -164,6 +174,9 @@ func (p *planner) openNode(c *configs.Gossip, replaced *gossip.Node, known []byt
 // waitForOthers waits for what other members know, such as drains, before the first client is served. They may be down, so it
 // does not wait for long.
 func (m *member) waitForOthers() {
+	if len(m.config.Join) == 0 && !m.node.Observes() {
+		return
+	}
 	select {
 	case <-m.node.Joined():
 	case <-time.After(joinTimeout):

@@ -31,6 +31,8 @@ type catalog struct {
 	announcements int             // total of sets
 
 	dirty map[string]bool // services whose endpoints may have changed
+
+	observer bool // Another process still has ownAddr.
 }
 
 func newCatalog(name string, allow allowList, limit time.Duration, r *refusals) *catalog {
@@ -113,7 +115,7 @@ func (c *catalog) superseded(s *set) bool {
 	if m == nil {
 		return false
 	}
-	if m.Addr == c.ownAddr {
+	if m.Addr == c.ownAddr && !c.observer {
 		return c.own.seq > 0
 	}
 	other := c.at[m.Addr]

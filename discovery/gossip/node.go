@@ -123,6 +123,7 @@ func New(o Options) (*Node, error) {
 		return nil, fmt.Errorf("gossip.key_file: required because gossip.bind %s can be reached from other hosts; create a file with `mqedge keygen` and copy it to every host", o.Bind)
 	}
 	n.catalog = newCatalog(n.name, o.Allow, o.SuspectLimit, n.refusals)
+	n.catalog.observer = o.Observe
 	if o.Records == nil {
 		n.o.Records = records.New(n.name)
 	}
@@ -162,13 +163,9 @@ func (n *Node) Listen(ctx context.Context) error {
 	if n.transport != nil {
 		return nil
 	}
-	s, err := n.o.open(n.bind)
+	s, bound, err := n.open()
 	if err != nil {
 		return bindError(n.bind, err)
-	}
-	bound := n.bind
-	if local, err := netip.ParseAddrPort(s.streams.Addr().String()); err == nil {
-		bound = netip.AddrPortFrom(n.bind.Addr(), local.Port())
 	}
 	advertise, err := n.o.advertised(ctx, bound)
 	if err == nil && n.ring == nil && !advertise.Addr().IsLoopback() {
@@ -183,6 +180,20 @@ func (n *Node) Listen(ctx context.Context) error {
 	n.catalog.ownAddr = advertise
 	n.mu.Unlock()
 	return nil
+}
+
+// open returns the sockets and their address. An observer only dials.
+func (n *Node) open() (s sockets, bound netip.AddrPort, err error) {
+	if n.o.Observe {
+		return sockets{dial: dialTCP}, n.bind, nil
+	}
+	if s, err = n.o.open(n.bind); err != nil {
+		return s, n.bind, err
+	}
+	if local, err := netip.ParseAddrPort(s.streams.Addr().String()); err == nil {
+		return s, netip.AddrPortFrom(n.bind.Addr(), local.Port()), nil
+	}
+	return s, n.bind, nil
 }
 
 // Close closes the sockets of a node that does not run.

@@ -36,6 +36,10 @@ type Options struct {
 
 	Predecessor Predecessor // the node of the previous process; zero means none
 
+	// Observe is for the time during which another process has Bind. The node opens no port, and is no member: it regularly fetches that
+	// process's endpoints and records. Its own announcements and records stay local, and it does not write StateFile.
+	Observe bool
+
 	Log *slog.Logger // nil means none
 
 	// For tests.

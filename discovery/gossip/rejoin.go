@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -85,7 +86,8 @@ func (n *Node) joinMissing(ctx context.Context, settling bool) (tried bool, err 
 	if left {
 		return false, nil
 	}
-	configured, err := n.configured(ctx)
+	configured, err := n.resolveJoin(ctx)
+	configured = slices.DeleteFunc(configured, n.isMember)
 	targets := append(configured, n.deadMembers()...)
 	if settling {
 		targets = append(targets, n.randomMember()...)
@@ -115,8 +117,8 @@ func (n *Node) joinMissing(ctx context.Context, settling bool) (tried bool, err 
 	return tried, err
 }
 
-// configured resolves Join and omits addresses of members and of this node.
-func (n *Node) configured(ctx context.Context) (targets []netip.AddrPort, err error) {
+// resolveJoin returns the addresses of Join. The error is that of a name which is left out.
+func (n *Node) resolveJoin(ctx context.Context) (targets []netip.AddrPort, err error) {
 	for _, join := range n.o.Join {
 		host, text, _ := net.SplitHostPort(join)
 		port, _ := strconv.ParseUint(text, 10, 16)
@@ -128,10 +130,7 @@ func (n *Node) configured(ctx context.Context) (targets []netip.AddrPort, err er
 			continue
 		}
 		for _, ip := range ips {
-			addr := netip.AddrPortFrom(ip.Unmap(), uint16(port))
-			if !n.isMember(addr) {
-				targets = append(targets, addr)
-			}
+			targets = append(targets, netip.AddrPortFrom(ip.Unmap(), uint16(port)))
 		}
 	}
 	return targets, err

@@ -26,6 +26,9 @@ func (n *Node) Run(ctx context.Context) error {
 		return err
 	}
 	n.Restore()
+	if n.o.Observe {
+		return n.observe(ctx)
+	}
 	changed, unsubscribe := n.o.Records.Subscribe()
 	defer unsubscribe()
 	n.begin(time.Now())
@@ -243,6 +246,9 @@ func (n *Node) view(service string, now time.Time) *view {
 // or there are none; then Run may be ended. The error is ErrNotRunning, or that not all members may have been notified before ctx ended or 5
 // s had passed.
 func (n *Node) Leave(ctx context.Context) error {
+	if n.o.Observe {
+		return nil // Nobody knows of it.
+	}
 	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
 	n.mu.Lock()

@@ -52,6 +52,9 @@ func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 func (s sockets) close() {
+	if s.streams == nil {
+		return // An observer has none.
+	}
 	s.streams.Close()
 	s.packets.Close()
 }
