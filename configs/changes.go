@@ -50,8 +50,22 @@ func (c *comparison) values(key string, before, after reflect.Value, tag reflect
 		c.lists(key, before, after, tag)
 	default:
 		for _, f := range fieldsOf(before.Type()) {
-			c.values(strings.TrimPrefix(key+"."+f.key, "."), before.Field(f.index), after.Field(f.index), f.tag)
+			c.field(strings.TrimPrefix(key+"."+f.key, "."), before, after, f)
 		}
+	}
+}
+
+// field compares one key of two sections.
+func (c *comparison) field(key string, before, after reflect.Value, f field) {
+	wasWritten, _ := f.written(before)
+	isWritten, _ := f.written(after)
+	switch from, to := before.Field(f.index), after.Field(f.index); {
+	case wasWritten == isWritten || !from.Equal(to):
+		c.values(key, from, to, f.tag)
+	case isWritten:
+		c.note(key, "added")
+	default:
+		c.note(key, "removed")
 	}
 }
 

@@ -26,7 +26,8 @@ upstreams:
 		from, to string
 		want     []string
 	}{
-		{"listeners:", "drain: {over: 30s}\nlisteners:", nil},
+		{"listeners:", "drain: {deadline: 60s}\nlisteners:", nil},
+		{"listeners:", "drain: {over: 30s}\nlisteners:", []string{"drain.over: added"}},
 		{"listeners:", "drain: {over: 10s}\nlisteners:", []string{"drain.over: changed from 30s to 10s"}},
 		{"listeners:", "gossip: {bind: 127.0.0.1:7946}\nlisteners:", []string{"gossip: added"}},
 		{"  mqtt: {", "  plain: {", []string{"listeners.mqtt: removed", "listeners.plain: added"}},

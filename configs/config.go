@@ -16,6 +16,7 @@ import (
 //	single    a list of one item may be written without brackets
 //	required  the key must be there and not be empty; the text is the remedy
 //	restricts the key selects clients or peers, and selects all of them if it and its KEY_file are empty; writing it so causes a warning
+//	written   writing the key has an effect even with its default value; the text names the field that records it, which has no key
 //	since     the version that added the key; keys that are older than the first tagged version have none
 
 // Config is a whole configuration, with its defaults. Paths in it are absolute.
@@ -56,11 +57,16 @@ type Admin struct {
 // Drain is how the process closes its connections when it ends.
 type Drain struct {
 	Delay    time.Duration `yaml:"delay"`
-	Over     time.Duration `yaml:"over" default:"30s"`
+	Over     time.Duration `yaml:"over" default:"30s" written:"OverWritten"`
 	Deadline time.Duration `yaml:"deadline" default:"60s"`
 
 	SendDisconnect bool `yaml:"send_disconnect"`
+
+	OverWritten bool
 }
+
+// Gradual reports whether the file asks for a gradual stop. That is how an operator says that something else serves the clients meanwhile.
+func (d Drain) Gradual() bool { return d.Delay > 0 || d.OverWritten }
 
 // Listener is one place where clients connect.
 type Listener struct {

@@ -58,10 +58,25 @@ type field struct {
 	tag   reflect.StructTag
 }
 
+// written reports whether the file has the key in this section. That is recorded only for a key with the tag "written".
+func (f field) written(section reflect.Value) (written, recorded bool) {
+	name, recorded := f.tag.Lookup("written")
+	return recorded && section.FieldByName(name).Bool(), recorded
+}
+
+// differs reports whether the key has different effects in two sections of one type.
+func (f field) differs(a, b reflect.Value) bool {
+	inA, _ := f.written(a)
+	inB, _ := f.written(b)
+	return inA != inB || !reflect.DeepEqual(a.Field(f.index).Interface(), b.Field(f.index).Interface())
+}
+
 func fieldsOf(t reflect.Type) []field {
 	var fields []field
 	for i := range t.NumField() {
-		fields = append(fields, field{t.Field(i).Tag.Get("yaml"), i, t.Field(i).Tag})
+		if key := t.Field(i).Tag.Get("yaml"); key != "" {
+			fields = append(fields, field{key, i, t.Field(i).Tag})
+		}
 	}
 	return fields
 }
@@ -91,6 +106,9 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, p path) {
 		before := len(d.problems)
 		d.value(e.value, v.Field(f.index), f.tag, at)
 		broken[f.key] = len(d.problems) > before
+		if name, recorded := f.tag.Lookup("written"); recorded {
+			v.FieldByName(name).SetBool(true)
+		}
 	}
 	d.emptyRestrictions(v, fields, broken, p)
 	for _, f := range fields {

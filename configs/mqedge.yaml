@@ -50,12 +50,15 @@ admin:
   # a loopback address, leaving this key out causes a warning.
   protect_reads: false
 
-# How mqedge closes its connections when it stops on SIGTERM or SIGINT.
+# How mqedge closes its connections when it stops on SIGTERM or SIGINT. It closes them quickly, so that a restart is short, unless you
+# set a delay or write over. Do that only if another edge serves the clients meanwhile.
 drain:
-  # How long mqedge keeps accepting clients while /readyz already returns 503, so that load balancers in front of it can react.
+  # How long mqedge keeps accepting clients while /readyz already returns 503, so that load balancers in front of it can react. More than
+  # 0s also makes the stop gradual.
   delay: 0s
-  # Connections are closed gradually, spread evenly over this time. This also applies when an endpoint is drained.
-  over: 30s
+  # Connections are closed gradually, spread evenly over this time: when an endpoint is drained, after an upgrade, and in a gradual stop.
+  # Writing this key makes a stop gradual, even with the default value.
+  #over: 30s
   # Connections that are still open this long after the delay are closed forcibly. It must be at least as long as over. After an
   # upgrade, the old process first gives clients that are still connecting this long to finish.
   deadline: 60s

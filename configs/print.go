@@ -12,15 +12,15 @@ import (
 )
 
 // YAML returns the whole configuration, including defaults and passwords. Parsing it returns an equal Config. Empty conditions are left out,
-// because they would cause warnings.
+// because they would cause warnings, and so are defaults that would have an effect if they were written.
 func (c *Config) YAML() []byte { return printer{}.file(c) }
 
-// Public is YAML without the values of the fields that are tagged as secrets. It has the empty conditions too, because clients of the API
+// Public is YAML without the values of the fields that are tagged as secrets. It has the keys that YAML leaves out, because clients of the API
 // rely on these fields.
-func (c *Config) Public() []byte { return printer{emptyConditions: true, hideSecrets: true}.file(c) }
+func (c *Config) Public() []byte { return printer{allKeys: true, hideSecrets: true}.file(c) }
 
 // printer writes values as in a file.
-type printer struct{ emptyConditions, hideSecrets bool }
+type printer struct{ allKeys, hideSecrets bool }
 
 func (p printer) file(c *Config) []byte {
 	var b bytes.Buffer
@@ -55,7 +55,9 @@ func (p printer) node(v reflect.Value, tag reflect.StructTag) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.MappingNode}
 	for _, f := range fieldsOf(v.Type()) {
 		value := v.Field(f.index)
-		if value.Kind() == reflect.Pointer && value.IsNil() || f.restricts() && empty(value) && !p.emptyConditions {
+		written, recorded := f.written(v)
+		leftOut := f.restricts() && empty(value) || recorded && !written
+		if value.Kind() == reflect.Pointer && value.IsNil() || leftOut && !p.allKeys {
 			continue
 		}
 		n.Content = append(n.Content, text(f.key), p.node(value, f.tag))

@@ -201,3 +201,19 @@ func TestInShortALongListStandsOnlyOnce(t *testing.T) {
 		t.Error("the result means something else")
 	}
 }
+
+func TestAStopIsGradualOnlyIfTheFileSaysSoAndPrintingKeepsThat(t *testing.T) {
+	for keys, want := range map[string]bool{"": false, "deadline: 90s": false, "delay: 0s": false, "delay: 1s": true, "over: 30s": true} {
+		text := minimal + "drain: {" + keys + "}"
+		first, problems := parseText(t.TempDir(), text)
+		must.Succeed(t, problems.Err())
+		for _, form := range []string{text, string(first.YAML()), string(first.Short(nil))} {
+			if cfg, _ := parseText(t.TempDir(), form); cfg.Drain.Gradual() != want {
+				t.Errorf("Gradual is not %t for\n%s", want, form)
+			}
+		}
+		if !strings.Contains(string(first.Public()), "  over: 30s") {
+			t.Errorf("with %q, the API lacks drain.over", keys)
+		}
+	}
+}

@@ -90,7 +90,7 @@ func (w *shortWriter) section(v, normal reflect.Value, path string, depth int) {
 	for _, f := range fieldsOf(v.Type()) {
 		value, usual := v.Field(f.index), normal.Field(f.index)
 		_, required := f.tag.Lookup("required")
-		if !required && reflect.DeepEqual(value.Interface(), usual.Interface()) {
+		if !required && !f.differs(v, normal) {
 			continue
 		}
 		if depth == 0 && w.out.Len() > 0 {
@@ -202,7 +202,7 @@ func shortNode(v, normal reflect.Value, tag reflect.StructTag) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle}
 	for _, f := range fieldsOf(v.Type()) {
 		value, usual := v.Field(f.index), normal.Field(f.index)
-		if _, required := f.tag.Lookup("required"); required || !reflect.DeepEqual(value.Interface(), usual.Interface()) {
+		if _, required := f.tag.Lookup("required"); required || f.differs(v, normal) {
 			n.Content = append(n.Content, text(f.key), shortNode(value, usual, f.tag))
 		}
 	}

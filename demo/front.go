@@ -127,7 +127,7 @@ func (f *front) load() (*configs.Config, configs.Problems) {
 	c := configs.Default()
 	c.Admin.Bind = "127.0.0.1:0"
 	c.AccessLog.Path = ""
-	c.Drain = configs.Drain{Over: f.plan.drainOver, Deadline: f.plan.drainOver + timeout}
+	c.Drain = configs.Drain{Over: f.plan.drainOver, OverWritten: true, Deadline: f.plan.drainOver + timeout}
 	c.Listeners = map[string]*configs.Listener{listenerName: &l, hooksName: &hooks}
 	c.Gossip = gossipSection("edge", f.keys)
 	c.Upstreams = map[string]*configs.Upstream{upstreamName: &u, hooksName: &p}

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
@@ -16,6 +17,10 @@ import (
 )
 
 const (
+	// quickCloseInterval is the time between two closes in a quick stop. It spreads the wills and hook calls that EMQX has to handle.
+	quickCloseInterval = time.Second / 10_000
+	// maxQuickStop leaves the last QoS 2 exchanges their time, so that any number of clients is closed within 30 s.
+	maxQuickStop = 20 * time.Second
 	// lastCloses is how long closed connections may take to end: a second for a write in progress, and more for a busy host.
 	lastCloses = 5 * time.Second
 	// lastCalls is how long gRPC calls may take beyond the deadline of a drain. EMQX waits that long for an answer.
@@ -39,6 +44,16 @@ type shutdown struct {
 	components *component.Set
 	g          *generation
 	all        []*proxy.Listener
+	over       time.Duration // The time over which drain closes the clients.
+}
+
+// closingTime returns the time over which a process closes its clients. A stop is gradual only if something else can serve them. Otherwise
+// each client that is closed stays offline until the last one is, and a new process has started.
+func closingTime(d configs.Drain, replaced bool, connections int) time.Duration {
+	if replaced || d.Gradual() {
+		return d.Over
+	}
+	return min(time.Duration(connections)*quickCloseInterval, maxQuickStop)
 }
 
 // drain closes the connections as configured. It returns when none is left, at the deadline, or when s.stop ends.
@@ -46,7 +61,9 @@ func (s *shutdown) drain(components *component.Set) {
 	s.components, s.g, s.all = components, s.current.Load(), s.current.all()
 	d := s.g.config.Drain
 	s.maintenance.BeginStop(time.Now())
-	s.log.Info("draining", "connections", active(s.all), "delay", d.Delay.String(), "over", d.Over.String(), "deadline", d.Deadline.String())
+	connections := active(s.all)
+	s.over = closingTime(d, s.upgrades.Replaced(), connections)
+	s.log.Info("draining", "connections", connections, "delay", d.Delay.String(), "over", s.over.String(), "deadline", d.Deadline.String())
 	drain := s.drainReplaced
 	if s.upgrades.Replaced() {
 		s.finishSetups()
@@ -76,8 +93,13 @@ func (s *shutdown) drainLast(ctx context.Context) {
 	callers, others := proxy.KeepCalls(s.all)
 	s.closeSockets(others)
 	proxy.EndIdle(s.all)
+	hadClients := proxy.HasClients(s.all)
 	s.drainClients(ctx)
-	s.leaveGossip(len(callers) > 0)
+	s.leaveGossip()
+	if len(callers) > 0 && (hadClients || s.g.gossip != nil) {
+		// EMQX calls the hooks for the last closes, and the next process joins the cluster before it has to answer calls.
+		wait(s.stop, overlap)
+	}
 	s.deliverNotifications(ctx)
 	if len(callers) > 0 {
 		s.closeSockets(callers)
@@ -92,9 +114,9 @@ func (s *shutdown) drainLast(ctx context.Context) {
 
 // drainClients closes the connections that are not for gRPC over time, and the remaining ones when ctx ends.
 func (s *shutdown) drainClients(ctx context.Context) {
-	over := s.g.config.Drain.Over
-	s.maintenance.CloseClients(over, time.Now())
-	paced, cancel := context.WithTimeout(ctx, over)
+	proxy.SpareResponses(s.all, time.Now().Add(s.g.config.Drain.Over))
+	s.maintenance.CloseClients(s.over, time.Now())
+	paced, cancel := context.WithTimeout(ctx, s.over)
 	defer cancel()
 	proxy.AwaitClients(paced, s.all)
 	proxy.FinishDrain(s.all)
@@ -104,7 +126,7 @@ func (s *shutdown) drainClients(ctx context.Context) {
 }
 
 // leaveGossip leaves the cluster and frees the address.
-func (s *shutdown) leaveGossip(servesCalls bool) {
+func (s *shutdown) leaveGossip() {
 	if s.g.gossip == nil {
 		return
 	}
@@ -115,9 +137,6 @@ func (s *shutdown) leaveGossip(servesCalls bool) {
 		s.log.Warn("cannot notify all gossip members that this process is leaving", "error", err)
 	}
 	stopGossip(s.components)
-	if servesCalls {
-		wait(s.stop, overlap) // The next process can learn the endpoints before it has to answer calls.
-	}
 }
 
 // finishSetups lets the clients that were still connecting during an upgrade finish, and waits until the next process has them. They get

@@ -14,6 +14,10 @@ import (
 // qos2Wait is the minimum time that an open QoS 2 exchange gets if nothing is wrong with the client's endpoint.
 const qos2Wait = 10 * time.Second
 
+// qos2WaitAtShutdown is that time when the process ends. It is shorter, because one silent client delays the restart for all others, and
+// Docker kills a process after 10 s.
+const qos2WaitAtShutdown = 5 * time.Second
+
 // Kick closes the connections of an MQTT client id, and returns how many there were.
 func (l *Listener) Kick(clientID string) (closed int) {
 	filter := group.Filter{ClientID: clientID}
@@ -94,6 +98,9 @@ func (c *conn) closeGracefully(why string, maxWait time.Duration) {
 func (c *conn) closePair(why string, maxWait time.Duration) {
 	if why == reason.Rebalanced || why == reason.Rerouted {
 		maxWait = max(maxWait, qos2Wait)
+	}
+	if isMQTT := c.client.protocol().framing != nil; isMQTT && why == reason.Shutdown {
+		maxWait = max(maxWait, qos2WaitAtShutdown)
 	}
 	c.closing.Store(true)
 	c.pair.CloseGracefully(relay.Reason(why), c.finalPacket(why), maxWait)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/group"
+	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
 	"github.com/mqedge/mqedge/proxy/web"
 )
@@ -41,4 +42,9 @@ func (e *endlessResponse) Misplaced() bool { return false }
 // Revoked is false, because the response ends with its connection.
 func (e *endlessResponse) Revoked() bool { return false }
 
-func (e *endlessResponse) Close(why string, within time.Duration) { e.response.Close(why, within) }
+func (e *endlessResponse) Close(why string, within time.Duration) {
+	if until := e.requests.conn.listener.responsesUntil.Load(); until != nil && why == reason.Shutdown {
+		within = max(within, time.Until(*until))
+	}
+	e.response.Close(why, within)
+}

@@ -69,6 +69,8 @@ type Listener struct {
 	census         tally[usage]        // The served connections, so that a scrape need not visit each of them.
 
 	stageTimeout time.Duration // Of live moves; 0 means the default. Tests change it.
+
+	responsesUntil atomic.Pointer[time.Time] // See [SpareResponses].
 }
 
 // NewListener returns a listener with the settings s. The relay must run while it serves.

@@ -78,8 +78,16 @@ func Unserved(listeners []*Listener) (n int) {
 	return n
 }
 
+// SpareResponses keeps a shutdown from cutting HTTP responses without a length before a time, however quickly it closes other clients.
+// Event streams are not spared.
+func SpareResponses(listeners []*Listener, until time.Time) {
+	for _, l := range listeners {
+		l.responsesUntil.Store(&until)
+	}
+}
+
 // FinishDrain is the last step of closing clients over time, because the process ends. It closes the remaining clients and endless responses
-// gracefully, without further delay. Clients that are not served yet are closed without a packet. It does not wait.
+// gracefully, with their minimum waits. Clients that are not served yet are closed without a packet. It does not wait.
 func FinishDrain(listeners []*Listener) {
 	for c := range connsOf(listeners, (*conn).isClient) {
 		c.closeSoon(reason.Shutdown, 0)
@@ -89,9 +97,12 @@ func FinishDrain(listeners []*Listener) {
 	}
 }
 
+// HasClients reports whether the listeners have connections other than those of gRPC.
+func HasClients(listeners []*Listener) bool { return !isEmpty(connsOf(listeners, (*conn).isClient)) }
+
 // AwaitClients returns true when no client is left, and false if ctx ends before that.
 func AwaitClients(ctx context.Context, listeners []*Listener) bool {
-	return poll(ctx, func() bool { return isEmpty(connsOf(listeners, (*conn).isClient)) })
+	return poll(ctx, func() bool { return !HasClients(listeners) })
 }
 
 // CloseClients closes all clients at once, and returns how many there were.

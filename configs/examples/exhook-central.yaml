@@ -18,7 +18,6 @@ admin:
   bind: 127.0.0.1:9901              # watch mqedge_exhook_fallbacks_total in /metrics
 
 drain:
-  over: 5s                          # a connection is closed only when it has no call in progress
   deadline: 60s                     # queued early_ack notifications are delivered until this deadline
 
 listeners:

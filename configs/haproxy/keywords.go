@@ -95,8 +95,9 @@ func (t table) addGlobal() {
 	ignore("mqedge always verifies the certificates of endpoints", "ssl-server-verify")
 	ignore("skipped, because mqedge runs no scripts; the rules that call them get their own notes",
 		"lua-load, lua-load-per-thread, lua-prepend-path")
-	ignore("the equivalent is drain.deadline, which is 60s by default", "hard-stop-after, close-spread-time")
-	ignore("the equivalent is drain.delay, which is 0s by default", "grace")
+	ignore("the equivalent is drain.deadline, which is 60s by default", "hard-stop-after")
+	ignore("the equivalent is drain.over: set it only if another edge serves the clients while this one stops", "close-spread-time")
+	ignore("the equivalent is drain.delay: set it only if another edge serves the clients while this one stops", "grace")
 	ignore("skipped, because mqedge does not read HAProxy's state files", "server-state-file, server-state-base")
 	detail("mqedge spreads its health checks automatically: nothing to set", "spread-checks, max-spread-checks")
 	ignore(noTuning, `tune.*, profiling.*, httpclient.*, localpeer, external-check, h1-case-adjust, h1-case-adjust-file, h1-accept-payload-with-any-method,

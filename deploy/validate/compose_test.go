@@ -84,6 +84,9 @@ func TestComposeServicesMatchTheirConfigurations(t *testing.T) {
 			if grace, drain := time.Duration(*s.StopGracePeriod), config.Drain; grace < drain.Delay+drain.Deadline+10*time.Second {
 				t.Errorf("%s: a grace period of %v is too short", at, grace)
 			}
+			if config.Drain.Gradual() && config.Drain.Over > time.Second {
+				t.Errorf("%s: Compose starts no other container during a gradual stop, so devices would be locked out", at)
+			}
 			if !s.ReadOnly || !slices.Equal(s.CapDrop, []string{"ALL"}) || s.Restart == "" {
 				t.Errorf("%s: read_only, cap_drop or restart is missing", at)
 			}

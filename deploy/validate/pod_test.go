@@ -31,6 +31,9 @@ func checkPod(t *testing.T, made objects, p instance) {
 func checkTimeToDrain(t *testing.T, p instance) {
 	t.Helper()
 	drain := p.config.Drain
+	if !drain.Gradual() {
+		t.Errorf("%s: other pods serve during a rollout, so the stop should be gradual", p.name)
+	}
 	seconds := *cmp.Or(p.pod.TerminationGracePeriodSeconds, new(int64(core.DefaultTerminationGracePeriodSeconds)))
 	if grace := time.Duration(seconds) * time.Second; grace < drain.Delay+drain.Deadline+11*time.Second {
 		t.Errorf("%s: a grace period of %v is too short", p.name, grace)

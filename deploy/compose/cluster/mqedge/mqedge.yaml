@@ -5,8 +5,6 @@ admin:
   token_file: /secrets/admin.token
   protect_reads: false              # with true, Prometheus must send the token
 
-drain: {over: 30s, deadline: 60s}
-
 listeners:
   mqtt:
     bind: 0.0.0.0:1883

@@ -1,7 +1,5 @@
 # An edge whose endpoints are announced by the agents of the EMQX hosts.
 
-drain: {over: 30s, deadline: 60s}
-
 listeners:
   mqtts:
     bind: 0.0.0.0:8884              # 8883 is often that of an EMQX on the same host
