@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -37,13 +38,15 @@ type edgePair struct {
 	others *host
 	pki    *authority
 	config string
+
+	pingEvery time.Duration // How often the clients send something.
 }
 
 func newEdgePair(t testing.TB, name string) *edgePair {
 	t.Helper()
 	testneed.Program(t, "keepalived")
 	n := newInternet(t, name, 3)
-	p := &edgePair{t: t, a: n.hosts[0], b: n.hosts[1], others: n.hosts[2], pki: newAuthority(t)}
+	p := &edgePair{t: t, a: n.hosts[0], b: n.hosts[1], others: n.hosts[2], pki: newAuthority(t), pingEvery: time.Second}
 	for h, addresses := range map[*host][]string{p.a: {"192.0.2.11"}, p.b: {"192.0.2.12"}, p.others: {"192.0.2.21", "192.0.2.22"}} {
 		n.ip("-n", h.namespace, "link", "set", "data", "down")
 		n.ip("-n", h.namespace, "link", "set", "data", "name", "eth0", "up")
@@ -54,7 +57,7 @@ func newEdgePair(t testing.TB, name string) *edgePair {
 	pair, tickets := p.pki.server(), filepath.Join(t.TempDir(), "ticket-keys")
 	mustWrite(t, tickets, []byte(ticketSecret(1)))
 	p.config = strings.NewReplacer("/etc/mqedge/cert.pem", pair.cert, "/etc/mqedge/key.pem", pair.key, "/etc/mqedge/ticket-keys", tickets).
-		Replace(string(mustRead(t, filepath.Join(keepalivedFiles, "mqedge.yaml")))) + "admin: {bind: 127.0.0.1:9901}\n" // The default, which the harness would replace.
+		Replace(string(mustRead(t, filepath.Join(keepalivedFiles, "mqedge.yaml")))) + "admin: {bind: 127.0.0.1:9901}\ndrain: {}\n" // The harness would replace these defaults.
 	return p
 }
 
@@ -69,7 +72,7 @@ func (p *edgePair) startBrokers() {
 	})
 }
 
-// startEdge starts an edge on the host. The end of the test kills it, because a shutdown would take drain.delay.
+// startEdge starts an edge on the host. The end of the test kills it, because it may be in a long drain.
 func (p *edgePair) startEdge(h *host, config string) *upgradable {
 	p.t.Helper()
 	e := newUpgradable(p.t, config)
@@ -144,9 +147,10 @@ func (h *host) awaitSharedIP() {
 	})
 }
 
-// failoverClients are TLS clients of the shared address. Each pings once a second, and tries to reconnect once a second.
+// failoverClients are TLS clients of the shared address. Each pings regularly, and tries to reconnect once a second.
 type failoverClients struct {
 	size      int64
+	pingEvery time.Duration
 	connected atomic.Int64 // have connected at least once
 	returned  atomic.Int64 // have connected at least twice
 	accepted  atomic.Int64 // connections
@@ -165,7 +169,7 @@ func (k keptTickets) Put(key string, session *tls.ClientSessionState) {
 // startClients returns when all are connected. Half of them use TLS 1.2.
 func (p *edgePair) startClients(n int) *failoverClients {
 	p.t.Helper()
-	c := &failoverClients{size: int64(n)}
+	c := &failoverClients{size: int64(n), pingEvery: p.pingEvery}
 	var running sync.WaitGroup
 	ctx, cancel := context.WithCancel(context.Background())
 	p.t.Cleanup(func() {
@@ -200,7 +204,7 @@ func (c *failoverClients) run(ctx context.Context, h *host, config *tls.Config, 
 	defer second.Stop()
 	var d *device
 	for {
-		if d == nil || d.ping() != nil {
+		if d == nil || !d.survives(c.pingEvery) {
 			d = nil
 			if raw, err := h.dialContext(ctx, "tcp", sharedAddress); err == nil {
 				context.AfterFunc(ctx, func() { raw.Close() })
@@ -216,6 +220,14 @@ func (c *failoverClients) run(ctx context.Context, h *host, config *tls.Config, 
 		case <-second.C:
 		}
 	}
+}
+
+// survives stays silent for a time and then pings. It returns false as soon as it learns that the connection has ended.
+func (d *device) survives(silence time.Duration) bool {
+	d.SetReadDeadline(time.Now().Add(silence))
+	_, err := d.r.Peek(1)
+	d.SetDeadline(time.Now().Add(patience()))
+	return errors.Is(err, os.ErrDeadlineExceeded) && d.ping() == nil
 }
 
 // await waits until a counter includes all clients.

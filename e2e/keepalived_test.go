@@ -39,11 +39,20 @@ func TestClientsResumeTLSOnTheStandbyWhenTheActiveEdgeIsKilled(t *testing.T) {
 	}
 }
 
+func TestIdleClientsGoToTheStandbyWhenTheActiveEdgeIsStopped(t *testing.T) {
+	t.Parallel()
+	p := newEdgePair(t, "keepalived-stop")
+	p.pingEvery = time.Hour
+	active, _, c := p.serve(20)
+	active.kill(syscall.SIGTERM)
+	c.await(t, "returned", &c.returned)
+}
+
 // This test runs the check without keepalived, whose timers would also move the address if the host stalled.
 func TestTheCheckForKeepalivedFailsOnlyWhenTheEdgeStops(t *testing.T) {
 	t.Parallel()
 	p := newEdgePair(t, "keepalived-check")
-	e := p.startEdge(p.a, strings.Replace(p.config, "delay: 5s", "delay: 1h", 1))
+	e := p.startEdge(p.a, strings.Replace(p.config, "drain: {}", "drain: {delay: 1h}", 1))
 	check := func() error {
 		cmd := p.a.command(filepath.Join(keepalivedFiles, "mqedge-check"))
 		cmd.Env = checkEnvironment(filepath.Dir(mqedge))
@@ -98,17 +107,20 @@ func BenchmarkFailover(b *testing.B) {
 			p.a.of.ip("-n", p.a.of.bridges, "link", "set", p.a.port("data"), "down")
 		}},
 	} {
-		b.Run(failure.name, func(b *testing.B) {
-			p := newEdgePair(b, "failover")
-			active, _, c := p.serve(1000)
-			began := time.Now()
-			failure.cause(p, active)
-			p.b.awaitSharedIP()
-			b.ReportMetric(time.Since(began).Seconds(), "s/address")
-			c.await(b, "returned", &c.returned)
-			b.ReportMetric(time.Since(began).Seconds(), "s/clients")
-			b.ReportMetric(float64(c.size-c.full.Load()), "resumed")
-		})
+		for _, pingEvery := range []time.Duration{time.Second, 20 * time.Second} {
+			b.Run(fmt.Sprint(failure.name, "/", pingEvery), func(b *testing.B) {
+				p := newEdgePair(b, "failover")
+				p.pingEvery = pingEvery
+				active, _, c := p.serve(1000)
+				began := time.Now()
+				failure.cause(p, active)
+				p.b.awaitSharedIP()
+				b.ReportMetric(time.Since(began).Seconds(), "s/address")
+				c.await(b, "returned", &c.returned)
+				b.ReportMetric(time.Since(began).Seconds(), "s/clients")
+				b.ReportMetric(float64(c.size-c.full.Load()), "resumed")
+			})
+		}
 	}
 }
 

@@ -20,5 +20,4 @@ upstreams:
       - address: 192.0.2.21:1883
       - address: 192.0.2.22:1883
 
-drain:
-  delay: 5s                         # When mqedge is stopped, it still accepts clients until the address has moved.
+# Do not set drain.delay or drain.over. In a gradual stop the address would leave before the devices learn that their connections have ended.
