@@ -7,7 +7,6 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/group"
-	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
@@ -66,7 +65,7 @@ func (c *conn) Info() served.Info {
 	if lease, own := c.traffic().lease(); own {
 		info.Upstream, info.Endpoint, info.Opaque = lease.Upstream(), lease.Addr(), !p.mqtt()
 	}
-	info.Orphaned = p.mqtt() && relay.EndedByUpstream(c.pair)
+	info.Orphaned = p.mqtt() && c.isOrphaned()
 	if c.closing.Load() {
 		info.State = served.Closing
 	} else if c.phase >= phaseServed {

@@ -63,7 +63,7 @@ func (c *conn) beginMove(why string, done func(served.MoveResult)) (*livemove.Mo
 	login := route.login(&c.client)
 	login.Timeout, login.MaxResponse = route.ConnackTimeout, l.settings.Load().MaxConnectSize
 	m, obstacle := livemove.New(livemove.Options{
-		Relay: l.relay, Counters: &l.bytes, StageTimeout: l.stageTimeout,
+		Relay: l.relay, Counters: &l.bytes, StageTimeout: l.stageTimeout, MaxStall: c.maxStall(),
 		Pair: c.pair, From: c.endpoint.lease, Login: login, Resumes: c.client.resumes(), CommonName: c.client.commonName(),
 		Reason: relay.Reason(why), FinalPacket: c.finalPacket(why), Replace: c.replaceEndpoint, Done: c.done,
 		Result: done,

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"io"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 	"github.com/mqedge/mqedge/proxy/served"
 )
@@ -66,4 +69,43 @@ func TestAConnectionIsOrphanedOnceItsNodeHasClosedIt(t *testing.T) {
 	if !c.Info().Orphaned {
 		t.Error("it is still the node's client")
 	}
+}
+
+// impatientLiveRig has a client with a keepalive of a second, and no timeout that would end it during a test.
+func impatientLiveRig(t *testing.T) *liveRig {
+	l := prepareLiveRig(t, liveTransport{})
+	l.settings.IdleTimeout = time.Hour
+	l.use(newRig(t, l.settings, l.addrs...))
+	sessionExpiry := []byte{0x11, 0, 0, 0, 60}
+	l.connect(testmqtt.Login{Level: 5, KeepAlive: 1, ClientID: "car", Properties: sessionExpiry}.Packet())
+	return l
+}
+
+// firmware is more than all buffers take.
+func firmware() []byte { return slices.Repeat(message(strings.Repeat("x", 20000)), 2000) }
+
+func TestAClientThatVanishesDuringADownloadIsOrphaned(t *testing.T) {
+	t.Parallel()
+	testneed.SocketFilters(t)
+	idle, l := impatientLiveRig(t), impatientLiveRig(t)
+	vanish(t, l.client.(*net.TCPConn))
+	go l.old.Write(firmware())
+	testwait.Until(t, "the connection is orphaned", func() bool { return l.conn().Info().Orphaned })
+	if idle.conn().Info().Orphaned {
+		t.Error("a client that is only silent is orphaned too, although its node may have lengthened its keepalive")
+	}
+}
+
+func TestAClientThatStallsDuringItsMoveIsClosed(t *testing.T) {
+	t.Parallel()
+	l := impatientLiveRig(t)
+	l.stageTimeout = time.Second
+	response := slices.Concat(firmware(), pingresp)
+	l.startMove()
+	next := l.accept()
+	l.expect(l.old, pingreq)
+	go l.old.Write(response)
+	receiveEnd(t, next)
+	next.Close()
+	l.open(t, 0)
 }

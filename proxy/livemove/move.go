@@ -39,6 +39,7 @@ type Options struct {
 	Relay        *relay.Relay
 	Counters     *relay.Counters
 	StageTimeout time.Duration // 0 means the default.
+	MaxStall     time.Duration // A client that has been stalled for so long is closed; see [relay.Stall].
 
 	Pair       relay.Pair     // Its follower must be a [Follower].
 	From       balancer.Lease // A copy of the lease of the present endpoint.

@@ -78,12 +78,24 @@ func (d *driver) beginRescue() {
 
 // tick tells the state machine that time has passed. Time in which a slow client has held up the nodes does not count against them.
 func (d *driver) tick() {
+	d.dropStalledClient()
 	if d.pressure.delayedNodes(d.saved.Idle) {
 		d.machine.Stall()
 	} else {
 		d.machine.Tick()
 	}
 	d.enter(moving)
+}
+
+// dropStalledClient closes a client for which the state machine would otherwise wait until its idle timeout. No node is to blame for that.
+func (d *driver) dropStalledClient() {
+	client := d.legs[takeover.Client]
+	if client.closed || !client.isFull() || relay.Stall(client.stream) < d.options.MaxStall {
+		return
+	}
+	d.end = relay.Result{Reason: relay.IdleTimeout}
+	client.closed = true
+	client.stream.Abort()
 }
 
 // pauseLegs stops reading from each peer whose bytes could not be passed on, or of which the state machine holds enough.

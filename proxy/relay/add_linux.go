@@ -13,7 +13,7 @@ func (r *Relay) addToLoop(c, u end, o Options, done func(Result)) (Pair, error) 
 	l := r.chooseAfterSetup(c.conn.socket.loop)
 	p := &loopPair{follow: o.Follow}
 	p.pairState = newPairState(o, done)
-	p.window.queued = true // the setup has written to the client
+	p.window.queue.add() // the setup has written to the client
 	for i, e := range [...]end{c, u} {
 		fd, err := e.conn.fd()
 		if err != nil {

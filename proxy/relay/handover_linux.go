@@ -204,7 +204,8 @@ func (r *Relay) restore(s Saved, o Options, done func(Result)) (*loopPair, error
 		return nil, errSaved
 	}
 	p := &loopPair{follow: o.Follow}
-	p.window = windowWatch{suspended: int32(min(max(s.SuspendedUserTimeout.Milliseconds(), 0), math.MaxInt32)), queued: true}
+	p.window.suspended = int32(min(max(s.SuspendedUserTimeout.Milliseconds(), 0), math.MaxInt32))
+	p.window.queue.add()
 	p.pairState = newPairState(Options{
 		Idle: min(s.Idle, math.MaxInt32*tick), IdleClient: s.IdleClient, Linger: min(s.Linger, math.MaxInt32*tick), Counters: o.Counters,
 	}, done)

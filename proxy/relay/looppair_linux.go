@@ -235,7 +235,7 @@ func (p *loopPair) countReceived(i int, n uint64) {
 	p.sides[i].last = int32(p.at().now)
 	if i == upstream {
 		p.fromUpstream.Add(n)
-		p.window.queued = true
+		p.window.queue.add()
 		return
 	}
 	p.fromClient.Add(n)

@@ -18,14 +18,14 @@ const vanishedAfter = 15 * time.Second
 // windowWatch is what a loop knows of the receive window of a pair's client.
 type windowWatch struct {
 	suspended int32 // the user timeout in milliseconds while it is suspended, and otherwise 0
-	queued    bool  // the kernel may still have bytes for the client
+	queue     sendQueue
 }
 
 // watchWindow is called in each sweep. It takes one system call for a pair that has sent to its client since the previous sweep, and
 // none for the others.
 func (p *loopPair) watchWindow() {
 	w := &p.window
-	if !w.queued {
+	if !w.queue.hasBytes() {
 		return
 	}
 	fd := int(p.sides[client].fd)
@@ -33,7 +33,11 @@ func (p *loopPair) watchWindow() {
 	if err != nil {
 		return // The next read or write reports what is wrong with the socket.
 	}
-	w.queued = info.Notsent_bytes > 0 || info.Unacked > 0 || p.sides[client].blocked()
+	if bytesWait := info.Notsent_bytes > 0 || info.Unacked > 0 || p.sides[client].blocked(); bytesWait {
+		w.queue.setStall(stallOf(&info))
+	} else {
+		w.queue.clear()
+	}
 	if p.outlivesEndpoint(&info) {
 		p.sideEnded(upstream)
 		return

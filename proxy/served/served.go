@@ -63,7 +63,8 @@ type Info struct {
 	Upstream, Endpoint string
 	// Calls is set for gRPC connections, which a process that stops keeps until all others have ended.
 	Calls bool
-	// Orphaned is set if the endpoint has closed an MQTT connection, which only waits for its client to notice.
+	// Orphaned is set if the endpoint has closed an MQTT connection, which only waits for its client to notice. It is also set
+	// if the client has neither sent nor taken anything for so long that the endpoint must have tried to.
 	Orphaned bool
 	// Opaque is set if mqedge does not read what the connection carries, and so cannot know whether it has an MQTT session.
 	Opaque bool
