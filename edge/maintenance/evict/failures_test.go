@@ -265,3 +265,17 @@ func TestIntermittentRefusalsDisconnectNobody(t *testing.T) {
 		})
 	}
 }
+
+func TestAClientThatFailedWhileOthersMovedStaysDuringALaterOutage(t *testing.T) {
+	r := newLiveRig(t, 40*time.Second, failsAs(served.Unreachable))
+	r.connect("a:1", 40)
+	r.run(2 * time.Second)
+	r.onMove = accepted
+	r.run(2 * time.Second)
+	r.onMove = failsAs(served.Unreachable)
+	r.run(10 * time.Minute)
+	r.wantOpen("a:1", 38)
+	r.onMove = accepted
+	r.run(2 * lastRetry)
+	r.wantNoDisconnect(40)
+}

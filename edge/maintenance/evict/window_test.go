@@ -96,3 +96,14 @@ func TestTheBudgetLimitsLiveMovesWithoutFailingAnyClient(t *testing.T) {
 	}
 	r.wantNoDisconnect(200)
 }
+
+func TestTheWindowGrowsOnlyAfterARoundInWhichAMoveHadToWait(t *testing.T) {
+	var w window
+	w.admits(minWindow)
+	for range 10 * minWindow {
+		w.observe(time.Millisecond)
+	}
+	if got := w.limit(); got != 2*minWindow {
+		t.Errorf("the window is %d, want %d", got, 2*minWindow)
+	}
+}
