@@ -9,7 +9,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// client is an MQTT client that always connects again.
+// client is an MQTT client that connects again unless it has vanished.
 type client struct {
 	id         string
 	key        uint64
@@ -20,6 +20,8 @@ type client struct {
 	oldTLS     bool          // An upgrade cannot pass its connection on.
 	position   int           // It goes to green if the share is larger.
 	delay      time.Duration // Before each attempt to connect again.
+	rejected   bool          // Its account was deleted, so every broker refuses it.
+	vanished   time.Time     // When it lost power, or zero. Its connection stays open.
 
 	edge  *modelEdge // The one that it tries next.
 	conn  *conn      // Nil while it is away.
@@ -117,7 +119,7 @@ func (w *world) runClients() {
 			w.logf("%s leaves by itself", c.id)
 			w.disconnect(c)
 		}
-		if c.conn == nil && !w.now.Before(c.retry) {
+		if c.conn == nil && c.vanished.IsZero() && !w.now.Before(c.retry) {
 			if w.chaotic && w.chance(40) {
 				c.edge = oneOf(w, w.edges...)
 			}

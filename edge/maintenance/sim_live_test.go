@@ -55,8 +55,8 @@ func (c *conn) Move(why string, done func(served.MoveResult)) {
 	if !allowed || !w.moveLive || c.Obstacle() != "" || c.live != nil || destination != c.Info().Upstream || !p.Takes(destination) {
 		w.violate(liveIsAllowed, "%s has moved %s from %s as %s", p.name, c.client.id, c.broker.name, why)
 	}
-	found, failing := p.found[c.broker.index], c.broker.failing && !c.broker.unready && c.broker.withdrawn.IsZero()
-	if failing || found.silences >= 3 && w.now.Sub(found.silent) < 5*time.Second || c.transient() && w.now.Sub(found.endedSession) < time.Minute {
+	found := p.found[c.broker.index]
+	if found.silences >= 3 && w.now.Sub(found.silent) < 5*time.Second || c.transient() && w.now.Sub(found.endedSession) < time.Minute {
 		w.violate(originIsFit, "%s has moved %s from %s despite %+v", p.name, c.client.id, c.broker.name, found)
 	}
 	c.failedAt = slices.DeleteFunc(c.failedAt, func(at time.Time) bool { return c.failedIn != p || w.now.Sub(at) >= time.Minute })
@@ -109,6 +109,10 @@ func (w *world) finishLiveMoves() {
 		switch to := c.process.pick(c.broker.side); {
 		case c.state == served.Closing || w.chance(10):
 			w.disconnect(client)
+		case !client.vanished.IsZero() && w.now.Sub(client.vanished) >= maxSilence:
+			w.disconnect(client)
+		case !client.vanished.IsZero():
+			c.finish(served.MoveResult{Reason: served.SlowClient})
 		case c.broker.fault == hung:
 			found.silences, found.silent = found.silences+1, w.now
 			c.finish(served.MoveResult{Outcome: served.Ended, Reason: served.OldNodeSilent})
@@ -119,7 +123,7 @@ func (w *world) finishLiveMoves() {
 			c.finish(served.MoveResult{Reason: served.MidPacket})
 		case to == nil || to == c.broker || c.renames != c.process.renames:
 			c.finish(served.MoveResult{Reason: served.NoEndpoint})
-		case w.refusing[to.side] || to.fault == full || w.chance(15):
+		case w.refusing[to.side] || client.rejected || to.fault == full || w.chance(15):
 			c.finish(served.MoveResult{Reason: "refused"})
 		case to.fault == slow && w.chance(50): // The login goes on.
 		case !to.sharesSessions(c.broker):

@@ -51,7 +51,7 @@ func (b *broker) sharesSessions(other *broker) bool {
 
 // reach returns the broker that accepts a client, or nil. Like a login in the proxy, it tries one after the other.
 func (p *process) reach(c *client, s side) *broker {
-	if p.edge.w.refusing[s] || c.session != nil && c.session.side == s && c.session.fault == hung {
+	if p.edge.w.refusing[s] || c.rejected || c.session != nil && c.session.side == s && c.session.fault == hung {
 		return nil
 	}
 	return p.leastLoaded(slices.DeleteFunc(p.pool(s), func(b *broker) bool { return b.fault == full || b.fault == hung }))

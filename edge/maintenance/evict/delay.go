@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/numtext"
+	"github.com/mqedge/mqedge/proxy/served"
 )
 
 // waitsFor returns why an eviction that is not paused takes longer than its time, or "".
@@ -44,4 +45,23 @@ func (m *liveMoves) describeLogins(now time.Time) string {
 		longest = max(longest, now.Sub(a.began))
 	}
 	return fmt.Sprintf("%s, the slowest for %v", numtext.Count(len(m.inFlight), "login"), longest.Round(100*time.Millisecond))
+}
+
+// explain returns the reason of a failure as a clause for operators.
+func explain(reason string) string {
+	switch reason {
+	case served.Refused:
+		return "the other nodes refuse the login"
+	case served.SessionMissing:
+		return "the other nodes do not find the session"
+	case served.Unreachable, served.NoEndpoint:
+		return "no other node can be reached"
+	case served.LocalLimit:
+		return "mqedge lacks source ports, memory or open files"
+	case served.MidPacket, served.SlowClient:
+		return "a long transfer is under way"
+	case served.OldNodeSilent:
+		return "the old node does not respond"
+	}
+	return "the move has ended as " + reason
 }

@@ -54,7 +54,6 @@ type eviction struct {
 	done     bool
 
 	moveTimes [4]time.Duration // How long its latest live moves have taken, the newest first.
-	nextTrial time.Time        // When the next client is tried while nobody can move live.
 
 	stale     bool          // The queues may lack connections.
 	scanned   time.Time     // Zero before the first scan.

@@ -42,39 +42,50 @@ type Conditions struct {
 	Routes uint64
 }
 
-// guardLane returns why the lane of an eviction to an upstream has to pause, or "". In addition to the reasons of [Reconciler.guard], a lane
-// pauses while its clients lose their sessions, and while none of them can move live.
-func (r *Reconciler) guardLane(e *eviction, destination string) string {
-	if why := r.guard(&e.goal, destination); why != "" {
-		return why
-	}
-	losesSessions := e.losing != "" && e.sampleFor(destination) != nil
-	if losesSessions {
-		return e.losing
-	}
-	return r.whyStuck(e, destination)
-}
-
 // guard returns why the clients of a goal must not be sent to an upstream now, or "" if they may. Without a destination, it checks only
-// whether this process could accept them again.
-func (r *Reconciler) guard(g *Goal, destination string) string {
-	if g.unconditional() {
-		return ""
-	}
+// whether this process could accept them again. If the reason is a fault, it also returns the evidence.
+func (r *Reconciler) guard(g *Goal, destination string) (why string, cause *evidence) {
 	emptiedOnPurpose := g.ByHand && slices.Contains(r.conditions.Emptied, destination)
 	switch {
-	case emptiedOnPurpose:
-		return ""
+	case g.unconditional(), emptiedOnPurpose:
+		return "", nil
 	case r.conditions.Upgrading:
-		return "an upgrade is running"
+		return "an upgrade is running", nil
 	case r.conditions.Shortage != "":
-		return r.conditions.Shortage
+		return r.conditions.Shortage, nil
 	case destination == "": // The configuration refuses these clients, so there is nothing to wait for.
-		return ""
+		return "", nil
 	case !r.path.Takes(destination):
-		return "no endpoint of " + destination + " can take the clients"
-	case r.tracker.refusing(destination):
-		return destination + " refuses most of the moved clients"
+		return "no endpoint of " + destination + " can take the clients", nil
 	}
-	return ""
+	if logins := r.tracker.evidenceOf(refusesLogins, destination); logins.verdict(r.clock).isFault() {
+		return destination + " refuses most of the moved clients", logins
+	}
+	return "", nil
+}
+
+// permits reports whether [Reconciler.guard] has no objection.
+func (r *Reconciler) permits(g *Goal, destination string) bool {
+	why, _ := r.guard(g, destination)
+	return why == ""
+}
+
+// guardLane returns why the lane of an eviction to an upstream has to pause, or "". If that is a fault, it also returns the evidence.
+func (r *Reconciler) guardLane(e *eviction, destination string) (why string, cause *evidence) {
+	if why, cause = r.guard(&e.goal, destination); why != "" {
+		return why, cause
+	}
+	if s := e.sampleFor(destination); s != nil && e.losing != "" {
+		return e.losing, s.evidence
+	}
+	// A node that is about to stop cannot keep its clients anyway.
+	couldMoveLater := r.movesLive(e, destination) && r.path.Takes(destination) && !e.goal.hasDeadline()
+	if !couldMoveLater {
+		return "", nil
+	}
+	moves := r.tracker.evidenceOf(failsMoves, destination)
+	if v := moves.verdict(r.clock); v.isFault() {
+		return "no client can move live, because " + explain(v.reason), moves
+	}
+	return "", nil
 }

@@ -29,21 +29,29 @@ type connID struct {
 
 func idOf(info *served.Info) connID { return connID{info.Key, info.Since.UnixNano()} }
 
+// hash identifies the connection in an [outcome]. The key would not, because clients without an id may share one.
+func (id connID) hash() uint64 { return id.key ^ uint64(id.accepted) }
+
 func placeOf(info *served.Info) intent.Place {
 	return intent.Place{Upstream: info.Upstream, Address: info.Endpoint}
 }
 
 // attempt is a live move of one connection.
 type attempt struct {
-	conn      served.Conn
-	id        connID
-	from      intent.Place
-	eviction  *eviction
-	sample    *sample // Nil unless the eviction pauses for lost sessions.
-	began     time.Time
-	transient bool              // The session has expiry 0, so that a takeover may end it.
-	overdue   bool              // It was closed at a deadline.
-	result    served.MoveResult // The connection sets it before it adds the attempt to finished.
+	conn       served.Conn
+	id         connID
+	from       intent.Place
+	eviction   *eviction
+	sample     *sample // Nil unless the eviction pauses for lost sessions.
+	began      time.Time
+	persistent bool              // As in [served.Info].
+	transient  bool              // The session has expiry 0, so that a takeover may end it.
+	overdue    bool              // It was closed at a deadline.
+	result     served.MoveResult // The connection sets it before it adds the attempt to finished.
+}
+
+func (a *attempt) outcome() outcome {
+	return outcome{client: a.id.hash(), began: a.began, reason: a.result.Reason}
 }
 
 // finishedAttempts passes attempts from their connections to the reconciler. It is safe for concurrent use.
@@ -68,21 +76,21 @@ func (f *finishedAttempts) take() []*attempt {
 
 // liveMoves is what the reconciler knows about its live moves.
 type liveMoves struct {
-	inFlight  map[connID]*attempt
-	finished  *finishedAttempts
-	window    window
-	failed    map[connID]failure
-	histories map[string]*moveHistory // By upstream.
-	totals    map[string]LiveStats    // By upstream.
+	inFlight map[connID]*attempt
+	finished *finishedAttempts
+	window   window
+	failed   map[uint64]failure   // By the hash of the connID.
+	relented map[string]time.Time // When each upstream has last taken a live move that it had rejected before.
+	totals   map[string]LiveStats // By upstream.
 }
 
 func newLiveMoves() liveMoves {
 	return liveMoves{
-		inFlight:  make(map[connID]*attempt),
-		finished:  new(finishedAttempts),
-		failed:    make(map[connID]failure),
-		histories: make(map[string]*moveHistory),
-		totals:    make(map[string]LiveStats),
+		inFlight: make(map[connID]*attempt),
+		finished: new(finishedAttempts),
+		failed:   make(map[uint64]failure),
+		relented: make(map[string]time.Time),
+		totals:   make(map[string]LiveStats),
 	}
 }
 
@@ -129,7 +137,7 @@ func (r *Reconciler) moveLive(e *eviction, l *lane, c served.Conn, info *served.
 		r.count(e, from, served.MoveResult{Reason: why})
 		return reconnects
 	}
-	if due := r.live.failed[id].retry; now.Before(due) {
+	if due := r.live.failed[id.hash()].retry; now.Before(due) {
 		l.retryAt(c, due)
 		return retriesLater
 	}
@@ -148,6 +156,7 @@ func (r *Reconciler) moveLive(e *eviction, l *lane, c served.Conn, info *served.
 
 // beginMove asks a connection to move. [Reconciler.collect] takes the result.
 func (r *Reconciler) beginMove(a *attempt, info *served.Info) {
+	a.persistent = info.Persistent
 	r.live.inFlight[a.id] = a
 	r.tracker.movingLive(info, a.sample, a.began) // This comes first, because the live move may cost the client its connection, and the client may be back at once.
 	finished := r.live.finished
@@ -163,11 +172,11 @@ func (r *Reconciler) whyReconnect(e *eviction, l *lane, c served.Conn, info *ser
 	if obstacle := cmp.Or(Obstacle(c, info, l.destination), r.origins.obstacle(from, now)); obstacle != "" {
 		return obstacle
 	}
-	failed := r.live.failed[idOf(info)]
+	failed := r.live.failed[idOf(info).hash()]
 	untilRetry := max(failed.retry.Sub(now), 0)
 	wouldEndSession := transient && r.origins.of(from).endedSessionLately(now)
 	// The guard lets an eviction go on without a usable endpoint only if the operator has knowingly drained them all.
-	drainsLastEndpoint := !r.path.Takes(l.destination) && r.guard(&e.goal, l.destination) == ""
+	drainsLastEndpoint := !r.path.Takes(l.destination) && r.permits(&e.goal, l.destination)
 	switch {
 	case wouldEndSession:
 		return served.SessionEnded
@@ -190,10 +199,7 @@ func (r *Reconciler) admits(e *eviction, l *lane) bool {
 
 // endOverdue ends the live moves from the endpoint of an eviction that has reached its deadline, whichever eviction has begun them.
 func (r *Reconciler) endOverdue(e *eviction) {
-	if !e.isPastDeadline() {
-		return
-	}
-	if paused := r.guard(&e.goal, e.goal.Place.Upstream) != ""; paused {
+	if !e.isPastDeadline() || !r.permits(&e.goal, e.goal.Place.Upstream) {
 		return
 	}
 	// The order makes a simulation repeatable.
@@ -236,7 +242,7 @@ func (r *Reconciler) collect(now time.Time) {
 		if a.overdue {
 			a.result = served.MoveResult{Outcome: served.Ended, Reason: OutOfTime}
 		}
-		r.tracker.settled(a.id, a.sample, a.result, now)
+		r.tracker.settled(a, now)
 		if a.result.Outcome == served.Stayed {
 			r.stayed(a, now)
 		} else {
@@ -249,8 +255,6 @@ func (r *Reconciler) collect(now time.Time) {
 func (r *Reconciler) left(a *attempt, now time.Time) {
 	e := a.eviction
 	took := now.Sub(a.began)
-	before := r.live.failed[a.id]
-	delete(r.live.failed, a.id)
 	r.count(e, a.from, a.result)
 	r.live.window.observe(took)
 	if a.result.Outcome == served.Ended {
@@ -258,8 +262,11 @@ func (r *Reconciler) left(a *attempt, now time.Time) {
 		return
 	}
 	e.noteMoveTime(took)
-	r.live.historyOf(a.from.Upstream).movedLive(before, a.began, now)
-	r.tracker.movedLive(a.id.key, a.from.Upstream, a.result.Endpoint, now)
+	if r.live.failed[a.id.hash()].rejections > 0 {
+		r.live.relented[a.from.Upstream] = now
+	}
+	delete(r.live.failed, a.id.hash())
+	r.tracker.movedLive(a, now)
 }
 
 // stayed gives a client whose attempt has failed another turn, which decides what becomes of it.
@@ -268,11 +275,11 @@ func (r *Reconciler) stayed(a *attempt, now time.Time) {
 	upstream := a.from.Upstream
 	l := e.laneTo(upstream)
 	if l == nil {
-		l = &lane{destination: upstream, wait: e.Remaining, paused: r.guardLane(e, upstream)}
+		l = &lane{destination: upstream, wait: e.Remaining}
+		l.paused, l.cause = r.guardLane(e, upstream)
 		e.lanes = append(e.lanes, l)
 	}
-	isLast := len(l.queue) == 0
-	r.live.noteFailure(a, isLast, now)
+	r.live.noteFailure(a, r.tracker.evidenceOf(failsMoves, upstream), l.size(), now)
 	if l.paused != "" {
 		l.queue = append(l.queue, a.conn)
 	} else {
@@ -294,13 +301,14 @@ func (r *Reconciler) forgetMoves(now time.Time) {
 	if someAreQueued || len(r.live.inFlight) > 0 {
 		return
 	}
-	maps.DeleteFunc(r.live.failed, func(_ connID, f failure) bool { return now.After(f.retry) })
+	maps.DeleteFunc(r.live.failed, func(_ uint64, f failure) bool { return now.After(f.retry) })
 	for id, f := range r.live.failed {
-		r.live.failed[id] = failure{retry: f.retry, reason: f.reason}
+		r.live.failed[id] = failure{outcome: f.outcome, retry: f.retry}
 	}
 	stillEmptying := slices.ContainsFunc(r.evictions, func(e *eviction) bool { return e.goal.Connections > 0 })
 	if !stillEmptying {
 		r.live.window = window{}
-		clear(r.live.histories)
+		clear(r.live.relented)
+		r.tracker.forgetEvidence(failsMoves, r.hasLaneTo)
 	}
 }

@@ -70,7 +70,6 @@ func TestSomeEvictionsAreNeverLive(t *testing.T) {
 	for name, prepare := range map[string]func(*rig, *conn){
 		"without move: live":  func(r *rig, _ *conn) { r.moveLive = false },
 		"from a dead node":    func(r *rig, _ *conn) { r.goals = Goals(&intent.State{Endpoints: []intent.EndpointState{down}}, 0) },
-		"with on_down: keep":  func(r *rig, _ *conn) { r.conditions.Endpoints[0].Failing = true },
 		"to another upstream": func(_ *rig, c *conn) { c.destination = "green" },
 		"in a shutdown":       func(r *rig, _ *conn) { r.goals = Stopping(r.goals, nil) },
 		"from the last node":  func(r *rig, _ *conn) { r.broken["emqx"], r.conditions.Emptied = true, []string{"emqx"} },

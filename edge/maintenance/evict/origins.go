@@ -6,14 +6,10 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
-	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
 const (
-	// maxSilences is how many live moves in a row a node may leave without any response before it counts as hung. One says little, because EMQX has a
-	// process for each client.
-	maxSilences = 3
 	// resultLifetime is how long a node counts as hung, or as one that hands over transient sessions, after the latest sign of that.
 	resultLifetime = 10 * time.Second
 	// probeInterval is the time between the first attempts with transient sessions, while none of them has a result.
@@ -24,8 +20,7 @@ const (
 
 // origin is what live moves have shown about the node that their clients leave.
 type origin struct {
-	silences int       // The live moves in a row to which it has not responded.
-	silent   time.Time // The latest of them.
+	silences *evidence
 
 	// These are about transient sessions, which EMQX 6 ends at a takeover.
 	endsSessions bool      // It has ended one, and has handed over none since.
@@ -33,6 +28,8 @@ type origin struct {
 	handedOver   time.Time // When it last handed one over.
 	probed       time.Time // When the latest attempt began that has no result yet.
 }
+
+func newOrigin() *origin { return &origin{silences: &evidence{fault: hangs}} }
 
 // origins knows which nodes can hand their clients over.
 type origins struct {
@@ -43,13 +40,15 @@ type origins struct {
 
 // update replaces the endpoints, and forgets the nodes that are long gone.
 func (o *origins) update(endpoints []intent.EndpointState, now time.Time) {
+	before := o.endpoints
 	o.endpoints = make(map[intent.Place]intent.EndpointState, len(endpoints))
 	listed := make(map[string]bool)
 	for _, e := range endpoints {
 		o.endpoints[e.Place] = e
 		name := o.name(e.Place)
 		listed[name] = true
-		if node := o.nodes[name]; node != nil && e.Failing {
+		healthChanged := e.Failing != before[e.Place].Failing
+		if node := o.nodes[name]; node != nil && healthChanged {
 			node.ended = time.Time{} // It may come back with another version.
 		}
 	}
@@ -62,19 +61,16 @@ func (o *origins) name(p intent.Place) string { return cmp.Or(o.endpoints[p].Nod
 func (o *origins) of(p intent.Place) *origin {
 	name := o.name(p)
 	if o.nodes[name] == nil {
-		o.nodes[name] = &origin{}
+		o.nodes[name] = newOrigin()
 	}
 	return o.nodes[name]
 }
 
-// obstacle returns why an endpoint cannot hand over any client, or "".
+// obstacle returns why an endpoint cannot hand over any client, or "". Its health check does not matter, because a node that is full fails
+// that and still serves its clients. A pause would not help the clients of a node that hangs, so they reconnect until the next trial.
 func (o *origins) obstacle(p intent.Place, now time.Time) string {
-	node := o.of(p)
-	switch {
-	case o.endpoints[p].Failing:
-		return reason.EndpointDown
-	case node.isHung(now):
-		return served.OldNodeSilent
+	if v := o.of(p).silences.verdict(now); now.Before(v.nextTrial) {
+		return v.reason
 	}
 	return ""
 }
@@ -88,15 +84,14 @@ func (o *origins) learn(a *attempt, now time.Time) {
 	}
 	switch {
 	case a.result.Outcome == served.Moved:
-		node.silences = 0
+		node.silences.clear()
 		if a.transient {
 			node.noteHandedOver(now)
 		}
 	case a.result.Reason == served.OldNodeSilent && a.result.Outcome == served.Stayed: // It has responded in the end.
-		node.silences = 0
+		node.silences.clear()
 	case a.result.Reason == served.OldNodeSilent:
-		node.silences++
-		node.silent = now
+		node.silences.add(a.outcome(), now)
 	case a.result.Reason == served.SessionEnded:
 		if !node.endsSessions {
 			o.learned = append(o.learned, o.name(a.from))
@@ -117,11 +112,6 @@ func (n *origin) noteEnded(now time.Time) {
 	n.endsSessions = true
 	n.ended = now
 	n.handedOver = time.Time{}
-}
-
-// isHung reports whether a node has lately left several live moves in a row without a response.
-func (n *origin) isHung(now time.Time) bool {
-	return n.silences >= maxSilences && now.Sub(n.silent) < resultLifetime
 }
 
 // endedSessionLately reports whether a node has ended a transient session within endingLifetime, and has not been down since.
@@ -157,7 +147,8 @@ func (r *Reconciler) EndingNodes() map[string]time.Time {
 // RestoreEndingNodes takes the result of [Reconciler.EndingNodes] from the previous process.
 func (r *Reconciler) RestoreEndingNodes(ending map[string]time.Time) {
 	for name, at := range ending {
-		r.origins.nodes[name] = &origin{endsSessions: true, ended: at}
+		r.origins.nodes[name] = newOrigin()
+		r.origins.nodes[name].noteEnded(at)
 	}
 }
 

@@ -91,7 +91,7 @@ func TestClientsOfAHungNodeReconnectAfterTheFirstAttempts(t *testing.T) {
 	})
 	r.connect("a:1", 40)
 	r.run(6 * time.Second)
-	if r.wantOpen("a:1", 0); r.attempts() != maxSilences {
+	if r.wantOpen("a:1", 0); r.attempts() != minMisses {
 		t.Errorf("%d attempts were made", r.attempts())
 	}
 	r.run(resultLifetime)

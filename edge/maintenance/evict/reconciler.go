@@ -38,7 +38,6 @@ func New(path DataPath, tracker *Tracker, random *rand.Rand) *Reconciler {
 // Reconcile replaces the goals, and closes the connections that are due. Call it after every change, and at least once a second.
 func (r *Reconciler) Reconcile(goals []Goal, c Conditions, now time.Time) {
 	r.elapse(now)
-	r.noteReturns(now)
 	r.collect(now)
 	r.origins.update(c.Endpoints, now)
 	r.adopt(goals, c, now)
@@ -56,7 +55,7 @@ func (r *Reconciler) Reconcile(goals []Goal, c Conditions, now time.Time) {
 		r.applyGuard(s.eviction) // The scan has replaced its lanes.
 	}
 	if !c.Upgrading {
-		r.tracker.forgetRefusals(r.hasLaneTo)
+		r.tracker.forgetEvidence(refusesLogins, r.hasLaneTo)
 		r.tracker.forgetSamples(r.hasGoal)
 		r.forgetMoves(now)
 	}
@@ -66,7 +65,6 @@ func (r *Reconciler) Reconcile(goals []Goal, c Conditions, now time.Time) {
 // Advance closes the connections that are due. It is cheap, and is to be called often while [Reconciler.Busy] is true.
 func (r *Reconciler) Advance(now time.Time) {
 	r.elapse(now)
-	r.noteReturns(now)
 	r.collect(now)
 	for _, e := range r.evictions {
 		r.endOverdue(e)
@@ -206,10 +204,10 @@ func hasNewBan(before, now *intent.Bans) bool {
 
 // applyGuard pauses or resumes an eviction and each of its lanes.
 func (r *Reconciler) applyGuard(e *eviction) {
-	e.paused = r.guard(&e.goal, "")
+	e.paused, _ = r.guard(&e.goal, "")
 	e.losing = r.judgeSample(e)
 	for _, l := range e.lanes {
-		l.paused = r.guardLane(e, l.destination)
+		l.paused, l.cause = r.guardLane(e, l.destination)
 	}
 }
 

@@ -130,9 +130,9 @@ func TestAnEvictionPausesWhileMostEvictedClientsAreRefused(t *testing.T) {
 		r.run(time.Second)
 		r.arrive("")
 	}
-	r.wantOpen("a:1", 100-minRefused)
+	r.wantOpen("a:1", 100-minFailures)
 	r.run(trialInterval + time.Second) // The refused clients have given up.
-	r.wantOpen("a:1", 100-minRefused-1)
+	r.wantOpen("a:1", 100-minFailures-1)
 	r.arrive("b:1")
 	r.run(100 * time.Second)
 	r.wantOpen("a:1", 0)

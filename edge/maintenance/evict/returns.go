@@ -3,6 +3,7 @@ package evict
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/served"
@@ -26,11 +27,14 @@ func (t *Tracker) Arrived(arrival served.Arrival) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	accepted := arrival.Endpoint != ""
+	if accepted && arrival.HasID { // A connection without an id may not have logged in at all.
+		t.noteLogin(arrival)
+	}
 	a, known := t.away[arrival.Key]
 	if !known {
 		return
 	}
-	accepted := arrival.Endpoint != ""
 	isNewConnection := a.precedes(arrival)
 	atOldEndpoint := a.from != nil && a.from.Address == arrival.Endpoint
 	isBack := accepted && isNewConnection && !atOldEndpoint
@@ -43,16 +47,13 @@ func (t *Tracker) Arrived(arrival served.Arrival) {
 	if !isNewConnection {
 		return
 	}
-	if !a.excused {
-		t.refusalsOf(arrival.Upstream).add(arrival)
-	}
-	if isBack {
-		t.returned(a, arrival, arrival.At)
+	if !accepted {
+		t.noteRefused(a, arrival)
 		return
 	}
-	if !accepted && !a.back { // The client keeps trying, so it is followed for longer.
-		a.seen = arrival.At.UnixNano()
-		t.away[arrival.Key] = a
+	t.noteAccepted(a, arrival.Upstream, outcome{client: arrival.Key, began: arrival.At})
+	if isBack {
+		t.returned(a, arrival, arrival.At)
 	}
 }
 
@@ -62,6 +63,9 @@ func (t *Tracker) ArrivedElsewhere(arrival served.Arrival, now time.Time) {
 	defer t.mu.Unlock()
 	// An arrival before the closed connection says nothing, because that connection has taken the session over since.
 	if a, known := t.away[arrival.Key]; known && a.precedes(arrival) {
+		if a.isAwaited() { // Other edges do not name the upstream.
+			t.noteAccepted(a, cmp.Or(arrival.Upstream, a.from.Upstream), outcome{client: arrival.Key, began: now})
+		}
 		t.returned(a, arrival, now)
 	}
 }
@@ -76,9 +80,9 @@ func (t *Tracker) returned(a absence, arrival served.Arrival, latest time.Time) 
 		return
 	}
 	delete(t.empty, arrival.Key)
+	a.sample.arrived()
 	t.observe(a.sample, arrival.Endpoint, session, latest)
 	if !lost {
-		t.noteReturn(a, arrival, latest)
 		t.markBack(arrival.Key, a, latest)
 		return
 	}
@@ -98,25 +102,6 @@ func (t *Tracker) sessionFound(a absence, arrival served.Arrival) served.Session
 		return served.Missing
 	}
 	return arrival.Session
-}
-
-// noteReturn remembers that an upstream accepts clients that reconnect. Other edges do not say which upstream it was. t.mu is held.
-func (t *Tracker) noteReturn(a absence, arrival served.Arrival, at time.Time) {
-	upstream := arrival.Upstream
-	if upstream == "" && a.from != nil {
-		upstream = a.from.Upstream
-	}
-	if t.returns == nil {
-		t.returns = make(map[string]time.Time)
-	}
-	t.returns[upstream] = at
-}
-
-// latestReturn returns when an upstream has last accepted an evicted client, or zero.
-func (t *Tracker) latestReturn(upstream string) time.Time {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.returns[upstream]
 }
 
 // markBack ends the wait for a client. Only a client of a watched endpoint is remembered afterwards. t.mu is held.
@@ -150,9 +135,17 @@ func (t *Tracker) observe(s *sample, endpoint string, found served.Session, now 
 	if s == nil {
 		return
 	}
-	hasJoinedCluster := found == served.Resumed && s.Misses[endpoint] >= minMisses
-	if hasJoinedCluster { // EMQX drops the sessions of a node when it joins its cluster.
-		maps.DeleteFunc(t.empty, func(_ uint64, e EmptySession) bool { return e.Endpoint == endpoint })
+	switch found {
+	case served.Untold:
+		s.evidence.addInconclusive(false, now)
+	case served.Missing:
+		s.evidence.add(outcome{endpoint: endpoint, began: now, reason: served.SessionMissing}, now)
+	case served.Resumed:
+		hasJoinedCluster := slices.Contains(s.evidence.verdict(now).endpoints, endpoint)
+		if hasJoinedCluster { // EMQX drops the sessions of a node when it joins its cluster.
+			maps.DeleteFunc(t.empty, func(_ uint64, e EmptySession) bool { return e.Endpoint == endpoint })
+		}
+		s.Back++
+		s.evidence.add(outcome{endpoint: endpoint, began: now}, now)
 	}
-	s.add(endpoint, found, now)
 }

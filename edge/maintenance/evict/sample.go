@@ -1,6 +1,7 @@
 package evict
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,29 +13,22 @@ import (
 )
 
 const (
-	// minMisses is how many sessions in a row an endpoint has to lack before an eviction pauses.
-	minMisses = 3
 	// A fast eviction would be over before its first client is back. So it begins with firstSessions of them under way, and allows sessionsPerReturn
-	// more for each that is back. That ends after sampleTime, because clients may return slowly, or where this edge cannot see them.
+	// more for each that is found. That ends after sampleTime, because clients may return slowly, or where this edge cannot see them.
 	firstSessions     = 5
 	sessionsPerReturn = 3
 	sampleTime        = 5 * time.Second
-	// maxDoublings limits how often the time between two trials doubles. Each trial that fails may cost a session.
-	maxDoublings = 4
 )
 
 // sample is what has become of the sessions that one eviction has moved. A repeated command is another eviction, and so begins afresh. The lock of
 // the tracker guards it. Its JSON is part of the handover state.
 type sample struct {
-	Began   time.Time      `json:"began,omitzero"`    // When the first session was sent, or the first after a pause.
-	From    intent.Place   `json:"from,omitzero"`     // Where the latest session came from.
-	Pending int            `json:"pending,omitempty"` // The sessions that are under way.
-	Back    int            `json:"back,omitempty"`    // The clients that are back and are not known to have lost their session.
-	Misses  map[string]int `json:"misses,omitempty"`  // How many sessions each endpoint has lacked since it last found one.
+	Began   time.Time    `json:"began,omitzero"`    // When the first session was sent, or the first after a pause.
+	From    intent.Place `json:"from,omitzero"`     // Where the latest session came from.
+	Pending int          `json:"pending,omitempty"` // The sessions that are under way.
+	Back    int          `json:"back,omitempty"`    // The sessions that were found.
 
-	NextTrial    time.Time `json:"next_trial,omitzero"`
-	OnTrial      bool      `json:"on_trial,omitempty"` // The result of the latest trial is unknown.
-	FailedTrials int       `json:"failed_trials,omitempty"`
+	evidence *evidence
 }
 
 // sent counts a client with a session that is about to leave. s may be nil.
@@ -49,66 +43,28 @@ func (s *sample) sent(info *served.Info, now time.Time) {
 	s.Pending++
 }
 
-// add counts a client that is no longer under way, with what an endpoint has told it about its session.
-func (s *sample) add(endpoint string, found served.Session, now time.Time) {
-	wasTrial := s.OnTrial
-	s.OnTrial = false
-	s.Pending = max(s.Pending-1, 0)
-	if found == served.Missing {
-		if s.Misses == nil {
-			s.Misses = make(map[string]int)
-		}
-		s.Misses[endpoint]++
-		if wasTrial {
-			s.FailedTrials++
-		}
-		s.postponeTrial(now)
-		return
-	}
-	s.Back++
-	if found == served.Resumed {
-		delete(s.Misses, endpoint)
-	}
-	if wasTrial { // The trial has cost nothing, but it may have tested another endpoint than the one that lacks sessions.
-		s.NextTrial = now.Add(time.Second)
+// arrived counts a session that is no longer under way. s may be nil.
+func (s *sample) arrived() {
+	if s != nil {
+		s.Pending = max(s.Pending-1, 0)
 	}
 }
 
-// holdsBack reports whether further clients have to wait. They do while an endpoint lacks enough sessions for a pause, which the guard has not
-// seen yet. During the first sampleTime they also do while too many sessions are under way.
+// holdsBack reports whether further clients have to wait. They do during a fault that the guard has not seen yet. During the first
+// sampleTime they also do while too many sessions are under way.
 func (s *sample) holdsBack(now time.Time) bool {
-	for _, misses := range s.Misses {
-		if misses >= minMisses {
-			return true
-		}
-	}
 	limit := firstSessions
-	if len(s.Misses) == 0 {
+	if len(s.evidence.unexcused()) == 0 {
 		limit += sessionsPerReturn * s.Back
 	}
 	justBegun := now.Sub(s.Began) < sampleTime
-	return justBegun && s.Pending >= limit
+	return justBegun && s.Pending >= limit || s.evidence.verdict(now).isFault()
 }
 
 // slowDown makes the eviction begin with few sessions again.
 func (s *sample) slowDown() {
 	s.Began = time.Time{}
 	s.Back = 0
-}
-
-// takeTrial reports whether a trial is due. If so, the trial counts as begun.
-func (s *sample) takeTrial(now time.Time) bool {
-	if now.Before(s.NextTrial) {
-		return false
-	}
-	s.OnTrial = true
-	s.postponeTrial(now)
-	return true
-}
-
-// postponeTrial sets the time of the next trial. The interval doubles with each trial that has failed.
-func (s *sample) postponeTrial(now time.Time) {
-	s.NextTrial = now.Add(trialInterval << min(s.FailedTrials, maxDoublings))
 }
 
 // sampleOf returns the sample of a goal.
@@ -119,7 +75,7 @@ func (t *Tracker) sampleOf(goal string) *sample {
 		if t.samples == nil {
 			t.samples = make(map[string]*sample)
 		}
-		t.samples[goal] = &sample{}
+		t.samples[goal] = &sample{evidence: &evidence{fault: lacksSessions}}
 	}
 	return t.samples[goal]
 }
@@ -144,28 +100,21 @@ func (r *Reconciler) judgeSample(e *eviction) string {
 	if s == nil {
 		return ""
 	}
-	var misses map[string]int
-	var from intent.Place
-	r.tracker.withLock(func() {
-		misses = maps.Clone(s.Misses)
-		from = s.From
+	names := make(map[string]string)
+	s.evidence.dismiss(func(miss outcome) bool {
+		name, inService := r.path.Offers(intent.Place{Upstream: e.goal.Cluster, Address: miss.endpoint})
+		names[miss.endpoint] = name
+		return !inService // It does no more harm, and may have been repaired when it returns.
 	})
 	var lacking []string
-	for endpoint, missed := range misses {
-		name, inService := r.path.Offers(intent.Place{Upstream: e.goal.Cluster, Address: endpoint})
-		if !inService { // It does no more harm, and may have been repaired when it returns.
-			r.tracker.withLock(func() { delete(s.Misses, endpoint) })
-			continue
-		}
-		if missed >= minMisses {
-			lacking = append(lacking, name)
-		}
+	for _, endpoint := range s.evidence.verdict(r.clock).endpoints {
+		lacking = append(lacking, cmp.Or(names[endpoint], endpoint))
 	}
 	if len(lacking) == 0 {
 		return ""
 	}
-	if keeps, _ := r.path.KeepsSessions(from); !keeps {
-		r.tracker.withLock(func() { clear(s.Misses) })
+	if keeps, _ := r.path.KeepsSessions(s.From); !keeps { // Only the reconciler changes From.
+		s.evidence.clear()
 		return ""
 	}
 	r.tracker.withLock(s.slowDown)
@@ -194,35 +143,4 @@ func (r *Reconciler) awaitsSample(e *eviction, l *lane, now time.Time) (waits bo
 		l.spread(l.remaining())
 	}
 	return waits
-}
-
-// trySession evicts one client with a session from a lane that its sample has paused, if a trial is due. Nothing else would show that a node has
-// joined its cluster.
-func (r *Reconciler) trySession(e *eviction, l *lane, now time.Time) {
-	s := e.sample
-	var due bool
-	r.tracker.withLock(func() { due = s.takeTrial(now) })
-	if !due {
-		return
-	}
-	for {
-		if !slices.ContainsFunc(l.queue, hasSession) { // No session is left to save.
-			r.tracker.withLock(func() { clear(s.Misses) })
-			return
-		}
-		at := r.live.pickTrial(l.queue, hasSession, now)
-		if at < 0 {
-			return
-		}
-		l.promote(at)
-		if r.evict(e, l, now).leaves() {
-			return
-		}
-	}
-}
-
-// hasSession reports whether a connection is open and has a persistent session.
-func hasSession(c served.Conn) bool {
-	info := c.Info()
-	return info.Persistent && info.State == served.Open
 }

@@ -4,8 +4,9 @@ import (
 	"encoding/binary"
 	"iter"
 	"maps"
-	"slices"
 	"time"
+
+	"github.com/mqedge/mqedge/proxy/served"
 )
 
 // pairSize is the size of the key of a client with a time. For an absence, that is when its connection was accepted.
@@ -13,19 +14,33 @@ const pairSize = 16
 
 // SavedTracker is the state of a [Tracker] for the next process.
 type SavedTracker struct {
-	Endpoints []savedTally            `json:"endpoints,omitempty"`
-	Others    []byte                  `json:"others,omitempty"`  // The absences without a session.
-	Live      []uint64                `json:"live,omitempty"`    // The keys of the absences that are live moves.
-	Excused   []uint64                `json:"excused,omitempty"` // The keys of those whose refusals do not count.
-	Refusals  map[string]*refusals    `json:"refusals,omitempty"`
-	Samples   []savedSample           `json:"samples,omitempty"`
-	Empty     map[uint64]EmptySession `json:"empty,omitempty"`
+	Endpoints []savedTally             `json:"endpoints,omitempty"`
+	Others    []byte                   `json:"others,omitempty"`  // The absences without a session.
+	Live      []uint64                 `json:"live,omitempty"`    // The keys of the absences that are live moves.
+	Excused   []uint64                 `json:"excused,omitempty"` // The keys of those whose refusals do not count.
+	Refused   []uint64                 `json:"refused,omitempty"` // The keys of those whose refusals have been counted.
+	Refusals  map[string]savedRefusals `json:"refusals,omitempty"`
+	Samples   []savedSample            `json:"samples,omitempty"`
+	Empty     map[uint64]EmptySession  `json:"empty,omitempty"`
 	// Expiries has the key and the end of each session that expires.
 	Expiries []byte `json:"expiries,omitempty"`
 }
 
+type savedRefusals struct {
+	Outcomes []savedOutcome `json:"outcomes"`       // The oldest first.
+	Trial    time.Time      `json:"trial,omitzero"` // The next trial is due trialInterval later.
+}
+
+type savedOutcome struct {
+	Key     uint64    `json:"key"`
+	At      time.Time `json:"at"`
+	Refused bool      `json:"refused,omitempty"`
+}
+
 type savedSample struct {
 	sample
+	Misses map[string]int `json:"misses,omitempty"` // How many sessions each endpoint has lacked since it last found one.
+	trials
 	Goal string `json:"goal"`
 	Keys []byte `json:"keys,omitempty"` // Up to maxOthers of its absences, encoded as savedTally.Absences.
 }
@@ -40,7 +55,7 @@ type savedTally struct {
 func (t *Tracker) Save() SavedTracker {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	s := SavedTracker{Refusals: make(map[string]*refusals), Empty: maps.Clone(t.empty)}
+	s := SavedTracker{Refusals: make(map[string]savedRefusals), Empty: maps.Clone(t.empty)}
 	absences := make(map[*tally][]byte)
 	back := make(map[*tally][]byte)
 	sampled := make(map[*sample][]byte)
@@ -56,6 +71,9 @@ func (t *Tracker) Save() SavedTracker {
 		if a.excused {
 			s.Excused = append(s.Excused, key)
 		}
+		if a.refused {
+			s.Refused = append(s.Refused, key)
+		}
 		if a.expires != 0 {
 			s.Expiries = appendPair(s.Expiries, key, a.expires)
 		}
@@ -68,12 +86,14 @@ func (t *Tracker) Save() SavedTracker {
 	for _, counts := range t.watched {
 		s.Endpoints = append(s.Endpoints, savedTally{counts.snapshot(), absences[counts], back[counts]})
 	}
-	for upstream, r := range t.refusals {
-		s.Refusals[upstream] = &refusals{slices.Clone(r.Outcomes), r.Trial}
+	for about, e := range t.evidence {
+		if about.fault == refusesLogins {
+			s.Refusals[about.upstream] = e.saveRefusals()
+		}
 	}
 	for goal, one := range t.samples {
-		saved := savedSample{*one, goal, sampled[one]}
-		saved.Misses = maps.Clone(one.Misses)
+		saved := savedSample{sample: *one, Goal: goal, Keys: sampled[one]}
+		saved.Misses, saved.trials = one.evidence.saveMisses()
 		s.Samples = append(s.Samples, saved)
 	}
 	return s
@@ -87,6 +107,7 @@ func (t *Tracker) Restore(s SavedTracker, now time.Time) {
 	t.samples = make(map[string]*sample)
 	samples := make(map[uint64]*sample) // By the key of the client.
 	for _, saved := range s.Samples {
+		saved.evidence = saved.restoreEvidence(now)
 		t.samples[saved.Goal] = &saved.sample
 		for key := range pairs(saved.Keys) {
 			samples[key] = &saved.sample
@@ -95,11 +116,12 @@ func (t *Tracker) Restore(s SavedTracker, now time.Time) {
 	expiries := maps.Collect(pairs(s.Expiries))
 	live := setOf(s.Live)
 	excused := setOf(s.Excused)
+	refused := setOf(s.Refused)
 	restore := func(from *tally, absences []byte, back bool) {
 		for key, accepted := range pairs(absences) {
 			t.add(key, absence{
 				from: from, sample: samples[key], accepted: accepted, seen: now.UnixNano(), expires: expiries[key],
-				live: live[key], back: back, excused: excused[key],
+				live: live[key], back: back, excused: excused[key], refused: refused[key],
 			})
 		}
 	}
@@ -111,9 +133,7 @@ func (t *Tracker) Restore(s SavedTracker, now time.Time) {
 	}
 	restore(nil, s.Others, false)
 	for upstream, r := range s.Refusals {
-		if r != nil {
-			*t.refusalsOf(upstream) = *r
-		}
+		r.restore(t.suspect(refusesLogins, upstream))
 	}
 }
 
@@ -132,6 +152,50 @@ func (t *Tracker) AddEmptySessions(sessions map[uint64]EmptySession) {
 	for key, e := range sessions {
 		t.leftEmpty(key, e.Endpoint, e.At)
 	}
+}
+
+func (e *evidence) saveRefusals() (saved savedRefusals) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, o := range e.latest {
+		saved.Outcomes = append(saved.Outcomes, savedOutcome{o.client, o.began, o.reason != ""})
+	}
+	if !e.trials.Next.IsZero() {
+		saved.Trial = e.trials.Next.Add(-trialInterval)
+	}
+	return saved
+}
+
+// restore fills evidence that is not in use yet.
+func (s savedRefusals) restore(e *evidence) {
+	for _, saved := range s.Outcomes {
+		o := outcome{client: saved.Key, began: saved.At}
+		if saved.Refused {
+			o.reason = served.Refused
+		}
+		e.add(o, saved.At)
+	}
+	e.trials.Next = later(e.trials.Next, s.Trial.Add(trialInterval))
+}
+
+func (e *evidence) saveMisses() (map[string]int, trials) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	misses := make(map[string]int)
+	for _, miss := range e.failures {
+		misses[miss.endpoint]++
+	}
+	return misses, e.trials
+}
+
+func (s savedSample) restoreEvidence(now time.Time) *evidence {
+	e := &evidence{fault: lacksSessions, trials: s.trials}
+	for endpoint, misses := range s.Misses {
+		for range min(misses, minMisses) {
+			e.failures = append(e.failures, outcome{endpoint: endpoint, began: now, reason: served.SessionMissing})
+		}
+	}
+	return e
 }
 
 func setOf(keys []uint64) map[uint64]bool {

@@ -47,8 +47,7 @@ func (t *Tracker) sweep(now time.Time) {
 	}
 	if len(t.away) == 0 {
 		t.away = nil // A map does not shrink.
-		t.returns = nil
-		t.following.Store(false)
+		t.following.Store(len(t.evidence) > 0)
 	}
 }
 

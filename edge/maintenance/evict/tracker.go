@@ -24,16 +24,15 @@ const (
 // EMQX keeps a persistent session on its node until the client has connected to another one. So the clients with such a session are counted for each endpoint
 // that is watched, which is one that is about to be switched off.
 type Tracker struct {
-	following atomic.Bool // It keeps the lock off the path of connections while no client is away.
+	following atomic.Bool // It keeps the lock off the path of connections while no client is away or has to leave.
 
 	mu         sync.Mutex
 	away       map[uint64]absence // By the key of the client.
 	sessions   int                // How many of those belong to a watched endpoint.
 	watched    map[intent.Place]*tally
-	refusals   map[string]*refusals    // By upstream.
+	evidence   map[suspicion]*evidence
 	samples    map[string]*sample      // By the ID of the goal.
 	empty      map[uint64]EmptySession // By the key of the client.
-	returns    map[string]time.Time    // When an evicted client was last accepted, by upstream.
 	nextSweep  time.Time
 	swept      time.Time
 	nextExpiry int64 // When the first session on a watched endpoint expires, or 0.
@@ -51,7 +50,9 @@ type absence struct {
 	// the session. That return has created an empty session, which every later one finds.
 	back bool
 	// excused is set if its refusals are known to be its own, so that they do not count for the guard.
-	excused bool
+	excused  bool
+	refused  bool // Its refusal has been counted. A few clients that keep trying must not displace all others from the evidence.
+	rejected bool // It was closed because its live move was rejected.
 }
 
 // precedes reports whether the evicted connection was accepted before an arrival, so that the arrival is that of a new connection.
@@ -214,15 +215,19 @@ func (t *Tracker) movingLive(info *served.Info, s *sample, now time.Time) {
 	t.follow(info, s, true, now)
 }
 
-// settled is called after a live move. The sample may be nil.
-func (t *Tracker) settled(id connID, s *sample, result served.MoveResult, now time.Time) {
+// settled is called after a live move.
+func (t *Tracker) settled(a *attempt, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.observeMove(id.key, s, result, now)
-	t.endMove(id, result.Outcome, now)
+	if a.persistent && a.result.Outcome != served.Ended {
+		a.sample.arrived()
+	}
+	t.observeMove(a.id.key, a.sample, a.result, now)
+	t.endMove(a.id, a.result.Outcome, now)
 }
 
-// observeMove notes what a live move has shown about the client's session. t.mu is held.
+// observeMove notes what a live move has shown about the client's session. A move succeeds only if the session is found, even if that is
+// not persistent. t.mu is held.
 func (t *Tracker) observeMove(key uint64, s *sample, result served.MoveResult, now time.Time) {
 	switch {
 	case result.Outcome == served.Moved:

@@ -40,42 +40,6 @@ func (r *Reconciler) advanceLane(e *eviction, l *lane, now time.Time) {
 	}
 }
 
-// tryPaused evicts one client of a paused lane as a trial, if that is due. Only three causes of a pause have trials, because nothing else would
-// show that they have gone: refusals, lost sessions, and live moves that all fail.
-func (r *Reconciler) tryPaused(e *eviction, l *lane, now time.Time) {
-	if r.saturated(e, l) {
-		return
-	}
-	switch {
-	case r.isOnlyRefusing(e, l):
-		r.tryRefusing(e, l, now)
-	case l.paused == e.losing:
-		r.trySession(e, l, now)
-	case l.paused == r.whyStuck(e, l.destination):
-		r.tryStuck(e, l, now)
-	}
-}
-
-// isOnlyRefusing reports whether a paused lane waits for nothing but the end of refusals.
-func (r *Reconciler) isOnlyRefusing(e *eviction, l *lane) bool {
-	if e.paused != "" {
-		return false
-	}
-	return r.tracker.refusing(l.destination) && r.path.Takes(l.destination)
-}
-
-// tryRefusing sends one client to an upstream that refuses most of them, if a trial is due.
-func (r *Reconciler) tryRefusing(e *eviction, l *lane, now time.Time) {
-	if !r.tracker.takeTrial(l.destination, now) {
-		return
-	}
-	for len(l.queue) > 0 { // The trial needs a client that is still connected.
-		if r.evict(e, l, now).leaves() {
-			return
-		}
-	}
-}
-
 // evict takes the next connection from the queue of a lane, and gives it its turn.
 func (r *Reconciler) evict(e *eviction, l *lane, now time.Time) turnResult {
 	c := l.pop()
@@ -116,8 +80,8 @@ func (r *Reconciler) takeTurn(e *eviction, l *lane, c served.Conn, now time.Time
 // the client until it is back.
 func (r *Reconciler) disconnect(e *eviction, l *lane, c served.Conn, info *served.Info, now time.Time) {
 	id := idOf(info)
-	excused := r.live.isExcused(info)
-	delete(r.live.failed, id)
+	failed := r.live.failed[id.hash()]
+	delete(r.live.failed, id.hash())
 
 	expectedBack := !e.goal.keepsOut()
 	within := l.remaining()
@@ -127,8 +91,9 @@ func (r *Reconciler) disconnect(e *eviction, l *lane, c served.Conn, info *serve
 	if expectedBack && info.State == served.Open {
 		r.tracker.evicted(info, e.sampleFor(l.destination), now) // This comes before the close, because the client may be back at once.
 	}
-	if excused {
-		r.tracker.excuse(info.Key)
+	if failed.rejections > 0 {
+		fewAreRejected := e.Results.Fallbacks[failed.reason] <= max(maxExcused, e.Results.Moved)
+		r.tracker.rejected(info.Key, failed.own && fewAreRejected)
 	}
 	c.Close(e.goal.Reason, within)
 	e.Closed++
