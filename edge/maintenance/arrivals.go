@@ -1,15 +1,11 @@
 package maintenance
 
 import (
-	"bytes"
 	"encoding/binary"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 	"unique"
 
-	"github.com/mqedge/mqedge/edge/maintenance/evict"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
@@ -47,12 +43,6 @@ type outcome struct {
 
 func (o outcome) arrival(key uint64, at time.Time) served.Arrival {
 	return served.Arrival{Key: key, At: at, Endpoint: o.Endpoint, Name: o.Name, Session: o.Session}
-}
-
-// cursor is how far this edge has read the log of another.
-type cursor struct {
-	next uint64
-	read time.Time // It has read all arrivals until then.
 }
 
 // arrivalsRequest asks an edge for its log.
@@ -142,83 +132,4 @@ func (s *snapshot) logsArrival(a served.Arrival, now time.Time) bool {
 		return false
 	}
 	return now.Sub(a.At) < maxArrivalAge
-}
-
-// hasArrivalLog reports whether a member is alive, and is an edge of a version that logs its arrivals.
-func (p peer) hasArrivalLog() bool {
-	versionHasLog := p.role == reporting || p.role == independent
-	return !p.Dead && versionHasLog
-}
-
-// hasRead reports whether this edge has read all arrivals at the other edges up to a time. It is true for the zero time. c.mu is held.
-func (c *Coordinator) hasRead(until, now time.Time) bool {
-	if until.IsZero() {
-		return true
-	}
-	for _, p := range c.peers(now) {
-		if p.hasArrivalLog() && c.exchange.cursors[p.Name].read.Before(until) {
-			return false
-		}
-	}
-	return true
-}
-
-// fetchArrivals asks the other edges for their logs if this edge needs them, but not more often than at queryInterval. c.mu is held.
-func (c *Coordinator) fetchArrivals(s *snapshot, now time.Time) {
-	justFetched := now.Sub(c.exchange.fetched) < queryInterval
-	if justFetched || !c.needsArrivals(s, now) {
-		return
-	}
-	c.exchange.fetched = now
-	peers := c.peers(now)
-	maps.DeleteFunc(c.exchange.cursors, func(name string, _ cursor) bool { return !containsPeer(peers, name) })
-	for _, p := range peers {
-		if p.hasArrivalLog() {
-			c.send(p.Name, message{Fetch: &arrivalsRequest{c.exchange.cursors[p.Name].next, now}})
-		}
-	}
-}
-
-// needsArrivals reports whether this edge has to read the logs of the others. It has to while some of its clients are away, if a command waits or more
-// clients are to be evicted. It also has to after a client has returned, because that client may have been at another edge first. c.mu is held.
-func (c *Coordinator) needsArrivals(s *snapshot, now time.Time) bool {
-	commandWaits := now.Sub(c.exchange.queried) <= waitMemory
-	moreToEvict := slices.ContainsFunc(s.evictions, func(e evict.Status) bool { return e.Queued > 0 })
-	returnsMatter := commandWaits || moreToEvict
-	if returnsMatter && c.tracker.Expects() {
-		return true
-	}
-	hasUncheckedReturn := func(count evict.Count) bool { return !c.hasRead(count.Returned, now) }
-	return slices.ContainsFunc(c.tracker.Counts(), hasUncheckedReturn)
-}
-
-// takeArrivals ends the absence of the clients that another edge has connected. c.mu is held.
-func (c *Coordinator) takeArrivals(from string, p *arrivalsPage, now time.Time) {
-	indexes := bytes.NewReader(p.Indexes)
-	for entries := p.Entries; len(entries) >= arrivalSize; entries = entries[arrivalSize:] {
-		var o outcome
-		if i, err := binary.ReadUvarint(indexes); err == nil && i < uint64(len(p.Outcomes)) {
-			o = p.Outcomes[i]
-		}
-		age := time.Duration(binary.BigEndian.Uint64(entries[8:])) * time.Microsecond
-		// The page was made after the request was sent, so this is the earliest time at which the client can have arrived.
-		c.tracker.ArrivedElsewhere(o.arrival(binary.BigEndian.Uint64(entries), p.Sent.Add(-age)), now)
-	}
-	c.advanceCursor(from, p, now)
-}
-
-// advanceCursor notes how far this edge has read the log of another, and asks for the next page if there is one. A page that is late or repeated neither
-// moves the cursor back nor causes a request. c.mu is held.
-func (c *Coordinator) advanceCursor(from string, p *arrivalsPage, now time.Time) {
-	at := c.exchange.cursors[from]
-	isLastPage := !p.More
-	if isLastPage && p.Sent.After(at.read) {
-		at.read = p.Sent
-	}
-	hasNewArrivals := p.Next > at.next
-	if !isLastPage && hasNewArrivals {
-		c.send(from, message{Fetch: &arrivalsRequest{p.Next, now}})
-	}
-	at.next = max(at.next, p.Next)
-	c.exchange.cursors[from] = at
 }

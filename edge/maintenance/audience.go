@@ -20,10 +20,10 @@ type audience struct {
 }
 
 // audienceOf sorts the other members into the edges that a command concerns, the edges that it does not reach, and the presumed agents.
-func (c *Coordinator) audienceOf(b *intent.Book, local bool) audience {
-	a := audience{self: c.ownHost(), uncounted: []string{}}
+func (r roster) audienceOf(b *intent.Book, local bool) audience {
+	a := audience{self: r.ownHost(), uncounted: []string{}}
 	commandIsShared := b.View.Shared && !local
-	for _, p := range c.peers(b.Now) {
+	for _, p := range r.peers(b.Now) {
 		switch {
 		case p.role == presumedAgent:
 			if !p.Dead && !local {
@@ -47,18 +47,18 @@ func (c *Coordinator) askAll(ctx context.Context, members []string, request func
 	for i := range members {
 		id := c.o.Random.Uint64()
 		open[id] = i
-		c.exchange.forecasts[id] = responses
+		c.forecasts[id] = responses
 	}
 	c.mu.Unlock()
 	defer func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		maps.DeleteFunc(c.exchange.forecasts, func(_ uint64, to chan<- forecastResponse) bool { return to == responses })
+		maps.DeleteFunc(c.forecasts, func(_ uint64, to chan<- forecastResponse) bool { return to == responses })
 	}()
 	all := make([]forecastResponse, len(members))
 	for id, i := range open {
 		all[i].State = Silent
-		c.send(members[i], request(i, id))
+		c.roster.send(members[i], request(i, id))
 	}
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
@@ -79,7 +79,7 @@ func (c *Coordinator) askAll(ctx context.Context, members []string, request func
 // takeResponse passes the response of another edge to the command that waits for it. c.mu is held.
 func (c *Coordinator) takeResponse(r forecastResponse) {
 	select {
-	case c.exchange.forecasts[r.ID] <- r:
+	case c.forecasts[r.ID] <- r:
 	default: // The command has given up.
 	}
 }

@@ -62,6 +62,7 @@ type Options struct {
 // Coordinator keeps an edge in the state that its intents demand. It is safe for concurrent use.
 type Coordinator struct {
 	o        Options
+	roster   roster
 	wake     chan struct{}
 	tracker  evict.Tracker
 	arrivals arrivalLog
@@ -71,8 +72,12 @@ type Coordinator struct {
 
 	mu         sync.Mutex // One step or command at a time. It guards the following fields.
 	reconciler *evict.Reconciler
-	exchange   exchange
-	run        uint32 // See [Report].
+	waiter     *waiter
+	reporter   *reporter
+	elsewhere  *arrivalReader
+	followed   map[string]uint64                  // The stamps of the shares that this edge has reported on, by key.
+	forecasts  map[uint64]chan<- forecastResponse // The dry runs and kicks that wait for other edges, by the ID of their request.
+
 	configured bool
 	frozen     bool           // The next process has got the state.
 	stopOver   *time.Duration // Set when the process ends. Its clients leave over this time.
@@ -94,7 +99,13 @@ type snapshot struct {
 
 // New returns a coordinator that does nothing until [Coordinator.Configure] is called.
 func New(o Options) *Coordinator {
-	c := &Coordinator{o: o, wake: make(chan struct{}, 1), exchange: newExchange(), run: o.Random.Uint32() | 1}
+	c := &Coordinator{
+		o: o, roster: roster{o.Peers, o.Store}, wake: make(chan struct{}, 1),
+		followed: make(map[string]uint64), forecasts: make(map[uint64]chan<- forecastResponse),
+	}
+	c.waiter = newWaiter(c.roster, o.Store)
+	c.elsewhere = newArrivalReader(c.roster, &c.tracker)
+	c.reporter = &reporter{path: o.Path, process: o.Process, tracker: &c.tracker, elsewhere: c.elsewhere, run: o.Random.Uint32() | 1}
 	c.reconciler = evict.New(o.Path, &c.tracker, o.Random)
 	c.latest.Store(&snapshot{})
 	return c
@@ -229,9 +240,10 @@ func (c *Coordinator) step(now time.Time) {
 	if !process.Upgrading {
 		c.settled.Store(next)
 	}
-	c.logChanges(before, next)
+	changeLog{c.o.Log}.logChanges(before, next)
+	c.logLive(next)
 	c.publish(next, now)
-	c.fetchArrivals(next, now)
+	c.elsewhere.fetch(next, now)
 }
 
 // maintainRecords notes what has happened since the last step, and prolongs the records when that is due. c.mu is held.

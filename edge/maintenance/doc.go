@@ -7,8 +7,8 @@
 //
 // # Waiting for a drain
 //
-// The edge on which a command waits sends queries to all other edges, and each reports what it has left for that command. A [Wait] turns these reports into a
-// [WaitResult]. A missing report is never a zero.
+// The waiter of the edge on which a command waits sends queries to all other edges, and the reporter of each says what it has left for that
+// command. A [Wait] turns these reports into a [WaitResult]. A missing report is never a zero.
 //
 // An evicted client may return through any edge. So each edge keeps a bounded log of the clients with persistent sessions that it has connected, and an edge that
 // misses clients reads the logs of the others.

@@ -98,7 +98,7 @@ func (c *Coordinator) Forecast(ctx context.Context, t intent.Target, local bool,
 		return Forecast{}, err
 	}
 	change.On = scope(&b.View, local)
-	a := c.audienceOf(b, local)
+	a := c.roster.audienceOf(b, local)
 	f := Forecast{Change: change, Edges: []EdgeForecast{c.countClients(t, now)}, Alone: !b.View.Member, Uncounted: a.uncounted, PresumedAgents: a.presumedAgents}
 	f.Edges[0].Edge = a.self
 	var asked []peer

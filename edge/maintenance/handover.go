@@ -28,7 +28,7 @@ func (c *Coordinator) HandOver(now time.Time) (Handover, intent.Handover) {
 	defer c.mu.Unlock()
 	c.frozen = true
 	c.step(now)
-	return Handover{c.reconciler.Save(), c.tracker.Save(), c.run, c.reconciler.LiveTotals(), c.reconciler.EndingNodes()}, c.book(now).Handover()
+	return Handover{c.reconciler.Save(), c.tracker.Save(), c.reporter.run, c.reconciler.LiveTotals(), c.reconciler.EndingNodes()}, c.book(now).Handover()
 }
 
 // MissingSessions returns the latest clients that have found no session, for the next process. Their connections do not say so, and may
@@ -68,7 +68,7 @@ func (c *Coordinator) Resume() {
 func (c *Coordinator) Restore(h Handover, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.run = cmp.Or(h.Run, c.run)
+	c.reporter.run = cmp.Or(h.Run, c.reporter.run)
 	c.reconciler.Restore(h.Evictions)
 	c.reconciler.RestoreLiveTotals(h.Live)
 	c.reconciler.RestoreEndingNodes(h.Ending)

@@ -85,7 +85,7 @@ func (c *Coordinator) Kick(ctx context.Context, f group.Filter, o KickOptions) (
 
 // countGroup returns the result of a dry run, and the members that it has asked. Their parts follow that of this edge, in the same order.
 func (c *Coordinator) countGroup(ctx context.Context, f group.Filter, b *intent.Book, local bool) (k Kicking, members []string) {
-	a := c.audienceOf(b, local)
+	a := c.roster.audienceOf(b, local)
 	k = Kicking{Outcome: Outcome{On: scope(&b.View, local)}, Edges: []EdgeKick{{Edge: a.self}}, Uncounted: a.uncounted, PresumedAgents: a.presumedAgents}
 	k.Edges[0].Matching, k.Edges[0].State = c.countMatching(f)
 	var tooOld []EdgeKick

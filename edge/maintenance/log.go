@@ -13,26 +13,28 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
+// changeLog tells the operator what the steps have changed.
+type changeLog struct{ log *slog.Logger }
+
 // logChanges logs the differences between two steps.
-func (c *Coordinator) logChanges(before, next *snapshot) {
+func (l changeLog) logChanges(before, next *snapshot) {
 	isFirstStep := before.state.Drains == nil
 	inherited := isFirstStep && next.process.Upgrading
 	if !inherited { // The previous process has logged the drains and bans that it hands over.
-		c.logDrains(&before.state, &next.state)
-		c.logBans(&before.state.Bans, &next.state.Bans)
+		l.logDrains(&before.state, &next.state)
+		l.logBans(&before.state.Bans, &next.state.Bans)
 	}
 	for _, e := range next.evictions {
 		was := before.eviction(e.ID)
-		c.logProgress(was, e, next.process.Upgrading)
+		l.logProgress(was, e, next.process.Upgrading)
 		if !next.process.Upgrading {
-			c.logPause(was, e)
+			l.logPause(was, e)
 		}
 	}
-	c.logLive(next)
 }
 
 // logDrains logs each endpoint that has been drained, drained again by another command, or enabled. A new pod at the same address is another endpoint.
-func (c *Coordinator) logDrains(before, next *intent.State) {
+func (l changeLog) logDrains(before, next *intent.State) {
 	type endpoint struct {
 		intent.Place
 		pod string
@@ -51,7 +53,7 @@ func (c *Coordinator) logDrains(before, next *intent.State) {
 		if sameDrain(drained[endpoint{e.Place, e.Pod}], drain) {
 			continue
 		}
-		log := c.o.Log.With("upstream", e.Upstream, "endpoint", e.Address, "name", balancer.LogName(e.Name))
+		log := l.log.With("upstream", e.Upstream, "endpoint", e.Address, "name", balancer.LogName(e.Name))
 		switch {
 		case drain == nil:
 			log.Info("endpoint enabled by hand")
@@ -72,22 +74,22 @@ func sameDrain(a, b *intent.Drain) bool {
 }
 
 // logBans logs the bans that have begun or ended.
-func (c *Coordinator) logBans(before, next *intent.Bans) {
+func (l changeLog) logBans(before, next *intent.Bans) {
 	for f, b := range next.All() {
 		if _, known := before.Of(f); !known {
-			c.logOf(f).Info(subjectOf(f)+" blocked by hand", "by", b.By, "until", b.Until.Format(time.RFC3339))
+			l.logOf(f).Info(subjectOf(f)+" blocked by hand", "by", b.By, "until", b.Until.Format(time.RFC3339))
 		}
 	}
 	for f := range before.All() {
 		if _, banned := next.Of(f); !banned {
-			c.logOf(f).Info(subjectOf(f) + " is no longer blocked")
+			l.logOf(f).Info(subjectOf(f) + " is no longer blocked")
 		}
 	}
 }
 
 // logOf returns a logger that has the parameters of a filter as fields.
-func (c *Coordinator) logOf(f group.Filter) *slog.Logger {
-	log := c.o.Log
+func (l changeLog) logOf(f group.Filter) *slog.Logger {
+	log := l.log
 	query := f.Query()
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		log = log.With(name, query.Get(name))
@@ -104,47 +106,47 @@ func subjectOf(ban group.Filter) string {
 
 // logProgress logs the beginning of a manual rebalance, the connections that a revocation or a kick has closed, and the beginning and the end of a
 // reroute. Was is the eviction at the previous step, and zero for a new one.
-func (c *Coordinator) logProgress(was, e evict.Status, upgrading bool) {
+func (l changeLog) logProgress(was, e evict.Status, upgrading bool) {
 	isNew := was.ID == ""
 	countInherited := isNew && upgrading // The previous process has logged those connections.
 	closedMore := e.Closed > was.Closed && !countInherited
 	switch {
 	case isManualRebalance(e) && isNew:
-		c.o.Log.Info("rebalancing by hand", "upstream", e.Rebalance.Upstream, "over", e.Over.String())
+		l.log.Info("rebalancing by hand", "upstream", e.Rebalance.Upstream, "over", e.Over.String())
 	case e.Reason == reason.Revoked && closedMore:
-		c.o.Log.Info("connections with revoked certificates closed", "connections", e.Closed-was.Closed)
+		l.log.Info("connections with revoked certificates closed", "connections", e.Closed-was.Closed)
 	case e.Kick != nil && closedMore:
-		c.logOf(e.Kick.Filter).Info("group of clients disconnected by hand", "connections", e.Closed-was.Closed)
+		l.logOf(e.Kick.Filter).Info("group of clients disconnected by hand", "connections", e.Closed-was.Closed)
 	case e.Reroute != nil:
-		c.logReroute(was, e)
+		l.logReroute(was, e)
 	}
 }
 
 // logReroute logs when a reroute first has clients to evict, and when it has evicted them all.
-func (c *Coordinator) logReroute(was, e evict.Status) {
+func (l changeLog) logReroute(was, e evict.Status) {
 	clients := e.Closed + e.Queued
 	if clients <= 0 {
 		return
 	}
 	justBegun := was.Closed+was.Queued == 0
 	if justBegun {
-		c.o.Log.Info("shares changed: clients move to another upstream", "listener", e.Reroute.Listener, "clients", clients, "over", e.Over.String())
+		l.log.Info("shares changed: clients move to another upstream", "listener", e.Reroute.Listener, "clients", clients, "over", e.Over.String())
 	}
 	justFinished := e.Done && !was.Done
 	if justFinished {
-		c.o.Log.Info("clients moved to another upstream", "listener", e.Reroute.Listener, "clients", e.Closed)
+		l.log.Info("clients moved to another upstream", "listener", e.Reroute.Listener, "clients", e.Closed)
 	}
 }
 
 // logPause logs that an eviction with clients left has paused or continues. It does not log a change from one reason for a pause to another.
-func (c *Coordinator) logPause(was, e evict.Status) {
+func (l changeLog) logPause(was, e evict.Status) {
 	paused := e.Paused != ""
 	wasPaused := was.Paused != ""
 	if e.Queued == 0 || paused == wasPaused {
 		return
 	}
 	eviction := describe(e)
-	log := c.o.Log.With("reason", eviction.Reason, "listener", balancer.LogName(eviction.Listener), "upstream", balancer.LogName(eviction.Upstream),
+	log := l.log.With("reason", eviction.Reason, "listener", balancer.LogName(eviction.Listener), "upstream", balancer.LogName(eviction.Upstream),
 		"endpoint", balancer.LogName(eviction.Endpoint), "left", eviction.Left)
 	if paused {
 		log.Warn("move of clients paused", "why", e.Paused)

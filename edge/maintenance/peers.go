@@ -99,65 +99,6 @@ func containsPeer(peers []peer, name string) bool {
 	return slices.ContainsFunc(peers, func(p peer) bool { return p.Name == name })
 }
 
-// ownHost returns the host of this edge. It is empty without gossip.
-func (c *Coordinator) ownHost() string {
-	if members := c.o.Peers.Members(); len(members) > 0 {
-		return members[0].Host
-	}
-	return ""
-}
-
-// peers returns the other members that are edges, or may be.
-func (c *Coordinator) peers(now time.Time) (peers []peer) {
-	members := c.o.Peers.Members()
-	if len(members) == 0 {
-		return nil
-	}
-	for _, m := range members[1:] {
-		if p, mayBeEdge := c.peerOf(m, now); mayBeEdge {
-			peers = append(peers, p)
-		}
-	}
-	return peers
-}
-
-// peerOf describes a member by the records that it has published. MayBeEdge is false only if the member says that it is not an edge.
-func (c *Coordinator) peerOf(m Member, now time.Time) (p peer, mayBeEdge bool) {
-	p = peer{Member: m}
-	edge, hasEdgeRecord := shared[edgeValue](c.o.Store, kindEdge, m.Name, now)
-	p.left = edge.Left
-	if hasEdgeRecord && p.left == nil {
-		p.left = map[string]int{}
-	}
-	stated, hasRoleRecord := shared[roleValue](c.o.Store, kindRole, m.Name, now)
-	switch {
-	case !hasRoleRecord:
-		p.role = presumeRole(m, hasEdgeRecord, now)
-	case !stated.Edge:
-		return peer{}, false
-	case stated.Shares:
-		p.role = reporting
-		p.knowsNodes = stated.Nodes
-		p.knowsGroups = stated.Groups
-	default:
-		p.role = independent
-	}
-	return p, true
-}
-
-// presumeRole returns the role of a member that has not stated one, because it is new or of a released version.
-func presumeRole(m Member, hasEdgeRecord bool, now time.Time) role {
-	switch {
-	case now.Sub(m.Since) < newMemberGrace:
-		return undecided
-	case hasEdgeRecord:
-		return released
-	case !m.Announces: // Commit 85c2d3c does not say what it is, but a member that announces nothing is not an agent.
-		return released
-	}
-	return presumedAgent
-}
-
 // shared returns the value of a shared record, as far as this version understands it.
 func shared[T any](s *records.Store, kind, key string, now time.Time) (value T, found bool) {
 	r, found := s.Get(kind, key, false, now)
@@ -202,11 +143,11 @@ func (c *Coordinator) publishFollowed(s *snapshot, self string, route intent.Rou
 	if !found {
 		return
 	}
-	alreadyPublished := c.exchange.followed[key] == share.Stamp
+	alreadyPublished := c.followed[key] == share.Stamp
 	if alreadyPublished {
 		return
 	}
-	c.exchange.followed[key] = share.Stamp
+	c.followed[key] = share.Stamp
 	value := evictingValue{Route: key, Stamp: share.Stamp}
 	eviction := s.reroute(route.Listener)
 	beganInThisStep := eviction.Began.Equal(now)
@@ -282,7 +223,7 @@ func (c *Coordinator) followers(route intent.Route, now time.Time) (edges, clien
 		return 0, 0, true
 	}
 	all = true
-	for _, p := range c.peers(now) {
+	for _, p := range c.roster.peers(now) {
 		published, _ := shared[evictingValue](c.o.Store, kindEvicting, p.Name, now)
 		hasFollowed := published.Route == route.Key() && published.Stamp == share.Stamp
 		expectedToFollow := p.followsCommands() && p.role != presumedAgent

@@ -1,11 +1,8 @@
 package maintenance
 
 import (
-	"cmp"
-	"slices"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/maintenance/evict"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
@@ -82,173 +79,13 @@ func (c *Coordinator) Progress(commandText string, now time.Time) (Progress, err
 	if own.State == Unaware {
 		own.State = Enabled // The command was given here, so a restart has ended it.
 	}
-	s := c.latest.Load()
-	own.Edge = c.ownHost()
-	p := Progress{Edges: []EdgeProgress{own}, Alone: !s.view.Member, Uncounted: []string{}}
-	peers := c.peers(now)
-	var reports map[string]Report
-	if !command.Local {
-		reports = c.reports(command, peers, now)
-	}
-	for _, other := range peers {
-		if other.role == presumedAgent {
-			if !other.Dead && !command.Local {
-				p.PresumedAgents = append(p.PresumedAgents, other.Host)
-			}
-			continue
-		}
-		if other.Dead {
-			p.Dead = append(p.Dead, other.Name)
-		}
-		if command.Local || !other.followsCommands() {
-			p.Uncounted = append(p.Uncounted, other.Host)
-			continue
-		}
-		report, asked := reports[other.Name]
-		if !asked || other.role == released {
-			report = other.publishedReport(s.state.Of(command.Target))
-		}
-		report.Member = other.Name
-		p.Edges = append(p.Edges, EdgeProgress{other.Host, report})
-	}
-	return p, nil
+	return c.waiter.progress(command, own, c.latest.Load(), now), nil
 }
 
-// publishedReport stands in for the report of an edge that cannot be asked. It has the connections that the edge has last published for some endpoints.
-func (p peer) publishedReport(endpoints []intent.EndpointState) Report {
-	report := Report{State: TooOld}
-	for _, e := range endpoints {
-		report.Connections += p.left[leftKey(e.Place)]
-	}
-	return report
-}
-
-// underAnotherName finds connections to the endpoint of a target on an edge that does not know its upstream. They are not drained, but they are on the node.
-func underAnotherName(s *snapshot, t intent.Target) (intent.EndpointState, bool) {
-	inUnknownUpstream := t.Endpoint != "" && s.view.Upstream(t.Upstream) == nil
-	if !inUnknownUpstream {
-		return intent.EndpointState{}, false
-	}
-	for _, e := range s.state.Endpoints {
-		hasClientsAtAddress := e.Address == t.Endpoint && e.Connections > 0
-		if hasClientsAtAddress && !s.state.Drains.Means(t)(e.Subject()) {
-			return e, true
-		}
-	}
-	return intent.EndpointState{}, false
-}
-
-// report returns the report of this edge. It is complete only if the command is in force here, and no connection or lost session can have been
-// overlooked. c.mu is held.
+// report takes a step, and returns the report of this edge. c.mu is held.
 func (c *Coordinator) report(command intent.Command, now time.Time) Report {
-	c.exchange.queried = now
-	knows, ended := c.book(now).Knows(command) // This comes first, so that the step has applied the command if it is known.
+	c.elsewhere.noteQuery(now)
+	known, ended := c.book(now).Knows(command) // This comes first, so that the step has applied the command if it is known.
 	c.step(now)
-	s := c.latest.Load()
-	means := s.state.Drains.Means(command.Target)
-
-	r := Report{State: Complete, Run: c.run, NoticesLosses: true}
-	r.addEndpoints(s, command)
-	r.addPauses(s, means)
-	checking := c.addEvictedClients(&r, s, means, now)
-
-	ignoresCommand := !command.Local && !s.view.Shared
-	switch {
-	case !knows || ignoresCommand:
-		r.State = Unaware
-	case ended:
-		r.State = Enabled
-	case r.State != Complete: // One of the endpoints is not drained, and that state stays.
-	case s.process.mayLackConnections() || c.o.Process().Upgrading: // An upgrade may have begun since the step.
-		r.State = Upgrading
-	case checking:
-		r.State = Checking
-	}
-	return r
-}
-
-// addEndpoints adds the connections at the endpoints of a command. If one of them is not drained, the state becomes [Enabled] if a later command has
-// enabled any, and [Unaware] otherwise.
-func (r *Report) addEndpoints(s *snapshot, command intent.Command) {
-	drains := s.state.Drains
-	for _, e := range s.state.Of(command.Target) {
-		if drains.ForAnother(command, e.Subject()) {
-			continue
-		}
-		r.Connections += e.Connections
-		if e.Drain != nil {
-			continue
-		}
-		if drains.EnabledAfter(e.Subject(), command.Stamp) {
-			r.State = Enabled
-		} else if r.State != Enabled {
-			r.State = Unaware // The endpoint's record is still on its way.
-		}
-	}
-	if e, found := underAnotherName(s, command.Target); found {
-		r.Connections += e.Connections
-		r.Paused = "another edge has " + e.Address + " in the upstream " + e.Upstream + ", which is not drained; use --host"
-	}
-}
-
-// addPauses adds why the manual drains of the endpoints that a command means are paused or late. The first reason of each kind is kept.
-func (r *Report) addPauses(s *snapshot, means func(intent.Subject) bool) {
-	for _, eviction := range s.evictions {
-		if !eviction.ByHand || !means(s.subjectAt(eviction.Place)) {
-			continue
-		}
-		r.Paused = cmp.Or(r.Paused, eviction.Paused)
-		r.WaitsFor = cmp.Or(r.WaitsFor, eviction.WaitsFor)
-		r.Losing = r.Losing || eviction.Losing
-	}
-}
-
-// addEvictedClients adds what has become of the clients that have left the endpoints which a command means. Checking reports whether that is still
-// uncertain, because the logs of other edges or the test of an endpoint are outstanding. c.mu is held.
-func (c *Coordinator) addEvictedClients(r *Report, s *snapshot, means func(intent.Subject) bool, now time.Time) (checking bool) {
-	for _, count := range c.tracker.Counts() {
-		if !means(count.Subject()) {
-			continue
-		}
-		if count.Results != nil {
-			r.Evicted.addAll(count.Results.Moved, count.Results.Fallbacks)
-		}
-		r.Opaque += count.Opaque
-		stranded := slices.Contains(s.state.Emptied, count.Upstream)
-		if stranded {
-			r.Stranded += count.Away
-		} else {
-			r.Away += count.Away
-		}
-		checking = checking || c.lacksArrivals(count, stranded, now)
-
-		lost, known := c.lostSessions(count)
-		r.Lost = addCounts(r.Lost, lost)
-		r.Away += total(lost)
-		checking = checking || !known
-	}
-	return checking
-}
-
-// lacksArrivals reports whether unread logs of other edges could change the count of an endpoint. A client that seems to be away may have arrived at
-// another edge, and one that has returned may have lost its session at another edge first. c.mu is held.
-func (c *Coordinator) lacksArrivals(count evict.Count, stranded bool, now time.Time) bool {
-	awaitsClients := count.Away > 0 && !stranded
-	if awaitsClients && !c.hasRead(now.Add(-reportLifetime), now) {
-		return true
-	}
-	return !c.hasRead(count.Returned, now)
-}
-
-// lostSessions returns the clients of an endpoint that have returned without their session, by the endpoint that lacked it. They count only if the
-// upstream is to share sessions and the drained endpoint keeps sessions at all. Known is false while that endpoint is being tested. c.mu is held.
-func (c *Coordinator) lostSessions(count evict.Count) (lost map[string]int, known bool) {
-	if len(count.Lost) == 0 || !c.o.Path.SharesSessions(count.Upstream) {
-		return nil, true
-	}
-	keeps, known := c.o.Path.KeepsSessions(count.Place)
-	if !known || !keeps {
-		return nil, known
-	}
-	return count.Lost, true
+	return c.reporter.report(command, c.latest.Load(), commandRecord{known, ended}, now)
 }

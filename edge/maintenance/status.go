@@ -62,7 +62,7 @@ func (c *Coordinator) Drains(now time.Time) Drains {
 	if members := c.o.Peers.Members(); len(members) > 0 {
 		d.Edges = append(d.Edges, members[0].Host)
 	}
-	others := slices.DeleteFunc(c.peers(now), func(p peer) bool {
+	others := slices.DeleteFunc(c.roster.peers(now), func(p peer) bool {
 		publishesDrains := p.followsCommands() && p.left != nil
 		return !s.view.Shared || !publishesDrains
 	})
