@@ -10,6 +10,7 @@ import (
 	"testing/iotest"
 
 	"github.com/mqedge/mqedge/internal/test/testfuzz"
+	"github.com/mqedge/mqedge/proxy/proxyheader"
 )
 
 func accepted(change ...string) string {
@@ -101,4 +102,13 @@ func FuzzReadAccepted(f *testing.F) {
 			t.Fatalf("%q is not the end of what came", rest)
 		}
 	})
+}
+
+func TestOnlyARequestIsTakenForAnUnexpectedProxyHeader(t *testing.T) {
+	if err := checkStatusLine([]byte("\r"), false); err == nil || errors.Is(err, proxyheader.ErrUnexpected) {
+		t.Errorf("the response of an endpoint: %v", err)
+	}
+	if err := checkRequestLine([]byte("\r"), false); !errors.Is(err, proxyheader.ErrUnexpected) {
+		t.Errorf("the request of a client: %v", err)
+	}
 }

@@ -91,7 +91,7 @@ func checkRequestLine(line []byte, whole bool) error {
 			break
 		}
 		if c < 'A' || c > 'Z' || i == 16 {
-			return refused(http.StatusBadRequest, "not an HTTP request: %w", guess(line))
+			return refused(http.StatusBadRequest, "not an HTTP request: %w", guessRequest(line))
 		}
 	}
 	if !whole {
@@ -184,6 +184,14 @@ func isOurs(name string) bool {
 	return strings.HasPrefix(name, "sec-websocket-") || forwarded.Reserved(name)
 }
 
+// guessRequest is guess for what a client has sent. Only there can a carriage return be the beginning of a PROXY header.
+func guessRequest(b []byte) error {
+	if b[0] == '\r' {
+		return proxyheader.ErrUnexpected
+	}
+	return guess(b)
+}
+
 // guess describes what a stream that is not HTTP seems to be, to help operators.
 func guess(b []byte) error {
 	switch {
@@ -191,8 +199,6 @@ func guess(b []byte) error {
 		return errors.New("it looks like MQTT without WebSocket")
 	case b[0] == 0x15, b[0] == 0x16:
 		return errors.New("it looks like TLS")
-	case b[0] == '\r':
-		return proxyheader.ErrUnexpected
 	}
 	return fmt.Errorf("it begins with %#02x", b[0])
 }
