@@ -120,3 +120,21 @@ func TestALiveMoveOrAnEnableReachesARepairedEndpointAtOnce(t *testing.T) {
 		t.Errorf("after the drain, a client went to %s", addr)
 	}
 }
+
+// Refusals are not part of the health state, because the first refused clients teach the next process the same.
+func TestTheNextProcessLearnsRefusalsAgainFromAFewClients(t *testing.T) {
+	refusedOf1000 := func(p *Pool) (refused int) {
+		for range 1000 {
+			if _, accepted := logIn(t, p, 0, "a"); !accepted {
+				refused++
+			}
+		}
+		return refused
+	}
+	previous, next := poolOfThree(Options{Policy: LeastConn}), poolOfThree(Options{Policy: LeastConn})
+	refusedOf1000(previous)
+	next.Adopt(previous.HealthStates(), false)
+	if extra := refusedOf1000(next) - refusedOf1000(previous); extra > 2*maxDoublings {
+		t.Errorf("the upgrade has cost %d more refusals", extra)
+	}
+}
