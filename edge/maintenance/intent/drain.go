@@ -34,6 +34,7 @@ type Command struct {
 func (b *Book) Drain(t Target, how How) (Command, error) {
 	s := b.Desired()
 	c := Command{Target: t, Local: b.isLocal(how.Local)}
+	c.Target.GoneName = "" // Older edges would not repeat it in their reports. A wait uses [Drains.ForAnother] instead.
 	value := drainValue{Keep: how.Keep, pin: pin{c.Local}}
 	if how.Over != nil {
 		value.Over = how.Over.String()

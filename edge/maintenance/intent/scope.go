@@ -256,7 +256,8 @@ func (d *Drains) meansEndpoint(t Target) func(Subject) bool {
 	asRecord := &drainRecord{place: Place{t.Upstream, t.Endpoint}}
 	ofTargetUpstream := func(r *drainRecord) bool { return r.place.Upstream == t.Upstream }
 	return func(e Subject) bool {
-		if e.Address != t.Endpoint {
+		tookAddress := t.GoneName != "" && e.Name != t.GoneName
+		if e.Address != t.Endpoint || tookAddress {
 			return false
 		}
 		return d.namesUpstream(asRecord, e.Upstream) || slices.ContainsFunc(d.about(e), ofTargetUpstream)

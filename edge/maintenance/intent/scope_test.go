@@ -200,3 +200,19 @@ func TestAnUnreadyEndpointKeepsItsUpstreamFromBeingEmptied(t *testing.T) {
 		t.Errorf("emptied %q after a drain of the last endpoint", s.Emptied)
 	}
 }
+
+func TestACommandForAGoneEndpointWhoseAddressIsReusedStaysInItsUpstream(t *testing.T) {
+	e := newEdge(t, "one")
+	e.configure("gossip", "emqx a:1,n1", "ws b:2,n1")
+	gone := Target{Upstream: "emqx", Endpoint: "n1"}
+	e.drain(gone, false)
+	e.configure("gossip", "emqx a:1,n2", "ws b:2,n1")
+	e.drain(gone, false)
+	e.wantDrained("emqx a:1")
+	if successor := e.state().Endpoints[0]; successor.Drain != nil {
+		t.Errorf("%s is drained", successor.Name)
+	}
+	e.drain(Target{Upstream: "ws", Endpoint: "n1"}, false)
+	e.enable(gone, false)
+	e.wantDrained("ws b:2")
+}

@@ -16,6 +16,8 @@ type Target struct {
 
 	// Addresses are those at which Host also means the unnamed endpoints. [State.Find] sets them. They are separated by spaces, so that targets are comparable.
 	Addresses string `json:"addresses,omitempty"`
+	// GoneName restricts Endpoint to the gone endpoint with this name, because another one has its address now. [State.Find] sets it.
+	GoneName string `json:"gone_name,omitempty"`
 }
 
 // nodePrefix begins the key of a node's record. No host has a space, so released versions keep the record without applying it.
@@ -85,8 +87,8 @@ func (s *State) findEndpoint(t Target) (Target, error) {
 	}
 	e := found[0]
 	addressReused := e.Gone && s.Drains.listed[e.Place].Address != ""
-	if addressReused { // The address would mean the endpoint that has it now, so the target keeps the name that was typed.
-		return Target{Host: t.Endpoint}, nil
+	if addressReused {
+		return Target{Upstream: e.Upstream, Endpoint: e.Address, GoneName: e.Name}, nil
 	}
 	return Target{Upstream: e.Upstream, Endpoint: e.Address}, nil
 }
