@@ -121,13 +121,17 @@ func emptyEdges(p maintenance.Progress) string {
 			reported++
 		}
 	}
-	switch {
-	case others <= 0:
+	if others <= 0 {
 		return here
+	}
+	others += len(p.Uncounted)
+	switch {
 	case reported == 0:
 		return here + "; the others have not reported"
 	case reported < others:
 		return fmt.Sprintf("%s, nor on %d of %d others; the rest have not reported", here, reported, others)
+	case len(p.PresumedAgents) > 0: // They may be edges too.
+		return here + ", nor on " + numtext.Count(reported, "other edge")
 	}
 	return here + ", nor on the others"
 }

@@ -52,6 +52,10 @@ func TestTheResultOfADrainClaimsOnlyWhatWasReported(t *testing.T) {
 		{maintenance.Progress{Edges: edges{done, done}}, ", nor on the others" + back},
 		{maintenance.Progress{Edges: edges{done, silent}}, "; the others have not reported"},
 		{maintenance.Progress{Edges: edges{done, done, silent}}, ", nor on 1 of 2 others; the rest have not reported"},
+		{
+			maintenance.Progress{Edges: edges{done, done}, Uncounted: []string{"a"}},
+			", nor on 1 of 2 others; the rest have not reported" + back + "\nthese edges are not counted, because they are dead or do not share this drain: a",
+		},
 		{maintenance.Progress{Edges: edges{away}}, "\n1,200 clients with persistent sessions are not back"},
 		{maintenance.Progress{Edges: edges{stranded}}, "\n1 client with a persistent session is without an endpoint to return to"},
 		{maintenance.Progress{Edges: edges{opaque}}, back + "\nsessions behind protocol tcp cannot be followed: 3 connections closed"},
