@@ -80,6 +80,11 @@ func missingSessionsState(c *maintenance.Coordinator) component.State[any] {
 	}
 }
 
+// moveResultsState passes on the counts of live moves, some of which finish while the connections are handed over.
+func moveResultsState(c *maintenance.Coordinator) component.State[any] {
+	return component.Keep(func() evict.Results { return c.MoveResults(time.Now()) }, c.RestoreMoveResults, "move_results")
+}
+
 // useMaintenance adds the step that gives the listeners their settings, after the pools have got their drains. It comes before the sockets accept clients.
 func (p *planner) useMaintenance() error {
 	p.plan.Then(func() { p.maintenance.Configure(func() { p.path.Configure(pathConfig(p.g)) }, time.Now()) })

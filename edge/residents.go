@@ -72,6 +72,7 @@ func (r *residents) declare() []component.Resident {
 		{Name: "records", Value: r.records, State: recordsState(r.records)},
 		{Name: "maintenance", Value: r.maintenance, State: maintenanceState(r.maintenance, r.records), Resume: r.maintenance.Resume},
 		{Name: "missing sessions", Value: r.maintenance, State: missingSessionsState(r.maintenance).Optional(), Refresh: true},
+		{Name: "results of moves", Value: r.maintenance, State: moveResultsState(r.maintenance).Optional(), Refresh: true},
 		{Name: "hook gate", Value: r.hookGate, State: component.Keep(r.hookGate.Resolved, r.hookGate.Restore, "hook_gate").Optional()},
 		{Name: "readiness", Value: r.readiness, State: component.Keep(r.readiness.hasBeenReady, r.readiness.restore, "ready").Optional()},
 		{Name: "reconnects", Value: &r.reconnects, State: component.Keep(reconnects, restoreReconnects, "reconnects").Optional(), Refresh: true},

@@ -56,6 +56,21 @@ func (c *Coordinator) RestoreEmptySessions(sessions map[uint64]evict.EmptySessio
 	c.tracker.AddEmptySessions(sessions)
 }
 
+// MoveResults returns the latest counts of live moves, for the next process.
+func (c *Coordinator) MoveResults(now time.Time) evict.Results {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.step(now) // It takes the results of the latest moves.
+	return c.reconciler.Results()
+}
+
+// RestoreMoveResults takes the result of [Coordinator.MoveResults] from the previous process. It may be called again with a later one.
+func (c *Coordinator) RestoreMoveResults(results evict.Results) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.reconciler.RestoreResults(results)
+}
+
 // Resume is called when the upgrade has failed and this process continues.
 func (c *Coordinator) Resume() {
 	c.mu.Lock()

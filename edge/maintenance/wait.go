@@ -120,7 +120,7 @@ func (w *Wait) addDeadEdges(p *Progress) {
 	}
 }
 
-// addForgottenClients adds the absent clients of each run that no longer reports to those of this edge. An edge forgets its absent clients when it
+// addForgottenClients adds the moved and absent clients of each run that no longer reports to those of this edge. An edge forgets them when it
 // restarts, and stops reporting them when it leaves, but neither brings them back.
 func (w *Wait) addForgottenClients(p *Progress) {
 	own := &p.Edges[0]
@@ -129,6 +129,8 @@ func (w *Wait) addForgottenClients(p *Progress) {
 		if !stillReports {
 			own.Away += last.Away
 			own.Lost = addCounts(own.Lost, last.Lost)
+			own.Evicted.Reasons = maps.Clone(own.Evicted.Reasons) // The remembered report shares the map.
+			own.Evicted.addAll(last.Evicted.Live, last.Evicted.Reasons)
 		}
 	}
 }

@@ -47,3 +47,15 @@ func TestADeadEdgeCountsOnlyIfItDiedDuringTheWaitBeforeItWasEmpty(t *testing.T) 
 		}
 	}
 }
+
+func TestAWaitKeepsTheMovesOfAnEdgeThatNoLongerReports(t *testing.T) {
+	moved := Clients{Live: 3, Reconnect: 1, Reasons: map[string]int{"refused": 1}}
+	own := EdgeProgress{"edge-1", Report{State: Complete, Run: 1, Evicted: moved}}
+	var w Wait
+	w.Complete(Progress{Edges: []EdgeProgress{own, {"edge-2", Report{State: Complete, Run: 2, Evicted: moved}}}})
+	for range 2 {
+		if got := w.Complete(Progress{Edges: []EdgeProgress{own}}).Sum().Evicted; got.Live != 6 || got.Reconnect != 2 {
+			t.Errorf("got %+v", got)
+		}
+	}
+}
