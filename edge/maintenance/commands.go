@@ -157,7 +157,7 @@ func (c *Coordinator) Rebalance(upstream string, how intent.How, now time.Time) 
 		if how.Over != nil {
 			over = *how.Over
 		}
-		return b.Rebalance(upstream, over, how.Local)
+		return b.Rebalance(upstream, how)
 	}, nil)
 	o.Unsaved = "" // A restart spreads the clients anyway.
 	return over, o, err

@@ -19,6 +19,8 @@ const (
 	// Released versions ignore these kinds. They would take any record of [KindBan] for the ban of one client id.
 	KindGroupBan = "block_group"
 	KindKick     = "kick"
+	// KindForcedReroute forces the move that the shares of a listener have caused. Released versions ignore it too.
+	KindForcedReroute = "force_share"
 )
 
 // The kinds of records in which an edge remembers its own past. They are always local.
@@ -37,7 +39,7 @@ const noteTTL = 28 * 24 * time.Hour
 
 // Kinds returns the kinds of records that commands write.
 func Kinds() []string {
-	return []string{KindDrain, KindHostDrain, KindShare, KindBan, KindGroupBan, KindKick, KindRebalance}
+	return []string{KindDrain, KindHostDrain, KindShare, KindBan, KindGroupBan, KindKick, KindRebalance, KindForcedReroute}
 }
 
 // Book reads and writes the intents of an edge at one moment.

@@ -20,7 +20,16 @@ const (
 type How struct {
 	Over  *time.Duration // Nil means each edge's drain.over.
 	Keep  bool           // Clients stay connected.
+	Force bool           // Clients are disconnected even if they have nowhere to go.
 	Local bool           // The command applies only to this edge.
+}
+
+// OverOr returns the time of the eviction, which is the configured one unless the command has its own.
+func (h How) OverOr(configured time.Duration) time.Duration {
+	if h.Over == nil {
+		return configured
+	}
+	return *h.Over
 }
 
 // Command identifies a drain command on every edge.
@@ -35,7 +44,7 @@ func (b *Book) Drain(t Target, how How) (Command, error) {
 	s := b.Desired()
 	c := Command{Target: t, Local: b.isLocal(how.Local)}
 	c.Target.GoneName = "" // Older edges would not repeat it in their reports. A wait uses [Drains.ForAnother] instead.
-	value := drainValue{Keep: how.Keep, pin: pin{c.Local}}
+	value := drainValue{Keep: how.Keep, Force: how.Force, pin: pin{c.Local}}
 	if how.Over != nil {
 		value.Over = how.Over.String()
 	}
@@ -134,9 +143,32 @@ func (d *Drains) groupsOf(e Subject, group string, local bool) (groups []string)
 // encode leaves out the optional parts of a value that is too large.
 func (v drainValue) encode() []byte {
 	if len(encode(v)) > maxDrainValue {
-		v = drainValue{Over: v.Over, Keep: v.Keep, Guarded: v.Guarded, Pod: v.Pod, Hosts: v.Hosts[:min(len(v.Hosts), 1)], pin: v.pin}
+		v = drainValue{Over: v.Over, Keep: v.Keep, Force: v.Force, Guarded: v.Guarded, Pod: v.Pod, Hosts: v.Hosts[:min(len(v.Hosts), 1)], pin: v.pin}
 	}
 	return encode(v)
+}
+
+// CommandOf returns the arguments with which an operator can repeat or end the drain of an endpoint. The target is the node or the host
+// with which the endpoint was drained, unless a later command has let the clients of another of its endpoints stay.
+func (s *State) CommandOf(e EndpointState) (Target, How) {
+	r := e.Drain.record
+	how := How{Local: r.Pinned}
+	if r.Over != "" {
+		how.Over = new(e.Drain.Over)
+	}
+	groups := r.Hosts
+	if r.Kind == KindHostDrain {
+		groups = []string{r.Key}
+	}
+	keepsClients := func(other EndpointState) bool { return other.Drain == nil || other.Drain.Keep }
+	for _, key := range groups {
+		t, err := s.Find(groupOf(key, ""))
+		canBeTyped := err == nil && (t.Node == "" || s.meansNode(t.Node))
+		if canBeTyped && !slices.ContainsFunc(s.Of(t), keepsClients) {
+			return t, how
+		}
+	}
+	return Target{Upstream: e.Upstream, Endpoint: e.Address}, how
 }
 
 // Enable ends the drains of the endpoints of a target. It writes a deletion even if this edge knows of no drain, because another edge may.

@@ -33,8 +33,9 @@ func parsePlace(key string) (Place, bool) {
 // The drain of a group is also written as a drain of each endpoint that the commanding edge has there, because released versions know only those. It holds for as
 // long as one of these parts does. So it ends when an edge of any version has enabled them all.
 type drainValue struct {
-	Over string `json:"over,omitempty"` // Without it, each edge uses its own drain.over.
-	Keep bool   `json:"keep,omitempty"`
+	Over  string `json:"over,omitempty"` // Without it, each edge uses its own drain.over.
+	Keep  bool   `json:"keep,omitempty"`
+	Force bool   `json:"force,omitempty"`
 	// Guarded is set if the command has left its upstream another endpoint. The clients then wait for one that works, even if that one disappears.
 	Guarded bool `json:"guarded,omitempty"`
 
@@ -81,6 +82,7 @@ type Drain struct {
 	Reason string // As the status shows it.
 	Over   time.Duration
 	Keep   bool // Its clients stay connected.
+	Force  bool // As in [How].
 	Stamp  uint64
 
 	record *drainRecord
@@ -176,6 +178,7 @@ func (d *Drains) Of(e Subject) (Drain, bool) {
 	}
 	// The text is part of the API: the dashboard offers Enable for it, and the handover state of earlier versions is parsed by it.
 	drain := Drain{Reason: "drained by hand" + d.book.origin(r.Record, r.Pinned), Over: d.book.View.Over, Keep: r.Keep, Stamp: r.Stamp, record: r}
+	drain.Force = r.Force
 	if over, err := time.ParseDuration(r.Over); err == nil && over >= 0 {
 		drain.Over = over
 	}

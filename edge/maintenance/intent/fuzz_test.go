@@ -20,7 +20,7 @@ func commandRecords(t testing.TB) (all []records.Record) {
 	e.must(e.ban("device", time.Hour, false))
 	must.Value(e.Ban(group.Filter{Username: "user"}, time.Hour, false))(t)
 	must.Value(e.Kick(group.Filter{ClientIDPrefix: "dev"}, 0, false))(t)
-	e.must(e.Rebalance("emqx", time.Minute, false))
+	e.must(e.Rebalance("emqx", How{Over: new(time.Minute)}))
 	for _, kind := range Kinds() {
 		all = append(all, e.Store.List(kind, e.Now)...)
 	}

@@ -2,6 +2,7 @@ package intent
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -13,54 +14,80 @@ const (
 	rebalanceTTL = time.Minute
 	// maxRebalancePause is how much longer than planned a rebalance may take. It should not begin to evict clients when everybody has forgotten it.
 	maxRebalancePause = time.Hour
+	// cancelTTL is how long an edge may take to learn that a rebalance was canceled.
+	cancelTTL = 24 * time.Hour
 )
 
 // Rebalance demands that the connections of an upstream are spread evenly over its endpoints.
 type Rebalance struct {
 	Upstream string
 	// Rate is the number of connections to close in a second if the configuration asks for it. Otherwise it is 0, and the rest describes the command.
-	Rate  int
-	Over  time.Duration
-	Stamp uint64
+	Rate         int
+	Over         time.Duration
+	Stamp        uint64
+	Force, Local bool // As in [How].
 
 	key string
 }
 
 // rebalanceValue is the value of a [KindRebalance] record, whose key is the name of the upstream.
 type rebalanceValue struct {
-	Over string `json:"over"`
+	Over  string `json:"over"`
+	Force bool   `json:"force,omitempty"`
 }
 
 // rebalancing is the value of the local record of a rebalance that this edge has begun, because the eviction outlasts the record of the command.
 type rebalancing struct {
 	Stamp uint64        `json:"stamp"` // That of the command.
 	Over  time.Duration `json:"over"`
+	Force bool          `json:"force,omitempty"`
+	Local bool          `json:"local,omitempty"`
 	Done  bool          `json:"done,omitempty"`
 }
 
 // Rebalance spreads the connections of an upstream evenly over its endpoints, once.
-func (b *Book) Rebalance(upstream string, over time.Duration, local bool) error {
+func (b *Book) Rebalance(upstream string, how How) error {
 	if u := b.View.Upstream(upstream); u == nil || u.Removed {
 		return notFound("there is no upstream %.80q", upstream)
 	}
-	local = b.isLocal(local)
-	_, err := b.Store.Write(records.Record{Kind: KindRebalance, Key: upstream, Local: local, Value: encode(rebalanceValue{over.String()}), Until: b.Now.Add(rebalanceTTL)}, b.Now)
+	local := b.isLocal(how.Local)
+	value := rebalanceValue{Over: how.OverOr(b.View.Over).String(), Force: how.Force}
+	_, err := b.Store.Write(records.Record{Kind: KindRebalance, Key: upstream, Local: local, Value: encode(value), Until: b.Now.Add(rebalanceTTL)}, b.Now)
 	return withRemedy(err, "rebalance", local)
 }
 
-// followRebalances begins the rebalances that are new, and ends those whose upstream is not in the configuration.
+// CancelRebalance ends the manual rebalance of an upstream. It writes a deletion even if this edge has none, because another edge may.
+// Released versions ignore the deletion once they have begun.
+func (b *Book) CancelRebalance(upstream string, local bool) error {
+	u := b.View.Upstream(upstream)
+	if u == nil || u.Removed {
+		return notFound("there is no upstream %.80q", upstream)
+	}
+	upstreams := b.names(kindUpstream)
+	isAutomatic := func(r Rebalance) bool { return r.Upstream == upstream && r.Rate > 0 }
+	if slices.ContainsFunc(b.rebalances(upstreams), isAutomatic) {
+		return fmt.Errorf("upstream %s is rebalanced automatically: remove upstreams.%[1]s.rebalance, and run mqedge reload", upstream)
+	}
+	local = b.isLocal(local)
+	for _, name := range upstreams.all(upstream) { // Other edges may still use a former name.
+		if _, err := b.Store.Write(deletion(KindRebalance, name, local, b.Now.Add(cancelTTL)), b.Now); err != nil {
+			return withRemedy(err, "rebalance", local)
+		}
+	}
+	return nil
+}
+
+// followRebalances begins the rebalances that are new, and ends those that are canceled or whose upstream is not in the configuration.
 func (b *Book) followRebalances(upstreams names) (err error) {
 	for _, r := range b.list(KindRebalance) {
 		begun, _ := note[rebalancing](b, kindRebalancing, r.Key)
-		alreadyBegun := r.Stamp <= begun.Stamp
-		if !r.Applies(b.Now) || alreadyBegun {
-			continue
+		switch {
+		case r.Stamp <= begun.Stamp: // This edge has already followed the command, or a later one.
+		case r.Deleted:
+			err = errors.Join(err, b.FinishRebalance(Rebalance{Stamp: r.Stamp, key: r.Key}))
+		case r.Applies(b.Now):
+			err = errors.Join(err, b.beginRebalance(r))
 		}
-		over, invalid := time.ParseDuration(decode[rebalanceValue](r).Over)
-		if invalid != nil || over < 0 {
-			over = b.View.Over
-		}
-		err = errors.Join(err, b.writeRebalancing(r.Key, rebalancing{Stamp: r.Stamp, Over: over}))
 	}
 	for _, r := range b.notes(kindRebalancing) {
 		begun := decode[rebalancing](r)
@@ -69,6 +96,15 @@ func (b *Book) followRebalances(upstreams names) (err error) {
 		}
 	}
 	return err
+}
+
+func (b *Book) beginRebalance(command records.Record) error {
+	value := decode[rebalanceValue](command)
+	over, invalid := time.ParseDuration(value.Over)
+	if invalid != nil || over < 0 {
+		over = b.View.Over
+	}
+	return b.writeRebalancing(command.Key, rebalancing{Stamp: command.Stamp, Over: over, Force: value.Force, Local: command.Local})
 }
 
 func (b *Book) writeRebalancing(key string, v rebalancing) error {
@@ -84,18 +120,20 @@ func (b *Book) hasUpstream(name string, upstreams names) bool {
 	})
 }
 
-// rebalances returns at most one rebalance for each upstream. A command adds nothing to automatic rebalancing.
+// rebalances returns at most one rebalance for each upstream. A command adds nothing to automatic rebalancing, unless it is forced.
 func (b *Book) rebalances(upstreams names) (all []Rebalance) {
 	begun := b.notes(kindRebalancing)
 	for _, u := range b.View.Upstreams {
 		if u.Removed {
 			continue
 		}
-		if u.RebalanceRate > 0 {
+		manual, running := manualRebalance(u.Name, begun, upstreams)
+		forced := running && manual.Force
+		if u.RebalanceRate > 0 && !forced {
 			all = append(all, Rebalance{Upstream: u.Name, Rate: u.RebalanceRate})
 			continue
 		}
-		if manual, running := manualRebalance(u.Name, begun, upstreams); running {
+		if running {
 			all = append(all, manual)
 		}
 	}
@@ -107,7 +145,7 @@ func manualRebalance(upstream string, begun []records.Record, upstreams names) (
 	for _, r := range begun {
 		v := decode[rebalancing](r)
 		if v.Stamp > latest.Stamp && slices.Contains(upstreams.all(upstream), r.Key) {
-			latest = Rebalance{Upstream: upstream, Over: v.Over, Stamp: v.Stamp, key: r.Key}
+			latest = Rebalance{Upstream: upstream, Over: v.Over, Stamp: v.Stamp, Force: v.Force, Local: v.Local, key: r.Key}
 			running = !v.Done
 		}
 	}

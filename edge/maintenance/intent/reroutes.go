@@ -11,10 +11,19 @@ import (
 // Reroute demands the eviction of the clients of a listener whose upstream has changed with a share.
 type Reroute struct {
 	Listener string
-	Stamp    uint64 // It changes with the shares.
+	Stamp    uint64 // It changes with the shares, and when the eviction is forced.
+	Force    bool   // As in [How].
+	// Undo are the shares to set, in this order, so that the clients can stay. It is empty if only the configuration file can do that.
+	Undo []ShareOf
 
 	targets, dropped     []string          // The upstreams that have a share, and those that have lost theirs.
 	upstreams, listeners map[string]string // Their current names, by the former ones.
+}
+
+// ShareOf is the share of an upstream, in thousandths of a percent.
+type ShareOf struct {
+	Upstream string `json:"upstream"`
+	Size     int    `json:"size"`
 }
 
 // Concerns reports whether the eviction applies to the clients of a listener. The connections of a renamed listener keep its former name.
@@ -51,6 +60,30 @@ type routing struct {
 	Targets  []string `json:"targets,omitempty"` // Their upstreams.
 	Evicting bool     `json:"moving,omitempty"`  // Not all clients have been evicted since the shares changed.
 	Dropped  []string `json:"dropped,omitempty"` // Upstreams that lost their share meanwhile.
+
+	Sizes   []ShareOf `json:"sizes,omitempty"`   // The shares in force that a command can set.
+	Earlier []ShareOf `json:"earlier,omitempty"` // Those from which the clients are being moved.
+	Forced  bool      `json:"forced,omitempty"`
+	// LastForce is the stamp of the latest command that has forced an eviction. It must not force a later one too.
+	LastForce uint64 `json:"last_force,omitempty"`
+}
+
+// undo returns [Reroute].Undo. The shares that shrink come first, because their sum must never exceed 100 %.
+func (r routing) undo() []ShareOf {
+	sameRoutes := slices.EqualFunc(r.Earlier, r.Sizes, func(a, b ShareOf) bool { return a.Upstream == b.Upstream })
+	if !sameRoutes || len(r.Dropped) > 0 {
+		return nil
+	}
+	var shrinking, growing []ShareOf
+	for i, earlier := range r.Earlier {
+		switch current := r.Sizes[i]; {
+		case earlier.Size < current.Size:
+			shrinking = append(shrinking, earlier)
+		case earlier.Size > current.Size:
+			growing = append(growing, earlier)
+		}
+	}
+	return append(shrinking, growing...)
 }
 
 // followShares ends the shares that the file has replaced, and begins an eviction for each listener whose shares have changed. It ends the eviction of a
@@ -80,7 +113,16 @@ func (b *Book) followRouting(l Listener, manual map[Route]Share, upstreams names
 	next := routingOf(l, manual)
 	unchanged := noted && next.Shares == before.Shares
 	if unchanged {
-		return nil
+		if before.Evicting || slices.Equal(before.Sizes, next.Sizes) {
+			return nil
+		}
+		before.Sizes = next.Sizes // A released version has written the note.
+		return b.writeNote(kindRouting, l.Name, before)
+	}
+	next.LastForce = before.LastForce
+	next.Earlier = before.Sizes
+	if extendsEviction := before.Evicting && !slices.Equal(before.Earlier, next.Sizes); extendsEviction {
+		next.Earlier = before.Earlier
 	}
 	next.Evicting = true
 	next.Dropped = droppedUpstreams(before, next.Targets, upstreams)
@@ -97,6 +139,9 @@ func routingOf(l Listener, manual map[Route]Share) (current routing) {
 		}
 		fmt.Fprintf(hash, "%q %q %d\n", r.Name, r.Upstream, size)
 		current.Targets = append(current.Targets, r.Upstream)
+		if r.Settable {
+			current.Sizes = append(current.Sizes, ShareOf{r.Upstream, size})
+		}
 	}
 	current.Shares = hash.Sum64()
 	return current
@@ -121,6 +166,8 @@ func (b *Book) reroutes(upstreams names, listeners map[string]string) (all []Rer
 			continue
 		}
 		reroute := Reroute{Listener: r.Key, Stamp: r.Stamp, targets: v.Targets, dropped: v.Dropped, upstreams: upstreams.current(), listeners: listeners}
+		reroute.Force = v.Forced
+		reroute.Undo = v.undo()
 		for _, dropped := range v.Dropped {
 			if name, renamed := reroute.upstreams[dropped]; renamed {
 				reroute.dropped = append(reroute.dropped, name)
@@ -136,5 +183,7 @@ func (b *Book) FinishReroute(listener string) error {
 	v, _ := note[routing](b, kindRouting, listener)
 	v.Evicting = false
 	v.Dropped = nil
+	v.Earlier = nil
+	v.Forced = false
 	return b.writeNote(kindRouting, listener, v)
 }

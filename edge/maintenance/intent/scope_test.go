@@ -216,3 +216,16 @@ func TestACommandForAGoneEndpointWhoseAddressIsReusedStaysInItsUpstream(t *testi
 	e.enable(gone, false)
 	e.wantDrained("ws b:2")
 }
+
+func TestTheCommandOfADrainSparesAnEndpointThatWasEnabledSince(t *testing.T) {
+	e := newEdge(t, "one")
+	e.configure("static", "emqx a:1,,n1", "ws a:2,,n1")
+	e.drain(Target{Node: "n1"}, false)
+	for _, want := range []Target{{Node: "n1"}, {Upstream: "emqx", Endpoint: "a:1"}} {
+		s := e.state()
+		if got, _ := s.CommandOf(s.Endpoints[0]); got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+		e.enable(Target{Endpoint: "a:2"}, false)
+	}
+}

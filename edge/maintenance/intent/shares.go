@@ -46,6 +46,9 @@ type Share struct {
 	record records.Record
 }
 
+// IsLocal reports whether the share was set for this edge alone.
+func (s Share) IsLocal() bool { return decode[pin](s.record).Pinned }
+
 // shareValue is the value of a [KindShare] record, whose key is a [Route].
 type shareValue struct {
 	Share *int  `json:"share"`

@@ -134,5 +134,5 @@ func (s *State) hasEndpointLeft(upstream string, selected func(EndpointState) bo
 // each Desired. Settled is false while connections of a previous process may still arrive.
 func (b *Book) Follow(settled bool) error {
 	upstreams := b.names(kindUpstream)
-	return errors.Join(b.followWithdrawals(settled), b.followShares(upstreams), b.followRebalances(upstreams))
+	return errors.Join(b.followWithdrawals(settled), b.followShares(upstreams), b.followForcedReroutes(), b.followRebalances(upstreams))
 }
