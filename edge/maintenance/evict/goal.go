@@ -28,6 +28,7 @@ type Goal struct {
 	Place       intent.Place
 	Connections int
 	ByHand      bool // The goal is an operator's drain.
+	Forced      bool // The operator wants the clients disconnected even if they have nowhere to go.
 	// Live is set if the clients may move live: they stay in their upstream, and their endpoint is not known to be dead or outside its cluster.
 	Live bool
 	// Overtime is how long after Time the live moves from Place are ended. It is 0 if they have no deadline.
@@ -53,11 +54,12 @@ func Goals(s *intent.State, over time.Duration) (goals []Goal) {
 	}
 	for i, reroute := range s.Reroutes {
 		id := fmt.Sprint("share ", reroute.Listener, " ", reroute.Stamp)
-		goals = append(goals, Goal{ID: id, Reason: reason.Rerouted, Time: over, Reroute: &s.Reroutes[i]})
+		goals = append(goals, forcedIf(reroute.Force, Goal{ID: id, Reason: reason.Rerouted, Time: over, Reroute: &s.Reroutes[i]}))
 	}
 	for i, rebalance := range s.Rebalances {
 		id := fmt.Sprint("rebalance ", rebalance.Stamp, " ", rebalance.Upstream)
-		goals = append(goals, Goal{ID: id, Reason: reason.Rebalanced, Time: rebalance.Over, Rebalance: &s.Rebalances[i], Live: true, Cluster: rebalance.Upstream})
+		g := Goal{ID: id, Reason: reason.Rebalanced, Time: rebalance.Over, Rebalance: &s.Rebalances[i], Live: true, Cluster: rebalance.Upstream}
+		goals = append(goals, forcedIf(rebalance.Force, g))
 	}
 	for i, kick := range s.Kicks {
 		id := fmt.Sprint("kick ", kick.Stamp, " ", kick.Filter.Query().Encode())
@@ -82,7 +84,7 @@ func appendEndpointGoals(goals []Goal, s *intent.State, e intent.EndpointState, 
 		drain.ID = fmt.Sprint("drain ", e.Key(), " ", e.Drain.Stamp)
 		drain.Time = e.Drain.Over
 		drain.ByHand = true
-		goals = append(goals, drain)
+		goals = append(goals, forcedIf(e.Drain.Force, drain))
 	}
 	switch {
 	case e.Withdrawn:
@@ -134,10 +136,17 @@ func Stopping(goals []Goal, over *time.Duration) []Goal {
 	return append(goals, Goal{ID: "shutdown", Reason: reason.Shutdown, Time: *over})
 }
 
+// forcedIf returns the goal as a forced one if force is set. It then makes no live moves, because those that fail would delay it.
+func forcedIf(force bool, g Goal) Goal {
+	g.Forced = force
+	g.Live = g.Live && !force
+	return g
+}
+
 func (g *Goal) hasDeadline() bool { return g.Overtime > 0 }
 
 // unconditional reports whether the clients of a goal have to leave even if they have nowhere to go.
-func (g *Goal) unconditional() bool { return g.keepsOut() || g.Reason == reason.Shutdown }
+func (g *Goal) unconditional() bool { return g.Forced || g.keepsOut() || g.Reason == reason.Shutdown }
 
 // keepsOut reports whether a goal is a kick, a ban or a revocation. Nobody waits for its clients to return.
 func (g *Goal) keepsOut() bool { return g.Reason == reason.Kicked || g.Reason == reason.Revoked }

@@ -19,6 +19,7 @@ const minMoveTime = 3 * time.Second
 const (
 	OutOfTime     = "out_of_time"    // The live move would not have ended before its node stops.
 	OtherUpstream = "other_upstream" // The client's route now leads to another upstream, or to none.
+	Forced        = "forced"         // The operator has forced the move.
 )
 
 // connID identifies a connection, also after a live move.
@@ -130,6 +131,10 @@ func (r *Reconciler) moveLive(e *eviction, l *lane, c served.Conn, info *served.
 		return moving // Two goals have selected it, or a later scan has found it again.
 	}
 	if !r.movesLive(e, info.Upstream) {
+		replacesLiveMove := e.goal.Forced && e.goal.Reroute == nil && r.path.MovesLive(info.Upstream)
+		if replacesLiveMove && !r.live.moving(id) { // A move in flight is counted when it ends.
+			r.count(e, from, served.MoveResult{Reason: Forced})
+		}
 		return reconnects
 	}
 	transient := c.Prospect().Transient
