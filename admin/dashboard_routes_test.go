@@ -29,11 +29,13 @@ func withRoutesAndReconnects() *admintest.Scene {
 func showsRoutes(t *testing.T, b *browser) {
 	s := withRoutesAndReconnects()
 	s.Now.Listeners[0].Shares.Eviction = &maintenance.ShareEviction{Clients: 7000, Evicted: 1200, Paused: "no endpoint works"}
+	s.Now.Listeners[0].Shares.Eviction.Remedy = maintenance.Remedy{Force: "mqedge route a --force", Cancel: "mqedge route a b 0%"}
 	p, _ := watch(t, b, s)
 	command(p, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Asia/Kolkata"})
 	p.says("UTC+05:30")
 	p.says("set by hand on edge-2 at 2026-05-04 17:30:00. The configuration file says 5%.")
-	p.says("1,200 of 7,000 clients moved to the new upstream. The move is paused: no endpoint works.")
+	p.says("1,200 of 7,000 clients moved to the new upstream. The move is paused: no endpoint works;")
+	p.says("to force the move: mqedge route a --force; to cancel the move: mqedge route a b 0%")
 	p.until(`[...document.querySelectorAll("#routes tbody tr")].map((r) => [...r.children].slice(2).map((c) => c.textContent).join("|")).join(" ") ===
 		"refused|–|–|12 emqx-new|20%|9,642|120,400 emqx|–|38,568|1,782,700"`)
 	s.Locked(func() { s.Now.Listeners[0].Routes = nil })

@@ -95,7 +95,7 @@ func (s *Server) drainProgress(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, p)
 }
 
-// parseDrain reads the parameters over, keep and local.
+// parseDrain reads the parameters over, keep, force and local.
 func parseDrain(q url.Values) (how Drain, err error) {
 	if text := q.Get("over"); text != "" {
 		over, err := time.ParseDuration(text)
@@ -104,9 +104,16 @@ func parseDrain(q url.Values) (how Drain, err error) {
 		}
 		how.Over = &over
 	}
-	if how.Keep, err = parseFlag(q, "keep"); err == nil {
-		how.Local, err = parseFlag(q, "local")
+	if how.Keep, err = parseFlag(q, "keep"); err != nil {
+		return how, err
 	}
+	if how.Force, err = parseFlag(q, "force"); err != nil {
+		return how, err
+	}
+	if how.Keep && how.Force {
+		return how, errors.New("write either keep=true or force=true, not both")
+	}
+	how.Local, err = parseFlag(q, "local")
 	return how, err
 }
 
@@ -232,6 +239,9 @@ func drainQuery(d Drain) string {
 	}
 	if d.Keep {
 		q.Set("keep", "true")
+	}
+	if d.Force {
+		q.Set("force", "true")
 	}
 	if d.Local {
 		q.Set("local", "true")

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/internal/numtext"
 )
 
@@ -16,6 +17,8 @@ type Rebalance struct {
 	Upstream string  `json:"upstream"`
 	Over     float64 `json:"over_seconds"`
 	On       string  `json:"on,omitempty"` // which edges; "" if there is only one
+
+	Override *maintenance.Override `json:"override,omitempty"` // Set if the rebalance is forced.
 }
 
 func (s *Server) rebalance(w http.ResponseWriter, r *http.Request) {
@@ -26,7 +29,7 @@ func (s *Server) rebalance(w http.ResponseWriter, r *http.Request) {
 	}
 	upstream := r.PathValue("upstream")
 	over, outcome, err := s.o.Control.Rebalance(upstream, how)
-	conclude(w, Rebalance{upstream, over.Seconds(), outcome.On}, err)
+	conclude(w, Rebalance{upstream, over.Seconds(), outcome.On, outcome.Override}, err)
 }
 
 // Rebalance spreads the connected clients of an upstream evenly over its endpoints. Keep of how is not used.

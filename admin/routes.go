@@ -54,9 +54,11 @@ POST /api/v1/upgrade                starts the program again, which takes over t
 POST /api/v1/reopen                 opens the log files again
 POST /api/v1/stop                   drains the process and ends it
 POST /api/v1/listeners/NAME/routes/UPSTREAM   ?share=20% &local=true
-POST /api/v1/upstreams/NAME/endpoints/ADDR/drain   ?over=30s &keep=true &local=true; ADDR is an address or a name
+POST /api/v1/listeners/NAME/move/force   forces the move that its shares have caused: ?local=true
+POST /api/v1/upstreams/NAME/endpoints/ADDR/drain   ?over=30s &keep=true &force=true &local=true; ADDR is an address or a name
 POST /api/v1/upstreams/NAME/endpoints/ADDR/enable  ?local=true
-POST /api/v1/upstreams/NAME/rebalance   ?over=30s &local=true
+POST /api/v1/upstreams/NAME/rebalance   ?over=30s &force=true &local=true
+POST /api/v1/upstreams/NAME/rebalance/cancel   ?local=true
 POST /api/v1/hosts/HOST/drain      the same for all endpoints of a host
 POST /api/v1/hosts/HOST/enable
 POST /api/v1/nodes/NODE/drain      the same for all endpoints of a node
@@ -137,6 +139,8 @@ func (s *Server) handler(loopback bool) http.Handler {
 	route(kickPath+"/preview", methods{http.MethodGet: s.kickGroup})
 	route("/api/v1/drains/{command}", methods{http.MethodGet: s.drainProgress})
 	route("/api/v1/upstreams/{upstream}/rebalance", methods{http.MethodPost: s.rebalance})
+	route("/api/v1/upstreams/{upstream}/rebalance/cancel", methods{http.MethodPost: s.cancelRebalance})
+	route("/api/v1/listeners/{listener}/move/force", methods{http.MethodPost: s.forceReroute})
 	for _, target := range []string{"/api/v1/hosts/{host}", "/api/v1/nodes/{node}", "/api/v1/upstreams/{upstream}/endpoints/{endpoint}", "/api/v1/endpoints/{endpoint}"} {
 		route(target+"/drain", methods{http.MethodPost: s.drain})
 		route(target+"/drain/preview", methods{http.MethodGet: s.previewDrain})

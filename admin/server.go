@@ -79,6 +79,10 @@ type Control interface {
 	DrainProgress(command string) (maintenance.Progress, error)
 	// Rebalance spreads the connected clients of an upstream evenly over its endpoints, once, over a time that it returns. It ignores how.Keep.
 	Rebalance(upstream string, how Drain) (time.Duration, maintenance.Outcome, error)
+	// CancelRebalance ends the manual rebalance of an upstream.
+	CancelRebalance(upstream string, local bool) (maintenance.Outcome, error)
+	// ForceReroute forces the move that the shares of a listener have caused.
+	ForceReroute(listener string, local bool) (maintenance.Outcome, error)
 	// SetShare sets the share of a listener's route to an upstream by hand.
 	SetShare(ctx context.Context, listener, upstream string, how ShareChange) (Rerouting, error)
 	// Kick closes the connections of an MQTT client and returns how many there were.

@@ -91,6 +91,14 @@ func (p *process) Rebalance(upstream string, how Drain) (time.Duration, maintena
 	return *how.Over, outcome(how.Local), nil
 }
 
+func (p *process) CancelRebalance(_ string, local bool) (maintenance.Outcome, error) {
+	return outcome(local), nil
+}
+
+func (p *process) ForceReroute(_ string, local bool) (maintenance.Outcome, error) {
+	return outcome(local), nil
+}
+
 func (p *process) KickGroup(_ context.Context, f group.Filter, o KickOptions) (Kicking, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -94,6 +94,14 @@ func (c *control) Rebalance(upstream string, how admin.Drain) (time.Duration, ma
 	return c.maintenance.Rebalance(upstream, how, time.Now())
 }
 
+func (c *control) CancelRebalance(upstream string, local bool) (maintenance.Outcome, error) {
+	return c.maintenance.CancelRebalance(upstream, local, time.Now())
+}
+
+func (c *control) ForceReroute(listener string, local bool) (maintenance.Outcome, error) {
+	return c.maintenance.ForceReroute(listener, local, time.Now())
+}
+
 func (c *control) Block(clientID string, lasts time.Duration, local bool) (admin.Blocking, error) {
 	if clientID == "" {
 		return admin.Blocking{}, errors.New("the client id is empty")

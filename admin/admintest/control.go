@@ -106,6 +106,16 @@ func (s control) Rebalance(upstream string, how admin.Drain) (time.Duration, mai
 	return 30 * time.Second, maintenance.Outcome{}, nil
 }
 
+func (s control) CancelRebalance(upstream string, local bool) (maintenance.Outcome, error) {
+	s.record("cancel", admin.Drain{Local: local}, upstream)
+	return maintenance.Outcome{Override: &maintenance.Override{}}, nil
+}
+
+func (s control) ForceReroute(listener string, local bool) (maintenance.Outcome, error) {
+	s.record("force", admin.Drain{Local: local}, listener)
+	return maintenance.Outcome{Override: &maintenance.Override{}}, nil
+}
+
 func (s control) SetShare(_ context.Context, listener, upstream string, how admin.ShareChange) (admin.Rerouting, error) {
 	s.record("share", admin.Drain{Local: how.Local}, listener, upstream)
 	return admin.Rerouting{Listener: listener, Upstream: upstream, Edges: 1, Unsaved: s.Unsaved}, nil

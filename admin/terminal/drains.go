@@ -29,6 +29,15 @@ func WaitingFor(s maintenance.Summary) string {
 	return admin.Printable(sentence(left, paused(s.Paused), waitsFor(s.WaitsFor), moved, away, Lost(s), Unreported(s)))
 }
 
+// Pause says why a drain is paused, with a line for each command that ends the pause. It is empty if there is no such command.
+func Pause(s maintenance.Summary) string {
+	advice := s.Remedy.Advice()
+	if len(advice) == 0 {
+		return ""
+	}
+	return admin.PrintableLines(append([]string{paused(s.Paused)}, advice...)...) + "\n"
+}
+
 func waitsFor(what string) string {
 	if what == "" {
 		return ""
@@ -165,6 +174,7 @@ func (p *page) drains(d admin.Drains) {
 		r.note = sentence(r.note, waitsFor(m.WaitsFor))
 		if m.Paused != "" {
 			r.note, r.style = paused(m.Paused), styleWarn
+			r.advice = m.Advice()
 		}
 		evictions = append(evictions, r)
 	}

@@ -102,7 +102,7 @@ func migration(l admin.Listener, evictions []maintenance.Eviction) string {
 	text := fmt.Sprintf("%s of %s have moved to their new upstream, %s left to move", numtext.Grouped(m.Evicted), numtext.Count(m.Clients, "client"), numtext.Grouped(m.Clients-m.Evicted))
 	switch {
 	case m.Paused != "":
-		return sentence(text, paused(m.Paused))
+		return sentence(text, paused(m.Paused), sentence(m.Advice()...))
 	case len(m.Waiting) > 0: // An older server gives no reason.
 		return text + "; waiting for an endpoint of " + strings.Join(m.Waiting, ", ")
 	}

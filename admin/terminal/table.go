@@ -23,9 +23,10 @@ type page struct {
 
 // row is a line of a table. The note is written behind it, or below if it does not fit.
 type row struct {
-	cells []string
-	note  string
-	style string
+	cells  []string
+	note   string
+	advice []string // Lines below the row. They are never broken, so that a command in them can be copied.
+	style  string
 }
 
 // table aligns rows under the first one, the header. A column of numbers has ">" before its header.
@@ -62,6 +63,9 @@ func (p *page) table(rows []row) {
 			line.WriteString(cell + pad)
 		}
 		p.noted(strings.TrimRight(line.String(), " "), admin.Printable(r.note), r.style)
+		for _, advice := range r.advice {
+			p.noted("    "+admin.Printable(advice), "", r.style)
+		}
 	}
 }
 

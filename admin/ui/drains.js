@@ -2,7 +2,7 @@
 
 import * as actions from "./actions.js";
 import { el, state } from "./dom.js";
-import { count, span } from "./format.js";
+import { count, span, whyPaused } from "./format.js";
 import { actionColumn, Table } from "./table.js";
 
 const evictedFrom = (m) => (m.listener ? `listener ${m.listener}` : [m.upstream, m.endpoint].filter(Boolean).join(" ") || "all endpoints");
@@ -17,7 +17,7 @@ export class DrainTables {
     this.element = el("div");
     this.evictions = this.section("Clients being moved", [
       { label: "From", kind: "name", value: evictedFrom },
-      { label: "State", kind: "state", value: (m) => (m.paused ? state("warn", "paused", m.paused) : state("drain", "moving", m.live ? `${count(m.live)} moved live` : "")) },
+      { label: "State", kind: "state", value: (m) => (m.paused ? state("warn", "paused", whyPaused(m)) : state("drain", "moving", m.live ? `${count(m.live)} moved live` : "")) },
       { label: "Reason", kind: "text", value: (m) => m.reason },
       { label: "Remaining", kind: "number", value: (m) => count(m.left) },
       { label: "Moved", kind: "number", value: (m) => count(m.moved) },

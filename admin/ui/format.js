@@ -70,3 +70,7 @@ export function plural(n, one, many) {
 }
 
 export const endpointLabel = (e) => (e.name ? `${e.name} (${e.address})` : e.address);
+
+// whyPaused returns the cause of a paused move, with the commands that force and that cancel it.
+export const whyPaused = ({ paused, force, cancel }) =>
+  [paused, force && `to force the move: ${force}`, cancel && `to cancel the move: ${cancel}`].filter(Boolean).join("; ");

@@ -1,7 +1,7 @@
 // The routes of each listener that has some, with their shares and connected clients.
 
 import { $, el, state, text } from "./dom.js";
-import { count, dateTime, plural } from "./format.js";
+import { count, dateTime, plural, whyPaused } from "./format.js";
 import { Table } from "./table.js";
 
 export class Routes {
@@ -40,6 +40,6 @@ function manualShare({ manual }) {
 // progress says how far the clients of a listener have moved since a share changed.
 function progress({ name, shares: { move } }) {
   const moved = `Listener ${name}: ${count(move.moved)} of ${plural(move.clients, "client")} moved to the new upstream.`;
-  if (move.paused) return `${moved} The move is paused: ${move.paused}.`;
+  if (move.paused) return `${moved} The move is paused: ${whyPaused(move)}.`;
   return move.waiting_for ? `${moved} The move waits for an endpoint of ${move.waiting_for.join(", ")}.` : moved;
 }

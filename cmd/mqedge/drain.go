@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +40,9 @@ as that is safe. --dry-run changes nothing. It says how many clients of all edge
 can move live and why the others must reconnect. Without move: live, it says how many
 could stay connected with that setting.
 
+A drain pauses while its clients have nowhere to go. Repeat it with --force to
+disconnect them anyway, or cancel it with mqedge enable.
+
 With --wait, the command succeeds when every edge has reported that no client is
 left on the endpoint, and the moved clients with persistent sessions are back. Sessions
 of offline devices stay on the node; only EMQX's own evacuation moves them.
@@ -47,7 +51,7 @@ Exit codes:
   0  success
   1  mqedge did not respond, the endpoint does not exist, or the drain was ended
   3  the drain was not finished after --timeout
-  4  an edge does not respond, or is too old to report
+  4  an edge does not respond, or is too old to report or to force
   5  some clients have not reconnected within --return-timeout, or have lost
      their sessions; after a loss, the node may still have clients
 
@@ -80,6 +84,7 @@ The drain continues after exit codes 3, 4 and 5.`,
 	cmd.Flags().StringVar(&host, "host", "", "drain all endpoints of this `HOST`, in all upstreams")
 	cmd.Flags().Var(seconds{&over}, "over", "move its clients over this `TIME`, such as 30s, instead of drain.over; live moves may take longer")
 	cmd.Flags().BoolVar(&d.how.Keep, "keep", false, "stop new connections only, and do not disconnect its clients")
+	cmd.Flags().BoolVar(&d.how.Force, "force", false, forceUsage)
 	cmd.Flags().BoolVar(&d.how.Local, "local", false, "drain it on this edge only, not on all edges of the gossip cluster")
 	cmd.Flags().BoolVar(&d.yes, "yes", false, "do not ask before leaving an upstream without any endpoint")
 	cmd.Flags().BoolVar(&d.wait.on, "wait", false, "wait until no edge has a client on the endpoint, and the moved clients have reconnected")
@@ -87,7 +92,9 @@ The drain continues after exit codes 3, 4 and 5.`,
 	cmd.Flags().Var(seconds{&d.wait.returnTime}, "return-timeout", "once the endpoint is empty, wait this `TIME` for moved clients to reconnect; with 0, only a lost session fails the command")
 	cmd.Flags().BoolVar(&d.dryRun, "dry-run", false, "change nothing, and say how many clients would move live or reconnect")
 	jsonFlag(cmd, &d.asJSON)
-	cmd.PreRunE = exclusive("over", "keep")
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
+		return cmp.Or(exclusive("over", "keep")(cmd, args), exclusive("force", "keep")(cmd, args), exclusive("force", "dry-run")(cmd, args))
+	}
 	f.completeFlag(cmd, "host", hostNames)
 	return cmd
 }
@@ -142,7 +149,10 @@ func (d *drain) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t 
 	warnLeftOut(out, change.LeftOut)
 	warnUnsaved(errs, change.Unsaved)
 	fmt.Fprint(errs, terminal.MissingKeys(forecast))
-	if d.wait.on {
+	if d.how.Force {
+		err = checkOverride("--force", change.Override)
+	}
+	if d.wait.on && err == nil {
 		err = d.wait.until(ctx, c.Watch(change).Progress, out, errs)
 		if err != nil {
 			nameCriticalProblem(ctx, c, errs)
@@ -159,7 +169,7 @@ func (d *drain) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t 
 
 // quickForecast returns what the drain will do to the clients, or zero if that takes too long to find out. It only adds a note.
 func (d *drain) quickForecast(ctx context.Context, c *admin.Client, t intent.Target) maintenance.Forecast {
-	if d.how.Keep {
+	if d.how.Keep || d.how.Force {
 		return maintenance.Forecast{}
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)

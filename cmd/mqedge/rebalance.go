@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 func newRebalance() *cobra.Command {
 	var f adminFlags
 	var how admin.Drain
+	var cancel bool
 	var over time.Duration
 	cmd := &cobra.Command{
 		Use:   "rebalance UPSTREAM",
@@ -21,8 +23,11 @@ func newRebalance() *cobra.Command {
 		Long: `Disconnect clients of endpoints that have more than their share, so that they
 reconnect to the other endpoints. This happens once, and gradually. Use it after an
 endpoint was added or has recovered. With upstreams.NAME.rebalance, mqedge does this
-automatically. With move: live, clients stay connected as far as that is safe.`,
-		Example:           "  mqedge rebalance emqx --over 10m",
+automatically. With move: live, clients stay connected as far as that is safe.
+
+--cancel ends a rebalance that this command has begun. The exit code is 4 if an edge
+is too old for --cancel or --force.`,
+		Example:           "  mqedge rebalance emqx --over 10m\n  mqedge rebalance emqx --cancel",
 		Args:              takes(1, 1),
 		ValidArgsFunction: f.complete(upstreamNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -30,11 +35,17 @@ automatically. With move: live, clients stay connected as far as that is safe.`,
 				how.Over = &over
 			}
 			return f.ask(func(ctx context.Context, c *admin.Client) error {
+				if cancel {
+					return cancelRebalance(ctx, c, args[0], how.Local, cmd.OutOrStdout())
+				}
 				result, err := c.Rebalance(ctx, args[0], how)
 				if err != nil {
 					return err
 				}
 				_, err = fmt.Fprintln(cmd.OutOrStdout(), result)
+				if err == nil && how.Force {
+					return checkOverride("--force", result.Override)
+				}
 				return err
 			})
 		},
@@ -42,7 +53,17 @@ automatically. With move: live, clients stay connected as far as that is safe.`,
 	f.add(cmd)
 	cmd.Flags().Var(seconds{&over}, "over", "move the clients over this `TIME`, such as 10m, instead of drain.over")
 	cmd.Flags().BoolVar(&how.Local, "local", false, "rebalance this edge only, not all edges of the gossip cluster")
+	cmd.Flags().BoolVar(&how.Force, "force", false, forceUsage)
+	cmd.Flags().BoolVar(&cancel, "cancel", false, "end the rebalance; clients that have not moved yet stay")
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
+		return cmp.Or(exclusive("cancel", "force")(cmd, args), exclusive("cancel", "over")(cmd, args))
+	}
 	return cmd
+}
+
+func cancelRebalance(ctx context.Context, c *admin.Client, upstream string, local bool, out io.Writer) error {
+	result, err := c.CancelRebalance(ctx, upstream, local)
+	return concludeOverride(out, "--cancel", upstream+": rebalance canceled", result, err)
 }
 
 // explainReturn says which of the enabled endpoints are still out of use, and how clients return to the others unless they do by themselves.

@@ -13,7 +13,7 @@ import (
 
 func newRoute() *cobra.Command {
 	var f adminFlags
-	var local, asJSON bool
+	var local, force, asJSON bool
 	cmd := &cobra.Command{
 		Use:        "route LISTENER [UPSTREAM SHARE]",
 		Short:      "Show the routes of a listener, or set the share of one",
@@ -25,17 +25,27 @@ With UPSTREAM and SHARE, such as 20%, it sets the share of the route to that
 upstream, on all edges of the gossip cluster. Clients that now belong to another
 upstream are moved gradually, within the time drain.over. The share applies until
 you change that route's share in the configuration file. To return to the configured
-share, write the word "file" as SHARE.`,
+share, write the word "file" as SHARE.
+
+The move pauses while the clients have nowhere to go. To cancel it, set the previous
+share again. --force, with LISTENER alone, disconnects the clients anyway.`,
 		Example: "  mqedge route front\n  mqedge route front emqx-new 20%\n  mqedge route front emqx-new file",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 && len(args) != 3 {
 				return errors.New("route takes a listener, or a listener, an upstream and a share")
+			}
+			if force && len(args) != 1 {
+				return errors.New("--force takes only the listener: set the share first, and force the move if it pauses")
 			}
 			return nil
 		},
 		ValidArgsFunction: f.complete(listenerNames, routeNames, oneOf("file\tthe share in the configuration file")),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.ask(func(ctx context.Context, c *admin.Client) error {
+				if force {
+					result, err := c.ForceReroute(ctx, args[0], local)
+					return concludeOverride(cmd.OutOrStdout(), "--force", args[0]+": move forced", result, err)
+				}
 				if len(args) == 1 {
 					s, err := c.Status(ctx)
 					if err != nil {
@@ -66,5 +76,7 @@ share, write the word "file" as SHARE.`,
 	f.add(cmd)
 	jsonFlag(cmd, &asJSON)
 	cmd.Flags().BoolVar(&local, "local", false, "set the share on this edge only, not on all edges of the gossip cluster")
+	cmd.Flags().BoolVar(&force, "force", false, forceUsage)
+	cmd.PreRunE = exclusive("force", "json")
 	return cmd
 }

@@ -39,16 +39,22 @@ func (w wait) until(ctx context.Context, progress func(context.Context) (mainten
 	}
 	judge := maintenance.Wait{ReturnTime: w.returnTime}
 	timeoutCode := exitTimeout
+	var explained maintenance.Remedy
 	for responded := time.Now(); ; {
 		var waitingFor string
 		switch p, err := progress(ctx); {
 		case err == nil:
 			responded, p = time.Now(), judge.Complete(p)
+			s := p.Sum()
+			if s.Remedy != explained { // The status line would cut off the commands, and a script's log would lack them.
+				explained = s.Remedy
+				line.show("")
+				fmt.Fprint(errs, terminal.Pause(s))
+			}
 			if result := judge.Judge(p, responded); result != maintenance.Waiting {
 				line.show("")
 				return w.conclude(result, p, out)
 			}
-			s := p.Sum()
 			if waitingFor = terminal.WaitingFor(s); s.Lost > 0 {
 				timeoutCode = exitNotBack // More time would not help.
 			}

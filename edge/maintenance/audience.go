@@ -38,6 +38,17 @@ func (r roster) audienceOf(b *intent.Book, local bool) audience {
 	return a
 }
 
+// override returns the result of a command that forces a move or cancels a rebalance.
+func (a audience) override() *Override {
+	o := &Override{TooOld: []string{}}
+	for _, p := range a.edges {
+		if !p.knowsForce && p.role != undecided {
+			o.TooOld = append(o.TooOld, p.Host)
+		}
+	}
+	return o
+}
+
 // askAll sends a request to each of the members, which may repeat, and returns their responses in the same order. The state is [Silent] for
 // those that have not responded in time.
 func (c *Coordinator) askAll(ctx context.Context, members []string, request func(i int, id uint64) message) []forecastResponse {

@@ -24,6 +24,13 @@ type Outcome struct {
 	Unsaved string `json:"unsaved,omitempty"`
 	// SaveError is what Options.Save has returned. Only the process that ran the command has it.
 	SaveError error `json:"-"`
+	// Override is set if the command forces a move or cancels a rebalance. A version that cannot do that never sets it.
+	Override *Override `json:"override,omitempty"`
+}
+
+// Override says which edges ignore that a move is forced, or that a rebalance is canceled.
+type Override struct {
+	TooOld []string `json:"too_old"` // Their hosts.
 }
 
 // Change is what a drain or its end has changed.
@@ -59,6 +66,19 @@ func (c *Coordinator) command(local bool, now time.Time, write func(*intent.Book
 		o.Unsaved = err.Error()
 	}
 	return o, nil
+}
+
+// moveCommand runs a command about a move. Overrides says whether it forces or cancels one in a way that older edges do not know.
+func (c *Coordinator) moveCommand(local, overrides bool, now time.Time, write func(*intent.Book) error) (Outcome, error) {
+	var override *Override
+	o, err := c.command(local, now, func(b *intent.Book) error {
+		if overrides {
+			override = c.roster.audienceOf(b, local).override()
+		}
+		return write(b)
+	}, nil)
+	o.Override = override
+	return o, err
 }
 
 // apply is the part of a command that needs the lock. It fails once the next process has got the state.
@@ -121,7 +141,7 @@ func endpointsOf(states []intent.EndpointState) (endpoints []Endpoint) {
 
 // Drain stops new connections to an endpoint, a node or a host, and evicts its clients unless they are to stay.
 func (c *Coordinator) Drain(t intent.Target, how intent.How, now time.Time) (change Change, err error) {
-	o, err := c.command(how.Local, now, func(b *intent.Book) (err error) {
+	o, err := c.moveCommand(how.Local, how.Force, now, func(b *intent.Book) (err error) {
 		t, change, err = find(b, t)
 		if err != nil {
 			return err
@@ -129,7 +149,7 @@ func (c *Coordinator) Drain(t intent.Target, how intent.How, now time.Time) (cha
 		command, err := b.Drain(t, how)
 		change.Command = encodeCommand(command)
 		return err
-	}, nil)
+	})
 	change.Outcome = o
 	return change, err
 }
@@ -152,15 +172,22 @@ func (c *Coordinator) Enable(t intent.Target, local bool, now time.Time) (change
 
 // Rebalance spreads the connections of an upstream evenly over its endpoints, once. It returns the time that this is to take.
 func (c *Coordinator) Rebalance(upstream string, how intent.How, now time.Time) (over time.Duration, o Outcome, err error) {
-	o, err = c.command(how.Local, now, func(b *intent.Book) error {
-		over = b.View.Over
-		if how.Over != nil {
-			over = *how.Over
-		}
+	o, err = c.moveCommand(how.Local, how.Force, now, func(b *intent.Book) error {
+		over = how.OverOr(b.View.Over)
 		return b.Rebalance(upstream, how)
-	}, nil)
+	})
 	o.Unsaved = "" // A restart spreads the clients anyway.
 	return over, o, err
+}
+
+// CancelRebalance ends the manual rebalance of an upstream. Clients that have not been evicted yet stay.
+func (c *Coordinator) CancelRebalance(upstream string, local bool, now time.Time) (Outcome, error) {
+	return c.moveCommand(local, true, now, func(b *intent.Book) error { return b.CancelRebalance(upstream, local) })
+}
+
+// ForceReroute disconnects the clients that the shares of a listener send to another upstream, even if that cannot take them.
+func (c *Coordinator) ForceReroute(listener string, local bool, now time.Time) (Outcome, error) {
+	return c.moveCommand(local, true, now, func(b *intent.Book) error { return b.ForceReroute(listener, local) })
 }
 
 // SetShare sets the share of a route by hand. It returns how many clients this edge evicts.

@@ -91,6 +91,7 @@ type snapshot struct {
 	view      intent.View
 	state     intent.State
 	evictions []evict.Status
+	remedies  map[string]Remedy       // Of the paused evictions, by ID.
 	finished  map[string]evict.Status // The latest eviction of each listener's shares, after it has ended.
 	live      []LiveMoves             // In the order of their upstreams' names.
 	process   Process
@@ -221,6 +222,7 @@ func (c *Coordinator) step(now time.Time) {
 	b := c.book(now)
 	c.maintainRecords(b, process)
 	next := &snapshot{view: b.View, state: b.Desired(), finished: before.finished, evictions: before.evictions, live: before.live, process: process}
+	next.remedies = before.remedies
 	next.draining = slices.ContainsFunc(next.state.Endpoints, func(e intent.EndpointState) bool { return e.Drain != nil })
 	c.countMovesInFlight(&next.state)
 
@@ -234,6 +236,7 @@ func (c *Coordinator) step(now time.Time) {
 		Upgrading: process.Upgrading, Shortage: process.Shortage, Emptied: next.state.Emptied, Endpoints: next.state.Endpoints, Routes: routes,
 	}, now)
 	next.evictions = c.reconciler.Evictions()
+	next.remedies = remediesOf(next, c.o.Path)
 	next.live = c.liveMoves(&next.view)
 	c.finishEvictions(b, next)
 	c.latest.Store(next)
@@ -267,6 +270,11 @@ func (c *Coordinator) countMovesInFlight(s *intent.State) {
 // goals returns which connections have to leave: because of the intents, of a revoked certificate, or of the end of the process. c.mu is held.
 func (c *Coordinator) goals(s *snapshot) []evict.Goal {
 	goals := evict.Goals(&s.state, s.view.Over)
+	if s.process.Upgrading { // Even a forced move waits, because neither process sees all connections.
+		for i := range goals {
+			goals[i].Forced = false
+		}
+	}
 	if version := c.o.Path.CRLVersion(); version != 0 {
 		goals = append(goals, evict.Revocations(version))
 	}

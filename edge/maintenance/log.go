@@ -26,9 +26,12 @@ func (l changeLog) logChanges(before, next *snapshot) {
 	}
 	for _, e := range next.evictions {
 		was := before.eviction(e.ID)
+		if e.Forced && was.ID == "" {
+			l.logOfEviction(e).Warn("move of clients forced")
+		}
 		l.logProgress(was, e, next.process.Upgrading)
 		if !next.process.Upgrading {
-			l.logPause(was, e)
+			l.logPause(was, e, next.remedies[e.ID])
 		}
 	}
 }
@@ -139,18 +142,23 @@ func (l changeLog) logReroute(was, e evict.Status) {
 }
 
 // logPause logs that an eviction with clients left has paused or continues. It does not log a change from one reason for a pause to another.
-func (l changeLog) logPause(was, e evict.Status) {
+func (l changeLog) logPause(was, e evict.Status, remedy Remedy) {
 	paused := e.Paused != ""
 	wasPaused := was.Paused != ""
 	if e.Queued == 0 || paused == wasPaused {
 		return
 	}
-	eviction := describe(e)
-	log := l.log.With("reason", eviction.Reason, "listener", balancer.LogName(eviction.Listener), "upstream", balancer.LogName(eviction.Upstream),
-		"endpoint", balancer.LogName(eviction.Endpoint), "left", eviction.Left)
+	log := l.logOfEviction(e)
 	if paused {
-		log.Warn("move of clients paused", "why", e.Paused)
+		log.Warn("move of clients paused", "why", e.Paused, "force", balancer.LogName(remedy.Force), "cancel", remedy.Cancel)
 	} else {
 		log.Info("move of clients continues")
 	}
+}
+
+// logOfEviction returns a logger whose fields describe an eviction.
+func (l changeLog) logOfEviction(e evict.Status) *slog.Logger {
+	eviction := describe(e)
+	return l.log.With("reason", eviction.Reason, "listener", balancer.LogName(eviction.Listener), "upstream", balancer.LogName(eviction.Upstream),
+		"endpoint", balancer.LogName(eviction.Endpoint), "left", eviction.Left)
 }

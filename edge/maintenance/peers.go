@@ -61,6 +61,7 @@ type roleValue struct {
 	Shares bool `json:"shares"` // It obeys the commands of other edges.
 	Nodes  bool `json:"nodes"`  // Its version knows nodes.
 	Groups bool `json:"groups"` // Its version knows kicks and bans of groups.
+	Force  bool `json:"force"`  // Its version can force a move, and cancel a rebalance.
 }
 
 type edgeValue struct {
@@ -89,7 +90,7 @@ type peer struct {
 	role role
 	left map[string]int // From its record of kind edge. It is nil without one.
 
-	knowsNodes, knowsGroups bool
+	knowsNodes, knowsGroups, knowsForce bool
 }
 
 // followsCommands reports whether a member is alive, and is not known to ignore the commands of other edges.
@@ -120,7 +121,7 @@ func (c *Coordinator) publish(s *snapshot, now time.Time) {
 	}
 	self := members[0].Name
 	isEdge := len(s.view.Upstreams) > 0
-	c.publishRecord(kindRole, self, roleValue{Edge: isEdge, Shares: s.view.Shared, Nodes: true, Groups: true}, 0, now)
+	c.publishRecord(kindRole, self, roleValue{Edge: isEdge, Shares: s.view.Shared, Nodes: true, Groups: true, Force: true}, 0, now)
 	followsCommands := isEdge && s.view.Shared
 	if !followsCommands || s.process.Upgrading { // During an upgrade, the other process has some of the connections.
 		return

@@ -41,6 +41,7 @@ type Report struct {
 	// Opaque are the closed connections of protocol tcp. It is unknown whether they had a session.
 	Opaque int    `json:"opaque"`
 	Paused string `json:"paused,omitempty"` // Why the eviction is paused.
+	Remedy
 	// WaitsFor says why the eviction takes longer than its time, although it is not paused.
 	WaitsFor string `json:"waits_for,omitempty"`
 	// Losing is set if the eviction is paused because sessions are being lost.

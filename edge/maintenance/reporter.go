@@ -88,10 +88,11 @@ func underAnotherName(s *snapshot, t intent.Target) (intent.EndpointState, bool)
 // addPauses adds why the manual drains of the endpoints that a command means are paused or late. The first reason of each kind is kept.
 func (r *Report) addPauses(s *snapshot, means func(intent.Subject) bool) {
 	for _, eviction := range s.evictions {
-		if !eviction.ByHand || !means(s.subjectAt(eviction.Place)) {
+		if !eviction.ByHand || !means(s.endpointAt(eviction.Place).Subject()) {
 			continue
 		}
 		r.Paused = cmp.Or(r.Paused, eviction.Paused)
+		r.Remedy = cmp.Or(r.Remedy, s.remedies[eviction.ID])
 		r.WaitsFor = cmp.Or(r.WaitsFor, eviction.WaitsFor)
 		r.Losing = r.Losing || eviction.Losing
 	}

@@ -53,6 +53,7 @@ func (r roster) peerOf(m Member, now time.Time) (p peer, mayBeEdge bool) {
 		p.role = reporting
 		p.knowsNodes = stated.Nodes
 		p.knowsGroups = stated.Groups
+		p.knowsForce = stated.Force
 	default:
 		p.role = independent
 	}

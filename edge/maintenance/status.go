@@ -49,6 +49,7 @@ type Eviction struct {
 	Remaining float64 `json:"remaining_seconds"`
 	Paused    string  `json:"paused,omitempty"`    // Why.
 	WaitsFor  string  `json:"waits_for,omitempty"` // Why it takes longer than its time, although it is not paused.
+	Remedy
 }
 
 // Drains returns the drains that are in force here, and the evictions.
@@ -80,7 +81,9 @@ func (c *Coordinator) Drains(now time.Time) Drains {
 	for _, e := range s.evictions {
 		pausedManualRebalance := e.Paused != "" && isManualRebalance(e)
 		if e.Queued > 0 || pausedManualRebalance {
-			d.Evictions = append(d.Evictions, describe(e))
+			eviction := describe(e)
+			eviction.Remedy = s.remedies[e.ID]
+			d.Evictions = append(d.Evictions, eviction)
 		}
 	}
 	return d
@@ -142,6 +145,7 @@ type ShareEviction struct {
 	Ended   bool      `json:"ended"`
 	Waiting []string  `json:"waiting_for,omitempty"` // The upstreams for which the eviction is paused.
 	Paused  string    `json:"paused,omitempty"`      // Why.
+	Remedy
 }
 
 // Shares returns the shares of a listener, or nil if its routes have none and no client was evicted.
@@ -160,7 +164,7 @@ func (c *Coordinator) Shares(listener string) *Shares {
 	}
 	slices.SortFunc(shares.ByHand, func(a, b ByHand) int { return strings.Compare(a.Upstream, b.Upstream) })
 	if e := s.reroute(listener); e.Closed+e.Queued > 0 {
-		shares.Eviction = &ShareEviction{e.Closed + e.Queued, e.Closed, e.Began, e.Over.Seconds(), e.Done, e.Waiting, e.Paused}
+		shares.Eviction = &ShareEviction{e.Closed + e.Queued, e.Closed, e.Began, e.Over.Seconds(), e.Done, e.Waiting, e.Paused, s.remedies[e.ID]}
 	}
 	if len(routes) == 0 && shares.Eviction == nil {
 		return nil
@@ -188,10 +192,10 @@ func (s *snapshot) reroute(listener string) evict.Status {
 	return s.finished[listener]
 }
 
-// subjectAt returns the endpoint at a place with its names, or only the place if the snapshot has no endpoint there.
-func (s *snapshot) subjectAt(p intent.Place) intent.Subject {
+// endpointAt returns the endpoint at a place with its names, or only the place if the snapshot has no endpoint there.
+func (s *snapshot) endpointAt(p intent.Place) intent.EndpointState {
 	if i := slices.IndexFunc(s.state.Endpoints, func(e intent.EndpointState) bool { return e.Place == p }); i >= 0 {
-		return s.state.Endpoints[i].Subject()
+		return s.state.Endpoints[i]
 	}
-	return intent.Subject{Place: p}
+	return intent.EndpointState{Place: p}
 }

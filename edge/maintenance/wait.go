@@ -46,6 +46,7 @@ type Summary struct {
 	LostAt                        map[string]int // As [Report].Lost.
 	Losing                        bool
 	Paused, WaitsFor              string
+	Remedy                        Remedy // Of the pause in Paused.
 	Evicted                       Clients
 	// Hosts are the edges whose report is not complete, by its state.
 	Hosts map[ReportState][]string
@@ -68,7 +69,10 @@ func (p Progress) Sum() Summary {
 		if isOtherEdge && e.Paused != "" {
 			e.Paused += " (on " + e.Edge + ")"
 		}
-		s.Paused = cmp.Or(s.Paused, e.Paused)
+		if s.Paused == "" {
+			s.Paused = e.Paused
+			s.Remedy = e.Remedy
+		}
 		s.WaitsFor = cmp.Or(s.WaitsFor, e.WaitsFor)
 		if e.State != Complete {
 			s.Hosts[e.State] = append(s.Hosts[e.State], e.Edge)

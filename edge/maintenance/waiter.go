@@ -52,6 +52,9 @@ func (wt *waiter) progress(command intent.Command, own EdgeProgress, s *snapshot
 		if !asked || other.role == released {
 			report = other.publishedReport(s.state.Of(command.Target))
 		}
+		if report.Paused != "" && !other.knowsForce { // Its version names no remedy, and cannot be forced.
+			report.Cancel = s.drainRemedy(command.Target, intent.How{}).Cancel
+		}
 		report.Member = other.Name
 		p.Edges = append(p.Edges, EdgeProgress{other.Host, report})
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/internal/problem"
@@ -43,6 +44,9 @@ func (f *finder) pausedEvictions() {
 		}
 		from := cmp.Or(e.Endpoint, e.Listener)
 		f.add(problem.DrainPaused, problem.UpstreamSubject(e.Upstream)+" "+from, "the move of clients from %s (%s) is paused with %d left: %s", cmp.Or(from, e.Upstream), e.Reason, e.Left, e.Paused)
+		if advice := e.Advice(); len(advice) > 0 {
+			f.advise("remove the cause, and it continues by itself; " + strings.Join(advice, "; "))
+		}
 	}
 }
 

@@ -1,0 +1,46 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"github.com/mqedge/mqedge/edge/maintenance"
+)
+
+// Overriding is the response to a request that cancels a rebalance, or forces the move of a listener's clients.
+type Overriding struct {
+	On       string                `json:"on,omitempty"` // As in [maintenance.Outcome].
+	Override *maintenance.Override `json:"override,omitempty"`
+}
+
+func (s *Server) cancelRebalance(w http.ResponseWriter, r *http.Request) {
+	overrideMove(w, r, r.PathValue("upstream"), s.o.Control.CancelRebalance)
+}
+
+func (s *Server) forceReroute(w http.ResponseWriter, r *http.Request) {
+	overrideMove(w, r, r.PathValue("listener"), s.o.Control.ForceReroute)
+}
+
+func overrideMove(w http.ResponseWriter, r *http.Request, name string, do func(name string, local bool) (maintenance.Outcome, error)) {
+	local, err := parseFlag(r.URL.Query(), "local")
+	if err != nil {
+		fail(w, http.StatusBadRequest, err.Error())
+		return
+	}
+	outcome, err := do(name, local)
+	conclude(w, Overriding{outcome.On, outcome.Override}, err)
+}
+
+// CancelRebalance ends the manual rebalance of an upstream. It has its own path, because an older server would ignore a parameter and
+// begin a rebalance. The error is [ErrUnknownPath] for such a server.
+func (c *Client) CancelRebalance(ctx context.Context, upstream string, local bool) (Overriding, error) {
+	path := "/api/v1/upstreams/" + url.PathEscape(upstream) + "/rebalance/cancel"
+	return request[Overriding](ctx, c, http.MethodPost, path+drainQuery(Drain{Local: local}))
+}
+
+// ForceReroute forces the move that the shares of a listener have caused. The error is [ErrUnknownPath] for an older server.
+func (c *Client) ForceReroute(ctx context.Context, listener string, local bool) (Overriding, error) {
+	path := "/api/v1/listeners/" + url.PathEscape(listener) + "/move/force"
+	return request[Overriding](ctx, c, http.MethodPost, path+drainQuery(Drain{Local: local}))
+}

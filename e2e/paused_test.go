@@ -1,0 +1,152 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/mochi-mqtt/server/v2/packets"
+
+	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/edge/maintenance"
+)
+
+// These tests run the commands that a paused move names, exactly as it names them.
+
+func (e *edge) moves() []maintenance.Eviction {
+	return fetch[maintenance.Drains](e, "/api/v1/drains").Evictions
+}
+
+// awaitRemedy returns the commands of a pause, once the status and the log name them too.
+func (e *edge) awaitRemedy(why string) maintenance.Remedy {
+	e.t.Helper()
+	e.awaitPause(why)
+	r := e.moves()[0].Remedy
+	e.awaitLog("move of clients paused", r.Force, r.Cancel)
+	if out, _, _ := run(e.t, "status", "--admin", e.admin); len(r.Advice()) != 2 || !containsAll(out, r.Advice()) {
+		e.t.Fatalf("the status lacks a command of %+v:\n%s", r, out)
+	}
+	return r
+}
+
+func (e *edge) commandLine(line string) {
+	e.t.Helper()
+	e.command(strings.Fields(strings.TrimPrefix(line, "mqedge "))...)
+}
+
+func (e *edge) awaitNoMoves() {
+	e.t.Helper()
+	eventually(e.t, func() string {
+		if moves := e.moves(); len(moves) > 0 {
+			return fmt.Sprintf("moves: %+v", moves)
+		}
+		return ""
+	})
+}
+
+// edgesWithRefusingNode returns two edges. The second has 20 clients on node a, which cannot move live, because node b refuses them.
+func edgesWithRefusingNode(t *testing.T) (asked, serving *edge) {
+	nodes := broker.NewCluster()
+	refuse := func(context.Context, packets.Packet, net.Addr) byte { return packets.ErrNotAuthorized.Code }
+	a, _ := startStandIn(t, nodes, broker.Options{Addr: "127.0.0.2:0"})
+	b, _ := startStandIn(t, nodes, broker.Options{Addr: "127.0.0.3:0", Authenticate: refuse})
+	upstream := fmt.Sprintf("move: live, send_proxy: v2, endpoints: [{address: %q, node: a}, {address: %q, node: b}]", a.tcp, b.tcp)
+	all := newCluster(t).edges(2, upstream, "")
+	all[1].command("drain", "b", "--local")
+	for i := range 20 {
+		connectWithSession(t, all[1], fmt.Sprint("dev-", i))
+	}
+	all[1].command("enable", "b", "--local")
+	return all[0], all[1]
+}
+
+func TestAPausedDrainIsCanceledAndForcedByTheCommandsThatItNames(t *testing.T) {
+	t.Parallel()
+	asked, serving := edgesWithRefusingNode(t)
+	asked.command("drain", "a", "--over", "1s")
+	r := serving.awaitRemedy("refuse")
+	if p := serving.awaitProblem("drain_paused", "refuse"); !containsAll(p.Remedy, r.Advice()) {
+		t.Errorf("the problem lacks a command: %+v", p)
+	}
+	eventually(t, func() string {
+		_, errs, _ := run(t, "drain", "--admin", asked.admin, "a", "--over", "1s", "--wait", "--timeout", "2s")
+		if !containsAll(errs, r.Advice()) {
+			return "the wait lacks a command: " + errs
+		}
+		return ""
+	})
+	asked.commandLine(r.Cancel)
+	serving.awaitNoMoves()
+	asked.command("drain", "a", "--over", "1s")
+	asked.commandLine(serving.awaitRemedy("refuse").Force)
+	serving.awaitActive("mqtt", 0)
+	if out := asked.command("drain", "a", "--wait", "--return-timeout", "0"); !containsAll(out, []string{"20 had to reconnect", "forced"}) {
+		t.Error(out)
+	}
+}
+
+func TestAPausedRebalanceIsCanceledAndForcedByTheCommandsThatItNames(t *testing.T) {
+	t.Parallel()
+	asked, serving := edgesWithRefusingNode(t)
+	asked.command("rebalance", "emqx", "--over", "1s")
+	asked.commandLine(serving.awaitRemedy("refuse").Cancel)
+	serving.awaitNoMoves()
+	asked.command("rebalance", "emqx", "--over", "1s")
+	asked.commandLine(serving.awaitRemedy("refuse").Force)
+	eventually(t, func() string {
+		if left := shares(serving)[0]; left > 10 {
+			return fmt.Sprint(left, " clients are left")
+		}
+		return ""
+	})
+}
+
+func TestAPausedShareIsCanceledAndForcedByTheCommandsThatItNames(t *testing.T) {
+	t.Parallel()
+	dead := deadAddress(t)
+	e := start(t, fmt.Sprintf(`
+listeners:
+  mqtt: {bind: "127.0.0.1:0", upstream: old, routes: [{share: 0%%, upstream: emqx}]}
+upstreams:
+  old: {endpoints: %s}
+  emqx: {health: {active: {type: tcp, interval: 200ms}}, endpoints: %s}
+`, endpoints(startFake(t, acknowledge).address()), endpoints(dead)))
+	e.awaitState(dead, false, "check failed")
+	crowd(t, e, 4)
+	e.command("route", "mqtt", "emqx", "100%")
+	e.commandLine(e.awaitRemedy("no endpoint").Cancel)
+	e.awaitNoMoves()
+	e.awaitActive("mqtt", 4)
+	e.command("route", "mqtt", "emqx", "100%")
+	e.commandLine(e.awaitRemedy("no endpoint").Force)
+	e.awaitActive("mqtt", 0)
+}
+
+func TestCompatForcingAndCancelingNameAnEdgeThatIgnoresThem(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, fifthRelease)
+	old, current := s.mixedEdges()
+	for e, name := range map[*edge]string{old: "this edge", current: "host-1"} {
+		for _, args := range [][]string{{"rebalance", "emqx", "--cancel"}, {"rebalance", "emqx", "--force"}, {"drain", "emqx", s.plain, "--force"}} {
+			eventually(t, func() string { // The version of a new member is not known at once.
+				if out, errs, code := run(t, append(args, "--admin", e.admin)...); code != 4 || !strings.Contains(errs, name+" is too old") {
+					return fmt.Sprintf("mqedge %v: %d %s%s", args, code, out, errs)
+				}
+				return ""
+			})
+		}
+	}
+}
+
+func TestAForcedDrainContinuesAfterAnUpgrade(t *testing.T) {
+	t.Parallel()
+	a, dead := startFake(t, acknowledge).address(), deadAddress(t)
+	e := startUpgradable(t, mqttTo("emqx", "health: {active: {type: tcp, interval: 200ms, timeout: 20s}}, endpoints: "+endpoints(a, dead)))
+	e.awaitState(dead, false, "check failed")
+	crowd(t, e.edge, 4)
+	e.command("drain", a, "--force", "--over", "3s")
+	e.upgrade()
+	e.awaitActive("mqtt", 0)
+}

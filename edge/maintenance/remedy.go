@@ -1,0 +1,133 @@
+package maintenance
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/maintenance/evict"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
+	"github.com/mqedge/mqedge/proxy/reason"
+)
+
+// Remedy says how an operator ends a pause without removing its cause. Each field is a command line, or else says what to change. It is
+// empty if there is no way.
+type Remedy struct {
+	Force  string `json:"force,omitempty"`
+	Cancel string `json:"cancel,omitempty"`
+}
+
+// Advice returns a phrase for each way.
+func (r Remedy) Advice() (phrases []string) {
+	if r.Force != "" {
+		phrases = append(phrases, "to force the move: "+r.Force)
+	}
+	if r.Cancel != "" {
+		phrases = append(phrases, "to cancel the move: "+r.Cancel)
+	}
+	return phrases
+}
+
+// remediesOf returns the remedies of the paused evictions, by their IDs. There are none during an upgrade, which ends by itself.
+func remediesOf(s *snapshot, path evict.DataPath) map[string]Remedy {
+	if s.process.Upgrading {
+		return nil
+	}
+	remedies := make(map[string]Remedy)
+	for _, e := range s.evictions {
+		switch {
+		case e.Paused == "":
+		case e.Reroute != nil:
+			remedies[e.ID] = s.rerouteRemedy(e.Reroute)
+		case e.Rebalance != nil:
+			remedies[e.ID] = s.rebalanceRemedy(e.Rebalance, path)
+		default:
+			remedies[e.ID] = s.endpointRemedy(e)
+		}
+	}
+	return remedies
+}
+
+// endpointRemedy returns the remedy of an eviction that empties an endpoint. No command cancels one that no command has begun.
+func (s *snapshot) endpointRemedy(e evict.Status) Remedy {
+	if endpoint := s.endpointAt(e.Place); e.ByHand && endpoint.Drain != nil {
+		return s.drainRemedy(s.state.CommandOf(endpoint))
+	}
+	r := s.drainRemedy(intent.Target{Upstream: e.Place.Upstream, Endpoint: e.Place.Address}, intent.How{})
+	switch e.Reason {
+	case reason.EndpointDown:
+		r.Cancel = "set health.on_down to keep, and run mqedge reload"
+	case reason.OutsideCluster:
+		r.Cancel = "set health.delivery.on_split to avoid, and run mqedge reload"
+	default:
+		r.Cancel = "announce the endpoint again"
+	}
+	return r
+}
+
+func (s *snapshot) drainRemedy(t intent.Target, how intent.How) Remedy {
+	target := shellWord(t.Upstream) + " " + shellWord(t.Endpoint)
+	switch {
+	case t.Node != "":
+		target = shellWord(t.Node)
+	case t.Host != "":
+		target = "--host " + shellWord(t.Host)
+	}
+	target += s.localFlag(how.Local)
+	return Remedy{Force: "mqedge drain " + target + s.overFlag(how.OverOr(s.view.Over)) + " --force", Cancel: "mqedge enable " + target}
+}
+
+func (s *snapshot) rebalanceRemedy(r *intent.Rebalance, path evict.DataPath) Remedy {
+	command := "mqedge rebalance " + shellWord(r.Upstream) + s.localFlag(r.Local)
+	remedy := Remedy{Force: command + s.overFlag(r.Over) + " --force", Cancel: command + " --cancel"}
+	if automatic := r.Rate > 0; automatic {
+		remedy = Remedy{Force: command + " --force", Cancel: "remove upstreams." + r.Upstream + ".rebalance, and run mqedge reload"}
+	}
+	if _, waitsFor := path.Surplus(r.Upstream, false); waitsFor != "" {
+		remedy.Force = "" // While an endpoint cannot take its share, no other has clients to give away.
+	}
+	return remedy
+}
+
+func (s *snapshot) rerouteRemedy(r *intent.Reroute) Remedy {
+	command := "mqedge route " + shellWord(r.Listener)
+	var undo []string
+	anyLocal := false
+	for _, share := range r.Undo {
+		local := s.state.Shares[intent.Route{Listener: r.Listener, Upstream: share.Upstream}].IsLocal()
+		anyLocal = anyLocal || local
+		undo = append(undo, fmt.Sprintf("%s %s %g%%%s", command, shellWord(share.Upstream), float64(share.Size)/1000, s.localFlag(local)))
+	}
+	return Remedy{
+		Force:  command + s.localFlag(anyLocal) + " --force",
+		Cancel: cmp.Or(strings.Join(undo, " && "), "restore the previous routes of the listener, and run mqedge reload"),
+	}
+}
+
+// localFlag keeps a remedy from affecting more edges than the command that has begun the move.
+func (s *snapshot) localFlag(local bool) string {
+	if local && s.view.Shared {
+		return " --local"
+	}
+	return ""
+}
+
+// overFlag keeps a forced move from being faster than the operator has asked for.
+func (s *snapshot) overFlag(over time.Duration) string {
+	if over == s.view.Over {
+		return ""
+	}
+	return " --over " + over.String()
+}
+
+var plainWord = regexp.MustCompile(`^[\w.:@/-]+$`)
+
+// shellWord quotes an argument that a shell would change, such as an IPv6 address in brackets.
+func shellWord(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
