@@ -268,20 +268,18 @@ func (c *Check) recheckEndpoints(before, now *Result) {
 	}
 }
 
-// login returns how a link connects now.
-func (c *Check) login(l *link) (probe.Login, topics) {
+// login returns how the check connects now, without subscriptions.
+func (c *Check) login() (probe.Login, topics) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	account := c.config.Account
-	t := c.topics()
 	return probe.Login{
 		Dialer:    c.config.Dialer,
 		WebSocket: account.WebSocket,
 		ClientID:  c.o.ClientID + "-" + randomName(),
 		Username:  account.Username,
 		Password:  account.Password,
-		Topics:    t.receivedBy(l.slot),
-	}, t
+	}, c.topics()
 }
 
 // opened is called when a link has a new connection. It tests the node at once, so that the node does not wait another round for its clients.

@@ -4,5 +4,7 @@
 // has heard which (round.go). The judge turns that into a [Verdict] for each node (judge.go). It does no I/O and reads no clock. A [Result] has
 // the verdicts (result.go), and says which nodes get no clients (withhold.go).
 //
+// A refusal counts against a node only if the same account works at another (account.go).
+//
 // Everything that is in doubt is only reported, because a wrong exclusion overloads the other nodes.
 package delivery

@@ -37,8 +37,9 @@ type Judgement struct {
 	// Returned is set if the node has not been heard since this edge saw it appear or lost its connection.
 	Returned bool `json:"returned,omitempty"`
 
-	latest Verdict // What the latest round has found.
-	rounds int     // How many rounds in a row have found that.
+	latest  Verdict // What the latest round has found.
+	rounds  int     // How many rounds in a row have found that.
+	excused bool    // It refuses the check, but the account is to blame. The next process finds that out in its first round.
 }
 
 // finding is what one round says about a node.
@@ -82,6 +83,7 @@ func (j *judge) round(r *rounds, seen map[string]observation) {
 	}
 	for name, o := range seen {
 		node := j.nodes[name]
+		node.excused = o.excused
 		found := find(r, name, o, checked, majority)
 		if !j.ignores(found, node) {
 			node.update(found)

@@ -266,6 +266,27 @@ func TestOfTwoNodesNeitherIsWithheldAfterAStart(t *testing.T) {
 	m.want("1:split 2:split")
 }
 
+func TestOfTwoNodesAnUntrustedOneDoesNotWithholdTheOther(t *testing.T) {
+	t.Run("both have restarted", func(t *testing.T) {
+		m := healthyModel(t, 2)
+		m.loses = isolating("2")
+		m.restart("1")
+		m.restart("2")
+		m.play(10)
+		m.want("1:split 2:split")
+	})
+	t.Run("the first can no longer be checked", func(t *testing.T) {
+		m := healthyModel(t, 2)
+		m.loses = isolating("2")
+		m.restart("2")
+		m.play(10)
+		m.want("1:split 2:split*")
+		m.contacts["1"] = refused
+		m.play(1)
+		m.want("1:unchecked 2:split")
+	})
+}
+
 func TestVerdictsLastWhileLoginsStall(t *testing.T) {
 	m := healthyModel(t, 3)
 	m.loses = isolating("3")

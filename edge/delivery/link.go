@@ -37,11 +37,13 @@ type observation struct {
 	err     error           // Why the contact is not open.
 	lost    bool            // A connection has ended, so the node may have restarted.
 	heard   map[string]bool // The nodes whose messages have arrived.
+	excused bool            // The contact is refused, but the account works at no other node either.
 }
 
 func (o *observation) setOpen() {
 	o.contact = open
 	o.err = nil
+	o.excused = false
 }
 
 // backoff is the timing of a link's attempts to connect.
@@ -71,6 +73,7 @@ type link struct {
 	stop      context.CancelFunc
 
 	mu         sync.Mutex
+	current    int           // The index of the address that is in use, or is tried next.
 	client     *probe.Client // Nil between connections.
 	subscribed []string      // The topics of the client.
 	seen       observation   // Its field heard is not used.
@@ -80,8 +83,8 @@ type link struct {
 // run connects again and again until ctx ends. It tries the addresses of the node in turn.
 func (l *link) run(ctx context.Context) {
 	timing := newBackoff(l.minPause)
-	for attempt := 0; ; attempt++ {
-		address := l.addresses[attempt%len(l.addresses)]
+	for {
+		address, _ := l.usableAddress()
 		worked, err := l.connect(ctx, address, timing.loginTime)
 		if ctx.Err() != nil {
 			return
@@ -105,6 +108,9 @@ func (l *link) run(ctx context.Context) {
 		if worked {
 			l.check.lost(l)
 		}
+		if result == refused {
+			l.setExcused(!l.check.worksElsewhere(ctx, l))
+		}
 		select {
 		case <-ctx.Done():
 			return
@@ -113,17 +119,33 @@ func (l *link) run(ctx context.Context) {
 	}
 }
 
-// noteEnd notes how an attempt has ended, and forgets the messages that its connection has received.
+// noteEnd notes how an attempt has ended, forgets the messages that its connection has received, and turns to the next address.
 func (l *link) noteEnd(result contact, err error, worked bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.seen = observation{contact: result, err: err, lost: l.seen.lost || worked}
+	stillExcused := l.seen.excused && result == refused
+	l.seen = observation{contact: result, err: err, lost: l.seen.lost || worked, excused: stillExcused}
 	l.heard = nil
+	l.current = (l.current + 1) % len(l.addresses)
+}
+
+func (l *link) setExcused(excused bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.seen.excused = excused
+}
+
+// usableAddress returns the link's current address, and false if the node is known to refuse the check or to be unreachable.
+func (l *link) usableAddress() (address string, usable bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.addresses[l.current], l.seen.contact == open || l.seen.contact == loggingIn
 }
 
 // connect is the life of one connection. It reports whether the node has heard itself on it.
 func (l *link) connect(ctx context.Context, address string, loginTime time.Duration) (worked bool, err error) {
-	login, topics := l.check.login(l)
+	login, topics := l.check.login()
+	login.Topics = topics.receivedBy(l.slot)
 	opening, cancel := context.WithTimeout(ctx, loginTime)
 	client, err := login.Open(opening, address)
 	cancel()

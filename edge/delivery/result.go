@@ -66,8 +66,9 @@ type Node struct {
 	Reason   string  `json:"reason,omitempty"`
 	Withheld bool    `json:"withheld"` // It gets no new or moved clients.
 
-	Label  string `json:"-"` // The name and the address.
-	serves bool   // It would get clients without the check.
+	Label   string `json:"-"` // The name and the address.
+	serves  bool   // It would get clients without the check.
+	excused bool   // It refuses the check, but the account is to blame.
 }
 
 func (n Node) losesMessages() bool { return n.Verdict == Outside || n.Verdict == Split }
@@ -84,7 +85,7 @@ func newResult(upstream string, c *Config, nodes []node, judgements map[string]*
 	for _, n := range nodes {
 		j := judgements[n.name]
 		serves := slices.ContainsFunc(n.addresses, func(address string) bool { return slices.Contains(serving, address) })
-		r.Nodes = append(r.Nodes, Node{Name: n.name, Verdict: j.Verdict, Reason: j.Reason, Label: n.label, serves: serves})
+		r.Nodes = append(r.Nodes, Node{Name: n.name, Verdict: j.Verdict, Reason: j.Reason, Label: n.label, serves: serves, excused: j.excused})
 	}
 	if c.Policy != Report {
 		r.withhold(judgements)
@@ -141,7 +142,7 @@ func (r *Result) problem() error {
 		case Split:
 			all = append(all, about(problem.NodeOutsideCluster, "node %s may be outside its cluster: %s%s", n.Label, n.Reason, r.effectOn(n)))
 		case Unchecked:
-			all = append(all, about(problem.NodeUnchecked, "the delivery of node %s cannot be checked: %s%s", n.Label, n.Reason, r.effectOn(n)).WithRemedy(r.remedyForUnchecked()))
+			all = append(all, about(problem.NodeUnchecked, "the delivery of node %s cannot be checked: %s%s", n.Label, n.Reason, r.effectOn(n)).WithRemedy(r.remedyForUnchecked(n)))
 		case Down:
 			if n.serves { // Otherwise the pool agrees, and its endpoint is listed as down.
 				all = append(all, about(problem.NodeUnchecked, "the delivery check cannot reach node %s: %s", n.Label, n.Reason))
@@ -152,8 +153,8 @@ func (r *Result) problem() error {
 }
 
 // remedyForUnchecked blames the node if the same login works on another one, and otherwise the login.
-func (r *Result) remedyForUnchecked() string {
-	if slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Verdict == Passes }) {
+func (r *Result) remedyForUnchecked(n Node) string {
+	if r.countPassing() > 0 && !n.excused {
 		return "other nodes pass with the same login, so check `emqx ctl cluster status`, and whether the node hangs or the licence is used up"
 	}
 	return "unless the nodes hang or the licence is used up, give health.delivery.username and password a login that EMQX allows to " +

@@ -18,6 +18,9 @@ func (t topics) toOne(from, to int) string {
 	return t.prefix + strconv.Itoa(from) + "/" + strconv.Itoa(to)
 }
 
+// private returns a new topic that no link subscribes to. It has as many levels as the others, so the same permissions apply.
+func (t topics) private() string { return t.prefix + randomName() + "/all" }
+
 // receivedBy returns the topics that a link subscribes to.
 func (t topics) receivedBy(slot int) (all []string) {
 	hasSmallRounds := t.slots > maxAlwaysFull

@@ -28,7 +28,7 @@ func (r *Result) withholdOneOfTwo(judgements map[string]*Judgement) {
 	for i := range r.Nodes {
 		own := judgements[r.Nodes[i].Name]
 		other := judgements[r.Nodes[1-i].Name]
-		justReturned := own.Returned && !own.Heard
+		justReturned := own.Returned && own.mustBeHeard()
 		r.Nodes[i].Withheld = justReturned && other.isTrusted()
 	}
 }
@@ -37,9 +37,12 @@ func (r *Result) withholdOneOfTwo(judgements map[string]*Judgement) {
 func (r *Result) withholdOutsiders(judgements map[string]*Judgement) {
 	for i := range r.Nodes {
 		j := judgements[r.Nodes[i].Name]
-		r.Nodes[i].Withheld = j.Verdict == Outside || !j.Heard
+		r.Nodes[i].Withheld = j.Verdict == Outside || j.mustBeHeard()
 	}
 }
+
+// mustBeHeard reports whether a node has yet to show that it is in its cluster. It cannot while the check's account works nowhere.
+func (n *Judgement) mustBeHeard() bool { return !n.Heard && !n.excused }
 
 // isTrusted reports whether a node has passed since it started, and can still be checked.
 func (n *Judgement) isTrusted() bool { return n.Heard && n.Verdict != Unchecked }
