@@ -8,11 +8,14 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/problem"
+	"github.com/mqedge/mqedge/proxy/logins"
 )
 
 const (
 	second = time.Second
 	minute = time.Minute
+	// never is a pause that outlasts each test.
+	never = 24 * time.Hour
 	// situationTime is how long each situation lasts, after as long a time without it.
 	situationTime = 15 * minute
 )
@@ -92,6 +95,8 @@ func TestNoHealthyEdgeIsEverCritical(t *testing.T) {
 		"one device without the CA":             {nil, adds(kind{count: 1, fault: certificate, retry: second})},
 		"the only device is locked out":         {[]kind{{count: 1}}, func(s *site, g group) { s.lockOut(g, password, second) }},
 		"scanners on an empty edge":             {nil, adds(scanners, kind{count: 4, fault: handshake, retry: second})},
+		"a scanner with many ids, and another":  {nil, adds(kind{count: 50, fault: password, shared: true, retry: never}, kind{count: 1, fault: password, retry: never})},
+		"two retired devices and rare visitors": {[]kind{{count: 6, every: 15 * minute}}, adds(kind{count: 2, fault: password})},
 		"a guesser of passwords":                {[]kind{fleet}, adds(kind{count: 20, fault: password, randomIDs: true, roams: true, retry: second})},
 		"short requests through tcp":            {nil, adds(kind{count: 50, fault: closedAnswer, anonymous: true, retry: 5 * second})},
 		"a reconnect storm":                     {[]kind{fleet, retired}, func(s *site, g group) { s.reconnect(g, 2*second) }},
@@ -155,9 +160,16 @@ func TestEveryOutageStaysListedUntilClientsAreServedAgain(t *testing.T) {
 			s.run(minute, func(time.Duration) {})
 			s.upgrade()
 		}}, listener},
-		"a third of the fleet":      {situation{one(fleet), func(s *site, g group) { s.lockOut(g[:33], password, minute) }}, warning},
-		"only new devices":          {situation{one(fleet), adds(kind{count: 50, fault: password})}, warning},
-		"the only device of a site": {situation{one(kind{count: 1}), all(password)}, warning},
+		"eight roaming devices that try once": {situation{one(kind{count: 8, roams: true, retry: never}), all(password)}, listener},
+		"eight random ids that try once":      {situation{one(kind{count: 8, randomIDs: true, retry: never}), all(password)}, listener},
+		"three strangers keep trying":         {situation{nil, adds(kind{count: 3, fault: password})}, listener},
+		"twelve do so with random ids":        {situation{nil, adds(kind{count: 12, fault: password, randomIDs: true})}, listener},
+		"dozens of strangers try once":        {situation{nil, adds(kind{count: 30, fault: password, retry: never})}, listener},
+		"the same through a NAT":              {situation{nil, adds(kind{count: 30, fault: password, shared: true, retry: never})}, warning},
+		"more strangers than a log holds":     {situation{one(fleet), adds(kind{count: 5000, fault: password, retry: never})}, warning},
+		"a third of the fleet":                {situation{one(fleet), func(s *site, g group) { s.lockOut(g[:33], password, minute) }}, warning},
+		"only new devices":                    {situation{one(fleet), adds(kind{count: 50, fault: password})}, warning},
+		"the only device of a site":           {situation{one(kind{count: 1}), all(password)}, warning},
 		"one upstream": {
 			situation{[]kind{{count: 50, upstream: "meters"}, {count: 300}, {count: 100, every: 5 * second}}, all(password)},
 			"logins_failing upstream meters",
@@ -198,6 +210,75 @@ func TestEveryOutageStaysListedUntilClientsAreServedAgain(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestStrangersThatMoveOnAreNoProblem(t *testing.T) {
+	once := func(count int, f fault) kind { return kind{count: count, fault: f, retry: never} }
+	for name, c := range map[string]situation{
+		"two on a standby edge":      {nil, adds(once(2, password))},
+		"twenty on a standby edge":   {nil, adds(once(20, password))},
+		"two reject the certificate": {nil, adds(once(2, certificate))},
+		"another one every minute":   {nil, adds(kind{count: 1, fault: password, roams: true, randomIDs: true, retry: minute})},
+		"two at the address of a test login": {[]kind{{count: 1, shared: true}}, func(s *site, g group) {
+			s.sleep(g, second)
+			s.add(kind{count: 2, fault: password, shared: true, retry: never})
+		}},
+		"dozens beside a fleet":        {[]kind{{count: 100}}, adds(once(50, password))},
+		"ten after the fleet has left": {[]kind{{count: 100}}, func(s *site, g group) { s.sleep(g, second); s.add(once(10, password)) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := c.start(t)
+				s.run(2*situationTime, func(passed time.Duration) {
+					if got := s.listed(); got != "" {
+						t.Fatalf("after %v the list has %q", passed, got)
+					}
+				})
+			})
+		})
+	}
+}
+
+func TestSilenceEndsALockoutOnlyWhereNobodyWasServed(t *testing.T) {
+	for name, c := range map[string]struct {
+		atFirst fault
+		stays   bool
+	}{"a fleet": {none, true}, "strangers": {password, false}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSite()
+				clients := s.add(kind{count: 3, fault: c.atFirst})
+				s.run(minute, func(time.Duration) {})
+				s.lockOut(clients, password, second)
+				s.run(minute, func(time.Duration) {})
+				s.sleep(clients, second)
+				s.upgrade()
+				s.run(20*minute, func(time.Duration) {})
+				before := s.listed()
+				s.run(20*minute, func(time.Duration) {})
+				if stays := s.listed() != ""; before == "" || stays != c.stays {
+					t.Errorf("the list had %q, and has %q", before, s.listed())
+				}
+			})
+		})
+	}
+}
+
+// With client affinity, a retired device always tries the same node.
+func TestTwoRetiredDevicesDoNotMakeAnEmptyNodeCritical(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite()
+		s.pools["emqx"].SetDrains(func(addr, _, _ string) (string, bool) { return "drained", addr == "emqx:1" })
+		s.add(kind{count: 50})
+		s.run(minute, neverCritical(t, s))
+		s.pools["emqx"].SetDrains(func(_, _, _ string) (string, bool) { return "", false })
+		attempt := logins.Attempt{Place: logins.Place{Upstream: "emqx", Endpoint: "emqx:1"}, Failure: new(logins.Failure)}
+		for i := range uint64(20) {
+			attempt.Client = logins.Client{Name: 1 + i%2, Address: 1 + i%2}
+			s.logs["mqtt"].Fail(attempt, time.Now())
+			s.run(5*second, neverCritical(t, s))
+		}
+	})
 }
 
 func TestBlockingRetiredDevicesEndsTheWarning(t *testing.T) {

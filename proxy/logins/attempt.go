@@ -34,6 +34,6 @@ type Doubt uint8
 
 const (
 	NoDoubt       Doubt = iota
-	MayBeScanner        // Nothing shows that the client is a device.
+	MayBeScanner        // Nothing shows that the client has tried to log in.
 	MayBeComplete       // The endpoint has responded and closed at once, which is how some protocols work.
 )

@@ -6,60 +6,8 @@ import (
 	"time"
 )
 
-// Peers that may be scanners count if several keep trying. Devices retry, and scanners move on.
-const (
-	minPersistent      = 5
-	persistentAttempts = 3
-	persistentFor      = 15 * time.Second
-	persistentWithin   = time.Minute // The latest attempt must be younger than this.
-)
-
 // failures are the failing clients of a subject.
 type failures []*Failing
-
-// credible returns the failing clients that are probably devices. lost is the number of connections that the subject has lost.
-//
-// A doubtful failure counts if clients have been served from its address. Failures from other addresses count only if several such
-// strangers keep trying.
-func (all failures) credible(lost int, now time.Time) (devices failures) {
-	var strangers failures
-	for _, f := range all {
-		switch {
-		case f.looksComplete(lost):
-			continue
-		case f.Failure.Doubt == NoDoubt:
-			devices = append(devices, f)
-		case f.isFromKnownAddress():
-			// A scanner may come through the same load balancer, so the entry stands for no more devices than are missing.
-			limited := *f
-			limited.Neighbours = min(f.Neighbours, max(lost, 1))
-			devices = append(devices, &limited)
-		case f.isPersistent(now):
-			strangers = append(strangers, f)
-		}
-	}
-	if len(strangers) >= minPersistent {
-		return append(devices, strangers...)
-	}
-	return devices
-}
-
-// isFromKnownAddress reports whether clients have been served from the same address.
-func (f *Failing) isFromKnownAddress() bool { return f.Neighbours > 0 }
-
-// looksComplete reports whether a short exchange is taken for the normal end of its protocol. It is a failure only if the subject has lost
-// a fleet, and clients from that address used to stay connected.
-func (f *Failing) looksComplete(lost int) bool {
-	usedToStay := lost >= minFleet && f.isFromKnownAddress()
-	return f.Failure.Doubt == MayBeComplete && !usedToStay
-}
-
-// isPersistent reports whether a client has tried several times over a while, and has not given up.
-func (f *Failing) isPersistent(now time.Time) bool {
-	keptTrying := f.Attempts >= persistentAttempts && f.Latest.Sub(f.Since) >= persistentFor
-	stillTries := now.Sub(f.Latest) < persistentWithin
-	return keptTrying && stillTries
-}
 
 // since returns those that began to fail after a time.
 func (all failures) since(t time.Time) failures {

@@ -1,6 +1,9 @@
 package logins
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 const (
 	// period is the unit in which the size of a fleet is remembered. It counts for between one and two periods.
@@ -43,6 +46,8 @@ type History struct {
 	ServedAt  time.Time `json:"served_at,omitzero"` // The latest login that was served.
 	FineAt    time.Time `json:"fine_at,omitzero"`   // When the level was last Fine.
 	Lead      int       `json:"lead,omitempty"`     // Positive if most of the latest attempts have failed.
+
+	quietSince time.Time // Since when the failures no longer justify the level. It is zero while they do.
 }
 
 // Fleet is what a subject has served in a period.
@@ -84,8 +89,7 @@ func (h *History) observe(connected int, t Tally, now time.Time) {
 	h.Lead = min(max(h.Lead+t.Failed-t.Served, minLead), maxLead)
 }
 
-// judge sets the level. It falls only if a client was served or blocked. A pause of the attempts is no improvement, because devices that
-// are locked out try less and less often.
+// judge sets the level. It falls if a client was served or blocked, and otherwise only as [History.outlastsPause] allows.
 func (h *History) judge(all failures, t Tally, now time.Time) {
 	if h.hasGotMovedClients() {
 		h.Level = Fine
@@ -95,13 +99,17 @@ func (h *History) judge(all failures, t Tally, now time.Time) {
 	var failing failures
 	// A lockout may last although most attempts succeed: a few backends may log in more often than the fleet still tries.
 	if h.mostFail() || h.Level == LockedOut {
-		failing = all.credible(h.lost(), now)
+		failing = h.credible(all, now)
 		level = h.levelOf(failing)
 	}
 	hasProgress := t.Served+t.Blocked > 0
 	if level < h.Level && !hasProgress {
-		return
+		h.quietSince = cmp.Or(h.quietSince, now)
+		if h.outlastsPause(now.Sub(h.quietSince)) {
+			return
+		}
 	}
+	h.quietSince = time.Time{}
 	h.Level = level
 	if level == Fine {
 		h.Clients = 0
@@ -111,6 +119,13 @@ func (h *History) judge(all failures, t Tally, now time.Time) {
 	}
 	h.Clients = failing.clients()
 	h.Cause = failing.cause()
+}
+
+// outlastsPause reports whether the level stays although the attempts have paused. Devices that are locked out try less and less often, so
+// it does if the subject had a fleet. A standby edge, however, would wait forever for the login that ends its trouble.
+func (h *History) outlastsPause(pause time.Duration) bool {
+	hadFleet := h.Peak() > 0 || h.logins() > 0
+	return hadFleet || pause < memory
 }
 
 // hasGotMovedClients reports whether an endpoint that was locked out serves clients again. Those that have moved live are in no log.

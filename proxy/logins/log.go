@@ -24,6 +24,7 @@ type Log struct {
 	unsettled map[uint64]login   // By connection.
 	failing   map[uint64]Failing // By identity.
 	served    map[uint64]uint64  // By address: one of 64 bits for each client that was served from there.
+	names     map[uint64]bool    // Of the clients that were served.
 }
 
 type login struct {
@@ -54,6 +55,7 @@ type Failing struct {
 	Since, Latest time.Time
 	Attempts      int
 	Elsewhere     bool // Another endpoint has served it since.
+	WasServed     bool // A client with its name has been served.
 	Neighbours    int  // About how many clients have been served from its address.
 }
 
@@ -124,6 +126,7 @@ func (l *Log) Report(now time.Time) Report {
 	r := Report{Tallies: l.tallies, Failing: make([]Failing, 0, len(l.failing))}
 	l.tallies = nil
 	for _, f := range l.failing {
+		f.WasServed = l.names[f.Client.Name]
 		f.Neighbours = l.servedFrom(f.Client.Address)
 		r.Failing = append(r.Failing, f)
 	}
@@ -173,11 +176,13 @@ func (l *Log) noteFailing(one login) {
 	put(&l.failing, one.Client.identity(), f)
 }
 
-// noteServed sets the client's bit for its address and that of its load balancer. Clients without a name are told apart by their port.
+// noteServed remembers the client's name, and sets its bit for its address and that of its load balancer. Clients without a name are
+// told apart by their port.
 func (l *Log) noteServed(c Client) {
-	device := c.Name
-	if device == 0 {
-		device = uint64(c.Port)
+	device := uint64(c.Port)
+	if c.Name != 0 {
+		device = c.Name
+		put(&l.names, c.Name, true)
 	}
 	for _, address := range [...]uint64{c.Address, c.Peer} {
 		if address != 0 {
