@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/budget"
@@ -115,9 +116,15 @@ func (s *setup) refuseProxyHeader() error {
 	return nil
 }
 
-// takePlace counts the connection towards MaxConnections. If all places are taken, it waits for one.
+// takePlace counts the connection towards MaxConnections. If no place is free or can be inherited, it waits for one.
 func (s *setup) takePlace() error {
-	if s.listener.connLimit.take() {
+	limit := &s.listener.connLimit
+	if limit.take() {
+		s.countedIn |= listenerLimit
+		return nil
+	}
+	if isNext := limit.waiting.Load() == 0; isNext && s.inherit(places{limits: listenerLimit}) {
+		limit.taken.Add(1)
 		s.countedIn |= listenerLimit
 		return nil
 	}
@@ -126,7 +133,7 @@ func (s *setup) takePlace() error {
 			return err
 		}
 	}
-	if err := s.listener.connLimit.await(s.stream.tcp, s.settings.MaxWaiting, s.settings.MaxWait, s.mayHalfClose()); err != nil {
+	if err := limit.await(s.stream.tcp, s.settings.MaxWaiting, s.settings.MaxWait, s.mayHalfClose()); err != nil {
 		r := notPassed(err, reason.MaxConnections)
 		r.limit = err == errTooMany
 		return r
@@ -146,7 +153,10 @@ func (s *setup) admitClient(fields *forwarded.Fields) error {
 		return nil
 	}
 	if !s.listener.perIP.take(client, limit) {
-		return &refusal{reason: reason.MaxPerIP, status: 503, limit: true}
+		if !s.inherit(places{perIPLimit, client}) {
+			return &refusal{reason: reason.MaxPerIP, status: 503, limit: true}
+		}
+		s.listener.perIP.take(client, math.MaxInt)
 	}
 	s.countedIn |= perIPLimit
 	return nil
@@ -154,10 +164,36 @@ func (s *setup) admitClient(fields *forwarded.Fields) error {
 
 // takeHalfOpen counts the connection towards MaxHalfOpen.
 func (s *setup) takeHalfOpen() error {
-	if s.halfOpen = take(&s.listener.halfOpen, s.settings.MaxHalfOpen); !s.halfOpen {
-		return &refusal{reason: reason.MaxHalfOpen, status: 503}
+	if !take(&s.listener.halfOpen, s.settings.MaxHalfOpen) {
+		if !s.inherit(places{limits: halfOpenLimit}) {
+			return &refusal{reason: reason.MaxHalfOpen, status: 503}
+		}
+		s.listener.halfOpen.Add(1)
 	}
+	s.halfOpen = true
 	return nil
+}
+
+// inherit reports whether a stalled setup yields its place in a full limit. The caller then exceeds the limit until that setup has ended, so
+// that nobody else takes the place. One setup is enough for all limits that it counts towards.
+func (s *setup) inherit(needed places) (ok bool) {
+	if s.inherited.include(needed) {
+		return true
+	}
+	s.inherited, ok = s.listener.awaited.displace(needed, time.Now())
+	return ok
+}
+
+// places returns the places that the connection holds.
+func (s *setup) places() places {
+	held := places{limits: s.countedIn}
+	if s.halfOpen {
+		held.limits |= halfOpenLimit
+	}
+	if s.countedIn&perIPLimit != 0 {
+		held.address = s.client.from().Addr()
+	}
+	return held
 }
 
 // releaseHalfOpen stops counting the connection as half open.

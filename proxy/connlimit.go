@@ -16,6 +16,7 @@ type limitSet byte
 const (
 	listenerLimit limitSet = 1 << iota // MaxConnections, counted in listener.connLimit
 	perIPLimit                         // MaxConnectionsPerIP, counted in listener.perIP
+	halfOpenLimit                      // MaxHalfOpen, counted in listener.halfOpen; only setups have it, in their [places]
 )
 
 // connectionLimit counts connections towards [Settings].MaxConnections. Each connection within the limit has a place. Those beyond it

@@ -75,6 +75,8 @@ func (w *waitingClient) Authenticate(endpoint io.ReadWriter, b []byte) (err erro
 	}
 	b, w.held = w.held, nil
 	until, size := time.Now().Add(w.timeout), 0
+	w.stream.awaited.begin()
+	defer w.stream.awaited.end()
 	for {
 		if len(b) > 0 {
 			_, ok := f.FromClient(b)

@@ -45,6 +45,10 @@ func (h *httpHandler) serve(s *setup) error {
 		return notTaken(err)
 	}
 	r.own = own
+	if h.http2 {
+		r.awaited = new(s.stream.awaited)
+		r.awaited.begin()
+	}
 	r.halfOpen, s.halfOpen = s.halfOpen, false // an HTTP/2 client may wait for the server's settings before its first request
 	err = s.serve(func() (relay.Pair, error) {
 		r.Conn = s.listener.web.Serve(web.Client{Conn: own, HTTP2: h.http2, Counters: &s.listener.bytes, Owner: r})

@@ -26,11 +26,16 @@ type requests struct {
 	sender
 	conn     *conn
 	own      net.Conn
-	redirect bool // the client sends HTTP where TLS is required
-	halfOpen bool // counted in listener.halfOpen until Begun
+	redirect bool           // the client sends HTTP where TLS is required
+	halfOpen bool           // counted in listener.halfOpen until Begun
+	awaited  *awaitedClient // of an HTTP/2 client until Begun; otherwise nil
 }
 
 func (c *requests) Begun() {
+	if c.awaited != nil {
+		c.awaited.end()
+		c.awaited = nil
+	}
 	if c.halfOpen {
 		c.conn.listener.halfOpen.Add(-1)
 	}

@@ -39,6 +39,8 @@ type setup struct {
 	moveObstacle  takeover.Reason
 	routedByShare bool
 
+	inherited places // of the stalled setup that this one has displaced last
+
 	resumed    bool // it has carried requests, and was admitted before them
 	headerRead bool // the PROXY header was read, if there is one
 	forwards   bool // the peer forwards requests of clients, to whom the limits apply
@@ -72,7 +74,7 @@ func newSetup(a *arrival) *setup {
 	s.listener, s.settings, s.peer = l, l.settings.Load(), access.NewPeer(tcp)
 	s.conn, s.pending = a.conn, &a.pending
 	s.stream.conn, s.stream.tcp, s.stream.counters = tcp, tcp, &l.bytes
-	s.stream.awaited = awaitedClient{list: &l.awaited, conn: s.conn, tcp: tcp}
+	s.stream.awaited = awaitedClient{list: &l.awaited, setup: s, conn: s.conn, tcp: tcp}
 	s.client = newClient(s.peer.Addr())
 	s.setProtocol(s.settings.Protocol)
 	return s

@@ -11,42 +11,45 @@ import (
 )
 
 const (
-	// silentAfter is how long a client may take for its first byte while its place is needed. That byte follows the TCP handshake at once,
-	// at any distance, so this only has to allow for a lost segment or two.
-	silentAfter = 5 * time.Second
-	// slowAfter is how long any other client may then take for its handshake, and again for its CONNECT: two round trips of 5 s.
-	slowAfter = 10 * time.Second
 	// slowInterval is the interval of checks while clients are awaited.
 	slowInterval = 100 * time.Millisecond
+	// orderLifetime is how long a [yieldOrder] is used.
+	orderLifetime = 250 * time.Millisecond
 	// One check closes minClosed clients and a part of the others, so that the budget can find out whether that was enough.
 	minClosed, closedDivisor = 4, 8
 )
 
 // awaitedList has the connections that wait for their clients to continue a handshake or to send CONNECT, the oldest first.
 // Devices on mobile networks may need the whole timeout for that. But a flood of clients that send nothing must not lock them
-// out, so slow clients are closed early while their places are needed.
+// out, so slow clients are closed early when their places are needed, at whichever limit.
 type awaitedList struct {
-	limit   atomic.Int64 // [Settings].SlowClients
+	limit   atomic.Int64  // [Settings].SlowClients
+	queued  *atomic.Int64 // The connections that wait for a place within MaxConnections.
 	budget  *budget.Budget
 	serving *sync.WaitGroup // of the listener; it includes closeSlow
 
 	mu             sync.Mutex
 	oldest, latest *awaitedClient
 	n              int64
+	order          yieldOrder
 	running        bool // closeSlow runs
 }
 
 // awaitedClient is an entry of the list. It is part of the setup, so that waiting allocates nothing.
 type awaitedClient struct {
-	list *awaitedList
-	conn *conn
-	tcp  *relay.Conn
+	list  *awaitedList
+	setup *setup // Only begin uses it.
+	conn  *conn
+	tcp   *relay.Conn
 
-	headerSize int // Bytes of the PROXY header, which a load balancer also sends for a silent client. It does not change while c is listed.
+	// These do not change while it is listed.
+	headerSize int // Bytes of the PROXY header, which a load balancer also sends for a silent client.
+	holds      places
 
 	// The lock of the list guards these.
 	older, newer *awaitedClient
-	since        time.Time // zero unless it is listed
+	since        time.Time  // zero unless it is listed
+	candidate    *candidate // nil unless it has been in a yieldOrder
 }
 
 // begin is called before the setup waits for its client.
@@ -54,7 +57,7 @@ func (c *awaitedClient) begin() {
 	a := c.list
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	c.older, c.since = a.latest, time.Now()
+	c.older, c.since, c.holds = a.latest, time.Now(), c.setup.places()
 	if a.latest == nil {
 		a.oldest = c
 	} else {
@@ -62,7 +65,7 @@ func (c *awaitedClient) begin() {
 	}
 	a.latest = c
 	a.n++
-	if !a.running && a.limit.Load() > 0 {
+	if !a.running {
 		a.running = true
 		a.serving.Go(a.closeSlow) // c still counts in serving
 	}
@@ -91,52 +94,73 @@ func (a *awaitedList) remove(c *awaitedClient) {
 		c.newer.older = c.older
 	}
 	c.older, c.newer, c.since = nil, nil, time.Time{}
+	if c.candidate != nil {
+		c.candidate.client = nil
+		c.candidate = nil
+	}
 	a.n--
 }
 
-// closeSlow closes connections with slow clients whenever their places are needed, until no client is awaited.
+// displace closes the connection that is next to yield the needed place, if there is one. It returns all places of that connection, which
+// become free in a moment.
+func (a *awaitedList) displace(needed places, now time.Time) (freed places, ok bool) {
+	a.mu.Lock()
+	if now.Sub(a.order.made) >= orderLifetime {
+		a.order = newYieldOrder(a.oldest, now)
+	}
+	c := a.order.next(needed, now)
+	if c == nil {
+		a.mu.Unlock()
+		return places{}, false
+	}
+	conn, freed := c.conn, c.holds
+	a.remove(c)
+	a.mu.Unlock()
+	conn.closeNow(reason.MaxHalfOpen)
+	return freed, true
+}
+
+// closeSlow frees places for the connections that wait in the listener's queue or in the kernel's, until no client is awaited.
 func (a *awaitedList) closeSlow() {
 	t := time.NewTicker(slowInterval)
 	defer t.Stop()
 	for now := range t.C {
-		slow, more := a.takeSlow(now, a.budget.Exhausted())
-		for _, c := range slow {
-			c.closeBefore(phaseServed, reason.MaxHalfOpen)
+		awaited := a.remaining()
+		if awaited == 0 {
+			return
 		}
-		if !more {
+		a.free(places{limits: listenerLimit}, a.queued.Load(), now)
+		a.free(places{}, a.beyondBudget(awaited), now)
+	}
+}
+
+// remaining returns the number of awaited clients. If that is 0, closeSlow must end.
+func (a *awaitedList) remaining() int64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.n == 0 {
+		a.running, a.order = false, yieldOrder{}
+	}
+	return a.n
+}
+
+// beyondBudget returns how many of the awaited clients are too many for the memory and the open files.
+func (a *awaitedList) beyondBudget(awaited int64) int64 {
+	switch limit := a.limit.Load(); {
+	case limit == 0:
+		return 0
+	case a.budget.Exhausted():
+		return minClosed + awaited/closedDivisor
+	default:
+		return awaited - limit
+	}
+}
+
+// free displaces up to n clients.
+func (a *awaitedList) free(needed places, n int64, now time.Time) {
+	for range n {
+		if _, ok := a.displace(needed, now); !ok {
 			return
 		}
 	}
-}
-
-// takeSlow takes those off the list that are to be closed. more reports whether closeSlow has to go on.
-func (a *awaitedList) takeSlow(now time.Time, exhausted bool) (slow []*conn, more bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	var needed int64
-	switch limit := a.limit.Load(); {
-	case limit == 0:
-	case exhausted:
-		needed = minClosed + a.n/closedDivisor
-	default:
-		needed = a.n - limit
-	}
-	for c := a.oldest; c != nil && int64(len(slow)) < needed; {
-		next := c.newer
-		if c.isSlow(now) {
-			slow = append(slow, c.conn)
-			a.remove(c)
-		}
-		c = next
-	}
-	a.running = a.n > 0
-	return slow, a.running
-}
-
-// isSlow reports whether a listed client has taken longer than it may while its place is needed.
-func (c *awaitedClient) isSlow(now time.Time) bool {
-	if c.tcp.Received() <= c.headerSize {
-		return now.Sub(c.since) >= silentAfter
-	}
-	return now.Sub(c.since) >= slowAfter
 }

@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
-	"net/netip"
 	"sync"
 	"testing"
 	"time"
@@ -47,44 +46,6 @@ func (r *rig) awaitedClients() int {
 	r.awaited.mu.Lock()
 	defer r.awaited.mu.Unlock()
 	return int(r.awaited.n)
-}
-
-// The test asks the list about later times than the present, and no real check finds a shortage.
-func TestSlowClientsKeepTheirPlacesUntilTheBudgetNeedsThem(t *testing.T) {
-	t.Parallel()
-	s := settings(MQTT)
-	s.SlowClients, s.Trust = 1000, []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
-	r := newRig(t, s, newEndpoint(t, broker).addr)
-	const header = "PROXY TCP4 192.0.2.1 192.0.2.2 1000 1883\r\n"
-	send(t, r.dial(t), []byte(header+"\x10"))
-	send(t, r.dial(t), []byte(header)) // A load balancer has sent it for a silent client.
-	var began [2]time.Time
-	testwait.Until(t, "both clients are awaited after their headers", func() bool {
-		r.awaited.mu.Lock()
-		defer r.awaited.mu.Unlock()
-		a, b := r.awaited.oldest, r.awaited.latest
-		if r.awaited.n != 2 || a.headerSize == 0 || b.headerSize == 0 {
-			return false
-		}
-		began = [2]time.Time{a.since, b.since}
-		return true
-	})
-
-	for _, step := range []struct {
-		at        time.Time
-		exhausted bool
-		closed    int
-	}{
-		{began[1].Add(time.Hour), false, 0},
-		{began[0].Add(silentAfter - 1), true, 0},
-		{began[1].Add(silentAfter), true, 1},
-		{began[0].Add(slowAfter - 1), true, 0},
-		{began[1].Add(slowAfter), true, 1},
-	} {
-		if slow, _ := r.awaited.takeSlow(step.at, step.exhausted); len(slow) != step.closed {
-			t.Fatalf("after %v, exhausted %v: %d are closed, want %d", step.at.Sub(began[0]), step.exhausted, len(slow), step.closed)
-		}
-	}
 }
 
 func TestClientsThatWaitForTheirTurnAreNotSlow(t *testing.T) {

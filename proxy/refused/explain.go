@@ -68,7 +68,8 @@ func Explain(why string, err error, f Facts) Explanation {
 	case reason.MaxHalfOpen:
 		return Explanation{
 			"too many clients were connecting at once",
-			"check whether this is an attack; raise max_half_open if you have set it, and otherwise the limits for memory and open files",
+			"check whether this is an attack; raise the limit that is full: max_half_open, max_connections, max_connections_per_ip, " +
+				"or that for memory and open files",
 		}
 	case reason.ConnectRate:
 		return Explanation{"more clients connect than connect_rate allows, and its queue was full or the wait too long", "the client can try again; a longer queue prevents this"}

@@ -23,6 +23,9 @@ func (noDataError) Error() string   { return "relay: no data yet" }
 func (noDataError) Timeout() bool   { return true }
 func (noDataError) Temporary() bool { return true }
 
+// clockOrigin lets a monotonic time fit into an atomic.
+var clockOrigin = time.Now()
+
 // Conn is a TCP connection that a [Relay] can carry, alone or under TLS. Until it is given to [Relay.Add] it is an
 // ordinary blocking [net.Conn] for the function given to [Relay.Go]. Afterwards only the relay may use it.
 type Conn struct {
@@ -42,8 +45,9 @@ type Conn struct {
 	waits   *Waits        // of the function that sets it up; nil if nobody asks
 	dialled bool          // by that function
 
-	committed atomic.Bool   // see Commit
-	received  atomic.Uint32 // see Received
+	committed  atomic.Bool   // see Commit
+	received   atomic.Uint32 // see Received
+	receivedAt atomic.Int64  // the time since clockOrigin; see LastReceived
 
 	independent bool // see Independent
 	admission   budget.Admission
@@ -99,6 +103,16 @@ func (c *Conn) PeerClosed() bool {
 // Received returns how many bytes the setup has read from the socket. It may be called from anywhere.
 func (c *Conn) Received() int { return int(c.received.Load()) }
 
+// LastReceived returns when [Conn.Received] has last grown. It may be called from anywhere.
+func (c *Conn) LastReceived() time.Time { return clockOrigin.Add(time.Duration(c.receivedAt.Load())) }
+
+func (c *Conn) noteReceived(n int) {
+	if n > 0 {
+		c.receivedAt.Store(int64(time.Since(clockOrigin)))
+		c.received.Add(uint32(n))
+	}
+}
+
 // Peer is the remote address.
 func (c *Conn) Peer() netip.AddrPort {
 	if c.tcp == nil || c.socket.peer.IsValid() { // after a reset, a connection that has left its loop cannot ask the kernel
@@ -136,7 +150,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 
 // ahead returns the next bytes, which are valid until c is used again. No buffer is held while it waits.
 func (c *Conn) ahead() (b []byte, err error) {
-	defer func() { c.received.Add(uint32(len(b))) }()
+	defer func() { c.noteReceived(len(b)) }()
 	if c.tcp == nil {
 		return c.socket.ahead()
 	}
@@ -147,7 +161,7 @@ func (c *Conn) ahead() (b []byte, err error) {
 }
 
 func (c *Conn) receive(p []byte) (n int, err error) {
-	defer func() { c.received.Add(uint32(n)) }()
+	defer func() { c.noteReceived(n) }()
 	if c.tcp == nil {
 		return c.socket.read(p)
 	}
