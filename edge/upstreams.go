@@ -69,7 +69,7 @@ func (p *planner) useUpstream(name string) (*upstream, error) {
 	up := &upstreamPlan{planner: p, upstream: &upstream{}, name: name, config: p.g.config.Upstreams[name]}
 	err := untilError(
 		up.usePool, up.useSourceAddresses, up.useTLS, up.useDialer, up.useMerger, up.useDNS, up.useKubernetes, up.useAnnouncements,
-		up.useVerifier, up.useCheck, up.useCalls, up.useRequests,
+		up.useVerifier, up.useCheck, up.useHostWatch, up.useCalls, up.useRequests,
 	)
 	if err != nil {
 		return nil, err
@@ -300,6 +300,19 @@ func (up *upstreamPlan) useCheck() (err error) {
 		},
 		Configure: func(c *endpoints.Check) { c.Configure(up.dialer, up.gossip) },
 		Run:       func(ctx context.Context, c *endpoints.Check) { c.Run(ctx) },
+	})
+	return err
+}
+
+func (up *upstreamPlan) useHostWatch() error {
+	_, err := component.Use(up.plan, component.Spec[*proxy.HostWatch]{
+		Name:      up.component("tcp"),
+		Stateless: "the next process tests the connections again",
+		Open: func(*proxy.HostWatch) (*proxy.HostWatch, error) {
+			return proxy.NewHostWatch(up.pool, up.current.all), nil
+		},
+		Configure: func(w *proxy.HostWatch) { w.Configure(up.dialer.TCP) },
+		Run:       func(ctx context.Context, w *proxy.HostWatch) { w.Run(ctx) },
 	})
 	return err
 }

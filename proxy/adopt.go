@@ -41,7 +41,7 @@ func (l *Listener) Adopt(a Adoption) error {
 	if c.client.keepAlive > 0 { // The previous process may be a version that closes every client after 1.5 keep alives.
 		saved.Pair.Idle = l.settings.Load().keepAliveTimeout(c.client.keepAlive)
 	}
-	l.dropUserTimeouts(saved, a.Files)
+	l.adoptSockets(saved, a.Files)
 	l.connLimit.taken.Add(1)
 	c.countedIn = listenerLimit
 	if l.settings.Load().MaxConnectionsPerIP > 0 {
@@ -78,18 +78,18 @@ func (c *conn) closeIfForbidden() {
 	}
 }
 
-// dropUserTimeouts removes the user timeouts that an adopted connection has and a new one would not get.
-func (l *Listener) dropUserTimeouts(saved *SavedConn, files []int) {
+// adoptSockets removes the user timeouts and the frequent probes that an adopted connection has and a new one would not get.
+func (l *Listener) adoptSockets(saved *SavedConn, files []int) {
 	if saved.Calls != nil {
 		return
 	}
 	s := l.settings.Load()
-	s.TCP.DropUserTimeout(files[0])
+	s.TCP.Adopt(files[0])
 	if s.TCP.UserTimeout == 0 {
 		saved.Pair.SuspendedUserTimeout = 0
 	}
 	if route := s.routeTo(saved.Upstream); route != nil {
-		route.Dialer.TCP.DropUserTimeout(files[1])
+		route.Dialer.TCP.Adopt(files[1])
 	}
 }
 

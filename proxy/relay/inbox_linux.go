@@ -21,6 +21,7 @@ type message struct {
 	detach     *detaching     // nil unless the pair is to be detached
 	abandon    bool           // close the sockets of a detached pair
 
+	call  func()     // is simply called in the loop
 	group *loopGroup // run is an event of this group
 
 	// For a coroutine:
@@ -88,6 +89,8 @@ func (l *loop) readInbox() (end bool) {
 	for i := range messages {
 		m := &messages[i]
 		switch {
+		case m.call != nil:
+			m.call()
 		case m.group != nil:
 			m.group.touched = true
 			m.run()

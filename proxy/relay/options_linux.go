@@ -33,25 +33,44 @@ func (o *DialOptions) prepare(fd int) {
 
 // startProbes turns the probes of a socket on, if there are to be any.
 func (t TCP) startProbes(fd int) {
-	if t.KeepAlive == 0 {
-		return
+	if t.KeepAlive > 0 {
+		t.setProbes(fd, t.spreadProbes())
 	}
-	p := t.spreadProbes()
+}
+
+func (t TCP) setProbes(fd int, p probes) {
 	rawSetInt(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1)
-	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, p.idle)
 	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, p.interval)
 	if t.UserTimeout == 0 { // otherwise the kernel ignores it
 		rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPCNT, p.count)
 	}
+	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, p.idle) // This comes last, because it may make the timer fire at once.
 }
 
-// DropUserTimeout removes the user timeout from a socket of another process, unless t has one too. Older versions set one by default, and
-// a connection may live through many upgrades.
-func (t TCP) DropUserTimeout(fd int) {
+// adjustProbes is startProbes for a socket that may have a suitable schedule already. Setting that again would send an extra probe.
+func (t TCP) adjustProbes(fd int) {
+	if t.KeepAlive == 0 {
+		return
+	}
+	idle, err := unix.GetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE)
+	longest := seconds(t.KeepAlive)
+	if suits := longest/2 <= idle && idle <= longest; err != nil || suits {
+		return
+	}
+	// The kernel goes on counting, so the many probes of a faster schedule could end the connection just when its peer returns.
+	p := t.spreadProbes()
+	p.count = min(p.count+acksOf(fd).Unanswered, maxProbes)
+	t.setProbes(fd, p)
+}
+
+// Adopt applies t to a socket of another process, unless t has a user timeout. Older versions set a user timeout by default, the other
+// process may have been testing the endpoint with frequent probes, and a connection may live through many upgrades.
+func (t TCP) Adopt(fd int) {
 	if t.UserTimeout > 0 {
 		return
 	}
 	if inherited, err := unix.GetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT); err != nil || inherited == 0 {
+		t.adjustProbes(fd)
 		return
 	}
 	t.startProbes(fd) // The number of probes counts from now on.

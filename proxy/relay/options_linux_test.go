@@ -268,9 +268,30 @@ func TestAnInheritedUserTimeoutIsDroppedOnlyIfNoneIsConfigured(t *testing.T) {
 		defer unix.Close(fd)
 		before := DialOptions{TCP: TCP{KeepAlive: 30 * time.Second, UserTimeout: time.Minute}}
 		before.prepare(fd)
-		c.tcp.DropUserTimeout(fd)
+		c.tcp.Adopt(fd)
 		if got := optionsOf(t, &Conn{socket: socket{fd: fd}}); got.userTimeout != c.userTimeout || got.count < c.atLeast {
 			t.Errorf("%+v: %+v", c.tcp, got)
 		}
+	}
+}
+
+func TestAFasterScheduleOfProbesIsAsPatientAndEndsWithAHandover(t *testing.T) {
+	t.Parallel()
+	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	must.Succeed(t, err)
+	defer unix.Close(fd)
+	c := &Conn{socket: socket{fd: fd}}
+	before := optionsOf(t, c)
+	TCP{ProbeFor: 15 * time.Minute}.adjustProbes(fd)
+	if got := optionsOf(t, c); got != before {
+		t.Errorf("without a keepalive: %+v", got)
+	}
+	TCP{KeepAlive: 14 * time.Second, ProbeFor: 15 * time.Minute}.adjustProbes(fd)
+	if got := optionsOf(t, c); got.idle > 14 || got.interval > 14 || got.interval*got.count < 900 {
+		t.Errorf("the faster schedule: %+v", got)
+	}
+	TCP{KeepAlive: 30 * time.Second, ProbeFor: 15 * time.Minute}.Adopt(fd)
+	if got := optionsOf(t, c); got.idle < 15 || got.interval < 15 {
+		t.Errorf("after the handover: %+v", got)
 	}
 }

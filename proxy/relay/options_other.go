@@ -18,8 +18,8 @@ func (t TCP) listen(fd int) error {
 	return os.NewSyscallError("setsockopt", syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_KEEPALIVE, on))
 }
 
-// DropUserTimeout does nothing, because only Linux has user timeouts.
-func (TCP) DropUserTimeout(int) {}
+// Adopt does nothing, because only Linux has user timeouts.
+func (TCP) Adopt(int) {}
 
 func (o DialOptions) dialer() net.Dialer {
 	d := net.Dialer{Deadline: o.Deadline, KeepAlive: -1}

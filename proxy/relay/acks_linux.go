@@ -1,0 +1,63 @@
+package relay
+
+import (
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// ProbeEndpoints makes the kernel probe the endpoints of the pairs as often as t says, and returns how each has responded so far. It waits
+// for the event loops, so it must not be called in one.
+func ProbeEndpoints(pairs []Pair, t TCP) []Acks {
+	acks := make([]Acks, len(pairs))
+	var visits sync.WaitGroup
+	visits.Add(len(pairs))
+	for i, p := range pairs {
+		visitEndpoint(p, func(fd int) {
+			acks[i] = acksOf(fd)
+			t.adjustProbes(fd)
+		}, visits.Done)
+	}
+	visits.Wait()
+	return acks
+}
+
+// ResetEndpoint ends a pair with [UpstreamReset], as if the kernel had given up on its endpoint. Unacknowledged data is discarded, because it
+// must not arrive after the client has continued elsewhere. ResetEndpoint does not wait.
+func ResetEndpoint(p Pair) {
+	visitEndpoint(p, func(fd int) {
+		unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
+		p.Close(UpstreamReset)
+	}, func() {})
+}
+
+// visitEndpoint calls visit with the socket to the pair's endpoint, unless the relay does not carry the pair at that moment. It calls done in
+// either case. Both may run later, in an event loop.
+func visitEndpoint(pair Pair, visit func(fd int), done func()) {
+	switch p := pair.(type) {
+	case *portablePair:
+		p.upstream.conn.raw.Control(func(fd uintptr) { visit(int(fd)) }) // It fails only if the pair has ended.
+	case *loopPair:
+		l := p.at()
+		posted := l.post(message{call: func() {
+			if l.carries(p) {
+				visit(int(p.sides[upstream].fd))
+			}
+			done()
+		}})
+		if posted {
+			return
+		}
+	}
+	done()
+}
+
+func acksOf(fd int) Acks {
+	info, err := rawTCPInfo(fd)
+	return Acks{
+		Known:      err == nil,
+		Silence:    time.Duration(min(info.Last_ack_recv, info.Last_data_recv)) * time.Millisecond,
+		Unanswered: int(info.Probes) + int(info.Retransmits),
+	}
+}
