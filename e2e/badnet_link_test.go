@@ -47,6 +47,7 @@ type linkHistory struct {
 // tcpSegment is what a link needs to know about a packet.
 type tcpSegment struct {
 	client     netip.AddrPort
+	server     netip.Addr
 	fromClient bool
 	syn        bool
 	hasData    bool
@@ -194,13 +195,14 @@ func decodeSegment(packet []byte, fromClient bool) (s tcpSegment, isTCP bool) {
 	ipHeaderSize := 4 * int(packet[0]&0x0f)
 	tcp := packet[ipHeaderSize:]
 	tcpHeaderSize := 4 * int(tcp[12]>>4)
-	address, port := packet[16:20], tcp[2:4]
+	address, port, server := packet[16:20], tcp[2:4], packet[12:16]
 	if fromClient {
-		address, port = packet[12:16], tcp[0:2]
+		address, port, server = packet[12:16], tcp[0:2], packet[16:20]
 	}
 	const synFlag = 0x02
 	return tcpSegment{
 		client:     netip.AddrPortFrom(netip.AddrFrom4([4]byte(address)), binary.BigEndian.Uint16(port)),
+		server:     netip.AddrFrom4([4]byte(server)),
 		fromClient: fromClient,
 		syn:        tcp[13]&synFlag != 0,
 		hasData:    len(tcp) > tcpHeaderSize,

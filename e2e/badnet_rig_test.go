@@ -12,7 +12,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
@@ -28,6 +27,9 @@ const (
 	badNetProxyBack  = "10.80.0.1"
 	badNetBrokerIP   = "10.80.0.2"
 	badNetBroker     = badNetBrokerIP + ":1883"
+	badNetBackupIP   = "10.80.0.3"
+	badNetBackup     = badNetBackupIP + ":1883"
+	badNetLatecomer  = "10.79.0.200" // A device that is not compared.
 
 	mqedgePlainPort, mqedgeTLSPort = 1883, 8883
 	nginxPlainPort, nginxTLSPort   = 1884, 8884
@@ -55,8 +57,9 @@ stream {
     listen %d ssl;
     ssl_certificate %s;
     ssl_certificate_key %s;
-    proxy_pass %s;
+    proxy_pass emqx;
   }
+  upstream emqx { %s }
 }
 `
 )
@@ -74,6 +77,7 @@ type badNetwork struct {
 	nginx    *exec.Cmd
 	nginxDir string
 	broker   *remoteBroker
+	backup   *remoteBroker // nil unless the situation has two brokers
 
 	twins      []deviceTwins
 	reconnects bool // Whether the situation forces the devices to open another connection.
@@ -82,8 +86,8 @@ type badNetwork struct {
 // deviceTwins are two devices of one model.
 type deviceTwins struct{ behindMqedge, behindNginx *fieldDevice }
 
-// startBadNetwork starts the broker and the proxies. The round trip is that of the devices' link.
-func startBadNetwork(t testing.TB, roundTrip time.Duration) *badNetwork {
+// startBadNetwork starts the broker and the proxies.
+func startBadNetwork(t testing.TB, s badSituation) *badNetwork {
 	t.Helper()
 	nginx := testneed.Program(t, "nginx")
 	testneed.Program(t, "mosquitto_sub")
@@ -92,9 +96,14 @@ func startBadNetwork(t testing.TB, roundTrip time.Duration) *badNetwork {
 	deviceHost, proxyHost, brokerHost := hosts[0], hosts[1], hosts[2]
 
 	n := &badNetwork{t: t, pki: newAuthority(t), brokerHost: brokerHost, deviceEnd: linkEnd{deviceHost, "front", badNetDevices}}
-	n.deviceLink = startBadLink(t, n.deviceEnd, linkEnd{proxyHost, "front", badNetProxyFront}, roundTrip)
-	n.brokerLink = startBadLink(t, linkEnd{proxyHost, "back", badNetProxyBack}, linkEnd{brokerHost, "back", badNetBrokerIP}, 0)
+	n.deviceLink = startBadLink(t, n.deviceEnd, linkEnd{proxyHost, "front", badNetProxyFront}, s.roundTrip)
+	brokerEnd := linkEnd{brokerHost, "back", badNetBrokerIP}
+	n.brokerLink = startBadLink(t, linkEnd{proxyHost, "back", badNetProxyBack}, brokerEnd, 0)
 	n.startBroker()
+	if s.twoBrokers {
+		brokerEnd.addAddress(badNetBackupIP)
+		n.backup = startRemoteBroker(t, brokerHost, badNetBackup)
+	}
 
 	leaf := issued("edge.example")
 	leaf.IPs = []net.IP{net.ParseIP(badNetProxyFront)}
@@ -113,7 +122,11 @@ func (n *badNetwork) startBroker() {
 
 func (n *badNetwork) startMqedge(h *host, pair keyPair) {
 	n.t.Helper()
-	config := fmt.Sprintf(badNetMqedgeConfig, mqedgePlainPort, mqedgeTLSPort, pair.yaml(), endpoints(badNetBroker))
+	brokers := endpoints(badNetBroker)
+	if n.backup != nil {
+		brokers = fmt.Sprintf("[{address: %q}, {address: %q, backup: true}]", badNetBroker, badNetBackup)
+	}
+	config := fmt.Sprintf(badNetMqedgeConfig, mqedgePlainPort, mqedgeTLSPort, pair.yaml(), brokers)
 	n.mqedge = newUpgradable(n.t, config)
 	h.adopt(n.mqedge.edge)
 	n.mqedge.launch()
@@ -124,7 +137,11 @@ func (n *badNetwork) startNginx(binary string, h *host, pair keyPair) {
 	n.t.Helper()
 	n.nginxDir = n.t.TempDir()
 	file := filepath.Join(n.nginxDir, "nginx.conf")
-	config := fmt.Appendf(nil, badNetNginxConfig, loadStream(), nginxPlainPort, nginxTLSPort, pair.cert, pair.key, badNetBroker)
+	servers := "server " + badNetBroker + ";"
+	if n.backup != nil {
+		servers += " server " + badNetBackup + " backup;"
+	}
+	config := fmt.Appendf(nil, badNetNginxConfig, loadStream(), nginxPlainPort, nginxTLSPort, pair.cert, pair.key, servers)
 	mustWrite(n.t, file, config)
 	n.nginx = h.command(binary, "-p", n.nginxDir, "-c", file)
 	runOther(n.t, n.nginx, filepath.Join(n.nginxDir, "nginx.pid"))

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"net/netip"
 	"sync"
 	"testing"
 	"time"
@@ -14,15 +15,18 @@ const outageLength = 70 * time.Second
 // badSituation is something that happens to devices in the field. Its function adds devices, causes the trouble, checks that it had an
 // effect, and ends it.
 type badSituation struct {
-	name      string
-	roundTrip time.Duration // of the devices' link
-	quick     bool          // Whether it takes only seconds, so that `make test` can run it.
-	happen    func(*badNetwork)
+	name       string
+	roundTrip  time.Duration // of the devices' link
+	quick      bool          // Whether it takes only seconds, so that `make test` can run it.
+	twoBrokers bool          // Whether the proxies have a backup, which the brokerLink also leads to.
+	happen     func(*badNetwork)
 }
 
 var badSituations = []badSituation{
 	{name: "tunnel", happen: driveThroughTunnel},
 	{name: "broker-outage", happen: loseNetworkToBroker},
+	{name: "cluster-outage", happen: loseNetworkToCluster, twoBrokers: true},
+	{name: "vanished-host", happen: loseOneHost, twoBrokers: true},
 	{name: "slow-link", happen: connectOverSlowLink, roundTrip: 5 * time.Second},
 	{name: "upgrade", happen: upgradeDuringHandshakes},
 	{name: "broker-restart", happen: restartOnlyBroker, quick: true},
@@ -43,7 +47,7 @@ func TestOnSimulatedBadNetworksNoDeviceIsLostThatNginxKeeps(t *testing.T) {
 }
 
 func (s badSituation) run(t *testing.T) {
-	n := startBadNetwork(t, s.roundTrip)
+	n := startBadNetwork(t, s)
 	s.happen(n)
 	n.sendToAll("afterwards")
 	n.awaitVerdicts()
@@ -78,6 +82,51 @@ func loseNetworkToBroker(n *badNetwork) {
 	time.Sleep(outageLength)
 	n.requireHeldUp(publishers...)
 	n.brokerLink.setRule(loseNothing)
+}
+
+// loseNetworkToCluster cuts both brokers off, while a device tries to log in. So mqedge finds the first one down.
+func loseNetworkToCluster(n *badNetwork) {
+	n.addDevices(anyModel)
+	n.awaitSubscribed()
+
+	n.brokerLink.setRule(loseEverything)
+	n.startDevice(deviceModel{name: "latecomer"}, "mqedge", mqedgePlainPort, netip.MustParseAddr(badNetLatecomer))
+	time.Sleep(outageLength)
+	if n.mqedge.stderr.Count("endpoint is out of use") == 0 {
+		n.t.Fatal("the situation had no effect: mqedge has found no endpoint down")
+	}
+	n.brokerLink.setRule(loseNothing)
+}
+
+// loseOneHost lets the host of all devices vanish for good, while a backup works. Behind nginx they hang until their keepalive, so this
+// situation asks more of mqedge. The devices that come later are compared as usual.
+func loseOneHost(n *badNetwork) {
+	n.reconnects = true
+	n.addDevices(usesLibmosquitto)
+	publisher := n.addTwins(deviceModel{name: "publisher"}).behindMqedge
+	n.awaitSubscribed()
+
+	n.brokerLink.setRule(func(s tcpSegment, _ linkHistory) bool { return s.server.String() == badNetBrokerIP })
+	n.broker.Close() // The proxies do not see that.
+	n.broker = n.backup
+	publisher.publish("to the vanished host")
+	latecomers := n.addTwins(deviceModel{name: "latecomer", mosquitto: "mqttv5"})
+	n.sendToAll("from the backup")
+	within(n.t, 2*recoveryLimit, func() string {
+		for _, twins := range n.twins {
+			if d := twins.behindMqedge; d != publisher && n.verdict(d) != deviceKept {
+				return d.id + " has not reached the backup: " + n.verdict(d)
+			}
+		}
+		if !publisher.hasGivenUp() { // It does not connect again, but it must learn that its connection has ended.
+			return "the device with outstanding data hangs on the vanished host"
+		}
+		if len(latecomers.behindNginx.missing()) > 0 {
+			return "nginx has not tried the backup"
+		}
+		return ""
+	})
+	n.twins = []deviceTwins{latecomers}
 }
 
 // connectOverSlowLink loses each device's ClientHello and its first retransmission. At a round trip of 5 s, Linux sends it
