@@ -216,8 +216,8 @@ listeners:
       # minute. Any other duration should be longer than keepalive. Linux only.
       user_timeout: auto
     # The maximum number of half-open connections: those that are in a handshake, have not sent CONNECT yet, or wait for a rate limit.
-    # Further connections are closed at once. auto and 0 mean no limit. With any value, slow clients are closed early while memory or open
-    # files are short.
+    # Further connections are closed at once. auto and 0 mean no limit. With any value, a stalled client yields its place when this or another
+    # limit is full, or while memory or open files are short.
     max_half_open: auto
     # Limits the rate of new connections. Waiting clients are admitted in turns by network, so that one network cannot hold up the others.
     connect_rate:
@@ -297,7 +297,9 @@ upstreams:
       keepalive: 30s
       # Closes the connection if the endpoint acknowledges or reads no data for this long (TCP_USER_TIMEOUT). auto sets no such timeout,
       # so data and probes are repeated for about 15 minutes; for gRPC connections it means 60s, or twice the keepalive if that is longer.
-      # 0 sets none either, but gives up on probes within about a minute. Any other duration should be longer than keepalive. Linux only.
+      # With auto, unacknowledged connections to an endpoint that is down end after about a minute if another endpoint works.
+      # 0 sets no timeout either, but gives up on probes within about a minute.
+      # Any other duration should be longer than keepalive. Linux only.
       user_timeout: auto
     source_addresses: []            # The local addresses for connections and health checks. If it is empty, the kernel chooses.
     # Limits the rate of new connections to an endpoint that is new or has recovered, as long as other endpoints can take the rest.
