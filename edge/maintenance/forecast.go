@@ -211,7 +211,7 @@ func (c *Coordinator) originsOf(t intent.Target, state *intent.State, now time.T
 		switch {
 		case e.Outside:
 			obstacle = reason.OutsideCluster
-		case e.Down, e.Failing:
+		case e.Down:
 			obstacle = reason.EndpointDown
 		case slices.Contains(emptied, e.Upstream):
 			obstacle = served.NoEndpoint
