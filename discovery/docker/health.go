@@ -86,11 +86,11 @@ func (d details) phase(known Phase, now time.Time) Phase {
 		return Booting
 	case d.State.Health.impairment() == "", d.loggedSuccess():
 		return Booted
-	case known != "":
+	case known == Booting, known == Booted:
 		return known
 	case d.hadTimeToBoot(now):
 		return Booted
-	case d.impairment() == Starting:
+	case known == "" && d.impairment() == Starting:
 		return Booting
 	}
 	return Uncertain

@@ -83,3 +83,18 @@ func TestThePhaseOfAContainerThatNoAgentHasWatched(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAnUncertainContainerIsAssumedToHaveBootedInTheEnd(t *testing.T) {
+	started := must.Value(time.Parse(time.RFC3339, longAgo))(t)
+	var d details
+	d.State.Running, d.State.StartedAt, d.State.Health.Status = true, longAgo, "starting"
+	for _, c := range []struct {
+		known Phase
+		age   time.Duration
+		want  Phase
+	}{{Uncertain, time.Minute, Uncertain}, {Uncertain, time.Hour, Booted}, {Booting, time.Hour, Booting}} {
+		if got := d.phase(c.known, started.Add(c.age)); got != c.want {
+			t.Errorf("%s after %v: %s, want %s", c.known, c.age, got, c.want)
+		}
+	}
+}
