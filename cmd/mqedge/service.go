@@ -21,6 +21,8 @@ import (
 const (
 	// upgradeTimeout is how long a new process may take until it serves.
 	upgradeTimeout = time.Minute
+	// lateContainer is how long a stop waits for a successor, because `docker run -d` returns before that has read its configuration.
+	lateContainer = time.Second
 	// statusInterval is the time between two status lines for systemd.
 	statusInterval = 10 * time.Second
 	// stuckInterval is the time between two checks of the event loops while one of them is stuck.
@@ -141,13 +143,21 @@ func (s *service) handle(sig os.Signal) (exitNow bool) {
 
 // terminate begins the drain. If another container can take the connections, the drain follows that upgrade, whether it succeeds or not.
 func (s *service) terminate() {
-	containerWaits := len(s.edge.Successors().Waiting()) > 0
-	if containerWaits && !s.upgrading && s.draining.Err() == nil {
+	serves := !s.upgrading && s.draining.Err() == nil
+	if serves && s.containerWaits() {
 		s.upgrade()
 	}
 	if handsOver := s.upgrading && s.inContainer(); !handsOver {
 		s.drain()
 	}
+}
+
+// containerWaits reports whether another container waits, or begins to within a moment. Clients are served meanwhile.
+func (s *service) containerWaits() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), lateContainer)
+	defer cancel()
+	s.edge.Successors().AwaitCandidate(ctx)
+	return len(s.edge.Successors().Waiting()) > 0
 }
 
 func (s *service) inContainer() bool { return s.edge.Successors() != nil }

@@ -53,6 +53,18 @@ func TestOnlyAProcessWithTheSameStateFileAndACommonAddressWaits(t *testing.T) {
 	}
 }
 
+func TestAProcessThatIsStillStartingIsAwaitedOnlyIfItCanFindThisOne(t *testing.T) {
+	id, old, next := newIdentity(t), newRegistry(t), newRegistry(t)
+	old.AwaitCandidate(t.Context())
+	old.Claim(id)
+	waiter := make(chan *Waiter)
+	go func() { waiter <- next.Claim(id) }()
+	old.AwaitCandidate(t.Context())
+	_, err := old.Newest()
+	must.Succeed(t, err)
+	<-waiter
+}
+
 func TestOneOfSeveralProcessesThatStartTogetherServes(t *testing.T) {
 	id := newIdentity(t)
 	var serving atomic.Int32
