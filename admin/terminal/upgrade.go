@@ -58,6 +58,9 @@ func awaitUpgrade(ctx context.Context, c *admin.Client, before admin.Status, pro
 		case r.State == upgrade.Failed:
 			return "", errors.New("the upgrade failed: " + admin.PrintableLines(r.Error))
 		case r.State == upgrade.Done:
+			if previous, next := before.Version.Version, s.Version.Version; next != previous { // With containers, this may be the way back.
+				progress(admin.Printable(fmt.Sprintf("mqedge %s has replaced %s", next, previous)))
+			}
 			return "upgraded" + handedOver(r), nil
 		}
 		if text := upgradeText(r, s.Time); text != latest {

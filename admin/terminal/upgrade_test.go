@@ -46,6 +46,22 @@ func TestTheClientFollowsAnUpgradeFromTheOldProcessToTheNewOne(t *testing.T) {
 	}
 }
 
+func TestTheClientNamesAnotherVersionThatHasTakenOver(t *testing.T) {
+	next := &admintest.Scene{}
+	next.Upgraded(upgrade.Report{State: upgrade.Done})
+	l, err := net.Listen("tcp", admintest.Loopback)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer next.Run(t, l, noon)()
+	before := admin.Status{Version: admin.Version{Version: "9.9.9"}}
+	var said string
+	_, err = awaitUpgrade(t.Context(), admin.NewClient(l.Addr().String()), before, func(text string) { said = text })
+	if err != nil || !strings.HasSuffix(said, "has replaced 9.9.9") {
+		t.Errorf("%q, %v", said, err)
+	}
+}
+
 func TestTheClientSaysWhenTheNewProcessIsOfAVersionWithoutReports(t *testing.T) {
 	before := &admintest.Scene{}
 	l, err := net.Listen("tcp", admintest.Loopback)
