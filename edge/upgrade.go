@@ -58,7 +58,7 @@ func (e *Edge) Upgrade(ctx context.Context, o UpgradeOptions) error {
 		e.log.Error("upgrade failed, this process goes on", "program", o.launcher().String(), "error", err)
 		return err
 	}
-	e.log.Info("upgraded: the new process serves, this one drains", u.successorField())
+	u.successorLog().Info("upgraded: the new process serves, this one drains")
 	return nil
 }
 
@@ -124,12 +124,12 @@ func (u *upgrader) fits() error {
 	return u.limits.FitsContainer(capacity)
 }
 
-// successorField names the new process in the log.
-func (u *upgrader) successorField() slog.Attr {
+// successorLog returns a logger that names the new process.
+func (u *upgrader) successorLog() *slog.Logger {
 	if c := u.options.Candidate; c != nil {
-		return slog.String("program", c.String())
+		return u.log.With("program", c.String())
 	}
-	return slog.Int("pid", u.successor.Pid())
+	return u.log.With("pid", u.successor.Pid())
 }
 
 // handOver passes the connections and the remaining work to the new process, which serves already.
@@ -280,7 +280,7 @@ func (u *upgrader) watchSuccessor(ctx context.Context) {
 	s := u.successor
 	select {
 	case <-s.Ended():
-		u.log.Error("the new process has exited, and this process no longer accepts connections; start mqedge again", u.successorField(), "how", s.End())
+		u.successorLog().Error("the new process has exited, and this process no longer accepts connections; start mqedge again", "how", s.End())
 	case <-ctx.Done():
 	}
 }
