@@ -98,9 +98,12 @@ func (in *incomingHandover) run(ctx context.Context) {
 }
 
 // awaitPrevious returns when the previous process has ended, which may still drain connections that it has kept. systemd would kill it
-// with this one. in may be nil.
+// with this one. A process in another container survives, and only needs this one as its link to the next. in may be nil.
 func (in *incomingHandover) awaitPrevious(ctx context.Context) {
 	if !in.awaitsConnections() {
+		return
+	}
+	if in.previous.OtherContainer && !in.upgrades.Replaced() {
 		return
 	}
 	select {

@@ -2,7 +2,6 @@ package edge
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -45,6 +44,7 @@ type shutdown struct {
 	g          *generation
 	all        []*proxy.Listener
 	over       time.Duration // The time over which drain closes the clients.
+	patience   patience
 }
 
 // closingTime returns the time over which a process closes its clients. A stop is gradual only if something else can serve them. Otherwise
@@ -90,6 +90,9 @@ func (s *shutdown) drainReplaced(ctx context.Context) {
 // EMQX connects to a hook server again only when it has a call to make, and refuses its clients until that works. So gRPC is served until all other connections
 // are closed, and then ends at once. A port that it shares with them stays open, and refuses them.
 func (s *shutdown) drainLast(ctx context.Context) {
+	if !s.g.config.Drain.Gradual() && proxy.HasDevices(s.all) {
+		s.patience = patience{offlineSince: time.Now().Add(s.over)}
+	}
 	callers, others := proxy.KeepCalls(s.all)
 	s.closeSockets(others)
 	proxy.EndIdle(s.all)
@@ -112,7 +115,7 @@ func (s *shutdown) drainLast(ctx context.Context) {
 	s.drainCalls(last)
 }
 
-// drainClients closes the connections that are not for gRPC over time, and the remaining ones when ctx ends.
+// drainClients closes the connections that are not for gRPC over time, and the remaining ones when ctx or the patience ends.
 func (s *shutdown) drainClients(ctx context.Context) {
 	proxy.SpareResponses(s.all, time.Now().Add(s.g.config.Drain.Over))
 	s.maintenance.CloseClients(s.over, time.Now())
@@ -120,7 +123,14 @@ func (s *shutdown) drainClients(ctx context.Context) {
 	defer cancel()
 	proxy.AwaitClients(paced, s.all)
 	proxy.FinishDrain(s.all)
-	if !proxy.AwaitClients(ctx, s.all) && s.stop.Err() == nil {
+	ctx, cancel = s.patience.watch(ctx, func() bool { return proxy.ClientsStalled(s.all, maxStopStall) })
+	defer cancel()
+	switch {
+	case proxy.AwaitClients(ctx, s.all):
+	case gaveUp(ctx):
+		s.log.Warn("cutting off HTTP requests whose clients make no progress, because devices are offline",
+			"connections", proxy.CloseClients(s.all), "remedy", stallRemedy)
+	case s.stop.Err() == nil:
 		s.log.Warn("drain.deadline reached; closing the remaining connections", "connections", proxy.CloseClients(s.all))
 	}
 }
@@ -177,28 +187,48 @@ func (s *shutdown) closeIdleCallers(ctx context.Context) {
 func (s *shutdown) deliverNotifications(ctx context.Context) {
 	for _, up := range s.g.upstreams {
 		if up.calls != nil {
-			up.calls.carrier.Deliver(ctx)
+			delivering, cancel := s.patience.watchNotifications(ctx, up.calls)
+			up.calls.carrier.Deliver(delivering) // drainUpstream logs what is left.
+			cancel()
 		}
 	}
 }
 
 // drainCalls waits until the connections are closed and early-acknowledged notifications are delivered, or ctx ends.
 func (s *shutdown) drainCalls(ctx context.Context) {
-	if !s.waitForConnections(ctx) {
-		if errors.Is(ctx.Err(), context.DeadlineExceeded) { // Otherwise the operator has stopped the process at once.
-			s.log.Warn("drain.deadline reached while gRPC calls were still in progress", "connections", active(s.all))
-		}
+	s.waitForConnections(ctx)
+	if s.stop.Err() != nil {
 		return
 	}
+	if callers := proxy.Callers(s.all); callers > 0 {
+		s.log.Warn("drain.deadline reached while gRPC calls were still in progress", "connections", callers)
+	}
 	for name, up := range s.g.upstreams {
-		if up.calls != nil && up.calls.carrier.Drain(ctx) != nil {
-			s.log.Warn("drain.deadline reached before all early-acknowledged notifications were delivered", "upstream", name)
+		if up.calls != nil {
+			s.drainUpstream(ctx, name, up.calls)
 		}
 	}
 }
 
-// waitForConnections returns false if ctx ends before all connections have.
-func (s *shutdown) waitForConnections(ctx context.Context) bool {
+// drainUpstream waits for the last notifications of an upstream, and logs how many are lost.
+func (s *shutdown) drainUpstream(ctx context.Context, name string, c *calls) {
+	ctx, cancel := s.patience.watchNotifications(ctx, c)
+	defer cancel()
+	if c.carrier.Drain(ctx) == nil {
+		return
+	}
+	switch lost, _ := c.carrier.Backlog(); {
+	case lost == 0:
+	case gaveUp(ctx):
+		s.log.Warn("dropping early-acknowledged notifications that no hook server takes, because devices are offline",
+			"upstream", name, "notifications", lost, "remedy", stallRemedy)
+	default:
+		s.log.Warn("drain.deadline reached before all early-acknowledged notifications were delivered", "upstream", name, "notifications", lost)
+	}
+}
+
+// waitForConnections returns when all connections have ended, or ctx has.
+func (s *shutdown) waitForConnections(ctx context.Context) {
 	gone, all := make(chan struct{}), s.all
 	go func() {
 		defer close(gone)
@@ -208,9 +238,7 @@ func (s *shutdown) waitForConnections(ctx context.Context) bool {
 	}()
 	select {
 	case <-gone:
-		return true
 	case <-ctx.Done():
-		return false
 	}
 }
 

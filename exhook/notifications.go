@@ -26,7 +26,8 @@ type notificationQueue struct {
 	free       []*notification
 	hold       hold
 	outages    outages
-	overflowed bool // A notification has found no room, and none has left since.
+	progressed time.Time // when a notification was last delivered, or was added to an empty queue
+	overflowed bool      // A notification has found no room, and none has left since.
 }
 
 // queueList is a linked list of the queues of clients.
@@ -139,6 +140,9 @@ func (ns *notificationQueue) newNotification(header *grpcrelay.Header, m hook.Me
 	n.failed, n.refusals = false, 0
 	n.key, n.topic = balancer.KeyOfBytes(fields.ClientID), fields.Topic
 	n.node = ns.nodes.find(m.Version, fields.Node) // not caller: an old call from a handover does not show that the node has its hooks
+	if ns.idle() {
+		ns.progressed = time.Now()
+	}
 	ns.length++
 	ns.bytes += len(message) + notificationOverhead
 	return n

@@ -24,6 +24,7 @@ func (ns *notificationQueue) answered(n *notification, r grpcrelay.Response) {
 	p.measure(now, sample{hook: n.hook, load: n.load, took: r.Took, allowed: deliveryTimeout}, v)
 	p.record(n.hook, v, r.Took, &n.lease)
 	if v.ok {
+		ns.progressed = now
 		ns.outages.delivered(now, n.hook)
 		ns.remove(n)
 		return

@@ -158,6 +158,17 @@ func (u *Upstream) Deliver(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// Backlog returns the number of acknowledged notifications that are not delivered yet, and how long they have waited without any delivery.
+func (u *Upstream) Backlog() (notifications int, stall time.Duration) {
+	notifications, _ = query(context.Background(), u, func() int {
+		if !u.notifications.idle() {
+			stall = time.Since(u.notifications.progressed)
+		}
+		return u.notifications.length
+	})
+	return notifications, stall
+}
+
 // Problem returns why the state file cannot be written, or nil.
 func (u *Upstream) Problem() error {
 	return u.stateFile.problem.Err(problem.StateNotSaved, problem.UpstreamSubject(u.name), "upstreams."+u.name+".exhook.state_file cannot be written, so a restart will forget the hooks and the EMQX nodes")
