@@ -261,3 +261,17 @@ func TestAQuickStopDoesNotWaitForThePreviousContainer(t *testing.T) {
 	finishSlowly(t, download)
 	expectExit(first, 0)
 }
+
+func TestAQuickStopWaitsForThePreviousProcessOnlyWhileThatMakesProgress(t *testing.T) {
+	t.Parallel()
+	config, _ := stopConfig(t, quickStop)
+	l := startUpgradable(t, config)
+	mustConnect(t, l.addr("mqtt"), nil, "device")
+	slow, stalled := l.beginDownload("http", "/"), l.beginDownload("http", "/")
+	l.upgrade()
+	l.kill(syscall.SIGTERM)
+	finishSlowly(t, slow)
+	l.awaitLog("stalled connections of the previous process", "connections=1", "mqedge upgrade")
+	l.awaitEnd(l.current())
+	must.Value(io.Copy(io.Discard, stalled))(t) // Only systemd would kill the previous process.
+}

@@ -99,16 +99,22 @@ func (in *incomingHandover) run(ctx context.Context) {
 
 // awaitPrevious returns when the previous process has ended, which may still drain connections that it has kept. systemd would kill it
 // with this one. A process in another container survives, and only needs this one as its link to the next. in may be nil.
-func (in *incomingHandover) awaitPrevious(ctx context.Context) {
+func (in *incomingHandover) awaitPrevious(ctx context.Context, p patience) {
 	if !in.awaitsConnections() {
 		return
 	}
 	if in.previous.OtherContainer && !in.upgrades.Replaced() {
 		return
 	}
+	ctx, cancel := p.watch(ctx, in.receiver.Stalled)
+	defer cancel()
 	select {
 	case <-in.receiver.Ended():
 	case <-ctx.Done():
+		if gaveUp(ctx) {
+			in.log.Warn("giving up the stalled connections of the previous process, because devices are offline",
+				"connections", in.upgrades.PreviousClients(), "remedy", stallRemedy)
+		}
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/mqedge/mqedge/proxy"
 )
 
 const (
@@ -57,3 +59,18 @@ func (p patience) watchNotifications(ctx context.Context, c *calls) (context.Con
 
 // gaveUp reports whether a context from [patience.watch] has ended for lack of progress.
 func gaveUp(ctx context.Context) bool { return errors.Is(context.Cause(ctx), errStalled) }
+
+// allWorkStalled reports whether a quick stop would give up all that this process has left. A replaced process tells the next one, whose
+// stop waits for it.
+func allWorkStalled(current *inForce) bool {
+	for _, up := range current.Load().upstreams {
+		if up.calls == nil {
+			continue
+		}
+		if left, stall := up.calls.carrier.Backlog(); left > 0 && stall < maxStopStall {
+			return false
+		}
+	}
+	all := current.all()
+	return proxy.ClientsStalled(all, maxStopStall) && proxy.Callers(all) == 0
+}

@@ -75,7 +75,7 @@ func (s *shutdown) drain(components *component.Set) {
 	ctx, cancel := context.WithTimeout(s.stop, d.Deadline)
 	defer cancel()
 	drain(ctx)
-	s.incoming.awaitPrevious(ctx)
+	s.incoming.awaitPrevious(ctx, s.patience)
 }
 
 // drainReplaced drains a process whose addresses the next process already serves.

@@ -172,7 +172,7 @@ func TestConnectionsGoOnInTheNextProcess(t *testing.T) {
 	if f := <-seen.completed; f.Moved != len(clients) || f.Staying["tls"] != 3 {
 		t.Errorf("%+v", f)
 	}
-	must.Succeed(t, s.Draining(3, 0))
+	must.Succeed(t, s.Draining(3, 0, false))
 	s.Close()
 	if a, b := <-seen.draining, <-seen.draining; a != 3 || b != 0 {
 		t.Errorf("%d, then %d connections drain", a, b)

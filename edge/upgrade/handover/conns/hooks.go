@@ -77,6 +77,7 @@ type Remaining struct {
 	Own       func() int          // its connections
 	Earlier   func() int          // the connections of earlier processes, which may still pass them to it
 	Unserved  func() int          // those of both that are still being set up
+	Stalled   func() bool         // whether none of its own work makes progress
 	Notifiers map[string]Notifier // by the name of the upstream
 }
 
@@ -99,7 +100,7 @@ func (s *Sender) Linger(ctx context.Context, r Remaining) {
 			break
 		}
 		if time.Since(reported) >= drainingInterval {
-			if reported = time.Now(); s.Draining(earlier+r.Own(), r.Unserved()) != nil {
+			if reported = time.Now(); s.Draining(earlier+r.Own(), r.Unserved(), earlier == 0 && r.Stalled()) != nil {
 				break
 			}
 		}

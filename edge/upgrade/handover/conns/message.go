@@ -38,6 +38,7 @@ type message struct {
 	TakesLate bool           // hello: batches may follow complete
 	Count     int            // batch, draining
 	Unserved  int            // draining: those of Count that are still being set up
+	Stalled   bool           // draining: nothing that is left makes progress; false from older versions
 	Refused   bool           // received: the old process keeps the batch
 	Final     Final          // complete
 

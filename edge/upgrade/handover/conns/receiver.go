@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"sync/atomic"
 
 	"golang.org/x/sys/unix"
 
@@ -42,7 +43,8 @@ type ReceiverOptions struct {
 type Receiver struct {
 	options  ReceiverOptions
 	ended    chan struct{}
-	complete bool // The batches that follow are late.
+	complete bool         // The batches that follow are late.
+	stalls   atomic.Int32 // how many reports in a row have said that the old process is stalled
 }
 
 // NewReceiver returns a receiver that has not begun.
@@ -52,6 +54,18 @@ func NewReceiver(o ReceiverOptions) *Receiver {
 
 // Ended is closed when Run has returned.
 func (r *Receiver) Ended() <-chan struct{} { return r.ended }
+
+// Stalled reports whether the old process only has work that makes no progress. One report is not enough, because work can seem stalled
+// at the moment when it resumes.
+func (r *Receiver) Stalled() bool { return r.stalls.Load() > 1 }
+
+func (r *Receiver) countStall(stalled bool) {
+	if stalled {
+		r.stalls.Add(1)
+	} else {
+		r.stalls.Store(0)
+	}
+}
 
 // Run adopts connections until the old process or ctx ends.
 func (r *Receiver) Run(ctx context.Context) {
@@ -125,6 +139,7 @@ func (r *Receiver) receive(ctx context.Context) (held []arrival, err error) {
 			err = c.Send(message{Kind: received}, nil)
 		case draining:
 			r.options.Draining(m.Count, m.Unserved)
+			r.countStall(m.Stalled)
 		}
 	}
 	return held, err

@@ -200,10 +200,11 @@ func (s *Sender) failed(err error) error {
 	return fmt.Errorf("the new process failed while connections were moving to it, and the %d connections that had already moved are lost: %w", s.sent, err)
 }
 
-// Draining tells the new process how many connections are left here, and how many of them are still being set up. An error means that it has ended.
-func (s *Sender) Draining(n, unserved int) error {
+// Draining tells the new process how many connections are left here, how many of them are still being set up, and whether all work is
+// stalled. An error means that the new process has ended.
+func (s *Sender) Draining(n, unserved int, stalled bool) error {
 	s.options.Channel.SetDeadline(time.Now().Add(answerTimeout))
-	return s.options.Channel.Send(message{Kind: draining, Count: n, Unserved: unserved}, nil)
+	return s.options.Channel.Send(message{Kind: draining, Count: n, Unserved: unserved, Stalled: stalled}, nil)
 }
 
 // Close ends the channel.
