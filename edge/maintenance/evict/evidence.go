@@ -15,6 +15,9 @@ const (
 	// may know only some users.
 	maxExcused  = 36
 	maxOutcomes = 2 * maxExcused
+	// excusesPerLogin is how many clients with a refused live move one accepted device excuses. A single login during an outage must not
+	// cost all clients of a small node.
+	excusesPerLogin = 8
 	// trialInterval is the time until the first trial that may harm its client.
 	trialInterval = 30 * time.Second
 )
@@ -64,6 +67,7 @@ type evidence struct {
 	failures []outcome // Those that no success has excused, the oldest first.
 	since    time.Time // When the present trouble began.
 	trials   trials
+	excuses  int // How many more refused clients the logins since the latest fault excuse.
 
 	succeeded, loggedIn time.Time // When the latest successful attempt began, and the latest login of any device.
 	recovered           time.Time // When a success has last interrupted the fault.
@@ -110,7 +114,7 @@ func (e *evidence) add(o outcome, now time.Time) {
 func (e *evidence) addLogin(began time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.loggedIn = later(e.loggedIn, began)
+	e.noteLogin(began)
 	e.failures = slices.DeleteFunc(e.failures, func(f outcome) bool { return f.reason == served.Refused && !f.began.After(began) })
 }
 
@@ -122,6 +126,7 @@ func (e *evidence) addRenewal(began time.Time) {
 	e.latest, e.failures = nil, nil
 	e.noteSuccess(outcome{began: began}, began)
 	e.renewed = began
+	e.excuses = max(e.excuses, maxOutcomes)
 }
 
 // mayNeedRenewal reports whether live moves are still being rejected, and a short outage is not the likely cause.
@@ -143,15 +148,19 @@ func (e *evidence) addInconclusive(failed bool, now time.Time) {
 	}
 }
 
-// excuses reports whether a failure is its client's own, because another client has done better since. The end of a fault excuses only
+// takeExcuse reports whether a failure is its client's own, because another client has done better since. The end of a fault excuses only
 // refusals, of which there can be no more than maxExcused.
-func (e *evidence) excuses(f outcome) bool {
+func (e *evidence) takeExcuse(f outcome) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if f.reason == served.Refused {
-		return !f.began.After(e.loggedIn)
+	if f.reason != served.Refused {
+		return f.began.After(e.recovered) && !f.began.After(e.succeeded)
 	}
-	return f.began.After(e.recovered) && !f.began.After(e.succeeded)
+	if e.excuses == 0 || f.began.After(e.loggedIn) {
+		return false
+	}
+	e.excuses--
+	return true
 }
 
 func (e *evidence) verdict(now time.Time) verdict {
@@ -166,6 +175,9 @@ func (e *evidence) takeTrial(now time.Time) bool {
 	defer e.mu.Unlock()
 	if now.Before(e.trials.Next) {
 		return false
+	}
+	if e.trials.Running { // The client of the previous trial has not even tried to return.
+		e.trials.Failed++
 	}
 	e.trials.Running = true
 	e.trials.postpone(e.fault.terms(), now)
@@ -196,12 +208,20 @@ func (e *evidence) unexcused() []outcome {
 
 // The remaining methods of evidence are called with its lock held.
 
+func (e *evidence) noteLogin(began time.Time) {
+	if e.judge(began).isFault() {
+		e.excuses = 0
+	}
+	e.excuses += excusesPerLogin
+	e.loggedIn = later(e.loggedIn, began)
+}
+
 func (e *evidence) noteSuccess(o outcome, now time.Time) {
 	if e.judge(now).isFault() {
 		e.recovered = now
 	}
 	e.succeeded = later(e.succeeded, o.began)
-	e.loggedIn = later(e.loggedIn, o.began)
+	e.noteLogin(o.began)
 	e.failures = slices.DeleteFunc(e.failures, func(f outcome) bool { return f.endpoint == o.endpoint })
 }
 

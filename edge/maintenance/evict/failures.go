@@ -69,7 +69,7 @@ func (f failure) next(a *attempt, moves *evidence, now time.Time) failure {
 	if !f.since.IsZero() {
 		next.since = f.since
 		next.pause = min(2*f.pause, lastRetry)
-		next.own = f.own || moves.excuses(f.outcome)
+		next.own = f.own || moves.takeExcuse(f.outcome)
 	}
 	next.retry = now.Add(next.pause)
 	if isRejection(next.reason) {

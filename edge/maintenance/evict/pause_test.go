@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
@@ -60,6 +61,37 @@ func TestAcceptedDevicesExcuseAFewDozenRefusedOnes(t *testing.T) {
 			r.wantOpen("a:1", 0)
 		})
 	}
+}
+
+func TestOneLoginDuringAnOutageDoesNotCostAllClientsOfASmallNode(t *testing.T) {
+	r := newLiveRig(t, 30*time.Second, nil)
+	r.connect("a:1", 60)
+	r.runWithUsers(15*time.Second, time.Hour, func(*conn) bool { return true })
+	r.runWithUsers(time.Minute, time.Hour, nobody)
+	before := r.open("a:1")
+	r.visit()
+	r.runWithUsers(10*time.Minute, time.Hour, nobody)
+	if cut := before - r.open("a:1"); cut > before/2 {
+		t.Errorf("%d of %d clients were disconnected", cut, before)
+	}
+}
+
+func TestTrialsBecomeRareIfTheirClientsNeverTryAgain(t *testing.T) {
+	r := newLiveRig(t, 10*time.Second, refused)
+	r.connect("a:1", 100)
+	r.run(10 * time.Minute)
+	r.wantOpen("a:1", 95)
+}
+
+func TestAForcedRebalanceDisconnectsOnlyTheSurplusAtItsStart(t *testing.T) {
+	r := newRig(t)
+	r.connect("a:1", 60)
+	r.goals = []Goal{rebalanceOf(intent.Rebalance{Force: true})}
+	for range 10 {
+		r.share = r.open("a:1") / 2 // Nobody returns.
+		r.run(roundPause)
+	}
+	r.wantOpen("a:1", 30)
 }
 
 func TestAMovePausesIfTheDestinationKnowsOnlySomeUsers(t *testing.T) {

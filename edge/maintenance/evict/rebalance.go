@@ -79,6 +79,9 @@ func (e *eviction) hasRebalancedEnough() bool {
 	if e.isAutomatic() {
 		return false
 	}
+	if e.goal.Forced && e.Rounds.Count > 0 { // If its clients cannot return, each further round would find a surplus until nobody is left.
+		return true
+	}
 	return e.Rounds.Count >= maxRounds || e.Rounds.Idle >= maxIdle
 }
 
