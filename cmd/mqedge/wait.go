@@ -91,7 +91,8 @@ func (w wait) conclude(result maintenance.WaitResult, p maintenance.Progress, ou
 		return err
 	case maintenance.NotBack:
 		return &failure{exitNotBack, fmt.Errorf("%s did not come back in time: stopping the node now loses persistent sessions; "+
-			"--return-timeout sets that time, and with 0 absent clients do not fail the command", count(s.Absent, "moved client"))}
+			"--return-timeout sets that time, and with 0 absent clients do not fail the command; mqedge refused lists those that were turned away",
+			count(s.Absent, "moved client"))}
 	case maintenance.Lost:
 		return &failure{exitNotBack, fmt.Errorf("%s; check that all nodes, including the drained one, are in the cluster; "+
 			"--wait fails until the node is enabled again, whatever --return-timeout says", terminal.Lost(s))}
