@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testwait"
@@ -57,7 +58,7 @@ func TestAClientThatReadsAfterItsUploadGetsAnEarlyResponse(t *testing.T) {
 		"of an application that closes":   {host, false, nil, 413},
 		"of mqedge":                       {host, true, func(s *Settings) { s.RedirectHTTPS = true }, 308},
 		"of net/http":                     {"", true, nil, 400},
-		"over a limit":                    {host, true, func(s *Settings) { s.MaxConnections = 1 }, 503},
+		"over a limit":                    {host, true, func(s *Settings) { s.MaxConnections, s.IdleTimeout = 1, time.Hour }, 503},
 	} {
 		t.Run(name, func(t *testing.T) {
 			eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
@@ -67,8 +68,9 @@ func TestAClientThatReadsAfterItsUploadGetsAnEarlyResponse(t *testing.T) {
 				}
 				r := newWebRig(t, s, refusingAtOnce(t, c.discards))
 				if s.MaxConnections == 1 {
-					r.dial(t)
-					testwait.Until(t, "the place is taken", func() bool { return r.Stats().HalfOpen == 1 })
+					holder := enter(r.dial(t)) // It must be served, because a silent connection yields its place after some seconds.
+					send(t, holder, []byte("GET / HTTP/1.1\r\n"+host+"\r\n"))
+					receive(t, holder, 1)
 				}
 				for _, chunked := range []bool{false, true} {
 					client := enter(r.dial(t))
