@@ -100,7 +100,7 @@ func (w *addressWaiter) own(c *configs.Config) []sockets.Awaited {
 	add := func(owner string, a sockets.Awaited) {
 		if p := w.inherited.Find(a.Role, owner, a.Addr, a.Addr, used); p != nil {
 			used = append(used, p)
-		} else if !strings.HasSuffix(a.Addr, ":0") {
+		} else if !hasPortZero(a.Addr) {
 			out = append(out, a)
 		}
 	}
@@ -112,7 +112,7 @@ func (w *addressWaiter) own(c *configs.Config) []sockets.Awaited {
 	if c.Admin.Bind != "" {
 		add(sockets.AdminName, sockets.Awaited{Role: sockets.Admin, Key: "admin.bind", Addr: c.Admin.Bind})
 	}
-	if c.Gossip != nil && !strings.HasSuffix(c.Gossip.Bind, ":0") {
+	if c.Gossip != nil && !hasPortZero(c.Gossip.Bind) {
 		out = append(out, sockets.Awaited{Role: sockets.GossipStreams, Key: "gossip.bind", Addr: c.Gossip.Bind})
 	}
 	return out
@@ -201,3 +201,6 @@ func addressesOf(of []sockets.Awaited) []string {
 	}
 	return out
 }
+
+// hasPortZero reports whether the kernel chooses the port, so that no other socket can have the address.
+func hasPortZero(addr string) bool { return strings.HasSuffix(addr, ":0") }

@@ -2,7 +2,6 @@ package edge
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/upgrade/container"
@@ -29,7 +28,7 @@ func containerIdentity(c *configs.Config, configFile string) container.Identity 
 	if len(addresses) == 0 && c.Gossip != nil {
 		addresses = append(addresses, c.Gossip.Bind)
 	}
-	addresses = slices.DeleteFunc(addresses, func(addr string) bool { return strings.HasSuffix(addr, ":0") })
+	addresses = slices.DeleteFunc(addresses, hasPortZero)
 	slices.Sort(addresses)
 	return container.Identity{StateFile: c.ContainerStatePath(configFile), Addresses: addresses}
 }

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -241,7 +240,7 @@ func (p *planner) bind(addr string, from *sockets.Inherited, l *configs.Listener
 
 // socketKey identifies a socket across generations: by its address, or with port 0, which several listeners may have, by its place in the file.
 func socketKey(listener string, i int, addr string) string {
-	if strings.HasSuffix(addr, ":0") {
+	if hasPortZero(addr) {
 		return fmt.Sprintf("%s#%d %s", listener, i, addr)
 	}
 	return addr
