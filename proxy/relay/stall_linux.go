@@ -48,9 +48,11 @@ func (s *loopStream) stall() time.Duration {
 	return stallOf(&info)
 }
 
+// bytesWait reports whether the kernel has bytes that the peer has not acknowledged, sent or not.
+func bytesWait(info *unix.TCPInfo) bool { return info.Notsent_bytes > 0 || info.Unacked > 0 }
+
 func stallOf(info *unix.TCPInfo) time.Duration {
-	bytesWait := info.Notsent_bytes > 0 || info.Unacked > 0
-	if !bytesWait || max(info.Retransmits, info.Backoff) < minStalledTries {
+	if !bytesWait(info) || max(info.Retransmits, info.Backoff) < minStalledTries {
 		return 0
 	}
 	return silenceOf(info)

@@ -33,7 +33,7 @@ func (p *loopPair) watchWindow() {
 	if err != nil {
 		return // The next read or write reports what is wrong with the socket.
 	}
-	if bytesWait := info.Notsent_bytes > 0 || info.Unacked > 0 || p.sides[client].blocked(); bytesWait {
+	if bytesWait(&info) || p.sides[client].blocked() {
 		w.queue.setStall(stallOf(&info))
 	} else {
 		w.queue.clear()
