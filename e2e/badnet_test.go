@@ -16,7 +16,7 @@ const outageLength = 70 * time.Second
 // effect, and ends it.
 type badSituation struct {
 	name       string
-	roundTrip  time.Duration // of the devices' link
+	roundTrip  time.Duration // It applies to the devices' link.
 	quick      bool          // Whether it takes only seconds, so that `make test` can run it.
 	twoBrokers bool          // Whether the proxies have a backup, which the brokerLink also leads to.
 	happen     func(*badNetwork)

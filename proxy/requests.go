@@ -28,7 +28,7 @@ type requests struct {
 	own      net.Conn
 	redirect bool           // the client sends HTTP where TLS is required
 	halfOpen bool           // counted in listener.halfOpen until Begun
-	awaited  *awaitedClient // of an HTTP/2 client until Begun; otherwise nil
+	awaited  *awaitedClient // It is set only for an HTTP/2 client, until Begun.
 }
 
 func (c *requests) Begun() {

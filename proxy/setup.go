@@ -39,7 +39,7 @@ type setup struct {
 	moveObstacle  takeover.Reason
 	routedByShare bool
 
-	inherited places // of the stalled setup that this one has displaced last
+	inherited places // They come from the stalled setup that this one has displaced last.
 
 	resumed    bool // it has carried requests, and was admitted before them
 	headerRead bool // the PROXY header was read, if there is one

@@ -9,7 +9,7 @@ import (
 // Memory in bytes. See docs/guides/sizing.md.
 const (
 	perConnection = 16 << 10 // of mqedge and of the kernel's two sockets, with a margin for traffic
-	baseMemory    = 16 << 20 // of the process without connections
+	baseMemory    = 16 << 20 // The process needs this without connections.
 	acceptPercent = 90       // of the limit; beyond that mqedge stops accepting
 )
 

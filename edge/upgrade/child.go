@@ -13,9 +13,9 @@ const variable = "MQEDGE_UPGRADE"
 
 // Command describes a new process that this one starts itself.
 type Command struct {
-	Path    string   // of the program
-	Args    []string // without the program
-	Without []string // environment variables that it must not inherit
+	Path    string   // The file of the program.
+	Args    []string // They do not include the program.
+	Without []string // The environment variables that it must not inherit.
 }
 
 // child is a [Process] that this one has started.
