@@ -27,6 +27,10 @@ const (
 // setupTime is the CPU time of a connection with a full ECDSA handshake, from the scenario setup-ecdsa of the benchmark.
 const setupTime = 300 * time.Microsecond
 
+// firstModelFD is above every descriptor of the process. Socket options bypass the model, and would otherwise be set on the real sockets
+// of tests that run in parallel.
+const firstModelFD = 1 << 30
+
 // Machine runs the real loops of a relay on simulated cores, one turn at a time in the caller's goroutine. A model takes the place of the
 // kernel. Each loop has its own core, so the machine knows nothing of contention for locks, memory or a network card.
 //
@@ -43,7 +47,7 @@ type Machine struct {
 	calls   time.Duration // the sum of the costs of all system calls
 	infos   int           // calls for TCP_INFO
 	cores   []*core
-	sockets []modelSocket // by descriptor
+	sockets []modelSocket // by descriptor, from firstModelFD on
 	payload []byte        // what a readable socket returns
 }
 
@@ -80,9 +84,12 @@ func (m *Machine) Reserve(n int) { m.sockets = slices.Grow(m.sockets, 2*n) }
 
 // Open returns the descriptors of a new client and its endpoint.
 func (m *Machine) Open() []int {
+	fd := firstModelFD + len(m.sockets)
 	m.sockets = append(m.sockets, modelSocket{}, modelSocket{})
-	return []int{len(m.sockets) - 2, len(m.sockets) - 1}
+	return []int{fd, fd + 1}
 }
+
+func (m *Machine) socket(fd int) *modelSocket { return &m.sockets[fd-firstModelFD] }
 
 // Connect lets n clients connect at once. The first loop accepts them. After the setup of each, add gets the loop for its pair.
 func (m *Machine) Connect(n int, add func(loop int)) {
@@ -112,10 +119,10 @@ func (m *Machine) Connect(n int, add func(loop int)) {
 // Broadcast lets every endpoint send the payload.
 func (m *Machine) Broadcast(payload []byte) {
 	m.payload = payload
-	for fd := range m.sockets {
-		if s := &m.sockets[fd]; s.core != nil && s.side == upstream {
+	for i := range m.sockets {
+		if s := &m.sockets[i]; s.core != nil && s.side == upstream {
 			s.readable = true
-			m.notify(fd)
+			m.notify(firstModelFD + i)
 		}
 	}
 }
@@ -205,7 +212,7 @@ func (c *core) turn() {
 	var buffer [perTurn]unix.EpollEvent
 	events := buffer[:0]
 	for _, fd := range takeFirst(&c.ready, len(buffer)) {
-		if s := &c.sockets[fd]; s.core == c {
+		if s := c.socket(int(fd)); s.core == c {
 			events = append(events, unix.EpollEvent{Events: unix.EPOLLIN, Fd: s.slot, Pad: int32(s.side)})
 		}
 	}
@@ -219,14 +226,14 @@ func (c *core) turn() {
 
 // notify gives an event to the loop that watches a socket.
 func (m *Machine) notify(fd int) {
-	if s := &m.sockets[fd]; s.core != nil && (s.readable || s.eof) {
+	if s := m.socket(fd); s.core != nil && (s.readable || s.eof) {
 		s.core.ready = append(s.core.ready, int32(fd))
 	}
 }
 
 func (c *core) control(_, op, fd int, ev unix.EpollEvent) error {
 	c.calls += controlCost
-	s := &c.sockets[fd]
+	s := c.socket(fd)
 	if s.core, s.slot, s.side = c, ev.Fd, int8(ev.Pad); op == unix.EPOLL_CTL_DEL {
 		s.core = nil
 	}
@@ -236,7 +243,7 @@ func (c *core) control(_, op, fd int, ev unix.EpollEvent) error {
 
 func (c *core) read(fd int, b []byte) (int, error) {
 	c.calls += readCost
-	switch s := &c.sockets[fd]; {
+	switch s := c.socket(fd); {
 	case s.readable:
 		s.readable = false
 		c.notify(fd)
@@ -249,7 +256,7 @@ func (c *core) read(fd int, b []byte) (int, error) {
 
 func (c *core) writeSome(fd int, b []byte) (int, error) {
 	c.calls += writeCost
-	if c.sockets[fd].side == client {
+	if c.socket(fd).side == client {
 		c.Delivered++
 	}
 	return len(b), nil
@@ -264,11 +271,21 @@ func (c *core) tcpInfo(int) (unix.TCPInfo, error) {
 // shutdown makes the peer close its end at once.
 func (c *core) shutdown(fd int) {
 	c.calls += shutdownCost
-	c.sockets[fd].eof = true
+	c.socket(fd).eof = true
 	c.notify(fd)
 }
 
 func (c *core) close(fd int) {
 	c.calls += closeCost
-	c.sockets[fd] = modelSocket{}
+	*c.socket(fd) = modelSocket{}
+}
+
+func TestTheModelsDescriptorsAreNotThoseOfTheProcess(t *testing.T) {
+	t.Parallel()
+	m := NewMachine(t, 1, ThreadTime)
+	for _, fd := range m.Open() {
+		if _, err := unix.FcntlInt(uintptr(fd), unix.F_GETFD, 0); err != unix.EBADF {
+			t.Errorf("the kernel knows descriptor %d: %v", fd, err)
+		}
+	}
 }
