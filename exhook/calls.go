@@ -41,6 +41,7 @@ type call struct {
 	attempts   [2]attempt
 	sends      sends
 	hedgeAfter time.Duration // when a second provider is asked as well; 0: never
+	winnerTook time.Duration // The time of the attempt that succeeded.
 	rechecking bool          // it is queued until the result of a recheck is known
 	exhausted  bool          // it fails unless the recheck finds an outage
 	hedged     bool
@@ -284,7 +285,7 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	case rpc.Answered() || o.Cancelled || o.ResponseStarted:
 		return // nothing is left to decide
 	case v.ok:
-		c.won = true
+		c.won, c.winnerTook = true, o.Took
 		return // the relay sends the response
 	}
 	f := setback{cause: causeOf(c.hook, o, v), code: v.code, hook: c.hook, failedTrial: p.trial.active && v.failure, retries: d.rules.Retries}

@@ -95,3 +95,24 @@ func TestASlowProviderIsHedged(t *testing.T) {
 		testwait.Until(t, "nothing in flight", func() bool { return r.status(a.addr).InFlight+r.status(b.addr).InFlight == 0 })
 	})
 }
+
+func TestAProviderThatIsAskedSecondIsNotBlamedForFinishingSecond(t *testing.T) {
+	simulate(t, func(t *testing.T, in *pipes) {
+		a, b := in.provider(t, "client.authenticate"), in.provider(t, "client.authenticate")
+		a.answers(after(time.Second, "\x18\x01", nil))
+		b.answers(after(time.Second, "\x18\x01", nil))
+		r := aRig(t, setup{settings: exhook.Settings{Hooks: &exhook.Hooks{HedgeAfter: 200 * time.Millisecond}}}, a, b)
+		r.mustLoad(node1)
+		r.loaded(a, b)
+		r.mustCall(hook.ClientAuthenticate, "c", "")
+		for _, p := range []*provider{a, b} {
+			testwait.Until(t, "the status shows the ended call", func() bool {
+				status := r.status(p.addr)
+				return status.Calls == 1 && status.InFlight == 0
+			})
+			if n := r.status(p.addr).Failures; n != 0 {
+				t.Errorf("%s has %d failures", p.addr, n)
+			}
+		}
+	})
+}

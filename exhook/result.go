@@ -44,8 +44,9 @@ func (d *dispatcher) judge(c *call, p *provider, o grpcrelay.Outcome) result {
 	v := result{code: o.Code, text: o.Text, fromProvider: o.FromProvider}
 	switch {
 	case o.Cancelled && c.won:
-		// The hedge was faster.
-		v.failure = o.Took >= c.hedgeAfter && !p.responsive()
+		// The other attempt was answered first. That is to be expected if it was also sent first.
+		overtaken := o.Took > c.winnerTook && o.Took >= c.hedgeAfter
+		v.failure = overtaken && !p.responsive()
 		v.inconclusive = !v.failure
 		v.code, v.text = codes.DeadlineExceeded, "a hedged call to another hook server was answered first"
 	case !o.FromProvider && (o.Code == codes.DeadlineExceeded || o.Cancelled && c.timedOut):
