@@ -83,7 +83,8 @@ func edgesShareCertificate(t *testing.T, challenge, member string) {
 		agent.launch()
 		agent.awaitReady()
 	}
-	port, web := freePortAt(t, c.net+"11"), freePortAt(t, c.net+"12") // all edges have them, at addresses of their own
+	// All edges use these ports, each at its own address. Both are reserved at one address, so that they differ.
+	port, web := freePortAt(t, c.net+"11"), freePortAt(t, c.net+"11")
 	a := pebble.Start(t, pebble.Options{Addresses: []string{c.net + "11", c.net + "12"}, TLSPort: port, HTTPPort: web})
 
 	var edges []*acmeEdge
