@@ -95,8 +95,9 @@ func TestAPausedRebalanceIsCanceledAndForcedByTheCommandsThatItNames(t *testing.
 	serving.awaitNoMoves()
 	asked.command("rebalance", "emqx", "--over", "1s")
 	asked.commandLine(serving.awaitRemedy("refuse").Force)
+	const maxShare = 11 // The client of a trial counts on both nodes, and half of 21 is rounded up.
 	eventually(t, func() string {
-		if left := shares(serving)[0]; left > 10 {
+		if left := shares(serving)[0]; left > maxShare {
 			return fmt.Sprint(left, " clients are left")
 		}
 		return ""
