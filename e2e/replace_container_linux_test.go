@@ -169,6 +169,11 @@ func TestAWaitingContainerStartsNormallyIfTheOtherCannotHandOver(t *testing.T) {
 			old.exit()
 			tooSmall.awaitReady()
 			mustConnect(t, tooSmall.addr("mqtt"), nil, "new")
+
+			// The socket of a process that is being killed may still accept a connection, so only a later start is sure to remove it.
+			tooSmall.signal(signal)
+			tooSmall.exit()
+			h.serving()
 			if left, _ := os.ReadDir(h.volume); len(left) != 1 {
 				t.Errorf("the volume should have only the socket of the new process: %v", left)
 			}
