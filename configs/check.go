@@ -242,7 +242,7 @@ func (c *checker) users(upstream string, protocols ...string) []string {
 // liveMove warns about settings for live moves that have no effect.
 func (c *checker) liveMove(upstream, path string) {
 	switch u := c.cfg.Upstreams[upstream]; {
-	case u.LiveMove != LiveMove{} && !u.MovesLive() && !c.failed(path+".move"):
+	case u.LiveMove != c.normalUpstream.LiveMove && !u.MovesLive() && !c.failed(path+".move"):
 		c.warnf(path+".live_move", "has no effect with move: reconnect: set move to live, or remove this section")
 	case u.LiveMove.SessionExpiry != 0 && !u.LiveMove.Translate:
 		c.warnf(path+".live_move.session_expiry", "has no effect without translation: set translate to true, or remove this key")

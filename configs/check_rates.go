@@ -27,7 +27,7 @@ func (c *checker) rate(r Rate, path string) {
 		return
 	}
 	if r.PerSecond == 0 {
-		if r != (Rate{}) {
+		if r != defaults[Rate]() {
 			c.warnf(path, "has no effect without per_second: set the rate, or remove this section")
 		}
 		return

@@ -44,7 +44,7 @@ func (c *checker) removeEmptyKubernetes(u *Upstream, path string) {
 	if u.Kubernetes == nil || u.Kubernetes.Service != "" {
 		return
 	}
-	if *u.Kubernetes != (Kubernetes{}) && !c.failed(path) && !c.failed(path+".service") {
+	if *u.Kubernetes != defaults[Kubernetes]() && !c.failed(path) && !c.failed(path+".service") {
 		c.missing(path+".service", "write the name of the Service that selects the pods, such as emqx-headless")
 	}
 	u.Kubernetes = nil
