@@ -14,14 +14,23 @@ func Default() Config { return defaults[Config]() }
 // DefaultListener returns a listener without its required keys.
 func DefaultListener() Listener { return defaults[Listener]() }
 
+// DefaultRoute returns a route without conditions and upstream.
+func DefaultRoute() Route { return defaults[Route]() }
+
 // DefaultTLS returns the tls section of a listener without its certificates.
 func DefaultTLS() TLS { return defaults[TLS]() }
+
+// DefaultCertificate returns a certificate without its files.
+func DefaultCertificate() Certificate { return defaults[Certificate]() }
 
 // DefaultProxyProtocol returns the proxy_protocol section without the peers to trust.
 func DefaultProxyProtocol() ProxyProtocol { return defaults[ProxyProtocol]() }
 
 // DefaultUpstream returns an upstream without endpoints.
 func DefaultUpstream() Upstream { return defaults[Upstream]() }
+
+// DefaultUpstreamTLS returns the tls section of an upstream.
+func DefaultUpstreamTLS() UpstreamTLS { return defaults[UpstreamTLS]() }
 
 // DefaultEndpoint returns an endpoint without its address.
 func DefaultEndpoint() Endpoint { return defaults[Endpoint]() }

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/proxy/route"
@@ -15,8 +16,11 @@ import (
 // AllClients is the share of all clients.
 const AllClients configs.Percent = 100_000
 
+// defaultRoute is computed once, because a file may have thousands of rules.
+var defaultRoute = sync.OnceValue(configs.DefaultRoute)
+
 // AnyClient returns a route that all clients take.
-func AnyClient() configs.Route { return configs.Route{Share: AllClients} }
+func AnyClient() configs.Route { return defaultRoute() }
 
 // TextRoute returns a route for clients with one of the texts, which key names.
 func TextRoute(key string, patterns []string) configs.Route {

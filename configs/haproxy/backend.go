@@ -57,7 +57,7 @@ func (im *importer) callsOf(f, b *section) callKind {
 }
 
 func (im *importer) hasServers(b *section) bool {
-	return len(im.servers(b, 1)) > 0 || im.template(b, &configs.Upstream{}) != nil
+	return len(im.servers(b, 1)) > 0 || im.template(b, new(configs.DefaultUpstream())) != nil
 }
 
 // serves reports whether the clients of a listener can be sent to a backend. If they cannot, they are refused: no other backend may get them.
@@ -98,7 +98,9 @@ func (im *importer) findPaths(sections []*section) {
 		if f.kind != "frontend" && f.kind != "listen" || !f.http() || !rulesOf(f).MQTTPath {
 			continue
 		}
-		r := ruleReader{importer: im, listener: &configs.Listener{Protocol: "http"}, section: f}
+		listener := configs.DefaultListener()
+		listener.Protocol = "http"
+		r := ruleReader{importer: im, listener: &listener, section: f}
 		for _, l := range f.own("use_backend") {
 			for _, t := range r.condition(l, l.from(2)).tests() {
 				if t.text.key == "path" && slices.ContainsFunc(t.text.patterns, convert.MQTTPath) {

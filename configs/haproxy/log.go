@@ -83,12 +83,12 @@ func (im *importer) syslog(l *line) *configs.Syslog {
 	} else if !slices.Contains([]string{"", "local", "rfc3164"}, options["format"]) {
 		im.note(l, "format %s is not supported, so rfc3164 is used; syslog.format can also be rfc5424", convert.Quote(options["format"]))
 	}
-	return im.Syslog(l.place(), configs.Syslog{
-		Address:  syslogAddress(l.arg(1)),
-		Facility: strings.NewReplacer("auth2", "authpriv", "cron2", "clock").Replace(options["facility"]),
-		Tag:      cmp.Or(im.global.last("log-tag").arg(1), "haproxy"),
-		Format:   format,
-	})
+	s := configs.DefaultSyslog()
+	s.Address = syslogAddress(l.arg(1))
+	s.Facility = strings.NewReplacer("auth2", "authpriv", "cron2", "clock").Replace(options["facility"])
+	s.Tag = cmp.Or(im.global.last("log-tag").arg(1), "haproxy")
+	s.Format = format
+	return im.Syslog(l.place(), s)
 }
 
 // syslogAddress returns the target of a log line as mqedge writes it. Rings and others that it does not have stay as they are.

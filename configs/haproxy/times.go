@@ -127,7 +127,8 @@ func (im *importer) rate(f *section, l *configs.Listener) {
 	if !ok || n == 0 {
 		return
 	}
-	l.ConnectRate = configs.Rate{PerSecond: n, Queue: min(10*n, 1_000_000)}
+	l.ConnectRate.PerSecond = n
+	l.ConnectRate.Queue = min(10*n, 1_000_000)
 	im.stricter(limit, "HAProxy leaves clients over this rate in the socket's backlog, but mqedge queues them, fairly between networks, "+
 		"and refuses them if the queue is full; connect_rate.queue %d is a guess that holds ten seconds' worth", l.ConnectRate.Queue)
 	if l.Unlimited != nil {

@@ -144,7 +144,9 @@ func (im *importer) directory(from *line, dir string) []configs.Certificate {
 
 // pair returns the certificate of a file, whose key is in the same file, or in one beside it.
 func pair(file string) configs.Certificate {
-	c := configs.Certificate{CertFile: file, KeyFile: file}
+	c := configs.DefaultCertificate()
+	c.CertFile = file
+	c.KeyFile = file
 	for _, beside := range []string{file + ".key", strings.TrimSuffix(file, filepath.Ext(file)) + ".key"} {
 		if data, err := os.ReadFile(file); err == nil && strings.Contains(string(data), "PRIVATE KEY") {
 			break

@@ -143,7 +143,8 @@ func mostly[T comparable](servers []server, of func(server) T) T {
 }
 
 func (im *importer) upstreamTLS(s server) *configs.UpstreamTLS {
-	u := configs.UpstreamTLS{CAFile: s.caFile}
+	u := configs.DefaultUpstreamTLS()
+	u.CAFile = s.caFile
 	if s.cert != "" {
 		c := pair(s.cert)
 		u.CertFile, u.KeyFile = c.CertFile, c.KeyFile

@@ -17,7 +17,7 @@ func (im *importer) discovered(s *directive) (*configs.DNS, configs.Passive) {
 	dns := configs.DefaultDNS()
 	var others []string
 	if len(s.args) == 0 {
-		return nil, configs.Passive{}
+		return nil, nginxPassive()
 	}
 	for _, option := range s.args[1:] {
 		if option != "resolve" && !strings.HasPrefix(option, "service=") {
@@ -30,7 +30,7 @@ func (im *importer) discovered(s *directive) (*configs.DNS, configs.Passive) {
 	} else {
 		host, port, _ := net.SplitHostPort(address)
 		if _, err := netip.ParseAddr(host); err == nil || !slices.Contains(s.args, "resolve") {
-			return nil, configs.Passive{}
+			return nil, nginxPassive()
 		}
 		dns.Name = host
 		dns.Port, _ = strconv.Atoi(port)

@@ -25,7 +25,8 @@ func (im *importer) webSettings(s *site, from listen) (l configs.Listener, comme
 	if from.ssl || !s.forBroker || len(im.at[from.key()]) > 1 {
 		l.HandshakeTimeout = im.orDefault(s.server, "client_header_timeout", time.Minute, ".handshake_timeout", comments)
 	}
-	l.WebSocket = configs.WebSocket{TrustForwarded: im.forwarders(s, from).Prefixes(), HealthPath: s.healthPath}
+	l.WebSocket.TrustForwarded = im.forwarders(s, from).Prefixes()
+	l.WebSocket.HealthPath = s.healthPath
 	l.TCP.KeepAlive = from.keepalive
 	return l, comments, ""
 }

@@ -31,7 +31,10 @@ func toSyslog(log *directive) bool {
 
 // syslog returns the server of syslog:server=ADDRESS,facility=F,tag=T, or nil if it cannot be used.
 func (im *importer) syslog(log *directive) *configs.Syslog {
-	s := configs.Syslog{Facility: "local7", Tag: "nginx", Format: "rfc3164"}
+	s := configs.DefaultSyslog()
+	s.Facility = "local7"
+	s.Tag = "nginx"
+	s.Format = "rfc3164"
 	for option := range strings.SplitSeq(strings.TrimPrefix(log.args[0], "syslog:"), ",") {
 		switch key, value, _ := strings.Cut(option, "="); {
 		case key == "server" && strings.HasPrefix(value, "unix:"):

@@ -22,7 +22,10 @@ func (im *importer) tls(s *directive, comments map[string]string) (*configs.TLS,
 		certificate, ok1 := im.pemFile(d)
 		key, ok2 := im.pemFile(keys[i])
 		if ok1 && ok2 {
-			t.Certificates = append(t.Certificates, configs.Certificate{CertFile: certificate, KeyFile: key})
+			pair := configs.DefaultCertificate()
+			pair.CertFile = certificate
+			pair.KeyFile = key
+			t.Certificates = append(t.Certificates, pair)
 			if comments[".tls"] == "" {
 				comments[".tls"] = im.Origin(d.place())
 			}
@@ -207,7 +210,7 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 // upstreamTLS imports the TLS settings for connections to endpoints, which the directive on enables. The names of the others begin with ssl,
 // such as proxy_ssl.
 func (im *importer) upstreamTLS(s, on *directive, ssl string, t *target) *configs.UpstreamTLS {
-	var u configs.UpstreamTLS
+	u := configs.DefaultUpstreamTLS()
 	if ca, _ := im.word(s, ssl+"_trusted_certificate"); ca != "" {
 		u.CAFile = im.File(ca)
 	}

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/mqedge/mqedge/configs"
@@ -61,9 +62,13 @@ func (im *importer) targetOf(pass *directive, to string) (*target, string) {
 	return t, ""
 }
 
-func nginxPassive() configs.Passive {
-	return configs.Passive{MaxFails: 1, FailTimeout: 10 * time.Second}
-}
+// nginxPassive returns the settings of a server without parameters. They are computed once, because a file may have thousands of servers.
+var nginxPassive = sync.OnceValue(func() configs.Passive {
+	p := configs.DefaultUpstream().Health.Passive
+	p.MaxFails = 1
+	p.FailTimeout = 10 * time.Second
+	return p
+})
 
 // upstream reads an upstream block.
 func (im *importer) upstream(u *directive) *target {

@@ -82,7 +82,7 @@ func (im *importer) changePaths(r webRoute) (routes []webRoute, risk string) {
 	if w == nil {
 		return []webRoute{r}, ""
 	}
-	changed := w.Routes(configs.Route{Path: r.paths})
+	changed := w.Routes(convert.TextRoute("path", r.paths))
 	// Devices use one path, but a web site is of no use without the paths below its location.
 	directory := strings.TrimSuffix(r.written(), "/") + "/"
 	loses := func(c configs.Route) bool {
