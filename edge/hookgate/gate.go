@@ -190,40 +190,83 @@ func (g *Gate) step(now time.Time) {
 
 // matchAll returns the certain matches of all nodes, and records where there is none.
 func (g *Gate) matchAll() map[subject][]place {
-	places := make(map[subject][]place)
 	g.unmatched = make(map[string][]Unmatched)
 	if len(g.reports) == 0 || len(g.config.Upstreams) == 0 {
 		g.places = nil
-		return places
+		return nil
 	}
+	places, doubts := g.findNodes()
+	for name, u := range g.config.Upstreams {
+		if u.Policy != Use {
+			g.unmatched[name] = g.unmatchedIn(name, places, doubts)
+		}
+	}
+	g.remember(places)
+	return places
+}
+
+// findNodes returns the certain endpoints of each node that has some, and by upstream why its other endpoints are not certain.
+func (g *Gate) findNodes() (places map[subject][]place, doubts map[subject]map[string]string) {
+	places = make(map[subject][]place)
+	doubts = make(map[subject]map[string]string)
 	indexes, m := g.indexes()
-	doubts, claimed := make(map[subject]map[string]string), make(map[[2]string]bool)
 	for s, r := range g.reports {
 		if r.ended() {
 			continue
 		}
 		found, doubted := m.findAll(r, indexes)
-		for _, p := range found {
-			places[s], claimed[[2]string{p.upstream, p.address}] = found, true
+		if len(found) > 0 {
+			places[s] = found
 		}
-		if s.Checks && !r.Stopped {
-			doubts[s] = doubted
+		doubts[s] = doubted
+	}
+	return places, doubts
+}
+
+// unmatchedIn returns the nodes that an upstream could not exclude if they lost their hooks, ordered by name. It must run before remember.
+func (g *Gate) unmatchedIn(upstream string, places map[subject][]place, doubts map[subject]map[string]string) []Unmatched {
+	var unmatched []Unmatched
+	allEndpointsMatched := g.allEndpointsMatched(upstream, places)
+	for s, r := range g.reports {
+		needsHooks := s.Checks && !r.Stopped && !r.ended()
+		if !needsHooks {
+			continue
+		}
+		if doubt := doubts[s][upstream]; doubt != "" {
+			unmatched = append(unmatched, Unmatched{Node: s.Node, Reason: doubt})
+			continue
+		}
+		foundInSomeUpstream := len(places[s]) > 0 || len(doubts[s]) > 0
+		if foundInSomeUpstream {
+			continue
+		}
+		// A node has been taken out of service if its endpoint has left the pool, or if all endpoints belong to other nodes.
+		hadEndpoint := len(g.places[s]) > 0
+		outOfService := hadEndpoint || allEndpointsMatched
+		if !outOfService {
+			unmatched = append(unmatched, Unmatched{Node: s.Node, Reason: "no endpoint matches the node's name or address"})
 		}
 	}
-	for name, u := range g.config.Upstreams {
-		// A node has been taken out of service if its endpoint has left the pool, or if all endpoints belong to other nodes.
-		unclaimed := slices.ContainsFunc(u.Pool.Members(), func(e balancer.Member) bool { return !claimed[[2]string{name, e.Addr}] })
-		for s, doubted := range doubts {
-			if nowhere := unclaimed && len(places[s])+len(g.places[s]) == 0 && len(doubted) == 0; u.Policy != Use && (nowhere || doubted[name] != "") {
-				g.unmatched[name] = append(g.unmatched[name], Unmatched{s.Node, cmp.Or(doubted[name], "no endpoint matches the node's name or address")})
+	slices.SortFunc(unmatched, func(a, b Unmatched) int { return cmp.Compare(a.Node, b.Node) })
+	return unmatched
+}
+
+// allEndpointsMatched reports whether every endpoint of an upstream belongs to a known node.
+func (g *Gate) allEndpointsMatched(upstream string, places map[subject][]place) bool {
+	matched := make(map[string]bool)
+	for _, ofNode := range places {
+		for _, p := range ofNode {
+			if p.upstream == upstream {
+				matched[p.address] = true
 			}
 		}
 	}
-	for _, list := range g.unmatched {
-		slices.SortFunc(list, func(a, b Unmatched) int { return cmp.Compare(a.Node, b.Node) })
+	for _, endpoint := range g.config.Upstreams[upstream].Pool.Members() {
+		if !matched[endpoint.Addr] {
+			return false
+		}
 	}
-	g.remember(places)
-	return places
+	return true
 }
 
 // remember replaces the endpoints to probe. It keeps those that have left their pools, because discovery removes the endpoint of a node
