@@ -10,6 +10,7 @@ GO_BUILD    = $(GO) build -ldflags "-s -w -X main.release=$(VERSION)"
 CHECK_ONLY  = -gcflags='all=-N -l -dwarf=false'
 LINT        = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 ACTIONLINT  = $(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+GOVULNCHECK = $(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0
 FUZZ       ?= .
 FUZZ_TIME  ?= 20s
 PREFIX     ?= /usr/local
@@ -45,7 +46,7 @@ LONG_PACKAGES    = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func T
 comma  := ,
 wanted  = test -z '$(filter all $(1),$(subst $(comma), ,$(MQEDGE_TEST_WITHOUT)))'
 
-.PHONY: build build-libcrypto install demo unit test test-skipped test-long test-libcrypto race lint check check-deploy test-docker test-kubernetes kubetest-image fuzz bench image image-libcrypto release-base release check-release test-release tools release-tools clean
+.PHONY: build build-libcrypto install demo unit test test-skipped test-long test-libcrypto race lint check vulncheck check-deploy test-docker test-kubernetes kubetest-image fuzz bench image image-libcrypto release-base release check-release test-release tools release-tools clean
 
 build: ## the program, static: ./mqedge
 	$(GO_BUILD) -o mqedge ./cmd/mqedge
@@ -92,6 +93,14 @@ check: lint ## lint, that go.mod is tidy, and that other systems build
 	go mod tidy -diff
 	GOARCH=arm64 $(GO) vet $(CHECK_ONLY) -tags libcrypto ./certs/rsasign
 	GOARCH=arm64 $(GO) vet $(CHECK_ONLY) ./... && GOOS=darwin $(GO) build $(CHECK_ONLY) -o /dev/null ./cmd/mqedge
+
+# deploy/validate has only tests, and the module for Pebble has only a tool.
+vulncheck: ## known vulnerabilities in all modules; needs access to vuln.go.dev
+	$(GOVULNCHECK) ./...
+	$(GOVULNCHECK) -tags libcrypto ./cmd/mqedge
+	cd deploy/release && $(GOVULNCHECK) ./...
+	cd deploy/validate && $(GOVULNCHECK) -test ./...
+	cd certs/acme/pebble/program && $(GOVULNCHECK) tool
 
 check-deploy: ## what deploy has, against the types of Kubernetes, Compose and Prometheus
 	cd deploy/validate && $(GO) test -vet=off -count=1 ./...
