@@ -33,7 +33,8 @@ func TestEveryConfigurationInTheDocsLoads(t *testing.T) {
 			n++
 			dir := t.TempDir()
 			writeFiles(t, dir, b.text)
-			if _, problems := configs.Parse(filepath.Join(dir, "mqedge.yaml"), []byte(b.text)); problems.Err() != nil {
+			text := strings.ReplaceAll(b.text, "${file:/etc/hostname}", "host1") // Not every developer's system has this file.
+			if _, problems := configs.Parse(filepath.Join(dir, "mqedge.yaml"), []byte(text)); problems.Err() != nil {
 				t.Errorf("%s:%d:\n%v", page, b.line, problems.Err())
 			}
 		}

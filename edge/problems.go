@@ -43,6 +43,7 @@ func (e *Edge) facts(now time.Time) problems.Facts {
 	}
 	for _, up := range g.upstreams {
 		f.Reported = append(f.Reported, up.mismatches.Problems(up.pool, now)...)
+		f.Reported = append(f.Reported, up.gossip.Problems()...)
 	}
 	return f
 }

@@ -64,12 +64,13 @@ func (p *planner) useUpstreams() (err error) {
 	return nil
 }
 
-// useUpstream adds an upstream. What fills the pool comes before what watches over its endpoints.
+// useUpstream adds an upstream. What fills the pool comes before what watches over its endpoints, except that gossip needs the
+// verifier for its probes.
 func (p *planner) useUpstream(name string) (*upstream, error) {
 	up := &upstreamPlan{planner: p, upstream: &upstream{}, name: name, config: p.g.config.Upstreams[name]}
 	err := untilError(
-		up.usePool, up.useSourceAddresses, up.useTLS, up.useDialer, up.useMerger, up.useDNS, up.useKubernetes, up.useAnnouncements,
-		up.useVerifier, up.useCheck, up.useHostWatch, up.useCalls, up.useRequests,
+		up.usePool, up.useSourceAddresses, up.useTLS, up.useDialer, up.useMerger, up.useDNS, up.useKubernetes, up.useVerifier,
+		up.useAnnouncements, up.useCheck, up.useHostWatch, up.useCalls, up.useRequests,
 	)
 	if err != nil {
 		return nil, err
@@ -252,7 +253,7 @@ func (up *upstreamPlan) useAnnouncements() (err error) {
 			}
 			return endpoints.NewGossip(endpoints.GossipOptions{
 				GossipSettings: settings, Node: node, Upstream: up.name, Merger: up.merger, Changed: up.maintenance.Wake,
-				KeepKnown: newNode, Log: up.log,
+				Prober: up.verifier, KeepKnown: newNode, Log: up.log,
 			}), nil
 		},
 		Run: func(ctx context.Context, s *endpoints.Gossip) { s.Run(ctx) },

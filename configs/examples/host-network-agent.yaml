@@ -1,7 +1,10 @@
 # yaml-language-server: $schema=../mqedge.schema.json
 # The agent for a host whose EMQX instances share the host's network, as with `docker run --network host`. Each instance listens on
 # three ports, whose last digit is its number: instance 1 uses 61881, 61891 and 61871. The matching edge is host-network-edge.yaml.
-# The key node joins the ports of an instance, so that `mqedge drain emqx1` drains all three. Use other names on each host.
+# The key node joins the ports of an instance, so that `mqedge drain emqx1` drains all three.
+#
+# Before you copy this file to a second host, remove gossip.name and write each node as "${file:/etc/hostname}-1" and so on.
+# Hosts that share a node name are drained and checked as one.
 #
 # To add a sixth instance, add three lines and send SIGHUP to this process. The edge needs no change. You can add the lines before
 # the instance exists, because it is announced only once it responds.
@@ -18,7 +21,7 @@ admin:
 
 gossip:
   name: agent
-  bind: 127.0.0.1:7947              # the edge on this host uses 7946. With edges on other hosts: 0.0.0.0:7947
+  bind: 127.0.0.1:7947              # the edge on this host uses 7946. With several hosts: 0.0.0.0:7947, and other node names
   join: ["127.0.0.1:7946"]          # the edges, or some of them
   key_file: gossip.keys             # create it with mqedge keygen gossip.keys, and copy it to every host
   announce:                         # without a host, the address at which other members reach this host is used

@@ -12,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/internal/beat"
+	"github.com/mqedge/mqedge/internal/problem"
 )
 
 // reportEvery is how often gossip gets the health of suspected endpoints.
@@ -24,6 +25,7 @@ const learnTime = 10 * time.Second
 // suspected ones work.
 type Gossip struct {
 	options GossipOptions
+	clones  clones
 
 	mu        sync.Mutex
 	current   offered // by the latest update
@@ -53,6 +55,8 @@ type GossipOptions struct {
 	Node     *gossip.Node
 	Upstream string
 	Merger   *Merger
+	// Prober finds out which of the hosts that announce the same node really have it.
+	Prober balancer.Prober
 	// Changed is called after each update. It must not block.
 	Changed func()
 	// KeepKnown is set when Node takes the place of another one. The endpoints that the Merger has from gossip then stay until Node
@@ -61,7 +65,12 @@ type GossipOptions struct {
 	Log       *slog.Logger
 }
 
-func NewGossip(o GossipOptions) *Gossip { return &Gossip{options: o} }
+func NewGossip(o GossipOptions) *Gossip {
+	nodes := func() map[string][]host {
+		return hostsByNode(o.Merger.pool.Status().Endpoints, o.Node.Endpoints(o.Service), o.Node.Members())
+	}
+	return &Gossip{options: o, clones: clones{upstream: o.Upstream, nodes: nodes, prober: o.Prober}}
+}
 
 func (g *Gossip) Settings() GossipSettings { return g.options.GossipSettings }
 
@@ -73,6 +82,7 @@ func (g *Gossip) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	all.Go(func() { g.report(ctx) })
 	all.Go(func() { g.endKeeping(ctx) })
+	all.Go(func() { g.clones.run(ctx) })
 	g.options.Node.Watch(ctx, g.options.Service, g.update)
 	all.Wait()
 }
@@ -169,6 +179,14 @@ func (g *Gossip) noteWithdrawals(endpoints []gossip.Endpoint) {
 func (g *Gossip) Withdrawn(addr string) (withdrawn, known bool) {
 	ep, known := g.announcement(addr)
 	return known && ep.State == gossip.Left, known
+}
+
+// Problems returns a problem for each node that runs on several hosts. A nil Gossip has none.
+func (g *Gossip) Problems() []problem.Problem {
+	if g == nil {
+		return nil
+	}
+	return g.clones.problems()
 }
 
 // Absence says for people why an endpoint is not in the pool. It may be called on a nil Gossip.

@@ -29,6 +29,7 @@ const (
 	ProxyMismatch         Kind = "proxy_mismatch"
 	NodeOutsideCluster    Kind = "node_outside_cluster"
 	NodeUnchecked         Kind = "node_unchecked"
+	NodeDuplicated        Kind = "node_duplicated"
 	DrainPaused           Kind = "drain_paused"
 )
 
@@ -95,6 +96,7 @@ var kinds = map[Kind]struct {
 	ProxyMismatch:         {Critical, 0, "make send_proxy agree with proxy_protocol of EMQX's listener"},
 	NodeOutsideCluster:    {Critical, 0, "check `emqx ctl cluster status` and the RPC ports"},
 	NodeUnchecked:         {Warning, brief, "check the node and the network to it"},
+	NodeDuplicated:        {Warning, lasting, "give each host its own node in gossip.announce, or for containers its own gossip.name, and reload the agents"},
 	DrainPaused:           {Warning, brief, "remove the cause, and it continues by itself; mqedge enable ends a drain"},
 
 	HooksMissing:     {Critical, 0, "start a hook server, or enable the exhook on that node"},
