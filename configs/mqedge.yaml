@@ -389,7 +389,7 @@ upstreams:
       # Clients that are already connected to it always stay.
       without_hooks: avoid
       # The delivery check finds EMQX nodes that accept clients but are not part of their cluster. It publishes a small message on each node
-      # once a second, and listens on all. An empty section, delivery: {}, is enough if EMQX needs no login.
+      # once a second, and listens on all. An empty section, delivery: {}, is enough if EMQX needs no login. Use it for up to 30 nodes.
       #delivery:
         # What to do with a node that is outside its cluster. avoid sends it no new or moved clients. close also disconnects its clients,
         # spread over drain.over. report only names it.

@@ -62,6 +62,6 @@ func withRecommended(block string, u *configs.Upstream, protocol string) string 
 		checks := map[string]string{"mqtt": "mqtt", "mqtt_ws": "tcp"} // The check mqtt does not speak WebSocket.
 		block += "\n      #active: {type: " + checks[protocol] + "}"
 	}
-	return block + "\n      #delivery: {} # These keys are recommended if the brokers are a cluster." +
+	return block + "\n      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes." +
 		"\n    #move: live\n    #live_move: {translate: true, grace: \"off\"} # EMQX 6 needs grace: 1s."
 }

@@ -47,7 +47,7 @@ upstreams:
     health:
       passive: {max_fails: 1, fail_timeout: 10s}   # nginx's defaults
       #active: {type: mqtt}         # the four keys that nginx lacks are recommended: see docs/start/production.md
-      #delivery: {}
+      #delivery: {}                 # up to 30 nodes
     #move: live
     #live_move: {translate: true, grace: "off"}    # EMQX 6 needs grace: 1s
     endpoints:                      # node joins the ports of an instance, so that `mqedge drain emqx2` drains all three

@@ -58,7 +58,7 @@ upstreams:
       - {address: node2.emqx.io:1883, name: emqx-2}
     #health:
       #active: {type: mqtt}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 
@@ -81,7 +81,7 @@ upstreams:
       - {address: node2.emqx.io:1883, name: emqx-2}
     #health:
       #active: {type: mqtt}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 
@@ -93,7 +93,7 @@ upstreams:
       - {address: node2.emqx.io:8083, name: emqx-2}
     #health:
       #active: {type: tcp}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 
@@ -106,6 +106,6 @@ upstreams:
       - {address: node2.emqx.io:8083, name: emqx-2}
     #health:
       #active: {type: tcp}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.

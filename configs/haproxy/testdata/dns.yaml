@@ -22,7 +22,7 @@ upstreams:
     dns: {name: emqx.example.com, port: 1883, interval: 1s, resolver: 10.0.0.53:53}
     health:
       active: {type: tcp, interval: 2s}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 
@@ -32,6 +32,6 @@ upstreams:
     dns: {name: _mqtt._tcp.example.com, type: srv, interval: 1s, resolver: 10.0.0.53:53}
     health:
       active: {type: tcp, interval: 2s}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.

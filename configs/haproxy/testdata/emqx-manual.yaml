@@ -64,7 +64,7 @@ upstreams:
       - {address: emqx3-cluster.emqx.io:1883, name: emqx3}
     #health:
       #active: {type: mqtt}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 
@@ -78,6 +78,6 @@ upstreams:
       - {address: emqx3-cluster.emqx.io:8083, name: emqx3}
     #health:
       #active: {type: tcp}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.

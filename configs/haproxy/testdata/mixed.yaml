@@ -64,7 +64,7 @@ upstreams:
       - {address: 10.0.0.2:8883, name: n2}
     #health:
       #active: {type: mqtt}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 
@@ -84,7 +84,7 @@ upstreams:
       - {address: 10.0.0.2:8083, name: n2}
     health:
       active: {type: tcp, interval: 2s}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 

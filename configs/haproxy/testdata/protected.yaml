@@ -18,6 +18,6 @@ upstreams:
       - {address: 10.0.0.2:1883, name: b}
     #health:
       #active: {type: mqtt}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.

@@ -56,7 +56,7 @@ upstreams:
       - {address: 10.0.0.2:1883, name: n2}
     health:
       active: {type: emqx, interval: 1s, timeout: 1s, rise: 5, fall: 2}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 
@@ -75,7 +75,7 @@ upstreams:
       - {address: 10.0.0.2:1883, name: n2}
     health:
       active: {type: tcp, interval: 3s, rise: 3, fall: 2}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 
@@ -92,7 +92,7 @@ upstreams:
       - {address: 10.0.0.2:1883, name: n2}
     health:
       active: {type: mqtt, interval: 3s, rise: 3, fall: 2}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 
@@ -110,7 +110,7 @@ upstreams:
       - {address: emqx2.example.com:8883, name: n2}
     #health:
       #active: {type: mqtt}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 
@@ -126,7 +126,7 @@ upstreams:
     health:
       active: {type: tcp, interval: 3s, rise: 3, fall: 2}
       passive: {max_fails: 5}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 
@@ -142,6 +142,6 @@ upstreams:
     health:
       active: {type: tcp, interval: 3s, rise: 3, fall: 2}
       passive: {max_fails: 5}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.

@@ -84,7 +84,7 @@ upstreams:
       - {address: 10.0.0.2:8083, name: b}
     health:
       active: {type: tcp, interval: 2s}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 

@@ -19,6 +19,6 @@ upstreams:
       - {address: 10.0.0.6:1883, name: three}
     health:
       active: {type: tcp, interval: 4s}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.

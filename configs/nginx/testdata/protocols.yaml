@@ -157,7 +157,7 @@ upstreams:
     health:
       passive: {max_fails: 1}
       #active: {type: mqtt}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 

@@ -81,7 +81,7 @@ upstreams:
     health:
       passive: {max_fails: 5, fail_timeout: 30s}
       #active: {type: mqtt}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 
@@ -98,7 +98,7 @@ upstreams:
     health:
       passive: {max_fails: 5, fail_timeout: 30s}
       #active: {type: mqtt}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 
@@ -114,7 +114,7 @@ upstreams:
     health:
       passive: {max_fails: 0}
       #active: {type: mqtt}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 
@@ -127,7 +127,7 @@ upstreams:
     health:
       passive: {max_fails: 1}
       #active: {type: mqtt}
-      #delivery: {} # These keys are recommended if the brokers are a cluster.
+      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
 

@@ -54,7 +54,7 @@ edge:
     upstreams:                    # without endpoints, dns, kubernetes or gossip, they use emqx.service or the agents
       emqx:
         send_proxy: v2
-        health: {active: {type: emqx}}   # add delivery: {} to avoid a node that is outside its cluster; it publishes test messages
+        health: {active: {type: emqx}}   # up to 30 nodes, add delivery: {} to avoid one outside its cluster; it publishes test messages
         rebalance: {disconnects_per_second: 50}
       emqx-ws:
         send_proxy: v2

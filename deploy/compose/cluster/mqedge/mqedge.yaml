@@ -37,13 +37,13 @@ upstreams:
     dns: {name: emqx, port: 1883}
     health:
       active: {type: emqx}
-      delivery: {}                  # no clients for a node that is outside its cluster
+      delivery: {}                  # up to 30 nodes: no clients for one outside its cluster
   emqx-ws:
     send_proxy: v2
     dns: {name: emqx, port: 8083}
     health:
       active: {type: emqx}
-      delivery: {}                  # no clients for a node that is outside its cluster
+      delivery: {}                  # up to 30 nodes: no clients for one outside its cluster
   dashboard:
     balance: hash                   # one browser stays at one node
     hash_key: source_ip
