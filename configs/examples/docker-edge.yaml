@@ -17,7 +17,7 @@ upstreams:
     send_proxy: v2                            # EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true
     health:
       active: {type: mqtt}
-      delivery: {}                            # up to 30 nodes: no clients for one outside its cluster; add a login if EMQX needs one
+      delivery: {}                            # avoids a node outside its cluster (for up to 30 nodes); add a login if EMQX needs one
     move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
     live_move:
       translate: true

@@ -26,7 +26,7 @@ upstreams:
     send_proxy: v2
     health:
       active: {type: tcp}
-      delivery: {}                  # up to 30 nodes: no clients for one outside its cluster; add username and password if EMQX needs them
+      delivery: {}                  # avoids a node outside its cluster (for up to 30 nodes); add username and password if EMQX needs them
     move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
     live_move:
       translate: true               # has no effect over WebSocket, where most clients of MQTT 3 reconnect in a drain

@@ -25,7 +25,7 @@ upstreams:
     send_proxy: v2                            # v1 cannot carry the CN
     health:
       active: {type: mqtt}
-      delivery: {username: mqedge}            # up to 30 nodes: no clients for one outside its cluster; it logs in without a CN
+      delivery: {username: mqedge}            # avoids a node outside its cluster (for up to 30 nodes); it logs in without a CN
     move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
     live_move:
       translate: true

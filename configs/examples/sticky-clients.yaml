@@ -27,7 +27,7 @@ upstreams:
     slow_start: {connects_per_second: 200, for: 60s}   # for a returning node; the other nodes take the rest
     health:
       active: {type: emqx}          # with several nodes on one host use mqtt, which checks each listener directly
-      delivery: {}                  # up to 30 nodes: no clients for one outside its cluster; add username and password if EMQX needs them
+      delivery: {}                  # avoids a node outside its cluster (for up to 30 nodes); add username and password if EMQX needs them
     move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
     live_move:
       translate: true

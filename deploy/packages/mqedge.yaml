@@ -17,7 +17,7 @@ upstreams:
     send_proxy: v2                  # EMQX's listener must expect it; "off" for other brokers
     health:
       active: {type: mqtt}          # connects to each node every 5 s
-      #delivery: {}                 # with 2 to 30 nodes: no clients for one that is outside its cluster
+      #delivery: {}                 # avoids a node outside its cluster (for 2 to 30 nodes)
     #move: live                     # with these two keys, devices stay connected while their node is drained
     #live_move: {translate: true, grace: "off"}    # EMQX 6 needs grace: 1s
     endpoints:

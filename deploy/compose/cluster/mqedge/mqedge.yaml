@@ -37,13 +37,13 @@ upstreams:
     dns: {name: emqx, port: 1883}
     health:
       active: {type: emqx}
-      delivery: {}                  # up to 30 nodes: no clients for one outside its cluster
+      delivery: {}                  # avoids a node outside its cluster (for up to 30 nodes)
   emqx-ws:
     send_proxy: v2
     dns: {name: emqx, port: 8083}
     health:
       active: {type: emqx}
-      delivery: {}                  # up to 30 nodes: no clients for one outside its cluster
+      delivery: {}                  # avoids a node outside its cluster (for up to 30 nodes)
   dashboard:
     balance: hash                   # one browser stays at one node
     hash_key: source_ip

@@ -14,7 +14,7 @@ upstreams:
     gossip: emqx
     health:
       active: {type: mqtt}          # several instances on a host: not emqx, which asks one dashboard for all of them
-      delivery: {}                  # up to 30 nodes: no clients for one outside its cluster
+      delivery: {}                  # avoids a node outside its cluster (for up to 30 nodes)
 
 gossip:
   advertise: ${HOST_IP}
