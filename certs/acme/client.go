@@ -73,29 +73,6 @@ func (l limited) RoundTrip(r *http.Request) (*http.Response, error) {
 	return answer, nil
 }
 
-// repeats calls count before each request for a new order but the first, and does not send the request if count fails.
-type repeats struct {
-	http.RoundTripper
-	newOrder string // the URL
-	count    func() error
-	placed   bool
-}
-
-func (p *repeats) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.URL.String() != p.newOrder {
-		return p.RoundTripper.RoundTrip(r)
-	}
-	if p.placed {
-		if err := p.count(); err != nil {
-			r.Body.Close()
-			return nil, err
-		}
-	}
-	response, err := p.RoundTripper.RoundTrip(r)
-	p.placed = err != nil || response.StatusCode != http.StatusBadRequest // A request with a stale nonce is sent again, and is the same order.
-	return response, err
-}
-
 func (c *client) retryAfter() time.Duration {
 	if until := c.until.Load(); until != nil {
 		return min(time.Until(*until), maxRetryAfter)

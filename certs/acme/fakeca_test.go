@@ -20,10 +20,15 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
+// noResponse in place of a status closes the connection.
+const noResponse = -1
+
 // behaviour is what a fakeCA does that Pebble cannot.
 type behaviour struct {
 	renewalInfo bool // It offers renewal information, and wants every certificate renewed at once.
 	orderStatus int  // If not 0, every order fails with this status.
+
+	replacesStatus int // If not 0, every order with the field replaces fails with this status.
 }
 
 // fakeCA issues certificates without challenges. Each begins and expires earlier than the one before.
@@ -81,9 +86,16 @@ func (ca *fakeCA) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "order":
 		ca.replaces = append(ca.replaces, request.Replaces)
 		response["status"], response["finalize"] = "ready", ca.URL+"/finalize"
-		if ca.orderStatus != 0 {
+		status := ca.orderStatus
+		if request.Replaces != "" && ca.replacesStatus != 0 {
+			status = ca.replacesStatus
+		}
+		if status == noResponse {
+			panic(http.ErrAbortHandler)
+		}
+		if status != 0 {
 			w.Header().Set("Content-Type", "application/problem+json")
-			w.WriteHeader(ca.orderStatus)
+			w.WriteHeader(status)
 			response = map[string]any{"type": "urn:ietf:params:acme:error:serverInternal", "detail": "out of order"}
 		}
 	case "finalize":

@@ -67,16 +67,10 @@ func (o *order) obtain(ctx context.Context, before *bundle) (*bundle, error) {
 	if directory.RenewalInfo != "" && before != nil && before.account() == account.Location {
 		params.Replaces = before.leaf
 	}
-	client := acmez.Client{Client: o.client.Client, ChallengeSolvers: make(map[string]acmez.Solver)}
-	for _, kind := range o.options.Challenges {
-		client.ChallengeSolvers[kind] = solver{o}
-	}
 	if err := o.saveSeries(o.series().with(time.Now())); err != nil {
 		return nil, err
 	}
-	o.client.HTTPClient.Transport = &repeats{RoundTripper: o.client.HTTPClient.Transport, newOrder: directory.NewOrder, count: o.countRepeat}
-	defer o.present(nil)
-	chains, err := client.ObtainCertificate(ctx, params)
+	chains, err := o.place(ctx, directory.NewOrder, params)
 	if err != nil {
 		return nil, err
 	}
@@ -88,6 +82,27 @@ func (o *order) obtain(ctx context.Context, before *bundle) (*bundle, error) {
 		return nil, err
 	}
 	return parseBundle(slices.Concat([]byte(header), private, chains[0].ChainPEM))
+}
+
+// place sends the order to the URL newOrder and completes it. If the CA rejects an order with the field replaces, it is placed again
+// without. The rejection is not remembered: it may have had another cause, and the field exempts an order from rate limits.
+func (o *order) place(ctx context.Context, newOrder string, params acmez.OrderParameters) ([]acme.Certificate, error) {
+	client := acmez.Client{Client: o.client.Client, ChallengeSolvers: make(map[string]acmez.Solver)}
+	for _, kind := range o.options.Challenges {
+		client.ChallengeSolvers[kind] = solver{o}
+	}
+	requests := &repeats{RoundTripper: o.client.HTTPClient.Transport, newOrder: newOrder, count: o.countRepeat, replaces: params.Replaces != nil}
+	o.client.HTTPClient.Transport = requests
+	defer o.present(nil)
+	chains, err := client.ObtainCertificate(ctx, params)
+	if !requests.replacementRejected() {
+		return chains, err
+	}
+	o.log.Info("the CA has rejected the renewal; ordering again without naming the certificate that it replaces",
+		"names", o.options.Names, "status", requests.status)
+	params.Replaces = nil
+	requests.dropReplaces()
+	return client.ObtainCertificate(ctx, params)
 }
 
 // account returns the account of the state directory. It is made if the CA does not know it.
