@@ -134,10 +134,21 @@ func (s *ClientStore) load(log *slog.Logger) (*clientMaterial, error) {
 			return nil, err
 		}
 		m.chain = describe(s.pair(), m.cert, true)
+		s.warnOfLostUsage(m.cert, log)
 	}
 	m.rule = &endpointRule{legacy: s.options.Legacy, commonName: s.options.ServerName != ""}
 	if (m.rule.legacy || m.rule.commonName) && !fips140.Enabled() {
 		m.rule.verifier = newVerifier(m.cas, x509.ExtKeyUsageServerAuth, m.rule.legacy, 0)
 	}
 	return m, nil
+}
+
+// warnOfLostUsage covers a renewed file, which takes effect without a check of the configuration. That check reports the first file.
+func (s *ClientStore) warnOfLostUsage(cert *tls.Certificate, log *slog.Logger) {
+	if opening := s.reloader == nil; opening {
+		return
+	}
+	if err := CheckClientUsage(s.options.CertFile, []*x509.Certificate{cert.Leaf}); err != nil {
+		log.Warn("changed client certificate is not meant for clients", "name", s.name, "error", err)
+	}
 }

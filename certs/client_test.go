@@ -3,6 +3,8 @@ package certs
 import (
 	"bytes"
 	"crypto/tls"
+	"log/slog"
+	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -107,4 +109,19 @@ func TestBrokenClientFilesAreNamedAndKeepTheOld(t *testing.T) {
 		}
 		expectConcerns(t, status.Expiries, time.Now(), "urgent: the certificate CN=device in "+device.CertFile+" expired on 2000-01-01 at 00:01 UTC, so endpoints reject")
 	})
+}
+
+func TestARenewalThatLosesClientAuthIsLogged(t *testing.T) {
+	m := newMutual(t)
+	pair := m.putPair("device", m.device)
+	var log bytes.Buffer
+	s := must.Value(OpenClient("emqx", ClientOptions{CertFile: pair.CertFile, KeyFile: pair.KeyFile}, slog.New(slog.NewTextHandler(&log, nil))))(t)
+	must.Succeed(t, s.reload())
+	cert, key := testcert.PEM(t, testcert.NewCA(t), testcert.Loopback())
+	must.Succeed(t, os.WriteFile(pair.CertFile, cert, 0o600))
+	must.Succeed(t, os.WriteFile(pair.KeyFile, key, 0o600))
+	must.Succeed(t, s.reload())
+	if strings.Count(log.String(), "clientAuth") != 1 {
+		t.Errorf("want one warning:\n%s", &log)
+	}
 }

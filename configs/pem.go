@@ -15,6 +15,11 @@ func (c *checker) keyPair(certFile, keyFile, path string, upstream bool) {
 	if chain != nil {
 		c.expiries(certPath, certs.ChainExpiries(certFile, chain, upstream))
 	}
+	if upstream {
+		if err := certs.CheckClientUsage(certFile, chain); err != nil {
+			c.warnf(certPath, "%v", err)
+		}
+	}
 	if keyFile == "" {
 		return
 	}

@@ -1,11 +1,16 @@
 package configs
 
 import (
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 func TestADamagedFileIsReportedAtEachKeyThatCanNameIt(t *testing.T) {
@@ -39,6 +44,43 @@ upstreams: {b: {endpoints: [{address: "10.0.0.1:8883"}], tls: {`+test.upstream+`
 		want := strings.Replace(test.want, "DIR", dir, 1)
 		if len(problems) != 1 || problems[0].Warning || !strings.Contains(problems[0].String(), want) {
 			t.Errorf("got  %v\nwant %s", problems, want)
+		}
+	}
+}
+
+func TestAnUpstreamsCertificateWithoutClientAuthCausesAWarning(t *testing.T) {
+	type usages = []x509.ExtKeyUsage
+	const server, client = x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth
+	far := time.Now().AddDate(10, 0, 0)
+	unrelated := testcert.SignCA(t, nil, x509.Certificate{Subject: pkix.Name{CommonName: "other"}, NotAfter: far, ExtKeyUsage: usages{server}})
+	for name, test := range map[string]struct {
+		leaf, issuer usages
+		unknown      []asn1.ObjectIdentifier
+		warns        bool
+	}{
+		"no usage":         {},
+		"any usage":        {leaf: usages{x509.ExtKeyUsageAny}},
+		"both":             {leaf: usages{server, client}},
+		"only for servers": {leaf: usages{server}, warns: true},
+		"a private usage":  {unknown: []asn1.ObjectIdentifier{{1, 2, 3}}, warns: true},
+		"a CA for servers": {leaf: usages{client}, issuer: usages{server}, warns: true},
+	} {
+		dir, key := t.TempDir(), testcert.NewKey(t)
+		issuer := testcert.SignCA(t, nil, x509.Certificate{Subject: pkix.Name{CommonName: "CA"}, NotAfter: far, ExtKeyUsage: test.issuer})
+		leaf := testcert.Sign(t, issuer, x509.Certificate{NotAfter: far, ExtKeyUsage: test.leaf, UnknownExtKeyUsage: test.unknown}, key.Public())
+		write(t, filepath.Join(dir, "pair"), slices.Concat(testcert.Encode(leaf), issuer.PEM(), unrelated.PEM(), testcert.EncodeKey(t, key)))
+		_, problems := parseText(dir, `
+listeners: {a: {bind: "0.0.0.0:8884", upstream: b, tls: {certificates: [{cert_file: pair, key_file: pair}]}}}
+upstreams: {b: {endpoints: [{address: "10.0.0.1:8883"}], tls: {cert_file: pair, key_file: pair}}}
+`)
+		if (len(problems) > 0) != test.warns {
+			t.Errorf("%s: got %v", name, problems)
+		}
+		for _, p := range problems {
+			explains := strings.Contains(p.String(), dir+"/pair lacks the extended key usage clientAuth")
+			if !p.Warning || p.Path != "upstreams.b.tls.cert_file" || !explains {
+				t.Errorf("%s: got %v", name, p)
+			}
 		}
 	}
 }

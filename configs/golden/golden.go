@@ -28,7 +28,7 @@ func Folder(t testing.TB) string {
 	must.Succeed(t, err)
 	files := map[string][]byte{"ca.pem": authority.PEM(), "crl.pem": crl}
 	for name, leaf := range map[string]ca.Leaf{
-		"cert.pem key.pem":    {CommonName: "edge.example", DNSNames: []string{"edge.example"}, RSA: true},
+		"cert.pem key.pem":    {CommonName: "edge.example", DNSNames: []string{"edge.example"}, RSA: true, Client: true}, // Upstreams name it too.
 		"ecdsa.pem ecdsa.key": {CommonName: "edge.example", DNSNames: []string{"edge.example"}},
 	} {
 		cert, key, _ := strings.Cut(name, " ")

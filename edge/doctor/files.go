@@ -97,6 +97,7 @@ func (h *Host) readFiles(c *configs.Config) {
 		h.Folders[dir] = Folder{Err: unix.Access(dir, unix.W_OK|unix.X_OK)}
 	}
 	h.readExpiries(c)
+	h.readClientUsages(c)
 }
 
 // readFolder checks the folder of a file that will be written.

@@ -81,8 +81,9 @@ type Processors struct {
 
 // File contains the properties of a file.
 type File struct {
-	Mode     uint32         // permission bits
-	Expiries []certs.Expiry // The expiries of its certificates and CRLs.
+	Mode        uint32         // permission bits
+	Expiries    []certs.Expiry // The expiries of its certificates and CRLs.
+	ClientUsage error          // Why endpoints would refuse it as the client certificate of an upstream.
 }
 
 // Folder is the folder of a file that will be written.

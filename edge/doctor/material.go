@@ -32,7 +32,7 @@ func files(s subject) []Finding {
 		}
 		out = append(out, expiring(n.key, f, s.host.Now)...)
 	}
-	return out
+	return append(out, clientUsages(s.config, s.host)...)
 }
 
 const minFree = 1 << 30 // bytes
