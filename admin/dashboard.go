@@ -54,6 +54,8 @@ type Access struct {
 	Changes string `json:"changes"` // open: all who reach the address; token: all who send it; refused: nobody
 	Allowed bool   `json:"allowed"` // by what was sent with this request
 	Reason  string `json:"reason"`  // why not
+
+	ReadToken bool `json:"read_token,omitempty"` // The request has the token that can only read.
 }
 
 // access applies the rules for changing calls, and changes nothing.
@@ -66,6 +68,8 @@ func (s *Server) access(g *guard) http.HandlerFunc {
 			a.Allowed, a.Reason = false, tokenUnusable
 		case no != nil:
 			a.Allowed, a.Reason = false, no.text
+			sent, _ := g.tokens.identify(r) // With an error, it is not the read token.
+			a.ReadToken = sent == readToken
 		}
 		answer(w, http.StatusOK, a)
 	}

@@ -47,6 +47,7 @@ func TestTheDashboard(t *testing.T) {
 		"shows limits, and knows when it is the only edge":           standsAlone,
 		"takes a token and forgets it":                               takesToken,
 		"asks for the token if reading is protected":                 asksForTokenToRead,
+		"offers no changes with the read token":                      takesReadToken,
 		"is read-only where nobody may change things":                isReadOnly,
 		"shows hostile text as text":                                 showsText,
 		"cannot be used by pages of others":                          resistsOthers,

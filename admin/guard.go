@@ -1,22 +1,18 @@
 package admin
 
 import (
-	"bytes"
-	"crypto/subtle"
 	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
-
-	"github.com/mqedge/mqedge/internal/textfile"
 )
 
 // guard decides which requests may do what.
 type guard struct {
 	loopback     bool // the server is bound to loopback
-	tokenFile    string
+	tokens       tokens
 	protectReads bool
 	origins      *http.CrossOriginProtection
 }
@@ -43,14 +39,15 @@ const tokenHeader = "Authorization: Bearer TOKEN"
 // AsksForToken reports whether an error that a server has sent only says that the request lacks the token.
 func AsksForToken(err error) bool { return strings.Contains(err.Error(), tokenHeader) }
 
-func newGuard(loopback bool, tokenFile string, protectReads bool) *guard {
-	return &guard{loopback: loopback, tokenFile: tokenFile, protectReads: protectReads, origins: http.NewCrossOriginProtection()}
+func newGuard(loopback bool, o Options) *guard {
+	t := tokens{adminFile: o.TokenFile, readFile: o.ReadTokenFile, log: o.Logger}
+	return &guard{loopback: loopback, tokens: t, protectReads: o.ProtectReads, origins: http.NewCrossOriginProtection()}
 }
 
 // changes is who may change things: open, token or refused.
 func (g *guard) changes() string {
 	switch {
-	case g.tokenFile != "":
+	case g.tokens.adminFile != "":
 		return "token"
 	case g.loopback:
 		return "open"
@@ -62,8 +59,8 @@ func (g *guard) changes() string {
 // all clients on loopback are trusted except web pages of other origins, and those whose name was made to resolve to this host
 // (DNS rebinding).
 func (g *guard) change(r *http.Request) (*refusal, error) {
-	if g.tokenFile != "" {
-		return g.token(r, "changes need")
+	if g.tokens.adminFile != "" {
+		return g.tokens.require(r, adminToken, "changes need")
 	}
 	if !g.loopback {
 		return &refusal{http.StatusForbidden, "changes are refused because the admin address is not a loopback address and has no token: set " + tokenKey +
@@ -78,34 +75,18 @@ func (g *guard) change(r *http.Request) (*refusal, error) {
 	return nil, nil
 }
 
-// token compares with what the file holds now. A refusal begins with whatNeeds.
-func (g *guard) token(r *http.Request, whatNeeds string) (*refusal, error) {
-	want, err := textfile.Read(g.tokenFile)
-	if err != nil {
-		return nil, fmt.Errorf("admin.token_file: %w", err)
-	}
-	want = bytes.TrimSpace(want)
-	if len(want) == 0 {
-		return nil, fmt.Errorf("admin.token_file: %s is empty: write a long random token into it", g.tokenFile)
-	}
-	scheme, got, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	got = strings.TrimPrefix(strings.TrimSpace(got), "\uFEFF") // Scripts send the file as it is.
-	if !strings.EqualFold(scheme, "Bearer") || subtle.ConstantTimeCompare([]byte(got), want) != 1 {
-		return &refusal{http.StatusUnauthorized, whatNeeds + " the header " + tokenHeader + " with the token from " + tokenKey +
-			"; pass that file to a command with --token-file"}, nil
-	}
-	return nil, nil
-}
-
 // read checks a call that changes nothing.
 func (g *guard) read(r *http.Request) (*refusal, error) {
 	if no := g.host(r); no != nil {
 		return no, nil
 	}
-	if g.protectReads && !alwaysOpen(r.Pattern) {
-		return g.token(r, "admin.protect_reads is set, so reading needs")
+	switch {
+	case !g.protectReads || alwaysOpen(r.Pattern):
+		return nil, nil
+	case strings.HasPrefix(r.Pattern, profilePath): // A profile slows the process down, and shows its internals.
+		return g.tokens.require(r, adminToken, "profiles need")
 	}
-	return nil, nil
+	return g.tokens.require(r, readToken, "admin.protect_reads is set, so reading needs")
 }
 
 // alwaysOpen reports whether a route never needs the token: the probes, and the dashboard's files, which contain no data.

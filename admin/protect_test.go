@@ -9,9 +9,10 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/admintest"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-// serveProtected returns the address of a server that needs the token s3cret for reading.
+// serveProtected returns the address of a server that needs the token s3cret or the read token look for reading.
 func serveProtected(t *testing.T) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "token")
@@ -19,7 +20,8 @@ func serveProtected(t *testing.T) string {
 		t.Fatal(err)
 	}
 	s := admintest.Busy()
-	s.ProtectReads = true
+	s.ProtectReads, s.ReadTokenFile = true, file+".read"
+	must.Succeed(t, os.WriteFile(s.ReadTokenFile, []byte("look\n"), 0o600))
 	return s.Serve(t, admintest.Loopback, file)
 }
 
@@ -58,4 +60,18 @@ func asksForTokenToRead(t *testing.T, b *browser) {
 	p.says("10.0.0.11:1883")
 	p.press("Forget token")
 	p.until(`document.querySelector("dialog").open && document.querySelector("main").hidden`)
+}
+
+func takesReadToken(t *testing.T, b *browser) {
+	const asks, buttons = `document.querySelector("dialog").open`, `document.querySelectorAll("td.action button").length`
+	p := b.open(t, "http://"+serveProtected(t)+"/")
+	p.until(asks)
+	p.enter("#token-text", "look")
+	p.says("10.0.0.11:1883")
+	p.says("read-only: changes need the token in admin.token_file")
+	p.until(buttons + ` === 0`)
+	p.press("Forget token")
+	p.until(asks)
+	p.enter("#token-text", "s3cret")
+	p.until(buttons + ` > 0 && document.querySelector("#access").textContent === ""`)
 }

@@ -84,14 +84,28 @@ const defaultLimit = 1000
 // unknownPath begins the error for a path without a handler, in all versions. Clients recognise an older server by it.
 const unknownPath = "there is nothing at"
 
+const profilePath = "/debug/pprof/"
+
 // methods are the handlers of one path. GET answers HEAD too; all others change something.
 type methods map[string]http.HandlerFunc
 
 // handler has all routes; loopback is whether the server is bound to it.
 func (s *Server) handler(loopback bool) http.Handler {
-	g := newGuard(loopback, s.o.TokenFile, s.o.ProtectReads)
+	g := newGuard(loopback, s.o)
 	mux := http.NewServeMux()
-	route := func(pattern string, m methods) { mux.Handle(pattern, s.dispatch(g, m)) }
+	for pattern, m := range s.routes(g) {
+		mux.Handle(pattern, s.dispatch(g, m))
+	}
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		fail(w, http.StatusNotFound, fmt.Sprintf("%s %.200s: GET /api/v1/ lists the available paths", unknownPath, r.URL.Path))
+	})
+	return mux
+}
+
+// routes returns the handlers by their patterns. A GET handler must change nothing and show no secret, because the read token can call it.
+func (s *Server) routes(g *guard) map[string]methods {
+	all := make(map[string]methods)
+	route := func(pattern string, m methods) { all[pattern] = m }
 	list := func(pattern string, snapshot func() any) {
 		route(pattern, methods{http.MethodGet: func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, snapshot()) }})
 	}
@@ -151,7 +165,7 @@ func (s *Server) handler(loopback bool) http.Handler {
 	for path, h := range map[string]http.HandlerFunc{
 		"": pprof.Index, "cmdline": pprof.Cmdline, "profile": pprof.Profile, "symbol": pprof.Symbol, "trace": pprof.Trace,
 	} {
-		route("/debug/pprof/"+path, methods{http.MethodGet: func(w http.ResponseWriter, r *http.Request) {
+		route(profilePath+path, methods{http.MethodGet: func(w http.ResponseWriter, r *http.Request) {
 			if no := g.profile(r); no != nil {
 				fail(w, no.status, no.text)
 				return
@@ -159,10 +173,7 @@ func (s *Server) handler(loopback bool) http.Handler {
 			h(w, r)
 		}})
 	}
-	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		fail(w, http.StatusNotFound, fmt.Sprintf("%s %.200s: GET /api/v1/ lists the available paths", unknownPath, r.URL.Path))
-	})
-	return mux
+	return all
 }
 
 // dispatch picks the handler by method and lets a changing one run only when the guard allows it.

@@ -129,6 +129,8 @@ type Options struct {
 
 	// ProtectReads requires the token for every request that shows data. It needs a TokenFile.
 	ProtectReads bool
+	// ReadTokenFile holds a second token, which allows neither changes nor profiles. It is optional, and needs a TokenFile.
+	ReadTokenFile string
 
 	// TryEndpoints is called before /readyz asks the source. It may block for a moment, to find out whether an endpoint works. It may be nil.
 	TryEndpoints func(context.Context)

@@ -79,38 +79,6 @@ func (c *checker) drain() {
 	}
 }
 
-func (c *checker) admin() {
-	admin := c.cfg.Admin
-	_, decided := c.at["admin.protect_reads"]
-	lacksToken := admin.TokenFile == "" && !c.failed("admin.token_file")
-	if admin.ProtectReads && lacksToken {
-		c.errorf("admin.protect_reads", "needs a token: set admin.token_file")
-		return
-	}
-	address, err := splitAddress(admin.Bind)
-	if err != nil || c.failed("admin.bind") || c.failed("admin.token_file") {
-		return
-	}
-	if admin.TokenFile != "" {
-		token, err := readRegular(admin.TokenFile, maxValueFile)
-		switch {
-		case err != nil:
-			c.errorf("admin.token_file", "%v", err)
-		case len(token) == 0:
-			c.errorf("admin.token_file", "%s is empty: write a token into it", admin.TokenFile)
-		case !address.ip.IsLoopback() && !admin.ProtectReads && !decided:
-			c.warnf("admin.bind", "%s is reachable from other hosts, and reading needs no token, so they can see client ids, user names and addresses: "+
-				"set admin.protect_reads to true, or to false if a firewall protects the address", admin.Bind)
-		}
-		return
-	}
-	if !address.ip.IsLoopback() {
-		c.warnf("admin.bind", "%s is reachable from other hosts and has no token, so they can read client ids, user names and addresses, "+
-			"and API calls that change something are refused: set admin.token_file and admin.protect_reads",
-			admin.Bind)
-	}
-}
-
 // references checks that listeners and their routes name upstreams that exist, and that each upstream is used.
 func (c *checker) references() {
 	names := sorted(c.cfg.Upstreams)

@@ -51,7 +51,8 @@ type Admin struct {
 	Bind      string `yaml:"bind" default:"127.0.0.1:9901" kind:"bind"` // "" turns it off
 	TokenFile string `yaml:"token_file" kind:"file"`
 
-	ProtectReads bool `yaml:"protect_reads"`
+	ProtectReads  bool   `yaml:"protect_reads"`
+	ReadTokenFile string `yaml:"read_token_file" kind:"file"`
 }
 
 // Drain is how the process closes its connections when it ends.

@@ -92,7 +92,7 @@ func parseWith(files *filecache.Cache, name string, data []byte, more []Check) (
 }
 
 // LoadAdmin returns the admin section of a file, and reports whether its address is known. Mistakes in other sections do not matter, and the
-// files that they name are not checked. TokenFile is empty if it has a mistake.
+// files that they name are not checked. The name of a token file is empty if it has a mistake.
 func LoadAdmin(file string) (admin Admin, known bool) {
 	data, err := readRegular(file, maxFileSize)
 	if err != nil {
@@ -104,9 +104,12 @@ func LoadAdmin(file string) (admin Admin, known bool) {
 		return Admin{}, false
 	}
 	for path := range r.broken {
-		if path == "admin.token_file" {
+		switch {
+		case path == "admin.token_file":
 			cfg.Admin.TokenFile = ""
-		} else if path == "admin" || strings.HasPrefix(path, "admin.") {
+		case path == "admin.read_token_file":
+			cfg.Admin.ReadTokenFile = ""
+		case path == "admin" || strings.HasPrefix(path, "admin."):
 			return Admin{}, false
 		}
 	}

@@ -49,6 +49,8 @@ admin:
   # Whether reading needs the token too: the API, the dashboard, the metrics and the profiles. /livez and /readyz stay open. If bind is not
   # a loopback address, leaving this key out causes a warning.
   protect_reads: false
+  # A file with a second token for protect_reads, which allows neither changes nor profiles. Give this one to Prometheus.
+  read_token_file: ""
 
 # How mqedge closes its connections when it stops on SIGTERM or SIGINT. It closes them quickly, so that a restart is short, unless you
 # set a delay or write over. Do that only if another edge serves the clients meanwhile.
@@ -277,7 +279,7 @@ upstreams:
     # Connects to the endpoints with TLS 1.2 or newer, and verifies their certificates. Without this section, mqedge uses plain TCP.
     #tls:
       #ca_file: ""                  # A PEM file with the CAs that sign the endpoints' certificates. "" uses the system's CAs.
-      #cert_file: ""                # A PEM file with the client certificate that mqedge presents to the endpoints.
+      #cert_file: ""                # A PEM file with the client certificate that mqedge presents to the endpoints. It must allow clientAuth.
       #key_file: ""                 # A PEM file with the private key of cert_file.
       #server_name: ""              # The name to verify in the certificate. "" uses the host of the endpoint's address.
       #legacy: false                # Accepts SHA-1, RSA key exchange and other outdated features, for old endpoints. This is insecure.

@@ -14,9 +14,21 @@ func TestCheckOfProtectedReads(t *testing.T) {
 		"bind: '0.0.0.0:9901', token_file: token":                       "reading needs no token",
 		"bind: '0.0.0.0:9901', token_file: token, protect_reads: true":  "",
 		"bind: '0.0.0.0:9901', token_file: token, protect_reads: false": "",
+
+		"token_file: token, protect_reads: true, read_token_file: read":  "",
+		"token_file: token, protect_reads: true, read_token_file: token": "has the same token",
+		"token_file: token, protect_reads: true, read_token_file: copy":  "has the same token",
+		"token_file: token, protect_reads: true, read_token_file: gone":  "admin.read_token_file: cannot read",
+		"token_file: token, protect_reads: true, read_token_file: empty": "is empty",
+		"token_file: token, protect_reads: true, read_token_file: blank": "only white space",
+		"token_file: token, read_token_file: read":                       "warning: admin.read_token_file: has no effect",
+		"read_token_file: read": "needs another token",
 	} {
 		dir := t.TempDir()
-		for name, content := range map[string]string{"token": "s3cret", "mqedge.yaml": "admin: {" + section + "}\n" + rest} {
+		for name, content := range map[string]string{
+			"token": "s3cret", "read": "look", "copy": "\uFEFFs3cret\r\n", "empty": "", "blank": "\n",
+			"mqedge.yaml": "admin: {" + section + "}\n" + rest,
+		} {
 			if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
 				t.Fatal(err)
 			}

@@ -17,7 +17,8 @@ import (
 
 // Scene is a process whose state a test decides. While it is served, change its fields within [Scene.Locked].
 type Scene struct {
-	ProtectReads bool // Set it before the scene is served.
+	ProtectReads  bool   // Set it before the scene is served.
+	ReadTokenFile string // Set it before the scene is served.
 
 	Now        admin.Status
 	List       journal.EventList

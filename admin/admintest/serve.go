@@ -41,6 +41,7 @@ func (s *Scene) start(t *testing.T, l net.Listener, started time.Time, tokenFile
 	server := admin.New(admin.Options{
 		Source: s.Source(), Control: control{Scene: s}, Gatherer: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler),
 		Version: admin.Version{Version: "1.2.3", Started: started}, Host: host, TokenFile: tokenFile, ProtectReads: s.ProtectReads,
+		ReadTokenFile: s.ReadTokenFile,
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)

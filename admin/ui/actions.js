@@ -121,18 +121,19 @@ export function askToken(done) {
   ask({
     title: "Enter the token",
     parts: [
-      "Enter the token in admin.token_file. It is stored until you close this tab. The admin address has no TLS, so use a tunnel if you reach it over a network.",
+      "Enter the token in admin.token_file, or the one in admin.read_token_file, which can only read.",
+      "It is stored until you close this tab. The admin address has no TLS, so use a tunnel if you reach it over a network.",
       el("label", {}, "Token ", field),
     ],
     button: () => "Use token",
     submit: async () => {
       const t = field.value.trim();
       if (!/^[\x21-\x7e]+$/.test(t)) throw new Error("A token may only contain printable ASCII characters, and no spaces.");
-      const { allowed } = await access(t).catch((err) => {
+      const answer = await access(t).catch((err) => {
         if (err.status !== 401) throw err;
         return { allowed: false };
       });
-      if (!allowed) throw new Error("This is not the token in admin.token_file.");
+      if (!answer.allowed && !answer.read_token) throw new Error("This is not the token in admin.token_file or admin.read_token_file.");
       token.set(t);
       field.value = "";
     },

@@ -20,7 +20,7 @@ import { Upstreams } from "./upstreams.js";
 const every = 2000, late = 3 * every; // milliseconds
 
 const history = new History(), rates = new Rates(), events = new Events();
-const may = { changes: "", allowed: false, reason: "" };
+const may = { changes: "", allowed: false, read_token: false, reason: "" };
 const page = { history, rates, now: 0, drains: {}, polled: false, allowed: () => may.allowed, changed: () => poll() };
 const listeners = new Listeners(history), upstreams = new Upstreams(page), certificates = new Certificates(), members = new Members();
 const clients = new Clients(page), refused = new RefusedClients(), limits = new Limits(), routes = new Routes(), reconnects = new Reconnects();
@@ -54,7 +54,7 @@ async function poll() {
     lastAnswer = Date.now();
     failure = null;
     locked = false;
-    Object.assign(may, a);
+    Object.assign(may, { read_token: false }, a);
     shown = [s, h, e, blocked, reconnecting];
   } catch (err) {
     if (err.status === 401) lock();
@@ -81,7 +81,7 @@ function lock() {
   $("main").hidden = true;
   for (const id of ["host", "about", "ready", "live"]) text($(id), "");
   document.title = "mqedge";
-  Object.assign(may, { changes: "token", allowed: false, reason: "" });
+  Object.assign(may, { changes: "token", allowed: false, read_token: false, reason: "" });
   if (!locked) actions.askToken(poll);
   locked = true;
 }
@@ -123,7 +123,7 @@ function showPresence() {
   const banner = $("away");
   banner.hidden = !gone;
   if (locked) {
-    text(banner, "This dashboard needs the token in admin.token_file.");
+    text(banner, "This dashboard needs the token in admin.token_file or admin.read_token_file.");
     text($("updated"), "");
   } else if (gone) {
     const shown = lastAnswer ? `mqedge has not responded for ${span(age)}. This page shows the state at ${clock(new Date(lastAnswer))}.` : "mqedge has not responded yet.";
@@ -135,22 +135,24 @@ function showPresence() {
   showAccess();
 }
 
+const hasValidToken = () => Boolean(token.get()) && (may.allowed || may.read_token);
+
 function showAccess() {
-  const has = Boolean(token.get());
   const words = { open: "", token: may.allowed || locked ? "" : "read-only", refused: "read-only" };
   let note = words[may.changes] || "";
   if (may.changes === "refused") note = "read-only: admin.token_file is not set";
+  if (may.read_token) note = "read-only: changes need the token in admin.token_file";
   text($("access"), note);
   $("access").title = may.allowed ? "" : may.reason;
   $("token").hidden = may.changes !== "token";
-  text($("token"), has && may.allowed ? "Forget token" : "Enter token…");
+  text($("token"), hasValidToken() ? "Forget token" : "Enter token…");
   $("reload").hidden = !may.allowed;
   for (const b of document.querySelectorAll("header button, button.changes")) b.disabled = Boolean(failure) && !locked;
 }
 
 $("reload").onclick = () => actions.reload(poll);
 $("token").onclick = () => {
-  if (token.get() && may.allowed) {
+  if (hasValidToken()) {
     token.set("");
     poll();
   } else actions.askToken(poll);

@@ -49,10 +49,10 @@ func (f *adminFlags) client() (*admin.Client, error) {
 		if token, err = readToken(f.tokenFile); err != nil {
 			return nil, err
 		}
+		f.origin.hasToken = true
 	}
 	c := admin.NewClient(addr)
 	c.Token = token
-	f.origin.hasToken = token != "" || f.tokenFile != ""
 	return c, nil
 }
 
@@ -71,6 +71,11 @@ func (f *adminFlags) configured(file string) (addr, token string) {
 	f.origin.ownAddr = section.Bind != fallback
 	if section.TokenFile != "" {
 		token, f.origin.tokenErr = readConfiguredToken(section.TokenFile)
+	}
+	f.origin.hasToken = token != ""
+	if token == "" && section.ReadTokenFile != "" {
+		// This user may be allowed to look. If not, the error about the admin token explains the refusal.
+		token, _ = readConfiguredToken(section.ReadTokenFile)
 	}
 	return section.Bind, token
 }

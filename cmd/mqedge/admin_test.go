@@ -25,6 +25,8 @@ func TestTheAddressAndTheTokenComeFromTheConfiguration(t *testing.T) {
 	for _, test := range []struct{ config, addr, token string }{
 		{"admin: {bind: 127.0.0.1:9902, token_file: token}", other, "s"},
 		{"admin: {bind: ':9902'}", ":9902", ""},
+		{"admin: {token_file: missing, read_token_file: token}", fallback, "s"},
+		{"admin: {bind: 127.0.0.1:9902, token_file: token, read_token_file: '${TEST_UNSET}'}", other, "s"},
 		{"admin: {token_file: token}", fallback, "s"},
 		{"admin: {bind: '${TEST_ADMIN:-127.0.0.1:1}'}", other, ""},
 		{"admin: {bind: 127.0.0.1:9902, token_file: token}\nlisteners: {a: {bnid: '${TEST_UNSET}'}}\nlogg: 1", other, "s"},

@@ -20,7 +20,7 @@ type adminOrigin struct {
 	file     string
 	unused   error // Why nothing in the file is used.
 	ownAddr  bool  // The file has another address than the default.
-	hasToken bool  // From the file or from --token-file.
+	hasToken bool  // From admin.token_file or from --token-file.
 	tokenErr error // Why the token file in the configuration cannot be used.
 }
 
@@ -93,7 +93,9 @@ func (o adminOrigin) cause(relevant func(configs.Problem) bool) error {
 	return o.unused
 }
 
-func hidesAddress(p configs.Problem) bool { return hidesAdmin(p) && p.Path != "admin.token_file" }
+func hidesAddress(p configs.Problem) bool {
+	return hidesAdmin(p) && p.Path != "admin.token_file" && p.Path != "admin.read_token_file"
+}
 
 // hidesAdmin reports whether a problem concerns the whole file, its admin section, or a key that may be a misspelt or misplaced part of
 // that section. Others say nothing about a failed request: a user without the service's variables and keys always has some.

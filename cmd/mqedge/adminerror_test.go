@@ -22,8 +22,9 @@ func startProtected(t *testing.T) string {
 	t.Helper()
 	t.Chdir(t.TempDir())
 	must.Succeed(t, os.WriteFile("token", []byte("secret"), 0o600))
+	must.Succeed(t, os.WriteFile("read", []byte("look"), 0o600))
 	scene := admintest.Busy()
-	scene.ProtectReads = true
+	scene.ProtectReads, scene.ReadTokenFile = true, "read"
 	return scene.Serve(t, admintest.Loopback, "token")
 }
 
@@ -145,5 +146,17 @@ func TestACommandThatSucceedsAtTheDefaultAddressSaysWhyItWentThere(t *testing.T)
 		if strings.Contains(out.String(), "mqedge.yaml:") != noted {
 			t.Errorf("with %q, the command says %q", config, &out)
 		}
+	}
+}
+
+func TestAChangeWithTheReadTokenSaysWhyTheOtherWasNotUsed(t *testing.T) {
+	c := admin.NewClient(startProtected(t))
+	writeLocalConfig(t, "admin: {token_file: gone, read_token_file: read}")
+	var f adminFlags
+	_, c.Token = f.configured(localConfig)
+	must.Value(c.Status(t.Context()))(t)
+	_, err := c.Reload(t.Context())
+	if got := fmt.Sprint(f.origin.explain(err)); !strings.Contains(got, "can only read") || !strings.Contains(got, "no such file") {
+		t.Errorf("got %q", got)
 	}
 }

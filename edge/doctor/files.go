@@ -31,6 +31,7 @@ func namedFiles(c *configs.Config) []named {
 		}
 	}
 	add("admin.token_file", c.Admin.TokenFile, true)
+	add("admin.read_token_file", c.Admin.ReadTokenFile, true)
 	if c.Gossip != nil {
 		add("gossip.key_file", c.Gossip.KeyFile, true)
 	}

@@ -5,7 +5,7 @@ auto_reload: true
 admin:
   bind: "[::]:9901"               # IPv4 and IPv6: probes come to the address of the pod
   token_file: /secrets/admin/token
-  protect_reads: false              # with true, Prometheus must send the token
+  protect_reads: false              # with true, add a read_token_file for Prometheus
 
 drain: {delay: 20s, over: 60s, deadline: 75s}
 

@@ -5,7 +5,7 @@ auto_reload: true
 admin:
   bind: "[::]:9901"
   token_file: /secrets/admin/token
-  protect_reads: false              # with true, Prometheus must send the token
+  protect_reads: false              # with true, add a read_token_file for Prometheus
 
 drain: {over: 1s, deadline: 15s}
 

@@ -6,7 +6,7 @@ auto_reload: true
 admin:
   bind: "[::]:9901"               # IPv4 and IPv6: probes come to the address of the pod
   token_file: /secrets/admin/token
-  protect_reads: false              # with true, Prometheus must send the token
+  protect_reads: false              # with true, add a read_token_file for Prometheus
 
 drain: {over: 1s, deadline: 15s}    # it ends after EMQX, so there are no calls left; what was answered early is delivered
 
