@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -87,7 +86,7 @@ func flagError(cmd *cobra.Command, err error) error {
 	}
 	if bad, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		cause := bad.Unwrap()
-		if errors.Is(cause, strconv.ErrSyntax) {
+		if bad.GetFlag().Value.Type() == "int" { // pflag's own message does not quote the value.
 			cause = fmt.Errorf("%q is not a whole number", bad.GetValue())
 		}
 		return fmt.Errorf("--%s: %w", bad.GetFlag().Name, cause)
