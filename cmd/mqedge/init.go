@@ -70,6 +70,7 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 			defer stop()
 			r := initReport{out: cmd.OutOrStdout()}
 			addresses := r.locate(&s, lookUpHosts(ctx, s.Nodes))
+			s.Large = len(addresses) > starter.MaxCheckedNodes
 			if err := checkAbsent(s); err != nil {
 				return &failure{exitFailed, err}
 			}

@@ -41,7 +41,7 @@ func (r *initReport) advise(lines ...string) { r.advice = append(r.advice, strin
 func (r *initReport) assume(s starter.Setup) {
 	r.advise("The nodes were not asked. Each must expect the PROXY protocol, or else set send_proxy: \"off\":", "  "+enableProxy,
 		"When they run, mqedge doctor checks that, and whether the delivery check needs a login.")
-	if len(s.Hooks) > 0 && s.IsCluster() {
+	if len(s.Hooks) > 0 && s.SuitsDeliveryCheck() {
 		r.adviseHookSafeTopic()
 	}
 }
@@ -71,7 +71,7 @@ func (r *initReport) survey(ctx context.Context, s *starter.Setup, addresses []s
 			"That listener then refuses clients that connect directly.")
 	}
 	r.needsLogin = !slices.ContainsFunc(nodes, func(n doctor.NodeSurvey) bool { return !n.NeedsLogin })
-	if len(nodes) > 1 {
+	if s.SuitsDeliveryCheck() {
 		r.surveyDelivery(ctx, s, nodes)
 	}
 	if s.LiveMoves {
@@ -154,7 +154,10 @@ func (r *initReport) conclude(s starter.Setup) {
 	for _, w := range warnings {
 		r.say("%v", w)
 	}
-	if s.IsCluster() && s.Topic == "" {
+	if s.Large {
+		r.advise(fmt.Sprintf("The delivery check is off, because it puts too much load on more than %d nodes.", starter.MaxCheckedNodes))
+	}
+	if s.SuitsDeliveryCheck() && s.Topic == "" {
 		r.advise("Subscribers of # and rules see the messages of the delivery check while it is on. Let them ignore " + configs.DeliveryTopic + "/#.")
 	}
 	if s.LiveMoves {

@@ -16,6 +16,9 @@ import (
 // HookSafeTopic is the recommended topic of the delivery check for users of hooks.
 const HookSafeTopic = "$SYS/mqedge"
 
+// MaxCheckedNodes is the largest cluster for which the delivery check is recommended. Its cost grows with the square of the nodes.
+const MaxCheckedNodes = 30
+
 // SidecarAdmin is the admin address of a sidecar. An agent on the same host has the default one.
 const SidecarAdmin = "127.0.0.1:9902"
 
@@ -29,6 +32,7 @@ type Setup struct {
 
 	RemoteNodes []string // Those of Nodes that are not on this host.
 	DNS         bool     // The only item of Nodes is a name for the addresses of all nodes.
+	Large       bool     // There are more than MaxCheckedNodes nodes.
 
 	Cert, Key       string // Without them, the listener has no TLS.
 	TestCertificate bool
@@ -51,8 +55,11 @@ func (s Setup) SidecarFile() []byte { return s.render("sidecar.yaml.tmpl") }
 // NeedsSidecars reports whether some nodes cannot reach the hooks of the edge.
 func (s Setup) NeedsSidecars() bool { return len(s.Hooks) > 0 && len(s.RemoteNodes) > 0 }
 
-// IsCluster reports whether there are several nodes.
-func (s Setup) IsCluster() bool { return len(s.Nodes) > 1 || s.DNS }
+// SuitsDeliveryCheck reports whether the delivery check is recommended for this number of nodes.
+func (s Setup) SuitsDeliveryCheck() bool {
+	isCluster := len(s.Nodes) > 1 || s.DNS
+	return isCluster && !s.Large
+}
 
 func (s Setup) render(name string) []byte {
 	var file bytes.Buffer
