@@ -16,6 +16,7 @@ import (
 	"unicode"
 
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/resolve"
 )
 
 const (
@@ -180,7 +181,7 @@ func (c *Client) do(ctx context.Context, method, path string) (response, error) 
 		r.Header.Set("Authorization", "Bearer "+c.Token)
 	}
 	// No proxy from the environment, and no connection left open behind a command that ends.
-	client := http.Client{Timeout: c.Timeout, Transport: &http.Transport{DisableKeepAlives: true}}
+	client := http.Client{Timeout: c.Timeout, Transport: &http.Transport{DisableKeepAlives: true, DialContext: resolve.Dialer{Timeout: c.Timeout}.DialContext}}
 	answer, err := client.Do(r)
 	if err != nil {
 		return response{}, c.noAnswer(err)

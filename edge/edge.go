@@ -30,6 +30,7 @@ import (
 	"github.com/mqedge/mqedge/internal/filecache"
 	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/internal/resolve"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
@@ -117,7 +118,7 @@ func New(o Options) *Edge {
 		Store: e.records, Path: &e.path, Peers: e.peers, Save: e.current.saveCommand, Process: e.process, Log: e.log,
 		Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 	})
-	e.hookGate = hookgate.New(hookgate.Options{Store: e.records, Resolve: lookUp, Log: e.log})
+	e.hookGate = hookgate.New(hookgate.Options{Store: e.records, Resolve: resolve.Refresh, Log: e.log})
 	e.problems = problems.New(problems.Options{Facts: e.facts, Paused: e.upgrades.Running, Log: e.log})
 	e.components = component.NewSet(e.log)
 	e.life = newLifecycle(e.components, e.upgrades)

@@ -1,9 +1,6 @@
 package edge
 
 import (
-	"context"
-	"net"
-	"net/netip"
 	"slices"
 
 	"github.com/mqedge/mqedge/balancer/probe"
@@ -11,10 +8,6 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/proxy"
 )
-
-func lookUp(ctx context.Context, host string) ([]netip.Addr, error) {
-	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-}
 
 // useHookGate adds the step that excludes EMQX nodes without hooks. It comes before the sockets accept clients.
 func (p *planner) useHookGate() error {

@@ -196,7 +196,7 @@ func (up *upstreamPlan) useDNS() error {
 		Open: func(*dns.Source) (*dns.Source, error) {
 			source, err := dns.New(dns.Options{
 				Name: c.Name, Port: uint16(c.Port), Type: dns.Type(c.Type), Interval: c.Interval, Resolver: c.Resolver,
-				Pool: up.pool, Log: up.log.With("upstream", up.name),
+				Known: merger.FoundInDNS(c.Name), Pool: up.pool, Log: up.log.With("upstream", up.name),
 			})
 			if err != nil {
 				return nil, fmt.Errorf("upstreams.%s.dns: %w", up.name, err)
@@ -204,7 +204,7 @@ func (up *upstreamPlan) useDNS() error {
 			return source, nil
 		},
 		Run: func(ctx context.Context, source *dns.Source) {
-			source.Run(ctx, func(found []balancer.Endpoint) { merger.Update(endpoints.FromDNS, found) })
+			source.Run(ctx, func(found []balancer.Endpoint) { merger.UpdateDNS(c.Name, found) })
 		},
 	})
 	return err

@@ -17,6 +17,7 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/internal/resolve"
 )
 
 const (
@@ -34,6 +35,7 @@ type client struct {
 func newClient(o Options) *client {
 	c := &client{}
 	transport := http.DefaultTransport.(*http.Transport).Clone() // it honours HTTPS_PROXY
+	transport.DialContext = resolve.Dialer{Timeout: requestTimeout}.DialContext
 	if o.CAFile != "" {
 		cas, err := certs.ReadCertificates(o.CAFile)
 		roots := x509.NewCertPool()

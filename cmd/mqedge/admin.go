@@ -19,6 +19,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/resolve"
 	"github.com/mqedge/mqedge/internal/textfile"
 )
 
@@ -130,7 +131,7 @@ func isOwn(file string) bool {
 
 // isLocal reports whether the host of a bind address is this host.
 func isLocal(host string) bool {
-	ips, err := net.DefaultResolver.LookupNetIP(context.Background(), "ip", cmp.Or(host, "0.0.0.0"))
+	ips, err := resolve.Addresses(context.Background(), cmp.Or(host, "0.0.0.0"))
 	return err == nil && !slices.ContainsFunc(ips, isRemote)
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/configs/starter"
+	"github.com/mqedge/mqedge/internal/resolve"
 )
 
 const lookUpTimeout = 5 * time.Second
@@ -30,20 +31,23 @@ func lookUpHosts(ctx context.Context, addresses []string) []resolvedHost {
 	for i, address := range addresses {
 		h := &hosts[i]
 		h.name, h.port, _ = net.SplitHostPort(address)
-		lookups.Go(func() { h.v4 = lookUpFamily(ctx, "ip4", h.name) })
-		lookups.Go(func() { h.v6 = lookUpFamily(ctx, "ip6", h.name) })
+		lookups.Go(func() { h.v4, h.v6 = lookUpFamilies(ctx, h.name) })
 	}
 	lookups.Wait()
 	return hosts
 }
 
-func lookUpFamily(ctx context.Context, family, host string) []netip.Addr {
-	ips, _ := net.DefaultResolver.LookupNetIP(ctx, family, host)
-	for i, ip := range ips {
-		ips[i] = ip.Unmap()
-	}
+func lookUpFamilies(ctx context.Context, host string) (v4, v6 []netip.Addr) {
+	ips, _ := resolve.Addresses(ctx, host)
 	slices.SortFunc(ips, netip.Addr.Compare)
-	return slices.Compact(ips)
+	for _, ip := range slices.Compact(ips) {
+		if ip.Is4() {
+			v4 = append(v4, ip)
+		} else {
+			v6 = append(v6, ip)
+		}
+	}
+	return v4, v6
 }
 
 // addresses returns each IP address with the port.

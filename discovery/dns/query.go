@@ -15,18 +15,51 @@ import (
 
 var errEmpty = errors.New("the DNS response contains no usable address")
 
-// query returns the endpoints of one answer, ordered by address. With SRV it may return endpoints and an error, if some of the
-// targets cannot be resolved. targets keeps what they last resolved to.
-func (s *Source) query(ctx context.Context, targets map[string][]string) (endpoints []balancer.Endpoint, err error) {
-	if s.o.Type == A {
-		ips, err := s.lookup(ctx, s.o.Name)
-		if err != nil {
-			return nil, err
+// query returns the SRV records, ordered by target, and looks up their targets. For type A it makes up one record with the name and the port.
+func (s *Source) query(ctx context.Context, targets *hosts) ([]*net.SRV, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.o.Timeout)
+	defer cancel()
+	records := []*net.SRV{{Target: s.o.Name, Port: s.o.Port}}
+	if s.o.Type == SRV {
+		var err error
+		if _, records, err = s.resolver.LookupSRV(ctx, "", "", s.o.Name); len(records) == 0 {
+			return nil, reason(err)
 		}
+	}
+	// The resolver shuffles the records. Without an order, a different target's failure would be logged each time.
+	slices.SortFunc(records, func(a, b *net.SRV) int { return strings.Compare(a.Target, b.Target) })
+	var names []string
+	for _, r := range records {
+		if isAvailable(r) {
+			names = append(names, r.Target)
+		}
+	}
+	targets.lookUp(ctx, names)
+	return records, nil
+}
+
+// endpoints returns the endpoints of the records, ordered by address. It also returns an error if some are missing or may be out of date.
+func (s *Source) endpoints(records []*net.SRV, targets *hosts) (endpoints []balancer.Endpoint, err error) {
+	best := slices.MinFunc(records, func(a, b *net.SRV) int { return cmp.Compare(a.Priority, b.Priority) }).Priority
+	for _, r := range records {
+		if !isAvailable(r) {
+			continue
+		}
+		e := balancer.Endpoint{Weight: max(uint32(r.Weight), 1), Backup: r.Priority != best, Source: "dns"}
+		ips, failure := targets.addresses(r.Target)
+		if s.o.Type == SRV {
+			e.Name = withoutDot(r.Target)
+			if failure != nil {
+				failure = fmt.Errorf("%s: %w", e.Name, failure)
+			}
+		}
+		err = cmp.Or(err, failure)
 		for _, ip := range ips {
-			endpoints = append(endpoints, endpoint("", ip, s.o.Port, 1, false))
+			e.Addr = netip.AddrPortFrom(ip, r.Port).String()
+			endpoints = append(endpoints, e)
 		}
-	} else if endpoints, err = s.querySRV(ctx, targets); len(endpoints) == 0 {
+	}
+	if len(endpoints) == 0 {
 		return nil, cmp.Or(err, errEmpty)
 	}
 	slices.SortFunc(endpoints, order)
@@ -38,59 +71,8 @@ func (s *Source) query(ctx context.Context, targets map[string][]string) (endpoi
 	return endpoints, err
 }
 
-func (s *Source) querySRV(ctx context.Context, targets map[string][]string) (endpoints []balancer.Endpoint, err error) {
-	_, records, failure := s.resolver.LookupSRV(ctx, "", "", s.o.Name)
-	if len(records) == 0 {
-		return nil, reason(failure)
-	}
-	best := slices.MinFunc(records, func(a, b *net.SRV) int { return cmp.Compare(a.Priority, b.Priority) }).Priority
-	current := make(map[string]bool)
-	for _, r := range records {
-		if r.Port == 0 || r.Target == "." { // RFC 2782: the service is explicitly not available
-			continue
-		}
-		current[r.Target] = true
-		ips, failure := s.lookup(ctx, r.Target)
-		if failure == nil {
-			targets[r.Target] = ips
-		} else {
-			err = fmt.Errorf("%s: %w", strings.TrimSuffix(r.Target, "."), failure)
-		}
-		for _, ip := range targets[r.Target] {
-			endpoints = append(endpoints, endpoint(strings.TrimSuffix(r.Target, "."), ip, r.Port, max(uint32(r.Weight), 1), r.Priority != best))
-		}
-	}
-	for target := range targets {
-		if !current[target] {
-			delete(targets, target)
-		}
-	}
-	return endpoints, err
-}
-
-// lookup returns at least one address or an error.
-func (s *Source) lookup(ctx context.Context, name string) ([]string, error) {
-	found, err := s.resolver.LookupNetIP(ctx, "ip", name)
-	if err != nil {
-		return nil, reason(err)
-	}
-	var ips []string
-	for _, ip := range found {
-		ip = ip.Unmap()
-		if !ip.IsUnspecified() && !ip.IsMulticast() {
-			ips = append(ips, ip.String())
-		}
-	}
-	if len(ips) == 0 {
-		return nil, errEmpty
-	}
-	return ips, nil
-}
-
-func endpoint(name, ip string, port uint16, weight uint32, backup bool) balancer.Endpoint {
-	addr := netip.AddrPortFrom(netip.MustParseAddr(ip), port)
-	return balancer.Endpoint{Addr: addr.String(), Name: name, Weight: weight, Backup: backup, Source: "dns"}
-}
+// isAvailable is false for a record which states that there is no such service (RFC 2782).
+func isAvailable(r *net.SRV) bool { return r.Port != 0 && r.Target != "." }
 
 // order puts primaries first: of an address with two priorities, the better one is kept.
 func order(a, b balancer.Endpoint) int {

@@ -1,10 +1,12 @@
 package dns_test
 
 import (
+	"context"
 	"encoding/binary"
 	"io"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"testing"
 
@@ -20,6 +22,7 @@ type server struct {
 	code    dnsmessage.RCode                     // instead of an answer
 	tooLong bool                                 // UDP answers are cut short
 	asked   int
+	held    <-chan struct{} // AAAA responses wait for it, unless it is nil
 	overTCP int
 }
 
@@ -55,7 +58,8 @@ func serve(t *testing.T) *server {
 			if err != nil {
 				return
 			}
-			udp.WriteTo(s.answer(b[:n], false), from)
+			question := slices.Clone(b[:n])
+			wg.Go(func() { udp.WriteTo(s.answer(question, false), from) })
 		}
 	})
 	wg.Go(func() {
@@ -90,6 +94,11 @@ func (s *server) answer(question []byte, tcp bool) []byte {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if held := s.held; held != nil && m.Questions[0].Type == dnsmessage.TypeAAAA {
+		s.mu.Unlock()
+		<-held
+		s.mu.Lock()
+	}
 	s.asked++
 	if tcp {
 		s.overTCP++
@@ -134,6 +143,14 @@ func (s *server) set(name string, records ...dnsmessage.ResourceBody) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.zone[name] = records
+}
+
+func (s *server) holdAAAA(t *testing.T) (release func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ctx, cancel := context.WithCancel(t.Context())
+	s.held = ctx.Done()
+	return cancel
 }
 
 func (s *server) fail(code dnsmessage.RCode) {

@@ -33,6 +33,9 @@ type Options struct {
 	Resolver string        // IP:port of the DNS server; empty means those of the system
 	Log      *slog.Logger  // nil means none
 	Pool     Pool          // while it is failing, queries do not wait for Interval; may be nil
+
+	// Known are the endpoints that Name had before a reload or an upgrade. Those of an address family stay until it is answered.
+	Known []balancer.Endpoint
 }
 
 // Pool says whether the known endpoints work. See [balancer.Pool].
@@ -81,26 +84,25 @@ func New(o Options) (*Source, error) {
 	s := &Source{o: o, resolver: net.DefaultResolver}
 	if o.Resolver != "" {
 		s.resolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, network, o.Resolver)
+			conn, err := (&net.Dialer{}).DialContext(ctx, network, o.Resolver)
+			if err == nil {
+				// Package net would keep waiting for the response to a canceled query.
+				context.AfterFunc(ctx, func() { conn.SetDeadline(time.Now()) })
+			}
+			return conn, err
 		}}
 	}
 	return s, nil
 }
 
-// Run queries the DNS until ctx ends and calls update with all endpoints whenever they change. It does not call update before the
-// first good answer. The intervals vary a little, so that edges do not all query at once.
+// Run queries the DNS until ctx ends and calls update with all endpoints whenever they change. It never calls update without
+// endpoints. The intervals vary a little, so that edges do not all query at once.
 func (s *Source) Run(ctx context.Context, update func([]balancer.Endpoint)) {
 	var current []balancer.Endpoint
-	var failure error                    // of the latest query
-	targets := make(map[string][]string) // what SRV targets last resolved to
-	retry := min(firstRetry, s.o.Interval)
-	for {
-		query, cancel := context.WithTimeout(ctx, s.o.Timeout)
-		next, err := s.query(query, targets)
-		cancel()
-		if ctx.Err() != nil {
-			return
-		}
+	var failure error // of the latest query
+	targets := newHosts(s.resolver.LookupNetIP, s.o.Name, s.o.Known)
+	defer targets.keepOnly(nil)
+	report := func(next []balancer.Endpoint, err error) {
 		changed := len(next) > 0 && !slices.Equal(next, current)
 		if len(next) > 0 {
 			current = next
@@ -110,12 +112,29 @@ func (s *Source) Run(ctx context.Context, update func([]balancer.Endpoint)) {
 		if changed {
 			update(slices.Clone(current))
 		}
+	}
+	retry := min(firstRetry, s.o.Interval)
+	for {
+		records, err := s.query(ctx, targets)
+		if ctx.Err() != nil {
+			return
+		}
+		publish := func() {
+			if err != nil {
+				report(nil, err)
+				return
+			}
+			report(s.endpoints(records, targets))
+		}
+		publish()
 		wait := s.o.Interval
 		if len(current) == 0 {
 			wait = retry
 			retry = min(2*retry, s.o.Interval)
 		}
-		if !s.wait(ctx, minPause+time.Duration(len(targets))*pausePerTarget, wait) {
+		due := make(chan bool, 1)
+		go func() { due <- s.wait(ctx, minPause+time.Duration(len(records))*pausePerTarget, wait) }()
+		if !targets.watchUntil(due, publish) {
 			return
 		}
 	}

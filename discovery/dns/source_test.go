@@ -57,26 +57,26 @@ func (l lines) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
+// next waits for these endpoints. Others may come first, because each address family is answered on its own.
 func (r *running) next(t *testing.T, want ...string) {
 	t.Helper()
-	select {
-	case set := <-r.sets:
-		var got []string
-		for _, e := range set {
-			text := fmt.Sprintf("%s x%d", e.Addr, e.Weight)
-			if e.Backup {
-				text += " backup"
+	for got := []string(nil); !slices.Equal(got, want); {
+		select {
+		case set := <-r.sets:
+			got = nil
+			for _, e := range set {
+				text := fmt.Sprintf("%s x%d", e.Addr, e.Weight)
+				if e.Backup {
+					text += " backup"
+				}
+				if e.Source != "dns" {
+					t.Errorf("source %q", e.Source)
+				}
+				got = append(got, text)
 			}
-			if e.Source != "dns" {
-				t.Errorf("source %q", e.Source)
-			}
-			got = append(got, text)
-		}
-		if !slices.Equal(got, want) {
+		case <-time.After(20 * time.Second):
 			t.Fatalf("got %q, want %q", got, want)
 		}
-	case <-time.After(20 * time.Second):
-		t.Fatal("no endpoints")
 	}
 }
 
@@ -202,5 +202,18 @@ func TestBadOptionsAreNamed(t *testing.T) {
 		if _, err := dns.New(o); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%+v: %v, want it to begin with %s", o, err, want)
 		}
+	}
+}
+
+func TestAFamilyThatIsNotAnsweredKeepsItsEndpointsUntilItIs(t *testing.T) {
+	for kind, target := range map[dns.Type]string{dns.A: "", dns.SRV: "emqx.test"} {
+		s := serve(t)
+		s.set("emqx.test.", srv("emqx.test.", 1883, 0, 0), a("10.0.0.2"), a("fd00::2"))
+		release := s.holdAAAA(t)
+		known := []balancer.Endpoint{{Addr: "10.0.0.1:1883", Name: target}, {Addr: "[fd00::1]:1883", Name: target}}
+		r := run(t, dns.Options{Name: "emqx.test.", Type: kind, Port: 1883, Resolver: s.addr, Interval: time.Hour, Known: known})
+		r.next(t, "10.0.0.2:1883 x1", "[fd00::1]:1883 x1")
+		release()
+		r.next(t, "10.0.0.2:1883 x1", "[fd00::2]:1883 x1")
 	}
 }

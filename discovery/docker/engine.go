@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/resolve"
 )
 
 const (
@@ -70,7 +72,7 @@ func newEngine(socket string) (*engine, error) {
 	e.http = &http.Client{
 		Transport: &http.Transport{ // ignores proxies in the environment
 			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-				return (&net.Dialer{Timeout: answerTimeout}).DialContext(ctx, e.network, e.address)
+				return resolve.Dialer{Timeout: answerTimeout}.DialContext(ctx, e.network, e.address)
 			},
 			ResponseHeaderTimeout: answerTimeout,
 			MaxIdleConnsPerHost:   maxInspections,

@@ -89,10 +89,3 @@ func preferred(ips []netip.Addr, only4 bool) netip.Addr {
 	}
 	return ips[0].Unmap()
 }
-
-func resolveHost(ctx context.Context, host string) ([]netip.Addr, error) {
-	if ip, err := netip.ParseAddr(host); err == nil {
-		return []netip.Addr{ip}, nil
-	}
-	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-}

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/internal/resolve"
 )
 
 // Options are the settings of a node. Only Bind is required.
@@ -77,7 +78,7 @@ func (o Options) withDefaults() Options {
 		}
 	}
 	if o.resolve == nil {
-		o.resolve = resolveHost
+		o.resolve = resolve.Addresses
 	}
 	return o
 }

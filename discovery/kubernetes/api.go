@@ -17,6 +17,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/resolve"
 )
 
 const (
@@ -45,7 +47,7 @@ func clusterOf(getenv func(string) string) (cluster, error) {
 		return cluster{}, errors.New("KUBERNETES_SERVICE_HOST or KUBERNETES_SERVICE_PORT is not set: run mqedge in a pod, or use dns instead")
 	}
 	accountDir := cmp.Or(getenv("MQEDGE_SERVICE_ACCOUNT_DIR"), defaultAccountDir)
-	return cluster{address: net.JoinHostPort(host, port), accountDir: accountDir, dial: (&net.Dialer{Timeout: pingAfter}).DialContext}, nil
+	return cluster{address: net.JoinHostPort(host, port), accountDir: accountDir, dial: resolve.Dialer{Timeout: pingAfter}.DialContext}, nil
 }
 
 // read returns the present content of a file of the service account. The kubelet replaces these files while the pod runs.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/procfs"
@@ -16,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/certs/rsasign"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/cgroup"
+	"github.com/mqedge/mqedge/internal/resolve"
 )
 
 // Options select what to read.
@@ -177,20 +179,24 @@ func (h *Host) readSockets(root string, n needs) {
 func (h *Host) resolve(ctx context.Context, n needs) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
+	var hosts []string
 	h.Resolved = make(map[string][]netip.Addr)
 	for _, u := range n.upstreams {
 		for _, e := range u.endpoints {
 			if _, known := h.Resolved[e.host]; known || e.addresses(h) != nil {
 				continue
 			}
-			addrs, err := net.DefaultResolver.LookupNetIP(ctx, "ip", e.host)
-			if err != nil {
-				addrs = nil // the probe reports the reason
-			}
-			for i := range addrs {
-				addrs[i] = addrs[i].Unmap()
-			}
-			h.Resolved[e.host] = addrs
+			h.Resolved[e.host] = nil
+			hosts = append(hosts, e.host)
 		}
+	}
+	found := make([][]netip.Addr, len(hosts))
+	var lookups sync.WaitGroup
+	for i, host := range hosts {
+		lookups.Go(func() { found[i], _ = resolve.Addresses(ctx, host) }) // The probe reports the reason of a failure.
+	}
+	lookups.Wait()
+	for i, host := range hosts {
+		h.Resolved[host] = found[i]
 	}
 }

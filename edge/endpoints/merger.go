@@ -19,6 +19,7 @@ type Merger struct {
 	reported [sources][]balancer.Endpoint
 	used     []Source      // besides the file
 	answered [sources]bool // since the source is used
+	dnsName  string        // whose endpoints are in reported
 	pods     Pods
 	unready  []balancer.Endpoint // announced, but not fit for the pool
 	changed  time.Time           // see Changed
@@ -38,6 +39,7 @@ const (
 // Handover is what sources reported last, for the process that takes the place of this one.
 type Handover struct {
 	DNS     []balancer.Endpoint `json:"dns,omitempty"`
+	DNSName string              `json:"dns_name,omitempty"`
 	Gossip  []balancer.Endpoint `json:"gossip,omitempty"`
 	Unready []balancer.Endpoint `json:"unready,omitempty"` // from gossip
 	Pods    Pods                `json:"pods,omitempty"`
@@ -47,7 +49,7 @@ type Handover struct {
 // NewMerger returns a merger that knows what the process before did. The pool gets it with the first call of Configure.
 func NewMerger(pool *balancer.Pool, before Handover) *Merger {
 	return &Merger{
-		pool: pool, pods: before.Pods, unready: before.Unready, changed: before.Changed,
+		pool: pool, pods: before.Pods, unready: before.Unready, changed: before.Changed, dnsName: before.DNSName,
 		reported: [sources][]balancer.Endpoint{FromKubernetes: before.Pods.endpoints(true), FromDNS: before.DNS, FromGossip: before.Gossip},
 	}
 }
@@ -84,11 +86,29 @@ func (m *Merger) forgetUnused() {
 	}
 }
 
-// Update sets all endpoints that a source has now. Kubernetes uses [Merger.UpdatePods].
+// Update sets all endpoints that a source has now. Kubernetes uses [Merger.UpdatePods], and the DNS [Merger.UpdateDNS].
 func (m *Merger) Update(from Source, endpoints []balancer.Endpoint) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.update(from, slices.Clone(endpoints))
+}
+
+// UpdateDNS sets all endpoints that the DNS has for a name. The merger keeps the slice.
+func (m *Merger) UpdateDNS(name string, endpoints []balancer.Endpoint) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.dnsName = name
+	m.update(FromDNS, endpoints)
+}
+
+// FoundInDNS returns the last endpoints from the DNS, unless they belong to another name. Do not change them.
+func (m *Merger) FoundInDNS(name string) []balancer.Endpoint {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.dnsName != "" && m.dnsName != name { // Older versions do not hand over the name.
+		return nil
+	}
+	return m.reported[FromDNS]
 }
 
 // updateAnnounced sets all endpoints that gossip has now. The merger keeps both slices.
@@ -160,5 +180,7 @@ func (m *Merger) Changed() time.Time {
 func (m *Merger) Handover() Handover {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return Handover{DNS: m.reported[FromDNS], Gossip: m.reported[FromGossip], Unready: m.unready, Pods: m.pods, Changed: m.changed}
+	return Handover{
+		DNS: m.reported[FromDNS], DNSName: m.dnsName, Gossip: m.reported[FromGossip], Unready: m.unready, Pods: m.pods, Changed: m.changed,
+	}
 }

@@ -52,3 +52,17 @@ func TestTheNextProcessBeginsWithWhatSourcesReported(t *testing.T) {
 	NewMerger(pool, m.Handover()).Configure(set("a:2"), FromDNS, FromGossip)
 	wantPool(t, pool, "before any source has reported", "a:2", "d:1", "g:1")
 }
+
+func TestEndpointsFromTheDNSAreOnlyInheritedForTheSameName(t *testing.T) {
+	pool := balancer.New("back", balancer.Options{})
+	m := NewMerger(pool, Handover{DNS: set("d:1")})
+	if len(m.FoundInDNS("blue")) != 1 {
+		t.Error("the endpoints of an older version are lost")
+	}
+	m.Configure(nil, FromDNS)
+	m.UpdateDNS("blue", set("d:1"))
+	m = NewMerger(pool, m.Handover())
+	if same, other := m.FoundInDNS("blue"), m.FoundInDNS("green"); len(same) != 1 || len(other) != 0 {
+		t.Errorf("the same name inherits %v, and another %v", same, other)
+	}
+}

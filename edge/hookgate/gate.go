@@ -31,7 +31,7 @@ const (
 // Options do not change while the process runs.
 type Options struct {
 	Store   *records.Store
-	Resolve func(ctx context.Context, host string) ([]netip.Addr, error)
+	Resolve func(ctx context.Context, host string, known []netip.Addr) ([]netip.Addr, error)
 	Log     *slog.Logger
 }
 

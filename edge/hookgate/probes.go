@@ -81,12 +81,18 @@ func (g *Gate) probed(before report, runs bool, now time.Time) {
 // resolveAll looks up the host names of nodes and endpoints. A name that cannot be resolved keeps its addresses.
 func (g *Gate) resolveAll(ctx context.Context) {
 	g.mu.Lock()
-	hosts := slices.Collect(maps.Keys(g.resolved))
+	before := maps.Clone(g.resolved)
 	g.mu.Unlock()
-	forEach(hosts, func(host string) {
+	forEach(slices.Collect(maps.Keys(before)), func(host string) {
 		ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 		defer cancel()
-		ips, err := g.o.Resolve(ctx, host)
+		var known []netip.Addr
+		for _, address := range before[host] {
+			if ip, err := netip.ParseAddr(address); err == nil {
+				known = append(known, ip)
+			}
+		}
+		ips, err := g.o.Resolve(ctx, host, known)
 		if err != nil {
 			return
 		}

@@ -8,6 +8,8 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/resolve"
 )
 
 const (
@@ -27,7 +29,7 @@ type conn struct {
 
 // dial returns a connection that closes when ctx ends.
 func dial(ctx context.Context, network, address string) (*conn, error) {
-	dialer := net.Dialer{Timeout: dialTimeout}
+	dialer := resolve.Dialer{Timeout: dialTimeout}
 	if network == "unix" {
 		network = "unixgram"
 	}

@@ -25,7 +25,7 @@ type dialFunc func(netip.AddrPort, relay.DialOptions) (*relay.Conn, error)
 func (d *Dialer) connectFor(client *relay.Conn, addr string, deadline time.Time) (Conn, error) {
 	if to, ok := d.Names.only(addr); ok {
 		c, err := d.connectAddress(client.Dial, to, deadline)
-		if err == nil || !d.Names.isOutdated(addr, err) {
+		if err == nil || !d.Names.mayHaveAlternatives(addr, err) {
 			c.addr = addr
 			return c, err
 		}
@@ -55,12 +55,18 @@ func (d *Dialer) outside(client *relay.Conn, deadline time.Time, connect func(co
 
 // connect makes the TCP connection to the first address of addr that accepts.
 func (d *Dialer) connect(ctx context.Context, addr string) (Conn, error) {
+	if d.Names == nil {
+		once := *d
+		once.Names = NewNames(nil)
+		defer once.Names.Close()
+		return once.connect(ctx, addr)
+	}
 	all, err := d.Names.addresses(ctx, addr, nameFresh)
 	if err != nil {
 		return Conn{}, &net.OpError{Op: "dial", Net: "tcp", Err: err}
 	}
 	c, err := d.race(ctx, all)
-	if err != nil && d.Names.isOutdated(addr, err) {
+	if err != nil {
 		return d.connectNew(ctx, addr, all, err)
 	}
 	c.addr = addr
@@ -70,9 +76,9 @@ func (d *Dialer) connect(ctx context.Context, addr string) (Conn, error) {
 // connectNew resolves a name again after all its known addresses have failed, and tries those that are new. If there
 // are none, it returns the error of the known ones.
 func (d *Dialer) connectNew(ctx context.Context, addr string, tried []netip.AddrPort, failed error) (Conn, error) {
-	all, err := d.Names.addresses(ctx, addr, nameRetry)
+	all := d.Names.alternatives(ctx, addr, failed)
 	all = slices.DeleteFunc(all, func(to netip.AddrPort) bool { return slices.Contains(tried, to) })
-	if err != nil || len(all) == 0 || ctx.Err() != nil {
+	if len(all) == 0 || ctx.Err() != nil {
 		return Conn{}, failed
 	}
 	c, err := d.race(ctx, all)

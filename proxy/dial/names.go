@@ -2,11 +2,15 @@ package dial
 
 import (
 	"context"
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/resolve"
 )
 
 const (
@@ -25,7 +29,7 @@ const (
 // Names resolves the names of endpoints. If the resolver fails, a name keeps the addresses that it had last. All
 // diallers of a process share one, so that this also holds across reloads.
 type Names struct {
-	resolve  func(ctx context.Context, host string) ([]netip.Addr, error)
+	resolve  resolve.QueryFunc            // nil means the system's resolver
 	onChange func(name string, err error) // may be nil
 
 	ctx     context.Context // canceled by Close
@@ -37,6 +41,7 @@ type Names struct {
 }
 
 type name struct {
+	source    *resolve.Name
 	addresses []netip.Addr
 	queried   time.Time     // when the last query ended
 	err       error         // of that query
@@ -47,7 +52,7 @@ type name struct {
 // NewNames returns an empty cache. onChange may be nil. It is called when a name can no longer be resolved, so that
 // its last known addresses are used, and with a nil error when it can be resolved again.
 func NewNames(onChange func(name string, err error)) *Names {
-	n := &Names{resolve: resolve, onChange: onChange, known: make(map[string]*name)}
+	n := &Names{onChange: onChange, known: make(map[string]*name)}
 	n.ctx, n.end = context.WithCancel(context.Background())
 	return n
 }
@@ -56,8 +61,12 @@ func NewNames(onChange func(name string, err error)) *Names {
 func (n *Names) Close() {
 	n.mu.Lock()
 	n.end()
+	all := slices.Collect(maps.Values(n.known))
 	n.mu.Unlock()
 	n.queries.Wait()
+	for _, e := range all {
+		e.source.Close()
+	}
 }
 
 // Known returns the last known addresses by name, for the process that replaces this one. Do not change the slices.
@@ -94,8 +103,16 @@ func (n *Names) Restore(known map[string][]netip.Addr) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for host, addresses := range known {
-		n.known[host] = &name{addresses: addresses}
+		n.add(host, addresses)
 	}
+}
+
+// add creates the entry of a host. n.mu is held.
+func (n *Names) add(host string, known []netip.Addr) *name {
+	e := &name{addresses: known}
+	e.source = resolve.New(host, resolve.Options{Query: n.resolve, Known: known, OnLate: func() { n.store(host, e) }})
+	n.known[host] = e
+	return e
 }
 
 // lookup returns the addresses of host, at least one if there is no error. Concurrent callers share one query.
@@ -104,8 +121,7 @@ func (n *Names) lookup(ctx context.Context, host string, maxAge time.Duration) (
 	defer n.mu.Unlock()
 	e := n.known[host]
 	if e == nil {
-		e = new(name)
-		n.known[host] = e
+		e = n.add(host, nil)
 	}
 	switch age := time.Since(e.queried); {
 	case len(e.addresses) > 0 && age < maxAge:
@@ -152,17 +168,20 @@ func (n *Names) beginQuery(host string, e *name) {
 func (n *Names) query(host string, e *name) {
 	ctx, cancel := context.WithTimeout(n.ctx, nameTimeout)
 	defer cancel()
-	addresses, err := n.resolve(ctx, host)
-	if err == nil && len(addresses) == 0 {
-		err = &net.DNSError{Err: "no address", Name: host, IsNotFound: true}
-	}
+	e.source.Lookup(ctx)
+	n.store(host, e)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	close(e.pending)
+	e.queried, e.pending = time.Now(), nil
+}
+
+// store copies the current answer to e, and reports if its addresses have become stale or fresh.
+func (n *Names) store(host string, e *name) {
 	n.mu.Lock()
 	before := e.err
-	close(e.pending)
-	e.queried, e.err, e.pending = time.Now(), err, nil
-	if err == nil {
-		e.addresses = addresses
-	}
+	addresses, err := e.source.Current()
+	e.addresses, e.err = addresses, err
 	kept := len(e.addresses) > 0
 	n.mu.Unlock()
 	if n.onChange != nil && n.ctx.Err() == nil && kept && (err == nil) != (before == nil) {
@@ -171,7 +190,7 @@ func (n *Names) query(host string, e *name) {
 }
 
 // addresses returns the addresses of addr, host:port, in the order in which to try them. An answer of the resolver is
-// used again until it is older than maxAge. n may be nil.
+// used again until it is older than maxAge.
 func (n *Names) addresses(ctx context.Context, addr string, maxAge time.Duration) ([]netip.AddrPort, error) {
 	host, port, err := split(addr)
 	if err != nil {
@@ -181,19 +200,32 @@ func (n *Names) addresses(ctx context.Context, addr string, maxAge time.Duration
 	switch ip, notIP := netip.ParseAddr(host); {
 	case notIP == nil:
 		found = []netip.Addr{ip}
-	case n == nil:
-		found, err = resolve(ctx, host)
 	default:
 		found, err = n.lookup(ctx, host, maxAge)
 	}
 	if err != nil {
 		return nil, err
 	}
-	all := make([]netip.AddrPort, len(found))
-	for i, a := range found {
-		all[i] = netip.AddrPortFrom(a.Unmap(), port)
+	return withPort(found, port), nil
+}
+
+// alternatives returns the addresses of addr after those that were tried have failed with err. They may include new ones, because the name
+// has changed, or because one address family is answered later than the other.
+func (n *Names) alternatives(ctx context.Context, addr string, err error) []netip.AddrPort {
+	e, port := n.recall(addr)
+	if len(e.addresses) == 0 {
+		return nil
 	}
-	return all, nil
+	if n.isOutdated(addr, err) {
+		n.addresses(ctx, addr, nameRetry) // After a failure the known addresses remain.
+	}
+	return withPort(e.source.AwaitLate(ctx), port)
+}
+
+// mayHaveAlternatives reports, without waiting, whether it is worth calling alternatives. n may be nil.
+func (n *Names) mayHaveAlternatives(addr string, err error) bool {
+	e, _ := n.recall(addr)
+	return n.isOutdated(addr, err) || e.source != nil && e.source.ExpectsLate()
 }
 
 // only returns the address of addr if it has just one, and that is known without a query. n may be nil.
@@ -229,6 +261,14 @@ func (n *Names) recall(addr string) (name, uint16) {
 	return name{}, 0
 }
 
+func withPort(ips []netip.Addr, port uint16) []netip.AddrPort {
+	all := make([]netip.AddrPort, len(ips))
+	for i, ip := range ips {
+		all[i] = netip.AddrPortFrom(ip.Unmap(), port)
+	}
+	return all
+}
+
 func split(addr string) (host string, port uint16, err error) {
 	host, text, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -239,8 +279,4 @@ func split(addr string) (host string, port uint16, err error) {
 		return "", 0, &net.AddrError{Err: "invalid port", Addr: addr}
 	}
 	return host, uint16(number), nil
-}
-
-func resolve(ctx context.Context, host string) ([]netip.Addr, error) {
-	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 }

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,17 +22,19 @@ type dnsServer struct {
 	changes   []error // that were told
 }
 
-func (d *dnsServer) resolve(ctx context.Context, _ string) ([]netip.Addr, error) {
+func (d *dnsServer) resolve(ctx context.Context, network, _ string) ([]netip.Addr, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.asked++
+	if network == "ip4" {
+		d.asked++
+	}
 	if d.silent {
 		d.mu.Unlock()
 		<-ctx.Done()
 		d.mu.Lock()
 		return nil, ctx.Err()
 	}
-	return d.addresses, d.err
+	return slices.DeleteFunc(slices.Clone(d.addresses), func(ip netip.Addr) bool { return ip.Is4() != (network == "ip4") }), d.err
 }
 
 func (d *dnsServer) set(silent bool, err error, addresses ...string) {
@@ -67,7 +70,7 @@ func TestANameKeepsItsLastAddressesWhileTheResolverFails(t *testing.T) {
 			check := func(want string) {
 				t.Helper()
 				began := time.Now()
-				got, err := n.lookup(t.Context(), "emqx", nameFresh)
+				got, err := n.lookup(t.Context(), "emqx.", nameFresh)
 				if err != nil || !slices.Equal(got, []netip.Addr{netip.MustParseAddr(want)}) {
 					t.Errorf("%s: %v %v, want %s", what, got, err, want)
 				}
@@ -82,8 +85,8 @@ func TestANameKeepsItsLastAddressesWhileTheResolverFails(t *testing.T) {
 				check("10.0.0.1")
 			}
 			d.set(false, nil, "10.0.0.2")
-			time.Sleep(nameTimeout)
-			n.lookup(t.Context(), "emqx", nameFresh) // has it asked for
+			time.Sleep(2 * nameTimeout)
+			n.lookup(t.Context(), "emqx.", nameFresh) // has it asked for
 			synctest.Wait()
 			check("10.0.0.2")
 			if len(d.changes) != 2 || d.changes[0] == nil || d.changes[1] != nil {
@@ -97,13 +100,14 @@ func TestAnUnknownNameIsAnErrorAndConcurrentLookupsShareAQuery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := new(dnsServer)
 		n := d.names()
+		defer n.Close()
 		d.set(true, nil)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		var all sync.WaitGroup
 		for range 100 {
 			all.Go(func() {
-				if got, err := n.lookup(ctx, "emqx", nameFresh); err == nil {
+				if got, err := n.lookup(ctx, "emqx.", nameFresh); err == nil {
 					t.Errorf("got %v", got)
 				}
 			})
@@ -123,10 +127,11 @@ func TestAnUnknownNameIsAnErrorAndConcurrentLookupsShareAQuery(t *testing.T) {
 func TestCloseEndsTheOpenQueries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := NewNames(nil)
-		open := true
-		n.resolve = func(ctx context.Context, _ string) ([]netip.Addr, error) {
+		var open atomic.Int32
+		n.resolve = func(ctx context.Context, _, _ string) ([]netip.Addr, error) {
+			open.Add(1)
 			<-ctx.Done()
-			open = false
+			open.Add(-1)
 			return nil, ctx.Err()
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -135,7 +140,7 @@ func TestCloseEndsTheOpenQueries(t *testing.T) {
 			t.Error("the name was resolved")
 		}
 		n.Close()
-		if open {
+		if open.Load() > 0 {
 			t.Error("the query is still open")
 		}
 	})
@@ -148,7 +153,7 @@ func TestAStormOfClientsCausesFewQueries(t *testing.T) {
 			d.set(false, nil, addresses...)
 			n := d.names()
 			for range 1000 {
-				n.lookup(t.Context(), "emqx", nameRetry)
+				n.lookup(t.Context(), "emqx.", nameRetry)
 				time.Sleep(time.Millisecond)
 			}
 			if want := int(time.Second / nameRetry); d.asked != want {
@@ -188,19 +193,44 @@ func TestANameStopsBeingStaleWithoutANewConnection(t *testing.T) {
 		n := d.names()
 		defer n.Close()
 		d.set(false, nil, "10.0.0.1")
-		n.lookup(t.Context(), "emqx", nameFresh)
+		n.lookup(t.Context(), "emqx.", nameFresh)
 		d.set(false, outage)
 		time.Sleep(nameFresh)
-		n.lookup(t.Context(), "emqx", nameFresh)
-		if err := n.Stale("emqx"); !errors.Is(err, outage) {
+		n.lookup(t.Context(), "emqx.", nameFresh)
+		if err := n.Stale("emqx."); !errors.Is(err, outage) {
 			t.Errorf("during the outage: %v", err)
 		}
 		d.set(false, nil, "10.0.0.1")
 		time.Sleep(nameFresh)
-		n.Stale("emqx")
+		n.Stale("emqx.")
 		synctest.Wait()
-		if err := n.Stale("emqx"); err != nil {
+		if err := n.Stale("emqx."); err != nil {
 			t.Errorf("after the outage: %v", err)
+		}
+	})
+}
+
+func TestALateFamilyIsTriedAfterTheFirstHasFailed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := new(dnsServer)
+		d.set(false, nil, "10.0.0.1", "fd00::1")
+		n := d.names()
+		defer n.Close()
+		n.resolve = func(ctx context.Context, network, host string) ([]netip.Addr, error) {
+			if network == "ip4" {
+				time.Sleep(time.Second)
+			}
+			return d.resolve(ctx, network, host)
+		}
+		const addr = "emqx.:1883"
+		refused := errors.New("connection refused")
+		if first, err := n.addresses(t.Context(), addr, nameFresh); len(first) != 1 || !n.mayHaveAlternatives(addr, refused) {
+			t.Fatalf("got %v, %v; want one address, and more to come", first, err)
+		}
+		all := n.alternatives(t.Context(), addr, refused)
+		synctest.Wait()
+		if known := n.Known()["emqx."]; len(all) != 2 || len(known) != 2 {
+			t.Errorf("got %v and kept %v, want both families", all, known)
 		}
 	})
 }

@@ -1,0 +1,81 @@
+package resolve
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// minAttempt is the time that an address gets even if there are many, as in package net.
+const minAttempt = 2 * time.Second
+
+// Addresses returns at least one address of a host, or an error. If only one family is answered, it returns its addresses after two seconds,
+// or when ctx ends.
+func Addresses(ctx context.Context, host string) ([]netip.Addr, error) {
+	return Refresh(ctx, host, nil)
+}
+
+// Refresh is like [Addresses], but a family that fails keeps its known addresses.
+func Refresh(ctx context.Context, host string, known []netip.Addr) ([]netip.Addr, error) {
+	name := New(host, Options{Known: known})
+	defer name.Close()
+	if addrs, err := name.Lookup(ctx); len(addrs) == 0 {
+		return nil, err
+	}
+	name.lateUntil = time.Now().Add(lateWait) // There is no later lookup that could use a late response.
+	return name.AwaitLate(ctx), nil
+}
+
+// Dialer replaces [net.Dialer] for servers other than endpoints.
+type Dialer struct {
+	Timeout time.Duration // It includes the lookup. 0 means none.
+	Query   QueryFunc     // The default is the system's resolver.
+}
+
+// DialContext connects to the first address of a host that accepts.
+func (d Dialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	if d.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, d.Timeout)
+		defer cancel()
+	}
+	host, port, _ := net.SplitHostPort(address) // Package net reports an invalid address.
+	if hasHost := host != "" && (network == "tcp" || network == "udp"); !hasHost {
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}
+	name := New(host, Options{Query: d.Query})
+	defer name.Close()
+	first, err := name.Lookup(ctx)
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
+	}
+	conn, err := dialEach(ctx, network, first, port)
+	if err == nil {
+		return conn, nil
+	}
+	late := slices.DeleteFunc(slices.Clone(name.AwaitLate(ctx)), func(ip netip.Addr) bool { return slices.Contains(first, ip) })
+	if len(late) == 0 {
+		return nil, err
+	}
+	return dialEach(ctx, network, late, port)
+}
+
+// dialEach tries the addresses in order, each with a share of the remaining time. If all fail, it returns the first error.
+func dialEach(ctx context.Context, network string, ips []netip.Addr, port string) (net.Conn, error) {
+	var failed error
+	for i, ip := range ips {
+		var dialer net.Dialer
+		if deadline, ok := ctx.Deadline(); ok {
+			dialer.Timeout = max(time.Until(deadline)/time.Duration(len(ips)-i), minAttempt)
+		}
+		conn, err := dialer.DialContext(ctx, network, net.JoinHostPort(ip.String(), port))
+		if err == nil {
+			return conn, nil
+		}
+		failed = cmp.Or(failed, err)
+	}
+	return nil, failed
+}
