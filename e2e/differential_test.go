@@ -33,7 +33,7 @@ type original struct {
 	args     func(conf, pidFile string) []string
 
 	// correct writes a probe in the form on which the program insists, and mqedge does not. It never changes the client's address,
-	// certificate or credentials. docs/reference/import.md lists these differences.
+	// certificate or credentials. docs/reference/import.md mentions these differences.
 	correct func(p probe, got, want *delivery) probe
 }
 
