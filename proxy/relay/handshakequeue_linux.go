@@ -19,7 +19,11 @@ import (
 //
 // Most connections wait before their setup begins, because the stacks of thousands of coroutines would slow the garbage collector down.
 // For the same reason, one that has sent nothing gets a turn only when nobody else needs it. A connection whose ClientHello is not
-// complete by its turn joins the queue again when it is.
+// complete by its turn joins the queue again when it is. Before its setup, a connection is charged to the budget, but does not count
+// towards the limits and timeouts of its listener.
+//
+// The kernel's accept queue is always served oldest first, so it is emptied as fast as the budget allows. Clients for which the budget has
+// no capacity stay in that order. The portable implementation has no queue of handshakes, and only discards clients that have left.
 
 // maxYoungWait is how long the oldest client of a young queue has waited at most. It is far less than any device waits for its CONNACK.
 const maxYoungWait = 250 * time.Millisecond
