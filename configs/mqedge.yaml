@@ -383,8 +383,8 @@ upstreams:
       passive:
         max_fails: 3                # This many failures within fail_timeout eject an endpoint. 0 never ejects one.
         fail_timeout: 10s           # How long a failure counts, and how often an ejected endpoint is checked again.
-      # What happens to an endpoint's clients when an active check marks it as down. keep leaves them connected. close disconnects them,
-      # spread over drain.over.
+      # What happens to an endpoint's clients when an active check marks it as down. keep leaves them connected while its host responds
+      # (see tcp.user_timeout). close disconnects them, spread over drain.over.
       on_down: keep
       # What to do with an EMQX node that has lost its client.authenticate or client.authorize hook, and therefore accepts every client.
       # avoid sends it new clients only if no other node works. refuse never sends it new clients. use treats it like any other node.

@@ -37,7 +37,7 @@ func (e *Edge) registerMetrics() {
 		Name: "mqedge_build_info", Help: "Always 1; the version is a label.", ConstLabels: prometheus.Labels{"version": e.options.Version},
 	})
 	info.Set(1)
-	readiness := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "mqedge_ready", Help: "1 while /readyz answers 200."}, func() float64 {
+	readiness := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "mqedge_ready", Help: "1 while the edge is ready for clients."}, func() float64 {
 		if ok, _ := e.readiness.ready(); ok {
 			return 1
 		}

@@ -38,7 +38,7 @@ A NODE is a host, with a port unless that is 1883. A single NODE can also be a n
 with the addresses of all nodes. No file is ever overwritten. In the container image,
 init writes into the directory that is mounted at /etc/mqedge.
 
-init asks each node whether it expects the PROXY protocol. With several nodes it also
+init asks each node whether it expects the PROXY protocol. With 2 to 30 nodes it also
 tries the delivery check, which publishes a few test messages, and with --live-moves a
 takeover. It writes what works, and prints what to change in EMQX to get the rest.
 
