@@ -61,6 +61,18 @@ func TestMemoryIsMeasuredInFewerRounds(t *testing.T) {
 	}
 }
 
+func TestTheLatencyInAStormHasManyRoundsUnlessTheyAreGiven(t *testing.T) {
+	for given, want := range map[string]int{"0": 15, "2": 2, "40": 40} {
+		set, err := parse([]string{"--only", "storm-latency", "--rounds", given})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := set.chosen()[0].rounds(set); got != want {
+			t.Errorf("%d rounds with --rounds %s, want %d", got, given, want)
+		}
+	}
+}
+
 func TestASinkProcessReportsAddressesAndStatistics(t *testing.T) {
 	var out bytes.Buffer
 	s, err := sink.Listen("127.0.0.1:0", "127.0.0.2:0")
