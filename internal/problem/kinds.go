@@ -110,7 +110,7 @@ var kinds = map[Kind]struct {
 	MemberUnreachable:     {Warning, brief, "check the other host, the gossip keys, and that the gossip port is open for TCP and UDP"},
 	CertificateUrgent:     {Critical, 0, "replace the file now"},
 	CertificateExpiring:   {Warning, 0, "replace the file; mqedge loads it without a reload"},
-	CertificateNotRenewed: {Warning, 0, "remove the cause, then run mqedge reload to try again at once"},
+	CertificateNotRenewed: {Warning, 0, "remove the cause, then run mqedge reload to try again sooner"},
 
 	NotReady:      {Critical, brief, "load balancers send no clients to this edge until the cause is removed"},
 	Stopping:      {Warning, 0, "wait until the process has ended, and start it again"},
