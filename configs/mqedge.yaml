@@ -417,8 +417,8 @@ upstreams:
       # The timeout for a call. 0 uses EMQX's own timeout minus a margin of 10%; the margin is at most 250 ms. A shorter time refuses logins
       # that would have survived a pause of the hook servers.
       #timeout: 0s
-      # How many other hook servers are tried if client.authenticate or client.authorize fails. A call that a hook server has not processed
-      # is always sent again, and does not count as a retry.
+      # How many other hook servers are tried if one becomes unavailable during client.authenticate or client.authorize. A call that a
+      # hook server has not processed is sent again, and does not count as a retry.
       #retries: 1
       # Treats a call as not processed if the hook server sends GOAWAY and then responds only with CANCELLED, as grpcio does when it stops.
       # Turn this off if your handlers can return CANCELLED themselves and a message must never arrive twice.

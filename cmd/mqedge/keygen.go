@@ -23,7 +23,7 @@ func newKeygen() *cobra.Command {
 read. An existing file is never overwritten. Without FILE, print the key.
 
 Exit codes: 0 success, 1 the file exists or cannot be written.`,
-		Example: "  mqedge keygen /etc/mqedge/gossip.key",
+		Example: "  mqedge keygen /etc/mqedge/gossip.keys",
 		Args:    takes(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			key := make([]byte, gossipKey)
