@@ -19,9 +19,10 @@ const (
 	maxBusyGarbage = 12 << 20
 
 	// What the connections that are being set up will leave, up to maxStormGarbage and a share of the free memory. Each collection delays the
-	// messages of connected clients by milliseconds, and a storm would otherwise cause ten a second.
+	// messages of connected clients by milliseconds, and a storm would otherwise cause ten a second. But new memory costs page faults, which
+	// prolong the storm. docs/internals/measurements.md compares several values.
 	garbagePerSetup = 48 << 10
-	maxStormGarbage = 128 << 20
+	maxStormGarbage = 64 << 20
 	stormShare      = 25 // percent
 )
 

@@ -22,7 +22,7 @@ func TestAllowedGarbageFollowsTheLoad(t *testing.T) {
 		"much churn":             {heapLoad{inUse: 8 * mib, perSecond: 6 * mib, starting: 2, free: unlimited}, 75},
 		"requests at full speed": {heapLoad{inUse: 8 * mib, perSecond: 500 * mib, free: unlimited}, 150},
 		"small storm":            {heapLoad{inUse: 8 * mib, starting: 1024, free: unlimited}, 600},
-		"large storm":            {heapLoad{inUse: 8 * mib, starting: 100_000, free: unlimited}, 1600},
+		"large storm":            {heapLoad{inUse: 8 * mib, starting: 100_000, free: unlimited}, 800},
 		"storm in little memory": {heapLoad{inUse: 8 * mib, starting: 100_000, free: 64 * mib}, 200},
 		"storm in a shortage":    {heapLoad{inUse: 8 * mib, perSecond: 100 * mib, starting: 100_000}, 150},
 		"storm in a large fleet": {heapLoad{inUse: 1500 * mib, perSecond: 100 * mib, starting: 100_000, free: unlimited}, 50},
