@@ -11,11 +11,7 @@ import (
 	"github.com/mqedge/mqedge/bench/sink"
 )
 
-const (
-	capacityConns = 4000
-	// saturated is the share of its core that a proxy must use. With less it has waited for messages.
-	saturated = 0.9
-)
+const capacityConns = 4000
 
 // capacity measures the rate of messages that the proxy sustains with one core, and the round trip at that rate.
 func capacity(ctx context.Context, b *bed, s settings) (report.Measurement, error) {
@@ -42,9 +38,7 @@ func capacity(ctx context.Context, b *bed, s settings) (report.Measurement, erro
 	m.P50, m.P99 = micros(r.P50), micros(r.P99)
 	cost.shares(&m)
 	cost.others(&m)
-	if m.ProxyCPU < saturated {
-		m.Remark("the proxy used only %.0f %% of its core: too low", 100*m.ProxyCPU)
-	}
+	checkSaturated(&m)
 	return m, b.awaitPublishes(ctx, warmUp.Saturate.Sent+r.Sent)
 }
 

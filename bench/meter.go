@@ -64,6 +64,16 @@ func (s spent) others(m *report.Measurement) {
 	}
 }
 
+// saturated is the share of its core that a proxy must use at its limit. With less it has waited for the generator.
+const saturated = 0.9
+
+// checkSaturated marks the measurement if the proxy was not at its limit.
+func checkSaturated(m *report.Measurement) {
+	if m.ProxyCPU < saturated {
+		m.Remark("the proxy used only %.0f %% of its core: too low", 100*m.ProxyCPU)
+	}
+}
+
 func micros(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
 
 const (

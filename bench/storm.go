@@ -71,11 +71,17 @@ func stormLatency(ctx context.Context, b *bed, s settings) (report.Measurement, 
 		}
 		stormed <- err
 	}()
-	r, err := b.witness(witnessedFor)
+	var r *load.RunResult
+	cost, err := b.meter(func() (err error) {
+		r, err = b.witness(witnessedFor)
+		return err
+	})
 	if err := errors.Join(err, <-stormed); err != nil {
 		return m, err
 	}
 	m.Value, m.P50, m.P99, m.LateP99 = micros(r.P99)/1000, micros(r.P50), micros(r.P99), micros(r.LateP99)
+	cost.shares(&m)
+	checkSaturated(&m)
 	checkLost(&m, r)
 	return m, nil
 }
@@ -83,7 +89,7 @@ func stormLatency(ctx context.Context, b *bed, s settings) (report.Measurement, 
 // startCrowd starts a second generator for the load that disturbs the witnesses. It shares their core, but must not delay them itself.
 func (b *bed) startCrowd(ctx context.Context) error {
 	err := process.OtherCores.Start(func() (err error) {
-		b.crowd, err = startChild(ctx, "load")
+		b.crowd, err = startGenerator(ctx)
 		return err
 	})
 	if err != nil {
