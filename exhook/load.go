@@ -163,7 +163,7 @@ func (l *loader) loadAnswered(p *provider, n *node, as hook.Version, r grpcrelay
 		*s = load{state: answered}
 		l.registered(p, as, n.broker.Complete(specs, p.specs[as]), true)
 	case codes.Unimplemented:
-		*s = load{state: answered, problem: "it does not serve " + as.String()}
+		*s = load{state: answered, problem: "it does not serve " + as.String() + "; see exhook.call_as"}
 		l.log.add(slog.LevelWarn, "a hook server does not support the ExHook protocol version of an EMQX node", "endpoint", p.addr, "protocol", as.String(), "node", n.broker.Node)
 		l.registered(p, as, nil, false)
 	default:
