@@ -61,7 +61,7 @@ func newBed(ctx context.Context, opts bedOptions) (*bed, error) {
 	err := others.Start(func() (err error) {
 		// Each endpoint has its own address, so that the proxy can use all source ports for each.
 		if b.sink, err = startChild(ctx, upstream, "127.0.0.2:0", "127.0.0.3:0", "127.0.0.4:0"); err == nil {
-			b.load, err = startGenerator(ctx)
+			b.load, err = startChild(ctx, "load")
 		}
 		return err
 	})

@@ -45,17 +45,6 @@ func startChild(ctx context.Context, args ...string) (*child, error) {
 	return &child{cmd: cmd, stdin: stdin, enc: json.NewEncoder(stdin), dec: json.NewDecoder(stdout)}, nil
 }
 
-// startGenerator returns when the generator responds, so that its preparations are not part of a measurement. Close a generator that is not
-// nil even after an error.
-func startGenerator(ctx context.Context) (*child, error) {
-	c, err := startChild(ctx, "load")
-	if err != nil {
-		return nil, err
-	}
-	_, err = c.generate(load.Request{Close: true})
-	return c, err
-}
-
 func (c *child) pid() int { return c.cmd.Process.Pid }
 
 func (c *child) ask(request, reply any) error {

@@ -39,8 +39,11 @@ func main() {
 func command(ctx context.Context, args []string) error {
 	if len(args) > 0 {
 		switch args[0] {
-		case "load":
+		case "load", "crowd":
 			process.AvoidPauses()
+			if args[0] == "crowd" {
+				process.GrowHeap()
+			}
 			// The sender is in system calls most of the time and would block a processor that the receivers need.
 			runtime.GOMAXPROCS(runtime.NumCPU() + 2)
 			return load.Serve(ctx, os.Stdin, os.Stdout)

@@ -89,10 +89,13 @@ func stormLatency(ctx context.Context, b *bed, s settings) (report.Measurement, 
 // startCrowd starts a second generator for the load that disturbs the witnesses. It shares their core, but must not delay them itself.
 func (b *bed) startCrowd(ctx context.Context) error {
 	err := process.OtherCores.Start(func() (err error) {
-		b.crowd, err = startGenerator(ctx)
+		b.crowd, err = startChild(ctx, "crowd")
 		return err
 	})
 	if err != nil {
+		return err
+	}
+	if _, err := b.crowd.generate(load.Request{Close: true}); err != nil { // It responds when it has prepared its memory.
 		return err
 	}
 	return process.Yield(b.crowd.pid())

@@ -59,23 +59,22 @@ func Yield(pid int) error {
 	return err
 }
 
-// AvoidPauses keeps this process from stopping for milliseconds if it has one core: it collects garbage only at a high limit, and makes its
-// heap and the kernel's table of files large enough at once.
+// AvoidPauses keeps this process from stopping for milliseconds if it has one core: it collects garbage only at a high limit, and makes the
+// kernel's table of files large enough at once.
 func AvoidPauses() {
 	if runtime.NumCPU() > 1 {
 		return
 	}
 	debug.SetGCPercent(-1)
 	debug.SetMemoryLimit(1 << 30)
-	growHeap()
 	if fd, err := unix.FcntlInt(0, unix.F_DUPFD_CLOEXEC, 10_000); err == nil { // Otherwise the limit of files will end the scenario.
 		unix.Close(fd)
 	}
 }
 
-// growHeap takes the page faults of a storm's memory in advance. Their cost varies on a virtual machine, and they can make the clients slower
-// than the proxy, which then sees no storm.
-func growHeap() {
+// GrowHeap takes the page faults of a storm's memory in advance. Their cost varies on a virtual machine, and they can make the clients slower
+// than the proxy, which then sees no storm. Call it after AvoidPauses, which keeps the memory from being released.
+func GrowHeap() {
 	heap := make([]byte, 256<<20)
 	for i := 0; i < len(heap); i += os.Getpagesize() {
 		heap[i] = 1
