@@ -54,10 +54,12 @@ func TestClientsThatWaitForTheirTurnAreNotSlow(t *testing.T) {
 	s := settings(MQTT)
 	s.TLS, s.SlowClients = serverTLS(t), 1
 	s.FullHandshakes = admit.Limit{PerSecond: 1, Burst: 1, Queue: 100}
+	s.HandshakeTimeout = 10 * slowAfter // The queue takes longer than slowAfter, and on a busy host the delays of all turns add up.
 	r := newRig(t, s, e.addr)
 	var clients sync.WaitGroup
 	for range int(slowAfter/time.Second) + 3 {
 		c := r.dial(t)
+		c.SetDeadline(time.Now().Add(s.HandshakeTimeout))
 		clients.Go(func() {
 			client := tls.Client(c, clientTLS(t))
 			client.Write(testmqtt.Connect("queued", 60))
