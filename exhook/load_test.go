@@ -381,7 +381,9 @@ func TestAVersionThatNoProviderServesIsAnErrorAndNoLackOfInterest(t *testing.T) 
 		r := aRig(t, setup{}, a)
 		_, err := r.call(hook.ClientAuthenticate, "c", "")
 		wantCode(t, err, codes.Unavailable)
-		testwait.Until(t, "the reason", func() bool { return strings.Contains(r.status(a.addr).Reason, "does not serve emqx.exhook.v2; see exhook.call_as") })
+		testwait.Until(t, "the reason", func() bool {
+			return strings.Contains(r.status(a.addr).Reason, "does not serve emqx.exhook.v2; see exhook.call_as")
+		})
 	})
 }
 

@@ -99,7 +99,7 @@ func New(o Options) (*Source, error) {
 // endpoints. The intervals vary a little, so that edges do not all query at once.
 func (s *Source) Run(ctx context.Context, update func([]balancer.Endpoint)) {
 	var current []balancer.Endpoint
-	var failure error // of the latest query
+	var failure error // The error of the latest query.
 	targets := newHosts(s.resolver.LookupNetIP, s.o.Name, s.o.Known)
 	defer targets.keepOnly(nil)
 	report := func(next []balancer.Endpoint, err error) {
