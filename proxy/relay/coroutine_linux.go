@@ -77,6 +77,7 @@ func (l *loop) start(c *Conn, f func()) {
 	}
 	co.conn, co.run, co.aborted, co.waits = c, f, c.socket.aborted, Waits{}
 	c.socket.coroutine = co
+	l.coroutines++
 	co.ready()
 }
 
@@ -105,6 +106,7 @@ func (co *coroutine) end() {
 		l.relay.budget.Release(budget.Connection, budget.Amount{Memory: cost})
 	}
 	co.received = 0
+	l.coroutines--
 	l.running.Add(-1)
 	l.relay.budget.AddStarting(-1)
 	l.idle = append(l.idle, co)
@@ -136,7 +138,7 @@ func (co *coroutine) ready() {
 
 // runCoroutines resumes coroutines until their share of the turn is used up.
 func (l *loop) runCoroutines() {
-	l.handshakes.giveTurns(l.awake)
+	l.giveTurns()
 	if len(l.runnable) == 0 {
 		return
 	}
@@ -152,7 +154,7 @@ func (l *loop) runCoroutines() {
 		co.queued = false
 		co.next()
 		co.endTurn()
-		l.handshakes.giveTurns(l.awake)
+		l.giveTurns()
 	}
 	l.settingUp += took
 	for len(l.idle) > maxIdleCoroutines {

@@ -18,15 +18,22 @@ import (
 // so the newest comes first. The older ones follow as soon as clients arrive more slowly than the loop serves them.
 //
 // Most connections wait before their setup begins, because the stacks of thousands of coroutines would slow the garbage collector down.
-// For the same reason, one that has sent nothing gets a turn only when nobody else needs it. A connection whose ClientHello is not
-// complete by its turn joins the queue again when it is. Before its setup, a connection is charged to the budget, but does not count
-// towards the limits and timeouts of its listener.
+// For the same reason, one that has sent nothing gets a turn only when nobody else needs it, and in a storm only after maxSilentWait. A
+// connection whose ClientHello is not complete by its turn joins the queue again when it is, and then waits with its coroutine. Before its
+// setup, a connection is charged to the budget, but does not count towards the limits and timeouts of its listener.
 //
 // The kernel's accept queue is always served oldest first, so it is emptied as fast as the budget allows. Clients for which the budget has
 // no capacity stay in that order. The portable implementation has no queue of handshakes, and only discards clients that have left.
 
-// maxYoungWait is how long the oldest client of a young queue has waited at most. It is far less than any device waits for its CONNACK.
-const maxYoungWait = 250 * time.Millisecond
+const (
+	// maxYoungWait is how long the oldest client of a young queue has waited at most. It is far less than any device waits for its CONNACK.
+	maxYoungWait = 250 * time.Millisecond
+
+	// A loop with manyCoroutines waits up to maxSilentWait for the first bytes of a client before it begins the setup. Fewer coroutines
+	// cost a collection too little to justify that the limits of the listener apply later.
+	manyCoroutines = 256
+	maxSilentWait  = time.Second
+)
 
 // handshakeSource says which clients share a queue. Queues alternate, so a storm of devices does not starve the hook connections that
 // their logins need.
@@ -71,15 +78,26 @@ func (all *handshakeQueues) of(source handshakeSource) *handshakeQueue {
 	return q
 }
 
-// giveTurns gives out the turn of each queue, unless it is taken.
-func (all *handshakeQueues) giveTurns(now time.Time) {
-	*all = slices.DeleteFunc(*all, (*handshakeQueue).isUnused)
-	for _, q := range *all {
-		if !q.turnTaken {
-			co := q.choose(now).resume()
+// giveTurns gives out the turn of each queue, unless it is taken or nobody needs it yet.
+func (l *loop) giveTurns() {
+	l.handshakes = slices.DeleteFunc(l.handshakes, (*handshakeQueue).isUnused)
+	for _, q := range l.handshakes {
+		if q.turnTaken {
+			continue
+		}
+		if next := q.choose(l.awake); !l.postpones(next) {
+			co := next.resume()
 			co.turn, q.turnTaken = q, true
 		}
 	}
+}
+
+// postpones reports whether w must wait for its first bytes although the turn is free. It never must while others wait for the budget,
+// because only a setup can refuse a client and so free its share.
+func (l *loop) postpones(w *waitingHandshake) bool {
+	inStorm := l.coroutines >= manyCoroutines
+	maySendSoon := w.isSilent() && l.awake.Sub(w.since) < maxSilentWait
+	return inStorm && maySendSoon && !l.relay.budget.Exhausted()
 }
 
 func (q *handshakeQueue) isUnused() bool {
@@ -98,6 +116,8 @@ func (q *handshakeQueue) choose(now time.Time) *waitingHandshake {
 	}
 	return newest
 }
+
+func (w *waitingHandshake) isSilent() bool { return w.list == &w.queue.silent }
 
 // join makes the connection the newest in one list of its queue.
 func (w *waitingHandshake) join(to *list.List) {
@@ -119,7 +139,7 @@ func (w *waitingHandshake) remove() {
 // for the next one.
 func (w *waitingHandshake) handle(events uint32) {
 	hasLeft := events&endEvents != 0
-	sentFirstBytes := events&toRead != 0 && w.list == &w.queue.silent
+	sentFirstBytes := events&toRead != 0 && w.isSilent()
 	switch {
 	case hasLeft:
 		w.resume()

@@ -27,6 +27,7 @@ type loop struct {
 	free  []int32     // slots
 	again []*loopPair // have more to read than fits in one turn
 
+	coroutines int          // have a connection
 	idle       []*coroutine // have no connection
 	runnable   []*coroutine // to be resumed
 	handshakes handshakeQueues

@@ -18,7 +18,8 @@ const (
 
 // nextDue returns the next tick at which something must be done even without an event, or 0 if only the sweep is left.
 func (l *loop) nextDue() int64 {
-	if len(l.idle) > 0 || l.load.Load() >= spareLoad || l.backlogs.Scarce() || slices.ContainsFunc(l.streams.groups, (*loopGroup).needsTicks) {
+	setupsNeedTicks := len(l.idle) > 0 || len(l.handshakes) > 0
+	if setupsNeedTicks || l.load.Load() >= spareLoad || l.backlogs.Scarce() || slices.ContainsFunc(l.streams.groups, (*loopGroup).needsTicks) {
 		return l.now + 1
 	}
 	return earlier(l.wheel.next(maxIdleTicks), l.deadlines.next(maxIdleTicks))
