@@ -73,7 +73,7 @@ func (l *Limits) Run(ctx context.Context) {
 	} else {
 		close(l.applied)
 	}
-	releaseMemory(ctx, l.options.Connections, debug.FreeOSMemory)
+	releaseMemory(ctx, l.options.Connections, l.options.Budget.Starting, debug.FreeOSMemory)
 }
 
 // Applied is closed when Run has given the budget its first measurement, or will give it none. Until then the budget admits

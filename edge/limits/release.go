@@ -23,7 +23,10 @@ const (
 
 // releaseMemory calls free after each burst of connections that come or go, and
 // again after idleAfter, until ctx ends.
-func releaseMemory(ctx context.Context, connections func() (accepted uint64, active int), free func()) {
+//
+// A connection has come when it is no longer starting. A storm is accepted long before its handshakes are done, and calling free in between
+// would delay connected clients, only to return memory that is needed again at once.
+func releaseMemory(ctx context.Context, connections func() (accepted uint64, active int), starting func() int, free func()) {
 	idle := time.NewTimer(idleAfter)
 	idle.Stop()
 	defer idle.Stop()
@@ -39,6 +42,9 @@ func releaseMemory(ctx context.Context, connections func() (accepted uint64, act
 		case <-beat.After(burstInterval):
 		}
 		total, n := connections()
+		unfinished := min(max(starting(), 0), n) // The counts are not from the same instant.
+		total -= min(uint64(unfinished), total)
+		n -= unfinished
 		came := total - min(accepted, total) // the count shrinks when a listener is removed
 		left := active + came - min(uint64(n), active+came)
 		accepted, active = total, uint64(n)

@@ -8,6 +8,8 @@ import (
 	"time"
 )
 
+func noneStarting() int { return 0 }
+
 func TestMemoryIsReleasedAfterABurstAndAgainWhenItsConnectionsAreIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
@@ -26,7 +28,7 @@ func TestMemoryIsReleasedAfterABurstAndAgainWhenItsConnectionsAreIdle(t *testing
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 		defer cancel()
 		var released []time.Duration
-		releaseMemory(ctx, connections, func() { released = append(released, time.Since(began)) })
+		releaseMemory(ctx, connections, noneStarting, func() { released = append(released, time.Since(began)) })
 		want := []time.Duration{12 * time.Second, 22 * time.Second, 62 * time.Second, 72 * time.Second}
 		if !slices.Equal(released, want) {
 			t.Errorf("memory was released after %v, want %v", released, want)
@@ -44,9 +46,32 @@ func TestMemoryIsReleasedAfterABurstAlthoughClientsKeepComingAndGoing(t *testing
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 		defer cancel()
 		var released []time.Duration
-		releaseMemory(ctx, connections, func() { released = append(released, time.Since(began)) })
+		releaseMemory(ctx, connections, noneStarting, func() { released = append(released, time.Since(began)) })
 		if want := []time.Duration{4 * time.Second, 14 * time.Second}; !slices.Equal(released, want) {
 			t.Errorf("memory was released after %v, want %v", released, want)
 		}
 	})
+}
+
+func TestMemoryIsReleasedOnlyWhenTheHandshakesOfAStormAreDone(t *testing.T) {
+	const fleet, handshakesPerSecond = 20_000, 1000
+	for name, silent := range map[string]int{"all clients finish": 0, "many others stay silent": 10_000} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				began := time.Now()
+				connections := func() (accepted uint64, active int) { return uint64(fleet + silent), fleet + silent }
+				starting := func() int {
+					done := int(time.Since(began).Seconds() * handshakesPerSecond)
+					return max(fleet-done, 0) + silent
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+				defer cancel()
+				var released []time.Duration
+				releaseMemory(ctx, connections, starting, func() { released = append(released, time.Since(began)) })
+				if want := []time.Duration{22 * time.Second, 32 * time.Second}; !slices.Equal(released, want) {
+					t.Errorf("memory was released after %v, want %v", released, want)
+				}
+			})
+		})
+	}
 }
