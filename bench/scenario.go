@@ -30,7 +30,7 @@ type scenario struct {
 	latency           bool     // the summary has the round trip beside the figure
 	against           []string // the variants of nginx and HAProxy that take part
 	memory            bool     // varies little, so few rounds are enough
-	noisy             bool     // varies much, so it needs many rounds
+	manyRounds        int      // The rounds that it needs because it varies much, or 0.
 	slow              bool     // not with --quick
 	extra             bool     // only if it is named
 	measure           measure
@@ -96,11 +96,11 @@ func setupScenarios() []scenario {
 // limitScenarios measure what a proxy can do with one core.
 func limitScenarios() []scenario {
 	all := []scenario{
-		{name: "storm-ecdsa", title: "time until 99 % of 8,000 clients are connected, ECDSA P-256", unit: "s", key: ecdsaKey, noisy: true, measure: storm(full)},
+		{name: "storm-ecdsa", title: "time until 99 % of 8,000 clients are connected, ECDSA P-256", unit: "s", key: ecdsaKey, manyRounds: 15, measure: storm(full)},
 		{name: "storm-rsa", title: "time until 99 % of 8,000 clients are connected, RSA-2048", unit: "s", key: rsaKey, measure: storm(full)},
 		{name: "storm-resumed", title: "time until 99 % of 8,000 clients are connected, with tickets", unit: "s", key: ecdsaKey, measure: storm(resumed)},
 		{name: "storm-impatient-rsa", title: "share of the full connect rate with clients that give up, RSA-2048 (more is better)", unit: "%", key: rsaKey, more: true, measure: impatientStorm},
-		{name: "storm-latency", title: "round trip of connected clients during a storm, p99", unit: "ms", key: ecdsaKey, noisy: true, measure: stormLatency},
+		{name: "storm-latency", title: "round trip of connected clients during a storm, p99", unit: "ms", key: ecdsaKey, manyRounds: 45, measure: stormLatency},
 		{name: "capacity-tls", title: "TLS messages that one core sustains (more is better)", unit: "k/s", key: ecdsaKey, more: true, latency: true, measure: capacity},
 	}
 	for i := range all {
@@ -208,8 +208,8 @@ func (s scenario) rounds(set settings) int {
 	switch {
 	case s.memory:
 		return min(set.rounds, set.memoryRounds)
-	case s.noisy:
-		return max(set.rounds, set.noisyRounds)
+	case set.extendsNoisy:
+		return max(set.rounds, s.manyRounds)
 	}
 	return set.rounds
 }

@@ -33,13 +33,13 @@ type settings struct {
 	setups    int           // TLS connections
 	callFor   time.Duration // calls and requests
 
-	memoryRounds int // for scenarios with little variation
-	noisyRounds  int // for scenarios with much variation
+	memoryRounds int  // for scenarios with little variation
+	extendsNoisy bool // Scenarios with much variation get as many rounds as they need.
 }
 
 func parse(args []string) (settings, error) {
 	s := settings{
-		rounds: 3, memoryRounds: 2, noisyRounds: 15, idleConns: 4000, settle: 15 * time.Second,
+		rounds: 3, memoryRounds: 2, extendsNoisy: true, idleConns: 4000, settle: 15 * time.Second,
 		warmUp: 500 * time.Millisecond, window: 3 * time.Second, bulk: 512 << 20, setups: 1500, callFor: 2 * time.Second,
 	}
 	quick := settings{
@@ -55,7 +55,7 @@ func parse(args []string) (settings, error) {
 	isQuick := flags.Bool("quick", false, "under three minutes: fewer rounds and scenarios, shorter windows, only default configurations")
 	only := flags.String("only", "", "scenarios, separated by commas: "+strings.Join(names(), ", "))
 	chosen := flags.String("peers", "", "proxies, separated by commas: nginx, nginx-4k, nginx-64k, nginx-grpc, nginx-limit, haproxy, haproxy-4k, haproxy-64k, haproxy-grpc, haproxy-limit, each also with -w1, mqedge, mqedge-live, mqedge-translate, mqedge-libcrypto")
-	rounds := flags.Int("rounds", 0, "rounds of each scenario; 0 is 3 (15 for storm-ecdsa and storm-latency), or 2 with --quick")
+	rounds := flags.Int("rounds", 0, "rounds of each scenario; 0 is 3 (15 for storm-ecdsa, 45 for storm-latency), or 2 with --quick")
 	conns := flags.Int("conns", 0, "clients in idle-* and broadcast; 0 is 4,000, or 2,000 with --quick")
 	out := flags.String("out", "", "directory for bench.json and bench.svg")
 	binary := flags.String("mqedge", "", "mqedge binary; built from ./cmd/mqedge when empty")
@@ -73,7 +73,7 @@ func parse(args []string) (settings, error) {
 		s = quick
 	}
 	if *rounds > 0 {
-		s.rounds, s.noisyRounds = *rounds, *rounds
+		s.rounds, s.extendsNoisy = *rounds, false
 	}
 	if *conns > 0 {
 		s.idleConns = *conns

@@ -62,7 +62,7 @@ func TestMemoryIsMeasuredInFewerRounds(t *testing.T) {
 }
 
 func TestTheLatencyInAStormHasManyRoundsUnlessTheyAreGiven(t *testing.T) {
-	for given, want := range map[string]int{"0": 15, "2": 2, "40": 40} {
+	for given, want := range map[string]int{"0": 45, "2": 2, "40": 40} {
 		set, err := parse([]string{"--only", "storm-latency", "--rounds", given})
 		if err != nil {
 			t.Fatal(err)
