@@ -136,6 +136,13 @@ func (b *Budget) Exhausted() bool {
 	return !b.freeForClients().covers(NoHooks.cost())
 }
 
+// Ample reports whether at least a quarter of each limit is free for clients.
+func (b *Budget) Ample() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.freeForClients().covers(b.measured.Limit.quarters(1))
+}
+
 // Full reports whether clients would not fit even if no connection were being set up. That tells a shortage from a burst of handshakes.
 func (b *Budget) Full() bool {
 	b.mu.Lock()

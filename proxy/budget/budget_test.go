@@ -355,3 +355,14 @@ func TestBytesGivenToTheKernelCountUntilTheNextMeasurement(t *testing.T) {
 		t.Error("they still count")
 	}
 }
+
+func TestTheBudgetIsAmpleWhileAQuarterOfEachLimitIsFree(t *testing.T) {
+	if !New().Ample() {
+		t.Error("a budget without limits is not ample")
+	}
+	for free, want := range map[Amount]bool{{64 * mib, 256}: true, {63 * mib, 1000}: false, {200 * mib, 255}: false} {
+		if b := limited(free); b.Ample() != want || b.Exhausted() {
+			t.Errorf("with %+v free: ample %v, exhausted %v", free, b.Ample(), b.Exhausted())
+		}
+	}
+}

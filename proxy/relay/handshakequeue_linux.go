@@ -18,7 +18,7 @@ import (
 // so the newest comes first. The older ones follow as soon as clients arrive more slowly than the loop serves them.
 //
 // Most connections wait before their setup begins, because the stacks of thousands of coroutines would slow the garbage collector down.
-// For the same reason, one that has sent nothing gets a turn only when nobody else needs it, and in a storm only after maxSilentWait. A
+// For the same reason, one that has sent nothing gets a turn only when nobody else needs it, and it can be postponed even then. A
 // connection whose ClientHello is not complete by its turn joins the queue again when it is, and then waits with its coroutine. Before its
 // setup, a connection is charged to the budget, but does not count towards the limits and timeouts of its listener.
 //
@@ -92,12 +92,12 @@ func (l *loop) giveTurns() {
 	}
 }
 
-// postpones reports whether w must wait for its first bytes although the turn is free. It never must while others wait for the budget,
-// because only a setup can refuse a client and so free its share.
+// postpones reports whether w must wait for its first bytes although the turn is free. That needs an ample budget, because only a setup
+// can refuse a client. Clients that are going to be refused could otherwise exhaust the budget, and slow devices would be closed for them.
 func (l *loop) postpones(w *waitingHandshake) bool {
-	inStorm := l.coroutines >= manyCoroutines
+	crowded := l.coroutines >= manyCoroutines
 	maySendSoon := w.isSilent() && l.awake.Sub(w.since) < maxSilentWait
-	return inStorm && maySendSoon && !l.relay.budget.Exhausted()
+	return crowded && maySendSoon && l.relay.budget.Ample()
 }
 
 func (q *handshakeQueue) isUnused() bool {
