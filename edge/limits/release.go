@@ -24,13 +24,14 @@ const (
 // releaseMemory calls free after each burst of connections that come or go, and
 // again after idleAfter, until ctx ends.
 //
-// A connection has come when it is no longer starting. A storm is accepted long before its handshakes are done, and calling free in between
-// would delay connected clients, only to return memory that is needed again at once.
+// A burst also lasts while the number of starting connections falls. A storm is accepted long before its setups are done, and calling free
+// in between would delay connected clients, only to return memory that is needed again at once.
 func releaseMemory(ctx context.Context, connections func() (accepted uint64, active int), starting func() int, free func()) {
 	idle := time.NewTimer(idleAfter)
 	idle.Stop()
 	defer idle.Stop()
 	var accepted, active uint64
+	var setups int
 	var peak uint64 // The maximum number of changes in one interval of the current burst, or 0 if there is no burst.
 	for {
 		select {
@@ -42,14 +43,14 @@ func releaseMemory(ctx context.Context, connections func() (accepted uint64, act
 		case <-beat.After(burstInterval):
 		}
 		total, n := connections()
-		unfinished := min(max(starting(), 0), n) // The counts are not from the same instant.
-		total -= min(uint64(unfinished), total)
-		n -= unfinished
 		came := total - min(accepted, total) // the count shrinks when a listener is removed
 		left := active + came - min(uint64(n), active+came)
 		accepted, active = total, uint64(n)
+		previousSetups := setups
+		setups = starting()
+		catchingUp := setups < previousSetups
 		switch changes := max(came, left); {
-		case changes < percentOf(peak, calmShare):
+		case changes < percentOf(peak, calmShare) && !catchingUp:
 			peak = 0
 			free()
 			idle.Reset(idleAfter)

@@ -53,16 +53,19 @@ func TestMemoryIsReleasedAfterABurstAlthoughClientsKeepComingAndGoing(t *testing
 	})
 }
 
-func TestMemoryIsReleasedOnlyWhenTheHandshakesOfAStormAreDone(t *testing.T) {
-	const fleet, handshakesPerSecond = 20_000, 1000
-	for name, silent := range map[string]int{"all clients finish": 0, "many others stay silent": 10_000} {
+func TestMemoryIsReleasedOnlyWhenTheSetupsOfAStormAreDone(t *testing.T) {
+	for name, c := range map[string]struct{ fleet, perSecond, silent int }{
+		"at full speed":           {fleet: 20_000, perSecond: 1000},
+		"with a low connect_rate": {fleet: 1000, perSecond: 50},
+		"many others stay silent": {fleet: 20_000, perSecond: 1000, silent: 10_000},
+	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began := time.Now()
-				connections := func() (accepted uint64, active int) { return uint64(fleet + silent), fleet + silent }
+				connections := func() (accepted uint64, active int) { return uint64(c.fleet + c.silent), c.fleet + c.silent }
 				starting := func() int {
-					done := int(time.Since(began).Seconds() * handshakesPerSecond)
-					return max(fleet-done, 0) + silent
+					done := int(time.Since(began).Seconds()) * c.perSecond
+					return max(c.fleet-done, 0) + c.silent
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 				defer cancel()
