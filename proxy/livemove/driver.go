@@ -38,7 +38,6 @@ type driver struct {
 	rescue   chan struct{} // Closed when the search is to publish the will.
 	rescuing bool          // rescue has been closed.
 
-	loginFailed bool // A node has got CONNECT, so the client may yet lose its connection.
 	searchEnded bool // No login is outstanding, and none will begin.
 	abandoned   bool // There was a panic, so the state machine, the follower and the translator are not used any more.
 

@@ -24,6 +24,10 @@ func (d *driver) move() {
 	if d.searchWaits() {
 		d.decideOnConnect()
 	}
+	// It may be minutes until a slow client has taken everything before the node's PINGRESP, so the result is reported ahead of the end.
+	if d.machine.SlowClientStays() {
+		d.report(served.MoveResult{Reason: served.SlowClient})
+	}
 	if d.machine.WantsRescue() {
 		d.beginRescue()
 	}
@@ -57,11 +61,6 @@ func (d *driver) decideOnConnect() {
 	}
 	if obstacle == takeover.OldNodeSilent {
 		d.options.From.Suspect()
-	}
-	// It may be minutes until a slow client has taken everything before the node's PINGRESP, so the result is reported ahead of the end.
-	slowClientStays := obstacle == takeover.SlowClient && !d.loginFailed
-	if slowClientStays {
-		d.report(served.MoveResult{Reason: served.SlowClient})
 	}
 	d.notifySearch(obstacle.String())
 }

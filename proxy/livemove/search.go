@@ -166,7 +166,6 @@ func (s *search) Hold() bool {
 func (s *search) Failed(why takeover.Reason, addr string, leftEmpty bool) {
 	d := s.driver
 	d.do(func() {
-		d.loginFailed = true
 		d.machine.Failed(why)
 		if why == takeover.SessionMissing && !d.result.LeftEmpty {
 			d.result.Endpoint = addr

@@ -195,6 +195,13 @@ func (m *Move) Reads(p Peer) bool {
 // with the same CONNECT, closes that connection so that the will is published, and calls End.
 func (m *Move) WantsRescue() bool { return m.phase == rescuing }
 
+// SlowClientStays reports whether the move was given up before any CONNECT, for lack of a PINGRESP that the client has held up. Socket buffers
+// hide a slow client until they are full, so this can turn out after Ready has blamed the old node.
+func (m *Move) SlowClientStays() bool {
+	lackedPingresp := m.result.Reason == SlowClient || m.result.Reason == OldNodeSilent // A failed login would have left its own reason.
+	return m.phase == returning && lackedPingresp && m.stalls > 0
+}
+
 // Deserted reports whether the client has closed during a login, and has left nothing that a node should get.
 func (m *Move) Deserted() bool {
 	leftNothing := m.closed[Client] && len(m.in[Client]) == 0

@@ -109,3 +109,32 @@ func TestAClientThatStaysWaitsForANodeThatIsStillSending(t *testing.T) {
 	m.Receive(Old, packet(mqtt.PingrespType))
 	wantResult(t, m, Result{Stayed, Refused})
 }
+
+func TestASlowClientIsKnownToStayWheneverItsBuffersFill(t *testing.T) {
+	for name, c := range map[string]struct {
+		failedLogin   Reason
+		before, after func(*Move) // How time passes before and after the move is given up.
+		want          bool
+	}{
+		"buffers that fill early": {None, (*Move).Stall, (*Move).Tick, true},
+		"buffers that fill late":  {None, (*Move).Tick, (*Move).Stall, true},
+		"a silent node":           {None, (*Move).Tick, (*Move).Tick, false},
+		"a possible takeover":     {TimedOut, (*Move).Stall, (*Move).Stall, false},
+	} {
+		s, _ := newSession(kind{level: 5, id: "a"}.connect(), connack5())
+		m := s.Begin()
+		if c.failedLogin != None {
+			m.Receive(Old, packet(mqtt.PingrespType))
+			m.Failed(c.failedLogin)
+		}
+		for range Patience {
+			c.before(m)
+		}
+		obstacle, _ := m.Ready()
+		m.GiveUp(obstacle)
+		c.after(m)
+		if got := m.SlowClientStays(); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}
