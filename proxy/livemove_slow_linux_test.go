@@ -21,13 +21,10 @@ func TestASlowClientsTimeDoesNotCountAgainstItsNode(t *testing.T) {
 	t.Parallel()
 	l := plainLiveRig(t)
 	l.stageTimeout = time.Second
-	part := message(strings.Repeat("x", 20000))
-	download := slices.Repeat(part, 2000)
-	response := slices.Concat(download, pingresp)
 	l.startMove()
 	next := l.accept()
 	l.expect(l.old, pingreq)
-	go l.old.Write(response)
+	go sendFirmware(l.old, pingresp)
 
 	l.wantResult(served.Stayed, served.SlowClient)
 	if got := receiveEnd(t, next); len(got) > 0 {
@@ -37,7 +34,7 @@ func TestASlowClientsTimeDoesNotCountAgainstItsNode(t *testing.T) {
 	send(t, l.client, message("progress")) // The node would give up a client that it does not hear.
 	l.expect(l.old, message("progress"))
 	<-time.After(4 * l.stageTimeout) // A node gets three times that for its PINGRESP.
-	_, err := io.CopyN(io.Discard, l.client, int64(len(download)))
+	_, err := io.CopyN(io.Discard, l.client, int64(firmwareParts*len(firmwarePart())))
 	must.Succeed(t, err)
 	testwait.Until(t, "the connection can move again", func() bool { return l.conn().Obstacle() == "" })
 	l.exchange(l.old)
@@ -81,15 +78,24 @@ func impatientLiveRig(t *testing.T) *liveRig {
 	return l
 }
 
-// firmware is more than all buffers take.
-func firmware() []byte { return slices.Repeat(message(strings.Repeat("x", 20000)), 2000) }
+// firmwareParts makes a download larger than all buffers.
+const firmwareParts = 2000
+
+func firmwarePart() []byte { return message(strings.Repeat("x", 20000)) }
+
+// sendFirmware writes a download, and then further packets. The parts share their memory, which a busy host is slow to provide.
+func sendFirmware(n *node, further ...[]byte) {
+	packets := slices.Repeat(net.Buffers{firmwarePart()}, firmwareParts)
+	packets = append(packets, further...)
+	packets.WriteTo(n)
+}
 
 func TestAClientThatVanishesDuringADownloadIsOrphaned(t *testing.T) {
 	t.Parallel()
 	testneed.SocketFilters(t)
 	idle, l := impatientLiveRig(t), impatientLiveRig(t)
 	vanish(t, l.client.(*net.TCPConn))
-	go l.old.Write(firmware())
+	go sendFirmware(l.old)
 	testwait.Until(t, "the connection is orphaned", func() bool { return l.conn().Info().Orphaned })
 	if idle.conn().Info().Orphaned {
 		t.Error("a client that is only silent is orphaned too, although its node may have lengthened its keepalive")
@@ -100,11 +106,10 @@ func TestAClientThatStallsDuringItsMoveIsClosed(t *testing.T) {
 	t.Parallel()
 	l := impatientLiveRig(t)
 	l.stageTimeout = time.Second
-	response := slices.Concat(firmware(), pingresp)
 	l.startMove()
 	next := l.accept()
 	l.expect(l.old, pingreq)
-	go l.old.Write(response)
+	go sendFirmware(l.old, pingresp)
 	receiveEnd(t, next)
 	next.Close()
 	l.open(t, 0)
