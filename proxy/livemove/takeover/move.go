@@ -158,9 +158,12 @@ func (m *Move) Closed(p Peer) {
 
 // Tick reports that about half a second has passed, which is shorter than any keepalive.
 func (m *Move) Tick() {
-	// The PINGRESP of a node that is still sending is behind those bytes. A client that is served meanwhile can wait for it.
+	// The PINGRESP of a node that is still sending is behind those bytes. A client that is served meanwhile can wait for it, so only
+	// an unbroken silence counts.
 	servedByOld := m.phase == returning && !m.maybeTakenOver && m.oldHeard
-	if !servedByOld {
+	if servedByOld {
+		m.ticks = 0
+	} else {
 		m.ticks++
 	}
 	m.oldHeard = false

@@ -104,10 +104,24 @@ func TestAClientThatStaysWaitsForANodeThatIsStillSending(t *testing.T) {
 	m.GiveUp(Unreachable)
 	for range 10 * Patience {
 		m.Receive(Old, message)
-		m.Tick()
+		for range Patience { // The pauses of a download must not add up.
+			m.Tick()
+		}
 	}
 	m.Receive(Old, packet(mqtt.PingrespType))
 	wantResult(t, m, Result{Stayed, Refused})
+}
+
+func TestAClientThatStaysDoesNotWaitForANodeThatHasStoppedSending(t *testing.T) {
+	m := connectingMove()
+	m.Failed(Refused)
+	m.GiveUp(Unreachable)
+	m.Receive(Old, packet(0x30, str("t"), []byte{0}))
+	m.Tick()
+	for range returnPatience {
+		m.Tick()
+	}
+	wantResult(t, m, Result{Ended, Refused})
 }
 
 func TestASlowClientIsKnownToStayWheneverItsBuffersFill(t *testing.T) {
