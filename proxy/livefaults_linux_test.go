@@ -241,8 +241,9 @@ func TestAClientGetsItsPingsAnsweredDuringASlowLogin(t *testing.T) {
 
 func TestALiveMoveDoesNotRestartTheKeepaliveOfASilentClient(t *testing.T) {
 	t.Parallel()
-	l := newLiveRig(t, liveTransport{})
+	l := prepareLiveRig(t, liveTransport{})
 	l.settings.IdleTimeout = time.Hour
+	l.use(newRig(t, l.settings, l.addrs...))
 	l.connect(testmqtt.Login{Level: 5, KeepAlive: 4, ClientID: "device"}.Packet())
 	l.completeMove(l.beginMove())
 	if rest := receiveEnd(t, l.old); len(rest) > 0 { // A DISCONNECT would clear the will.
