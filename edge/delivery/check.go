@@ -98,10 +98,13 @@ func (c *Check) Once(ctx context.Context) *Result {
 	return c.Result()
 }
 
-// Close ends the exclusions.
+// Close ends the exclusions. A check that was never configured has none.
 func (c *Check) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.config.Pool == nil {
+		return
+	}
 	for _, p := range c.pools() {
 		p.Exclude(c.owner(), balancer.Exclusion{})
 	}
