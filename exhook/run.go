@@ -132,8 +132,12 @@ func (u *Upstream) loadState() {
 	u.do(func() { u.applyState(state) })
 }
 
-// applyState uses a saved state where nothing newer is known.
+// applyState uses a saved state where nothing newer is known. The previous process may have handled hooks in an upstream that
+// balances plain calls here, and so has no use for its state.
 func (u *Upstream) applyState(s hook.State) {
+	if !u.hooksAware {
+		return
+	}
 	u.hooks.restore(s.Versions)
 	for _, n := range s.Nodes.All() {
 		u.loader.restoreNode(n)
