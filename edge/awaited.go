@@ -18,6 +18,8 @@ import (
 const (
 	// claimEvery is the time between two attempts to get an address of another process.
 	claimEvery = 50 * time.Millisecond
+	// listenAgain is the pause after a failure to use an address that has become free.
+	listenAgain = 2 * time.Second
 	// endingWithin is how long a process that ends may take until it reports that it drains, and a killed one until its addresses are free.
 	endingWithin = 5 * time.Second
 	// askTimeout applies to a request to the admin address.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/peers"
+	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
 	"github.com/mqedge/mqedge/edge/upgrade/sockets"
 )
@@ -25,7 +27,6 @@ import (
 const (
 	gossipLeaveTimeout = 6 * time.Second // a little more than the node's own
 	listenTimeout      = 5 * time.Second // names may have to be resolved first
-	listenAgain        = 2 * time.Second
 	joinTimeout        = 2 * time.Second
 	probeTimeout       = 2 * time.Second // for upstreams without health.active
 )
@@ -139,16 +140,9 @@ func (p *planner) useNode(c *configs.Gossip) (*gossip.Node, error) {
 	})
 }
 
-// openNode returns a node with open sockets, unless it takes those of the replaced one.
+// openNode returns a node that has its sockets and knows its own address, so that nothing can fail after the commit.
 func (p *planner) openNode(c *configs.Gossip, replaced *gossip.Node, known []byte) (*gossip.Node, error) {
-	var before gossip.Predecessor
-	var err error
-	switch {
-	case known != nil:
-		before, err = inheritedNode(&p.inheritedSockets, c.Bind, known)
-	case replaced != nil && replaced.Observes():
-		before.Known, err = replaced.Known() // With its members, even a node without gossip.join finds the others at once.
-	}
+	before, err := p.predecessorOfNode(c.Bind, replaced, known)
 	if err != nil {
 		return nil, err
 	}
@@ -158,10 +152,8 @@ func (p *planner) openNode(c *configs.Gossip, replaced *gossip.Node, known []byt
 		Allow: c.Allow, StateFile: c.StateFile, Records: p.records, Admit: p.peers.Admit, Receive: p.receive, Log: p.log,
 	})
 	if err != nil {
+		before.Close()
 		return nil, err
-	}
-	if replaced != nil && !replaced.Observes() && p.old.config.Gossip.Bind == c.Bind {
-		return node, nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), listenTimeout)
 	defer cancel()
@@ -169,6 +161,24 @@ func (p *planner) openNode(c *configs.Gossip, replaced *gossip.Node, known []byt
 		return nil, err
 	}
 	return node, nil
+}
+
+// predecessorOfNode returns what a node at bind takes over from that of the previous process, or from the one that it replaces.
+func (p *planner) predecessorOfNode(bind string, replaced *gossip.Node, known []byte) (before gossip.Predecessor, err error) {
+	switch {
+	case known != nil:
+		before, err = nodeSockets(p.inheritedSockets.File(sockets.GossipStreams, bind), p.inheritedSockets.File(sockets.GossipPackets, bind))
+		before.Known = known
+	case replaced == nil:
+	case replaced.Observes():
+		before.Known, err = replaced.Known() // With its members, even a node without gossip.join finds the others at once.
+	case p.old.config.Gossip.Bind == bind:
+		before, err = duplicateNodeSockets(replaced)
+	}
+	if err != nil {
+		return before, fmt.Errorf("gossip.bind %s: cannot take over from the previous member: %w", bind, err)
+	}
+	return before, nil
 }
 
 // waitForOthers waits for what other members know, such as drains, before the first client is served. They may be down, so it
@@ -268,7 +278,7 @@ func nodeState(known *json.RawMessage, bind string) component.State[*gossip.Node
 		Save: func(n *gossip.Node, h *handover.State) error {
 			tcp, udp := n.Sockets()
 			if tcp == nil {
-				return nil // The node has not started yet.
+				return nil // The node only observes.
 			}
 			if err := sockets.Pass(h, sockets.GossipStreams, bind, tcp); err != nil {
 				return err
@@ -289,22 +299,35 @@ func nodeState(known *json.RawMessage, bind string) component.State[*gossip.Node
 	}
 }
 
-// inheritedNode returns the gossip node of the previous process, with its sockets if it had the address bind.
-func inheritedNode(inherited *sockets.Set, bind string, known []byte) (gossip.Predecessor, error) {
-	p := gossip.Predecessor{Known: known}
-	streams, packets := inherited.File(sockets.GossipStreams, bind), inherited.File(sockets.GossipPackets, bind)
+// duplicateNodeSockets returns copies of the sockets of a node, which goes on using its own.
+func duplicateNodeSockets(n *gossip.Node) (gossip.Predecessor, error) {
+	tcp, udp := n.Sockets()
+	streams, err := upgrade.Duplicate(tcp)
+	if err != nil {
+		return gossip.Predecessor{}, err
+	}
+	defer streams.Close()
+	packets, err := upgrade.Duplicate(udp)
+	if err != nil {
+		return gossip.Predecessor{}, err
+	}
+	defer packets.Close()
+	return nodeSockets(streams, packets)
+}
+
+// nodeSockets returns copies of the sockets in these files, or none if a file is nil.
+func nodeSockets(streams, packets *os.File) (gossip.Predecessor, error) {
 	if streams == nil || packets == nil {
-		return p, nil
+		return gossip.Predecessor{}, nil
 	}
 	l, err := net.FileListener(streams)
 	if err != nil {
-		return p, fmt.Errorf("gossip.bind: cannot use the socket of the previous process: %w", err)
+		return gossip.Predecessor{}, err
 	}
 	c, err := net.FilePacketConn(packets)
 	if err != nil {
 		l.Close()
-		return p, fmt.Errorf("gossip.bind: cannot use the socket of the previous process: %w", err)
+		return gossip.Predecessor{}, err
 	}
-	p.Streams, p.Packets = l.(*net.TCPListener), c.(*net.UDPConn)
-	return p, nil
+	return gossip.Predecessor{Streams: l.(*net.TCPListener), Packets: c.(*net.UDPConn)}, nil
 }

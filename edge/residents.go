@@ -104,19 +104,11 @@ func (r *residents) receive(from string, message []byte) {
 	}
 }
 
-// runNode runs a node until ctx ends. Its address can only be in use if it is inherited from another node.
+// runNode runs a node until ctx ends. In an upgrade, the node of the previous process has to end first.
 func (r *residents) runNode(ctx context.Context, node *gossip.Node) {
 	r.upgrades.AwaitRelease(ctx)
-	for {
-		if ctx.Err() != nil {
-			return
-		}
-		err := node.Listen(ctx)
-		if err == nil {
-			break
-		}
-		r.log.Error("cannot listen on the gossip address; retrying", "error", err)
-		wait(ctx, listenAgain)
+	if ctx.Err() != nil {
+		return
 	}
 	if err := node.Run(ctx); err != nil && ctx.Err() == nil {
 		r.log.Error("gossip stopped", "error", err)

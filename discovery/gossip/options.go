@@ -35,7 +35,7 @@ type Options struct {
 	// payload. While it blocks, a limited number of messages wait, and further ones are dropped and counted. Nil ignores all of them.
 	Receive func(from string, payload []byte)
 
-	Predecessor Predecessor // the node of the previous process; zero means none
+	Predecessor Predecessor // the node that this one replaces; zero means none
 
 	// Observe is for the time during which another process has Bind. The node opens no port, and is no member: it regularly fetches that
 	// process's endpoints and records. Its own announcements and records stay local, and it does not write StateFile.

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Predecessor is the node of the previous process, which this node replaces: it has the same address and a new name. The other node must
+// Predecessor is the node that this one replaces in an upgrade or a reload: it has the same address and a new name. The other node must
 // have ended without Leave before Run begins, or both would receive each other's messages. Listen may be called before.
 type Predecessor struct {
 	Streams *net.TCPListener // its sockets, used instead of Options.Bind; both or none are set
@@ -15,7 +15,14 @@ type Predecessor struct {
 	Known   []byte // from [Node.Known]; nil means nothing
 }
 
-// Sockets returns the sockets, to pass them to another process; nil before Listen. The node still owns them.
+// Close closes the sockets, if there are any. It is for a caller that cannot make the node which would own them.
+func (p Predecessor) Close() {
+	if p.Streams != nil {
+		sockets{streams: p.Streams, packets: p.Packets}.close()
+	}
+}
+
+// Sockets returns the sockets, to pass them to the next node; nil before Listen. The node still owns them.
 func (n *Node) Sockets() (streams *net.TCPListener, packets *net.UDPConn) {
 	n.listening.Lock()
 	defer n.listening.Unlock()
