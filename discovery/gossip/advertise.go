@@ -74,8 +74,11 @@ func (o Options) advertised(ctx context.Context, bound netip.AddrPort) (netip.Ad
 			return netip.AddrPort{}, err
 		}
 	}
-	if allowList(o.Allow).member(ip) != "" {
-		return netip.AddrPort{}, fmt.Errorf("gossip.advertise: %s is not usable by other members, or is outside gossip.allow (%s); set it to the IP address at which they reach this host", ip, allowList(o.Allow))
+	switch allow := allowList(o.Allow); {
+	case !allow.contains(ip):
+		return netip.AddrPort{}, fmt.Errorf("gossip.allow (%s) does not include this host's own address %s; add it, or set gossip.advertise to the IP address at which other members reach this host", allow, ip)
+	case allow.member(ip) != "":
+		return netip.AddrPort{}, fmt.Errorf("gossip.advertise: %s is not usable by other members; set it to the IP address at which they reach this host", ip)
 	}
 	return netip.AddrPortFrom(ip, port), nil
 }
