@@ -216,8 +216,8 @@ func TestAnAddressOfAnotherProcessIsReportedAndTakenOverLater(t *testing.T) {
 	if status, body, err := e.request("GET", "/readyz", ""); status != 200 || !strings.Contains(body, "ready, but another process is using "+address) {
 		t.Errorf("/readyz: %d %s %v", status, body, err)
 	}
-	if e.hup() {
-		t.Error("a reload succeeded with a taken address")
+	if !e.hup() {
+		t.Error("an address that is still awaited made a reload fail")
 	}
 	taken.Close()
 	e.awaitLog("now listening on it", "listeners.b.bind")

@@ -34,6 +34,8 @@ func (e *Edge) apply(components *component.Set, c *configs.Config, problems conf
 			return &MustWaitError{waiter}
 		}
 		g.awaited = e.addresses.awaitStart(c)
+	} else {
+		g.awaited = e.addresses.stillAwaited(c)
 	}
 	if err := e.install(components, g); err != nil {
 		return err

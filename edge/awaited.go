@@ -84,6 +84,12 @@ func (w *addressWaiter) awaitStart(c *configs.Config) []sockets.Awaited {
 	}
 }
 
+// stillAwaited returns the addresses of c for which the process waits already. A reload goes on waiting for them, but not for new ones.
+func (w *addressWaiter) stillAwaited(c *configs.Config) []sockets.Awaited {
+	current := w.current.Load()
+	return slices.DeleteFunc(w.own(c), func(a sockets.Awaited) bool { return !current.awaits(a.Role, a.Addr) })
+}
+
 // holder names the process that has an address. It does not search for a draining one: that could take a second, as it may have a million files.
 func (w *addressWaiter) holder(addr string, drains bool) string {
 	switch {

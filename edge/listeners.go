@@ -19,6 +19,7 @@ import (
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/forwarded"
+	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/refused"
 	"github.com/mqedge/mqedge/proxy/served"
 )
@@ -161,6 +162,9 @@ func (p *planner) useSocket(listener string, i int, addr string) error {
 		if owner := p.g.owners[s]; owner != "" {
 			return fmt.Errorf("%s is already in use by listeners.%s, which was assigned this port because it binds port 0", addr, owner)
 		}
+		if err := p.checkEndOfFreebind(listener, s); err != nil {
+			return err
+		}
 		name = s.component
 	}
 	l, upgrades, grpc := p.g.listeners[listener], p.upgrades, p.g.config.Listeners[listener].Protocol == string(proxy.GRPC)
@@ -170,11 +174,8 @@ func (p *planner) useSocket(listener string, i int, addr string) error {
 		Open: func(*socket) (*socket, error) {
 			from := p.inheritedSockets.Find(sockets.Listener, listener, key, addr, p.taken())
 			bound, err := p.bind(addr, from, p.g.config.Listeners[listener])
-			if errors.Is(err, syscall.EADDRNOTAVAIL) {
-				return nil, fmt.Errorf("%w; if the host gets the address later, as with keepalived, set listeners.%s.freebind: true", err, listener)
-			}
 			if err != nil {
-				return nil, err
+				return nil, suggestFreebind(err, listener)
 			}
 			return &socket{Socket: bound, component: name, from: from}, nil
 		},
@@ -197,6 +198,24 @@ func (p *planner) useSocket(listener string, i int, addr string) error {
 	p.g.sockets[key], p.g.owners[s] = s, listener
 	l.sockets = append(l.sockets, s)
 	return nil
+}
+
+// checkEndOfFreebind returns an error if a listener without freebind is to keep a socket that needs it. The next start would fail.
+func (p *planner) checkEndOfFreebind(listener string, s *socket) error {
+	before, now := p.old.config.Listeners[p.old.owners[s]], p.g.config.Listeners[listener]
+	losesFreebind := before.Freebind && !now.Freebind
+	if !losesFreebind || s.from.Held() {
+		return nil
+	}
+	return suggestFreebind(ports.Check(s.Addr().(*net.TCPAddr).AddrPort().Addr().Unmap()), listener)
+}
+
+// suggestFreebind adds the remedy to the error for an address that the host does not have.
+func suggestFreebind(err error, listener string) error {
+	if errors.Is(err, syscall.EADDRNOTAVAIL) {
+		return fmt.Errorf("%w; if the host gets the address later, as with keepalived, set listeners.%s.freebind: true", err, listener)
+	}
+	return err
 }
 
 // save passes the socket on to the next process.

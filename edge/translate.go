@@ -162,12 +162,13 @@ func limit(r configs.Rate) admit.Limit {
 	return admit.Limit{PerSecond: r.PerSecond, Burst: r.Burst, Queue: r.Queue, Wait: r.Wait}
 }
 
-// sourceAddresses returns an error if this host does not have an address.
-func sourceAddresses(upstream string, texts []string) ([]netip.Addr, error) {
+// sourceAddresses returns an error if this host does not have an address. Those in use are not checked again, because one that is
+// absent for the moment must not stop a reload that has nothing to do with it.
+func sourceAddresses(upstream string, texts []string, inUse []netip.Addr) ([]netip.Addr, error) {
 	var out []netip.Addr
 	for _, text := range texts {
 		addr, err := netip.ParseAddr(text)
-		if err == nil {
+		if err == nil && !slices.Contains(inUse, addr) {
 			err = ports.Check(addr)
 		}
 		if err != nil {

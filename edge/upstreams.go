@@ -107,7 +107,11 @@ func whileConnected[T any](p *balancer.Pool) func(T) bool {
 func isConnected(p *balancer.Pool) bool { return len(datapath.Connected(p)) > 0 }
 
 func (up *upstreamPlan) useSourceAddresses() (err error) {
-	if up.addresses, err = sourceAddresses(up.name, up.config.SourceAddresses); err != nil {
+	var inUse []netip.Addr
+	if running := up.old.upstreams[up.name]; running != nil {
+		inUse = running.addresses
+	}
+	if up.addresses, err = sourceAddresses(up.name, up.config.SourceAddresses, inUse); err != nil {
 		return err
 	}
 	up.sources, err = component.Use(up.plan, component.Spec[*ports.Set]{
