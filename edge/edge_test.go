@@ -20,6 +20,7 @@ import (
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testcert"
 	"github.com/mqedge/mqedge/internal/test/testlog"
 	"github.com/mqedge/mqedge/internal/test/testport"
@@ -27,7 +28,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/group"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	// A probe of memberlist waits for its timer, even after a shutdown.
+	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"))
+}
 
 // harness is an edge in this process, whose file the test rewrites.
 type harness struct {
@@ -40,17 +44,38 @@ type harness struct {
 	ended chan struct{}
 }
 
-// start runs an edge on text. ECHO in it is the address of an endpoint that
-// sends back what it gets.
+// portable is the value of Options.Loops with which a test asks for the relay of other systems. Otherwise it gets the event loop
+// that users of Linux run.
+const portable = -1
+
+// startEdge runs an edge on text. ECHO in it is the address of an endpoint that sends back what it gets.
 func startEdge(t testing.TB, text string, o Options) *harness {
 	t.Helper()
-	h := &harness{t: t, text: strings.ReplaceAll(text, "ECHO", echo(t)), ended: make(chan struct{})}
-	o.Load = func() (*configs.Config, configs.Problems) { return configs.Parse("test.yaml", []byte(h.text)) }
+	h := newHarness(t, strings.ReplaceAll(text, "ECHO", echo(t)), o)
+	must.Succeed(t, h.Start())
+	h.run()
+	return h
+}
+
+// newHarness returns an edge that has not started. It loads text, unless the options have their own Load.
+func newHarness(t testing.TB, text string, o Options) *harness {
+	h := &harness{t: t, text: text, ended: make(chan struct{})}
+	if o.Load == nil {
+		o.Load = func() (*configs.Config, configs.Problems) { return configs.Parse("test.yaml", []byte(h.text)) }
+	}
+	switch o.Loops {
+	case 0:
+		o.Loops = 1
+	case portable:
+		o.Loops = 0
+	}
 	o.LogOutput = &h.log
 	h.Edge = New(o)
-	if err := h.Start(); err != nil {
-		t.Fatal(err)
-	}
+	return h
+}
+
+// run lets an edge that has started serve until the end of the test.
+func (h *harness) run() {
 	drain, beginDrain := context.WithCancel(context.Background())
 	stop, stopNow := context.WithCancel(context.Background())
 	h.drain, h.stop = beginDrain, stopNow
@@ -58,12 +83,11 @@ func startEdge(t testing.TB, text string, o Options) *harness {
 		defer close(h.ended)
 		h.Run(drain, stop)
 	}()
-	t.Cleanup(func() {
+	h.t.Cleanup(func() {
 		stopNow()
 		h.waitEnd()
 		beginDrain()
 	})
-	return h
 }
 
 func (h *harness) waitEnd() {
@@ -237,7 +261,7 @@ func TestDrainEndsWhenTheLastConnectionDoes(t *testing.T) {
 	h.waitEnd()
 }
 
-func get(t *testing.T, url string) int {
+func get(t testing.TB, url string) int {
 	t.Helper()
 	r, err := http.Get(url)
 	if err != nil {
@@ -253,10 +277,7 @@ func TestAStartThatFailsLeavesNothingOpen(t *testing.T) {
 	text := strings.Replace(oneListener, "127.0.0.1:0\"}\ndrain", "192.0.2.1:1\"}\ndrain", 1) // an admin address this host has not
 	text = strings.Replace(text, "bind: \"127.0.0.1:0\", protocol", fmt.Sprintf("bind: %q, protocol", addr), 1)
 	text = strings.ReplaceAll(text, "ECHO", "127.0.0.1:1")
-	e := New(Options{LogOutput: io.Discard, Load: func() (*configs.Config, configs.Problems) {
-		return configs.Parse("test.yaml", []byte(text))
-	}})
-	err := e.Start()
+	err := newHarness(t, text, Options{}).Start()
 	if err == nil || !strings.Contains(err.Error(), "admin.bind: cannot listen on 192.0.2.1:1") {
 		t.Fatalf("start: %v", err)
 	}
@@ -362,6 +383,7 @@ func TestCertificatesInMemoryServeAListenerWithoutFiles(t *testing.T) {
 	c.Upstreams = map[string]*configs.Upstream{"back": &u}
 	e := New(Options{
 		LogOutput:    io.Discard,
+		Loops:        1,
 		Load:         func() (*configs.Config, configs.Problems) { return &c, nil },
 		Certificates: map[string][]certs.KeyPair{"front": {{CertPEM: cert, KeyPEM: key}}},
 	})

@@ -25,7 +25,7 @@ func TestClientsThatGiveUpLeaveNothingBehind(t *testing.T) {
 	t.Logf("repeat with -giveup.seed %d", seed)
 	for i, implementation := range []string{"goroutines", "loops"} {
 		t.Run(implementation, func(t *testing.T) {
-			c := newCrowd(t, rand.New(rand.NewPCG(seed, uint64(i))), Options{Loops: 2 * i, WatchMemory: true})
+			c := newCrowd(t, rand.New(rand.NewPCG(seed, uint64(i))), Options{Loops: []int{portable, 2}[i], WatchMemory: true})
 			before := c.warmUp()
 
 			c.runAll(c.leaving)

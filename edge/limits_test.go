@@ -69,7 +69,7 @@ func TestTheReserveOfAListenerFollowsFromItsUpstreams(t *testing.T) {
 }
 
 func TestAFullEdgeServesHooksAndRefusesOtherClientsOfTheirPortAlsoAfterAReload(t *testing.T) {
-	h := startEdge(t, listenersWithHooks, Options{Loops: 1})
+	h := startEdge(t, listenersWithHooks, Options{})
 	exchange := func(listener, first string) []byte {
 		c, err := net.Dial("tcp", h.Addresses(listener)[0].String())
 		if err != nil {

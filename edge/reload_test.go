@@ -66,7 +66,7 @@ upstreams:
 }
 
 func TestAReloadReleasesARemovedUpstreamOfCalls(t *testing.T) {
-	for _, loops := range []int{0, 1} {
+	for _, loops := range []int{portable, 1} {
 		h := startEdge(t, `
 admin: {bind: ""}
 listeners: {hooks: {bind: 127.0.0.1:0, protocol: grpc, upstream: before}}

@@ -2,14 +2,12 @@ package edge
 
 import (
 	"encoding/json"
-	"io"
 	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/upgrade"
 )
@@ -70,13 +68,8 @@ func TestUndecodableEventsDoNotFailAnUpgrade(t *testing.T) {
 }
 
 func TestUndecodableHealthStatesFailAnUpgrade(t *testing.T) {
-	e := New(Options{
-		LogOutput:   io.Discard,
-		Predecessor: &upgrade.Predecessor{State: []byte(`{"format":1,"upstreams":{"echo":{"standings":7}}}`)},
-		Load: func() (*configs.Config, configs.Problems) {
-			return configs.Parse("test.yaml", []byte(strings.ReplaceAll(plainListener, "ECHO", echo(t))))
-		},
-	})
+	previous := &upgrade.Predecessor{State: []byte(`{"format":1,"upstreams":{"echo":{"standings":7}}}`)}
+	e := newHarness(t, strings.ReplaceAll(plainListener, "ECHO", echo(t)), Options{Predecessor: previous})
 	if err := e.Start(); err == nil || !strings.Contains(err.Error(), "key upstreams.echo.standings") || !strings.Contains(err.Error(), "restart mqedge") {
 		t.Errorf("got %v, want the key and the remedy", err)
 	}
