@@ -19,14 +19,16 @@ type Spec[T any] struct {
 
 	// Settings are what cannot change while the component runs: with others it is replaced. They are compared with [reflect.DeepEqual].
 	Settings any
-	// Open makes the component and starts nothing. It may fail. It gets the component that it replaces, if there is one, which goes on until the commit.
+	// Open makes the component and starts nothing. It is the only function that may fail, so it checks whatever the others rely on. It gets
+	// the component that it replaces, if there is one, which goes on until the commit.
 	Open func(replaced T) (T, error)
 	// Configure puts in force what may change. It is called at each commit, the first time before Run.
 	Configure func(T)
 	// Run is the component's life. It returns soon after ctx has ended. It outlives reloads, so it should capture only the values that it needs,
 	// and not the configuration.
 	Run func(ctx context.Context, c T)
-	// Close gives back what Open took, after Run has returned or if the component never started.
+	// Close gives back what Open took, after Run has returned. If the plan is aborted, it gets a component that was never configured, and must
+	// leave the one alone that this was to replace.
 	Close func(T)
 
 	// Linger is for a component that goes on for a while after it was replaced or is not used any more. It is stopped when Linger returns.
@@ -63,7 +65,7 @@ func Use[T any](p *Plan, s Spec[T]) (T, error) {
 	if old != nil {
 		c, _ = old.value.(T)
 	}
-	if old != nil && reflect.DeepEqual(old.settings, s.Settings) {
+	if old != nil && reflect.DeepEqual(old.settings, s.Settings) && !p.set.faults.ReplaceAll {
 		next.kept, next.cancel, next.ended = old, old.cancel, old.ended
 	} else {
 		p.set.awaitLeaving(s.Name)
@@ -86,7 +88,7 @@ func Use[T any](p *Plan, s Spec[T]) (T, error) {
 		next.save = func(h *handover.State) error { return save(c, h) }
 	}
 	p.next, p.planned[s.Name] = append(p.next, next), next
-	return c, nil
+	return c, p.set.faults.afterUse(next)
 }
 
 // Planned returns the component with this name if the plan has it already, so that several users can share it.

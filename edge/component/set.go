@@ -20,6 +20,7 @@ type Set struct {
 	lingering sync.WaitGroup
 	living    context.Context // ends when nothing may linger any more
 	end       context.CancelFunc
+	faults    Faults
 }
 
 // part is a component of any type.
