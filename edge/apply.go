@@ -49,13 +49,7 @@ func (e *Edge) apply(components *component.Set, c *configs.Config, problems conf
 
 // install gives a new generation its components and puts it in force. An error leaves nothing open, and the previous one continues unchanged.
 func (e *Edge) install(components *component.Set, g *generation) error {
-	p := &planner{
-		residents: e.residents, plan: components.Plan(), g: g, old: e.current.Load(), options: e.options, reloader: e.reloader, incoming: e.incoming,
-		admin: admin.Options{
-			Source: e.status(), Control: e.control(), Gatherer: e.registry, TryEndpoints: e.readiness.await, Logger: e.log,
-			Version: admin.Version{Version: e.options.Version, Commit: commit(), Go: runtime.Version(), Started: e.started},
-		},
-	}
+	p := e.newPlanner(components, g)
 	if err := p.prepare(); err != nil {
 		p.plan.Abort()
 		return err
@@ -63,6 +57,16 @@ func (e *Edge) install(components *component.Set, g *generation) error {
 	e.commit(components, p.plan, g)
 	e.inheritedSockets.Settle(g.inUse(), e.log)
 	return nil
+}
+
+func (e *Edge) newPlanner(components *component.Set, g *generation) *planner {
+	return &planner{
+		residents: e.residents, plan: components.Plan(), g: g, old: e.current.Load(), options: e.options, reloader: e.reloader, incoming: e.incoming,
+		admin: admin.Options{
+			Source: e.status(), Control: e.control(), Gatherer: e.registry, TryEndpoints: e.readiness.await, Logger: e.log,
+			Version: admin.Version{Version: e.options.Version, Commit: commit(), Go: runtime.Version(), Started: e.started},
+		},
+	}
 }
 
 // commit replaces the generation in force by g. It cannot fail.

@@ -100,12 +100,12 @@ func callSettings(u *configs.Upstream, r *relay.Relay, d dial.Dialer) exhook.Set
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) { return d.DialHTTP2(ctx, r, addr) },
 	}
 	if u.ExHook != nil {
-		s.Retries, s.Hooks = u.ExHook.Retries, hooks(u.ExHook)
+		s.Retries, s.Hooks = u.ExHook.Retries, hookSettings(u.ExHook)
 	}
 	return s
 }
 
-func hooks(x *configs.ExHook) *exhook.Hooks {
+func hookSettings(x *configs.ExHook) *exhook.Hooks {
 	h := &exhook.Hooks{
 		StateFile: x.StateFile, Timeout: x.Timeout, HedgeAfter: x.HedgeAfter, EarlyAckQueue: x.EarlyAckQueue,
 		MaxMessage: int(x.MaxMessageSize), RetryCancelled: x.RetryCancelled, HideTakeovers: x.HideTakeovers,

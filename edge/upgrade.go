@@ -26,7 +26,7 @@ const settleWithin = 5 * time.Second
 
 // UpgradeOptions describe the next process.
 type UpgradeOptions struct {
-	Command   upgrade.Command
+	Command   upgrade.Launcher
 	Candidate *container.Candidate // If it is set, it takes over, and Command is not run.
 	Within    time.Duration        // the maximum time until it serves
 	// Serving is called when the new process serves and this one has released the admin address, gossip and state files. The new one waits for it. May be nil.
