@@ -18,9 +18,12 @@ type Memory struct {
 	keys               statKeys
 }
 
-// statKeys are what Stat calls the page cache (all of it, what is mapped, and
-// what was not used lately) and the buffers of sockets.
-type statKeys struct{ all, mapped, inactive, sockets string }
+// statKeys are the names of values in Stat.
+type statKeys struct {
+	cache, mapped    string // The whole page cache, and the part that processes have mapped.
+	active, inactive string // The two lists from which the kernel drops pages. Neither has tmpfs, shared memory or locked pages.
+	sockets          string
+}
 
 // Groups returns the control group of this process and its parents, or nothing on
 // systems without control groups. Root is "/", or where the files of a host are
@@ -40,12 +43,14 @@ func newMemory(dir string, v1 bool) Memory {
 	if v1 {
 		return Memory{
 			Limit: filepath.Join(dir, "memory.limit_in_bytes"), Usage: filepath.Join(dir, "memory.usage_in_bytes"),
-			Stat: filepath.Join(dir, "memory.stat"), keys: statKeys{"total_cache", "total_mapped_file", "total_inactive_file", ""},
+			Stat: filepath.Join(dir, "memory.stat"),
+			keys: statKeys{cache: "total_cache", mapped: "total_mapped_file", active: "total_active_file", inactive: "total_inactive_file"},
 		}
 	}
 	return Memory{
 		Limit: filepath.Join(dir, "memory.max"), Usage: filepath.Join(dir, "memory.current"),
-		Stat: filepath.Join(dir, "memory.stat"), keys: statKeys{"file", "file_mapped", "inactive_file", "sock"},
+		Stat: filepath.Join(dir, "memory.stat"),
+		keys: statKeys{cache: "file", mapped: "file_mapped", active: "active_file", inactive: "inactive_file", sockets: "sock"},
 	}
 }
 
@@ -64,10 +69,17 @@ func (m Memory) Read() (limit, used uint64, ok bool) {
 	}
 	stat, err := os.ReadFile(m.Stat)
 	if err == nil {
-		all, mapped := statBytes(string(stat), m.keys.all), statBytes(string(stat), m.keys.mapped)
-		used -= min(statBytes(string(stat), m.keys.inactive), all-min(mapped, all), used)
+		used -= min(m.keys.freeCache(string(stat)), used)
 	}
 	return limit, used, true
+}
+
+// freeCache returns how much page cache the kernel can drop without harm. That includes active pages, which have merely been read twice.
+func (k statKeys) freeCache(stat string) uint64 {
+	droppable := statBytes(stat, k.active) + statBytes(stat, k.inactive)
+	cache := statBytes(stat, k.cache)
+	unmapped := cache - min(statBytes(stat, k.mapped), cache)
+	return min(droppable, unmapped)
 }
 
 // Sockets returns how much of what the group uses is in the buffers of sockets. Version 1 does not count them against its limit.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
@@ -54,7 +55,7 @@ func TestTheLimitsOfAControlGroupAndOfThoseItIsInAreFound(t *testing.T) {
 			"sys/fs/cgroup/system.slice/memory.current":                "4000\n",
 			"sys/fs/cgroup/system.slice/memory.stat":                   "inactive_file 0\n",
 		}, []limited{
-			{of: "/sys/fs/cgroup/system.slice/mqedge.service/memory.max", limit: 1000, used: 450},
+			{of: "/sys/fs/cgroup/system.slice/mqedge.service/memory.max", limit: 1000, used: 440},
 			{of: "/sys/fs/cgroup/system.slice/memory.max", limit: 5000, used: 4000},
 		}},
 		{"a container with a namespace of its own", map[string]string{
@@ -92,6 +93,33 @@ func TestTheLimitsOfAControlGroupAndOfThoseItIsInAreFound(t *testing.T) {
 		}
 		if !reflect.DeepEqual(got, test.want) {
 			t.Errorf("%s:\n got %+v\nwant %+v", test.name, got, test.want)
+		}
+	}
+}
+
+func TestOnlyPageCacheThatTheKernelCanDropIsFree(t *testing.T) {
+	const usage = 1000
+	formats := map[bool]string{
+		false: "file %d\nfile_mapped %d\nactive_file %d\ninactive_file %d\n",
+		true:  "active_file 1\ntotal_cache %d\ntotal_mapped_file %d\ntotal_active_file %d\ntotal_inactive_file %d\n",
+	}
+	for name, test := range map[string]struct{ cache, mapped, active, inactive, used uint64 }{
+		"a log that was read twice":      {cache: 900, active: 880, inactive: 20, used: 100},
+		"that log and the program":       {cache: 900, mapped: 50, active: 900, used: 150},
+		"tmpfs or locked pages":          {cache: 900, used: 1000},
+		"a log beside tmpfs":             {cache: 900, active: 300, used: 700},
+		"a log beside shared memory":     {cache: 900, mapped: 600, active: 300, used: 700},
+		"a group without any page cache": {used: 1000},
+	} {
+		for v1, format := range formats {
+			m := newMemory(t.TempDir(), v1)
+			stat := fmt.Sprintf(format, test.cache, test.mapped, test.active, test.inactive)
+			for file, text := range map[string]string{m.Limit: fmt.Sprint(usage), m.Usage: fmt.Sprint(usage), m.Stat: stat} {
+				must.Succeed(t, os.WriteFile(file, []byte(text), 0o600))
+			}
+			if _, used, _ := m.Read(); used != test.used {
+				t.Errorf("%s, version 1 %v: %d bytes are in use, want %d", name, v1, used, test.used)
+			}
 		}
 	}
 }

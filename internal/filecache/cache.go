@@ -127,7 +127,6 @@ func Load[T any](c *Cache, key Key, p Parser[T]) (T, error) {
 
 // refresh makes e.parsed the result for the content of f, or returns why it cannot.
 func (c *Cache) refresh(e *entry, f *os.File, size int64, depends string, parse func(*Source) (any, error)) (err error) {
-	defer dropPages(f)
 	s := &Source{file: f, cache: c}
 	if s.Version, err = versionOf(f, size); err != nil {
 		return err

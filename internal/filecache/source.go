@@ -60,7 +60,6 @@ func (s *Source) ReadAt(p []byte, offset int64) (int, error) {
 
 // Reserve charges the maximum memory that parsing needs, including its result. After an error, the parser must return at once.
 func (s *Source) Reserve(n int64) error {
-	dropPages(s.file)
 	s.reserved += n
 	if err := s.cache.reserve(n); err != nil {
 		s.failed = fmt.Errorf("reading %s is %w", s.file.Name(), err)

@@ -1,7 +1,0 @@
-//go:build !linux
-
-package filecache
-
-import "os"
-
-func dropPages(*os.File) {}
