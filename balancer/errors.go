@@ -7,3 +7,6 @@ var ErrNoEndpoint = errors.New("no endpoint available")
 
 // ErrSilent ends an attempt to connect that the endpoint has not answered, so that another endpoint can be tried. See [Watch].
 var ErrSilent = errors.New("the endpoint had not responded yet, so another endpoint was tried")
+
+// ErrNoRoute marks the failure of an attempt for which this host has no route or no source address. It does not use up a try of a [Search].
+var ErrNoRoute = errors.New("this host has no route to the endpoint")

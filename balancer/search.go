@@ -14,7 +14,8 @@ type Picker interface {
 // [Search.Next] for each attempt and [Search.Failed] after each one that failed.
 //
 // An endpoint that was left because it was silent does not use up a try: it may only be slow. If the other endpoints fail, the search
-// returns to it, and then waits for as long as the caller allows.
+// returns to it, and then waits for as long as the caller allows. Nor does an endpoint to which this host has no route use up a try: half of
+// all endpoints may be of an IP version that it lacks.
 type Search struct {
 	Key      Key          // as in [PickInfo]
 	Unfit    []EndpointID // as in [PickInfo]
@@ -50,11 +51,12 @@ func (s *Search) Next(p Picker) (Lease, error) {
 // Failed records that the attempt with the latest lease ended with err. It does not end the lease.
 func (s *Search) Failed(l *Lease, err error) {
 	s.picked = append(s.picked, l.ID())
-	if errors.Is(err, ErrSilent) {
+	switch {
+	case errors.Is(err, ErrSilent):
 		s.skipped = append(s.skipped, l.endpoint)
-		return
+	case !errors.Is(err, ErrNoRoute):
+		s.failures++
 	}
-	s.failures++
 }
 
 // Watch returns what decides whether the attempt with the latest lease leaves a silent endpoint. It may not if the search has a single try,

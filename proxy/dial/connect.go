@@ -140,17 +140,26 @@ func (d *Dialer) race(ctx context.Context, all []netip.AddrPort) (Conn, error) {
 	return Conn{}, failed
 }
 
-// moreTelling returns the more useful of the errors of two addresses: the later one, unless it only says that this
-// host cannot use the address, for example because it is of the other family. An address that was left because it
-// was silent may still work, so no other error replaces that one.
+// moreTelling returns the more useful of the errors of two addresses, or the later one if they are alike. before may be nil.
 func moreTelling(before, err error) error {
-	if errors.Is(before, balancer.ErrSilent) {
-		return before
-	}
-	if before != nil && (errors.Is(err, ports.ErrFamily) || IsLocal(err) && !IsLocal(before)) {
+	if before != nil && usefulness(before) > usefulness(err) {
 		return before
 	}
 	return err
+}
+
+func usefulness(err error) int {
+	switch {
+	case errors.Is(err, balancer.ErrSilent): // The address may still work.
+		return 4
+	case errors.Is(err, ports.ErrFamily): // The operator has chosen the other IP version.
+		return 0
+	case IsLocal(err): // The address could not be tried.
+		return 2
+	case errors.Is(err, balancer.ErrNoRoute): // The address is of no use to this host, even if the endpoint works.
+		return 1
+	}
+	return 3
 }
 
 // connectAddress connects to one address. It tries one source address after the other while they have no port left.
@@ -161,19 +170,18 @@ func (d *Dialer) connectAddress(dial dialFunc, to netip.AddrPort, deadline time.
 		if d.Sources != nil {
 			var err error
 			if source, err = d.Sources.Take(to, time.Now()); err != nil {
-				return Conn{}, withSourceRemedy(err)
+				return Conn{}, explain(err, to)
 			}
 		}
 		o.Source = source.Source()
 		tcp, err := dial(to, o)
-		switch {
-		case err == nil:
+		if err == nil {
 			return Conn{Conn: tcp, tcp: tcp, source: source}, nil
-		case !errors.Is(err, syscall.EADDRNOTAVAIL):
+		}
+		otherSourceMayWork := o.Source.IsValid() && errors.Is(err, syscall.EADDRNOTAVAIL)
+		if !otherSourceMayWork {
 			source.Release()
-			return Conn{}, err
-		case !o.Source.IsValid():
-			return Conn{}, withRemedy(err, remedyNoSource)
+			return Conn{}, explain(err, to)
 		}
 		source.Failed(err, time.Now()) // so that the others are taken first
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"slices"
 	"syscall"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -16,10 +15,9 @@ import (
 
 const (
 	remedyPorts    = "widen net.ipv4.ip_local_port_range, or give the upstream more source_addresses or endpoints"
-	remedyNoSource = "no source port is left for this endpoint: set the upstream's source_addresses, or widen net.ipv4.ip_local_port_range; " +
-		"if the endpoint has an IPv6 address, also check that this host has one"
-	remedyAddress = "an address in source_addresses is no longer assigned to this host: see `ip address`"
-	remedyFamily  = "add an address of the endpoint's IP version to the upstream's source_addresses"
+	remedyNoSource = "no source port is left for this endpoint: set the upstream's source_addresses, or widen net.ipv4.ip_local_port_range"
+	remedyAddress  = "an address in source_addresses is no longer assigned to this host: see `ip address`"
+	remedyFamily   = "add an address of the endpoint's IP version to the upstream's source_addresses"
 )
 
 // HandshakeError is the failure of a TLS handshake with an endpoint.
@@ -34,16 +32,17 @@ func (e *HandshakeError) Unwrap() error { return e.Err }
 
 // IsLocal reports whether an endpoint is not to blame for an error: this host lacks a resource, the resolver does not
 // answer, or the attempt was canceled. Every endpoint would fail in the same way, and ejecting them would move their
-// load to the remaining ones. For the other errors see [Outcome].
+// load to the remaining ones. An endpoint of an IP version that this host cannot use does count as down, because others
+// can serve its clients. For the other errors see [Outcome].
 func IsLocal(err error) bool {
 	if lookup, failed := errors.AsType[*net.DNSError](err); failed {
 		return !lookup.IsNotFound
 	}
-	return isAborted(err) || slices.ContainsFunc([]error{
+	return isAborted(err) || isAny(err,
 		syscall.EMFILE, syscall.ENFILE, syscall.EADDRNOTAVAIL, syscall.ENOBUFS, syscall.ENOMEM,
 		syscall.ENOSPC, // of epoll_ctl
 		ports.ErrNone, ports.ErrFamily, budget.ErrUsedUp,
-	}, func(e error) bool { return errors.Is(err, e) })
+	)
 }
 
 // Outcome returns how to end the lease of an endpoint that could not be reached because of err.
@@ -60,10 +59,10 @@ func Outcome(err error) balancer.Outcome {
 }
 
 // IsLimit reports whether operators have to look for the cause of an error on this host. That is so for the errors of
-// [IsLocal], except those of the resolver.
+// [IsLocal], except those of the resolver, and if this host has no address from which to reach the endpoint.
 func IsLimit(err error) bool {
 	_, lookup := errors.AsType[*net.DNSError](err)
-	return !lookup && IsLocal(err)
+	return !lookup && IsLocal(err) || errors.Is(err, errNoAddress)
 }
 
 // IsExhausted reports whether the process can open no more files, so that no other endpoint could be reached either.
@@ -82,15 +81,3 @@ func isAborted(err error) bool {
 }
 
 func withRemedy(err error, remedy string) error { return fmt.Errorf("%w (%s)", err, remedy) }
-
-// withSourceRemedy explains an error of [ports.Set.Take].
-func withSourceRemedy(err error) error {
-	call, fromKernel := errors.AsType[*os.SyscallError](err)
-	switch {
-	case errors.Is(err, ports.ErrFamily):
-		return withRemedy(err, remedyFamily)
-	case fromKernel && call.Syscall == "bind":
-		return withRemedy(err, remedyAddress)
-	}
-	return withRemedy(err, remedyPorts)
-}

@@ -2,9 +2,11 @@ package dial
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"os"
 	"syscall"
 	"testing"
@@ -22,7 +24,8 @@ func TestOnlyErrorsThatTheEndpointMayHaveCausedCountAgainstIt(t *testing.T) {
 		{balancer.ConnectFailed, false}: {
 			syscall.ECONNREFUSED, syscall.EHOSTUNREACH, os.ErrDeadlineExceeded, context.DeadlineExceeded, &HandshakeError{Err: io.EOF}, &net.DNSError{IsNotFound: true},
 		},
-		{balancer.Broken, false}: {&net.DNSError{IsTimeout: true}, &net.DNSError{Err: "server misbehaving"}},
+		{balancer.ConnectFailed, true}: {errNoAddress},
+		{balancer.Broken, false}:       {&net.DNSError{IsTimeout: true}, &net.DNSError{Err: "server misbehaving"}},
 		{balancer.Broken, true}: {
 			syscall.EMFILE, syscall.ENFILE, syscall.EADDRNOTAVAIL, syscall.ENOBUFS, syscall.ENOMEM, syscall.ENOSPC, ports.ErrNone, ports.ErrFamily,
 			context.Canceled, net.ErrClosed,
@@ -41,9 +44,17 @@ func TestTheErrorOfANameIsThatOfAnAddressThatCouldBeTried(t *testing.T) {
 	refused, noPort, family := error(syscall.ECONNREFUSED), error(syscall.EADDRNOTAVAIL), fmt.Errorf("to ::1: %w", ports.ErrFamily)
 	for _, c := range []struct{ before, err, want error }{
 		{nil, family, family}, {family, refused, refused}, {refused, family, refused}, {refused, noPort, refused}, {noPort, family, noPort},
+		{family, noPort, noPort},
 	} {
 		if got := moreTelling(c.before, c.err); got != c.want {
 			t.Errorf("%v, then %v: %v", c.before, c.err, got)
 		}
+	}
+}
+
+func TestOnAKernelWithoutIPv6AnIPv6EndpointIsDown(t *testing.T) {
+	err := explain(os.NewSyscallError("socket", syscall.EAFNOSUPPORT), netip.MustParseAddrPort("[::1]:1883"))
+	if !errors.Is(err, balancer.ErrNoRoute) || Outcome(err) != balancer.ConnectFailed {
+		t.Errorf("%v, with the outcome %v", err, Outcome(err))
 	}
 }
