@@ -92,9 +92,6 @@ func toFacts(list []records.Record, now time.Time, secrets bool) []wireFact {
 func toRecords(facts []wireFact, now time.Time) []records.Record {
 	list := make([]records.Record, 0, len(facts))
 	for _, w := range facts {
-		if w.ttl > records.MaxSharedLifetime {
-			continue
-		}
 		end := now.Add(w.ttl)
 		if len(list) > 0 && w.isShadowOf(list[len(list)-1]) {
 			list[len(list)-1].Remembered = end
@@ -115,15 +112,8 @@ func (w wireFact) isShadowOf(r records.Record) bool {
 
 // receiveFacts merges facts into the store and returns the records that changed it. n.mu is held.
 func (n *Node) receiveFacts(facts []wireFact, now time.Time) (news []records.Record) {
-	for _, r := range toRecords(facts, now) {
-		if r.Secret && !n.Encrypted() {
-			n.refusals.add(refusedPlain, "the record "+r.Kind+" of "+r.Owner)
-			continue
-		}
-		r, admitted := n.o.Admit(r)
-		if !admitted {
-			continue
-		}
+	facts = slices.DeleteFunc(facts, func(w wireFact) bool { return w.ttl > records.MaxSharedLifetime })
+	for _, r := range n.admitted(toRecords(facts, now)) {
 		known, ok := n.o.Records.Get(r.Kind, r.Key, r.Local, now)
 		if !ok {
 			known, ok = n.relayedRecords[recordID{r.Kind, r.Key}]
@@ -141,6 +131,20 @@ func (n *Node) receiveFacts(facts []wireFact, now time.Time) (news []records.Rec
 		}
 	}
 	return news
+}
+
+// admitted returns what the store may get of the records of a member or of the previous process. n.mu is held.
+func (n *Node) admitted(list []records.Record) (admitted []records.Record) {
+	for _, r := range list {
+		if r.Secret && !n.Encrypted() {
+			n.refusals.add(refusedPlain, "the record "+r.Kind+" of "+r.Owner)
+			continue
+		}
+		if r, ok := n.o.Admit(r); ok {
+			admitted = append(admitted, r)
+		}
+	}
+	return admitted
 }
 
 // withoutTransitTime returns a received record with the times of the known one, unless it is a later version or lasts much longer.
@@ -168,9 +172,10 @@ func refusalReason(err error) string {
 	}
 }
 
-// sharedFacts returns the wire form of all shared records.
+// sharedFacts returns the wire form of all shared records whose remaining time is known.
 func (n *Node) sharedFacts(now time.Time, secrets bool) []wireFact {
 	all, _ := n.o.Records.Since(0, now)
+	all = slices.DeleteFunc(all, func(r records.Record) bool { return n.o.Records.AwaitsClock(r, now) })
 	return toFacts(all, now, secrets)
 }
 
@@ -185,7 +190,7 @@ func (n *Node) relayRecords(now time.Time) {
 			continue
 		}
 		n.unsaved = n.unsaved || !r.Secret
-		if n.markRelayed(r) {
+		if n.markRelayed(r) && !n.o.Records.AwaitsClock(r, now) {
 			n.queueBroadcast(&recordBroadcast{r})
 		}
 	}

@@ -86,7 +86,11 @@ func (n *Node) restore() {
 	defer n.mu.Unlock()
 	for _, m := range saved.Members {
 		if isName(m.Name) && m.Name != n.name && len(n.catalog.members) < maxMembers && now.Sub(m.Since) < memberMemory {
-			n.catalog.members[m.Name] = &Member{Name: m.Name, Addr: m.Addr, Since: m.Since, Unconfirmed: m.Since.Equal(saved.Saved)}
+			since := m.Since
+			if since.After(now) { // The clock has not been set yet.
+				since = now
+			}
+			n.catalog.members[m.Name] = &Member{Name: m.Name, Addr: m.Addr, Since: since, Unconfirmed: m.Since.Equal(saved.Saved)}
 		}
 	}
 	n.savedSets = saved.Sets
@@ -97,7 +101,10 @@ func (n *Node) restore() {
 	for i, f := range saved.Facts {
 		facts[i] = wireFact{f.Kind, f.Key, f.Value, f.Owner, f.Stamp, f.Until.Sub(now), f.Deleted, f.Secret}
 	}
-	n.receiveFacts(facts, now)
+	// Without the monotonic reading, the records end at their saved times even if the clock is set later.
+	if err := n.o.Records.Keep(n.admitted(toRecords(facts, now.Round(0))), now); err != nil {
+		n.refusals.add(refusalReason(err), "saved records: "+err.Error())
+	}
 }
 
 // restoreSets adds the saved sets as suspected, until gossip confirms them. n.mu is held.

@@ -69,18 +69,48 @@ func TestTheStateFileOfAReleasedVersionIsRead(t *testing.T) {
 	})
 }
 
-func TestSavedRecordsAreCheckedLikeReceivedOnes(t *testing.T) {
+func TestMalformedSavedRecordsAreSkipped(t *testing.T) {
 	good := savedFact{Kind: "drain", Key: "k", Owner: "a~1", Stamp: 1, Until: time.Now().Add(time.Hour)}
-	bad := make([]savedFact, 6)
+	bad := make([]savedFact, 4)
 	for i := range bad {
 		bad[i] = good
 		bad[i].Key = fmt.Sprint(i)
 	}
 	bad[0].Kind, bad[1].Key, bad[2].Value, bad[3].Owner = "", "a\nb", make([]byte, records.MaxSharedValue+1), "\x00"
-	bad[4].Until, bad[5].Stamp = time.Now().Add(records.MaxSharedLifetime+time.Hour), uint64(time.Now().Add(48*time.Hour).UnixMilli())<<16
 	if got, _ := withState(t, savedState{Facts: append(bad, good)}).Records().Since(0, time.Now()); len(got) != 1 || got[0].Key != "k" {
 		t.Errorf("restored %+v", got)
 	}
+}
+
+// savedAt returns the state of a process that knew a member, and the drain x with an hour left.
+func savedAt(saved time.Time) savedState {
+	fact := savedFact{Kind: "drain", Key: "x", Value: []byte("1"), Owner: "a~1", Stamp: uint64(saved.UnixMilli()) << 16, Until: saved.Add(time.Hour)}
+	member := savedMember{"b~1", netip.MustParseAddrPort("127.0.0.1:1"), saved}
+	return savedState{Saved: saved, Facts: []savedFact{fact}, Members: []savedMember{member}}
+}
+
+func TestTheStateIsRestoredBeforeTheClockIsSet(t *testing.T) {
+	for _, days := range []int{3, 20_000} {
+		n := withState(t, savedAt(time.Now().AddDate(0, 0, days)))
+		wantDrains(t, n, "x=1")
+		if since := n.catalog.members["b~1"].Since; since.After(time.Now()) {
+			t.Errorf("the member is silent only from %v on", since)
+		}
+	}
+}
+
+func TestARestoredRecordIsNotSentUntilTheClockIsSet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		saved := time.Now().AddDate(0, 0, 3)
+		n := withState(t, savedAt(saved))
+		write(t, n, drain("new", "1"), time.Hour)
+		if facts := n.sharedFacts(time.Now(), false); len(facts) != 1 || facts[0].key != "new" {
+			t.Errorf("before the clock is set, it sends %+v", facts)
+		}
+		if facts := n.sharedFacts(saved, false); len(facts) != 1 || facts[0].key != "x" || facts[0].ttl != time.Hour {
+			t.Errorf("after the clock is set, it sends %+v", facts)
+		}
+	})
 }
 
 func TestRestoredMembersAreUnconfirmedUntilSeenOrGivenUp(t *testing.T) {

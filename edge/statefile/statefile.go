@@ -22,6 +22,8 @@ const (
 	writeInterval = 2 * time.Second // the minimum time between two writes in the background
 	// shortLived is the lifetime below which a changed record does not cause a write in the background. Health reports change all the time.
 	shortLived = time.Minute
+	// clockInterval is the time between two checks whether the clock has been set, which changes the times in the file.
+	clockInterval = time.Minute
 	// releaseTimeout is how long Save waits for the previous process to stop writing.
 	releaseTimeout = 10 * time.Second
 	maxSize        = 64 << 20
@@ -53,6 +55,7 @@ type File struct {
 	mu       sync.Mutex // held during a write
 	current  bool       // The file holds the store's records as of revision.
 	revision uint64
+	savedAt  time.Time
 	unusable bool // The file could not be read, and has not been moved aside yet.
 	stopped  bool
 }
@@ -74,6 +77,10 @@ func (f *File) Load() {
 		f.restored.Set(err)
 		f.o.Log.Error("state file cannot be restored; check `mqedge status` and repeat the commands that are missing",
 			"file", f.o.Path, "kept_as", f.o.Path+unusableSuffix, "error", err)
+	}
+	if behind := f.o.Store.Behind(time.Now()); behind > 0 {
+		f.o.Log.Warn("the clock is behind the state file; its commands stay in force; check the time of this host",
+			"file", f.o.Path, "behind", behind.Round(time.Minute).String())
 	}
 }
 
@@ -127,6 +134,7 @@ func (f *File) Run(ctx context.Context) {
 		if failure == nil {
 			select {
 			case <-changed:
+			case <-time.After(clockInterval):
 			case <-ctx.Done():
 			}
 		}
@@ -172,7 +180,8 @@ func (f *File) report(err, previous error) error {
 	return f.written.Set(err)
 }
 
-// write replaces the file, unless no record has changed that belongs in it and is remembered for longer than minLifetime.
+// write replaces the file, if the clock has been set, or if a record has changed that belongs in it and is remembered for longer than
+// minLifetime.
 func (f *File) write(minLifetime time.Duration) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -182,7 +191,8 @@ func (f *File) write(minLifetime time.Duration) error {
 	now := time.Now()
 	changed, revision := f.o.Store.Since(f.revision, now)
 	matters := func(r records.Record) bool { return !r.Secret && r.Remembered.Sub(now) > minLifetime }
-	if f.current && !slices.ContainsFunc(changed, matters) {
+	clockWasSet := records.ClockStep(f.savedAt, now) != 0
+	if f.current && !clockWasSet && !slices.ContainsFunc(changed, matters) {
 		return nil
 	}
 	f.current = false
@@ -195,7 +205,7 @@ func (f *File) write(minLifetime time.Duration) error {
 	if err := atomicfile.Write(f.o.Path, f.o.Store.Snapshot(now, false)); err != nil {
 		return withRemedy(err)
 	}
-	f.current, f.revision = true, revision
+	f.current, f.revision, f.savedAt = true, revision, now
 	return nil
 }
 

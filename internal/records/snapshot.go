@@ -9,6 +9,9 @@ import (
 // snapshotFormat changes only if older versions would misread a snapshot. They ignore fields that they do not know.
 const snapshotFormat = 1
 
+// maxYear is the last year that JSON can express.
+const maxYear = 9999
+
 type snapshot struct {
 	Format  int           `json:"format"`
 	Records []savedRecord `json:"records"`
@@ -34,7 +37,7 @@ func (s *Store) Snapshot(now time.Time, secrets bool) []byte {
 	saved := snapshot{Format: snapshotFormat, Records: make([]savedRecord, 0, len(all))}
 	for _, r := range all {
 		if secrets || !r.Secret {
-			r.Until, r.Remembered = encodable(r.Until), encodable(r.Remembered)
+			r.Until, r.Remembered = encodable(r.Until, now), encodable(r.Remembered, now)
 			saved.Records = append(saved.Records, savedRecord(r))
 		}
 	}
@@ -42,16 +45,16 @@ func (s *Store) Snapshot(now time.Time, secrets bool) []byte {
 	return data
 }
 
-// encodable returns t in UTC, limited to the years that JSON can express.
-func encodable(t time.Time) time.Time {
-	if t = t.UTC(); t.Year() > 9999 {
-		return time.Date(9999, time.December, 31, 0, 0, 0, 0, time.UTC)
+// encodable returns t in UTC, limited to the years that JSON can express. If the clock has been set since t was computed, the result
+// is by the new clock, so that the record keeps its remaining time.
+func encodable(t, now time.Time) time.Time {
+	if t = t.Add(ClockStep(t, now)).UTC(); t.Year() > maxYear {
+		return time.Date(maxYear, time.December, 31, 0, 0, 0, 0, time.UTC)
 	}
 	return later(t, time.Time{})
 }
 
-// Restore merges the records of a snapshot. If the snapshot cannot be read, nothing changes. If some of its records are refused, the
-// others are merged, and the error describes the first refusal.
+// Restore is [Store.Keep] for the records of a snapshot. If the snapshot cannot be read, nothing changes.
 func (s *Store) Restore(data []byte, now time.Time) error {
 	var saved snapshot
 	if err := json.Unmarshal(data, &saved); err != nil {
@@ -60,17 +63,69 @@ func (s *Store) Restore(data []byte, now time.Time) error {
 	if saved.Format != snapshotFormat {
 		return fmt.Errorf("the snapshot has format %d, but this version reads format %d", saved.Format, snapshotFormat)
 	}
+	list := make([]Record, len(saved.Records))
+	for i, r := range saved.Records {
+		list[i] = Record(r)
+	}
+	return s.Keep(list, now)
+}
+
+// Keep merges records that an earlier process of this edge has saved. Their stamps may be ahead of the time, because a host can start
+// before its clock is set. If some records are refused, the others are merged, and the error describes the first refusal.
+func (s *Store) Keep(list []Record, now time.Time) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range list {
+		if checkSaved(r) == nil {
+			s.clock.restored = max(s.clock.restored, r.Stamp)
+		}
+	}
 	var first error
 	refused := 0
-	for _, r := range saved.Records {
-		if _, err := s.Accept(Record(r), now); err != nil {
+	for _, r := range list {
+		err := checkSaved(r)
+		if err == nil {
+			_, err = s.merge(s.clock.endingOnTime(r, now), now)
+		}
+		if err != nil {
 			if refused++; first == nil {
 				first = fmt.Errorf("the %.40s record %.60q: %w", r.Kind, r.Key, err)
 			}
 		}
 	}
+	s.restoredAt = s.revision
 	if first != nil {
-		return fmt.Errorf("%d of %d records were rejected, for example %w", refused, len(saved.Records), first)
+		return fmt.Errorf("%d of %d records were rejected, for example %w", refused, len(list), first)
 	}
 	return nil
+}
+
+func checkSaved(r Record) error {
+	if timeOf(r.Stamp).Year() > maxYear { // The stamps of later writes could overflow.
+		return ErrClock
+	}
+	return r.check()
+}
+
+// Behind returns how far the time is behind the latest restored record, if that is more than a day, and otherwise 0.
+func (s *Store) Behind(now time.Time) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.clock.isBehind(now) {
+		return 0
+	}
+	return timeOf(s.clock.restored).Sub(now)
+}
+
+// AwaitsClock reports whether the remaining time of a record is unknown, because it was restored and the time is still far behind. Another
+// member that received it would keep it in force for too long. That does not matter for a deletion.
+func (s *Store) AwaitsClock(r Record, now time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r.Deleted || !s.clock.isBehind(now) {
+		return false
+	}
+	isRestored := s.table(r.Local).kinds[r.Kind][r.Key].revision <= s.restoredAt
+	byLaterClock := isAhead(r.Stamp, now) || r.Until.After(timeOf(s.clock.restored))
+	return isRestored && byLaterClock
 }

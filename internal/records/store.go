@@ -10,21 +10,17 @@ import (
 	"time"
 )
 
-const (
-	// maxClockSkew is how far ahead the clock of another writer may be.
-	maxClockSkew = 24 * time.Hour
-
-	// unknownDeletionMemory is how long a deletion is remembered if neither the caller nor a replaced record gives a time. The deleted
-	// record may still be in transit.
-	unknownDeletionMemory = time.Hour
-)
+// unknownDeletionMemory is how long a deletion is remembered if neither the caller nor a replaced record gives a time. The deleted record
+// may still be in transit.
+const unknownDeletionMemory = time.Hour
 
 // Store holds the latest record of every kind and key. It is safe for concurrent use.
 type Store struct {
 	mu            sync.Mutex
 	owner         string
-	clock         uint64 // the highest stamp that was written or received
+	clock         clock
 	revision      uint64 // counts changes
+	restoredAt    uint64 // The revision after the latest restored record.
 	shared, local table
 	subscribers   []*subscriber
 }
@@ -46,11 +42,12 @@ func (s *Store) SetOwner(name string) {
 
 // Write stores r as the latest version of its key, with a new stamp and this store's owner, and returns what it stored. It does so even
 // for the deletion of a record that is unknown or already deleted, because another member may have a later version than this one knows.
+// The stamp is also later than r.Stamp, by which a caller overrides a record with another key.
 // Remembered is raised to Until and to that of the replaced record. After an error, which names the limit, nothing has changed.
 func (s *Store) Write(r Record, now time.Time) (Record, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r.Owner, r.Stamp = s.owner, max(s.clock+1, stampAt(now))
+	r.Owner, r.Stamp = s.owner, s.clock.next(max(r.Stamp, s.knownStamp(r, now)), r.Local, now)
 	r.Value = bytes.Clone(r.Value)
 	before, _ := s.table(r.Local).get(r.Kind, r.Key, now)
 	r.Remembered = later(later(r.Remembered, r.Until), before.Remembered)
@@ -67,7 +64,7 @@ func (s *Store) Write(r Record, now time.Time) (Record, error) {
 	if err != nil {
 		return Record{}, fmt.Errorf("cannot store the %.40s record %.60q: %w", r.Kind, r.Key, err)
 	}
-	s.clock = r.Stamp
+	s.clock.observe(r.Stamp, now)
 	return r, nil
 }
 
@@ -83,12 +80,24 @@ func (s *Store) Accept(r Record, now time.Time) (changed bool, err error) {
 	if err := r.check(); err != nil {
 		return false, err
 	}
-	if r.Stamp > stampAt(now.Add(maxClockSkew)) {
-		return false, ErrClock
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.clock = max(s.clock, r.Stamp)
+	if !s.clock.admits(r.Stamp, s.knownStamp(r, now), now) {
+		return false, ErrClock
+	}
+	return s.merge(r, now)
+}
+
+// knownStamp returns the higher stamp of the shared and the local record with the kind and key of r, or 0. s.mu is held.
+func (s *Store) knownStamp(r Record, now time.Time) uint64 {
+	shared, _ := s.shared.get(r.Kind, r.Key, now)
+	local, _ := s.local.get(r.Kind, r.Key, now)
+	return max(shared.Stamp, local.Stamp)
+}
+
+// merge adds a record that has passed the checks. s.mu is held.
+func (s *Store) merge(r Record, now time.Time) (changed bool, err error) {
+	s.clock.observe(r.Stamp, now)
 	if r.Remembered = later(r.Remembered, r.Until); !now.Before(r.Remembered) {
 		return false, nil
 	}
@@ -251,6 +260,3 @@ func compare(a, b Record) int {
 		return -1
 	}
 }
-
-// stampAt returns the lowest stamp of a write at the given time.
-func stampAt(t time.Time) uint64 { return uint64(max(t.UnixMilli(), 0)) << 16 }

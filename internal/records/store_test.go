@@ -121,12 +121,10 @@ func TestTheSnapshotFormatIsStable(t *testing.T) {
 }
 
 func TestRestoreReportsWhatItCannotUse(t *testing.T) {
-	future := New("a~1")
-	write(t, future, ban("x", noon.Add(72*time.Hour)), noon.Add(48*time.Hour))
 	for snapshot, want := range map[string]string{
-		"":                                  "cannot decode the saved records",
-		`{"format":2}`:                      "format 2",
-		string(future.Snapshot(noon, true)): "check the clocks",
+		"":                            "cannot decode the saved records",
+		`{"format":2}`:                "format 2",
+		`{"format":1,"records":[{}]}`: "1 of 1 records were rejected",
 	} {
 		if err := New("b~1").Restore([]byte(snapshot), noon); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", snapshot, err, want)

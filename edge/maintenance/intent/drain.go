@@ -48,8 +48,11 @@ func (b *Book) Drain(t Target, how How) (Command, error) {
 	if how.Over != nil {
 		value.Over = how.Over.String()
 	}
+	endpoints := s.Of(t)
+	overridden := s.Drains.latestStamp(endpoints)
 	write := func(kind, key string, v drainValue) error {
-		r, err := b.command(records.Record{Kind: kind, Key: key, Local: c.Local, Value: v.encode(), Until: b.Now.Add(drainTTL)})
+		after := max(overridden, c.Stamp)
+		r, err := b.command(records.Record{Kind: kind, Key: key, Local: c.Local, Value: v.encode(), Stamp: after, Until: b.Now.Add(drainTTL)})
 		if c.Stamp == 0 { // The first record identifies the command.
 			c.Stamp = r.Stamp
 		}
@@ -63,7 +66,6 @@ func (b *Book) Drain(t Target, how How) (Command, error) {
 			return c, withRemedy(err, "drain", c.Local)
 		}
 	}
-	endpoints := s.Of(t)
 	emptied := s.EmptiedBy(t)
 	for _, e := range endpoints {
 		own := value
@@ -76,6 +78,16 @@ func (b *Book) Drain(t Target, how How) (Command, error) {
 		b.overridePin(e, c.Local)
 	}
 	return c, nil
+}
+
+// latestStamp returns the stamp that a new command about some endpoints has to exceed, or 0.
+func (d *Drains) latestStamp(endpoints []EndpointState) (latest uint64) {
+	for _, e := range endpoints {
+		for _, r := range d.about(e.Subject()) {
+			latest = max(latest, r.Stamp)
+		}
+	}
+	return latest
 }
 
 // describe adds to the drain of an endpoint what is needed to recognise the endpoint later. Drained are all endpoints of the target.
@@ -175,8 +187,12 @@ func (s *State) CommandOf(e EndpointState) (Target, How) {
 func (b *Book) Enable(t Target, local bool) error {
 	s := b.Desired()
 	local = b.isLocal(local)
+	endpoints := s.Of(t)
+	overridden := s.Drains.latestStamp(endpoints)
 	write := func(kind, key string) error {
-		_, err := b.command(deletion(kind, key, local, b.Now.Add(drainTTL)))
+		r := deletion(kind, key, local, b.Now.Add(drainTTL))
+		r.Stamp = overridden
+		_, err := b.command(r)
 		return withRemedy(err, "enable", local)
 	}
 	if t.group() != "" {
@@ -184,7 +200,6 @@ func (b *Book) Enable(t Target, local bool) error {
 			return err
 		}
 	}
-	endpoints := s.Of(t)
 	for _, key := range s.Drains.keysToEnable(t, endpoints, local) {
 		if err := write(KindDrain, key); err != nil {
 			return err

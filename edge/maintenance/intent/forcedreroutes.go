@@ -24,7 +24,8 @@ func (b *Book) ForceReroute(listener string, local bool) error {
 	}
 	local = b.isLocal(local)
 	value := encode(forcedRerouteValue{current.Shares})
-	_, err := b.Store.Write(records.Record{Kind: KindForcedReroute, Key: listener, Local: local, Value: value, Until: b.Now.Add(forceTTL)}, b.Now)
+	r := records.Record{Kind: KindForcedReroute, Key: listener, Local: local, Value: value, Stamp: current.LastForce, Until: b.Now.Add(forceTTL)}
+	_, err := b.Store.Write(r, b.Now)
 	return withRemedy(err, "route", local)
 }
 

@@ -52,8 +52,15 @@ func (b *Book) Rebalance(upstream string, how How) error {
 	}
 	local := b.isLocal(how.Local)
 	value := rebalanceValue{Over: how.OverOr(b.View.Over).String(), Force: how.Force}
-	_, err := b.Store.Write(records.Record{Kind: KindRebalance, Key: upstream, Local: local, Value: encode(value), Until: b.Now.Add(rebalanceTTL)}, b.Now)
-	return withRemedy(err, "rebalance", local)
+	return b.commandRebalance(records.Record{Kind: KindRebalance, Key: upstream, Local: local, Value: encode(value), Until: b.Now.Add(rebalanceTTL)})
+}
+
+// commandRebalance writes the record of a command, with a later stamp than the rebalance that this edge has followed last.
+func (b *Book) commandRebalance(r records.Record) error {
+	begun, _ := note[rebalancing](b, kindRebalancing, r.Key)
+	r.Stamp = begun.Stamp
+	_, err := b.Store.Write(r, b.Now)
+	return withRemedy(err, "rebalance", r.Local)
 }
 
 // CancelRebalance ends the manual rebalance of an upstream. It writes a deletion even if this edge has none, because another edge may.
@@ -70,8 +77,8 @@ func (b *Book) CancelRebalance(upstream string, local bool) error {
 	}
 	local = b.isLocal(local)
 	for _, name := range upstreams.all(upstream) { // Other edges may still use a former name.
-		if _, err := b.Store.Write(deletion(KindRebalance, name, local, b.Now.Add(cancelTTL)), b.Now); err != nil {
-			return withRemedy(err, "rebalance", local)
+		if err := b.commandRebalance(deletion(KindRebalance, name, local, b.Now.Add(cancelTTL))); err != nil {
+			return err
 		}
 	}
 	return nil
