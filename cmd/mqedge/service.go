@@ -25,6 +25,8 @@ const (
 	lateContainer = time.Second
 	// statusInterval is the time between two status lines for systemd.
 	statusInterval = 10 * time.Second
+	// maxWatchdogInterval is the maximum time between two signs of life for systemd.
+	maxWatchdogInterval = 10 * time.Second
 	// stuckInterval is the time between two checks of the event loops while one of them is stuck.
 	stuckInterval = time.Second
 )
@@ -234,7 +236,7 @@ func (s *service) notifySystemd(ctx context.Context) {
 		s.edge.Log().Warn("cannot use the systemd watchdog", "error", err)
 	}
 	if timeout > 0 {
-		s.background.Go(func() { s.notifyWatchdog(timeout / 2) })
+		s.background.Go(func() { s.notifyWatchdog(watchdogInterval(timeout)) })
 	}
 	if !systemd.Notified() {
 		return
@@ -249,6 +251,12 @@ func (s *service) notifySystemd(ctx context.Context) {
 			s.systemd.Status(s.status())
 		}
 	}
+}
+
+// watchdogInterval returns the time between two signs of life. It is short, because the host may be paused just before the next one is due,
+// and only the rest of the timeout is left for that pause.
+func watchdogInterval(timeout time.Duration) time.Duration {
+	return min(timeout/2, maxWatchdogInterval)
 }
 
 // notifyWatchdog sends a sign of life at this interval, except while an event loop is stuck: then only a restart helps its
