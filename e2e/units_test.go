@@ -65,6 +65,9 @@ func TestTheSystemdUnitsMatchTheProgram(t *testing.T) {
 			t.Errorf("%s=%q, want %s", key, u[key], want)
 		}
 	}
+	if want := "STATE_DIRECTORY=%S/" + u["StateDirectory"][0]; !slices.Contains(u["Environment"], want) {
+		t.Errorf("Environment=%q lacks %s, which systemd before 240 does not set", u["Environment"], want)
+	}
 	stop, err := time.ParseDuration(u["TimeoutStopSec"][0])
 	must.Succeed(t, err)
 	printed, _, _ := run(t, "check", "--print", filepath.Join(dir, "mqedge.yaml"))
