@@ -98,9 +98,11 @@ func queues(s subject) []Finding {
 	return out
 }
 
+const trackingKey = "net.netfilter.nf_conntrack_max"
+
 // tracking checks the table of a firewall that tracks connections. If the table is empty, no rule uses it.
 func tracking(s subject) []Finding {
-	most, ok := s.host.number("net.netfilter.nf_conntrack_max")
+	most, ok := s.host.number(trackingKey)
 	now, ok2 := s.host.number("net.netfilter.nf_conntrack_count")
 	if !ok || !ok2 || most == 0 || now == 0 {
 		return nil
@@ -112,12 +114,12 @@ func tracking(s subject) []Finding {
 		needed = max(needed, 2*now)
 		return []Finding{{
 			Severity: Warning, What: fmt.Sprintf("the connection tracking table is nearly full: %s of %s entries are in use", numtext.Grouped(now), numtext.Grouped(most)),
-			Why: why, Sysctls: []Setting{{"net.netfilter.nf_conntrack_max", strconv.Itoa(roundUp(needed))}},
+			Why: why, Sysctls: []Setting{{trackingKey, strconv.Itoa(roundUp(needed))}},
 		}}
 	case most < needed:
 		return []Finding{{
 			Severity: Warning, What: fmt.Sprintf("the connection tracking table holds %s entries, but %s are needed", numtext.Grouped(most), numtext.Grouped(needed)),
-			Why: why, Sysctls: []Setting{{"net.netfilter.nf_conntrack_max", strconv.Itoa(roundUp(needed))}},
+			Why: why, Sysctls: []Setting{{trackingKey, strconv.Itoa(roundUp(needed))}},
 		}}
 	}
 	return nil

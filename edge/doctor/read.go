@@ -34,7 +34,7 @@ var sysctls = [...]string{
 	"net.ipv4.ip_local_port_range", "net.ipv4.ip_local_reserved_ports", "net.ipv4.ip_unprivileged_port_start",
 	"net.ipv4.tcp_max_syn_backlog", "net.ipv4.tcp_syncookies", "net.ipv4.tcp_tw_reuse",
 	"net.ipv6.conf.all.disable_ipv6",
-	"net.netfilter.nf_conntrack_count", "net.netfilter.nf_conntrack_max",
+	"net.netfilter.nf_conntrack_count", trackingKey,
 }
 
 // resolveTimeout limits all lookups of endpoints' names together.

@@ -19,6 +19,10 @@ const (
 // persistent is the file for kernel settings that survive a reboot.
 const persistent = "/etc/sysctl.d/60-mqedge.conf"
 
+// loadTracking makes the setting of connection tracking exist when the kernel settings are applied at boot, which is before a firewall
+// loads the module.
+const loadTracking = "echo nf_conntrack > /etc/modules-load.d/mqedge.conf"
+
 // Text returns the report for people: a paragraph for each finding, and a summary. Width is that of the terminal, or 0.
 func (r Report) Text(width int) string {
 	width = min(max(cmp.Or(width, widest), 40), widest)
@@ -48,6 +52,10 @@ func (r Report) Text(width int) string {
 		fmt.Fprintln(&b, wordwrap.Indented("Kernel settings are lost at the next boot. To keep them, add these lines to "+persistent+":", width, ""))
 		for _, s := range keep {
 			fmt.Fprintf(&b, "  %s = %s\n", s.Key, s.Value)
+		}
+		if slices.ContainsFunc(keep, func(s Setting) bool { return s.Key == trackingKey }) {
+			fmt.Fprintln(&b, wordwrap.Indented("The line for nf_conntrack_max works at boot only if its module is loaded first:", width, ""))
+			fmt.Fprintf(&b, "  $ %s\n", loadTracking)
 		}
 		b.WriteByte('\n')
 	}
