@@ -189,6 +189,8 @@ func (c *Conn) write(p []byte) (int, error) {
 		return len(p), nil
 	case c.tcp == nil:
 		return c.socket.write(c.ticket.pass(p))
+	case c.portable != nil:
+		return c.writeOrTry(p)
 	}
 	return c.writePolled(p)
 }

@@ -128,10 +128,6 @@ func (p *portablePair) closeAtEnd(f *flow) bool {
 	t.over = true
 	final, ended := t.final, t.ended
 	t.final = nil
-	// After its deadline a write fails without being tried, and on a busy host this goroutine may run that late.
-	if by := time.Now().Add(abortGrace); len(final) > 0 && by.After(t.by) {
-		f.dst.conn.SetWriteDeadline(by)
-	}
 	t.mu.Unlock()
 	if len(final) > 0 {
 		f.deliver(final)

@@ -78,7 +78,7 @@ func (p *portablePair) Close(why Reason) {
 	p.interrupt(time.Now().Add(abortGrace))
 }
 
-// interrupt ends reads at once and writes at the given time.
+// interrupt ends reads at once. Writes stop waiting at the given time.
 func (p *portablePair) interrupt(writeBy time.Time) {
 	past := time.Unix(1, 0)
 	for _, e := range []end{p.client, p.upstream} {
@@ -325,6 +325,23 @@ func (f *flow) deliver(b []byte) {
 		f.pair.setReason(f.dstBroke, err)
 		f.pair.linger(int32(ticks(errorLinger)))
 	}
+}
+
+// writeOrTry writes p. When the deadline has passed, it still writes what the socket accepts without waiting, as a loop does. The deadline
+// is for a peer that does not read, but package net also fails a write that is only late because the host was busy.
+func (c *Conn) writeOrTry(p []byte) (int, error) {
+	n, err := c.writePolled(p)
+	if !isTimeout(err) {
+		return n, err
+	}
+	_ = c.raw.Control(func(fd uintptr) { // If either call fails, the timeout remains the result.
+		accepted, _ := syscall.Write(int(fd), p[n:])
+		n += max(accepted, 0)
+	})
+	if n < len(p) {
+		return n, err
+	}
+	return n, nil
 }
 
 // isTimeout reports whether one of our deadlines has passed, not whether the kernel has given up the connection
