@@ -16,9 +16,9 @@ const module = "github.com/mqedge/mqedge/"
 // further up, and only edge, the command and the demo see the file format.
 var allowed = map[string][]string{
 	"cmd/mqedge":                  {"internal/resolve", "admin", "admin/terminal", "balancer", "certs/rsasign", "configs", "configs/convert", "configs/haproxy", "configs/nginx", "configs/starter", "certs", "edge/delivery", "demo", "edge", "edge/doctor", "edge/maintenance/intent", "edge/maintenance", "edge/systemd", "edge/upgrade", "edge/upgrade/container", "internal/safetext", "edge/journal", "internal/numtext", "proxy/group", "internal/textfile", "internal/problem"},
-	"demo":                        {"admin", "certs", "certs/ca", "configs", "demo/broker", "demo/hooks", "demo/codec", "discovery/gossip", "edge", "edge/delivery", "edge/maintenance/intent", "internal/numtext", "internal/wordwrap", "admin/terminal"},
-	"demo/broker":                 {"demo/codec"},
-	"demo/hooks":                  {},
+	"demo":                        {"admin", "certs", "certs/ca", "configs", "demo/broker", "demo/hooks", "demo/codec", "discovery/gossip", "edge", "edge/delivery", "edge/maintenance/intent", "internal/heldport", "internal/numtext", "internal/wordwrap", "admin/terminal"},
+	"demo/broker":                 {"demo/codec", "internal/heldport"},
+	"demo/hooks":                  {"internal/heldport"},
 	"demo/codec":                  {},
 	"edge":                        {"internal/resolve", "internal/panics", "internal/filecache", "internal/listfile", "admin", "balancer", "balancer/probe", "certs", "certs/acme", "configs", "discovery", "discovery/announce", "discovery/dns", "discovery/docker", "discovery/gossip", "discovery/kubernetes", "edge/peers", "edge/component", "edge/maintenance/datapath", "edge/delivery", "edge/maintenance/evict", "edge/maintenance/intent", "proxy/served", "edge/endpoints", "edge/upgrade/handover", "edge/hookgate", "edge/journal", "edge/limits", "edge/lists", "edge/maintenance", "edge/upgrade/handover/conns", "edge/sampler", "edge/upgrade/sockets", "edge/statefile", "edge/syslog", "edge/upgrade", "edge/upgrade/container", "exhook", "exhook/carrier", "exhook/grpcrelay", "exhook/hook", "internal/records", "internal/watch", "proxy", "proxy/access", "proxy/accesslog", "proxy/admit", "proxy/budget", "proxy/dial", "proxy/forwarded", "proxy/ports", "proxy/reason", "proxy/reconnect", "proxy/refused", "proxy/relay", "proxy/route", "proxy/livemove/translate", "proxy/web", "proxy/group", "edge/problems", "internal/problem", "proxy/logins"},
 	"edge/cgroup":                 {},
@@ -103,8 +103,8 @@ var allowed = map[string][]string{
 	"deploy":                      {}, // tests only
 	"deploy/release":              {}, // a module of its own
 	"deploy/standin":              {"demo/broker"},
-	"deploy/validate":             {},                                                                                                              // tests only, and a module of its own
-	"certs/acme/pebble":           {"certs/ca", "internal/test/must", "internal/test/testcert", "internal/test/testlog", "internal/test/testwait"}, // for tests
+	"deploy/validate":             {},                                                                                                                                        // tests only, and a module of its own
+	"certs/acme/pebble":           {"certs/ca", "internal/test/must", "internal/test/testcert", "internal/test/testlog", "internal/test/testport", "internal/test/testwait"}, // for tests
 
 	"discovery/kubernetes/kubetest": {"internal/test/must"}, // for tests
 
@@ -119,6 +119,7 @@ var allowed = map[string][]string{
 	"internal/fileerror":     {},
 	"internal/listfile":      {"internal/filecache", "proxy/route"},
 	"internal/freebind":      {},
+	"internal/heldport":      {},
 	"internal/test/must":     {}, // for tests
 	"internal/numtext":       {},
 	"internal/panics":        {},
@@ -126,13 +127,13 @@ var allowed = map[string][]string{
 	"internal/records":       {},
 	"internal/resolve":       {},
 	"internal/safetext":      {},
-	"internal/test/testcert": {"certs/ca", "internal/test/must"}, // for tests
-	"internal/test/testfuzz": {},                                 // for tests
-	"internal/test/testlog":  {},                                 // for tests
-	"internal/test/testmqtt": {},                                 // for tests
-	"internal/test/testneed": {},                                 // for tests
-	"internal/test/testport": {"internal/test/must"},             // for tests
-	"internal/test/testwait": {},                                 // for tests
+	"internal/test/testcert": {"certs/ca", "internal/test/must"},          // for tests
+	"internal/test/testfuzz": {},                                          // for tests
+	"internal/test/testlog":  {},                                          // for tests
+	"internal/test/testmqtt": {},                                          // for tests
+	"internal/test/testneed": {},                                          // for tests
+	"internal/test/testport": {"internal/heldport", "internal/test/must"}, // for tests
+	"internal/test/testwait": {},                                          // for tests
 	"internal/textfile":      {},
 	"internal/tlserror":      {},
 	"internal/watch":         {"internal/beat"},

@@ -3,9 +3,11 @@ package testport
 import (
 	"errors"
 	"net"
+	"net/netip"
 	"syscall"
 	"testing"
 
+	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
@@ -30,4 +32,33 @@ func TestAServerCanListenOnAReservedPort(t *testing.T) {
 		}
 		l.Close()
 	}
+}
+
+func TestAServerCanUseAPortForBothTCPAndUDP(t *testing.T) {
+	addr := ReserveWithUDP(t)
+	if port := netip.MustParseAddrPort(addr).Port(); port >= firstEphemeral {
+		t.Errorf("the kernel may give port %d to another socket", port)
+	}
+	ListenAt(t, addr)
+	must.Succeed(t, must.Value(net.ListenPacket("udp", addr))(t).Close())
+}
+
+// fatalRecorder lets a test go on after Fatalf.
+type fatalRecorder struct {
+	testing.TB
+	failed bool
+}
+
+func (r *fatalRecorder) Fatalf(string, ...any) { r.failed = true }
+
+func TestAPortThatTheKernelHasChosenMustBeReserved(t *testing.T) {
+	wantRejected := func(addr string, want bool) {
+		r := &fatalRecorder{TB: t}
+		if Reserved(r, addr); r.failed != want {
+			t.Errorf("%s: rejected is %v, want %v", addr, r.failed, want)
+		}
+	}
+	wantRejected("127.0.0.1:40000", true)
+	wantRejected("127.0.0.1:1883", false)
+	wantRejected(Reserve(t), false)
 }
