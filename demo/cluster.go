@@ -19,20 +19,24 @@ const (
 type cluster struct {
 	shared *broker.Cluster
 	calls  *calls
+	ports  serverPorts
+	addrs  [allBrokers]string // constant after the start
 
 	mu      sync.RWMutex
-	addrs   [allBrokers]string       // constant after the first start
 	hooks   string                   // address for hook calls; "" for none
 	brokers [allBrokers]*broker.Node // nil while not running
 	nodes   [allBrokers]*hooks.Node  // nil while not running or not hooked
 }
 
-// startCluster starts the initial brokers. If possible, each has a loopback address of its own, so that no outgoing
-// connection can take the port of a killed broker.
+// startCluster starts the initial brokers.
 func startCluster() (*cluster, error) {
-	c := &cluster{shared: broker.NewCluster(), calls: newCalls()}
+	ports, err := holdPorts(11, allBrokers)
+	if err != nil {
+		return nil, err
+	}
+	c := &cluster{shared: broker.NewCluster(), calls: newCalls(), ports: ports}
 	for i := range c.addrs {
-		c.addrs[i] = loopback(fmt.Sprintf("127.0.0.%d", 11+i)) + ":0"
+		c.addrs[i] = ports.addr(i)
 	}
 	for i := range initialBrokers {
 		if err := c.revive(i); err != nil {
@@ -43,7 +47,7 @@ func startCluster() (*cluster, error) {
 	return c, nil
 }
 
-// revive starts broker i without sessions, on its previous address if it has one.
+// revive starts broker i without sessions. Its address never changes.
 func (c *cluster) revive(i int) error {
 	if err := c.load(i); err != nil {
 		return err
@@ -66,7 +70,7 @@ func (c *cluster) revive(i int) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.addrs[i], c.brokers[i] = b.Addr(), b
+	c.brokers[i] = b
 	return nil
 }
 
@@ -89,6 +93,7 @@ func (c *cluster) close() {
 	for i := range c.brokers {
 		c.kill(i)
 	}
+	c.ports.release()
 }
 
 // hook makes all brokers send hook calls to addr, as if they had just started.
@@ -141,14 +146,10 @@ func (c *cluster) load(i int) error {
 // nodeName returns the name of broker i in hook calls.
 func nodeName(i int) string { return fmt.Sprintf("broker-%d@demo", i+1) }
 
-// addr returns the address of broker i. Its port is 0 before the first start.
-func (c *cluster) addr(i int) string { return c.addresses()[i] }
+// addr returns the address of broker i.
+func (c *cluster) addr(i int) string { return c.addrs[i] }
 
-func (c *cluster) addresses() [allBrokers]string {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	return c.addrs
-}
+func (c *cluster) addresses() [allBrokers]string { return c.addrs }
 
 func (c *cluster) node(i int) *hooks.Node {
 	c.mu.RLock()

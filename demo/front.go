@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"slices"
 	"sync"
@@ -20,6 +21,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge"
+	"github.com/mqedge/mqedge/internal/heldport"
 )
 
 const (
@@ -35,8 +37,9 @@ type front struct {
 	log    *lastLine
 	roots  *x509.CertPool
 	pair   certs.KeyPair
-	caFile string // for mosquitto_sub
-	keys   string // the gossip key file
+	caFile string        // for mosquitto_sub
+	keys   string        // the gossip key file
+	port   heldport.Port // The listener's port is held, because the demo checks that it is closed after the drain.
 
 	maxConnections atomic.Int64                     // in the configuration at the next reload
 	newCluster     atomic.Pointer[string]           // likewise: the address of its broker
@@ -48,13 +51,17 @@ type front struct {
 }
 
 func startFront(p plan, version string, loops int) (*front, error) {
-	f := &front{log: &lastLine{}, plan: p, ended: make(chan struct{})}
+	port, err := heldport.Hold(netip.MustParseAddrPort("127.0.0.1:0"))
+	if err != nil {
+		return nil, err
+	}
+	f := &front{log: &lastLine{}, port: port, plan: p, ended: make(chan struct{})}
 	pair, err := f.certificate()
 	if err == nil {
 		f.keys, err = writeTemp("mqedge-demo-*.keys", newGossipKey())
 	}
 	if err != nil {
-		return nil, errors.Join(err, f.removeFiles())
+		return nil, errors.Join(err, f.release())
 	}
 	f.pair = pair
 	f.edge = edge.New(edge.Options{
@@ -62,7 +69,7 @@ func startFront(p plan, version string, loops int) (*front, error) {
 		Certificates: map[string][]certs.KeyPair{listenerName: {pair}, clusterName: {pair}},
 	})
 	if err := f.edge.Start(); err != nil {
-		return nil, errors.Join(err, f.removeFiles())
+		return nil, errors.Join(err, f.release())
 	}
 	f.admin = admin.NewClient(f.edge.AdminAddress().String())
 	drain, beginDrain := context.WithCancel(context.Background())
@@ -109,7 +116,7 @@ func writeTemp(pattern string, content []byte) (name string, err error) {
 func (f *front) load() (*configs.Config, configs.Problems) {
 	tls := configs.DefaultTLS()
 	l := configs.DefaultListener()
-	l.Bind, l.Upstream, l.TLS = []string{"127.0.0.1:0"}, upstreamName, &tls
+	l.Bind, l.Upstream, l.TLS = []string{f.port.Addr.String()}, upstreamName, &tls
 	l.MaxConnections = int(f.maxConnections.Load())
 	u := f.upstream(emqxService)
 	u.SendProxy = "v2"
@@ -252,10 +259,12 @@ func (f *front) close() error {
 	f.stopNow()
 	<-f.ended
 	f.beginDrain()
-	return f.removeFiles()
+	return f.release()
 }
 
-func (f *front) removeFiles() (err error) {
+// release frees the port and removes the files.
+func (f *front) release() (err error) {
+	f.port.Release()
 	for _, name := range []string{f.caFile, f.keys} {
 		if name != "" {
 			err = errors.Join(err, os.Remove(name))

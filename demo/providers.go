@@ -1,7 +1,6 @@
 package demo
 
 import (
-	"fmt"
 	"sync"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 
 // providers is two hook servers.
 type providers struct {
+	ports serverPorts
 	addrs [2]string // constant after the start
 
 	mu      sync.Mutex
@@ -17,16 +17,18 @@ type providers struct {
 	before  [2]int             // calls before the latest start
 }
 
-// startProviders gives each hook server an address of its own, as startCluster does.
 func startProviders() (*providers, error) {
 	p := &providers{}
+	var err error
+	if p.ports, err = holdPorts(21, len(p.addrs)); err != nil {
+		return nil, err
+	}
 	for i := range p.running {
-		p.addrs[i] = loopback(fmt.Sprintf("127.0.0.%d", 21+i)) + ":0"
+		p.addrs[i] = p.ports.addr(i)
 		if err := p.revive(i); err != nil {
 			p.close()
 			return nil, err
 		}
-		p.addrs[i] = p.running[i].Addr() // It never changes again, so the display reads it without the lock.
 	}
 	return p, nil
 }
@@ -61,6 +63,7 @@ func (p *providers) close() {
 	for i := range p.running {
 		p.kill(i)
 	}
+	p.ports.release()
 }
 
 // received returns what hook server i received since its latest start, and the number of all calls.

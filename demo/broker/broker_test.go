@@ -19,6 +19,7 @@ import (
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/test/testcert"
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/testport"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
@@ -91,7 +92,7 @@ func TestTwoBrokersInOneProcessKnowOnlyTheirOwnClients(t *testing.T) {
 
 func TestAKilledBrokerDropsItsClientsWithoutAWordAndComesBackOnItsAddress(t *testing.T) {
 	events := make(chan broker.Event, 8)
-	first := start(t, broker.Options{OnEvent: func(e broker.Event) { events <- e }})
+	first := start(t, broker.Options{Addr: testport.Reserve(t), OnEvent: func(e broker.Event) { events <- e }})
 	c := mqttConn(t, first, "device")
 
 	first.Close()

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/heldport"
 )
 
 // acceptPause is the pause of the accept loop after an error.
@@ -106,11 +108,11 @@ func (n *Node) killed() bool { return n.ctx.Err() != nil }
 
 // listen opens all ports of the node, or none.
 func (n *Node) listen() (err error) {
-	n.tcp, err = net.Listen("tcp", n.opts.Addr)
+	n.tcp, err = heldport.Listen(n.opts.Addr)
 	if err != nil || n.opts.WebSocketAddr == "" {
 		return err
 	}
-	n.ws, err = net.Listen("tcp", n.opts.WebSocketAddr)
+	n.ws, err = heldport.Listen(n.opts.WebSocketAddr)
 	if err != nil {
 		_ = n.tcp.Close()
 	}

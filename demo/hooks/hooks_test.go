@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/internal/test/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 func startProvider(t *testing.T, addr string) *Provider {
@@ -101,7 +102,7 @@ func TestCallsBeforeOnProviderLoadedOfTheirNodeAreEarly(t *testing.T) {
 }
 
 func TestAProviderThatWasKilledComesBackOnItsAddressAndKnowsNothing(t *testing.T) {
-	p := startProvider(t, "127.0.0.1:0")
+	p := startProvider(t, testport.Reserve(t))
 	n, all := startNode(t, p.Addr())
 	n.Load()
 	p.Kill()

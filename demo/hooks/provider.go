@@ -3,7 +3,6 @@ package hooks
 import (
 	"fmt"
 	"maps"
-	"net"
 	"strings"
 	"sync"
 	"time"
@@ -11,6 +10,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/mqedge/mqedge/internal/heldport"
 )
 
 // Provider is a running hook server. Its methods may be called concurrently.
@@ -34,7 +35,7 @@ type Received struct {
 // StartProvider starts a hook server on host:port. It accepts connections when StartProvider returns. End it with
 // Kill.
 func StartProvider(addr string) (*Provider, error) {
-	l, err := net.Listen("tcp", addr)
+	l, err := heldport.Listen(addr)
 	if err != nil {
 		return nil, fmt.Errorf("start hook server: %w", err)
 	}
