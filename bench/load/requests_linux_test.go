@@ -5,10 +5,11 @@ import (
 
 	"github.com/mqedge/mqedge/bench/load"
 	"github.com/mqedge/mqedge/bench/site"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 func TestEachConnectionGetsThePage(t *testing.T) {
-	s, err := site.Listen("127.0.0.1:0")
+	s, err := site.Listen(testport.Reserve(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -72,6 +72,8 @@ func TestInstalledPeersRelayConnectionsAndStop(t *testing.T) {
 			if got := s.Stats(); got.Connections != 1 || got.WithoutHeader != 0 {
 				t.Errorf("the sink saw %+v", got)
 			}
+			defer proxy.releasePorts() // No other test may get the port before the attempt to connect.
+			proxy.releasePorts = func() {}
 			proxy.Stop()
 			if _, err := net.Dial("tcp", proxy.Addr); err == nil {
 				t.Error("it still listens after Stop")

@@ -8,12 +8,15 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/heldport"
 )
 
 const (
@@ -30,21 +33,27 @@ type Process struct {
 	AdminAddr string   // of mqedge
 	Output    string   // file with all that it has written
 
-	cmd   *exec.Cmd
-	ended chan struct{}
-	stop  sync.Once
+	cmd          *exec.Cmd
+	ended        chan struct{}
+	stop         sync.Once
+	releasePorts func()
 }
 
 // Start runs the peer on a free loopback port and waits until it accepts connections. Call Stop to end it.
-func (p Peer) Start(ctx context.Context, opts Options) (*Process, error) {
+func (p Peer) Start(ctx context.Context, opts Options) (_ *Process, err error) {
 	listeners := 1
 	if len(opts.WebSockets) > 0 {
 		listeners = 4
 	}
-	addrs, err := freeAddrs(listeners + 1)
+	addrs, release, err := holdAddrs(listeners + 1)
 	if err != nil {
 		return nil, err
 	}
+	defer func() {
+		if err != nil {
+			release()
+		}
+	}()
 	admin, addrs := addrs[0], addrs[1:]
 	config, err := p.writeConfig(ctx, settings{Options: opts, Addr: addrs[0], AdminAddr: admin, Addrs: addrs})
 	if err != nil {
@@ -62,7 +71,7 @@ func (p Peer) Start(ctx context.Context, opts Options) (*Process, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", p.Name, err)
 	}
-	process := &Process{Addr: addrs[0], Addrs: addrs, AdminAddr: admin, cmd: cmd, Output: output.Name(), ended: make(chan struct{})}
+	process := &Process{Addr: addrs[0], Addrs: addrs, AdminAddr: admin, cmd: cmd, Output: output.Name(), ended: make(chan struct{}), releasePorts: release}
 	go func() {
 		_ = cmd.Wait()
 		close(process.ended)
@@ -84,7 +93,10 @@ func (p Peer) Start(ctx context.Context, opts Options) (*Process, error) {
 func (p *Process) PID() int { return p.cmd.Process.Pid }
 
 // Stop ends the proxy and its workers and waits for the proxy. It can be called more than once.
-func (p *Process) Stop() { p.stop.Do(p.kill) }
+func (p *Process) Stop() {
+	p.stop.Do(p.kill)
+	p.releasePorts()
+}
 
 func (p *Process) kill() {
 	group := -p.cmd.Process.Pid
@@ -146,16 +158,21 @@ func (p *Process) lastOutput() string {
 	return string(said[max(0, len(said)-shownOfLog):])
 }
 
-// freeAddrs returns n addresses on which nothing listens. They are not on 127.0.0.1, where another program could get a port before the
-// peer has opened it.
-func freeAddrs(n int) (addrs []string, err error) {
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.99:0")
-		if err != nil {
-			return nil, err
+// holdAddrs returns n addresses on which nothing listens. No other socket gets their ports until release is called.
+func holdAddrs(n int) (addrs []string, release func(), err error) {
+	var ports []heldport.Port
+	release = func() {
+		for _, p := range ports {
+			p.Release()
 		}
-		defer l.Close() // at the end, so that no address is returned twice
-		addrs = append(addrs, l.Addr().String())
 	}
-	return addrs, nil
+	for range n {
+		p, err := heldport.Hold(netip.MustParseAddrPort("127.0.0.99:0"))
+		if err != nil {
+			release()
+			return nil, nil, err
+		}
+		ports, addrs = append(ports, p), append(addrs, p.Addr.String())
+	}
+	return addrs, release, nil
 }
