@@ -250,11 +250,7 @@ func recovers(t *testing.T, b *browser) {
 	p.until(`document.body.classList.contains("stale") && document.body.innerText.includes("10.0.0.11:1883")`)
 	p.until(`document.querySelector("td.action button").disabled`)
 	p.picture("away")
-	again, err := net.Listen("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	stop = second.Run(t, again, noon.Add(time.Hour))
+	stop = second.Run(t, testport.ListenAt(t, addr), noon.Add(time.Hour))
 	defer stop()
 	p.says("a new life")
 	p.until(`!document.body.classList.contains("stale") && document.querySelector("#away").hidden && !document.body.innerText.includes("endpoint drained by hand")`)

@@ -10,15 +10,14 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // endDuringReload serves p, posts a reload, and tells the server to end while it is under way.
 func endDuringReload(t *testing.T, p *process, grace time.Duration) (addr string, ended <-chan error, answered <-chan int) {
 	t.Helper()
-	l, err := net.Listen("tcp", loopback)
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testport.Listen(t)
 	s := New(Options{Source: p, Control: p, Gatherer: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler)})
 	s.grace = grace
 	ctx, cancel := context.WithCancel(context.Background())

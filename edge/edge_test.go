@@ -228,12 +228,12 @@ func TestListenersOnFreePortsKeepTheirOwn(t *testing.T) {
 
 func TestAListenerThatIsGoneAcceptsNoMore(t *testing.T) {
 	h := startEdge(t, oneListener+"  unused: {endpoints: [{address: \"ECHO\"}]}\n", Options{})
-	if err := h.rewrite("listeners:", "listeners:\n  second: {bind: \"127.0.0.2:0\", protocol: tcp, upstream: unused}"); err != nil {
+	addr := testport.ReserveAt(t, "127.0.0.2").String()
+	if err := h.rewrite("listeners:", "listeners:\n  second: {bind: \""+addr+"\", protocol: tcp, upstream: unused}"); err != nil {
 		t.Fatal(err)
 	}
-	addr := h.Addresses("second")[0].String()
 	c := h.talk("second")
-	if err := h.rewrite("  second:", "  third:", "127.0.0.2:0", "127.0.0.3:0"); err != nil {
+	if err := h.rewrite("  second:", "  third:", addr, "127.0.0.3:0"); err != nil {
 		t.Fatal(err)
 	}
 	if again, err := net.Dial("tcp", addr); err == nil {
@@ -290,8 +290,8 @@ func TestAStartThatFailsLeavesNothingOpen(t *testing.T) {
 
 func TestTheAdminAddressAndTokenChangeOnReload(t *testing.T) {
 	t.Parallel()
-	h := startEdge(t, oneListener, Options{})
-	first := h.AdminAddress().String()
+	first := testport.Reserve(t)
+	h := startEdge(t, strings.Replace(oneListener, `admin: {bind: "127.0.0.1:0"`, `admin: {bind: "`+first+`"`, 1), Options{})
 	token := filepath.Join(t.TempDir(), "token")
 	if err := os.WriteFile(token, []byte("secret\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -312,14 +312,14 @@ func TestTheAdminAddressAndTokenChangeOnReload(t *testing.T) {
 	if code := post(first, ""); code != 200 {
 		t.Fatalf("reload through the API: %d", code)
 	}
-	if err := h.rewrite(`admin: {bind: "127.0.0.1:0"}`, fmt.Sprintf(`admin: {bind: "127.0.0.1:0", token_file: %q}`, token)); err != nil {
+	if err := h.rewrite(first+`"}`, fmt.Sprintf(`%s", token_file: %q}`, first, token)); err != nil {
 		t.Fatal(err)
 	}
 	if got := h.AdminAddress().String(); got != first {
 		t.Errorf("the admin address moved from %s to %s", first, got)
 	}
 	testwait.Until(t, "the admin API requires the token", func() bool { return post(first, "") == 401 && post(first, "secret") == 200 })
-	if err := h.rewrite("127.0.0.1:0\", token", "127.0.0.2:0\", token"); err != nil {
+	if err := h.rewrite(first, "127.0.0.2:0"); err != nil {
 		t.Fatal(err)
 	}
 	if code := post(h.AdminAddress().String(), "secret"); code != 200 {

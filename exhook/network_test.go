@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
 
 	"google.golang.org/grpc/test/bufconn"
+
+	"github.com/mqedge/mqedge/internal/heldport"
 )
 
 // network is where test servers listen.
@@ -22,24 +23,11 @@ type network interface {
 // tcp is the real network.
 type tcp struct{}
 
-func (tcp) listen(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
+func (tcp) listen(addr string) (net.Listener, error) { return heldport.Listen(addr) }
 
 func (tcp) dial(ctx context.Context, addr string) (net.Conn, error) {
 	var d net.Dialer
 	return d.DialContext(ctx, "tcp", addr)
-}
-
-// loopback returns an address of its own for a server that is restarted. At 127.0.0.1 an outgoing connection may take
-// its port meanwhile. Some systems have no other address.
-func loopback(t testing.TB) string {
-	for range 10 {
-		addr := fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), rand.IntN(256), 1+rand.IntN(250))
-		if l, err := net.Listen("tcp", addr+":0"); err == nil {
-			l.Close()
-			return addr
-		}
-	}
-	return "127.0.0.1"
 }
 
 // pipes are a network in memory, for tests with synctest.

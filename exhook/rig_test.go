@@ -23,7 +23,9 @@ import (
 	"github.com/mqedge/mqedge/exhook/carrier"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testlog"
+	"github.com/mqedge/mqedge/internal/test/testport"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/dial"
@@ -63,7 +65,7 @@ type provider struct {
 
 // aProvider starts a hook server on the real network.
 func aProvider(t testing.TB, hooks ...string) *provider {
-	return aProviderIn(t, tcp{}, loopback(t)+":0", hooks...)
+	return aProviderIn(t, tcp{}, testport.Reserve(t), hooks...)
 }
 
 func aProviderIn(t testing.TB, in network, addr string, hooks ...string) *provider {
@@ -103,15 +105,7 @@ func (p *provider) answers(f func(ctx context.Context, h received, request []byt
 
 // start listens at the same address as before.
 func (p *provider) start() {
-	var l net.Listener
-	testwait.Until(p.t, "listening at "+p.addr, func() bool {
-		var err error
-		l, err = p.net.listen(p.addr)
-		return err == nil
-	})
-	if _, real := p.net.(tcp); real {
-		p.addr = l.Addr().String()
-	}
+	l := must.Value(p.net.listen(p.addr))(p.t)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.server = grpc.NewServer(append(p.options, grpc.ForceServerCodec(raw{}), grpc.UnknownServiceHandler(p.serve))...)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"math"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -24,6 +23,7 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/internal/test/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // patience bounds every wait for something that has to happen.
@@ -217,10 +217,7 @@ func (w *terminal) shows(t *testing.T, text string) {
 }
 
 func TestTopGoesOnWhileTheServerIsAwayAndLeavesTheTerminalAsItWas(t *testing.T) {
-	l, err := net.Listen("tcp", admintest.Loopback)
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testport.Listen(t)
 	addr := l.Addr().String()
 	s := admintest.Busy()
 	stop := s.Run(t, l, noon)
@@ -241,9 +238,7 @@ func TestTopGoesOnWhileTheServerIsAwayAndLeavesTheTerminalAsItWas(t *testing.T) 
 	w.shows(t, "node1 10.0.0.11:1883  down")
 	stop()
 	w.shows(t, "NO ANSWER for")
-	if l, err = net.Listen("tcp", addr); err != nil {
-		t.Fatal(err)
-	}
+	l = testport.ListenAt(t, addr)
 	second := admintest.Busy()
 	second.Happened("info", "a new life")
 	defer second.Run(t, l, noon.Add(time.Hour))()

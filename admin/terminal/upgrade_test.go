@@ -17,10 +17,7 @@ import (
 func TestTheClientFollowsAnUpgradeFromTheOldProcessToTheNewOne(t *testing.T) {
 	before, next := &admintest.Scene{}, &admintest.Scene{}
 	before.Now.Upgrade = &upgrade.Report{State: upgrade.Done, At: noon, Moved: 7} // an earlier one
-	l, err := net.Listen("tcp", admintest.Loopback)
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testport.Listen(t)
 	addr := l.Addr().String()
 	stop := before.Run(t, l, noon)
 	var texts []string
@@ -31,9 +28,7 @@ func TestTheClientFollowsAnUpgradeFromTheOldProcessToTheNewOne(t *testing.T) {
 			return
 		}
 		stop()
-		if l, err = net.Listen("tcp", addr); err != nil {
-			t.Fatal(err)
-		}
+		l = testport.ListenAt(t, addr)
 		next.Upgraded(upgrade.Report{State: upgrade.Done, Moved: 9950, Took: 1234 * time.Millisecond, Draining: 12})
 		stop = next.Run(t, l, noon.Add(time.Hour))
 	})
@@ -64,17 +59,12 @@ func TestTheClientNamesAnotherVersionThatHasTakenOver(t *testing.T) {
 
 func TestTheClientSaysWhenTheNewProcessIsOfAVersionWithoutReports(t *testing.T) {
 	before := &admintest.Scene{}
-	l, err := net.Listen("tcp", admintest.Loopback)
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testport.Listen(t)
 	addr := l.Addr().String()
 	stop := before.Run(t, l, noon)
 	result, err := Upgrade(t.Context(), admin.NewClient(addr), func(string) {
 		stop()
-		if l, err = net.Listen("tcp", addr); err != nil {
-			t.Fatal(err)
-		}
+		l = testport.ListenAt(t, addr)
 		stop = (&admintest.Scene{}).Run(t, l, noon.Add(time.Hour))
 	})
 	stop()

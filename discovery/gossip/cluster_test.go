@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/mqedge/mqedge/internal/test/testport"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
@@ -182,7 +183,7 @@ func TestARestartedAgentIsAcceptedAtOnceAtANewPort(t *testing.T) {
 
 func TestARestartedAgentAtTheSamePortReplacesItsFormerSelf(t *testing.T) {
 	edge := start(t, Options{Name: "edge"})
-	agent := start(t, Options{Name: "agent", Bind: restartable, Join: join(edge)})
+	agent := start(t, Options{Name: "agent", Bind: testport.ReserveWithUDP(t), Join: join(edge)})
 	announce(t, agent, at("emqx", "10.0.0.1:1883", "10.0.0.2:1883")...)
 	sees(t, edge, "emqx", "10.0.0.1:1883", "10.0.0.2:1883")
 	addr := agent.Addr().String()

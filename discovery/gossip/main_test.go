@@ -53,9 +53,6 @@ func fast(c *memberlist.Config) {
 	c.AwarenessMaxMultiplier = 2
 }
 
-// restartable is for a node whose port is needed again. On 127.0.0.1 another test could get the port meanwhile.
-const restartable = "127.0.0.61:0"
-
 // running is a node that runs until kill, or the end of the test.
 type running struct {
 	*Node

@@ -30,7 +30,7 @@ func startNodes(t *testing.T, count int) (nodes []*broker.Node, endpoints []bala
 
 func startNodesIn(t *testing.T, cluster *broker.Cluster, count int) (nodes []*broker.Node, endpoints []balancer.Endpoint) {
 	for range count {
-		n, err := cluster.Start(broker.Options{ProxyProtocol: true})
+		n, err := cluster.Start(broker.Options{Addr: testport.Reserve(t), ProxyProtocol: true})
 		must.Succeed(t, err)
 		t.Cleanup(n.Close)
 		nodes, endpoints = append(nodes, n), append(endpoints, balancer.Endpoint{Addr: n.Addr()})

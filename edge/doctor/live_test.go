@@ -184,7 +184,7 @@ upstreams:
 
 func TestAnAnnouncedPortThatAnotherProgramHasIsFound(t *testing.T) {
 	t.Parallel()
-	program := listen(t, "tcp4", fmt.Sprint("127.0.0.1:", testport.ReserveAt(t, "::").Port()))
+	program := testport.ListenAt(t, fmt.Sprint("127.0.0.1:", testport.ReserveAt(t, "::").Port()))
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)

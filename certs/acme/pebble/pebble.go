@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/netip"
@@ -24,6 +23,7 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testcert"
 	"github.com/mqedge/mqedge/internal/test/testlog"
+	"github.com/mqedge/mqedge/internal/test/testport"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
@@ -70,16 +70,14 @@ func Start(t testing.TB, o Options) *Authority {
 		}
 	}
 	dir := t.TempDir()
-	// Pebble opens its ports itself. On 127.0.0.1 a connection of another test could take one of them first.
-	host := net.IPv4(127, 200, byte(rand.N(256)), byte(1+rand.N(254)))
 	root := testcert.NewCA(t)
-	cert, key := testcert.PEM(t, root, ca.Leaf{CommonName: "authority", IPs: []net.IP{host}})
+	cert, key := testcert.PEM(t, root, ca.Leaf{CommonName: "authority", IPs: []net.IP{net.IPv4(127, 0, 0, 1)}})
 	a := &Authority{t: t, program: filepath.Join(dir, "pebble"), config: filepath.Join(dir, "config.json"), CAFile: filepath.Join(dir, "ca.pem"), names: startNames(t, o.Addresses)}
 	build(t, a.program)
 	must.Succeed(t, os.WriteFile(a.CAFile, root.PEM(), 0o600))
 	must.Succeed(t, os.WriteFile(filepath.Join(dir, "cert.pem"), cert, 0o600))
 	must.Succeed(t, os.WriteFile(filepath.Join(dir, "key.pem"), key, 0o600))
-	listen, management := freeAddresses(t, host)
+	listen, management := testport.Reserve(t), testport.Reserve(t)
 	a.Directory, a.management = "https://"+listen+"/dir", "https://"+management
 	config, err := json.Marshal(map[string]any{"pebble": map[string]any{
 		"listenAddress": listen, "managementListenAddress": management,
@@ -175,13 +173,4 @@ func (a *Authority) fetch(url string) ([]byte, error) {
 		return nil, fmt.Errorf("%s: %s", url, answer.Status)
 	}
 	return io.ReadAll(answer.Body)
-}
-
-// freeAddresses returns two different ports of a host.
-func freeAddresses(t testing.TB, host net.IP) (first, second string) {
-	a := must.Value(net.ListenTCP("tcp", &net.TCPAddr{IP: host}))(t)
-	defer a.Close()
-	b := must.Value(net.ListenTCP("tcp", &net.TCPAddr{IP: host}))(t)
-	defer b.Close()
-	return a.Addr().String(), b.Addr().String()
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/edge/upgrade/sockets"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // listening adds a listening socket and returns its address.
@@ -55,10 +56,7 @@ func TestASocketIsFoundByItsKeyOrAddressAndSystemdsByItsName(t *testing.T) {
 }
 
 func TestAnAddressIsClaimedOnceItIsFree(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testport.Listen(t)
 	var s sockets.Set
 	a := sockets.Awaited{Role: sockets.Admin, Key: "admin.bind", Addr: l.Addr().String()}
 	if a.Free() || s.Claim(a) {
