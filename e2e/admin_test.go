@@ -182,9 +182,9 @@ func TestAReloadCanMoveOrRemoveTheAdminAddress(t *testing.T) {
 	t.Parallel()
 	config := fmt.Sprintf("listeners:\n  mqtt: {bind: 127.0.0.1:0, upstream: emqx}\nupstreams:\n  emqx: {endpoints: %s}\n",
 		endpoints(startFake(t, acknowledge).address()))
-	e := start(t, config)
+	first, second := deadAddress(t), deadAddress(t)
+	e := start(t, fmt.Sprintf("admin: {bind: %q}\n", first)+config)
 	d := mustConnect(t, e.addr("mqtt"), nil, "stays")
-	first, second := e.admin, deadAddress(t)
 	e.configure(fmt.Sprintf("admin: {bind: %q}\n", second) + config)
 	e.call("POST", "/api/v1/reload") // the old address must still send the answer
 	e.admin = second

@@ -57,7 +57,7 @@ func TestCommandsDoWhatSignalsDo(t *testing.T) {
 	t.Parallel()
 	node := startFake(t, acknowledge)
 	log := filepath.Join(t.TempDir(), "access.log")
-	e := newEdge(t, fmt.Sprintf(`
+	e := newEdge(t, reservedAdmin(t)+fmt.Sprintf(`
 access_log: {path: %s}
 drain: {over: 0s, deadline: 10s}
 listeners: {mqtt: {bind: 127.0.0.1:0, upstream: emqx}}

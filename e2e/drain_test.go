@@ -13,18 +13,20 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
-// draining uses an address of its own, so that no other test gets the port after it is closed.
-const draining = `
+// draining returns a configuration whose listener has a reserved port, so that no other test gets it after it is closed.
+func draining(t testing.TB, drain, endpoints string) string {
+	return fmt.Sprintf(`
 drain: %s
 listeners:
-  mqtt: {bind: 127.0.0.5:0, upstream: emqx}
+  mqtt: {bind: %s, upstream: emqx}
 upstreams:
   emqx: {connect_timeout: 1h, tcp: {user_timeout: 1h}, endpoints: %s}
-`
+`, drain, testport.Reserve(t), endpoints)
+}
 
 func TestDuringTheDelayOfAShutdownClientsAreServedButTheEdgeIsNotReady(t *testing.T) {
 	t.Parallel()
-	e := start(t, fmt.Sprintf(draining, "{delay: 1h, over: 1s, deadline: 2h}", endpoints(startFake(t, acknowledge).address())))
+	e := start(t, draining(t, "{delay: 1h, over: 1s, deadline: 2h}", endpoints(startFake(t, acknowledge).address())))
 	addr := e.addr("mqtt")
 	e.signal(syscall.SIGTERM)
 	eventually(t, func() string {
@@ -53,7 +55,7 @@ func TestSIGTERMDrains(t *testing.T) {
 	t.Parallel()
 	const clients, delay, over = 20, time.Second, time.Second
 	node := startFake(t, acknowledge)
-	e := start(t, fmt.Sprintf(draining, fmt.Sprintf("{delay: %v, over: %v, deadline: 30s}", delay, over), endpoints(node.address())))
+	e := start(t, draining(t, fmt.Sprintf("{delay: %v, over: %v, deadline: 30s}", delay, over), endpoints(node.address())))
 	addr := e.addr("mqtt")
 
 	closed := make(chan time.Time, clients)
@@ -106,7 +108,7 @@ func TestStuckConnectionsAreClosedAtTheDeadline(t *testing.T) {
 		c.Write([]byte{0x20, 2, 0, 0}) // CONNACK
 		io.Copy(c, stream(1))
 	})
-	e := start(t, fmt.Sprintf(draining, "{over: 100ms, deadline: 300ms}", endpoints(flood.address())))
+	e := start(t, draining(t, "{over: 100ms, deadline: 300ms}", endpoints(flood.address())))
 	deaf := dial(t, e.addr("mqtt"))
 	_, err := deaf.Write(testmqtt.Connect("deaf", 0))
 	must.Succeed(t, err)
@@ -133,7 +135,7 @@ func TestStuckConnectionsAreClosedAtTheDeadline(t *testing.T) {
 
 func TestADialInProgressDoesNotDelayTheExit(t *testing.T) {
 	t.Parallel()
-	e := start(t, fmt.Sprintf(draining, "{over: 100ms, deadline: 1s}", endpoints(testport.BlackHole(t))))
+	e := start(t, draining(t, "{over: 100ms, deadline: 1s}", endpoints(testport.BlackHole(t))))
 	c := dial(t, e.addr("mqtt"))
 	_, err := c.Write(testmqtt.Connect("waits", 0)) // the edge now dials for up to an hour
 	must.Succeed(t, err)
@@ -153,7 +155,7 @@ func TestASecondSIGTERMExitsAtOnce(t *testing.T) {
 	t.Parallel()
 	for _, first := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		node := startFake(t, acknowledge)
-		e := start(t, fmt.Sprintf(draining, "{over: 5m, deadline: 10m}", endpoints(node.address())))
+		e := start(t, draining(t, "{over: 5m, deadline: 10m}", endpoints(node.address())))
 		clients := crowd(t, e, 3)
 		e.signal(first)
 		e.awaitLog("draining")
@@ -169,7 +171,7 @@ func TestASecondSIGTERMExitsAtOnce(t *testing.T) {
 
 func TestADrainWithoutConnectionsEndsAtOnce(t *testing.T) {
 	t.Parallel()
-	e := start(t, fmt.Sprintf(draining, "{over: 5m, deadline: 10m}", endpoints(deadAddress(t))))
+	e := start(t, draining(t, "{over: 5m, deadline: 10m}", endpoints(deadAddress(t))))
 	e.signal(syscall.SIGINT)
 	if code := e.exit(); code != 0 {
 		t.Errorf("exit code %d", code)

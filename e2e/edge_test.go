@@ -19,6 +19,7 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testlog"
 	"github.com/mqedge/mqedge/internal/test/testneed"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // edge is a running mqedge with its own configuration.
@@ -38,6 +39,11 @@ type edge struct {
 var defaults = []struct{ key, section string }{
 	{"admin:", "admin: {bind: 127.0.0.1:0}\n"},
 	{"drain:", "drain: {over: 0s}\n"},
+}
+
+// reservedAdmin returns an admin section for a test that waits until that address is closed, as `mqedge stop` does.
+func reservedAdmin(t testing.TB) string {
+	return fmt.Sprintf("admin: {bind: %q}\n", testport.Reserve(t))
 }
 
 // start runs mqedge with this configuration until the end of the test. It waits until mqedge is ready.

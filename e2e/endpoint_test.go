@@ -36,7 +36,7 @@ func startBroker(t testing.TB) *recorder {
 func startBrokerWith(t testing.TB, o broker.Options) *recorder {
 	t.Helper()
 	r := &recorder{clients: make(map[string]broker.Client)}
-	o.OnEvent, o.Addr = r.note, reserved(t, cmp.Or(o.Addr, "127.0.0.1:0"))
+	o.OnEvent, o.Addr = r.note, testport.Reserved(t, cmp.Or(o.Addr, "127.0.0.1:0"))
 	b, err := broker.Start(o)
 	must.Succeed(t, err)
 	r.Node = b
@@ -113,17 +113,13 @@ func startFake(t testing.TB, serve func(net.Conn)) *fake {
 
 func startFakeAt(t testing.TB, address string, serve func(net.Conn)) *fake {
 	t.Helper()
-	l, err := net.Listen("tcp", reserved(t, address))
-	must.Succeed(t, err)
-	return serveFake(t, l, serve)
+	return serveFake(t, testport.ListenAt(t, address), serve)
 }
 
 // startRawFake is startFakeAt for an endpoint that speaks first, or whose faults the probes must see. It serves every connection at once.
 func startRawFake(t testing.TB, address string, serve func(net.Conn)) *fake {
 	t.Helper()
-	l, err := net.Listen("tcp", reserved(t, address))
-	must.Succeed(t, err)
-	return acceptFake(t, l, serve, func(net.Conn) bool { return false })
+	return acceptFake(t, testport.ListenAt(t, address), serve, func(net.Conn) bool { return false })
 }
 
 // serveFake is startFake with a listener that is open already.
@@ -209,15 +205,4 @@ func deadAddress(t testing.TB) string {
 	t.Helper()
 	n := deadAddresses.Add(1)
 	return testport.ReserveAt(t, fmt.Sprintf("127.0.%d.%d", 9+n/250, 1+n%250)).String()
-}
-
-// reserved replaces port 0 in an address by a port that no other test gets after its server has stopped.
-func reserved(t testing.TB, address string) string {
-	t.Helper()
-	host, port, err := net.SplitHostPort(address)
-	must.Succeed(t, err)
-	if port != "0" {
-		return address
-	}
-	return testport.ReserveAt(t, host).String()
 }

@@ -113,7 +113,7 @@ func TestTheBlockOfAGroupSurvivesAReloadAnUpgradeAndARestart(t *testing.T) {
 	t.Parallel()
 	config := fmt.Sprintf("listeners: {mqtt: {bind: \"127.0.0.1:0\", upstream: emqx}}\nupstreams: {emqx: {endpoints: %s}}\nstate_file: state\n",
 		endpoints(startFake(t, acknowledge).address()))
-	first := startUpgradable(t, config)
+	first := startUpgradable(t, reservedAdmin(t)+config)
 	first.wantOutput("kick --username acme --for 1h --yes", 0, "blocked until")
 	first.wantOutput("reload", 0, "")
 	first.wantLogin("dev", "acme", false)

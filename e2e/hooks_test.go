@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -22,6 +21,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // raw is a codec for encoded messages.
@@ -61,8 +61,7 @@ func startProvider(t testing.TB, addr string, hooks ...string) *provider {
 
 func (p *provider) start(t testing.TB, addr string, config *tls.Config) *provider {
 	t.Helper()
-	l, err := net.Listen("tcp", reserved(t, addr))
-	must.Succeed(t, err)
+	l := testport.ListenAt(t, addr)
 	p.addr = l.Addr().String()
 	options := []grpc.ServerOption{grpc.ForceServerCodec(raw{}), grpc.UnknownServiceHandler(p.answer)}
 	if config != nil {

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -15,13 +14,13 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // startGuarded starts a hook server that serves only below /hooks, and only with a token. It quotes a wrong token in its error.
 func startGuarded(t testing.TB, addr, token string) *provider {
 	t.Helper()
-	l, err := net.Listen("tcp", reserved(t, addr))
-	must.Succeed(t, err)
+	l := testport.ListenAt(t, addr)
 	p := &provider{addr: l.Addr().String(), only: "hooks/", hooks: []string{"client.authenticate", "client.connected"}}
 	p.instead = func(_ grpc.ServerStream, method string, _ []byte) ([]byte, error) {
 		if method == "Check" {

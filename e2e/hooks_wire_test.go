@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // wire is an HTTP/2 connection of EMQX. It finds frames that mqedge must not send.
@@ -221,7 +222,7 @@ func TestSIGTERMAnswersEveryCallInFlight(t *testing.T) {
 	t.Parallel()
 	const connections, calls = 4, 8
 	a, b := startGate(t, "client.authenticate"), startGate(t, "client.authenticate")
-	config := strings.Replace(hooking("exhook: {}", a.provider, b.provider), "127.0.0.1:0", "127.0.0.6:0", 1) // no other test gets the port
+	config := strings.Replace(hooking("exhook: {}", a.provider, b.provider), "127.0.0.1:0", testport.Reserve(t), 1)
 	e := start(t, "drain: {over: 100ms, deadline: 60s}\n"+config)
 	addr := e.addr("hooks")
 	if _, err := startEMQX(t, addr, "emqx@10.0.0.1", insecure.NewCredentials()).load(); err != nil {

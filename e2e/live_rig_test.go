@@ -15,6 +15,7 @@ import (
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/demo/codec"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 const (
@@ -56,7 +57,7 @@ func startStandIn(t testing.TB, c *broker.Cluster, o broker.Options) (liveNode, 
 	t.Helper()
 	host, _, err := net.SplitHostPort(o.Addr)
 	must.Succeed(t, err)
-	o.WebSocketAddr = net.JoinHostPort(host, "0")
+	o.Addr, o.WebSocketAddr = testport.Reserved(t, o.Addr), testport.ReserveAt(t, host).String()
 	o.ProxyProtocol = true
 	n, err := c.Start(o)
 	must.Succeed(t, err)

@@ -81,8 +81,7 @@ func readiness(r *rig) {
 	r.start(setup{endpoint: address})
 	r.awaitUnreached(address)
 
-	l, err := net.Listen("tcp", address)
-	must.Succeed(r.t, err)
+	l := testport.ListenAt(r.t, address)
 	r.app = serveApplication(r.t, l, r.protocol)
 	r.awaitReadyz()
 

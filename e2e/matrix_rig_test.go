@@ -17,15 +17,17 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
-// Addresses of clients and of the load balancer. EMQX calls its hooks from 127.0.0.1.
+// Addresses of clients, of the load balancer and of the listener. EMQX calls its hooks from 127.0.0.1.
 const (
 	alice      = "127.1.0.1"
 	bob        = "127.1.0.2"
 	carol      = "127.1.0.3"
 	outsider   = "127.2.0.1"
 	balancerIP = "127.3.0.1"
+	frontIP    = "127.4.0.1"
 )
 
 // rig is the setting of one cell: mqedge with the TLS listener "front", whose upstream "app" has one endpoint.
@@ -57,6 +59,7 @@ type setup struct {
 
 func newRig(t *testing.T, c column) *rig {
 	r := &rig{column: c, t: t, pki: newAuthority(t), timeout: patience()}
+	r.front = testport.ReserveAt(t, frontIP).String()
 	r.pair = r.pki.server()
 	r.tls = r.pki.trusting()
 	r.tls.NextProtos, r.tls.CurvePreferences = c.alpn, []tls.CurveID{tls.X25519}
@@ -104,7 +107,6 @@ func (r *rig) start(s setup) {
 	}
 	r.launch()
 	r.awaitReady()
-	r.front = r.addr("front")
 }
 
 func (r *rig) config(s setup) string {
@@ -145,12 +147,9 @@ func (r *rig) config(s setup) string {
 		listener = append(listener, "proxy_protocol: {trust: ["+balancerIP+"]}")
 	}
 	listener = append(listener, "websocket: {"+flow([]string{s.webSocket})+"}")
-	listener = append(listener, fmt.Sprintf("bind: %s:0\nprotocol: %s\nupstream: %q\nroutes: [%s]", frontIP, key, fallback, flow(routes)))
+	listener = append(listener, fmt.Sprintf("bind: %s\nprotocol: %s\nupstream: %q\nroutes: [%s]", r.front, key, fallback, flow(routes)))
 	return fmt.Sprintf("%s\nlisteners:\n  front: {%s}\n%supstreams:\n  app: {%s}\n%s", s.top, flow(listener), listeners, flow(upstream), upstreams)
 }
-
-// frontIP is used by no other test, so that none gets the port of a listener that has closed.
-const frontIP = "127.4.0.1"
 
 // flow joins all lines with commas.
 func flow(parts []string) string {

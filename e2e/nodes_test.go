@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // node is a broker that can refuse clients.
@@ -57,8 +57,7 @@ type api struct {
 
 func startAPI(t testing.TB, address string) *api {
 	t.Helper()
-	l, err := net.Listen("tcp", address)
-	must.Succeed(t, err)
+	l := testport.ListenAt(t, address)
 	a := &api{}
 	a.Server = &http.Server{Addr: l.Addr().String(), Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		(*a.answer.Load())(w, r)

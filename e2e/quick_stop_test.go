@@ -14,7 +14,7 @@ import (
 
 func TestTheOnlyEdgeClosesItsClientsQuickly(t *testing.T) {
 	t.Parallel()
-	e := start(t, fmt.Sprintf(draining, "{}", endpoints(startFake(t, acknowledge).address())))
+	e := start(t, draining(t, "{}", endpoints(startFake(t, acknowledge).address())))
 	devices := crowd(t, e, 20)
 	e.signal(syscall.SIGTERM)
 	e.awaitLog("msg=draining", "over=2ms")
@@ -28,7 +28,7 @@ func TestTheOnlyEdgeClosesItsClientsQuickly(t *testing.T) {
 
 func TestAQuickStopWaitsForAQoS2ExchangeButNotForEver(t *testing.T) {
 	t.Parallel()
-	e := start(t, fmt.Sprintf(draining, "{deadline: 1h}", endpoints(startFake(t, acknowledge).address())))
+	e := start(t, draining(t, "{deadline: 1h}", endpoints(startFake(t, acknowledge).address())))
 	d := mustConnect(t, e.addr("mqtt"), nil, "publisher")
 	_, err := d.Write([]byte{0x34, 5, 0, 1, 'q', 0, 7}) // The broker never acknowledges this PUBLISH.
 	must.Succeed(t, err)

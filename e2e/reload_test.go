@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 func TestSoakReloadsUnderTrafficLoseNoConnection(t *testing.T) {
@@ -232,8 +233,8 @@ upstreams:
 listeners:
   kept: {bind: 127.0.0.1:0, upstream: emqx}
 `, endpoints(node.address()))
-	e := start(t, both+"  gone: {bind: 127.0.0.2:0, upstream: emqx}\n")
-	addr := e.addr("gone")
+	addr := testport.Reserve(t)
+	e := start(t, both+"  gone: {bind: "+addr+", upstream: emqx}\n")
 	d := mustConnect(t, addr, nil, "stays")
 	e.reload(both)
 	if _, err := connect(addr, nil, "late"); err == nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testneed"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 const waitsToTakeOver = "another container serves; waiting to take over"
@@ -27,7 +28,7 @@ type containerHost struct {
 func newContainerHost(t *testing.T, config string) *containerHost {
 	t.Helper()
 	testneed.Feature(t, "namespaces", tryPIDNamespace)
-	admin := reserved(t, "127.0.0.1:0")
+	admin := testport.Reserve(t)
 	return &containerHost{t: t, volume: t.TempDir(), admin: admin, config: fmt.Sprintf("admin: {bind: %q}\n%s", admin, config)}
 }
 
@@ -35,7 +36,7 @@ func newContainerHost(t *testing.T, config string) *containerHost {
 func newEdgeHost(t *testing.T) *containerHost {
 	t.Helper()
 	return newContainerHost(t, fmt.Sprintf("listeners: {mqtt: {bind: %q, upstream: emqx}}\nupstreams: {emqx: {endpoints: %s}}\n",
-		reserved(t, "127.0.0.1:0"), endpoints(startFake(t, acknowledge).address())))
+		testport.Reserve(t), endpoints(startFake(t, acknowledge).address())))
 }
 
 func (h *containerHost) launch(changes ...func(*edge)) *edge {
@@ -209,7 +210,7 @@ func TestReplacingTheContainerOfASidecarFailsNoCall(t *testing.T) {
 	h := newContainerHost(t, fmt.Sprintf(`
 listeners: {hooks: {bind: %q, protocol: grpc, upstream: hooks}}
 upstreams: {hooks: {exhook: {}, endpoints: %s}}
-`, reserved(t, "127.0.0.1:0"), endpoints(startSlowProvider(t).addr)))
+`, testport.Reserve(t), endpoints(startSlowProvider(t).addr)))
 	sidecar := h.serving()
 	w := dialWire(t, sidecar.addr("hooks"))
 	w.authenticate("first")

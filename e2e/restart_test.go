@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"regexp"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // restarting is a configuration with fixed addresses, which the next process needs too.
@@ -200,9 +200,7 @@ func TestSIGTERMEndsAProcessThatWaitsForAnother(t *testing.T) {
 func TestAnAddressOfAnotherProcessIsReportedAndTakenOverLater(t *testing.T) {
 	t.Parallel()
 	m, node := newManager(t), startFake(t, acknowledge)
-	taken, err := net.Listen("tcp", reserved(t, "127.0.0.10:0"))
-	must.Succeed(t, err)
-	defer taken.Close()
+	taken := testport.ListenAt(t, "127.0.0.10:0")
 	address := taken.Addr().String()
 	config := fmt.Sprintf("listeners:\n  a: {bind: \"127.0.0.1:0\", upstream: emqx}\n  b: {bind: %q, upstream: emqx}\nupstreams:\n  emqx: {endpoints: %s}\n",
 		address, endpoints(node.address()))

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 const (
@@ -62,7 +63,7 @@ upstreams:
   emqx: {endpoints: %s}
   application: {endpoints: %s}
   hooks: {endpoints: %s, exhook: {timeout: 1m, early_ack: [%s]}}
-`, drain, reserved(t, "127.0.0.1:0"), pair.cert, pair.key, endpoints(startFake(t, acknowledge).address()),
+`, drain, testport.Reserve(t), pair.cert, pair.key, endpoints(startFake(t, acknowledge).address()),
 		endpoints(application.Listener.Addr().String()), endpoints(hooks.addr), earlyHooks), hooks
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testneed"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // rsyslog is a real server. It writes the fields that it has parsed into a file.
@@ -23,7 +24,7 @@ func newRsyslog(t *testing.T) *rsyslog {
 	dir, err := os.MkdirTemp("", "syslog") // the path of a socket is short
 	must.Succeed(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	r := &rsyslog{dir, deadAddress(t)}
+	r := &rsyslog{dir, testport.ReserveWithUDP(t)}
 	host, port, _ := strings.Cut(r.address, ":")
 	mustWrite(t, r.path("conf"), fmt.Appendf(nil, `
 module(load="imudp")
