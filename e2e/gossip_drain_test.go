@@ -17,14 +17,19 @@ func (c *cluster) edges(n int, upstream, more string) []*edge {
 	for i := range all {
 		all[i] = c.prepare(c.edgeConfig(upstream, more))
 	}
+	formCluster(all...)
+	return all
+}
+
+// formCluster launches edges, and waits until each knows all the others.
+func formCluster(all ...*edge) {
 	for _, e := range all {
 		e.launch()
 	}
 	for _, e := range all {
 		e.awaitReady()
-		e.awaitMetric("mqedge_gossip_members", float64(n))
+		e.awaitMetric("mqedge_gossip_members", float64(len(all)))
 	}
-	return all
 }
 
 func (c *cluster) edgeConfig(upstream, more string) string {

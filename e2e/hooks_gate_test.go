@@ -132,7 +132,7 @@ func TestAnExclusionEndsWhenASidecarStopsServingHooks(t *testing.T) {
 }
 
 func TestCompatAnExclusionEndsOnAReleasedEdgeWhenASidecarStopsServingHooks(t *testing.T) {
-	withReleases(t, func(t *testing.T, r release) { sidecarStopsServingHooks(t, r.program(t)) }, thirdRelease, fourthRelease, fifthRelease)
+	withReleases(t, func(t *testing.T, r release) { sidecarStopsServingHooks(t, r.program(t)) }, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
 }
 
 func sidecarStopsServingHooks(t *testing.T, programOfEdge string) {

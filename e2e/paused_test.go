@@ -46,25 +46,52 @@ func (e *edge) awaitNoMoves() {
 	})
 }
 
-// edgesWithRefusingNode returns two edges. The second has 20 clients on node a, which cannot move live, because node b refuses them.
-func edgesWithRefusingNode(t *testing.T) (asked, serving *edge) {
+// upstreamWithRefusingNode returns the keys of an upstream whose clients cannot move live from node a, because node b refuses them.
+func upstreamWithRefusingNode(t *testing.T) string {
 	nodes := broker.NewCluster()
 	refuse := func(context.Context, packets.Packet, net.Addr) byte { return packets.ErrNotAuthorized.Code }
 	a, _ := startStandIn(t, nodes, broker.Options{Addr: "127.0.0.2:0"})
 	b, _ := startStandIn(t, nodes, broker.Options{Addr: "127.0.0.3:0", Authenticate: refuse})
-	upstream := fmt.Sprintf("move: live, send_proxy: v2, endpoints: [{address: %q, node: a}, {address: %q, node: b}]", a.tcp, b.tcp)
-	all := newCluster(t).edges(2, upstream, "")
-	all[1].command("drain", "b", "--local")
+	return fmt.Sprintf("move: live, send_proxy: v2, endpoints: [{address: %q, node: a}, {address: %q, node: b}]", a.tcp, b.tcp)
+}
+
+// fillNodeA connects 20 clients to node a of upstreamWithRefusingNode.
+func fillNodeA(t *testing.T, e *edge) {
+	e.command("drain", "b", "--local")
 	for i := range 20 {
-		connectWithSession(t, all[1], fmt.Sprint("dev-", i))
+		connectWithSession(t, e, fmt.Sprint("dev-", i))
 	}
-	all[1].command("enable", "b", "--local")
-	return all[0], all[1]
+	e.command("enable", "b", "--local")
+}
+
+// awaitHalfOnNodeA waits until a rebalance has taken half of the clients of fillNodeA from their node.
+func awaitHalfOnNodeA(t *testing.T, e *edge) {
+	const maxShare = 11 // The client of a trial counts on both nodes, and half of 21 is rounded up.
+	eventually(t, func() string {
+		if left := shares(e)[0]; left > maxShare {
+			return fmt.Sprint(left, " clients are left")
+		}
+		return ""
+	})
+}
+
+// edgesWithRefusingNode returns two edges that run these programs. The second has the clients of fillNodeA.
+func edgesWithRefusingNode(t *testing.T, first, second string) (asked, serving *edge) {
+	c, upstream := newCluster(t), upstreamWithRefusingNode(t)
+	asked = c.prepare(c.edgeConfig(upstream, "")).withProgram(first)
+	serving = c.prepare(c.edgeConfig(upstream, "")).withProgram(second)
+	formCluster(asked, serving)
+	fillNodeA(t, serving)
+	return asked, serving
 }
 
 func TestAPausedDrainIsCanceledAndForcedByTheCommandsThatItNames(t *testing.T) {
 	t.Parallel()
-	asked, serving := edgesWithRefusingNode(t)
+	pausedDrainIsCanceledAndForced(t, mqedge, mqedge)
+}
+
+func pausedDrainIsCanceledAndForced(t *testing.T, first, second string) {
+	asked, serving := edgesWithRefusingNode(t, first, second)
 	asked.command("drain", "a", "--over", "1s")
 	r := serving.awaitRemedy("refuse")
 	if p := serving.awaitProblem("drain_paused", "refuse"); !containsAll(p.Remedy, r.Advice()) {
@@ -89,31 +116,34 @@ func TestAPausedDrainIsCanceledAndForcedByTheCommandsThatItNames(t *testing.T) {
 
 func TestAPausedRebalanceIsCanceledAndForcedByTheCommandsThatItNames(t *testing.T) {
 	t.Parallel()
-	asked, serving := edgesWithRefusingNode(t)
+	pausedRebalanceIsCanceledAndForced(t, mqedge, mqedge)
+}
+
+func pausedRebalanceIsCanceledAndForced(t *testing.T, first, second string) {
+	asked, serving := edgesWithRefusingNode(t, first, second)
 	asked.command("rebalance", "emqx", "--over", "1s")
 	asked.commandLine(serving.awaitRemedy("refuse").Cancel)
 	serving.awaitNoMoves()
 	asked.command("rebalance", "emqx", "--over", "1s")
 	asked.commandLine(serving.awaitRemedy("refuse").Force)
-	const maxShare = 11 // The client of a trial counts on both nodes, and half of 21 is rounded up.
-	eventually(t, func() string {
-		if left := shares(serving)[0]; left > maxShare {
-			return fmt.Sprint(left, " clients are left")
-		}
-		return ""
-	})
+	awaitHalfOnNodeA(t, serving)
 }
 
-func TestAPausedShareIsCanceledAndForcedByTheCommandsThatItNames(t *testing.T) {
-	t.Parallel()
-	dead := deadAddress(t)
-	e := start(t, fmt.Sprintf(`
+// withShareOfDeadUpstream returns a configuration whose listener can give a share to the upstream emqx, which has only a dead endpoint.
+func withShareOfDeadUpstream(t *testing.T, dead string) string {
+	return fmt.Sprintf(`
 listeners:
   mqtt: {bind: "127.0.0.1:0", upstream: old, routes: [{share: 0%%, upstream: emqx}]}
 upstreams:
   old: {endpoints: %s}
   emqx: {health: {active: {type: tcp, interval: 200ms}}, endpoints: %s}
-`, endpoints(startFake(t, acknowledge).address()), endpoints(dead)))
+`, endpoints(startFake(t, acknowledge).address()), endpoints(dead))
+}
+
+func TestAPausedShareIsCanceledAndForcedByTheCommandsThatItNames(t *testing.T) {
+	t.Parallel()
+	dead := deadAddress(t)
+	e := start(t, withShareOfDeadUpstream(t, dead))
 	e.awaitState(dead, false, "check failed")
 	crowd(t, e, 4)
 	e.command("route", "mqtt", "emqx", "100%")
@@ -143,11 +173,16 @@ func TestCompatForcingAndCancelingNameAnEdgeThatIgnoresThem(t *testing.T) {
 
 func TestAForcedDrainContinuesAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
+	forcedDrainContinues(t, mqedge, mqedge)
+}
+
+func forcedDrainContinues(t *testing.T, first, second string) {
 	a, dead := startFake(t, acknowledge).address(), deadAddress(t)
-	e := startUpgradable(t, mqttTo("emqx", "health: {active: {type: tcp, interval: 200ms, timeout: 20s}}, endpoints: "+endpoints(a, dead)))
+	e := startUpgradableWith(t, first, mqttTo("emqx", "health: {active: {type: tcp, interval: 200ms, timeout: 20s}}, endpoints: "+endpoints(a, dead)))
 	e.awaitState(dead, false, "check failed")
 	crowd(t, e.edge, 4)
 	e.command("drain", a, "--force", "--over", "3s")
+	e.install(second)
 	e.upgrade()
 	e.awaitActive("mqtt", 0)
 }

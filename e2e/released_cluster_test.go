@@ -187,7 +187,7 @@ func TestCompatAReleasedEdgeObeysAndEndsTheDrainOfAHost(t *testing.T) {
 }
 
 func TestCompatHostDrainsSharesAndBlocksReachReleasedAndCurrentEdges(t *testing.T) {
-	withReleases(t, commandsReachBothVersions, secondRelease, thirdRelease, fourthRelease, fifthRelease)
+	withReleases(t, commandsReachBothVersions, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
 }
 
 func commandsReachBothVersions(t *testing.T, r release) {
@@ -214,7 +214,7 @@ func commandsReachBothVersions(t *testing.T, r release) {
 }
 
 func TestCompatAShortenedBlockEndsOnReleasedAndCurrentEdges(t *testing.T) {
-	withReleases(t, shortenedBlockEnds, secondRelease, thirdRelease, fourthRelease, fifthRelease)
+	withReleases(t, shortenedBlockEnds, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
 }
 
 func shortenedBlockEnds(t *testing.T, r release) {

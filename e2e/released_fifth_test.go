@@ -13,9 +13,13 @@ import (
 // These tests cover the formats that the fifth release has added: the history of logins, and late handovers. Each format is written by
 // either version and read by the other.
 
+// inBothOrdersSinceTheFifth runs a test in both orders with each release that has these formats.
+func inBothOrdersSinceTheFifth(t *testing.T, test func(t *testing.T, first, second string)) {
+	withReleases(t, func(t *testing.T, r release) { r.inBothOrders(t, test) }, fifthRelease, sixthRelease)
+}
+
 func TestCompatTheFleetThatIsLockedOutIsRememberedAfterAHandover(t *testing.T) {
-	t.Parallel()
-	fifthRelease.inBothOrders(t, func(t *testing.T, first, second string) {
+	inBothOrdersSinceTheFifth(t, func(t *testing.T, first, second string) {
 		node := startFake(t, acknowledge)
 		l := startUpgradableWith(t, first, fmt.Sprintf(`
 listeners:
@@ -48,8 +52,7 @@ upstreams:
 }
 
 func TestCompatClientsThatAreStillConnectingAreHandedOverLate(t *testing.T) {
-	t.Parallel()
-	fifthRelease.inBothOrders(t, func(t *testing.T, first, second string) {
+	inBothOrdersSinceTheFifth(t, func(t *testing.T, first, second string) {
 		pki := newAuthority(t)
 		l := startUpgradableWith(t, first, fmt.Sprintf(`
 drain: {over: 5m, deadline: 10m}

@@ -20,7 +20,7 @@ import (
 
 // inBothOrdersSinceTheFourth runs a test in both orders with each release that has these formats.
 func inBothOrdersSinceTheFourth(t *testing.T, test func(t *testing.T, first, second string)) {
-	withReleases(t, func(t *testing.T, r release) { r.inBothOrders(t, test) }, fourthRelease, fifthRelease)
+	withReleases(t, func(t *testing.T, r release) { r.inBothOrders(t, test) }, fourthRelease, fifthRelease, sixthRelease)
 }
 
 func TestCompatTranslatedClientsStayConnectedAndMoveLiveAfterAHandover(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 // inBothOrders runs a test in both orders with each release that has these formats.
 func inBothOrders(t *testing.T, test func(t *testing.T, first, second string)) {
-	withReleases(t, func(t *testing.T, r release) { r.inBothOrders(t, test) }, thirdRelease, fourthRelease, fifthRelease)
+	withReleases(t, func(t *testing.T, r release) { r.inBothOrders(t, test) }, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
 }
 
 // inBothOrders runs a test that begins with the release, and one that begins with the current version.

@@ -36,6 +36,7 @@ var (
 	thirdRelease  = release{commit: "14d0f7ea", hasShares: true, handsOverClients: true}.builtOnce()
 	fourthRelease = release{commit: "b0be74ef", hasShares: true, handsOverClients: true, hasReferencePages: true}.builtOnce()
 	fifthRelease  = release{commit: "02dbe286", hasShares: true, handsOverClients: true, hasReferencePages: true}.builtOnce()
+	sixthRelease  = release{commit: "8d32f5b8", hasShares: true, handsOverClients: true, hasReferencePages: true}.builtOnce()
 )
 
 // builtOnce returns the release with a function that builds it once for all tests.
@@ -46,7 +47,7 @@ func (r release) builtOnce() release {
 
 // eachRelease runs a test with every released version, in parallel.
 func eachRelease(t *testing.T, test func(*testing.T, release)) {
-	withReleases(t, test, firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease)
+	withReleases(t, test, firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
 }
 
 // eachReleaseBeforeTheFourth is eachRelease with the versions that know neither groups of clients nor problems.

@@ -43,7 +43,7 @@ func TestCompatAWaitDoesNotNeedAReportFromAReleasedAgent(t *testing.T) {
 }
 
 func TestCompatWaitsAndDryRunsCountTheClientsOfBothVersions(t *testing.T) {
-	withReleases(t, waitsCountBothVersions, thirdRelease, fourthRelease, fifthRelease)
+	withReleases(t, waitsCountBothVersions, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
 }
 
 func waitsCountBothVersions(t *testing.T, r release) {

@@ -52,9 +52,9 @@ func (h *containerHost) launch(changes ...func(*edge)) *edge {
 	return e
 }
 
-func (h *containerHost) serving() *edge {
+func (h *containerHost) serving(changes ...func(*edge)) *edge {
 	h.t.Helper()
-	e := h.launch()
+	e := h.launch(changes...)
 	e.awaitReady()
 	return e
 }
@@ -76,14 +76,16 @@ func (h *containerHost) command(name string, wantCode int, want ...string) {
 }
 
 // replace starts another container, and returns it when the old one has exited.
-func (h *containerHost) replace(old *edge) *edge {
+func (h *containerHost) replace(old *edge, changes ...func(*edge)) *edge {
 	h.t.Helper()
-	next := h.waiting()
+	next := h.waiting(changes...)
 	h.command("upgrade", 0, "upgraded")
 	expectExit(old, 0)
 	next.awaitReady()
 	return next
 }
+
+func containerOf(program string) func(*edge) { return func(e *edge) { e.withProgram(program) } }
 
 func expectExit(e *edge, want int) {
 	e.t.Helper()
@@ -94,13 +96,22 @@ func expectExit(e *edge, want int) {
 
 func TestANewContainerTakesTheConnectionsOnUpgradeAndOnStop(t *testing.T) {
 	t.Parallel()
+	containersTakeTheConnections(t, mqedge, mqedge)
+}
+
+func TestCompatAContainerOfAnotherVersionTakesTheConnectionsOnUpgradeAndOnStop(t *testing.T) {
+	inBothOrdersSinceTheSixth(t, containersTakeTheConnections)
+}
+
+// containersTakeTheConnections replaces a container of the first program by one of the other program, and that by one of the first again.
+func containersTakeTheConnections(t *testing.T, program, otherProgram string) {
 	h := newEdgeHost(t)
-	first := h.serving()
+	first := h.serving(containerOf(program))
 	d := mustConnect(t, first.addr("mqtt"), nil, "stays")
-	second := h.replace(first)
+	second := h.replace(first, containerOf(otherProgram))
 	must.Succeed(t, d.ping())
 
-	third := h.waiting()
+	third := h.waiting(containerOf(program))
 	h.command("status", 0, "has been waiting in another container")
 	second.signal(syscall.SIGTERM)
 	expectExit(second, 0)
