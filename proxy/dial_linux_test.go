@@ -157,8 +157,9 @@ func TestWithoutAUsableSourceTheRefusalSaysWhy(t *testing.T) {
 		if last := r.Stats().LastRefusal; !strings.Contains(last, words) {
 			t.Errorf("%s: %q does not say %q", source, last, words)
 		}
-		if ep := r.pool.Status().Endpoints[0]; ep.FailuresTotal != 0 {
-			t.Errorf("%s: the endpoint is blamed: %+v", source, ep)
+		neverUsable := source != nowhere // A lost address can come back, but no source will ever fit this endpoint.
+		if ep := r.pool.Status().Endpoints[0]; (ep.FailuresTotal != 0) != neverUsable {
+			t.Errorf("%s: the endpoint has %d failures", source, ep.FailuresTotal)
 		}
 		wantInUse(t, set, map[string]int{})
 	}

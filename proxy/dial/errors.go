@@ -32,8 +32,8 @@ func (e *HandshakeError) Unwrap() error { return e.Err }
 
 // IsLocal reports whether an endpoint is not to blame for an error: this host lacks a resource, the resolver does not
 // answer, or the attempt was canceled. Every endpoint would fail in the same way, and ejecting them would move their
-// load to the remaining ones. An endpoint of an IP version that this host cannot use does count as down, because others
-// can serve its clients. For the other errors see [Outcome].
+// load to the remaining ones. An endpoint of an IP version that this host or its source addresses lack does count as down,
+// because others can serve its clients. For the other errors see [Outcome].
 func IsLocal(err error) bool {
 	if lookup, failed := errors.AsType[*net.DNSError](err); failed {
 		return !lookup.IsNotFound
@@ -41,7 +41,7 @@ func IsLocal(err error) bool {
 	return isAborted(err) || isAny(err,
 		syscall.EMFILE, syscall.ENFILE, syscall.EADDRNOTAVAIL, syscall.ENOBUFS, syscall.ENOMEM,
 		syscall.ENOSPC, // of epoll_ctl
-		ports.ErrNone, ports.ErrFamily, budget.ErrUsedUp,
+		ports.ErrNone, budget.ErrUsedUp,
 	)
 }
 
@@ -62,7 +62,7 @@ func Outcome(err error) balancer.Outcome {
 // [IsLocal], except those of the resolver, and if this host has no address from which to reach the endpoint.
 func IsLimit(err error) bool {
 	_, lookup := errors.AsType[*net.DNSError](err)
-	return !lookup && IsLocal(err) || errors.Is(err, errNoAddress)
+	return !lookup && IsLocal(err) || isAny(err, errNoAddress, ports.ErrFamily)
 }
 
 // IsExhausted reports whether the process can open no more files, so that no other endpoint could be reached either.

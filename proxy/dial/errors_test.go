@@ -24,10 +24,10 @@ func TestOnlyErrorsThatTheEndpointMayHaveCausedCountAgainstIt(t *testing.T) {
 		{balancer.ConnectFailed, false}: {
 			syscall.ECONNREFUSED, syscall.EHOSTUNREACH, os.ErrDeadlineExceeded, context.DeadlineExceeded, &HandshakeError{Err: io.EOF}, &net.DNSError{IsNotFound: true},
 		},
-		{balancer.ConnectFailed, true}: {errNoAddress},
+		{balancer.ConnectFailed, true}: {errNoAddress, ports.ErrFamily},
 		{balancer.Broken, false}:       {&net.DNSError{IsTimeout: true}, &net.DNSError{Err: "server misbehaving"}},
 		{balancer.Broken, true}: {
-			syscall.EMFILE, syscall.ENFILE, syscall.EADDRNOTAVAIL, syscall.ENOBUFS, syscall.ENOMEM, syscall.ENOSPC, ports.ErrNone, ports.ErrFamily,
+			syscall.EMFILE, syscall.ENFILE, syscall.EADDRNOTAVAIL, syscall.ENOBUFS, syscall.ENOMEM, syscall.ENOSPC, ports.ErrNone,
 			context.Canceled, net.ErrClosed,
 		},
 	} {

@@ -91,17 +91,17 @@ func TestAnEndpointWithoutARouteIsDown(t *testing.T) {
 	eachWay(t, func(t *testing.T, reach reachFunc) {
 		wantNoRoute(t, reach, from(t), "[2001:db8::1]:1883", balancer.ConnectFailed)
 		wantNoRoute(t, reach, from(t), "192.0.2.1:1883", balancer.ConnectFailed)
+		wantNoRoute(t, reach, from(t, source), "[::1]:1883", balancer.ConnectFailed)
 	})
 }
 
-func TestAnUnusableSourceAddressDoesNotCountAgainstAnEndpoint(t *testing.T) {
+func TestAnAbsentSourceAddressDoesNotCountAgainstAnEndpoint(t *testing.T) {
 	if !inOwnNetwork(t) {
 		return
 	}
 	eachWay(t, func(t *testing.T, reach reachFunc) {
 		wantNoRoute(t, reach, from(t, "192.0.2.1"), working+":1883", balancer.Broken)
 		wantNoRoute(t, reach, from(t, "192.0.2.1"), host+":1883", balancer.Broken)
-		wantNoRoute(t, reach, from(t, source), "[::1]:1883", balancer.Broken)
 	})
 }
 
