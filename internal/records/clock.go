@@ -14,21 +14,16 @@ const (
 // stamps may be wrong. In the second case, other members would refuse every record that follows them.
 type clock struct {
 	shared   uint64 // The highest stamp that other members will accept.
-	highest  uint64 // The highest stamp of all.
 	restored uint64 // The highest stamp that was restored.
 }
 
 // next returns the stamp of a write that must be later than after.
-func (c *clock) next(after uint64, local bool, now time.Time) uint64 {
-	if local {
-		after = max(after, c.highest)
-	}
+func (c *clock) next(after uint64, now time.Time) uint64 {
 	return max(after+1, c.shared+1, stampAt(now))
 }
 
 // observe notes a stamp that was written, received or restored.
 func (c *clock) observe(stamp uint64, now time.Time) {
-	c.highest = max(c.highest, stamp)
 	followsShared := stamp == c.shared+1 // Such a stamp is ahead if the time has been set back.
 	if followsShared || !isAhead(stamp, now) {
 		c.shared = max(c.shared, stamp)

@@ -89,11 +89,9 @@ func TestRestoredStampsDoNotWeakenTheTestOfClocks(t *testing.T) {
 
 func TestOtherMembersAcceptNewRecordsAfterAWrongClockWasCorrected(t *testing.T) {
 	s, wrong := New("a~1"), noon.AddDate(10, 0, 0)
-	old := write(t, s, ban("x", wrong.Add(day)), wrong)
+	write(t, s, ban("x", wrong.Add(day)), wrong)
 	s = restarted(t, s, wrong, noon)
-	if note := write(t, s, Record{Kind: "note", Local: true, Until: noon.Add(day)}, noon); !note.After(old) {
-		t.Errorf("the local record %+v is not after %+v", note, old)
-	}
+	write(t, s, Record{Kind: "ban", Key: "new", Local: true, Until: noon.Add(day)}, noon) // The shared record has to override this one.
 	write(t, s, Record{Kind: "ban", Key: "x", Deleted: true}, noon)
 	r := write(t, s, ban("new", noon.Add(day)), noon)
 	_, err := New("b~1").Accept(r, noon)

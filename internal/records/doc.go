@@ -8,8 +8,8 @@
 // the writer has seen. Of two records with the same kind and key, the one with the higher stamp wins. Merging is commutative, associative
 // and idempotent, so stores that have received the same records agree, in whatever order the records arrived.
 //
-// A stamp of another member is refused if it is more than a day ahead of the time. A restored one is not, and is never lowered. Shared
-// writes then follow it only if they override its record, so that a clock that was once wrong does not make other members refuse all others.
+// A stamp of another member is refused if it is more than a day ahead of the time. A restored one is not, and is never lowered.
+// Writes then follow it only if they override its record, so that a clock that was once wrong does not make other members refuse all others.
 //
 // # Lifetime
 //

@@ -47,7 +47,7 @@ func (s *Store) SetOwner(name string) {
 func (s *Store) Write(r Record, now time.Time) (Record, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r.Owner, r.Stamp = s.owner, s.clock.next(max(r.Stamp, s.knownStamp(r, now)), r.Local, now)
+	r.Owner, r.Stamp = s.owner, s.clock.next(max(r.Stamp, s.knownStamp(r, now)), now)
 	r.Value = bytes.Clone(r.Value)
 	before, _ := s.table(r.Local).get(r.Kind, r.Key, now)
 	r.Remembered = later(later(r.Remembered, r.Until), before.Remembered)
