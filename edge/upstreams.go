@@ -250,11 +250,8 @@ func (up *upstreamPlan) useAnnouncements() (err error) {
 		Name: up.component("gossip"), Settings: settings,
 		Stateless: "the merger passes on the endpoints",
 		Open: func(replaced *endpoints.Gossip) (*endpoints.Gossip, error) {
-			newNode := up.plan.Inherited() != nil
-			if replaced != nil {
-				was := replaced.Settings()
-				newNode = newNode || was.Service == settings.Service && was.Member != settings.Member
-			}
+			followsOtherNode := replaced != nil && replaced.Settings().Member != settings.Member
+			newNode := followsOtherNode || up.plan.Inherited() != nil
 			return endpoints.NewGossip(endpoints.GossipOptions{
 				GossipSettings: settings, Node: node, Upstream: up.name, Merger: up.merger, Changed: up.maintenance.Wake,
 				Prober: up.verifier, KeepKnown: newNode, Log: up.log,

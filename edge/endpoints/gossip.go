@@ -59,7 +59,7 @@ type GossipOptions struct {
 	Prober balancer.Prober
 	// Changed is called after each update. It must not block.
 	Changed func()
-	// KeepKnown is set when Node takes the place of another one. The endpoints that the Merger has from gossip then stay until Node
+	// KeepKnown is set when Node takes the place of another one. The endpoints that the Merger has for Service then stay until Node
 	// has had the time to learn of them.
 	KeepKnown bool
 	Log       *slog.Logger
@@ -121,6 +121,9 @@ func (g *Gossip) merge(endpoints []gossip.Endpoint) {
 
 func (g *Gossip) keepKnown() {
 	known := g.options.Merger.Handover()
+	if known.Service != "" && known.Service != g.options.Service { // Older versions do not hand over the service.
+		return
+	}
 	g.kept, g.keptUntil = offered{slices.Clone(known.Gossip), slices.Clone(known.Unready)}, time.Now().Add(learnTime)
 }
 
@@ -143,7 +146,7 @@ func (g *Gossip) updateMerger() {
 	if len(g.current.usable) > 0 && !time.Now().Before(g.keptUntil) {
 		g.kept = offered{}
 	}
-	g.options.Merger.updateAnnounced(discovery.Merge(g.current.usable, g.kept.usable), discovery.Merge(g.current.unready, g.kept.unready))
+	g.options.Merger.updateAnnounced(g.options.Service, discovery.Merge(g.current.usable, g.kept.usable), discovery.Merge(g.current.unready, g.kept.unready))
 }
 
 // noteWithdrawals keeps the announcements, and logs those that were withdrawn or are back.

@@ -52,6 +52,20 @@ func TestANewNodeRemovesNoEndpointBeforeItHadTimeToLearnOfIt(t *testing.T) {
 	})
 }
 
+func TestTheNextProcessKeepsNoEndpointOfAnotherService(t *testing.T) {
+	previous, _ := newGossip(&testlog.Buffer{})
+	previous.options.Service = "blue"
+	previous.update([]gossip.Endpoint{announced("blue:1", gossip.Present)})
+	for service, want := range map[string][]string{"blue": {"new:1", "blue:1"}, "green": {"new:1"}} {
+		g, pool := newGossip(&testlog.Buffer{})
+		g.options.Service, g.options.Merger = service, NewMerger(pool, previous.options.Merger.Handover())
+		g.options.Merger.Configure(nil, FromGossip)
+		g.keepKnown()
+		g.update([]gossip.Endpoint{announced("new:1", gossip.Present)})
+		wantPool(t, pool, "the service is "+service, want...)
+	}
+}
+
 func TestAWithdrawalAndItsEndAreKnownAndLoggedOnce(t *testing.T) {
 	var log testlog.Buffer
 	g, pool := newGossip(&log, "a:1")

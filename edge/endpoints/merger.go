@@ -20,6 +20,7 @@ type Merger struct {
 	used     []Source      // besides the file
 	answered [sources]bool // since the source is used
 	dnsName  string        // whose endpoints are in reported
+	service  string        // of gossip; likewise
 	pods     Pods
 	unready  []balancer.Endpoint // announced, but not fit for the pool
 	changed  time.Time           // see Changed
@@ -41,6 +42,7 @@ type Handover struct {
 	DNS     []balancer.Endpoint `json:"dns,omitempty"`
 	DNSName string              `json:"dns_name,omitempty"`
 	Gossip  []balancer.Endpoint `json:"gossip,omitempty"`
+	Service string              `json:"gossip_service,omitempty"`
 	Unready []balancer.Endpoint `json:"unready,omitempty"` // from gossip
 	Pods    Pods                `json:"pods,omitempty"`
 	Changed time.Time           `json:"endpoints_changed,omitzero"`
@@ -49,7 +51,7 @@ type Handover struct {
 // NewMerger returns a merger that knows what the process before did. The pool gets it with the first call of Configure.
 func NewMerger(pool *balancer.Pool, before Handover) *Merger {
 	return &Merger{
-		pool: pool, pods: before.Pods, unready: before.Unready, changed: before.Changed, dnsName: before.DNSName,
+		pool: pool, pods: before.Pods, unready: before.Unready, changed: before.Changed, dnsName: before.DNSName, service: before.Service,
 		reported: [sources][]balancer.Endpoint{FromKubernetes: before.Pods.endpoints(true), FromDNS: before.DNS, FromGossip: before.Gossip},
 	}
 }
@@ -111,11 +113,11 @@ func (m *Merger) FoundInDNS(name string) []balancer.Endpoint {
 	return m.reported[FromDNS]
 }
 
-// updateAnnounced sets all endpoints that gossip has now. The merger keeps both slices.
-func (m *Merger) updateAnnounced(usable, unready []balancer.Endpoint) {
+// updateAnnounced sets all endpoints that gossip has now for a service. The merger keeps both slices.
+func (m *Merger) updateAnnounced(service string, usable, unready []balancer.Endpoint) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.unready = unready
+	m.service, m.unready = service, unready
 	m.update(FromGossip, usable)
 }
 
@@ -181,6 +183,7 @@ func (m *Merger) Handover() Handover {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return Handover{
-		DNS: m.reported[FromDNS], DNSName: m.dnsName, Gossip: m.reported[FromGossip], Unready: m.unready, Pods: m.pods, Changed: m.changed,
+		DNS: m.reported[FromDNS], DNSName: m.dnsName, Gossip: m.reported[FromGossip], Service: m.service, Unready: m.unready,
+		Pods: m.pods, Changed: m.changed,
 	}
 }
