@@ -137,3 +137,24 @@ func TestHooksAreServedDuringAnUpgrade(t *testing.T) {
 		t.Errorf("without a provider EMQX gets %q, %v, want %q as before the upgrades", again, err, loaded)
 	}
 }
+
+func TestAnUpgradeToAFileWithoutGossipWithdrawsTheEndpoints(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	staying, leaving := startFake(t, acknowledge), startFake(t, acknowledge)
+	e := c.prepare(c.fedByGossip(""))
+	e.launch()
+	c.agentWith(announced(staying.address()))
+	withoutGossip := mqttTo("emqx", "endpoints: "+endpoints(leaving.address()))
+	member := newUpgradable(t, withoutGossip+c.section(announced(leaving.address())))
+	mustWrite(t, member.path("keys"), []byte(c.keys))
+	member.launch()
+	member.awaitReady()
+	e.awaitReady()
+	e.awaitEndpoints("emqx", staying.address(), leaving.address())
+
+	member.configure(withoutGossip)
+	member.upgrade()
+	e.awaitLog("endpoint was withdrawn", leaving.address())
+	e.awaitEndpoints("emqx", staying.address())
+}

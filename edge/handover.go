@@ -72,6 +72,7 @@ func (in *incomingHandover) openChannel(f *os.File) error {
 		Channel: c, Receiver: in.accepts, Adopt: in.adopt, Complete: in.complete, Draining: in.upgrades.SetPreviousClients, Logger: in.log,
 		Hooks: func() []string { return slices.Collect(maps.Keys(in.holding)) }, Prepare: in.prepare, Notifications: in.addNotifications,
 		TakesLate: in.late.isOpen, AcceptsLate: in.late.accepts, AdoptLate: in.late.adopt, Unkillable: in.previous.OtherContainer,
+		NoGossip: func() bool { return in.current.Load().gossip == nil },
 	})
 	return nil
 }

@@ -66,6 +66,9 @@ func (s *shutdown) drain(components *component.Set) {
 	s.log.Info("draining", "connections", connections, "delay", d.Delay.String(), "over", s.over.String(), "deadline", d.Deadline.String())
 	drain := s.drainReplaced
 	if s.upgrades.Replaced() {
+		if s.outgoing.Load().LeavesGossip() {
+			s.leaveGossip()
+		}
 		s.finishSetups()
 	} else {
 		drain = s.drainLast

@@ -262,7 +262,9 @@ func (u *upgrader) saveAgain() (state []byte) {
 func (u *upgrader) release(components *component.Set) {
 	u.upgrades.Replace()
 	g := u.current.Load()
-	stopGossip(components)
+	if !u.sender.LeavesGossip() { // Otherwise the drain withdraws the endpoints, for which the new process need not wait.
+		stopGossip(components)
+	}
 	components.Stop(stateFileComponent)
 	for name, up := range g.upstreams {
 		if c := g.config.Upstreams[name]; up.calls != nil && c.ExHook != nil {

@@ -36,6 +36,7 @@ type message struct {
 	Receiver  proxy.Receiver // hello
 	Hooks     []string       // hello: the upstreams that wait for the notifications of the old process
 	TakesLate bool           // hello: batches may follow complete
+	NoGossip  bool           // hello: the new process is no member, so the old one has to leave; false from older versions
 	Count     int            // batch, draining
 	Unserved  int            // draining: those of Count that are still being set up
 	Stalled   bool           // draining: nothing that is left makes progress; false from older versions

@@ -25,6 +25,9 @@ type ReceiverOptions struct {
 	Draining func(n, unserved int)                      // the old process still has that many; some are still being set up
 	Logger   *slog.Logger
 
+	// NoGossip says that this process does not take the place of the old one in gossip. It may be nil.
+	NoGossip func() bool
+
 	// Unkillable says that this process may still run when the old one has given it up. The end of the channel then does not show that the
 	// old process has ended, so a batch is only served when that has said so.
 	Unkillable bool
@@ -107,6 +110,7 @@ func (a *arrival) wantedFiles() int {
 func (r *Receiver) receive(ctx context.Context) (held []arrival, err error) {
 	c := r.options.Channel
 	greeting := message{Kind: hello, Version: protocolVersion, Receiver: r.options.Receiver(), TakesLate: r.options.AdoptLate != nil}
+	greeting.NoGossip = r.options.NoGossip != nil && r.options.NoGossip()
 	if r.options.Hooks != nil {
 		greeting.Hooks = r.options.Hooks()
 	}

@@ -31,6 +31,7 @@ type Sender struct {
 	options  SenderOptions
 	receiver proxy.Receiver
 	hooks    []string // the upstreams that take notifications
+	noGossip bool
 	sent     int
 
 	takesLate  bool
@@ -55,10 +56,13 @@ func Connect(o SenderOptions) (*Sender, error) {
 		return nil, ErrCannotReceive
 	}
 	return &Sender{
-		options: o, receiver: m.Receiver, hooks: m.Hooks, takesLate: m.TakesLate,
+		options: o, receiver: m.Receiver, hooks: m.Hooks, noGossip: m.NoGossip, takesLate: m.TakesLate,
 		settled: make(chan struct{}), rejected: make(chan struct{}),
 	}, nil
 }
+
+// LeavesGossip reports whether the new process is known to be no member of gossip. s may be nil.
+func (s *Sender) LeavesGossip() bool { return s != nil && s.noGossip }
 
 // SendAll hands over the connections of the listeners that are ready now, and for the time of settle those that are still being set up.
 // gRPC connections come last, and may wait as long again for their open calls. Errors are those of [Sender.Send].
