@@ -79,7 +79,7 @@ func TestAReloadRefusesToEndFreebindWhileTheAddressIsAbsent(t *testing.T) {
 	h.awaitServed("192.0.2.10:1883")
 }
 
-func TestAReloadGoesOnWaitingForAnAddressThatWasTakenAtTheStart(t *testing.T) {
+func TestAReloadAndAnUpgradeGoOnWaitingForAnAddressThatWasTakenAtTheStart(t *testing.T) {
 	t.Parallel()
 	node := startFake(t, acknowledge)
 	awaited, alsoTaken := testport.Listen(t), testport.Listen(t)
@@ -87,7 +87,7 @@ func TestAReloadGoesOnWaitingForAnAddressThatWasTakenAtTheStart(t *testing.T) {
 		return fmt.Sprintf("listeners:\n  free: {bind: 127.0.0.1:0, upstream: emqx}\n  %s: {bind: [%s], upstream: emqx}\nupstreams: {emqx: {endpoints: %s}}\n",
 			name, bind, endpoints(node.address()))
 	}
-	e := start(t, config("taken", awaited.Addr().String()))
+	e := startUpgradable(t, config("taken", awaited.Addr().String()))
 
 	e.reload(config("renamed", awaited.Addr().String()))
 	status := e.failedReload(config("renamed", awaited.Addr().String()+", "+alsoTaken.Addr().String()))
@@ -95,6 +95,9 @@ func TestAReloadGoesOnWaitingForAnAddressThatWasTakenAtTheStart(t *testing.T) {
 		t.Errorf("the status does not name the new address: %s", status)
 	}
 
+	e.configure(config("upgraded", awaited.Addr().String()))
+	e.upgrade()
 	awaited.Close()
-	e.awaitLog("address has become free", "listeners.renamed.bind")
+	e.awaitLog("address has become free", "listeners.upgraded.bind")
+	mustConnect(t, awaited.Addr().String(), nil, "client")
 }

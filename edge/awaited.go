@@ -84,7 +84,8 @@ func (w *addressWaiter) awaitStart(c *configs.Config) []sockets.Awaited {
 	}
 }
 
-// stillAwaited returns the addresses of c for which the process waits already. A reload goes on waiting for them, but not for new ones.
+// stillAwaited returns the addresses of c for which this process or the previous one waits already. A reload or an upgrade goes on
+// waiting for them, but not for new ones.
 func (w *addressWaiter) stillAwaited(c *configs.Config) []sockets.Awaited {
 	current := w.current.Load()
 	return slices.DeleteFunc(w.own(c), func(a sockets.Awaited) bool { return !current.awaits(a.Role, a.Addr) })

@@ -61,6 +61,8 @@ func (r *residents) declare() []component.Resident {
 	history := func() journal.History { return r.journal.History(0) }
 	reconnects := func() []reconnect.Record { return r.reconnects.Save(time.Now()) }
 	restoreReconnects := func(saved []reconnect.Record) { r.reconnects.Restore(saved, time.Now()) }
+	awaited := func() []sockets.Awaited { return r.current.Load().awaited }
+	restoreAwaited := func(saved []sockets.Awaited) { r.current.Store(&generation{awaited: saved}) } // It precedes the first configuration.
 	return []component.Resident{
 		{Name: "events", Value: r.journal, State: component.Keep(events, r.journal.RestoreEvents, "events").Optional(), Refresh: true},
 		{Name: "history", Value: r.journal, State: component.Keep(history, r.journal.RestoreHistory, "history").Optional(), Refresh: true},
@@ -79,7 +81,7 @@ func (r *residents) declare() []component.Resident {
 		{Name: "problems", Value: r.problems, State: component.Keep(r.problems.Latest, r.problems.Restore, "problems").Optional()},
 		{Name: "logins", Value: r.problems, State: component.Keep(r.problems.SaveLogins, r.problems.RestoreLogins, "logins").Optional()},
 		{Name: "successors", Value: r.successors, Stateless: "the containers that still wait connect to the next process themselves"},
-		{Name: "generation", Value: &r.current, Stateless: "the next process reads the configuration itself"},
+		{Name: "generation", Value: &r.current, State: component.Keep(awaited, restoreAwaited, "awaited").Optional()},
 		{Name: "data path", Value: &r.path, Stateless: "it only joins the listeners and pools"},
 		{Name: "peers", Value: r.peers, Stateless: "what it shares is in the store of records"},
 		{Name: "relay", Value: r.relay, Stateless: "its connections are handed over one by one, after the state"},

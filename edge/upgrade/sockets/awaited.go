@@ -10,13 +10,13 @@ import (
 	"github.com/mqedge/mqedge/proxy"
 )
 
-// Awaited is an address of the configuration that another process has.
+// Awaited is an address of the configuration that another process has. It is part of the handover between processes.
 type Awaited struct {
-	Role Role
-	Key  string // of the configuration, as "listeners.mqtt.bind"
-	Addr string
+	Role Role   `json:"role"`
+	Key  string `json:"-"` // of the configuration, as "listeners.mqtt.bind"
+	Addr string `json:"address"`
 
-	Freebind bool // The host need not have the address.
+	Freebind bool `json:"-"` // The host need not have the address.
 }
 
 func (a Awaited) listen() (*net.TCPListener, error) {
