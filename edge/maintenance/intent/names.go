@@ -166,6 +166,12 @@ func (n names) current() (current map[string]string) {
 	return current
 }
 
+// continues reports whether [names.all] of a name has another one. Several names can continue the same one, if they share a source.
+func (n names) continues(name, other string) bool {
+	_, reused := n[other]
+	return name == other || !reused && slices.Contains(n[name], other)
+}
+
 // all returns a name and those of its former ones that have not been given to something else since.
 func (n names) all(name string) []string {
 	list := []string{name}

@@ -16,8 +16,9 @@ type Reroute struct {
 	// Undo are the shares to set, in this order, so that the clients can stay. It is empty if only the configuration file can do that.
 	Undo []ShareOf
 
-	targets, dropped     []string          // The upstreams that have a share, and those that have lost theirs.
-	upstreams, listeners map[string]string // Their current names, by the former ones.
+	targets, dropped []string // The upstreams that have a share, and those that have lost theirs.
+	upstreams        names
+	listeners        map[string]string // Their current names, by the former ones.
 }
 
 // ShareOf is the share of an upstream, in thousandths of a percent.
@@ -36,20 +37,18 @@ func (r *Reroute) Concerns(listener string) bool {
 //
 // A client is evicted only to enter or leave the upstream of a share. Other changes of the routes apply when it connects again.
 func (r *Reroute) Evicts(from, to string, decidedByShare bool) bool {
-	if renamed, found := r.upstreams[from]; found {
-		from = renamed
-	}
-	hasOtherUpstream := to != "" && to != from
+	isOwn := func(upstream string) bool { return r.upstreams.continues(upstream, from) }
+	hasOtherUpstream := to != "" && !isOwn(to)
 	if !hasOtherUpstream {
 		return false
 	}
-	if slices.Contains(r.dropped, from) { // Its upstream has lost its share.
+	if slices.ContainsFunc(r.dropped, isOwn) { // Its upstream has lost its share.
 		return true
 	}
 	if !decidedByShare {
 		return false
 	}
-	leavesShare := slices.Contains(r.targets, from)
+	leavesShare := slices.ContainsFunc(r.targets, isOwn)
 	entersShare := slices.Contains(r.targets, to)
 	return leavesShare || entersShare
 }
@@ -165,14 +164,9 @@ func (b *Book) reroutes(upstreams names, listeners map[string]string) (all []Rer
 		if !v.Evicting {
 			continue
 		}
-		reroute := Reroute{Listener: r.Key, Stamp: r.Stamp, targets: v.Targets, dropped: v.Dropped, upstreams: upstreams.current(), listeners: listeners}
+		reroute := Reroute{Listener: r.Key, Stamp: r.Stamp, targets: v.Targets, dropped: v.Dropped, upstreams: upstreams, listeners: listeners}
 		reroute.Force = v.Forced
 		reroute.Undo = v.undo()
-		for _, dropped := range v.Dropped {
-			if name, renamed := reroute.upstreams[dropped]; renamed {
-				reroute.dropped = append(reroute.dropped, name)
-			}
-		}
 		all = append(all, reroute)
 	}
 	return all

@@ -36,3 +36,25 @@ func TestARerouteIsUndoneByTheShareThatItsClientsHad(t *testing.T) {
 		}
 	}
 }
+
+// The upstreams have an endpoint in common, so each new name may continue each previous one.
+func TestARenameBesideAChangedShareEvictsNobodyWhoIsInTheRightUpstream(t *testing.T) {
+	for _, routes := range [][]ShareRoute{nil, {{Upstream: "other", InFile: 10_000}}} {
+		e := newEdge(t, "one")
+		e.View.Upstreams = []Upstream{upstream("emqx", "a:1", "b:1"), upstream("new", "b:1", "n:1")}
+		e.reload()
+		e.state()
+		e.must(e.FinishReroute("front"))
+
+		e.View.Upstreams = []Upstream{upstream("cluster", "a:1"), upstream("other", "b:1")}
+		e.View.Listeners[0].Routes = routes
+		e.reload()
+		r := e.state().Reroutes[0]
+		if r.Evicts("emqx", "cluster", true) {
+			t.Errorf("with the routes %v, the clients of a renamed upstream are evicted to it", routes)
+		}
+		if !r.Evicts("new", "cluster", true) {
+			t.Errorf("with the routes %v, clients that leave the share stay", routes)
+		}
+	}
+}
