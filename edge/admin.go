@@ -33,10 +33,16 @@ func (p *planner) useAdmin() (err error) {
 	if c.Bind == "" || p.g.awaits(sockets.Admin, "") {
 		return nil
 	}
+	previous := p.old.admin
 	p.g.admin, err = component.Use(p.plan, component.Spec[*adminServer]{
 		Name: "admin", Settings: c,
 		State: component.State[*adminServer]{Save: (*adminServer).save},
 		Open:  p.openAdmin,
+		Configure: func(a *adminServer) {
+			if previous != nil && previous != a {
+				previous.listener.Mute() // It would apply the previous tokens, and close the last connections without a response.
+			}
+		},
 		Run: func(ctx context.Context, a *adminServer) {
 			upgrades.AwaitRelease(ctx) // During an upgrade the old process responds until it has released the address.
 			a.serve(ctx, o)

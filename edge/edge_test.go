@@ -318,7 +318,14 @@ func TestTheAdminAddressAndTokenChangeOnReload(t *testing.T) {
 	if got := h.AdminAddress().String(); got != first {
 		t.Errorf("the admin address moved from %s to %s", first, got)
 	}
-	testwait.Until(t, "the admin API requires the token", func() bool { return post(first, "") == 401 && post(first, "secret") == 200 })
+	for range 20 { // Both servers have the socket for a moment, and the previous one must get none of these.
+		if code := post(first, ""); code != 401 {
+			t.Fatalf("a request without the new token: %d", code)
+		}
+	}
+	if code := post(first, "secret"); code != 200 {
+		t.Errorf("a request with the new token: %d", code)
+	}
 	if err := h.rewrite(first, "127.0.0.2:0"); err != nil {
 		t.Fatal(err)
 	}
