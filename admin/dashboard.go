@@ -65,7 +65,7 @@ func (s *Server) access(g *guard) http.HandlerFunc {
 		switch no, err := g.change(r); {
 		case err != nil:
 			s.o.Logger.Error("admin: a changing call cannot be authorized", "error", err)
-			a.Allowed, a.Reason = false, tokenUnusable
+			a.Allowed, a.Reason = false, tokenFailure(err).text
 		case no != nil:
 			a.Allowed, a.Reason = false, no.text
 			sent, _ := g.tokens.identify(r) // With an error, it is not the read token.

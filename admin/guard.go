@@ -1,12 +1,14 @@
 package admin
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 // guard decides which requests may do what.
@@ -29,6 +31,14 @@ const tokenKey = "admin.token_file"
 
 // tokenUnusable is the response if the token file cannot be read. The reason is not for clients without a token.
 const tokenUnusable = "mqedge cannot use its " + tokenKey + ": see its log for the reason"
+
+// tokenFailure returns the response to a request whose token could not be checked because of err.
+func tokenFailure(err error) refusal {
+	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+		return refusal{http.StatusServiceUnavailable, "mqedge has too many open files to check the token: try again, or raise its limit of open files"}
+	}
+	return refusal{http.StatusInternalServerError, tokenUnusable}
+}
 
 // ConcernsToken reports whether an error that a server has sent is about the token or its file.
 func ConcernsToken(err error) bool { return strings.Contains(err.Error(), tokenKey) }

@@ -1,10 +1,13 @@
 package admin
 
 import (
+	"fmt"
+	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -119,6 +122,15 @@ func TestProfilesAreForLoopbackOnlyAndNotForForeignPages(t *testing.T) {
 		// The peer is loopback here too, but the address is not.
 		if got := ask(t, http.MethodGet, public, path); got.status != http.StatusForbidden {
 			t.Errorf("%s beyond loopback: %d", path, got.status)
+		}
+	}
+}
+
+func TestALackOfOpenFilesIsNotBlamedOnTheTokenFile(t *testing.T) {
+	for cause, want := range map[error]int{syscall.EMFILE: http.StatusServiceUnavailable, syscall.ENOENT: http.StatusInternalServerError} {
+		err := fmt.Errorf("%s: %w", tokenKey, &fs.PathError{Op: "open", Path: "token", Err: cause})
+		if got := tokenFailure(err); got.status != want {
+			t.Errorf("%v: %+v, want the status %d", cause, got, want)
 		}
 	}
 }

@@ -206,8 +206,7 @@ func (s *Server) dispatch(g *guard, m methods) http.Handler {
 		no, err := check(r)
 		if err != nil {
 			s.o.Logger.Error("admin: a call cannot be authorized", "error", err)
-			fail(w, http.StatusInternalServerError, tokenUnusable)
-			return
+			no = new(tokenFailure(err))
 		}
 		if no != nil {
 			if no.status == http.StatusUnauthorized {
