@@ -84,7 +84,7 @@ func (b *Book) CancelRebalance(upstream string, local bool) error {
 	return nil
 }
 
-// followRebalances begins the rebalances that are new, and ends those that are canceled or whose upstream is not in the configuration.
+// followRebalances begins the rebalances that are new, and ends those that are canceled or whose upstream has been removed or split.
 func (b *Book) followRebalances(upstreams names) (err error) {
 	for _, r := range b.list(KindRebalance) {
 		begun, _ := note[rebalancing](b, kindRebalancing, r.Key)
@@ -98,7 +98,7 @@ func (b *Book) followRebalances(upstreams names) (err error) {
 	}
 	for _, r := range b.notes(kindRebalancing) {
 		begun := decode[rebalancing](r)
-		if !begun.Done && !b.hasUpstream(r.Key, upstreams) {
+		if !begun.Done && !b.hasOneUpstream(r.Key, upstreams) {
 			err = errors.Join(err, b.FinishRebalance(Rebalance{Stamp: begun.Stamp, key: r.Key}))
 		}
 	}
@@ -120,11 +120,12 @@ func (b *Book) writeRebalancing(key string, v rebalancing) error {
 	return err
 }
 
-// hasUpstream reports whether an upstream of the configuration has or had a name.
-func (b *Book) hasUpstream(name string, upstreams names) bool {
-	return slices.ContainsFunc(b.View.Upstreams, func(u Upstream) bool {
-		return !u.Removed && slices.Contains(upstreams.all(u.Name), name)
-	})
+// hasOneUpstream reports whether exactly one upstream of the configuration has or had a name. If several continue it, it is unclear whose
+// clients the operator wanted to move.
+func (b *Book) hasOneUpstream(name string, upstreams names) bool {
+	continues := func(u Upstream) bool { return !u.Removed && upstreams.continues(u.Name, name) }
+	first := slices.IndexFunc(b.View.Upstreams, continues)
+	return first >= 0 && !slices.ContainsFunc(b.View.Upstreams[first+1:], continues)
 }
 
 // rebalances returns at most one rebalance for each upstream. A command adds nothing to automatic rebalancing, unless it is forced.

@@ -72,3 +72,19 @@ func TestAutomaticRebalancingCanBeForcedButNotCanceled(t *testing.T) {
 		t.Errorf("not automatic again: %+v", r)
 	}
 }
+
+func TestARebalanceFollowsARenameButDoesNotSpreadToSeveralUpstreams(t *testing.T) {
+	e := newEdge(t, "one")
+	e.must(e.Rebalance("emqx", How{}))
+	e.state()
+	e.View.Upstreams[0] = upstream("renamed", "a:1", "b:1")
+	e.reload()
+	if got := e.state().Rebalances; len(got) != 1 || got[0].Upstream != "renamed" {
+		t.Errorf("after a rename, the rebalances are %+v", got)
+	}
+	e.View.Upstreams = []Upstream{upstream("first", "a:1"), upstream("second", "b:1"), upstream("new", "n:1")}
+	e.reload()
+	if got := e.state().Rebalances; len(got) != 0 {
+		t.Errorf("after a split, the rebalances are %+v", got)
+	}
+}
