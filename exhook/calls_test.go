@@ -27,7 +27,7 @@ func TestOneClientsHooksGoToOneProviderInOrder(t *testing.T) {
 	r.mustLoad(node1)
 	r.loaded(a, b, c)
 	var clients sync.WaitGroup
-	for i := range 20 {
+	for i := range 60 { // The hash depends on the ports. With 20 clients, one run in a thousand leaves a provider without any.
 		clients.Go(func() {
 			client := fmt.Sprint("client", i)
 			for n := range 10 {
