@@ -140,7 +140,7 @@ func (f *front) load() (*configs.Config, configs.Problems) {
 	c.Upstreams = map[string]*configs.Upstream{upstreamName: &u, hooksName: &p}
 	if addr := f.newCluster.Load(); addr != nil && *addr != "" {
 		n, e := configs.DefaultUpstream(), configs.DefaultEndpoint()
-		e.Address = *addr
+		e.Address, e.Name = *addr, nodeName(addedBroker) // The name tells the edge whose hook calls belong to the endpoint.
 		n.Endpoints, n.SendProxy = []configs.Endpoint{e}, "v2"
 		c.Upstreams[newClusterName] = &n
 		l.Routes = []configs.Route{{Upstream: newClusterName}} // share 0%
