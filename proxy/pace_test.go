@@ -32,6 +32,15 @@ func exhaust(p *pacer, l admit.Limit) {
 	p.gate.Configure(l, time.Now().Add(time.Minute))
 }
 
+// refill undoes exhaust.
+func refill(p *pacer, l admit.Limit) {
+	p.mu.Lock()
+	p.gate.Configure(admit.Limit{}, time.Now())
+	p.gate.Configure(l, time.Now())
+	p.mu.Unlock()
+	p.notify()
+}
+
 // newPacedRig lets nobody in before a reload says so.
 func newPacedRig(t *testing.T, s *Settings, l admit.Limit, endpoints ...string) *rig {
 	t.Helper()
@@ -217,9 +226,8 @@ func TestAFloodFromOneNetworkDoesNotDelayAnother(t *testing.T) {
 	from("203.0.113.1")
 	refused(flood - queue + 1) // one of the flood
 	r.awaitWaiting(t, queue)
-	after := *s
-	after.ConnectRate.PerSecond = 1000
-	r.Configure(&after)
+	// Clients go on one at a time, a second apart. At a high rate, the order of the endpoint's goroutines would decide the result.
+	refill(r.connectPacer, s.ConnectRate)
 	for i := range queue {
 		if <-came == "203.0.113.1" {
 			if i > queue/2 {
