@@ -168,15 +168,19 @@ func (n names) current() (current map[string]string) {
 
 // continues reports whether [names.all] of a name has another one. Several names can continue the same one, if they share a source.
 func (n names) continues(name, other string) bool {
-	_, reused := n[other]
-	return name == other || !reused && slices.Contains(n[name], other)
+	return name == other || !n.isCurrent(other) && slices.Contains(n[name], other)
+}
+
+func (n names) isCurrent(name string) bool {
+	_, found := n[name]
+	return found
 }
 
 // all returns a name and those of its former ones that have not been given to something else since.
 func (n names) all(name string) []string {
 	list := []string{name}
 	for _, former := range n[name] {
-		if _, reused := n[former]; !reused {
+		if !n.isCurrent(former) {
 			list = append(list, former)
 		}
 	}

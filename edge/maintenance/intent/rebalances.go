@@ -152,7 +152,7 @@ func (b *Book) rebalances(upstreams names) (all []Rebalance) {
 func manualRebalance(upstream string, begun []records.Record, upstreams names) (latest Rebalance, running bool) {
 	for _, r := range begun {
 		v := decode[rebalancing](r)
-		if v.Stamp > latest.Stamp && slices.Contains(upstreams.all(upstream), r.Key) {
+		if v.Stamp > latest.Stamp && upstreams.continues(upstream, r.Key) {
 			latest = Rebalance{Upstream: upstream, Over: v.Over, Stamp: v.Stamp, Force: v.Force, Local: v.Local, key: r.Key}
 			running = !v.Done
 		}

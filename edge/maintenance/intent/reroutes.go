@@ -149,7 +149,7 @@ func routingOf(l Listener, manual map[Route]Share) (current routing) {
 // droppedUpstreams returns the upstreams that have had a share since the last finished eviction, and are not among the current targets under any name.
 func droppedUpstreams(before routing, targets []string, upstreams names) (dropped []string) {
 	for _, earlier := range append(before.Targets, before.Dropped...) {
-		stillHasShare := slices.ContainsFunc(targets, func(target string) bool { return slices.Contains(upstreams.all(target), earlier) })
+		stillHasShare := slices.ContainsFunc(targets, func(target string) bool { return upstreams.continues(target, earlier) })
 		if !stillHasShare && !slices.Contains(dropped, earlier) {
 			dropped = append(dropped, earlier)
 		}
