@@ -19,8 +19,8 @@ type Merger struct {
 	reported [sources][]balancer.Endpoint
 	used     []Source      // besides the file
 	answered [sources]bool // since the source is used
-	dnsName  string        // whose endpoints are in reported
-	service  string        // of gossip; likewise
+	dnsName  string        // The name whose endpoints are in reported.
+	service  string        // The gossip service whose endpoints are in reported.
 	pods     Pods
 	unready  []balancer.Endpoint // announced, but not fit for the pool
 	changed  time.Time           // see Changed

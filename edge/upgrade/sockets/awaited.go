@@ -13,7 +13,7 @@ import (
 // Awaited is an address of the configuration that another process has. It is part of the handover between processes.
 type Awaited struct {
 	Role Role   `json:"role"`
-	Key  string `json:"-"` // of the configuration, as "listeners.mqtt.bind"
+	Key  string `json:"-"` // The configuration key, such as "listeners.mqtt.bind".
 	Addr string `json:"address"`
 
 	Freebind bool `json:"-"` // The host need not have the address.
