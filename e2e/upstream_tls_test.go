@@ -51,7 +51,9 @@ func TestAnEndpointWithAnUntrustedCertificateGetsNoClient(t *testing.T) {
 		node := startFake(t, func(conn net.Conn) {
 			got <- tls.Server(conn, &tls.Config{Certificates: []tls.Certificate{pair}}).Handshake()
 		})
-		e := balanced(t, fmt.Sprintf(`{tls: {ca_file: %q, server_name: edge.example}, endpoints: %s}`, pki.file(), endpoints(node.address())))
+		// On a busy host, the handshake must not time out, and its failure must not be forgotten before the test reads it.
+		const patient = "connect_timeout: 1h, health: {passive: {fail_timeout: 1h}}"
+		e := balanced(t, fmt.Sprintf(`{tls: {ca_file: %q, server_name: edge.example}, endpoints: %s, %s}`, pki.file(), endpoints(node.address()), patient))
 		if _, err := connect(e.addr("mqtt"), nil, "secret"); err == nil {
 			t.Errorf("%s: the client was served", name)
 		}
