@@ -138,6 +138,7 @@ func (e *modelEdge) rename() {
 	p := e.process
 	e.w.logf("%s renames %s", e.host, blue.name(p.renames))
 	p.configure(func() { p.renames++ })
+	e.owesRebalance = [2]bool{} // A rename ends them.
 	e.w.must(p.save())
 }
 

@@ -26,8 +26,6 @@ type Rebalance struct {
 	Over         time.Duration
 	Stamp        uint64
 	Force, Local bool // As in [How].
-
-	key string
 }
 
 // rebalanceValue is the value of a [KindRebalance] record, whose key is the name of the upstream.
@@ -70,13 +68,12 @@ func (b *Book) CancelRebalance(upstream string, local bool) error {
 	if u == nil || u.Removed {
 		return notFound("there is no upstream %.80q", upstream)
 	}
-	upstreams := b.names(kindUpstream)
 	isAutomatic := func(r Rebalance) bool { return r.Upstream == upstream && r.Rate > 0 }
-	if slices.ContainsFunc(b.rebalances(upstreams), isAutomatic) {
+	if slices.ContainsFunc(b.rebalances(), isAutomatic) {
 		return fmt.Errorf("upstream %s is rebalanced automatically: remove upstreams.%[1]s.rebalance, and run mqedge reload", upstream)
 	}
 	local = b.isLocal(local)
-	for _, name := range upstreams.all(upstream) { // Other edges may still use a former name.
+	for _, name := range b.names(kindUpstream).all(upstream) { // Other edges may still use a former name.
 		if err := b.commandRebalance(deletion(KindRebalance, name, local, b.Now.Add(cancelTTL))); err != nil {
 			return err
 		}
@@ -84,22 +81,25 @@ func (b *Book) CancelRebalance(upstream string, local bool) error {
 	return nil
 }
 
-// followRebalances begins the rebalances that are new, and ends those that are canceled or whose upstream has been removed or split.
-func (b *Book) followRebalances(upstreams names) (err error) {
+// followRebalances begins the rebalances that are new, and ends those that are canceled or whose upstream has been removed or renamed. A new
+// upstream that shares an endpoint with a removed one need not be the same, and the operator has not asked to move its clients.
+func (b *Book) followRebalances() (err error) {
 	for _, r := range b.list(KindRebalance) {
 		begun, _ := note[rebalancing](b, kindRebalancing, r.Key)
 		switch {
 		case r.Stamp <= begun.Stamp: // This edge has already followed the command, or a later one.
 		case r.Deleted:
-			err = errors.Join(err, b.FinishRebalance(Rebalance{Stamp: r.Stamp, key: r.Key}))
+			err = errors.Join(err, b.FinishRebalance(Rebalance{Upstream: r.Key, Stamp: r.Stamp}))
 		case r.Applies(b.Now):
 			err = errors.Join(err, b.beginRebalance(r))
 		}
 	}
 	for _, r := range b.notes(kindRebalancing) {
 		begun := decode[rebalancing](r)
-		if !begun.Done && !b.hasOneUpstream(r.Key, upstreams) {
-			err = errors.Join(err, b.FinishRebalance(Rebalance{Stamp: begun.Stamp, key: r.Key}))
+		u := b.View.Upstream(r.Key)
+		isGone := u == nil || u.Removed
+		if isGone && !begun.Done {
+			err = errors.Join(err, b.FinishRebalance(Rebalance{Upstream: r.Key, Stamp: begun.Stamp}))
 		}
 	}
 	return err
@@ -120,22 +120,13 @@ func (b *Book) writeRebalancing(key string, v rebalancing) error {
 	return err
 }
 
-// hasOneUpstream reports whether exactly one upstream of the configuration has or had a name. If several continue it, it is unclear whose
-// clients the operator wanted to move.
-func (b *Book) hasOneUpstream(name string, upstreams names) bool {
-	continues := func(u Upstream) bool { return !u.Removed && upstreams.continues(u.Name, name) }
-	first := slices.IndexFunc(b.View.Upstreams, continues)
-	return first >= 0 && !slices.ContainsFunc(b.View.Upstreams[first+1:], continues)
-}
-
 // rebalances returns at most one rebalance for each upstream. A command adds nothing to automatic rebalancing, unless it is forced.
-func (b *Book) rebalances(upstreams names) (all []Rebalance) {
-	begun := b.notes(kindRebalancing)
+func (b *Book) rebalances() (all []Rebalance) {
 	for _, u := range b.View.Upstreams {
 		if u.Removed {
 			continue
 		}
-		manual, running := manualRebalance(u.Name, begun, upstreams)
+		manual, running := b.manualRebalance(u.Name)
 		forced := running && manual.Force
 		if u.RebalanceRate > 0 && !forced {
 			all = append(all, Rebalance{Upstream: u.Name, Rate: u.RebalanceRate})
@@ -148,19 +139,13 @@ func (b *Book) rebalances(upstreams names) (all []Rebalance) {
 	return all
 }
 
-// manualRebalance returns the latest rebalance that was begun for an upstream under any of its names, and reports whether it is still running.
-func manualRebalance(upstream string, begun []records.Record, upstreams names) (latest Rebalance, running bool) {
-	for _, r := range begun {
-		v := decode[rebalancing](r)
-		if v.Stamp > latest.Stamp && upstreams.continues(upstream, r.Key) {
-			latest = Rebalance{Upstream: upstream, Over: v.Over, Stamp: v.Stamp, Force: v.Force, Local: v.Local, key: r.Key}
-			running = !v.Done
-		}
-	}
-	return latest, running
+// manualRebalance returns the latest rebalance that was begun for an upstream, and reports whether it is still running.
+func (b *Book) manualRebalance(upstream string) (latest Rebalance, running bool) {
+	v, begun := note[rebalancing](b, kindRebalancing, upstream)
+	return Rebalance{Upstream: upstream, Over: v.Over, Stamp: v.Stamp, Force: v.Force, Local: v.Local}, begun && !v.Done
 }
 
 // FinishRebalance notes that a rebalance has done what it can.
 func (b *Book) FinishRebalance(r Rebalance) error {
-	return b.writeRebalancing(r.key, rebalancing{Stamp: r.Stamp, Done: true})
+	return b.writeRebalancing(r.Upstream, rebalancing{Stamp: r.Stamp, Done: true})
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestARebalanceOutlastsItsCommandAndARenameAndRunsOnce(t *testing.T) {
+func TestARebalanceOutlastsItsCommandAndRunsOnce(t *testing.T) {
 	e := newEdge(t, "one")
 	e.must(e.Rebalance("emqx", How{Over: new(10 * time.Minute)}))
 	e.must(e.FinishRebalance(e.state().Rebalances[0]))
@@ -15,9 +15,8 @@ func TestARebalanceOutlastsItsCommandAndARenameAndRunsOnce(t *testing.T) {
 	e.must(e.Rebalance("emqx", How{Over: new(10 * time.Minute)}))
 	e.state()
 	e.Now = e.Now.Add(5 * time.Minute)
-	e.View.Upstreams[0].Name = "brokers"
 	e.reload()
-	if left := e.state().Rebalances; len(left) != 1 || left[0].Upstream != "brokers" || left[0].Over != 10*time.Minute {
+	if left := e.state().Rebalances; len(left) != 1 || left[0].Upstream != "emqx" || left[0].Over != 10*time.Minute {
 		t.Errorf("rebalances: %+v", left)
 	}
 }
@@ -73,18 +72,13 @@ func TestAutomaticRebalancingCanBeForcedButNotCanceled(t *testing.T) {
 	}
 }
 
-func TestARebalanceFollowsARenameButDoesNotSpreadToSeveralUpstreams(t *testing.T) {
+func TestARebalanceDoesNotPassToANewUpstreamWithTheSameEndpoints(t *testing.T) {
 	e := newEdge(t, "one")
 	e.must(e.Rebalance("emqx", How{}))
 	e.state()
-	e.View.Upstreams[0] = upstream("renamed", "a:1", "b:1")
-	e.reload()
-	if got := e.state().Rebalances; len(got) != 1 || got[0].Upstream != "renamed" {
-		t.Errorf("after a rename, the rebalances are %+v", got)
-	}
-	e.View.Upstreams = []Upstream{upstream("first", "a:1"), upstream("second", "b:1"), upstream("new", "n:1")}
+	e.View.Upstreams[0].Name = "other"
 	e.reload()
 	if got := e.state().Rebalances; len(got) != 0 {
-		t.Errorf("after a split, the rebalances are %+v", got)
+		t.Errorf("the rebalances are %+v", got)
 	}
 }

@@ -66,7 +66,7 @@ func (b *Book) Desired() State {
 	s.Shares = b.shares(s.Drains.former)
 	s.RenamedListeners = b.names(kindListener).current()
 	s.Reroutes = b.reroutes(s.Drains.former, s.RenamedListeners)
-	s.Rebalances = b.rebalances(s.Drains.former)
+	s.Rebalances = b.rebalances()
 	return s
 }
 
@@ -134,5 +134,5 @@ func (s *State) hasEndpointLeft(upstream string, selected func(EndpointState) bo
 // each Desired. Settled is false while connections of a previous process may still arrive.
 func (b *Book) Follow(settled bool) error {
 	upstreams := b.names(kindUpstream)
-	return errors.Join(b.followWithdrawals(settled), b.followShares(upstreams), b.followForcedReroutes(), b.followRebalances(upstreams))
+	return errors.Join(b.followWithdrawals(settled), b.followShares(upstreams), b.followForcedReroutes(), b.followRebalances())
 }
