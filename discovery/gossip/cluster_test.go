@@ -176,6 +176,11 @@ func TestARestartedAgentIsAcceptedAtOnceAtANewPort(t *testing.T) {
 					return fmt.Sprintf("announced by %v, want %v", e.Announced, again.name)
 				}
 			}
+			for _, m := range edge.Members() {
+				if m.Name == agent.name && !m.Replaced {
+					return fmt.Sprintf("the previous member is %+v", m)
+				}
+			}
 			return ""
 		})
 	})

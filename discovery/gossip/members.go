@@ -25,7 +25,8 @@ type Member struct {
 	// Unconfirmed is true if the member was alive according to the state file or the previous process, and this node has not heard of it
 	// yet. Alive is false meanwhile. The member counts as dead once this node has run for 15 seconds.
 	Unconfirmed bool `json:"-"`
-	// Replaced is true if a newer member has taken the address, after an upgrade or a restart. Left is then true as well.
+	// Replaced is true if a newer member has taken the address, after an upgrade or a restart, or if the host has come back at another address.
+	// Left is then true as well.
 	Replaced bool `json:"-"`
 }
 
@@ -55,6 +56,7 @@ func (n *Node) Members() []Member {
 	for i := range members {
 		members[i].Host, _, _ = cutName(members[i].Name)
 	}
+	markMoved(members)
 	return members
 }
 
