@@ -54,16 +54,18 @@ func halfOpenLimit(r *rig) {
 func memoryLimit(r *rig) {
 	const limit = 24 << 20 // an idle process uses half of it
 	r.start(setup{prepare: func(e *edge) { e.cmd.Env = append(e.cmd.Env, fmt.Sprint("GOMEMLIMIT=", limit)) }})
-	clients, streams := 550, 1
+	clients, streams, allowed := 550, 1, limit
 	if r.multiplexed {
-		clients, streams = 50, 16
+		// HTTP/2 leaves much garbage, and GOMEMLIMIT is a soft limit, which Go exceeds if its collector gets too little CPU time. Without
+		// the budget, these streams take three to eight times the limit.
+		clients, streams, allowed = 50, 16, limit*3/2
 	}
 	leave := r.overload(clients, streams, flood)
 	leave()
 	r.awaitServed(bob, reply)
 	peak := r.peakMemory()
 	r.t.Logf("mqedge used %d MiB", peak>>20)
-	if peak > limit && !underRace { // the race detector's own memory does not count against the limit
+	if peak > allowed && !underRace { // the race detector's own memory does not count against the limit
 		r.t.Errorf("mqedge used %d MiB with a limit of %d MiB", peak>>20, limit>>20)
 	}
 }
