@@ -197,9 +197,17 @@ func (p *tab) says(text string) {
 func (p *tab) press(name string) {
 	p.t.Helper()
 	button := fmt.Sprintf(`[...document.querySelectorAll("button")].find((b) => (b.ariaLabel || b.textContent) === %q && b.checkVisibility() && !b.disabled)`, name)
-	p.until(button)
-	value[bool](p, button+".focus(), true")
-	p.do(chromedp.KeyEvent("\r")) // as from a keyboard
+	const focus = `((b) => b && (b.addEventListener("click", () => { window.pressed = true; }, {once: true}), b.focus(), true))`
+	value[bool](p, "window.pressed = false")
+	// On a busy host, a status that comes late disables the buttons for a moment, also between the focus and the key.
+	for range 10 {
+		p.until(focus + "(" + button + ")")
+		p.do(chromedp.KeyEvent("\r")) // as from a keyboard
+		if value[bool](p, "window.pressed") {
+			return
+		}
+	}
+	p.t.Fatalf("the button %q does not react to Enter", name)
 }
 
 // enter replaces the text of a field, and presses Enter.
