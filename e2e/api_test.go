@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -87,6 +89,10 @@ func (e *edge) request(method, path, token string) (status int, body string, err
 func (e *edge) call(method, path string) string {
 	e.t.Helper()
 	status, body, err := e.request(method, path, "")
+	// The admin address closes a connection whose request takes 5 s to arrive, as it can on a busy host. It has not acted on it then.
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+		status, body, err = e.request(method, path, "")
+	}
 	if err != nil || status != http.StatusOK {
 		e.t.Fatalf("%s %s: %d %s %v", method, path, status, body, err)
 	}
