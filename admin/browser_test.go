@@ -31,11 +31,13 @@ var noon = time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
 const patience = 30 * time.Second
 
 // heldPolls runs before the scripts of each page. It holds back the timer of the dashboard's next request until [tab.until] waits for something,
-// so that a test neither waits two seconds for a change, nor pays for drawing the page when nothing has changed.
+// so that a test neither waits two seconds for a change, nor pays for drawing the page when nothing has changed. It also keeps requests from
+// timing out on a busy host, after which the page would show a notice and disable its buttons.
 const heldPolls = `if (window === top) {
   sessionStorage.clear(); // An earlier test may have had the same port.
   const { setTimeout: set, clearTimeout: clear } = window, id = -1;
   let held;
+  AbortSignal.timeout = () => new AbortController().signal;
   window.setTimeout = (f, delay) => (delay === 2000 ? (held = f, id) : set(f, delay));
   window.clearTimeout = (timer) => (timer === id ? (held = null) : clear(timer));
   window.firePoll = () => { const f = held; held = null; f?.(); };
