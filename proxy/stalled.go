@@ -13,10 +13,9 @@ const (
 	// silentAfter is how long a client may take for its first byte. That byte follows the TCP handshake at once, at any distance, so this
 	// only has to allow for a lost segment or two.
 	silentAfter = 5 * time.Second
-	// stalledAfter is how long a client may pause later: two round trips of 5 s.
-	stalledAfter = 10 * time.Second
-	// slowAfter is how long a client that keeps sending may take for one step. Otherwise a byte now and then would hold a place.
-	slowAfter = 2 * stalledAfter
+	// slowAfter is how long a client that has begun may take for one step. A small device can compute for many seconds in its handshake, so a
+	// pause within a step proves nothing. EMQX itself allows 15 s.
+	slowAfter = 20 * time.Second
 )
 
 // places are what a setup holds or needs. The zero value is a place in the budget, which every setup has.
@@ -31,18 +30,14 @@ func (p places) include(needed places) bool {
 	return p.limits&needed.limits == needed.limits && sameAddress
 }
 
-// isStalled reports whether a listed client has sent nothing for longer than it may while its place is needed.
-func (c *awaitedClient) isStalled(now time.Time) bool {
-	waited := now.Sub(c.since)
-	if c.tcp.Received() <= c.headerSize {
-		return waited >= silentAfter
-	}
-	return min(waited, now.Sub(c.tcp.LastReceived())) >= stalledAfter
+// isSilent reports whether a listed client has sent nothing at all for longer than it may while its place is needed.
+func (c *awaitedClient) isSilent(now time.Time) bool {
+	return c.tcp.Received() <= c.headerSize && now.Sub(c.since) >= silentAfter
 }
 
 // mustYield reports whether a listed client loses its place if that is needed.
 func (c *awaitedClient) mustYield(now time.Time) bool {
-	return c.isStalled(now) || now.Sub(c.since) >= slowAfter
+	return c.isSilent(now) || now.Sub(c.since) >= slowAfter
 }
 
 // yieldOrder says who yields each kind of place next. It is kept for a moment, so that a flood at a full limit does not cause a search for
@@ -55,19 +50,19 @@ type yieldOrder struct {
 // candidate is an entry of a yieldOrder. Its client becomes nil when that leaves the list, because setups are reused.
 type candidate struct{ client *awaitedClient }
 
-// newYieldOrder ranks the clients of a list: the stalled ones by age, and then those that are only slow.
+// newYieldOrder ranks the clients of a list: the silent ones by age, and then those that are only slow.
 func newYieldOrder(oldest *awaitedClient, now time.Time) yieldOrder {
-	var stalled, slow []*awaitedClient
+	var silent, slow []*awaitedClient
 	for c := oldest; c != nil && now.Sub(c.since) >= silentAfter; c = c.newer {
 		switch {
-		case c.isStalled(now):
-			stalled = append(stalled, c)
+		case c.isSilent(now):
+			silent = append(silent, c)
 		case c.mustYield(now):
 			slow = append(slow, c)
 		}
 	}
 	o := yieldOrder{made: now, queues: make(map[places][]*candidate)}
-	for _, c := range slices.Concat(stalled, slow) {
+	for _, c := range slices.Concat(silent, slow) {
 		if c.candidate == nil {
 			c.candidate = &candidate{c}
 		}

@@ -82,24 +82,24 @@ func TestAStalledSetupYieldsItsPlaceAtEveryLimit(t *testing.T) {
 	}
 }
 
-func TestASetupThatMakesProgressYieldsLast(t *testing.T) {
+func TestASetupThatHasBegunKeepsItsPlaceThroughALongPause(t *testing.T) {
 	t.Parallel()
 	const header = "PROXY TCP4 203.0.113.1 203.0.113.2 1000 1883\r\n"
 	for _, c := range []struct {
-		waited, paused time.Duration // The pause is that of the older client, which has begun its CONNECT.
-		order          []string
+		waited time.Duration
+		order  []string
 	}{
-		{silentAfter - 1, 0, nil},
-		{silentAfter, silentAfter, []string{"silent"}},
-		{slowAfter - 1, stalledAfter - 1, []string{"silent"}},
-		{slowAfter, stalledAfter - 1, []string{"silent", "begun"}},
-		{stalledAfter, stalledAfter, []string{"begun", "silent"}},
+		{silentAfter - 1, nil},
+		{silentAfter, []string{"silent"}},
+		{15 * time.Second, []string{"silent"}}, // EMQX allows this much for a handshake.
+		{slowAfter - 1, []string{"silent"}},
+		{slowAfter, []string{"silent", "begun"}},
 	} {
 		s := settings(MQTT)
 		s.Trust, s.MaxConnectionsPerIP = prefixes("127.0.0.0/8"), 10
 		r := newRig(t, s)
 		clients := map[string]net.Conn{"begun": r.stall(t, header+"\x10"), "silent": r.stall(t, header)}
-		now := r.awaited.oldest.tcp.LastReceived().Add(c.paused)
+		now := time.Now()
 		r.awaitedSince(now.Add(-c.waited))
 
 		if _, ok := r.awaited.displace(places{perIPLimit, netip.MustParseAddr("203.0.113.9")}, now); ok {
@@ -123,7 +123,7 @@ func TestASetupThatStallsAfterItsFirstMessageYields(t *testing.T) {
 		send(t, client, first)
 		receive(t, client, 1) // AUTH, or the server's settings
 		testwait.Until(t, "the client yields", func() bool {
-			_, ok := r.awaited.displace(places{limits: halfOpenLimit}, time.Now().Add(stalledAfter))
+			_, ok := r.awaited.displace(places{limits: halfOpenLimit}, time.Now().Add(slowAfter))
 			return ok
 		})
 		receiveEnd(t, client)

@@ -45,9 +45,8 @@ type Conn struct {
 	waits   *Waits        // of the function that sets it up; nil if nobody asks
 	dialled bool          // by that function
 
-	committed  atomic.Bool   // see Commit
-	received   atomic.Uint32 // see Received
-	receivedAt atomic.Int64  // the time since clockOrigin; see LastReceived
+	committed atomic.Bool   // see Commit
+	received  atomic.Uint32 // see Received
 
 	independent bool // see Independent
 	admission   budget.Admission
@@ -103,12 +102,8 @@ func (c *Conn) PeerClosed() bool {
 // Received returns how many bytes the setup has read from the socket. It may be called from anywhere.
 func (c *Conn) Received() int { return int(c.received.Load()) }
 
-// LastReceived returns when [Conn.Received] has last grown. It may be called from anywhere.
-func (c *Conn) LastReceived() time.Time { return clockOrigin.Add(time.Duration(c.receivedAt.Load())) }
-
 func (c *Conn) noteReceived(n int) {
 	if n > 0 {
-		c.receivedAt.Store(int64(time.Since(clockOrigin)))
 		c.received.Add(uint32(n))
 	}
 }
