@@ -3,6 +3,7 @@ package balancer
 import (
 	"errors"
 	"slices"
+	"syscall"
 )
 
 // Picker picks endpoints. [Pool] implements it.
@@ -15,7 +16,7 @@ type Picker interface {
 //
 // An endpoint that was left because it was silent does not use up a try: it may only be slow. If the other endpoints fail, the search
 // returns to it, and then waits for as long as the caller allows. Nor does an endpoint to which this host has no route use up a try: half of
-// all endpoints may be of an IP version that it lacks.
+// all endpoints may be of an IP version that it lacks. The same goes for a closed port; see [Search.isFree].
 type Search struct {
 	Key      Key          // as in [PickInfo]
 	Unfit    []EndpointID // as in [PickInfo]
@@ -54,9 +55,20 @@ func (s *Search) Failed(l *Lease, err error) {
 	switch {
 	case errors.Is(err, ErrSilent):
 		s.skipped = append(s.skipped, l.endpoint)
-	case !errors.Is(err, ErrNoRoute):
+	case !s.isFree(l, err):
 		s.failures++
 	}
+}
+
+// isFree reports whether a failed attempt uses up no try. A closed port has seen nothing of the client and has cost no time, and a node that
+// dies leaves several of them. But a search with a single try wants no other endpoint. And an ejected endpoint is picked only if all are
+// down, when each client of a storm would otherwise dial the whole pool.
+func (s *Search) isFree(l *Lease, err error) bool {
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		knownToBeDown := l.ejection != 0
+		return s.Tries != 1 && !knownToBeDown
+	}
+	return errors.Is(err, ErrNoRoute)
 }
 
 // Watch returns what decides whether the attempt with the latest lease leaves a silent endpoint. It may not if the search has a single try,

@@ -61,7 +61,8 @@ func TestAConnectFailureMovesOnToAnotherEndpoint(t *testing.T) {
 
 func TestTriesBoundTheEndpointsTried(t *testing.T) {
 	t.Parallel()
-	dead := []string{testport.Reserve(t), testport.Reserve(t), testport.Reserve(t)}
+	closesAfterConnect := func() string { return newEndpoint(t, func(c *net.TCPConn) { c.Read(make([]byte, 100)); c.Close() }).addr }
+	dead := []string{closesAfterConnect(), closesAfterConnect(), closesAfterConnect()}
 	for tries, want := range map[int]int{1: 1, 2: 2, 3: 3, 9: 3, 0: 3} {
 		t.Run(fmt.Sprint(tries), func(t *testing.T) {
 			s := settings(MQTT)
@@ -79,7 +80,7 @@ func TestTriesBoundTheEndpointsTried(t *testing.T) {
 			if len(tried) != want {
 				t.Errorf("access log: upstream_addr %q, want %d", l.UpstreamAddr, want)
 			}
-			if text := r.Stats().LastRefusal; !strings.Contains(text, "connection refused") {
+			if text := r.Stats().LastRefusal; !strings.Contains(text, "closed the connection") {
 				t.Errorf("last refusal %q", text)
 			}
 		})
