@@ -162,7 +162,7 @@ func (c *checker) watch(ctx context.Context, e *endpointState) {
 		if ctx.Err() != nil {
 			return // the probe was interrupted, which says nothing about the endpoint
 		}
-		if IsInconclusive(err) {
+		if IsInconclusive(err) || e.isBusy(err) {
 			continue
 		}
 		e.recordCheck(err, began, c.Rise, c.Fall)

@@ -10,3 +10,7 @@ var ErrSilent = errors.New("the endpoint had not responded yet, so another endpo
 
 // ErrNoRoute marks the failure of an attempt for which this host has no route or no source address. It does not use up a try of a [Search].
 var ErrNoRoute = errors.New("this host has no route to the endpoint")
+
+// ErrUnanswered marks the failure of a login or a probe whose connection the endpoint has closed without a response. An MQTT endpoint that
+// does so while it accepts other clients is busy, and not at fault.
+var ErrUnanswered = errors.New("the endpoint closed the connection without a response")

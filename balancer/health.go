@@ -192,6 +192,7 @@ func (e *endpointState) forget() {
 	e.suspected.Store(false)
 	e.refusals.forget()
 	e.answer.Store(0)
+	e.loggedInAt.Store(0)
 	e.workedAt.Store(0)
 	e.failedAt.Store(0)
 	e.workedBefore.Store(false)

@@ -62,6 +62,9 @@ func (p *Pool) Corroborate(addr string, err error) bool {
 }
 
 func (e *endpointState) corroborate(err error) bool {
+	if e.isBusy(err) {
+		return false
+	}
 	e.recordProbe(err)
 	if isAlive(err) {
 		return false // if it is draining, the check finds that out

@@ -171,7 +171,8 @@ func (l *Lease) DoneError(o Outcome, err error) {
 // none counts once the endpoint has served a client. So it takes several clients in a row to eject an endpoint, or the probes that this requests.
 func (l *Lease) RefusedTo(client Key, err error) {
 	l.end(Refused, client, err)
-	if !l.Ejected() {
+	needsProbe := l.endpoint != nil && !l.Ejected() && !l.endpoint.isBusy(err)
+	if needsProbe {
 		l.Suspect()
 	}
 }
@@ -187,6 +188,12 @@ func (l *Lease) end(o Outcome, client Key, err error) {
 		if failed {
 			l.endpoint.suspect()
 		}
+		l.endpoint.release()
+		return
+	}
+	if l.endpoint.isBusy(err) {
+		l.endpoint.failures.Add(1)
+		l.endpoint.beginBackoff(Unserved)
 		l.endpoint.release()
 		return
 	}

@@ -44,6 +44,7 @@ func (l *Lease) LoginRefused(key Key) {
 func (l *Lease) LoginAccepted() {
 	if l.endpoint != nil {
 		l.endpoint.pool.accepted.Add(1)
+		l.endpoint.loggedInAt.Store(timestamp(l.endpoint.pool.now()))
 		l.endpoint.refusals.forget()
 	}
 }

@@ -42,3 +42,13 @@ func result(ctx context.Context, err error) error {
 	}
 	return err
 }
+
+func isClosed(err error) bool { return errors.Is(err, errClosed) || dial.IsClosedByPeer(err) }
+
+// beforeResponse marks the failure of a connection on which nothing has arrived, if the endpoint has closed it.
+func beforeResponse(err error) error {
+	if isClosed(err) {
+		return dial.Unanswered(err)
+	}
+	return err
+}

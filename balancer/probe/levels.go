@@ -6,7 +6,6 @@ import (
 	"maps"
 	"os"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/mqtt"
@@ -106,8 +105,4 @@ func (m MQTT) fallBack(ctx context.Context, addr string, first attempt) attempt 
 		return first
 	}
 	return old
-}
-
-func isClosed(err error) bool {
-	return errors.Is(err, errClosed) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 
@@ -18,6 +19,10 @@ type ProxyMismatch struct {
 }
 
 func (m *ProxyMismatch) Error() string { return m.What() + ": " + m.Remedy() }
+
+// Is reports that a mismatch is a [balancer.ErrUnanswered]. It is inferred from closed connections, so an endpoint that accepts clients
+// meanwhile has none, and is only busy.
+func (m *ProxyMismatch) Is(target error) bool { return target == balancer.ErrUnanswered }
 
 // What describes the mismatch.
 func (m *ProxyMismatch) What() string {

@@ -62,7 +62,7 @@ func (m MQTT) probe(ctx context.Context, addr string) error {
 	case errors.Is(a.err, os.ErrDeadlineExceeded) && Ping{m.Dialer}.reacts(ctx, addr):
 		return nil
 	}
-	return explain(ctx, opening{m.Dialer, addr, beginsMQTT}, a.err, func(other dial.Dialer) bool {
+	return explain(ctx, opening{m.Dialer, addr, beginsMQTT}, beforeResponse(a.err), func(other dial.Dialer) bool {
 		m.Dialer = other
 		return m.answers(ctx, addr)
 	})

@@ -35,7 +35,7 @@ func (p Ping) Probe(ctx context.Context, addr string) error {
 	o := opening{p.Dialer, addr, beginsMQTT}
 	mayLackHeader := closed && p.Dialer.Proxy == 0 && p.Dialer.TLS == nil // With TLS the handshake would have failed.
 	if err != nil || (mayLackHeader && o.rejectedWithin(ctx, time.Since(began)+settleTime)) {
-		err = explain(ctx, o, err, func(other dial.Dialer) bool {
+		err = explain(ctx, o, beforeResponse(err), func(other dial.Dialer) bool {
 			return MQTT{Dialer: other}.answers(ctx, addr)
 		})
 	}

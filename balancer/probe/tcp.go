@@ -22,7 +22,7 @@ func (p TCP) Probe(ctx context.Context, addr string) error {
 	defer cancel()
 	c, err := p.open(ctx, addr)
 	if err != nil {
-		return result(ctx, err)
+		return result(ctx, beforeResponse(err))
 	}
 	c.hangUp()
 	return nil

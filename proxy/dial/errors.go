@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"syscall"
@@ -75,6 +76,19 @@ func IsTimeout(err error) bool {
 	ne, ok := errors.AsType[net.Error](err)
 	return ok && ne.Timeout() || errors.Is(err, os.ErrDeadlineExceeded)
 }
+
+// IsClosedByPeer reports whether the other side has closed or reset a connection.
+func IsClosedByPeer(err error) bool {
+	return isAny(err, io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE)
+}
+
+// Unanswered marks an error as a [balancer.ErrUnanswered], and keeps its text.
+func Unanswered(err error) error { return unansweredError{err} }
+
+type unansweredError struct{ error }
+
+func (e unansweredError) Unwrap() error      { return e.error }
+func (unansweredError) Is(target error) bool { return target == balancer.ErrUnanswered }
 
 func isAborted(err error) bool {
 	return errors.Is(err, context.Canceled) || errors.Is(err, net.ErrClosed)

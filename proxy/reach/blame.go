@@ -45,6 +45,9 @@ func (s *suspect) settle(accepted bool) {
 func (l *Login) blameOrDefer(err error, lasted time.Duration) {
 	a := &l.current
 	isMQTT := len(l.Connect) > 0
+	if isMQTT && !l.authenticating && dial.IsClosedByPeer(err) {
+		err = dial.Unanswered(err)
+	}
 	if !isMQTT || !isBlameOpen(err) {
 		a.lease.DoneError(outcomeOf(err), err)
 		return

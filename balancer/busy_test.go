@@ -1,0 +1,65 @@
+package balancer_test
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+)
+
+// failInEveryWay lets clients, probes, checks and the report of another edge fail at B for a minute. B accepts one client in each second
+// of the first accepting ones. It returns when B was first seen out of use, or 0.
+func failInEveryWay(t *testing.T, p *balancer.Pool, asked *prober, err error, accepting time.Duration) time.Duration {
+	ctx, cancel := context.WithCancel(t.Context())
+	var checking sync.WaitGroup
+	defer checking.Wait()
+	defer cancel()
+	asked.answer("B", err)
+	checking.Go(func() { p.Check(ctx, balancer.CheckOptions{Prober: asked, Interval: time.Second}) })
+	for passed := time.Second; passed <= time.Minute; passed += time.Second {
+		if passed <= accepting {
+			l := takeAt(t, p, "B")
+			l.LoginAccepted()
+			l.Done(balancer.Served)
+		}
+		leases := make([]balancer.Lease, 7)
+		for i := range leases {
+			leases[i] = takeAt(t, p, "B")
+		}
+		leases[0].DoneError(balancer.Unserved, err)
+		leases[1].DoneError(balancer.ConnectFailed, err)
+		for client := 2; client < len(leases); client++ {
+			leases[client].RefusedTo(balancer.Key(client), err)
+		}
+		p.Corroborate("B", err)
+		time.Sleep(time.Second)
+		synctest.Wait()
+		if !status(t, p, "B").Up {
+			return passed
+		}
+	}
+	return 0
+}
+
+func TestAnEndpointThatClosesSomeConnectionsAndAcceptsOthersIsOnlyBusy(t *testing.T) {
+	for situation, c := range map[string]struct {
+		err                error
+		accepting, wantOut time.Duration
+	}{
+		"it limits its rate":          {balancer.ErrUnanswered, time.Hour, 0},
+		"it stops accepting":          {balancer.ErrUnanswered, 20 * time.Second, 21*time.Second + failTimeout},
+		"it has never accepted":       {balancer.ErrUnanswered, 0, time.Second},
+		"it fails in a different way": {errProbe, time.Hour, time.Second},
+	} {
+		t.Run(situation, func(t *testing.T) {
+			verified(t, func(t *testing.T, p *balancer.Pool, asked *prober) {
+				if out := failInEveryWay(t, p, asked, c.err, c.accepting); out != c.wantOut {
+					t.Errorf("it is out of use after %v, want %v", out, c.wantOut)
+				}
+			})
+		})
+	}
+}
