@@ -69,7 +69,7 @@ func TestAProbeUsesTheVersionThatABrokerSpeaks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var b versioned
-			addr, p := listen(t, b.talk), probe.MQTT{Levels: new(probe.Levels)}
+			addr, p := listen(t, b.talk), probe.MQTT{Memory: new(probe.Memory)}
 			for i, s := range steps {
 				b.change(s.to5, s.to4)
 				if err := p.Probe(within(t, patience), addr); s.failure == "" {

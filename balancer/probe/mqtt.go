@@ -25,7 +25,8 @@ const (
 // MQTT is a client that connects with a clean session and no will, sends one PINGREQ and disconnects. A refusal that is about the client
 // (its id, its credentials, a ban, its version of MQTT) counts as alive.
 //
-// An endpoint that rejects MQTT 5.0, or closes the connection in response to it, is probed with 3.1.1; see [Levels].
+// An endpoint that rejects MQTT 5.0, or closes the connection in response to it, is probed with 3.1.1. Without credentials, one that
+// has refused the login is asked in a way that is no failed login; see [question].
 //
 // When the endpoint closes the connection, or rejects CONNECT as malformed, the probe finds out whether PROXY protocol is the reason.
 // Then the result is a [*ProxyMismatch].
@@ -35,7 +36,7 @@ const (
 type MQTT struct {
 	Dialer dial.Dialer
 	Level  byte    // 4 is MQTT 3.1.1, and 5 is MQTT 5.0. 0 prefers 5.0, which alone tells evacuation from failure.
-	Levels *Levels // It is used if Level is 0. Nil means that each probe begins with MQTT 5.0.
+	Memory *Memory // Nil means that each probe begins with a whole login in MQTT 5.0.
 
 	// ClientID is the first part of the client id. The address follows, because all nodes of a cluster are probed at the same time, and
 	// a client id is unique in a cluster. For the same reason, each edge needs another ClientID.
@@ -45,17 +46,43 @@ type MQTT struct {
 	Password string
 
 	SkipPing bool // It disconnects right after CONNACK.
+
+	question question
 }
 
 // Probe implements [balancer.Prober].
 func (m MQTT) Probe(ctx context.Context, addr string) error {
 	ctx, cancel := withDeadline(ctx)
 	defer cancel()
-	return result(ctx, m.probe(ctx, addr))
+	if m.Memory == nil {
+		m.Memory = new(Memory)
+	}
+	if m.Username != "" || m.Password != "" {
+		return result(ctx, m.judge(ctx, addr, m.negotiate(ctx, addr)))
+	}
+	return result(ctx, m.probeAnonymously(ctx, addr))
 }
 
-func (m MQTT) probe(ctx context.Context, addr string) error {
+// probeAnonymously asks the question that suits the endpoint, and notes which one is to come next.
+func (m MQTT) probeAnonymously(ctx context.Context, addr string) error {
+	state := m.Memory.logins.of(addr)
+	note := func(a attempt) { m.Memory.logins.remember(addr, state.after(a, time.Now()), rememberLogin) }
+	m.question = state.next
+	switch m.question {
+	case pingOnly:
+		err := Ping{m.Dialer}.Probe(ctx, addr)
+		note(attempt{err: err})
+		return err
+	case emptyID311:
+		m.Level = mqtt.Level311
+	}
 	a := m.negotiate(ctx, addr)
+	note(a)
+	return m.judge(ctx, addr, a)
+}
+
+// judge returns the result of a probe whose CONNECT has ended with an attempt.
+func (m MQTT) judge(ctx context.Context, addr string, a attempt) error {
 	switch {
 	case a.parsed, a.err == nil:
 		return a.err
@@ -159,6 +186,9 @@ func (m MQTT) ping(w io.Writer, r *bufio.Reader) error {
 
 func (m MQTT) connectPacket(addr string) ([]byte, error) {
 	packet := mqtt.Connect{Level: m.level(), CleanStart: true, KeepAlive: keepAlive, ClientID: m.clientID(addr), Username: m.Username}
+	if m.question != wholeLogin {
+		packet.ClientID, packet.CleanStart = "", false
+	}
 	return mqtt.AppendConnect(nil, packet, m.Password)
 }
 

@@ -13,7 +13,7 @@ type Options struct {
 
 	Path, Authorization          string  // For http and emqx.
 	ClientID, Username, Password string  // For mqtt.
-	Levels                       *Levels // As in [MQTT].
+	Memory                       *Memory // As in [MQTT].
 
 	Replaces balancer.Prober // The new prober keeps what this one has learned. It may be nil.
 }
@@ -24,7 +24,7 @@ func New(o Options) balancer.Prober {
 	d := o.Dialer
 	switch o.Type {
 	case "mqtt":
-		return AtPort{Port: o.Port, Prober: MQTT{Dialer: d, ClientID: o.ClientID, Username: o.Username, Password: o.Password, Levels: o.Levels}}
+		return AtPort{Port: o.Port, Prober: MQTT{Dialer: d, ClientID: o.ClientID, Username: o.Username, Password: o.Password, Memory: o.Memory}}
 	case "http":
 		if o.Port != 0 {
 			d = d.Plain()

@@ -76,7 +76,7 @@ func (e Endpoint) prober(clientID string) balancer.Prober {
 	number, _ := strconv.Atoi(port) // It is 0 if the check has no address of its own.
 	return probe.New(probe.Options{
 		Type: c.Type, Dialer: dial.Dialer{Proxy: proxy}, Port: number, Path: c.Path, Authorization: c.Authorization,
-		ClientID: clientID, Username: c.Username, Password: c.Password, Levels: new(probe.Levels),
+		ClientID: clientID, Username: c.Username, Password: c.Password, Memory: new(probe.Memory),
 	})
 }
 

@@ -18,8 +18,8 @@ func TestEveryTypeOfCheckAsksInItsOwnWay(t *testing.T) {
 	}{
 		"tcp":                    {Check{Type: "tcp"}, "v1", probe.AtPort{Prober: probe.TCP{Dialer: dial.Dialer{Proxy: 1}}}},
 		"tcp, any header":        {Check{Type: "tcp"}, "on", probe.AtPort{Prober: probe.TCP{Dialer: dial.Dialer{Proxy: 2}}}},
-		"mqtt":                   {Check{Type: "mqtt", Username: "u", Password: "p"}, "v2", probe.AtPort{Prober: probe.MQTT{Levels: new(probe.Levels), Dialer: dial.Dialer{Proxy: 2}, ClientID: "id", Username: "u", Password: "p"}}},
-		"mqtt, no header":        {Check{Type: "mqtt"}, "off", probe.AtPort{Prober: probe.MQTT{Levels: new(probe.Levels), ClientID: "id"}}},
+		"mqtt":                   {Check{Type: "mqtt", Username: "u", Password: "p"}, "v2", probe.AtPort{Prober: probe.MQTT{Memory: new(probe.Memory), Dialer: dial.Dialer{Proxy: 2}, ClientID: "id", Username: "u", Password: "p"}}},
+		"mqtt, no header":        {Check{Type: "mqtt"}, "off", probe.AtPort{Prober: probe.MQTT{Memory: new(probe.Memory), ClientID: "id"}}},
 		"http":                   {Check{Type: "http", Path: "/x"}, "v1", probe.HTTP{Dialer: dial.Dialer{Proxy: 1}, Path: "/x"}},
 		"http at another port":   {Check{Type: "http", Path: "/x", Addr: ":80"}, "v1", probe.HTTP{Path: "/x", Port: 80}},
 		"grpc":                   {Check{Type: "grpc"}, "v2", probe.AtPort{Prober: probe.GRPC{Dialer: dial.Dialer{Proxy: 2}}}},

@@ -17,7 +17,7 @@ import (
 type Check struct {
 	options    CheckOptions
 	mismatches *Mismatches
-	levels     probe.Levels // They outlast the probers, which each reload replaces.
+	memory     probe.Memory // It outlasts the probers, which each reload replaces.
 
 	mu      sync.Mutex
 	probers map[int]balancer.Prober // by the port that they ask
@@ -88,7 +88,7 @@ func (c *Check) newProber(d dial.Dialer, port int) balancer.Prober {
 	o := &c.options
 	return probe.New(probe.Options{
 		Type: o.Type, Dialer: d, Port: port, Path: o.Path, Authorization: o.Authorization,
-		ClientID: o.ClientID, Username: o.Username, Password: o.Password, Levels: &c.levels, Replaces: c.probers[port],
+		ClientID: o.ClientID, Username: o.Username, Password: o.Password, Memory: &c.memory, Replaces: c.probers[port],
 	})
 }
 

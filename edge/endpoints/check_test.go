@@ -34,7 +34,7 @@ func TestEveryTypeOfCheckAsksInItsOwnWay(t *testing.T) {
 		want     balancer.Prober
 	}{
 		{CheckSettings{Type: "tcp", Port: 9, SendProxy: 2}, probe.AtPort{Port: 9, Prober: probe.TCP{Dialer: dial.Dialer{Proxy: 2}}}},
-		{CheckSettings{Type: "mqtt", Username: "u", Password: "p", SendProxy: 2}, probe.AtPort{Prober: probe.MQTT{Levels: new(probe.Levels), Dialer: dial.Dialer{Proxy: 2}, ClientID: "probe", Username: "u", Password: "p"}}},
+		{CheckSettings{Type: "mqtt", Username: "u", Password: "p", SendProxy: 2}, probe.AtPort{Prober: probe.MQTT{Memory: new(probe.Memory), Dialer: dial.Dialer{Proxy: 2}, ClientID: "probe", Username: "u", Password: "p"}}},
 		{CheckSettings{Type: "http", Port: 80, Path: "/x", SendProxy: 2}, probe.HTTP{Port: 80, Path: "/x"}},
 		{CheckSettings{Type: "http", Path: "/x", SendProxy: 2}, probe.HTTP{Dialer: dial.Dialer{Proxy: 2}, Path: "/x"}},
 		{CheckSettings{Type: "grpc", Port: 9}, probe.AtPort{Port: 9, Prober: probe.GRPC{}}},
