@@ -115,7 +115,7 @@ func (c *checker) listener(l *Listener, path string) {
 	if l.TLS != nil {
 		c.tls(l.TLS, path+".tls")
 	}
-	c.tcp(l.TCP, path+".tcp")
+	c.tcp(l.TCP.OfClients(), path+".tcp")
 	c.rates(l, path)
 	checkList(c, path+".allow_file", l.AllowFile, AllowedList())
 	checkList(c, path+".deny_file", l.DenyFile, AddressList())

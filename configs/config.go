@@ -92,7 +92,7 @@ type Listener struct {
 	MaxConnectionsWait  time.Duration     `yaml:"max_connections_wait" default:"30s" min:"1ms"`
 	MaxConnectionsPerIP int               `yaml:"max_connections_per_ip" min:"0"`
 	Unlimited           []netip.Prefix    `yaml:"unlimited"` // without MaxConnectionsPerIP and ConnectRate
-	TCP                 TCP               `yaml:"tcp"`
+	TCP                 ListenerTCP       `yaml:"tcp"`
 	MaxHalfOpen         int               `yaml:"max_half_open" default:"auto" kind:"auto" min:"0"`
 	ConnectRate         Rate              `yaml:"connect_rate"`
 	MQTT                MQTT              `yaml:"mqtt"`
@@ -103,6 +103,31 @@ type Listener struct {
 type TCP struct {
 	KeepAlive   time.Duration `yaml:"keepalive" max:"9h"`                                // 0: no probes
 	UserTimeout time.Duration `yaml:"user_timeout" default:"auto" kind:"auto" max:"24h"` // 0: as long as the kernel's default
+}
+
+// ListenerTCP is [TCP] for the peers of a listener, where the default of KeepAlive depends on the peer.
+type ListenerTCP struct {
+	KeepAlive   time.Duration `yaml:"keepalive" max:"9h" written:"KeepAliveWritten"`
+	UserTimeout time.Duration `yaml:"user_timeout" default:"auto" kind:"auto" max:"24h"`
+
+	KeepAliveWritten bool
+}
+
+// callerKeepAlive is the default for gRPC connections. They have no idle timeout, so nothing else ends the streams of a host that vanishes.
+const callerKeepAlive = 30 * time.Second
+
+// SetKeepAlive has the effect of writing the key, or with 0 of leaving it out.
+func (t *ListenerTCP) SetKeepAlive(d time.Duration) { t.KeepAlive, t.KeepAliveWritten = d, d != 0 }
+
+// OfClients returns the settings of all connections but those of gRPC.
+func (t ListenerTCP) OfClients() TCP { return TCP{KeepAlive: t.KeepAlive, UserTimeout: t.UserTimeout} }
+
+// OfCallers returns the settings of gRPC connections.
+func (t ListenerTCP) OfCallers() TCP {
+	if t.KeepAliveWritten {
+		return t.OfClients()
+	}
+	return TCP{KeepAlive: callerKeepAlive, UserTimeout: t.UserTimeout}
 }
 
 // TLS is how a listener identifies itself and its clients.

@@ -210,11 +210,11 @@ listeners:
     # How the kernel detects clients that have disappeared. A reload changes it for new connections only.
     tcp:
       # Sends TCP keepalive probes after a client has been idle for this long, in whole seconds. 0 sends none, because MQTT has its own
-      # keepalive and devices may pay for each packet.
-      keepalive: 0s
+      # keepalive and devices may pay for each packet. If the key is not written, gRPC connections are probed after 30s.
+      #keepalive: 0s
       # Closes the connection if sent data stays unacknowledged for this long (TCP_USER_TIMEOUT). A device that has merely stopped reading
-      # stays connected as long as it keeps pinging. auto sets no such timeout, so data and probes are repeated for about 15 minutes; with
-      # protocol grpc it means 60s, or twice the keepalive if that is longer. 0 sets none either, but gives up on probes within about a
+      # stays connected as long as it keeps pinging. auto sets no such timeout, so data and probes are repeated for about 15 minutes; for
+      # gRPC connections it means 60s, or twice the keepalive if that is longer. 0 sets none either, but gives up on probes within about a
       # minute. Any other duration should be longer than keepalive. Linux only.
       user_timeout: auto
     # The maximum number of half-open connections: those that are in a handshake, have not sent CONNECT yet, or wait for a rate limit.

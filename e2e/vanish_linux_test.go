@@ -5,10 +5,14 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
+	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
@@ -101,5 +105,42 @@ upstreams:
 			must.Succeed(t, err)
 			awaitValue(t, "the ping of "+id, pings)
 		}
+	}
+}
+
+// probedPeers counts the connections to a local port whose keepalive timer is running.
+func probedPeers(t *testing.T, addr string) (probed int) {
+	t.Helper()
+	const established, keepaliveTimer = "01", "02:"
+	port := fmt.Sprintf(":%04X", netip.MustParseAddrPort(addr).Port())
+	for line := range strings.Lines(string(must.Value(os.ReadFile("/proc/net/tcp"))(t))) {
+		fields := strings.Fields(line)
+		if strings.HasSuffix(fields[1], port) && fields[3] == established && strings.HasPrefix(fields[5], keepaliveTimer) {
+			probed++
+		}
+	}
+	return probed
+}
+
+func TestCallersAreProbedByDefaultAndDevicesOnTheirPortAreNot(t *testing.T) {
+	t.Parallel()
+	for tcp, want := range map[string]int{"{}": 1, "{keepalive: 0s}": 0, "{keepalive: 1h}": 3} {
+		e := start(t, fmt.Sprintf(`
+listeners:
+  front: {bind: 127.0.0.1:0, protocol: auto, tcp: %s, upstream: emqx, routes: [{protocol: grpc, upstream: shop}]}
+upstreams:
+  emqx: {endpoints: %s}
+  shop: {endpoints: %s}
+`, tcp, endpoints(startFake(t, acknowledge).address()), endpoints(startService(t, "shop"))))
+		addr := e.addr("front")
+		mustConnect(t, addr, nil, "first")
+		mustConnect(t, addr, nil, "second")
+		awaitServedBy(t, startEMQX(t, addr, "emqx@a", insecure.NewCredentials()).conn, "/shop.Stock/List", "shop")
+		eventually(t, func() string {
+			if got := probedPeers(t, addr); got != want {
+				return fmt.Sprintf("with tcp: %s, %d connections are probed, want %d", tcp, got, want)
+			}
+			return ""
+		})
 	}
 }

@@ -153,9 +153,9 @@ func callTCPOptions(t configs.TCP) relay.TCP {
 // listenerTCPOptions returns the options of the connections that a listener accepts.
 func listenerTCPOptions(l *configs.Listener) relay.TCP {
 	if l.Protocol == string(proxy.GRPC) {
-		return callTCPOptions(l.TCP)
+		return callTCPOptions(l.TCP.OfCallers())
 	}
-	return tcpOptions(l.TCP)
+	return tcpOptions(l.TCP.OfClients())
 }
 
 func limit(r configs.Rate) admit.Limit {
@@ -202,6 +202,7 @@ func settings(l *configs.Listener) *proxy.Settings {
 		RedirectPort:     l.RedirectPort,
 		RedirectHTTPS:    l.Redirect == "https",
 		TCP:              listenerTCPOptions(l),
+		CallerTCP:        callTCPOptions(l.TCP.OfCallers()),
 		HandshakeTimeout: l.HandshakeTimeout, IdleTimeout: l.IdleTimeout,
 		ConnectTimeout: l.MQTT.ConnectTimeout, MaxConnectSize: int(l.MQTT.MaxConnectSize), OneEndpoint: !l.MQTT.Retry,
 		MaxConnections: l.MaxConnections, MaxWaiting: l.MaxConnectionsQueue, MaxWait: l.MaxConnectionsWait,

@@ -15,7 +15,8 @@ func TestByDefaultOnlyGRPCConnectionsHaveAUserTimeout(t *testing.T) {
 	for name, c := range map[string]struct{ got, want relay.TCP }{
 		"from devices":    {listenerTCPOptions(&devices), relay.TCP{ProbeFor: 15 * time.Minute}},
 		"to brokers":      {tcpOptions(upstream.TCP), relay.TCP{KeepAlive: 30 * time.Second, ProbeFor: 15 * time.Minute}},
-		"from EMQX":       {listenerTCPOptions(&hooks), relay.TCP{UserTimeout: time.Minute}},
+		"from EMQX":       {listenerTCPOptions(&hooks), relay.TCP{KeepAlive: 30 * time.Second, UserTimeout: time.Minute}},
+		"from EMQX, off":  {callTCPOptions(configs.ListenerTCP{KeepAliveWritten: true}.OfCallers()), relay.TCP{}},
 		"to hook servers": {callTCPOptions(upstream.TCP), relay.TCP{KeepAlive: 30 * time.Second, UserTimeout: time.Minute}},
 		"written":         {callTCPOptions(written), relay.TCP{KeepAlive: time.Second, UserTimeout: time.Hour}},
 		"written as 0s":   {callTCPOptions(configs.TCP{}), relay.TCP{}},

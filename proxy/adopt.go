@@ -78,12 +78,14 @@ func (c *conn) closeIfForbidden() {
 	}
 }
 
-// adoptSockets removes the user timeouts and the frequent probes that an adopted connection has and a new one would not get.
+// adoptSockets removes the user timeouts and the frequent probes that an adopted connection has and a new one would not get. A gRPC
+// connection gets the options of a new one, because older versions did not probe it.
 func (l *Listener) adoptSockets(saved *SavedConn, files []int) {
+	s := l.settings.Load()
 	if saved.Calls != nil {
+		s.CallerTCP.Apply(files[0])
 		return
 	}
-	s := l.settings.Load()
 	s.TCP.Adopt(files[0])
 	if s.TCP.UserTimeout == 0 {
 		saved.Pair.SuspendedUserTimeout = 0

@@ -40,6 +40,7 @@ func (grpcHandler) serve(s *setup) error {
 			return refusalOf(cmp.Or(err, access.ErrNoRoute))
 		}
 	}
+	s.stream.tcp.SetOptions(s.settings.CallerTCP)
 	gate, client := &callGate{conn: s.conn, sender: s.detachSender(), home: home, counted: !varies}, s.stream.conn
 	gate.handshakeRules = rules // A reload may have come since the handshake.
 	return s.serve(func() (relay.Pair, error) {

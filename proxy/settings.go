@@ -77,6 +77,7 @@ type Settings struct {
 	Policy
 
 	TCP              relay.TCP      // for connections from clients; applied by [Socket.Assign]
+	CallerTCP        relay.TCP      // It replaces TCP once a connection turns out to be for gRPC.
 	TLS              *tls.Config    // nil = plain TCP from clients
 	Certificates     *certs.Store   // the source of TLS, whose rules also apply to open connections; may be nil
 	ClientsVerified  bool           // TLS verifies all client certificates itself, so that VerifiedChains may be empty

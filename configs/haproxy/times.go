@@ -91,7 +91,7 @@ func (im *importer) listenerTimes(f, b *section, from bind, l *configs.Listener,
 		}
 	}
 	if f.on("clitcpka") || f.on("tcpka") {
-		l.TCP.KeepAlive = im.probes(f, "clitcpka-idle")
+		l.TCP.SetKeepAlive(im.probes(f, "clitcpka-idle"))
 	}
 	if from.like.userTimeout > 0 {
 		l.TCP.UserTimeout = userTimeout(from.like.userTimeout)

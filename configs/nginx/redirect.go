@@ -49,7 +49,7 @@ func (im *importer) redirectListener(server *directive, kind []listen) {
 		im.stricter(kind[0].from, "left out, because %s", why)
 		return
 	}
-	l.TCP.KeepAlive = kind[0].keepalive
+	l.TCP.SetKeepAlive(kind[0].keepalive)
 	im.AddListener(&l, comments)
 	im.carriedHTTP = true
 }

@@ -59,7 +59,7 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 		im.stricter(from, "left out, because %s", why)
 		return
 	}
-	l.TCP.KeepAlive = kind[0].keepalive
+	l.TCP.SetKeepAlive(kind[0].keepalive)
 	im.identity(s, &l)
 
 	to = forPort(to, kind[0].port)

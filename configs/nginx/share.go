@@ -27,7 +27,7 @@ func (im *importer) webSettings(s *site, from listen) (l configs.Listener, comme
 	}
 	l.WebSocket.TrustForwarded = im.forwarders(s, from).Prefixes()
 	l.WebSocket.HealthPath = s.healthPath
-	l.TCP.KeepAlive = from.keepalive
+	l.TCP.SetKeepAlive(from.keepalive)
 	return l, comments, ""
 }
 

@@ -23,9 +23,6 @@ func (noDataError) Error() string   { return "relay: no data yet" }
 func (noDataError) Timeout() bool   { return true }
 func (noDataError) Temporary() bool { return true }
 
-// clockOrigin lets a monotonic time fit into an atomic.
-var clockOrigin = time.Now()
-
 // Conn is a TCP connection that a [Relay] can carry, alone or under TLS. Until it is given to [Relay.Add] it is an
 // ordinary blocking [net.Conn] for the function given to [Relay.Go]. Afterwards only the relay may use it.
 type Conn struct {
@@ -97,6 +94,15 @@ func (c *Conn) PeerClosed() bool {
 	gone := false
 	err := c.raw.Control(func(fd uintptr) { gone = peerClosed(int(fd)) })
 	return gone || err != nil
+}
+
+// SetOptions calls [TCP.Apply] for the socket.
+func (c *Conn) SetOptions(t TCP) {
+	if c.tcp == nil {
+		t.Apply(c.socket.fd)
+		return
+	}
+	c.raw.Control(func(fd uintptr) { t.Apply(int(fd)) }) // It fails only if the connection is closed.
 }
 
 // Received returns how many bytes the setup has read from the socket. It may be called from anywhere.

@@ -20,6 +20,9 @@ type TCP struct {
 	ProbeFor time.Duration
 }
 
+// Apply replaces the options that a connected socket has inherited. A socket that refuses them is closed already, which its owner will notice.
+func (t TCP) Apply(fd int) { _ = t.listen(fd) }
+
 // DialOptions say how to reach an endpoint.
 type DialOptions struct {
 	Deadline time.Time // zero means none
