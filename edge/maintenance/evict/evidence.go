@@ -69,7 +69,7 @@ type evidence struct {
 	trials   trials
 	excuses  int // How many more refused clients the logins since the latest fault excuse.
 
-	succeeded, loggedIn time.Time // When the latest successful attempt began, and the latest login of any device.
+	succeeded, loggedIn time.Time // When the latest successful attempt began, and the latest login of any moved client.
 	recovered           time.Time // When a success has last interrupted the fault.
 	renewed             time.Time // When a client whose live move was rejected has last reconnected.
 }
@@ -110,7 +110,8 @@ func (e *evidence) add(o outcome, now time.Time) {
 	}
 }
 
-// addLogin takes the login of any device, moved or not. It excuses earlier refusals, and shows nothing about other failures.
+// addLogin takes the login of a client that has moved in the other way: live, or by reconnecting. It excuses earlier refusals, and shows
+// nothing about other failures.
 func (e *evidence) addLogin(began time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

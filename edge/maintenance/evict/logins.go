@@ -27,7 +27,6 @@ func (t *Tracker) suspect(f fault, upstream string) *evidence {
 	}
 	if t.evidence[s] == nil {
 		t.evidence[s] = &evidence{fault: f}
-		t.following.Store(true)
 	}
 	return t.evidence[s]
 }
@@ -61,20 +60,13 @@ func (t *Tracker) movedLive(a *attempt, now time.Time) {
 	}
 }
 
-// noteLogin notes that an upstream has accepted a device, moved or not. t.mu is held.
-func (t *Tracker) noteLogin(arrival served.Arrival) {
-	for _, f := range [...]fault{refusesLogins, failsMoves} {
-		if e := t.evidence[suspicion{f, arrival.Upstream}]; e != nil {
-			e.addLogin(arrival.At)
-		}
-	}
-}
-
 // noteAccepted notes that an upstream has accepted an evicted client. t.mu is held.
 func (t *Tracker) noteAccepted(a absence, upstream string, success outcome) {
 	t.suspect(refusesLogins, upstream).add(success, success.began)
-	if a.rejected && !a.back {
+	if a.rejected {
 		t.suspect(failsMoves, upstream).addRenewal(success.began)
+	} else if moves := t.evidence[suspicion{failsMoves, upstream}]; moves != nil {
+		moves.addLogin(success.began)
 	}
 }
 

@@ -53,26 +53,35 @@ func liveOrNot(t *testing.T, over time.Duration, test func(*testing.T, *rig)) {
 	}
 }
 
-func TestAcceptedDevicesExcuseAFewDozenRefusedOnes(t *testing.T) {
-	for visits, within := range map[time.Duration]time.Duration{time.Second: time.Minute, time.Minute: 10 * time.Minute} {
-		liveOrNot(t, 30*time.Second, func(_ *testing.T, r *rig) {
-			r.connect("a:1", 36)
-			r.runWithUsers(within, visits, nobody)
-			r.wantOpen("a:1", 0)
+func TestTheLoginsOfOtherClientsDoNotEndAPause(t *testing.T) {
+	for _, visits := range []time.Duration{time.Second, 10 * time.Second, time.Minute} {
+		liveOrNot(t, 30*time.Second, func(t *testing.T, r *rig) {
+			r.connect("a:1", 30)
+			r.runWithUsers(10*time.Minute, visits, nobody)
+			r.wantPaused("refuse")
+			if cut := 30 - r.open("a:1"); cut > minFailures+1 {
+				t.Errorf("with a login every %v, %d clients are locked out", visits, cut)
+			}
 		})
 	}
 }
 
-func TestOneLoginDuringAnOutageDoesNotCostAllClientsOfASmallNode(t *testing.T) {
-	r := newLiveRig(t, 30*time.Second, nil)
-	r.connect("a:1", 60)
-	r.runWithUsers(15*time.Second, time.Hour, func(*conn) bool { return true })
-	r.runWithUsers(time.Minute, time.Hour, nobody)
+func TestAMovedClientThatKeepsLoggingInIsEvidenceOnlyOnce(t *testing.T) {
+	r := sessionRig(t, 60, time.Minute)
+	var monitor *conn
+	r.runWithUsers(3*time.Second, time.Hour, func(*conn) bool { return true })
+	for _, c := range r.conns {
+		if c.reason != "" {
+			monitor = c
+		}
+	}
 	before := r.open("a:1")
-	r.visit()
-	r.runWithUsers(10*time.Minute, time.Hour, nobody)
-	if cut := before - r.open("a:1"); cut > before/2 {
-		t.Errorf("%d of %d clients were disconnected", cut, before)
+	for range 60 {
+		r.runWithUsers(time.Second, time.Hour, nobody)
+		r.tracker.Arrived(served.Arrival{Key: monitor.info.Key, HasID: true, At: r.now, Upstream: "emqx", Endpoint: "b:1"})
+	}
+	if cut := before - r.open("a:1"); cut > 2*minFailures {
+		t.Errorf("%d clients are locked out", cut)
 	}
 }
 
@@ -134,40 +143,6 @@ func TestMovesThatBeginTogetherExcuseEachOther(t *testing.T) {
 	r.connect("a:1", 20)
 	r.runWithUsers(20*time.Second, time.Hour, func(c *conn) bool { return c.info.Key > 8 })
 	r.wantResults(12, map[string]int{served.Refused: 8})
-}
-
-func TestOnlyANewLoginAtTheDestinationExcusesRefusals(t *testing.T) {
-	for name, change := range map[string]func(*served.Arrival){
-		"another upstream":      func(a *served.Arrival) { a.Upstream = "green" },
-		"a plain connection":    func(a *served.Arrival) { a.HasID = false },
-		"an adopted connection": func(a *served.Arrival) { a.At = a.At.Add(-time.Hour) },
-		"a refusal":             func(a *served.Arrival) { a.Endpoint = "" },
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := newLiveRig(t, 0, nil)
-			r.connect("a:1", 8)
-			for range 60 {
-				r.runWithUsers(time.Second, time.Hour, nobody)
-				arrival := served.Arrival{Key: 99, HasID: true, At: r.now, Upstream: "emqx", Endpoint: "b:1"}
-				change(&arrival)
-				r.tracker.Arrived(arrival)
-			}
-			r.wantOpen("a:1", 7)
-		})
-	}
-}
-
-func TestALoginExcusesNothingButRefusals(t *testing.T) {
-	for _, cause := range []string{served.SessionMissing, served.SlowClient, served.LocalLimit} {
-		r := sessionRig(t, 20, 0)
-		r.moveLive = true
-		r.onMove = func(*conn) served.MoveResult { return served.MoveResult{Reason: cause, Endpoint: "b:1"} }
-		for range 600 {
-			r.run(time.Second)
-			r.visit()
-		}
-		r.wantOpen("a:1", 20)
-	}
 }
 
 func TestClientsThatHaveLeftDoNotKeepAMovePaused(t *testing.T) {

@@ -20,7 +20,8 @@ type EmptySession struct {
 }
 
 // Arrived takes note of a client that an upstream of this edge has accepted or refused. An evicted client is back once a new connection of it
-// has an endpoint other than the watched one that it has left.
+// has an endpoint other than the watched one that it has left. The logins of other clients are no evidence for a move: a monitor may have an
+// account that works while the devices' user database is down.
 func (t *Tracker) Arrived(arrival served.Arrival) {
 	if !t.following.Load() {
 		return
@@ -28,9 +29,6 @@ func (t *Tracker) Arrived(arrival served.Arrival) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	accepted := arrival.Endpoint != ""
-	if accepted && arrival.HasID { // A connection without an id may not have logged in at all.
-		t.noteLogin(arrival)
-	}
 	a, known := t.away[arrival.Key]
 	if !known {
 		return
@@ -51,7 +49,9 @@ func (t *Tracker) Arrived(arrival served.Arrival) {
 		t.noteRefused(a, arrival)
 		return
 	}
-	t.noteAccepted(a, arrival.Upstream, outcome{client: arrival.Key, began: arrival.At})
+	if !a.back { // Its later logins are no longer part of the move.
+		t.noteAccepted(a, arrival.Upstream, outcome{client: arrival.Key, began: arrival.At})
+	}
 	if isBack {
 		t.returned(a, arrival, arrival.At)
 	}

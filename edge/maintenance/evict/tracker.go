@@ -24,7 +24,7 @@ const (
 // EMQX keeps a persistent session on its node until the client has connected to another one. So the clients with such a session are counted for each endpoint
 // that is watched, which is one that is about to be switched off.
 type Tracker struct {
-	following atomic.Bool // It keeps the lock off the path of connections while no client is away or has to leave.
+	following atomic.Bool // It keeps the lock off the path of connections while no client is away.
 
 	mu         sync.Mutex
 	away       map[uint64]absence // By the key of the client.
