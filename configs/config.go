@@ -69,6 +69,9 @@ type Drain struct {
 // Gradual reports whether the file asks for a gradual stop. That is how an operator says that something else serves the clients meanwhile.
 func (d Drain) Gradual() bool { return d.Delay > 0 || d.OverWritten }
 
+// RaisesDeadline reports whether the file gives a stop more time than the default. That is how an operator says that long transfers matter.
+func (d Drain) RaisesDeadline() bool { return d.Deadline > defaults[Drain]().Deadline }
+
 // Listener is one place where clients connect.
 type Listener struct {
 	Bind                []string          `yaml:"bind" kind:"bind" single:"yes" required:"write an address such as 0.0.0.0:8884"`

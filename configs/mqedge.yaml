@@ -62,7 +62,8 @@ drain:
   # Writing this key makes a stop gradual, even with the default value.
   #over: 30s
   # Connections that are still open this long after the delay are closed forcibly. It must be at least as long as over. After an
-  # upgrade, the old process first gives clients that are still connecting this long to finish.
+  # upgrade, the old process first gives clients that are still connecting this long to finish. Unless this key is above 60s, a stop
+  # that has disconnected devices quickly gives requests and calls only 10s.
   deadline: 60s
   # Whether MQTT 5 clients get a DISCONNECT packet when they are moved, or when mqedge stops. Some client libraries do not reconnect after
   # one.

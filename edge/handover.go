@@ -107,14 +107,14 @@ func (in *incomingHandover) awaitPrevious(ctx context.Context, p patience) {
 	if in.previous.OtherContainer && !in.upgrades.Replaced() {
 		return
 	}
-	ctx, cancel := p.watch(ctx, in.receiver.Stalled)
+	ctx, cancel := p.forPrevious(ctx, in.receiver.Stalled)
 	defer cancel()
 	select {
 	case <-in.receiver.Ended():
 	case <-ctx.Done():
 		if gaveUp(ctx) {
-			in.log.Warn("giving up the stalled connections of the previous process, because devices are offline",
-				"connections", in.upgrades.PreviousClients(), "remedy", stallRemedy)
+			in.log.Warn("giving up the connections of the previous process, because devices are offline",
+				"connections", in.upgrades.PreviousClients(), "remedy", transferRemedy)
 		}
 	}
 }

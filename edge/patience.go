@@ -4,29 +4,53 @@ import (
 	"context"
 	"errors"
 	"time"
-
-	"github.com/mqedge/mqedge/proxy"
 )
 
 const (
-	// maxStopStall is how long devices stay offline for work that makes no progress. It is two round trips of a slow network.
-	maxStopStall = 10 * time.Second
+	// maxStopWait is how long devices stay offline for requests and calls, and for notifications that make no progress. It is two round trips
+	// of a slow network.
+	maxStopWait = 10 * time.Second
 	// progressInterval is the time between two checks for progress.
 	progressInterval = 250 * time.Millisecond
-	// stallRemedy is logged with whatever a stop gives up.
-	stallRemedy = "use mqedge upgrade instead of a restart, or set drain.over to wait until drain.deadline"
+	// The remedies are logged with whatever a stop gives up.
+	transferRemedy     = "use mqedge upgrade instead of a restart, or raise drain.deadline above its default"
+	notificationRemedy = "use mqedge upgrade instead of a restart, or set drain.over to wait until drain.deadline"
 )
 
-var errStalled = errors.New("no progress")
+var errDevicesOffline = errors.New("devices are offline")
 
 // patience decides how long a stop waits for unfinished work. The devices that a quick stop has disconnected stay offline until the process
-// has ended, so it only waits for work that makes progress. The zero value, for all other stops, never gives up.
+// has ended, so it gives some work up. The zero value, for all other stops, never does.
 type patience struct {
-	offlineSince time.Time // when the last device is disconnected
+	offlineSince  time.Time // When the last device is disconnected.
+	longTransfers bool      // The file asks to wait for requests and calls all the same.
 }
 
-// watch returns a context that also ends when the stop gives some work up. stalled reports whether that work has made no progress for
-// maxStopStall. It must say so twice in a row, because work can seem stalled at the moment when it resumes.
+// forTransfers returns a context that also ends when the stop gives requests and calls up, but not within atLeast.
+func (p patience) forTransfers(ctx context.Context, atLeast time.Duration) (context.Context, context.CancelFunc) {
+	if p.offlineSince.IsZero() || p.longTransfers {
+		return context.WithCancel(ctx)
+	}
+	left := time.Until(p.offlineSince.Add(maxStopWait))
+	return context.WithTimeoutCause(ctx, max(left, atLeast), errDevicesOffline)
+}
+
+// forNotifications returns a context that also ends when the stop gives the early-acknowledged notifications of an upstream up.
+func (p patience) forNotifications(ctx context.Context, c *calls) (context.Context, context.CancelFunc) {
+	return p.watch(ctx, func() bool {
+		_, stall := c.carrier.Backlog()
+		return stall >= maxStopWait
+	})
+}
+
+// forPrevious returns a context that also ends when the stop gives the work of the previous process up. stalled reports what that has said
+// about its notifications.
+func (p patience) forPrevious(ctx context.Context, stalled func() bool) (context.Context, context.CancelFunc) {
+	return p.watch(ctx, func() bool { return !p.longTransfers && stalled() })
+}
+
+// watch returns a context that also ends when some work is stalled, and devices have been offline for maxStopWait. stalled must say so twice
+// in a row, because work can seem stalled at the moment when it resumes.
 func (p patience) watch(ctx context.Context, stalled func() bool) (context.Context, context.CancelFunc) {
 	if p.offlineSince.IsZero() {
 		return context.WithCancel(ctx)
@@ -37,8 +61,8 @@ func (p patience) watch(ctx context.Context, stalled func() bool) (context.Conte
 		defer close(ended)
 		for wasStalled := false; ctx.Err() == nil; wait(ctx, progressInterval) {
 			isStalled := stalled()
-			if wasStalled && isStalled && time.Since(p.offlineSince) >= maxStopStall {
-				cancel(errStalled)
+			if wasStalled && isStalled && time.Since(p.offlineSince) >= maxStopWait {
+				cancel(errDevicesOffline)
 			}
 			wasStalled = isStalled
 		}
@@ -49,28 +73,19 @@ func (p patience) watch(ctx context.Context, stalled func() bool) (context.Conte
 	}
 }
 
-// watchNotifications is watch for the early-acknowledged notifications of an upstream.
-func (p patience) watchNotifications(ctx context.Context, c *calls) (context.Context, context.CancelFunc) {
-	return p.watch(ctx, func() bool {
-		_, stall := c.carrier.Backlog()
-		return stall >= maxStopStall
-	})
-}
+// gaveUp reports whether a context of a [patience] has ended because devices are offline.
+func gaveUp(ctx context.Context) bool { return errors.Is(context.Cause(ctx), errDevicesOffline) }
 
-// gaveUp reports whether a context from [patience.watch] has ended for lack of progress.
-func gaveUp(ctx context.Context) bool { return errors.Is(context.Cause(ctx), errStalled) }
-
-// allWorkStalled reports whether a quick stop would give up all that this process has left. A replaced process tells the next one, whose
-// stop waits for it.
-func allWorkStalled(current *inForce) bool {
+// deliversNotifications reports whether this process has early-acknowledged notifications that make progress. A replaced process tells the
+// next one, whose quick stop waits for nothing else beyond maxStopWait.
+func deliversNotifications(current *inForce) bool {
 	for _, up := range current.Load().upstreams {
 		if up.calls == nil {
 			continue
 		}
-		if left, stall := up.calls.carrier.Backlog(); left > 0 && stall < maxStopStall {
-			return false
+		if left, stall := up.calls.carrier.Backlog(); left > 0 && stall < maxStopWait {
+			return true
 		}
 	}
-	all := current.all()
-	return proxy.ClientsStalled(all, maxStopStall) && proxy.Callers(all) == 0
+	return false
 }

@@ -93,8 +93,8 @@ func (s *shutdown) drainReplaced(ctx context.Context) {
 // EMQX connects to a hook server again only when it has a call to make, and refuses its clients until that works. So gRPC is served until all other connections
 // are closed, and then ends at once. A port that it shares with them stays open, and refuses them.
 func (s *shutdown) drainLast(ctx context.Context) {
-	if !s.g.config.Drain.Gradual() && proxy.HasDevices(s.all) {
-		s.patience = patience{offlineSince: time.Now().Add(s.over)}
+	if d := s.g.config.Drain; !d.Gradual() && proxy.HasDevices(s.all) {
+		s.patience = patience{offlineSince: time.Now().Add(s.over), longTransfers: d.RaisesDeadline()}
 	}
 	callers, others := proxy.KeepCalls(s.all)
 	s.closeSockets(others)
@@ -126,13 +126,12 @@ func (s *shutdown) drainClients(ctx context.Context) {
 	defer cancel()
 	proxy.AwaitClients(paced, s.all)
 	proxy.FinishDrain(s.all)
-	ctx, cancel = s.patience.watch(ctx, func() bool { return proxy.ClientsStalled(s.all, maxStopStall) })
+	ctx, cancel = s.patience.forTransfers(ctx, 0)
 	defer cancel()
 	switch {
 	case proxy.AwaitClients(ctx, s.all):
 	case gaveUp(ctx):
-		s.log.Warn("cutting off HTTP requests whose clients make no progress, because devices are offline",
-			"connections", proxy.CloseClients(s.all), "remedy", stallRemedy)
+		s.log.Warn("cutting off HTTP requests, because devices are offline", "connections", proxy.CloseClients(s.all), "remedy", transferRemedy)
 	case s.stop.Err() == nil:
 		s.log.Warn("drain.deadline reached; closing the remaining connections", "connections", proxy.CloseClients(s.all))
 	}
@@ -190,7 +189,7 @@ func (s *shutdown) closeIdleCallers(ctx context.Context) {
 func (s *shutdown) deliverNotifications(ctx context.Context) {
 	for _, up := range s.g.upstreams {
 		if up.calls != nil {
-			delivering, cancel := s.patience.watchNotifications(ctx, up.calls)
+			delivering, cancel := s.patience.forNotifications(ctx, up.calls)
 			up.calls.carrier.Deliver(delivering) // drainUpstream logs what is left.
 			cancel()
 		}
@@ -199,12 +198,9 @@ func (s *shutdown) deliverNotifications(ctx context.Context) {
 
 // drainCalls waits until the connections are closed and early-acknowledged notifications are delivered, or ctx ends.
 func (s *shutdown) drainCalls(ctx context.Context) {
-	s.waitForConnections(ctx)
+	s.awaitCallers(ctx)
 	if s.stop.Err() != nil {
 		return
-	}
-	if callers := proxy.Callers(s.all); callers > 0 {
-		s.log.Warn("drain.deadline reached while gRPC calls were still in progress", "connections", callers)
 	}
 	for name, up := range s.g.upstreams {
 		if up.calls != nil {
@@ -213,9 +209,25 @@ func (s *shutdown) drainCalls(ctx context.Context) {
 	}
 }
 
+// awaitCallers waits until the connections are closed, or ctx or the patience ends. Even if requests have used the patience up, the hook
+// calls in progress get a moment.
+func (s *shutdown) awaitCallers(ctx context.Context) {
+	ctx, cancel := s.patience.forTransfers(ctx, overlap)
+	defer cancel()
+	s.waitForConnections(ctx)
+	switch callers := proxy.Callers(s.all); {
+	case callers == 0, s.stop.Err() != nil:
+	case gaveUp(ctx):
+		s.log.Warn("cutting off gRPC calls, because devices are offline", "connections", callers, "remedy", transferRemedy)
+		proxy.CloseAll(s.all, reason.Shutdown)
+	default:
+		s.log.Warn("drain.deadline reached while gRPC calls were still in progress", "connections", callers)
+	}
+}
+
 // drainUpstream waits for the last notifications of an upstream, and logs how many are lost.
 func (s *shutdown) drainUpstream(ctx context.Context, name string, c *calls) {
-	ctx, cancel := s.patience.watchNotifications(ctx, c)
+	ctx, cancel := s.patience.forNotifications(ctx, c)
 	defer cancel()
 	if c.carrier.Drain(ctx) == nil {
 		return
@@ -224,7 +236,7 @@ func (s *shutdown) drainUpstream(ctx context.Context, name string, c *calls) {
 	case lost == 0:
 	case gaveUp(ctx):
 		s.log.Warn("dropping early-acknowledged notifications that no hook server takes, because devices are offline",
-			"upstream", name, "notifications", lost, "remedy", stallRemedy)
+			"upstream", name, "notifications", lost, "remedy", notificationRemedy)
 	default:
 		s.log.Warn("drain.deadline reached before all early-acknowledged notifications were delivered", "upstream", name, "notifications", lost)
 	}

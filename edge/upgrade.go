@@ -144,7 +144,7 @@ func (u *upgrader) handOver(living context.Context) error {
 	u.successor.Release()
 	if u.sender != nil {
 		remaining := conns.Remaining{
-			Stalled:  func() bool { return allWorkStalled(u.current) },
+			Stalled:  func() bool { return !deliversNotifications(u.current) },
 			Unserved: func() int { return proxy.Unserved(u.current.all()) + u.upgrades.PreviousUnserved() },
 			Own:      func() int { return active(u.current.all()) }, Earlier: u.upgrades.PreviousClients, Notifiers: u.current.Load().notifiers(),
 		}

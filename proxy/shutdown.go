@@ -121,21 +121,6 @@ func (c *conn) isDevice() bool {
 	return p.mqtt() || p.opaque
 }
 
-// ClientsStalled reports whether all remaining clients are HTTP clients that have held up their requests for at least d. The graceful close
-// of other clients has its own time limit.
-func ClientsStalled(listeners []*Listener, d time.Duration) bool {
-	return isEmpty(connsOf(listeners, func(c *conn) bool { return c.isClient() && c.requestStall() < d }))
-}
-
-func (c *conn) requestStall() time.Duration {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if r, ok := c.pair.(*requests); ok {
-		return r.ClientStall()
-	}
-	return 0
-}
-
 // AwaitClients returns true when no client is left, and false if ctx ends before that.
 func AwaitClients(ctx context.Context, listeners []*Listener) bool {
 	return poll(ctx, func() bool { return !HasClients(listeners) })

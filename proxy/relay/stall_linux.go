@@ -2,7 +2,6 @@ package relay
 
 import (
 	"math"
-	"net"
 	"sync/atomic"
 	"time"
 
@@ -55,28 +54,6 @@ func stallOf(info *unix.TCPInfo) time.Duration {
 	if !bytesWait(info) || max(info.Retransmits, info.Backoff) < minStalledTries {
 		return 0
 	}
-	return silenceOf(info)
-}
-
-// Silence returns how long the peer of a connection from [Independent] has neither taken nor sent any bytes. Only the kernel knows that: a
-// write to a slow peer can block for a minute while bytes leave all the time.
-func Silence(c net.Conn) (silence time.Duration) {
-	if t, ok := c.(*independentTLS); ok {
-		c = t.TLS
-	}
-	e, ok := newEnd(c)
-	if !ok {
-		return 0
-	}
-	e.conn.raw.Control(func(fd uintptr) { // It fails only if the connection is closed.
-		if info, err := rawTCPInfo(int(fd)); err == nil {
-			silence = silenceOf(&info)
-		}
-	})
-	return silence
-}
-
-func silenceOf(info *unix.TCPInfo) time.Duration {
 	// A peer that has vanished is sent data again and again. One with a closed window acknowledges probes, but is sent no data.
 	tookNothing := max(info.Last_ack_recv, info.Last_data_sent)
 	return time.Duration(min(tookNothing, info.Last_data_recv)) * time.Millisecond

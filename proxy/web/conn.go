@@ -69,7 +69,6 @@ type Conn struct {
 	fromClient, toClient atomic.Uint64
 	lastActive           atomic.Int64 // when bytes last moved on an upgraded connection, in Unix nanoseconds
 	users                atomic.Int32 // the connection itself, and its requests
-	awaitingClient       atomic.Int32 // the requests that are reading from the client or writing to it
 	begun                atomic.Bool
 	firstRequest         atomic.Pointer[time.Timer] // HTTP/2: calls noFirstRequest
 	frames               *frameWatcher              // nil for HTTP/1

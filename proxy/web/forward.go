@@ -24,7 +24,7 @@ const idleCopySize = 2 << 10
 func (x *exchange) forward(u *Upstream) {
 	ctx, cancel := context.WithCancel(context.WithValue(x.request.Context(), exchangeKey{}, x))
 	defer cancel()
-	x.stall.watch(x.ResponseWriter, x.conn, cancel)
+	x.stall.watch(x.ResponseWriter, x.conn.idleTimeout, cancel)
 	defer x.stall.stop()
 	x.request = x.request.WithContext(ctx)
 	if x.request.Body != http.NoBody {

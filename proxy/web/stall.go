@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/reason"
-	"github.com/mqedge/mqedge/proxy/relay"
 )
 
 // stall ends a forwarded request if neither of its bodies moves for the idle timeout. It is the same for both versions of HTTP,
@@ -16,8 +15,6 @@ import (
 // which response_timeout limits. Before watch and after stop its methods do nothing.
 type stall struct {
 	mu         sync.Mutex
-	conn       *Conn
-	counted    bool // in conn.awaitingClient
 	timeout    time.Duration
 	control    *http.ResponseController // nil unless it watches; net/http forbids its use after the handler
 	cancel     context.CancelFunc
@@ -38,8 +35,8 @@ const (
 )
 
 // watch begins. cancel ends the request to the endpoint.
-func (s *stall) watch(w http.ResponseWriter, c *Conn, cancel context.CancelFunc) {
-	s.control, s.conn, s.timeout, s.cancel = http.NewResponseController(w), c, c.idleTimeout, cancel
+func (s *stall) watch(w http.ResponseWriter, timeout time.Duration, cancel context.CancelFunc) {
+	s.control, s.timeout, s.cancel = http.NewResponseController(w), timeout, cancel
 }
 
 func (s *stall) stop() {
@@ -48,7 +45,6 @@ func (s *stall) stop() {
 	if s.control = nil; s.timer != nil {
 		s.timer.Stop()
 	}
-	s.count()
 }
 
 // begin is called before a read from the client or a write to it, and end afterwards.
@@ -56,7 +52,6 @@ func (s *stall) begin(d direction) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waits[d]++
-	s.count()
 	s.run()
 }
 
@@ -64,20 +59,7 @@ func (s *stall) end(d direction) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waits[d]--
-	s.count()
 	s.lastActive = time.Now()
-}
-
-// count tells the connection whether the request waits for the client. s.mu is held.
-func (s *stall) count() {
-	waits := s.control != nil && s.waits[reading]+s.waits[writing] > 0
-	switch {
-	case waits && !s.counted:
-		s.conn.awaitingClient.Add(1)
-	case !waits && s.counted:
-		s.conn.awaitingClient.Add(-1)
-	}
-	s.counted = waits
 }
 
 func (s *stall) requestSent() {
@@ -135,17 +117,4 @@ func (s *stall) check() {
 	}
 	s.why = cmp.Or(s.why, why)
 	s.cancel()
-}
-
-// ClientStall returns how long the client has neither taken nor sent any bytes. It is 0 while a request waits for its endpoint. When that
-// wait ends, the client seems stalled until the first byte has left, so a caller must look twice.
-func (c *Conn) ClientStall() time.Duration {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	carriesRequests := !c.closed && !c.upgraded && c.next == nil && c.state != http.StateHijacked
-	requests := c.users.Load() - 1
-	if !carriesRequests || requests > c.awaitingClient.Load() {
-		return 0
-	}
-	return relay.Silence(c.client.Conn)
 }

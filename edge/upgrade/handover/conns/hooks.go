@@ -77,7 +77,7 @@ type Remaining struct {
 	Own       func() int          // its connections
 	Earlier   func() int          // the connections of earlier processes, which may still pass them to it
 	Unserved  func() int          // those of both that are still being set up
-	Stalled   func() bool         // whether none of its own work makes progress
+	Stalled   func() bool         // whether a quick stop need not wait for its own work
 	Notifiers map[string]Notifier // by the name of the upstream
 }
 

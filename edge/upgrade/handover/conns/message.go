@@ -39,7 +39,7 @@ type message struct {
 	NoGossip  bool           // hello: the new process is no member, so the old one has to leave; false from older versions
 	Count     int            // batch, draining
 	Unserved  int            // draining: those of Count that are still being set up
-	Stalled   bool           // draining: nothing that is left makes progress; false from older versions
+	Stalled   bool           // draining: a quick stop need not wait for what is left; false from older versions
 	Refused   bool           // received: the old process keeps the batch
 	Final     Final          // complete
 

@@ -58,7 +58,7 @@ func NewReceiver(o ReceiverOptions) *Receiver {
 // Ended is closed when Run has returned.
 func (r *Receiver) Ended() <-chan struct{} { return r.ended }
 
-// Stalled reports whether the old process only has work that makes no progress. One report is not enough, because work can seem stalled
+// Stalled reports whether the old process only has work that a quick stop gives up. One report is not enough, because work can seem stalled
 // at the moment when it resumes.
 func (r *Receiver) Stalled() bool { return r.stalls.Load() > 1 }
 

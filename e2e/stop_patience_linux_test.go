@@ -19,9 +19,10 @@ import (
 )
 
 const (
-	quickStop    = "{deadline: 1h}"
+	quickStop    = "{}"
+	patientStop  = "{deadline: 1h}" // It is quick too, but waits for requests and calls.
 	firmwareSize = 1 << 20
-	// slowSeconds is longer than a quick stop waits for work without progress.
+	// slowSeconds is longer than a quick stop waits for requests and calls.
 	slowSeconds = 14
 )
 
@@ -36,9 +37,6 @@ func everySecond(times int, step func()) {
 
 func serveFirmware(w http.ResponseWriter, r *http.Request) {
 	io.Copy(io.Discard, r.Body)
-	if r.URL.Path == "/slow" {
-		<-time.After(slowSeconds * time.Second)
-	}
 	if r.URL.Path != "/chunked" {
 		w.Header().Set("Content-Length", fmt.Sprint(firmwareSize))
 	}
@@ -106,10 +104,27 @@ func (e *edge) queueLifecycles(times int) *emqx {
 	return node
 }
 
-func TestAQuickStopGivesUpStalledRequests(t *testing.T) {
+// beginCall makes a call that the hook server holds until its gate opens.
+func (e *edge) beginCall(hooks *gate) <-chan error {
+	e.t.Helper()
+	node := e.queueLifecycles(0)
+	node.timeout = time.Minute
+	result := make(chan error, 1)
+	go func() { result <- node.notify("OnClientAuthenticate", "device") }()
+	eventually(e.t, func() string {
+		if hooks.calls.Load() == 0 {
+			return "the call has not arrived"
+		}
+		return ""
+	})
+	return result
+}
+
+func TestAQuickStopGivesUpRequestsAndCallsWhetherTheyMakeProgressOrNot(t *testing.T) {
 	t.Parallel()
-	e, _ := startWithDevice(t, quickStop)
-	e.beginDownload("http", "/")
+	e, hooks := startWithDevice(t, quickStop)
+	e.beginCall(hooks)
+	slow := e.beginDownload("http", "/")
 	e.beginDownload("http", "/chunked")
 	e.beginDownload("https", "/")
 	upload := must.Value(net.Dial("tcp", e.addr("http")))(t)
@@ -117,8 +132,12 @@ func TestAQuickStopGivesUpStalledRequests(t *testing.T) {
 	io.WriteString(upload, "PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\nExpect: 100-continue\r\n\r\n")
 	must.Value(upload.Read(make([]byte, 100)))(t)
 	e.signal(syscall.SIGTERM)
+	for ticks := time.Tick(time.Second); !strings.Contains(e.stderr.String(), "cutting off"); <-ticks {
+		must.Value(io.CopyN(io.Discard, slow, 3000))(t)
+	}
 	expectExit(e, 0)
-	e.awaitLog("cutting off HTTP requests", "connections=4", "mqedge upgrade")
+	e.awaitLog("cutting off HTTP requests", "connections=4", "mqedge upgrade", "drain.deadline")
+	e.awaitLog("cutting off gRPC calls", "connections=1")
 }
 
 func TestAQuickStopGivesUpStalledNotifications(t *testing.T) {
@@ -126,7 +145,7 @@ func TestAQuickStopGivesUpStalledNotifications(t *testing.T) {
 	for name, fail := range map[string]func(*gate){"frozen": func(*gate) {}, "dead": (*gate).Stop} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			e, hooks := startWithDevice(t, quickStop)
+			e, hooks := startWithDevice(t, patientStop)
 			e.queueLifecycles(1)
 			fail(hooks)
 			e.signal(syscall.SIGTERM)
@@ -136,48 +155,15 @@ func TestAQuickStopGivesUpStalledNotifications(t *testing.T) {
 	}
 }
 
-func TestAQuickStopWaitsForASlowDownload(t *testing.T) {
+func TestARaisedDeadlineMakesAQuickStopWaitForRequestsAndCalls(t *testing.T) {
 	t.Parallel()
-	for _, scheme := range []string{"http", "https"} {
-		t.Run(scheme, func(t *testing.T) {
-			t.Parallel()
-			e, _ := startWithDevice(t, quickStop)
-			download := e.beginDownload(scheme, "/")
-			e.signal(syscall.SIGTERM)
-			finishSlowly(t, download)
-			expectExit(e, 0)
-		})
-	}
-}
-
-func TestAQuickStopWaitsForASlowHTTPEndpoint(t *testing.T) {
-	t.Parallel()
-	e, _ := startWithDevice(t, quickStop)
-	client := must.Value(net.Dial("tcp", e.addr("http")))(t)
-	defer client.Close()
-	io.WriteString(client, "PUT /slow HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nExpect: 100-continue\r\n\r\n")
-	must.Value(client.Read(make([]byte, 100)))(t) // The interim response shows that the request is in progress.
-	io.WriteString(client, "x")
+	e, hooks := startWithDevice(t, patientStop)
+	result := e.beginCall(hooks)
+	slow, paused := e.beginDownload("http", "/"), e.beginDownload("https", "/")
 	e.signal(syscall.SIGTERM)
-	must.Value(io.CopyN(io.Discard, client, firmwareSize))(t)
-	expectExit(e, 0)
-}
-
-func TestAQuickStopWaitsForASlowCall(t *testing.T) {
-	t.Parallel()
-	e, hooks := startWithDevice(t, quickStop)
-	node := e.queueLifecycles(0)
-	node.timeout = time.Minute
-	result := make(chan error, 1)
-	go func() { result <- node.notify("OnClientAuthenticate", "device") }()
-	eventually(t, func() string {
-		if hooks.calls.Load() == 0 {
-			return "the call has not arrived"
-		}
-		return ""
-	})
-	e.signal(syscall.SIGTERM)
-	time.AfterFunc(slowSeconds*time.Second, func() { close(hooks.open) })
+	finishSlowly(t, slow)
+	must.Value(io.Copy(io.Discard, paused))(t)
+	close(hooks.open)
 	must.Succeed(t, <-result)
 	expectExit(e, 0)
 }
@@ -250,7 +236,7 @@ func TestAReplacedProcessWaitsUntilTheDeadlineAndLogsOnlyWhatItCuts(t *testing.T
 
 func TestAQuickStopDoesNotWaitForThePreviousContainer(t *testing.T) {
 	t.Parallel()
-	config, _ := stopConfig(t, quickStop)
+	config, _ := stopConfig(t, patientStop)
 	h := newContainerHost(t, config)
 	first := h.serving()
 	mustConnect(t, first.addr("mqtt"), nil, "device")
@@ -264,16 +250,15 @@ func TestAQuickStopDoesNotWaitForThePreviousContainer(t *testing.T) {
 	expectExit(first, 0)
 }
 
-func TestAQuickStopWaitsForThePreviousProcessOnlyWhileThatMakesProgress(t *testing.T) {
+func TestAQuickStopGivesUpTheRequestsOfThePreviousProcess(t *testing.T) {
 	t.Parallel()
 	config, _ := stopConfig(t, quickStop)
 	l := startUpgradable(t, config)
 	mustConnect(t, l.addr("mqtt"), nil, "device")
-	slow, stalled := l.beginDownload("http", "/"), l.beginDownload("http", "/")
+	download := l.beginDownload("http", "/")
 	l.upgrade()
 	l.kill(syscall.SIGTERM)
-	finishSlowly(t, slow)
-	l.awaitLog("stalled connections of the previous process", "connections=1", "mqedge upgrade")
+	l.awaitLog("connections of the previous process", "connections=1", "mqedge upgrade")
 	l.awaitEnd(l.current())
-	must.Value(io.Copy(io.Discard, stalled))(t) // Only systemd would kill the previous process.
+	must.Value(io.Copy(io.Discard, download))(t) // Only systemd would kill the previous process.
 }
