@@ -14,3 +14,18 @@ func (e *endpointState) isBusy(err error) bool {
 	at := time.Duration(e.loggedInAt.Load())
 	return at != 0 && e.pool.now()-at <= e.pool.current.Load().FailTimeout
 }
+
+// noteLogin records that the endpoint has accepted a client. If logins are slow, it closes connections before it accepts the first one, and
+// is ejected for that. The login shows that it was only busy, although it began before the ejection.
+func (e *endpointState) noteLogin() {
+	e.loggedInAt.Store(timestamp(e.pool.now()))
+	if !e.ejected() {
+		return
+	}
+	e.mu.Lock()
+	ejection, wasBusy := e.ejections.Load(), e.unanswered
+	e.mu.Unlock()
+	if wasBusy {
+		e.restore(ejection, serves, "a connection succeeded")
+	}
+}

@@ -63,3 +63,29 @@ func TestAnEndpointThatClosesSomeConnectionsAndAcceptsOthersIsOnlyBusy(t *testin
 		})
 	}
 }
+
+func TestASlowLoginEndsOnlyAnEjectionForUnansweredCloses(t *testing.T) {
+	for situation, c := range map[string]struct {
+		err          error
+		otherPort    bool
+		staysEjected bool
+	}{
+		"it limits its rate":            {err: balancer.ErrUnanswered},
+		"it has stopped":                {err: errProbe, staysEjected: true},
+		"only its WebSocket port works": {err: balancer.ErrUnanswered, otherPort: true, staysEjected: true},
+	} {
+		t.Run(situation, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, p *balancer.Pool) {
+				slow := takeAt(t, p, "B")
+				if c.otherPort {
+					slow.UseOtherPort()
+				}
+				failAt(t, p, "B", 3, c.err)
+				mustBeEjected(t, p, "B", true)
+				slow.LoginAccepted()
+				slow.Done(balancer.Served)
+				mustBeEjected(t, p, "B", c.staysEjected)
+			})
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package balancer
 
 import (
+	"errors"
 	"slices"
 	"time"
 )
@@ -10,6 +11,7 @@ type passive struct {
 	recent       []failure // the latest failures; of an ejected endpoint, those that ejected it
 	why          Outcome   // the latest failure
 	cause        string    // why the latest connection failed, in words
+	unanswered   bool      // the latest failure was an ErrUnanswered
 	failedProbes int       // probes of Verify that failed in a row
 	probeError   string    // why the latest probe failed, if the endpoint is ejected
 	answers      answers
@@ -61,14 +63,14 @@ func (e *endpointState) fail(f failure, o Outcome, err error) {
 	e.failedAt.Store(timestamp(e.pool.now()))
 	e.pool.signalFailure()
 	e.beginBackoff(o)
-	if reason, ejected := e.judge(f, o, cause(o, err)); ejected {
+	if reason, ejected := e.judge(f, o, err); ejected {
 		e.pool.notify([]Change{e.change(false, reason)})
 	}
 }
 
 // judge adds a failure to those of the endpoint, and ejects the endpoint if it has failed often enough and the pool can do without it. It
 // reports whether this failure ejected the endpoint, and why.
-func (e *endpointState) judge(f failure, o Outcome, cause string) (reason string, ejected bool) {
+func (e *endpointState) judge(f failure, o Outcome, err error) (reason string, ejected bool) {
 	e.pool.ejecting.Lock()
 	defer e.pool.ejecting.Unlock()
 	e.mu.Lock()
@@ -78,7 +80,8 @@ func (e *endpointState) judge(f failure, o Outcome, cause string) (reason string
 		return "", false
 	}
 	e.why = o
-	e.cause = cause
+	e.cause = cause(o, err)
+	e.unanswered = errors.Is(err, ErrUnanswered)
 	if e.ejected() {
 		return "", false
 	}

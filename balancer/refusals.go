@@ -42,10 +42,13 @@ func (l *Lease) LoginRefused(key Key) {
 
 // LoginAccepted reports that the endpoint has accepted a client, so the clients that it refused were probably at fault.
 func (l *Lease) LoginAccepted() {
-	if l.endpoint != nil {
-		l.endpoint.pool.accepted.Add(1)
-		l.endpoint.loggedInAt.Store(timestamp(l.endpoint.pool.now()))
-		l.endpoint.refusals.forget()
+	if l.endpoint == nil {
+		return
+	}
+	l.endpoint.pool.accepted.Add(1)
+	l.endpoint.refusals.forget()
+	if !l.otherPort {
+		l.endpoint.noteLogin()
 	}
 }
 

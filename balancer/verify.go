@@ -2,6 +2,7 @@ package balancer
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 )
@@ -197,6 +198,7 @@ func (e *endpointState) probeFailed(err error, began time.Duration) (reason stri
 	e.failedProbes = 0
 	e.why = Refused
 	e.cause = "probe failed: " + Describe(err)
+	e.unanswered = errors.Is(err, ErrUnanswered)
 	e.recent = nil
 	e.eject(began, s.FailTimeout)
 	return e.reason(s, e.pool.now()), true
