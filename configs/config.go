@@ -130,7 +130,11 @@ func (t ListenerTCP) OfCallers() TCP {
 	if t.KeepAliveWritten {
 		return t.OfClients()
 	}
-	return TCP{KeepAlive: callerKeepAlive, UserTimeout: t.UserTimeout}
+	keepAlive := callerKeepAlive
+	if t.UserTimeout > 0 { // One lost probe must not end a connection.
+		keepAlive = min(keepAlive, t.UserTimeout/2)
+	}
+	return TCP{KeepAlive: keepAlive, UserTimeout: t.UserTimeout}
 }
 
 // TLS is how a listener identifies itself and its clients.
