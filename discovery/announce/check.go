@@ -101,7 +101,7 @@ func (a *Announcer) checked(e *entry, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	before := e.health
-	e.health, e.failure = before.after(err, e.Check.Rise, e.Check.Fall), ""
+	e.health, e.failure = before.after(err, e.Check.Rise, e.Check.Fall, time.Now()), ""
 	if err != nil {
 		e.failure = err.Error()
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/gossip"
@@ -33,10 +34,32 @@ func TestTheHealthStateFollowsFromTheChecks(t *testing.T) {
 	} {
 		var h healthState
 		for _, err := range c.checks {
-			h = h.after(err, 2, 3)
+			h = h.after(err, 2, 3, time.Time{})
 		}
 		if h.announced != c.announced || h.current() != c.health {
 			t.Errorf("%s: %+v", name, h)
 		}
 	}
+}
+
+func TestAnAgentWaitsForANodeThatLimitsItsConnections(t *testing.T) {
+	var h healthState
+	now := time.Now()
+	checkFor := func(d time.Duration, err error, want gossip.Health) {
+		t.Helper()
+		for end := now.Add(d); now.Before(end); now = now.Add(5 * time.Second) {
+			h = h.after(err, 2, 3, now)
+		}
+		if !h.announced || h.current() != want {
+			t.Fatalf("after %v of %v, the state is %+v, want %v", d, err, h, want)
+		}
+	}
+	for range 2 { // A single response starts the time again.
+		checkFor(time.Second, nil, gossip.Up)
+		checkFor(maxBusyTime, balancer.ErrUnanswered, gossip.Up)
+	}
+	checkFor(15*time.Second, balancer.ErrUnanswered, gossip.Down)
+	checkFor(10*time.Second, nil, gossip.Up)
+	checkFor(time.Minute, balancer.ErrUnanswered, gossip.Up)
+	checkFor(15*time.Second, syscall.ECONNREFUSED, gossip.Down)
 }
