@@ -150,6 +150,23 @@ func TestAbuseClosesTheConnection(t *testing.T) {
 	}
 }
 
+func TestACallerMayCancelAsManyCallsAsItMayHaveOpen(t *testing.T) {
+	_, client, provider, cl, _ := rig(t, Options{})
+	client.request(1, "q")
+	for i := range uint32(cl.group.o.MaxCalls) {
+		id := 3 + 2*i
+		client.open(id)
+		client.fr.WriteRSTStream(id, http2.ErrCodeCancel)
+		client.send()
+		if cl.closed {
+			t.Fatalf("closed after %d calls: %v", i+1, cl.Err())
+		}
+	}
+	provider.answer(1, "a")
+	provider.send()
+	wantAnswer(t, client.stream(1), "a")
+}
+
 func TestAPeerThatDoesNotReadIsClosed(t *testing.T) {
 	h, client, _, cl, _ := rig(t, Options{MaxBacklog: 10000})
 	h.call = func(c *Call) { c.Fail(codes.Unavailable, strings.Repeat("x", 100)) }

@@ -54,7 +54,8 @@ type Options struct {
 	// StallTimeout ends a call without a deadline whose response the client does not read. Default 60 s.
 	StallTimeout time.Duration
 
-	// MaxResets bounds the streams that a client may reset in ten seconds. Default 2000.
+	// MaxResets bounds the streams that a client may reset in ten seconds. Default twice MaxCalls, so that it can cancel
+	// all its calls, and their repetitions.
 	MaxResets int
 	// PingAfter is how long a provider with calls in flight may be silent before it is pinged. PingTimeout is how long
 	// the acknowledgement may take. Default 10 s each.
@@ -77,7 +78,7 @@ func (o Options) withDefaults() Options {
 	set(&o.MaxBacklog, 16<<20)
 	set(&o.MaxHeaderList, 16<<10)
 	set(&o.StallTimeout, 60*time.Second)
-	set(&o.MaxResets, 2000)
+	set(&o.MaxResets, 2*o.MaxCalls)
 	set(&o.PingAfter, 10*time.Second)
 	set(&o.PingTimeout, 10*time.Second)
 	o.StreamWindow = max(o.StreamWindow, initialWindow)
