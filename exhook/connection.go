@@ -166,6 +166,9 @@ func (s *providerSet) disconnected(p *provider, conn *grpcrelay.Provider) {
 	clear(p.unimplemented)
 	err := conn.Err()
 	graceful := !conn.Closed() || errors.Is(err, grpcrelay.ErrGoAway)
+	if conn.Unresponsive() {
+		graceful, err = false, grpcrelay.ErrUnresponsive
+	}
 	switch {
 	case s.stopping:
 		p.lease.Done(balancer.Broken)

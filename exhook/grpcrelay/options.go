@@ -58,7 +58,7 @@ type Options struct {
 	// all its calls, and their repetitions.
 	MaxResets int
 	// PingAfter is how long a provider with calls in flight may be silent before it is pinged. PingTimeout is how long
-	// the acknowledgement may take. Default 10 s each.
+	// the acknowledgement may take before the connection gets no new calls. Default 10 s each.
 	PingAfter, PingTimeout time.Duration
 }
 

@@ -23,7 +23,8 @@ type Provider struct {
 
 	lastReceived int64
 	pingAt       int64
-	pings        int // since the last frame of a response
+	pings        int  // since the last frame of a response
+	unresponsive bool // see Unresponsive
 }
 
 // ProviderOptions configure a connection to a provider.
@@ -39,6 +40,13 @@ type ProviderOptions struct {
 
 // ErrGoAway is the error of a connection that ended with GOAWAY from the provider, or with Drain.
 var ErrGoAway = errors.New("grpcrelay: the connection was closed with GOAWAY")
+
+// ErrUnresponsive describes a connection that is [Provider.Unresponsive].
+var ErrUnresponsive = errors.New("the endpoint did not acknowledge a PING")
+
+// maxPingWait is how long open calls wait for a provider that does not acknowledge a PING. A single-threaded server cannot while it
+// computes. With the silence before the PING, it has the 60 s of nginx's grpc_read_timeout.
+const maxPingWait = 50 * time.Second
 
 // Provider adds a dialled connection to the group.
 func (g *Group) Provider(w Writer, o ProviderOptions) *Provider {
@@ -77,6 +85,9 @@ func (p *Provider) FreeStreams() int {
 	}
 	return n
 }
+
+// Unresponsive reports whether the connection has stopped taking calls because a PING was not acknowledged in time.
+func (p *Provider) Unresponsive() bool { return p.unresponsive }
 
 // InFlight returns the number of calls on this connection.
 func (p *Provider) InFlight() int { return len(p.streams) }
@@ -330,8 +341,11 @@ func (p *Provider) sweep() {
 	switch {
 	case !p.gotSettings && now-p.opened > int64(settingsTimeout):
 		p.fail(connError{codeSettingsTimeout, "the endpoint sent no SETTINGS"})
+	case p.pinged && now-p.pingAt > int64(maxPingWait):
+		p.fail(connError{codeNoError, ErrUnresponsive.Error()})
 	case p.pinged && now-p.pingAt > int64(p.group.o.PingTimeout):
-		p.fail(connError{codeNoError, "the endpoint did not acknowledge a PING"})
+		p.unresponsive = true
+		p.Drain()
 	case p.gotSettings && !p.pinged && len(p.streams) > 0 && now-p.lastReceived > quiet && (p.pings < 2 || now-p.pingAt > third):
 		p.pings++
 		p.pingAt = now

@@ -102,10 +102,32 @@ func TestAHungProviderIsNoticed(t *testing.T) {
 		t.Fatalf("no ping: %+v", s)
 	}
 	provider.pass(11 * time.Second)
-	if !p.closed {
+	if p.Ready() || !p.Unresponsive() {
 		t.Fatal("not noticed")
 	}
+	provider.pass(40 * time.Second)
+	if !p.closed {
+		t.Fatal("not closed")
+	}
 	want(t, client.stream(1), "14", "lost")
+}
+
+func TestAnOpenCallOutlastsAPauseOfItsProvider(t *testing.T) {
+	_, client, provider, _, p := rig(t, Options{})
+	client.request(1, "q", "grpc-timeout", "10M")
+	client.send()
+	for range 59 {
+		provider.pass(time.Second)
+	}
+	provider.fr.WritePing(true, [8]byte{})
+	provider.send()
+	provider.pass(time.Minute)
+	provider.answer(1, "a")
+	provider.send()
+	wantAnswer(t, client.stream(1), "a")
+	if !p.closed {
+		t.Error("the connection takes no new calls, and should have ended with its last one")
+	}
 }
 
 // grpc-go's server closes a connection with the third PING without progress in between.
