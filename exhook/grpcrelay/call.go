@@ -53,6 +53,7 @@ type Call struct {
 	headersSent  bool
 	ended        bool
 	expired      bool
+	stallTimed   bool // The deadline is not the client's, but that of startStallTimer.
 	handled      bool // the handler has decided in the current callback
 	waiting      bool
 	// Of the forward of a call made by Provider.Call.
@@ -261,6 +262,9 @@ func (c *Call) pump(one bool) {
 		c.responseSent += n
 		c.sendWindow -= int64(n)
 		cl.responseBytes -= n
+		if c.stallTimed { // The wheel finds the later deadline when the earlier one is due.
+			c.deadline = c.group.now() + int64(c.group.o.StallTimeout)
+		}
 		if f := c.forwards[0]; f != nil && !c.buffered {
 			f.credit(n)
 		}
@@ -275,9 +279,10 @@ func (c *Call) pump(one bool) {
 	}
 }
 
-// startStallTimer bounds how long the client may leave a response unread.
+// startStallTimer bounds how long the client may read nothing of a complete response.
 func (c *Call) startStallTimer() {
 	if c.answered && c.deadline == 0 {
+		c.stallTimed = true
 		c.deadline = c.group.now() + int64(c.group.o.StallTimeout)
 		c.schedule()
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"golang.org/x/net/http2"
 
@@ -228,5 +229,27 @@ func TestAClientThatDoesNotTakeItsAnswersHoldsUpOnlyItself(t *testing.T) {
 	wantAnswer(t, fast.stream(1), "a")
 	if p.closed || h.calls != 3 {
 		t.Fatal("others were held up")
+	}
+}
+
+func TestACallerThatReadsSlowlyGetsTheEndOfItsStream(t *testing.T) {
+	_, client, provider, _, _ := rig(t, Options{Buffered: func(string) bool { return false }})
+	client.fr.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 0})
+	const slow, stalled = 1, 3
+	for _, id := range []uint32{slow, stalled} {
+		client.request(id, "q")
+		client.send()
+		provider.answer(id, "abc")
+		provider.send()
+	}
+	for range len(framed("abc")) {
+		client.pass(50 * time.Second)
+		client.fr.WriteWindowUpdate(slow, 1)
+		client.send()
+	}
+	all := client.read()
+	wantAnswer(t, all[slow], "abc")
+	if s := all[stalled]; !s.ended || s.status() != "4" {
+		t.Errorf("the call that is not read got %+v, want DEADLINE_EXCEEDED", s)
 	}
 }

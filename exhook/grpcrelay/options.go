@@ -51,7 +51,7 @@ type Options struct {
 	MaxBacklog int
 	// MaxHeaderList bounds a header list: RFC 9113, section 6.5.2. Default 16 KiB.
 	MaxHeaderList int
-	// StallTimeout ends a call without a deadline whose response the client does not read. Default 60 s.
+	// StallTimeout ends a call without a deadline if the client reads nothing of its complete response for this long. Default 60 s.
 	StallTimeout time.Duration
 
 	// MaxResets bounds the streams that a client may reset in ten seconds. Default twice MaxCalls, so that it can cancel
