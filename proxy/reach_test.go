@@ -61,7 +61,9 @@ func TestAConnectFailureMovesOnToAnotherEndpoint(t *testing.T) {
 
 func TestTriesBoundTheEndpointsTried(t *testing.T) {
 	t.Parallel()
-	closesAfterConnect := func() string { return newEndpoint(t, func(c *net.TCPConn) { c.Read(make([]byte, 100)); c.Close() }).addr }
+	closesAfterConnect := func() string {
+		return newEndpoint(t, func(c *net.TCPConn) { c.Read(make([]byte, 100)); c.Close() }).addr
+	}
 	dead := []string{closesAfterConnect(), closesAfterConnect(), closesAfterConnect()}
 	for tries, want := range map[int]int{1: 1, 2: 2, 3: 3, 9: 3, 0: 3} {
 		t.Run(fmt.Sprint(tries), func(t *testing.T) {
