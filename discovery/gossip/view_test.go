@@ -172,6 +172,19 @@ func TestALeaveIsRememberedLongerThanTheSetThatItEnds(t *testing.T) {
 	}
 }
 
+func TestAnEndpointThatIsRestartedTwiceAMinuteIsNotHeldBack(t *testing.T) {
+	d := newDesk(t)
+	d.joins("a~1", 2)
+	for range 20 {
+		d.says("a~1", at("emqx", "10.0.0.1:1883")...)
+		d.sees("10.0.0.1:1883")
+		d.now = d.now.Add(30 * time.Second)
+		d.says("a~1")
+		d.sees("10.0.0.1:1883 left")
+		d.now = d.now.Add(5 * time.Second)
+	}
+}
+
 func TestAFlappingEndpointIsHeldBack(t *testing.T) {
 	d := newDesk(t)
 	d.joins("a~1", 2)

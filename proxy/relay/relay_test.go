@@ -292,6 +292,22 @@ func TestWhatAnEndpointSentBeforeItDiedStillArrives(t *testing.T) {
 	}
 }
 
+func TestAnEndpointThatReadsOnlyAfterTheLingerGetsTheLastMessage(t *testing.T) {
+	for _, v := range variants {
+		t.Run(v.name, func(t *testing.T) {
+			g := newRig(t, v, Options{Linger: 200 * time.Millisecond})
+			must.Value(g.client.Write([]byte("last")))(t)
+			testwait.Until(t, "the client has sent something", func() bool { n, _ := g.pair.Bytes(); return n > 0 })
+			must.Succeed(t, g.client.(closeWriter).CloseWrite())
+			g.wait(t)
+			g.server.SetReadDeadline(time.Now().Add(patience))
+			if got, err := io.ReadAll(g.server); string(got) != "last" || err != nil {
+				t.Errorf("the endpoint has read %q, %v", got, err)
+			}
+		})
+	}
+}
+
 func TestLingerBoundsAClientThatDoesNotCloseAfterItsEndpointDid(t *testing.T) {
 	t.Parallel()
 	for _, v := range variants {

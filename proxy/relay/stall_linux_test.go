@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func TestOnlyAPeerThatNeitherTakesNorSendsIsStalled(t *testing.T) {
@@ -22,6 +24,28 @@ func TestOnlyAPeerThatNeitherTakesNorSendsIsStalled(t *testing.T) {
 	} {
 		if got := stallOf(&test.info); got != test.want {
 			t.Errorf("%s: stalled for %v, want %v", name, got, test.want)
+		}
+	}
+}
+
+func TestAClientThatStillAcknowledgesKeepsItsDataAfterItsEndpointHasClosed(t *testing.T) {
+	closed, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	must.Succeed(t, err)
+	defer unix.Close(closed)
+	var p loopPair
+	p.options.linger = 1
+	p.sides[client].backlog = &backlog{pending: []byte("firmware")}
+	p.sides[upstream].fd = int32(closed)
+	for name, test := range map[string]struct {
+		info unix.TCPInfo
+		ends bool
+	}{
+		"vanished":               {unix.TCPInfo{Unacked: 1, Last_ack_recv: 15_000}, true},
+		"on a slow link":         {unix.TCPInfo{Unacked: 1, Last_ack_recv: 10_000}, false},
+		"writing to its storage": {unix.TCPInfo{Notsent_bytes: 1, Probes: 1, Last_ack_recv: 60_000}, false},
+	} {
+		if got := p.outlivesEndpoint(&test.info); got != test.ends {
+			t.Errorf("%s: the pair ends: %t, want %t", name, got, test.ends)
 		}
 	}
 }
