@@ -427,7 +427,8 @@ upstreams:
       # If client.authenticate or client.authorize has had no response for this long, the call is also sent to a second hook server that
       # has spare capacity. 200ms is a good value. 0 turns hedging off.
       #hedge_after: 0s
-      # What mqedge answers if no hook server responds in time. error leaves the decision to EMQX's failed_action.
+      # What mqedge answers if no hook server responds in time. error leaves the decision to EMQX's failed_action. deny also applies
+      # to any error status of a hook server.
       #on_failure:
         #client.authenticate: error # Whether the client may connect.
         #client.authorize: error    # Whether the client may publish or subscribe.

@@ -299,6 +299,7 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	if c.sends, next = retry(c.sends, f); next.avoid {
 		c.tried = append(c.tried, p.id)
 	}
+	blamesRequest := v.fromProvider && !v.failure && !o.Unprocessed
 	switch {
 	case rpc.InFlight() > 0:
 		rpc.Hold() // the other provider may respond better
@@ -306,8 +307,9 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 		d.send(c)
 	case c.hook == hook.None:
 		// The relay sends the status.
-	case v.fromProvider && !v.failure && !o.Unprocessed:
-		// The same: it is the provider's decision.
+	case blamesRequest && d.rules.onFailure[c.hook] != hook.Deny:
+		// The same: it is the provider's decision. But EMQX publishes a message after any status, so deny applies to all of them. The other
+		// fallbacks must not, or UNAUTHENTICATED would admit a client.
 	default:
 		d.giveUp(c)
 	}
