@@ -37,6 +37,14 @@ Environment=EMQX_LISTENERS__TCP__DEFAULT__BIND=127.0.0.1:1884
 ExecStart=/broker
 `
 
+// emqxUnit stands for EMQX's own unit. It notes the state in which it has found mqedge.
+const emqxUnit = `
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=/bin/sh -c 'systemctl is-active mqedge > /run/found || true'
+`
+
 // bootScript gives systemd a control group that it can write to: that of the container.
 const bootScript = `#!/bin/sh
 mount -t cgroup2 cgroup2 /sys/fs/cgroup && exec /usr/lib/systemd/systemd --unit=basic.target --log-target=journal
@@ -60,6 +68,7 @@ func boot(t *testing.T) *booted {
 		mustWrite(t, filepath.Join(b.units, name), text)
 	}
 	mustWrite(t, filepath.Join(b.units, "broker.service"), []byte(brokerUnit))
+	mustWrite(t, filepath.Join(b.units, "emqx.service"), []byte(emqxUnit))
 	mustWrite(t, filepath.Join(b.config, "mqedge.yaml"), []byte(bootedConfig))
 	mustWrite(t, filepath.Join(dir, "machine-id"), []byte(strings.Repeat("1", 32)+"\n")) // without one, systemd asks questions
 	writeProgram(t, filepath.Join(dir, "boot"), []byte(bootScript))
@@ -239,4 +248,39 @@ func TestDockerABootedSystemdSupervisesTheServiceAcrossUpgrades(t *testing.T) {
 	if result := b.property("Result"); result != "success" {
 		t.Errorf("the result of the service is %s", result)
 	}
+}
+
+func TestDockerEMQXStartsAfterTheServiceAndEvenIfThatCannotStart(t *testing.T) {
+	t.Parallel()
+	b := boot(t)
+	startBoth := func(situation string, wantActive bool) {
+		t.Helper()
+		b.systemctl("stop", "emqx", "mqedge.socket", "mqedge")
+		b.exec("systemctl", "reset-failed")
+		b.systemctl("start", "--no-block", "mqedge", "emqx")
+		eventually(t, func() string {
+			if state, _ := b.exec("systemctl", "is-active", "emqx"); state != "active" {
+				return situation + ": EMQX is " + state
+			}
+			return ""
+		})
+		if found, _ := b.exec("cat", "/run/found"); (found == "active") != wantActive {
+			t.Errorf("%s: EMQX has started while mqedge was %s", situation, found)
+		}
+	}
+	startBoth("a good file", true)
+
+	file := filepath.Join(b.config, "mqedge.yaml")
+	const brokersAddress = "127.0.0.1:1884"
+	mustWrite(t, file, []byte(strings.Replace(bootedConfig, `"0.0.0.0:8884"`, `["0.0.0.0:8884", "`+brokersAddress+`"]`, 1)))
+	startBoth("it waits for an address", true)
+
+	mustWrite(t, file, []byte("nonsense"))
+	startBoth("a broken file", false)
+
+	dropIns := filepath.Join(b.units, "mqedge.service.d")
+	must.Succeed(t, os.Mkdir(dropIns, 0o755))
+	mustWrite(t, filepath.Join(dropIns, "hangs.conf"), []byte("[Service]\nTimeoutStartSec=2s\nExecStart=\nExecStart=/bin/sleep infinity\n"))
+	b.systemctl("daemon-reload")
+	startBoth("it hangs", false)
 }

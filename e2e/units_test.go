@@ -60,7 +60,7 @@ func TestTheSystemdUnitsMatchTheProgram(t *testing.T) {
 	if out, _, code := run(t, append(args, "--help")...); code != 0 || !strings.Contains(out, "-c") { // fails for unknown flags
 		t.Errorf("%s: %d %s", u["ExecStart"][0], code, out)
 	}
-	for key, want := range map[string]string{"Type": "notify", "NotifyAccess": "main", "KillMode": "mixed", "WatchdogSec": "3min"} {
+	for key, want := range map[string]string{"Type": "notify", "NotifyAccess": "main", "KillMode": "mixed", "WatchdogSec": "3min", "TimeoutStartSec": "60s"} {
 		if !slices.Equal(u[key], []string{want}) {
 			t.Errorf("%s=%q, want %s", key, u[key], want)
 		}
