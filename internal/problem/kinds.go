@@ -91,7 +91,8 @@ var kinds = map[Kind]struct {
 
 	NoEndpoint:            {Critical, brief, "start an endpoint, check the network and the discovery, or end a drain with mqedge enable"},
 	EndpointDown:          {Warning, brief, "check the server and the network to it, or remove the endpoint if it was retired"},
-	EndpointLoginsFailing: {Critical, lasting, "take it out of service with mqedge drain, and compare its configuration with that of the others; after a repair, run mqedge rebalance"},
+	EndpointLoginsFailing: {Critical, lasting, "try a wrong password at each node, because either this one refuses valid clients, or another admits everybody, as one without its hooks does; " +
+		"drain the faulty node, and run mqedge rebalance after its repair"},
 	EndpointSlow:          {Warning, brief, "check its CPU load and what it waits for, such as a database or a hook"},
 	ProxyMismatch:         {Critical, 0, "make send_proxy agree with proxy_protocol of EMQX's listener"},
 	NodeOutsideCluster:    {Critical, 0, "check `emqx ctl cluster status` and the RPC ports"},
