@@ -153,7 +153,7 @@ func TestInitWritesWhatWorksAndSaysHowToGetTheRest(t *testing.T) {
 		"hooks": {func(t *testing.T) []string {
 			nodes, _ := startNodesForInit(t, broker.Options{})
 			return append(nodes, "--hooks", deadAddress(t))
-		}, "exhook.servers", "topic: $SYS/mqedge"},
+		}, "mechanism = scram", "topic: $SYS/mqedge"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

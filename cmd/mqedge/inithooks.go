@@ -10,17 +10,13 @@ import (
 )
 
 func (r *initReport) adviseHooks(s starter.Setup) {
-	r.advise("Let EMQX call its hooks through mqedge:",
-		fmt.Sprintf(`  exhook.servers = [{name = hooks, url = "http://%s", failed_action = deny}]`, s.HookBind()),
-		"A node that cannot load its hooks from there ACCEPTS EVERY PASSWORD. So start mqedge first, in the node's network",
-		"namespace, which for a container is not the host's by default. List your hooks in exhook.hooks, so that a node gets",
-		"them even if no hook server has ever been up.")
+	r.advise("Let EMQX call its hooks through mqedge, and list them under exhook.hooks:",
+		fmt.Sprintf(`  exhook.servers = [{name = hooks, url = "http://%s", failed_action = deny, auto_reconnect = 2s}]`, s.HookBind()),
+		"Only if the hooks authenticate ALL clients, add this, or a node without its hooks accepts every password. It replaces",
+		"EMQX's own authenticators, and locks out whoever the hooks do not accept:",
+		"  authentication = [{mechanism = scram, backend = built_in_database}]    # EMQX 4: allow_anonymous = false")
 	if s.NeedsSidecars() {
 		r.adviseSidecars(s)
-	}
-	if s.LiveMoves {
-		r.advise("With hide_takeovers, hook servers do not get client.disconnected with the reason takenover. From EMQX 5.9 on it follows",
-			"client.connected, and would make every moved device look offline.")
 	}
 }
 
@@ -29,9 +25,8 @@ func (r *initReport) adviseSidecars(s starter.Setup) {
 		"Each needs a sidecar that shares its network namespace. Copy "+sidecarFile+" there, and run:",
 		"  mqedge run "+sidecarFile,
 		"  mqedge status --admin "+starter.SidecarAdmin+"    # lists the node once it has loaded its hooks",
-		"With a gossip section in both files, the edge sends no devices to a node whose sidecar sees it lose its hooks. Nobody",
-		"notices a node that starts while its sidecar is down. Without gossip, the edge lists the warning hooks_unused unless a",
-		"node calls it. If all nodes use sidecars, you can check those yourself and remove the hooks from "+initFile+".")
+		"With a gossip section in both files, the edge sends no devices to a node whose sidecar sees it lose its hooks. Without",
+		"gossip, it lists the warning hooks_unused unless a node calls it; if all nodes use sidecars, remove the hooks from "+initFile+".")
 	if slices.ContainsFunc(s.Hooks, isLoopbackAddress) {
 		r.advise("A sidecar cannot reach the hook servers at this host's loopback address. Unless each node has its own, correct the",
 			"endpoints in "+sidecarFile+".")

@@ -8,11 +8,14 @@
 # On EMQX 5 and later, set this once for the cluster. The URLs must use DNS names that are in the certificate, because EMQX does not
 # match IP addresses in it.
 #   exhook.servers = [
-#     {name = hooks,  url = "https://hooks.example.com:9443", request_timeout = 5s, failed_action = deny,
+#     {name = hooks,  url = "https://hooks.example.com:9443", request_timeout = 5s, failed_action = deny, auto_reconnect = 2s,
 #      ssl = {enable = true, verify = verify_peer, cacertfile = "ca.pem", certfile = "emqx.pem", keyfile = "emqx-key.pem"}},
 #     {name = bridge, url = "https://hooks.example.com:9444", request_timeout = 5s, failed_action = ignore,
 #      ssl = {enable = true, verify = verify_peer, cacertfile = "ca.pem", certfile = "emqx.pem", keyfile = "emqx-key.pem"}}
 #   ]
+# If the hooks authenticate all clients, add this, or a node without its hooks accepts every password. It replaces EMQX's own
+# authenticators, and locks out whoever the hooks do not accept.
+#   authentication = [{mechanism = scram, backend = built_in_database}]
 
 admin:
   bind: 127.0.0.1:9901              # watch mqedge_exhook_fallbacks_total in /metrics

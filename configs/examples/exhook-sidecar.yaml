@@ -7,9 +7,13 @@
 # list, a node that starts while no hook server is up could run without hooks and accept every client.
 #
 # On EMQX 5 and later, set this once for the cluster:
-#   exhook.servers = [{name = hooks, url = "http://127.0.0.1:9000", request_timeout = 5s, failed_action = deny, pool_size = 8}]
-# On EMQX 4:
+#   exhook.servers = [{name = hooks, url = "http://127.0.0.1:9000", request_timeout = 5s, failed_action = deny, auto_reconnect = 2s}]
+# If the hooks authenticate all clients, add this, or a node without its hooks accepts every password. It replaces EMQX's own
+# authenticators, and locks out whoever the hooks do not accept.
+#   authentication = [{mechanism = scram, backend = built_in_database}]
+# On EMQX 4, with the second line under the same condition:
 #   exhook.server.hooks.url = http://127.0.0.1:9000
+#   allow_anonymous = false
 
 listeners:
   hooks:

@@ -95,6 +95,7 @@ func checkSidecar(t *testing.T, p instance) {
 		{Name: "EMQX_EXHOOK__SERVERS__1__NAME", Value: "hooks"},
 		{Name: "EMQX_EXHOOK__SERVERS__1__URL", Value: "http://" + p.config.Listeners["hooks"].Bind[0]},
 		{Name: "EMQX_EXHOOK__SERVERS__1__FAILED_ACTION", Value: "deny"},
+		{Name: "EMQX_EXHOOK__SERVERS__1__AUTO_RECONNECT", Value: "2s"},
 	} {
 		if !slices.Contains(p.pod.Containers[0].Env, want) {
 			t.Errorf("%s: EMQX lacks %s=%s", p.name, want.Name, want.Value)

@@ -6,6 +6,11 @@ x-hooks: &hooks
   EMQX_EXHOOK__SERVERS__1__URL: http://mqedge-hooks:9000
   EMQX_EXHOOK__SERVERS__1__REQUEST_TIMEOUT: 5s
   EMQX_EXHOOK__SERVERS__1__FAILED_ACTION: deny
+  EMQX_EXHOOK__SERVERS__1__AUTO_RECONNECT: 2s
+  # If the hooks authenticate all clients, add these two, or a node without its hooks accepts every password. They replace
+  # EMQX's own first authenticator, and lock out whoever the hooks do not accept.
+  #EMQX_AUTHENTICATION__1__MECHANISM: scram
+  #EMQX_AUTHENTICATION__1__BACKEND: built_in_database
 
 services:
   emqx1: &node

@@ -5,6 +5,7 @@ patches:
   - target: {group: apps.emqx.io, kind: EMQX}
     patch: |
       - {op: copy, from: /spec/coreTemplate/spec/initContainers/-1, path: /spec/replicantTemplate/spec/initContainers/-}
+      - {op: copy, from: /spec/coreTemplate/spec/env/-5, path: /spec/replicantTemplate/spec/env/-}
       - {op: copy, from: /spec/coreTemplate/spec/env/-4, path: /spec/replicantTemplate/spec/env/-}
       - {op: copy, from: /spec/coreTemplate/spec/env/-3, path: /spec/replicantTemplate/spec/env/-}
       - {op: copy, from: /spec/coreTemplate/spec/env/-2, path: /spec/replicantTemplate/spec/env/-}

@@ -48,6 +48,9 @@
   path: /spec/coreTemplate/spec/env/-
   value: {name: EMQX_EXHOOK__SERVERS__1__FAILED_ACTION, value: deny}
 - op: add
+  path: /spec/coreTemplate/spec/env/-
+  value: {name: EMQX_EXHOOK__SERVERS__1__AUTO_RECONNECT, value: 2s}
+- op: add
   path: /spec/coreTemplate/spec/extraVolumes/-
   value: {name: mqedge-config, configMap: {name: mqedge-sidecar}}
 - op: add

@@ -47,6 +47,7 @@ spec:
             - {name: EMQX_EXHOOK__SERVERS__1__URL, value: "http://127.0.0.1:9000"}
             - {name: EMQX_EXHOOK__SERVERS__1__REQUEST_TIMEOUT, value: 5s}
             - {name: EMQX_EXHOOK__SERVERS__1__FAILED_ACTION, value: deny}
+            - {name: EMQX_EXHOOK__SERVERS__1__AUTO_RECONNECT, value: 2s}
       volumes:
         - name: mqedge-config
           configMap: {name: mqedge-sidecar}

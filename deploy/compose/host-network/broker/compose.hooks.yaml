@@ -7,6 +7,11 @@ services:
       EMQX_EXHOOK__SERVERS__1__URL: http://127.0.0.1:9000
       EMQX_EXHOOK__SERVERS__1__REQUEST_TIMEOUT: 5s
       EMQX_EXHOOK__SERVERS__1__FAILED_ACTION: deny
+      EMQX_EXHOOK__SERVERS__1__AUTO_RECONNECT: 2s
+      # If the hooks authenticate all clients, add these two, or a node without its hooks accepts every password. They replace
+      # EMQX's own first authenticator, and lock out whoever the hooks do not accept.
+      #EMQX_AUTHENTICATION__1__MECHANISM: scram
+      #EMQX_AUTHENTICATION__1__BACKEND: built_in_database
     depends_on: [hooks]
   emqx2: *node
 

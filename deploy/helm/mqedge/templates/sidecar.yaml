@@ -9,6 +9,7 @@ env:
   - {name: EMQX_EXHOOK__SERVERS__1__URL, value: "http://127.0.0.1:{{ .Values.sidecar.port }}"}
   - {name: EMQX_EXHOOK__SERVERS__1__REQUEST_TIMEOUT, value: 5s}
   - {name: EMQX_EXHOOK__SERVERS__1__FAILED_ACTION, value: deny}
+  - {name: EMQX_EXHOOK__SERVERS__1__AUTO_RECONNECT, value: 2s}
 extraVolumes: {{- include "mqedge.volumes" (list . "sidecar") | nindent 2 }}
 {{- end }}
 
