@@ -36,9 +36,9 @@ type OnFailure struct {
 
 // InFlight limits the concurrent calls of each class to one provider.
 type InFlight struct {
-	Deciding  int `yaml:"deciding" default:"1024" min:"1" max:"100000"`
-	Publish   int `yaml:"publish" default:"512" min:"1" max:"100000"`
-	Notifying int `yaml:"notifying" default:"512" min:"1" max:"100000"`
+	Deciding  int `yaml:"deciding" default:"16384" min:"1" max:"100000"`
+	Publish   int `yaml:"publish" default:"16384" min:"1" max:"100000"`
+	Notifying int `yaml:"notifying" default:"16384" min:"1" max:"100000"`
 }
 
 // DecidingHooks returns the hooks whose answer EMQX acts on, by the names of EMQX 5 and 6.

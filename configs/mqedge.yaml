@@ -448,9 +448,9 @@ upstreams:
       # Upper bounds for the concurrent calls to each hook server. mqedge finds a lower limit by itself when a server is overloaded. Up to
       # 16,384 further calls wait in each queue. A call that times out while it waits gets the on_failure response.
       #in_flight:
-        #deciding: 1024             # The limit for client.authenticate and client.authorize.
-        #publish: 512               # The limit for message.publish and message.ingress.
-        #notifying: 512             # The limit for all other hooks.
+        #deciding: 16384            # The limit for client.authenticate and client.authorize.
+        #publish: 16384             # The limit for message.publish and message.ingress.
+        #notifying: 16384           # The limit for all other hooks.
       # The maximum size of a request or response, including the MQTT payload. A larger one gets the on_failure response. Most gRPC
       # libraries have their own limit of 4 MiB.
       #max_message_size: 4MiB

@@ -87,16 +87,16 @@ type Hooks struct {
 // MAX_CONCURRENT_STREAMS is reserved for deciding calls.
 type Limits struct {
 	// Deciding (authenticate, authorize), Publish (message.publish, message.ingress) and Notifying (the rest) bound the calls in flight
-	// of a class at each provider. Defaults 1024, 512, 512.
+	// of a class at each provider. The default is 16384, because a bound that is reached reorders calls before any has expired.
 	Deciding, Publish, Notifying int
 	// Waiting bounds how many calls of each priority may wait for a provider. Default 16384.
 	Waiting int
 }
 
 func (l Limits) withDefaults() Limits {
-	set(&l.Deciding, 1024)
-	set(&l.Publish, 512)
-	set(&l.Notifying, 512)
+	set(&l.Deciding, 16384)
+	set(&l.Publish, 16384)
+	set(&l.Notifying, 16384)
 	set(&l.Waiting, 16384)
 	return l
 }
