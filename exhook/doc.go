@@ -13,7 +13,7 @@
 //     pick.go.
 //   - If no provider responds, EMQX gets the configured response. See result.go.
 //   - Notifications may be acknowledged before they are delivered. See notifications.go and redelivery.go.
-//   - An overloaded provider gets only the calls that it can answer soon. The others wait, by priority. See limit.go and priority.go.
+//   - A provider at which calls expire gets only those that it can answer soon. The others wait, by priority. See limit.go and priority.go.
 //
 // The upstream only connects its parts, which its struct lists. Read calls.go for the life of a call, retry.go for how often it is
 // sent, and connection.go for the life of a connection to a provider.

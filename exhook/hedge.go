@@ -1,6 +1,10 @@
 package exhook
 
-import "time"
+import (
+	"time"
+
+	"github.com/mqedge/mqedge/exhook/hook"
+)
 
 // hedgeRetry is how often a call that is due for a hedge looks for spare capacity.
 const hedgeRetry = 50 * time.Millisecond
@@ -29,7 +33,7 @@ func (d *dispatcher) hedge(c *call) {
 	sentAt := time.Now().Add(first.sentAfter - c.rpc.Took())
 	tried := len(c.tried)
 	for _, p := range d.providers.all {
-		if p == first.provider || !p.takesHedge(sentAt.Add(c.hedgeAfter/2)) {
+		if p == first.provider || !p.wouldHaveAnswered(c.hook, time.Since(sentAt)) || !p.takesHedge(sentAt.Add(c.hedgeAfter/2)) {
 			c.tried = append(c.tried, p.id)
 		}
 	}
@@ -41,9 +45,14 @@ func (d *dispatcher) hedge(c *call) {
 	}
 }
 
+// wouldHaveAnswered reports whether the provider usually needs clearly less than this time for a hook. If a hook is slow everywhere, hedges
+// would double its work, and other processes may need the capacity that seems to be spare.
+func (p *provider) wouldHaveAnswered(h hook.Hook, within time.Duration) bool {
+	return p.paces[h].average*3/2 < within
+}
+
 // takesHedge reports whether the provider has spare capacity, and is idle or has answered a call that was sent after the given time. One
 // that has not overtaken the first provider is no faster, and a hedge would only double the work.
 func (p *provider) takesHedge(after time.Time) bool {
-	spare := !p.limit.congested && p.hookCalls < p.limit.size
-	return p.hookCalls == 0 || spare && p.progress.After(after)
+	return p.hookCalls == 0 || p.hasSpareCapacity() && p.progress.After(after)
 }

@@ -35,10 +35,11 @@ func TestAWrongAnswerIsNotPassedOnWhileASecondProviderIsAsked(t *testing.T) {
 		wrong, right := aProviderIn(t, in, "a", "client.authorize"), aProviderIn(t, in, "b", "client.authorize")
 		wrong.answers(after(400*time.Millisecond, "\xff", nil))
 		right.answers(after(800*time.Millisecond, "\x08\x02\x18\x01", nil))
-		r := aRig(t, setup{settings: exhook.Settings{Hooks: &exhook.Hooks{HedgeAfter: 100 * time.Millisecond}}}, wrong, right)
-		r.mustLoad(node1)
-		r.loaded(wrong, right)
 		for _, client := range []string{"c1", "c2", "c3", "c4"} { // whichever is asked first
+			// An upstream that knows how slow the second provider is would not ask it so early.
+			r := aRig(t, setup{settings: exhook.Settings{Hooks: &exhook.Hooks{HedgeAfter: 100 * time.Millisecond}}}, wrong, right)
+			r.mustLoad(node1)
+			r.loaded(wrong, right)
 			if reply := r.mustCall(hook.ClientAuthorize, client, ""); string(reply) != "\x08\x02\x18\x01" {
 				t.Errorf("EMQX got %x", reply)
 			}

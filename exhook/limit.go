@@ -1,7 +1,6 @@
 package exhook
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/mqedge/mqedge/exhook/hook"
@@ -13,23 +12,21 @@ import (
 // looks at a round of calls, and takes the smallest delay among them for the time in the queue. That time is proportional to the load,
 // which gives the load at which the queue would be short. The queue is not meant to be empty, because workers would then be idle.
 //
-// A provider can also become slower without a queue. Its delay then does not depend on the load, and becomes part of its base time.
+// A provider can also become slower without a queue, and a queue can be harmless. So no call for which EMQX waits is held back until
+// the delay has cost a login or left a message unfiltered. Until then, calls fare as they do behind a plain proxy.
 type limit struct {
 	size int
 	// enforced is set while the provider is known to be overloaded. Otherwise size is only the capacity that it has shown so far, which
 	// restricts the work that can wait without harm: hedges and acknowledged notifications.
-	enforced   bool
-	congested  bool      // The latest round has found a queue.
-	neededAt   time.Time // When calls last waited.
-	relievedAt time.Time // When the delay last fell under an enforced limit.
-	reducedAt  time.Time // When an enforced limit was last reduced.
-	goodLoad   float64   // The load of the latest round without a queue.
+	enforced  bool
+	neededAt  time.Time // When it last held back calls.
+	reducedAt time.Time // When an enforced limit was last reduced.
 
-	base      [hookSlots]time.Duration // The shortest time for each hook. It is 0 until the first response.
-	fastest   time.Duration            // The shortest time of any hook.
-	spread    time.Duration            // A moving average, because the calls of one round may be alike by chance.
-	round     round
-	reference measurement // The first congested round with the present delay, or zero.
+	base     baseline
+	spread   time.Duration // A moving average, because the calls of one round may be alike by chance.
+	round    round
+	previous measurement // The round before.
+	onset    measurement // The round with which the present congestion began, or zero if there is none.
 }
 
 const (
@@ -39,10 +36,10 @@ const (
 	minGrowth = 1.25
 	// enforcedFor is how long a limit that holds back no calls stays in force.
 	enforcedFor = 5 * time.Second
-	// significantLoad is so high that halving it would have shortened a queue, even one that is shared with other processes.
-	significantLoad = 24
-	// reliefMemory is how long a delay that has fallen shows that the provider has a queue.
-	reliefMemory = 10 * time.Second
+	// fewerFactor is more than the rate of one process varies by chance while it shares a provider with others.
+	fewerFactor = 4
+	// harmlessAfter is how long a delay must have done no harm to count as the provider's normal time.
+	harmlessAfter = 30 * time.Second
 )
 
 // sample is a call that a provider has answered, or that has expired there.
@@ -56,16 +53,11 @@ type sample struct {
 
 // add records a call, and adjusts the limit if that completes a round.
 func (l *limit) add(now time.Time, s sample) {
-	base := &l.base[s.hook]
-	if !s.expired {
-		l.fastest = min(cmp.Or(l.fastest, s.took), s.took)
-		// The first call of a hook may have stood in a queue, so the hook counts as fast until acceptDelay finds otherwise.
-		*base = min(cmp.Or(*base, l.fastest), s.took)
-	}
+	delay := l.base.delayOf(s)
 	if l.enforced && s.took > now.Sub(l.reducedAt) { // Only later calls show the effect of the reduction.
 		return
 	}
-	l.round.add(now, s, s.took-*base)
+	l.round.add(now, s, delay)
 	l.endRound(now)
 }
 
@@ -79,66 +71,83 @@ func (l *limit) endRound(now time.Time) {
 func (l *limit) adjust(now time.Time, m measurement) {
 	l.spread += (m.spread - l.spread) / 4
 	m.spread = max(m.spread, l.spread)
-	l.congested = m.delay > m.tolerance()
-	change := m.trendSince(l.reference)
-	if l.enforced && change == falling && m.load < l.reference.load {
-		l.relievedAt = now
-	}
 	switch {
-	case !l.congested:
+	case m.delay <= m.tolerance():
 		l.grow(m)
-		if change != steady || !l.enforced {
-			l.reference = measurement{}
-		}
-	case l.loadIsInnocent(now, m, change):
+	case !l.enforced && l.showsOverload(m):
+		l.enforce(now, m)
+	case l.loadIsInnocent(now, m):
 		l.acceptDelay(m)
 	default:
-		l.reduce(now, m, change)
+		l.reduce(now, m)
 	}
+	if m.harmful { // A delay that was accepted as harmless may have been the beginning of this queue.
+		l.base.reset()
+	}
+	l.previous = m
 }
 
-// loadIsInnocent reports whether the delay has stayed at a very different load, or at the lowest one. That also happens by chance if
-// several processes share the provider, so it counts only if no reduction has helped lately.
-func (l *limit) loadIsInnocent(now time.Time, m measurement, change trend) bool {
-	if m.expired || change != steady || now.Sub(l.relievedAt) < reliefMemory {
+// congested reports whether the latest round has found a queue.
+func (l *limit) congested() bool { return l.onset.load > 0 }
+
+// delayed reports whether the latest round or the latest call has lost time.
+func (l *limit) delayed() bool { return l.congested() || l.base.latestDelay > queueTime }
+
+// showsOverload reports whether a queue has done harm. Calls also expire in a pause, after which a provider catches up without help. So the
+// delay must have grown before, or must also have affected calls that were sent after the first ones had expired.
+func (l *limit) showsOverload(m measurement) bool {
+	if !m.harmful || !l.congested() {
 		return false
 	}
-	return m.loadDiffersFrom(l.reference) || l.size == minLimit
+	return !l.onset.harmful || m.began.Sub(l.onset.began) > m.took
+}
+
+// grow follows a round without a queue. After a disturbance, it returns to the previous rate in one step.
+func (l *limit) grow(m measurement) {
+	possible := max(m.loadFor(m.workTime()+m.tolerance()), m.load*minGrowth)
+	if l.congested() {
+		possible = max(possible, l.onset.loadFor(m.workTime()))
+	}
+	l.size = max(l.size, int(possible)+1)
+	l.onset = measurement{}
+}
+
+// enforce follows the first round that shows overload.
+func (l *limit) enforce(now time.Time, m measurement) {
+	l.enforced, l.neededAt, l.onset = true, now, m
+	l.reduce(now, m)
 }
 
 // reduce follows a round with a queue.
-func (l *limit) reduce(now time.Time, m measurement, change trend) {
+func (l *limit) reduce(now time.Time, m measurement) {
 	l.size = max(int(m.loadFor(m.relievedTime()))+1, minLimit)
-	// After a pause, the delay is long but falls. Such a provider catches up without help.
-	queueGrows := change == rising && m.load > l.reference.load
-	beyondChance := m.delay > 3*m.spread
-	if queueGrows && beyondChance || m.expired {
-		l.enforced, l.neededAt = true, now
-	}
-	if change != steady {
-		l.reference = m
-	}
-	if l.enforced {
-		l.reducedAt = now
-		l.reference.delay = max(l.reference.delay, m.delay) // The provider may be slowing down gradually.
+	l.reducedAt = now
+	if !l.congested() {
+		l.onset = m
 	}
 }
 
-// grow follows a round without a queue. After a disturbance, it returns to the previous load in one step.
-func (l *limit) grow(m measurement) {
-	possible := max(m.loadFor(m.workTime()+m.tolerance()), m.load*minGrowth, l.goodLoad)
-	l.size = max(l.size, int(possible)+1)
-	l.goodLoad = m.load
+// loadIsInnocent reports whether a delay is the provider's own. That takes two rounds, because other processes that share the provider may
+// still be reducing their load.
+func (l *limit) loadIsInnocent(now time.Time, m measurement) bool {
+	if m.harmful || !l.congested() {
+		return false
+	}
+	delayStays := m.delay > l.previous.delay*3/4
+	onlySlow := delayStays && l.completesFewer(l.previous) && l.completesFewer(m)
+	return onlySlow || now.Sub(l.onset.began) > harmlessAfter
+}
+
+// completesFewer reports whether a lower load has cost throughput. A provider that has a queue completes as many calls as before.
+func (l *limit) completesFewer(m measurement) bool {
+	return !m.harmful && m.rate() < l.onset.rate()/fewerFactor
 }
 
 // acceptDelay follows a round whose delay is not caused by the calls of this process, so that holding them back would only harm them.
 func (l *limit) acceptDelay(m measurement) {
-	l.base[l.round.quickest] += m.delay
-	if l.reference.load >= significantLoad {
-		l.enforced = false
-	}
-	l.size = max(l.size, int(2*max(m.load, l.reference.load)))
-	l.congested, l.reference = false, measurement{}
+	l.base.accept(m.delay)
+	l.size = max(l.size, int(min(l.onset.loadFor(m.took), l.onset.load)*minGrowth)+1)
+	l.onset = measurement{}
 }
 
 // refused records that a call which was sent at this load got RESOURCE_EXHAUSTED. It reports whether the load may explain that.
@@ -151,9 +160,9 @@ func (l *limit) refused(load int) bool {
 }
 
 // tick ends a round that has enough calls, and lifts a limit that is no longer needed.
-func (l *limit) tick(now time.Time, callsWait bool) {
+func (l *limit) tick(now time.Time, holdsBack bool) {
 	l.endRound(now)
-	if callsWait {
+	if holdsBack {
 		l.neededAt = now
 	}
 	if now.Sub(l.neededAt) > enforcedFor {

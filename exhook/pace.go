@@ -63,11 +63,16 @@ func (s *providerSet) outpaced(p *provider, need *requirements) bool {
 	for _, other := range s.all {
 		muchFaster := slowFactor*other.paces[need.hook].average+slowMargin < own
 		works := muchFaster && !other.trial.active && other.answeredWithin(need.hook, recentAnswer)
-		if works && s.availability(other, need) == available {
+		if works && other.hasSpareCapacity() && s.availability(other, need) == available {
 			return true
 		}
 	}
 	return false
+}
+
+// hasSpareCapacity reports whether the provider can take calls in addition to its own without a queue, as far as it has shown.
+func (p *provider) hasSpareCapacity() bool {
+	return !p.limit.delayed() && p.hookCalls < p.limit.size
 }
 
 // merelyBusy reports whether load explains why a provider has failed a hook after this time. An ejection would then overload the others.
@@ -87,7 +92,9 @@ func (s *providerSet) merelyBusy(p *provider, h hook.Hook, code codes.Code, took
 
 // busyMemory returns how long a response of p excuses calls that were too slow.
 func (s *providerSet) busyMemory(p *provider) time.Duration {
-	othersOverloaded := slices.ContainsFunc(s.all, func(other *provider) bool { return other != p && other.limit.enforced })
+	othersOverloaded := slices.ContainsFunc(s.all, func(other *provider) bool {
+		return other != p && (other.limit.enforced || other.limit.delayed())
+	})
 	if othersOverloaded { // Other processes may have filled p, and need a while to reduce their limits.
 		return 15 * time.Second
 	}

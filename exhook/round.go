@@ -1,10 +1,6 @@
 package exhook
 
-import (
-	"time"
-
-	"github.com/mqedge/mqedge/exhook/hook"
-)
+import "time"
 
 // round collects the samples for one adjustment of a [limit].
 type round struct {
@@ -14,8 +10,8 @@ type round struct {
 	totalTime  time.Duration
 	minDelay   time.Duration
 	minAllowed time.Duration
-	expired    int
-	quickest   hook.Hook // The hook that had minDelay.
+	decisive   int // The calls whose response EMQX acts on.
+	lost       int // Those of them that have expired.
 	minTime    time.Duration
 }
 
@@ -26,6 +22,8 @@ const (
 	// A small limit lets few calls pass, so a shorter round must do to correct it.
 	urgentRoundCalls = 3
 	urgentRoundTime  = time.Second
+	// Calls expire in clusters, so a round in which some have expired needs this time to show their share.
+	harmTime = time.Second
 
 	// queueTime is the delay at a provider that is tolerated. A login meets it up to five times.
 	queueTime    = 250 * time.Millisecond
@@ -40,11 +38,15 @@ func (r *round) add(now time.Time, s sample, delay time.Duration) {
 	r.totalLoad += s.load
 	r.totalTime += s.took
 	if delay <= r.minDelay {
-		r.minDelay, r.minTime, r.quickest = delay, s.took, s.hook
+		r.minDelay, r.minTime = delay, s.took
 	}
 	r.minAllowed = min(r.minAllowed, s.allowed)
+	if classOf(s.hook) == notifying {
+		return
+	}
+	r.decisive++
 	if s.expired {
-		r.expired++
+		r.lost++
 	}
 }
 
@@ -52,6 +54,9 @@ func (r *round) complete(now time.Time, urgent bool) bool {
 	age := now.Sub(r.began)
 	if urgent && age >= urgentRoundTime {
 		return r.calls >= urgentRoundCalls
+	}
+	if r.lost > 0 && age < harmTime {
+		return false
 	}
 	if r.calls < roundCalls || age < roundTime {
 		return false
@@ -61,22 +66,24 @@ func (r *round) complete(now time.Time, urgent bool) bool {
 
 func (r *round) measure() measurement {
 	return measurement{
+		began:   r.began,
 		load:    float64(r.totalLoad) / float64(r.calls),
 		took:    max(r.totalTime/time.Duration(r.calls), time.Millisecond),
 		delay:   max(r.minDelay, 0),
 		allowed: r.minAllowed,
-		expired: 4*r.expired >= r.calls,
+		harmful: 2*r.lost > r.decisive,
 		spread:  r.totalTime/time.Duration(r.calls) - r.minTime,
 	}
 }
 
 // measurement is the result of a round.
 type measurement struct {
+	began   time.Time
 	load    float64       // The average number of calls in flight.
 	took    time.Duration // The average time of a call.
 	delay   time.Duration // The part of that time which every call has lost.
 	allowed time.Duration // The time that a call may take.
-	expired bool          // A quarter of the calls have expired, which is more than a few slow ones.
+	harmful bool          // Most of the calls whose response EMQX acts on have expired.
 	spread  time.Duration // How much longer the average call took than the one with the least delay.
 }
 
@@ -100,28 +107,5 @@ func (m measurement) loadFor(took time.Duration) float64 {
 	return m.load * float64(took) / float64(m.took)
 }
 
-// trend is how the delay has changed between two rounds.
-type trend uint8
-
-const (
-	unknownTrend trend = iota
-	falling
-	steady // It has changed by much less than half or twice the load would cause in a queue.
-	rising
-)
-
-func (m measurement) trendSince(earlier measurement) trend {
-	switch change := m.delay - earlier.delay; {
-	case earlier.load == 0:
-		return unknownTrend
-	case change > m.took/4:
-		return rising
-	case change < -m.took/4:
-		return falling
-	}
-	return steady
-}
-
-func (m measurement) loadDiffersFrom(other measurement) bool {
-	return max(m.load, other.load) >= 2*min(m.load, other.load)
-}
+// rate returns the calls that the provider completes in a second.
+func (m measurement) rate() float64 { return m.loadFor(time.Second) }

@@ -52,7 +52,8 @@ func (u *Upstream) tick() {
 	u.group.LimitMessages(u.rules.maxMessage)
 	u.providers.syncEndpoints(now, len(u.nodes.slots))
 	for _, p := range u.providers.all {
-		p.limit.tick(now, u.dispatcher.hooksWait())
+		full := p.hookCalls >= p.limit.size // Calls then need not wait, if other providers take them.
+		p.limit.tick(now, full || u.dispatcher.hooksWait())
 		u.loader.sendUnloads(p, now)
 		if u.providers.maintain(p, now) {
 			u.loader.loadAll(p, now) // repeats those that have failed
