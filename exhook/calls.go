@@ -26,6 +26,7 @@ type dispatcher struct {
 
 	calls         int // in progress
 	waiting       [priorities]callQueue
+	longLogins    bool // See order.
 	lateLogins    lateLogins
 	freeCalls     []*call
 	endedCalls    []*call   // reused after the turn
@@ -127,7 +128,7 @@ func (d *dispatcher) Call(rpc *grpcrelay.Call) {
 		return
 	}
 	c.key, c.topic = balancer.KeyOfBytes(fields.ClientID), fields.Topic
-	c.priority = d.lateLogins.priorityOf(c.key, c.hook)
+	c.priority = d.lateLogins.priorityOf(c.key, c.hook, d.longLogins)
 	if d.rules.timeout > 0 {
 		rpc.SetTimer(d.rules.timeout)
 	}

@@ -1,14 +1,14 @@
 package exhook
 
 import (
+	"slices"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// priority is the order in which calls that wait are sent. Each has its own queue. The later steps of a login come before the earlier
-// ones, so that providers finish the logins that they have begun.
+// priority names the queue in which a call waits. [order] says which queue goes first.
 type priority uint8
 
 const (
@@ -16,14 +16,44 @@ const (
 	priorityAuthorize
 	priorityAuthenticate
 	priorityConnect
+	priorityLateLogin // See lateLogins.
 	priorityPublish
 	priorityEvent        // The other hooks that EMQX waits for.
 	priorityAcknowledged // These wait in the notificationQueue.
-	priorityLateLogin    // See lateLogins.
 	priorityGeneral      // Calls that are not hooks. They do not compete for the limit.
 
 	priorities
 )
+
+// order returns the priorities in the order in which their calls are sent.
+//
+// Only a late authentication refuses a device, so authentications go before the other hooks of a login. But each of those that expires
+// costs the device a whole timeout. If a login is long, the device would give up, so providers first finish the logins that they have begun.
+func order(longLogins bool) [priorities]priority {
+	var all [priorities]priority
+	for p := range priorities {
+		all[p] = p
+	}
+	if !longLogins {
+		copy(all[:], []priority{priorityAuthorize, priorityAuthenticate, prioritySession})
+	}
+	return all
+}
+
+// hasLongLogins reports whether a CONNACK waits for more than one hook besides the authentication.
+func (s *providerSet) hasLongLogins() bool {
+	registered := 0
+	for _, h := range []hook.Hook{hook.ClientConnect, hook.SessionCreated, hook.ClientConnected, hook.ClientConnack} {
+		if slices.ContainsFunc(s.all, func(p *provider) bool { return p.registers(h) }) {
+			registered++
+		}
+	}
+	return registered > 1
+}
+
+func (p *provider) registers(h hook.Hook) bool {
+	return slices.ContainsFunc(p.interests[:], func(i *hook.Interest) bool { return i.Wants(h, nil) })
+}
 
 func priorityOf(h hook.Hook) priority {
 	switch h {
@@ -44,7 +74,7 @@ func priorityOf(h hook.Hook) priority {
 
 // String returns the name of the queue in the status and the metrics.
 func (p priority) String() string {
-	return [priorities]string{"session", "authorize", "authenticate", "connect", "publish", "events", "early_ack", "late_logins", "other"}[p]
+	return [priorities]string{"session", "authorize", "authenticate", "connect", "late_logins", "publish", "events", "early_ack", "other"}[p]
 }
 
 // share returns how many calls a provider with this limit gets even if other calls fill it. So no priority starves, and none is blocked by
@@ -113,11 +143,11 @@ func (l *lateLogins) expired(client balancer.Key, h hook.Hook) {
 	}
 }
 
-// priorityOf returns the priority of a call that has arrived.
-func (l *lateLogins) priorityOf(client balancer.Key, h hook.Hook) priority {
+// priorityOf returns the priority of a call that has arrived. A short login can still succeed after its client.connect has expired.
+func (l *lateLogins) priorityOf(client balancer.Key, h hook.Hook, longLogins bool) priority {
 	step := loginStep{client, h}
 	late := len(l.current)+len(l.previous) > 0 && (l.current[step] || l.previous[step]) // The lengths save two lookups in every call.
-	if !late {
+	if !late || h == hook.ClientAuthenticate && !longLogins {
 		return priorityOf(h)
 	}
 	delete(l.current, step) // The device's next login starts afresh.

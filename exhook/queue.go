@@ -70,7 +70,7 @@ func (d *dispatcher) sendWaiting(all bool) {
 			break
 		}
 	}
-	for p := range priorities {
+	for _, p := range order(d.longLogins) {
 		switch {
 		case p == priorityAcknowledged:
 			d.notifications.send(all)

@@ -28,11 +28,11 @@ const (
 // queues describes all queues, including the empty ones, in the order in which they are served.
 func (d *dispatcher) queues(acknowledged QueueStatus) []QueueStatus {
 	all := make([]QueueStatus, priorities)
-	for p := range priorities {
+	for i, p := range order(d.longLogins) {
 		q := &d.waiting[p]
-		all[p] = QueueStatus{Name: p.String(), Waiting: q.length}
+		all[i] = QueueStatus{Name: p.String(), Waiting: q.length}
 		if q.first != nil {
-			all[p].OldestSeconds = q.first.rpc.Took().Seconds()
+			all[i].OldestSeconds = q.first.rpc.Took().Seconds()
 		}
 	}
 	all[priorityAcknowledged] = acknowledged

@@ -66,6 +66,7 @@ func (u *Upstream) tick() {
 	u.loader.checkLoading()
 	u.notifications.tick(now)
 	u.dispatcher.expireForHandover()
+	u.dispatcher.longLogins = u.providers.hasLongLogins()
 	u.dispatcher.lateLogins.tick(now)
 	u.saveState()
 	u.publish(now)
