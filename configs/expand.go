@@ -18,6 +18,9 @@ const (
 	maxValueFile = 64 << 10
 )
 
+// hostNameVariable needs no value in the environment, because shells do not export it and systemd does not set it.
+const hostNameVariable = "HOSTNAME"
+
 var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 // expand replaces ${…} in a value. Inserted text is not expanded again.
@@ -68,6 +71,8 @@ func (d *decoder) lookUp(inner string) (string, error) {
 	switch {
 	case hasDefault && value == "":
 		return fallback, nil
+	case !set && name == hostNameVariable:
+		return os.Hostname()
 	case !set:
 		return "", fmt.Errorf("environment variable %s is not set: set it, or write ${%s:-default}", name, name)
 	}
