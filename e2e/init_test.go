@@ -144,7 +144,7 @@ func TestInitWritesWhatWorksAndSaysHowToGetTheRest(t *testing.T) {
 			older, _ := startStandIn(t, cluster, broker.Options{Addr: "127.0.0.2:0"})
 			newer, _ := startStandIn(t, cluster, broker.Options{Addr: "127.0.0.3:0", Version: broker.EMQX63})
 			return []string{older.tcp, newer.tcp, "--live-moves"}
-		}, "all wills come a second later", "  grace: 1s"},
+		}, "live moves need grace: 1s", "  grace: 1s"},
 		"a node outside its cluster": {func(t *testing.T) []string {
 			nodes, last := startNodesForInit(t, broker.Options{})
 			last.SetFault(broker.Alone)

@@ -3,11 +3,8 @@ package main
 import (
 	"errors"
 	"fmt"
-	"net"
-	"os"
 	"os/signal"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -18,19 +15,11 @@ import (
 	"github.com/mqedge/mqedge/configs/starter"
 )
 
-// The files that init creates.
-const (
-	initFile     = "mqedge.yaml"
-	sidecarFile  = "sidecar.yaml"
-	testCertFile = "cert.pem"
-	testKeyFile  = "key.pem"
-)
-
 func newInit() *cobra.Command {
 	var s starter.Setup
 	var offline bool
 	cmd := &cobra.Command{
-		Use:        "init NODE...",
+		Use:        "init [NODE... | PORT...]",
 		Short:      "Write the recommended configuration for some EMQX nodes",
 		SuggestFor: []string{"setup", "new"},
 		Long: `Write mqedge.yaml into the current directory, with TLS in front of these EMQX nodes.
@@ -42,17 +31,29 @@ init asks each node whether it expects the PROXY protocol. With 2 to 30 nodes it
 tries the delivery check, which publishes a few test messages, and with --live-moves a
 takeover. It writes what works, and prints what to change in EMQX to get the rest.
 
+With --gossip or --docker the edge discovers the nodes, and none is asked. --gossip
+also writes agent.yaml for all EMQX hosts, and gossip.keys unless it exists. Each PORT
+is the MQTT port of a node on such a host; join several ports of one node with +.
+--docker finds the containers with the label mqedge.service=emqx: on the edge's host,
+or with --gossip on the agents' hosts.
+
 Without --cert it creates a test certificate, cert.pem and key.pem. With --hooks and
 nodes on other hosts it also writes sidecar.yaml, which must run beside each of them.
+With --gossip, the agents serve the hooks instead.
 
 Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes disagree,
 2 wrong usage. Nothing is written unless it is 0.`,
 		Example: `  mqedge init 127.0.0.1
   mqedge init 10.0.0.11 10.0.0.12 10.0.0.13:1884 --live-moves \
-      --cert fullchain.pem --key privkey.pem`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return errors.New("init needs the address of at least one EMQX node")
+      --cert fullchain.pem --key privkey.pem
+  mqedge init --gossip 10.0.0.1,10.0.0.2 21871 21872
+  mqedge init --docker`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("gossip") && !s.HasAgents() {
+				return errors.New("--gossip is empty: give it the address of at least one edge")
+			}
+			if len(args) == 0 && !s.Discovers() {
+				return errors.New("init needs the address of at least one EMQX node, or --gossip or --docker")
 			}
 			return nil
 		},
@@ -74,15 +75,16 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 			if err := checkAbsent(s); err != nil {
 				return &failure{exitFailed, err}
 			}
-			if offline {
+			if offline || s.Discovers() {
 				r.assume(s)
 			} else if err := r.survey(ctx, &s, addresses); err != nil {
 				return &failure{exitFailed, fmt.Errorf("%w\nnothing was written", err)}
 			}
-			if err := writeSetup(&s); err != nil {
+			written, err := writeSetup(&s)
+			if err != nil {
 				return &failure{exitFailed, err}
 			}
-			r.conclude(s)
+			r.conclude(s, written)
 			return nil
 		},
 	}
@@ -92,40 +94,69 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 	cmd.Flags().BoolVar(&s.LiveMoves, "live-moves", false, "keep devices connected while their node is drained")
 	cmd.Flags().StringVar(&s.SessionExpiry, "session-expiry", "", "EMQX's mqtt.session_expiry_interval as a `DURATION`, to move all persistent sessions of MQTT 3 live")
 	cmd.Flags().StringSliceVar(&s.Hooks, "hooks", nil, "balance EMQX's hooks over the hook servers at these `ADDRESSES`, separated by commas")
+	cmd.Flags().StringSliceVar(&s.Edges, "gossip", nil, "let agents announce the nodes to the edges at these `ADDRESSES`, separated by commas")
+	cmd.Flags().BoolVar(&s.Docker, "docker", false, "find the nodes by the labels of their containers")
 	cmd.Flags().BoolVar(&offline, "offline", false, "do not contact the nodes, and assume that they allow everything")
 	return cmd
 }
 
 // completeSetup adds the nodes and the default ports, and reports mistakes in the command line.
-func completeSetup(s *starter.Setup, nodes []string) error {
+func completeSetup(s *starter.Setup, args []string) error {
 	if (s.Cert == "") != (s.Key == "") {
 		return errors.New("--cert and --key belong together: give both, or neither for a test certificate")
 	}
 	if err := checkSessionExpiry(*s); err != nil {
 		return err
 	}
-	for node := range strings.SplitSeq(strings.Join(nodes, ","), ",") { // As with --hooks.
+	complete := completeNodes
+	if s.Discovers() {
+		complete = completeDiscovery
+	}
+	if err := complete(s, args); err != nil {
+		return err
+	}
+	if isNumber(s.Bind) {
+		s.Bind = "0.0.0.0:" + s.Bind
+	}
+	s.Bind = starter.WithPort(s.Bind, "8883")
+	for _, f := range configurationsOf(*s) {
+		if err := checkConfiguration(f); err != nil {
+			return &failure{exitUsage, err}
+		}
+	}
+	return nil
+}
+
+func completeNodes(s *starter.Setup, args []string) error {
+	for _, node := range splitAtCommas(args) {
 		address := starter.WithPort(node, "1883")
 		if slices.Contains(s.Nodes, address) {
 			return fmt.Errorf("the node %s is given twice", address)
 		}
 		s.Nodes = append(s.Nodes, address)
 	}
-	if _, err := strconv.Atoi(s.Bind); err == nil {
-		s.Bind = "0.0.0.0:" + s.Bind
+	return nil
+}
+
+// splitAtCommas lets arguments be lists, as the value of --hooks is.
+func splitAtCommas(args []string) (items []string) {
+	for _, arg := range args {
+		items = append(items, strings.Split(arg, ",")...)
 	}
-	s.Bind = starter.WithPort(s.Bind, "8883")
-	_, problems := configs.Parse(initFile, s.File())
+	return items
+}
+
+// checkConfiguration reports the mistakes in a file that is not written yet as mistakes in the command line.
+func checkConfiguration(f setupFile) error {
+	_, problems := configs.Parse(f.name, f.content)
 	var mistakes []error
 	for _, p := range problems {
-		if !p.Warning {
+		isKeyToCreate := p.Path == "gossip.key_file" && !isPresent(gossipKeyFile)
+		if !p.Warning && !isKeyToCreate {
 			mistakes = append(mistakes, fmt.Errorf("%s: %s", argumentOf(p.Path), p.Message))
 		}
 	}
-	if len(mistakes) > 0 {
-		return &failure{exitUsage, errors.Join(mistakes...)}
-	}
-	return nil
+	return errors.Join(mistakes...)
 }
 
 func checkSessionExpiry(s starter.Setup) error {
@@ -148,6 +179,10 @@ func checkSessionExpiry(s starter.Setup) error {
 // argumentOf returns the part of the command line that a key of the file comes from.
 func argumentOf(key string) string {
 	switch {
+	case strings.HasPrefix(key, "gossip.docker"):
+		return "--docker, with DOCKER_HOST"
+	case strings.HasPrefix(key, "gossip."):
+		return "--gossip"
 	case strings.HasPrefix(key, "upstreams.hooks"):
 		return "--hooks"
 	case strings.HasPrefix(key, "upstreams."):
@@ -158,55 +193,4 @@ func argumentOf(key string) string {
 		return "--cert"
 	}
 	return "--bind"
-}
-
-// checkAbsent fails early if a file is in the way, so that no node is asked in vain.
-func checkAbsent(s starter.Setup) error {
-	names := []string{initFile}
-	if s.NeedsSidecars() {
-		names = append(names, sidecarFile)
-	}
-	for _, name := range names {
-		if _, err := os.Lstat(name); err == nil {
-			return fmt.Errorf("%s already exists and was not changed: rename it, or run init in another directory", name)
-		}
-	}
-	for _, name := range []string{testCertFile, testKeyFile} {
-		if _, err := os.Lstat(name); err == nil && s.Cert == "" {
-			return fmt.Errorf("%s already exists and was not changed: to use it, add --cert %s --key %s", name, testCertFile, testKeyFile)
-		}
-	}
-	return nil
-}
-
-// writeSetup creates the configuration, with a test certificate if there is no other. After a failure it leaves no file behind.
-func writeSetup(s *starter.Setup) error {
-	type file struct {
-		name    string
-		content []byte
-		mode    os.FileMode
-	}
-	var files []file
-	if s.Cert == "" {
-		host, _, _ := net.SplitHostPort(s.Bind)
-		cert, key, err := starter.TestCertificate(net.ParseIP(host))
-		if err != nil {
-			return fmt.Errorf("cannot create a test certificate: %w", err)
-		}
-		s.Cert, s.Key, s.TestCertificate = testCertFile, testKeyFile, true
-		files = []file{{testCertFile, cert, 0o644}, {testKeyFile, key, 0o600}}
-	}
-	files = append(files, file{initFile, s.File(), 0o644})
-	if s.NeedsSidecars() {
-		files = append(files, file{sidecarFile, s.SidecarFile(), 0o644})
-	}
-	for i, f := range files {
-		if err := createFile(f.name, f.content, f.mode); err != nil {
-			for _, written := range files[:i] {
-				err = errors.Join(err, os.Remove(written.name))
-			}
-			return err
-		}
-	}
-	return nil
 }

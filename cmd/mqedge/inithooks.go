@@ -10,27 +10,44 @@ import (
 )
 
 func (r *initReport) adviseHooks(s starter.Setup) {
-	r.advise("Let EMQX call its hooks through mqedge, and list them under exhook.hooks:",
+	r.advise("List your hooks under exhook.hooks in "+filesWithHooks(s)+", and let EMQX call them through mqedge:",
 		fmt.Sprintf(`  exhook.servers = [{name = hooks, url = "http://%s", failed_action = deny, auto_reconnect = 2s}]`, s.HookBind()),
 		"Only if the hooks authenticate ALL clients, add this, or a node without its hooks accepts every password. It replaces",
 		"EMQX's own authenticators, and locks out whoever the hooks do not accept:",
 		"  authentication = [{mechanism = scram, backend = built_in_database}]    # EMQX 4: allow_anonymous = false")
+	if s.Docker {
+		r.advise("Only containers with --network host can reach that URL.")
+	}
 	if s.NeedsSidecars() {
-		r.adviseSidecars(s)
+		r.advise("Nodes on other hosts cannot reach that URL without a sidecar: "+strings.Join(s.RemoteNodes, ", "),
+			"Copy "+sidecarFile+" there, and run it before EMQX starts:",
+			"  mqedge run "+sidecarFile)
+	}
+	if file := remoteHookFile(s); file != "" && slices.ContainsFunc(s.Hooks, isLoopbackAddress) {
+		r.advise("A hook server has a loopback address. Unless each EMQX host runs one, correct it in " + file + ".")
 	}
 }
 
-func (r *initReport) adviseSidecars(s starter.Setup) {
-	r.advise("These nodes are not on this host, and cannot reach that address: "+strings.Join(s.RemoteNodes, ", "),
-		"Each needs a sidecar that shares its network namespace. Copy "+sidecarFile+" there, and run:",
-		"  mqedge run "+sidecarFile,
-		"  mqedge status --admin "+starter.SidecarAdmin+"    # lists the node once it has loaded its hooks",
-		"With a gossip section in both files, the edge sends no devices to a node whose sidecar sees it lose its hooks. Without",
-		"gossip, it lists the warning hooks_unused unless a node calls it; if all nodes use sidecars, remove the hooks from "+initFile+".")
-	if slices.ContainsFunc(s.Hooks, isLoopbackAddress) {
-		r.advise("A sidecar cannot reach the hook servers at this host's loopback address. Unless each node has its own, correct the",
-			"endpoints in "+sidecarFile+".")
+// remoteHookFile returns the file that serves hooks on the nodes' hosts, or "" if there is none.
+func remoteHookFile(s starter.Setup) string {
+	switch {
+	case s.HasAgents():
+		return agentFile
+	case s.NeedsSidecars():
+		return sidecarFile
 	}
+	return ""
+}
+
+func filesWithHooks(s starter.Setup) string {
+	var files []string
+	if s.EdgeServesHooks() {
+		files = append(files, initFile)
+	}
+	if file := remoteHookFile(s); file != "" {
+		files = append(files, file)
+	}
+	return strings.Join(files, " and ")
 }
 
 func isLoopbackAddress(address string) bool {

@@ -22,19 +22,10 @@ func (r *initReport) surveyGrace(ctx context.Context, s *starter.Setup, nodes []
 	}
 }
 
-func (r *initReport) adviseLiveMoves(s starter.Setup) {
-	r.advise("With live moves, EMQX sees devices of MQTT 3 as MQTT 5 clients, and its mqtt.server_keepalive must be off, as it is by",
-		"default. The will of a persistent session comes a second later, and not at all if the device is back by then.",
-		"Whatever tracks presence through $SYS, rules or webhooks must ignore disconnects with the reason takenover.")
-	switch {
-	case s.NeedsGrace:
-		r.advise("With grace: 1s, all wills come a second later, even after the device is back with another client id. A clean session",
-			"lasts a second longer, so a persistent login can find it, and a worker of a shared subscription can lose messages when it stops.")
-	case !r.graceTested:
-		r.advise(`If the nodes run EMQX 6, change grace: "off" to grace: 1s. Otherwise a drain there disconnects devices with clean sessions.`)
+func (r *initReport) adviseLiveMoves() {
+	lines := []string{"Live moves affect wills and presence tracking: read the comments on them in " + initFile + "."}
+	if !r.graceTested {
+		lines = append(lines, `If the nodes run EMQX 6, change grace: "off" to grace: 1s there.`)
 	}
-	if s.SessionExpiry == "" {
-		r.advise("Devices with a persistent session will reconnect in a drain if they use MQTT 3.1, or MQTT 3.1.1 with a will. To move them",
-			"too, set live_move.session_expiry to EMQX's mqtt.session_expiry_interval, as --session-expiry does.")
-	}
+	r.advise(lines...)
 }

@@ -39,10 +39,11 @@ func (r *initReport) advise(lines ...string) { r.advice = append(r.advice, strin
 
 // assume takes the place of survey if the nodes are not asked.
 func (r *initReport) assume(s starter.Setup) {
-	r.advise("The nodes were not asked. Each must expect the PROXY protocol, or else set send_proxy: \"off\":", "  "+enableProxy,
-		"When they run, mqedge doctor checks that, and whether the delivery check needs a login.")
-	if len(s.Hooks) > 0 && s.SuitsDeliveryCheck() {
-		r.adviseHookSafeTopic()
+	if s.Docker {
+		r.adviseContainers()
+	}
+	if hasOnlyContainers := s.Docker && len(s.NodePorts) == 0; !hasOnlyContainers {
+		r.advise("The nodes were not asked. Each must expect the PROXY protocol, or else set every send_proxy to \"off\":", "  "+enableProxy)
 	}
 }
 
@@ -142,13 +143,10 @@ func (r *initReport) adviseHookSafeTopic() {
 }
 
 // conclude is called when the files have been written.
-func (r *initReport) conclude(s starter.Setup) {
+func (r *initReport) conclude(s starter.Setup, written []string) {
+	r.say("wrote %s", strings.Join(written, ", "))
 	if s.TestCertificate {
-		r.say("created a test certificate for localhost: %s and %s; replace them before devices connect", s.Cert, s.Key)
-	}
-	r.say("wrote %s", initFile)
-	if s.NeedsSidecars() {
-		r.say("wrote %s", sidecarFile)
+		r.say("%s is a test certificate for localhost; replace it and %s before devices connect", s.Cert, s.Key)
 	}
 	_, warnings := edge.Load(initFile)
 	for _, w := range warnings {
@@ -157,14 +155,14 @@ func (r *initReport) conclude(s starter.Setup) {
 	if s.Large {
 		r.advise(fmt.Sprintf("The delivery check is off, because it puts too much load on more than %d nodes.", starter.MaxCheckedNodes))
 	}
-	if s.SuitsDeliveryCheck() && s.Topic == "" {
-		r.advise("Subscribers of # and rules see the messages of the delivery check while it is on. Let them ignore " + configs.DeliveryTopic + "/#.")
-	}
 	if s.LiveMoves {
-		r.adviseLiveMoves(s)
+		r.adviseLiveMoves()
 	}
 	if len(s.Hooks) > 0 {
 		r.adviseHooks(s)
+	}
+	if s.HasAgents() {
+		r.adviseAgents(s)
 	}
 	if l, err := net.Listen("tcp", s.Bind); err != nil {
 		r.advise(fmt.Sprintf("mqedge cannot listen on %s at the moment: %v.", s.Bind, errors.Unwrap(err)), "Free that address, or change bind in "+initFile+".")
@@ -173,7 +171,7 @@ func (r *initReport) conclude(s starter.Setup) {
 	}
 	start := "mqedge run"
 	if configs.InImage() {
-		start = runInImage()
+		start = runInImage("mqedge", s.Docker && !s.HasAgents())
 	}
 	r.advise("Start the edge, and send a first message from another terminal:", "  "+start, "  "+r.firstMessage(s))
 	r.say("\n%s", strings.Join(r.advice, "\n\n"))

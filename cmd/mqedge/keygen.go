@@ -26,9 +26,7 @@ Exit codes: 0 success, 1 the file exists or cannot be written.`,
 		Example: "  mqedge keygen /etc/mqedge/gossip.keys",
 		Args:    takes(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			key := make([]byte, gossipKey)
-			rand.Read(key) // never fails
-			line := base64.StdEncoding.EncodeToString(key) + "\n"
+			line := newGossipKey()
 			if len(args) == 1 {
 				if err := createFile(args[0], []byte(line), 0o600); err != nil {
 					return &failure{code: exitFailed, err: err}
@@ -42,6 +40,13 @@ Exit codes: 0 success, 1 the file exists or cannot be written.`,
 			return err
 		},
 	}
+}
+
+// newGossipKey returns a random key as a line of a key file.
+func newGossipKey() string {
+	key := make([]byte, gossipKey)
+	rand.Read(key) // It never fails.
+	return base64.StdEncoding.EncodeToString(key) + "\n"
 }
 
 // createFile creates a new file with exactly this mode, whatever the umask and the default ACL of the directory.

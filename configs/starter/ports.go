@@ -38,7 +38,7 @@ func (s Setup) WebSocketNodes() (addresses []string) {
 }
 
 func (s Setup) optionalBind(port int) string {
-	if hasLocalNode := len(s.RemoteNodes) < len(s.Nodes); hasLocalNode {
+	if mayHaveLocalNode := len(s.RemoteNodes) < len(s.Nodes) || s.Discovers(); mayHaveLocalNode {
 		port += besideNode
 	}
 	return s.unusedAddress(hostOf(s.Bind), port)
@@ -51,6 +51,9 @@ func (s Setup) unusedAddress(host string, port int) string {
 		if !slices.Contains(s.RemoteNodes, address) {
 			used[portOf(address)] = true
 		}
+	}
+	for _, announced := range slices.Concat(s.NodePorts...) {
+		used[strconv.Itoa(announced)] = true
 	}
 	for used[strconv.Itoa(port)] {
 		port++

@@ -19,7 +19,7 @@ const HookSafeTopic = "$SYS/mqedge"
 // MaxCheckedNodes is the largest cluster for which the delivery check is recommended. Its cost grows with the square of the nodes.
 const MaxCheckedNodes = 30
 
-// SidecarAdmin is the admin address of a sidecar. An agent on the same host has the default one.
+// SidecarAdmin is the admin address of a sidecar. Another mqedge on the same host may have the default one.
 const SidecarAdmin = "127.0.0.1:9902"
 
 //go:embed *.tmpl
@@ -29,6 +29,11 @@ var templates embed.FS
 type Setup struct {
 	Nodes, Hooks []string // Addresses with ports.
 	Bind         string
+
+	// These take the place of Nodes if the nodes are discovered.
+	Edges     []string // The gossip addresses of the edges, which all have the same port.
+	NodePorts [][]int  // The ports of each node that an agent announces.
+	Docker    bool     // The agents announce their hosts' containers. Without agents, the edge does.
 
 	RemoteNodes []string // Those of Nodes that are not on this host.
 	DNS         bool     // The only item of Nodes is a name for the addresses of all nodes.
@@ -57,13 +62,17 @@ func (s Setup) NeedsSidecars() bool { return len(s.Hooks) > 0 && len(s.RemoteNod
 
 // SuitsDeliveryCheck reports whether the delivery check is recommended for this number of nodes.
 func (s Setup) SuitsDeliveryCheck() bool {
-	isCluster := len(s.Nodes) > 1 || s.DNS
+	isCluster := len(s.Nodes) > 1 || s.DNS || s.Discovers()
 	return isCluster && !s.Large
 }
 
 func (s Setup) render(name string) []byte {
 	var file bytes.Buffer
-	functions := template.FuncMap{"value": value, "host": hostOf, "port": portOf, "sidecarAdmin": func() string { return SidecarAdmin }}
+	functions := template.FuncMap{
+		"value": value, "host": hostOf, "port": portOf,
+		"sidecarAdmin": func() string { return SidecarAdmin },
+		"agentAdmin":   func() string { return AgentAdmin },
+	}
 	t := template.Must(template.New("").Funcs(functions).ParseFS(templates, "*.tmpl"))
 	if err := t.ExecuteTemplate(&file, name, s); err != nil {
 		panic(err) // Only a mistake in the template can cause it.

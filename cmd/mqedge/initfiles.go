@@ -1,0 +1,88 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+
+	"github.com/mqedge/mqedge/configs/starter"
+)
+
+// The files that init creates.
+const (
+	initFile      = "mqedge.yaml"
+	sidecarFile   = "sidecar.yaml"
+	agentFile     = "agent.yaml"
+	gossipKeyFile = "gossip.keys"
+	testCertFile  = "cert.pem"
+	testKeyFile   = "key.pem"
+)
+
+// setupFile is a file that init creates.
+type setupFile struct {
+	name    string
+	content []byte
+	mode    os.FileMode
+}
+
+// configurationsOf returns the file of each kind of process in a setup.
+func configurationsOf(s starter.Setup) []setupFile {
+	files := []setupFile{{initFile, s.File(), 0o644}}
+	if s.NeedsSidecars() {
+		files = append(files, setupFile{sidecarFile, s.SidecarFile(), 0o644})
+	}
+	if s.HasAgents() {
+		files = append(files, setupFile{agentFile, s.AgentFile(), 0o644})
+	}
+	return files
+}
+
+func isPresent(name string) bool {
+	_, err := os.Lstat(name)
+	return err == nil
+}
+
+// checkAbsent fails early if a file is in the way, so that no node is asked in vain.
+func checkAbsent(s starter.Setup) error {
+	for _, f := range configurationsOf(s) {
+		if isPresent(f.name) {
+			return fmt.Errorf("%s already exists and was not changed: rename it, or run init in another directory", f.name)
+		}
+	}
+	for _, name := range []string{testCertFile, testKeyFile} {
+		if s.Cert == "" && isPresent(name) {
+			return fmt.Errorf("%s already exists and was not changed: to use it, add --cert %s --key %s", name, testCertFile, testKeyFile)
+		}
+	}
+	return nil
+}
+
+// writeSetup creates the configurations, with a test certificate and a gossip key if there are no others. It returns the names of the
+// new files. After a failure it leaves no file behind.
+func writeSetup(s *starter.Setup) (names []string, err error) {
+	var credentials []setupFile
+	// An existing key is kept, because other hosts may have it already.
+	if s.HasAgents() && !isPresent(gossipKeyFile) {
+		credentials = append(credentials, setupFile{gossipKeyFile, []byte(newGossipKey()), 0o600})
+	}
+	if s.Cert == "" {
+		host, _, _ := net.SplitHostPort(s.Bind)
+		cert, key, err := starter.TestCertificate(net.ParseIP(host))
+		if err != nil {
+			return nil, fmt.Errorf("cannot create a test certificate: %w", err)
+		}
+		s.Cert, s.Key, s.TestCertificate = testCertFile, testKeyFile, true
+		credentials = append(credentials, setupFile{testCertFile, cert, 0o644}, setupFile{testKeyFile, key, 0o600})
+	}
+	for _, f := range append(configurationsOf(*s), credentials...) {
+		if err := createFile(f.name, f.content, f.mode); err != nil {
+			for _, written := range names {
+				err = errors.Join(err, os.Remove(written))
+			}
+			return nil, err
+		}
+		names = append(names, f.name)
+	}
+	return names, nil
+}

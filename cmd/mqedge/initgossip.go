@@ -1,0 +1,84 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/configs/starter"
+)
+
+// completeDiscovery adds the default port to the edges, and the ports that agents announce.
+func completeDiscovery(s *starter.Setup, args []string) error {
+	switch {
+	case !s.HasAgents() && len(args) > 0:
+		return errors.New("--docker finds the nodes by the labels of their containers: remove " + shellWord(args[0]))
+	case !s.Docker && len(args) == 0:
+		return errors.New("--gossip needs the MQTT port of each node on an EMQX host, such as 1883, or --docker")
+	}
+	for i, edge := range s.Edges {
+		if isNumber(edge) {
+			return fmt.Errorf("--gossip: %s is not the address of an edge: write the edges first, as in --gossip 10.0.0.1,10.0.0.2 1883", edge)
+		}
+		s.Edges[i] = starter.WithPort(edge, starter.GossipPort)
+		_, port, err := net.SplitHostPort(s.Edges[i]) // The check of the file explains an invalid address.
+		if err == nil && port != s.EdgeGossipPort() {
+			return fmt.Errorf("--gossip: %s and %s have different ports, but the edges share one file: give them the same", s.Edges[0], s.Edges[i])
+		}
+	}
+	var err error
+	s.NodePorts, err = parseNodePorts(args)
+	return err
+}
+
+func isNumber(text string) bool {
+	_, err := strconv.Atoi(text)
+	return err == nil
+}
+
+// parseNodePorts returns the ports of each node. Arguments and commas separate nodes, and + joins the ports of one node.
+func parseNodePorts(args []string) (nodes [][]int, err error) {
+	var all []int
+	for _, node := range splitAtCommas(args) {
+		var ports []int
+		for text := range strings.SplitSeq(node, "+") {
+			port, err := strconv.ParseUint(text, 10, 16)
+			if err != nil || port == 0 {
+				return nil, fmt.Errorf("%q is not a port: with --gossip, list the MQTT ports of an EMQX host, such as 1883, and separate the edges by commas", text)
+			}
+			if slices.Contains(all, int(port)) {
+				return nil, fmt.Errorf("the port %d is given twice", port)
+			}
+			ports, all = append(ports, int(port)), append(all, int(port))
+		}
+		nodes = append(nodes, ports)
+	}
+	return nodes, nil
+}
+
+// adviseContainers says what EMQX's containers need to be found.
+func (r *initReport) adviseContainers() {
+	r.advise("Start each EMQX container with these options:",
+		"  --label mqedge.service=emqx -e EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true",
+		"  # EMQX 4: -e EMQX_LISTENER__TCP__EXTERNAL__PROXY_PROTOCOL=on")
+}
+
+// adviseAgents says which host needs which files.
+func (r *initReport) adviseAgents(s starter.Setup) {
+	network := fmt.Sprintf("Open ports %s and %s between all hosts, for TCP and UDP.", s.EdgeGossipPort(), s.AgentGossipPort())
+	edges := fmt.Sprintf("Each edge needs %s, %s and the certificate.", initFile, gossipKeyFile)
+	if configs.InImage() {
+		// The image's health check and its commands find the admin address only in a file with the default name.
+		r.advise(network+" "+edges,
+			fmt.Sprintf("Copy %s, and %s as %s, into a new DIRECTORY on each EMQX host, and run there:", gossipKeyFile, agentFile, initFile),
+			"  "+runInImage("mqedge-agent", s.Docker))
+		return
+	}
+	r.advise(network+" "+edges,
+		fmt.Sprintf("Copy %s and %s to each EMQX host, and run there:", agentFile, gossipKeyFile),
+		"  mqedge run "+agentFile)
+}

@@ -1,0 +1,183 @@
+package e2e
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
+)
+
+// initDirectory is a directory in which init has run.
+type initDirectory struct {
+	t    *testing.T
+	path string
+}
+
+func newInitDirectory(t *testing.T, args ...string) initDirectory {
+	t.Helper()
+	d := initDirectory{t, t.TempDir()}
+	if out, file := runInit(t, d.path, args...); file == "" {
+		t.Fatal(out)
+	}
+	return d
+}
+
+func (d initDirectory) read(name string) []byte {
+	return must.Value(os.ReadFile(filepath.Join(d.path, name)))(d.t)
+}
+
+// start runs an unchanged copy of the first file on a host, with only the other files beside it.
+func (d initDirectory) start(h *host, files ...string) *edge {
+	d.t.Helper()
+	e := newEdge(d.t, "")
+	for _, name := range files {
+		must.Succeed(d.t, os.WriteFile(e.path(name), d.read(name), 0o600))
+	}
+	e.cmd.Args = []string{mqedge, "run", files[0]}
+	e.cmd.Env = append(e.cmd.Env, "STATE_DIRECTORY="+e.dir, fmt.Sprint("HOSTNAME=host", h.number))
+	h.adopt(e)
+	e.launchWithoutEndpoints()
+	return e
+}
+
+// trusting returns the TLS settings of a device that trusts the test certificate.
+func (d initDirectory) trusting() *tls.Config {
+	config := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "localhost"}
+	config.RootCAs.AppendCertsFromPEM(d.read("cert.pem"))
+	return config
+}
+
+// connect connects a device on a host to an edge.
+func (d initDirectory) connect(h *host, e *edge) *device {
+	d.t.Helper()
+	conn := must.Value(h.dial(e.addr("mqtts")))(d.t)
+	d.t.Cleanup(func() { conn.Close() })
+	return must.Value(introduce(tls.Client(conn, d.trusting()), "device", 0))(d.t)
+}
+
+// startNode starts a node of a stand-in cluster on the host.
+func (h *host) startNode(t *testing.T, cluster *broker.Cluster, port string) (address string) {
+	t.Helper()
+	address = h.gossipAddr + ":" + port
+	var node *broker.Node
+	must.Succeed(t, h.do(func() (err error) {
+		node, err = cluster.Start(broker.Options{Addr: address, ProxyProtocol: true})
+		return err
+	}))
+	t.Cleanup(node.Close)
+	return address
+}
+
+// mqedge runs a command on the host, and returns its output.
+func (h *host) mqedge(args ...string) string {
+	h.of.t.Helper()
+	out, err := h.command(mqedge, args...).CombinedOutput()
+	if err != nil {
+		h.of.t.Fatalf("mqedge %v: %v\n%s", args, err, out)
+	}
+	return string(out)
+}
+
+func TestTheFilesOfInitForGossipWorkUnchangedOnEveryHost(t *testing.T) {
+	t.Parallel()
+	for name, options := range map[string][]string{"plain": nil, "hooks": {"--hooks", "127.0.0.1:9100"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			n := newInternet(t, "init-"+name, 3)
+			edgeHost, sharedHost, nodeHost := n.hosts[0], n.hosts[1], n.hosts[2]
+			edges := edgeHost.gossipAddr + "," + sharedHost.gossipAddr
+			d := newInitDirectory(t, append(options, "--gossip", edges, "21871", "21872", "--live-moves")...)
+
+			cluster := broker.NewCluster()
+			nodes := []string{ // One host has only one of the two nodes.
+				sharedHost.startNode(t, cluster, "21871"), nodeHost.startNode(t, cluster, "21871"), nodeHost.startNode(t, cluster, "21872"),
+			}
+			first := d.start(edgeHost, "mqedge.yaml", "gossip.keys", "cert.pem", "key.pem")
+			second := d.start(sharedHost, "mqedge.yaml", "gossip.keys", "cert.pem", "key.pem")
+			for _, h := range []*host{sharedHost, nodeHost} {
+				d.start(h, "agent.yaml", "gossip.keys")
+			}
+			for _, e := range []*edge{first, second} {
+				e.awaitEndpoints("emqx", nodes...)
+				e.awaitVerdicts("emqx", "passes", len(nodes))
+			}
+
+			// Each node has its own name, and a command on one edge moves the other's device.
+			device := d.connect(edgeHost, first)
+			var drains string
+			for _, node := range []string{"host2-21871", "host3-21871", "host3-21872"} {
+				drains += sharedHost.mqedge("drain", node, "--over", "0s", "--wait", "--admin", second.admin)
+				sharedHost.mqedge("enable", node, "--admin", second.admin)
+			}
+			if err := device.ping(); err != nil || !strings.Contains(drains, "1 client moved live") {
+				t.Errorf("the device was not moved live: %v\n%s", err, drains)
+			}
+		})
+	}
+}
+
+func TestTheAgentOfInitServesHooks(t *testing.T) {
+	t.Parallel()
+	server := startProvider(t, "127.0.0.1:0", "client.authenticate")
+	d := newInitDirectory(t, "--gossip", deadAddress(t), fmt.Sprint(freePort(t)), "--hooks", server.addr)
+	file := regexp.MustCompile(`bind: [\d.]+:\d+`).ReplaceAllString(string(d.read("agent.yaml")), "bind: 127.0.0.1:0")
+	agent := newEdge(t, strings.ReplaceAll(file, "gossip.keys", filepath.Join(d.path, "gossip.keys")))
+	agent.cmd.Env = append(agent.cmd.Env, "STATE_DIRECTORY="+agent.dir)
+	agent.launch()
+	agent.awaitReady()
+	hooks, err := startEMQX(t, agent.addr("hooks"), "emqx@127.0.0.1", insecure.NewCredentials()).load()
+	if err != nil || len(hooks) == 0 {
+		t.Errorf("the node gets the hooks %v: %v", hooks, err)
+	}
+}
+
+// TestDockerInit runs the files of init --docker in the network of a container, which stands for a host on which all ports are free.
+func TestDockerInit(t *testing.T) {
+	t.Parallel()
+	testneed.Program(t, "stat")
+	h, image := needDocker(t), importImage(t)
+	for name, options := range map[string]string{"an edge alone": "", "an edge and an agent": "--gossip 127.0.0.1"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h.followInit(t, image, options)
+		})
+	}
+}
+
+// followInit runs init in the image, and then the commands that it prints.
+func (h *dockerHost) followInit(t *testing.T, image, options string) {
+	dir, prefix, network := t.TempDir(), uniqueDockerName(), h.run(t)
+	c := &console{t: t, dir: dir, adapt: strings.NewReplacer(
+		"--network host", "--network container:"+network.name, "IMAGE", image, "/var/run/docker.sock:", ownEngine(t)+":",
+		"-v mqedge", "-v "+prefix, "NAME", prefix,
+	).Replace}
+	c.atEnd("docker logs NAME-edge; docker logs NAME-agent", "docker rm -f NAME-edge NAME-agent; docker volume rm NAME NAME-agent")
+	out := c.run("mkdir edge agent", `docker run --rm --network host --user "$(id -u)" -v "$PWD/edge:/etc/mqedge" IMAGE init --docker `+options)
+
+	printed := regexp.MustCompile(`docker run --rm (.*)`).FindAllStringSubmatch(out, -1)
+	startAs := func(role string, command []string) {
+		c.run("docker run -d --name NAME-" + role + " " + strings.Replace(command[1], "DIRECTORY", `"$PWD"/`+role, 1))
+	}
+	startAs("edge", printed[len(printed)-1])
+	if options != "" {
+		c.run("cp edge/gossip.keys agent/", "cp edge/agent.yaml agent/mqedge.yaml")
+		startAs("agent", printed[0])
+		c.await("docker exec NAME-agent /mqedge health")
+	}
+
+	node := h.run(t, strings.Fields(regexp.MustCompile(`--label .*`).FindString(out))...)
+	c.await("docker exec NAME-edge /mqedge status", node.name)
+	config := initDirectory{t, filepath.Join(dir, "edge")}.trusting()
+	c.await("docker exec NAME-edge /mqedge health")
+	must.Succeed(t, mustConnect(t, network.inspect("{{.NetworkSettings.IPAddress}}")+":8883", config, "device").ping())
+}
