@@ -251,9 +251,10 @@ page() {
   stop
   cd "$(mktemp -d -p "$DIR")"
   printf secret > token
-  for role in agent edge; do cp "$DIR/configs/examples/host-network-$role.yaml" $role.yaml; done
+  ip address flush dev lo to 10.0.0.1
   case "$1" in
-  ../README*.md) ;; # it begins with an empty directory
+  ../README*.md | guides/docker.md) ;; # it begins with an empty directory
+  guides/gossip.md) ip address add 10.0.0.1 dev lo ;; # so does this one, on its first edge
   *)
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 -subj /CN=localhost \
       -addext subjectAltName=DNS:localhost,IP:127.0.0.1 -keyout key.pem -out cert.pem 2>/dev/null
@@ -277,12 +278,12 @@ run() {
 }
 run_report() { run "$@"; }
 run_server() {
-  case "$(cat "$1")" in *"-c edge.yaml"*) ;; *"mqedge run"*) stop ;; esac
+  case "$(cat "$1")" in *"mqedge run"*) stop ;; esac
   [ -f mqedge.yaml ] || cp "$DIR/mqedge.yaml" .
   bash -eo pipefail "$1" > "$DIR/output-$2" 2>&1 < /dev/null &
   local job=$!
   case "$(cat "$1")" in
-  *"-c agent.yaml"*) await alive 9902 ;;
+  *"run agent.yaml"*) await alive 9902 ;;
   *"mqedge run"*) await alive 9901 ;;
   *) await connected mqtts && kill -0 $job ;;
   esac

@@ -45,7 +45,7 @@ func TestTheManualAndTheExamplesHaveTheRecommendedUpstream(t *testing.T) {
 	}
 	firstUpstream := regexp.MustCompile("(?sm)^ *upstreams:\n.*?^ *```")
 	for _, page := range []string{
-		"../README.md", "../README.zh-CN.md", "start/first-edge.md", "start/production.md", "guides/emqx-nodes.md", "guides/emqx-maintenance.md", "guides/gossip.md",
+		"../README.md", "../README.zh-CN.md", "start/first-edge.md", "start/production.md", "guides/emqx-nodes.md", "guides/emqx-maintenance.md",
 	} {
 		texts[page] = strings.TrimSuffix(firstUpstream.FindString(read(t, page)), "```")
 	}
