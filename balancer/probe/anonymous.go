@@ -57,6 +57,14 @@ func (s loginState) after(a attempt, now time.Time) loginState {
 	return s
 }
 
+// loginFailure returns an error if the response is that to a failed login.
+func (a connack) loginFailure() error {
+	if a.failsLogin() {
+		return loginRefused(a)
+	}
+	return nil
+}
+
 // failsLogin reports whether the endpoint has refused a client for its credentials, or because it is banned.
 func (a connack) failsLogin() bool {
 	if a.level == mqtt.Level311 {

@@ -26,12 +26,16 @@ const (
 // EMQX does while it starts.
 var ErrUnreachable = errors.New("cannot connect")
 
+// ErrRefused is part of the error of [Login.Open] if the endpoint responds with a CONNACK that refuses the client.
+var ErrRefused = errors.New("the login is refused")
+
 // Login says how a [Client] connects. It uses MQTT 5, because EMQX's ignore_loop_deliver would keep an older client from getting its own messages.
 type Login struct {
 	Dialer                       dial.Dialer
 	WebSocket                    bool
 	ClientID, Username, Password string
 	Topics                       []string // The client subscribes to them.
+	Gate                         *Gate    // It may be nil.
 
 	// Only a test takeover asks for more than a clean session.
 	resume        bool
@@ -91,6 +95,16 @@ func (l Login) open(c *conn, addr string) (*Client, error) {
 			return nil, missing("WebSocket at "+webSocketPath, err)
 		}
 	}
+	leave, err := l.Gate.enter(c)
+	if err != nil {
+		return nil, err
+	}
+	client, err := l.logIn(c, stream)
+	leave(err) // A login without a response counts too, because it may still fail.
+	return client, err
+}
+
+func (l Login) logIn(c *conn, stream io.ReadWriter) (*Client, error) {
 	client := &Client{conn: c, r: bufio.NewReader(stream), w: stream}
 	packet, err := mqtt.AppendConnect(nil, mqtt.Connect{
 		Level: mqtt.Level5, CleanStart: !l.resume, SessionExpiry: l.sessionExpiry, KeepAlive: clientKeepAlive, ClientID: l.ClientID, Username: l.Username,
@@ -117,11 +131,11 @@ func isClose(err error) bool {
 }
 
 func loginRefused(answer connack) error {
-	text := "the login is refused: " + mqtt.CodeName(answer.level, answer.code)
+	text := mqtt.CodeName(answer.level, answer.code)
 	if answer.code == mqtt.QuotaExceeded {
 		text += " (the check needs one of the sessions that EMQX's licence allows)"
 	}
-	return errors.New(text)
+	return fmt.Errorf("%w: %s", ErrRefused, text)
 }
 
 func (c *Client) subscribeAndWait(topics []string) error {

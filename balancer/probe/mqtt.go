@@ -37,6 +37,7 @@ type MQTT struct {
 	Dialer dial.Dialer
 	Level  byte    // 4 is MQTT 3.1.1, and 5 is MQTT 5.0. 0 prefers 5.0, which alone tells evacuation from failure.
 	Memory *Memory // Nil means that each probe begins with a whole login in MQTT 5.0.
+	Gate   *Gate   // It may be nil.
 
 	// ClientID is the first part of the client id. The address follows, because all nodes of a cluster are probed at the same time, and
 	// a client id is unique in a cluster. For the same reason, each edge needs another ClientID.
@@ -124,6 +125,11 @@ func (m MQTT) exchange(ctx context.Context, addr string, packet []byte, answer *
 		return false, err
 	}
 	defer c.hangUp()
+	leave, err := m.Gate.enter(c)
+	if err != nil {
+		return false, err
+	}
+	defer func() { leave(answer.loginFailure()) }()
 	var header []byte // without TLS it is sent in one write with CONNECT, as for a client
 	if m.Dialer.TLS == nil {
 		header, err = c.proxyHeader()

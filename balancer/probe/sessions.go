@@ -21,17 +21,17 @@ func (m MQTT) KeepsNoSessions(ctx context.Context, addr string) bool {
 	return err == nil && !answer.present
 }
 
-// SurvivesTakeover reports whether an endpoint hands a session with this expiry, in seconds, from an open connection to a second one. The
-// context must have a deadline.
-func (l Login) SurvivesTakeover(ctx context.Context, addr string, expiry uint32) (bool, error) {
+// SurvivesTakeover reports whether a session with this expiry, in seconds, passes from an open connection to a second one, which may be to
+// another address. The context must have a deadline.
+func (l Login) SurvivesTakeover(ctx context.Context, from, to string, expiry uint32) (bool, error) {
 	l.sessionExpiry = expiry
-	first, err := l.Open(ctx, addr)
+	first, err := l.Open(ctx, from)
 	if err != nil {
 		return false, err
 	}
 	defer first.Close()
 	l.resume = true
-	second, err := l.Open(ctx, addr)
+	second, err := l.Open(ctx, to)
 	if err != nil {
 		return false, err
 	}

@@ -17,7 +17,6 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/starter"
 	"github.com/mqedge/mqedge/edge"
-	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/edge/doctor"
 )
 
@@ -71,12 +70,12 @@ func (r *initReport) survey(ctx context.Context, s *starter.Setup, addresses []s
 		r.advise("EMQX will see mqedge's address for every client. To pass on the real ones, set send_proxy: v2, and on each node:", "  "+enableProxy,
 			"That listener then refuses clients that connect directly.")
 	}
-	r.needsLogin = !slices.ContainsFunc(nodes, func(n doctor.NodeSurvey) bool { return !n.NeedsLogin })
+	r.needsLogin = allNeedLogin(nodes)
 	if s.SuitsDeliveryCheck() {
 		r.surveyDelivery(ctx, s, nodes)
 	}
 	if s.LiveMoves {
-		r.surveyGrace(ctx, s, nodes)
+		s.NeedsGrace, r.graceTested = tryGrace(ctx, r.say, nodes)
 	}
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
@@ -95,46 +94,21 @@ func describeSurvey(n doctor.NodeSurvey) string {
 }
 
 func (r *initReport) surveyDelivery(ctx context.Context, s *starter.Setup, nodes []doctor.NodeSurvey) {
-	try := func(topic string) (result *delivery.Result, allowed bool) {
-		r.say("publishing test messages below %s", topic)
-		result = doctor.SurveyDelivery(ctx, nodes, topic)
-		return result, len(nodesWith(result, delivery.Passes, delivery.Outside, delivery.Split)) > 0
+	trial := tryDelivery(ctx, r.say, nodes, len(s.Hooks) > 0)
+	if trial.topic == starter.HookSafeTopic {
+		s.Topic = trial.topic
+	} else if len(s.Hooks) > 0 && !r.needsLogin {
+		r.adviseHookSafeTopic()
 	}
-	var result *delivery.Result
-	allowed := false
-	if len(s.Hooks) > 0 && !r.needsLogin {
-		if result, allowed = try(starter.HookSafeTopic); allowed {
-			s.Topic = starter.HookSafeTopic
-		} else {
-			r.adviseHookSafeTopic()
-		}
-	}
-	if !allowed {
-		result, allowed = try(configs.DeliveryTopic)
-	}
-	failing := nodesWith(result, delivery.Outside, delivery.Split, delivery.Unchecked, delivery.Down, delivery.Waiting)
 	switch {
-	case !allowed:
+	case trial.topic == "":
 		s.CheckRefused = true
-		r.say("the delivery check does not work: %s", admin.Printable(cmp.Or(result.Nodes[0].Reason, "it has no result")))
 		r.advise("A node outside its cluster would go unnoticed. In EMQX, create a user mqedge that may publish and subscribe to",
 			configs.DeliveryTopic+"/#. Put its password into the file mqedge.password, and remove the # before delivery in "+initFile+".")
-	case len(failing) > 0:
-		r.advise(slices.Concat([]string{"The nodes do not form one cluster, or some refuse the delivery check:"}, failing,
+	case len(trial.failing) > 0:
+		r.advise(slices.Concat([]string{"The nodes do not form one cluster, or some refuse the delivery check:"}, trial.failing,
 			[]string{"Check `emqx ctl cluster status`. If they are meant to be independent brokers, remove delivery from " + initFile + "."})...)
-	default:
-		r.say("the nodes deliver each other's messages")
 	}
-}
-
-// nodesWith returns a line for each node with one of the verdicts.
-func nodesWith(r *delivery.Result, verdicts ...delivery.Verdict) (lines []string) {
-	for _, n := range r.Nodes {
-		if slices.Contains(verdicts, n.Verdict) {
-			lines = append(lines, "  "+n.Label+": "+admin.Printable(cmp.Or(n.Reason, string(n.Verdict))))
-		}
-	}
-	return lines
 }
 
 func (r *initReport) adviseHookSafeTopic() {

@@ -29,6 +29,7 @@ type Options struct {
 type Config struct {
 	Account
 	Dialer dial.Dialer
+	Gate   *probe.Gate // It limits the failed logins of a single check. A check that keeps running has none.
 	Policy Policy
 	// Known returns the endpoints of the upstream, including those that are down or not ready.
 	Known func() []balancer.Endpoint
@@ -278,6 +279,7 @@ func (c *Check) login() (probe.Login, topics) {
 	account := c.config.Account
 	return probe.Login{
 		Dialer:    c.config.Dialer,
+		Gate:      c.config.Gate,
 		WebSocket: account.WebSocket,
 		ClientID:  c.o.ClientID + "-" + randomName(),
 		Username:  account.Username,

@@ -45,7 +45,7 @@ func CheckDelivery(ctx context.Context, h *Host, c *configs.Config, discovered m
 			continue
 		}
 		wg.Go(func() {
-			result := checkOnce(ctx, u.name, endpoints, u.account(), dialer)
+			result := checkOnce(ctx, u.name, endpoints, delivery.Config{Account: u.account(), Dialer: dialer})
 			mu.Lock()
 			defer mu.Unlock()
 			h.Delivery[u.name] = result

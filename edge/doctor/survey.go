@@ -7,94 +7,165 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 
-// takeoverTimeout allows for the four logins of [SurveyGrace].
-const takeoverTimeout = 4 * askTimeout
+const (
+	// takeoverTimeout allows for the four logins with which [SurveyGrace] tests a node.
+	takeoverTimeout = 4 * askTimeout
+	// handoverExpiry is the lifetime in seconds of the session that [SurveySessions] hands from one node to another.
+	handoverExpiry = 5
+	// handoverTries allows for a node that learns of a new session a moment late.
+	handoverTries = 3
+)
 
-// NodeSurvey is what a node has shown before there is a configuration.
+// Target is an endpoint to ask.
+type Target struct {
+	Address   string
+	Upstream  *configs.Upstream // It says how the endpoint is reached. With nil, the survey finds out whether it needs a PROXY header.
+	WebSocket bool
+}
+
+// NodeSurvey is what a node has shown at one of its ports, before an edge uses it.
 type NodeSurvey struct {
 	Address      string
 	Failure      string // Why it does not respond as an MQTT broker, or "".
+	IsBroker     bool   // It has responded in MQTT. Without a Failure, false means that its host allowed no further question.
+	IsOther      bool   // It has responded in another protocol.
 	ExpectsProxy bool
-	NeedsLogin   bool // It does not accept a client without a user name.
+	NeedsLogin   bool   // It is not known to accept a client without a user name.
+	LoginFailure string // Why NeedsLogin is set.
+	Node         string // The name of its node, or "" if that is not known.
+
+	access probe.Login // Without a client id.
 }
 
-// SurveyNodes asks each node whether it expects the PROXY protocol.
+// SurveyNodes asks each node whether it expects the PROXY protocol. It is [SurveyTargets] for nodes without a configuration.
 func SurveyNodes(ctx context.Context, addresses []string) []NodeSurvey {
-	prober := probe.MQTT{Dialer: dial.Dialer{Proxy: 2}, ClientID: probeName()}
-	all := make([]NodeSurvey, len(addresses))
-	var probes sync.WaitGroup
-	for i, address := range addresses {
-		probes.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, askTimeout)
-			defer cancel()
-			all[i] = surveyOf(address, prober.Probe(ctx, address))
-			all[i].NeedsLogin = all[i].Failure == "" && !all[i].acceptsAnonymous(ctx)
-		})
+	var targets []Target
+	for _, address := range addresses {
+		targets = append(targets, Target{Address: address})
 	}
-	probes.Wait()
+	return SurveyTargets(ctx, targets)
+}
+
+// SurveyTargets asks each target whether it is a broker, and whether it needs a login. This call and all later questions to its results
+// together make at most one failing login at each host.
+func SurveyTargets(ctx context.Context, targets []Target) []NodeSurvey {
+	gate := new(probe.Gate)
+	all := make([]NodeSurvey, len(targets))
+	for i, t := range targets {
+		all[i] = NodeSurvey{Address: t.Address, access: probe.Login{Gate: gate, WebSocket: t.WebSocket}}
+	}
+	// The logins come last, because a host gets no further CONNECT once one of them has failed.
+	askEach(ctx, all, askTimeout, func(ctx context.Context, i int) { all[i].identify(ctx, targets[i].Upstream) })
+	askEach(ctx, all, askTimeout, func(ctx context.Context, i int) { all[i].tryLogin(ctx) })
 	return all
 }
 
-func (n NodeSurvey) dialer() dial.Dialer {
-	if n.ExpectsProxy {
-		return dial.Dialer{Proxy: 2}
+// askEach calls ask with the index of each node. The ports of a host take turns, so that none spends its time waiting at the gate.
+func askEach(ctx context.Context, nodes []NodeSurvey, timeout time.Duration, ask func(ctx context.Context, i int)) {
+	byHost := make(map[string][]int)
+	for i, n := range nodes {
+		byHost[n.host()] = append(byHost[n.host()], i)
 	}
-	return dial.Dialer{}
+	var hosts sync.WaitGroup
+	for _, indices := range byHost {
+		hosts.Go(func() {
+			for _, i := range indices {
+				ctx, cancel := context.WithTimeout(ctx, timeout)
+				ask(ctx, i)
+				cancel()
+			}
+		})
+	}
+	hosts.Wait()
 }
 
-func (n NodeSurvey) acceptsAnonymous(ctx context.Context) bool {
-	client, err := probe.Login{Dialer: n.dialer(), ClientID: probeName()}.Open(ctx, n.Address)
+func (n *NodeSurvey) host() string {
+	host, _, _ := net.SplitHostPort(n.Address)
+	return host
+}
+
+// login returns a login with a new client id.
+func (n *NodeSurvey) login() probe.Login {
+	login := n.access
+	login.ClientID = probeName()
+	return login
+}
+
+// identify finds out how the node is reached, and whether it is a broker. Behind a WebSocket, only the login shows the latter.
+func (n *NodeSurvey) identify(ctx context.Context, configured *configs.Upstream) {
+	dialer, err := dial.Dialer{Proxy: 2}, error(nil)
+	if configured != nil {
+		dialer, err = newDialer(upstream{config: configured})
+	}
+	identity := probe.Unidentified
+	if err == nil && !n.access.WebSocket {
+		identity, err = probe.MQTT{Dialer: dialer, Gate: n.access.Gate}.Identify(ctx, n.Address)
+	}
+	if _, mismatch := errors.AsType[*probe.ProxyMismatch](err); mismatch && configured == nil {
+		dialer, err = dial.Dialer{}, nil
+	}
+	n.IsOther = identity == probe.OtherServer
 	if err != nil {
-		return false
+		n.Failure = cause(err)
+		return
 	}
-	client.Close()
-	return true
+	n.IsBroker = identity == probe.Broker
+	n.ExpectsProxy = dialer.Proxy != 0
+	n.access.Dialer = dialer
 }
 
-func surveyOf(address string, err error) NodeSurvey {
-	_, mismatch := errors.AsType[*probe.ProxyMismatch](err)
-	_, drains := errors.AsType[balancer.Draining](err)
-	switch {
-	case err == nil, drains:
-		return NodeSurvey{Address: address, ExpectsProxy: true}
-	case mismatch:
-		return NodeSurvey{Address: address}
+func (n *NodeSurvey) tryLogin(ctx context.Context) {
+	if n.Failure != "" {
+		return
 	}
-	return NodeSurvey{Address: address, Failure: cause(err)}
+	client, err := n.login().Open(ctx, n.Address)
+	if err == nil {
+		client.Close()
+		n.IsBroker = true
+		return
+	}
+	if n.access.WebSocket {
+		// A broker has agreed to the subprotocol mqtt before the gate can hold the login back.
+		n.IsBroker = errors.Is(err, probe.ErrRefused) || errors.Is(err, probe.ErrSpared)
+		if !n.IsBroker {
+			n.Failure = cause(err)
+			return
+		}
+	}
+	n.NeedsLogin, n.LoginFailure = true, err.Error()
 }
 
-// SurveyDelivery runs the delivery check once, without a login. The nodes must agree about the PROXY protocol.
+// SurveyDelivery runs the delivery check once, without a login. The nodes must be of one survey, and be reached in the same way.
 func SurveyDelivery(ctx context.Context, nodes []NodeSurvey, topic string) *delivery.Result {
 	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
 	defer cancel()
 	var endpoints []balancer.Endpoint
 	for _, n := range nodes {
-		endpoints = append(endpoints, balancer.Endpoint{Addr: n.Address})
+		endpoints = append(endpoints, balancer.Endpoint{Addr: n.Address, Node: n.Node})
 	}
-	return checkOnce(ctx, "emqx", endpoints, delivery.Account{Topic: topic}, nodes[0].dialer())
+	access := nodes[0].access
+	account := delivery.Account{Topic: topic, WebSocket: access.WebSocket}
+	return checkOnce(ctx, "emqx", endpoints, delivery.Config{Account: account, Dialer: access.Dialer, Gate: access.Gate})
 }
 
 // SurveyGrace reports whether a node hands a clean session over only with a grace, as EMQX 6 does. One such node decides. Otherwise the error
 // says why a node could not be tested.
 func SurveyGrace(ctx context.Context, nodes []NodeSurvey) (needed bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, takeoverTimeout)
-	defer cancel()
 	needs, failures := make([]bool, len(nodes)), make([]error, len(nodes))
-	var tests sync.WaitGroup
-	for i, n := range nodes {
-		tests.Go(func() { needs[i], failures[i] = n.needsGrace(ctx) })
-	}
-	tests.Wait()
+	askEach(ctx, nodes, takeoverTimeout, func(ctx context.Context, i int) { needs[i], failures[i] = nodes[i].needsGrace(ctx) })
 	if slices.Contains(needs, true) {
 		return true, nil
 	}
@@ -102,9 +173,9 @@ func SurveyGrace(ctx context.Context, nodes []NodeSurvey) (needed bool, err erro
 }
 
 // needsGrace takes sessions over within one node, so that the state of the cluster does not matter.
-func (n NodeSurvey) needsGrace(ctx context.Context) (bool, error) {
+func (n *NodeSurvey) needsGrace(ctx context.Context) (bool, error) {
 	for _, expiry := range []uint32{0, 1} {
-		survives, err := probe.Login{Dialer: n.dialer(), ClientID: probeName()}.SurvivesTakeover(ctx, n.Address, expiry)
+		survives, err := n.login().SurvivesTakeover(ctx, n.Address, n.Address, expiry)
 		if err != nil {
 			return false, fmt.Errorf("%s: %w", n.Address, err)
 		}
@@ -115,12 +186,37 @@ func (n NodeSurvey) needsGrace(ctx context.Context) (bool, error) {
 	return false, fmt.Errorf("%s hands no session over", n.Address)
 }
 
-func checkOnce(ctx context.Context, upstream string, endpoints []balancer.Endpoint, account delivery.Account, dialer dial.Dialer) *delivery.Result {
+// SurveySessions reports whether each node takes over a session of the first one. Bridged brokers deliver each other's messages, but do not
+// do that. One such node decides. Otherwise the error says why a node could not be tested. The nodes are as for [SurveyDelivery].
+func SurveySessions(ctx context.Context, nodes []NodeSurvey) (shared bool, err error) {
+	for _, n := range nodes[1:] {
+		takes, failure := n.takesOverFrom(ctx, nodes[0].Address)
+		if failure == nil && !takes {
+			return false, nil
+		}
+		err = cmp.Or(err, failure)
+	}
+	return err == nil, err
+}
+
+func (n *NodeSurvey) takesOverFrom(ctx context.Context, address string) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, takeoverTimeout)
+	defer cancel()
+	for range handoverTries {
+		if survives, err := n.login().SurvivesTakeover(ctx, address, n.Address, handoverExpiry); survives || err != nil {
+			return survives, err
+		}
+	}
+	return false, nil
+}
+
+// checkOnce runs a delivery check that only reports. The configuration says how it connects.
+func checkOnce(ctx context.Context, upstream string, endpoints []balancer.Endpoint, config delivery.Config) *delivery.Result {
 	check := delivery.New(delivery.Options{Upstream: upstream, ClientID: "mqedge-probe-doctor-delivery", Log: slog.New(slog.DiscardHandler)})
-	check.Configure(delivery.Config{
-		Account: account, Dialer: dialer, Policy: delivery.Report, Known: func() []balancer.Endpoint { return endpoints },
-		Pool: balancer.New(upstream, balancer.Options{}),
-	})
+	config.Policy = delivery.Report
+	config.Known = func() []balancer.Endpoint { return endpoints }
+	config.Pool = balancer.New(upstream, balancer.Options{})
+	check.Configure(config)
 	return check.Once(ctx)
 }
 

@@ -1,0 +1,60 @@
+package probe
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"sync"
+)
+
+// ErrSpared is part of the error for a login that a [Gate] has not let through.
+var ErrSpared = errors.New("no further login is tried at this host")
+
+// Gate allows one failed login for each host, because brokers and tools such as fail2ban ban an address after a few. It lets the logins at
+// a host through one by one, and none after a failure. A host is an IP address, by whatever name it was reached.
+//
+// The zero value is ready to use, and nil lets everything through. It is safe for concurrent use.
+type Gate struct {
+	mu    sync.Mutex
+	hosts map[netip.Addr]*hostGate
+}
+
+type hostGate struct {
+	turn    chan struct{} // It has an item during a login, and guards failure.
+	failure error
+}
+
+// enter waits until a connection may log in. Unless it fails, the caller must call leave with the failure of its login, or with nil.
+func (g *Gate) enter(c *conn) (leave func(failure error), err error) {
+	if g == nil {
+		return func(error) {}, nil
+	}
+	host := g.host(c.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap())
+	select {
+	case host.turn <- struct{}{}:
+	case <-c.ctx.Done():
+		return nil, c.ctx.Err()
+	}
+	if failure := host.failure; failure != nil {
+		<-host.turn
+		// The failure is only quoted, because it says nothing about the state of this connection.
+		return nil, fmt.Errorf("%w after one has failed (%s)", ErrSpared, failure.Error())
+	}
+	return func(failure error) {
+		host.failure = failure
+		<-host.turn
+	}, nil
+}
+
+func (g *Gate) host(ip netip.Addr) *hostGate {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.hosts == nil {
+		g.hosts = make(map[netip.Addr]*hostGate)
+	}
+	if g.hosts[ip] == nil {
+		g.hosts[ip] = &hostGate{turn: make(chan struct{}, 1)}
+	}
+	return g.hosts[ip]
+}
