@@ -21,6 +21,10 @@ type Options struct {
 	AcceptLeftOut []string
 	// ForImage says that the result will run in the container image, which has no directory for logs.
 	ForImage bool
+	// SpeakMQTT has those of [Result.Undecided] from an earlier import of the same file whose endpoints were found to be brokers.
+	SpeakMQTT []string
+	// Complete may add to the configuration and its comments before they are printed. It may be nil.
+	Complete func(c *configs.Config, comments map[string]string)
 }
 
 // ErrNothing is returned for a file that contains nothing for mqedge. The notes of the Result say why.
@@ -42,6 +46,9 @@ type Draft struct {
 	upstreamAt    map[string]Place // by name
 	acceptLeftOut []string
 
+	speakMQTT, undecided []string // The first addresses of listeners.
+	complete             func(*configs.Config, map[string]string)
+
 	accept   []string
 	unit     *unit    // The server that is being imported, or else the whole file.
 	harmless []risk   // The risks of servers that have no listener.
@@ -59,6 +66,8 @@ type Result struct {
 	// If no server was imported, YAML is nil.
 	LostBrokers []string
 	Ports       []Port // All ports of the original.
+	// Undecided has the first address of each listener that has protocol tcp only because the file does not show whether it is for MQTT.
+	Undecided []string
 	// Problems is the output of `mqedge check` for YAML on this host, as the file mqedge.yaml: mainly files that are not here. It does not
 	// repeat what is in Notes.
 	Problems configs.Problems
@@ -74,6 +83,7 @@ func NewDraft(file string, o Options) (*Draft, error) {
 		Config: configs.Default(), Comments: map[string]string{}, dir: dir, accept: o.Accept, unit: &unit{},
 		noted: map[Note]bool{}, listeners: numbers{}, upstreams: numbers{}, taken: map[string]map[string]claim{},
 		granted: map[claim]string{}, upstreamAt: map[string]Place{}, acceptLeftOut: o.AcceptLeftOut,
+		speakMQTT: o.SpeakMQTT, complete: o.Complete,
 	}
 	d.Config.Listeners, d.Config.Upstreams = map[string]*configs.Listener{}, map[string]*configs.Upstream{}
 	return d, nil
@@ -126,10 +136,13 @@ func (d *Draft) File(name string) string {
 // Without listeners, the result has only notes.
 func (d *Draft) Finish(file, program, remark string) *Result {
 	d.settleRisks()
+	if d.complete != nil {
+		d.complete(&d.Config, d.Comments)
+	}
 	d.noteSharedHosts()
 	ports := d.ports() // It comes first, because the note about a lost broker does not concern the other ports of that server.
 	lost := d.lostBrokers()
-	result := &Result{Config: d.Config, Notes: d.Notes(), LeftOut: d.leftOut, LostBrokers: lost, Ports: ports}
+	result := &Result{Config: d.Config, Notes: d.Notes(), LeftOut: d.leftOut, LostBrokers: lost, Ports: ports, Undecided: d.undecided}
 	if len(d.Config.Listeners) == 0 {
 		return result
 	}

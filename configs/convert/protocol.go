@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/mqedge/mqedge/configs"
 )
 
 // Stream has the properties of a listener from which its protocol is guessed.
@@ -60,6 +62,9 @@ func (s Stream) Broker() bool {
 // TLSPassed is the reason why a listener that does not terminate TLS has protocol tcp.
 const TLSPassed = "TLS is passed through unchanged"
 
+// mayBeMQTT is the reason why a listener has protocol tcp although nothing speaks against MQTT.
+const mayBeMQTT = "if this is MQTT, write mqtt to enable the MQTT features"
+
 // Protocol decides the protocol of a listener, because the configuration of a proxy for TCP does not contain it. why is set if an operator should
 // check the result. In doubt it is tcp, which always works like the other program. The rules, in this order:
 //
@@ -92,7 +97,20 @@ func (s Stream) Protocol() (protocol, why string) {
 	case doubtful:
 		return "tcp", "if this is MQTT over WebSocket, write mqtt_ws to enable the MQTT features"
 	}
-	return "tcp", "if this is MQTT, write mqtt to enable the MQTT features"
+	return "tcp", mayBeMQTT
+}
+
+// Protocol is [Stream.Protocol] for a listener that has its addresses. Where the file leaves MQTT open, [Options.SpeakMQTT] decides.
+func (d *Draft) Protocol(s Stream, l *configs.Listener) (protocol, why string) {
+	protocol, why = s.Protocol()
+	if isOpen := why == mayBeMQTT && s.Broker() && len(l.Bind) > 0; !isOpen {
+		return protocol, why
+	}
+	if slices.Contains(d.speakMQTT, l.Bind[0]) {
+		return "mqtt", ""
+	}
+	d.undecided = append(d.undecided, l.Bind[0])
+	return protocol, why
 }
 
 // NoteProtocol reports the reason that [Stream.Protocol] has given for a listener, as a comment and, if the evidence is unclear, as a note.

@@ -24,11 +24,14 @@ func (d *Draft) clusters() map[string]string {
 	return found
 }
 
-// noteSharedHosts adds a note for each upstream in which several brokers have the same host.
+// noteSharedHosts adds a note for each upstream in which several brokers have the same host, and no node.
 func (d *Draft) noteSharedHosts() {
 	for _, name := range slices.Sorted(maps.Keys(d.clusters())) {
 		count := map[string]int{}
 		for _, e := range d.Config.Upstreams[name].Endpoints {
+			if e.Node != "" {
+				continue
+			}
 			host, _, _ := net.SplitHostPort(e.Address)
 			if count[host]++; count[host] == 2 {
 				d.Note(d.upstreamAt[name], "several endpoints are on %s: if they are ports of one broker, give them the same node, "+
@@ -38,7 +41,7 @@ func (d *Draft) noteSharedHosts() {
 	}
 }
 
-// recommend adds the recommended keys as a comment at the end of each upstream with several brokers. It relies on the layout of
+// recommend adds the missing recommended keys as a comment at the end of each upstream with several brokers. It relies on the layout of
 // [configs.Config.Short], in which an empty line ends an upstream, and health is its last key.
 func (d *Draft) recommend(printed []byte) []byte {
 	clusters, inUpstreams := d.clusters(), false
@@ -62,6 +65,11 @@ func withRecommended(block string, u *configs.Upstream, protocol string) string 
 		checks := map[string]string{"mqtt": "mqtt", "mqtt_ws": "tcp"} // The check mqtt does not speak WebSocket.
 		block += "\n      #active: {type: " + checks[protocol] + "}"
 	}
-	return block + "\n      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes." +
-		"\n    #move: live\n    #live_move: {translate: true, grace: \"off\"} # EMQX 6 needs grace: 1s."
+	if u.Health.Delivery == nil {
+		block += "\n      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes."
+	}
+	if !u.MovesLive() {
+		block += "\n    #move: live\n    #live_move: {translate: true, grace: \"off\"} # EMQX 6 needs grace: 1s."
+	}
+	return block
 }

@@ -141,7 +141,7 @@ func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKin
 	}
 	var why string
 	st := im.stream(f, b, l)
-	l.Protocol, why = st.Protocol()
+	l.Protocol, why = im.Protocol(st, l)
 	im.NoteProtocol(f.head.place(), why, comments)
 	if l.Protocol == "mqtt" && im.separatesMQTT(f) {
 		im.stricter(f.head, "the rules send clients that do not speak MQTT to another backend, but protocol mqtt refuses them: "+

@@ -24,11 +24,11 @@ func (im *importer) protocolOf(s *directive, to []destination, l *configs.Listen
 		names = append(names, a[:strings.LastIndexByte(a, ':')])
 	}
 	filter, preread := im.on(s, "mqtt", false), im.on(s, "mqtt_preread", false)
-	protocol, why = convert.Stream{
+	protocol, why = im.Protocol(convert.Stream{
 		Said: im.protocol, Front: convert.Ports(l.Bind), Behind: convert.Ports(addresses), Names: names,
 		TLS: l.TLS != nil, TLSBehind: im.on(s, "proxy_ssl", false), Passed: im.on(s, "ssl_preread", false),
 		MQTT: filter || preread, OnlyMQTT: filter,
-	}.Protocol()
+	}, l)
 	if protocol == "tcp" && why != convert.TLSPassed && slices.ContainsFunc(to, func(d destination) bool { return d.conditions.ClientID != nil || d.conditions.Username != nil }) {
 		return "mqtt", "" // which has these
 	}
