@@ -47,6 +47,7 @@ func newImport() *cobra.Command {
 func newImportNginx() *cobra.Command {
 	o := convert.Options{ForImage: configs.InImage()}
 	var verbose bool
+	var asking askFlags
 	cmd := &cobra.Command{
 		Use:   "nginx FILE",
 		Short: "Convert an nginx configuration: stream {}, proxy_pass and grpc_pass",
@@ -55,6 +56,8 @@ that proxy clients: those in stream {}, and those with proxy_pass or grpc_pass.
 FILE is the main file, such as /etc/nginx/nginx.conf, or a file that is included
 in stream {} or http {}. Files that it includes are read too.
 FILE can also be the output of nginx -T from another host.
+
+` + importAsking + `
 
 ` + importNotes + `
 
@@ -65,23 +68,25 @@ else becomes tcp, which always works, and so does TLS that nginx passes through.
 Exit codes: 0 success, 1 a listener was left out because it would be looser, or
 clients of a broker would no longer be served,
 2 nothing to import, or FILE is not an nginx configuration.`,
-		Example: "  mqedge import nginx /etc/nginx/nginx.conf > mqedge.yaml",
+		Example: "  mqedge import nginx /etc/nginx/nginx.conf --live-moves > mqedge.yaml",
 		Args:    takes(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := checkProtocol(o.Protocol); err != nil {
 				return err
 			}
-			result, err := nginx.Import(args[0], o)
+			result, err := asking.run(cmd, args, o, func(o convert.Options) (*convert.Result, error) { return nginx.Import(args[0], o) })
 			return imported(cmd, result, verbose, err)
 		},
 	}
 	importFlags(cmd, &o, &verbose)
+	asking.add(cmd)
 	return cmd
 }
 
 func newImportHAProxy() *cobra.Command {
 	var o convert.Options
 	var verbose bool
+	var asking askFlags
 	cmd := &cobra.Command{
 		Use:   "haproxy FILE",
 		Short: "Convert an HAProxy configuration: frontends and backends",
@@ -89,6 +94,8 @@ func newImportHAProxy() *cobra.Command {
 (mode tcp), MQTT over WebSocket, and gRPC. FILE is the main file, such as
 /etc/haproxy/haproxy.cfg. HAProxy does not have to be installed. If FILE uses
 environment variables, run the command in the environment of HAProxy.
+
+` + importAsking + `
 
 ` + importNotes + `
 
@@ -99,17 +106,18 @@ becomes tcp, which always works, and so does TLS that HAProxy passes through.
 Exit codes: 0 success, 1 a listener was left out because it would be looser, or
 clients of a broker would no longer be served,
 2 nothing to import, or FILE is not an HAProxy configuration.`,
-		Example: "  mqedge import haproxy /etc/haproxy/haproxy.cfg > mqedge.yaml",
+		Example: "  mqedge import haproxy /etc/haproxy/haproxy.cfg --live-moves > mqedge.yaml",
 		Args:    takes(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := checkProtocol(o.Protocol); err != nil {
 				return err
 			}
-			result, err := haproxy.Import(args[0], o)
+			result, err := asking.run(cmd, args, o, func(o convert.Options) (*convert.Result, error) { return haproxy.Import(args[0], o) })
 			return imported(cmd, result, verbose, err)
 		},
 	}
 	importFlags(cmd, &o, &verbose)
+	asking.add(cmd)
 	return cmd
 }
 

@@ -1,0 +1,89 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/configs/convert"
+	"github.com/mqedge/mqedge/configs/starter"
+)
+
+const importAsking = `The import contacts nothing, unless you add --ask. Then it asks the endpoints of the
+listeners that may be MQTT, as init does, and writes what works: the protocol, a
+health check, the delivery check and the names of the nodes. That publishes a few
+test messages, and makes at most one failing login for each host. --live-moves also
+tests a takeover, and implies --ask.`
+
+// askFlags are the flags with which an import asks the endpoints.
+type askFlags struct {
+	ask           bool
+	liveMoves     bool
+	sessionExpiry string
+}
+
+// importFunc converts the files of the command line.
+type importFunc func(convert.Options) (*convert.Result, error)
+
+func (f *askFlags) add(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&f.ask, "ask", false, "ask the endpoints that may be brokers, and write the checks and node names that work")
+	cmd.Flags().BoolVar(&f.liveMoves, "live-moves", false, "keep devices connected while their node is drained; implies --ask")
+	cmd.Flags().StringVar(&f.sessionExpiry, "session-expiry", "", "EMQX's mqtt.session_expiry_interval as a `DURATION`, to move all persistent sessions of MQTT 3 live")
+}
+
+// run imports the files, and asks the endpoints if the flags say so.
+//
+// The first import only shows whom to ask. A second one gets the protocols that were found, because the importer's translation of access
+// rules, hashes and timeouts depends on them, and only the importer can tell that the result is not looser than the original.
+func (f *askFlags) run(cmd *cobra.Command, files []string, o convert.Options, convertFiles importFunc) (*convert.Result, error) {
+	if err := checkSessionExpiry(starter.Setup{LiveMoves: f.liveMoves, SessionExpiry: f.sessionExpiry}); err != nil {
+		return nil, err
+	}
+	if !f.ask && !f.liveMoves {
+		return convertFiles(o)
+	}
+	if f.liveMoves && o.Protocol == "tcp" {
+		return nil, errors.New("--live-moves needs listeners that read MQTT: remove --protocol tcp")
+	}
+	if err := checkRereadable(files); err != nil {
+		return nil, err
+	}
+	first, err := convertFiles(o)
+	if err != nil || first.YAML == nil {
+		return first, err
+	}
+	say := func(format string, args ...any) { fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...) }
+	brokers := askBrokers(cmd.Context(), say, first)
+	o.SpeakMQTT = brokers.confirm(first)
+	o.Complete = func(c *configs.Config, comments map[string]string) {
+		f.complete(cmd.Context(), say, brokers, c, comments)
+	}
+	return convertFiles(o)
+}
+
+// complete adds to an imported configuration what works with its brokers.
+func (f *askFlags) complete(ctx context.Context, say sayFunc, brokers brokerSurvey, c *configs.Config, comments map[string]string) {
+	upstreams := brokers.upstreamsOf(c)
+	nameNodes(ctx, say, upstreams)
+	advice := upstreamAdvice{say: say, flags: *f, config: c, comments: comments}
+	for _, u := range upstreams {
+		advice.apply(ctx, u)
+	}
+	if f.liveMoves {
+		advice.concludeLiveMoves()
+	}
+	say("")
+}
+
+func checkRereadable(files []string) error {
+	for _, file := range files {
+		if info, err := os.Stat(file); err == nil && info.Mode()&os.ModeNamedPipe != 0 {
+			return fmt.Errorf("%s is a pipe, but --ask and --live-moves read it twice: save its content in a file", file)
+		}
+	}
+	return nil
+}

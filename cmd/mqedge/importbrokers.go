@@ -1,0 +1,140 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/configs/convert"
+	"github.com/mqedge/mqedge/edge/doctor"
+)
+
+// brokerSurvey has what the endpoints of each asked upstream have shown, by [surveyKey].
+type brokerSurvey map[string][]doctor.NodeSurvey
+
+// brokerUpstream is an upstream of an imported configuration that leads to brokers.
+type brokerUpstream struct {
+	name      string
+	config    *configs.Upstream
+	webSocket bool
+	ports     []doctor.NodeSurvey // In the order of the endpoints. The addresses from the DNS follow.
+}
+
+// surveyKey identifies the endpoints of an upstream, and how they are reached. Its name can change with the protocol of its listener.
+func surveyKey(u brokerUpstream) string {
+	var addresses []string
+	for _, e := range u.config.Endpoints {
+		addresses = append(addresses, e.Address)
+	}
+	return fmt.Sprintf("%q %+v %s %+v %q %t", addresses, u.config.DNS, u.config.SendProxy, u.config.TLS, u.config.SourceAddresses, u.webSocket)
+}
+
+// mqttUpstreams returns the upstreams of the listeners for MQTT, and of the listeners with one of the undecided addresses, sorted by name.
+func mqttUpstreams(c *configs.Config, undecided []string) (upstreams []brokerUpstream) {
+	plain, webSocket := make(map[string]bool), make(map[string]bool)
+	for _, l := range c.Listeners {
+		for name, protocol := range l.Protocols() {
+			plain[name] = plain[name] || protocol == "mqtt" || isUndecided(l, undecided)
+			webSocket[name] = webSocket[name] || protocol == "mqtt_ws"
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Upstreams)) {
+		if plain[name] || webSocket[name] {
+			upstreams = append(upstreams, brokerUpstream{name: name, config: c.Upstreams[name], webSocket: webSocket[name]})
+		}
+	}
+	return upstreams
+}
+
+func isUndecided(l *configs.Listener, undecided []string) bool {
+	return l.Protocol == "tcp" && slices.Contains(undecided, l.Bind[0])
+}
+
+// askBrokers says which endpoints of an import may be brokers, asks them, and prints what they have shown.
+func askBrokers(ctx context.Context, say sayFunc, imported *convert.Result) brokerSurvey {
+	upstreams := mqttUpstreams(&imported.Config, imported.Undecided)
+	if len(upstreams) == 0 {
+		say("no listener may be MQTT, so no endpoint is asked")
+		return nil
+	}
+	say("asking the endpoints of the listeners that may be MQTT, with at most one failing login for each host:")
+	var targets []doctor.Target
+	var keys []string // Of the upstream of each target.
+	for _, u := range upstreams {
+		if slices.Contains(keys, surveyKey(u)) {
+			continue
+		}
+		addresses := addressesToAsk(ctx, u.config)
+		if len(addresses) == 0 {
+			say("  upstream %s is not asked, because the system's resolver gives no address for it", u.name)
+			continue
+		}
+		say("  upstream %s: %s", u.name, admin.Printable(strings.Join(addresses, ", ")))
+		for _, address := range addresses {
+			targets = append(targets, doctor.Target{Address: address, Upstream: u.config, WebSocket: u.webSocket})
+			keys = append(keys, surveyKey(u))
+		}
+	}
+	survey := make(brokerSurvey)
+	for i, port := range doctor.SurveyTargets(ctx, targets) {
+		survey[keys[i]] = append(survey[keys[i]], port)
+		if port.Failure != "" {
+			say("%s: %s", admin.Printable(port.Address), admin.Printable(port.Failure))
+		}
+	}
+	for _, u := range upstreams {
+		if !leadToBrokers(survey[surveyKey(u)]) {
+			say("upstream %s is not known to lead to brokers, so nothing is added to it; if it should, import again when they respond", u.name)
+		}
+	}
+	return survey
+}
+
+// addressesToAsk returns the endpoints of an upstream, and the present addresses of its DNS name. It skips SRV records, and a name with
+// its own resolver, for which the system may have other addresses.
+func addressesToAsk(ctx context.Context, u *configs.Upstream) (addresses []string) {
+	for _, e := range u.Endpoints {
+		addresses = append(addresses, e.Address)
+	}
+	if isPlainName := u.DNS != nil && u.DNS.Type == "a" && u.DNS.Resolver == ""; isPlainName {
+		name := net.JoinHostPort(u.DNS.Name, strconv.Itoa(u.DNS.Port))
+		addresses = append(addresses, lookUpHosts(ctx, []string{name})[0].addresses()...)
+	}
+	return addresses
+}
+
+// leadToBrokers reports whether one of the ports is a broker, and none is another server. Those that are silent serve the same clients.
+func leadToBrokers(ports []doctor.NodeSurvey) bool {
+	hasBroker := slices.ContainsFunc(ports, func(p doctor.NodeSurvey) bool { return p.IsBroker })
+	hasOther := slices.ContainsFunc(ports, func(p doctor.NodeSurvey) bool { return p.IsOther })
+	return hasBroker && !hasOther
+}
+
+// confirm returns the undecided addresses of an import whose listeners lead only to brokers.
+func (s brokerSurvey) confirm(imported *convert.Result) (addresses []string) {
+	isUnconfirmed := func(name string) bool {
+		return !leadToBrokers(s[surveyKey(brokerUpstream{config: imported.Config.Upstreams[name]})])
+	}
+	for _, l := range imported.Config.Listeners {
+		if isUndecided(l, imported.Undecided) && !slices.ContainsFunc(l.Upstreams(), isUnconfirmed) {
+			addresses = append(addresses, l.Bind[0])
+		}
+	}
+	return addresses
+}
+
+// upstreamsOf returns the upstreams of a configuration that were found to lead to brokers.
+func (s brokerSurvey) upstreamsOf(c *configs.Config) (found []brokerUpstream) {
+	for _, u := range mqttUpstreams(c, nil) {
+		if u.ports = slices.Clone(s[surveyKey(u)]); leadToBrokers(u.ports) {
+			found = append(found, u)
+		}
+	}
+	return found
+}
