@@ -67,7 +67,7 @@ func readHeader(r io.Reader) (*proxyproto.Header, []byte, error) {
 			return nil, nil, herr
 		}
 		if size > 0 && len(buf) >= size {
-			h, herr := proxyproto.Read(bufio.NewReader(bytes.NewReader(buf[:size])))
+			h, herr := proxyproto.Read(bufio.NewReader(bytes.NewReader(inOneFamily(buf[:size]))))
 			return h, buf[size:], herr
 		}
 		if err != nil {
@@ -77,6 +77,31 @@ func readHeader(r io.Reader) (*proxyproto.Header, []byte, error) {
 			buf = append(make([]byte, 0, maxHeaderV2+16), buf...)
 		}
 	}
+}
+
+// inOneFamily rewrites a v1 header with one IPv4 and one IPv6 address as one for IPv6, and returns any other header as it is. Section 2.1
+// forbids such a header. nginx sends and accepts it, because its realip module replaces only the address of the client.
+func inOneFamily(header []byte) []byte {
+	mayHaveIPv6 := bytes.HasPrefix(header, []byte(signatureV1)) && bytes.ContainsRune(header, ':')
+	if !mayHaveIPv6 {
+		return header
+	}
+	const family, source, destination, fieldCount = 1, 2, 3, 6
+	fields := strings.Split(string(header), " ")
+	if len(fields) != fieldCount || fields[family] != "TCP4" && fields[family] != "TCP6" {
+		return header
+	}
+	from, fromErr := netip.ParseAddr(fields[source])
+	to, toErr := netip.ParseAddr(fields[destination])
+	if fromErr != nil || toErr != nil || from.Is4() == to.Is4() {
+		return header
+	}
+	ipv4 := source
+	if to.Is4() {
+		ipv4 = destination
+	}
+	fields[family], fields[ipv4] = "TCP6", "::ffff:"+fields[ipv4]
+	return []byte(strings.Join(fields, " "))
 }
 
 // headerSize returns the size of the header at the start of b, or 0 if more bytes are needed to tell.

@@ -55,7 +55,30 @@ func TestAHeaderReadsTheSameHoweverItIsCut(t *testing.T) {
 	}
 }
 
+func TestAHeaderMayHaveOneAddressOfEachFamily(t *testing.T) {
+	for text, want := range map[string]string{
+		"TCP6 2001:db8::7 10.0.0.1 40000 1883":    "[2001:db8::7]:40000 10.0.0.1:1883",
+		"TCP4 192.0.2.7 2001:db8::1 40000 1883":   "192.0.2.7:40000 [2001:db8::1]:1883",
+		"TCP4 192.0.2.7 ::ffff:10.0.0.1 1 1883":   "192.0.2.7:1 10.0.0.1:1883",
+		"TCP4 2001:db8::7 2001:db8::1 40000 1883": "",
+		"UDP6 2001:db8::7 10.0.0.1 40000 1883":    "",
+		"TCP6 2001:db8::7 10.0.0.256 40000 1883":  "",
+		"TCP6 2001:db8::7 10.0.0.1 65536 1883":    "",
+		"TCP6 2001:db8::7 10.0.0.1 40000":         "",
+	} {
+		h, rest, err := Read(strings.NewReader("PROXY " + text + "\r\ntail"))
+		got := ""
+		if err == nil {
+			got = h.Source.String() + " " + h.Destination.String()
+		}
+		if got != want || err == nil && string(rest) != "tail" {
+			t.Errorf("%s: got %q, then %q, %v; want %q", text, got, rest, err, want)
+		}
+	}
+}
+
 func FuzzReadHeader(f *testing.F) {
+	f.Add([]byte("PROXY TCP6 2001:db8::7 10.0.0.1 1 2\r\n"), uint16(20))
 	for _, version := range []byte{1, 2} {
 		f.Add(append(headerOf(f, version), "tail"...), uint16(20))
 	}
