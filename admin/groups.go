@@ -17,6 +17,8 @@ type Groups struct {
 	group.Counts
 	// Unidentified is as in [ConnectionList].
 	Unidentified *int `json:"unidentified,omitempty"`
+	// TCPListeners is as in [RefusedList]. Groups of connections have none.
+	TCPListeners []string `json:"tcp_listeners,omitempty"`
 }
 
 func (s *Server) connectionGroups(w http.ResponseWriter, r *http.Request) {
@@ -57,6 +59,7 @@ func (s *Server) refusedGroups(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 	}, by, query.Limit)}
+	result.TCPListeners = s.tcpListeners(query)
 	if query.NeedsConnect() {
 		query.Filter = query.Undecided()
 		result.Unidentified = new(len(s.findRefused(query)))

@@ -27,6 +27,9 @@ type RefusedList struct {
 	// Unidentified is the number of entries that might match too, but whose CONNECT packet was not read. It is nil if the query does not need
 	// that packet, or if the server is too old to tell.
 	Unidentified *int `json:"unidentified,omitempty"`
+
+	// TCPListeners names the listeners with protocol tcp that the query covers. The list lacks the clients that a broker refuses there.
+	TCPListeners []string `json:"tcp_listeners,omitempty"`
 }
 
 func (s *Server) refused(w http.ResponseWriter, r *http.Request) {
@@ -39,7 +42,7 @@ func (s *Server) refused(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	all := orEmpty(s.findRefused(query))
-	list := RefusedList{Total: len(all), Refused: all[:min(len(all), query.Limit)]}
+	list := RefusedList{Total: len(all), Refused: all[:min(len(all), query.Limit)], TCPListeners: s.tcpListeners(query)}
 	w.Header().Set(filtersHeader, applied(query.parameters()))
 	if query.NeedsConnect() {
 		query.Filter = query.Undecided()
@@ -54,6 +57,17 @@ func (s *Server) findRefused(query RefusedQuery) []refused.Entry {
 		f.Since = time.Now().Add(-query.Since)
 	}
 	return s.o.Source.Refused(f)
+}
+
+// tcpListeners returns the listeners of a query that do not read what their endpoints respond.
+func (s *Server) tcpListeners(query RefusedQuery) (names []string) {
+	for _, l := range s.o.Source.Listeners() {
+		selected := query.Listener == "" || query.Listener == l.Name
+		if selected && l.Protocol == "tcp" {
+			names = append(names, l.Name)
+		}
+	}
+	return names
 }
 
 func parseRefused(q url.Values) (query RefusedQuery, err error) {

@@ -26,6 +26,7 @@ func RenderRefusedGroups(w io.Writer, query admin.RefusedQuery, g admin.Groups, 
 	if note := refusedWithoutID(query, admin.RefusedList{Unidentified: g.Unidentified, Total: g.Total}); note != "" {
 		p.line(0, note)
 	}
+	p.unseenLogins(g.TCPListeners)
 	return p.write(w)
 }
 

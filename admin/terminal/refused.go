@@ -35,7 +35,21 @@ func RenderRefused(w io.Writer, query admin.RefusedQuery, list admin.RefusedList
 	if note := refusedWithoutID(query, list); note != "" {
 		p.line(0, note)
 	}
+	p.unseenLogins(list.TCPListeners)
 	return p.write(w)
+}
+
+// unseenLogins says which listeners cannot tell whether a broker refuses their clients.
+func (p *page) unseenLogins(listeners []string) {
+	if len(listeners) == 0 {
+		return
+	}
+	subject := "Listener " + visible(listeners[0]) + " has"
+	if len(listeners) > 1 {
+		subject = "Listeners " + visible(strings.Join(listeners, ", ")) + " have"
+	}
+	p.line(0, subject+" protocol tcp, so mqedge cannot see logins there, or whether a broker refuses them. Read the broker's log, "+
+		"or set protocol to mqtt or mqtt_ws unless TLS ends at the broker.")
 }
 
 // circumstances returns what may help to find the device.
@@ -79,6 +93,8 @@ func countRefused(query admin.RefusedQuery, list admin.RefusedList) string {
 		return "1 client was not served"
 	case shown == 0 && query != admin.RefusedQuery{Limit: query.Limit}:
 		return "none of the refusals that this edge remembers matches"
+	case shown == 0 && len(list.TCPListeners) > 0:
+		return "mqedge has seen no refusals"
 	case shown == 0:
 		return "no clients were refused"
 	default:

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/admintest"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func TestRefusedClientsAreATable(t *testing.T) {
@@ -28,5 +29,17 @@ func TestRefusedClientsAreATable(t *testing.T) {
 				t.Errorf("%s: not fit for the terminal: %q", test.name, line)
 			}
 		}
+	}
+}
+
+func TestRefusedSaysThatATCPListenerSeesNoLogins(t *testing.T) {
+	var list, groups bytes.Buffer
+	must.Succeed(t, RenderRefused(&list, admin.RefusedQuery{}, admin.RefusedList{TCPListeners: []string{"devices"}}, noon, 200))
+	must.Succeed(t, RenderRefusedGroups(&groups, admin.RefusedQuery{}, admin.Groups{TCPListeners: []string{"a", "b"}}, 200))
+	if got := list.String(); !strings.Contains(got, "Listener devices has protocol tcp") || strings.Contains(got, "no clients were refused") {
+		t.Errorf("the list is %q", got)
+	}
+	if got := groups.String(); !strings.Contains(got, "Listeners a, b have protocol tcp") {
+		t.Errorf("the groups are %q", got)
 	}
 }

@@ -24,11 +24,12 @@ export class RefusedClients {
     const query = this.query;
     let entries = [], result = "";
     try {
-      const { refused, total, unidentified } = await get(`api/v1/refused?limit=${limit}&${query}`);
+      const { refused, total, unidentified, tcp_listeners: unseen } = await get(`api/v1/refused?limit=${limit}&${query}`);
       entries = refused;
       if (!total) result = query ? "No refused client matches." : "No client was refused.";
       else if (total > refused.length) result = `Showing the latest ${refused.length} of ${count(total)} refused clients.`;
       if (unidentified) result += ` ${plural(unidentified, "refused client")} failed before sending a client id. Search by address to find those.`;
+      if (unseen) result += ` mqedge cannot see the logins that a broker refuses on listeners with protocol tcp: ${unseen.join(", ")}.`;
     } catch (err) {
       result = err.message;
     }
