@@ -109,6 +109,12 @@ func (p *Pool) InUse(id EndpointID) bool {
 	return m != nil && m.serves()
 }
 
+// Full reports whether an endpoint is in use, and has its MaxConnections.
+func (p *Pool) Full(id EndpointID) bool {
+	m := p.current.Load().member(id)
+	return m != nil && m.serves() && m.state.full(m.state.active.Load())
+}
+
 // AdoptConnection counts a connection to the endpoint at addr that another process made, regardless of limits. The endpoint may have left the
 // pool, or not be in it yet; then it gets the name and the node that it had in the other process. The caller must call
 // [Lease.Done] once.

@@ -339,7 +339,7 @@ upstreams:
         node: ""
         weight: 1                   # An endpoint with weight 2 gets twice as many connections as one with weight 1.
         # The maximum number of connections to this endpoint. 0 means no limit. If all endpoints are full, clients are refused with the
-        # reason no_endpoint.
+        # reason no_endpoint, and gRPC calls wait until their deadline.
         max_connections: 0
         backup: false               # A backup is used only if no other endpoint is available.
         check_port: 0               # Overrides health.active.port for this endpoint, for example for several nodes on one host.

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/test/testwait"
@@ -175,5 +176,28 @@ func TestAMessageOverTheLimitIsAnsweredAsConfiguredAndALargerLimitLetsItPass(t *
 			reply, err := r.invoke(path, large)
 			return err == nil && string(reply) == "\x08\x01" && len(a.got(hook.MessagePublish)) == 1
 		})
+	})
+}
+
+func TestCallsWaitWhileAnEndpointHasItsMaxConnections(t *testing.T) {
+	simulate(t, func(t *testing.T, in *pipes) {
+		const limit, count = 2, 6
+		a, open := gate(t, in)
+		r := aRig(t, setup{settings: exhook.Settings{Hooks: &exhook.Hooks{}}}, a)
+		r.mustLoad(node1)
+		r.pool.Update([]balancer.Endpoint{{Addr: a.addr, MaxConnections: limit}})
+		var calls sync.WaitGroup
+		for i := range count {
+			calls.Go(func() {
+				if _, err := r.call(hook.MessagePublish, fmt.Sprint(i), "t"); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		testwait.Until(t, "the calls over the limit wait", func() bool {
+			return r.status(a.addr).InFlight == limit && r.u.Status().Waiting == count-limit
+		})
+		close(open)
+		calls.Wait()
 	})
 }

@@ -74,10 +74,15 @@ func (s *providerSet) pick(need *requirements, lastResort bool) (*provider, bala
 	switch {
 	case state != unavailable || !lastResort:
 		return p, lease, state
-	case soon:
+	case soon || s.anyAtMaxConnections(need):
 		return nil, balancer.Lease{}, busy
 	}
 	return s.takeAny()
+}
+
+// anyAtMaxConnections reports whether a provider could take the call as soon as one of its calls ends.
+func (s *providerSet) anyAtMaxConnections(need *requirements) bool {
+	return slices.ContainsFunc(s.all, func(p *provider) bool { return s.pool.Full(p.id) && s.availability(p, need) == available })
 }
 
 // pickFromPool lets the pool choose among the providers that are not in s.unfit.
