@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -88,12 +89,14 @@ func newImportHAProxy() *cobra.Command {
 	var verbose bool
 	var asking askFlags
 	cmd := &cobra.Command{
-		Use:   "haproxy FILE",
+		Use:   "haproxy FILE...",
 		Short: "Convert an HAProxy configuration: frontends and backends",
 		Long: `Print a configuration that does the same as an HAProxy configuration for TCP
 (mode tcp), MQTT over WebSocket, and gRPC. FILE is the main file, such as
 /etc/haproxy/haproxy.cfg. HAProxy does not have to be installed. If FILE uses
 environment variables, run the command in the environment of HAProxy.
+If HAProxy is started with several -f files or directories, name all of them in
+the same order.
 
 ` + importAsking + `
 
@@ -107,15 +110,16 @@ Exit codes: 0 success, 1 a listener was left out because it would be looser, or
 clients of a broker would no longer be served,
 2 nothing to import, or FILE is not an HAProxy configuration.`,
 		Example: "  mqedge import haproxy /etc/haproxy/haproxy.cfg --live-moves > mqedge.yaml",
-		Args:    takes(1, 1),
+		Args:    takes(1, math.MaxInt),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := checkProtocol(o.Protocol); err != nil {
 				return err
 			}
-			result, err := asking.run(cmd, args, o, func(o convert.Options) (*convert.Result, error) { return haproxy.Import(args[0], o) })
+			result, err := asking.run(cmd, args, o, func(o convert.Options) (*convert.Result, error) { return haproxy.ImportAll(args, o) })
 			return imported(cmd, result, verbose, err)
 		},
 	}
+	cmd.Flags().BoolP("file", "f", false, "may precede each FILE, as on HAProxy's command line")
 	importFlags(cmd, &o, &verbose)
 	asking.add(cmd)
 	return cmd

@@ -15,6 +15,9 @@ const NotTransparent = "mqedge has no transparent proxying, so endpoints see its
 const OwnAuthority = "gRPC calls get the endpoint's address as :authority, and not the Host that the client has sent: " +
 	"if the servers need a certain name, set authority in the upstream"
 
+// NoCallTimeout is the note about a timeout for the responses of a gRPC server.
+const NoCallTimeout = "skipped, because a call only times out at the deadline that its caller sends (grpc-timeout)"
+
 // ProtectedPage is the note about a statistics or status page with a password or access rules.
 const ProtectedPage = "this page is protected, so mqedge's dashboard stays on loopback: admin.token_file with admin.protect_reads: true " +
 	"makes it safe to open admin.bind to the network"

@@ -20,7 +20,8 @@ type Original struct {
 	Sockets []Socket
 	Scope   []Span // The parts of the file that affect its clients.
 	Broker  bool   // It may lead to a broker: see [Stream.Broker].
-	Cut     bool   // Its listeners lack the routes to a broker.
+	Hooks   bool   // It leads to servers for EMQX's hooks, whose loss counts like that of a broker.
+	Cut     bool   // Its listeners lack the routes to a broker or to those servers.
 }
 
 // Socket is a line with addresses that the other program listens on.
@@ -102,7 +103,7 @@ func (d *Draft) listening() map[string]bool {
 	return secure
 }
 
-// lostBrokers adds a note for each server that leads to a broker and is left out, and returns the places that are not accepted.
+// lostBrokers adds a note for each server that leads to a broker or to hook servers and is left out, and returns the places that are not accepted.
 func (d *Draft) lostBrokers() (lost []string) {
 	listening := d.listening()
 	risky := map[string]bool{} // These have their own notes, and fail the import anyway.
@@ -118,9 +119,12 @@ func (d *Draft) lostBrokers() (lost []string) {
 				served, missing, blocked = served || is, missing || !is && !s.UDP, blocked || risky[at]
 			}
 		}
-		const text = "clients that may reach a broker here would no longer be served"
+		text := "clients that may reach a broker here would no longer be served"
+		if !o.Broker {
+			text = "the hook calls of EMQX would no longer be served here"
+		}
 		switch {
-		case !o.Broker || served && !missing && !o.Cut || blocked:
+		case !o.Broker && !o.Hooks, served && !missing && !o.Cut, blocked:
 		case d.Empty(): // There is no result to accept. Without even a port, the file was not understood, which is another error.
 			if missing {
 				lost = append(lost, d.Origin(o.At))

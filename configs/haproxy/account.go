@@ -54,6 +54,10 @@ func (im *importer) account(f *section) {
 		name := f.last("default_backend").arg(1)
 		o.Broker = (name != "" && im.backends[name] == nil || f.conditional != nil) && convert.Stream{Front: front}.Broker()
 	}
+	hooks := slices.DeleteFunc(slices.Clone(all), func(b *section) bool { return !im.http2(b) || im.callsOf(f, b) != hookCalls })
+	o.Hooks = len(hooks) > 0
+	lacksHooks := o.Hooks && im.readsHTTP(f) && !slices.ContainsFunc(hooks, func(b *section) bool { return f.ledTo[b] })
+	o.Cut = o.Broker && o.Cut || lacksHooks
 	im.Account(o)
 }
 

@@ -68,6 +68,8 @@ func (r *ruleReader) serves(b *section) bool {
 		return false
 	case r.calls == anyCalls:
 		return im.http2(b)
+	case r.shared:
+		return !im.http2(b)
 	case r.calls == websocket:
 		return !r.routed || im.webSocket(b)
 	}
@@ -76,7 +78,9 @@ func (r *ruleReader) serves(b *section) bool {
 
 // noteRefused adds a note if HAProxy serves the clients of a backend that mqedge refuses.
 func (r *ruleReader) noteRefused(l *line, name string) {
-	if b := r.importer.backends[name]; name != "" && !b.refuses() && !r.serves(b) {
+	b := r.importer.backends[name]
+	servedByOtherReader := r.shared && b != nil && r.importer.hasServers(b)
+	if name != "" && !b.refuses() && !r.serves(b) && !servedByOtherReader {
 		r.importer.stricter(l, "backend %s does not exist or has no servers for a listener with protocol %s, so its clients are refused",
 			convert.Quote(name), r.listener.Protocol)
 	}

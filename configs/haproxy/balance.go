@@ -33,7 +33,7 @@ func (im *importer) balance(b *section, l *configs.Listener, u *configs.Upstream
 		case "source":
 			value = "src"
 		case "hash":
-			value = line.arg(2)
+			value = line.hashedExpression()
 		}
 		a := affinity(line, value)
 		factor, _ := convert.Number(b.last("hash-balance-factor").arg(1))
@@ -48,7 +48,7 @@ func hasID(server *line) bool { return slices.Contains(server.from(3), "id") }
 // sticky returns the rules that take precedence over balance. Their conditions are ignored, which only keeps more clients together.
 func sticky(b *section) (all []convert.Affinity) {
 	for _, line := range b.own("stick") {
-		a := affinity(line, line.arg(2))
+		a := affinity(line, line.hashedExpression())
 		a.Table = true
 		all = append(all, a)
 	}

@@ -23,3 +23,16 @@ func TestStickinessIsTranslatedOrNoted(t *testing.T) {
 		wantImport(t, "listen devices\n bind :1883\n "+lines+"\n server a a:1883\n server b b:1883\n", want...)
 	}
 }
+
+func TestBlanksMayPrecedeAConverter(t *testing.T) {
+	const clientID = "req.payload(0,0), mqtt_field_value(connect,client_identifier)"
+	for rule, want := range map[string]string{
+		"stick on " + clientID:                                          "balance: hash",
+		"stick on " + clientID + " table other if TRUE":                 "balance: hash",
+		"balance hash " + clientID:                                      "balance: hash",
+		"stick on src ipmask(24)":                                       "hash_key: source_net",
+		"tcp-request content reject if { " + clientID + " -m beg gw- }": "{client_id: gw-*, refuse: true}",
+	} {
+		wantImport(t, listenWith(rule+"\n server b 10.0.0.2:1883"), want, "!looser")
+	}
+}

@@ -196,8 +196,8 @@ func (im *importer) checkWildcards(kind []bind, addresses []string) {
 	}
 	for _, other := range im.specific {
 		if slices.Contains(ports, other.port) && !slices.ContainsFunc(kind, func(b bind) bool { return b.from == other.from }) {
-			im.looser(kind[0].from, "this listener would also get the clients of the bind on line %d, without applying their rules: "+
-				"bind it to a specific address", other.from.at.Line)
+			im.looser(kind[0].from, "this listener would also get the clients of the bind at %s, without applying their rules: "+
+				"bind it to a specific address", im.Origin(other.from.at))
 		}
 	}
 }
@@ -231,33 +231,57 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 		im.stricter(limit, "clients over this limit wait for at most max_connections_wait, which is 30s by default; HAProxy lets them "+
 			"wait until they give up")
 	}
-	im.protocolOf(f, b, &l, calls, comments)
-	if l.Protocol == "mqtt_ws" && l.TLS != nil { // a client that chose h2 could not open its WebSocket
-		if l.TLS.ALPN = slices.DeleteFunc(l.TLS.ALPN, func(name string) bool { return name == "h2" }); len(l.TLS.ALPN) == 0 {
-			l.TLS.ALPN = nil
-		}
+	draft := listenerDraft{frontend: f, bind: first, port: port, comments: comments}
+	var why string
+	if calls == callsAndRequests {
+		why = im.fillShared(draft, &l)
+	} else {
+		why = im.fill(draft, b, calls, &l)
 	}
-	acceptAnyALPN(&l)
-	rules := im.newRuleReader(f, &l, calls)
-	if why := im.access(f, b, first, rules, comments); why != "" {
+	if why == "" && l.Upstream == "" && l.Redirect == "" && !slices.ContainsFunc(l.Routes, func(r configs.Route) bool { return !r.Refuse }) {
+		why = "it has no backend that can be imported"
+	}
+	if why != "" {
 		im.stricter(first.from, "left out, because %s", why)
-		return
-	}
-	timed := b // Requests have response_timeout, so the timeouts for a broker's WebSockets come first.
-	if l.Protocol == "auto" {
-		timed = im.broker(f)
-	} else if l.Protocol == "http" {
-		timed = append(im.unclear(f), b)[0]
-	}
-	im.listenerTimes(f, timed, first, &l, comments)
-	im.rate(f, &l)
-	if im.lead(f, rules, port); l.Upstream == "" && l.Redirect == "" && !slices.ContainsFunc(l.Routes, func(r configs.Route) bool { return !r.Refuse }) {
-		im.stricter(first.from, "left out, because it has no backend that can be imported")
 		return
 	}
 	im.checkWildcards(kind, l.Bind)
 	im.noteCommonName(f, first, &l)
 	im.AddListener(&l, comments)
+}
+
+// listenerDraft is what a listener is made from.
+type listenerDraft struct {
+	frontend *section
+	bind     bind // It stands for all binds of its kind.
+	port     int  // The port of endpoints that have none.
+	comments map[string]string
+}
+
+// fill sets the protocol, the rules, the timeouts and the routes of a listener. It returns why the listener cannot be imported, if that is so.
+func (im *importer) fill(d listenerDraft, b *section, calls callKind, l *configs.Listener) (why string) {
+	f := d.frontend
+	im.protocolOf(f, b, l, calls, d.comments)
+	if l.Protocol == "mqtt_ws" && l.TLS != nil { // a client that chose h2 could not open its WebSocket
+		if l.TLS.ALPN = slices.DeleteFunc(l.TLS.ALPN, func(name string) bool { return name == "h2" }); len(l.TLS.ALPN) == 0 {
+			l.TLS.ALPN = nil
+		}
+	}
+	acceptAnyALPN(l)
+	rules := im.newRuleReader(f, l, calls)
+	if why := im.access(f, b, d.bind, rules, d.comments); why != "" {
+		return why
+	}
+	timed := b // Requests have response_timeout, so the timeouts for a broker's WebSockets come first.
+	if l.Protocol == "auto" {
+		timed = cmp.Or(im.broker(f), b)
+	} else if l.Protocol == "http" {
+		timed = append(im.unclear(f), b)[0]
+	}
+	im.listenerTimes(f, timed, d.bind, l, d.comments)
+	im.rate(f, l)
+	im.lead(f, rules, d.port)
+	return ""
 }
 
 // number parses the argument of a line as a count; 0 if there is none.

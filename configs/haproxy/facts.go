@@ -68,6 +68,7 @@ func (r *ruleReader) test(l *line, words []string) []test {
 	if len(words) == 0 {
 		return []test{{unknown: "{ }"}}
 	}
+	words = joinSample(words)
 	t, text, listener := unknown(words), strings.ToLower(strings.Join(words, " ")), r.listener
 	name, _, _ := strings.Cut(strings.ToLower(words[0]), "(")
 	t.text = r.textOf(words)
@@ -111,6 +112,8 @@ func (r *ruleReader) test(l *line, words []string) []test {
 		}
 	case listener.Protocol == "mqtt_ws" && ofEveryWebSocket.MatchString(text), listener.Protocol == "grpc" && ofEveryCall.MatchString(text):
 		return known(true)
+	case listener.Protocol == "grpc" && ofNoCall.MatchString(text), r.shared && r.calls == requests && ofOnlyCalls.MatchString(text):
+		return known(false)
 	case isRequest(name, text):
 		if mqtt && !r.section.http() {
 			return known(false)
@@ -126,6 +129,12 @@ func (r *ruleReader) test(l *line, words []string) []test {
 var (
 	ofEveryWebSocket = regexp.MustCompile(`^(method get|(req\.)?hdr(_beg|_sub)?\((upgrade|connection|sec-websocket-(key|version|protocol))\)( -i| -m (str|beg|sub))* (websocket|upgrade|mqtt|-m found))$`)
 	ofEveryCall      = regexp.MustCompile(`^(method post|(req\.)?hdr(_beg|_sub)?\(content-type\)( -i| -m (beg|sub))* application/grpc)$`)
+)
+
+// These tests tell calls from the other requests at an address that has both. HTTP/2 forbids the headers of an upgrade.
+var (
+	ofNoCall    = regexp.MustCompile(`^(req\.)?hdr(_beg|_sub)?\((upgrade|connection)\)( -i| -m (str|beg|sub))* (websocket|upgrade|-m found)$`)
+	ofOnlyCalls = regexp.MustCompile(`^(req\.)?hdr(_beg|_sub)?\(content-type\)( -i| -m (beg|sub))* application/grpc$`)
 )
 
 // countsServers reports whether a test is about the state of servers, and not about the client.

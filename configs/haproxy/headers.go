@@ -102,7 +102,10 @@ func (r *ruleReader) forwardFor(s *section) {
 	if i := slices.Index(l.words, "header"); i >= 0 {
 		name = l.arg(i + 1)
 	}
-	if !strings.EqualFold(name, "X-Forwarded-For") || r.listener.Protocol == "tcp" {
+	switch {
+	case !strings.EqualFold(name, "X-Forwarded-For") || r.listener.Protocol == "tcp":
 		r.setHeader(l, name, "$remote_addr")
+	case r.listener.Protocol == "grpc": // mqedge adds the header to calls only if it is told to.
+		r.setHeader(l, name, "$proxy_add_x_forwarded_for")
 	}
 }

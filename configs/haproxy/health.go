@@ -3,6 +3,7 @@ package haproxy
 import (
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -55,7 +56,7 @@ func (im *importer) health(b *section, servers []server, l *configs.Listener, u 
 	if t, line := im.timeout(b, "check"); line != nil {
 		a.Timeout = min(max(t, 100*time.Millisecond), a.Interval)
 	}
-	im.checkType(b, l, a)
+	im.checkType(b, l, a, checksOtherPort(b, servers))
 	if most.leaves {
 		u.Health.OnDown = "close"
 	}
@@ -96,17 +97,29 @@ func authorization(lines []*line) (value string) {
 	return value
 }
 
-// checkType reads the type of the check.
-func (im *importer) checkType(b *section, l *configs.Listener, a *configs.Active) {
+// checksOtherPort reports whether a check connects to another port than clients do.
+func checksOtherPort(b *section, servers []server) bool {
+	ownCheckPort := func(s server) bool {
+		return s.checkPort != 0 && !strings.HasSuffix(s.endpoint.Address, ":"+strconv.Itoa(s.checkPort))
+	}
+	connects := slices.Concat(b.under("http-check", "connect"), b.under("tcp-check", "connect"))
+	return slices.ContainsFunc(servers, ownCheckPort) || slices.ContainsFunc(connects, func(l *line) bool { return slices.Contains(l.words, "port") })
+}
+
+// checkType reads the type of the check. Another port of a gRPC server need not speak gRPC, so it keeps the original's check.
+func (im *importer) checkType(b *section, l *configs.Listener, a *configs.Active, otherPort bool) {
 	a.Type = "tcp"
 	http := b.last("option", "httpchk")
 	rules := append(b.under("tcp-check", "send"), append(b.under("tcp-check", "send-binary"), b.under("tcp-check", "expect")...)...)
 	connect := b.last("tcp-check", "connect")
 	switch {
-	case l.Protocol == "grpc":
+	case l.Protocol == "grpc" && !otherPort:
 		a.Type = "grpc"
+		if http != nil {
+			im.note(http, "gRPC servers get a check of type grpc instead, which a server without grpc.health.v1 passes too")
+		}
 	case http != nil:
-		im.httpCheck(b, http, a)
+		im.httpCheck(b, http, l, a)
 	case len(rules) > 0 && l.Protocol == "mqtt":
 		a.Type = "mqtt"
 		im.Detail(rules[0].place(), "imported as mqedge's own MQTT check, which connects as a client, pings and disconnects")
@@ -123,7 +136,7 @@ func (im *importer) checkType(b *section, l *configs.Listener, a *configs.Active
 }
 
 // httpCheck imports an HTTP check. For EMQX's API, mqedge has its own type.
-func (im *importer) httpCheck(b *section, option *line, a *configs.Active) {
+func (im *importer) httpCheck(b *section, option *line, listener *configs.Listener, a *configs.Active) {
 	path := "/"
 	if option.arg(2) != "" {
 		path = option.arg(2)
@@ -156,6 +169,8 @@ func (im *importer) httpCheck(b *section, option *line, a *configs.Active) {
 		path = "/"
 	}
 	switch {
+	case listener.Protocol == "grpc": // These servers are not EMQX, whatever the path.
+		a.Type, a.Path = "http", path
 	case strings.Contains(path, "availability_check"):
 		a.Type = "emqx"
 		if path != "/api/v5/load_rebalance/availability_check" {

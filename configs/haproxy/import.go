@@ -12,14 +12,24 @@ import (
 // Import converts an HAProxy configuration to one of mqedge. It fails if the file cannot be read, if it is not an HAProxy configuration, or
 // if it contains nothing that mqedge can use.
 func Import(file string, o convert.Options) (*convert.Result, error) {
-	sections, macros, err := read(file)
+	return ImportAll([]string{file}, o)
+}
+
+// ImportAll is [Import] for the files and directories that HAProxy gets with -f. Relative paths start from the directory of the first file.
+func ImportAll(paths []string, o convert.Options) (*convert.Result, error) {
+	files, err := listFiles(paths)
+	if err != nil {
+		return nil, err
+	}
+	named := strings.Join(paths, ", ")
+	sections, macros, err := read(files)
 	if err != nil {
 		return nil, err
 	}
 	if len(sections) == 0 {
-		return nil, fmt.Errorf("%s: %w: it is empty", file, convert.ErrNothing)
+		return nil, fmt.Errorf("%s: %w: it is empty", named, convert.ErrNothing)
 	}
-	draft, err := convert.NewDraft(file, o)
+	draft, err := convert.NewDraft(files[0], o)
 	if err != nil {
 		return nil, err
 	}
@@ -29,6 +39,7 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 		used: map[use]string{}, known: map[*section][]server{}, evidence: map[*section]convert.Stream{}, mqttPath: map[*section]bool{},
 	}
 	im.collect(sections)
+	im.checkDefaultPath(files)
 	im.findPaths(sections)
 	for _, s := range sections {
 		if s.kind == "frontend" || s.kind == "listen" {
@@ -54,9 +65,9 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 			im.note(s.head, convert.ProtectedPage)
 		}
 	}
-	result := im.Finish(file, "haproxy", "haproxy.cfg:12")
+	result := im.Finish(paths[0], "haproxy", "haproxy.cfg:12")
 	if im.Empty() && result.LostBrokers == nil {
-		return result, nothing(file, sections)
+		return result, nothing(named, sections)
 	}
 	return result, nil
 }
@@ -131,8 +142,8 @@ func (im *importer) collect(sections []*section) {
 			im.global.conditional = append(im.global.conditional, s.head) // It is audited, but not imported.
 		case named == nil || s.head.conditional:
 		case named[s.name] != nil:
-			named[s.name].head.risk("the section on line %d has the same name, which HAProxy does not allow, so its rules are not imported",
-				s.head.at.Line)
+			named[s.name].head.risk("the section at %s has the same name, which HAProxy does not allow, so its rules are not imported",
+				im.Origin(s.head.at))
 		default:
 			named[s.name] = s
 		}
@@ -204,7 +215,8 @@ const (
 	anyCalls                  // gRPC
 	hookCalls                 // gRPC of EMQX's hooks
 	websocket
-	requests // HTTP that is passed on
+	requests         // HTTP that is passed on
+	callsAndRequests // gRPC for some backends, and other HTTP for the rest
 )
 
 // calls returns the content of a frontend, or why mqedge cannot use it.
@@ -214,14 +226,15 @@ func (im *importer) calls(f, b *section) (kind callKind, why string) {
 		return streams, ""
 	case im.isWeb(f):
 		return requests, ""
+	case im.sharesWithCalls(f):
+		return callsAndRequests, ""
 	case im.http2(b):
 		return anyCalls, ""
 	}
 	if protocol, _ := im.stream(f, b, nil).Protocol(); protocol == "mqtt_ws" {
 		return websocket, ""
 	}
-	return streams, "left out, because mqedge cannot rewrite its requests in this way, or serve them together with gRPC: " +
-		"keep HAProxy for it"
+	return streams, "left out, because mqedge cannot rewrite its requests in this way: keep HAProxy for it"
 }
 
 // http2 reports whether the servers of a backend get HTTP/2, which gRPC needs. If they are offered HTTP/1.1 too, that is also usual for web

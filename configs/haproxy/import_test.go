@@ -128,7 +128,7 @@ func TestAnInvalidConfigurationIsReportedWithItsPlace(t *testing.T) {
 			t.Errorf("%q: a result with %v", text, err)
 		}
 	}
-	if _, err := Import(t.TempDir(), convert.Options{}); err == nil || !strings.Contains(err.Error(), "cannot read the file: is a directory") {
+	if _, err := Import(t.TempDir(), convert.Options{}); err == nil || !strings.Contains(err.Error(), "whose names end in .cfg, and there are none") {
 		t.Errorf("a folder: %v", err)
 	}
 }

@@ -40,9 +40,10 @@ const (
 	noTables   = "skipped, because mqedge has no persistence tables"
 	noTuning   = "skipped, because mqedge has no such setting"
 	goDefaults = "skipped, because mqedge uses its own secure TLS defaults"
-	noQueue    = "skipped, because connections do not queue for an endpoint: if one is at max_connections, another one is used"
-	noMail     = "skipped, because mqedge sends no e-mail: set up alerts on its metrics instead"
-	noCheck    = "mqedge has no such check, so it only tests that it can connect: see health.active for the types mqtt, emqx and http"
+	noQueue    = "skipped, because connections do not queue for an endpoint: if one is at max_connections, another one is used; " +
+		"only gRPC calls wait, until their deadline"
+	noMail  = "skipped, because mqedge sends no e-mail: set up alerts on its metrics instead"
+	noCheck = "mqedge has no such check, so it only tests that it can connect: see health.active for the types mqtt, emqx and http"
 )
 
 // keywords returns all that the importer knows. The scopes are global, proxy (defaults, frontend, backend and listen) and resolvers for lines,

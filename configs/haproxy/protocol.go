@@ -127,7 +127,7 @@ func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKin
 		}
 		return
 	case requests:
-		if l.Protocol = "http"; im.broker(f) != nil {
+		if l.Protocol = "http"; im.broker(f) != nil || im.sharesWithCalls(f) {
 			l.Protocol = "auto"
 			if l.TLS != nil {
 				l.TLS.ALPN = nil // mqedge chooses by what else a client offers

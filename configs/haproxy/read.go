@@ -48,22 +48,13 @@ func kinds() []string {
 	}
 }
 
-// read returns the sections of a file, and its lines that begin with a dot.
-func read(file string) (sections []*section, macros []*line, err error) {
-	data, err := contents(file)
-	if err != nil {
-		return nil, nil, err
-	}
-	r := reader{file: file, env: map[string]string{}}
-	number := 0
-	for text := range strings.Lines(string(data)) {
-		number++
-		if err := r.line(strings.TrimRight(text, "\r\n"), number); err != nil {
-			return nil, nil, fmt.Errorf("%s:%d: this is not an HAProxy configuration: %w", file, number, err)
+// read returns the sections of some files, and their lines that begin with a dot.
+func read(files []string) (sections []*section, macros []*line, err error) {
+	r := reader{env: map[string]string{}}
+	for _, file := range files {
+		if err := r.readFile(file); err != nil {
+			return nil, nil, err
 		}
-	}
-	for _, b := range r.blocks {
-		b.from.risk("there is no matching .endif, so the rest of the file is skipped: correct the file")
 	}
 	return r.sections, r.macros, nil
 }
@@ -84,6 +75,7 @@ func contents(file string) ([]byte, error) {
 
 type reader struct {
 	file     string
+	order    int               // The number of lines so far, in all files.
 	env      map[string]string // variables that the file sets
 	sections []*section
 	current  *section // The section of the next line.
@@ -97,6 +89,27 @@ type reader struct {
 type block struct {
 	from    *line
 	section *section
+}
+
+// readFile reads the next file. As in HAProxy, defaults and variables stay in force, but a section or an .if ends with its file.
+func (r *reader) readFile(file string) error {
+	data, err := contents(file)
+	if err != nil {
+		return err
+	}
+	r.file, r.current, r.blocks, r.comments = file, nil, nil, nil
+	number := 0
+	for text := range strings.Lines(string(data)) {
+		number++
+		r.order++
+		if err := r.line(strings.TrimRight(text, "\r\n"), number); err != nil {
+			return fmt.Errorf("%s:%d: this is not an HAProxy configuration: %w", file, number, err)
+		}
+	}
+	for _, b := range r.blocks {
+		b.from.risk("there is no matching .endif, so the rest of the file is skipped: correct the file")
+	}
+	return nil
 }
 
 func (r *reader) line(text string, number int) error {
@@ -117,7 +130,7 @@ func (r *reader) line(text string, number int) error {
 		}
 		unset = append(unset, missing...)
 	}
-	l := &line{words: words, unset: unset, conditional: len(r.blocks) > 0, at: convert.Place{File: r.file, Line: number, Word: words[0], Order: number}}
+	l := &line{words: words, unset: unset, conditional: len(r.blocks) > 0, at: convert.Place{File: r.file, Line: number, Word: words[0], Order: r.order}}
 	s := r.current
 	switch {
 	case strings.HasPrefix(words[0], "."):
@@ -223,7 +236,7 @@ func (r *reader) begin(l *line) {
 		}
 	}
 	if from != "" && s.defaults == nil {
-		l.risk("there is no defaults section named %s in this file, so its rules are missing", convert.Quote(from))
+		l.risk("there is no defaults section named %s before this line, so its rules are missing", convert.Quote(from))
 	}
 	r.sections = append(r.sections, s)
 }

@@ -50,6 +50,7 @@ type ruleReader struct {
 	section  *section // the section whose ACLs apply
 	calls    callKind
 	routed   bool // routes choose between backends, or see another path than a backend does, so the rules of a backend are not for all clients
+	shared   bool // The frontend has both gRPC and other requests, and this reader is for one of them.
 
 	senders    convert.Addresses            // peers that must send a PROXY header
 	tracked    map[string]convert.Addresses // clients whose connections are counted by address, by counter
@@ -71,7 +72,7 @@ func (im *importer) newRuleReader(f *section, l *configs.Listener, calls callKin
 	rewrites := slices.ContainsFunc(backends, func(b *section) bool { return b != f && slices.ContainsFunc(b.lines, changesRequests) })
 	return &ruleReader{
 		importer: im, listener: l, tracked: map[string]convert.Addresses{}, other: map[string]bool{},
-		calls: calls, routed: len(backends) > 1 || rewrites, headers: map[string]string{},
+		calls: calls, routed: len(backends) > 1 || rewrites, headers: map[string]string{}, shared: im.sharesWithCalls(f),
 	}
 }
 

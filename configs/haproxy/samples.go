@@ -14,7 +14,7 @@ var (
 // tests returns the tests that are written in a line, as an ACL or between braces. Each begins with its sample.
 func (l *line) tests() (tests [][]string) {
 	if l.begins("acl") && len(l.words) > 2 {
-		return [][]string{l.words[2:]}
+		return [][]string{joinSample(l.words[2:])}
 	}
 	_, words := cutCondition(l.words)
 	start := 0
@@ -23,10 +23,34 @@ func (l *line) tests() (tests [][]string) {
 		case strings.TrimLeft(word, "!") == "{":
 			start = i + 1
 		case word == "}" && start > 0 && start < i:
-			tests, start = append(tests, words[start:i]), 0
+			tests, start = append(tests, joinSample(words[start:i])), 0
 		}
 	}
 	return tests
+}
+
+// joinSample returns the words of a test with its sample as one word. HAProxy allows blanks after the comma before a converter.
+func joinSample(words []string) []string {
+	for len(words) > 1 && strings.HasSuffix(words[0], ",") {
+		words = append([]string{words[0] + words[1]}, words[2:]...)
+	}
+	return words
+}
+
+// hashedExpression returns the expression of a line with stick or balance hash, without blanks. HAProxy takes each further word for a
+// converter, with or without a comma.
+func (l *line) hashedExpression() string {
+	words, _ := cutCondition(l.from(2))
+	var parts []string
+	for _, word := range words {
+		if word == "table" {
+			break
+		}
+		if part := strings.Trim(word, ","); part != "" {
+			parts = append(parts, part)
+		}
+	}
+	return strings.Join(parts, ",")
 }
 
 // samples returns the names of the fetches and converters that a line evaluates to decide about a client or to describe it to a server.
@@ -38,7 +62,7 @@ func (l *line) samples() (names []string) {
 	}
 	switch args, _ := cutCondition(l.words); {
 	case l.begins("stick"), l.begins("balance", "hash"):
-		expressions = append(expressions, args[min(2, len(args)):]...) // Published files have a space after the comma.
+		expressions = append(expressions, l.hashedExpression())
 	case l.isRule():
 		for i, word := range args {
 			if action, _, _ := strings.Cut(word, "("); action == "set-var" || action == "set-src" || strings.HasPrefix(action, "track-sc") {

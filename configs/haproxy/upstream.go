@@ -111,8 +111,10 @@ func (im *importer) likeServers(b *section, servers []server, l *configs.Listene
 			im.sourceOption(line, p)
 		}
 	}
-	if l.Protocol == "grpc" {
-		u.SendProxy = "off" // providers accept no PROXY header
+	if l.Protocol == "grpc" && u.SendProxy != "off" {
+		u.SendProxy = "off"
+		im.stricter(first.from, "mqedge sends no PROXY header to gRPC servers, because their connections carry the calls of many clients: "+
+			"make the servers accept connections without it, and set X-Forwarded-For: $remote_addr in request_headers")
 	}
 	if secure {
 		u.TLS = im.upstreamTLS(first)
@@ -123,9 +125,22 @@ func (im *importer) likeServers(b *section, servers []server, l *configs.Listene
 			}
 		}
 	}
-	if i := slices.IndexFunc(servers, func(s server) bool { return s.endpoint.MaxConnections > 0 }); i >= 0 && l.Protocol != "grpc" {
-		im.Stricter(servers[i].from.place().About("no queue for a full server"), "HAProxy queues clients for a server that has reached its maxconn, but mqedge gives them another "+
+	im.noteQueue(servers, l)
+}
+
+// noteQueue says what happens to the clients that HAProxy queues for a server that has reached its maxconn.
+func (im *importer) noteQueue(servers []server, l *configs.Listener) {
+	i := slices.IndexFunc(servers, func(s server) bool { return s.endpoint.MaxConnections > 0 })
+	if i < 0 {
+		return
+	}
+	at := servers[i].from.place().About("no queue for a full server")
+	switch {
+	case l.Protocol != "grpc":
+		im.Stricter(at, "HAProxy queues clients for a server that has reached its maxconn, but mqedge gives them another "+
 			"endpoint, even a backup, and refuses them if all are full: raise the endpoints' max_connections if that happens")
+	case slices.ContainsFunc(servers, func(s server) bool { return s.endpoint.Backup }):
+		im.Note(at, "HAProxy queues calls for a server that has reached its maxconn, but mqedge first gives them to a backup")
 	}
 }
 
@@ -181,8 +196,10 @@ func (im *importer) upstreamTimes(b *section, u *configs.Upstream, comments map[
 
 // useCalls sets what is specific to an upstream for gRPC.
 func (im *importer) useCalls(b *section, u *configs.Upstream, calls callKind) {
+	timeout, timeoutLine := im.timeout(b, "server")
 	if calls == hookCalls {
 		x := configs.DefaultExHook()
+		x.Timeout = timeout
 		u.ExHook = &x
 		im.note(b.head, "imported with exhook: {}, because its names, rules or comments suggest EMQX's hooks; remove that key if this is "+
 			"another gRPC service")
@@ -190,6 +207,9 @@ func (im *importer) useCalls(b *section, u *configs.Upstream, calls callKind) {
 	}
 	im.note(b.head, "imported as a generic gRPC service; if these calls are EMQX's hooks, add exhook: {} to the upstream")
 	im.stricter(b.head, "%s", convert.OwnAuthority)
+	if timeoutLine != nil {
+		im.note(timeoutLine, "for gRPC it is %s", convert.NoCallTimeout)
+	}
 }
 
 // template imports a server-template as DNS discovery, and returns its server settings.

@@ -16,18 +16,17 @@ const (
 		"list the load balancers in websocket.trust_forwarded, remove allow, and block other peers with a firewall"
 )
 
-// requests imports what a frontend of MQTT over WebSocket has for load balancers in front of it. The access rules must have been read.
+// requests imports what a frontend in mode http has for load balancers in front of it. The access rules must have been read.
 func (im *importer) requests(f, b *section, r *ruleReader, l *configs.Listener) {
-	if !readsRequests(l) {
+	if !readsHeaders(l) {
 		return
 	}
-	im.healthPath(f, l)
-	trusted := r.forwarders
-	served := convert.Everyone()
-	if l.Allow != nil {
-		served = convert.From(l.Allow...)
+	if readsRequests(l) {
+		im.healthPath(f, l)
+	} else if uri := f.last("monitor-uri"); uri != nil && !r.shared {
+		im.stricter(uri, "skipped, because a listener with protocol grpc has no health check path: check /readyz at admin.bind")
 	}
-	served = served.Without(convert.From(l.Deny...))
+	trusted, served := r.forwarders, allowedBy(l)
 	for _, s := range []*section{f, b} {
 		line := s.last("option", "forwardfor")
 		if line == nil || !s.on("forwardfor") {
@@ -43,6 +42,18 @@ func (im *importer) requests(f, b *section, r *ruleReader, l *configs.Listener) 
 	}
 	l.WebSocket.TrustForwarded = trusted.Prefixes()
 }
+
+// allowedBy returns the clients that pass allow and deny of a listener.
+func allowedBy(l *configs.Listener) convert.Addresses {
+	served := convert.Everyone()
+	if l.Allow != nil {
+		served = convert.From(l.Allow...)
+	}
+	return served.Without(convert.From(l.Deny...))
+}
+
+// readsHeaders reports whether clients of a listener send HTTP requests or gRPC calls.
+func readsHeaders(l *configs.Listener) bool { return readsRequests(l) || l.Protocol == "grpc" }
 
 // readsRequests reports whether clients of a listener send HTTP requests.
 func readsRequests(l *configs.Listener) bool {
@@ -119,7 +130,7 @@ func (c condition) path() string {
 
 // forwards imports a rule by which X-Forwarded-For or Forwarded names the client. It returns false for other rules.
 func (r *ruleReader) forwards(before ruleList, l *line, args, words []string) bool {
-	if !readsRequests(r.listener) || !strings.Contains(strings.ToLower(strings.Join(args, " ")), "forwarded") {
+	if !readsHeaders(r.listener) || !strings.Contains(strings.ToLower(strings.Join(args, " ")), "forwarded") {
 		return false
 	}
 	if r.routed && r.section.kind == "backend" { // trust_forwarded would be for all routes

@@ -33,8 +33,9 @@ func (im *importer) account(block *directive) {
 				return has(l, "return") || !im.toBroker(l) && (!upgrades(l) || refusesAll(l))
 			})
 			passing := s.passing()
-			o.Broker = len(brokers) > 0 && !refusesAll(server) && !s.shadowed
-			o.Cut = slices.ContainsFunc(brokers, func(l *directive) bool { return !slices.Contains(passing, l) })
+			hooks, reached := s.hookLocations(), !refusesAll(server) && !s.shadowed
+			o.Broker, o.Hooks = reached && len(brokers) > 0, reached && len(hooks) > 0
+			o.Cut = slices.ContainsFunc(append(brokers, hooks...), func(l *directive) bool { return !slices.Contains(passing, l) })
 		}
 		im.Account(o)
 	}

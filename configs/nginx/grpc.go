@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/configs"
@@ -9,14 +10,18 @@ import (
 
 // aboutHooks returns a text which shows that calls are those of EMQX's ExHook, or "".
 func aboutHooks(r webRoute) string {
-	server, location, t := serverOf(r.location), r.location, r.target
-	texts := append([]string{r.pass.args[0], t.name}, location.args...)
+	server, location := serverOf(r.location), r.location
+	texts, commented := []string{r.pass.args[0]}, []*directive{location, server}
+	if t := r.target; t != nil {
+		texts, commented = append(texts, t.name), append(commented, t.from)
+	}
+	texts = append(texts, location.args...)
 	for _, name := range server.block {
 		if name.name == "server_name" {
 			texts = append(texts, name.args...)
 		}
 	}
-	for _, d := range []*directive{location, server, t.from} {
+	for _, d := range commented {
 		texts = append(texts, d.comments...)
 	}
 	for _, text := range texts {
@@ -25,6 +30,53 @@ func aboutHooks(r webRoute) string {
 		}
 	}
 	return ""
+}
+
+// hookLocations returns the locations of a site that pass on EMQX's hooks, including those that cannot be imported.
+func (s *site) hookLocations() (found []*directive) {
+	for _, location := range locations(s.server) {
+		pass := location.named("grpc_pass")
+		if len(pass) == 0 || len(pass[0].args) == 0 || has(location, "return") || refusesAll(location) {
+			continue
+		}
+		r := webRoute{location: location, pass: pass[0]}
+		if i := slices.IndexFunc(s.routes, func(r webRoute) bool { return r.location == location && r.pass != nil }); i >= 0 {
+			r = s.routes[i]
+		}
+		if aboutHooks(r) != "" {
+			found = append(found, location)
+		}
+	}
+	return found
+}
+
+// leadCalls adds the calls of some sites to a listener that already has the routes for their other requests.
+func (im *importer) leadCalls(sites []*member, l *configs.Listener) {
+	calls := *l
+	calls.Protocol, calls.Routes, calls.RequestHeaders = "grpc", nil, nil
+	im.writeRoutes(refusingAllBut(sites, func(r webRoute) bool { return r.calls }), &calls)
+	convert.AddCalls(l, &calls)
+	for _, s := range sites {
+		if s.calls && !s.refused {
+			im.stricter(s.server, "%s", convert.SharedWithCalls)
+		}
+	}
+}
+
+// refusingAllBut returns copies of sites whose locations refuse their requests, except for those that are kept.
+func refusingAllBut(sites []*member, keep func(webRoute) bool) (copies []*member) {
+	for _, s := range sites {
+		c := *s
+		c.routes = slices.Clone(s.routes)
+		for i, r := range c.routes {
+			if !keep(r) {
+				c.routes[i] = webRoute{location: r.location, paths: r.paths, exact: r.exact, refuses: true}
+			}
+		}
+		c.refused = c.refused || !slices.ContainsFunc(c.routes, func(r webRoute) bool { return !r.refuses })
+		copies = append(copies, &c)
+	}
+	return copies
 }
 
 // useCalls returns the name of the upstream for the target of a location.
@@ -48,7 +100,7 @@ func (im *importer) useCalls(c webRoute, l *configs.Listener) string {
 	} else {
 		im.note(c.pass, "imported as a generic gRPC service; if these calls are EMQX's hooks, add exhook: {} to the upstream")
 		if d := im.one(s, "grpc_read_timeout"); d != nil {
-			im.note(d, "skipped, because a call only times out at the deadline that its caller sends (grpc-timeout)")
+			im.note(d, "%s", convert.NoCallTimeout)
 		}
 		u.Tries = tries
 	}

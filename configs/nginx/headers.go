@@ -27,7 +27,7 @@ func (im *importer) requestHeaders(r webRoute) map[string]string {
 		}
 	}
 	for _, d := range r.location.inherited(setter) {
-		if len(d.args) != 2 || isAutomatic(d.args[0], d.args[1]) || strings.EqualFold(d.args[0], "Host") {
+		if len(d.args) != 2 || r.isAutomatic(d.args[0], d.args[1]) || strings.EqualFold(d.args[0], "Host") {
 			continue
 		}
 		name, value := d.args[0], r.expand(d.args[1])
@@ -40,7 +40,10 @@ func (im *importer) requestHeaders(r webRoute) map[string]string {
 			im.note(d, "mqedge forwards the client's own %s header", convert.Quote(name))
 		case configs.CheckRequestHeader(name, "") != nil:
 			im.looser(d, "mqedge cannot set %s, so endpoints get what clients send", convert.Quote(name))
-		case strings.HasPrefix(lower, "x-forwarded-") && !strings.Contains(value, "$ssl_"):
+		case r.calls && namesClient(lower) && !strings.Contains(value, "$ssl_"):
+			im.stricter(d, "mqedge cannot compute %s, so gRPC servers get %s only from the load balancers in websocket.trust_forwarded",
+				convert.Quote(value), convert.Quote(name))
+		case namesClient(lower) && !strings.Contains(value, "$ssl_"):
 			im.note(d, "mqedge cannot compute %s: endpoints get mqedge's own X-Forwarded headers, and not those of clients", convert.Quote(value))
 		case variable(value) == "request_id":
 			headers[name] = ""
@@ -58,8 +61,11 @@ func (im *importer) requestHeaders(r webRoute) map[string]string {
 }
 
 // isAutomatic reports whether mqedge sends a header with this meaning without being told.
-func isAutomatic(name, value string) bool {
+func (r webRoute) isAutomatic(name, value string) bool {
 	name = strings.ToLower(name)
+	if r.calls && namesClient(name) { // mqedge removes these from calls, and adds none.
+		return false
+	}
 	if variable(value) == "http_"+strings.ReplaceAll(name, "-", "_") { // It is passed on as it came.
 		return true
 	}
@@ -73,6 +79,9 @@ func isAutomatic(name, value string) bool {
 	}
 	return slices.Contains(own[name], variable(value))
 }
+
+// namesClient reports whether a header, in lower case, is one by which proxies describe a client.
+func namesClient(name string) bool { return strings.HasPrefix(name, "x-forwarded-") }
 
 // readHeaders sets the request headers of the routes of a listener. If all routes have the same ones, the listener gets them instead.
 func (im *importer) readHeaders(routes []*webRoute, l *configs.Listener) {

@@ -50,8 +50,11 @@ func (im *importer) webRoutes(s *site, secure bool) bool {
 	}
 	// A server for MQTT or gRPC is the reason for the import, so what it loses is reported as a risk. A web site can stay in nginx.
 	s.forBroker = s.calls || onlyMQTT(s.server, routes)
-	if d := needsNginx(s.server, routes); !s.forBroker && d != nil {
+	switch d := needsNginx(s.server, routes); {
+	case d != nil && !s.forBroker:
 		return im.leaves(s, d, "")
+	case d != nil && s.calls:
+		keepOnlyCalls(routes, im.Origin(d.place()))
 	}
 	withBroker := slices.ContainsFunc(routes, func(r webRoute) bool { return r.broker })
 	passing := len(slices.DeleteFunc(slices.Clone(routes), func(r webRoute) bool { return r.pass == nil }))
@@ -88,6 +91,15 @@ func (im *importer) webRoutes(s *site, secure bool) bool {
 	return slices.ContainsFunc(s.routes, func(r webRoute) bool { return !r.refuses })
 }
 
+// keepOnlyCalls takes the endpoints from the web locations of a gRPC server, so that the directive at a place does not cost it its calls.
+func keepOnlyCalls(routes []webRoute, place string) {
+	for i, r := range routes {
+		if r.pass != nil && !r.calls {
+			routes[i] = webRoute{location: r.location, why: "mqedge cannot serve this location because of the directive at " + place}
+		}
+	}
+}
+
 // leaves records the directive for which a site stays in nginx, with a reason if there is a specific one. It returns false.
 func (im *importer) leaves(s *site, d *directive, why string) bool {
 	name := func(d *directive) string { return convert.Quote(d.name + " " + strings.Join(d.args, " ")) }
@@ -113,9 +125,9 @@ func contentOf(location *directive) *directive {
 
 // readLocation finds out what a location does with its requests. If mqedge cannot do that, the result neither passes, redirects nor refuses.
 func (im *importer) readLocation(s *site, location *directive, secure bool) webRoute {
-	r := webRoute{location: location, refuses: refusesAll(location), calls: s.calls}
+	r := webRoute{location: location, refuses: refusesAll(location), calls: has(location, "grpc_pass")}
 	name := "proxy_pass"
-	if s.calls {
+	if r.calls {
 		name = "grpc_pass"
 	}
 	switch answers := location.named("return"); {
@@ -132,7 +144,7 @@ func (im *importer) readLocation(s *site, location *directive, secure bool) webR
 			break
 		}
 		r.pass, r.guard = pass, im.guardOf(location)
-		if !s.calls {
+		if !r.calls {
 			r.rewrite = ownRewrite(location)
 		}
 		r.mqtt, r.broker = im.isMQTT(location), im.toBroker(location)

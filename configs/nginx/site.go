@@ -21,7 +21,7 @@ type site struct {
 	healthPath string
 	settings   *directive // The block whose access settings apply: the server, or its only location that passes requests on.
 	calls      bool       // It has grpc_pass.
-	forBroker  bool       // It is only for gRPC or for MQTT over WebSocket.
+	forBroker  bool       // It has gRPC, or is only for MQTT over WebSocket.
 	why        string     // Why it is left out, with the line that causes that.
 	shadowed   bool       // nginx sends it no requests.
 	left       bool       // it does more than to pass on, redirect or refuse requests
@@ -227,11 +227,7 @@ func (im *importer) share(sites []*site, key string) (l *configs.Listener, comme
 		}
 		own, ownComments, why := im.webSettings(s, from)
 		if why == "" && l != nil {
-			different := differences(l, &own)
-			if s.calls != first.calls {
-				different = "the protocol (grpc_pass or proxy_pass)"
-			}
-			if different != "" {
+			if different := differences(l, &own); different != "" {
 				why = fmt.Sprintf("%s differs from that of the server at %s, and mqedge allows only one per address: "+
 					"give this server its own address", different, im.Origin(first.server.place()))
 			}

@@ -38,15 +38,11 @@ func (m *member) key() string {
 func (im *importer) leadRequests(sites []*member, l *configs.Listener, comments map[string]string) {
 	l.Protocol = "http"
 	var mqtt, calls, others int
-	var passing []*webRoute
 	for _, s := range sites {
 		if s.refused {
 			continue
 		}
-		for i, r := range s.routes {
-			if r.pass != nil {
-				passing = append(passing, &s.routes[i])
-			}
+		for _, r := range s.routes {
 			switch {
 			case r.refuses:
 				continue
@@ -63,7 +59,7 @@ func (im *importer) leadRequests(sites []*member, l *configs.Listener, comments 
 			}
 		}
 	}
-	for _, r := range passing {
+	for _, r := range passingRoutes(sites) {
 		if r.broker && !r.mqtt { // As HTTP, its clients get no longer timeout for their keepalive.
 			if timeout, d := im.duration(r.location, "proxy_read_timeout", 0); timeout > l.IdleTimeout {
 				l.IdleTimeout, comments[".idle_timeout"] = timeout, im.Origin(d.place())
@@ -71,6 +67,11 @@ func (im *importer) leadRequests(sites []*member, l *configs.Listener, comments 
 		}
 	}
 	switch {
+	case calls > 0 && mqtt+others > 0:
+		l.Protocol = "auto"
+		im.writeRoutes(refusingAllBut(sites, func(r webRoute) bool { return !r.calls }), l)
+		im.leadCalls(sites, l)
+		return
 	case calls > 0:
 		l.Protocol = "grpc"
 	case others == 0:
@@ -78,7 +79,24 @@ func (im *importer) leadRequests(sites []*member, l *configs.Listener, comments 
 	case mqtt > 0:
 		l.Protocol = "auto"
 	}
-	im.readHeaders(passing, l)
+	im.writeRoutes(sites, l)
+}
+
+// passingRoutes returns the routes of sites that lead to endpoints.
+func passingRoutes(sites []*member) (passing []*webRoute) {
+	for _, s := range sites {
+		for i, r := range s.routes {
+			if r.pass != nil && !s.refused {
+				passing = append(passing, &s.routes[i])
+			}
+		}
+	}
+	return passing
+}
+
+// writeRoutes writes the request headers, the routes and the upstream of a listener whose protocol is known.
+func (im *importer) writeRoutes(sites []*member, l *configs.Listener) {
+	im.readHeaders(passingRoutes(sites), l)
 	for _, group := range hostGroups(sites) {
 		im.siteRoutes(group.site, group.hosts, l)
 	}

@@ -56,7 +56,8 @@ upstreams:
       - {address: 10.0.0.22:9000, name: p2}
     health:
       active: {type: grpc, interval: 2s}
-    exhook: {}
+    exhook:
+      timeout: 3600s
 
   other: # grpc.cfg:20
     balance: hash
