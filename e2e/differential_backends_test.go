@@ -55,6 +55,16 @@ func (d *delivery) has(name, value string) bool {
 	return strings.Contains(strings.Join(d.header.Values(name), ","), value)
 }
 
+// lastForwardedFor returns the address that the nearest proxy has put into X-Forwarded-For, or "".
+func (d *delivery) lastForwardedFor() string {
+	chain := strings.Join(d.header.Values("X-Forwarded-For"), ",")
+	return strings.TrimSpace(chain[strings.LastIndexByte(chain, ',')+1:])
+}
+
+func (d *delivery) toGRPCServer() bool {
+	return strings.HasSuffix(d.backend, fmt.Sprint(":", grpcBackendPort))
+}
+
 // backends records the probes that get through a proxy. A backend records a probe before it responds, so the delivery of an admitted
 // probe is known as soon as its client has a response.
 type backends struct {

@@ -92,10 +92,13 @@ func (g *generator) listenAddresses() []string {
 	return addresses
 }
 
+// sharesWithCalls reports whether the configuration has gRPC servers next to other applications.
+func (g *generator) sharesWithCalls() bool { return slices.Index(g.protocols, overGRPC) > 0 }
+
 // rulePath returns a path for a rule, and remembers it for the probes.
 func (g *generator) rulePath() string {
 	path := g.pick(webPaths...)
-	if g.protocols[0] == overGRPC {
+	if g.protocols[0] == overGRPC || g.sharesWithCalls() && g.chance(60) {
 		path = g.pick(grpcPaths...)
 	}
 	g.paths = append(g.paths, path)

@@ -23,7 +23,7 @@ func generateHAProxy(base *generator) {
 	if g.tls {
 		g.port = 443
 	}
-	switch n := g.IntN(10); {
+	switch n := g.IntN(12); {
 	case n < 3:
 		mode, g.protocols = "tcp", []string{overMQTT}
 		g.passthrough = g.tls && g.chance(40)
@@ -42,11 +42,20 @@ func generateHAProxy(base *generator) {
 		if g.chance(50) {
 			backendPorts[0] = webSocketBackendPort
 		}
-	default:
+	case n < 10:
 		g.protocols, backendPorts = []string{overGRPC}, []int{grpcBackendPort, grpcBackendPort}
+	default:
+		g.protocols = []string{overHTTP, overWebSocket, overGRPC, overGRPC}
+		if g.chance(30) {
+			backendPorts[0] = webSocketBackendPort
+		}
+		backendPorts[g.IntN(2)] = grpcBackendPort
 	}
 
 	g.line("global\n nbthread 1\n maxconn 100\ndefaults\n mode %s\n timeout connect 1m\n timeout client 1m\n timeout server 1m", mode)
+	if g.isHTTP() && g.chance(40) {
+		g.line(" option forwardfor")
+	}
 	if g.isHTTP() && g.uses("passwords", 8) {
 		g.line("userlist users\n user %s insecure-password %s", basicUser, basicPassword)
 	}
@@ -107,6 +116,8 @@ func (g *haproxyGenerator) bind(address string) {
 		}
 		if g.protocols[0] == overGRPC {
 			options += " alpn h2"
+		} else if g.sharesWithCalls() {
+			options += " alpn h2,http/1.1"
 		}
 	case g.protocols[0] == overGRPC:
 		options = " proto h2"
@@ -121,7 +132,7 @@ func (g *haproxyGenerator) backend(address string) {
 	if g.uses("backend rules", 30) {
 		g.requestRules(50)
 	}
-	if g.protocols[0] == overGRPC {
+	if strings.HasSuffix(address, fmt.Sprint(":", grpcBackendPort)) {
 		address += " proto h2"
 	}
 	g.line(" server one %s", address)
@@ -209,9 +220,11 @@ func (g *haproxyGenerator) test() string {
 	case g.features["client certificates"] && g.chance(40):
 		return g.pick("ssl_c_used", "ssl_c_s_dn(cn) admin", "ssl_c_s_dn(cn) -m beg dev", "ssl_c_verify 0")
 	case g.readsConnect && g.chance(60):
-		return "req.payload(0,0),mqtt_field_value(connect,client_identifier) -m beg " + g.pick("gw-", "dev-", "-i GW-")
+		return "req.payload(0,0)," + g.pick("", " ") + "mqtt_field_value(connect,client_identifier) -m beg " + g.pick("gw-", "dev-", "-i GW-")
 	case !g.isHTTP() || g.chance(25):
 		return g.sourceTest()
+	case g.sharesWithCalls() && g.chance(30):
+		return "req.hdr(content-type) -m beg application/grpc"
 	case g.sometimes("methods", 8):
 		return g.pick("method DELETE", "method GET HEAD", "hdr(x-user) -m found")
 	case g.protocols[0] == overWebSocket && g.sometimes("upgrade", 25):
@@ -236,6 +249,9 @@ var (
 
 // correctForHAProxy writes names and paths in their normal form, because HAProxy compares their bytes.
 func correctForHAProxy(p probe, got, want *delivery) probe {
+	if p.protocol == overGRPC && got != nil && !got.toGRPCServer() { // A client without a route for calls sends ordinary requests.
+		p.protocol = overHTTP
+	}
 	p.host, p.target = p.hostAndTarget()
 	p.sni = strings.ToLower(p.sni)
 	p.target, _, _ = strings.Cut(p.target, "#")

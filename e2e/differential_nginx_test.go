@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -13,15 +14,18 @@ func generateNginx(base *generator) {
 	g := nginxGenerator{base}
 	g.line("%s\nerror_log stderr crit;\nevents {}", loadStream())
 	g.tls, g.proxyProtocol = g.chance(30), g.chance(10)
-	switch n := g.IntN(10); {
+	switch n := g.IntN(12); {
 	case n < 2:
 		g.stream()
 	case n < 5:
 		g.http(overHTTP, overHTTP, overHTTP, overWebSocket)
 	case n < 8:
 		g.http(overWebSocket, overWebSocket, overHTTP)
-	default:
+	case n < 10:
 		g.http(overGRPC)
+	default:
+		g.tls = true // Without TLS, nginx before 1.25.1 serves only one version of HTTP at an address.
+		g.http(g.pick(overHTTP, overWebSocket), overHTTP, overGRPC, overGRPC)
 	}
 }
 
@@ -100,9 +104,10 @@ func (g nginxGenerator) http(protocols ...string) {
 		g.port = 443
 	}
 	g.line("http {\n access_log off;")
-	if protocols[0] == overGRPC {
+	if slices.Contains(protocols, overGRPC) {
 		g.upstreams("service", grpcBackendPort)
-	} else {
+	}
+	if protocols[0] != overGRPC {
 		g.upstreams("web", webBackendPort)
 		g.upstreams("emqx_ws", webSocketBackendPort)
 	}
@@ -126,7 +131,7 @@ func (g nginxGenerator) server(address, name string, isDefault bool) {
 	g.line(" server {")
 	defer g.line(" }")
 	options := ""
-	if g.protocols[0] == overGRPC {
+	if slices.Contains(g.protocols, overGRPC) {
 		options += " http2"
 	}
 	if isDefault {
@@ -186,7 +191,7 @@ func (g nginxGenerator) location(outer, modifier, path string) {
 
 func (g nginxGenerator) pass(indent, path string, isRegexp bool) {
 	switch {
-	case g.protocols[0] == overGRPC:
+	case g.protocols[0] == overGRPC, g.sharesWithCalls() && (strings.Contains(path, "shop") || g.chance(30)):
 		g.line("%sgrpc_pass grpc://%s;", indent, g.destination(indent, "service"))
 	case g.protocols[0] == overWebSocket && (!g.uses("site next to WebSocket", 50) || path != "/" && g.chance(60)):
 		to, uri := g.destination(indent, "emqx_ws"), ""
@@ -232,9 +237,9 @@ func (g nginxGenerator) protection(indent string, percent int) {
 	if g.sometimes("auth_basic", 8) {
 		g.line("%sauth_basic %s; auth_basic_user_file %s;", indent, g.pick("closed", "closed", "off"), g.files.users)
 	}
-	if g.sometimes("headers", 35) {
+	if g.sometimes("headers", 50) {
 		directive := "proxy_set_header"
-		if g.protocols[0] == overGRPC {
+		if g.protocols[0] == overGRPC || g.sharesWithCalls() && g.chance(50) {
 			directive = "grpc_set_header"
 		}
 		g.line("%s%s %s;", indent, directive, g.pick(`X-User ""`, `x-user ""`, "X-User anonymous", "X-User $remote_addr", `Authorization ""`,

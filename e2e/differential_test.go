@@ -107,7 +107,8 @@ func (c *comparison) run(t *testing.T, seed uint64) {
 	mustWrite(t, conf, []byte(g.text.String()))
 
 	config, notes, status := run(t, "import", c.name, conf)
-	equivalent := status == 0 && strings.Count(notes, "stricter than before") == strings.Count(notes, convert.OwnAuthority)
+	expectedNotes := strings.Count(notes, convert.OwnAuthority) + strings.Count(notes, convert.SharedWithCalls)
+	equivalent := status == 0 && strings.Count(notes, "stricter than before") == expectedNotes
 	t.Cleanup(func() {
 		if t.Failed() || *seedCount == 1 {
 			t.Logf("To repeat: go test ./e2e -run AnImportAdmitsOnly/%s -differential.seed %d -differential.seeds 1\n%s\nimport exits with %d:\n%s\n%s",
@@ -188,6 +189,8 @@ func (c *comparison) stricter(t *testing.T, p probe, got, want *delivery) string
 	switch {
 	case want == nil:
 		return ""
+	case p.protocol == overGRPC && !want.toGRPCServer(): // The note about a shared address says so.
+		return ""
 	case got == nil:
 		// A route that refuses a path also holds with a slash at the end added or removed: see docs/reference/routes.md.
 		if twin, ok := p.withOtherEnding(); ok {
@@ -203,6 +206,9 @@ func (c *comparison) stricter(t *testing.T, p probe, got, want *delivery) string
 		if value := want.header.Get(name); value != "" && value != p.headerValue(name) && got.header.Get(name) != value {
 			return "mqedge does not set " + name + " as the original does"
 		}
+	}
+	if added := want.lastForwardedFor(); added != "" && added != p.headerValue("X-Forwarded-For") && !got.has("X-Forwarded-For", added) {
+		return "the backend does not get the client's address in X-Forwarded-For"
 	}
 	return ""
 }
