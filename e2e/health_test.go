@@ -31,7 +31,7 @@ func TestADeadEndpointLosesNoClient(t *testing.T) {
 func TestAClientIsRefusedAfterAllTriesFail(t *testing.T) {
 	t.Parallel()
 	dead := []string{deadAddress(t), deadAddress(t), deadAddress(t)}
-	for tries, want := range map[int]int{1: 1, 2: 2, 0: 3} {
+	for tries, want := range map[int]int{1: 1, 2: 3, 0: 3} { // A closed port uses up a try only if there is just one.
 		e := balanced(t, fmt.Sprintf(`{balance: round_robin, tries: %d, endpoints: %s}`, tries, endpoints(dead...)))
 		if _, err := connect(e.addr("mqtt"), nil, "unlucky"); err == nil {
 			t.Error("a client was accepted")
@@ -45,9 +45,8 @@ func TestAClientIsRefusedAfterAllTriesFail(t *testing.T) {
 	}
 }
 
-// The dead endpoints have no clients, so least_conn prefers them. The first clients find out which endpoints are dead. A client has 3
-// tries, so it is refused if it meets 3 of the 4 dead endpoints.
-func TestFewClientsAreRefusedWhenFourOfFiveEndpointsDie(t *testing.T) {
+// The dead endpoints have no clients, so least_conn prefers them. A client meets more of them than it has tries.
+func TestNoClientIsRefusedWhenFourOfFiveEndpointsDie(t *testing.T) {
 	t.Parallel()
 	var brokers []*fake
 	var addresses []string
@@ -74,8 +73,7 @@ func TestFewClientsAreRefusedWhenFourOfFiveEndpointsDie(t *testing.T) {
 			refused++
 		}
 	}
-	t.Logf("%d of 200 clients were refused", refused)
-	if refused > 1 {
+	if refused > 0 {
 		t.Errorf("%d of 200 clients were refused", refused)
 	}
 }
