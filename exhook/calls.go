@@ -302,15 +302,18 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	}
 	blamesRequest := v.fromProvider && !v.failure && !o.Unprocessed
 	switch {
+	case blamesRequest && d.rules.onFailure[c.hook] == hook.Deny:
+		// EMQX publishes a message after any status, so deny applies to all of them. The other fallbacks must not, or UNAUTHENTICATED would
+		// admit a client.
+		d.fail(c, c.code, c.text)
 	case rpc.InFlight() > 0:
 		rpc.Hold() // the other provider may respond better
 	case next.again:
 		d.send(c)
 	case c.hook == hook.None:
 		// The relay sends the status.
-	case blamesRequest && d.rules.onFailure[c.hook] != hook.Deny:
-		// The same: it is the provider's decision. But EMQX publishes a message after any status, so deny applies to all of them. The other
-		// fallbacks must not, or UNAUTHENTICATED would admit a client.
+	case blamesRequest:
+		// The same: it is the provider's decision.
 	default:
 		d.giveUp(c)
 	}

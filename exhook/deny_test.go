@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -55,6 +56,24 @@ func TestOnlyDenyAppliesToAStatusThatBlamesTheRequest(t *testing.T) {
 		for _, s := range r.pool.Status().Endpoints {
 			if s.FailuresTotal != 0 {
 				t.Errorf("%+v", s)
+			}
+		}
+	})
+}
+
+func TestAHedgeDoesNotOverrideADenialByStatus(t *testing.T) {
+	const allowed = "\x08\x02\x18\x01"
+	simulate(t, func(t *testing.T, in *pipes) {
+		refusing, accepting := aProviderIn(t, in, "a", "client.authenticate"), aProviderIn(t, in, "b", "client.authenticate")
+		refusing.answers(after(400*time.Millisecond, "", grpcstatus.Error(codes.PermissionDenied, "no")))
+		accepting.answers(after(800*time.Millisecond, allowed, nil))
+		hooks := exhook.Hooks{HedgeAfter: 100 * time.Millisecond, OnFailure: map[hook.Hook]hook.Fallback{hook.ClientAuthenticate: hook.Deny}}
+		for _, client := range []string{"c1", "c2", "c3", "c4"} { // Either provider may be asked first.
+			r := aRig(t, setup{settings: exhook.Settings{Hooks: &hooks}}, refusing, accepting)
+			r.mustLoad(node1)
+			r.loaded(refusing, accepting)
+			if reply := r.mustCall(hook.ClientAuthenticate, client, ""); string(reply) == allowed {
+				t.Errorf("%s is admitted", client)
 			}
 		}
 	})
