@@ -76,7 +76,7 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 				return &failure{exitFailed, err}
 			}
 			if offline || s.Discovers() {
-				r.assume(s)
+				r.assume(&s)
 			} else if err := r.survey(ctx, &s, addresses); err != nil {
 				return &failure{exitFailed, fmt.Errorf("%w\nnothing was written", err)}
 			}

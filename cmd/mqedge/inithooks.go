@@ -15,6 +15,10 @@ func (r *initReport) adviseHooks(s starter.Setup) {
 		"Only if the hooks authenticate ALL clients, add this, or a node without its hooks accepts every password. It replaces",
 		"EMQX's own authenticators, and locks out whoever the hooks do not accept:",
 		"  authentication = [{mechanism = scram, backend = built_in_database}]    # EMQX 4: allow_anonymous = false")
+	if s.Discovers() && len(s.NodePorts) > 1 {
+		r.advise("The edges can avoid a node without its hooks only if they know which one it is. So with several nodes on a host,",
+			"set each node in "+agentFile+" to the name that it has in EMQX, such as emqx1@10.0.0.5.")
+	}
 	if s.Docker {
 		r.advise("Only containers with --network host can reach that URL.")
 	}

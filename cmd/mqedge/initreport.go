@@ -37,7 +37,12 @@ func (r *initReport) say(format string, args ...any) { fmt.Fprintf(r.out, format
 func (r *initReport) advise(lines ...string) { r.advice = append(r.advice, strings.Join(lines, "\n")) }
 
 // assume takes the place of survey if the nodes are not asked.
-func (r *initReport) assume(s starter.Setup) {
+func (r *initReport) assume(s *starter.Setup) {
+	// If the hooks authenticate, only a node that lacks them would pass a check without a login, and would then get all clients.
+	if len(s.Hooks) > 0 && s.SuitsDeliveryCheck() {
+		s.CheckRefused = true
+		r.advise("To avoid a node outside its cluster, give the delivery check in " + initFile + " a login, and remove the # before it.")
+	}
 	if s.Docker {
 		r.adviseContainers()
 	}

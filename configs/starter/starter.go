@@ -47,7 +47,7 @@ type Setup struct {
 	SessionExpiry string // EMQX's mqtt.session_expiry_interval; "" if it is not known.
 
 	NoProxy      bool   // The nodes do not expect the PROXY protocol.
-	CheckRefused bool   // They do not let the delivery check work without a login.
+	CheckRefused bool   // They do not let the delivery check work without a login, or may not.
 	Topic        string // Of the delivery check; "" is the default.
 }
 

@@ -155,7 +155,8 @@ func (r *Result) problem() error {
 // remedyForUnchecked blames the node if the same login works on another one, and otherwise the login.
 func (r *Result) remedyForUnchecked(n Node) string {
 	if r.countPassing() > 0 && !n.excused {
-		return "other nodes pass with the same login, so check `emqx ctl cluster status`, and whether the node hangs or the licence is used up"
+		return "other nodes pass with the same login, so check `emqx ctl cluster status`, whether the node hangs or the licence is used up, " +
+			"and whether the others admit everybody"
 	}
 	return "unless the nodes hang or the licence is used up, give health.delivery.username and password a login that EMQX allows to " +
 		"publish and subscribe to " + r.topic + "/#, and reload"
