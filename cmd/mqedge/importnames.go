@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"maps"
-	"net"
 	"slices"
 	"strings"
 
@@ -16,7 +15,12 @@ import (
 // nameNodes sets the node of each port that is an endpoint in the file. The only port of a host gets a name as in init. Several ports of one
 // host may be one node or many, so they get a name only from EMQX.
 func nameNodes(ctx context.Context, say sayFunc, upstreams []brokerUpstream) {
-	alone, together := splitBySharedHost(upstreams)
+	ports := distinctPorts(upstreams)
+	var addresses []string
+	for _, port := range ports {
+		addresses = append(addresses, port.Address)
+	}
+	alone, together := splitBySharedHost(say, ports, lookUpHosts(ctx, addresses))
 	names := askForNames(ctx, say, together)
 	for i, name := range (starter.Setup{Nodes: alone}).NodeNames() {
 		names[alone[i]] = name
@@ -28,31 +32,52 @@ func nameNodes(ctx context.Context, say sayFunc, upstreams []brokerUpstream) {
 	}
 }
 
-// splitBySharedHost returns the addresses of the endpoints that are alone on their host, and the ports of the others. Each is listed once.
-func splitBySharedHost(upstreams []brokerUpstream) (alone []string, together []doctor.NodeSurvey) {
-	var ports []doctor.NodeSurvey
-	seen, portsOfHost := make(map[string]bool), make(map[string]int)
-	hostOf := func(port doctor.NodeSurvey) string {
-		host, _, _ := net.SplitHostPort(port.Address)
-		return convert.SameHost(host)
-	}
+// distinctPorts returns the ports that are endpoints in the file, each once.
+func distinctPorts(upstreams []brokerUpstream) (ports []doctor.NodeSurvey) {
+	seen := make(map[string]bool)
 	for _, u := range upstreams {
 		for _, port := range u.ports[:len(u.config.Endpoints)] {
 			if !seen[port.Address] {
 				seen[port.Address] = true
-				portsOfHost[hostOf(port)]++
 				ports = append(ports, port)
 			}
 		}
 	}
-	for _, port := range ports {
-		if portsOfHost[hostOf(port)] == 1 {
-			alone = append(alone, port.Address)
-		} else {
+	return ports
+}
+
+// splitBySharedHost returns the addresses of the ports that are alone on their host, and the other ports. hosts has the host of each port,
+// because a file can name one host in several ways. A name that may stand for several nodes is in neither result.
+func splitBySharedHost(say sayFunc, ports []doctor.NodeSurvey, hosts []resolvedHost) (alone []string, together []doctor.NodeSurvey) {
+	portsAt := make(map[string]int)
+	for _, h := range hosts {
+		for _, spelling := range h.spellings() {
+			portsAt[spelling]++
+		}
+	}
+	isShared := func(spelling string) bool { return portsAt[spelling] > 1 }
+	for i, port := range ports {
+		switch h := hosts[i]; {
+		case h.mayBeSeveral():
+			say("%s has several addresses, but mqedge takes it for one node, and does not balance over them", admin.Printable(port.Address))
+			say("  If they are several nodes, list one address of each in the original, and import again.")
+		case slices.ContainsFunc(h.spellings(), isShared):
 			together = append(together, port)
+		default:
+			alone = append(alone, port.Address)
 		}
 	}
 	return alone, together
+}
+
+// spellings returns the name and the IP addresses of the host, each once.
+func (h resolvedHost) spellings() []string {
+	all := []string{convert.SameHost(h.name)}
+	for _, ip := range slices.Concat(h.v4, h.v6) {
+		all = append(all, ip.String())
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // askForNames returns the nodes that EMQX names, by address, and says what to do about the other ports.

@@ -135,7 +135,8 @@ func (a upstreamAdvice) concludeLiveMoves() {
 		return
 	}
 	for _, hooks := range a.hookSections() {
-		hooks.HideTakeovers = true // Otherwise hook servers could take a moved device for offline.
+		hooks.HideTakeovers = true
+		a.say("With hide_takeovers, hook servers do not get the disconnect of a live move, which would make the device look offline.")
 	}
 	a.say("With live moves, EMQX's mqtt.server_keepalive must be off, and whatever tracks presence must ignore the reason takenover.")
 	if a.flags.sessionExpiry == "" {
