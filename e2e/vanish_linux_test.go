@@ -108,12 +108,14 @@ upstreams:
 	}
 }
 
-// probedPeers counts the connections to a local port whose keepalive timer is running.
-func probedPeers(t *testing.T, addr string) (probed int) {
-	t.Helper()
+// probedPeers counts the connections to a port of the edge whose keepalive timer is running. It reads the edge's own table, because
+// another test may have moved the main thread of this process into a network namespace.
+func (e *edge) probedPeers(addr string) (probed int) {
+	e.t.Helper()
 	const established, keepaliveTimer = "01", "02:"
 	port := fmt.Sprintf(":%04X", netip.MustParseAddrPort(addr).Port())
-	for line := range strings.Lines(string(must.Value(os.ReadFile("/proc/net/tcp"))(t))) {
+	table := must.Value(os.ReadFile(fmt.Sprintf("/proc/%d/net/tcp", e.cmd.Process.Pid)))(e.t)
+	for line := range strings.Lines(string(table)) {
 		fields := strings.Fields(line)
 		if strings.HasSuffix(fields[1], port) && fields[3] == established && strings.HasPrefix(fields[5], keepaliveTimer) {
 			probed++
@@ -137,7 +139,7 @@ upstreams:
 		mustConnect(t, addr, nil, "second")
 		awaitServedBy(t, startEMQX(t, addr, "emqx@a", insecure.NewCredentials()).conn, "/shop.Stock/List", "shop")
 		eventually(t, func() string {
-			if got := probedPeers(t, addr); got != want {
+			if got := e.probedPeers(addr); got != want {
 				return fmt.Sprintf("with tcp: %s, %d connections are probed, want %d", tcp, got, want)
 			}
 			return ""
