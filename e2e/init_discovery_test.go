@@ -109,7 +109,9 @@ func TestTheFilesOfInitForGossipWorkUnchangedOnEveryHost(t *testing.T) {
 			}
 			for _, e := range []*edge{first, second} {
 				e.awaitEndpoints("emqx", nodes...)
-				e.awaitVerdicts("emqx", "passes", len(nodes))
+				if name == "plain" { // With hooks, the check is off until it has a login.
+					e.awaitVerdicts("emqx", "passes", len(nodes))
+				}
 			}
 
 			// Each node has its own name, and a command on one edge moves the other's device.
