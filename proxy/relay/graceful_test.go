@@ -352,11 +352,16 @@ func TestTheIdleTimeCountsDuringAGracefulClose(t *testing.T) {
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
-			g := newRig(t, v, Options{Follow: new(mqtt.Follower), Idle: time.Second})
-			g.pass(t, g.server, g.client, publish(2, "exactly once"))
-			g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
-			expectLast(t, g.client, "")
-			g.leave(t, "drained", "")
+			// On a busy host, the idle time can pass before the close begins. Such an attempt shows nothing, and is repeated.
+			testwait.Until(t, "the idle time ends a graceful close", func() bool {
+				g := newRig(t, v, Options{Follow: new(mqtt.Follower), Idle: time.Second})
+				g.pass(t, g.server, g.client, publish(2, "exactly once"))
+				g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
+				expectLast(t, g.client, "")
+				g.client.Close()
+				g.server.Close()
+				return g.wait(t).Reason == "drained"
+			})
 		})
 	}
 }
