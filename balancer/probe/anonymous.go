@@ -41,9 +41,8 @@ type loginState struct {
 
 // after returns the state after an attempt with the question s.next.
 func (s loginState) after(a attempt, now time.Time) loginState {
-	wasAccepted := a.parsed && a.answer.level != 0 && a.answer.accepted()
 	switch {
-	case wasAccepted:
+	case a.isFromBroker() && a.answer.accepted():
 		return loginState{accepted: true}
 	case errors.Is(a.err, syscall.ECONNREFUSED): // It has stopped, and may start with other settings.
 		return loginState{}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
-	"syscall"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -63,7 +62,7 @@ func (l Login) Open(ctx context.Context, addr string) (*Client, error) {
 		return nil, fmt.Errorf("%w: %s", ErrUnreachable, balancer.Describe(err))
 	}
 	client, err := l.open(c, addr)
-	if isClose(err) {
+	if isClosed(err) {
 		err = fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	if err == nil {
@@ -124,10 +123,6 @@ func (l Login) logIn(c *conn, stream io.ReadWriter) (*Client, error) {
 	}
 	client.sessionPresent = answer.present
 	return client, nil
-}
-
-func isClose(err error) bool {
-	return errors.Is(err, errClosed) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
 func loginRefused(answer connack) error {

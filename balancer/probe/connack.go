@@ -59,17 +59,20 @@ func (a connack) rejectsLevel() bool {
 
 // refusal returns nil if the endpoint refused the probe for a reason that is not its own state.
 func (a connack) refusal() error {
+	if a.failsLogin() {
+		return nil
+	}
 	if a.level == mqtt.Level311 {
 		switch {
 		case a.code == 1 && a.asked == mqtt.Level5: // it only knows 3.1.1
 			return nil
-		case a.code == 2, a.code == 4, a.code == 5: // identifier rejected, bad user name or password, not authorized
+		case a.code == 2: // identifier rejected
 			return nil
 		}
 		return fmt.Errorf("answers CONNECT with %d %s", a.code, strings.ToLower(mqtt.CodeName(a.level, a.code)))
 	}
 	switch a.code {
-	case 0x84, 0x85, 0x86, 0x87, 0x8a, 0x8c: // version, client id, credentials, not authorized, banned, authentication method
+	case 0x84, 0x85: // version, client id
 		return nil
 	case mqtt.ServerBusy, mqtt.QuotaExceeded: // EMQX's answer to a client that reconnects too fast, and over the quota of a tenant or licence
 		return nil
