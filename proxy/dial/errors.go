@@ -83,12 +83,16 @@ func IsClosedByPeer(err error) bool {
 }
 
 // Unanswered marks an error as a [balancer.ErrUnanswered], and keeps its text.
-func Unanswered(err error) error { return unansweredError{err} }
+func Unanswered(err error) error { return markedError{err, balancer.ErrUnanswered} }
 
-type unansweredError struct{ error }
+// markedError also matches a sentinel error, which is not part of its text.
+type markedError struct {
+	error
+	mark error
+}
 
-func (e unansweredError) Unwrap() error      { return e.error }
-func (unansweredError) Is(target error) bool { return target == balancer.ErrUnanswered }
+func (e markedError) Unwrap() error        { return e.error }
+func (e markedError) Is(target error) bool { return target == e.mark }
 
 func isAborted(err error) bool {
 	return errors.Is(err, context.Canceled) || errors.Is(err, net.ErrClosed)

@@ -15,11 +15,8 @@ import (
 // errNoAddress replaces the kernel's error, which would read like a lack of ports.
 var errNoAddress = errors.New("this host has no address from which to reach the endpoint; IPv6 may be turned off")
 
-// noRouteError marks an error as a [balancer.ErrNoRoute], and keeps its text.
-type noRouteError struct{ error }
-
-func (e noRouteError) Unwrap() error      { return e.error }
-func (noRouteError) Is(target error) bool { return target == balancer.ErrNoRoute }
+// noRoute marks an error as a [balancer.ErrNoRoute], and keeps its text.
+func noRoute(err error) error { return markedError{err, balancer.ErrNoRoute} }
 
 // explain returns the error to report after the connection to an address has failed with err. It tells a lack of ports from a lack of
 // addresses, for both of which the kernel says EADDRNOTAVAIL.
@@ -31,13 +28,13 @@ func explain(err error, to netip.AddrPort) error {
 	mayLackAddress := noPortOrAddress || sourceIsGone || noSourceFits
 	switch {
 	case errors.Is(err, syscall.EAFNOSUPPORT), mayLackAddress && lacksAddressFor(to):
-		return noRouteError{&net.OpError{Op: "dial", Net: "tcp", Addr: net.TCPAddrFromAddrPort(to), Err: errNoAddress}}
+		return noRoute(&net.OpError{Op: "dial", Net: "tcp", Addr: net.TCPAddrFromAddrPort(to), Err: errNoAddress})
 	case errors.Is(err, syscall.ENETUNREACH):
-		return noRouteError{err}
+		return noRoute(err)
 	case noSourceFits:
-		return noRouteError{withRemedy(err, remedyFamily)}
+		return noRoute(withRemedy(err, remedyFamily))
 	case sourceIsGone:
-		return noRouteError{withRemedy(err, remedyAddress)}
+		return noRoute(withRemedy(err, remedyAddress))
 	case withSources:
 		return withRemedy(err, remedyPorts)
 	case noPortOrAddress:
