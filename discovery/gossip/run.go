@@ -174,6 +174,7 @@ func (n *Node) publish(now time.Time) {
 // maintain removes what has expired. n.mu is held.
 func (n *Node) maintain(now time.Time) {
 	n.maintained = now
+	n.reportObsoleteSets(now)
 	n.catalog.expire(now, n.needed(now))
 	for origin := range n.relayed {
 		if n.catalog.sets[origin] == nil && n.missing[origin] == nil {
