@@ -72,6 +72,13 @@ func (c *chooser) candidates(serverName string) [3][]*tls.Certificate {
 	return [...][]*tls.Certificate{c.exact[name], c.wildcard[parent], c.fallback}
 }
 
+// hasName reports whether a certificate has a server name, exactly or by a wildcard.
+func (c *chooser) hasName(serverName string) bool {
+	groups := c.candidates(serverName)
+	exact, wildcard := groups[0], groups[1]
+	return len(exact) > 0 || len(wildcard) > 0
+}
+
 // prefers reports whether a certificate is in the best group for a server name.
 func (c *chooser) prefers(serverName string, cert *tls.Certificate) bool {
 	for _, group := range c.candidates(serverName) {

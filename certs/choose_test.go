@@ -123,3 +123,18 @@ func BenchmarkChoosingACertificate(b *testing.B) {
 		})
 	}
 }
+
+func TestOnlyAHostNameThatNoCertificateHasIsLacking(t *testing.T) {
+	authority := testcert.NewCA(t)
+	store := open(t, Options{Certificates: []KeyPair{
+		issue(t, authority, ca.Leaf{DNSNames: []string{"first.example"}}),
+		issue(t, authority, ca.Leaf{DNSNames: []string{"*.wild.example"}}),
+	}}, nil)
+	for name, want := range map[string]bool{
+		"FIRST.example": false, "a.wild.example": false, "": false, "10.0.0.1": false, "wild.example": true, "other.example": true,
+	} {
+		if got := store.LacksName(name); got != want {
+			t.Errorf("LacksName(%q) = %t", name, got)
+		}
+	}
+}

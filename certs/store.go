@@ -9,6 +9,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"time"
 )
@@ -103,6 +104,14 @@ func (s *Store) Invalid(serverName string, now time.Time) *Expiry {
 		}
 	}
 	return nil
+}
+
+// LacksName reports whether a client has asked for a host name that none of the certificates has. Some clients send an IP address as the
+// name, and those are not judged.
+func (s *Store) LacksName(serverName string) bool {
+	chooser := s.current.Load().chooser
+	isHostName := serverName != "" && net.ParseIP(serverName) == nil
+	return isHostName && chooser != nil && !chooser.hasName(serverName)
 }
 
 // AsksForCertificate reports whether clients are asked for a certificate.

@@ -58,7 +58,9 @@ func (s *setup) noteRefusal(r *refusal, x refused.Explanation, f refused.Facts) 
 			return
 		}
 	case reason.ClientGone:
-		if f.Progress == refused.SentNothing { // The health checks of load balancers end like this.
+		// A device that rejects the certificate after the handshake cannot be told from a check that only shakes hands.
+		mayBeHealthCheck := f.Progress == refused.SentNothing || f.Progress == refused.AfterHandshake
+		if mayBeHealthCheck {
 			return
 		}
 		if failed := s.login.Failed(); len(failed) > 0 { // If most clients do that, it is not their impatience.

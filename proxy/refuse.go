@@ -153,21 +153,32 @@ func (s *setup) explain(r *refusal, f refused.Facts) refused.Explanation {
 // facts returns what is known of a client that is refused.
 func (s *setup) facts(r *refusal) refused.Facts {
 	f, t := s.settings.facts(s.client.from().Addr()), s.client.tls()
+	f.Progress = s.progress(r)
 	if t != nil {
 		f.TLSVersion = t.version
-		if store := s.settings.Certificates; store != nil && !t.complete() {
-			f.Invalid = store.Invalid(t.serverName, time.Now())
+		mayHaveRejected := !t.complete() || f.Progress == refused.AfterHandshake
+		if store := s.settings.Certificates; store != nil && mayHaveRejected {
+			f.Invalid, f.LacksName = store.Invalid(t.serverName, time.Now()), store.LacksName(t.serverName)
 		}
 	}
+	return f
+}
+
+// progress returns how far a client that is refused had come.
+func (s *setup) progress(r *refusal) refused.Progress {
+	t := s.client.tls()
+	beganHandshake := s.settings.TLS != nil && t != nil
 	switch {
 	case errors.Is(r.err, reach.ErrClientLeft), errors.Is(r.err, reach.ErrClientSilent), errors.Is(r.err, errLeftQueue):
-		f.Progress = refused.Waiting
+		return refused.Waiting
 	case s.client.connect.level != 0:
-		f.Progress = refused.SentConnect
-	case s.settings.TLS != nil && t != nil && !t.complete():
-		f.Progress = refused.InHandshake
+		return refused.SentConnect
+	case beganHandshake && !t.complete():
+		return refused.InHandshake
 	case s.stream.received > 0 && (s.settings.TLS == nil || t != nil):
-		f.Progress = refused.InFirstPacket
+		return refused.InFirstPacket
+	case beganHandshake && !s.resumed:
+		return refused.AfterHandshake
 	}
-	return f
+	return refused.SentNothing
 }

@@ -31,7 +31,10 @@ type Facts struct {
 	MaxConnections, MaxConnectionsPerIP int
 	TLSVersion                          uint16 // the newest that the client has offered; 0 if that is not known
 	Progress                            Progress
-	Invalid                             *certs.Expiry // a certificate that is not valid now in the chain for a client whose handshake has failed, or nil
+
+	// These are known only for a client that may have rejected the server's certificate.
+	Invalid   *certs.Expiry // A certificate in its chain that is not valid now, or nil.
+	LacksName bool          // No certificate has the name that the client asked for.
 }
 
 // Progress is how far a client had come.
@@ -41,6 +44,7 @@ type Progress int
 const (
 	SentNothing Progress = iota
 	InHandshake
+	AfterHandshake // It has finished the TLS handshake, and sent nothing since.
 	InFirstPacket
 	SentConnect
 	Waiting // in a queue, or for an endpoint
@@ -108,10 +112,7 @@ func Explain(why string, err error, f Facts) Explanation {
 	case reason.ClientTimeout:
 		return Explanation{"the client connected, but sent no complete request in time", "check the client's protocol and network, or raise handshake_timeout"}
 	case reason.ClientGone:
-		if f.Invalid != nil && f.Progress == InHandshake { // Some clients send no alert.
-			return explainInvalid("the client closed the connection during the TLS handshake", f.Invalid)
-		}
-		return explainGone(f.Progress, text)
+		return explainGone(f, text)
 	case reason.NoRoute:
 		return Explanation{"the client matches no route, or matches a route that refuses it", remedyNoRoute}
 	case reason.InternalError:
@@ -201,15 +202,17 @@ func explainMalformed(err error) Explanation {
 }
 
 // explainGone explains why a client may have closed its connection.
-func explainGone(p Progress, text string) Explanation {
+func explainGone(f Facts, text string) Explanation {
 	const giveTime = "if it gives up too early, give it more time to connect"
-	switch p {
+	switch f.Progress {
 	case Waiting:
 		return Explanation{text, giveTime}
 	case SentConnect:
 		return Explanation{"the client closed the connection before its CONNACK", giveTime}
-	case InHandshake:
-		return Explanation{"the client closed the connection during the TLS handshake", "check that it trusts the server's certificate, and that the certificate has the name it connects to"}
+	case InHandshake: // Some clients send no alert.
+		return explainRejection(Explanation{"the client closed the connection during the TLS handshake", remedyMayReject}, f)
+	case AfterHandshake: // Some clients, such as Node.js, examine the certificate only now.
+		return explainRejection(Explanation{"the client closed the connection right after the TLS handshake", remedyMayReject}, f)
 	case SentNothing:
 		return Explanation{"the client closed the connection without sending anything", "no action is needed if this is a port scan or the health check of a load balancer"}
 	}

@@ -33,8 +33,11 @@ func explainTLS(err error, f Facts) Explanation {
 			continue
 		}
 		rejectsCertificate := e.Explanation == untrusted || e.Explanation == outdated
-		if rejectsCertificate && f.Invalid != nil {
+		switch {
+		case rejectsCertificate && f.Invalid != nil:
 			return explainInvalid("the client rejected the server's certificate", f.Invalid)
+		case e.Explanation == untrusted:
+			return explainRejection(untrusted, f)
 		}
 		return e.Explanation
 	}
@@ -44,6 +47,18 @@ func explainTLS(err error, f Facts) Explanation {
 	remedy := certs.Remedy(err)
 	cause := strings.TrimSuffix(string(text), " ("+remedy+")") // certs.Explain has added the remedy.
 	return Explanation{"the TLS handshake failed: " + strings.TrimPrefix(cause, "tls: "), remedy}
+}
+
+// explainRejection adds what is known to be wrong with the server's certificate to the explanation for a client that may have rejected it.
+// A missing name keeps the remedy, because many devices do not compare names.
+func explainRejection(x Explanation, f Facts) Explanation {
+	switch {
+	case f.Invalid != nil:
+		return explainInvalid(x.What, f.Invalid)
+	case f.LacksName:
+		x.What += ", and no certificate has the server name that it asked for"
+	}
+	return x
 }
 
 // explainInvalid explains what a client did with a chain that is known not to be valid.
@@ -57,10 +72,12 @@ const remedyUnknownCA = "add that CA, or give the client another certificate. If
 
 var revoked = Explanation{"the client's certificate is revoked by tls.client_crl_file", "give the client a new certificate"}
 
-var untrusted = Explanation{
-	"the client does not trust the server's certificate",
-	"give the client the CA, put the whole chain into cert_file, and check that the certificate has the name it connects to",
-}
+const (
+	remedyUntrusted = "give the client the CA, put the whole chain into cert_file, check that the certificate has the name it connects to, and check the client's clock"
+	remedyMayReject = "unless this is a health check or a scan, the client has probably rejected the server's certificate: " + remedyUntrusted
+)
+
+var untrusted = Explanation{"the client does not trust the server's certificate", remedyUntrusted}
 
 var outdated = Explanation{
 	"the client says that the server's certificate has expired",

@@ -57,3 +57,21 @@ func TestAnExpiredClientCAIsNamed(t *testing.T) {
 		t.Errorf("got %q, want %q", x.What, want)
 	}
 }
+
+func TestEveryWayToRejectTheCertificateNamesTheClockAndAMissingName(t *testing.T) {
+	for way, c := range map[string]struct {
+		why, text string
+		progress  Progress
+	}{
+		"an alert":                     {reason.TLSFailed, "remote error: tls: bad certificate", InHandshake},
+		"a close during the handshake": {reason.ClientGone, "EOF", InHandshake},
+		"a close after the handshake":  {reason.ClientGone, "EOF", AfterHandshake},
+	} {
+		for _, lacksName := range []bool{false, true} {
+			x := Explain(c.why, errors.New(c.text), Facts{Progress: c.progress, LacksName: lacksName})
+			if !strings.Contains(x.Remedy, "clock") || strings.Contains(x.What, "no certificate has the server name") != lacksName {
+				t.Errorf("%s, name is lacking: %t: %s", way, lacksName, x)
+			}
+		}
+	}
+}
