@@ -22,6 +22,7 @@ func (c *checker) tls(t *TLS, path string) {
 	for i, certificate := range t.Certificates {
 		at := fmt.Sprintf("%s.certificates[%d]", path, i)
 		c.keyPair(certificate.CertFile, certificate.KeyFile, at, false)
+		c.issuer(certificate.CertFile, t.ClientCAFile, at+".cert_file")
 	}
 	switch at := path + ".certificates"; {
 	case t.ACME != nil:

@@ -39,6 +39,18 @@ func (c *checker) keyPair(certFile, keyFile, path string, upstream bool) {
 	}
 }
 
+// issuer warns if a server's certificate seems to lack its intermediate CA. clientCAFile may have the root of a private CA, or be empty.
+func (c *checker) issuer(certFile, clientCAFile, path string) {
+	chain, _ := certs.ReadCertificates(certFile) // The errors of both files are reported at their keys.
+	var known []*x509.Certificate
+	if clientCAFile != "" {
+		known, _ = certs.LoadCAs(c.files, clientCAFile)
+	}
+	if err := certs.CheckIssuer(certFile, chain, known); err != nil {
+		c.warnf(path, "%v", err)
+	}
+}
+
 // certificates returns the certificates of a PEM file, or nil after reporting an error.
 func (c *checker) certificates(file, path string) []*x509.Certificate {
 	if file == "" {

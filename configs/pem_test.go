@@ -84,3 +84,44 @@ upstreams: {b: {endpoints: [{address: "10.0.0.1:8883"}], tls: {cert_file: pair, 
 		}
 	}
 }
+
+func TestACertificateWithoutTheIssuerThatItPointsToCausesAWarning(t *testing.T) {
+	far, urls := time.Now().AddDate(10, 0, 0), []string{"http://ca.invalid/issuer.der"}
+	root := testcert.SignCA(t, nil, x509.Certificate{Subject: pkix.Name{CommonName: "root"}, NotAfter: far})
+	intermediate := testcert.SignCA(t, root, x509.Certificate{Subject: pkix.Name{CommonName: "intermediate"}, NotAfter: far, IssuingCertificateURL: urls})
+	key := testcert.NewKey(t)
+	pointing := x509.Certificate{NotAfter: far, IssuingCertificateURL: urls}
+	leaf := testcert.Encode(testcert.Sign(t, intermediate, pointing, key.Public()))
+	leafOfRoot := testcert.Encode(testcert.Sign(t, root, pointing, key.Public()))
+	for name, test := range map[string]struct {
+		chain, clientCAs []byte
+		warns            bool
+	}{
+		"the full chain":                   {chain: slices.Concat(leaf, intermediate.PEM())},
+		"only the leaf":                    {chain: leaf, warns: true},
+		"the leaf and the root":            {chain: slices.Concat(leaf, root.PEM()), warns: true},
+		"the intermediate is a client CA":  {chain: leaf, clientCAs: intermediate.PEM(), warns: true},
+		"a leaf without a URL":             {chain: testcert.Encode(testcert.Sign(t, intermediate, x509.Certificate{NotAfter: far}, key.Public()))},
+		"the issuing root is in the chain": {chain: slices.Concat(leafOfRoot, root.PEM())},
+		"the issuing root is a client CA":  {chain: leafOfRoot, clientCAs: root.PEM()},
+	} {
+		dir, clients := t.TempDir(), ""
+		write(t, filepath.Join(dir, "pair"), slices.Concat(test.chain, testcert.EncodeKey(t, key)))
+		if test.clientCAs != nil {
+			write(t, filepath.Join(dir, "ca"), test.clientCAs)
+			clients = ", client_auth: require, client_ca_file: ca"
+		}
+		_, problems := parseText(dir, `
+listeners: {a: {bind: "0.0.0.0:8884", upstream: b, tls: {certificates: [{cert_file: pair, key_file: pair}]`+clients+`}}}
+upstreams: {b: {endpoints: [{address: "10.0.0.1:8883"}]}}
+`)
+		if (len(problems) > 0) != test.warns {
+			t.Errorf("%s: got %v", name, problems)
+		}
+		for _, p := range problems {
+			if !p.Warning || p.Path != "listeners.a.tls.certificates[0].cert_file" || !strings.Contains(p.String(), urls[0]) {
+				t.Errorf("%s: got %v", name, p)
+			}
+		}
+	}
+}

@@ -1,0 +1,33 @@
+package certs
+
+import (
+	"bytes"
+	"crypto/x509"
+	"fmt"
+	"slices"
+)
+
+// CheckIssuer returns an error with a remedy if a server's certificate names a URL for its issuer, and the chain lacks that issuer. Browsers
+// fetch it from there, so such a file seems to work, but devices do not. The URL is never fetched.
+//
+// A root need not be sent, and nothing in a certificate says whether its issuer is one. So the roots among known count as present, and the
+// error mentions the others. The CAs in the chain are not examined, because the last one usually names the URL of a root.
+func CheckIssuer(file string, chain, known []*x509.Certificate) error {
+	if len(chain) == 0 || len(chain[0].IssuingCertificateURL) == 0 {
+		return nil
+	}
+	leaf := chain[0]
+	isIssuer := func(ca *x509.Certificate) bool { return namesAsIssuer(leaf, ca) }
+	isIssuingRoot := func(ca *x509.Certificate) bool { return isIssuer(ca) && namesAsIssuer(ca, ca) }
+	if slices.ContainsFunc(chain, isIssuer) || slices.ContainsFunc(known, isIssuingRoot) {
+		return nil
+	}
+	return fmt.Errorf("%s lacks the certificate of its issuer %q, so clients reject it unless they have that CA themselves: "+
+		"use the file with the full chain, or append the issuer from %q in PEM format; if the issuer is a root that your devices trust, ignore this warning",
+		file, leaf.Issuer, leaf.IssuingCertificateURL[0])
+}
+
+// namesAsIssuer reports whether the issuer of a certificate has the name of a CA.
+func namesAsIssuer(cert, ca *x509.Certificate) bool {
+	return bytes.Equal(canonicalName(cert.RawIssuer), canonicalName(ca.RawSubject))
+}
