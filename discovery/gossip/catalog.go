@@ -83,7 +83,7 @@ func (c *catalog) memberGone(name string, now time.Time) {
 	if m == nil || !m.Alive {
 		return
 	}
-	m.Alive, m.Since = false, now
+	m.Alive, m.Since, m.wasGone = false, now, true
 	m.Left = m.Left || c.replaced(m)
 	c.aliveCount--
 	if s := c.sets[name]; s != nil {

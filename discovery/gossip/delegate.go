@@ -90,6 +90,7 @@ func (d delegate) NotifyJoin(node *memberlist.Node) {
 	n := d.node
 	n.changed(node.Name, func(now time.Time) {
 		n.catalog.memberJoined(node.Name, addrOf(node), now)
+		n.contacts.watch(addrOf(node).Addr())
 		n.log.Debug("gossip member joined", "name", node.Name, "address", addrOf(node))
 	})
 }
@@ -132,6 +133,14 @@ func (n *Node) whileRunning(f func(now time.Time)) {
 }
 
 func (d delegate) NotifyUpdate(node *memberlist.Node) {}
+
+// AckPayload adds nothing to the response to a probe.
+func (d delegate) AckPayload() []byte { return nil }
+
+// NotifyPingComplete is called when a member has responded to a probe over UDP, from whichever of its addresses.
+func (d delegate) NotifyPingComplete(node *memberlist.Node, _ time.Duration, _ []byte) {
+	d.node.contacts.received(addrOf(node).Addr())
+}
 
 // addrOf copies the address, since memberlist goes on changing the node.
 func addrOf(node *memberlist.Node) netip.AddrPort {

@@ -50,6 +50,9 @@ var expected = []string{
 
 func (w *logWriter) Write(line []byte) (int, error) {
 	level, text := parseLine(string(line))
+	if member, found := probedOnlyOverTCP(text); found {
+		w.node.noteLostResponse(member)
+	}
 	if level >= slog.LevelWarn {
 		for _, r := range rejections {
 			if strings.Contains(text, r.part) || strings.Contains(strings.ToLower(text), r.part) {
@@ -78,6 +81,17 @@ func (w *logWriter) Write(line []byte) (int, error) {
 		w.node.log.Debug("gossip: " + text)
 	}
 	return len(line), nil
+}
+
+// probedOnlyOverTCP returns the member that a line names, if it says that a probe has failed over UDP and worked over TCP. memberlist has no
+// callback for that.
+func probedOnlyOverTCP(text string) (member string, found bool) {
+	rest, found := strings.CutPrefix(text, "Was able to connect to ")
+	if !found {
+		return "", false
+	}
+	member, _, found = strings.Cut(rest, " over TCP but UDP probes failed")
+	return member, found
 }
 
 // parseLine splits "[LEVEL] memberlist: text".

@@ -34,3 +34,20 @@ func TestADeadMemberIsReplacedOnlyByItsHostAtAnotherAddress(t *testing.T) {
 		}
 	}
 }
+
+func TestAHostThatWasRebuiltUnderAnotherNameAtTheSameAddressReplacesItsMember(t *testing.T) {
+	inMemory(t, func(t *testing.T, m *memory) {
+		edge := m.startAt(t, "edge", "10.0.0.1", "")
+		old := m.startAt(t, "old", "10.0.0.2", "", edge)
+		members(t, 2, edge)
+		old.kill()
+		members(t, 1, edge)
+		m.startAt(t, "new", "10.0.0.2", "", edge)
+		members(t, 2, edge)
+		for _, member := range edge.Members() {
+			if !member.Alive && !member.Left {
+				t.Errorf("%s still counts as unreachable", member.Host)
+			}
+		}
+	})
+}

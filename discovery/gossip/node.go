@@ -28,6 +28,7 @@ type Node struct {
 	bind     netip.AddrPort
 	log      *slog.Logger
 	refusals *refusals
+	contacts *contacts
 	ring     *memberlist.Keyring // nil: not encrypted
 
 	keysLoaded, stateSaved, joinTried problem.Latest
@@ -81,6 +82,7 @@ func New(o Options) (*Node, error) {
 		started:  time.Now(),
 		log:      o.Log,
 		refusals: newRefusals(o.Log),
+		contacts: newContacts(),
 		sends:    make(chan send, sendQueue),
 		wake:     make(chan struct{}, 1),
 		joined:   make(chan struct{}),
@@ -175,7 +177,7 @@ func (n *Node) Listen(ctx context.Context) error {
 		s.close()
 		return err
 	}
-	n.transport = newTransport(s, advertise, n.o.Allow, n.refusals)
+	n.transport = newTransport(s, advertise, n.o.Allow, n.refusals, n.contacts)
 	n.mu.Lock()
 	n.catalog.ownAddr = advertise
 	n.mu.Unlock()
@@ -260,7 +262,7 @@ func (n *Node) Reload() error {
 	return n.keysLoaded.Set(useKeys(n.ring, keys))
 }
 
-// Problem returns why the node cannot join, cannot use its key file, or cannot write its state file, or nil.
+// Problem returns why the node cannot join, cannot be reached, cannot use its key file, or cannot write its state file, or nil.
 func (n *Node) Problem() error {
 	var alone error
 	if n.aliveCount.Load() == 0 { // Any one member is enough to learn of all others.
@@ -268,6 +270,7 @@ func (n *Node) Problem() error {
 	}
 	return errors.Join(
 		alone,
+		n.ownAddressProblem(),
 		n.keysLoaded.Err(problem.FileUnusable, "gossip key_file", "gossip.key_file could not be reloaded, so the previous keys stay in use"),
 		n.stateSaved.Err(problem.StateNotSaved, "gossip state_file", "gossip.state_file cannot be written, so endpoints will be unknown after a restart"),
 	)

@@ -87,7 +87,7 @@ func (n *Node) config() *memberlist.Config {
 	c.HandoffQueueDepth = 8192
 	c.DelegateProtocolVersion, c.DelegateProtocolMin, c.DelegateProtocolMax = format, format, format
 	d := delegate{n}
-	c.Delegate, c.Events, c.Alive = d, d, d
+	c.Delegate, c.Events, c.Alive, c.Ping = d, d, d, d
 	c.Logger = log.New(&logWriter{node: n}, "", 0)
 	if n.o.tune != nil {
 		n.o.tune(c)
@@ -176,6 +176,7 @@ func (n *Node) maintain(now time.Time) {
 	n.maintained = now
 	n.reportObsoleteSets(now)
 	n.catalog.expire(now, n.needed(now))
+	n.contacts.prune(n.catalog.members)
 	for origin := range n.relayed {
 		if n.catalog.sets[origin] == nil && n.missing[origin] == nil {
 			delete(n.relayed, origin)

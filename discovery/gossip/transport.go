@@ -67,6 +67,7 @@ type transport struct {
 	advertise netip.AddrPort
 	allow     allowList
 	refusals  *refusals
+	contacts  *contacts
 
 	packetCh chan *memberlist.Packet
 	streamCh chan net.Conn
@@ -82,12 +83,13 @@ type transport struct {
 
 var _ memberlist.NodeAwareTransport = (*transport)(nil)
 
-func newTransport(s sockets, advertise netip.AddrPort, allow allowList, r *refusals) *transport {
+func newTransport(s sockets, advertise netip.AddrPort, allow allowList, r *refusals, c *contacts) *transport {
 	t := &transport{
 		sockets:   s,
 		advertise: advertise,
 		allow:     allow,
 		refusals:  r,
+		contacts:  c,
 		packetCh:  make(chan *memberlist.Packet),
 		streamCh:  make(chan net.Conn),
 		accepted:  make(map[*stream]bool),
@@ -177,12 +179,14 @@ func (t *transport) track(conn net.Conn) *stream {
 	return s
 }
 
+// admits reports whether data from an address may be read, and records the contact if so.
 func (t *transport) admits(from net.Addr) bool {
 	addr, err := netip.ParseAddrPort(from.String())
 	if err != nil || !t.allow.contains(addr.Addr().Unmap()) {
 		t.refusals.add(refusedAddress, "gossip from "+from.String())
 		return false
 	}
+	t.contacts.received(addr.Addr().Unmap())
 	return true
 }
 
@@ -221,6 +225,7 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
+	t.contacts.connected(to.Addr().Unmap())
 	_ = conn.SetDeadline(time.Now().Add(timeout)) // memberlist sets none for the messages of SendReliable.
 	s := &stream{Conn: conn, transport: t}
 	s.stop = context.AfterFunc(t.ctx, func() { conn.Close() })

@@ -67,9 +67,15 @@ func (f *finder) upgrade(r *upgrade.Report) {
 // discovery has the rules for gossip and for what this process announces.
 func (f *finder) discovery() {
 	for _, m := range f.Members {
-		unreachable := !m.Alive && !m.Left && !m.Unconfirmed
-		if unreachable {
-			f.add(problem.MemberUnreachable, "gossip member "+m.Host, "gossip member %s (%s) is unreachable; its endpoints stay in use while they respond", m.Host, m.Addr)
+		subject := "gossip member " + m.Host
+		switch {
+		case m.Left || m.Unconfirmed:
+		case m.NeverResponded:
+			f.add(problem.MemberUnreachable, subject, "gossip member %s has joined, but has never responded at its address %s", m.Host, m.Addr)
+			f.advise("if that host is running, it may be behind NAT: set its gossip.advertise to the address at which this host reaches it, " +
+				"and open or forward its gossip port for TCP and UDP")
+		case !m.Alive:
+			f.add(problem.MemberUnreachable, subject, "gossip member %s (%s) is unreachable; its endpoints stay in use while they respond", m.Host, m.Addr)
 		}
 	}
 	if d := f.Announced.Docker; d != nil && d.Error != "" {
