@@ -47,13 +47,57 @@ func drainsNode(t *testing.T, b *browser) {
 	p.until(`document.querySelector("[aria-label='Drain 10.0.0.11:1883 of emqx']")`)
 }
 
+func forecastsDrains(t *testing.T, b *browser) {
+	s := admintest.Busy()
+	for _, address := range []string{"10.0.0.11:1883", "10.0.0.12:1883"} {
+		s.Change(address, func(e *admin.Endpoint) { e.Node = "emqx@one" })
+	}
+	s.Forecasts = []maintenance.EdgeForecast{
+		{Edge: "edge-1", State: maintenance.Complete, Clients: maintenance.Clients{Live: 4000, Reconnect: 500}},
+		{Edge: "edge-2", State: maintenance.Complete, Clients: maintenance.Clients{Live: 1000, Reconnect: 100}},
+	}
+	p, _ := watch(t, b, s)
+	p.press("Drain 10.0.0.11:1883 of emqx")
+	p.says("On 2 edges, 1,200 clients will be disconnected, and 10,000 can move live.")
+	p.says("1,200 in an upstream without “move: live”")
+	p.picture("drain-forecast")
+	p.click("[value=one]")
+	p.says("On 2 edges, 600 clients will be disconnected")
+	p.click("[value=local]")
+	p.says("On this edge, 500 clients will be disconnected")
+	p.click("[value=keep]")
+	p.says("On this edge, 4,500 clients will stay connected.")
+	p.press("Cancel")
+
+	s.Locked(func() {
+		s.Forecasts = []maintenance.EdgeForecast{s.Forecasts[0], {Edge: "edge-2", State: maintenance.Silent}}
+		s.Emptied = []string{"websocket"}
+	})
+	p.press("Drain 10.0.0.11:1883 of emqx")
+	p.says("On 1 of 2 edges, at least 1,000 clients will be disconnected")
+	p.says("The numbers are incomplete for edge-2 (silent).")
+	p.says("No endpoint will be left in websocket")
+	p.picture("drain-incomplete")
+	p.press("Cancel")
+
+	value[bool](p, `{ const real = fetch; window.fetch = (path, o) => (path.includes("/forecast") ? Promise.reject(new Error("lost")) : real(path, o)); } true`)
+	p.press("Drain 10.0.0.11:1883 of emqx")
+	p.says("The clients could not be counted: lost")
+	if got := s.Calls(); len(got) > 0 {
+		t.Errorf("the forecasts have changed something: %q", got)
+	}
+	p.press("Drain and move clients")
+	p.until(`!document.querySelector("dialog[open]")`)
+	p.clean()
+}
+
 func drains(t *testing.T, b *browser) {
 	s := admintest.Busy()
 	p, _ := watch(t, b, s)
 	const dialog = `document.querySelector("dialog")`
 	p.press("Drain 10.0.0.11:1883 of emqx")
 	p.until(dialog + `.open && ` + dialog + `.contains(document.activeElement)`)
-	p.says("has 17,002 connections")
+	p.says("will be disconnected")
 	p.until(`document.querySelector("[name=time]").placeholder === "30s"`)
 	p.until(`!document.querySelector("dialog .warn")`)
 	p.says("all edges: edge-1, edge-2")

@@ -37,6 +37,7 @@ func TestTheDashboard(t *testing.T) {
 		"takes the urgency of certificates from the edge":            showsUrgencyOfCertificates,
 		"shows moves, and endpoints that are absent or gone":         maintained,
 		"drains and enables after asking":                            drains,
+		"says how many clients a drain will disconnect":              forecastsDrains,
 		"drains and enables a whole node":                            drainsNode,
 		"recognises a manual drain whatever its reason says":         recognisesManualDrains,
 		"says what is wrong with a file that cannot be loaded":       reloads,

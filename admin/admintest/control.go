@@ -65,7 +65,22 @@ func (s control) PreviewDrain(t intent.Target, _ bool) (maintenance.Change, erro
 
 func (s control) ForecastDrain(_ context.Context, t intent.Target, local bool) (maintenance.Forecast, error) {
 	change, err := s.PreviewDrain(t, local)
-	return maintenance.Forecast{Change: change}, err
+	f := maintenance.Forecast{Change: change}
+	s.Locked(func() { f.Edges = s.Forecasts })
+	if f.Edges == nil {
+		f.Edges = []maintenance.EdgeForecast{{State: maintenance.Complete}}
+	}
+	if local {
+		f.Edges = f.Edges[:1]
+	}
+	for _, e := range f.Edges {
+		f.Live += e.Live * len(change.Endpoints)
+		f.Reconnect += e.Reconnect * len(change.Endpoints)
+	}
+	if f.Reconnect > 0 {
+		f.Reasons = map[string]int{"not_enabled": f.Reconnect}
+	}
+	return f, err
 }
 
 func (s control) Drain(t intent.Target, how admin.Drain) (maintenance.Change, error) {

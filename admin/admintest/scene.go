@@ -35,6 +35,8 @@ type Scene struct {
 	Emptied  []string             // The upstreams that any drain leaves without an endpoint.
 	Progress maintenance.Progress // Of any drain.
 
+	Forecasts []maintenance.EdgeForecast // What each edge, this one first, reports for each endpoint in the dry run of a drain.
+
 	Reconnects reconnect.Tracker // It has its own locks.
 
 	mu    sync.Mutex

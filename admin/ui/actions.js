@@ -4,7 +4,8 @@ import { access, change, endpointPath, get, nodePath, token } from "./api.js";
 import { idOf, idQuery } from "./clientid.js";
 import { ask, choice, edgeChoice, timeField } from "./dialog.js";
 import { el } from "./dom.js";
-import { clock, endpointLabel, plural } from "./format.js";
+import { drainForecast } from "./forecast.js";
+import { clock, endpointLabel } from "./format.js";
 
 // targetChoice offers the whole node of an endpoint that has one.
 function targetChoice(u, e) {
@@ -16,18 +17,21 @@ export function drain(drains, u, e, done) {
   const calls = u.protocol === "grpc", over = drainTime(), edges = edgeChoice(drains), target = targetChoice(u, e);
   const clients = choice("Connected clients", { move: ["move them to other endpoints over ", over.element], keep: ["keep them until they disconnect"] });
   const last = !u.removed && !u.endpoints.some((o) => o.address !== e.address && !(e.node && o.node === e.node) && o.up && !o.draining && !o.absent);
+  const forecast = drainForecast({ warnedOf: last && u.name, quiet: calls });
   ask({
     title: `Drain ${endpointLabel(e)}?`,
     parts: [
       calls ? `Upstream ${u.name} will send no new calls to this endpoint. Open calls will finish.`
-        : `Upstream ${u.name} will send no new connections to this endpoint, which has ${plural(e.connections, "connection")} from this edge.`,
+        : `Upstream ${u.name} will send no new connections to this endpoint.`,
       last && el("p", { class: "warn" }, `▲ No other ${e.node ? "node" : "endpoint"} of this upstream is in use, so ${calls ? "no hook server will get the calls" : "clients will be refused"}.`),
       target.element,
       edges.element,
       !calls && clients.element,
+      forecast.element,
       "To end the drain, press Enable. " + howTheyReturn(u),
     ],
     button: () => (calls || clients.is("keep") ? "Drain" : "Drain and move clients"),
+    changed: () => forecast.update(`${target.path("drain/forecast")}?local=${edges.local()}`, clients.is("keep")),
     submit: () => change("POST", `${target.path("drain")}?local=${edges.local()}&${clients.is("keep") ? "keep=true" : "over=" + over.read()}`),
     done,
   });

@@ -3,14 +3,18 @@
 import { $, el } from "./dom.js";
 
 // ask shows the dialog. It stays open with the error if submit throws; else it closes, and done gets the result.
-// The label of the button is a function, because it may depend on what was chosen.
-export function ask({ title, parts, button, submit, done }) {
+// The label of the button is a function, because it may depend on what was chosen. The optional changed is called at first, and after
+// every input.
+export function ask({ title, parts, button, changed, submit, done }) {
   const dialog = $("dialog"), form = dialog.querySelector("form"), error = dialog.querySelector(".error"), go = dialog.querySelector("[type=submit]");
   $("dialog-title").textContent = title;
   $("dialog-parts").replaceChildren(...parts.filter(Boolean).map((p) => (typeof p === "string" ? el("p", {}, p) : p)));
   error.replaceChildren();
   dialog.querySelector(".cancel").onclick = () => dialog.close();
-  form.oninput = () => (go.textContent = button());
+  form.oninput = () => {
+    go.textContent = button();
+    changed?.();
+  };
   form.oninput();
   let busy = false; // a disabled button would lose the focus
   const onsubmit = async (e) => {
