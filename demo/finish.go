@@ -46,7 +46,7 @@ func (d *demo) drain() {
 	d.front.drain()
 	took := time.Since(began)
 	left := 0
-	gone := until(context.Background(), time.Second, func() bool {
+	gone := until(context.Background(), timeout, func() bool {
 		left = connected(d.fleet.snapshot()) + d.cluster.connections()
 		return left == 0
 	})

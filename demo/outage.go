@@ -82,7 +82,7 @@ func (d *demo) reviveProvider(ctx context.Context) {
 	d.screen.logf("Hook server %d is back.", v+1)
 	var received hooks.Received
 	back := 0
-	until(ctx, timeout, func() bool {
+	until(ctx, maxTrialWait+timeout, func() bool {
 		received, _ = d.providers.received(v)
 		back = after(received, its, began)
 		return back == len(its) && loadedBy(received) == initialBrokers

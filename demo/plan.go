@@ -10,6 +10,10 @@ const (
 	// fraction of a second. This is long enough for a machine with ten times the load that it can handle.
 	timeout = 10 * time.Second
 
+	// maxTrialWait is how long a hook server that has returned may get no messages. If calls were open when it was killed, the edge
+	// ejects it, and later tries it with logins first, because another server can repeat those. No device logs in during that scene.
+	maxTrialWait = 10 * time.Second
+
 	// maxOutage is how long a hook server is away at most. The edge tries to connect less and less often; after this
 	// time, still within timeout.
 	maxOutage = 3 * time.Second
