@@ -5,18 +5,6 @@ import (
 	"time"
 )
 
-// backlogGrace replaces abortGrace if a graceful close finds bytes of the client that the endpoint has not accepted
-// yet. An endpoint that is busy, or limits the client's rate, often pauses for more than a second.
-const backlogGrace = 5 * time.Second
-
-// graceAfterFinal returns how long a pair may go on after the final packet of a graceful close.
-func graceAfterFinal(endpointHasBacklog bool) time.Duration {
-	if endpointHasBacklog {
-		return backlogGrace
-	}
-	return abortGrace
-}
-
 // Follower finds a moment at which a stream can be ended, and counts messages. It knows where the packets of both
 // sides begin and end, which are messages, and which exchange they belong to. Its methods are called one at a time,
 // in the order in which bytes are sent. They must not block or keep what they are shown.
@@ -49,20 +37,20 @@ type gracefulClose struct {
 	boundaryOnly bool  // QoS 2 exchanges are no longer waited for
 }
 
-func newGracefulClose(final []byte, maxWait time.Duration, now int64) *gracefulClose {
+func (r *Relay) newGracefulClose(final []byte, maxWait time.Duration, now int64) *gracefulClose {
 	g := &gracefulClose{final: final}
 	if maxWait <= 0 {
-		g.stopWaiting(now)
+		g.stopWaiting(now, r.grace.abort)
 		return g
 	}
 	g.deadline = now + ticks(min(maxWait, math.MaxInt64-tick))
 	return g
 }
 
-// stopWaiting ends the wait for QoS 2 exchanges.
-func (g *gracefulClose) stopWaiting(now int64) {
+// stopWaiting ends the wait for QoS 2 exchanges, and limits the wait for the packet boundary to grace.
+func (g *gracefulClose) stopWaiting(now int64, grace time.Duration) {
 	g.boundaryOnly = true
-	g.deadline = now + ticks(abortGrace)
+	g.deadline = now + ticks(grace)
 }
 
 // shorten uses the deadline of a later graceful close if it is earlier.

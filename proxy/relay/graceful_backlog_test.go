@@ -56,7 +56,7 @@ func TestAPeerThatMissesBytesIsReset(t *testing.T) {
 		for how, end := range closes {
 			for _, stalled := range []string{"endpoint", "client"} {
 				tests.run(t, v.name+"/"+how+"/"+stalled, func(t *testing.T) {
-					g := newRig(t, v.narrowed(), Options{Follow: new(mqtt.Follower)})
+					g := newRig(t, v.narrowed().impatient(), Options{Follow: new(mqtt.Follower)})
 					from, to := g.client, g.server
 					if stalled == "client" {
 						from, to = to, from
@@ -84,17 +84,17 @@ func TestWhatWasQueuedForTheEndpointIsSentBeforeItsClose(t *testing.T) {
 	for _, v := range variants {
 		tests.run(t, v.name, func(t *testing.T) {
 			for range 10 {
-				if backlogReachesALateEndpoint(t, newRig(t, v.narrowed(), Options{Follow: new(mqtt.Follower)})) {
+				if backlogReachesALateEndpoint(t, newRig(t, v.narrowed().impatient(), Options{Follow: new(mqtt.Follower)})) {
 					return
 				}
 			}
-			t.Errorf("the endpoint never read within %v", backlogGrace)
+			t.Errorf("the endpoint never read within %v", defaultGraceTimes().backlog)
 		})
 	}
 	tests.Wait()
 }
 
-// backlogReachesALateEndpoint returns false if the host was too busy to read within backlogGrace.
+// backlogReachesALateEndpoint returns false if the host was too busy to read within the grace time for a backlog.
 func backlogReachesALateEndpoint(t *testing.T, g *rig) (inTime bool) {
 	taken := g.flood(t, g.client)
 	began := time.Now()
@@ -102,11 +102,11 @@ func backlogReachesALateEndpoint(t *testing.T, g *rig) (inTime bool) {
 	select {
 	case res := <-g.result:
 		g.result <- res
-	case <-time.After(abortGrace + 5*tick): // a pair without a backlog has ended by now
+	case <-time.After(g.relay.grace.abort + 5*tick): // a pair without a backlog has ended by now
 	}
 	g.server.SetReadDeadline(time.Now().Add(patience))
 	got, err := io.ReadAll(g.server)
-	if err != nil && time.Since(began) >= backlogGrace {
+	if err != nil && time.Since(began) >= g.relay.grace.backlog {
 		return false
 	}
 	all := bytes.Repeat(floodPackets(), len(got)/len(floodPackets())+1)

@@ -16,7 +16,7 @@ func (p *loopPair) CloseGracefully(why Reason, final []byte, maxWait time.Durati
 	}
 	p.setReason(why, nil)
 	l := p.loop.Load()
-	l.post(message{pair: p, close: true, graceful: newGracefulClose(final, maxWait, l.relay.tick(time.Now()))})
+	l.post(message{pair: p, close: true, graceful: l.relay.newGracefulClose(final, maxWait, l.relay.tick(time.Now()))})
 }
 
 // startGraceful closes the pair now if it can, and otherwise at the first moment that it can.
@@ -96,7 +96,7 @@ func (p *loopPair) tryClose() {
 		if len(g.final) > 0 {
 			p.deliver(s, g.final)
 		}
-		p.end(graceAfterFinal(p.sides[upstream].blocked()))
+		p.end(p.at().relay.grace.afterFinal(p.sides[upstream].blocked()))
 	case p.sides[upstream].over:
 		p.stop() // within a packet
 	}
@@ -109,7 +109,7 @@ func (p *loopPair) checkDeadline() {
 		p.abort()
 		return
 	}
-	g.stopWaiting(p.at().now)
+	g.stopWaiting(p.at().now, p.at().relay.grace.abort)
 	p.settle()
 	if p.closing != nil {
 		p.at().wheel.put(p, p.next())

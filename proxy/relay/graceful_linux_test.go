@@ -104,8 +104,8 @@ func TestTheFinalPacketFollowsWhatIsInThePipe(t *testing.T) {
 	g.leave(t, "drained", bye)
 }
 
-// It is not parallel, because the client has only the second of a graceful close to read the final packet.
 func TestAnEmptyPipeDoesNotDelayTheFinalPacket(t *testing.T) {
+	t.Parallel()
 	g := newRig(t, variant{loops: 1}, Options{Follow: anywhere{}})
 	p, final := g.pair.(*loopPair), stream(1, 0, 900<<10)
 	ready := make(chan struct{})
@@ -191,11 +191,7 @@ func TestTheEndFollowsTheFinalPacketAsSoonAsTheClientAcceptsIt(t *testing.T) {
 						return
 					}
 					p.setReason("drained", nil)
-					p.startGraceful(newGracefulClose([]byte(bye), 0, p.at().now)) // CloseGracefully, while the final packet has to wait
-					p.linger += 1000                                              // the close at the end of the grace would do as well
-					if p.closing != nil {
-						p.closing.deadline += 1000 // a busy host may need longer
-					}
+					p.startGraceful(g.relay.newGracefulClose([]byte(bye), 0, p.at().now)) // CloseGracefully, while the final packet has to wait
 					begun <- true
 				})
 				return <-begun

@@ -210,10 +210,8 @@ func playGracefulClose(t *testing.T, r *Relay, add adder, v variant, seed uint64
 	var all sync.WaitGroup
 	all.Go(func() { s.speak(rand.New(rand.NewPCG(seed, 1))) })
 	all.Go(func() { c.speak(rand.New(rand.NewPCG(seed, 2))) })
-	var asked, serverEnded time.Time
 	all.Go(func() {
 		s.listen(t, func() {})
-		serverEnded = time.Now()
 		s.leave()
 		so.Close()
 	})
@@ -222,7 +220,6 @@ func playGracefulClose(t *testing.T, r *Relay, add adder, v variant, seed uint64
 		complete, ending = c.listen(t, func() {
 			if at--; at == -1 {
 				<-time.After(stall / 2) // what comes meanwhile piles up
-				asked = time.Now()
 				pair.CloseGracefully("drained", []byte(bye), maxWait)
 				if closes {
 					pair.Close("kicked")
@@ -248,12 +245,10 @@ func playGracefulClose(t *testing.T, r *Relay, add adder, v variant, seed uint64
 	if in < s.received || in > ownC || out < c.received || out > ownS || complete && out != c.received {
 		t.Errorf("pair %d: counted %d messages in and %d out; %d and %d were sent, %d and %d came", seed, in, out, ownC, ownS, s.received, c.received)
 	}
-	// The server has a limited time to take the client's last PUBCOMP. On a busy host it may not run for that long.
-	serverInTime := serverEnded.Sub(asked) < abortGrace
 	switch all := res.FromUpstream + uint64(len(bye)); {
 	case complete && res.ToClient != all:
 		t.Errorf("pair %d: the final packet is not counted: %+v", seed, res)
-	case complete && maxWait == time.Hour && (serverInTime && c.published != s.finished || s.published != c.finished):
+	case complete && maxWait == time.Hour && (c.published != s.finished || s.published != c.finished):
 		t.Errorf("pair %d: of %d and %d exchanges %d and %d were finished", seed, c.published, s.published, s.finished, c.finished)
 	case !complete && errors.Is(ending, io.EOF) && res.ToClient == all:
 		t.Errorf("pair %d: the final packet is missing: %+v", seed, res)

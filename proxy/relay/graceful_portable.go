@@ -24,7 +24,7 @@ type gracefulState struct {
 
 // CloseGracefully implements Pair.
 func (p *portablePair) CloseGracefully(why Reason, final []byte, maxWait time.Duration) {
-	if p.gracefulState == nil || !p.startGraceful(newGracefulClose(final, maxWait, p.relay.tick(time.Now())), why) {
+	if p.gracefulState == nil || !p.startGraceful(p.relay.newGracefulClose(final, maxWait, p.relay.tick(time.Now())), why) {
 		p.Close(why)
 		return
 	}
@@ -58,7 +58,7 @@ func (p *portablePair) tryClose() {
 	t := p.gracefulState
 	if g := t.waiting; g != nil && p.isDue(g) {
 		t.waiting, t.final, t.ended = nil, g.final, true
-		t.by = time.Now().Add(graceAfterFinal(p.fromClient.Load() > p.toUpstream.Load()))
+		t.by = time.Now().Add(p.relay.grace.afterFinal(p.fromClient.Load() > p.toUpstream.Load()))
 		p.interrupt(t.by)
 	}
 }
@@ -83,7 +83,7 @@ func (p *portablePair) guarded(f func()) {
 // giveUp closes the pair without a final packet. The caller holds the lock.
 func (p *portablePair) giveUp() {
 	p.gracefulState.waiting, p.gracefulState.over = nil, true
-	p.interrupt(time.Now().Add(abortGrace))
+	p.interrupt(time.Now().Add(p.relay.grace.abort))
 }
 
 // show passes what a side sent to the follower, and returns the part of it to forward.
@@ -163,7 +163,7 @@ func (p *portablePair) checkDeadline(now int64) {
 	case g.boundaryOnly:
 		p.giveUp()
 	default:
-		g.stopWaiting(now)
+		g.stopWaiting(now, p.relay.grace.abort)
 		p.tryClose()
 	}
 }

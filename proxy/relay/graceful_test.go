@@ -49,6 +49,13 @@ func forEach(t *testing.T, f func(t *testing.T, g *rig)) {
 	}
 }
 
+// forEachImpatient is forEach with the real grace times.
+func forEachImpatient(t *testing.T, f func(t *testing.T, g *rig)) {
+	eachVariant(t, func(t *testing.T, v variant) {
+		f(t, newRig(t, v.impatient(), Options{Follow: new(mqtt.Follower)}))
+	})
+}
+
 // pass sends s from one end and awaits it at the other.
 func (g *rig) pass(t *testing.T, from, to net.Conn, s string) {
 	t.Helper()
@@ -200,7 +207,7 @@ func TestAfterTheWaitThePairIsClosedAtTheNextPacketBoundary(t *testing.T) {
 
 func TestWithinAPacketThatNeverEndsThereIsNoFinalPacket(t *testing.T) {
 	t.Parallel()
-	forEach(t, func(t *testing.T, g *rig) {
+	forEachImpatient(t, func(t *testing.T, g *rig) {
 		p := publish(0, "never ends")
 		g.pass(t, g.server, g.client, p[:5])
 		g.pair.CloseGracefully("drained", []byte(bye), 100*time.Millisecond)
@@ -211,7 +218,7 @@ func TestWithinAPacketThatNeverEndsThereIsNoFinalPacket(t *testing.T) {
 
 func TestAfterAnInvalidServerStreamThereIsNoFinalPacket(t *testing.T) {
 	t.Parallel()
-	forEach(t, func(t *testing.T, g *rig) {
+	forEachImpatient(t, func(t *testing.T, g *rig) {
 		g.pass(t, g.server, g.client, "\x30\xff\xff\xff\xff\xff")
 		g.pass(t, g.server, g.client, publish(0, "goes on all the same"))
 		g.pair.CloseGracefully("drained", []byte(bye), 0)
@@ -260,7 +267,7 @@ func TestTheShortestWaitCounts(t *testing.T) {
 
 func TestAShorterWaitCountsWithinAPacketThatNeverEnds(t *testing.T) {
 	t.Parallel()
-	forEach(t, func(t *testing.T, g *rig) {
+	forEachImpatient(t, func(t *testing.T, g *rig) {
 		p := publish(0, "never ends")
 		g.pass(t, g.server, g.client, p[:5])
 		g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
@@ -371,7 +378,7 @@ func TestAClientThatReadsNothingIsClosedInTheEnd(t *testing.T) {
 	eachVariant(t, func(t *testing.T, v variant) {
 		// The kernel may still take the backlog, and a pause of the relay looks like one. Such an attempt shows nothing, and is repeated.
 		testwait.Until(t, "a pair ends with bytes that its client has not taken", func() bool {
-			g := newRig(t, v.narrowed(), Options{Follow: new(mqtt.Follower)})
+			g := newRig(t, v.narrowed().impatient(), Options{Follow: new(mqtt.Follower)})
 			g.flood(t, g.server)
 			g.pair.CloseGracefully("drained", []byte(bye), 200*time.Millisecond)
 			res := g.wait(t)
@@ -390,18 +397,12 @@ func TestTheFinalPacketReachesAClientThatKeepsSending(t *testing.T) {
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
-			for range 10 {
-				if finalPacketReachesTheSender(t, newRig(t, v, Options{Follow: new(mqtt.Follower)})) {
-					return
-				}
-			}
-			t.Error("the client never read within a second")
+			wantFinalPacketAtSender(t, newRig(t, v, Options{Follow: new(mqtt.Follower)}))
 		})
 	}
 }
 
-// finalPacketReachesTheSender returns false when the client was too late.
-func finalPacketReachesTheSender(t *testing.T, g *rig) (inTime bool) {
+func wantFinalPacketAtSender(t *testing.T, g *rig) {
 	p := publish(0, strings.Repeat("x", 1000))
 	all := strings.Repeat(p, 512<<10/len(p))
 	_, err := io.WriteString(g.server, all)
@@ -422,20 +423,15 @@ func finalPacketReachesTheSender(t *testing.T, g *rig) (inTime bool) {
 		}
 	})
 	testwait.Until(t, "the client has sent something", func() bool { up, _ := g.pair.Bytes(); return up > 0 })
-	began := time.Now()
 	g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
 	io.Copy(io.Discard, g.server)
 	<-time.After(50 * time.Millisecond) // so that a close would have come
 	g.client.SetReadDeadline(time.Now().Add(patience))
 	got, err := io.ReadAll(g.client)
 	if err != nil || string(got) != all+bye {
-		if time.Since(began) >= abortGrace {
-			return false
-		}
 		t.Errorf("the client got %d bytes of %d, %v", len(got), len(all)+len(bye), err)
 	}
 	g.leave(t, "drained", bye)
-	return true
 }
 
 // watched counts what a follower is shown.

@@ -255,7 +255,7 @@ func (p *loopPair) sideEnded(i int) {
 func (p *loopPair) sideFailed(i int, err error) {
 	p.sides[i].over = true
 	p.setReason(sideBroke(i), err)
-	p.lingerFor(int32(ticks(errorLinger)))
+	p.lingerFor(int32(ticks(p.at().relay.grace.afterError)))
 }
 
 // lingerFor limits how long the pair may go on once a direction has ended.
@@ -314,7 +314,7 @@ func (p *loopPair) abort() {
 // stop is like abort, but does not call finish, for callers that still use the pair.
 func (p *loopPair) stop() {
 	p.sides[client].over, p.sides[upstream].over = true, true
-	p.end(abortGrace)
+	p.end(p.at().relay.grace.abort)
 }
 
 // end stops forwarding, and ends the streams to both sides within grace.

@@ -157,5 +157,5 @@ func (p *loopPair) writeFailed(s *side, err error) {
 	}
 	s.broken, s.shut, s.backlog = true, true, nil // how much of it arrived is not known
 	p.setReason(sideBroke(int(p.number(s))), err)
-	p.lingerFor(int32(ticks(errorLinger)))
+	p.lingerFor(int32(ticks(p.at().relay.grace.afterError)))
 }

@@ -73,7 +73,7 @@ func TestAPanicOfAFollowerOrRewriterEndsItsPair(t *testing.T) {
 	fromServer := func(g *rig) { io.WriteString(g.server, message) }
 	bulk := func(g *rig) {
 		go io.Copy(io.Discard, g.server)
-		large := publish(0, strings.Repeat("x", 32<<20))
+		large := publish(0, strings.Repeat("x", 4<<20))
 		for err := error(nil); err == nil; { // Splicing begins only after several full reads in a row.
 			_, err = io.WriteString(g.client, large)
 		}

@@ -75,7 +75,7 @@ func (p *portablePair) Close(why Reason) {
 	if p.gracefulState != nil {
 		p.gracefulState.forget()
 	}
-	p.interrupt(time.Now().Add(abortGrace))
+	p.interrupt(time.Now().Add(p.relay.grace.abort))
 }
 
 // interrupt ends reads at once. Writes stop waiting at the given time.
@@ -228,7 +228,7 @@ func (f *flow) run() {
 	case isTimeout(err): // Close was called
 	default:
 		p.setReason(f.srcBroke, err)
-		p.linger(int32(ticks(errorLinger)))
+		p.linger(int32(ticks(p.relay.grace.afterError)))
 	}
 	ended := p.closeAtEnd(f)
 	if !f.discard {
@@ -323,7 +323,7 @@ func (f *flow) deliver(b []byte) {
 	f.discard = true
 	if !isTimeout(err) {
 		f.pair.setReason(f.dstBroke, err)
-		f.pair.linger(int32(ticks(errorLinger)))
+		f.pair.linger(int32(ticks(f.pair.relay.grace.afterError)))
 	}
 }
 

@@ -16,13 +16,6 @@ import (
 // tick is the resolution of idle times and timestamps.
 const tick = 100 * time.Millisecond
 
-// abortGrace is how long a pair that is closed may take to finish the current write.
-const abortGrace = time.Second
-
-// errorLinger is how long one direction may go on after the other broke, so that what a peer sent before still
-// arrives.
-const errorLinger = time.Second
-
 // Reason says why a pair ended.
 type Reason string
 
@@ -99,6 +92,7 @@ const (
 type Relay struct {
 	options RelayOptions
 	began   time.Time
+	grace   graceTimes
 	loops   []*loop        // empty in the portable implementation
 	pairs   sync.WaitGroup // and streams, and what Go runs
 	live    atomic.Int64
@@ -125,7 +119,7 @@ type RelayOptions struct {
 
 // New returns a relay that carries nothing yet.
 func New(o RelayOptions) (*Relay, error) {
-	r := &Relay{options: o, began: time.Now(), budget: budget.New()}
+	r := &Relay{options: o, began: time.Now(), grace: defaultGraceTimes(), budget: budget.New()}
 	if err := r.openLoops(o.Loops); err != nil {
 		return nil, err
 	}

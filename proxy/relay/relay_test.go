@@ -148,7 +148,7 @@ func TestAPeerThatNeverReadsEndsAtTheIdleTime(t *testing.T) {
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
-			g := newRig(t, v.narrowed(), Options{Idle: 300 * time.Millisecond})
+			g := newRig(t, v.narrowed().impatient(), Options{Idle: 300 * time.Millisecond})
 			written := make(chan int64, 1)
 			go func() {
 				n, _ := io.Copy(g.server, neverEnding{})
@@ -245,7 +245,7 @@ func TestAResetReachesTheOtherEndAsAClose(t *testing.T) {
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
-			g := newRig(t, v, Options{})
+			g := newRig(t, v.impatient(), Options{})
 			g.client.Write([]byte("last words"))
 			buf := make([]byte, 10)
 			_, err := io.ReadFull(g.server, buf)
@@ -273,7 +273,7 @@ func TestWhatAnEndpointSentBeforeItDiedStillArrives(t *testing.T) {
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
-			g := newRig(t, v, Options{})
+			g := newRig(t, v.impatient(), Options{})
 			g.client.Write([]byte("unread by the server"))
 			testwait.Until(t, "the client has sent something", func() bool { n, _ := g.pair.Bytes(); return n > 0 })
 			g.server.Write([]byte("bye"))
@@ -349,7 +349,7 @@ func TestCloseEndsAPairWhoseClientReadsNothing(t *testing.T) {
 			t.Parallel()
 			// On a busy host the kernel may still take the backlog. Such an attempt shows nothing, and is repeated.
 			testwait.Until(t, "a pair ends with bytes that its client has not taken", func() bool {
-				g := newRig(t, v.narrowed(), Options{})
+				g := newRig(t, v.narrowed().impatient(), Options{})
 				g.flood(t, g.server)
 				g.pair.Close("kicked")
 				res := g.wait(t)

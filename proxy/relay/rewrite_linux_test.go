@@ -12,11 +12,15 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// eachRewritingRig runs a test with the pair of a translated client, in each variant that has event loops.
-func eachRewritingRig(t *testing.T, test func(*testing.T, *rig, *Rewriting)) {
+// eachRewritingRig runs a test with the pair of a translated client, in each variant that has event loops. With realGrace, the pair
+// ends by itself after an error.
+func eachRewritingRig(t *testing.T, realGrace bool, test func(*testing.T, *rig, *Rewriting)) {
+	t.Parallel()
 	for _, v := range variants {
 		if v.loops > 0 {
 			t.Run(v.name, func(t *testing.T) {
+				t.Parallel()
+				v.realGrace = realGrace
 				_, translator := translate.Settings{Grace: 1, Translate: true}.Prepare(testmqtt.Connect("device", 60), false)
 				r := &Rewriting{Follower: new(mqtt.Follower), Rewriter: translator}
 				test(t, newRig(t, v, Options{Follow: r}), r)
@@ -29,7 +33,7 @@ func TestLargeMessagesAreRewrittenAndCountedAsEachSideSeesThem(t *testing.T) {
 	payload := bytes.Repeat([]byte("x"), 3<<20) // Without a rewriter, this would be spliced.
 	old := bytes.Repeat(testmqtt.Packet(0x30, testmqtt.String("t"), payload), 2)
 	v5 := bytes.Repeat(testmqtt.Packet(0x30, testmqtt.String("t"), []byte{0}, payload), 2)
-	eachRewritingRig(t, func(t *testing.T, g *rig, _ *Rewriting) {
+	eachRewritingRig(t, false, func(t *testing.T, g *rig, _ *Rewriting) {
 		go g.client.Write(old)
 		got := make([]byte, len(v5))
 		if _, err := io.ReadFull(g.server, got); err != nil || !bytes.Equal(got, v5) {
@@ -48,7 +52,7 @@ func TestLargeMessagesAreRewrittenAndCountedAsEachSideSeesThem(t *testing.T) {
 }
 
 func TestAHeldHeaderIsChargedUntilThePairEnds(t *testing.T) {
-	eachRewritingRig(t, func(t *testing.T, g *rig, r *Rewriting) {
+	eachRewritingRig(t, false, func(t *testing.T, g *rig, r *Rewriting) {
 		const topic = 60_000
 		_, err := g.client.Write(testmqtt.Packet(0x30, testmqtt.String(string(make([]byte, topic))))[:topic])
 		must.Succeed(t, err)
@@ -61,7 +65,7 @@ func TestAHeldHeaderIsChargedUntilThePairEnds(t *testing.T) {
 }
 
 func TestBytesThatCannotBeRewrittenEndThePair(t *testing.T) {
-	eachRewritingRig(t, func(t *testing.T, g *rig, _ *Rewriting) {
+	eachRewritingRig(t, true, func(t *testing.T, g *rig, _ *Rewriting) {
 		_, err := g.client.Write([]byte("\xc0\x00\xf0\x00\xc0\x00"))
 		must.Succeed(t, err)
 		if got, _ := io.ReadAll(g.server); string(got) != "\xc0\x00" {

@@ -38,7 +38,7 @@ type rig struct {
 // newRig puts a pair under o between two loopback connections.
 func newRig(t *testing.T, v variant, o Options) *rig {
 	t.Helper()
-	return newRigIn(t, newRelay(t, v.loops), v, o)
+	return newRigIn(t, v.newRelay(t), v, o)
 }
 
 // newRigIn is newRig for a relay that does not run yet.
@@ -143,11 +143,19 @@ func narrow(t testing.TB, conns ...*net.TCPConn) {
 	}
 }
 
+// newRelay returns a relay whose grace times never run out, however slow the host is.
 func newRelay(t testing.TB, loops int) *Relay {
 	t.Helper()
 	r, err := New(RelayOptions{Loops: loops})
 	must.Succeed(t, err)
+	r.grace = graceTimes{abort: time.Hour, backlog: time.Hour, afterError: time.Hour, stream: time.Hour}
 	return r
+}
+
+// newImpatientRelay returns a relay with the real grace times, for tests in which one of them must run out.
+func newImpatientRelay(t testing.TB, loops int) *Relay {
+	t.Helper()
+	return must.Value(New(RelayOptions{Loops: loops}))(t)
 }
 
 type closeWriter interface{ CloseWrite() error }
@@ -163,6 +171,22 @@ type variant struct {
 	// narrow gives sockets small buffers, which a flood soon fills. Do not jam both directions at once then: Linux drops a window
 	// update whose sequence number is beyond a window that has shrunk.
 	narrow bool
+
+	realGrace bool // The relay has the real grace times.
+}
+
+// impatient returns v with the real grace times.
+func (v variant) impatient() variant {
+	v.realGrace = true
+	return v
+}
+
+func (v variant) newRelay(t testing.TB) *Relay {
+	t.Helper()
+	if v.realGrace {
+		return newImpatientRelay(t, v.loops)
+	}
+	return newRelay(t, v.loops)
 }
 
 // narrowed returns v with small socket buffers.

@@ -1,13 +1,6 @@
 package relay
 
-import (
-	"net"
-	"time"
-)
-
-// closeGrace is how long a stream that is closed, or whose peer has ended, may take to send what is queued and to
-// wait for the peer's end.
-const closeGrace = 5 * time.Second
+import "net"
 
 // Group is a set of streams whose events never overlap: the methods of their handlers, the functions given to Do,
 // Turn and Tick. So what they share needs no lock. None of them may block.

@@ -98,7 +98,7 @@ func (s *loopStream) Close() {
 	}
 	s.closed = true
 	s.fail(net.ErrClosed)
-	s.endWithin(closeGrace)
+	s.endWithin(s.group.loop.relay.grace.stream)
 	s.readLater() // to see the peer's end, also while paused
 }
 
@@ -176,7 +176,7 @@ func (s *loopStream) take(b []byte, end error) {
 	case errors.Is(end, io.EOF):
 		s.over = true
 		s.fail(io.EOF)
-		s.endWithin(closeGrace)
+		s.endWithin(s.group.loop.relay.grace.stream)
 	default:
 		s.lost(end)
 	}

@@ -204,7 +204,7 @@ func (s *portableStream) Close() {
 	}
 	s.closed = true
 	s.fail(net.ErrClosed)
-	s.end.conn.SetDeadline(time.Now().Add(closeGrace))
+	s.end.conn.SetDeadline(time.Now().Add(s.group.relay.grace.stream))
 }
 
 // Abort implements Stream.
@@ -274,7 +274,7 @@ func (s *portableStream) received(b []byte, end error) (ok bool) {
 		return true
 	case errors.Is(end, io.EOF):
 		s.fail(io.EOF)
-		s.end.conn.SetWriteDeadline(time.Now().Add(closeGrace))
+		s.end.conn.SetWriteDeadline(time.Now().Add(s.group.relay.grace.stream))
 	default:
 		s.breakOff(end)
 		s.end.conn.Close()
@@ -302,7 +302,7 @@ func (s *portableStream) write() {
 		s.sending = 0
 		if err != nil {
 			s.breakOff(err)
-			s.end.conn.SetReadDeadline(time.Now().Add(errorLinger))
+			s.end.conn.SetReadDeadline(time.Now().Add(s.group.relay.grace.afterError))
 			return
 		}
 		if len(s.out) == 0 && s.err == nil {

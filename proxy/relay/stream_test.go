@@ -25,7 +25,7 @@ type streamRig struct {
 
 func newStreamRig(t *testing.T, v variant, o GroupOptions) *streamRig {
 	t.Helper()
-	r := newRelay(t, v.loops)
+	r := v.newRelay(t)
 	stopped := running(t, r)
 	t.Cleanup(stopped)
 	return &streamRig{variant: v, relay: r, group: r.NewGroup(o)}

@@ -118,7 +118,7 @@ func TestCloseInAPauseLetsAPeerFinishWhatItSends(t *testing.T) {
 func TestCloseWaitsABoundedTimeForAPeerThatNeverEnds(t *testing.T) {
 	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
-		g := newStreamRig(t, v, GroupOptions{})
+		g := newStreamRig(t, v.impatient(), GroupOptions{})
 		g.narrow = true
 		silent, deaf := newHands(), newHands()
 		g.add(t, silent.begin)

@@ -172,7 +172,7 @@ func (s *loopStream) writeFailed(err error) {
 	s.broken = true
 	s.drop()
 	s.fail(err)
-	s.endWithin(errorLinger)
+	s.endWithin(s.group.loop.relay.grace.afterError)
 }
 
 func (s *loopStream) drop() {

@@ -1,0 +1,29 @@
+package relay
+
+import "time"
+
+// graceTimes limit how long the end of a pair or a stream may take. They are not configurable. A relay has its own copy, so that a test on a
+// busy host does not race against those that it does not examine.
+type graceTimes struct {
+	// abort is how long a pair that is closed may take to finish the current write.
+	abort time.Duration
+	// backlog replaces abort if a graceful close finds bytes of the client that the endpoint has not accepted yet. An endpoint that is
+	// busy, or limits the client's rate, often pauses for more than a second.
+	backlog time.Duration
+	// afterError is how long one direction may go on after the other broke, so that what a peer sent before still arrives.
+	afterError time.Duration
+	// stream is how long a stream that is closed, or whose peer has ended, may take to send what is queued and to wait for the peer's end.
+	stream time.Duration
+}
+
+func defaultGraceTimes() graceTimes {
+	return graceTimes{abort: time.Second, backlog: 5 * time.Second, afterError: time.Second, stream: 5 * time.Second}
+}
+
+// afterFinal returns how long a pair may go on after the final packet of a graceful close.
+func (g graceTimes) afterFinal(endpointHasBacklog bool) time.Duration {
+	if endpointHasBacklog {
+		return g.backlog
+	}
+	return g.abort
+}
