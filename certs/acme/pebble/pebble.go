@@ -16,6 +16,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -50,15 +52,35 @@ type Authority struct {
 	ended   chan struct{}
 }
 
-// build writes Pebble to a file. With the flags of the Makefile, the standard library is in the build cache already.
-func build(t testing.TB, file string) {
-	root := must.Value(exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/mqedge/mqedge").Output())(t)
+// program returns the content of Pebble's executable. It is built once for all tests of a process, which would otherwise each link it, and
+// with an empty build cache also each compile it. With the flags of the Makefile, the standard library is in that cache already.
+var program = sync.OnceValues(func() ([]byte, error) {
+	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/mqedge/mqedge").Output()
+	if err != nil {
+		return nil, fmt.Errorf("cannot find the module: %w", err)
+	}
+	dir, err := os.MkdirTemp("", "pebble")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	file := filepath.Join(dir, "pebble")
 	build := exec.Command("go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=false", "-ldflags=-s -w", "-o", file, "tool")
 	build.Dir = filepath.Join(strings.TrimSpace(string(root)), "certs", "acme", "pebble", "program")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off")
 	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("cannot build Pebble: %v\n%s", err, out)
+		return nil, fmt.Errorf("cannot build Pebble: %w\n%s", err, out)
 	}
+	return os.ReadFile(file)
+})
+
+// install writes Pebble to a file.
+func install(t testing.TB, file string) {
+	content := must.Value(program())(t)
+	// A process that another test forks now would inherit the open file, and the kernel does not run a file that is open for writing.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	must.Succeed(t, os.WriteFile(file, content, 0o700))
 }
 
 // Start runs a CA until the end of the test.
@@ -73,7 +95,7 @@ func Start(t testing.TB, o Options) *Authority {
 	root := testcert.NewCA(t)
 	cert, key := testcert.PEM(t, root, ca.Leaf{CommonName: "authority", IPs: []net.IP{net.IPv4(127, 0, 0, 1)}})
 	a := &Authority{t: t, program: filepath.Join(dir, "pebble"), config: filepath.Join(dir, "config.json"), CAFile: filepath.Join(dir, "ca.pem"), names: startNames(t, o.Addresses)}
-	build(t, a.program)
+	install(t, a.program)
 	must.Succeed(t, os.WriteFile(a.CAFile, root.PEM(), 0o600))
 	must.Succeed(t, os.WriteFile(filepath.Join(dir, "cert.pem"), cert, 0o600))
 	must.Succeed(t, os.WriteFile(filepath.Join(dir, "key.pem"), key, 0o600))
