@@ -131,6 +131,22 @@ func TestAStuckProviderStaysEjectedAlthoughItPassesProbes(t *testing.T) {
 	})
 }
 
+func TestAProviderOnTrialGetsMessagesAfterTenSecondsWithoutLogins(t *testing.T) {
+	withEjected(t, []hook.Hook{hook.ClientAuthenticate, hook.MessagePublish}, stuck, func(t *testing.T, r *rig, p, _ *provider) {
+		p.answers(nil)
+		testwait.Until(t, "the trial has begun", func() bool { return r.pool.Status().Endpoints[0].Up })
+		p.forget()
+		r.traffic(9*time.Second, hook.MessagePublish)
+		if n := len(p.got(hook.MessagePublish)); n > 0 {
+			t.Errorf("it got %d messages before any login", n)
+		}
+		r.traffic(2*time.Second, hook.MessagePublish)
+		if len(p.got(hook.MessagePublish)) == 0 {
+			t.Error("it still gets no messages")
+		}
+	})
+}
+
 func TestAProviderOnTrialTakesAllCallsIfThereIsNoOther(t *testing.T) {
 	hooks := []hook.Hook{hook.MessagePublish, hook.ClientAuthenticate}
 	withEjected(t, hooks, stuck, func(t *testing.T, r *rig, p, other *provider) {
