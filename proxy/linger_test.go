@@ -11,13 +11,27 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
-// uploadThenRead sends a body that exceeds all buffers of the kernel, and only then reads the status.
-func uploadThenRead(t *testing.T, c net.Conn, fields string, chunked bool) int {
+// dialUploader connects a client, and returns the size of a body that it cannot leave in the buffers of the kernel. At full size the body
+// exceeds all of them. Otherwise the client's own buffer is small, and the receiver's grows only while it reads.
+func (r *rig) dialUploader(t *testing.T) (c *net.TCPConn, bodySize int) {
 	t.Helper()
-	const pieces, size = 512, 64 << 10
+	c = r.dial(t)
+	if testneed.Long() {
+		return c, 32 << 20
+	}
+	must.Succeed(t, c.SetWriteBuffer(128<<10))
+	return c, 2 << 20
+}
+
+// uploadThenRead sends a body, and only then reads the status.
+func uploadThenRead(t *testing.T, c net.Conn, fields string, bodySize int, chunked bool) int {
+	t.Helper()
+	const size = 64 << 10
+	pieces := bodySize / size
 	piece, length, end := strings.Repeat("x", size), fmt.Sprint("Content-Length: ", pieces*size), ""
 	if chunked {
 		piece, length, end = fmt.Sprintf("%x\r\n%s\r\n", size, piece), "Transfer-Encoding: chunked", "0\r\n\r\n"
@@ -45,7 +59,7 @@ func refusingAtOnce(t *testing.T, discards bool) string {
 	})
 }
 
-func TestAClientThatReadsAfterItsUploadGetsAnEarlyResponse(t *testing.T) {
+func TestSoakAClientThatReadsAfterItsUploadGetsAnEarlyResponse(t *testing.T) {
 	t.Parallel()
 	const host = "Host: app\r\n"
 	for name, c := range map[string]struct {
@@ -62,19 +76,21 @@ func TestAClientThatReadsAfterItsUploadGetsAnEarlyResponse(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
-				s := settings(HTTP)
-				if secure(s); c.change != nil {
-					c.change(s)
-				}
-				r := newWebRig(t, s, refusingAtOnce(t, c.discards))
-				if s.MaxConnections == 1 {
-					holder := enter(r.dial(t)) // It must be served, because a silent connection yields its place after some seconds.
-					send(t, holder, []byte("GET / HTTP/1.1\r\n"+host+"\r\n"))
-					receive(t, holder, 1)
-				}
 				for _, chunked := range []bool{false, true} {
-					client := enter(r.dial(t))
-					if got := uploadThenRead(t, client, c.fields, chunked); got != c.want {
+					// Each upload has its own listener, because the application responds only once on a connection.
+					s := settings(HTTP)
+					if secure(s); c.change != nil {
+						c.change(s)
+					}
+					r := newWebRig(t, s, refusingAtOnce(t, c.discards))
+					if s.MaxConnections == 1 {
+						holder := enter(r.dial(t)) // It must be served, because a silent connection yields its place after some seconds.
+						send(t, holder, []byte("GET / HTTP/1.1\r\n"+host+"\r\n"))
+						receive(t, holder, 1)
+					}
+					raw, bodySize := r.dialUploader(t)
+					client := enter(raw)
+					if got := uploadThenRead(t, client, c.fields, bodySize, chunked); got != c.want {
 						t.Errorf("chunked %v: the status is %d, want %d", chunked, got, c.want)
 					}
 					client.Close()
