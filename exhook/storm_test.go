@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 // The sweep only shows that mqedge does no harm. These tests use its models to show what mqedge gains once its limits are in force.
@@ -15,6 +16,14 @@ const (
 	stormWarmUp = 30 * time.Second
 	stormWindow = 30 * time.Second
 )
+
+// sidecarCounts returns the numbers of sidecars to simulate. Ten take most of the time, so they are left to the full size.
+func sidecarCounts() []int {
+	if testneed.Long() {
+		return []int{1, 10}
+	}
+	return []int{1}
+}
 
 // benchmarkSite has the servers of the benchmark, and the settings of the guide.
 func benchmarkSite(sidecars int, login []hook.Hook) modelSite {
@@ -52,12 +61,14 @@ func (s modelSite) storm(t *testing.T, share float64) outcome {
 
 func (o outcome) average() time.Duration { return o.took / time.Duration(max(o.served, 1)) }
 
-func TestAStormUsesTheCapacityForWholeLogins(t *testing.T) {
+func TestASimulatedStormUsesTheCapacityForWholeLogins(t *testing.T) {
 	for _, login := range [][]hook.Hook{authenticateOnly, wholeLogin, wholeLogin[1:]} {
 		t.Run(fmt.Sprint(len(login), " hooks"), func(t *testing.T) {
 			got := benchmarkSite(1, login).storm(t, 0.95)
 			between(t, "a login", got.average(), 0, time.Duration(len(login))*800*ms)
-			benchmarkSite(10, login).storm(t, 0.75) // Each sidecar has only a tenth of the calls to measure.
+			if testneed.Long() {
+				benchmarkSite(10, login).storm(t, 0.75) // Each sidecar has only a tenth of the calls to measure.
+			}
 		})
 	}
 }
@@ -88,8 +99,8 @@ func TestAuthenticationsGoBeforeTheOnlyOtherHookOfALogin(t *testing.T) {
 	}
 }
 
-func TestLoginsPassTooManyMessages(t *testing.T) {
-	for _, sidecars := range []int{1, 10} {
+func TestSimulatedLoginsPassTooManyMessages(t *testing.T) {
+	for _, sidecars := range sidecarCounts() {
 		s := benchmarkSite(sidecars, wholeLogin)
 		s.rate, s.messages = 555, 0.98
 		if got := s.run(t, newSidecar); got.served < got.logins*99/100 || got.filtered < got.messages/3 {
@@ -98,13 +109,13 @@ func TestLoginsPassTooManyMessages(t *testing.T) {
 	}
 }
 
-func TestHedgesDoNotOverloadBusyServers(t *testing.T) {
+func TestSimulatedHedgesDoNotOverloadBusyServers(t *testing.T) {
 	for name, c := range map[string]struct{ work, pause time.Duration }{
 		"a pause of 2 s":          {110 * ms, 2000 * ms},
 		"a pause of 3.5 s":        {110 * ms, 3500 * ms},
 		"slower than hedge_after": {400 * ms, 0},
 	} {
-		for _, sidecars := range []int{1, 10} {
+		for _, sidecars := range sidecarCounts() {
 			s := benchmarkSite(sidecars, authenticateOnly)
 			s.setWork(c.work)
 			s.rate, s.warmUp, s.change = 0.85*s.loginCapacity(), 0, change{kind: "pause", lasts: c.pause}
