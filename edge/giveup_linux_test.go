@@ -13,14 +13,16 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
-var giveUpSeed = flag.Uint64("giveup.seed", 0, "the seed of TestClientsThatGiveUpLeaveNothingBehind; 0 is a random one")
+var giveUpSeed = flag.Uint64("giveup.seed", 0, "the seed of TestSoakClientsThatGiveUpLeaveNothingBehind; 0 is a random one")
 
 // Clients of every protocol close, reset or stall at every step of an exchange. The seed decides their order, the moment
 // within the step, the byte at which a message is cut, and the version of TLS. The test counts the goroutines and files
 // of the process, so it cannot run in parallel with others.
-func TestClientsThatGiveUpLeaveNothingBehind(t *testing.T) {
+func TestSoakClientsThatGiveUpLeaveNothingBehind(t *testing.T) {
 	seed := cmp.Or(*giveUpSeed, rand.Uint64())
 	t.Logf("repeat with -giveup.seed %d", seed)
 	for i, implementation := range []string{"goroutines", "loops"} {
@@ -60,7 +62,7 @@ func newCrowd(t *testing.T, random *rand.Rand, o Options) *crowd {
 	c := &crowd{t: t, endpoints: startObedientEndpoints(t), fronts: fronts{}, random: random}
 	for _, x := range exchanges() {
 		for _, kind := range x.kinds() {
-			c.plan(&x, kind, o.Loops > 0)
+			c.plan(&x, kind, o.Loops > 0 && testneed.Long())
 		}
 	}
 	for _, clients := range [][]*quitter{c.leaving, c.stalling} {

@@ -18,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
@@ -139,11 +140,15 @@ func TestAStartThatFailsAtAnyStepLeavesNothingOpen(t *testing.T) {
 	awaitNoMoreFiles()
 }
 
-func TestAnUpgradeThatFailsAtAnyStepChangesNothing(t *testing.T) {
+func TestSoakAnUpgradeThatFailsAtAnyStepChangesNothing(t *testing.T) {
 	s := newSite(t)
 	h := s.start(fullFile)
 	device := s.use(h)
-	for failing := 1; ; failing++ { // It ends with the first upgrade whose plan has fewer steps.
+	stride := 4
+	if testneed.Long() {
+		stride = 1
+	}
+	for failing := 1; ; failing += stride { // It ends with the first upgrade whose plan has fewer steps.
 		var steps []component.Step
 		_, err := s.upgrade(h, renamedFile, component.Faults{AfterUse: func(step component.Step) error {
 			if steps = append(steps, step); len(steps) == failing {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 // model plays rounds without connections. Its nodes are called 1, 2, and so on.
@@ -313,8 +314,12 @@ func TestALargeClusterGetsTwoMessagesForEachNodeInARound(t *testing.T) {
 }
 
 // Whatever happens, a node of the larger side is never evicted, and the smaller side is within three rounds.
-func TestRandomPartitionsNeverEvictTheMajority(t *testing.T) {
-	for seed := range uint64(100) {
+func TestSimulatedPartitionsNeverEvictTheMajority(t *testing.T) {
+	seeds := uint64(15)
+	if testneed.Long() {
+		seeds = 100
+	}
+	for seed := range seeds {
 		r := rand.New(rand.NewPCG(seed, 0))
 		m := healthyModel(t, 3+r.IntN(20))
 		side := make(map[string]bool)

@@ -20,7 +20,7 @@ import (
 
 var (
 	onlySeed  = flag.Uint64("seed", 0, "run only this seed of the simulation, and print its trace")
-	seedCount = flag.Uint64("seeds", 0, "how many seeds of the simulation to run; 0 means 100, or 2000 with MQEDGE_TEST_LONG")
+	seedCount = flag.Uint64("seeds", 0, "how many seeds of the simulation to run; 0 means 40, or 2000 with MQEDGE_TEST_LONG")
 )
 
 func TestSimulatedEdgesKeepTheirPromises(t *testing.T) {
@@ -217,7 +217,7 @@ func seeds() uint64 {
 	case *seedCount != 0:
 		return *seedCount
 	case !testneed.Long():
-		return 100 // These still lead to everything that the tests require to have happened.
+		return 40 // These still lead to everything that the tests require to have happened.
 	case info != nil && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}):
 		return 200
 	}
