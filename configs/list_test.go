@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/filecache"
 	"github.com/mqedge/mqedge/internal/test/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 // windowsText encodes text as PowerShell's > does.
@@ -190,8 +191,12 @@ upstreams: {emqx: {endpoints: [{address: 127.0.0.1:1884}]}}
 	}
 }
 
-func TestAMillionLongNamesNeedTenMegabytes(t *testing.T) {
-	const count = 1_000_000
+func TestSoakAMillionLongNamesNeedTenMegabytes(t *testing.T) {
+	count := 100_000
+	if testneed.Long() {
+		count = 1_000_000
+	}
+	maxMemory := maxListText + 11*int64(count)
 	name := func(i int) string {
 		return "tenant/6ba7b810-9dad-11d1-80b4-00c04fd430c8/gateway.eu:" + strconv.Itoa(100_000_000+i)
 	}
@@ -203,7 +208,7 @@ func TestAMillionLongNamesNeedTenMegabytes(t *testing.T) {
 	write(t, file, text)
 	var memory reservations
 	c, err := NameList().Load(filecache.New(&memory), file)
-	if err != nil || c.Mistakes != nil || c.Warnings != nil || memory.total > 12<<20 {
+	if err != nil || c.Mistakes != nil || c.Warnings != nil || memory.total > maxMemory {
 		t.Fatalf("%v, %+v, reserved %d", err, c, memory.total)
 	}
 	for i := 0; i < 2*count; i += 7 {
