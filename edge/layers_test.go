@@ -38,7 +38,7 @@ var allowed = map[string][]string{
 	"edge/upgrade/handover/conns": {"edge/upgrade", "exhook", "proxy", "proxy/reason"},
 	"edge/problems":               {"internal/panics", "admin", "edge/upgrade", "exhook", "internal/numtext", "internal/problem", "proxy/logins", "proxy/ports", "proxy/reason", "internal/beat", "proxy/refused"},
 	"proxy/logins":                {},
-	"edge/sampler":                {"balancer", "discovery/gossip", "edge/journal", "exhook", "proxy", "proxy/reason", "internal/beat"},
+	"edge/sampler":                {"admin", "discovery/gossip", "edge/journal", "exhook", "proxy", "proxy/reason", "internal/beat"},
 	"edge/upgrade/container":      {"edge/upgrade", "edge/limits"},
 	"edge/upgrade/sockets":        {"edge/upgrade/handover", "edge/upgrade", "proxy"},
 	"edge/statefile":              {"internal/atomicfile", "internal/records", "internal/problem"},
@@ -48,7 +48,7 @@ var allowed = map[string][]string{
 	"configs/starter":             {},
 	"edge/doctor":                 {"internal/resolve", "balancer", "balancer/probe", "certs", "certs/acme", "certs/rsasign", "configs", "discovery/announce", "discovery/docker", "discovery/kubernetes", "edge/cgroup", "edge/delivery", "edge/endpoints", "internal/emqxenv", "internal/freebind", "internal/numtext", "internal/portset", "internal/wordwrap", "proxy/dial", "proxy/forwarded", "proxy/ports"},
 	"admin":                       {"internal/resolve", "balancer", "certs", "certs/acme", "discovery/announce", "discovery/gossip", "edge/delivery", "edge/hookgate", "edge/maintenance/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "edge/upgrade/container", "exhook", "proxy", "proxy/reconnect", "proxy/refused", "internal/numtext", "proxy/group", "internal/textfile", "internal/problem"},
-	"admin/admintest":             {"admin", "balancer", "certs", "discovery/announce", "discovery/gossip", "edge/maintenance/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "edge/upgrade/container", "exhook", "proxy", "proxy/reconnect", "proxy/refused", "proxy/group"},
+	"admin/admintest":             {"admin", "internal/problem", "balancer", "certs", "discovery/announce", "discovery/gossip", "edge/maintenance/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "edge/upgrade/container", "exhook", "proxy", "proxy/reconnect", "proxy/refused", "proxy/group"},
 	"admin/terminal":              {"admin", "discovery/announce", "discovery/gossip", "edge/journal", "edge/maintenance", "edge/upgrade", "edge/upgrade/container", "exhook", "internal/numtext", "internal/wordwrap", "proxy", "proxy/reconnect", "proxy/refused", "proxy/served", "proxy/livemove/takeover", "proxy/group", "internal/problem"},
 	"exhook":                      {"balancer", "exhook/grpcrelay", "exhook/hook", "internal/problem", "proxy/budget", "proxy/dial", "proxy/forwarded", "proxy/served", "proxy/group", "internal/beat", "internal/tlserror"},
 	"exhook/carrier":              {"exhook", "exhook/grpcrelay", "exhook/hook", "proxy/budget", "proxy/dial", "proxy/ports", "proxy/relay", "internal/beat"},
@@ -138,7 +138,7 @@ var allowed = map[string][]string{
 	"internal/tlserror":      {},
 	"internal/watch":         {"internal/beat"},
 	"internal/wordwrap":      {},
-	"internal/problem":       {},
+	"internal/problem":       {"internal/numtext"},
 }
 
 func TestEveryPackageImportsOnlyWhatItsLayerMay(t *testing.T) {

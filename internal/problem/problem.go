@@ -24,7 +24,13 @@ type Problem struct {
 	Message  string    `json:"message"`  // It can be understood without the subject, and may change while the problem lasts.
 	Remedy   string    `json:"remedy"`
 
-	cause error
+	Node string `json:"node,omitempty"` // The node that the subject is or belongs to, if it has a name.
+
+	// A kind that often affects many nodes at once has these two, so that a [Group] can show them in one line.
+	Name  string `json:"name,omitempty"`  // A short name of the subject: that of its node, if possible.
+	Cause string `json:"cause,omitempty"` // The message without what differs between the subjects. It follows a list of names.
+
+	err error
 }
 
 // New returns a problem with the usual remedy of its kind.
@@ -35,18 +41,24 @@ func New(kind Kind, subject, message string) Problem {
 // Caused returns a problem whose message is the effect followed by the error.
 func Caused(kind Kind, subject, effect string, err error) Problem {
 	p := New(kind, subject, effect+": "+err.Error())
-	p.cause = err
+	p.err = err
 	return p
 }
 
 // Unwrap returns the error that was passed to [Caused], or nil.
-func (p Problem) Unwrap() error { return p.cause }
+func (p Problem) Unwrap() error { return p.err }
 
 // WithRemedy returns the problem with a more specific remedy, unless that is empty.
 func (p Problem) WithRemedy(remedy string) Problem {
 	if remedy != "" {
 		p.Remedy = remedy
 	}
+	return p
+}
+
+// WithCause returns the problem with its Name and Cause.
+func (p Problem) WithCause(name, cause string) Problem {
+	p.Name, p.Cause = name, cause
 	return p
 }
 
