@@ -129,11 +129,11 @@ func (*complete) Upstreams() []Upstream {
 					Address: "10.0.0.1:1883", Weight: 1, Source: "static", Up: true, Draining: true, Ejected: true, Reason: "drained by hand",
 					Connections: 2, ConnectsTotal: 3, FailuresTotal: 4, ConnectSeconds: 0.5, AnswerSeconds: 0.25,
 				},
-				Container: "emqx-1",
+				Container: "emqx-1", State: Draining, Health: Up,
 			},
-			{EndpointStatus: balancer.EndpointStatus{Address: "[::1]:1883"}},
+			{State: Down, Health: Down, EndpointStatus: balancer.EndpointStatus{Address: "[::1]:1883"}},
 		}},
-		{Name: "hooks", Protocol: "grpc", Endpoints: []Endpoint{{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.1:9000"}, Provider: &exhook.ProviderStatus{
+		{Name: "hooks", Protocol: "grpc", Endpoints: []Endpoint{{State: Down, Health: Down, EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.1:9000"}, Provider: &exhook.ProviderStatus{
 			Connected: true, Loaded: true, Nodes: []string{"emqx@10.0.0.1"}, Hooks: []string{"emqx.exhook.v3 message.publish (#)"},
 			InFlight: 1, Limit: 12, Calls: 2, Failures: 3, Seconds: 0.5, LastError: "OnMessagePublish: no",
 		}}}, ExHook: &exhook.Status{

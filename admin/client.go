@@ -46,7 +46,9 @@ func NewClient(addr string) *Client {
 
 // Status requests all that one screen shows.
 func (c *Client) Status(ctx context.Context) (Status, error) {
-	return request[Status](ctx, c, http.MethodGet, "/api/v1/status")
+	s, err := request[Status](ctx, c, http.MethodGet, "/api/v1/status")
+	s.classifyOlder()
+	return s, err
 }
 
 // Members requests the members of the gossip cluster. There are none if gossip is not configured.

@@ -3,7 +3,6 @@ package admin
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -153,6 +152,8 @@ type Upstream struct {
 
 // Endpoint is one address of an Upstream.
 type Endpoint struct {
+	State  State `json:"state"`  // See [Endpoint.Decide].
+	Health State `json:"health"` // Whether it works, also while it is draining or withheld: up, down or unknown.
 	balancer.EndpointStatus
 	journal.EndpointTotals
 	Absent    string                 `json:"absent,omitempty"`    // Why it is not in the pool any more, although it has connections or is a pod.
@@ -161,9 +162,6 @@ type Endpoint struct {
 	Provider  *exhook.ProviderStatus `json:"provider,omitempty"`  // of gRPC calls
 }
 
-// Label returns the name and the address.
-func (e *Endpoint) Label() string { return strings.TrimSpace(e.Name + " " + e.Address) }
-
 // Responses returns how long the endpoint takes to respond to CONNECT or to calls, and how many of those it has got.
 func (e *Endpoint) Responses() (seconds float64, total uint64) {
 	if e.Provider != nil {
@@ -171,26 +169,6 @@ func (e *Endpoint) Responses() (seconds float64, total uint64) {
 	}
 	return e.AnswerSeconds, e.ConnectsTotal
 }
-
-// State is absent, draining, ejected, down, withheld or up.
-func (e Endpoint) State() string {
-	switch {
-	case e.Absent != "":
-		return "absent"
-	case e.IsDrained():
-		return "draining"
-	case e.Ejected:
-		return "ejected"
-	case !e.Up:
-		return "down"
-	case e.Excluded:
-		return "withheld"
-	}
-	return "up"
-}
-
-// IsDrained reports whether the endpoint is out of service on purpose. Older edges do not send Drained.
-func (e Endpoint) IsDrained() bool { return e.Drained || (e.Draining && !e.Excluded) }
 
 // Certificate is one entry of /api/v1/certificates.
 type Certificate struct {

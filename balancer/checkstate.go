@@ -3,6 +3,7 @@ package balancer
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"time"
 )
 
@@ -36,6 +37,12 @@ func (c CheckState) Failing() bool { return c.status == failing }
 
 // Leaving reports whether the endpoint wants no new connections.
 func (c CheckState) Leaving() bool { return c.status == leaving }
+
+// probeCount matches the end of the reason of a failed check.
+var probeCount = regexp.MustCompile(` \(\d+ of \d+\)$`)
+
+// cause returns the reason without the number of probes. It is not stored, because the previous process passes on only the reason.
+func (c CheckState) cause() string { return probeCount.ReplaceAllString(c.reason, "") }
 
 // After returns the state after one more probe. Draining is the endpoint's own statement, so it takes effect at the first answer.
 func (c CheckState) After(err error, rise, fall int) CheckState {

@@ -76,7 +76,10 @@ type Change struct {
 	Upstream string
 	Address  string
 	Name     string // of the endpoint; "" = none
+	Node     string // of the endpoint; "" = none
 	Up       bool   // it is in use
+	Leaving  bool   // It works, but has told its check that it wants no new connections.
+	Drained  bool   // It is drained by a command, or its pod is terminating.
 	Reason   string
 }
 

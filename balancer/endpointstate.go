@@ -57,6 +57,10 @@ type endpointState struct {
 	passive
 	check  CheckState
 	downAt int64 // the pool time since when it is not up; 0 while it is
+
+	// These are only for [Contact].
+	connectFailures connectFailures
+	reached         bool
 }
 
 // unrestricted reports whether neither health, backoff, silence nor slow start limits the endpoint. It is the fast path of most picks.
@@ -88,7 +92,11 @@ func (e *endpointState) up() bool {
 }
 
 func (e *endpointState) change(up bool, reason string) Change {
-	return Change{Upstream: e.pool.name, Address: e.addr, Name: e.nameOrNone(), Up: up, Reason: reason}
+	l, m := e.labelOrNone(), e.pool.current.Load().member(e.id)
+	return Change{
+		Upstream: e.pool.name, Address: e.addr, Name: l.name, Node: l.node, Up: up, Reason: reason,
+		Leaving: !up && e.up() && e.checkResult() == leaving, Drained: m != nil && (m.draining || m.Terminating),
+	}
 }
 
 // unhealthy reports whether health keeps the endpoint out of use: it is ejected, fails its check, or has told the check that it is draining.

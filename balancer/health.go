@@ -63,6 +63,9 @@ func (e *endpointState) fail(f failure, o Outcome, err error) {
 	e.failedAt.Store(timestamp(e.pool.now()))
 	e.pool.signalFailure()
 	e.beginBackoff(o)
+	if o == ConnectFailed {
+		e.noteConnectFailure(err)
+	}
 	if reason, ejected := e.judge(f, o, err); ejected {
 		e.pool.notify([]Change{e.change(false, reason)})
 	}
@@ -203,6 +206,8 @@ func (e *endpointState) forget() {
 	e.passive = passive{}
 	e.check = CheckState{}
 	e.downAt = 0
+	e.connectFailures = connectFailures{}
+	e.reached = false
 }
 
 // countsFailuresOf reports whether passive health applies to the endpoint: it is turned on, and the endpoint is in the pool.

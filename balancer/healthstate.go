@@ -21,6 +21,9 @@ type HealthState struct {
 	// Neither of these is set by an older version, whose unhealthy endpoints are assumed to have worked.
 	Worked      bool `json:"worked,omitempty"`       // it has worked at some time
 	NeverWorked bool `json:"never_worked,omitempty"` // it has been tried, and has only ever failed
+
+	ConnectError string        `json:"connect_error,omitempty"` // as in [Contact]
+	FailingFor   time.Duration `json:"failing_for,omitempty"`   // since the first of these attempts
 }
 
 // HealthStates returns the health of the endpoints that have been tried.
@@ -54,6 +57,9 @@ func (e *endpointState) healthState(now time.Duration) HealthState {
 	if e.downAt != 0 {
 		h.DownFor = max(now-time.Duration(e.downAt), 0)
 	}
+	if c := e.contact(now); c.ConnectError != "" && !c.Outdated {
+		h.ConnectError, h.FailingFor = c.ConnectError, now-e.connectFailures.first
+	}
 	return h
 }
 
@@ -86,6 +92,7 @@ func (e *endpointState) adopt(h HealthState, checked bool, s *snapshot) {
 	} else {
 		e.workedBefore.Store(true)
 	}
+	e.adoptContact(h)
 	if checked {
 		e.adoptCheck(h)
 	}

@@ -35,18 +35,6 @@ mqedge_upstream_connections_active{endpoint="B",upstream="emqx"} 1
 # TYPE mqedge_upstream_connects_total counter
 mqedge_upstream_connects_total{endpoint="A",upstream="emqx"} 1
 mqedge_upstream_connects_total{endpoint="B",upstream="emqx"} 1
-# HELP mqedge_upstream_endpoint_up 0 while the endpoint is ejected or fails its health check, otherwise 1. Draining does not change the value.
-# TYPE mqedge_upstream_endpoint_up gauge
-mqedge_upstream_endpoint_up{endpoint="A",upstream="emqx"} 0
-mqedge_upstream_endpoint_up{endpoint="B",upstream="emqx"} 1
-# HELP mqedge_upstream_endpoints Endpoints by state: up, draining or down.
-# TYPE mqedge_upstream_endpoints gauge
-mqedge_upstream_endpoints{state="down",upstream="empty"} 0
-mqedge_upstream_endpoints{state="draining",upstream="empty"} 0
-mqedge_upstream_endpoints{state="up",upstream="empty"} 0
-mqedge_upstream_endpoints{state="down",upstream="emqx"} 1
-mqedge_upstream_endpoints{state="draining",upstream="emqx"} 0
-mqedge_upstream_endpoints{state="up",upstream="emqx"} 1
 # HELP mqedge_upstream_retries_total Attempts to connect to the endpoint after another endpoint had failed.
 # TYPE mqedge_upstream_retries_total counter
 mqedge_upstream_retries_total{endpoint="A",upstream="emqx"} 0
@@ -62,32 +50,9 @@ mqedge_upstream_retries_total{endpoint="B",upstream="emqx"} 1
 		t.Error(problems, err)
 	}
 	p.Update(set[:1])
-	if n := testutil.CollectAndCount(c); n != 5+2*3 {
-		t.Errorf("%d series after B left, want the 5 of A and 3 of each pool", n)
+	if n := testutil.CollectAndCount(c); n != 4 {
+		t.Errorf("%d series after B left, want the 4 of A", n)
 	}
-}
-
-func TestTheMetricFollowsTheCheckButNotDraining(t *testing.T) {
-	checked(t, balancer.Options{}, 2, func(p *balancer.Pool, asked *prober, _ func()) {
-		asked.answer("A", errRefused)
-		asked.answer("B", balancer.Draining{Reason: "evacuation"})
-		probes(asked, "A", 3)
-		c := balancer.NewCollector(func() []*balancer.Pool { return []*balancer.Pool{p} })
-		const want = `
-# HELP mqedge_upstream_endpoint_up 0 while the endpoint is ejected or fails its health check, otherwise 1. Draining does not change the value.
-# TYPE mqedge_upstream_endpoint_up gauge
-mqedge_upstream_endpoint_up{endpoint="A",upstream="emqx"} 0
-mqedge_upstream_endpoint_up{endpoint="B",upstream="emqx"} 1
-# HELP mqedge_upstream_endpoints Endpoints by state: up, draining or down.
-# TYPE mqedge_upstream_endpoints gauge
-mqedge_upstream_endpoints{state="down",upstream="emqx"} 1
-mqedge_upstream_endpoints{state="draining",upstream="emqx"} 1
-mqedge_upstream_endpoints{state="up",upstream="emqx"} 0
-`
-		if err := testutil.CollectAndCompare(c, strings.NewReader(want), "mqedge_upstream_endpoint_up", "mqedge_upstream_endpoints"); err != nil {
-			t.Error(err)
-		}
-	})
 }
 
 func TestTheStatusHasTheNamesOfTheContract(t *testing.T) {

@@ -50,6 +50,16 @@ func (p *Pool) NameOf(addr string) string {
 	return ""
 }
 
+// NodeOf returns the node of the endpoint at addr, or "" if it is its own or is unknown.
+func (p *Pool) NodeOf(addr string) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if e := p.known[addr]; e != nil {
+		return e.labelOrNone().node
+	}
+	return ""
+}
+
 // LogName returns the name of an endpoint as a value for the log. Handlers leave it out if there is none.
 func LogName(name string) slog.Value {
 	if name == "" {

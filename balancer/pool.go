@@ -245,6 +245,16 @@ func (p *Pool) SetDrains(rule DrainRule) {
 	p.notify(changes)
 }
 
+// DrainOf applies the rule for manual drains to an endpoint, which need not be in the pool.
+func (p *Pool) DrainOf(e Endpoint) (reason string, drained bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.rule == nil {
+		return "", false
+	}
+	return p.rule(e.Addr, e.Name, e.Node)
+}
+
 // drained applies the rule to the known endpoints. p.mu is held.
 func (p *Pool) drained() map[string]string {
 	if p.rule == nil {

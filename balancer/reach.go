@@ -43,6 +43,7 @@ func (p *Pool) Reach(ctx context.Context, prober Prober, timeout time.Duration, 
 				e.reachAt.Store(int64(p.now() + reachPause))
 				switch {
 				case isAlive(err):
+					e.noteReached()
 					p.worked.Store(true)
 					cancel()
 				case ctx.Err() == nil:

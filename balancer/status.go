@@ -27,6 +27,11 @@ type EndpointStatus struct {
 	Ejected  bool   `json:"ejected"`  // by passive health
 	Reason   string `json:"reason"`   // why it gets no or few connections, or soon may; empty when all is well
 
+	// Cause is why it is not up, without the counts and times of Reason. So it is equal for endpoints that fail in the same way.
+	Cause string `json:"cause,omitempty"`
+
+	Contact Contact `json:"-"`
+
 	// Drained means that it is out of service on purpose: by a command, because its pod is terminating, or because it asked for it when checked.
 	Drained bool `json:"drained,omitempty"`
 	// Excluded means that mqedge withholds new connections from it, because it is impaired, or its node lacks its hooks or is not known to
@@ -87,7 +92,9 @@ type observation struct {
 	ejected   bool
 	refusing  bool   // as in [EndpointStatus]
 	failures  string // the failures that still count, in words
+	cause     string // as in [EndpointStatus]
 	check     CheckState
+	contact   Contact
 	downSince time.Time
 	active    int64
 	excluded  bool // An exclusion or an impairment keeps new connections away now.
@@ -96,7 +103,13 @@ type observation struct {
 func (s *snapshot) observe(m member, now time.Duration) observation {
 	e := m.state
 	e.mu.Lock()
-	o := observation{now: now, ejected: e.ejected(), failures: e.reason(s, now), check: e.check}
+	o := observation{now: now, ejected: e.ejected(), failures: e.reason(s, now), check: e.check, contact: e.contact(now)}
+	switch {
+	case o.check.status == failing:
+		o.cause = o.check.cause()
+	case o.ejected:
+		o.cause = e.cause
+	}
 	ejectedForRefusals := o.ejected && e.why == Refused && len(e.recent) > 0 // An ejection by probes or by a trial leaves no recent failures.
 	o.refusing = ejectedForRefusals && o.check.status != failing
 	if e.downAt != 0 {
@@ -171,6 +184,8 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 		Ejected:        o.ejected,
 		Refusing:       o.refusing,
 		Reason:         strings.Join(s.reasons(m, o), "; "),
+		Cause:          o.cause,
+		Contact:        o.contact,
 		DownSince:      o.downSince,
 		Connections:    o.active,
 		MaxConnections: m.MaxConnections,

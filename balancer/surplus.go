@@ -85,7 +85,7 @@ func (p *Pool) balanced(s *snapshot, all bool) (counted []*member, waitsFor stri
 		}
 		switch {
 		case m.excluded != "":
-			return nil, m.sentence("is excluded: " + m.excluded)
+			return nil, m.sentence("is withheld: " + m.excluded)
 		case m.Impaired != "":
 			return nil, m.sentence("is only a last resort: " + m.Impaired)
 		case m.outOnPurpose(m.state.checkResult()):
@@ -102,6 +102,9 @@ func (p *Pool) balanced(s *snapshot, all bool) (counted []*member, waitsFor stri
 }
 
 func (m *member) sentence(predicate string) string {
+	if m.Node != "" {
+		return fmt.Sprintf("%s (%s) %s", m.Node, m.Addr, predicate)
+	}
 	if m.Name == "" {
 		return fmt.Sprintf("endpoint %s %s", m.Addr, predicate)
 	}

@@ -26,7 +26,7 @@ func newPromises() *promises {
 		addresses: promise{text: "the brokers see each device's own address, through the PROXY protocol"},
 		reload:    promise{text: "a reload under traffic ends no connection and refuses none"},
 		kill:      promise{text: fmt.Sprintf("the devices of a killed broker reconnect to other brokers within %v", timeout)},
-		ejection:  promise{text: "the edge ejects a killed broker"},
+		ejection:  promise{text: "the edge finds a killed broker down"},
 		comeback:  promise{text: "a broker that returns gets connections again"},
 		added:     promise{text: fmt.Sprintf("a broker that is announced later is in use within %v and gets devices", timeout)},
 		withdrawn: promise{text: "the devices of a withdrawn broker move to other brokers gradually"},

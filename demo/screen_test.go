@@ -16,14 +16,14 @@ func TestTheTableShowsEndpointsHookServersDevicesAndMessages(t *testing.T) {
 	v := view{
 		answered: true,
 		endpoints: []admin.Endpoint{
-			{EndpointStatus: balancer.EndpointStatus{Address: "127.0.0.11:40211", Up: true, Source: "gossip", Connections: 24, ConnectsTotal: 31}},
-			{EndpointStatus: balancer.EndpointStatus{
+			{State: admin.Up, EndpointStatus: balancer.EndpointStatus{Address: "127.0.0.11:40211", Up: true, Source: "gossip", Connections: 24, ConnectsTotal: 31}},
+			{State: admin.Down, EndpointStatus: balancer.EndpointStatus{
 				Address: "127.0.0.12:46855", Ejected: true, Source: "gossip", ConnectsTotal: 19, FailuresTotal: 3, Reason: "connect failed: connection refused",
 			}},
 		},
 		providers: []admin.Endpoint{
-			{EndpointStatus: balancer.EndpointStatus{Address: "127.0.0.21:41413", Up: true}},
-			{EndpointStatus: balancer.EndpointStatus{Address: "127.0.0.22:45955", Reason: "not connected: connection refused"}},
+			{State: admin.Up, EndpointStatus: balancer.EndpointStatus{Address: "127.0.0.21:41413", Up: true}},
+			{State: admin.Down, EndpointStatus: balancer.EndpointStatus{Address: "127.0.0.22:45955", Reason: "not connected: connection refused"}},
 		},
 		members:  []gossip.Member{{Host: "edge", Addr: netip.MustParseAddrPort("127.0.0.1:35001"), Alive: true, Self: true}, {Host: "agent"}},
 		hookLoad: [2]hookLoad{{calls: 1209, perSecond: 147.4, clients: 48}, {calls: 575, clients: 0}},
@@ -32,16 +32,16 @@ func TestTheTableShowsEndpointsHookServersDevicesAndMessages(t *testing.T) {
 			{connected: true, tls: 0x304, mqtt: 5}, {connected: true, tls: 0x303, mqtt: 4}, {tls: 0x304, mqtt: 5},
 		},
 		messages: tally{delivered: 12345, lost: 1}, perSecond: 191.7, p50: 340 * time.Microsecond, p99: 12 * time.Millisecond,
-		seen: []string{"127.0.1.1:35549", "127.0.1.3:58343"}, log: `level=WARN msg="endpoint is out of use"`,
+		seen: []string{"127.0.1.1:35549", "127.0.1.3:58343"}, log: `level=WARN msg="endpoint is down"`,
 	}
 	want := `
-              ENDPOINT           STATE  SOURCE  CONNECTIONS  ATTEMPTS  FAILURES
-  broker 1    127.0.0.11:40211   ● up   gossip           24        31         0
-  broker 2    127.0.0.12:46855   ○ out  gossip            0        19         3
+              ENDPOINT           STATE       SOURCE  ACTIVE  ATTEMPTS  FAILURES
+  broker 1    127.0.0.11:40211   ● up        gossip      24        31         0
+  broker 2    127.0.0.12:46855   ○ down      gossip       0        19         3
               connect failed: connection refused
-              HOOK SERVER        STATE        CALLS   CALLS/S   DEVICES
-  hooks 1     127.0.0.21:41413   ● up         1,209       147        48
-  hooks 2     127.0.0.22:45955   ○ out          575         0         0
+              HOOK SERVER        STATE             CALLS   CALLS/S   DEVICES
+  hooks 1     127.0.0.21:41413   ● up              1,209       147        48
+  hooks 2     127.0.0.22:45955   ○ down              575         0         0
               not connected: connection refused
   hook calls  1,784 answered, 2 lost; p50 0.5ms, p99 12ms, broker → edge → hook server and back
   gossip      edge at 127.0.0.1:35001; agent, silent
@@ -49,7 +49,7 @@ func TestTheTableShowsEndpointsHookServersDevicesAndMessages(t *testing.T) {
   messages    192 per second, 12,345 delivered, 1 lost
   latency     p50 0.3ms, p99 12ms, device → edge → broker → edge → device
   PROXY       brokers see 127.0.1.1:35549, 127.0.1.3:58343
-  edge's log  level=WARN msg="endpoint is out of use"`
+  edge's log  level=WARN msg="endpoint is down"`
 	if got := "\n" + strings.Join(v.lines(), "\n"); got != want {
 		t.Errorf("got:%s\nwant:%s", got, want)
 	}

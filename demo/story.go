@@ -180,13 +180,13 @@ func (d *demo) kill(ctx context.Context) {
 		back, victims, brief(lastBack), d.spread(its), kept, others)
 	if outAfter == 0 {
 		d.promises.ejection.record(false, "not within %v", timeout)
-		d.screen.logf("The edge has not ejected broker %d.", v+1)
+		d.screen.logf("The edge does not show broker %d as down.", v+1)
 		return
 	}
 	why, _, _ = strings.Cut(why, ", next try")
 	d.promises.ejection.record(true, "after %s (%s)", brief(outAfter), why)
 	met += d.attempts(ctx, v)
-	d.screen.logf("The edge ejected broker %d after %s: %s. Until then %d connection attempts had failed there.",
+	d.screen.logf("The edge found broker %d down after %s: %s. Until then %d connection attempts had failed there.",
 		v+1, brief(outAfter), why, met)
 	d.compareAddresses(ctx)
 }

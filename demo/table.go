@@ -38,9 +38,9 @@ type hookLoad struct {
 }
 
 func (v view) lines() []string {
-	lines := []string{"              ENDPOINT           STATE  SOURCE  CONNECTIONS  ATTEMPTS  FAILURES"}
+	lines := []string{"              ENDPOINT           STATE       SOURCE  ACTIVE  ATTEMPTS  FAILURES"}
 	for i, e := range v.endpoints {
-		lines = append(lines, fmt.Sprintf("  broker %d    %-17s  %s  %-6s  %11d  %8d  %8d", i+1, e.Address, condition(e), e.Source, e.Connections, e.ConnectsTotal, e.FailuresTotal))
+		lines = append(lines, fmt.Sprintf("  broker %d    %-17s  %-10s  %-6s  %6d  %8d  %8d", i+1, e.Address, condition(e), e.Source, e.Connections, e.ConnectsTotal, e.FailuresTotal))
 		if e.Reason != "" {
 			lines = append(lines, "              "+e.Reason)
 		}
@@ -73,10 +73,10 @@ func (v view) hooks() []string {
 	if len(v.providers) != len(v.hookLoad) {
 		return nil
 	}
-	lines := []string{"              HOOK SERVER        STATE        CALLS   CALLS/S   DEVICES"}
+	lines := []string{"              HOOK SERVER        STATE             CALLS   CALLS/S   DEVICES"}
 	for i, h := range v.hookLoad {
 		e := v.providers[i]
-		lines = append(lines, fmt.Sprintf("  hooks %d     %-17s  %s  %11s  %8.0f  %8d", i+1, e.Address, condition(e), numtext.Grouped(h.calls), h.perSecond, h.clients))
+		lines = append(lines, fmt.Sprintf("  hooks %d     %-17s  %-10s  %11s  %8.0f  %8d", i+1, e.Address, condition(e), numtext.Grouped(h.calls), h.perSecond, h.clients))
 		if e.Reason != "" {
 			lines = append(lines, "              "+e.Reason)
 		}
@@ -99,10 +99,10 @@ func hosts(members []gossip.Member) string {
 }
 
 func condition(e admin.Endpoint) string {
-	if e.Up {
-		return "● up "
+	if e.State.InService() {
+		return "● " + string(e.State)
 	}
-	return "○ out"
+	return "○ " + string(e.State)
 }
 
 // kinds counts the protocols of the connected devices.

@@ -121,15 +121,10 @@ func (f *inForce) snapshot() sampler.Snapshot {
 		s.Listeners[name] = sampler.Listener{Stats: l.proxy.Stats(), MQTT: servesMQTT(g.config.Listeners[name].Protocol)}
 	}
 	for name, up := range g.upstreams {
-		u := sampler.Upstream{Endpoints: up.pool.Status().Endpoints}
+		u := sampler.Upstream{Endpoints: up.members()}
 		if up.calls != nil {
 			stats := up.calls.carrier.Stats()
 			u.Calls = &stats
-			for _, p := range up.calls.carrier.Status().Providers {
-				if !p.Connected {
-					u.Disconnected = append(u.Disconnected, p.Address)
-				}
-			}
 		}
 		s.Upstreams[name] = u
 	}

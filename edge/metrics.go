@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/acme"
@@ -53,6 +54,7 @@ func (e *Edge) registerMetrics() {
 		collectors.NewGoCollector(),
 		info, readiness, e.reloader.metrics.results, e.reloader.metrics.lastSuccess, e.upgrades, e.problems, stalls, recovered, reconnecting, journal.NewCollector(e.journal),
 		e.proxyMetrics, accesslog.NewCollector(now.accessLog), ports.NewCollector(now.ports), certs.NewCollector(now.certificates), acme.NewCollector(now.automatic),
+		newStateMetrics(func() []admin.Upstream { return e.status().Upstreams() }),
 		balancer.NewCollector(now.pools), exhook.NewCollector(now.calls), endpoints.NewCollector(now.checks), delivery.NewCollector(now.deliveryChecks),
 		gossip.NewCollector(now.node, slices.Concat(maintenance.Kinds(), peers.Kinds(), []string{hookgate.Kind})...), announce.NewCollector(now.announcer), e.peers, e.maintenance,
 	)

@@ -135,10 +135,19 @@ func (r *residents) nameResolved(name string, err error) {
 	r.log.Info("endpoint's name can be resolved again", "name", name)
 }
 
+// endpointChanged logs a change of an endpoint's health, in the words of its state.
 func (r *residents) endpointChanged(c balancer.Change) {
-	if c.Up {
-		r.log.Info("endpoint is back", "upstream", c.Upstream, "endpoint", c.Address, "name", balancer.LogName(c.Name), "reason", c.Reason)
-		return
+	log := r.log.With("upstream", c.Upstream, "endpoint", c.Address, "name", balancer.LogName(c.Name), "node", balancer.LogName(c.Node), "reason", c.Reason)
+	switch {
+	case c.Up && c.Drained:
+		log.Info("endpoint is back, and still draining")
+	case c.Up:
+		log.Info("endpoint is back")
+	case c.Leaving:
+		log.Warn("endpoint is draining")
+	case c.Drained:
+		log.Info("endpoint is draining, and does not respond")
+	default:
+		log.Warn("endpoint is down")
 	}
-	r.log.Warn("endpoint is out of use", "upstream", c.Upstream, "endpoint", c.Address, "name", balancer.LogName(c.Name), "reason", c.Reason)
 }

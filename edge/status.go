@@ -9,11 +9,9 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
-	"github.com/mqedge/mqedge/edge/endpoints"
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
@@ -22,7 +20,6 @@ import (
 	"github.com/mqedge/mqedge/edge/problems"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/edge/upgrade/container"
-	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/group"
@@ -68,7 +65,7 @@ func (s *status) Upstreams() []admin.Upstream {
 	var out []admin.Upstream
 	for _, name := range slices.Sorted(maps.Keys(g.upstreams)) {
 		up := g.upstreams[name]
-		u := admin.Upstream{Name: name, Protocol: g.protocols[name], Endpoints: []admin.Endpoint{}, UnmatchedNodes: s.hookGate.Unmatched(name)}
+		u := admin.Upstream{Name: name, Protocol: g.protocols[name], UnmatchedNodes: s.hookGate.Unmatched(name)}
 		u.Rebalances = g.config.Upstreams[name].Rebalance.DisconnectsPerSecond > 0 || g.protocols[name] == string(proxy.GRPC) || g.protocols[name] == string(proxy.HTTP)
 		if up.certs != nil {
 			u.Accepts = up.certs.Status().Exceptions
@@ -77,21 +74,11 @@ func (s *status) Upstreams() []admin.Upstream {
 			u.Delivery = up.delivery.Result()
 		}
 		u.DiscoveryError = up.kubernetes.Trouble()
-		in := up.gossip.Containers()
-		for _, ep := range up.pool.Status().Endpoints {
-			ep.Reason = up.mismatches.Explain(ep.Address, ep.Reason, time.Now())
-			u.Endpoints = append(u.Endpoints, admin.Endpoint{EndpointStatus: ep, Container: in[ep.Address]})
+		if up.calls != nil && up.calls.aware {
+			u.ExHook = up.calls.carrier.Status()
 		}
-		if up.calls != nil {
-			up.calls.describe(&u)
-		}
-		pods := up.merger.Pods()
-		for _, ep := range up.merger.Absent() {
-			why := cmp.Or(pods.Absence(ep.Address), up.gossip.Absence(ep.Address))
-			absent := absentEndpoint(ep, why)
-			absent.Failing = endpoints.IsFailure(why)
-			u.Endpoints = append(u.Endpoints, absent)
-		}
+		members := up.members()
+		u.Endpoints = append(members, up.absent(members)...)
 		out = append(out, u)
 	}
 	for _, pool := range g.departedPools {
@@ -120,40 +107,9 @@ func (s *status) addTotals(upstreams []admin.Upstream) {
 	}
 }
 
-// absentEndpoint describes an endpoint that gets no new connections but still has some, or that its source reports as unready.
-func absentEndpoint(ep balancer.EndpointStatus, why string) admin.Endpoint {
-	ep.Up, ep.Reason = false, strings.TrimSuffix(why+"; "+ep.Reason, "; ")
-	return admin.Endpoint{EndpointStatus: ep, Absent: why}
-}
-
 func (s *status) Blocked() []admin.Block { return s.maintenance.Bans(time.Now()) }
 
 func (s *status) Drains() admin.Drains { return s.maintenance.Drains(time.Now()) }
-
-// describe adds what is known of providers and EMQX nodes.
-func (c *calls) describe(u *admin.Upstream) {
-	s := c.carrier.Status()
-	if c.aware {
-		u.ExHook = s
-	}
-	for i := range u.Endpoints {
-		ep := &u.Endpoints[i]
-		at := slices.IndexFunc(s.Providers, func(p exhook.ProviderStatus) bool { return p.Address == ep.Address })
-		if at < 0 {
-			continue
-		}
-		p := &s.Providers[at]
-		ep.Provider = p
-		if ep.Up = ep.Up && p.Connected; !ep.Up && ep.DownSince.IsZero() {
-			ep.DownSince = p.Since
-		}
-		// The pool and the provider may both have the error of a failed connection.
-		cause := cmp.Or(p.ConnectError, p.Reason)
-		if !strings.Contains(ep.Reason, cause) {
-			ep.Reason = strings.TrimPrefix(ep.Reason+"; "+p.Reason, "; ")
-		}
-	}
-}
 
 func (s *status) Limits() limits.Usage { return s.limits.Usage() }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
@@ -97,7 +98,7 @@ func BusyAt(now time.Time) *Scene {
 	s.Happened("error", "changed TLS files cannot be used; the previous files stay in use", "name", "mqtts", "error", "key.pem: permission denied")
 	s.Happened("warn", "connections were refused", "listener", "mqtts", "refused", "proxy_header_untrusted", "reason", "10.9.9.9 is not in proxy_protocol.trust")
 	s.Happened("warn", "gossip member is silent, its endpoints are suspected", "name", "node-15-a", "address", "10.0.0.15:7946")
-	s.Happened("warn", "endpoint is out of use", "upstream", "emqx", "endpoint", "10.0.0.15:1883", "reason", "3 failures in 10s, the last one while dialling: connection refused")
+	s.Happened("warn", "endpoint is down", "upstream", "emqx", "endpoint", "10.0.0.15:1883", "reason", "3 failures in 10s, the last one while dialling: connection refused")
 	s.Happened("info", "endpoint drained by hand", "upstream", "emqx", "endpoint", "10.0.0.14:1883", "connections", "16233", "over", "30s")
 	for i := range s.List.Events {
 		s.List.Events[i].Time, s.List.Events[i].FirstTime = now, now
@@ -136,6 +137,31 @@ func Many(n int) *Scene {
 	return s
 }
 
+// Nodes is a scene with that many nodes, which all have the same number of ports. The last ones are dead, and in the list of problems.
+func Nodes(now time.Time, nodes, ports, dead int) *Scene {
+	s := BusyAt(now)
+	u := admin.Upstream{Name: "emqx", Protocol: "mqtt"}
+	s.Now.Attention, s.Now.Drains.Drained = []admin.Problem{}, nil
+	for port := range ports {
+		for n := 1; n <= nodes; n++ {
+			e := admin.Endpoint{EndpointStatus: balancer.EndpointStatus{
+				Address: fmt.Sprintf("10.0.0.%d:%d", n, 1883+port), Node: fmt.Sprint("node", n), Weight: 1, Source: "static", Up: true, Connections: 100, ConnectsTotal: 120,
+			}}
+			if n > nodes-dead {
+				e.Up, e.Connections, e.DownSince, e.Cause = false, 0, now.Add(-time.Minute), "connect failed: connection refused"
+				e.Reason = fmt.Sprintf("%s, next try in %ds", e.Cause, 1+(n+port)%9)
+				p := problem.New(problem.EndpointDown, problem.EndpointSubject(e.Address, u.Name), e.Label()+" of upstream emqx is down: "+e.Reason)
+				p.Since = e.DownSince
+				s.Now.Attention = append(s.Now.Attention, p.WithCause(e.Node, "down in upstream emqx: "+e.Cause))
+			}
+			u.Endpoints = append(u.Endpoints, e)
+		}
+	}
+	decided(u.Endpoints)
+	s.Now.Upstreams = []admin.Upstream{u}
+	return s
+}
+
 // Refused returns clients that were not served until that time.
 func Refused(now time.Time) admin.RefusedList {
 	return admin.RefusedList{Total: 812, Refused: []refused.Entry{
@@ -162,7 +188,15 @@ func Endpoints(status []balancer.EndpointStatus) []admin.Endpoint {
 	for i, s := range status {
 		all[i].EndpointStatus = s
 	}
-	return all
+	return decided(all)
+}
+
+// decided gives the endpoints their states, as an edge does.
+func decided(endpoints []admin.Endpoint) []admin.Endpoint {
+	for i := range endpoints {
+		endpoints[i].Decide()
+	}
+	return endpoints
 }
 
 // clients are dev-799 down to dev-700, and then dev-7, which has old versions.
@@ -185,11 +219,11 @@ func clients(now time.Time) []proxy.Connection {
 func UnderMaintenance() *Scene {
 	s := Busy()
 	s.Change("10.0.0.12:1883", func(e *admin.Endpoint) {
-		e.Up, e.Absent, e.Reason = false, "withdrawn by its host", "withdrawn by its host"
+		e.Absent = "withdrawn by its host"
 	})
-	s.Now.Upstreams = append(s.Now.Upstreams, admin.Upstream{Name: "old", Protocol: "mqtt", Removed: true, Endpoints: []admin.Endpoint{
+	s.Now.Upstreams = append(s.Now.Upstreams, admin.Upstream{Name: "old", Protocol: "mqtt", Removed: true, Endpoints: decided([]admin.Endpoint{
 		{EndpointStatus: balancer.EndpointStatus{Address: "10.0.1.1:1883", Connections: 77}, Absent: "its upstream was removed"},
-	}})
+	})})
 	s.Now.Drains.Drained = append(s.Now.Drains.Drained, admin.DrainedEndpoint{Upstream: "emqx", Endpoint: "10.0.0.19:1883", Name: "node9", Reason: "drained by hand", Gone: true})
 	s.Now.Drains.Evictions = []maintenance.Eviction{
 		{Reason: "drained", Upstream: "emqx", Endpoint: "10.0.0.14:1883", Left: 211, Evicted: 40, Remaining: 25, Paused: "emqx refuses most of the moved clients"},

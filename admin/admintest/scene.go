@@ -68,6 +68,7 @@ func (s *Scene) Change(address string, change func(*admin.Endpoint)) {
 			for i := range u.Endpoints {
 				if u.Endpoints[i].Address == address {
 					change(&u.Endpoints[i])
+					u.Endpoints[i].Decide()
 				}
 			}
 		}

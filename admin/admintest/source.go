@@ -29,7 +29,7 @@ func (s source) Upstreams() []admin.Upstream {
 	return get(s.Scene, func() []admin.Upstream {
 		out := slices.Clone(s.Now.Upstreams)
 		for i := range out {
-			out[i].Endpoints = slices.Clone(out[i].Endpoints)
+			out[i].Endpoints = decided(slices.Clone(out[i].Endpoints))
 		}
 		return out
 	})

@@ -160,10 +160,12 @@ func paused(why string) string {
 }
 
 // drains shows the evictions of clients, the results of live moves, and the drains that no table of an upstream has.
-func (p *page) drains(d admin.Drains) {
+func (p *page) drains(s admin.Status) {
+	d := s.Drains
 	evictions := []row{{cells: []string{"MOVING FROM", "REASON", ">LEFT", ">MOVED", ">TIME LEFT"}, style: styleHead}}
 	for _, m := range d.Evictions {
-		from := strings.TrimSpace(m.Upstream + " " + m.Endpoint)
+		known, _ := s.Endpoint(m.Upstream, m.Endpoint)
+		from := strings.TrimSpace(known.Node + " " + m.Upstream + " " + m.Endpoint)
 		if m.Listener != "" {
 			from = "listener " + m.Listener
 		}
@@ -181,7 +183,9 @@ func (p *page) drains(d admin.Drains) {
 	gone := []row{{cells: []string{"DRAINED AND GONE", "UPSTREAM"}, note: "the drain applies again if the endpoint returns", style: styleHead}}
 	for _, e := range d.Drained {
 		if e.Gone {
-			gone = append(gone, row{cells: []string{strings.TrimSpace(e.Name + " " + e.Endpoint), e.Upstream}, note: sentence(ofNode(e.Name, e.Node), e.Reason)})
+			var was admin.Endpoint
+			was.Node, was.Name, was.Address = e.Node, e.Name, e.Endpoint
+			gone = append(gone, row{cells: []string{was.Label(), e.Upstream}, note: e.Reason})
 		}
 	}
 	for _, rows := range [][]row{evictions, liveRows(d.Live), gone} {

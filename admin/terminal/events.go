@@ -42,14 +42,22 @@ func beginning(e journal.Event) string {
 // levelName has the same width for all levels.
 func levelName(level string) string { return fmt.Sprintf("%-5s", level) }
 
+// eventText begins with the node, if the event has one.
 func eventText(e journal.Event) string {
 	var text strings.Builder
+	for _, a := range e.Attributes {
+		if a.Name == "node" {
+			text.WriteString(a.Value + ": ")
+		}
+	}
 	text.WriteString(e.Text)
 	if e.Count > 1 {
 		fmt.Fprintf(&text, " (%d times)", e.Count)
 	}
 	for _, a := range e.Attributes {
-		text.WriteString(" " + a.Name + "=" + a.Value)
+		if a.Name != "node" {
+			text.WriteString(" " + a.Name + "=" + a.Value)
+		}
 	}
 	return text.String()
 }

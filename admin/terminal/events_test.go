@@ -19,3 +19,10 @@ func TestARepeatedEventShowsWhenItBegan(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEventBeginsWithItsNode(t *testing.T) {
+	e := journal.Event{Text: "endpoint is down", Attributes: []journal.Attribute{{Name: "upstream", Value: "emqx"}, {Name: "node", Value: "node3"}}}
+	if got, want := eventText(e), "node3: endpoint is down upstream=emqx"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

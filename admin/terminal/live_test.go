@@ -83,9 +83,9 @@ func TestAFinishedDrainSaysHowManyClientsMovedLive(t *testing.T) {
 
 func TestTheStatusShowsLiveMoves(t *testing.T) {
 	p := page{width: 120}
-	p.drains(admin.Drains{Live: []maintenance.LiveMoves{
+	p.drains(admin.Status{Drains: admin.Drains{Live: []maintenance.LiveMoves{
 		{Upstream: "emqx", Moved: 8120, Fallbacks: map[string]int{"refused": 2, "clean_session": 9}, PauseP50: 0.01, PauseP99: 0.035, PauseMax: 0.0412},
-	}})
+	}}})
 	if got := p.text.String(); !regexp.MustCompile(`emqx +8,120 +11 +10ms +35ms +41ms +9 clean_session, 2 refused`).MatchString(got) {
 		t.Errorf("got\n%s", got)
 	}

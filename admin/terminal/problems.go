@@ -2,6 +2,8 @@ package terminal
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,8 +16,10 @@ const (
 	noProblems  = "no problems"
 	unavailable = "the list of problems is unavailable, because this edge is too old to have one"
 
-	// maxOfKind is how many problems of one kind the status shows. A failed network can make hundreds.
+	// maxOfKind is how many causes of one kind the status shows. A failed network can make hundreds.
 	maxOfKind = 5
+	// These limit how many of those that share a cause are named in a paragraph, and in a single line.
+	maxNames, maxNamesInLine = 30, 2
 	// maxInTop is how many lines top has for problems. They do not scroll.
 	maxInTop = 3
 )
@@ -29,19 +33,25 @@ func (p *page) problems(s admin.Status) {
 	if len(s.Attention) == 0 {
 		p.line(0, noProblems)
 	}
-	seen := make(map[problem.Kind]int)
-	for _, one := range s.Attention {
-		if seen[one.Kind]++; seen[one.Kind] <= maxOfKind {
-			p.text.WriteByte('\n')
-			p.line(0, label(one, s.Time))
-			p.line(4, one.Message)
-			p.line(4, "remedy: "+one.Remedy)
+	shown, omitted := make(map[problem.Kind]int), make(map[problem.Kind]int)
+	for _, g := range problem.ByRemedy(s.Attention) {
+		kind, causes := g[0].Kind, problem.ByCause(g)
+		fitting := min(len(causes), maxOfKind-shown[kind])
+		shown[kind] += fitting
+		omitted[kind] += len(slices.Concat(causes[fitting:]...))
+		if fitting == 0 {
+			continue
 		}
+		p.text.WriteByte('\n')
+		p.line(0, label(g, s.Time))
+		for _, same := range causes[:fitting] {
+			p.line(4, same.Message(maxNames))
+		}
+		p.line(4, "remedy: "+g[0].Remedy)
 	}
-	for _, one := range s.Attention {
-		if more := seen[one.Kind] - maxOfKind; more > 0 {
-			p.line(0, fmt.Sprintf("and %d more of the kind %s (--json lists them)", more, one.Kind))
-			delete(seen, one.Kind)
+	for _, kind := range slices.Sorted(maps.Keys(omitted)) {
+		if omitted[kind] > 0 {
+			p.line(0, fmt.Sprintf("and %d more of the kind %s (--json lists them)", omitted[kind], kind))
 		}
 	}
 }
@@ -57,8 +67,13 @@ func (p *page) olderProblems(s admin.Status) {
 	}
 }
 
-func label(p admin.Problem, now time.Time) string {
-	return fmt.Sprintf("%s %s, for %s", strings.ToUpper(string(p.Severity)), p.Kind, age(now.Sub(p.Since)))
+// label has the age of the first problem, which is the oldest.
+func label(g problem.Group, now time.Time) string {
+	kind := string(g[0].Kind)
+	if len(g) > 1 {
+		kind += fmt.Sprintf(" (%d)", len(g))
+	}
+	return fmt.Sprintf("%s %s, for %s", strings.ToUpper(string(g[0].Severity)), kind, age(now.Sub(g[0].Since)))
 }
 
 // problemLines returns the beginning of the list for top.
@@ -69,12 +84,14 @@ func problemLines(s admin.Status, l look) (lines []string) {
 	case len(s.Attention) == 0:
 		return []string{l.paint(styleOK, noProblems)}
 	}
-	for i, p := range s.Attention {
-		text, style := label(p, s.Time)+": "+p.Message, styleWarn
-		if p.Severity == problem.Critical {
+	groups := problem.ByCause(s.Attention)
+	for i, g := range groups {
+		text, style := label(g, s.Time)+": "+g.Message(maxNamesInLine), styleWarn
+		if g[0].Severity == problem.Critical {
 			style = styleBad
 		}
-		if rest := len(s.Attention) - i; i == maxInTop-1 && rest > 1 {
+		if i == maxInTop-1 && len(groups) > maxInTop {
+			rest := len(slices.Concat(groups[i:]...))
 			return append(lines, l.paint(style, keepStart(fmt.Sprintf("and %d more problems: see mqedge status", rest), l.width)))
 		}
 		lines = append(lines, l.paint(style, keepStart(admin.Printable(text), l.width)))
@@ -89,7 +106,7 @@ const (
 	CheckCritical
 )
 
-// Check returns the output and the result of a monitoring plugin: a line with the most severe problem, and then a line for each.
+// Check returns the output and the result of a monitoring plugin: a line with the most severe problem, and then a line for each cause.
 func Check(s admin.Status) (text string, result int) {
 	switch {
 	case s.Attention == nil:
@@ -97,13 +114,14 @@ func Check(s admin.Status) (text string, result int) {
 	case len(s.Attention) == 0:
 		return "MQEDGE OK - " + noProblems + "\n", CheckOK
 	}
+	groups := problem.ByCause(s.Attention)
 	worst, result := s.Attention[0], CheckWarning
 	if worst.Severity == problem.Critical {
 		result = CheckCritical
 	}
-	text = CheckLine(fmt.Sprintf("MQEDGE %s - %s: %s", strings.ToUpper(string(worst.Severity)), numtext.Count(len(s.Attention), "problem"), worst.Message))
-	for _, p := range s.Attention {
-		text += CheckLine(label(p, s.Time) + ": " + p.Message + "; " + p.Remedy)
+	text = CheckLine(fmt.Sprintf("MQEDGE %s - %s: %s", strings.ToUpper(string(worst.Severity)), numtext.Count(len(s.Attention), "problem"), groups[0].Message(maxNamesInLine)))
+	for _, g := range groups {
+		text += CheckLine(label(g, s.Time) + ": " + g.Message(maxNames) + "; " + g[0].Remedy)
 	}
 	return text, result
 }

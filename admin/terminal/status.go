@@ -29,7 +29,7 @@ func Render(w io.Writer, s admin.Status, width int) error {
 	for _, u := range s.Upstreams {
 		p.upstream(u, s.Time)
 	}
-	p.drains(s.Drains)
+	p.drains(s)
 	p.announcements(s.Announced)
 	p.members(s.Members, s.Time)
 	p.certificates(s.Certificates, s.Time)
@@ -125,24 +125,9 @@ func waiting(n int) string {
 }
 
 func (p *page) upstream(u admin.Upstream, now time.Time) {
-	rows := []row{{cells: []string{"UPSTREAM " + u.Name, "STATE", ">WEIGHT", ">ACTIVE", ">CONNECTS", ">FAILURES"}}}
-	for _, e := range u.Endpoints {
-		rows = append(rows, row{
-			cells: []string{
-				e.Label(), e.State(), strconv.FormatUint(uint64(e.Weight), 10), strconv.FormatInt(e.Connections, 10),
-				strconv.FormatUint(e.ConnectsTotal, 10), strconv.FormatUint(e.FailuresTotal, 10),
-			},
-			note: sentence(cmp.Or(ofNode(e.Name, e.Node), inContainer(e)), downFor(e, now), e.Reason, provider(e.Provider)),
-		})
-	}
-	if fullWidth(rows) > p.width { // commands need the whole name
-		for i, e := range u.Endpoints {
-			if r := &rows[i+1]; e.Name != "" {
-				r.cells[0], r.note = e.Address, sentence(e.Name, r.note)
-			}
-		}
-	}
-	rows[0].note = sentence(removed(u), discoveryError(u), listed("accepts ", u.Accepts))
+	header := row{cells: []string{"UPSTREAM " + u.Name, "STATE", ">WEIGHT", ">ACTIVE", ">CONNECTS", ">FAILURES"}}
+	rows := (&endpointTable{header: header, nodes: u.Nodes(), now: now, figures: statusFigures}).rows(p.width)
+	rows[0].note = sentence(removed(u), discoveryError(u), listed("accepts ", u.Accepts), notReached(u))
 	if len(u.Endpoints) == 0 {
 		rows[0].note = sentence("no endpoints", rows[0].note)
 	}
@@ -150,6 +135,15 @@ func (p *page) upstream(u admin.Upstream, now time.Time) {
 	if u.ExHook != nil {
 		p.queues(u.ExHook.Queues)
 		p.exhook(u.ExHook)
+	}
+}
+
+func statusFigures(n admin.Node) []string {
+	return []string{
+		fmt.Sprint(total(n, func(e admin.Endpoint) uint64 { return uint64(e.Weight) })),
+		fmt.Sprint(total(n, func(e admin.Endpoint) int64 { return e.Connections })),
+		fmt.Sprint(total(n, func(e admin.Endpoint) uint64 { return e.ConnectsTotal })),
+		fmt.Sprint(total(n, func(e admin.Endpoint) uint64 { return e.FailuresTotal })),
 	}
 }
 
@@ -276,29 +270,6 @@ func (p *page) certificates(certificates []admin.Certificate, now time.Time) {
 		rows = append(rows, row{cells: []string{c.CertFile, name, expiry(end, now)}, note: problem})
 	}
 	p.table(rows)
-}
-
-// ofNode names the node of an endpoint, unless its name does.
-func ofNode(name, node string) string {
-	if node == "" || node == name {
-		return ""
-	}
-	return "node " + node
-}
-
-// inContainer is for older servers, which know no nodes.
-func inContainer(e admin.Endpoint) string {
-	if e.Container == "" || e.Container == e.Name {
-		return ""
-	}
-	return "container " + e.Container
-}
-
-func downFor(e admin.Endpoint, now time.Time) string {
-	if e.DownSince.IsZero() {
-		return ""
-	}
-	return "for " + age(now.Sub(e.DownSince))
 }
 
 func first(all []string) (one, others string) {

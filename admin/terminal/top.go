@@ -202,33 +202,37 @@ const (
 
 var orderNames = [orders]string{"state", "address", "active", "rate", "failures"}
 
-// inOrder sorts the endpoints of an upstream, the largest numbers first.
-func (t *top) inOrder(u admin.Upstream, order int, reverse bool) []admin.Endpoint {
-	list := slices.Clone(u.Endpoints)
-	slices.SortStableFunc(list, func(a, b admin.Endpoint) int {
+// inOrder sorts the nodes of an upstream, the worst states and the largest numbers first.
+func (t *top) inOrder(u admin.Upstream, nodes []admin.Node, order int, reverse bool) []admin.Node {
+	rate := func(e admin.Endpoint) float64 { return t.rates[endpointKey(u, e)] }
+	slices.SortStableFunc(nodes, func(a, b admin.Node) int {
 		c := 0
 		switch order {
 		case byState:
 			c = cmp.Compare(rank(a), rank(b))
+		case byAddress:
+			c = numtext.Compare(a[0].Address, b[0].Address)
 		case byActive:
-			c = cmp.Compare(load(b), load(a))
+			c = cmp.Compare(total(b, load), total(a, load))
 		case byRate:
-			c = cmp.Compare(t.rates[endpointKey(u, b)], t.rates[endpointKey(u, a)])
+			c = cmp.Compare(total(b, rate), total(a, rate))
 		case byFailures:
-			c = cmp.Compare(failures(b), failures(a))
+			c = cmp.Compare(total(b, failures), total(a, failures))
 		}
-		c = cmp.Or(c, cmp.Compare(a.Address, b.Address))
+		if c == 0 {
+			c = cmp.Or(numtext.Compare(a.Name(), b.Name()), numtext.Compare(a[0].Address, b[0].Address))
+		}
 		if reverse {
 			return -c
 		}
 		return c
 	})
-	return list
+	return nodes
 }
 
-// rank puts the worst first.
-func rank(e admin.Endpoint) int {
-	return slices.Index([]string{"down", "ejected", "withheld", "absent", "draining", "up"}, e.State())
+// rank returns that of the worst state in a node.
+func rank(n admin.Node) int {
+	return slices.MinFunc(n, func(a, b admin.Endpoint) int { return cmp.Compare(a.State.Rank(), b.State.Rank()) }).State.Rank()
 }
 
 func load(e admin.Endpoint) int64 {

@@ -2,6 +2,7 @@ package terminal
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
@@ -41,6 +42,7 @@ type UpstreamRates struct {
 type EndpointRates struct {
 	Address  string   `json:"address"`
 	Name     string   `json:"name,omitempty"`
+	Node     string   `json:"node,omitempty"`
 	State    string   `json:"state"`
 	Reason   string   `json:"reason"`
 	Active   int64    `json:"active"`
@@ -78,10 +80,11 @@ func (t *top) report() TopReport {
 	}
 	for _, u := range s.Upstreams {
 		rates := UpstreamRates{Name: u.Name, Endpoints: []EndpointRates{}, Hooks: []HookRates{}}
-		for _, e := range t.inOrder(u, byState, false) {
+		for _, alone := range t.inOrder(u, slices.Collect(slices.Chunk(admin.Node(u.Endpoints), 1)), byState, false) {
+			e := alone[0]
 			seconds, _ := e.Responses()
 			rates.Endpoints = append(rates.Endpoints, EndpointRates{
-				Address: e.Address, Name: e.Name, State: releasedState(e), Reason: e.Reason,
+				Address: e.Address, Name: e.Name, Node: e.Node, State: e.TopLabel(), Reason: e.Reason,
 				Active: load(e), New: orNull(t.rate(endpointKey(u, e))), Failures: failures(e), Answer: seconds,
 			})
 		}
@@ -101,12 +104,4 @@ func orNull(v float64) *float64 {
 		return nil
 	}
 	return &v
-}
-
-// releasedState keeps to the values that programs know.
-func releasedState(e admin.Endpoint) string {
-	if e.State() == "withheld" {
-		return "draining"
-	}
-	return e.State()
 }

@@ -214,7 +214,7 @@ func (t *top) middle(l look) []string {
 	for _, u := range t.status.Upstreams {
 		p.topUpstream(t, u, l)
 	}
-	p.drains(t.status.Drains)
+	p.drains(t.status)
 	p.members(t.status.Members, t.status.Time)
 	p.certificates(t.status.Certificates, t.status.Time)
 	return p.lines()
@@ -251,25 +251,23 @@ func (p *page) topUpstream(t *top, u admin.Upstream, l look) {
 	if u.Protocol == "grpc" {
 		head = []string{"UPSTREAM " + u.Name, "STATE", ">IN FLIGHT", ">CALLS/S", ">FAILURES", ">ANSWER"}
 	}
-	rows := []row{{cells: head, style: styleHead}}
-	for _, e := range t.inOrder(u, l.order, l.reverse) {
-		word := e.State()
-		if l.problems && word == "up" && e.Reason == "" {
+	table := endpointTable{header: row{cells: head, style: styleHead}, now: t.status.Time, brief: true}
+	table.figures = func(n admin.Node) []string { return t.figures(u, n) }
+	hidden := 0
+	for _, n := range t.inOrder(u, u.Nodes(), l.order, l.reverse) {
+		if l.problems && !slices.ContainsFunc(n, isNoteworthy) {
+			hidden += len(n)
 			continue
 		}
-		seconds, _ := e.Responses()
-		rows = append(rows, row{
-			cells: []string{e.Label(), word, numtext.Grouped(int(load(e))), perSecond(t.rate(endpointKey(u, e))), strconv.FormatUint(failures(e), 10), duration(seconds)},
-			note:  sentence(downFor(e, t.status.Time), e.Reason),
-			style: map[string]string{"down": styleBad, "ejected": styleWarn, "draining": styleDrain, "absent": styleDrain}[word],
-		})
+		table.nodes = append(table.nodes, n)
 	}
+	rows := table.rows(p.width)
 	if len(u.Endpoints) == 0 {
 		rows[0].note = "no endpoints"
-	} else if hidden := len(u.Endpoints) - (len(rows) - 1); hidden > 0 {
+	} else if hidden > 0 {
 		rows[0].note = fmt.Sprintf("%d without problems", hidden)
 	}
-	rows[0].note = sentence(removed(u), rows[0].note, discoveryError(u))
+	rows[0].note = sentence(removed(u), rows[0].note, discoveryError(u), notReached(u))
 	p.table(rows)
 	if u.ExHook == nil || len(u.ExHook.Hooks) == 0 {
 		return
@@ -282,6 +280,19 @@ func (p *page) topUpstream(t *top, u admin.Upstream, l look) {
 		}})
 	}
 	p.table(p.without(rows, ">PROVIDERS"))
+}
+
+func isNoteworthy(e admin.Endpoint) bool { return !e.State.InService() || e.Reason != "" }
+
+// figures returns the cells of a node or a port after its state. The response time is that of the slowest port.
+func (t *top) figures(u admin.Upstream, n admin.Node) []string {
+	slowest := 0.0
+	for _, e := range n {
+		seconds, _ := e.Responses()
+		slowest = max(slowest, seconds)
+	}
+	rate := total(n, func(e admin.Endpoint) float64 { return t.rate(endpointKey(u, e)) })
+	return []string{numtext.Grouped(total(n, load)), perSecond(rate), strconv.FormatUint(total(n, failures), 10), duration(slowest)}
 }
 
 // foot returns the latest events and the keys.

@@ -145,9 +145,9 @@ func endpointNames(ctx context.Context, c *admin.Client, args []string, _ string
 			continue
 		}
 		for _, e := range u.Endpoints {
-			names = append(names, candidate{e.Address, u.Name + ", " + e.State()})
+			names = append(names, candidate{e.Address, u.Name + ", " + string(e.State)})
 			if e.Name != "" {
-				names = append(names, candidate{e.Name, e.Address + ", " + e.State()})
+				names = append(names, candidate{e.Name, e.Address + ", " + string(e.State)})
 			}
 		}
 	}

@@ -47,7 +47,7 @@ func TestEnableSaysWhenTheEndpointStaysOutOfUse(t *testing.T) {
 	c := admin.NewClient(s.Serve(t, admintest.Loopback, ""))
 	for address, want := range map[string]string{
 		pod.Address:   "note: emqx emqx-0 10.0.0.1:1883 is still draining: " + terminating + "\n",
-		held.Address:  "note: emqx 10.0.0.3:1883 gets no clients until it passes its checks: cannot connect\n",
+		held.Address:  "note: emqx 10.0.0.3:1883 is withheld until it passes its checks: cannot connect\n",
 		other.Address: "The endpoint gets clients as they reconnect.\nTo move connected clients now: mqedge rebalance emqx\n",
 	} {
 		var enabled admin.Change

@@ -67,7 +67,7 @@ func TestThePageListsTheFieldsOfAllJSON(t *testing.T) {
 Every command that shows something has ` + "`--json`" + `. Fields may be added, but none is renamed or removed. This page writes them in the syntax
 of jq:
 
-` + "```console\n$ mqedge status --json | jq -r '.upstreams[].endpoints[] | select(.up | not) | .address'\n```\n" + `
+` + "```console\n$ mqedge status --json | jq -r '.upstreams[].endpoints[] | select(.state == \"down\") | .address'\n```\n" + `
 NAME stands for any name. Fields that do not apply may be missing.
 `)
 	for _, p := range printed() {

@@ -66,7 +66,7 @@ func cancelRebalance(ctx context.Context, c *admin.Client, upstream string, loca
 	return concludeOverride(out, "--cancel", upstream+": rebalance canceled", result, err)
 }
 
-// explainReturn says which of the enabled endpoints are still out of use, and how clients return to the others unless they do by themselves.
+// explainReturn says which of the enabled endpoints are still not up, and how clients return to the others unless they do by themselves.
 func explainReturn(ctx context.Context, c *admin.Client, enabled admin.Change, errs io.Writer) {
 	s, err := c.Status(ctx)
 	if err != nil {
@@ -74,10 +74,10 @@ func explainReturn(ctx context.Context, c *admin.Client, enabled admin.Change, e
 	}
 	var returning []string
 	for _, one := range enabled.Endpoints {
-		if e, found := s.Endpoint(one.Upstream, one.Endpoint); found && e.State() != "up" {
-			state := "is still " + e.State()
-			if e.Excluded {
-				state = "gets no clients until it passes its checks"
+		if e, found := s.Endpoint(one.Upstream, one.Endpoint); found && !e.State.InService() {
+			state := "is still " + string(e.State)
+			if e.State == admin.Withheld {
+				state = "is withheld until it passes its checks"
 			}
 			fmt.Fprintln(errs, admin.Printable(fmt.Sprintf("note: %s %s %s: %s", one.Upstream, e.Label(), state, e.Reason)))
 		} else {

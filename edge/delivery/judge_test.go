@@ -201,7 +201,7 @@ func TestDrainedNodesBelongToTheMajority(t *testing.T) {
 	m.drain("1", "2")
 	m.play(1)
 	m.want("3:outside**") // The pool uses it as a last resort, and evictions pause.
-	if err := m.result.problem(); !strings.Contains(err.Error(), "it gets new clients because no other node is in service") {
+	if err := m.result.problem(); !strings.Contains(err.Error(), "it gets new clients because no other node is up") {
 		t.Errorf("the problem is %v", err)
 	}
 }

@@ -3,7 +3,6 @@ package delivery
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 
@@ -133,19 +132,24 @@ func (r *Result) exclusionOfKnown(e balancer.Endpoint) string {
 func (r *Result) problem() error {
 	var all []error
 	for _, n := range r.Nodes {
-		about := func(kind problem.Kind, format string, args ...any) problem.Problem {
-			return problem.New(kind, problem.NodeSubject(n.Name, r.upstream), "upstream "+r.upstream+": "+fmt.Sprintf(format, args...))
+		about := func(kind problem.Kind, finding string) problem.Problem {
+			finding += ": " + n.Reason
+			if n.Verdict != Down {
+				finding += r.effectOn(n)
+			}
+			finding += " (upstream " + r.upstream + ")"
+			return problem.New(kind, problem.NodeSubject(n.Name, r.upstream), "node "+n.Label+" "+finding).WithCause(n.Name, "each "+finding)
 		}
 		switch n.Verdict {
 		case Outside:
-			all = append(all, about(problem.NodeOutsideCluster, "node %s is outside its cluster: %s%s", n.Label, n.Reason, r.effectOn(n)))
+			all = append(all, about(problem.NodeOutsideCluster, "is outside its cluster"))
 		case Split:
-			all = append(all, about(problem.NodeOutsideCluster, "node %s may be outside its cluster: %s%s", n.Label, n.Reason, r.effectOn(n)))
+			all = append(all, about(problem.NodeOutsideCluster, "may be outside its cluster"))
 		case Unchecked:
-			all = append(all, about(problem.NodeUnchecked, "the delivery of node %s cannot be checked: %s%s", n.Label, n.Reason, r.effectOn(n)).WithRemedy(r.remedyForUnchecked(n)))
+			all = append(all, about(problem.NodeUnchecked, "cannot be checked for delivery").WithRemedy(r.remedyForUnchecked(n)))
 		case Down:
 			if n.serves { // Otherwise the pool agrees, and its endpoint is listed as down.
-				all = append(all, about(problem.NodeUnchecked, "the delivery check cannot reach node %s: %s", n.Label, n.Reason))
+				all = append(all, about(problem.NodeUnchecked, "cannot be reached by the delivery check"))
 			}
 		}
 	}
@@ -172,7 +176,7 @@ func (r *Result) effectOn(n Node) string {
 	}
 	anotherServes := slices.ContainsFunc(r.Nodes, func(other Node) bool { return other.serves && !other.Withheld })
 	if !anotherServes {
-		return "; it gets new clients because no other node is in service, but no moved ones"
+		return "; it gets new clients because no other node is up, but no moved ones"
 	}
 	return "; it gets no new clients"
 }

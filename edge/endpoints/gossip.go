@@ -166,7 +166,7 @@ func (g *Gossip) noteWithdrawals(endpoints []gossip.Endpoint) {
 		if !known || (was.State == gossip.Left) == (ep.State == gossip.Left) {
 			continue
 		}
-		log := o.Log.With("upstream", o.Upstream, "endpoint", ep.Addr, "name", balancer.LogName(ep.Name))
+		log := o.Log.With("upstream", o.Upstream, "endpoint", ep.Addr, "name", balancer.LogName(ep.Name), "node", balancer.LogName(ep.Node))
 		switch {
 		case ep.State != gossip.Left:
 			log.Info("endpoint is announced again")
@@ -231,7 +231,7 @@ func (g *Gossip) compareProxy(endpoints []gossip.Endpoint) {
 		g.differ[ep.Addr] = true
 		if !before[ep.Addr] {
 			o.Log.Warn("the endpoint's announced send_proxy differs from the upstream's send_proxy", "upstream", o.Upstream, "endpoint", ep.Addr, "name", balancer.LogName(ep.Name),
-				"announced", expects, "send_proxy", o.SendProxy)
+				"node", balancer.LogName(ep.Node), "announced", expects, "send_proxy", o.SendProxy)
 		}
 	}
 }

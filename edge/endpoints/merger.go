@@ -151,7 +151,8 @@ func (m *Merger) Absent() []balancer.EndpointStatus {
 		}
 		i := slices.IndexFunc(absent, func(other balancer.EndpointStatus) bool { return other.Address == e.Addr })
 		if i < 0 {
-			i, absent = len(absent), append(absent, balancer.EndpointStatus{Address: e.Addr})
+			why, drained := m.pool.DrainOf(e)
+			i, absent = len(absent), append(absent, balancer.EndpointStatus{Address: e.Addr, Draining: drained, Drained: drained, Reason: why})
 		}
 		absent[i].Name, absent[i].Node, absent[i].Source = e.Name, e.Node, e.Source
 	}

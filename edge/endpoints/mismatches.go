@@ -1,6 +1,7 @@
 package endpoints
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -67,11 +68,20 @@ func (m *Mismatches) Problems(pool *balancer.Pool, now time.Time) (all []problem
 	defer m.mu.Unlock()
 	for _, e := range members {
 		if seen := m.found[e.Addr]; seen.isRecent(now) {
-			text := "the PROXY protocol is enabled on only one side of endpoint " + e.Addr + " of upstream " + m.upstream + ": " + seen.mismatch.What()
-			all = append(all, problem.New(problem.ProxyMismatch, problem.EndpointSubject(e.Addr, m.upstream), text).WithRemedy(seen.mismatch.Remedy()))
+			all = append(all, m.describe(e.Addr, pool.NodeOf(e.Addr), seen.mismatch))
 		}
 	}
 	return all
+}
+
+func (m *Mismatches) describe(addr, node string, mismatch *probe.ProxyMismatch) problem.Problem {
+	const oneSide = "the PROXY protocol is enabled on only one side"
+	text := oneSide + " of endpoint " + addr + " of upstream " + m.upstream + ": " + mismatch.What()
+	if node != "" {
+		text = node + ": " + text
+	}
+	p := problem.New(problem.ProxyMismatch, problem.EndpointSubject(addr, m.upstream), text).WithRemedy(mismatch.Remedy())
+	return p.WithCause(cmp.Or(node, addr), oneSide+" in upstream "+m.upstream+": "+mismatch.What())
 }
 
 // watch returns prober such that m learns from its results.

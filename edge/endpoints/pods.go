@@ -62,7 +62,7 @@ func (m *Merger) logPods(next Pods, log *slog.Logger) {
 		return
 	}
 	event := func(message string, p kubernetes.Pod) {
-		log.Info(message, "endpoint", p.Address, "name", balancer.LogName(p.Name), "connections", m.pool.Connections(p.Address))
+		log.Info(message, "endpoint", p.Address, "name", balancer.LogName(p.Name), "node", balancer.LogName(p.Node()), "connections", m.pool.Connections(p.Address))
 	}
 	for _, was := range m.pods {
 		if p, listed := next.At(was.Address); !listed || p.UID != was.UID {

@@ -330,12 +330,13 @@ func (g *Gate) exclude(places map[subject][]place, now time.Time) {
 	}
 	for p, reason := range g.excluded {
 		if before[p] == "" {
-			g.o.Log.Warn("endpoint is excluded until its EMQX node has loaded its hooks", "upstream", p.upstream, "endpoint", p.address, "reason", reason)
+			g.o.Log.Warn("endpoint is withheld until its EMQX node has loaded its hooks", "upstream", p.upstream, "endpoint", p.address,
+				"node", balancer.LogName(p.node), "reason", reason)
 		}
 	}
 	for p := range before {
 		if g.excluded[p] == "" {
-			g.o.Log.Info("endpoint is no longer excluded for missing hooks", "upstream", p.upstream, "endpoint", p.address)
+			g.o.Log.Info("endpoint is no longer withheld for missing hooks", "upstream", p.upstream, "endpoint", p.address, "node", balancer.LogName(p.node))
 		}
 	}
 }

@@ -23,7 +23,7 @@ type EndpointKey struct {
 // EndpointSample is the state of an endpoint at one moment.
 type EndpointSample struct {
 	Connections int64
-	InService   bool // It is neither down, ejected nor draining.
+	InService   bool // Its state is up or unknown.
 }
 
 // EndpointTotals is what the samples of one endpoint add up to. It is zero before the first sample.

@@ -14,10 +14,10 @@ var noon = time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
 func TestEqualEventsAreMergedWithTheLatestDetails(t *testing.T) {
 	var e events
 	log := slog.New(&eventHandler{next: slog.DiscardHandler, events: &e}).With("upstream", "emqx")
-	log.Warn("endpoint is out of use", "endpoint", "a:1", "reason", "3 failures")
-	log.Warn("endpoint is out of use", "endpoint", "b:1", "reason", "3 failures")
-	log.Warn("endpoint is out of use", "endpoint", "a:1", "reason", "4 failures")
-	log.Error("endpoint is out of use", "endpoint", "a:1")
+	log.Warn("endpoint is down", "endpoint", "a:1", "reason", "3 failures")
+	log.Warn("endpoint is down", "endpoint", "b:1", "reason", "3 failures")
+	log.Warn("endpoint is down", "endpoint", "a:1", "reason", "4 failures")
+	log.Error("endpoint is down", "endpoint", "a:1")
 	got := e.since(0)
 	if len(got.Events) != 3 || got.Last != 4 {
 		t.Fatalf("got %+v", got)
@@ -97,7 +97,7 @@ func BenchmarkEvents(b *testing.B) {
 	var e events
 	log := slog.New(&eventHandler{next: slog.DiscardHandler, events: &e})
 	for i := range b.N {
-		log.Warn("endpoint is out of use", "upstream", "emqx", "endpoint", i%(2*maxEvents), "reason", "3 failures")
+		log.Warn("endpoint is down", "upstream", "emqx", "endpoint", i%(2*maxEvents), "reason", "3 failures")
 	}
 }
 

@@ -56,7 +56,7 @@ func (l changeLog) logDrains(before, next *intent.State) {
 		if sameDrain(drained[endpoint{e.Place, e.Pod}], drain) {
 			continue
 		}
-		log := l.log.With("upstream", e.Upstream, "endpoint", e.Address, "name", balancer.LogName(e.Name))
+		log := l.log.With("upstream", e.Upstream, "endpoint", e.Address, "name", balancer.LogName(e.Name), "node", balancer.LogName(e.Node))
 		switch {
 		case drain == nil:
 			log.Info("endpoint enabled by hand")

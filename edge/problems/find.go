@@ -50,8 +50,25 @@ func find(facts Facts, t *trends, j *logins.Judge, now time.Time) []problem.Prob
 	f.logins()
 	f.upstreams()
 	f.silenceDrained()
+	f.nameNodes()
 	f.readiness()
 	return f.found
+}
+
+// nameNodes adds the node to the problems of endpoints and nodes, so that their events can begin with it.
+func (f *finder) nameNodes() {
+	if len(f.found) == 0 {
+		return
+	}
+	nodes := make(map[string]string) // By subject.
+	for _, u := range f.Upstreams {
+		for _, e := range u.Endpoints {
+			nodes[subjectOf(&u, &e)], nodes[problem.NodeSubject(e.Node, u.Name)] = e.Node, e.Node
+		}
+	}
+	for i := range f.found {
+		f.found[i].Node = nodes[f.found[i].Subject]
+	}
 }
 
 // readiness reports an edge that is not ready, unless a more specific problem explains that. It must be the last rule.
@@ -73,6 +90,12 @@ func (f *finder) add(kind problem.Kind, subject, format string, args ...any) {
 func (f *finder) advise(remedy string) {
 	last := &f.found[len(f.found)-1]
 	*last = last.WithRemedy(remedy)
+}
+
+// share gives the problem that was added last the cause by which it is shown together with others.
+func (f *finder) share(name, cause string) {
+	last := &f.found[len(f.found)-1]
+	*last = last.WithCause(name, cause)
 }
 
 // nearPercent is the part of a limit from which an operator should plan for more.

@@ -58,6 +58,7 @@ func TestEachStateHasItsKindOrNone(t *testing.T) {
 		"all endpoints full":                  {func(p parts) { p.a.MaxConnections, p.b.Draining = 500, true }, "no_endpoint near_limit", false},
 		"a removed endpoint":                  {func(p parts) { p.a.Absent, p.a.Up = "removed", false }, "", false},
 		"an unready pod":                      {func(p parts) { p.a.Absent, p.a.Failing = "pod is not serving", true }, "endpoint_down", false},
+		"endpoints that nothing has reached":  {func(p parts) { p.a.Contact.NeverReached, p.b.Contact.NeverReached = true, true }, "", false},
 		"an upstream that nothing uses":       {func(p parts) { p.Upstreams[0].Protocol, p.a.Up = "", false }, "", false},
 		"a distant node":                      {func(p parts) { slow(p.a, 0.2) }, "", false},
 		"a much slower node":                  {func(p parts) { slow(p.a, 0.3) }, "endpoint_slow", true},
@@ -131,6 +132,26 @@ func TestHooksThatNoNodeHasReachedAreAProblemOnceDevicesAreServed(t *testing.T) 
 			}
 		})
 	}
+}
+
+func TestDeadPortsAreNamedByTheirNodeIfAllOfThemAreDead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProcess()
+		u := &p.facts.Upstreams[0]
+		for _, address := range []string{"n10:1", "n10:2", "n9:1", "n9:2"} {
+			node, _, _ := strings.Cut(address, ":")
+			u.Endpoints = append(u.Endpoints, admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: address, Node: node, Cause: "refused", Reason: address}})
+		}
+		u.Endpoints[5].Up = true
+		p.after(time.Minute)
+		groups := problem.ByCause(p.Latest())
+		if len(groups) != 1 || len(groups[0]) != 3 || groups[0].Message(5) != "n9 n9:1, n10: down in upstream emqx: refused" {
+			t.Errorf("%+v", groups)
+		}
+		if log := p.log.String(); !strings.Contains(log, `msg="problem began" node=n10`) {
+			t.Error(log)
+		}
+	})
 }
 
 func TestWaitingAndDrainingAreProblemsOnlyIfTheyLast(t *testing.T) {

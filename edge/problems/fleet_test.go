@@ -235,6 +235,7 @@ func (s *site) facts(now time.Time) (f Facts) {
 		u := admin.Upstream{Name: name, Protocol: "mqtt"}
 		for _, e := range pool.Status().Endpoints {
 			u.Endpoints = append(u.Endpoints, admin.Endpoint{EndpointStatus: e})
+			u.Endpoints[len(u.Endpoints)-1].Decide()
 		}
 		f.Upstreams = append(f.Upstreams, u)
 	}

@@ -27,6 +27,7 @@ func (f *finder) hooks(u *admin.Upstream) {
 	for _, n := range u.UnmatchedNodes {
 		f.add(problem.NodeUnmatched, problem.NodeSubject(n.Node, u.Name),
 			"EMQX node %s cannot be matched to an endpoint of upstream %s, so it would get clients even while its hooks are missing: %s", n.Node, u.Name, n.Reason)
+		f.share(n.Node, "not matched to an endpoint of upstream "+u.Name+", so they would get clients even while their hooks are missing: "+n.Reason)
 	}
 	if u.ExHook == nil {
 		return
@@ -57,7 +58,7 @@ func (f *finder) waitingCalls(u *admin.Upstream) {
 	cause, remedy := "the hook servers do not keep up", "add hook servers; if they have spare capacity, check in_flight"
 	switch {
 	case !slices.ContainsFunc(u.Endpoints, takesCalls):
-		cause, remedy = "no hook server is connected and in service", "start a hook server, or see in mqedge status why the present ones get no calls"
+		cause, remedy = "no hook server is connected and up", "start a hook server, or see in mqedge status why the present ones get no calls"
 	case failing:
 		cause, remedy = "deliveries of notifications fail", "check the log of the hook servers and what they depend on, such as a database"
 	}
@@ -73,7 +74,7 @@ func minWait(q exhook.QueueStatus) time.Duration {
 }
 
 func takesCalls(e admin.Endpoint) bool {
-	return e.Provider != nil && e.Provider.Connected && !e.Draining && !isDown(&e)
+	return e.Provider != nil && e.State == admin.Up
 }
 
 // unusedHooks reports hooks that no node has ever reached. Nothing else shows a wrong URL, because such a node serves its clients normally.
@@ -100,13 +101,17 @@ func (f *finder) hooksOfNodes(u *admin.Upstream) {
 		switch n.Hooks {
 		case exhook.HooksMissing:
 			f.add(problem.HooksMissing, subject, "EMQX node %s runs without the hooks of upstream %s, and may accept every client: %s", name, u.Name, n.Reason)
+			f.share(name, "running without the hooks of upstream "+u.Name+", so they may accept every client: "+n.Reason)
 		case exhook.HooksPartial:
 			f.add(problem.HooksDiffer, subject, "EMQX node %s may not call all hooks of upstream %s: %s", name, u.Name, n.Reason)
+			f.share(name, "may not call all hooks of upstream "+u.Name+": "+n.Reason)
 		}
 	}
 	for _, d := range u.ExHook.Drift {
 		if len(d.Unknown) > 0 { // The other drift, a hook that no server wants any more, only costs time.
-			f.add(problem.HooksDiffer, problem.NodeSubject(d.Node, u.Name), "EMQX node %s does not call these hooks of upstream %s: %s", d.Node, u.Name, strings.Join(d.Unknown, ", "))
+			hooks := "these hooks of upstream " + u.Name + ": " + strings.Join(d.Unknown, ", ")
+			f.add(problem.HooksDiffer, problem.NodeSubject(d.Node, u.Name), "EMQX node %s does not call %s", d.Node, hooks)
+			f.share(d.Node, "not calling "+hooks)
 		}
 	}
 }

@@ -157,7 +157,7 @@ func (l *List) confirm(p problem.Problem, now time.Time) *entry {
 	hasLasted := now.Sub(p.Since) >= p.Kind.Delay()
 	if hasLasted && !e.listed {
 		e.listed = true
-		l.o.Log.Warn("problem began", "kind", string(p.Kind), "severity", string(p.Severity), "subject", p.Subject, "reason", p.Message, "remedy", p.Remedy)
+		l.logOf(p).Warn("problem began", "kind", string(p.Kind), "severity", string(p.Severity), "subject", p.Subject, "reason", p.Message, "remedy", p.Remedy)
 	}
 	return e
 }
@@ -166,8 +166,15 @@ func (l *List) confirm(p problem.Problem, now time.Time) *entry {
 func (l *List) end(e *entry, now time.Time) {
 	delete(l.entries, identityOf(e.Problem))
 	if e.listed {
-		l.o.Log.Info("problem ended", "kind", string(e.Kind), "subject", e.Subject, "after", now.Sub(e.Since).Round(time.Second).String())
+		l.logOf(e.Problem).Info("problem ended", "kind", string(e.Kind), "subject", e.Subject, "after", now.Sub(e.Since).Round(time.Second).String())
 	}
+}
+
+func (l *List) logOf(p problem.Problem) *slog.Logger {
+	if p.Node == "" {
+		return l.o.Log
+	}
+	return l.o.Log.With("node", p.Node)
 }
 
 // lingers reports whether a problem stays although the rules no longer find it. One of the previous process stays until this process

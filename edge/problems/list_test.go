@@ -3,6 +3,7 @@ package problems
 import (
 	"log/slog"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -26,9 +27,23 @@ type process struct {
 func newProcess() *process {
 	p := &process{facts: healthy()}
 	p.List = New(Options{
-		Facts: func(time.Time) Facts { return p.facts }, Paused: func() bool { return p.paused }, Log: slog.New(slog.NewTextHandler(&p.log, nil)),
+		Facts: p.decided, Paused: func() bool { return p.paused }, Log: slog.New(slog.NewTextHandler(&p.log, nil)),
 	})
 	return p
+}
+
+// decided returns the facts with the states that an edge would give to their endpoints.
+func (p *process) decided(time.Time) Facts {
+	f := p.facts
+	f.Upstreams = slices.Clone(f.Upstreams)
+	for i := range f.Upstreams {
+		u := &f.Upstreams[i]
+		u.Endpoints = slices.Clone(u.Endpoints)
+		for j := range u.Endpoints {
+			u.Endpoints[j].Decide()
+		}
+	}
+	return f
 }
 
 // after lets time pass with the usual updates, and returns the kinds in the list.

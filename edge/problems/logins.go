@@ -38,7 +38,7 @@ func (f *finder) connected() map[logins.Subject]int {
 	for _, u := range f.Upstreams {
 		for _, e := range u.Endpoints {
 			all[logins.Subject{Upstream: u.Name}] += int(e.Connections)
-			if isInService(&e) {
+			if e.State.InService() {
 				all[logins.Subject{Upstream: u.Name, Endpoint: e.Address}] = int(e.Connections)
 			}
 		}

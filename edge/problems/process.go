@@ -74,8 +74,10 @@ func (f *finder) discovery() {
 			f.add(problem.MemberUnreachable, subject, "gossip member %s has joined, but has never responded at its address %s", m.Host, m.Addr)
 			f.advise("if that host is running, it may be behind NAT: set its gossip.advertise to the address at which this host reaches it, " +
 				"and open or forward its gossip port for TCP and UDP")
+			f.share(m.Host, "gossip members that have joined, but have never responded")
 		case !m.Alive:
 			f.add(problem.MemberUnreachable, subject, "gossip member %s (%s) is unreachable; its endpoints stay in use while they respond", m.Host, m.Addr)
+			f.share(m.Host, "unreachable gossip members, whose endpoints stay in use while they respond")
 		}
 	}
 	if d := f.Announced.Docker; d != nil && d.Error != "" {

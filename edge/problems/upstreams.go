@@ -43,7 +43,11 @@ func (f *finder) pausedEvictions() {
 			continue
 		}
 		from := cmp.Or(e.Endpoint, e.Listener)
-		f.add(problem.DrainPaused, problem.UpstreamSubject(e.Upstream)+" "+from, "the move of clients from %s (%s) is paused with %d left: %s", cmp.Or(from, e.Upstream), e.Reason, e.Left, e.Paused)
+		name := cmp.Or(from, e.Upstream)
+		if known, found := f.Endpoint(e.Upstream, e.Endpoint); found {
+			name = known.Label()
+		}
+		f.add(problem.DrainPaused, problem.UpstreamSubject(e.Upstream)+" "+from, "the move of clients from %s (%s) is paused with %d left: %s", name, e.Reason, e.Left, e.Paused)
 		if advice := e.Advice(); len(advice) > 0 {
 			f.advise("remove the cause, and it continues by itself; " + strings.Join(advice, "; "))
 		}
@@ -54,28 +58,18 @@ func subjectOf(u *admin.Upstream, e *admin.Endpoint) string {
 	return problem.EndpointSubject(e.Address, u.Name)
 }
 
-// nameOf returns how messages name an endpoint.
+// nameOf returns how messages name an endpoint. It begins with the node, if there is one.
 func nameOf(u *admin.Upstream, e *admin.Endpoint) string {
+	if e.Node != "" {
+		return e.Label() + " of upstream " + u.Name
+	}
 	return "endpoint " + e.Label() + " of upstream " + u.Name
 }
 
-// isDown reports whether an endpoint should serve, but does not. One that has left its pool is down only if its source says that it has
-// failed. A hook server is also down while no node's OnProviderLoaded has succeeded on it.
-func isDown(e *admin.Endpoint) bool {
-	if e.Absent != "" {
-		return e.Failing
-	}
-	servesNoNode := e.Provider != nil && !e.Provider.Loaded && len(e.Provider.Nodes) == 0
-	return !e.Up || servesNoNode
-}
-
-// isInService reports whether an endpoint is neither absent, drained, ejected, down nor withheld.
-func isInService(e *admin.Endpoint) bool { return e.State() == "up" }
-
 // isUsable reports whether an endpoint can take another client or call.
-func isUsable(e *admin.Endpoint) bool {
+func isUsable(e admin.Endpoint) bool {
 	hasCapacity := e.MaxConnections == 0 || e.Connections < int64(e.MaxConnections)
-	return isInService(e) && !isDown(e) && hasCapacity
+	return e.State.InService() && hasCapacity
 }
 
 // availability reports each endpoint that is down or nearly full, and an upstream that has no usable endpoint.
@@ -85,19 +79,31 @@ func (f *finder) availability(u *admin.Upstream) {
 		f.add(problem.NoEndpoint, subject, "%s has no endpoints", subject)
 		return
 	}
-	anyUsable := false
-	for _, e := range u.Endpoints {
-		if isUsable(&e) {
-			anyUsable = true
+	for _, node := range u.Nodes() {
+		for _, e := range node {
+			if e.State == admin.Down {
+				f.endpointDown(u, node, &e)
+			}
+			f.limit(subjectOf(u, &e), "max_connections of "+nameOf(u, &e), e.Connections, int64(e.MaxConnections))
 		}
-		if isDown(&e) {
-			f.add(problem.EndpointDown, subjectOf(u, &e), "%s is down: %s", nameOf(u, &e), e.Reason)
-		}
-		f.limit(subjectOf(u, &e), "max_connections of "+nameOf(u, &e), e.Connections, int64(e.MaxConnections))
 	}
-	if !anyUsable {
+	if !slices.ContainsFunc(u.Endpoints, isUsable) {
 		example := &u.Endpoints[0]
-		f.add(problem.NoEndpoint, subject, "no endpoint of %s is in service (%s: %s)", subject, example.Label(), cmp.Or(example.Reason, example.State()))
+		why := strings.TrimSuffix(fmt.Sprintf("%s is %s: %s", example.Label(), example.State, example.Reason), ": ")
+		f.add(problem.NoEndpoint, subject, "no endpoint of %s can take clients (%s)", subject, why)
+	}
+}
+
+// endpointDown reports an endpoint of a node. If the whole node is down, a list of names needs only that of the node.
+func (f *finder) endpointDown(u *admin.Upstream, node admin.Node, e *admin.Endpoint) {
+	f.add(problem.EndpointDown, subjectOf(u, e), "%s is down: %s", nameOf(u, e), e.Reason)
+	name := e.Label()
+	if node.Name() != "" && node.IsUniform() {
+		name = node.Name()
+	}
+	f.share(name, "down in upstream "+u.Name+": "+cmp.Or(e.Cause, e.Reason))
+	if e.Contact.NeverReached && e.Provider == nil {
+		f.advise("check the address, the server and the network, since no connection has succeeded yet; drain what is not meant to run yet")
 	}
 }
 
@@ -108,7 +114,7 @@ func (f *finder) slowness(u *admin.Upstream) {
 	for _, e := range u.Endpoints {
 		seconds, count := e.Responses()
 		confirmed := f.trends.increase(subjectOf(u, &e), "responses", count) > 0
-		if !confirmed || !isInService(&e) {
+		if !confirmed || !e.State.InService() {
 			continue
 		}
 		slowerThanOthers := seconds >= slowerSeconds && seconds >= slowerFactor*usual
@@ -125,7 +131,7 @@ func (f *finder) slowness(u *admin.Upstream) {
 func usualResponseTime(u *admin.Upstream) float64 {
 	var times []float64
 	for _, e := range u.Endpoints {
-		if seconds, _ := e.Responses(); seconds > 0 && isInService(&e) {
+		if seconds, _ := e.Responses(); seconds > 0 && e.State.InService() {
 			times = append(times, seconds)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 
-	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/exhook"
@@ -37,9 +37,8 @@ type Listener struct {
 
 // Upstream is an upstream in a [Snapshot].
 type Upstream struct {
-	Endpoints    []balancer.EndpointStatus
-	Calls        *exhook.Stats // nil unless it is for gRPC calls
-	Disconnected []string      // The addresses of the endpoints that get no calls because there is no connection to them.
+	Endpoints []admin.Endpoint
+	Calls     *exhook.Stats // nil unless it is for gRPC calls
 }
 
 // Sampler computes rates from consecutive snapshots.
@@ -197,7 +196,7 @@ func sampleEndpoints(upstreams map[string]Upstream) map[journal.EndpointKey]jour
 	for name, up := range upstreams {
 		for _, ep := range up.Endpoints {
 			out[journal.EndpointKey{Upstream: name, Address: ep.Address, Name: ep.Name}] = journal.EndpointSample{
-				Connections: ep.Connections, InService: ep.Up && !ep.Draining && !slices.Contains(up.Disconnected, ep.Address),
+				Connections: ep.Connections, InService: ep.State.InService(),
 			}
 		}
 	}

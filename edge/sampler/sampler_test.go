@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/journal"
@@ -71,11 +72,13 @@ func TestASampleHasRatesOfAListenerAndRefusalsAreEvents(t *testing.T) {
 }
 
 func TestOnlyAnEndpointThatIsInUseIsInService(t *testing.T) {
-	s := Snapshot{Upstreams: map[string]Upstream{"u": {Disconnected: []string{"disconnected"}, Endpoints: []balancer.EndpointStatus{
-		{Address: "up", Up: true}, {Address: "down"}, {Address: "draining", Up: true, Draining: true}, {Address: "disconnected", Up: true},
-	}}}}
+	var all []admin.Endpoint
+	for _, state := range admin.States() {
+		all = append(all, admin.Endpoint{State: state, EndpointStatus: balancer.EndpointStatus{Address: string(state)}})
+	}
+	s := Snapshot{Upstreams: map[string]Upstream{"u": {Endpoints: all}}}
 	j := sample(s, s, s)
-	for address, want := range map[string]float64{"up": 0, "down": 4, "draining": 4, "disconnected": 4} {
+	for address, want := range map[string]float64{"up": 0, "down": 4, "draining": 4, "withheld": 4, "unknown": 0} {
 		if got := j.Endpoint(journal.EndpointKey{Upstream: "u", Address: address}).OutOfServiceSeconds; got != want {
 			t.Errorf("%s: %v seconds out of service, want %v", address, got, want)
 		}

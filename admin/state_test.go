@@ -1,0 +1,66 @@
+package admin_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/exhook"
+)
+
+// e2e/views_test.go has the situations that are easy to cause in a running edge.
+func TestTheStateFollowsFromWhatIsKnown(t *testing.T) {
+	type pool = balancer.EndpointStatus
+	refused := balancer.Contact{ConnectError: "refused"}
+	for name, c := range map[string]struct {
+		endpoint admin.Endpoint
+		want     string // The state, the health, the state in top --json, and the reason.
+	}{
+		"ejected":                {admin.Endpoint{EndpointStatus: pool{Ejected: true}}, "down down ejected "},
+		"refusing connections":   {admin.Endpoint{EndpointStatus: pool{Up: true, Contact: refused}}, "down down down refused"},
+		"withheld and dead":      {admin.Endpoint{EndpointStatus: pool{Up: true, Excluded: true, Draining: true, Contact: refused}}, "down down down refused"},
+		"withheld and drained":   {admin.Endpoint{EndpointStatus: pool{Up: true, Excluded: true, Drained: true}}, "draining up draining "},
+		"drained, with a client": {admin.Endpoint{EndpointStatus: pool{Up: true, Drained: true, Connections: 1, Contact: balancer.Contact{Unchecked: true}}}, "draining up draining "},
+		"an unready pod":         {admin.Endpoint{Absent: "pod is not serving", Failing: true}, "down down absent pod is not serving"},
+		"removed":                {admin.Endpoint{EndpointStatus: pool{Up: true, Drained: true, Reason: "drained"}, Absent: "removed"}, "absent unknown absent removed; drained"},
+		"refused long ago": {
+			admin.Endpoint{EndpointStatus: pool{Up: true, Contact: balancer.Contact{ConnectError: "refused", Outdated: true}}},
+			"unknown unknown up nothing has tried it since the latest attempts: refused",
+		},
+		"a hook server that no node has loaded": {
+			admin.Endpoint{EndpointStatus: pool{Up: true}, Provider: &exhook.ProviderStatus{Connected: true, Reason: "it fails"}}, "down down down it fails",
+		},
+		"a hook server before its first call": {
+			admin.Endpoint{EndpointStatus: pool{Up: true, Contact: balancer.Contact{NeverReached: true}}, Provider: &exhook.ProviderStatus{Connected: true, Loaded: true}}, "up up up ",
+		},
+	} {
+		e := &c.endpoint
+		e.Decide()
+		if got := fmt.Sprintf("%s %s %s %s", e.State, e.Health, e.TopLabel(), e.Reason); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestTheEndpointsOfAnOlderEdgeGetAState(t *testing.T) {
+	for fields, want := range map[string]admin.State{
+		`"up": true`:                    admin.Up,
+		`"ejected": true`:               admin.Down,
+		`"up": false, "draining": true`: admin.Draining,
+		`"up": true, "draining": true, "excluded": true`: admin.Withheld,
+		`"absent": "removed"`:                            admin.Absent,
+		`"up": true, "state": "of a later version"`:      "of a later version",
+	} {
+		edge := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			fmt.Fprintf(w, `{"upstreams": [{"endpoints": [{%s}]}]}`, fields)
+		}))
+		s, err := admin.NewClient(edge.Listener.Addr().String()).Status(t.Context())
+		edge.Close()
+		if err != nil || s.Upstreams[0].Endpoints[0].State != want {
+			t.Errorf("%s: %+v, %v", fields, s.Upstreams, err)
+		}
+	}
+}

@@ -1,0 +1,175 @@
+package terminal
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqedge/mqedge/admin"
+)
+
+// portIndent sets the ports of a node off from its own row.
+const portIndent = "  "
+
+// endpointTable lays out the endpoints of an upstream by node, for status and top. A node with one port has one row. A node with several
+// has a row with its totals, followed by one for each port.
+type endpointTable struct {
+	header  row
+	nodes   []admin.Node
+	now     time.Time
+	figures func(admin.Node) []string // The cells after the state, for one port or for all ports of a node.
+
+	// brief is for top, which has few lines. It omits the ports of a node if they are all alike, and notes that do not explain a state.
+	brief bool
+}
+
+// rows returns the table. If it is too wide, only the node or the address stays in the first column, because commands need whole names.
+func (t *endpointTable) rows(width int) []row {
+	rows := t.layOut(false)
+	if fullWidth(rows) > width {
+		return t.layOut(true)
+	}
+	return rows
+}
+
+func (t *endpointTable) layOut(narrow bool) []row {
+	rows := []row{t.header}
+	nameWidth := t.nameWidth()
+	for i, n := range t.nodes {
+		if len(n) > 1 {
+			rows = append(rows, t.nodeRows(i, narrow)...)
+			continue
+		}
+		label, rest := t.labelOfSingle(&n[0], nameWidth, narrow)
+		rows = append(rows, t.row(label, n, sentence(rest, t.noteOfNode(i), t.details(&n[0]))))
+	}
+	return rows
+}
+
+// nameWidth returns the width of the names that share a cell with an address.
+func (t *endpointTable) nameWidth() (width int) {
+	for _, n := range t.nodes {
+		if len(n) == 1 {
+			width = max(width, columns(n.Name()))
+		}
+	}
+	return width
+}
+
+// labelOfSingle returns the first cell for an endpoint that is alone in its node, and the part of its label that belongs in the note.
+func (t *endpointTable) labelOfSingle(e *admin.Endpoint, nameWidth int, narrow bool) (label, rest string) {
+	switch {
+	case e.Node == "" && narrow && !t.brief:
+		return e.Address, e.Name
+	case e.Node == "":
+		return e.Label(), ""
+	case narrow && t.brief:
+		return e.Node, ""
+	case narrow:
+		return e.Node, e.PortLabel()
+	}
+	return e.Node + strings.Repeat(" ", 1+nameWidth-columns(e.Node)) + e.PortLabel(), ""
+}
+
+// nodeRows returns the rows of a node with several ports. What is true of all ports is said once.
+func (t *endpointTable) nodeRows(index int, narrow bool) []row {
+	n := t.nodes[index]
+	uniform := n.IsUniform()
+	if uniform && t.brief {
+		return []row{t.row(fmt.Sprintf("%s (%d ports)", n.Name(), len(n)), n, t.noteOfNode(index))}
+	}
+	rows := []row{t.row(n.Name(), n, t.noteOfNode(index))}
+	for i, e := range n {
+		label, rest, note := e.PortLabel(), "", ""
+		if narrow {
+			label, rest = e.Address, e.OwnName()
+		}
+		if !uniform {
+			note = stateNote(&e, t.now)
+		}
+		rows = append(rows, t.row(portIndent+label, n[i:i+1], sentence(rest, note, t.details(&e))))
+	}
+	return rows
+}
+
+func (t *endpointTable) row(label string, n admin.Node, note string) row {
+	state := n[0].State
+	if slices.ContainsFunc(n, func(e admin.Endpoint) bool { return e.State != state }) {
+		state = "" // The rows of its ports have their states.
+	}
+	return row{cells: append([]string{label, string(state)}, t.figures(n)...), note: note, style: styleOf(state)}
+}
+
+// noteOfNode explains the state that all ports of a node have. If an earlier node is down for the same cause, it only refers to that one.
+func (t *endpointTable) noteOfNode(index int) string {
+	n := t.nodes[index]
+	if !n.IsUniform() {
+		return ""
+	}
+	if n.Name() != "" && n[0].State == admin.Down {
+		for _, earlier := range t.nodes[:index] {
+			if earlier.Name() != "" && earlier[0].IsLike(&n[0]) && earlier.IsUniform() {
+				return "like " + earlier.Name()
+			}
+		}
+	}
+	return stateNote(&n[0], t.now)
+}
+
+func (t *endpointTable) details(e *admin.Endpoint) string {
+	if t.brief {
+		return ""
+	}
+	return sentence(inContainer(e), provider(e.Provider))
+}
+
+// stateNote says why an endpoint has its state, and whether one that is draining responds.
+func stateNote(e *admin.Endpoint, now time.Time) string {
+	lasted := ""
+	if !e.DownSince.IsZero() {
+		lasted = "for " + age(now.Sub(e.DownSince))
+	}
+	if e.State != admin.Draining {
+		return sentence(lasted, e.Reason)
+	}
+	health := map[admin.State]string{admin.Up: "responds", admin.Down: strings.TrimSpace("not responding " + lasted)}[e.Health]
+	return sentence(cmp.Or(health, "not checked"), e.Reason)
+}
+
+// notReached explains the state of the endpoints that have no reason for it, once for their upstream.
+func notReached(u admin.Upstream) string {
+	if slices.ContainsFunc(u.Endpoints, func(e admin.Endpoint) bool { return e.State == admin.Unknown && e.Reason == "" }) {
+		return "unknown: not reached yet"
+	}
+	return ""
+}
+
+// inContainer is for older edges, which know no nodes.
+func inContainer(e *admin.Endpoint) string {
+	if e.Node != "" || e.Container == "" || e.Container == e.Name {
+		return ""
+	}
+	return "container " + e.Container
+}
+
+func styleOf(s admin.State) string {
+	switch s {
+	case admin.Down:
+		return styleBad
+	case admin.Withheld:
+		return styleWarn
+	case admin.Draining, admin.Absent:
+		return styleDrain
+	}
+	return ""
+}
+
+// total adds up a figure of the ports of a node.
+func total[N int64 | uint64 | float64](n admin.Node, figure func(admin.Endpoint) N) (sum N) {
+	for _, e := range n {
+		sum += figure(e)
+	}
+	return sum
+}

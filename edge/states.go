@@ -1,0 +1,50 @@
+package edge
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/endpoints"
+	"github.com/mqedge/mqedge/exhook"
+)
+
+// members collects what is known of the endpoints in the pool, and decides their states. The result is not nil.
+func (up *upstream) members() []admin.Endpoint {
+	var providers []exhook.ProviderStatus
+	if up.calls != nil {
+		providers = up.calls.carrier.Status().Providers
+	}
+	containers := up.gossip.Containers()
+	all := []admin.Endpoint{}
+	for _, known := range up.pool.Status().Endpoints {
+		e := admin.Endpoint{EndpointStatus: known, Container: containers[known.Address]}
+		e.Reason = up.mismatches.Explain(e.Address, e.Reason, time.Now())
+		if i := slices.IndexFunc(providers, func(p exhook.ProviderStatus) bool { return p.Address == e.Address }); i >= 0 {
+			e.Provider = &providers[i]
+		}
+		e.Decide()
+		all = append(all, e)
+	}
+	return all
+}
+
+// absent returns the endpoints outside the pool that still have connections, or that their source reports as unready. It skips those of
+// members, which may have left the pool a moment ago.
+func (up *upstream) absent(members []admin.Endpoint) (all []admin.Endpoint) {
+	pods := up.merger.Pods()
+	for _, known := range up.merger.Absent() {
+		if !slices.ContainsFunc(members, func(m admin.Endpoint) bool { return m.Address == known.Address }) {
+			all = append(all, absentEndpoint(known, cmp.Or(pods.Absence(known.Address), up.gossip.Absence(known.Address))))
+		}
+	}
+	return all
+}
+
+func absentEndpoint(known balancer.EndpointStatus, why string) admin.Endpoint {
+	e := admin.Endpoint{EndpointStatus: known, Absent: why, Failing: endpoints.IsFailure(why)}
+	e.Decide()
+	return e
+}
