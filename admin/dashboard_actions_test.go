@@ -21,7 +21,7 @@ func maintained(t *testing.T, b *browser) {
 	p.says("30 topic_aliases")
 	p.says("35 ms")
 	p.says("withdrawn by its host")
-	p.says("2 of 6 endpoints in use")
+	p.says("6 endpoints: 2 up, 1 draining, 1 absent, 2 down")
 	p.says("removed from the configuration")
 	p.says("emqx refuses most of the moved clients")
 	p.says("Clients being moved")
@@ -36,7 +36,7 @@ func drainsNode(t *testing.T, b *browser) {
 		s.Change(address, func(e *admin.Endpoint) { e.Node = "emqx@one" })
 	}
 	p, _ := watch(t, b, s)
-	p.says("node emqx@one")
+	p.says("emqx@one")
 	p.press("Drain 10.0.0.11:1883 of emqx")
 	p.says("all endpoints of node emqx@one")
 	p.press("Drain and move clients")

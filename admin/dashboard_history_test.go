@@ -36,7 +36,7 @@ func showsTotalsOfNodes(t *testing.T, b *browser) {
 	command(p, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "UTC"})
 	p.says("count since 2026-05-01 09:00:00")
 	const row = `[...document.querySelectorAll("#pools tbody tr")].find((r) => r.textContent.startsWith("node4"))`
-	got := value[[]string](p, `[...`+row+`.querySelectorAll("[data-label=Peak], [data-label='Out of service']")].flatMap((c) => [c.textContent, c.title])`)
+	got := value[[]string](p, `[...`+row+`.querySelectorAll("[data-label=Peak], [data-label='Time not up']")].flatMap((c) => [c.textContent, c.title])`)
 	if want := []string{"16,233", "at 2026-05-04 07:00:00", "4 min 10 s", "counted since 2026-05-01 09:00:00"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

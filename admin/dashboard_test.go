@@ -36,6 +36,7 @@ func TestTheDashboard(t *testing.T) {
 		"shows the peak and the time out of service of nodes":        showsTotalsOfNodes,
 		"takes the urgency of certificates from the edge":            showsUrgencyOfCertificates,
 		"shows moves, and endpoints that are absent or gone":         maintained,
+		"groups ports and problems by node":                          groupsByNode,
 		"drains and enables after asking":                            drains,
 		"says how many clients a drain will disconnect":              forecastsDrains,
 		"drains and enables a whole node":                            drainsNode,
@@ -81,7 +82,7 @@ func showsAll(t *testing.T, b *browser) {
 	for _, text := range []string{
 		"ready", "1.2.3", "mqtts", "0.0.0.0:8884, [::]:8884", "48,210", "mqtt + TLS", "tls_failed 120",
 		"node1", "down since", "812 MiB", "100,000", "p99", "Hook latency", "Hooks in sync", "Expires in", "Since",
-		"10.0.0.11:1883", "17,002", "drained by hand", "3 failures in 10s", "610 ms", "3 of 6 endpoints in use",
+		"10.0.0.11:1883", "17,002", "drained by hand", "3 failures in 10s", "610 ms", "6 endpoints: 3 up, 1 draining, 2 down",
 		"client.authenticate", "emqx@10.0.0.12", "message.dropped", "9 days", "node-15", "unreachable",
 		"10.9.9.9 is not in proxy_protocol.trust", "×3",
 	} {
@@ -113,10 +114,10 @@ func showsChanges(t *testing.T, b *browser) {
 	s.Change("10.0.0.11:1883", func(e *admin.Endpoint) { e.Up, e.Reason = false, "check failed: it went away" })
 	s.Locked(func() { s.Now.Listeners[1].Declined = map[string]uint64{"Not authorized": 3} })
 	p.says("CONNACK from the endpoints: Not authorized 3")
-	s.Happened("warn", "endpoint is out of use", "upstream", "emqx", "endpoint", "10.0.0.11:1883", "reason", "check failed: it went away")
+	s.Happened("warn", "endpoint is down", "upstream", "emqx", "endpoint", "10.0.0.11:1883", "reason", "check failed: it went away")
 	const row = `[...document.querySelectorAll("tbody tr")].find((r) => r.children[0].textContent === "node1 10.0.0.11:1883")`
 	p.until(row + `.children[1].textContent === "✕downcheck failed: it went away"`)
-	p.until(`document.querySelector("#live").textContent === "warning: endpoint is out of use emqx 10.0.0.11:1883"`)
+	p.until(`document.querySelector("#live").textContent === "warning: endpoint is down emqx 10.0.0.11:1883"`)
 	p.until(`document.querySelector("#event-list li").textContent.includes("it went away")`)
 	s.Locked(func() { s.Now.Upstreams[0].Endpoints[0].ConnectsTotal += 50 }) // in the two seconds to the next answer
 	s.Change("10.0.0.11:1883", func(e *admin.Endpoint) { e.Up, e.Reason = true, "" })
@@ -263,7 +264,7 @@ func recovers(t *testing.T, b *browser) {
 func filters(t *testing.T, b *browser) {
 	s := admintest.Many(500)
 	p, _ := watch(t, b, s, screen(1280, 800, false))
-	p.says("450 of 500 endpoints in use")
+	p.says("500 endpoints: 450 up, 50 down")
 	rows := func(n int) string {
 		return fmt.Sprintf(`document.querySelectorAll("#pools tbody tr").length === %d`, n)
 	}

@@ -2,8 +2,9 @@
 
 import { $, className, el, text } from "./dom.js";
 import { count, dateTime, span } from "./format.js";
+import { compare, groupBy } from "./table.js";
 
-const firstFew = 3;
+const firstFew = 3, maxNames = 30;
 
 const severities = { critical: { level: "bad", glyph: "✕" }, warning: { level: "warn", glyph: "▲" } };
 
@@ -28,7 +29,7 @@ export class Attention {
     className($("attention"), !problems ? "unavailable" : all.length ? `some ${severityOf(all[0]).level}${this.expanded ? "" : " brief"}` : "none");
     text($("attention-title"), heading(problems));
     this.showItems(all, now);
-    const more = all.length > firstFew, button = $("all-problems");
+    const more = this.items.size > firstFew, button = $("all-problems");
     const clipped = () => [...$("problems").querySelectorAll("li:not([hidden]) > p")].some((p) => p.scrollHeight > p.clientHeight + 1);
     button.hidden = !this.expanded && !more && !clipped();
     button.ariaExpanded = this.expanded;
@@ -39,8 +40,8 @@ export class Attention {
   showItems(problems, now) {
     const before = this.items;
     this.items = new Map();
-    problems.forEach((p, i) => {
-      let key = `${p.kind}|${p.subject}`;
+    byCause(problems).forEach((p, i) => {
+      let key = `${p.kind}|${p.subject}|${p.count > 1}`;
       if (this.items.has(key)) key += `|${i}`;
       const item = before.get(key) || new Item(p);
       before.delete(key);
@@ -57,6 +58,17 @@ export class Attention {
   }
 }
 
+// byCause joins the problems of one kind that have the same remedy and cause, as package problem does for the commands.
+function byCause(problems) {
+  const groups = groupBy(problems, (p) => (p.cause ? JSON.stringify([p.kind, p.remedy, p.cause]) : p));
+  return [...groups.values()].map((same) => (same.length > 1 ? { ...same[0], count: same.length, message: `${names(same)}: ${same[0].cause}` } : same[0]));
+}
+
+function names(problems) {
+  const all = [...new Set(problems.map((p) => p.name))].sort(compare);
+  return all.slice(0, maxNames).join(", ") + (all.length > maxNames ? ` and ${count(all.length - maxNames)} more` : "");
+}
+
 const severityOf = (p) => severities[p.severity] || severities.warning;
 
 function heading(problems) {
@@ -65,7 +77,7 @@ function heading(problems) {
   return problems.length === 1 ? "1 problem needs attention" : `${count(problems.length)} problems need attention`;
 }
 
-// Item is one problem, whose kind and subject do not change.
+// Item is one problem, or several with the same cause. Its kind and its first subject do not change.
 class Item {
   constructor({ kind, subject }) {
     this.glyph = el("span", { class: "glyph", role: "img" });
@@ -73,8 +85,8 @@ class Item {
     this.headline = el("p", {}, this.glyph, this.message);
     this.remedy = el("p", { class: "remedy" });
     this.lasted = el("time");
-    const link = el("a", { href: "#" + (sections[subject.split(" ")[0]] || "events") }, subject);
-    this.element = el("li", { "data-kind": kind }, this.headline, this.remedy, el("small", {}, this.lasted, " · ", link, " · ", el("code", {}, kind)));
+    this.link = el("a", { href: "#" + (sections[subject.split(" ")[0]] || "events") });
+    this.element = el("li", { "data-kind": kind }, this.headline, this.remedy, el("small", {}, this.lasted, " · ", this.link, " · ", el("code", {}, kind)));
   }
 
   update(p, now) {
@@ -83,6 +95,7 @@ class Item {
     text(this.glyph, glyph);
     this.glyph.ariaLabel = p.severity;
     text(this.message, p.message);
+    text(this.link, p.count ? `${count(p.count)} problems` : p.subject);
     text(this.remedy, p.remedy && `Remedy: ${p.remedy}`);
     text(this.lasted, `for ${span((now - since) / 1000)}`);
     this.lasted.dateTime = p.since;

@@ -29,7 +29,7 @@ export function className(e, s) {
 }
 
 // glyphs distinguish states without colour.
-const glyphs = { ok: "●", warn: "▲", bad: "✕", drain: "◐", info: "·" };
+const glyphs = { ok: "●", warn: "▲", bad: "✕", drain: "◐", open: "○", info: "·" };
 
 // state is a mark, a word, and why.
 export function state(level, word, why) {

@@ -5,7 +5,7 @@ import { el, state } from "./dom.js";
 import { count, span, whyPaused } from "./format.js";
 import { actionColumn, Table } from "./table.js";
 
-const evictedFrom = (m) => (m.listener ? `listener ${m.listener}` : [m.upstream, m.endpoint].filter(Boolean).join(" ") || "all endpoints");
+const evictedFrom = (m) => (m.listener ? `listener ${m.listener}` : [m.node, m.upstream, m.endpoint].filter(Boolean).join(" ") || "all endpoints");
 
 const pause = (seconds) => (seconds ? `${count(Math.max(Math.round(seconds * 1000), 1))} ms` : "–");
 
@@ -32,7 +32,7 @@ export class DrainTables {
       { label: "Longest", kind: "number", value: (l) => pause(l.pause_max_seconds) },
     ]);
     this.gone = this.section("Drained endpoints that no longer exist", [
-      { label: "Endpoint", kind: "name", value: (d) => [d.name, d.address].filter(Boolean).join(" ") },
+      { label: "Endpoint", kind: "name", value: (d) => [d.node, d.name !== d.node && d.name, d.address].filter(Boolean).join(" ") },
       { label: "State", kind: "state", value: (d) => state("drain", "gone", `${d.reason}; the drain applies again if the endpoint returns`) },
       { label: "Upstream", kind: "text", value: (d) => d.upstream },
       actionColumn((d) => page.allowed() && {
@@ -52,9 +52,10 @@ export class DrainTables {
     };
   }
 
-  update() {
+  update(upstreams) {
     const { moves, live, drained } = this.page.drains;
-    this.evictions((moves || []).map((m, i) => ({ ...m, key: String(i) })));
+    const nodeOf = (m) => upstreams.find((u) => u.name === m.upstream)?.endpoints.find((e) => e.address === m.endpoint)?.node;
+    this.evictions((moves || []).map((m, i) => ({ ...m, node: nodeOf(m), key: String(i) })));
     this.live((live || []).map((l) => ({ ...l, key: l.upstream })));
     this.gone((drained || []).filter((d) => d.gone).map((d) => ({ ...d, address: d.endpoint, key: `${d.upstream} ${d.endpoint}` })));
   }

@@ -69,7 +69,7 @@ export function plural(n, one, many) {
   return `${count(n)} ${n === 1 ? one : many || one + "s"}`;
 }
 
-export const endpointLabel = (e) => (e.name ? `${e.name} (${e.address})` : e.address);
+export const endpointLabel = (e) => (e.node || e.name ? `${e.node || e.name} (${e.address})` : e.address);
 
 // whyPaused returns the cause of a paused move, with the commands that force and that cancel it.
 export const whyPaused = ({ paused, force, cancel }) =>

@@ -64,20 +64,25 @@ export class Events {
 const words = { info: "", warn: "warning", error: "error" };
 const marks = { info: "·", warn: "▲", error: "✕" };
 
+const isNode = (attribute) => attribute.name === "node";
+
+// headline begins with the node, if the event has one.
+const headline = (e) => [...e.attributes.filter(isNode).map((a) => a.value), e.text].join(": ");
+
 function described(e) {
   const at = new Date(e.time);
   return [
     el("time", { datetime: e.time }, clock(at)),
     el("span", { class: `state ${levels[e.level] || "info"}` }, el("span", { class: "glyph", "aria-hidden": "true" }, marks[e.level] || "·"),
-      words[e.level] ? el("span", { class: "unseen" }, words[e.level] + ": ") : null, e.text),
+      words[e.level] ? el("span", { class: "unseen" }, words[e.level] + ": ") : null, headline(e)),
     e.count > 1 ? el("span", { class: "times" }, ` ×${count(e.count)} since ${clock(new Date(e.first_time))}`) : "",
-    el("span", { class: "why" }, ...e.attributes.flatMap((a) => [el("span", { class: "attribute" }, `${a.name} `, el("b", {}, a.value)), " "])),
+    el("span", { class: "why" }, ...e.attributes.filter((a) => !isNode(a)).flatMap((a) => [el("span", { class: "attribute" }, `${a.name} `, el("b", {}, a.value)), " "])),
   ];
 }
 
 // spoken is an event as text for screen readers.
 export function spoken(e) {
-  return [words[e.level] ? words[e.level] + ":" : "", e.text, ...e.attributes.filter((a) => ["upstream", "endpoint", "listener", "name"].includes(a.name)).map((a) => a.value)].join(" ").trim();
+  return [words[e.level] ? words[e.level] + ":" : "", headline(e), ...e.attributes.filter((a) => ["upstream", "endpoint", "listener", "name"].includes(a.name)).map((a) => a.value)].join(" ").trim();
 }
 
 const day = 86400;

@@ -43,10 +43,7 @@ export class Table {
   // update shows these rows, each with a key of its own, in this order unless one was asked for.
   update(rows) {
     this.shown = rows;
-    if (this.by) {
-      const sign = this.down ? -1 : 1;
-      rows = [...rows].sort((a, b) => sign * compare(this.by.sort(a), this.by.sort(b)));
-    }
+    rows = this.inOrder(rows);
     const keep = new Set(rows.map((r) => r.key));
     for (const [key, row] of this.rows) {
       if (!keep.has(key)) {
@@ -70,6 +67,13 @@ export class Table {
     this.scroller.classList.toggle("long", rows.length > 25);
   }
 
+  // inOrder sorts the rows if that was asked for. The children of a row stay below it.
+  inOrder(rows) {
+    const sign = this.down ? -1 : 1;
+    const sorted = this.by ? [...rows].sort((a, b) => sign * compare(this.by.sort(a), this.by.sort(b))) : rows;
+    return sorted.flatMap((r) => [r, ...this.inOrder(r.children || [])]);
+  }
+
   // showOverflow tells that there is more to see, since phones hide their scroll bars, and lets a keyboard scroll there.
   showOverflow() {
     const s = this.scroller, wide = s.scrollWidth > s.clientWidth + 1, high = s.scrollHeight > s.clientHeight + 1;
@@ -89,7 +93,7 @@ export class Table {
   }
 
   fill(row, r) {
-    className(row, r.level ? "is-" + r.level : "");
+    className(row, [r.level && "is-" + r.level, r.role].filter(Boolean).join(" "));
     this.columns.forEach((c, i) => {
       const cell = row.children[i], value = c.value(r, cell);
       switch (c.kind) {
@@ -100,7 +104,7 @@ export class Table {
         case "action":
           break; // it was put there
         default:
-          text(cell, String(value));
+          if (value !== undefined) text(cell, String(value)); // Otherwise the column has filled the cell itself.
       }
     });
   }
@@ -120,6 +124,17 @@ export function actionColumn(action) {
     button.ariaLabel = `${a.verb} ${a.object}`;
     button.onclick = a.run;
   } };
+}
+
+// groupBy returns a Map of lists, in the order of their first items.
+export function groupBy(items, keyOf) {
+  const groups = new Map();
+  for (const item of items) {
+    const key = keyOf(item);
+    if (!groups.has(key)) groups.set(key, []);
+    groups.get(key).push(item);
+  }
+  return groups;
 }
 
 export function compare(a, b) {

@@ -3,37 +3,27 @@
 import * as actions from "./actions.js";
 import { $, el, state, text } from "./dom.js";
 import { DrainTables } from "./drains.js";
-import { clock, count, dateTime, endpointLabel, plural, rate, seconds, span } from "./format.js";
+import { count, dateTime, plural, rate, seconds, span } from "./format.js";
+import { census, nodeRows } from "./nodes.js";
 import { Spark } from "./plot.js";
-import { actionColumn, compare, Table } from "./table.js";
-
-// endpointState has the rank by which endpoints are sorted, the worst first.
-function endpointState(e) {
-  if (e.absent) return { level: "drain", word: "absent", rank: 2 };
-  if (e.ejected) return { level: "warn", word: "ejected", rank: 1 };
-  if (!e.up) return { level: "bad", word: "down", rank: 0 };
-  if (e.excluded && !e.drained) return { level: "warn", word: "withheld", rank: 1 };
-  if (e.draining) return { level: "drain", word: "draining", rank: 2 };
-  return { level: "ok", word: "up", rank: e.reason ? 3 : 4 };
-}
-
-const downSince = (e) => (e.down_since ? ` since ${clock(new Date(e.down_since))}` : "");
+import { actionColumn, Table } from "./table.js";
 
 function peak(e, cell) {
   cell.title = e.peak_at ? `at ${dateTime(new Date(e.peak_at))}` : "";
-  return count(e.peak_connections);
+  cell.classList.toggle("none", Boolean(e.children));
+  return e.children ? "" : count(e.peak_connections); // The ports of a node may have had their peaks at different times.
 }
 
-const outOfService = { label: "Out of service", kind: "number", sort: (e) => e.out_of_service_seconds, value: (e, cell) => {
+const outOfService = { label: "Time not up", kind: "number", sort: (e) => e.out_of_service_seconds || 0, value: (e, cell) => {
   cell.title = e.counted_since ? `counted since ${dateTime(new Date(e.counted_since))}` : "";
   cell.classList.toggle("none", !e.out_of_service_seconds);
-  return e.counted_since ? span(e.out_of_service_seconds) : "–";
+  return e.counted_since ? span(e.out_of_service_seconds) : e.children ? "" : "–";
 } };
 
-// countedSince says since when the peaks and the times out of service count.
+// countedSince says since when the peaks and the times not up count.
 function countedSince(upstreams) {
   const first = upstreams.flatMap((u) => u.endpoints).reduce((min, e) => Math.min(min, Date.parse(e.counted_since) || Infinity), Infinity);
-  return isFinite(first) ? `Peaks and times out of service count since ${dateTime(new Date(first))}, or since an endpoint appeared.` : "";
+  return isFinite(first) ? `Peaks and times not up count since ${dateTime(new Date(first))}, or since an endpoint appeared.` : "";
 }
 
 const isMQTT = (u) => u.protocol.startsWith("mqtt");
@@ -53,7 +43,7 @@ export class Upstreams {
 
   update(upstreams) {
     this.shown = upstreams;
-    this.drains.update();
+    this.drains.update(upstreams);
     text(this.counted, countedSince(upstreams));
     this.none.hidden = upstreams.length > 0;
     const names = new Set(upstreams.map((u) => u.name));
@@ -100,15 +90,15 @@ class View {
   // first are the columns that both kinds have.
   first() {
     return [
-      { label: "Endpoint", kind: "name", sort: endpointLabel, value: (r) => (r.name ? `${r.name} ${r.address}` : r.address) },
-      { label: "State", kind: "state", sort: (r) => r.rank, value: (r) => state(r.level, r.word + downSince(r), r.why) },
+      { label: "Endpoint", kind: "name", sort: (r) => r.label, value: label },
+      { label: "State", kind: "state", sort: (r) => r.rank, value: (r) => r.cell },
     ];
   }
 
   streamColumns() {
     return [...this.first(),
       { label: "Active", kind: "number", sort: (r) => r.connections, value: (r) => count(r.connections) + (r.max_connections ? ` of ${count(r.max_connections)}` : "") },
-      { label: "Peak", kind: "number", sort: (r) => r.peak_connections, value: peak },
+      { label: "Peak", kind: "number", sort: (r) => r.peak_connections || 0, value: peak },
       { label: "New/s", kind: "number", sort: (r) => r.rate || 0, value: (r) => rate(r.rate) },
       { label: "Failures", kind: "number", sort: (r) => r.failures_total, value: (r) => count(r.failures_total) },
       { label: "CONNACK", kind: "number", sort: (r) => r.answer_seconds || 0, value: (r) => seconds(r.answer_seconds) },
@@ -131,7 +121,7 @@ class View {
   }
 
   action() {
-    return actionColumn((r) => this.page.allowed() && {
+    return actionColumn((r) => this.page.allowed() && !r.children && {
       verb: r.manual ? "Enable" : "Drain", object: `${r.address} of ${this.name}`,
       run: () => (r.manual ? actions.enable : actions.drain)(this.page.drains, this.upstream, r, this.page.changed),
     });
@@ -143,18 +133,19 @@ class View {
     const rates = this.page.rates, before = new Map(this.all?.map((r) => [r.address, r.rate]));
     const drained = new Map(this.page.drains.drained?.filter((d) => d.upstream === u.name && !d.gone).map((d) => [d.endpoint, d]));
     this.all = u.endpoints.map((e) => {
-      const s = endpointState(e), total = this.calls ? e.provider?.calls || 0 : e.connects_total;
+      const total = this.calls ? e.provider?.calls || 0 : e.connects_total;
       const manual = drained.get(e.address); // An endpoint also drains if its check or its host says so, and then it cannot be enabled.
-      return { ...e, ...s, manual, key: e.address, why: why(e, manual), rate: this.page.polled ? rates.of(`endpoint|${u.name}|${e.address}`, total) : before.get(e.address) ?? null };
+      return { ...e, manual, rate: this.page.polled ? rates.of(`endpoint|${u.name}|${e.address}`, total) : before.get(e.address) ?? null };
     });
-    const shown = this.all
-      .filter((r) => (!only || r.rank < 4) && (!filter || `${u.name} ${endpointLabel(r)} ${r.word} ${r.why} ${r.source}`.toLowerCase().includes(filter)))
-      .sort((a, b) => a.rank - b.rank || compare(a.address, b.address));
-    this.endpoints.update(shown);
+    const matches = (r) => [u.name, r.node, r.name, r.address, r.state, r.reason, r.source, ...details(r)].join(" ").toLowerCase().includes(filter);
+    const healthy = (r) => (r.state === "up" || r.state === "unknown") && !r.reason;
+    const rows = nodeRows(this.all, details).filter((r) => (r.children || [r]).some((e) => matches(e) && !(only && healthy(e))));
+    const shown = rows.flatMap((r) => r.children || r);
+    this.endpoints.update(rows);
     this.endpoints.element.hidden = !shown.length;
     this.empty.hidden = shown.length > 0;
     text(this.empty, u.endpoints.length ? "No endpoint matches the filter." : "No endpoints have been discovered for this upstream yet.");
-    text(this.summary, summary(u, this.all, shown));
+    text(this.summary, summary(u, shown));
     this.spark.update(this.page.history.of("upstream", u.name, this.calls ? "call_rate" : "connections"));
     this.hooks(u.exhook);
   }
@@ -206,9 +197,18 @@ class View {
   }
 }
 
-function why(e, drained) {
-  const parts = [e.node && e.node !== e.name && `node ${e.node}`, e.reason].filter(Boolean);
-  for (const other of drained?.elsewhere || []) parts.push(`${plural(other.connections, "connection")} left on ${other.edge}`);
+// label writes the first cell of a row, with the node in bold.
+function label(r, cell) {
+  if (cell.dataset.key === r.label) return;
+  cell.dataset.key = r.label;
+  const node = r.role === "port" ? "" : r.node || "";
+  cell.replaceChildren(el("span", {}, node && el("b", {}, node), r.label.slice(node.length)));
+}
+
+// details returns what the state of an endpoint shows besides its reason.
+function details(e) {
+  const parts = [];
+  for (const other of e.manual?.elsewhere || []) parts.push(`${plural(other.connections, "connection")} left on ${other.edge}`);
   const p = e.provider;
   if (p) {
     if (p.limit) parts.push(`overloaded, limited to ${plural(p.limit, "call")} in flight`);
@@ -216,7 +216,7 @@ function why(e, drained) {
     if (p.hooks?.length) parts.push(plural(p.hooks.length, "hook"));
     if (p.last_error) parts.push("the last failed call: " + p.last_error);
   }
-  return parts.join("; ");
+  return parts;
 }
 
 // nodeName: EMQX 4.3 does not send its name at first.
@@ -238,12 +238,12 @@ function drift(d) {
   return parts.join("; ");
 }
 
-function summary(u, all, shown) {
-  const parts = [`${all.filter((e) => e.up && !e.draining && !e.absent).length} of ${plural(all.length, "endpoint")} in use`];
+function summary(u, shown) {
+  const parts = [census(u.endpoints)];
   if (u.removed) parts.unshift("removed from the configuration");
   const waiting = u.exhook?.waiting || 0, early = u.exhook?.early_waiting || 0;
   if (waiting) parts.push(`${plural(waiting, "call is", "calls are")} waiting for a hook server`);
   if (early) parts.push(`${plural(early, "notification is", "notifications are")} queued`);
-  if (shown.length < all.length) parts.push(`${count(shown.length)} shown`);
+  if (shown.length < u.endpoints.length) parts.push(`${count(shown.length)} shown`);
   return (u.protocol ? u.protocol + " · " : "") + parts.join(" · ");
 }
