@@ -67,7 +67,7 @@ func TestACheckEjectsAnEndpointBeforeAClientFailsAndRestoresIt(t *testing.T) {
 			}
 			up := fmt.Sprintf(`mqedge_upstream_endpoint_up{endpoint=%q,upstream="emqx"}`, sick)
 			e.awaitMetric(up, 0)
-			e.awaitLog("endpoint is out of use", sick, says)
+			e.awaitLog("endpoint is down", sick, says)
 			if out, _, _ := run(t, "status", "--admin", e.admin); !containsAll(out, []string{"down", "check failed: "}) {
 				t.Errorf("mqedge status:\n%s", out)
 			}
@@ -103,7 +103,7 @@ func TestAnEvacuatingNodeKeepsItsClientsButGetsNoNewOnes(t *testing.T) {
 	if out, _, _ := run(t, "status", "--admin", e.admin); !containsAll(out, []string{"draining", "EMQX is evacuating"}) {
 		t.Errorf("mqedge status:\n%s", out)
 	}
-	e.awaitLog("endpoint is out of use", leaving, "EMQX is evacuating")
+	e.awaitLog("endpoint is draining", leaving, "EMQX is evacuating")
 	for _, d := range old {
 		must.Succeed(t, d.ping())
 	}

@@ -92,7 +92,7 @@ func loseNetworkToCluster(n *badNetwork) {
 	n.brokerLink.setRule(loseEverything)
 	n.startDevice(deviceModel{name: "latecomer"}, "mqedge", mqedgePlainPort, netip.MustParseAddr(badNetLatecomer))
 	time.Sleep(outageLength)
-	if n.mqedge.stderr.Count("endpoint is out of use") == 0 {
+	if n.mqedge.stderr.Count("endpoint is down") == 0 {
 		n.t.Fatal("the situation had no effect: mqedge has found no endpoint down")
 	}
 	n.brokerLink.setRule(loseNothing)

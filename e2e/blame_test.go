@@ -20,7 +20,7 @@ func TestAWebServerAmongTheEndpointsLosesNoClient(t *testing.T) {
 	if n := e.endpoint("emqx", web.address()).Failures; n > 5 {
 		t.Errorf("%d clients went to the web server, want 3 and those that came at the same time", n)
 	}
-	e.awaitLog("endpoint is out of use", web.address(), "it looks like HTTP")
+	e.awaitLog("endpoint is down", web.address(), "it looks like HTTP")
 }
 
 func TestAHangingNodeIsEjectedBeforeItsClientTimesOutAndRestored(t *testing.T) {

@@ -185,7 +185,7 @@ func TestTwoEdgesCheckOneClusterWithoutDisturbingEachOther(t *testing.T) {
 	first, second := start(t, c.config("emqx", checkLogin)), start(t, c.config("emqx", checkLogin))
 	c.nodes[1].SetFault(broker.Hung)
 	for _, e := range []*edge{first, second} {
-		e.awaitStatus("the delivery of node n2", "cannot be checked")
+		e.awaitStatus("node n2", "cannot be checked for delivery")
 		e.awaitVerdicts("emqx", "passes", 2)
 	}
 	c.nodes[1].SetFault(broker.Healthy)

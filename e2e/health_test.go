@@ -15,7 +15,7 @@ func TestADeadEndpointLosesNoClient(t *testing.T) {
 		endpoints(dead, alive.address())))
 	clients := crowd(t, e, 10)
 	got := e.endpoint("emqx", dead)
-	if got.Failures < 5 || got.Connects != got.Failures || got.Connections != 0 || !got.Up {
+	if got.Failures < 5 || got.Connects != got.Failures || got.Connections != 0 || got.Ejected {
 		t.Errorf("the dead endpoint: %+v, want its share of failures and, with max_fails 0, no ejection", got)
 	}
 	e.awaitMetric(fmt.Sprintf(`mqedge_upstream_retries_total{endpoint=%q,upstream="emqx"}`, alive.address()), float64(got.Failures))
@@ -96,8 +96,8 @@ func TestAFailingEndpointIsEjectedAndRestored(t *testing.T) {
 	if e.metrics()[up] != 0 {
 		t.Error("the metric says that it is up")
 	}
-	e.awaitLog("endpoint is out of use", flaky, "connection refused")
-	if out, _, _ := run(t, "status", "--admin", e.admin); !strings.Contains(out, "ejected") || !strings.Contains(out, "connection refused") {
+	e.awaitLog("endpoint is down", flaky, "connection refused")
+	if out, _, _ := run(t, "status", "--admin", e.admin); !strings.Contains(out, " down ") || !strings.Contains(out, "connection refused") {
 		t.Errorf("mqedge status:\n%s", out)
 	}
 

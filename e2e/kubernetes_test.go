@@ -34,7 +34,7 @@ func startPod(t *testing.T, name string) kubetest.Pod {
 // awaitPod waits until the status shows a pod with a state and a reason.
 func (e *edge) awaitPod(pod kubetest.Pod, state, reason string) {
 	e.t.Helper()
-	want := regexp.MustCompile(fmt.Sprintf(`%s %s +%s .*\n +%s`, pod.Name, pod.Address, state, reason))
+	want := regexp.MustCompile(fmt.Sprintf(`%s %s +%s .*\n?.*%s`, pod.Name, pod.Address, state, reason))
 	eventually(e.t, func() string {
 		if out, _, _ := run(e.t, "status", "--admin", e.admin); !want.MatchString(out) {
 			return fmt.Sprintf("the status does not match %s:\n%s", want, out)
@@ -49,7 +49,7 @@ func TestATerminatingPodIsDrainedWithoutACommand(t *testing.T) {
 	next.NotServing = true
 	api.Put(old, next)
 	e := startInPod(t, api, mqttTo("emqx", fromKubernetes))
-	e.awaitPod(next, "absent", "pod is not serving")
+	e.awaitPod(next, "down", "pod is not serving")
 	crowd(t, e.edge, 4)
 	e.awaitConnections(old.Address, 4)
 
@@ -68,7 +68,7 @@ func TestATerminatingPodIsDrainedWithoutACommand(t *testing.T) {
 	e.reload(mqttTo("emqx", "kubernetes: {service: emqx, port: mqtt, namespace: iot}"))
 	e.upgrade()
 	e.awaitPod(old, "draining", "pod is terminating")
-	e.awaitPod(next, "absent", "pod is not serving")
+	e.awaitPod(next, "down", "pod is not serving")
 	e.awaitConnections(old.Address, 5)
 
 	next.NotServing = false

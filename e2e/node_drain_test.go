@@ -40,7 +40,7 @@ func (s *site) drainNode(other *edge) {
 		t.Errorf("after the wait: %+v", ep)
 	}
 	other.awaitDrain("next", s.nextPlain, "drained by hand on host-2")
-	if out, _, _ := run(t, "status", "--admin", e.admin); !strings.Contains(out, "node n1") {
+	if out, _, _ := run(t, "status", "--admin", e.admin); !strings.Contains(out, "\nn1 "+s.nextPlain) {
 		t.Errorf("the status does not name the node:\n%s", out)
 	}
 	e.ownCommand("enable", "n1")

@@ -172,8 +172,8 @@ func knock(addr string, opening []byte) {
 	io.ReadFull(c, make([]byte, 4))
 }
 
-// startPage returns a function that loads a dashboard in the one tab of a browser, and returns the kinds of problems on it.
-func startPage(t *testing.T) func(admin string) (string, error) {
+// startPage returns a function that loads a dashboard in the one tab of a browser, and returns the text that an expression makes of it.
+func startPage(t *testing.T, expression string) func(admin string) (string, error) {
 	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.ExecPath(testneed.Program(t, "chromium")),
 		chromedp.UserDataDir(t.TempDir()), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.WSURLReadTimeout(2*patience()))
 	allocator, endAllocator := chromedp.NewExecAllocator(context.Background(), options...)
@@ -194,19 +194,19 @@ func startPage(t *testing.T) func(admin string) (string, error) {
 			}
 		}
 		// The page hides its content until it has the status.
-		const kinds = `new Promise(function shown(resolve) {
+		text := `new Promise(function shown(resolve) {
 			if (document.getElementById("main").hidden) setTimeout(shown, 50, resolve);
-			else resolve([...document.querySelectorAll("#problems [data-kind]")].map((p) => p.dataset.kind).join(" "));
+			else resolve(` + expression + `);
 		})`
 		loading, cancel := context.WithTimeout(ctx, patience())
 		defer cancel()
-		return chromedp.Run(loading, chromedp.Evaluate[string](kinds, chromedp.EvalAwaitPromise))
+		return chromedp.Run(loading, chromedp.Evaluate[string](text, chromedp.EvalAwaitPromise))
 	}
 }
 
 func TestEachFaultIsAProblemEverywhereUntilItEnds(t *testing.T) {
 	t.Parallel()
-	eachFaultIsAProblem(t, false, startPage(t))
+	eachFaultIsAProblem(t, false, startPage(t, `[...document.querySelectorAll("#problems [data-kind]")].map((p) => p.dataset.kind).join(" ")`))
 }
 
 func TestEachFaultIsAProblemWithTheRecommendedSettings(t *testing.T) {

@@ -77,7 +77,7 @@ func TestANodeWithTheDefaultListenerOfEMQX63PassesItsChecksAndReturnsAfterAnEjec
 	e := balanced(t, fmt.Sprintf(`{send_proxy: v2, balance: round_robin, health: {passive: {max_fails: 1, fail_timeout: 1s}}, endpoints: %s}`,
 		endpoints(first.Addr(), options.Addr)))
 	crowd(t, e, 2)
-	e.awaitLog("endpoint is out of use", options.Addr)
+	e.awaitLog("endpoint is down", options.Addr)
 	startBrokerWith(t, options)
 	e.awaitLog("endpoint is back", options.Addr)
 }

@@ -58,7 +58,7 @@ upstreams:
 		members(edge, edge, agent)
 		must.Succeed(t, d.ping())
 	}
-	if text := edge.stderr.String(); strings.Contains(text, "was withdrawn") || strings.Contains(text, "out of use") {
+	if text := edge.stderr.String(); strings.Contains(text, "was withdrawn") || strings.Contains(text, "endpoint is down") {
 		t.Error("the edge drained the endpoint of an agent that was upgraded")
 	}
 
