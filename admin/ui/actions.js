@@ -6,6 +6,7 @@ import { ask, choice, edgeChoice, timeField } from "./dialog.js";
 import { el } from "./dom.js";
 import { drainForecast } from "./forecast.js";
 import { clock, endpointLabel } from "./format.js";
+import { inService } from "./nodes.js";
 
 // targetChoice offers the whole node of an endpoint that has one.
 function targetChoice(u, e) {
@@ -16,7 +17,7 @@ function targetChoice(u, e) {
 export function drain(drains, u, e, done) {
   const calls = u.protocol === "grpc", over = drainTime(), edges = edgeChoice(drains), target = targetChoice(u, e);
   const clients = choice("Connected clients", { move: ["move them to other endpoints over ", over.element], keep: ["keep them until they disconnect"] });
-  const last = !u.removed && !u.endpoints.some((o) => o.address !== e.address && !(e.node && o.node === e.node) && o.up && !o.draining && !o.absent);
+  const last = !u.removed && !u.endpoints.some((o) => o.address !== e.address && !(e.node && o.node === e.node) && inService(o));
   const forecast = drainForecast({ warnedOf: last && u.name, quiet: calls });
   ask({
     title: `Drain ${endpointLabel(e)}?`,

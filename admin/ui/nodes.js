@@ -9,6 +9,9 @@ const levels = { down: "bad", withheld: "warn", absent: "drain", draining: "drai
 
 const rankOf = (word) => Object.keys(levels).indexOf(word);
 
+// inService is admin.State.InService: the endpoint gets its share of the new clients.
+export const inService = (e) => e.state === "up" || e.state === "unknown";
+
 const responses = { up: "responds", down: "not responding", unknown: "not checked" };
 
 // explained returns the state of an endpoint for its cell. more are further details.

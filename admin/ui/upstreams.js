@@ -4,7 +4,7 @@ import * as actions from "./actions.js";
 import { $, el, state, text } from "./dom.js";
 import { DrainTables } from "./drains.js";
 import { count, dateTime, plural, rate, seconds, span } from "./format.js";
-import { census, nodeRows } from "./nodes.js";
+import { census, inService, nodeRows } from "./nodes.js";
 import { Spark } from "./plot.js";
 import { actionColumn, Table } from "./table.js";
 
@@ -138,7 +138,7 @@ class View {
       return { ...e, manual, rate: this.page.polled ? rates.of(`endpoint|${u.name}|${e.address}`, total) : before.get(e.address) ?? null };
     });
     const matches = (r) => [u.name, r.node, r.name, r.address, r.state, r.reason, r.source, ...details(r)].join(" ").toLowerCase().includes(filter);
-    const healthy = (r) => (r.state === "up" || r.state === "unknown") && !r.reason;
+    const healthy = (r) => inService(r) && !r.reason;
     const rows = nodeRows(this.all, details).filter((r) => (r.children || [r]).some((e) => matches(e) && !(only && healthy(e))));
     const shown = rows.flatMap((r) => r.children || r);
     this.endpoints.update(rows);
