@@ -137,6 +137,13 @@ func checkAddress(text string) error {
 	return nil
 }
 
+// BindsOverlap reports whether the system would refuse to listen on both addresses. It resolves no names, and an invalid address overlaps none.
+func BindsOverlap(a, b string) bool {
+	x, errA := splitAddress(a)
+	y, errB := splitAddress(b)
+	return errA == nil && errB == nil && x.overlaps(y)
+}
+
 // overlaps reports whether the system would refuse to listen on both.
 func (a hostPort) overlaps(b hostPort) bool {
 	if a.port != b.port || a.port == 0 {

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"net"
 	"os/exec"
 	"strings"
 	"testing"
@@ -35,4 +36,19 @@ func TestTheCommandUpgradesAndSaysHowItWent(t *testing.T) {
 	command(1, "the upgrade failed: ", "mqedge.yaml:3:20: ", "bindd")
 	l.configure(config)
 	mustConnect(t, l.addr("mqtt"), nil, "after")
+}
+
+func TestAnUpgradeSaysHowToGetAPortThatTheOldProcessHas(t *testing.T) {
+	t.Parallel()
+	config := fmt.Sprintf(upgrading, "0s", endpoints(startFake(t, acknowledge).address()), "")
+	l := startUpgradable(t, config)
+	_, port, _ := net.SplitHostPort(l.addr("mqtt"))
+	l.configure("listeners: {mqtt: {bind: '0.0.0.0:" + port + "', upstream: u}}\nupstreams: {u: {endpoints: [{address: '127.0.0.1:1'}]}}\n")
+	out, err := exec.CommandContext(t.Context(), mqedge, "upgrade", "--admin", l.admin).CombinedOutput()
+	if want := "while mqedge itself listens on " + l.addr("mqtt"); err == nil || !strings.Contains(string(out), want) {
+		t.Errorf("%v; it lacks %q:\n%s", err, want, out)
+	}
+	if _, body, err := l.request("GET", "/api/v1/problems", ""); !strings.Contains(body, "a restart avoids this cause") {
+		t.Errorf("the problems are %s, %v", body, err)
+	}
 }

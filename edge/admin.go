@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -86,7 +87,7 @@ func (p *planner) openAdmin(replaced *adminServer) (*adminServer, error) {
 		l, err = proxy.Listen(c.Bind)
 	}
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(p.ownAddressConflict(c.Bind, err), err)
 	}
 	a.listener = newAdminListener(l)
 	return a, nil

@@ -74,6 +74,9 @@ func (p *planner) openNode(c *configs.Gossip, replaced *gossip.Node, known []byt
 	ctx, cancel := context.WithTimeout(context.Background(), listenTimeout)
 	defer cancel()
 	if err := node.Listen(ctx); err != nil {
+		if conflict := p.ownAddressConflict(c.Bind, err); conflict != nil {
+			return nil, fmt.Errorf("gossip.bind: %w", conflict)
+		}
 		return nil, err
 	}
 	return node, nil

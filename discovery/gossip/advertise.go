@@ -22,11 +22,14 @@ func parseBind(bind string) (netip.AddrPort, error) {
 	return netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port()), nil
 }
 
+// ErrPortInUse is part of the error of [Node.Listen] if another socket has the address.
+var ErrPortInUse = errors.New("the TCP or UDP port is in use")
+
 // bindError adds a remedy to the error for a port that cannot be bound.
 func bindError(bind netip.AddrPort, err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("gossip.bind %s: the TCP or UDP port is in use; find the process with ss -lntup 'sport = :%d' and stop it, or choose another port; if it is mqedge itself with another IP address, restart it", bind, bind.Port())
+		return fmt.Errorf("gossip.bind %s: %w; find the process with ss -lntup 'sport = :%d' and stop it, or choose another port", bind, ErrPortInUse, bind.Port())
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return fmt.Errorf("gossip.bind %s: this host does not have the address; use one of its addresses, or 0.0.0.0 together with gossip.advertise", bind)
 	case errors.Is(err, syscall.EACCES):

@@ -36,7 +36,9 @@ func (f *finder) process() {
 		f.add(problem.LogFailing, "edge log", "the log has lost %s, because its reader is too slow", numtext.Count(int(n), "line"))
 	}
 	if r := f.FailedReload; r != nil {
-		f.add(problem.ReloadFailed, "edge", "the latest reload failed, and the previous configuration is in force: %s", strings.Join(r.Problems, "; "))
+		cause := strings.Join(r.Problems, "; ")
+		f.add(problem.ReloadFailed, "edge", "the latest reload failed, and the previous configuration is in force: %s", cause)
+		f.advise(remedyByRestart(cause))
 	}
 	if f.Upgrade != nil {
 		f.upgrade(f.Upgrade)
@@ -59,9 +61,18 @@ func (f *finder) upgrade(r *upgrade.Report) {
 	switch {
 	case failedRecently:
 		f.add(problem.UpgradeFailed, "edge", "the upgrade failed, and the previous version continues: %s", r.Error)
+		f.advise(remedyByRestart(r.Error))
 	case r.Draining > 0:
 		f.add(problem.UpgradeStuck, "edge", "the previous process still has %s after the upgrade", numtext.Count(r.Draining, "connection"))
 	}
+}
+
+// remedyByRestart returns the remedy for a failure whose own text advises a restart, or else "". The usual remedies warn against one.
+func remedyByRestart(cause string) string {
+	if !strings.Contains(cause, problem.RestartAdvice) {
+		return ""
+	}
+	return "a restart avoids this cause, but disconnects the clients"
 }
 
 // discovery has the rules for gossip and for what this process announces.

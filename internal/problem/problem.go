@@ -4,6 +4,10 @@ package problem
 
 import "time"
 
+// RestartAdvice is in the error of each reload or upgrade whose cause a restart does not have. The list of problems searches for these words,
+// because the error of an upgrade comes from another process, as text.
+const RestartAdvice = "restart mqedge"
+
 // Severity is how urgent a problem is.
 type Severity string
 
