@@ -114,6 +114,10 @@ type Version struct {
 	Commit  string    `json:"commit"` // "" when the build recorded none
 	Go      string    `json:"go"`
 	Started time.Time `json:"started"` // when this process did
+
+	// Older versions report neither of these paths.
+	Program    string `json:"program,omitempty"`     // The file that an upgrade starts. A container has none.
+	ConfigFile string `json:"config_file,omitempty"` // The file that reloads and upgrades read.
 }
 
 // Listener is one entry of /api/v1/listeners.

@@ -25,7 +25,7 @@ func TestTheCommandUpgradesAndSaysHowItWent(t *testing.T) {
 	}
 	d := mustConnect(t, l.addr("mqtt"), nil, "stays")
 	for range 2 {
-		command(0, "upgraded: 1 connection moved in ")
+		command(0, "upgraded: 1 connection moved in ", " from "+l.binary+" serves, the same version as before")
 		l.upgraded()
 		must.Succeed(t, d.ping())
 		if status, body, err := l.request("GET", "/api/v1/status", ""); !strings.Contains(body, `"state":"done"`) {

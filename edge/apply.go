@@ -2,6 +2,7 @@ package edge
 
 import (
 	"fmt"
+	"path/filepath"
 	"runtime"
 	"time"
 
@@ -64,9 +65,21 @@ func (e *Edge) newPlanner(components *component.Set, g *generation) *planner {
 		residents: e.residents, plan: components.Plan(), g: g, old: e.current.Load(), options: e.options, reloader: e.reloader, incoming: e.incoming,
 		admin: admin.Options{
 			Source: e.status(), Control: e.control(), Gatherer: e.registry, TryEndpoints: e.readiness.await, Logger: e.log,
-			Version: admin.Version{Version: e.options.Version, Commit: commit(), Go: runtime.Version(), Started: e.started},
+			Version: e.version(),
 		},
 	}
+}
+
+// version describes this process for the admin address.
+func (e *Edge) version() admin.Version {
+	v := admin.Version{Version: e.options.Version, Commit: commit(), Go: runtime.Version(), Started: e.started}
+	if !e.options.InContainer {
+		v.Program = e.options.Program
+	}
+	if e.options.ConfigFile != "" {
+		v.ConfigFile, _ = filepath.Abs(e.options.ConfigFile) // Without a working directory, the path stays unknown.
+	}
+	return v
 }
 
 // commit replaces the generation in force by g. It cannot fail.

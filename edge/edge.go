@@ -45,6 +45,7 @@ type Options struct {
 
 	LogOutput io.Writer // nil = standard error
 	Version   string
+	Program   string // The path of the program that an upgrade starts, for the status.
 
 	// Loops is how many event loops carry the connections; zero is the portable
 	// implementation. GOMAXPROCS should exceed it.

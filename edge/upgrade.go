@@ -219,9 +219,8 @@ func (u *upgrader) handOverConnections(ctx context.Context) (err error) {
 			return err
 		}
 		clients = u.current.all()
-		report.At, report.Connections = time.Now(), active(clients)
+		report.At = time.Now()
 	}
-	u.upgrades.Publish(report)
 	for _, s := range u.current.Load().socketsOf(clients) {
 		s.Pause()
 		defer func() {
@@ -230,6 +229,8 @@ func (u *upgrader) handOverConnections(ctx context.Context) (err error) {
 			}
 		}()
 	}
+	report.Connections = active(clients) // Clients were accepted until the pause.
+	u.upgrades.Publish(report)
 	final, err := u.sender.SendAll(ctx, clients, settleWithin)
 	if err != nil {
 		return err

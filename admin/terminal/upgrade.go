@@ -18,33 +18,51 @@ const (
 	upgradeShown    = 24 * time.Hour         // from its end, or until no connection drains any more
 )
 
+// Upgraded is the result of an upgrade that has succeeded.
+type Upgraded struct {
+	Text          string // One line that says what became of the connections.
+	Before, After admin.Version
+}
+
+// Serving says which program serves now, and whether that is another version. With containers, an upgrade may also be the way back.
+func (u Upgraded) Serving() string {
+	text := "mqedge " + u.After.Version
+	if u.After.Program != "" {
+		text += " from " + u.After.Program
+	}
+	if u.After.Version == u.Before.Version {
+		return admin.Printable(text + " serves, the same version as before")
+	}
+	return admin.Printable(text + " has replaced " + u.Before.Version)
+}
+
 // Upgrade makes the process start its program again and pass its connections on. It calls progress with each new text about that, waits
-// until the handover has ended, and returns the result as text. After an error the old process continues, unless the error says
-// otherwise.
-func Upgrade(ctx context.Context, c *admin.Client, progress func(text string)) (string, error) {
+// until the handover has ended, and returns the result. After an error the old process continues, unless the error says otherwise.
+func Upgrade(ctx context.Context, c *admin.Client, progress func(text string)) (Upgraded, error) {
 	before, err := c.Status(ctx)
 	if err != nil {
-		return "", err
+		return Upgraded{}, err
 	}
 	if err := c.Upgrade(ctx); err != nil {
-		return "", err
+		return Upgraded{}, err
 	}
 	return awaitUpgrade(ctx, c, before, progress)
 }
 
 // awaitUpgrade asks until the upgrade has ended. The answers come from the old process at first, then from the new one.
-func awaitUpgrade(ctx context.Context, c *admin.Client, before admin.Status, progress func(text string)) (string, error) {
+func awaitUpgrade(ctx context.Context, c *admin.Client, before admin.Status, progress func(text string)) (Upgraded, error) {
 	latest, answered := "", time.Now()
 	for {
 		select {
 		case <-ctx.Done():
-			return "", errors.New("the upgrade continues, and mqedge status shows its result")
+			return Upgraded{}, errors.New("the upgrade continues, and mqedge status shows its result")
 		case <-time.After(upgradeInterval):
 		}
 		s, err := c.Status(ctx)
 		if err != nil {
 			if ctx.Err() == nil && time.Since(answered) > upgradeSilence {
-				return "", fmt.Errorf("the result of the upgrade is unknown; see the log: %w", err)
+				// The error is not wrapped, because the command would then suggest other ways to begin the upgrade.
+				return Upgraded{}, fmt.Errorf("the result of the upgrade is unknown; see the log, or mqedge status if admin.bind has changed: %v", err)
 			}
 			continue
 		}
@@ -52,16 +70,14 @@ func awaitUpgrade(ctx context.Context, c *admin.Client, before admin.Status, pro
 		r := s.Upgrade
 		switch {
 		case r == nil && !s.Version.Started.Equal(before.Version.Started):
-			return fmt.Sprintf("upgraded: mqedge %s is serving; the old process drains its connections, because this version cannot take them over", admin.Printable(s.Version.Version)), nil
+			text := fmt.Sprintf("upgraded: mqedge %s is serving; the old process drains its connections, because this version cannot take them over", admin.Printable(s.Version.Version))
+			return Upgraded{Text: text, Before: before.Version, After: s.Version}, nil
 		case r == nil || before.Upgrade != nil && r.At.Equal(before.Upgrade.At):
 			continue // it has not begun
 		case r.State == upgrade.Failed:
-			return "", errors.New("the upgrade failed: " + admin.PrintableLines(r.Error))
+			return Upgraded{}, errors.New("the upgrade failed: " + admin.PrintableLines(r.Error))
 		case r.State == upgrade.Done:
-			if previous, next := before.Version.Version, s.Version.Version; next != previous { // With containers, this may be the way back.
-				progress(admin.Printable(fmt.Sprintf("mqedge %s has replaced %s", next, previous)))
-			}
-			return "upgraded" + handedOver(r), nil
+			return Upgraded{Text: "upgraded" + handedOver(r), Before: before.Version, After: s.Version}, nil
 		}
 		if text := upgradeText(r, s.Time); text != latest {
 			latest = text
@@ -84,7 +100,7 @@ func upgradeText(r *upgrade.Report, now time.Time) string {
 	case upgrade.Starting:
 		return "upgrading: the new process is starting"
 	case upgrade.HandingOver:
-		return fmt.Sprintf("moving connections: %s of %s", numtext.Grouped(r.Moved), numtext.Grouped(r.Connections))
+		return fmt.Sprintf("moving connections: %s of %s", numtext.Grouped(r.Moved), numtext.Grouped(r.Total()))
 	case upgrade.Failed:
 		return fmt.Sprintf("upgrade failed %s ago: %s", age(now.Sub(r.At)), r.Error)
 	}

@@ -33,8 +33,8 @@ func TestTheClientFollowsAnUpgradeFromTheOldProcessToTheNewOne(t *testing.T) {
 		stop = next.Run(t, l, noon.Add(time.Hour))
 	})
 	stop()
-	if want := "upgraded: 9,950 connections moved in 1.2s, 12 draining"; result != want || err != nil {
-		t.Errorf("%q, %v; want %q", result, err, want)
+	if want := "upgraded: 9,950 connections moved in 1.2s, 12 draining"; result.Text != want || err != nil {
+		t.Errorf("%q, %v; want %q", result.Text, err, want)
 	}
 	if want := []string{"upgrading: the new process is starting", "moving connections: 4,200 of 9,950"}; !slices.Equal(texts, want) {
 		t.Errorf("%q; want %q", texts, want)
@@ -50,10 +50,16 @@ func TestTheClientNamesAnotherVersionThatHasTakenOver(t *testing.T) {
 	}
 	defer next.Run(t, l, noon)()
 	before := admin.Status{Version: admin.Version{Version: "9.9.9"}}
-	var said string
-	_, err = awaitUpgrade(t.Context(), admin.NewClient(l.Addr().String()), before, func(text string) { said = text })
-	if err != nil || !strings.HasSuffix(said, "has replaced 9.9.9") {
-		t.Errorf("%q, %v", said, err)
+	result, err := awaitUpgrade(t.Context(), admin.NewClient(l.Addr().String()), before, func(string) {})
+	if err != nil || result.Serving() != "mqedge 1.2.3 has replaced 9.9.9" {
+		t.Errorf("%q, %v", result.Serving(), err)
+	}
+}
+
+func TestTheProgressOfAnOlderVersionDoesNotExceedTheTotal(t *testing.T) {
+	got := upgradeText(&upgrade.Report{State: upgrade.HandingOver, Connections: 100, Moved: 103}, noon)
+	if got != "moving connections: 103 of 103" {
+		t.Error(got)
 	}
 }
 
@@ -68,8 +74,8 @@ func TestTheClientSaysWhenTheNewProcessIsOfAVersionWithoutReports(t *testing.T) 
 		stop = (&admintest.Scene{}).Run(t, l, noon.Add(time.Hour))
 	})
 	stop()
-	if err != nil || !strings.Contains(result, "mqedge 1.2.3 is serving; the old process drains") {
-		t.Errorf("%q, %v", result, err)
+	if err != nil || !strings.Contains(result.Text, "mqedge 1.2.3 is serving; the old process drains") {
+		t.Errorf("%q, %v", result.Text, err)
 	}
 }
 

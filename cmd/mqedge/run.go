@@ -74,7 +74,7 @@ func run(file string, isDefault bool) error {
 	}
 	upgrades := make(upgradeRequests)
 	options := edge.Options{
-		Version: version(), Loops: eventLoops(), PaceGC: os.Getenv("GOGC") == "",
+		Version: version(), Program: program, Loops: eventLoops(), PaceGC: os.Getenv("GOGC") == "",
 		RecoverPanics: true, WatchMemory: true, LimitMemory: os.Getenv("GOMEMLIMIT") == "",
 		ConfigFile: file, InContainer: upgrade.CheckContainer(predecessor) != nil, Launched: time.Now(),
 		Predecessor: predecessor, Sockets: sockets, Holder: holder, Upgrade: upgrades.ask,

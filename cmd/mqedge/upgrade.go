@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -18,7 +19,8 @@ func newUpgrade() *cobra.Command {
 		SuggestFor: []string{"restart", "update"},
 		Long: `Make a running mqedge start its program again, as SIGUSR2 does, and wait until
 the new process has taken over the connections. To upgrade to another version,
-replace the program file first.
+replace the edge's program file first: the program that runs this command is not
+used. The command prints the version and the path that serve on standard error.
 
 In a container, first start a second one with the same options and the new image.
 It waits, and this command passes the connections to it. Both need the host's
@@ -33,11 +35,26 @@ continues.`,
 				if err != nil {
 					return err
 				}
-				_, err = fmt.Fprintln(cmd.OutOrStdout(), result)
+				_, err = fmt.Fprintln(cmd.OutOrStdout(), result.Text)
+				fmt.Fprintln(cmd.ErrOrStderr(), result.Serving()) // This goes to standard error, because scripts may compare the output.
+				noteUnusedVersion(cmd.ErrOrStderr(), result, version())
 				return err
 			})
 		},
 	}
 	f.add(cmd)
 	return cmd
+}
+
+// noteUnusedVersion is for an operator who has run the command with a new program, and expects that one to serve now.
+func noteUnusedVersion(w io.Writer, u terminal.Upgraded, own string) {
+	if u.After.Version != u.Before.Version || u.After.Version == own {
+		return
+	}
+	remedy := "install it in place of the edge's program file, or start a container with its image"
+	if u.After.Program != "" {
+		remedy = "install it as " + admin.Printable(u.After.Program)
+	}
+	note := fmt.Sprintf("this command is mqedge %s, which does NOT serve. To upgrade to it, %s, and repeat the command.", own, remedy)
+	fmt.Fprint(w, terminal.Hanging("note: ", note, textWidth()))
 }

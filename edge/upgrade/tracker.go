@@ -98,6 +98,7 @@ func (t *Tracker) Freeze() { t.frozen.Store(true) }
 // Publish shows the progress of the upgrade that replaces this process.
 func (t *Tracker) Publish(r Report) {
 	r.Version = t.version
+	r.Connections = r.Total()
 	t.report.Store(&r)
 }
 

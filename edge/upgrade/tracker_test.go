@@ -57,3 +57,13 @@ func TestThePreviousProcessDoesNotChangeTheReportOfTheNextUpgrade(t *testing.T) 
 		t.Errorf("report %+v, previous clients %d", r, tracker.PreviousClients())
 	}
 }
+
+func TestTheProgressNeverExceedsTheTotal(t *testing.T) {
+	tracker := NewTracker("1", nil)
+	for moved, want := range map[int]int{90: 100, 103: 103} {
+		tracker.Publish(Report{State: HandingOver, Connections: 100, Moved: moved})
+		if got := tracker.Report().Connections; got != want {
+			t.Errorf("%d of %d have moved, want a total of %d", moved, got, want)
+		}
+	}
+}
