@@ -6,9 +6,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"text/tabwriter"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/mqedge/mqedge/admin/terminal"
 )
@@ -41,11 +43,16 @@ var (
 	passage = regexp.MustCompile(`(?m)^ .*\n|(^\S.*\n)+`)
 	// twoColumns is a flag, a command or a signal with its description.
 	twoColumns = regexp.MustCompile(`^( +\S.*?  +)(\S.*)`)
+	// optionalValue is the name of a flag's value, followed by the value that the flag has alone.
+	optionalValue = regexp.MustCompile(` ([A-Z:]+)\[=.*\]$`)
 )
 
 // help returns cobra's text with the passages that are too wide broken anew. Examples stay whole, so that they can be copied.
 func help(cmd *cobra.Command, width int) string {
 	text := cmp.Or(cmd.Long, cmd.Short) + "\n\n" + cmd.UsageString()
+	for _, flags := range []*pflag.FlagSet{cmd.LocalFlags(), cmd.InheritedFlags()} {
+		text = strings.Replace(text, flags.FlagUsages(), flagUsages(flags), 1)
+	}
 	return passage.ReplaceAllStringFunc(text, func(p string) string {
 		if !slices.ContainsFunc(strings.Split(p, "\n"), func(line string) bool { return utf8.RuneCountInString(line) > width }) {
 			return p
@@ -58,4 +65,18 @@ func help(cmd *cobra.Command, width int) string {
 		}
 		return p
 	})
+}
+
+// flagUsages returns a line for each flag, with its description. pflag's own lines add [=true|false] to each switch, and show an optional
+// value after a space, where it would be taken for an argument.
+func flagUsages(flags *pflag.FlagSet) string {
+	var b strings.Builder
+	columns := tabwriter.NewWriter(&b, 0, 0, 3, ' ', 0)
+	for line := range strings.Lines(flags.FlagUsages()) {
+		parts := twoColumns.FindStringSubmatch(line)
+		flag := strings.TrimSuffix(strings.TrimRight(parts[1], " "), "[=true|false]")
+		fmt.Fprintf(columns, "%s\t%s\n", optionalValue.ReplaceAllString(flag, "[=$1]"), parts[2])
+	}
+	columns.Flush()
+	return b.String()
 }

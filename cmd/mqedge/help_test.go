@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -18,6 +19,18 @@ func TestAllHelpFitsIn80Columns(t *testing.T) {
 		if !slices.Equal(strings.Fields(got), strings.Fields(help(todo[0], 1000))) {
 			t.Errorf("words have changed:\n%s", got)
 		}
+	}
+}
+
+func TestHelpAndManualPagesShowFlagsAsTheyAreWritten(t *testing.T) {
+	for todo := []*cobra.Command{newRoot()}; len(todo) > 0; todo = append(todo[1:], todo[0].Commands()...) {
+		text := manPage(todo[0], time.Time{}) + help(todo[0], 80)
+		if strings.Contains(text, "true|false") || strings.Contains(text, "[=all]") {
+			t.Errorf("%s:\n%s", todo[0].CommandPath(), text)
+		}
+	}
+	if got := help(newImportNginx(), 80); !strings.Contains(got, " --accept-looser[=FILE:LINE]  ") {
+		t.Errorf("the optional value is not shown:\n%s", got)
 	}
 }
 

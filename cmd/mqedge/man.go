@@ -88,7 +88,7 @@ func manCommands(cmd *cobra.Command) string {
 
 func manOptions(cmd *cobra.Command) string {
 	var b strings.Builder
-	for line := range strings.Lines(cmd.LocalFlags().FlagUsages() + cmd.InheritedFlags().FlagUsages()) {
+	for line := range strings.Lines(flagUsages(cmd.LocalFlags()) + flagUsages(cmd.InheritedFlags())) {
 		flag, usage, _ := strings.Cut(strings.TrimSpace(line), "  ")
 		fmt.Fprintf(&b, ".TP\n.B %s\n%s", roff(flag), manText(strings.TrimSpace(usage)))
 	}

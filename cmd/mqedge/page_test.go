@@ -80,7 +80,7 @@ func commandsAsMarkdown(commands []*cobra.Command) string {
 
 func flagRows(cmd *cobra.Command) []string {
 	var rows []string
-	for line := range strings.Lines(strings.ReplaceAll(cmd.LocalFlags().FlagUsages(), "|", `\|`)) {
+	for line := range strings.Lines(strings.ReplaceAll(flagUsages(cmd.LocalFlags()), "|", `\|`)) {
 		flag, usage, _ := strings.Cut(strings.TrimSpace(line), "  ")
 		rows = append(rows, fmt.Sprintf("| `%s` | %s |\n", flag, strings.TrimSpace(usage)))
 	}
