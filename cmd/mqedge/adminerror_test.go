@@ -112,24 +112,15 @@ func TestMistakesInOtherSectionsAreNotBlamed(t *testing.T) {
 func TestEveryCommandNamesWhyItHasNoToken(t *testing.T) {
 	writeLocalConfig(t, "admin: {bind: "+startProtected(t)+", token_file: '${TEST_UNSET}'}")
 	must.Succeed(t, os.WriteFile("wrong", []byte("other"), 0o600))
-	output := func(line string) string {
-		var out strings.Builder
-		root := newRoot()
-		root.SetArgs(strings.Fields(line))
-		root.SetOut(&out)
-		root.SetErr(&out)
-		fmt.Fprint(&out, root.Execute())
-		return out.String()
-	}
 	for _, line := range []string{
 		"status", "status --check", "top", "top --json", "events --follow", "members", "connections", "refused", "reconnects",
 		"kick device", "kick --username acme --yes", "drain n1 --wait", "drain n1 --dry-run", "enable n1", "rebalance emqx",
 		"route mqtt next 10%", "reload", "reopen", "upgrade", "stop",
 	} {
-		if got := output(line); !strings.Contains(got, "TEST_UNSET is not set") || strings.Contains(got, "--token-file") {
+		if got := commandOutput(line); !strings.Contains(got, "TEST_UNSET is not set") || strings.Contains(got, "--token-file") {
 			t.Errorf("%s: %s", line, got)
 		}
-		if got := output(line + " --token-file wrong"); strings.Contains(got, "TEST_UNSET") {
+		if got := commandOutput(line + " --token-file wrong"); strings.Contains(got, "TEST_UNSET") {
 			t.Errorf("%s with a wrong token: %s", line, got)
 		}
 	}

@@ -23,6 +23,7 @@ func TestNamesAreCompletedFromTheRunningProcess(t *testing.T) {
 		"drain --host 10.0.0.2": "10.0.0.21 10.0.0.22", "enable --host node4": "node4",
 		"kick dev-799": "dev-799", "kick --undo ": "meter-113", "refused --client-id ": "expired-1",
 		"connections --mqtt-version 3": "3.1 3.1.1", "reconnects --client-id ": "twin",
+		"refused ": "expired-1", "connections dev-799": "dev-799", "reconnects ": "twin",
 	} {
 		words := strings.Split(line, " ")
 		got := awaitCompletion(t, slices.Concat(words[:1], []string{"--admin", dashboard}, words[1:])...)

@@ -22,12 +22,12 @@ func newConnections() *cobra.Command {
 	var f adminFlags
 	var l connectionListing
 	cmd := &cobra.Command{
-		Use:        "connections",
+		Use:        "connections [CLIENT_ID]",
 		Short:      "List the connections of a running mqedge",
 		SuggestFor: []string{"clients", "sessions", "list", "ls"},
 		Long: `List the open connections of one edge that match all given filters: at most --limit
 of them, in no particular order. --by counts all of them instead, and shows the
-largest groups.
+largest groups. CLIENT_ID is short for --client-id.
 
 The client id, the user name and the MQTT version come from the CONNECT packet, which
 listeners with protocol tcp do not read. Find their clients with --address.
@@ -35,9 +35,10 @@ listeners with protocol tcp do not read. Find their clients with --address.
 A client id can contain any bytes. The table escapes unprintable bytes as in a shell's
 $'...' quoting. In JSON, client_id_base64 holds an id that is not valid UTF-8.
 
-Exit codes: 0 success, 1 mqedge did not respond, or --client-id found no client.`,
-		Example: "  mqedge connections --client-id dev-7\n  mqedge connections --by username\n  mqedge connections --address 10.0.0.0/24 --username fleet\n  mqedge connections --client-id-prefix sensor-",
-		Args:    takes(0, 0),
+Exit codes: 0 success, 1 mqedge did not respond, or no client has the given client id.`,
+		Example:           "  mqedge connections dev-7\n  mqedge connections --by username\n  mqedge connections --address 10.0.0.0/24 --username fleet\n  mqedge connections --client-id-prefix sensor-",
+		Args:              takesClientID,
+		ValidArgsFunction: f.complete(clientIDs),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if l.limit < 1 {
 				return errors.New("--limit must be at least 1")

@@ -101,6 +101,7 @@ func (k *kick) readTarget(cmd *cobra.Command, args []string) (err error) {
 		return errors.New("the client id is empty")
 	}
 	k.filter.ClientID, k.byID = args[0], true
+	noteAddressAsID(cmd, args[0])
 	return nil
 }
 

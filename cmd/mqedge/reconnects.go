@@ -17,12 +17,13 @@ func newReconnects() *cobra.Command {
 	var limit int
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use:        "reconnects",
+		Use:        "reconnects [CLIENT_ID]",
 		SuggestFor: []string{"duplicates", "flapping"},
 		Short:      "Find devices that share a client id or reconnect in a loop",
 		Long: `Show the MQTT client ids that reconnect unusually often, with their addresses and
 the likely cause. Two devices with the same client id disconnect each other in a
-loop, and appear here as one id that alternates between two addresses.
+loop, and appear here as one id that alternates between two addresses. CLIENT_ID is
+short for --client-id.
 
 A client id is listed when 10 of its connections end within 5 minutes, and stays
 listed for an hour. Connections that were refused, or that mqedge closed itself,
@@ -31,8 +32,9 @@ do not count. mqedge only reports these clients and does not block them.
 Each edge knows only its own connections. If the devices use different edges,
 run this command on each edge to see both addresses.`,
 		Example: `  mqedge reconnects
-  mqedge reconnects --client-id dev-7 --json`,
-		Args: takes(0, 0),
+  mqedge reconnects dev-7 --json`,
+		Args:              takesClientID,
+		ValidArgsFunction: f.complete(reconnectingIDs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if limit < 1 {
 				return errors.New("--limit must be at least 1")

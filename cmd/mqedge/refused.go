@@ -18,20 +18,21 @@ func newRefused() *cobra.Command {
 	query := admin.RefusedQuery{Limit: 20}
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use:   "refused",
+		Use:   "refused [CLIENT_ID]",
 		Short: "Show which clients could not connect, why, and how to fix it",
 		Long: `Show the clients that a running mqedge did not serve, latest first, with the reason
 and a remedy. Attempts of one client that failed for the same reason share one entry.
-The filters are those of mqedge connections. --by counts the clients instead, and
-shows the largest groups.
+CLIENT_ID and the filters are those of mqedge connections. --by counts the clients
+instead, and shows the largest groups.
 
 A client that fails before its CONNECT packet is read, for example in the TLS
 handshake, has no known client id. Find it with --address.`,
-		Example: `  mqedge refused --by reason
+		Example: `  mqedge refused dev-7
+  mqedge refused --by reason
   mqedge refused --address 203.0.113.7
-  mqedge refused --address 10.0.0.0/24 --since 10m
-  mqedge refused --client-id dev-7`,
-		Args: takes(0, 0),
+  mqedge refused --address 10.0.0.0/24 --since 10m`,
+		Args:              takesClientID,
+		ValidArgsFunction: f.complete(refusedIDs),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			switch {
 			case query.Limit < 1:
