@@ -44,6 +44,9 @@ func NewClient(addr string) *Client {
 	return &Client{Timeout: clientTimeout, addr: dialable(addr)}
 }
 
+// Addr returns the address to which the client connects.
+func (c *Client) Addr() string { return c.addr }
+
 // Status requests all that one screen shows.
 func (c *Client) Status(ctx context.Context) (Status, error) {
 	s, err := request[Status](ctx, c, http.MethodGet, "/api/v1/status")

@@ -92,16 +92,16 @@ func parseWith(files *filecache.Cache, name string, data []byte, more []Check) (
 }
 
 // LoadAdmin returns the admin section of a file, and reports whether its address is known. Mistakes in other sections do not matter, and the
-// files that they name are not checked. The name of a token file is empty if it has a mistake.
-func LoadAdmin(file string) (admin Admin, known bool) {
+// files that they name are not checked. The name of a token file is empty if it has a mistake. The problems are only those that decoding finds.
+func LoadAdmin(file string) (admin Admin, problems Problems, known bool) {
 	data, err := readRegular(file, maxFileSize)
 	if err != nil {
-		return Admin{}, false
+		return Admin{}, Problems{{File: file, Line: 1, Column: 1, Message: err.Error()}}, false
 	}
 	r := newReport(file)
 	cfg := decode(r, file, data)
 	if cfg == nil {
-		return Admin{}, false
+		return Admin{}, r.problems, false
 	}
 	for path := range r.broken {
 		switch {
@@ -110,10 +110,10 @@ func LoadAdmin(file string) (admin Admin, known bool) {
 		case path == "admin.read_token_file":
 			cfg.Admin.ReadTokenFile = ""
 		case path == "admin" || strings.HasPrefix(path, "admin."):
-			return Admin{}, false
+			return Admin{}, r.problems, false
 		}
 	}
-	return cfg.Admin, true
+	return cfg.Admin, r.problems, true
 }
 
 func parse(r *report, files *filecache.Cache, name string, data []byte) *Config {

@@ -25,9 +25,9 @@ import (
 
 // adminFlags are the flags of all commands that contact a running mqedge.
 type adminFlags struct {
-	cmd             *cobra.Command
-	addr, tokenFile string
-	origin          adminOrigin
+	cmd                     *cobra.Command
+	addr, tokenFile, config string
+	origin                  adminOrigin
 }
 
 func (f *adminFlags) add(cmd *cobra.Command) {
@@ -35,6 +35,8 @@ func (f *adminFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.addr, "admin", "", fmt.Sprintf("the admin `ADDRESS` of the running mqedge (default: admin.bind in ./%s or %s, or else %s)",
 		localConfig, systemConfig, configs.Default().Admin.Bind))
 	cmd.Flags().StringVar(&f.tokenFile, "token-file", "", "the `FILE` with the token (default without --admin: admin.token_file in the same configuration)")
+	cmd.Flags().StringVarP(&f.config, "config", "c", "", "the configuration `FILE` of the running mqedge, from which to take the admin address and the token")
+	cmd.MarkFlagFilename("config", "yaml", "yml")
 }
 
 func (f *adminFlags) client() (*admin.Client, error) {
@@ -42,15 +44,20 @@ func (f *adminFlags) client() (*admin.Client, error) {
 	if _, err := strconv.Atoi(addr); err == nil || strings.Contains(addr, "/") {
 		return nil, &failure{exitUsage, fmt.Errorf("--admin %s: write HOST:PORT, such as %s", f.addr, configs.Default().Admin.Bind)}
 	}
-	if !f.cmd.Flags().Changed("admin") {
+	var err error
+	switch {
+	case f.cmd.Flags().Changed("config"):
+		if addr, token, err = f.named(addr); err != nil {
+			return nil, &failure{exitUsage, err}
+		}
+	case !f.cmd.Flags().Changed("admin"):
 		addr, token = f.configured(firstConfig(localConfig, systemConfig))
 	}
 	if f.tokenFile != "" {
-		var err error
 		if token, err = readToken(f.tokenFile); err != nil {
 			return nil, err
 		}
-		f.origin.hasToken = true
+		f.origin.tokenFlag = true
 	}
 	c := admin.NewClient(addr)
 	c.Token = token
@@ -70,6 +77,11 @@ func (f *adminFlags) configured(file string) (addr, token string) {
 		return fallback, ""
 	}
 	f.origin.ownAddr = section.Bind != fallback
+	return section.Bind, f.tokenOf(section)
+}
+
+// tokenOf returns the best token of a configuration that this user can read, or "".
+func (f *adminFlags) tokenOf(section configs.Admin) (token string) {
 	if section.TokenFile != "" {
 		token, f.origin.tokenErr = readConfiguredToken(section.TokenFile)
 	}
@@ -78,7 +90,7 @@ func (f *adminFlags) configured(file string) (addr, token string) {
 		// This user may be allowed to look. If not, the error about the admin token explains the refusal.
 		token, _ = readConfiguredToken(section.ReadTokenFile)
 	}
-	return section.Bind, token
+	return token
 }
 
 // ask runs a request until Ctrl-C cancels it.
@@ -105,18 +117,25 @@ func adminSection(file string) (configs.Admin, error) {
 	if file == localConfig && !isOwn(file) {
 		return configs.Admin{}, errors.New("the file belongs to another user")
 	}
-	section, known := configs.LoadAdmin(file)
+	section, _, known := configs.LoadAdmin(file)
 	if !known {
 		return configs.Admin{}, errMistake
 	}
-	host, port, err := net.SplitHostPort(section.Bind)
-	if err != nil || port == "0" {
-		return configs.Admin{}, errors.New("admin.bind has no fixed port")
+	return section, checkAdminBind(section.Bind)
+}
+
+// checkAdminBind returns why a command cannot use an admin.bind to reach an edge on this host.
+func checkAdminBind(bind string) error {
+	host, port, err := net.SplitHostPort(bind)
+	switch {
+	case bind == "":
+		return errAdminOff
+	case err != nil || port == "0":
+		return errors.New("admin.bind has no fixed port")
+	case !isLocal(host):
+		return errors.New("admin.bind is not an address of this host")
 	}
-	if !isLocal(host) {
-		return configs.Admin{}, errors.New("admin.bind is not an address of this host")
-	}
-	return section, nil
+	return nil
 }
 
 // isOwn reports whether a file belongs to root, to the user, or to the user who has called sudo.

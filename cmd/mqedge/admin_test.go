@@ -2,6 +2,7 @@ package main
 
 import (
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -66,11 +67,17 @@ func TestFlagsWinOverTheConfiguration(t *testing.T) {
 	for name, text := range map[string]string{localConfig: "admin: {bind: " + configured + ", token_file: a}", "a": "first", "b": "\uFEFFsecond"} {
 		must.Succeed(t, os.WriteFile(name, []byte(text), 0o600))
 	}
+	_, port, _ := net.SplitHostPort(other)
+	must.Succeed(t, os.WriteFile("named.yaml", []byte("admin: {bind: '0.0.0.0:"+port+"', token_file: b}\nlogg: 1"), 0o600))
 	for flags, want := range map[string]string{
-		"":                                "configured Bearer first",
-		"--token-file b":                  "configured Bearer second",
-		"--admin " + other:                "other",
-		"--token-file b --admin " + other: "other Bearer second",
+		"":                                    "configured Bearer first",
+		"--token-file b":                      "configured Bearer second",
+		"--admin " + other:                    "other",
+		"--token-file b --admin " + other:     "other Bearer second",
+		"-c named.yaml":                       "other Bearer second",
+		"-c named.yaml --token-file a":        "other Bearer first",
+		"-c named.yaml --admin " + configured: "configured Bearer second",
+		"-c missing.yaml --admin " + other:    "other",
 	} {
 		root := newRoot()
 		root.SetArgs(strings.Fields("reopen " + flags))

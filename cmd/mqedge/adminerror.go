@@ -15,13 +15,17 @@ import (
 // errMistake means that the admin section of a file cannot be read. [adminOrigin.cause] finds the reason.
 var errMistake = errors.New("it cannot be read: mqedge check shows why")
 
+var errAdminOff = errors.New("admin.bind is off")
+
 // adminOrigin says how a command has got its address and its token. The zero value means that no configuration file was involved.
 type adminOrigin struct {
 	file     string
 	unused   error // Why nothing in the file is used.
-	ownAddr  bool  // The file has another address than the default.
-	hasToken bool  // From admin.token_file or from --token-file.
+	ownAddr  bool  // The file has another address than the default, or the user has named the file.
+	hasToken bool  // admin.token_file was read.
 	tokenErr error // Why the token file in the configuration cannot be used.
+
+	addrFlag, tokenFlag bool // --admin and --token-file replace what the file says.
 }
 
 // explain returns the error of a request, with its cause if that is in the configuration file.
@@ -29,10 +33,10 @@ func (o adminOrigin) explain(err error) error {
 	if err == nil || o.file == "" {
 		return err
 	}
-	if suggestsWrongAddress(err) {
+	if suggestsWrongAddress(err) && !o.addrFlag {
 		return o.explainAddress(err)
 	}
-	if admin.ConcernsToken(err) && !o.hasToken {
+	if admin.ConcernsToken(err) && !o.tokenFlag {
 		return o.explainToken(err)
 	}
 	return err
@@ -54,7 +58,7 @@ func suggestsWrongAddress(err error) bool {
 
 func (o adminOrigin) explainAddress(err error) error {
 	if o.ownAddr {
-		return fmt.Errorf("%w\nthe address is admin.bind in %s; use --admin for another one", err, o.file)
+		return fmt.Errorf("%w\nthe address is admin.bind in %s; if that has changed since the last reload, add --admin with the previous one", err, o.file)
 	}
 	if cause := o.cause(hidesAddress); cause != nil {
 		return fmt.Errorf("%w\nthe default address was tried, because %s cannot be used: %w", err, o.file, cause)
@@ -63,6 +67,13 @@ func (o adminOrigin) explainAddress(err error) error {
 }
 
 func (o adminOrigin) explainToken(err error) error {
+	if o.hasToken && admin.AsksForToken(err) {
+		return fmt.Errorf("%w\nthe edge has refused the token of admin.token_file in %s; if that key has changed since the last reload, pass the previous file",
+			err, o.file)
+	}
+	if o.hasToken {
+		return err
+	}
 	cause := o.tokenErr
 	if cause == nil {
 		cause = o.cause(hidesAdmin)

@@ -18,6 +18,8 @@ const (
 // defaultConfigHelp is a paragraph in the help of each command that has a configFlag.
 const defaultConfigHelp = "The default FILE is ./" + localConfig + " if it exists, and otherwise " + systemConfig + "."
 
+var errEmptyConfigName = errors.New("the name of the configuration FILE is empty")
+
 // configFlag is the configuration file of a command: its argument, the value of -c, or a default file.
 type configFlag struct{ file string }
 
@@ -55,7 +57,7 @@ func (f *configFlag) required(cmd *cobra.Command, args []string) (string, error)
 	case usesDefaultConfig(cmd, args):
 		return "", fmt.Errorf("%s needs the configuration FILE, because neither ./%s nor %s exists", cmd.Name(), localConfig, systemConfig)
 	}
-	return "", errors.New("the name of the configuration FILE is empty")
+	return "", errEmptyConfigName
 }
 
 // usesDefaultConfig reports whether the command line names no configuration file.

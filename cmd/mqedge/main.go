@@ -38,6 +38,8 @@ func (f *failure) Error() string {
 	return f.err.Error()
 }
 
+func (f *failure) Unwrap() error { return f.err }
+
 // reportNow prints the error of a command that has more to write, and returns a failure with its exit code that is not printed again.
 func reportNow(w io.Writer, err error) error {
 	f := &failure{code: exitFailed}

@@ -20,11 +20,15 @@ prints "reloaded", and lists the changed keys on standard error. It never shows 
 values of secrets. If the file has errors, the command prints them, and the previous
 configuration stays in force.
 
+mqedge always reads the file with which it was started, also with -c. After a change
+of admin.bind, give the previous address with --admin.
+
 Exit codes: 0 reloaded, 1 mqedge did not respond or the configuration has errors.`,
 		SuggestFor: []string{"hup", "refresh"},
 		Args:       takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return f.askOrSignal(cmd, "HUP", func(ctx context.Context, c *admin.Client) error {
+				f.noteOtherConfig(ctx, c)
 				result, err := c.Reload(ctx)
 				if err != nil {
 					return err

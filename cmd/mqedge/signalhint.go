@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,29 +18,33 @@ import (
 
 // askOrSignal is ask for what a signal does as well. If the admin address does not answer, the error says how to send the signal.
 func (f *adminFlags) askOrSignal(cmd *cobra.Command, signal string, request func(context.Context, *admin.Client) error) error {
-	return f.ask(func(ctx context.Context, c *admin.Client) error {
-		err := request(ctx, c)
-		if _, unanswered := errors.AsType[*admin.UnansweredError](err); !unanswered {
-			return err
-		}
-		var processes []doctor.Process
-		if !cmd.Flags().Changed("admin") { // An address selects one mqedge, so those that run on this host are probably others.
-			processes = doctor.Read(ctx, doctor.Options{Offline: true}).Processes
-		}
-		return fmt.Errorf("%w\n%s", err, signalHint(signal, processes, "/proc"))
+	var tried string
+	err := f.ask(func(ctx context.Context, c *admin.Client) error {
+		tried = c.Addr()
+		return request(ctx, c)
 	})
+	if _, unanswered := errors.AsType[*admin.UnansweredError](err); !unanswered && !errors.Is(err, errAdminOff) {
+		return err
+	}
+	host := new(doctor.Host)
+	if !cmd.Flags().Changed("admin") { // An address selects one mqedge, so those that run on this host are probably others.
+		host = doctor.Read(context.Background(), doctor.Options{Offline: true})
+	}
+	failed, _ := errors.AsType[*failure](err)
+	return &failure{failed.code, fmt.Errorf("%w\n%s", failed.err, signalHint(signal, tried, host, "/proc"))}
 }
 
-// signalHint says how to reach each mqedge among the processes: at its admin address if it has one, and otherwise with the signal.
-func signalHint(signal string, processes []doctor.Process, proc string) string {
+// signalHint says how to reach each mqedge of the host: at its admin address, unless that is unknown or was tried, or else with the signal.
+func signalHint(signal, tried string, host *doctor.Host, proc string) string {
 	var lines []string
-	for _, p := range processes {
+	for _, p := range host.Processes {
 		if !p.Serves() || p.Network != "" && !p.Shares { // The admin address of a container does not answer on the host.
 			continue
 		}
 		how := fmt.Sprintf("kill -%s %d", signal, p.PID)
-		if c, _ := configs.Load(configOf(p, proc)); c != nil && c.Admin.Bind != "" {
-			how = "add --admin " + c.Admin.Bind
+		c, _ := configs.Load(configOf(p, proc))
+		if addr := adminAmong(listeningAddresses(host, p.PID), c); addr != "" && !configs.BindsOverlap(addr, tried) {
+			how = "add --admin " + addr
 		}
 		lines = append(lines, fmt.Sprintf("  %s   # %s", how, p.Command()))
 	}
@@ -47,6 +52,47 @@ func signalHint(signal string, processes []doctor.Process, proc string) string {
 		return fmt.Sprintf("If admin.bind is off, send the process the signal %s.", signal)
 	}
 	return "If you mean one of these processes:\n" + strings.Join(lines, "\n")
+}
+
+func listeningAddresses(host *doctor.Host, pid int) (addresses []string) {
+	for _, s := range host.Sockets {
+		if s.Listen && s.PID == pid {
+			addresses = append(addresses, s.Local.String())
+		}
+	}
+	return addresses
+}
+
+// adminAmong returns which of the addresses of a process is its admin address, or "" if that is uncertain. c is its file, or nil, and may
+// have changed since the process loaded it. If only admin.bind has, the admin address is the one that the file does not explain.
+func adminAmong(open []string, c *configs.Config) string {
+	if c == nil || c.Admin.Bind == "" {
+		return ""
+	}
+	find := func(bind string) int {
+		return slices.IndexFunc(open, func(addr string) bool { return configs.BindsOverlap(addr, bind) })
+	}
+	if i := find(c.Admin.Bind); i >= 0 {
+		return open[i]
+	}
+	var others []string
+	for _, l := range c.Listeners {
+		others = append(others, l.Bind...)
+	}
+	if c.Gossip != nil {
+		others = append(others, c.Gossip.Bind)
+	}
+	for _, bind := range others {
+		i := find(bind)
+		if i < 0 {
+			return ""
+		}
+		open = slices.Delete(open, i, i+1)
+	}
+	if len(open) != 1 {
+		return ""
+	}
+	return open[0]
 }
 
 // configOf returns the path at which this process can read the configuration file of a `mqedge run`, or "".

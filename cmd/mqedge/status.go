@@ -26,7 +26,7 @@ are none, with 1 for warnings, and with 2 if one is critical or mqedge does not 
 		SuggestFor: []string{"show", "info", "ps"},
 		Args:       takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.ask(func(ctx context.Context, c *admin.Client) error {
+			err := f.ask(func(ctx context.Context, c *admin.Client) error {
 				s, err := c.Status(ctx)
 				if check {
 					return checkStatus(cmd.OutOrStdout(), s, f.origin.explain(err))
@@ -39,6 +39,10 @@ are none, with 1 for warnings, and with 2 if one is critical or mqedge does not 
 				}
 				return terminal.Render(cmd.OutOrStdout(), s, terminalWidth())
 			})
+			if check && errors.Is(err, errNoAddress) {
+				return checkStatus(cmd.OutOrStdout(), admin.Status{}, err)
+			}
+			return err
 		},
 	}
 	f.add(cmd)

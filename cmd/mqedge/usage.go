@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -21,6 +22,8 @@ func takes(least, most int) cobra.PositionalArgs {
 		switch {
 		case len(args) < least:
 			return fmt.Errorf("%s needs %s", cmd.Name(), wanted)
+		case len(args) > most && most == 0 && isConfigArgument(cmd, args[0]):
+			return fmt.Errorf("%s takes no arguments: to name the configuration of the edge, write -c %s", cmd.Name(), args[0])
 		case len(args) > most && most == 0:
 			return fmt.Errorf("%s takes no arguments, but %q was given", cmd.Name(), args[0])
 		case len(args) > most:
@@ -28,6 +31,11 @@ func takes(least, most int) cobra.PositionalArgs {
 		}
 		return nil
 	}
+}
+
+// isConfigArgument reports whether an argument is probably meant as the value of -c, as it is for run.
+func isConfigArgument(cmd *cobra.Command, arg string) bool {
+	return cmd.Flag("config") != nil && slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(arg))
 }
 
 // exclusive refuses a command line with more than one of these flags.
