@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs"
-	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy/access"
@@ -42,8 +41,11 @@ func (from *sender) needsHandshake(s *Settings, client *access.Client, refused *
 // endsForHandshake reports whether the connection of a call is closed when it needs a new handshake. After a failed handshake, EMQX does not
 // connect again until its exhook is restarted. So its connection stays if that would fail, and works again once the settings are restored.
 func (from *sender) endsForHandshake(path string, refused *refusal) bool {
-	return !hook.InService(path) || refused == nil || !from.asked
+	return !isHookCall(path) || refused == nil || !from.asked
 }
+
+// isHookCall reports whether the path of a call belongs to EMQX's ExHook, even if its version or its method is unknown.
+func isHookCall(path string) bool { return strings.HasPrefix(path, "/emqx.exhook.v") }
 
 // recountOutdated is how often outdated clients are counted while there are any. Each count visits all connections.
 const recountOutdated = 5 * time.Second
