@@ -11,10 +11,10 @@ import (
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/carrier"
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 

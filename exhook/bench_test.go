@@ -16,8 +16,8 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook"
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
 // benchLoop is an [exhook.Loop] without connections: the benchmark plays the peers.

@@ -7,8 +7,8 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
 // dispatcher takes each call of a client from its arrival to its end. It is the [grpcrelay.Handler] of an upstream, and belongs to

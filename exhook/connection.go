@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/tlserror"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
 // dialRequest asks Run for a connection.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
 // What an upstream needs for the handover of its connections to the next process.

@@ -7,8 +7,8 @@ import (
 
 	"google.golang.org/grpc/codes"
 
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
 // loader tells providers about EMQX nodes: it sends them each OnProviderLoaded and OnProviderUnloaded, and responds to those of EMQX.

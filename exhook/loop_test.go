@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
 // testLoop is an [exhook.Loop] for connections that an event loop cannot carry, such as those in memory.

@@ -14,9 +14,9 @@ import (
 	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/exhook"
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/test/testwait"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
 // node returns the status of an EMQX node.

@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/proxy/budget"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
 // notificationQueue delivers the notifications that were acknowledged to EMQX early. Each client has a queue of its own with one

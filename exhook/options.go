@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/forwarded"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
 // Loop runs one grpcrelay group: all of its events, one at a time.

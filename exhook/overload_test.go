@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/mqedge/mqedge/exhook"
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
 // usualCapacity is the calls per second of usualSite.

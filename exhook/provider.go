@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/beat"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
 // providerSet keeps a connection to each endpoint of a pool, and picks the provider for a call. It belongs to the loop.

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/problem"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
 // Run keeps the endpoints connected and writes the state file and the log, until ctx ends. Then it closes the

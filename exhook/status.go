@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
 // Status is an upstream as people and machines read it, at most 100 ms old. It must not be changed. Its lists are never nil.

@@ -15,9 +15,9 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook"
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
 // callTimeout is EMQX's timeout of 5 s, less the margin by which mqedge ends a call earlier so that its status arrives in time.

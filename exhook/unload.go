@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
 // unload is an OnProviderUnloaded that EMQX has a response to, on its way to one provider.

@@ -3,7 +3,7 @@ package proxy
 import (
 	"weak"
 
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
 // maxAdmitted is more than the number of EMQX's hooks, each of which has a header of its own.

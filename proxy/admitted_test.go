@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"testing"
 
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/proxy/access"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 	"github.com/mqedge/mqedge/proxy/proxyheader"
 )
 

@@ -7,8 +7,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
