@@ -30,9 +30,9 @@ TEST_JOBS ?= 6
 
 # Packages start in the order of the arguments, so those that take longest come first.
 LONGEST_UNITS    = ./edge ./proxy/relay ./proxy ./exhook
-LONGEST_PACKAGES = ./e2e ./docs ./discovery/gossip ./admin ./demo ./balancer/probe ./certs ./certs/acme $(LONGEST_UNITS)
+LONGEST_PACKAGES = ./e2e ./docs ./discovery/gossip ./admin ./demo ./proxy/probe ./certs ./certs/acme $(LONGEST_UNITS)
 # What `make unit` leaves to `make test`: packages and tests that start other programs or wait for real timers.
-SLOW_PACKAGES    = /(balancer/probe|bench.*|certs|certs/acme|cmd/mqedge|demo.*|discovery/gossip|e2e.*)$$
+SLOW_PACKAGES    = /(proxy/probe|bench.*|certs|certs/acme|cmd/mqedge|demo.*|discovery/gossip|e2e.*)$$
 SLOW_TESTS       = TestTheDashboard|TestEveryCommandOfTheDocsRuns|TestUnderLoad
 # The tests that run released versions. Building those takes a fifth of the time of all tests, so they are left to `make test-long`.
 COMPAT_TESTS     = TestCompat

@@ -14,10 +14,10 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/balancer"
-	checks "github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
 	dialling "github.com/mqedge/mqedge/proxy/dial"
+	checks "github.com/mqedge/mqedge/proxy/probe"
 )
 
 // An edge probes its endpoints whenever it has doubts, for example because the host is busy. A test cannot foresee that. So the stand-ins tell

@@ -3,10 +3,10 @@ package edge
 import (
 	"slices"
 
-	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 // useHookGate adds the step that excludes EMQX nodes without hooks. It comes before the sockets accept clients.

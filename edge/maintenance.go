@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/maintenance"
@@ -18,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/edge/statefile"
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/proxy/probe"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 

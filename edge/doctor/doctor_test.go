@@ -17,9 +17,9 @@ import (
 
 	"github.com/rogpeppe/go-internal/txtar"
 
-	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 var update = flag.Bool("update", false, "write what the hosts of testdata/hosts get as what they are to get")

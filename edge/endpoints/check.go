@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 // Check is the active health check of an upstream. A reload that does not change its settings keeps it, since its verdicts end

@@ -6,8 +6,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/internal/test/testlog"
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 func TestOnlyMQTTChecksExportMismatches(t *testing.T) {

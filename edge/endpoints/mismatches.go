@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/internal/problem"
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 // Mismatches are the endpoints of an upstream that do not agree with its send_proxy about PROXY protocol, as probes of any

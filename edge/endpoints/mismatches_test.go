@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/internal/test/testlog"
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 func TestAMismatchIsShownWhileItIsRecentAndOnlyOnce(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 // Verifier probes endpoints that connections have trouble with. It asks an endpoint in the protocol of those connections, with

@@ -4,9 +4,9 @@ import (
 	"crypto/tls"
 	"testing"
 
-	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 func TestAnEjectedEndpointWithTLSIsProbedOverTLSAlsoForTCP(t *testing.T) {

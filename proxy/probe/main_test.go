@@ -18,8 +18,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/internal/test/testcert"
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 // guarded is a broker that counts the logins which reach its authentication.

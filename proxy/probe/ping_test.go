@@ -6,9 +6,9 @@ import (
 	"net"
 	"testing"
 
-	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 // stalled is a node of EMQX whose cluster waits for a hung one: it answers no CONNECT, but closes for anything else.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 func TestOnlyACloseBeforeAnyResponseCountsAsUnanswered(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 // noting keeps the address that it was to ask.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/internal/test/testport"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 func TestATCPProbeSendsNothingAndEndsWithFIN(t *testing.T) {

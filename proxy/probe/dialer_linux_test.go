@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/ports"
+	"github.com/mqedge/mqedge/proxy/probe"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 )

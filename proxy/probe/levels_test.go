@@ -5,8 +5,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 var accepted311 = []byte{0x20, 2, 0, 0}
