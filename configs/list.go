@@ -9,8 +9,8 @@ import (
 	"os"
 	"strings"
 
+	"github.com/mqedge/mqedge/configs/listfile"
 	"github.com/mqedge/mqedge/internal/filecache"
-	"github.com/mqedge/mqedge/internal/listfile"
 	"github.com/mqedge/mqedge/internal/watch"
 	"github.com/mqedge/mqedge/proxy/route"
 )

@@ -6,10 +6,10 @@ import (
 	"net/netip"
 
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/configs/listfile"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/lists"
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
-	"github.com/mqedge/mqedge/internal/listfile"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/route"
 )

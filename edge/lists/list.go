@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/listfile"
+	"github.com/mqedge/mqedge/configs/listfile"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/internal/watch"
 	"github.com/mqedge/mqedge/proxy/route"

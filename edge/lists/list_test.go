@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/internal/listfile"
+	"github.com/mqedge/mqedge/configs/listfile"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/watch"
 )

@@ -4,7 +4,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/listfile"
+	"github.com/mqedge/mqedge/configs/listfile"
 )
 
 // holdTime is how long the previous list stays in use while its file appears to be rewritten, as by "export > deny.txt".
