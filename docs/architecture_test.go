@@ -15,7 +15,8 @@ import (
 func TestTheArchitecturePageMatchesTheSource(t *testing.T) {
 	page := read(t, "internals/architecture.md")
 	packages, methods := source(t)
-	table, _, _ := strings.Cut(page, "\n## The life of a connection")
+	_, table, _ := strings.Cut(page, "\n## Packages")
+	table, _, _ = strings.Cut(table, "\n## The life of a connection")
 	for name := range packages {
 		if !strings.Contains(table, "`"+name+"`") {
 			t.Errorf("package %s has no row", name)
