@@ -39,7 +39,10 @@ func TestDockerComposeReplacesEveryRoleWithoutADisconnect(t *testing.T) {
 	broker.await("docker compose exec hooks /mqedge health")
 	devices := startCountingDevices(t, guideDevices, host+":8884", pki.file())
 
+	edge.checkBadFile()
 	edge.replace("compose.yaml", "mqedge", "spare")
+	devices.wantDisconnects(0)
+	edge.beginAgain()
 	devices.wantDisconnects(0)
 	broker.replace("compose.yaml", "agent", "agent-spare")
 	checkCalls := keepBusy(t, dialWire(t, host+":9000"))
@@ -78,15 +81,40 @@ func (p composeProject) edit(name string, r *strings.Replacer) {
 	must.Succeed(p.t, os.WriteFile(file, []byte(r.Replace(string(must.Value(os.ReadFile(file))(p.t)))), 0o644))
 }
 
+// procedure returns the two commands of the README.
+func (p composeProject) procedure() (check, replace string) {
+	p.t.Helper()
+	commands := documentedCommands(p.t, "../deploy/compose/README.md", "Replace mqedge without a disconnect")
+	return commands[0], commands[1]
+}
+
+// checkBadFile expects the procedure to begin by naming a mistake. A container that cannot start only causes an error of Docker.
+func (p composeProject) checkBadFile() {
+	p.t.Helper()
+	check, _ := p.procedure()
+	p.edit("mqedge/mqedge.yaml", strings.NewReplacer("send_proxy:", "send_prxy:"))
+	p.refused(check, "send_prxy: unknown key")
+	p.edit("mqedge/mqedge.yaml", strings.NewReplacer("send_prxy:", "send_proxy:"))
+}
+
+// beginAgain interrupts the procedure while the spare serves and the old container waits, and then runs it from its beginning.
+func (p composeProject) beginAgain() {
+	p.t.Helper()
+	_, replace := p.procedure()
+	firstLine, _, _ := strings.Cut(replace, " && \\\n")
+	p.run(firstLine)
+	p.await("docker compose exec spare /mqedge status", "waiting in another container")
+	p.run(replace)
+}
+
 // replace changes a service in its file, as a new image would, and runs the procedure of the README for it.
 func (p composeProject) replace(file, service, spare string) {
 	p.t.Helper()
 	before := p.run("docker compose ps -q " + service)
 	p.edit(file, strings.NewReplacer("read_only: true", "read_only: true\n    labels: {version: next}"))
 	names := strings.NewReplacer(" mqedge", " "+service, " spare", " "+spare)
-	for _, command := range documentedCommands(p.t, "../deploy/compose/README.md", "Replace mqedge without a disconnect") {
-		p.run(names.Replace(command))
-	}
+	check, replace := p.procedure()
+	p.run(names.Replace(check), names.Replace(replace))
 	if p.run("docker compose ps -q "+service) == before {
 		p.t.Errorf("%s still has its old container", service)
 	}

@@ -141,7 +141,7 @@ func (g dockerGuide) tooSmall() {
 	devices := g.serve()
 	for limit, reason := range map[string]string{"--memory 24m": "too little memory", "--ulimit nofile=200": "too few open files"} {
 		g.run("run_edge --name next " + limit + " mqedge:0.2.0")
-		g.refused(g.section("Replace")[1], reason)
+		g.refused(g.section("Replace")[2], reason)
 		g.run("docker stop next && docker rm next")
 		devices.wantDisconnects(0)
 	}
@@ -153,9 +153,9 @@ func (g dockerGuide) publishedPort(h *dockerHost) {
 	g.configure(node.inspect("{{.NetworkSettings.IPAddress}}")+" --offline", "8883")
 	g.run(g.section("Start")...)
 	devices := g.connect(g.run("docker port mqedge 8883"))
-	g.run(g.section("Replace")[0])
+	g.run(g.section("Replace")[1])
 	g.await("docker exec next /mqedge health")
-	g.refused(g.section("Replace")[1], "network")
+	g.refused(g.section("Replace")[2], "network")
 	g.refused("docker exec mqedge /mqedge upgrade", "network")
 	g.run("docker rm -f next")
 	devices.wantDisconnects(0)
