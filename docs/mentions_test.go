@@ -67,7 +67,7 @@ func TestOnlyThePageOnUpgradingNamesReleasedCommits(t *testing.T) {
 	}
 	for _, page := range pages(t) {
 		for _, m := range releases {
-			if page != "guides/upgrading.md" && page != "../CHANGELOG.md" && strings.Contains(read(t, page), m[1]) {
+			if page != "guides/upgrading.md" && strings.Contains(read(t, page), m[1]) {
 				t.Errorf("%s names the commit %s", page, m[1])
 			}
 		}
