@@ -26,6 +26,7 @@ var notRunComment = regexp.MustCompile(`^<!-- not run: (.*) -->$`)
 var notRun = map[string]string{
 	"make demo":                 "tested by .ci/run",
 	"make test":                 "would run this test again",
+	"nginx -s quit":             "needs a running nginx",
 	"for i in 1 2 3; do docker": "needs images",
 	"ssh ":                      "needs another host",
 	"install mqedge":            "would replace a program of this host",
@@ -100,6 +101,9 @@ func TestEveryCommandOfTheDocsRuns(t *testing.T) {
 	var all []command
 	for _, page := range pages(t) {
 		if !must.Value(regexp.MatchString(*onlyPages, page))(t) {
+			continue
+		}
+		if page == "../README.zh-CN.md" { // Another test checks that it has the commands of README.md.
 			continue
 		}
 		started := false
@@ -249,11 +253,12 @@ start_standin 1883 18083
 
 page() {
   stop
+  current=$1
   cd "$(mktemp -d -p "$DIR")"
   printf secret > token
   ip address flush dev lo to 10.0.0.1
   case "$1" in
-  ../README*.md | guides/docker.md) ;; # it begins with an empty directory
+  ../README.md | guides/docker.md) ;; # it begins with an empty directory
   guides/gossip.md) ip address add 10.0.0.1 dev lo ;; # so does this one, on its first edge
   *)
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 -subj /CN=localhost \
@@ -263,6 +268,9 @@ page() {
   esac
 }
 run() {
+  case "$current $(cat "$1")" in
+  "../README.md mqedge init"* | "../README.md mqedge import"*) page "$current" ;; # each of its examples begins with an empty directory
+  esac
   case "$(cat "$1")" in
   *"kill -TERM"* | *"mqedge stop"*) kill $(pidof mosquitto_sub) 2>/dev/null ;; # otherwise the drain waits for it
   *dev-7*) await device_connected ;;
