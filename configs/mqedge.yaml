@@ -52,18 +52,17 @@ admin:
   # A file with a second token for protect_reads, which allows neither changes nor profiles. Give this one to Prometheus.
   read_token_file: ""
 
-# How mqedge closes its connections when it stops on SIGTERM or SIGINT. It closes them quickly, so that a restart is short, unless you
-# set a delay or write over. Do that only if another edge serves the clients meanwhile.
+# How mqedge closes connections when it stops, and how fast it moves clients. By default a stop is quick, so that a restart is short.
+# Make it gradual only if another edge serves the clients meanwhile.
 drain:
   # How long mqedge keeps accepting clients while /readyz already returns 503, so that load balancers in front of it can react. More than
   # 0s also makes the stop gradual.
   delay: 0s
-  # Connections are closed gradually, spread evenly over this time: when an endpoint is drained, after an upgrade, and in a gradual stop.
-  # Writing this key makes a stop gradual, even with the default value.
+  # The time over which a drain spreads its disconnects or live moves. Setting this key, even to 30s, has a second effect: a stop of
+  # mqedge becomes gradual, and takes this long too.
   #over: 30s
-  # Connections that are still open this long after the delay are closed forcibly. It must be at least as long as over. After an
-  # upgrade, the old process first gives clients that are still connecting this long to finish. Unless this key is above 60s, a stop
-  # that has disconnected devices quickly gives requests and calls only 10s.
+  # Connections that are still open this long after the delay are closed forcibly. It must be at least as long as over. It also
+  # bounds the waits of an upgrade, and a value above 60s lengthens those of a quick stop.
   deadline: 60s
   # Whether MQTT 5 clients get a DISCONNECT packet when they are moved, or when mqedge stops. Some client libraries do not reconnect after
   # one.
@@ -160,9 +159,8 @@ listeners:
       client_ca_file: ""            # A PEM file with the CAs that sign client certificates.
       client_crl_file: ""           # A PEM or DER file with revocation lists, each signed by one of the client CAs.
       client_expiry_grace: 0s       # How long a client certificate is still accepted after it has expired. This is insecure.
-      # The field of the client certificate that endpoints, routes and logs get in place of its common name: cn, serial, subject, sha256,
-      # san_uri, san_dns or san_email. A client is refused unless its certificate has exactly one usable value in that field. "" uses the
-      # common name, and refuses no client because of it.
+      # The field of the client certificate that endpoints, routes and logs get in place of its common name. A client is refused unless its
+      # certificate has exactly one usable value in that field. "" uses the common name, and refuses no client because of it.
       identity: ""
       # The ALPN protocols in order of preference, such as mqtt. A client that offers only other protocols is refused, unless the list has
       # the item any. A client that does not use ALPN is accepted.
@@ -197,8 +195,7 @@ listeners:
     # The addresses that may connect, compared with the client's real address. Without this key, all clients may connect. An empty list also
     # allows all clients, and causes a warning.
     #allow: []
-    # A file with more values for allow, one per line. Lines that begin with a hash sign are comments. Changes apply to new connections
-    # automatically. If the file becomes invalid or empty, mqedge logs that and keeps the previous list.
+    # A file with more values for allow, one per line. Changes apply to new connections automatically.
     #allow_file: ""
     deny: []                        # The addresses that may not connect, even if they are in allow.
     deny_file: ""                   # A file with more values for deny. It works like allow_file, but may be empty.
@@ -213,14 +210,12 @@ listeners:
       # Sends TCP keepalive probes after a client has been idle for this long, in whole seconds. 0 sends none, because MQTT has its own
       # keepalive and devices may pay for each packet. If the key is not written, gRPC connections are probed after 30s.
       #keepalive: 0s
-      # Closes the connection if sent data stays unacknowledged for this long (TCP_USER_TIMEOUT). A device that has merely stopped reading
-      # stays connected as long as it keeps pinging. auto sets no such timeout, so data and probes are repeated for about 15 minutes; for
-      # gRPC connections it means 60s, or twice the keepalive if that is longer. 0 sets none either, but gives up on probes within about a
+      # Closes the connection if sent data stays unacknowledged for this long (TCP_USER_TIMEOUT). With auto, the kernel repeats data and
+      # probes for about 15 minutes, or for gRPC 60s or twice the keepalive. 0 is the same for data, but gives up on probes within about a
       # minute. Any other duration should be longer than keepalive. Linux only.
       user_timeout: auto
     # The maximum number of half-open connections: those that are in a handshake, have not sent CONNECT yet, or wait for a rate limit.
-    # Further connections are closed at once. auto and 0 mean no limit. With any value, a stalled client yields its place when this or another
-    # limit is full, or while memory or open files are short.
+    # Further connections are closed at once. auto and 0 mean no limit.
     max_half_open: auto
     # Limits the rate of new connections. Waiting clients are admitted in turns by network, so that one network cannot hold up the others.
     connect_rate:
@@ -243,7 +238,7 @@ listeners:
       # the connection, as a plain proxy does. connack sends a CONNACK with the reason first, after which some libraries never reconnect.
       temporary_refusals: close
       # Disconnects a client that has been silent for its keepalive multiplied by this number, even if the broker would keep it. Without
-      # this key, or with 0, the broker decides, and mqedge waits for 1.5 times the keepalive or for idle_timeout, whichever is longer.
+      # this key, or with 0, the broker decides.
       #keepalive_multiplier: 1.5
     # Settings for the protocols mqtt_ws, http and auto.
     websocket:
@@ -295,14 +290,10 @@ upstreams:
     tries: 3                        # How many endpoints are tried for a connection or request. 0 tries all of them.
     # How the kernel detects endpoints that have disappeared.
     tcp:
-      # Sends TCP keepalive probes when a connection has been idle for at most this long, in whole seconds. Each connection gets its own
-      # time, between half and all of this, so that the probes of a quiet fleet do not leave in one burst. 0 sends none.
+      # Sends TCP keepalive probes when a connection has been idle for at most this long, in whole seconds. 0 sends none.
       keepalive: 30s
-      # Closes the connection if the endpoint acknowledges or reads no data for this long (TCP_USER_TIMEOUT). auto sets no such timeout,
-      # so data and probes are repeated for about 15 minutes; for gRPC connections it means 60s, or twice the keepalive if that is longer.
-      # With auto, unacknowledged connections to an endpoint that is down end after about a minute if another endpoint works.
-      # 0 sets no timeout either, but gives up on probes within about a minute.
-      # Any other duration should be longer than keepalive. Linux only.
+      # Like the listener's tcp.user_timeout, for an endpoint that acknowledges or reads no data. With auto, mqedge also ends
+      # unacknowledged connections to an endpoint that is down, if another endpoint works.
       user_timeout: auto
     source_addresses: []            # The local addresses for connections and health checks. If it is empty, the kernel chooses.
     # Limits the rate of new connections to an endpoint that is new or has recovered, as long as other endpoints can take the rest.
@@ -319,16 +310,18 @@ upstreams:
     move: reconnect
     # Lets more kinds of clients move live, by changing what EMQX sees of them. It applies to clients that connect afterwards.
     live_move:
-      # EMQX keeps the session and the will of a lost client for at least this long, rounded up to seconds, which has side effects. EMQX 6
-      # needs 1s to move clean sessions. With EMQX 4 or 5 use "off", which never prolongs a session, and delays only the wills of persistent
-      # ones, by 1s. 0s means 1s with translate, and otherwise changes nothing.
+      # Write "off" for EMQX 4 or 5, and 1s for EMQX 6. A duration, rounded up to seconds, makes EMQX keep a lost client's session and will
+      # for at least that long. "off" delays only the wills of persistent sessions, by 1s. The default, 0s, stands for "not set": mqedge
+      # then uses 1s if translate is true, and otherwise no grace.
       grace: 0s
       # Speaks MQTT 5 to EMQX for those clients of MQTT 3.1 and 3.1.1 that could not move otherwise, except over WebSocket. Set grace too.
       translate: false
-      # Must equal EMQX's mqtt.session_expiry_interval, which it replaces. Only with this key are clients with a persistent session translated.
+      # Must equal EMQX's mqtt.session_expiry_interval, which it replaces. Only with this key are clients with a persistent session
+      # translated.
       session_expiry: 0s
-    # Whether a client finds its persistent MQTT session on every endpoint, as in an EMQX cluster. If moved clients do not, the move pauses and
-    # drain --wait fails. Set it to false for independent brokers, such as several Mosquitto servers, where every move starts a new session.
+    # Whether a client finds its persistent MQTT session on every endpoint, as in an EMQX cluster. If moved clients do not, the move pauses
+    # and drain --wait fails. Set it to false for independent brokers, such as several Mosquitto servers, where every move starts a new
+    # session.
     shared_sessions: true
     # The servers. Required unless gossip, dns or kubernetes discovers them. An item without other keys can be just its address.
     endpoints:
@@ -392,7 +385,8 @@ upstreams:
       # Clients that are already connected to it always stay.
       without_hooks: avoid
       # The delivery check finds EMQX nodes that accept clients but are not part of their cluster. It publishes a small message on each node
-      # once a second, and listens on all. An empty section, delivery: {}, is enough if EMQX needs no login. Use it for up to 30 nodes.
+      # once a second, and listens on all. An empty section, delivery: {}, is enough if EMQX needs no login. See docs/guides/sizing.md for
+      # its cost.
       #delivery:
         # What to do with a node that is outside its cluster. avoid sends it no new or moved clients. close also disconnects its clients,
         # spread over drain.over. report only names it.
@@ -439,8 +433,7 @@ upstreams:
       # How many early_ack notifications can wait. Together they can use 64 MiB or twice max_message_size, whichever is more. Further
       # notifications are dropped and counted.
       #early_ack_queue: 65536
-      # mqedge itself answers client.disconnected with the reason takenover. From EMQX 5.9 on, that call follows the client.connected of the
-      # new connection, so a hook server that tracks presence would show every moved device as offline.
+      # mqedge itself answers client.disconnected with the reason takenover. Set it if a hook server tracks presence.
       #hide_takeovers: false
       # The ExHook protocol version in which hook servers are called. "" keeps the version that EMQX uses, which is v3 from EMQX 5.9 on.
       # Calls in v1, from EMQX 4, are not converted.
