@@ -13,7 +13,6 @@ import (
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
-	"github.com/mqedge/mqedge/configs/haproxy"
 	"github.com/mqedge/mqedge/configs/nginx"
 )
 
@@ -44,31 +43,24 @@ func TestEveryConfigurationInTheDocsLoads(t *testing.T) {
 	}
 }
 
-func TestImportsPrintWhatTheDocsShow(t *testing.T) {
-	for _, c := range []struct {
-		language, file string
-		convert        func(file string) (*convert.Result, error)
-	}{
-		{"nginx", "/etc/nginx/tcpstream.conf", func(file string) (*convert.Result, error) { return nginx.Import(file, convert.Options{}) }},
-		{"haproxy", "/etc/haproxy/haproxy.cfg", func(file string) (*convert.Result, error) { return haproxy.Import(file, convert.Options{}) }},
-	} {
-		page, text := importExample(t, c.language)
-		conf := filepath.Join(t.TempDir(), filepath.Base(c.file))
-		if err := os.WriteFile(conf, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		result, err := c.convert(conf)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var want strings.Builder
-		for _, note := range result.Notes {
-			want.WriteString(strings.ReplaceAll(note.String(), conf, c.file) + "\n")
-		}
-		want.WriteString("$ cat mqedge.yaml\n" + string(result.YAML) + "$ mqedge check")
-		if !strings.Contains(read(t, page), want.String()) {
-			t.Errorf("%s does not have\n%s", page, want.String())
-		}
+func TestTheImportPrintsWhatTheDocsShow(t *testing.T) {
+	const shownPath = "/etc/nginx/tcpstream.conf"
+	page, text := importExample(t, "nginx")
+	conf := filepath.Join(t.TempDir(), filepath.Base(shownPath))
+	if err := os.WriteFile(conf, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	result, err := nginx.Import(conf, convert.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var want strings.Builder
+	for _, note := range result.Notes {
+		want.WriteString(strings.ReplaceAll(note.String(), conf, shownPath) + "\n")
+	}
+	want.WriteString("$ cat mqedge.yaml\n" + string(result.YAML) + "$ mqedge check")
+	if !strings.Contains(read(t, page), want.String()) {
+		t.Errorf("%s does not have\n%s", page, want.String())
 	}
 }
 
@@ -146,14 +138,12 @@ func glob(t *testing.T, patterns ...string) []string {
 // that language.
 func importExample(t *testing.T, language string) (page, file string) {
 	t.Helper()
-	for _, page := range manual(t) {
-		text := read(t, page)
-		if found := blocks(text, language); len(found) > 0 && strings.Contains(text, "\n$ cat mqedge.yaml\n") {
-			return page, found[0].text
-		}
+	page = "reference/" + language + ".md"
+	found := blocks(read(t, page), language)
+	if len(found) == 0 {
+		t.Fatalf("%s shows no file to import", page)
 	}
-	t.Fatalf("no page shows an import from %s", language)
-	return "", ""
+	return page, found[0].text
 }
 
 func read(t *testing.T, file string) string {

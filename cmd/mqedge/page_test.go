@@ -58,8 +58,10 @@ func commandsAsMarkdown(commands []*cobra.Command) string {
 			b.WriteString(row)
 		}
 	}
+	var previous *cobra.Command
 	for _, cmd := range commands {
-		fmt.Fprintf(&b, "\n## %s\n\n```text\n%s\n\n%s\n```\n", cmd.CommandPath(), cmd.UseLine(), cmp.Or(cmd.Long, cmd.Short+"."))
+		b.WriteString(helpAsMarkdown(cmd, previous))
+		previous = cmd
 		var own, common []string
 		for _, row := range flagRows(cmd) {
 			if users[row] == 1 {
@@ -76,6 +78,17 @@ func commandsAsMarkdown(commands []*cobra.Command) string {
 		}
 	}
 	return b.String()
+}
+
+// helpAsMarkdown returns the heading and the help of a command. A subcommand omits the paragraphs that its previous sibling has too.
+func helpAsMarkdown(cmd, previous *cobra.Command) string {
+	paragraphs, reference := strings.Split(cmp.Or(cmd.Long, cmd.Short+"."), "\n\n"), ""
+	isSubcommand := cmd.Parent().HasParent()
+	if isSubcommand && previous != nil && previous.Parent() == cmd.Parent() {
+		paragraphs = slices.DeleteFunc(paragraphs, func(p string) bool { return strings.Contains(previous.Long, p) })
+		reference = fmt.Sprintf("\nThe rest is the same as for `%s`.\n", previous.CommandPath())
+	}
+	return fmt.Sprintf("\n## %s\n\n```text\n%s\n\n%s\n```\n%s", cmd.CommandPath(), cmd.UseLine(), strings.Join(paragraphs, "\n\n"), reference)
 }
 
 func flagRows(cmd *cobra.Command) []string {
