@@ -111,6 +111,7 @@ func TestMQTTWebSocketDashboardAndHooksShareThePortAsDocumented(t *testing.T) {
 		log := new(testlog.Buffer) // Wait then also waits for the child processes, which write to the temporary folder.
 		browser.Stderr, browser.WaitDelay = log, patience()
 		must.Succeed(t, browser.Start())
+		orphans.watch(t, browser.Process)
 		defer browser.Wait()
 		defer syscall.Kill(-browser.Process.Pid, syscall.SIGKILL)
 		select {

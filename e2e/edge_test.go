@@ -105,6 +105,7 @@ func (e *edge) launch() {
 		defer close(e.ended)
 		e.cmd.Wait() // exit reads the result
 	}()
+	orphans.watch(e.t, e.cmd.Process)
 	e.t.Cleanup(e.end)
 }
 

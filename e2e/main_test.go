@@ -49,12 +49,16 @@ func TestMain(m *testing.M) {
 		mqedge = filepath.Join(dir, "mqedge")
 		err = build()
 	}
+	if err == nil {
+		orphans, err = startOrphanGuard(filepath.Join(dir, "groups"))
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.RemoveAll(dir)
 		os.Exit(1)
 	}
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
+		orphans.stop()
 		os.RemoveAll(dir)
 		os.Exit(code)
 	}))
