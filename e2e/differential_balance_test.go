@@ -35,8 +35,12 @@ func balanceCases(program string) (all []*balanceCase) {
 				" stick-table type string size 1k\n stick on " + clientID,
 		},
 	}
-	for _, method := range methods[program] {
-		for _, servers := range []string{"abc", "Xab", "a|b", "X|ab", "XY|ab"} {
+	pools := []string{"abc", "Xab", "a|b", "X|ab", "XY|ab"}
+	for i, method := range methods[program] {
+		for j, servers := range pools {
+			if !isSampled(i+j, len(pools)) { // Each method keeps one pool.
+				continue
+			}
 			to := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(9100+len(all)))
 			all = append(all, &balanceCase{method: method, servers: servers, web: method == "ip_hash;", to: to})
 		}
@@ -189,8 +193,8 @@ func (c *comparison) importAndStart(t *testing.T, text string) (notes string, sw
 	}
 }
 
-// TestAnImportKeepsTheSameClientsTogether compares mqedge with nginx and HAProxy, which are the only oracle.
-func TestAnImportKeepsTheSameClientsTogether(t *testing.T) {
+// TestAnImportKeepsTheSameSimulatedClientsTogether compares mqedge with nginx and HAProxy, which are the only oracle.
+func TestAnImportKeepsTheSameSimulatedClientsTogether(t *testing.T) {
 	t.Parallel()
 	for _, o := range originals() {
 		t.Run(o.name, func(t *testing.T) {

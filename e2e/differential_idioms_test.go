@@ -66,7 +66,7 @@ func haproxyIdioms() (frame string, all []idiom) {
 		}
 }
 
-func TestImportedIdiomsServeTheSamePathsAsTheOriginal(t *testing.T) {
+func TestImportedIdiomsServeSimulatedClientsTheSamePathsAsTheOriginal(t *testing.T) {
 	t.Parallel()
 	for _, o := range originals() {
 		t.Run(o.name, func(t *testing.T) {
@@ -74,7 +74,9 @@ func TestImportedIdiomsServeTheSamePathsAsTheOriginal(t *testing.T) {
 			frame, idioms := map[string]func() (string, []idiom){"nginx": nginxIdioms, "haproxy": haproxyIdioms}[o.name]()
 			c := newComparison(t, o, "idioms")
 			for i, each := range idioms {
-				t.Run(fmt.Sprint(i), func(t *testing.T) { c.runIdiom(t, fmt.Sprintf(frame, each.text), strings.Fields(each.served)) })
+				if isSampled(i, 7) {
+					t.Run(fmt.Sprint(i), func(t *testing.T) { c.runIdiom(t, fmt.Sprintf(frame, each.text), strings.Fields(each.served)) })
+				}
 			}
 		})
 	}

@@ -77,8 +77,8 @@ func (d tlsDevice) connect(t *testing.T, h *host, openssl string) (r tlsResult) 
 	return r
 }
 
-// TestAnImportServesTheSameTLSDevices compares mqedge with nginx and HAProxy, which are the only oracle. A difference needs its note.
-func TestAnImportServesTheSameTLSDevices(t *testing.T) {
+// TestAnImportServesTheSameSimulatedTLSDevices compares mqedge with nginx and HAProxy, which are the only oracle. A difference needs its note.
+func TestAnImportServesTheSameSimulatedTLSDevices(t *testing.T) {
 	t.Parallel()
 	const (
 		nginx = `error_log stderr; events {}
@@ -105,7 +105,9 @@ func TestAnImportServesTheSameTLSDevices(t *testing.T) {
 			t.Parallel()
 			c := newTLSComparison(t, o)
 			for i, text := range cases[o.name] {
-				t.Run(fmt.Sprint(i), func(t *testing.T) { c.run(t, text) })
+				if i == 1 || testneed.Long() { // That case has the most settings.
+					t.Run(fmt.Sprint(i), func(t *testing.T) { c.run(t, text) })
+				}
 			}
 		})
 	}

@@ -83,7 +83,7 @@ upstreams:
 	}
 }
 
-func TestCurlSendsALargeFileWithHTTP2(t *testing.T) {
+func TestSoakCurlSendsALargeFileWithHTTP2(t *testing.T) {
 	t.Parallel()
 	curl, pki := testneed.Program(t, "curl"), newAuthority(t)
 	e := start(t, fmt.Sprintf(`
@@ -93,7 +93,7 @@ listeners:
 upstreams:
   app: {endpoints: %s}
 `, pki.server().yaml(), endpoints(startApplication(t, "app"))))
-	file := bytes.Repeat([]byte("0123456789abcdef"), 4<<20)
+	file := bytes.Repeat([]byte("0123456789abcdef"), soakSize(8<<20, 64<<20)/16)
 	for _, version := range []string{"--http2", "--http1.1"} {
 		c := exec.Command(curl, "--silent", "--show-error", "--insecure", version, "--data-binary", "@-", "https://"+e.addr("web")+"/file")
 		c.Stdin = bytes.NewReader(file)

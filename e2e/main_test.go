@@ -100,6 +100,10 @@ func soakSize(sample, full int) int {
 	return sample
 }
 
+// isSampled reports whether case i of a table runs: each one in `make test-long`, and otherwise one in every n. Its test needs Soak or
+// Simulat in its name.
+func isSampled(i, n int) bool { return testneed.Long() || i%n == n/2 }
+
 // awaitValue waits for the next value of a channel, or until it is closed.
 func awaitValue[T any](t testing.TB, what string, c <-chan T) (v T) {
 	t.Helper()

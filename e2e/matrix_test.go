@@ -14,7 +14,7 @@ import (
 
 // The protocol matrix checks each promise (a row) for each protocol and each way in which its clients arrive (a column).
 //
-//	export MQEDGE_TEST_LONG=1                                     # otherwise each promise is checked in one way for each protocol
+//	export MQEDGE_TEST_LONG=1                                     # otherwise each promise is checked for a third of the protocols, in one way
 //	go test ./e2e -run TestProtocolMatrix -v                      # prints the table
 //	go test ./e2e -run TestProtocolMatrix/memory/grpc/balancer    # one cell
 //
@@ -134,12 +134,17 @@ func protocolKeys(t testing.TB) []string {
 	return keys
 }
 
-// inSample reports whether a cell is among those that make test runs. The way changes from row to row and from protocol to protocol.
+// inSample reports whether a cell is among those that make test runs. Each row has every third protocol, in one way. Both change
+// from row to row, so that each column is used.
 func inSample(row, col int, c column) bool {
-	if c.notDetected != "" { // It has only two ways.
-		return col%3 == row%2*2
+	protocol, way := col/3, col%3
+	if (row+protocol)%3 != 0 {
+		return false
 	}
-	return col%3 == (row+col/3)%3
+	if c.notDetected != "" { // It has only two ways.
+		return way == row/3%2*2
+	}
+	return way == (row/3+protocol)%3
 }
 
 func TestProtocolMatrixWithSimulatedClients(t *testing.T) {
@@ -170,6 +175,27 @@ func TestProtocolMatrixWithSimulatedClients(t *testing.T) {
 				t.Errorf("the cell %s is empty: add the protocol to the row in promises, as tested or as an exception", name)
 			}
 		}
+	}
+}
+
+func TestTheSampleOfTheMatrixHasEachPromiseAndEachColumn(t *testing.T) {
+	t.Parallel()
+	columns := columnsOf(protocolKeys(t))
+	unused := slices.DeleteFunc(slices.Clone(columns), func(c column) bool { return c.way == viaAuto && c.notDetected != "" })
+	for i, row := range promises() {
+		cells := 0
+		for j, c := range columns {
+			if tested, _ := row.cell(c); tested && inSample(i, j, c) {
+				cells++
+				unused = slices.DeleteFunc(unused, func(u column) bool { return u.name == c.name && u.way == c.way })
+			}
+		}
+		if cells == 0 {
+			t.Errorf("make test does not check the promise %q", row.name)
+		}
+	}
+	for _, c := range unused {
+		t.Errorf("make test checks no promise for %s/%s", c.name, c.way)
 	}
 }
 

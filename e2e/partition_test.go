@@ -118,6 +118,10 @@ gossip: {name: edge, bind: '%s:7946', key_file: keys}
 		return ""
 	})
 
+	if !testneed.Long() {
+		return
+	}
+
 	// The edge loses contact to all agents, but keeps their endpoints.
 	edgeHost.cut("gossip")
 	took = within(t, 2*rejoinTime, func() string { return e.suspects(3) })

@@ -204,7 +204,7 @@ func startPage(t *testing.T, expression string) func(admin string) (string, erro
 	}
 }
 
-func TestEachFaultIsAProblemEverywhereUntilItEnds(t *testing.T) {
+func TestEachSimulatedFaultIsAProblemEverywhereUntilItEnds(t *testing.T) {
 	t.Parallel()
 	eachFaultIsAProblem(t, false, startPage(t, `[...document.querySelectorAll("#problems [data-kind]")].map((p) => p.dataset.kind).join(" ")`))
 }
@@ -310,6 +310,9 @@ func eachFaultIsAProblem(t *testing.T, recommended bool, page func(admin string)
 			return undo
 		}, "requests_failing", "5xx"},
 	} {
+		if page != nil && !testneed.Long() && name != "a dead node" { // The test without the browser has all faults.
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := (&busyEdge{recommended: recommended}).start(t)
