@@ -230,7 +230,8 @@ mkdir /var/lib/mqedge
 printf '#!/bin/sh\nexec "$@"\n' > "$DIR/bin/sudo" # the commands run as root already
 chmod +x "$DIR/bin/sudo"
 
-await() { for n in $(seq 200); do "$@" && return; sleep 0.05; done; echo "gave up waiting for: $*"; return 1; }
+# Each attempt starts programs, so the pauses are long.
+await() { for n in {1..300}; do "$@" && return; sleep 0.2; done; echo "gave up waiting for: $*"; return 1; }
 alive() { mqedge health --live --admin "127.0.0.1:$1" >/dev/null 2>&1; }
 connected() { mqedge connections 2>/dev/null | grep -q "$1"; }
 at_most() { [ "$(pidof mqedge | wc -w)" -le "$1" ]; }

@@ -71,6 +71,7 @@ func (e *edge) request(method, path, token string) (status int, body string, err
 	if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
+	r.Header.Set("Accept-Encoding", "identity") // Compressing the metrics would cost an edge a megabyte of new memory.
 	r.Close = true
 	client := &http.Client{Timeout: 4 * patience()} // some requests wait for a drain
 	if e.client != nil {
