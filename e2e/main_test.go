@@ -19,7 +19,7 @@ import (
 )
 
 // parallelTests is the default of -parallel. It is far above the number of cores, because most tests wait most of the time.
-const parallelTests = "10"
+const parallelTests = "14"
 
 // mqedge is the path of the program. TestMain builds it.
 var mqedge string
