@@ -25,12 +25,13 @@ LIBCRYPTO_BASE ?= gcr.io/distroless/base-debian13
 
 # go test, with each package printed when it ends. `make lint` runs vet, which would add a pass over all dependencies here.
 # Tests wait much of the time, so more packages and tests run at once than the host has cores. Package e2e chooses its own -parallel.
-GO_TEST    = $(GO) run ./e2e/gotest $(GOTEST_FLAGS) -- -vet=off -timeout 30m -p $(TEST_JOBS)
+# The compiler and the linker get the time that tests leave, because only tests have timers that fire if they wait too long for a core.
+GO_TEST    = $(GO) run ./e2e/gotest $(GOTEST_FLAGS) -- -vet=off -toolexec nice -timeout 30m -p $(TEST_JOBS)
 TEST_JOBS ?= 6
 
 # Packages start in the order of the arguments, so those that take longest come first.
-LONGEST_UNITS    = ./edge ./proxy/relay ./proxy ./exhook
-LONGEST_PACKAGES = ./e2e ./docs ./discovery/gossip ./admin ./demo ./proxy/probe ./certs ./certs/acme $(LONGEST_UNITS)
+LONGEST_UNITS    = ./edge ./proxy/relay ./proxy ./exhook ./edge/maintenance ./configs ./edge/problems
+LONGEST_PACKAGES = ./e2e ./docs ./discovery/gossip ./admin ./demo ./proxy/probe ./certs ./certs/acme $(LONGEST_UNITS) ./cmd/mqedge
 # What `make unit` leaves to `make test`: packages and tests that start other programs or wait for real timers.
 SLOW_PACKAGES    = /(proxy/probe|bench.*|certs|certs/acme|cmd/mqedge|demo.*|discovery/gossip|e2e.*)$$
 SLOW_TESTS       = TestTheDashboard|TestEveryCommandOfTheDocsRuns|TestUnderLoad
@@ -38,6 +39,8 @@ SLOW_TESTS       = TestTheDashboard|TestEveryCommandOfTheDocsRuns|TestUnderLoad
 COMPAT_TESTS     = TestCompat
 # The tests that start containers, which `make test` must not do on the Docker Engine of a newcomer.
 DOCKER_TESTS     = TestDocker
+# The tests that run the program with libcrypto. Its build tag makes Go compile most packages again.
+LIBCRYPTO_TESTS  = TestLibcrypto
 # The tests whose size depends on MQEDGE_TEST_LONG, and their packages.
 LONG_TESTS       = Soak|Simulat
 LONG_PACKAGES    = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func Test[A-Za-z0-9]*($(LONG_TESTS))' .)))
@@ -64,9 +67,12 @@ demo: build ## the product at work on loopback, until Ctrl-C
 unit: ## the quick tests, for use while working: under a minute once they are compiled
 	$(GO_TEST) -skip '$(SLOW_TESTS)' $(LONGEST_UNITS) $$(go list ./... | grep -Ev '$(SLOW_PACKAGES)')
 
+# Most tests and the programs that they start have small heaps, which Go would collect all the time.
+unit test test-skipped: export GOGC ?= 400
+
 test: GOTEST_FLAGS = -save-skipped '$(SKIPPED_TESTS)'
 test: build ## every test of the current version that needs no container, end to end too; ends with what it could not test, and its verdict
-	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -skip '^($(COMPAT_TESTS)|$(DOCKER_TESTS))' $(LONGEST_PACKAGES) ./...
+	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -skip '^($(COMPAT_TESTS)|$(DOCKER_TESTS)|$(LIBCRYPTO_TESTS))' $(LONGEST_PACKAGES) ./...
 
 test-skipped: GOTEST_FLAGS = -only '$(or $(SKIPPED_TESTS),$(error set SKIPPED_TESTS to the same file as for make test))'
 test-skipped: build ## the tests that `make test SKIPPED_TESTS=FILE` has skipped
@@ -75,8 +81,9 @@ test-skipped: build ## the tests that `make test SKIPPED_TESTS=FILE` has skipped
 test-long: build ## the soaks and simulations at their full size, and the tests with released versions
 	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" MQEDGE_TEST_LONG=1 $(GO_TEST) -count=1 -run '$(LONG_TESTS)|^$(COMPAT_TESTS)' ./e2e $(LONG_PACKAGES)
 
-test-libcrypto: ## the signer of build-libcrypto, against this host's library
+test-libcrypto: ## the signer and the program of build-libcrypto, against this host's library
 	$(GO) test -vet=off -count=1 -tags libcrypto ./certs/rsasign ./certs
+	$(GO_TEST) -count=1 -run '^$(LIBCRYPTO_TESTS)' ./e2e
 
 race: CGO = 1
 race: ## every test under the race detector, or those that RACE names as arguments of go test

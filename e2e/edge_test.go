@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -99,6 +100,9 @@ func (e *edge) limitOpenFiles(n int) {
 func (e *edge) launch() {
 	e.t.Helper()
 	testneed.Started(e.t)
+	if slices.ContainsFunc(e.cmd.Env, func(v string) bool { return strings.HasPrefix(v, "GOMEMLIMIT=") }) {
+		e.cmd.Env = append(e.cmd.Env, "GOGC=") // A test of memory needs mqedge's own pacing, which the GOGC of `make test` switches off.
+	}
 	e.cmd.WaitDelay = patience() // a process that it leaves behind may keep its output open
 	must.Succeed(e.t, e.cmd.Start())
 	go func() {

@@ -25,6 +25,9 @@ var buildLibcrypto = sync.OnceValues(func() (string, error) {
 // libcryptoProgram returns the path of the build with libcrypto. It skips the test if this host cannot run it with the library.
 func libcryptoProgram(t *testing.T) string {
 	t.Helper()
+	if !strings.HasPrefix(t.Name(), "TestLibcrypto") {
+		t.Fatal("begin the name of this test with TestLibcrypto, so that `make test` leaves the second build to `make test-libcrypto`")
+	}
 	var program string
 	testneed.Feature(t, "libcrypto", func() error {
 		program = must.Value(buildLibcrypto())(t)
@@ -58,7 +61,7 @@ func hasLoadedLibcrypto(t *testing.T, pid int) bool {
 	return strings.Contains(string(maps), "/libcrypto.so")
 }
 
-func TestUpgradesBetweenBothRSASignersKeepConnections(t *testing.T) {
+func TestLibcryptoAndGoReplaceEachOtherInUpgradesThatKeepConnections(t *testing.T) {
 	t.Parallel()
 	withLibcrypto := libcryptoProgram(t)
 	config, _, pki := rsaListener(t, "")
@@ -111,7 +114,7 @@ func TestLibcryptoServesEveryRSAHandshakeAndARenewedKey(t *testing.T) {
 	}
 }
 
-func TestGoSignsWithoutAUsableLibcrypto(t *testing.T) {
+func TestLibcryptoThatIsUnusableLeavesTheSigningToGo(t *testing.T) {
 	t.Parallel()
 	program, dir := libcryptoProgram(t), t.TempDir()
 	for _, version := range []string{"1.1", "3", "4"} {
