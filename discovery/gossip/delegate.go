@@ -30,7 +30,7 @@ func (d delegate) NotifyMsg(b []byte) {
 				n.receiveSet(s, now)
 			}
 		case []wireFact:
-			n.receiveFacts(m, now)
+			n.replica.receive(m, false, now)
 		case direct:
 			n.receiveDirect(m)
 		case request:

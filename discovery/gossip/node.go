@@ -29,6 +29,7 @@ type Node struct {
 	log      *slog.Logger
 	refusals *refusals
 	contacts *contacts
+	replica  *replica
 	ring     *memberlist.Keyring // nil: not encrypted
 
 	keysLoaded, stateSaved, joinTried problem.Latest
@@ -46,26 +47,24 @@ type Node struct {
 	listening sync.Mutex // held by Listen
 	transport *transport // set by Listen
 
-	mu             sync.Mutex // guards the fields below; never held while memberlist is called, because its callbacks take it
-	list           *memberlist.Memberlist
-	leaving        sync.WaitGroup // calls of Leave that use list
-	catalog        *catalog
-	revision       uint64                      // of the store, up to which records were relayed
-	relayedRecords map[recordID]records.Record // the latest version that was relayed, without its value
-	inboxBytes     int
-	savedSets      []savedSet // from Restore, until Run begins
-	running        time.Time  // when Run began
-	views          map[string]*view
-	missing        map[string]*missingSet
-	relayed        map[string]uint64 // by origin, the newest sequence number that was relayed
-	toAnnounce     []Announcement    // nil: nothing has changed
-	published      time.Time         // when the own set last changed
-	due            time.Time         // when to rebuild views; zero: not needed
-	maintained     time.Time         // when maintain last ran
-	unsaved        bool
-	unreachable    unreachable
-	left           bool
-	ended          bool
+	mu          sync.Mutex // guards the fields below; never held while memberlist is called, because its callbacks take it
+	list        *memberlist.Memberlist
+	leaving     sync.WaitGroup // calls of Leave that use list
+	catalog     *catalog
+	inboxBytes  int
+	savedSets   []savedSet // from Restore, until Run begins
+	running     time.Time  // when Run began
+	views       map[string]*view
+	missing     map[string]*missingSet
+	relayed     map[string]uint64 // by origin, the newest sequence number that was relayed
+	toAnnounce  []Announcement    // nil: nothing has changed
+	published   time.Time         // when the own set last changed
+	due         time.Time         // when to rebuild views; zero: not needed
+	maintained  time.Time         // when maintain last ran
+	unsaved     bool
+	unreachable unreachable
+	left        bool
+	ended       bool
 }
 
 // ErrNotRunning means that Run has not begun or has ended.
@@ -90,8 +89,6 @@ func New(o Options) (*Node, error) {
 		missing:  make(map[string]*missingSet),
 		relayed:  make(map[string]uint64),
 		inbox:    make(chan direct, maxInbox),
-
-		relayedRecords: make(map[recordID]records.Record),
 	}
 	var err error
 	if n.bind, err = parseBind(o.Bind); err != nil {
@@ -129,6 +126,7 @@ func New(o Options) (*Node, error) {
 	if o.Records == nil {
 		n.o.Records = records.New(n.name)
 	}
+	n.replica = newReplica(n.o, n.Encrypted(), n.refusals)
 	n.broadcasts = &memberlist.TransmitLimitedQueue{
 		NumNodes:       func() int { return int(n.aliveCount.Load()) + 1 },
 		RetransmitMult: memberlist.DefaultLANConfig().RetransmitMult,

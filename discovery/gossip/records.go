@@ -1,7 +1,6 @@
 package gossip
 
 import (
-	"errors"
 	"slices"
 	"time"
 
@@ -10,18 +9,19 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// Messages carry remaining times, because clocks differ. So every transfer makes a record end a little later, and a known record is only
-// prolonged if the difference is much larger than that.
-const (
-	minProlonged  = time.Hour   // for Until; released versions may send a broadcast long after they encoded it
-	minRemembered = time.Minute // for Remembered
-)
-
-// recordID identifies a shared record.
-type recordID struct{ kind, key string }
-
 // Records returns the store whose shared records this node carries.
 func (n *Node) Records() *records.Store { return n.o.Records }
+
+// relayRecords broadcasts each version that has entered the store, once, whether it was written here or received.
+func (n *Node) relayRecords(now time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	news, needsSaving := n.replica.takeChanges(now)
+	n.unsaved = n.unsaved || needsSaving
+	for _, r := range news {
+		n.queueBroadcast(&recordBroadcast{r})
+	}
+}
 
 // wireForm returns the facts that represent a record in messages and in the gossip state file. A fact has only one time to live, and
 // released versions read it as the end of the record. So the time for which a record is remembered beyond its end travels as a second fact,
@@ -108,111 +108,6 @@ func toRecords(facts []wireFact, now time.Time) []records.Record {
 
 func (w wireFact) isShadowOf(r records.Record) bool {
 	return w.deleted && w.stamp == r.Stamp && w.kind == r.Kind && w.key == r.Key && w.owner == ownerBefore(r.Owner)
-}
-
-// receiveFacts merges facts into the store and returns the records that changed it. n.mu is held.
-func (n *Node) receiveFacts(facts []wireFact, now time.Time) (news []records.Record) {
-	facts = slices.DeleteFunc(facts, func(w wireFact) bool { return w.ttl > records.MaxSharedLifetime })
-	for _, r := range n.admitted(toRecords(facts, now)) {
-		known, ok := n.o.Records.Get(r.Kind, r.Key, r.Local, now)
-		if !ok {
-			known, ok = n.relayedRecords[recordID{r.Kind, r.Key}]
-			ok = ok && !now.Before(known.Remembered) // It has just expired here.
-		}
-		if ok {
-			r = withoutTransitTime(r, known)
-		}
-		changed, err := n.o.Records.Accept(r, now)
-		if err != nil {
-			n.refusals.add(refusalReason(err), "the record "+r.Kind+" "+r.Key+" of "+r.Owner)
-		}
-		if changed {
-			news = append(news, r)
-		}
-	}
-	return news
-}
-
-// admitted returns what the store may get of the records of a member or of the previous process. n.mu is held.
-func (n *Node) admitted(list []records.Record) (admitted []records.Record) {
-	for _, r := range list {
-		if r.Secret && !n.Encrypted() {
-			n.refusals.add(refusedPlain, "the record "+r.Kind+" of "+r.Owner)
-			continue
-		}
-		if r, ok := n.o.Admit(r); ok {
-			admitted = append(admitted, r)
-		}
-	}
-	return admitted
-}
-
-// withoutTransitTime returns a received record with the times of the known one, unless it is a later version or lasts much longer.
-func withoutTransitTime(r, known records.Record) records.Record {
-	if r.After(known) {
-		return r
-	}
-	if !r.SameVersion(known) || r.Until.Sub(known.Until) < minProlonged {
-		r.Until = known.Until
-	}
-	if r.Remembered.Sub(known.Remembered) < minRemembered {
-		r.Remembered = known.Remembered
-	}
-	return r
-}
-
-func refusalReason(err error) string {
-	switch {
-	case errors.Is(err, records.ErrClock):
-		return refusedClock
-	case errors.Is(err, records.ErrFull):
-		return refusedTooMany
-	default:
-		return refusedMalformed
-	}
-}
-
-// sharedFacts returns the wire form of all shared records whose remaining time is known.
-func (n *Node) sharedFacts(now time.Time, secrets bool) []wireFact {
-	all, _ := n.o.Records.Since(0, now)
-	all = slices.DeleteFunc(all, func(r records.Record) bool { return n.o.Records.AwaitsClock(r, now) })
-	return toFacts(all, now, secrets)
-}
-
-// relayRecords broadcasts each version that has entered the store, once, whether it was written here or received.
-func (n *Node) relayRecords(now time.Time) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	var changed []records.Record
-	changed, n.revision = n.o.Records.Since(n.revision, now)
-	for _, r := range changed {
-		if r.Local || r.Secret && !n.Encrypted() {
-			continue
-		}
-		n.unsaved = n.unsaved || !r.Secret
-		if n.markRelayed(r) && !n.o.Records.AwaitsClock(r, now) {
-			n.queueBroadcast(&recordBroadcast{r})
-		}
-	}
-}
-
-// markRelayed notes that a version needs no further broadcast, and reports whether it did before. n.mu is held.
-func (n *Node) markRelayed(r records.Record) bool {
-	id := recordID{r.Kind, r.Key}
-	before := n.relayedRecords[id]
-	n.relayedRecords[id] = records.Record{Owner: r.Owner, Stamp: r.Stamp, Until: r.Until, Remembered: r.Remembered}
-	return !r.SameVersion(before)
-}
-
-// expireRecords frees records that are no longer remembered. The note that one was relayed is kept a little longer, because members forget
-// a record at slightly different times and could otherwise keep sending it to each other. n.mu is held.
-func (n *Node) expireRecords(now time.Time) {
-	n.o.Records.Expire(now)
-	for id, r := range n.relayedRecords {
-		if now.Sub(r.Remembered) > minRemembered {
-			delete(n.relayedRecords, id)
-		}
-	}
 }
 
 // recordBroadcast is a record on its way to all members. It replaces an older one with the same kind and key.

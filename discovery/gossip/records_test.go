@@ -64,7 +64,7 @@ func TestEachVersionIsBroadcastOnce(t *testing.T) {
 			t.Errorf("%d broadcasts for a new record, want 1", got)
 		}
 		time.Sleep(2 * time.Second)
-		b.expireRecords(time.Now())
+		b.replica.expire(time.Now())
 		delegate{b}.NotifyMsg(message)
 		if got := queued(); got != 0 {
 			t.Errorf("%d broadcasts for a record that returned after its end, want 0", got)
@@ -89,7 +89,7 @@ func TestSecretsAreNeitherSentNorAcceptedWithoutEncryption(t *testing.T) {
 
 func TestRecordsThatAreNotAdmittedOrMadeLocalGoNoFurther(t *testing.T) {
 	a, b, c := idle(t, "a"), idle(t, "b"), idle(t, "c")
-	b.o.Admit = func(r records.Record) (records.Record, bool) {
+	b.replica.admit = func(r records.Record) (records.Record, bool) {
 		r.Local = r.Key == "local"
 		return r, r.Key != "dropped"
 	}

@@ -73,7 +73,7 @@ func (n *Node) begin(now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.running = now
-	_, n.revision = n.o.Records.Since(0, now)
+	n.replica.skipChanges(now)
 	n.restoreSets(now)
 }
 
@@ -182,7 +182,7 @@ func (n *Node) maintain(now time.Time) {
 			delete(n.relayed, origin)
 		}
 	}
-	n.expireRecords(now)
+	n.replica.expire(now)
 	n.refusals.summarize()
 	for service, v := range n.views {
 		if len(v.current)+len(v.histories) == 0 {

@@ -103,11 +103,7 @@ func (n *Node) receiveState(s state, now time.Time) {
 		n.receiveDigest(g.origin, g.seq, now)
 	}
 	starting := now.Sub(n.started) < startupTime
-	if received := n.receiveFacts(s.facts, now); len(received) > maxFirstNews && starting {
-		for _, r := range received {
-			n.markRelayed(r)
-		}
-	}
+	n.replica.receive(s.facts, starting, now)
 	if len(news) > maxFirstNews && starting {
 		return
 	}
@@ -306,6 +302,6 @@ func (n *Node) encodeOwnState(join bool, now time.Time) []byte {
 			s.digests = append(s.digests, digest{known.origin, known.seq})
 		}
 	}
-	s.facts = n.sharedFacts(now, n.Encrypted())
+	s.facts = n.replica.facts(now, n.Encrypted())
 	return encodeState(s)
 }

@@ -101,10 +101,7 @@ func (n *Node) restore() {
 	for i, f := range saved.Facts {
 		facts[i] = wireFact{f.Kind, f.Key, f.Value, f.Owner, f.Stamp, f.Until.Sub(now), f.Deleted, f.Secret}
 	}
-	// Without the monotonic reading, the records end at their saved times even if the clock is set later.
-	if err := n.o.Records.Keep(n.admitted(toRecords(facts, now.Round(0))), now); err != nil {
-		n.refusals.add(refusalReason(err), "saved records: "+err.Error())
-	}
+	n.replica.restore(facts, now)
 }
 
 // restoreSets adds the saved sets as suspected, until gossip confirms them. n.mu is held.
@@ -235,7 +232,7 @@ func (n *Node) stateToSave(now time.Time, secrets bool) savedState {
 		}
 		saved.Sets = append(saved.Sets, out)
 	}
-	for _, w := range n.sharedFacts(now, secrets) {
+	for _, w := range n.replica.facts(now, secrets) {
 		saved.Facts = append(saved.Facts, savedFact{w.kind, w.key, w.value, w.owner, w.stamp, now.Add(w.ttl), w.deleted, w.secret})
 	}
 	return saved

@@ -104,10 +104,10 @@ func TestARestoredRecordIsNotSentUntilTheClockIsSet(t *testing.T) {
 		saved := time.Now().AddDate(0, 0, 3)
 		n := withState(t, savedAt(saved))
 		write(t, n, drain("new", "1"), time.Hour)
-		if facts := n.sharedFacts(time.Now(), false); len(facts) != 1 || facts[0].key != "new" {
+		if facts := n.replica.facts(time.Now(), false); len(facts) != 1 || facts[0].key != "new" {
 			t.Errorf("before the clock is set, it sends %+v", facts)
 		}
-		if facts := n.sharedFacts(saved, false); len(facts) != 1 || facts[0].key != "x" || facts[0].ttl != time.Hour {
+		if facts := n.replica.facts(saved, false); len(facts) != 1 || facts[0].key != "x" || facts[0].ttl != time.Hour {
 			t.Errorf("after the clock is set, it sends %+v", facts)
 		}
 	})
