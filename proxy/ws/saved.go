@@ -47,8 +47,13 @@ func (f *frames) save() SavedFrames {
 }
 
 func (s SavedFrames) restore() frames {
-	return frames{
+	f := frames{
 		state: min(state(s.State), brokenLength), // a state that this version does not know is broken
 		flags: s.Flags, need: s.Need, at: s.At, key: s.Key, left: s.Left,
 	}
+	outsideKey := f.need == 0 || int(f.need) > len(f.key)
+	if f.state == inKey && outsideKey { // No version saves that, and the next byte would have no place in the key.
+		f.state = brokenMask
+	}
+	return f
 }
