@@ -205,6 +205,9 @@ func (g *Group) RestoreClient(w Writer, s SavedClient) *Client {
 	if err := cl.dec.restore(s.DecoderTable); err != nil {
 		cl.fail(err)
 	}
+	if s.Preface < 0 { // No version saves that, and Receive would read outside the preface.
+		cl.fail(errors.New("the saved position in the connection preface is negative"))
+	}
 	return cl
 }
 
