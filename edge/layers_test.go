@@ -37,7 +37,9 @@ var onlyFor = map[string][]string{
 }
 
 // forTests has the folders that only tests and their tools use. Their own imports are free, like those of test files.
-var forTests = []string{"internal/test", "admin/admintest", "certs/acme/pebble", "configs/golden", "discovery/kubernetes/kubetest", "e2e"}
+var forTests = []string{
+	"admin/admintest", "certs/acme/pebble", "configs/golden", "discovery/kubernetes/kubetest", "e2e", "edge/upgrade/upgradetest", "internal/test",
+}
 
 func TestEveryPackageImportsOnlyWhatItsLayerMay(t *testing.T) {
 	must.Succeed(t, filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {

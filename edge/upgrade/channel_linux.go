@@ -141,13 +141,24 @@ func (c *Channel) Receive(v any) (files []int, err error) {
 	if err == nil {
 		return c.files, nil
 	}
-	for _, fd := range c.files {
-		unix.Close(fd)
-	}
+	closeDescriptors(c.files)
 	if !errors.Is(err, ErrFilesLost) {
 		c.receiving = err
 	}
 	return nil, err
+}
+
+// ReceiveValue is [Channel.Receive] for a value that needs no files. It closes any that come with it.
+func (c *Channel) ReceiveValue(v any) error {
+	files, err := c.Receive(v)
+	closeDescriptors(files)
+	return err
+}
+
+func closeDescriptors(files []int) {
+	for _, fd := range files {
+		unix.Close(fd)
+	}
 }
 
 // receive reads what follows a header.

@@ -26,6 +26,9 @@ func (*Channel) Send(any, []int) error { return errors.ErrUnsupported }
 // Receive fails.
 func (*Channel) Receive(any) ([]int, error) { return nil, errors.ErrUnsupported }
 
+// ReceiveValue fails.
+func (*Channel) ReceiveValue(any) error { return errors.ErrUnsupported }
+
 // SetDeadline fails.
 func (*Channel) SetDeadline(time.Time) error { return errors.ErrUnsupported }
 

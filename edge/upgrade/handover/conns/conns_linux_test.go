@@ -29,7 +29,7 @@ type process struct {
 	addr     string
 }
 
-func newProcess(t *testing.T, echo string) *process {
+func newProcess(t testing.TB, echo string) *process {
 	t.Helper()
 	r, err := relay.New(relay.RelayOptions{Loops: 1})
 	must.Succeed(t, err)
@@ -58,7 +58,7 @@ func newProcess(t *testing.T, echo string) *process {
 }
 
 // startEcho returns the address of a server that sends back what it receives.
-func startEcho(t *testing.T) string {
+func startEcho(t testing.TB) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must.Succeed(t, err)
@@ -79,7 +79,7 @@ func startEcho(t *testing.T) string {
 }
 
 // connect returns n clients that are served.
-func (p *process) connect(t *testing.T, n int) (clients []net.Conn) {
+func (p *process) connect(t testing.TB, n int) (clients []net.Conn) {
 	t.Helper()
 	for range n {
 		c, err := net.Dial("tcp", p.addr)
@@ -92,7 +92,7 @@ func (p *process) connect(t *testing.T, n int) (clients []net.Conn) {
 	return clients
 }
 
-func expectEcho(t *testing.T, clients []net.Conn) {
+func expectEcho(t testing.TB, clients []net.Conn) {
 	t.Helper()
 	for i, c := range clients {
 		_, err := c.Write([]byte("ping"))
@@ -104,7 +104,7 @@ func expectEcho(t *testing.T, clients []net.Conn) {
 }
 
 // channels returns both ends of a channel.
-func channels(t *testing.T) (old, next *upgrade.Channel) {
+func channels(t testing.TB) (old, next *upgrade.Channel) {
 	t.Helper()
 	old, f, err := upgrade.NewChannelPair()
 	must.Succeed(t, err)
@@ -138,7 +138,7 @@ func (p *process) receiver(c *upgrade.Channel) (*Receiver, events) {
 	}), e
 }
 
-func run(t *testing.T, r *Receiver) {
+func run(t testing.TB, r *Receiver) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	go r.Run(ctx)

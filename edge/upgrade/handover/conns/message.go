@@ -74,7 +74,7 @@ const (
 
 // expect receives a message of this kind.
 func expect(c *upgrade.Channel, k kind) (m message, err error) {
-	if _, err = c.Receive(&m); err == nil && m.Kind != k {
+	if err = c.ReceiveValue(&m); err == nil && m.Kind != k {
 		err = fmt.Errorf("the other process sent %q instead of %q", m.Kind, k)
 	}
 	return m, err

@@ -117,7 +117,7 @@ func (r *Receiver) receive(ctx context.Context) (held []arrival, err error) {
 	err = c.Send(greeting, nil)
 	for err == nil {
 		var m message
-		if _, err = c.Receive(&m); err != nil {
+		if err = c.ReceiveValue(&m); err != nil {
 			break
 		}
 		switch m.Kind {
@@ -129,6 +129,7 @@ func (r *Receiver) receive(ctx context.Context) (held []arrival, err error) {
 		case notifications:
 			err = c.Send(message{Kind: received, Refused: !r.options.Notifications(m.Upstream, m.Notifications)}, nil)
 		case batch:
+			discard(held) // The old process keeps a batch that it has not told this one to adopt.
 			var refused bool
 			if held, refused, err = r.receiveBatch(m.Count); err == nil {
 				err = c.Send(message{Kind: received, Refused: refused}, nil)
