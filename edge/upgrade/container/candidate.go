@@ -98,7 +98,7 @@ func (c *Candidate) receive() {
 	defer c.channel.Close()
 	for {
 		var m message
-		if _, err := c.channel.Receive(&m); err != nil {
+		if err := c.channel.ReceiveValue(&m); err != nil {
 			return
 		}
 		if m.Kind == kindCapacity && len(c.capacity) == 0 {

@@ -58,12 +58,15 @@ func (s *server) run() {
 func (s *server) admit(c *upgrade.Channel) bool {
 	c.SetDeadline(time.Now().Add(responseTimeout))
 	var hello message
-	if _, err := c.Receive(&hello); err != nil {
+	if err := c.ReceiveValue(&hello); err != nil {
 		return false
 	}
 	// Sockets can be passed to another network namespace, but they lose their network when the old container ends.
 	if hello.Network != s.own.Network || !hello.Identity.replaces(s.own.Identity) {
 		return false
+	}
+	if _, err := hello.Process.Started.MarshalJSON(); err != nil { // The whole status could not be encoded with such a time.
+		hello.Process.Started = time.Time{}
 	}
 	s.mu.Lock() // A process that knows that it waits is also listed.
 	defer s.mu.Unlock()

@@ -44,7 +44,7 @@ func introduce(c *upgrade.Channel, hello message) (serving Process, wait bool) {
 		return Process{}, false
 	}
 	var response message
-	_, err := c.Receive(&response)
+	err := c.ReceiveValue(&response)
 	return response.Process, err == nil && response.Kind == kindWait
 }
 
@@ -57,14 +57,13 @@ func (w *Waiter) Wait(abandoned func()) (*upgrade.Predecessor, error) {
 	files, err := w.receiveFiles()
 	if err != nil {
 		w.channel.Close()
-		for _, f := range files {
-			f.Close()
-		}
+		closeAll(files)
 		return nil, nil
 	}
 	go w.awaitExit(abandoned)
 	p, err := upgrade.NewPredecessor(files)
 	if err != nil {
+		closeAll(files)
 		return nil, err
 	}
 	p.OtherContainer = true
@@ -98,12 +97,18 @@ func (w *Waiter) awaitExit(abandoned func()) {
 	defer w.channel.Close()
 	for {
 		var m message
-		if _, err := w.channel.Receive(&m); err != nil {
+		if err := w.channel.ReceiveValue(&m); err != nil {
 			return
 		}
 		if m.Kind == kindExit {
 			abandoned()
 			return
 		}
+	}
+}
+
+func closeAll(files []*os.File) {
+	for _, f := range files {
+		f.Close()
 	}
 }
