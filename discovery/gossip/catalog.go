@@ -64,6 +64,7 @@ func (c *catalog) memberJoined(name string, addr netip.AddrPort, now time.Time) 
 	if !m.Alive {
 		s := c.sets[name]
 		m.Alive, m.Left, m.Since = true, over || s != nil && s.left, now
+		m.cameBack = m.wasGone
 		c.aliveCount++
 	}
 	m.Addr, m.Unconfirmed = addr, false

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 
 	"github.com/mqedge/mqedge/internal/problem"
 )
@@ -17,6 +18,9 @@ const minLostResponses = 3
 //
 // Data from another address than the advertised one proves nothing, because hosts with several addresses send such data too.
 type contacts struct {
+	// ownAddressWorks is set by the first response to a probe over UDP, which a member sends to the address that this node advertises.
+	ownAddressWorks atomic.Bool
+
 	mu   sync.Mutex
 	byIP map[netip.Addr]contact
 }
@@ -88,8 +92,12 @@ func (n *Node) noteLostResponse(member string) {
 	}
 }
 
-// ownAddressProblem returns a problem if a live member does not reach this node at the address that it advertises, or else nil.
+// ownAddressProblem returns a problem if a live member does not reach this node at the address that it advertises, or else nil. Once the
+// address has worked, lost responses are a fault of the network, and no reason to advertise another one.
 func (n *Node) ownAddressProblem() error {
+	if n.contacts.ownAddressWorks.Load() {
+		return nil
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	var first string // By name, so that the message stays the same.
@@ -103,8 +111,10 @@ func (n *Node) ownAddressProblem() error {
 		return nil
 	}
 	host, _, _ := cutName(first)
-	message := fmt.Sprintf("this host advertises the gossip address %s, but the responses of member %s do not arrive there, "+
-		"so edges may not reach its endpoints either", n.catalog.ownAddr, host)
+	message := fmt.Sprintf("this host advertises the gossip address %s, but the responses of member %s do not arrive there", n.catalog.ownAddr, host)
+	if len(n.catalog.own.announcements) > 0 {
+		message += ", so edges may not reach its endpoints either"
+	}
 	const remedy = "set gossip.advertise to the address at which the other members reach this host, such as that of its NAT, " +
 		"and open or forward the gossip port for TCP and UDP"
 	return problem.New(problem.MemberUnreachable, "gossip advertise", message).WithRemedy(remedy)

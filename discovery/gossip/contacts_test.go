@@ -4,6 +4,8 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -52,7 +54,7 @@ func TestBothSidesReportAMemberBehindNATUntilItAdvertisesItsAddress(t *testing.T
 		agent := m.startAt(t, "agent", "10.0.0.9", "192.168.0.2", edge)
 		hasProblem(t, agent, "192.168.0.2:7946, but the responses of member edge do not arrive")
 		hasProblem(t, agent, "set gossip.advertise")
-		time.Sleep(time.Minute)
+		time.Sleep(5 * time.Minute) // The member must be found dead and come back first.
 		throughout(func() {
 			if got := neverResponded(edge); !slices.Equal(got, []string{"agent"}) || agent.Problem() == nil || edge.Problem() != nil {
 				t.Fatalf("the edge reports %q and %v, and the agent %v", got, edge.Problem(), agent.Problem())
@@ -65,6 +67,20 @@ func TestBothSidesReportAMemberBehindNATUntilItAdvertisesItsAddress(t *testing.T
 		if got := neverResponded(edge); got != nil || agent.Problem() != nil {
 			t.Errorf("with the right address, the edge reports %q, and the agent %v", got, agent.Problem())
 		}
+	})
+}
+
+func TestEachEdgeKeepsReportingAMemberBehindNAT(t *testing.T) {
+	inMemory(t, func(t *testing.T, m *memory) {
+		first := m.startAt(t, "first", "10.0.0.1", "")
+		second := m.startAt(t, "second", "10.0.0.2", "", first)
+		m.startAt(t, "agent", "10.0.0.9", "192.168.0.2", first, second)
+		time.Sleep(5 * time.Minute)
+		throughout(func() {
+			if a, b := neverResponded(first), neverResponded(second); !slices.Equal(a, []string{"agent"}) || !slices.Equal(b, a) {
+				t.Fatalf("the edges report %q and %q", a, b)
+			}
+		})
 	})
 }
 
@@ -99,6 +115,74 @@ func TestAHostWithSeveralAddressesIsNotTakenForOneBehindNAT(t *testing.T) {
 		if got := neverResponded(edge); got != nil {
 			t.Errorf("the edge reports that %q never responded", got)
 		}
+	})
+}
+
+func TestAMemberThatDiedJustBeforeThisNodeStartedIsNotTakenForOneBehindNAT(t *testing.T) {
+	inMemory(t, func(t *testing.T, m *memory) {
+		first := m.startAt(t, "first", "10.0.0.1", "")
+		agent := m.startAt(t, "agent", "10.0.0.9", "", first)
+		members(t, 2, first, agent)
+		agent.kill()
+		second := m.startAt(t, "second", "10.0.0.2", "", first)
+		throughout(func() {
+			if got := neverResponded(second); got != nil {
+				t.Fatalf("the new edge reports that %q never responded", got)
+			}
+		})
+		if all := second.Members(); !slices.ContainsFunc(all, func(m Member) bool { return m.Host == "agent" && !m.Alive && !m.Left }) {
+			t.Errorf("the agent is not unreachable in %+v", all)
+		}
+	})
+}
+
+// lossyPackets drops the packets that are sent during an outage.
+type lossyPackets struct {
+	net.PacketConn
+	outage *atomic.Bool
+}
+
+func (p lossyPackets) WriteTo(b []byte, to net.Addr) (int, error) {
+	if p.outage.Load() {
+		return len(b), nil
+	}
+	return p.PacketConn.WriteTo(b, to)
+}
+
+// The hosts have several addresses, so their connections over TCP do not count as contact with the advertised ones.
+func TestAnOutageOfUDPIsNotBlamedOnAnAddressThatHasWorked(t *testing.T) {
+	inMemory(t, func(t *testing.T, m *memory) {
+		var outage atomic.Bool
+		lossy := func(bind netip.AddrPort) (sockets, error) {
+			s, err := m.open(bind)
+			s.packets = lossyPackets{s.packets, &outage}
+			return s, err
+		}
+		keys := keyFile(t, key('a'))
+		a := start(t, Options{Name: "a", Bind: "10.0.0.1:7946", Advertise: "10.0.1.1", KeyFile: keys, open: lossy, tune: usualTimes})
+		m.route(a)
+		b := start(t, Options{Name: "b", Bind: "10.0.0.2:7946", Advertise: "10.0.1.2", KeyFile: keys, open: lossy, tune: usualTimes, Join: join(a)})
+		m.route(b)
+		members(t, 2, a, b)
+		time.Sleep(time.Minute)
+		outage.Store(true)
+		throughout(func() {
+			if a.Problem() != nil || b.Problem() != nil {
+				t.Fatalf("the members report %v and %v", a.Problem(), b.Problem())
+			}
+		})
+	})
+}
+
+func TestOnlyAMemberWithEndpointsSaysThatEdgesMayNotReachThem(t *testing.T) {
+	inMemory(t, func(t *testing.T, m *memory) {
+		hidden := m.startAt(t, "hidden", "10.0.0.9", "192.168.0.2", m.startAt(t, "edge", "10.0.0.1", ""))
+		hasProblem(t, hidden, "do not arrive there")
+		if err := hidden.Problem(); strings.Contains(err.Error(), "endpoints") {
+			t.Error(err)
+		}
+		announce(t, hidden, at("emqx", "192.168.0.2:1883")...)
+		hasProblem(t, hidden, "so edges may not reach its endpoints either")
 	})
 }
 

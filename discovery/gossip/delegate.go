@@ -140,6 +140,7 @@ func (d delegate) AckPayload() []byte { return nil }
 // NotifyPingComplete is called when a member has responded to a probe over UDP, from whichever of its addresses.
 func (d delegate) NotifyPingComplete(node *memberlist.Node, _ time.Duration, _ []byte) {
 	d.node.contacts.received(addrOf(node).Addr())
+	d.node.contacts.ownAddressWorks.Store(true)
 }
 
 // addrOf copies the address, since memberlist goes on changing the node.

@@ -28,11 +28,12 @@ type Member struct {
 	// Replaced is true if a newer member has taken the address, after an upgrade or a restart, or if the host has come back at another address.
 	// Left is then true as well.
 	Replaced bool `json:"-"`
-	// NeverResponded is true if the member was found dead, and this node has never had contact with the IP address that it advertises. A
-	// member behind NAT keeps coming back through its own connections, so Alive may be true meanwhile.
+	// NeverResponded is true if the member has come back after it was found dead, although this node has never had contact with the IP
+	// address that it advertises. A member behind NAT keeps coming back through its own connections, so Alive may be true or false meanwhile.
 	NeverResponded bool `json:"-"`
 
-	wasGone bool // This node has seen it die or leave, even if it is alive again.
+	wasGone  bool // This node has seen it die or leave, even if it is alive again.
+	cameBack bool // It was alive again after that, even if it is dead now.
 }
 
 // Members returns the nodes of the cluster by name, this one first, including those that died within the last days.
@@ -50,7 +51,7 @@ func (n *Node) Members() []Member {
 			one.Alive, one.Left = false, true
 		}
 		one.Left = one.Left && !one.Alive
-		one.NeverResponded = m.wasGone && !n.contacts.with(m.Addr.Addr()).works
+		one.NeverResponded = m.cameBack && !n.contacts.with(m.Addr.Addr()).works
 		if s := c.sets[m.Name]; s != nil {
 			one.Announces = len(s.announcements) > 0
 		}
