@@ -87,7 +87,7 @@ func (p *planner) openAdmin(replaced *adminServer) (*adminServer, error) {
 		l, err = proxy.Listen(c.Bind)
 	}
 	if err != nil {
-		return nil, cmp.Or(p.ownAddressConflict(c.Bind, err), err)
+		return nil, cmp.Or(p.ownAddressConflict(c.Bind, viaLoopbackPort, err), err)
 	}
 	a.listener = newAdminListener(l)
 	return a, nil

@@ -10,16 +10,22 @@ import (
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
+// These are the two reloads that lead to an address which overlaps the present one. The admin server stays on loopback between them, because
+// elsewhere it refuses the second reload unless it has a token.
+const (
+	viaOtherPort    = "first with another port and then with this one"
+	viaLoopbackPort = "first with another port of 127.0.0.1 and then with this address; give each reload the previous address with --admin"
+)
+
 // ownAddressConflict explains a failure to listen on addr if mqedge itself is in the way, as when 127.0.0.1 is changed to 0.0.0.0. Reloads
 // and upgrades open the new addresses before they close the previous ones. It returns nil if err has another cause, or is nil.
-func (p *planner) ownAddressConflict(addr string, err error) error {
+func (p *planner) ownAddressConflict(addr, via string, err error) error {
 	if !errors.Is(err, syscall.EADDRINUSE) && !errors.Is(err, gossip.ErrPortInUse) {
 		return nil
 	}
 	for _, own := range p.ownAddresses() {
 		if configs.BindsOverlap(own, addr) {
-			return fmt.Errorf("cannot listen on %s while mqedge itself listens on %s: %s, or reload twice, first with another port and then with this one",
-				addr, own, problem.RestartAdvice)
+			return fmt.Errorf("cannot listen on %s while mqedge itself listens on %s: %s, or reload twice, %s", addr, own, problem.RestartAdvice, via)
 		}
 	}
 	return nil
