@@ -49,6 +49,12 @@ const tokenHeader = "Authorization: Bearer TOKEN"
 // AsksForToken reports whether an error that a server has sent only says that the request lacks the token.
 func AsksForToken(err error) bool { return strings.Contains(err.Error(), tokenHeader) }
 
+// allChangesRefused begins the refusal of a server that accepts changes from nobody.
+const allChangesRefused = "changes are refused because the admin address is not a loopback address and has no token"
+
+// RefusesAllChanges reports whether an error that a server has sent says that it accepts no change, whatever the request contains.
+func RefusesAllChanges(err error) bool { return strings.Contains(err.Error(), allChangesRefused) }
+
 func newGuard(loopback bool, o Options) *guard {
 	t := tokens{adminFile: o.TokenFile, readFile: o.ReadTokenFile, log: o.Logger}
 	return &guard{loopback: loopback, tokens: t, protectReads: o.ProtectReads, origins: http.NewCrossOriginProtection()}
@@ -73,8 +79,7 @@ func (g *guard) change(r *http.Request) (*refusal, error) {
 		return g.tokens.require(r, adminToken, "changes need")
 	}
 	if !g.loopback {
-		return &refusal{http.StatusForbidden, "changes are refused because the admin address is not a loopback address and has no token: set " + tokenKey +
-			", or bind admin to 127.0.0.1"}, nil
+		return &refusal{http.StatusForbidden, allChangesRefused + ": set " + tokenKey + ", or bind admin to 127.0.0.1"}, nil
 	}
 	if err := g.origins.Check(r); err != nil {
 		return &refusal{http.StatusForbidden, "changes are refused from web pages of another origin"}, nil

@@ -16,13 +16,22 @@ import (
 	"github.com/mqedge/mqedge/edge/doctor"
 )
 
-// askOrSignal is ask for what a signal does as well. If the admin address does not answer, the error says how to send the signal.
+// askOrSignal is ask for what a signal does as well. If the admin address does not answer or refuses all changes, the error says how to
+// send the signal.
 func (f *adminFlags) askOrSignal(cmd *cobra.Command, signal string, request func(context.Context, *admin.Client) error) error {
 	var tried string
 	err := f.ask(func(ctx context.Context, c *admin.Client) error {
 		tried = c.Addr()
 		return request(ctx, c)
 	})
+	failed, ok := errors.AsType[*failure](err)
+	if !ok {
+		return err
+	}
+	if admin.RefusesAllChanges(err) { // The remedies in that refusal need a reload themselves.
+		const hint = "On the edge's host, a signal does the same as this command, and needs no token"
+		return &failure{failed.code, fmt.Errorf("%w\n%s: kill -%s PID", failed.err, hint, signal)}
+	}
 	if _, unanswered := errors.AsType[*admin.UnansweredError](err); !unanswered && !errors.Is(err, errAdminOff) {
 		return err
 	}
@@ -30,7 +39,6 @@ func (f *adminFlags) askOrSignal(cmd *cobra.Command, signal string, request func
 	if !cmd.Flags().Changed("admin") { // An address selects one mqedge, so those that run on this host are probably others.
 		host = doctor.Read(context.Background(), doctor.Options{Offline: true})
 	}
-	failed, _ := errors.AsType[*failure](err)
 	return &failure{failed.code, fmt.Errorf("%w\n%s", failed.err, signalHint(signal, tried, host, "/proc"))}
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqedge/mqedge/admin/admintest"
 	"github.com/mqedge/mqedge/edge/doctor"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testport"
@@ -72,5 +73,17 @@ func TestNoProcessIsNamedWhenTheGivenAdminAddressDoesNotAnswer(t *testing.T) {
 	root.SetArgs([]string{"stop", "--admin", testport.Reserve(t)})
 	if err := root.Execute(); err == nil || !strings.HasSuffix(err.Error(), "\nIf admin.bind is off, send the process the signal TERM.") {
 		t.Error(err)
+	}
+}
+
+func TestTheSignalIsNamedWhenTheEdgeRefusesAllChanges(t *testing.T) {
+	addr := new(admintest.Scene).Serve(t, admintest.Anywhere, "")
+	for command, want := range map[string]string{"reload": "kill -HUP PID", "upgrade": "kill -USR2 PID"} {
+		root := newRoot()
+		root.SetErr(io.Discard)
+		root.SetArgs([]string{command, "--admin", addr})
+		if err := root.Execute(); err == nil || !strings.HasPrefix(err.Error(), "changes are refused") || !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("%s: %v", command, err)
+		}
 	}
 }
