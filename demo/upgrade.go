@@ -79,7 +79,7 @@ func (d *demo) upgradeChild(ctx context.Context) (kept int, err error) {
 		return 0, err
 	}
 	d.screen.logf("A second edge runs as process %d, with %d devices. It is upgraded, as by `mqedge upgrade`.", c.pid, clusterDevices)
-	if _, err := terminal.Upgrade(ctx, client, func(string) {}); err != nil {
+	if _, err := terminal.Upgrade(ctx, client, nil, func(string) {}); err != nil {
 		return 0, err
 	}
 	if !until(ctx, timeout, c.hasEnded) {

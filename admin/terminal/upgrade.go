@@ -38,19 +38,41 @@ func (u Upgraded) Serving() string {
 
 // Upgrade makes the process start its program again and pass its connections on. It calls progress with each new text about that, waits
 // until the handover has ended, and returns the result. After an error the old process continues, unless the error says otherwise.
-func Upgrade(ctx context.Context, c *admin.Client, progress func(text string)) (Upgraded, error) {
+// Unless it is nil, next is a client of the address that the new process has if the upgrade changes admin.bind.
+func Upgrade(ctx context.Context, c, next *admin.Client, progress func(text string)) (Upgraded, error) {
 	before, err := c.Status(ctx)
 	if err != nil {
 		return Upgraded{}, err
 	}
+	if next != nil && isTaken(ctx, next.Addr()) {
+		next = nil // The address is the present one, or belongs to another process.
+	}
 	if err := c.Upgrade(ctx); err != nil {
 		return Upgraded{}, err
 	}
-	return awaitUpgrade(ctx, c, before, progress)
+	return awaitUpgrade(ctx, c, next, before, progress)
+}
+
+// isTaken reports whether anything responds at an address. It sends no token there.
+func isTaken(ctx context.Context, addr string) bool {
+	_, unanswered := errors.AsType[*admin.UnansweredError](admin.NewClient(addr).Live(ctx))
+	return !unanswered
+}
+
+// statusInUpgrade returns the status at c, or else that at next if it reports an upgrade since before. Any other status is another edge's.
+func statusInUpgrade(ctx context.Context, c, next *admin.Client, before admin.Status) (admin.Status, error) {
+	s, err := c.Status(ctx)
+	if err == nil || next == nil {
+		return s, err
+	}
+	if s, err := next.Status(ctx); err == nil && s.Upgrade != nil && s.Upgrade.At.After(before.Time) {
+		return s, nil
+	}
+	return admin.Status{}, err
 }
 
 // awaitUpgrade asks until the upgrade has ended. The answers come from the old process at first, then from the new one.
-func awaitUpgrade(ctx context.Context, c *admin.Client, before admin.Status, progress func(text string)) (Upgraded, error) {
+func awaitUpgrade(ctx context.Context, c, next *admin.Client, before admin.Status, progress func(text string)) (Upgraded, error) {
 	latest, answered := "", time.Now()
 	for {
 		select {
@@ -58,7 +80,7 @@ func awaitUpgrade(ctx context.Context, c *admin.Client, before admin.Status, pro
 			return Upgraded{}, errors.New("the upgrade continues, and mqedge status shows its result")
 		case <-time.After(upgradeInterval):
 		}
-		s, err := c.Status(ctx)
+		s, err := statusInUpgrade(ctx, c, next, before)
 		if err != nil {
 			if ctx.Err() == nil && time.Since(answered) > upgradeSilence {
 				// The error is not wrapped, because the command would then suggest other ways to begin the upgrade.

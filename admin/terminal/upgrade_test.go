@@ -21,7 +21,7 @@ func TestTheClientFollowsAnUpgradeFromTheOldProcessToTheNewOne(t *testing.T) {
 	addr := l.Addr().String()
 	stop := before.Run(t, l, noon)
 	var texts []string
-	result, err := Upgrade(t.Context(), admin.NewClient(addr), func(text string) {
+	result, err := Upgrade(t.Context(), admin.NewClient(addr), nil, func(text string) {
 		texts = append(texts, text)
 		if len(texts) == 1 {
 			before.Upgraded(upgrade.Report{State: upgrade.HandingOver, Connections: 9950, Moved: 4200})
@@ -41,6 +41,39 @@ func TestTheClientFollowsAnUpgradeFromTheOldProcessToTheNewOne(t *testing.T) {
 	}
 }
 
+func TestTheClientFollowsAnUpgradeToAnotherAdminAddress(t *testing.T) {
+	l, moved := testport.Listen(t), testport.Reserve(t)
+	stop := new(admintest.Scene).Run(t, l, noon)
+	result, err := Upgrade(t.Context(), admin.NewClient(l.Addr().String()), admin.NewClient(moved), func(string) {
+		stop()
+		next := &admintest.Scene{}
+		next.Upgraded(upgrade.Report{State: upgrade.Done, Draining: 2})
+		stop = next.Run(t, testport.ListenAt(t, moved), noon.Add(time.Hour))
+	})
+	stop()
+	if want := "upgraded: 2 connections draining"; result.Text != want || err != nil {
+		t.Errorf("%q, %v; want %q", result.Text, err, want)
+	}
+}
+
+func TestAnotherEdgeAtTheNextAddressIsNotTakenForTheNewProcess(t *testing.T) {
+	gone := admin.NewClient(testport.Reserve(t))
+	for name, report := range map[string]*upgrade.Report{
+		"it has just started":     nil,
+		"it was upgraded earlier": {State: upgrade.Done, At: noon.Add(-time.Second)},
+	} {
+		other := &admintest.Scene{}
+		other.Now.Upgrade = report
+		addr := other.Serve(t, admintest.Loopback, "")
+		if _, err := statusInUpgrade(t.Context(), gone, admin.NewClient(addr), admin.Status{Time: noon}); err == nil {
+			t.Errorf("%s: its status was accepted", name)
+		}
+		if !isTaken(t.Context(), addr) {
+			t.Errorf("%s: its address counts as free", name)
+		}
+	}
+}
+
 func TestTheClientNamesAnotherVersionThatHasTakenOver(t *testing.T) {
 	next := &admintest.Scene{}
 	next.Upgraded(upgrade.Report{State: upgrade.Done})
@@ -50,7 +83,7 @@ func TestTheClientNamesAnotherVersionThatHasTakenOver(t *testing.T) {
 	}
 	defer next.Run(t, l, noon)()
 	before := admin.Status{Version: admin.Version{Version: "9.9.9"}}
-	result, err := awaitUpgrade(t.Context(), admin.NewClient(l.Addr().String()), before, func(string) {})
+	result, err := awaitUpgrade(t.Context(), admin.NewClient(l.Addr().String()), nil, before, func(string) {})
 	if err != nil || result.Serving() != "mqedge 1.2.3 has replaced 9.9.9" {
 		t.Errorf("%q, %v", result.Serving(), err)
 	}
@@ -68,7 +101,7 @@ func TestTheClientSaysWhenTheNewProcessIsOfAVersionWithoutReports(t *testing.T) 
 	l := testport.Listen(t)
 	addr := l.Addr().String()
 	stop := before.Run(t, l, noon)
-	result, err := Upgrade(t.Context(), admin.NewClient(addr), func(string) {
+	result, err := Upgrade(t.Context(), admin.NewClient(addr), nil, func(string) {
 		stop()
 		l = testport.ListenAt(t, addr)
 		stop = (&admintest.Scene{}).Run(t, l, noon.Add(time.Hour))
@@ -84,7 +117,7 @@ func TestWhyThereIsNoUpgradeReachesTheUser(t *testing.T) {
 	addr := refusing.Serve(t, admintest.Loopback, "")
 	fails := func(addr, want string, failing *admintest.Scene) {
 		t.Helper()
-		_, err := Upgrade(t.Context(), admin.NewClient(addr), func(string) {
+		_, err := Upgrade(t.Context(), admin.NewClient(addr), nil, func(string) {
 			failing.Upgraded(upgrade.Report{State: upgrade.Failed, Error: "a.yaml:1:2: wrong\na.yaml:3:4:\x1b[31m wrong"})
 		})
 		if err == nil || !strings.Contains(err.Error(), want) {

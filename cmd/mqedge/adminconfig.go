@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,6 +36,20 @@ func (f *adminFlags) named(givenAddr string) (addr, token string, err error) {
 		return "", "", fmt.Errorf("%w in %s: %w\ngive the edge's address with --admin", errNoAddress, f.config, err)
 	}
 	return section.Bind, f.tokenOf(section), nil
+}
+
+// nextClient returns a client of the address in the file that -c names, if --admin has given the present one. Otherwise it returns nil.
+func (f *adminFlags) nextClient(present *admin.Client) *admin.Client {
+	if !f.origin.addrFlag {
+		return nil
+	}
+	section, _, known := configs.LoadAdmin(f.config)
+	if !known || checkAdminBind(section.Bind) != nil {
+		return nil
+	}
+	next := admin.NewClient(section.Bind)
+	next.Token = cmp.Or(f.tokenOf(section), present.Token) // --token-file may name the token of the previous configuration.
+	return next
 }
 
 // noteOtherConfig is for the commands that make the edge read its configuration. With -c, the user may expect it to read that file.

@@ -32,7 +32,7 @@ continues.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return f.askOrSignal(cmd, "USR2", func(ctx context.Context, c *admin.Client) error {
 				f.noteOtherConfig(ctx, c)
-				result, err := terminal.Upgrade(ctx, c, func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), text) })
+				result, err := terminal.Upgrade(ctx, c, f.nextClient(c), func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), text) })
 				if err != nil {
 					return err
 				}

@@ -1,11 +1,16 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/terminal"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func TestUpgradeSaysIfItHasRestartedAnotherVersionThanItsOwn(t *testing.T) {
@@ -22,6 +27,25 @@ func TestUpgradeSaysIfItHasRestartedAnotherVersionThanItsOwn(t *testing.T) {
 		got := strings.Join(strings.Fields(out.String()), " ")
 		if !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+}
+
+func TestUpgradeAlsoAsksAtTheAddressInTheNamedFile(t *testing.T) {
+	for bind, want := range map[string]string{"0.0.0.0:9906": "127.0.0.1:9906", "": "", "127.0.0.1:0": ""} {
+		file := filepath.Join(t.TempDir(), "edge.yaml")
+		must.Succeed(t, os.WriteFile(file, []byte("admin: {bind: '"+bind+"'}"), 0o600))
+		var f adminFlags
+		f.add(new(cobra.Command))
+		must.Succeed(t, f.cmd.ParseFlags([]string{"-c", file, "--admin", "127.0.0.1:9905"}))
+		present, err := f.client()
+		must.Succeed(t, err)
+		got := ""
+		if next := f.nextClient(present); next != nil {
+			got = next.Addr()
+		}
+		if got != want {
+			t.Errorf("admin.bind %q: got %q, want %q", bind, got, want)
 		}
 	}
 }
