@@ -233,11 +233,8 @@ func dialable(addr string) string {
 		return addr
 	}
 	ip, err := netip.ParseAddr(host)
-	switch {
-	case host == "" || err == nil && ip == netip.IPv4Unspecified():
-		host = "127.0.0.1"
-	case err == nil && ip == netip.IPv6Unspecified():
-		host = "::1"
+	if host == "" || err == nil && ip.IsUnspecified() {
+		host = "127.0.0.1" // A listener on [::] accepts IPv4 too, and also opens on a host that lacks ::1.
 	}
 	return net.JoinHostPort(host, port)
 }

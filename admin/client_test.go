@@ -101,7 +101,7 @@ func TestAnAddressThatDoesNotAnswerIsNamedWithWhatToCheck(t *testing.T) {
 
 func TestTheBindOfAServerIsAnAddressForAClient(t *testing.T) {
 	for bind, want := range map[string]string{
-		"127.0.0.1:9901": "127.0.0.1:9901", ":9901": "127.0.0.1:9901", "0.0.0.0:9901": "127.0.0.1:9901", "[::]:9901": "[::1]:9901",
+		"127.0.0.1:9901": "127.0.0.1:9901", ":9901": "127.0.0.1:9901", "0.0.0.0:9901": "127.0.0.1:9901", "[::]:9901": "127.0.0.1:9901",
 		"edge.example.com:9901": "edge.example.com:9901", "nonsense": "nonsense",
 	} {
 		if got := dialable(bind); got != want {
