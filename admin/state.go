@@ -90,8 +90,6 @@ func (e *Endpoint) health() State {
 		return Down
 	case e.Provider != nil:
 		return Up
-	case e.Contact.Outdated:
-		return Unknown
 	case e.Contact.ConnectError != "":
 		return Down
 	case e.Contact.NeverReached || unobserved:
@@ -123,10 +121,9 @@ func (e *Endpoint) explain() {
 	case p != nil:
 		cause, since = cmp.Or(p.ConnectError, p.Reason), p.Since
 		e.addReason(cause, p.Reason)
-	case e.Contact.Outdated:
-		e.addReason(cause, "nothing has tried it since the latest attempts: "+cause)
 	case e.Up && cause != "":
 		e.addReason(cause, cause)
+		e.addReason(e.Contact.ProbeError, "the last probe failed: "+e.Contact.ProbeError)
 		if e.Contact.NeverReached { // This explains why it is down after fewer failures than would eject it.
 			e.addReason(neverWorked, neverWorked)
 		}

@@ -26,9 +26,9 @@ func TestTheStateFollowsFromWhatIsKnown(t *testing.T) {
 		"drained, with a client": {admin.Endpoint{EndpointStatus: pool{Up: true, Drained: true, Connections: 1, Contact: balancer.Contact{Unchecked: true}}}, "draining up draining "},
 		"an unready pod":         {admin.Endpoint{Absent: "pod is not serving", Failing: true}, "down down absent pod is not serving"},
 		"removed":                {admin.Endpoint{EndpointStatus: pool{Up: true, Drained: true, Reason: "drained"}, Absent: "removed"}, "absent unknown absent removed; drained"},
-		"refused long ago": {
-			admin.Endpoint{EndpointStatus: pool{Up: true, Contact: balancer.Contact{ConnectError: "refused", Outdated: true}}},
-			"unknown unknown up nothing has tried it since the latest attempts: refused",
+		"refused, and now hung": {
+			admin.Endpoint{EndpointStatus: pool{Up: true, Contact: balancer.Contact{ConnectError: "refused", ProbeError: "no answer"}}},
+			"down down down refused; the last probe failed: no answer",
 		},
 		"a hook server that no node has loaded": {
 			admin.Endpoint{EndpointStatus: pool{Up: true}, Provider: &exhook.ProviderStatus{Connected: true, Reason: "it fails"}}, "down down down it fails",

@@ -2,12 +2,8 @@ package balancer
 
 import "time"
 
-const (
-	// failuresThatShow is how many attempts in a row must fail to show that an endpoint that has worked cannot be reached any more.
-	failuresThatShow = 3
-	// failuresShowFor is how long they show that. Nothing probes an endpoint that is not ejected, so it may have recovered unnoticed.
-	failuresShowFor = time.Minute
-)
+// failuresThatShow is how many attempts in a row must fail to show that an endpoint that has worked cannot be reached any more.
+const failuresThatShow = 3
 
 // Contact is what connections and probes have shown of an endpoint, whether or not that has ejected it. It is only for views: no pick
 // depends on it. The zero value is that of a checked endpoint that works.
@@ -19,15 +15,18 @@ type Contact struct {
 	// before and only few have failed.
 	ConnectError string
 	FailingSince time.Time // The time of the first of these attempts.
-	Outdated     bool      // The endpoint has worked before, and the latest of these attempts is too old to say that it still fails.
+	ProbeError   string    // Why the latest probe of [Pool.Revisit] has failed since.
 }
 
 // connectFailures are consecutive attempts to connect that have failed.
 type connectFailures struct {
 	count        int
-	first, last  time.Duration // pool times
+	first        time.Duration // a pool time
 	cause        string        // of the last one
 	latestWorked int64         // The endpoint's workedAt during these attempts. A success changes that, and need not take a lock to end them.
+
+	probeError string        // of the latest probe of Revisit
+	probeAt    time.Duration // the pool time from which Revisit may probe the endpoint again
 }
 
 // noteConnectFailure records that no connection could be established.
@@ -39,11 +38,11 @@ func (e *endpointState) noteConnectFailure(err error) {
 		e.connectFailures = connectFailures{first: now, latestWorked: e.workedAt.Load()}
 	}
 	e.connectFailures.count++
-	e.connectFailures.last = now
 	e.connectFailures.cause = cause(ConnectFailed, err)
+	e.pool.requestRevisit()
 }
 
-// noteReached records a successful probe of [Pool.Reach], which does not count for the health of the endpoint.
+// noteReached records a successful probe of [Pool.Reach] or [Pool.Revisit], which does not count for the health of the endpoint.
 func (e *endpointState) noteReached() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -70,7 +69,7 @@ func (e *endpointState) contact(now time.Duration) Contact {
 	}
 	c.ConnectError = failures.cause
 	c.FailingSince = time.Now().Add(failures.first - now)
-	c.Outdated = reached && now-failures.last > failuresShowFor
+	c.ProbeError = failures.probeError
 	return c
 }
 
@@ -80,5 +79,6 @@ func (e *endpointState) adoptContact(h HealthState) {
 		return
 	}
 	now := e.pool.now()
-	e.connectFailures = connectFailures{count: failuresThatShow, first: now - max(h.FailingFor, 0), last: now, cause: h.ConnectError}
+	e.connectFailures = connectFailures{count: failuresThatShow, first: now - max(h.FailingFor, 0), cause: h.ConnectError}
+	e.pool.requestRevisit()
 }

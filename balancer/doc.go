@@ -38,6 +38,8 @@
 //   - If no other endpoint accepted the client, or none was tried, the cause is unknown ([Unserved]). Verify then probes the endpoint, and
 //     ejects it if two probes in a row fail.
 //
+// [Pool.Revisit] probes an endpoint that cannot be reached but is not ejected, only so that its [Contact] stays true.
+//
 // Verify also probes each ejected endpoint once per FailTimeout. The first success restores it. If it was ejected for refusing clients,
 // which a probe may not detect, a single further refusal ejects it again. With [Options].Trials such an endpoint is only restored by the caller's
 // own test.

@@ -57,7 +57,7 @@ func (e *endpointState) healthState(now time.Duration) HealthState {
 	if e.downAt != 0 {
 		h.DownFor = max(now-time.Duration(e.downAt), 0)
 	}
-	if c := e.contact(now); c.ConnectError != "" && !c.Outdated {
+	if c := e.contact(now); c.ConnectError != "" {
 		h.ConnectError, h.FailingFor = c.ConnectError, now-e.connectFailures.first
 	}
 	return h

@@ -26,6 +26,7 @@ type Pool struct {
 	ejecting sync.Mutex    // makes MaxEjected hold for endpoints that fail at the same time; taken before endpointState.mu
 
 	probeRequests chan struct{} // signals Verify that an endpoint needs a probe
+	revisits      chan struct{} // wakes Revisit
 	failures      chan struct{} // see Failures
 
 	mu     sync.Mutex                // serializes the building of snapshots
@@ -63,7 +64,8 @@ type Member struct {
 func New(name string, o Options) *Pool {
 	p := &Pool{
 		name: name, started: time.Now(), known: make(map[string]*endpointState), exclusions: make(map[string]Exclusion),
-		updated: make(chan struct{}, 1), probeRequests: make(chan struct{}, 1), failures: make(chan struct{}, 1),
+		updated: make(chan struct{}, 1), probeRequests: make(chan struct{}, 1),
+		revisits: make(chan struct{}, 1), failures: make(chan struct{}, 1),
 	}
 	for i := range p.turns {
 		p.turns[i].Store(uint64(rand.Uint32())) // edges that start together should not all begin with the same endpoint

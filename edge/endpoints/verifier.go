@@ -2,6 +2,7 @@ package endpoints
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -32,8 +33,13 @@ func (v *Verifier) Configure(s VerifierSettings) {
 	v.prober.Store(&prober)
 }
 
-// Run probes until ctx ends. See [balancer.Pool.Verify].
-func (v *Verifier) Run(ctx context.Context) { v.pool.Verify(ctx, v) }
+// Run probes until ctx ends. See [balancer.Pool.Verify] and [balancer.Pool.Revisit].
+func (v *Verifier) Run(ctx context.Context) {
+	var revisiting sync.WaitGroup
+	defer revisiting.Wait()
+	revisiting.Go(func() { v.pool.Revisit(ctx, v) })
+	v.pool.Verify(ctx, v)
+}
 
 // Probe implements [balancer.Prober].
 func (v *Verifier) Probe(ctx context.Context, addr string) error {
