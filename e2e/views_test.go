@@ -33,7 +33,7 @@ var situations = []situation{
 	{"mistyped", "single", "down", "connection refused", false, "down"},
 	{"ejected", "passive", "down", "connection refused", false, "down"},
 	{"serving", "passive", "up", "", true, "up"},
-	{"hook", "hooks", "down", "not connected", false, "down"},
+	{"hook", "hooks", "down", "connection refused", false, "down"},
 	{"well", "announced", "up", "", true, "up"},
 	{"unhealthy", "announced", "withheld", "Docker reports its container as unhealthy", true, "draining"},
 	{"reported", "announced", "down", "its agent reports that it is down", false, ""},
@@ -47,6 +47,14 @@ func TestAllViewsShowTheSameStateOfEachEndpoint(t *testing.T) {
 	e, addresses := startSituations(t)
 	t.Run("API", func(t *testing.T) { eventually(t, e.in(t).compareAPI) })
 	t.Run("problems", func(t *testing.T) { eventually(t, e.in(t).compareProblems) })
+	t.Run("events", func(t *testing.T) {
+		eventually(t, func() string {
+			if out, _, _ := run(t, "events", "--admin", e.admin); !strings.Contains(out, "hook: cannot connect to a hook server") {
+				return out
+			}
+			return ""
+		})
+	})
 	t.Run("metrics", func(t *testing.T) {
 		eventually(t, func() string { return compareMetrics(e.in(t).metrics(), addresses) })
 	})
@@ -169,6 +177,9 @@ func (e *edge) compareAPI() string {
 func (e *edge) compareProblems() string {
 	got, want := []string{}, []string{"upstream hooks", "upstream single"}
 	for _, p := range e.problems() {
+		if strings.Count(p.Message, "connection refused") > 1 {
+			return "a problem repeats its cause: " + p.Message
+		}
 		switch node, _, _ := strings.Cut(p.Message, " "); p.Kind {
 		case "endpoint_down":
 			got = append(got, node)
@@ -218,4 +229,30 @@ func compareRows(rows []string, addresses map[string]string) string {
 		}
 	}
 	return ""
+}
+
+func TestAnEndpointThatStartsLateIsUpWithoutAnotherClient(t *testing.T) {
+	t.Parallel()
+	address := deadAddress(t)
+	e := newEdge(t, fmt.Sprintf(`
+listeners:
+  mqtt: {bind: 127.0.0.1:0, upstream: emqx}
+upstreams:
+  emqx: {endpoints: [{address: %q}]}
+`, address))
+	e.launchWithoutEndpoints()
+	awaitState := func(state string) {
+		eventually(t, func() string {
+			if got := e.call("GET", "/api/v1/upstreams"); !regexp.MustCompile(`"state": ?"` + state + `"`).MatchString(got) {
+				return got
+			}
+			return ""
+		})
+	}
+	if _, err := connect(e.addr("mqtt"), nil, "early"); err == nil {
+		t.Fatal("the closed port has accepted a client")
+	}
+	awaitState("down")
+	startFakeAt(t, address, acknowledge)
+	awaitState("up")
 }

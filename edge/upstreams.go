@@ -267,7 +267,7 @@ func (up *upstreamPlan) useVerifier() (err error) {
 		Name: up.component("send_proxy"), Settings: up.dialer.Proxy,
 		Stateless: "the next failed probe finds a mismatch again",
 		Open: func(*endpoints.Mismatches) (*endpoints.Mismatches, error) {
-			return endpoints.NewMismatches(up.name, up.log), nil
+			return endpoints.NewMismatches(up.name, up.log).WithNodesOf(up.pool), nil
 		},
 	})
 	if err != nil {

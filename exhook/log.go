@@ -4,13 +4,17 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
+
+	"github.com/mqedge/mqedge/balancer"
 )
 
 // eventLog takes log lines from the event loop, which must not wait for a write. Use it for rare events only.
 type eventLog struct {
 	logger   *slog.Logger
 	upstream string
+	pool     *balancer.Pool
 	lines    chan logLine
 	dropped  atomic.Uint64 // because lines was full
 }
@@ -30,8 +34,11 @@ func (l *eventLog) add(level slog.Level, text string, attrs ...any) {
 	}
 }
 
-// write writes a line at once. It may block.
+// write writes a line at once. It may block. A line that begins with an endpoint gets the node of that, unless it names an EMQX node.
 func (l *eventLog) write(level slog.Level, text string, attrs ...any) {
+	if len(attrs) > 1 && attrs[0] == "endpoint" && !slices.Contains(attrs, "node") {
+		attrs = append(attrs, "node", balancer.LogName(l.pool.NodeOf(fmt.Sprint(attrs[1]))))
+	}
 	l.logger.Log(context.Background(), level, text, append(attrs, "upstream", l.upstream)...)
 }
 

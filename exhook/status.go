@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
@@ -45,7 +46,7 @@ type ProviderStatus struct {
 	LastError string   `json:"last_error"` // the latest call that it failed, and what it said
 
 	Since time.Time `json:"-"` // of the present state of Connected
-	// ConnectError is the error of the failed connection that Reason describes, or "".
+	// ConnectError is the error of the failed connection that Reason describes, in the words of the pool, or "".
 	ConnectError string `json:"-"`
 
 	specs [hook.V3 + 1][]hook.Spec // what Hooks describes, by version
@@ -118,7 +119,7 @@ func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 		s.LastError = p.lastFailure.method[strings.LastIndexByte(p.lastFailure.method, '/')+1:] + ": " + p.lastFailure.Error()
 	}
 	if !p.ready && p.err != nil {
-		s.ConnectError = p.err.Error()
+		s.ConnectError = balancer.Describe(p.err)
 	}
 	for _, n := range nodes {
 		at := p.loads[n.slot]

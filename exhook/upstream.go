@@ -48,7 +48,7 @@ type Upstream struct {
 // New makes an upstream, but starts nothing. Its group must be made with the result of [Upstream.Relay].
 func New(o Options, loop Loop) *Upstream {
 	r := newRules(o.Settings)
-	log := &eventLog{logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), upstream: o.Name, lines: make(chan logLine, 256)}
+	log := &eventLog{logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), upstream: o.Name, pool: o.Pool, lines: make(chan logLine, 256)}
 	u := &Upstream{
 		name: o.Name, hooksAware: o.Hooks != nil, loop: loop, budget: cmp.Or(o.Budget, budget.New()), observed: o.Observed, inherited: o.State,
 		rules: r, log: log, stateFile: &stateWriter{log: log, wake: make(chan struct{}, 1)},

@@ -18,6 +18,7 @@ import (
 type Mismatches struct {
 	upstream string
 	log      *slog.Logger
+	nodeOf   func(addr string) string
 
 	mu    sync.Mutex
 	found map[string]sighting // by address
@@ -37,7 +38,13 @@ func (s sighting) isRecent(now time.Time) bool { return s.mismatch != nil && now
 
 // NewMismatches returns a set for one value of send_proxy: what was found with another one says nothing.
 func NewMismatches(upstream string, log *slog.Logger) *Mismatches {
-	return &Mismatches{upstream: upstream, log: log, found: make(map[string]sighting)}
+	return &Mismatches{upstream: upstream, log: log, nodeOf: func(string) string { return "" }, found: make(map[string]sighting)}
+}
+
+// WithNodesOf makes the log name the nodes of the pool's endpoints, and returns m. It must be called before the first probe.
+func (m *Mismatches) WithNodesOf(pool *balancer.Pool) *Mismatches {
+	m.nodeOf = pool.NodeOf
+	return m
 }
 
 // has reports whether the endpoint disagreed when that was last found out.
@@ -116,8 +123,8 @@ func (m *Mismatches) learn(addr string, err error) {
 	m.mu.Unlock()
 	switch {
 	case disagrees && before == nil:
-		m.log.Warn("PROXY protocol on one side only", "upstream", m.upstream, "endpoint", addr, "error", mismatch)
+		m.log.Warn("PROXY protocol on one side only", "upstream", m.upstream, "endpoint", addr, "node", balancer.LogName(m.nodeOf(addr)), "error", mismatch)
 	case before != nil && !disagrees:
-		m.log.Info("endpoint and send_proxy now agree about the PROXY protocol", "upstream", m.upstream, "endpoint", addr)
+		m.log.Info("endpoint and send_proxy now agree about the PROXY protocol", "upstream", m.upstream, "endpoint", addr, "node", balancer.LogName(m.nodeOf(addr)))
 	}
 }

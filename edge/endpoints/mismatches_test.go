@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/test/testlog"
 	"github.com/mqedge/mqedge/proxy/probe"
 )
@@ -48,5 +49,17 @@ func TestTheCheckAndPassiveHealthLogAMismatchOnce(t *testing.T) {
 	}
 	if n := log.Count("set send_proxy: v2"); n != 1 {
 		t.Errorf("it was logged %d times:\n%s", n, &log)
+	}
+}
+
+func TestTheLogNamesTheNodeOfAMismatch(t *testing.T) {
+	var log testlog.Buffer
+	pool := balancer.New("emqx", balancer.Options{})
+	pool.Update([]balancer.Endpoint{{Addr: "a:1", Node: "node1"}})
+	m := NewMismatches("emqx", log.Logger()).WithNodesOf(pool)
+	m.learn("a:1", &probe.ProxyMismatch{Expects: true})
+	m.learn("a:1", nil)
+	if log.Count("node=node1") != 2 {
+		t.Error(&log)
 	}
 }
