@@ -23,6 +23,7 @@ type Connection struct {
 	Upstream   string         `json:"upstream"` // "" before there is an endpoint
 	Endpoint   string         `json:"endpoint"`
 	Name       string         `json:"endpoint_name,omitempty"`
+	Node       string         `json:"endpoint_node,omitempty"`
 	TLSVersion string         `json:"tls_version"` // of the client's own TLS connection, such as 1.2; "" without one
 	TLSCipher  string         `json:"tls_cipher"`  // "" if its TLS connection ends at a load balancer
 	ServerName string         `json:"server_name"`
@@ -73,7 +74,7 @@ func (c *Connection) Traits() *group.Client {
 	return &group.Client{
 		ClientID: c.ClientID, Username: c.Username, MQTTVersion: c.Version, Address: c.Client.Addr().Unmap().WithZone(""),
 		Identity: c.CommonName, TLSVersion: cmp.Or(c.TLSVersion, group.NoTLS), TLSCipher: c.TLSCipher,
-		Listener: c.Listener, Protocol: c.Protocol, Upstream: c.Upstream, Endpoint: c.Endpoint, EndpointName: c.Name,
+		Listener: c.Listener, Protocol: c.Protocol, Upstream: c.Upstream, Endpoint: c.Endpoint, EndpointName: c.Name, Node: c.Node,
 	}
 }
 
@@ -152,6 +153,7 @@ func (c *conn) snapshot() Connection {
 	connect := c.client.connect.unpack()
 	d := Connection{
 		ID: c.id, Listener: c.listener.name, Peer: c.client.peer(), Client: c.client.from(), Since: c.since(), Upstream: lease.Upstream(), Endpoint: lease.Addr(), Name: lease.Name(),
+		Node:     lease.Node(),
 		ClientID: connect.ClientID, Username: connect.Username,
 		Version: connect.Version(), KeepAlive: connect.KeepAlive, TLSVersion: c.client.tlsVersion.String(),
 	}

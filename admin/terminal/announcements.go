@@ -2,6 +2,7 @@ package terminal
 
 import (
 	"strconv"
+	"strings"
 
 	"github.com/mqedge/mqedge/discovery/announce"
 )
@@ -10,11 +11,12 @@ func (p *page) announcements(a announce.Status) {
 	if len(a.Announcements) > 0 {
 		rows := []row{{cells: []string{"ANNOUNCED", "ADDRESS", "STATE", ">WEIGHT", "BY"}}}
 		for _, one := range a.Announcements {
+			address := strings.TrimSpace(one.Node + " " + one.Address)
 			by := "the configuration"
 			if one.Container != "" {
 				by = "container " + one.Container
 			}
-			rows = append(rows, row{cells: []string{one.Service, one.Address, one.State, strconv.FormatUint(uint64(one.Weight), 10), by}, note: one.Reason})
+			rows = append(rows, row{cells: []string{one.Service, address, one.State, strconv.FormatUint(uint64(one.Weight), 10), by}, note: one.Reason})
 		}
 		p.table(rows)
 	}

@@ -34,7 +34,7 @@ func RenderConnections(w io.Writer, list admin.ConnectionList, now time.Time, wi
 		if fullWidth(rows) > width {
 			hint = "--wide shows all columns in full"
 		}
-		p.table(p.without(rows, "CIPHER", "PROTOCOL", ">KEEPALIVE", ">OUT", ">IN", "LISTENER", "USER NAME", "IDENTITY"))
+		p.table(p.without(rows, "NODE", "CIPHER", "PROTOCOL", ">KEEPALIVE", ">OUT", ">IN", "LISTENER", "USER NAME", "IDENTITY"))
 		p.text.WriteByte('\n')
 	}
 	p.line(0, sentence(count(list), hint))
@@ -72,6 +72,10 @@ func connectionRows(connections []proxy.Connection, now time.Time) []row {
 	if live {
 		rows[0].cells = append(rows[0].cells, "MOVE")
 	}
+	nodes := slices.ContainsFunc(connections, func(c proxy.Connection) bool { return c.Node != "" })
+	if nodes {
+		rows[0].cells = append(rows[0].cells, "NODE")
+	}
 	for _, c := range connections {
 		cells := []string{
 			keepEnd(visible(c.ClientID), widestClientID), c.Client.String(), c.Listener, cmp.Or(c.Name, c.Endpoint), age(now.Sub(c.Since)),
@@ -85,6 +89,9 @@ func connectionRows(connections []proxy.Connection, now time.Time) []row {
 		}
 		if live {
 			cells = append(cells, cmp.Or(c.Obstacle, "live"))
+		}
+		if nodes {
+			cells = append(cells, c.Node)
 		}
 		for i := range cells {
 			cells[i] = orDash(cells[i])

@@ -21,7 +21,8 @@ type endpointTable struct {
 	now     time.Time
 	figures func(admin.Node) []string // The cells after the state, for one port or for all ports of a node.
 
-	// brief is for top, which has few lines. It omits the ports of a node if they are all alike, and notes that do not explain a state.
+	// brief is for top, which has few lines. It lists only the ports that differ within their node and need attention, and omits notes that
+	// do not explain a state.
 	brief bool
 }
 
@@ -77,11 +78,15 @@ func (t *endpointTable) labelOfSingle(e *admin.Endpoint, nameWidth int, narrow b
 func (t *endpointTable) nodeRows(index int, narrow bool) []row {
 	n := t.nodes[index]
 	uniform := n.IsUniform()
-	if uniform && t.brief {
-		return []row{t.row(fmt.Sprintf("%s (%d ports)", n.Name(), len(n)), n, t.noteOfNode(index))}
+	name := n.Name()
+	if t.brief {
+		name = fmt.Sprintf("%s (%d ports)", name, len(n))
 	}
-	rows := []row{t.row(n.Name(), n, t.noteOfNode(index))}
+	rows := []row{t.row(name, n, t.noteOfNode(index))}
 	for i, e := range n {
+		if t.brief && (uniform || !isNoteworthy(e)) {
+			continue
+		}
 		label, rest, note := e.PortLabel(), "", ""
 		if narrow {
 			label, rest = e.Address, e.OwnName()
@@ -96,10 +101,24 @@ func (t *endpointTable) nodeRows(index int, narrow bool) []row {
 
 func (t *endpointTable) row(label string, n admin.Node, note string) row {
 	state := n[0].State
-	if slices.ContainsFunc(n, func(e admin.Endpoint) bool { return e.State != state }) {
-		state = "" // The rows of its ports have their states.
+	if counts := countStates(n); len(counts) > 1 {
+		state, note = "mixed", strings.Join(counts, ", ")
 	}
 	return row{cells: append([]string{label, string(state)}, t.figures(n)...), note: note, style: styleOf(state)}
+}
+
+// countStates returns a text such as "2 up" for each state that a port of the node has, the worst last.
+func countStates(n admin.Node) (texts []string) {
+	counts := make(map[admin.State]int)
+	for _, e := range n {
+		counts[e.State]++
+	}
+	for _, state := range slices.Backward(admin.States()) {
+		if counts[state] > 0 {
+			texts = append(texts, fmt.Sprintf("%d %s", counts[state], state))
+		}
+	}
+	return texts
 }
 
 // noteOfNode explains the state that all ports of a node have. If an earlier node is down for the same cause, it only refers to that one.

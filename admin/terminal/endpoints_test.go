@@ -6,6 +6,9 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/admintest"
+	"github.com/mqedge/mqedge/discovery/announce"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/proxy"
 )
 
 func TestStatusAndTopLeadWithNodes(t *testing.T) {
@@ -26,5 +29,35 @@ func TestStatusAndTopLeadWithNodes(t *testing.T) {
 			check, _ := Check(s)
 			checkGolden(t, name, status.String()+"---- top\n"+strings.Join(screen, "\n")+"\n---- check\n"+check)
 		})
+	}
+}
+
+func TestTopShowsDeadNodesBeforeOneWithADeadPort(t *testing.T) {
+	scene := admintest.Nodes(noon, 5, 3, 2)
+	scene.Change("10.0.0.1:1884", func(e *admin.Endpoint) { e.Up, e.Reason = false, "refused" })
+	screen, _ := (&top{status: admin.Status{Time: noon, Upstreams: scene.Now.Upstreams}}).screen(look{width: 80, height: 24}, noon)
+	text := strings.Join(strings.Fields(strings.Join(screen, " ")), " ")
+	_, rest, _ := strings.Cut(text, "node5 (3 ports) down")
+	if !strings.Contains(rest, "node1 (3 ports) mixed") || !strings.Contains(rest, "2 up, 1 down 10.0.0.1:1884 down") || strings.Contains(text, "10.0.0.1:1883") {
+		t.Error(strings.Join(screen, "\n"))
+	}
+}
+
+func TestAnAgentShowsTheNodesThatItAnnounces(t *testing.T) {
+	p := page{width: 80}
+	p.announcements(announce.Status{Announcements: []announce.EndpointStatus{{Service: "emqx", Address: "a:1", Node: "node2", State: "up"}}})
+	if !strings.Contains(p.text.String(), "node2 a:1") {
+		t.Error(p.text.String())
+	}
+}
+
+func TestConnectionsShowTheirNodeIfItFits(t *testing.T) {
+	list := admin.ConnectionList{Total: 1, Connections: []proxy.Connection{{ClientID: "a", Endpoint: "10.0.0.2:1883", Node: "node2", Since: noon}}}
+	for width, want := range map[int]bool{0: true, 80: false} {
+		var got strings.Builder
+		must.Succeed(t, RenderConnections(&got, list, noon, width))
+		if strings.Contains(got.String(), "node2") != want {
+			t.Errorf("width %d:\n%s", width, &got)
+		}
 	}
 }

@@ -70,7 +70,10 @@ func (p *page) olderProblems(s admin.Status) {
 // label has the age of the first problem, which is the oldest.
 func label(g problem.Group, now time.Time) string {
 	kind := string(g[0].Kind)
-	if len(g) > 1 {
+	switch {
+	case len(g) > 1 && g[0].Kind == problem.EndpointDown: // The names that follow may be those of fewer nodes.
+		kind += fmt.Sprintf(" (%d endpoints)", len(g))
+	case len(g) > 1:
 		kind += fmt.Sprintf(" (%d)", len(g))
 	}
 	return fmt.Sprintf("%s %s, for %s", strings.ToUpper(string(g[0].Severity)), kind, age(now.Sub(g[0].Since)))

@@ -209,7 +209,7 @@ func (t *top) inOrder(u admin.Upstream, nodes []admin.Node, order int, reverse b
 		c := 0
 		switch order {
 		case byState:
-			c = cmp.Compare(rank(a), rank(b))
+			c = compareStates(a, b)
 		case byAddress:
 			c = numtext.Compare(a[0].Address, b[0].Address)
 		case byActive:
@@ -230,9 +230,17 @@ func (t *top) inOrder(u admin.Upstream, nodes []admin.Node, order int, reverse b
 	return nodes
 }
 
-// rank returns that of the worst state in a node.
-func rank(n admin.Node) int {
-	return slices.MinFunc(n, func(a, b admin.Endpoint) int { return cmp.Compare(a.State.Rank(), b.State.Rank()) }).State.Rank()
+// compareStates orders nodes by their worst port, and then by their best, so that a dead node comes before one with a dead port.
+func compareStates(a, b admin.Node) int {
+	ranksA, ranksB := ranks(a), ranks(b)
+	return cmp.Or(cmp.Compare(slices.Min(ranksA), slices.Min(ranksB)), cmp.Compare(slices.Max(ranksA), slices.Max(ranksB)))
+}
+
+func ranks(n admin.Node) (all []int) {
+	for _, e := range n {
+		all = append(all, e.State.Rank())
+	}
+	return all
 }
 
 func load(e admin.Endpoint) int64 {

@@ -268,8 +268,8 @@ func scope(on string) string {
 
 // printChange writes one line for an endpoint, as it was typed, or one for each endpoint of a node or a host.
 func printChange(w io.Writer, typed intent.Target, c admin.Change, done string) {
-	line := func(upstream, endpoint string) {
-		fmt.Fprintln(w, admin.Printable(fmt.Sprintf("%s %s: %s%s", upstream, endpoint, done, scope(c.On))))
+	line := func(where, endpoint string) {
+		fmt.Fprintln(w, admin.Printable(fmt.Sprintf("%s %s: %s%s", where, endpoint, done, scope(c.On))))
 	}
 	if typed.Host == "" && (c.Node == "" || len(c.Endpoints) == 1) {
 		line(c.Upstream, typed.Endpoint)
@@ -279,7 +279,7 @@ func printChange(w io.Writer, typed intent.Target, c admin.Change, done string) 
 		if e.Name != "" {
 			e.Endpoint += " (" + e.Name + ")"
 		}
-		line(e.Upstream, e.Endpoint)
+		line(strings.TrimSpace(c.Node+" "+e.Upstream), e.Endpoint)
 	}
 }
 

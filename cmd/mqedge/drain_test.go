@@ -136,3 +136,14 @@ func TestCommandsThatAreNotSavedSaySo(t *testing.T) {
 		}
 	}
 }
+
+func TestTheEndpointsOfADrainedNodeLeadWithItsName(t *testing.T) {
+	var change admin.Change
+	change.Node = "node2"
+	change.Endpoints = []maintenance.Endpoint{{Upstream: "emqx", Endpoint: "a:1"}, {Upstream: "ws", Endpoint: "a:2"}}
+	var out strings.Builder
+	printChange(&out, targetOf("", []string{"node2"}), change, "draining")
+	if out.String() != "node2 emqx a:1: draining\nnode2 ws a:2: draining\n" {
+		t.Error(&out)
+	}
+}

@@ -26,7 +26,7 @@ func filterFlags() []filterFlag {
 		{"identity", "clients whose certificate has this `NAME`: its common name, or what tls.identity chooses", oneOf()},
 		{"listener", "clients of the listener `NAME`", listenerNames},
 		{"upstream", "clients of the upstream `NAME`", upstreamNames},
-		{"endpoint", "clients of this `ENDPOINT`: its name, or its address with or without the port", endpointNames},
+		{"endpoint", "clients of this `ENDPOINT`: its node, its name, or its address with or without the port", endpointNames},
 		{"tls-version", "clients with this `VERSION` of TLS, such as 1.0; none selects clients without TLS", oneOf(group.Values("tls_version")...)},
 		{"tls-cipher", "clients with this `TEXT` in their cipher suite, such as CBC", oneOf()},
 		{"mqtt-version", "clients with this `VERSION` of MQTT: 3.1, 3.1.1 or 5", oneOf(group.Values("mqtt_version")...)},

@@ -16,7 +16,8 @@ type Status struct {
 // EndpointStatus is an endpoint that this process announces, or would.
 type EndpointStatus struct {
 	Service   string `json:"service"`
-	Address   string `json:"address"` // as others use it
+	Address   string `json:"address"`        // as others use it
+	Node      string `json:"node,omitempty"` // as the configuration file names it
 	Weight    uint32 `json:"weight"`
 	Container string `json:"container,omitempty"` // whose labels say so; "" is the configuration file
 	State     string `json:"state"`               // up, draining or down as announced, or "waiting", or "refused"
@@ -58,7 +59,7 @@ func (a *Announcer) Status() Status {
 	var out Status
 	announced, refused := make(map[string]int), make(map[string]bool) // by run of a container
 	for _, e := range a.entries {
-		s := EndpointStatus{Service: e.Service, Address: a.reached(e).addr, Weight: e.Weight, Container: e.container}
+		s := EndpointStatus{Service: e.Service, Address: a.reached(e).addr, Node: e.Facts[FactNode], Weight: e.Weight, Container: e.container}
 		s.State, s.Reason = e.state()
 		out.Announcements = append(out.Announcements, s)
 		if e.refused != "" {
@@ -98,6 +99,8 @@ func (e *entry) state() (state, reason string) {
 		return e.announcement().Health.String(), e.docker.reason
 	case e.health.current() == gossip.Up:
 		return "up", cmp.Or(e.failure, e.note)
+	case e.health.current() == gossip.Down && e.failure == "":
+		return "down", "its health check has not succeeded often enough in a row yet"
 	}
 	return e.health.current().String(), e.failure
 }

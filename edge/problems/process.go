@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -101,7 +102,8 @@ func (f *finder) discovery() {
 			f.add(problem.DiscoveryFailing, subject, "%s of service %s cannot be announced: %s", a.Address, a.Service, a.Reason)
 			f.advise("correct the labels of the container, or gossip.announce")
 		case "down":
-			f.add(problem.EndpointDown, subject, "%s of service %s is announced as down: %s", a.Address, a.Service, a.Reason)
+			name := strings.TrimSpace(cmp.Or(a.Node, a.Container) + " " + a.Address)
+			f.add(problem.EndpointDown, subject, "%s of service %s is announced as down: %s", name, a.Service, a.Reason)
 		}
 	}
 }

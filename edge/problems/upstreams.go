@@ -88,9 +88,13 @@ func (f *finder) availability(u *admin.Upstream) {
 		}
 	}
 	if !slices.ContainsFunc(u.Endpoints, isUsable) {
-		example := &u.Endpoints[0]
+		example := slices.MinFunc(u.Endpoints, func(a, b admin.Endpoint) int { return cmp.Compare(a.State.Rank(), b.State.Rank()) })
 		why := strings.TrimSuffix(fmt.Sprintf("%s is %s: %s", example.Label(), example.State, example.Reason), ": ")
-		f.add(problem.NoEndpoint, subject, "no endpoint of %s can take clients (%s)", subject, why)
+		work := "clients"
+		if u.Protocol == "grpc" {
+			work = "calls"
+		}
+		f.add(problem.NoEndpoint, subject, "no endpoint of %s can take %s (%s)", subject, work, why)
 	}
 }
 
