@@ -27,3 +27,29 @@ func groupsByNode(t *testing.T, b *browser) {
 	p.until(labels + `.startsWith("node2 10.0.0.2:1884 10.0.0.2:1883 10.0.0.2:1885 node1 ")`)
 	p.clean()
 }
+
+func drainsNodeFromItsRow(t *testing.T, b *browser) {
+	s := admintest.Busy()
+	for _, address := range []string{"10.0.0.11:1883", "10.0.0.12:1883"} {
+		s.Change(address, func(e *admin.Endpoint) { e.Node = "emqx@one" })
+	}
+	p, _ := watch(t, b, s)
+	p.press("Drain emqx@one of emqx")
+	p.says("Drain emqx@one?")
+	p.press("Drain and move clients")
+	p.until(`!document.querySelector("dialog[open]")`)
+	p.press("Enable emqx@one of emqx")
+	p.says("will use this node again")
+	p.press("Enable")
+	p.until(`document.querySelector("[aria-label='Drain emqx@one of emqx']")`)
+}
+
+func warnsByTarget(t *testing.T, b *browser) {
+	p, _ := watch(t, b, admintest.Nodes(time.Now(), 1, 3, 0))
+	p.press("Drain 10.0.0.1:1883 of emqx")
+	p.says("Node node1 will get no new connections")
+	p.says("clients will be refused")
+	p.click("[value=one]")
+	p.says("no new connections to this endpoint")
+	p.until(`!document.querySelector("#dialog").textContent.includes("clients will be refused")`)
+}

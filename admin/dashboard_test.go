@@ -37,6 +37,8 @@ func TestTheDashboard(t *testing.T) {
 		"takes the urgency of certificates from the edge":            showsUrgencyOfCertificates,
 		"shows moves, and endpoints that are absent or gone":         maintained,
 		"groups ports and problems by node":                          groupsByNode,
+		"drains a node from its row":                                 drainsNodeFromItsRow,
+		"warns by the target of a drain":                             warnsByTarget,
 		"drains and enables after asking":                            drains,
 		"says how many clients a drain will disconnect":              forecastsDrains,
 		"drains and enables a whole node":                            drainsNode,

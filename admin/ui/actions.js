@@ -3,28 +3,40 @@
 import { access, change, endpointPath, get, nodePath, token } from "./api.js";
 import { idOf, idQuery } from "./clientid.js";
 import { ask, choice, edgeChoice, timeField } from "./dialog.js";
-import { el } from "./dom.js";
+import { el, text } from "./dom.js";
 import { drainForecast } from "./forecast.js";
 import { clock, endpointLabel } from "./format.js";
 import { inService } from "./nodes.js";
 
-// targetChoice offers the whole node of an endpoint that has one.
+// targetChoice offers the whole node of an endpoint that has one. The row of a node with several ports leaves no choice.
 function targetChoice(u, e) {
-  const which = e.node && choice("Affected endpoints", { node: [`all endpoints of node ${e.node}, in all upstreams`], one: ["this endpoint only"] });
-  return { element: which?.element, path: (action) => (which && which.is("node") ? nodePath(e.node, action) : endpointPath(u.name, e.address, action)) };
+  const which = e.node && !e.children && choice("Affected endpoints", { node: [`all endpoints of node ${e.node}, in all upstreams`], one: ["this endpoint only"] });
+  const isNode = () => Boolean(e.children || (which && which.is("node")));
+  return {
+    element: which?.element, isNode, label: e.children ? e.node : endpointLabel(e),
+    path: (action) => (isNode() ? nodePath(e.node, action) : endpointPath(u.name, e.address, action)),
+  };
 }
 
 export function drain(drains, u, e, done) {
   const calls = u.protocol === "grpc", over = drainTime(), edges = edgeChoice(drains), target = targetChoice(u, e);
   const clients = choice("Connected clients", { move: ["move them to other endpoints over ", over.element], keep: ["keep them until they disconnect"] });
-  const last = !u.removed && !u.endpoints.some((o) => o.address !== e.address && !(e.node && o.node === e.node) && inService(o));
-  const forecast = drainForecast({ warnedOf: last && u.name, quiet: calls });
+  const forecast = drainForecast({ quiet: calls }), effect = el("p"), warning = el("p");
+  function changed() {
+    const whole = target.isNode(), what = calls ? "calls" : "connections";
+    const last = !u.removed && !u.endpoints.some((o) => (whole ? o.node !== e.node : o.address !== e.address) && inService(o));
+    text(effect, (whole ? `Node ${e.node} will get no new ${what} in any upstream.` : `Upstream ${u.name} will send no new ${what} to this endpoint.`)
+      + (calls ? " Open calls will finish." : ""));
+    text(warning, last ? `▲ No other ${whole ? "node" : "endpoint"} of this upstream is in use, so ${calls ? "no hook server will get the calls" : "clients will be refused"}.` : "");
+    warning.hidden = !last;
+    warning.classList.toggle("warn", last);
+    forecast.update(`${target.path("drain/forecast")}?local=${edges.local()}`, clients.is("keep"), last && u.name);
+  }
   ask({
-    title: `Drain ${endpointLabel(e)}?`,
+    title: `Drain ${target.label}?`,
     parts: [
-      calls ? `Upstream ${u.name} will send no new calls to this endpoint. Open calls will finish.`
-        : `Upstream ${u.name} will send no new connections to this endpoint.`,
-      last && el("p", { class: "warn" }, `▲ No other ${e.node ? "node" : "endpoint"} of this upstream is in use, so ${calls ? "no hook server will get the calls" : "clients will be refused"}.`),
+      effect,
+      warning,
       target.element,
       edges.element,
       !calls && clients.element,
@@ -32,7 +44,7 @@ export function drain(drains, u, e, done) {
       "To end the drain, press Enable. " + howTheyReturn(u),
     ],
     button: () => (calls || clients.is("keep") ? "Drain" : "Drain and move clients"),
-    changed: () => forecast.update(`${target.path("drain/forecast")}?local=${edges.local()}`, clients.is("keep")),
+    changed,
     submit: () => change("POST", `${target.path("drain")}?local=${edges.local()}&${clients.is("keep") ? "keep=true" : "over=" + over.read()}`),
     done,
   });
@@ -41,8 +53,8 @@ export function drain(drains, u, e, done) {
 export function enable(drains, u, e, done) {
   const edges = edgeChoice(drains), target = targetChoice(u, e);
   ask({
-    title: `Enable ${endpointLabel(e)}?`,
-    parts: [`Upstream ${u.name} will use this endpoint again. ${howTheyReturn(u)}`, target.element, edges.element],
+    title: `Enable ${target.label}?`,
+    parts: [`Upstream ${u.name} will use this ${e.children ? "node" : "endpoint"} again. ${howTheyReturn(u)}`, target.element, edges.element],
     button: () => "Enable",
     submit: () => change("POST", `${target.path("enable")}?local=${edges.local()}`),
     done,

@@ -4,15 +4,15 @@ import { get } from "./api.js";
 import { el } from "./dom.js";
 import { count, plural } from "./format.js";
 
-// drainForecast is a part of the drain dialog. Its update takes the path of the forecast, and whether the clients are kept. The dialog
-// warns of the upstream in warnedOf by itself. If quiet is set, a forecast without clients is not worth a line.
-export function drainForecast({ warnedOf, quiet }) {
+// drainForecast is a part of the drain dialog. Its update takes the path of the forecast, whether the clients are kept, and the
+// upstream that the dialog warns of by itself. If quiet is set, a forecast without clients is not worth a line.
+export function drainForecast({ quiet }) {
   const element = el("div", { id: "forecast", "aria-live": "polite" });
   const show = (...lines) => element.replaceChildren(...lines.filter(Boolean));
   const requests = new Map(); // Each count visits the connections of all edges, so it is made only once for a dialog.
   let latest;
 
-  async function update(path, keep) {
+  async function update(path, keep, warnedOf) {
     const wanted = `${keep} ${path}`;
     if (wanted === latest) return;
     latest = wanted;

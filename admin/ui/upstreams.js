@@ -121,9 +121,12 @@ class View {
   }
 
   action() {
-    return actionColumn((r) => this.page.allowed() && !r.children && {
-      verb: r.manual ? "Enable" : "Drain", object: `${r.address} of ${this.name}`,
-      run: () => (r.manual ? actions.enable : actions.drain)(this.page.drains, this.upstream, r, this.page.changed),
+    return actionColumn((r) => {
+      const drained = (r.children || [r]).every((e) => e.manual);
+      return this.page.allowed() && {
+        verb: drained ? "Enable" : "Drain", object: `${r.children ? r.node : r.address} of ${this.name}`,
+        run: () => (drained ? actions.enable : actions.drain)(this.page.drains, this.upstream, r, this.page.changed),
+      };
     });
   }
 
