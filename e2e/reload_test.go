@@ -290,7 +290,9 @@ upstreams:
 	}
 	e.reload(fmt.Sprintf(config, endpoints(b.address())))
 	for series := range e.metrics() {
-		if strings.Contains(series, a.address()) {
+		// The status lists the endpoint as absent while it has connections, and so do the metrics of states and names.
+		listsAsAbsent := strings.Contains(series, `state="absent"`) || strings.HasPrefix(series, "mqedge_upstream_endpoint_info{")
+		if strings.Contains(series, a.address()) && !listsAsAbsent {
 			t.Errorf("a metric of a removed endpoint: %s", series)
 		}
 	}
