@@ -122,10 +122,13 @@ func (s *providerSet) connectionOpened(d dialRequest, conn *grpcrelay.Provider, 
 
 // dialFailed records that an endpoint could not be connected to.
 func (s *providerSet) dialFailed(d dialRequest, err error) {
+	outcome := dial.Outcome(err)
 	if tlserror.Of(err).Has(tlserror.NoApplicationProtocol) {
-		err = fmt.Errorf("the endpoint offers only HTTP/1.1, but gRPC needs HTTP/2 (%w): enable HTTP/2 in it, or use its gRPC port", err)
+		// The cause is not wrapped, because the views would shorten the error to it, and lose the remedy.
+		err = fmt.Errorf("the endpoint offers only HTTP/1.1, but gRPC needs HTTP/2 (%s): enable HTTP/2 in it, or use its gRPC port",
+			balancer.Describe(err))
 	}
-	d.lease.DoneError(dial.Outcome(err), err)
+	d.lease.DoneError(outcome, err)
 	d.provider.dialling = false
 	s.backOff(d.provider, err)
 }
