@@ -32,6 +32,8 @@ TEST_JOBS ?= 6
 # Packages start in the order of the arguments, so those that take longest come first.
 LONGEST_UNITS    = ./edge ./proxy/relay ./proxy ./exhook ./edge/maintenance ./configs ./edge/problems
 LONGEST_PACKAGES = ./e2e ./docs ./discovery/gossip ./admin ./demo ./proxy/probe ./certs ./certs/acme $(LONGEST_UNITS) ./cmd/mqedge
+# The benchmark is a program beside the product, with many small packages to link. `make test-long` tests it.
+PRODUCT_PACKAGES = $$(go list ./... | grep -Ev '/bench(/|$$)')
 # What `make unit` leaves to `make test`: packages and tests that start other programs or wait for real timers.
 SLOW_PACKAGES    = /(proxy/probe|bench.*|certs|certs/acme|cmd/mqedge|demo.*|discovery/gossip|e2e.*)$$
 SLOW_TESTS       = TestTheDashboard|TestEveryCommandOfTheDocsRuns|TestUnderLoad
@@ -42,7 +44,7 @@ DOCKER_TESTS     = TestDocker
 # The tests that run the program with libcrypto. Its build tag makes Go compile most packages again.
 LIBCRYPTO_TESTS  = TestLibcrypto
 # The tests whose size depends on MQEDGE_TEST_LONG, and their packages.
-LONG_TESTS       = Soak|Simulat
+LONG_TESTS       = Soak|Simulat|EveryCommandOfTheDocs
 LONG_PACKAGES    = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func Test[A-Za-z0-9]*($(LONG_TESTS))' .)))
 
 # $(call wanted,NAME) is a command that fails if MQEDGE_TEST_WITHOUT switches NAME off, as it does in package internal/test/testneed.
@@ -72,14 +74,15 @@ unit test test-skipped: export GOGC ?= 400
 
 test: GOTEST_FLAGS = -save-skipped '$(SKIPPED_TESTS)'
 test: build ## every test of the current version that needs no container, end to end too; ends with what it could not test, and its verdict
-	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -skip '^($(COMPAT_TESTS)|$(DOCKER_TESTS)|$(LIBCRYPTO_TESTS))' $(LONGEST_PACKAGES) ./...
+	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -skip '^($(COMPAT_TESTS)|$(DOCKER_TESTS)|$(LIBCRYPTO_TESTS))' $(LONGEST_PACKAGES) $(PRODUCT_PACKAGES)
 
 test-skipped: GOTEST_FLAGS = -only '$(or $(SKIPPED_TESTS),$(error set SKIPPED_TESTS to the same file as for make test))'
 test-skipped: build ## the tests that `make test SKIPPED_TESTS=FILE` has skipped
 	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1
 
-test-long: build ## the soaks and simulations at their full size, and the tests with released versions
+test-long: build ## the soaks and simulations at their full size, the tests with released versions, and those of the benchmark
 	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" MQEDGE_TEST_LONG=1 $(GO_TEST) -count=1 -run '$(LONG_TESTS)|^$(COMPAT_TESTS)' ./e2e $(LONG_PACKAGES)
+	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 ./bench/...
 
 test-libcrypto: ## the signer and the program of build-libcrypto, against this host's library
 	$(GO) test -vet=off -count=1 -tags libcrypto ./certs/rsasign ./certs

@@ -19,6 +19,14 @@ import (
 
 var onlyPages = flag.String("pages", "", "run only the commands of the pages that match this regular expression")
 
+// pagesToRun returns a regular expression for the pages whose commands run. At the small size, these are the ones that a new user begins with.
+func pagesToRun() string {
+	if *onlyPages != "" || testneed.Long() {
+		return *onlyPages
+	}
+	return `^\.\./README|^start/first-edge`
+}
+
 // notRunComment marks the next block as one whose commands are not run: <!-- not run: needs a load balancer -->
 var notRunComment = regexp.MustCompile(`^<!-- not run: (.*) -->$`)
 
@@ -100,7 +108,7 @@ func TestEveryCommandOfTheDocsRuns(t *testing.T) {
 	script.WriteString(functions)
 	var all []command
 	for _, page := range pages(t) {
-		if !must.Value(regexp.MatchString(*onlyPages, page))(t) {
+		if !must.Value(regexp.MatchString(pagesToRun(), page))(t) {
 			continue
 		}
 		if page == "../README.zh-CN.md" { // Another test checks that it has the commands of README.md.
@@ -134,7 +142,7 @@ func TestEveryCommandOfTheDocsRuns(t *testing.T) {
 			t.Errorf("%s:%d: $ %s\nended with %s:\n%s", c.page, c.line, c.text, code, out)
 		}
 	}
-	if len(all) < 40 && *onlyPages == "" {
+	if len(all) == 0 || len(all) < 40 && pagesToRun() == "" {
 		t.Errorf("found only %d commands", len(all))
 	}
 	if !t.Failed() { // A failure would be buried in the list of all commands.
