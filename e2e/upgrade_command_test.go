@@ -45,7 +45,7 @@ func TestAnUpgradeSaysHowToGetAPortThatTheOldProcessHas(t *testing.T) {
 	_, port, _ := net.SplitHostPort(l.addr("mqtt"))
 	l.configure("listeners: {mqtt: {bind: '0.0.0.0:" + port + "', upstream: u}}\nupstreams: {u: {endpoints: [{address: '127.0.0.1:1'}]}}\n")
 	out, err := exec.CommandContext(t.Context(), mqedge, "upgrade", "--admin", l.admin).CombinedOutput()
-	if want := "while mqedge itself listens on " + l.addr("mqtt"); err == nil || !strings.Contains(string(out), want) {
+	if want := "because mqedge itself listens on " + l.addr("mqtt"); err == nil || !strings.Contains(string(out), want) {
 		t.Errorf("%v; it lacks %q:\n%s", err, want, out)
 	}
 	if _, body, err := l.request("GET", "/api/v1/problems", ""); !strings.Contains(body, "a restart avoids this cause") {

@@ -25,7 +25,8 @@ func (p *planner) ownAddressConflict(addr, via string, err error) error {
 	}
 	for _, own := range p.ownAddresses() {
 		if configs.BindsOverlap(own, addr) {
-			return fmt.Errorf("cannot listen on %s while mqedge itself listens on %s: %s, or reload twice, %s", addr, own, problem.RestartAdvice, via)
+			return fmt.Errorf("cannot listen on %s: address already in use, because mqedge itself listens on %s: %s, or reload twice, %s",
+				addr, own, problem.RestartAdvice, via)
 		}
 	}
 	return nil

@@ -42,7 +42,7 @@ func TestAReloadSaysHowToGetAPortThatMqedgeItselfHas(t *testing.T) {
 			_, port, _ := net.SplitHostPort(before)
 			wanted, between := "[::ffff:127.0.0.1]:"+port, testport.ReserveWithUDP(t)
 
-			want := fmt.Sprintf("%s: cannot listen on %s while mqedge itself listens on %s: restart mqedge, or reload twice", key, wanted, before)
+			want := fmt.Sprintf("%s: cannot listen on %s: address already in use, because mqedge itself listens on %s: restart mqedge, or reload twice", key, wanted, before)
 			if key == "admin.bind" { // On another host than loopback, the second reload would need a token.
 				want += ", first with another port of 127.0.0.1 and then with this address; give each reload the previous address with --admin"
 			}
