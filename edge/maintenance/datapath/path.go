@@ -99,7 +99,7 @@ func (p *Path) View() intent.View {
 		for _, e := range Connected(pool) {
 			u.Endpoints = append(u.Endpoints, intent.Endpoint{
 				Address: e.Address, Name: e.Name, Node: e.Node, Connections: int(e.Connections), Absent: true,
-				Down: isDown(v.Upstreams, e.Address), Discovery: p.anyAnnouncement(e.Address),
+				Down: isDown(v.Upstreams, e.Address), Discovery: p.anyAnnouncement(v.Upstreams, e.Address),
 			})
 		}
 		v.Upstreams = append(v.Upstreams, u)
@@ -198,8 +198,14 @@ func isDown(upstreams []intent.Upstream, address string) bool {
 }
 
 // anyAnnouncement returns what discovery says of an endpoint of a removed upstream, which may now belong to any other. The endpoint is announced if it
-// is for any upstream, even if it is withdrawn for another.
-func (p *Path) anyAnnouncement(address string) (found intent.Announcement) {
+// is for any upstream, or if one has it from the file or the DNS, even if it is withdrawn for another.
+func (p *Path) anyAnnouncement(upstreams []intent.Upstream, address string) (found intent.Announcement) {
+	isInPool := func(e intent.Endpoint) bool {
+		return e.Address == address && !e.Absent && e.Discovery != intent.Withdrawn
+	}
+	if slices.ContainsFunc(upstreams, func(u intent.Upstream) bool { return slices.ContainsFunc(u.Endpoints, isInPool) }) {
+		return intent.Announced
+	}
 	for _, u := range p.config.Upstreams {
 		switch a := u.announcement(address); a {
 		case intent.Announced:
