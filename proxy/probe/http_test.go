@@ -223,7 +223,8 @@ func TestThePathOfTheAvailabilityCheckCanBeAnother(t *testing.T) {
 }
 
 func TestTheDefaultPortIsTheDashboards(t *testing.T) {
-	mustFail(t, (&probe.EMQX{}).Probe(within(t, patience), "127.0.0.254:1883"), "127.0.0.254:18083")
+	// The kernel refuses TCP to a multicast address without sending anything. On loopback, an EMQX of this host would respond.
+	mustFail(t, (&probe.EMQX{}).Probe(within(t, patience), "224.0.0.254:1883"), "224.0.0.254:18083")
 }
 
 func serve(t *testing.T, h http.HandlerFunc) string {
