@@ -109,6 +109,7 @@ func TestMistakesInQueriesAreFound(t *testing.T) {
 		`mqedge_connections_opened`,
 		`mqedge_connections_active{upstream="emqx"}`,
 		`sum by (endpoint) (mqedge_connections_active)`,
+		`sum by (node) (mqedge_upstream_connections_active * on (upstream, endpoint) group_left (node) mqedge_upstream_endpoint_up)`,
 		`sum by (listener) (rate(mqedge_tls_handshake_seconds[5m]) > 0) + on (endpoint) mqedge_reloads_total`,
 	} {
 		if check(known, query) == "" {
@@ -140,7 +141,8 @@ func check(known map[string][]string, query string) string {
 			}
 			return nil
 		case *parser.AggregateExpr:
-			used = n.Grouping
+			joined := joinedLabels(known, n.Expr)
+			used = slices.DeleteFunc(slices.Clone(n.Grouping), func(name string) bool { return slices.Contains(joined, name) })
 		case *parser.BinaryExpr:
 			if n.VectorMatching != nil {
 				used = n.VectorMatching.MatchingLabels
@@ -156,6 +158,23 @@ func check(known map[string][]string, query string) string {
 		return nil
 	})
 	return problem
+}
+
+// joinedLabels returns the labels that a group_left in an expression copies from a metric that has them.
+func joinedLabels(known map[string][]string, node parser.Node) (labels []string) {
+	parser.Inspect(node, func(n parser.Node, _ []parser.Node) error {
+		join, ok := n.(*parser.BinaryExpr)
+		if !ok || join.VectorMatching == nil || join.VectorMatching.Card != parser.CardManyToOne {
+			return nil
+		}
+		for _, name := range join.VectorMatching.Include {
+			if slices.ContainsFunc(metricsIn(join.RHS), func(metric string) bool { return slices.Contains(known[metric], name) }) {
+				labels = append(labels, name)
+			}
+		}
+		return nil
+	})
+	return labels
 }
 
 func metricsIn(node parser.Node) []string {
