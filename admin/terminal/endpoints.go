@@ -29,10 +29,28 @@ type endpointTable struct {
 // rows returns the table. If it is too wide, only the node or the address stays in the first column, because commands need whole names.
 func (t *endpointTable) rows(width int) []row {
 	rows := t.layOut(false)
-	if fullWidth(rows) > width {
-		return t.layOut(true)
+	if fullWidth(rows) <= width {
+		return rows
+	}
+	rows = t.layOut(true)
+	if !t.brief {
+		repeatLongLabels(rows, width)
 	}
 	return rows
+}
+
+// repeatLongLabels begins the note of a row with its first cell if the table will shorten that cell.
+func repeatLongLabels(rows []row, width int) {
+	widest := 0
+	for _, r := range rows {
+		widest = max(widest, columns(r.cells[0]))
+	}
+	available := max(widest-(fullWidth(rows)-width), narrowest)
+	for i := 1; i < len(rows); i++ {
+		if r := &rows[i]; columns(r.cells[0]) > available {
+			r.note = sentence(strings.TrimSpace(r.cells[0]), r.note)
+		}
+	}
 }
 
 func (t *endpointTable) layOut(narrow bool) []row {
