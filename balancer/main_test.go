@@ -7,9 +7,13 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/test/testrace"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testrace.UseOneProcessor()
+	goleak.VerifyTestMain(m)
+}
 
 var policies = []balancer.Policy{balancer.RoundRobin, balancer.LeastConn, balancer.RandomTwo, balancer.Hash}
 

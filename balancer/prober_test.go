@@ -21,10 +21,6 @@ func (p *prober) Probe(ctx context.Context, addr string) error {
 	p.asked[addr] = append(p.asked[addr], time.Now())
 	answer, takes := p.answers[addr], p.takes
 	p.mu.Unlock()
-	// Under synctest and the race detector, Go 1.26 can crash if goroutines select on expired timers at the same time.
-	if takes == 0 && ctx.Err() == nil {
-		return answer
-	}
 	select {
 	case <-ctx.Done():
 		return fmt.Errorf("probing: %w", ctx.Err())

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testrace"
 )
 
 // unreliable is a provider that can fail.
@@ -155,7 +156,7 @@ func (tr *traffic) end() []outcome {
 
 // rate is the number of calls per second. The race detector makes mqedge slower.
 func rate() int {
-	if underRace {
+	if testrace.Enabled {
 		return 200
 	}
 	return soakSize(200, 2000)

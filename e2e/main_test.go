@@ -15,6 +15,7 @@ import (
 	"github.com/mqedge/mqedge/e2e/program"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testneed"
+	"github.com/mqedge/mqedge/internal/test/testrace"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
@@ -26,7 +27,7 @@ var mqedge string
 
 // patience is the timeout for events that must happen.
 func patience() time.Duration {
-	if underRace {
+	if testrace.Enabled {
 		return 60 * time.Second
 	}
 	return 30 * time.Second
@@ -65,7 +66,7 @@ func TestMain(m *testing.M) {
 }
 
 func build() error {
-	if underRace {
+	if testrace.Enabled {
 		return program.Build(mqedge, "../cmd/mqedge", "-race")
 	}
 	return program.Mqedge(mqedge)

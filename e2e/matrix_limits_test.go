@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testrace"
 )
 
 func limitPerAddress(r *rig) {
@@ -65,7 +66,7 @@ func memoryLimit(r *rig) {
 	r.awaitServed(bob, reply)
 	peak := r.peakMemory()
 	r.t.Logf("mqedge used %d MiB", peak>>20)
-	if peak > allowed && !underRace { // the race detector's own memory does not count against the limit
+	if peak > allowed && !testrace.Enabled { // the race detector's own memory does not count against the limit
 		r.t.Errorf("mqedge used %d MiB with a limit of %d MiB", peak>>20, limit>>20)
 	}
 }

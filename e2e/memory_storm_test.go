@@ -15,6 +15,7 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
 	"github.com/mqedge/mqedge/internal/test/testneed"
+	"github.com/mqedge/mqedge/internal/test/testrace"
 )
 
 // paused is a connection whose client waits after the first answer of the server.
@@ -46,7 +47,7 @@ func (e *edge) peak() int {
 
 // It is not parallel, because it needs the whole machine.
 func TestSoakManyHandshakesStayWithinTheMemoryLimit(t *testing.T) {
-	if underRace {
+	if testrace.Enabled {
 		testneed.Skip(t, "the race detector needs more memory than the limit")
 	}
 	const limit = 48 << 20

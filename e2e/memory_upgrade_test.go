@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testneed"
+	"github.com/mqedge/mqedge/internal/test/testrace"
 )
 
 // inGroup runs mqedge in a control group with a memory limit, that of a container. It is not the first process there, so it
@@ -70,7 +71,7 @@ func each(n int, f func(i int)) {
 
 // It is not parallel, because it needs the whole machine.
 func TestDockerAnUpgradeHappensOnlyIfTwoProcessesFitIntoTheControlGroup(t *testing.T) {
-	if underRace {
+	if testrace.Enabled {
 		testneed.Skip(t, "the race detector needs more memory than the limit")
 	}
 	const clients = 3000

@@ -4,6 +4,11 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/mqedge/mqedge/internal/test/testrace"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testrace.UseOneProcessor()
+	goleak.VerifyTestMain(m)
+}

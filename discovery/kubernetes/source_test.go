@@ -20,9 +20,13 @@ import (
 
 	"github.com/mqedge/mqedge/discovery/kubernetes/kubetest"
 	"github.com/mqedge/mqedge/internal/test/testcert"
+	"github.com/mqedge/mqedge/internal/test/testrace"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testrace.UseOneProcessor()
+	goleak.VerifyTestMain(m)
+}
 
 var (
 	first  = kubetest.Pod{Name: "emqx-0", UID: "u0", Address: "10.0.0.1:1883"}
