@@ -39,7 +39,7 @@ upstreams:
 	}
 	e := start(t, configs[0])
 	addr, pid := e.addr("mqtts"), e.cmd.Process.Pid
-	before := e.metrics()
+	before := e.metricsAtRest()
 
 	var crowd []*device
 	for i := range publishers {
@@ -117,6 +117,24 @@ upstreams:
 	e.awaitNoMoreThan(before)
 }
 
+// metricsAtRest returns the metrics once all goroutines of the start exist. The admin address responds earlier than that, and on a busy
+// host an early count lacks a third of them.
+func (e *edge) metricsAtRest() map[string]float64 {
+	e.t.Helper()
+	eventually(e.t, func() string {
+		for stack := range strings.SplitSeq(e.call("GET", "/debug/pprof/goroutine?debug=2"), "\n\n") {
+			state, _, _ := strings.Cut(stack, "\n")
+			stillStarting := strings.Contains(stack, "edge.(*Edge).Run(") && !strings.Contains(state, "[select")
+			wantsToRun := strings.Contains(state, "[runnable") && !strings.Contains(stack, "net/http.")
+			if stillStarting || wantsToRun {
+				return "this goroutine may start others:\n" + stack
+			}
+		}
+		return ""
+	})
+	return e.metrics()
+}
+
 // awaitNoMoreThan waits until gauges such as goroutines and open files are not higher than before.
 func (e *edge) awaitNoMoreThan(before map[string]float64) {
 	e.t.Helper()
@@ -136,7 +154,7 @@ func TestFailedReloadsLeakNothing(t *testing.T) {
 	pki, node := newAuthority(t), startFake(t, acknowledge)
 	config := fmt.Sprintf(oneCertificate, pki.server().yaml(), endpoints(node.address()))
 	e := start(t, config)
-	before := e.metrics()
+	before := e.metricsAtRest()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	must.Succeed(t, err)
 	defer taken.Close()
