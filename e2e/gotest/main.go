@@ -1,8 +1,8 @@
 // Command gotest runs go test with the arguments after --, and prints each package when it ends and each test when it fails. By itself,
 // go test prints packages in the order of its arguments, so a slow one hides all others. The lines and the exit code are those of go test.
 //
-// It ends with a line for each reason why tests were skipped, which go test shows only with -v, and then with the verdict and the names of
-// the tests that failed.
+// It ends with a line for each reason why tests were skipped, which go test shows only with -v, and then with the verdict, and the name
+// and the first lines of each test that failed.
 package main
 
 import (

@@ -19,6 +19,7 @@ func (id testID) String() string { return id.pkg + " " + id.name }
 // summary collects the results for the last lines of a run.
 type summary struct {
 	actions map[testID]string     // How each test has ended: pass, skip or fail.
+	causes  map[testID][]string   // The first lines of each test that has failed.
 	lacks   map[string]*shortfall // By the name of the need.
 	notRun  []testID              // The tests that were required and have no result.
 }
@@ -30,7 +31,7 @@ type shortfall struct {
 }
 
 func newSummary() *summary {
-	return &summary{actions: make(map[testID]string), lacks: make(map[string]*shortfall)}
+	return &summary{actions: make(map[testID]string), causes: make(map[testID][]string), lacks: make(map[string]*shortfall)}
 }
 
 // add notes the end of a test or a package, which has printed this output.
@@ -39,6 +40,9 @@ func (s *summary) add(e event, output []string) {
 		return
 	}
 	s.actions[testID{e.Package, e.Test}] = e.Action
+	if e.Action == "fail" {
+		s.causes[testID{e.Package, e.Test}] = firstLines(output)
+	}
 	if e.Action != "skip" {
 		return
 	}
@@ -48,6 +52,20 @@ func (s *summary) add(e event, output []string) {
 		s.lacks[need] = &shortfall{message: message}
 	}
 	s.lacks[need].tests++
+}
+
+// firstLines returns the beginning of a test's output. The cause of a failure is usually there, and a long log follows it, so the last
+// lines of a run, which are all that some CI systems show, would not have it.
+func firstLines(output []string) (lines []string) {
+	const maxLines, maxWidth = 5, 200
+	for line := range strings.Lines(strings.Join(output, "")) {
+		line = strings.TrimSpace(line)
+		if len(lines) == maxLines || strings.HasPrefix(line, "--- FAIL") {
+			break
+		}
+		lines = append(lines, fmt.Sprintf("%.*s", maxWidth, line))
+	}
+	return lines
 }
 
 func skipMessage(output []string) string {
@@ -80,7 +98,7 @@ func (s *summary) with(action string) []testID {
 	return found
 }
 
-// failures returns a line for each failure. It leaves out packages and tests in which a test or a subtest has failed.
+// failures returns the name and the first lines of each failure. It leaves out packages and tests in which a test or a subtest has failed.
 func (s *summary) failures() []string {
 	var lines []string
 	failed := s.with("fail")
@@ -90,7 +108,7 @@ func (s *summary) failures() []string {
 		case id.name == "":
 			lines = append(lines, id.pkg+" (a compiler error, a crash, a timeout or a leak: see above)")
 		default:
-			lines = append(lines, id.String())
+			lines = append(lines, strings.Join(append([]string{id.String()}, s.causes[id]...), "\n      "))
 		}
 	}
 	for _, id := range s.notRun {

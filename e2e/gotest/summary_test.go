@@ -60,6 +60,28 @@ FAILED: 1 tests and subtests passed, 0 skipped, 4 failed:
 `)
 }
 
+func TestTheVerdictRepeatsTheBeginningOfAFailure(t *testing.T) {
+	s := summaryOf(t,
+		event{"start", "a", "", ""},
+		event{"output", "a", "TestLong", "    a_test.go:1: the cause\n"},
+		event{"output", "a", "TestLong", "    a_test.go:2: " + strings.Repeat("x", 300) + "\n"},
+		event{"output", "a", "TestLong", strings.Repeat("        a line of the log\n", 100)}, event{"fail", "a", "TestLong", ""},
+		event{"output", "a", "TestShort", "    a_test.go:3: got 1, want 2\n"},
+		event{"output", "a", "TestShort", "--- FAIL: TestShort (0.00s)\n"}, event{"fail", "a", "TestShort", ""},
+		event{"fail", "a", "", ""})
+	wantLastLines(t, s, 1, `
+FAILED: 0 tests and subtests passed, 0 skipped, 2 failed:
+  a TestLong
+      a_test.go:1: the cause
+      a_test.go:2: `+strings.Repeat("x", 187)+`
+      a line of the log
+      a line of the log
+      a line of the log
+  a TestShort
+      a_test.go:3: got 1, want 2
+`)
+}
+
 func TestAFailureOfGoTestItselfIsNoPass(t *testing.T) {
 	wantLastLines(t, summaryOf(t), 2, "\nFAILED: 0 tests and subtests passed, 0 skipped, and go test ended with the exit code 2\n")
 }
