@@ -164,6 +164,7 @@ func (c *crowd) warmUp() usage {
 		}
 		return problems
 	})
+	c.await("the edge has connected to each gRPC server", c.endpointsNotUp)
 	return usage{gauges: c.gauges(), files: openFiles(c.t), goroutines: goleak.IgnoreCurrent()}
 }
 

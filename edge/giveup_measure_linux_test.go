@@ -51,8 +51,8 @@ func (c *crowd) gauges() map[string]float64 {
 	drifting := []string{"mqedge_certificate_expiry_seconds", "mqedge_tls_expiry_seconds", "mqedge_problems", "mqedge_memory_used_bytes", "mqedge_memory_limit_bytes", "mqedge_reconnecting_clients"}
 	// The edge loads the hooks in the background after the first call, and keeps them.
 	drifting = append(drifting, "mqedge_exhook_nodes", "mqedge_exhook_provider_loaded")
-	// An endpoint is unknown until the first client has reached it, and a gRPC server is down until the edge has connected to it.
-	drifting = append(drifting, "mqedge_upstream_endpoint_state", "mqedge_upstream_endpoint_up", "mqedge_upstream_endpoints")
+	// An endpoint is unknown until the first client has reached it.
+	drifting = append(drifting, "mqedge_upstream_endpoint_state")
 	gauges := map[string]float64{}
 	for _, s := range c.samples() {
 		if s.gauge && strings.HasPrefix(s.name, "mqedge_") && !slices.Contains(drifting, s.name) {
@@ -60,6 +60,15 @@ func (c *crowd) gauges() map[string]float64 {
 		}
 	}
 	return gauges
+}
+
+func (c *crowd) endpointsNotUp() (problems []string) {
+	for _, s := range c.samples() {
+		if s.name == "mqedge_upstream_endpoint_up" && s.value != 1 {
+			problems = append(problems, fmt.Sprint("not up: ", s.labels))
+		}
+	}
+	return problems
 }
 
 // openFiles returns the descriptors of the process, each with what it refers to.
