@@ -92,16 +92,17 @@ func (d *Drains) namesUpstream(r *drainRecord, upstream string) bool {
 }
 
 // reaches reports whether a record concerns its address in an upstream. Besides the upstream that it names, a drain passes to every upstream that may be
-// the successor of that one. It never passes to an upstream that the command could have named, and did not.
+// the successor of that one. It never passes to an upstream that the command could have named, and did not. That also holds once the upstream has been
+// removed or renamed, since the reload would otherwise evict its clients.
 func (d *Drains) reaches(r *drainRecord, upstream string) bool {
+	skippedByCommand := slices.ContainsFunc(d.former.all(upstream), func(name string) bool { return slices.Contains(r.SkippedUpstreams, name) })
+	if !d.former.isCurrent(upstream) {
+		return !skippedByCommand
+	}
 	if d.namesUpstream(r, upstream) {
 		return true
 	}
-	if !r.live {
-		return false
-	}
-	skippedByCommand := slices.ContainsFunc(d.former.all(upstream), func(name string) bool { return slices.Contains(r.SkippedUpstreams, name) })
-	if skippedByCommand {
+	if !r.live || skippedByCommand {
 		return false
 	}
 	addedAfterDrain := r.Stamp <= d.added[upstream]
