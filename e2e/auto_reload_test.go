@@ -81,6 +81,8 @@ func TestAutoReloadKeepsTheConfigurationUntilTheNewOneWorks(t *testing.T) {
 	e.configure(strings.Replace(good, "upstream: emqx", "upstraem: emqx", 1))
 	e.awaitStatus("WARNING reload_failed", "upstraem")
 	mustConnect(t, e.addr("first"), nil, "served")
+	e.configure(strings.Replace(good, "upstream: emqx", "upstraem: emqx", 1) + "# This edit leaves the mistake as it is.\n")
+	e.awaitMetric(`mqedge_reloads_total{result="failed"}`, 2)
 	e.configure(good)
 	e.awaitLog("msg=reloaded", "trigger=auto_reload", "changed=false")
 	if status := e.awaitStatus(); strings.Contains(status, "WARNING reload_failed") {

@@ -31,7 +31,7 @@ type trigger string
 const (
 	// A requested reload is always carried out and reported.
 	requested trigger = "request"
-	// An automatic reload is skipped if it would change nothing, and does not report the same failure twice.
+	// An automatic reload is skipped if it would change nothing, and does not report the same failure twice for one version of the file.
 	automatic trigger = "auto_reload"
 	// A reload that was postponed for lack of memory is repeated. It does not report the same failure twice either.
 	repeated trigger = "retry"
@@ -51,6 +51,8 @@ type reloader struct {
 	metrics reloadMetrics
 	turns   atomic.Uint64 // It counts the reloads.
 	failed  atomic.Pointer[admin.FailedReload]
+
+	failedFile os.FileInfo // The version of the file whose failure was reported last. Only reloads use it, which run one at a time.
 }
 
 // failure returns nil unless the latest reload has failed.
@@ -61,7 +63,7 @@ func (r *reloader) reload(by trigger) (result admin.Reload, err error) {
 	err = r.life.configure(func(components *component.Set) (err error) {
 		began, file := time.Now(), r.stat()
 		postponed := r.files.Reload(func() bool {
-			result, err = r.load(components, by)
+			result, err = r.load(components, by, file)
 			return result.Reloaded
 		})
 		turn := r.turns.Add(1)
@@ -92,7 +94,7 @@ func (r *reloader) stat() os.FileInfo {
 	return info
 }
 
-func (r *reloader) load(components *component.Set, by trigger) (result admin.Reload, err error) {
+func (r *reloader) load(components *component.Set, by trigger, file os.FileInfo) (result admin.Reload, err error) {
 	c, problems := r.read()
 	before := r.current.Load().config
 	changed := !reflect.DeepEqual(c, before)
@@ -102,8 +104,11 @@ func (r *reloader) load(components *component.Set, by trigger) (result admin.Rel
 	}
 	if err = r.apply(components, c, problems); err != nil {
 		failure := &admin.FailedReload{At: time.Now(), Problems: strings.Split(strings.TrimSpace(err.Error()), "\n")}
-		if by == requested || previous == nil || !slices.Equal(previous.Problems, failure.Problems) {
+		// An edit that does not correct the mistake is reported too, or it would seem that nobody has noticed the edit.
+		isRetry := previous != nil && slices.Equal(previous.Problems, failure.Problems) && watch.Unchanged(r.failedFile, file)
+		if by == requested || !isRetry {
 			r.failed.Store(failure)
+			r.failedFile = file
 			r.reportFailure(by, err)
 		}
 		return result, err
