@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // frequentChecks find a failure within a second. The long timeout prevents false alarms on a busy machine.
@@ -248,4 +250,16 @@ upstreams:
 	e.awaitState(sick, false, "with 404", "(1 of 1)")
 	e.reload(strings.Replace(config("", "1"), "type: emqx", "type: none", 1))
 	e.awaitState(sick, true)
+}
+
+func TestAStopDoesNotReportARecovery(t *testing.T) {
+	t.Parallel()
+	dead := testport.Reserve(t)
+	e := start(t, mqttTo("emqx", "health: {active: {type: tcp, interval: 100ms, fall: 1}}, endpoints: "+endpoints(dead)))
+	e.awaitLog("endpoint is down", dead)
+	e.signal(syscall.SIGTERM)
+	e.exit()
+	if strings.Contains(e.stderr.String(), "endpoint is back") {
+		t.Error("the log says that the dead endpoint is back")
+	}
 }

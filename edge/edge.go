@@ -123,6 +123,7 @@ func New(o Options) *Edge {
 	e.problems = problems.New(problems.Options{Facts: e.facts, Paused: e.upgrades.Running, Log: e.log})
 	e.components = component.NewSet(e.log)
 	e.life = newLifecycle(e.components, e.upgrades)
+	e.closing = e.life.closing
 	e.reloader = &reloader{life: e.life, current: &e.current, upgrades: e.upgrades, file: o.ConfigFile, read: e.load, apply: e.apply, log: e.log, metrics: newReloadMetrics()}
 	e.addresses = &addressWaiter{life: e.life, current: &e.current, inherited: &e.inheritedSockets, findHolder: o.Holder, install: e.install, log: e.log}
 	e.registerMetrics()

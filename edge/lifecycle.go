@@ -89,5 +89,8 @@ func (l *lifecycle) close(f func(*component.Set)) {
 	l.lingering.Wait()
 }
 
+// closing reports whether [lifecycle.close] has begun to stop the components.
+func (l *lifecycle) closing() bool { return l.living.Err() != nil }
+
 // linger runs f in the background. Its context ends when the process is closed.
 func (l *lifecycle) linger(f func(context.Context)) { l.lingering.Go(func() { f(l.living) }) }

@@ -53,6 +53,7 @@ type residents struct {
 	successors       *container.Registry // It is nil outside containers.
 	inheritedSockets sockets.Set         // See [lifecycle].
 	probeName        string              // what the client ids of probes begin with
+	closing          func() bool         // It reports whether the process is stopping its components.
 }
 
 // declare says what each resident passes on in an upgrade. A test fails if one is missing here.
@@ -137,6 +138,9 @@ func (r *residents) nameResolved(name string, err error) {
 
 // endpointChanged logs a change of an endpoint's health, in the words of its state.
 func (r *residents) endpointChanged(c balancer.Change) {
+	if r.closing() {
+		return // A check that ends discards its result, which would read as a recovery.
+	}
 	log := r.log.With("upstream", c.Upstream, "endpoint", c.Address, "name", balancer.LogName(c.Name), "node", balancer.LogName(c.Node), "reason", c.Reason)
 	switch {
 	case c.Up && c.Drained:
