@@ -97,6 +97,7 @@ type Drains struct {
 
 	listed  map[Place]Endpoint // The endpoints of the view.
 	former  names              // The former names of the upstreams. Each upstream of the configuration has an entry.
+	renamed Successors         // The reverse of former.
 	added   map[string]uint64  // As in [nameValue], by upstream.
 	changed uint64             // The stamp of the latest change of the upstreams.
 	book    Book               // Without the store and the pools.
@@ -105,6 +106,7 @@ type Drains struct {
 // drains decodes and indexes the records of all drains.
 func (b *Book) drains() *Drains {
 	d := &Drains{listed: b.View.endpoints(), former: b.names(kindUpstream), book: Book{View: View{Member: b.View.Member, Over: b.View.Over}}}
+	d.renamed = d.former.successors()
 	for _, r := range b.list(KindDrain) {
 		if place, ok := parsePlace(r.Key); ok {
 			d.endpoints = append(d.endpoints, drainRecord{Record: r, drainValue: decode[drainValue](r), place: place, live: r.Applies(b.Now)})
@@ -192,12 +194,14 @@ func (d *Drains) EnabledAfter(e Subject, stamp uint64) bool {
 	return enabled && r.Stamp > stamp
 }
 
-// ForAnother reports whether an endpoint has only taken the address or the name of one that a command has drained.
+// ForAnother reports whether a command is not about an endpoint that its target means now. The endpoint may only have taken the address or the name of
+// the drained one, or be in an upstream that the command has skipped and that has been deleted since.
 func (d *Drains) ForAnother(c Command, e Subject) bool {
 	kind, key := c.Target.record()
 	return slices.ContainsFunc(slices.Concat(d.endpoints, d.groups), func(r drainRecord) bool {
 		ofCommand := r.Kind == kind && r.Key == key && r.Stamp >= c.Stamp // A later record with the same key also counts.
-		return ofCommand && d.isOtherEndpoint(&r, e)
+		skipped := slices.Contains(r.SkippedUpstreams, e.Upstream)
+		return ofCommand && (skipped || d.isOtherEndpoint(&r, e))
 	})
 }
 

@@ -166,6 +166,22 @@ func (n names) current() (current map[string]string) {
 	return current
 }
 
+// Successors holds the current names of upstreams, by a former one. It has several if new upstreams share a source of the removed one.
+type Successors map[string][]string
+
+// Successors returns what has become of the upstreams that were renamed. It does not need the view.
+func (b *Book) Successors() Successors { return b.names(kindUpstream).successors() }
+
+func (n names) successors() Successors {
+	successors := make(Successors)
+	for name := range n {
+		for _, former := range n.all(name)[1:] {
+			successors[former] = append(successors[former], name)
+		}
+	}
+	return successors
+}
+
 // continues reports whether [names.all] of a name has another one. Several names can continue the same one, if they share a source.
 func (n names) continues(name, other string) bool {
 	return name == other || !n.isCurrent(other) && slices.Contains(n[name], other)

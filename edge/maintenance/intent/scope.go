@@ -79,30 +79,43 @@ func (d *Drains) withDeletions(found []*drainRecord) []*drainRecord {
 	return found
 }
 
-// namesUpstream reports whether a record has the current or a former name of an upstream. Every record names an upstream that has been removed, because
-// its connections can belong to any other upstream now.
+// namesUpstream reports whether a record has the current or a former name of an upstream.
 func (d *Drains) namesUpstream(r *drainRecord, upstream string) bool {
-	former, configured := d.former[upstream]
-	if !configured || r.place.Upstream == upstream {
+	renamedOnCommandingEdge := slices.Contains(r.Former, upstream)
+	if r.place.Upstream == upstream || renamedOnCommandingEdge {
 		return true
 	}
-	renamedHere := slices.Contains(former, r.place.Upstream)
-	renamedOnCommandingEdge := slices.Contains(r.Former, upstream)
-	return renamedHere || renamedOnCommandingEdge
+	former, configured := d.former[upstream]
+	if !configured {
+		return d.namesRemoved(r, upstream)
+	}
+	return slices.Contains(former, r.place.Upstream)
+}
+
+// namesRemoved is namesUpstream for an upstream that is not in the configuration any more. If it was renamed, its connections belong to the new name, so
+// that a rename changes nobody's drain. Otherwise they can belong to any upstream, and every record names it unless its command has skipped it.
+func (d *Drains) namesRemoved(r *drainRecord, upstream string) bool {
+	successors := d.renamed[upstream]
+	if len(successors) == 0 {
+		return !slices.Contains(r.SkippedUpstreams, upstream)
+	}
+	return slices.ContainsFunc(successors, func(name string) bool { return d.namesUpstream(r, name) })
 }
 
 // reaches reports whether a record concerns its address in an upstream. Besides the upstream that it names, a drain passes to every upstream that may be
-// the successor of that one. It never passes to an upstream that the command could have named, and did not. That also holds once the upstream has been
-// removed or renamed, since the reload would otherwise evict its clients.
+// the successor of that one. It never passes to an upstream that the command could have named, and did not.
 func (d *Drains) reaches(r *drainRecord, upstream string) bool {
-	skippedByCommand := slices.ContainsFunc(d.former.all(upstream), func(name string) bool { return slices.Contains(r.SkippedUpstreams, name) })
-	if !d.former.isCurrent(upstream) {
-		return !skippedByCommand
-	}
 	if d.namesUpstream(r, upstream) {
 		return true
 	}
-	if !r.live || skippedByCommand {
+	if successors := d.renamed[upstream]; len(successors) > 0 {
+		return slices.ContainsFunc(successors, func(name string) bool { return d.reaches(r, name) })
+	}
+	if !r.live {
+		return false
+	}
+	skippedByCommand := slices.ContainsFunc(d.former.all(upstream), func(name string) bool { return slices.Contains(r.SkippedUpstreams, name) })
+	if skippedByCommand {
 		return false
 	}
 	addedAfterDrain := r.Stamp <= d.added[upstream]

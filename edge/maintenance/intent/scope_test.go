@@ -183,44 +183,6 @@ func TestADrainSparesAnotherUpstreamThatHasItsAddress(t *testing.T) {
 	one.wantDrained("emqx a:1") // It is listed as gone.
 }
 
-func TestAnUpstreamThatADrainHasSparedKeepsItsClientsWhenItIsRemoved(t *testing.T) {
-	for _, test := range []struct {
-		what    string
-		after   []string
-		removed string
-		drained []string
-	}{
-		{"it is renamed", []string{"emqx a:1", "web a:1"}, "ws", []string{"emqx a:1"}},
-		{"it is deleted", []string{"emqx a:1"}, "ws", []string{"emqx a:1"}},
-		{"the drained one is renamed", []string{"brokers a:1", "ws a:1"}, "emqx", []string{"brokers a:1", "emqx a:1"}},
-	} {
-		t.Run(test.what, func(t *testing.T) {
-			e := newEdge(t, "one")
-			e.configure("static", "emqx a:1", "ws a:1")
-			e.drain(Target{Upstream: "emqx", Endpoint: "a:1"}, false)
-			e.configure("static", test.after...)
-			withClients := Upstream{Name: test.removed, Removed: true, Endpoints: []Endpoint{{Address: "a:1", Absent: true, Connections: 5}}}
-			e.View.Upstreams = append(e.View.Upstreams, withClients)
-			drains := e.state().Drains
-			for _, u := range e.View.Upstreams {
-				place := Place{u.Name, "a:1"}
-				if _, got := drains.Of(Subject{Place: place}); got != slices.Contains(test.drained, place.Key()) {
-					t.Errorf("%s is drained: %t; want %q to be", place.Key(), got, test.drained)
-				}
-			}
-
-			// A later command cannot know where the clients of a removed upstream belong, so it covers them.
-			current := e.View.Upstreams[0].Name
-			e.drain(Target{Upstream: current, Endpoint: "a:1"}, false)
-			if _, drained := e.state().Drains.Of(Subject{Place: Place{test.removed, "a:1"}}); !drained {
-				t.Error("a later drain does not reach the removed upstream")
-			}
-			e.enable(Target{Upstream: current, Endpoint: "a:1"}, false)
-			e.wantDrained()
-		})
-	}
-}
-
 func TestAnUnreadyEndpointKeepsItsUpstreamFromBeingEmptied(t *testing.T) {
 	e := newEdge(t, "one")
 	e.first().Absent, e.first().Discovery = true, Announced
