@@ -26,8 +26,8 @@ const (
 // DataPath is the listeners and pools of an edge.
 type DataPath interface {
 	evict.DataPath
-	// View describes them as they are now.
-	View() intent.View
+	// View describes them as they are now. It may call successors to learn which upstreams were renamed.
+	View(successors func() intent.Successors) intent.View
 	// Apply puts the drains and shares of a state in force for new connections. It returns a number that changes whenever routes or shares have.
 	Apply(*intent.State) (routes uint64)
 	// CRLVersion is 0 if no listener has a CRL. Otherwise it changes with every new CRL that comes without a change of the routes.
@@ -208,7 +208,9 @@ func (c *Coordinator) BannedUntil(clientID, username string, address netip.Addr)
 }
 
 func (c *Coordinator) book(now time.Time) *intent.Book {
-	return &intent.Book{Store: c.o.Store, View: c.o.Path.View(), Now: now}
+	b := &intent.Book{Store: c.o.Store, Now: now}
+	b.View = c.o.Path.View(b.Successors)
+	return b
 }
 
 // step computes the desired state, puts it in force for new connections, and then reconciles the existing ones. c.mu is held.

@@ -13,7 +13,7 @@ const listener = "mqtt"
 
 // The methods in this file make a process a maintenance.DataPath.
 
-func (p *process) View() intent.View {
+func (p *process) View(func() intent.Successors) intent.View {
 	w := p.edge.w
 	v := intent.View{Member: true, Shared: true, Over: w.over, Listeners: []intent.Listener{{
 		Name: listener, Addresses: []string{":1883"}, Routed: true,

@@ -88,21 +88,14 @@ func (p *Path) SetRemoved(pools []*balancer.Pool, listeners []*proxy.Listener) {
 	p.removedListeners = slices.DeleteFunc(slices.Clone(listeners), func(l *proxy.Listener) bool { return p.config.Listeners[l.Name()].Proxy != nil })
 }
 
-// View describes the configuration and the pools.
-func (p *Path) View() intent.View {
+// View describes the configuration and the pools. It calls successors only if removed upstreams have connections left.
+func (p *Path) View(successors func() intent.Successors) intent.View {
 	v := intent.View{Member: p.config.Member, Shared: p.config.Shared, Over: p.config.Over}
 	for name, u := range p.config.Upstreams {
 		v.Upstreams = append(v.Upstreams, intent.Upstream{Name: name, Sources: u.Sources, RebalanceRate: u.RebalanceRate, Endpoints: u.endpoints()})
 	}
-	for _, pool := range p.removedPools {
-		u := intent.Upstream{Name: pool.Name(), Removed: true}
-		for _, e := range Connected(pool) {
-			u.Endpoints = append(u.Endpoints, intent.Endpoint{
-				Address: e.Address, Name: e.Name, Node: e.Node, Connections: int(e.Connections), Absent: true,
-				Down: isDown(v.Upstreams, e.Address), Discovery: p.anyAnnouncement(v.Upstreams, e.Address),
-			})
-		}
-		v.Upstreams = append(v.Upstreams, u)
+	if len(p.removedPools) > 0 {
+		v.Upstreams = append(v.Upstreams, p.removedUpstreams(v.Upstreams, successors())...)
 	}
 	slices.SortFunc(v.Upstreams, func(a, b intent.Upstream) int { return strings.Compare(a.Name, b.Name) })
 	for _, name := range slices.Sorted(maps.Keys(p.config.Listeners)) {
@@ -188,33 +181,6 @@ func (u Upstream) announcement(address string) intent.Announcement {
 		return intent.Withdrawn
 	}
 	return intent.Announced
-}
-
-// isDown reports whether any upstream wants the clients of an address to leave. It is for removed upstreams, which have no checks.
-func isDown(upstreams []intent.Upstream, address string) bool {
-	return slices.ContainsFunc(upstreams, func(u intent.Upstream) bool {
-		return slices.ContainsFunc(u.Endpoints, func(e intent.Endpoint) bool { return e.Down && e.Address == address })
-	})
-}
-
-// anyAnnouncement returns what discovery says of an endpoint of a removed upstream, which may now belong to any other. The endpoint is announced if it
-// is for any upstream, or if one has it from the file or the DNS, even if it is withdrawn for another.
-func (p *Path) anyAnnouncement(upstreams []intent.Upstream, address string) (found intent.Announcement) {
-	isInPool := func(e intent.Endpoint) bool {
-		return e.Address == address && !e.Absent && e.Discovery != intent.Withdrawn
-	}
-	if slices.ContainsFunc(upstreams, func(u intent.Upstream) bool { return slices.ContainsFunc(u.Endpoints, isInPool) }) {
-		return intent.Announced
-	}
-	for _, u := range p.config.Upstreams {
-		switch a := u.announcement(address); a {
-		case intent.Announced:
-			return a
-		case intent.Withdrawn:
-			found = a
-		}
-	}
-	return found
 }
 
 // shareRoutes returns the routes of a listener that have a share.

@@ -2,6 +2,7 @@ package datapath
 
 import (
 	"log/slog"
+	"slices"
 	"testing"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -10,7 +11,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
-func TestAWithdrawalElsewhereSparesTheClientsOfARenamedUpstreamThatListsTheAddress(t *testing.T) {
+func TestARemovedUpstreamFollowsOnlyTheWithdrawalsOfItsHeirs(t *testing.T) {
 	upstream := func(name string, file []balancer.Endpoint, others ...endpoints.Source) Upstream {
 		pool := balancer.New(name, balancer.Options{})
 		merger := endpoints.NewMerger(pool, endpoints.Handover{})
@@ -29,12 +30,25 @@ func TestAWithdrawalElsewhereSparesTheClientsOfARenamedUpstreamThatListsTheAddre
 	p.Configure(Config{Upstreams: map[string]Upstream{"before": before}})
 	p.Configure(Config{Upstreams: map[string]Upstream{"after": upstream("after", []balancer.Endpoint{{Addr: "kept:1"}}), "other": other}})
 
-	view := p.View()
-	withdrawn := map[string]bool{}
-	for _, e := range view.Upstream("before").Endpoints {
-		withdrawn[e.Address] = e.Discovery == intent.Withdrawn
-	}
-	if len(withdrawn) != 2 || withdrawn["kept:1"] || !withdrawn["dropped:1"] {
-		t.Errorf("withdrawn: %v, want only the address that no upstream offers", withdrawn)
+	for _, test := range []struct {
+		what       string
+		successors intent.Successors
+		withdrawn  []string
+	}{
+		{"it was renamed", intent.Successors{"before": {"after"}}, nil},
+		{"it was renamed to the one with the withdrawals", intent.Successors{"before": {"other"}}, []string{"dropped:1", "kept:1"}},
+		{"it was deleted", nil, []string{"dropped:1"}},
+	} {
+		view := p.View(func() intent.Successors { return test.successors })
+		var withdrawn []string
+		for _, e := range view.Upstream("before").Endpoints {
+			if e.Discovery == intent.Withdrawn {
+				withdrawn = append(withdrawn, e.Address)
+			}
+		}
+		slices.Sort(withdrawn)
+		if !slices.Equal(withdrawn, test.withdrawn) {
+			t.Errorf("%s: withdrawn are %q, want %q", test.what, withdrawn, test.withdrawn)
+		}
 	}
 }
