@@ -76,6 +76,8 @@ func (r *running) kill() {
 	case <-time.After(30 * time.Second):
 		r.t.Fatalf("%s: Run did not return", r.name)
 	}
+	// A member's name contains the time of its start. A simulated clock may not have moved since then, and a restart would get the same name.
+	time.Sleep(time.Nanosecond)
 }
 
 func (r *running) leave() {
