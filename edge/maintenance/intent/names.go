@@ -3,7 +3,6 @@ package intent
 import (
 	"cmp"
 	"errors"
-	"maps"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -153,15 +152,13 @@ func (b *Book) upstreamChanges() (added map[string]uint64, latest uint64) {
 	return added, latest
 }
 
-// current returns the current names by the former ones.
+// current returns the current names by the former ones. Of several successors it takes the last in alphabetical order.
 func (n names) current() (current map[string]string) {
-	for _, name := range slices.Sorted(maps.Keys(n)) {
-		for _, former := range n.all(name)[1:] {
-			if current == nil {
-				current = make(map[string]string)
-			}
-			current[former] = name
+	for former, successors := range n.successors() {
+		if current == nil {
+			current = make(map[string]string)
 		}
+		current[former] = slices.Max(successors)
 	}
 	return current
 }
