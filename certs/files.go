@@ -126,6 +126,9 @@ func (p KeyPair) Load() (*tls.Certificate, error) {
 	if tlserror.Of(err).Has(tlserror.KeyMismatch) {
 		return nil, fmt.Errorf("%s is not the key of %s: configure a certificate and a key that belong together", key.name, cert.name)
 	}
+	if tlserror.Of(err).Has(tlserror.UnparsableKey) { // Go 1.27 appends the state of its ASN.1 parser, which does not help an operator.
+		return nil, fmt.Errorf("%s cannot be used with %s: failed to parse private key", key.name, cert.name)
+	}
 	return nil, fmt.Errorf("%s cannot be used with %s: %s", key.name, cert.name, strings.TrimPrefix(err.Error(), "tls: "))
 }
 

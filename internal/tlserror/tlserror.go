@@ -49,6 +49,7 @@ const (
 	SignedWithMD5          Phrase = "insecure algorithm MD5"
 	NegativeSerial         Phrase = "negative serial number"
 	OnlyCommonName         Phrase = "relies on legacy Common Name"
+	UnparsableKey          Phrase = "failed to parse private key"
 	KeyMismatch            Phrase = "does not match" // The private key is not that of the certificate.
 )
 
