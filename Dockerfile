@@ -5,6 +5,8 @@
 ARG BASE=scratch
 
 FROM golang:1.26 AS build
+# A cached copy of this image may be older than the patch release that go.mod requires.
+ENV GOTOOLCHAIN=auto
 RUN mkdir -p -m 770 /state/mqedge
 WORKDIR /src
 COPY go.mod go.sum ./

@@ -1,6 +1,7 @@
 module github.com/mqedge/mqedge
 
-go 1.26.0
+// The patch release matters: Go 1.26.6 would end HTTP/2 connections at handshake_timeout (https://go.dev/issue/80876).
+go 1.26.8
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0

@@ -1,6 +1,6 @@
 module github.com/mqedge/mqedge/deploy/release
 
-go 1.26.4
+go 1.26.8
 
 require (
 	github.com/CycloneDX/cyclonedx-go v0.12.0

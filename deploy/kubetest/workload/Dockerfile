@@ -1,5 +1,7 @@
 # The clients and hook servers of `make test-kubernetes`. `make kubetest-image` builds it, with the repository as its context.
 FROM golang:1.26 AS build
+# A cached copy of this image may be older than the patch release that go.mod requires.
+ENV GOTOOLCHAIN=auto
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
