@@ -99,10 +99,12 @@ lint: ## format and mistakes, in all modules; .golangci.yml says which
 	cd deploy/validate && $(LINT) run ./...
 	cd deploy/release && $(LINT) run --build-tags dist .
 
-check: lint ## lint, that go.mod is tidy, and that other systems build
+check: lint ## lint, that go.mod is tidy, and that the program and its tests compile for other systems
 	go mod tidy -diff
 	GOARCH=arm64 $(GO) vet $(CHECK_ONLY) -tags libcrypto ./certs/rsasign
-	GOARCH=arm64 $(GO) vet $(CHECK_ONLY) ./... && GOOS=darwin $(GO) build $(CHECK_ONLY) -o /dev/null ./cmd/mqedge
+	GOARCH=arm64 $(GO) vet $(CHECK_ONLY) ./...
+	GOOS=darwin GOARCH=arm64 $(GO) vet $(CHECK_ONLY) ./...
+	GOOS=darwin GOARCH=arm64 $(GO) build $(CHECK_ONLY) -o /dev/null ./cmd/mqedge
 
 # deploy/validate has only tests, and the module for Pebble has only a tool.
 vulncheck: ## known vulnerabilities in all modules; needs access to vuln.go.dev

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"encoding/binary"
-	"fmt"
 	"net/netip"
 	"os"
 	"slices"
@@ -100,22 +99,10 @@ func startBadLink(t testing.TB, clients, servers linkEnd, roundTrip time.Duratio
 // open creates the interface. It exists until the end of the test.
 func (e linkEnd) open(t testing.TB) *os.File {
 	t.Helper()
-	request, err := unix.NewIfreq(e.name)
-	must.Succeed(t, err)
-	request.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI)
 	var tun *os.File
-	must.Succeed(t, e.host.do(func() error {
-		// With O_NONBLOCK the file uses Go's poller, so that Close interrupts a Read.
-		fd, err := unix.Open(tunDevice, unix.O_RDWR|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
-		if err != nil {
-			return err
-		}
-		if err := unix.IoctlIfreq(fd, unix.TUNSETIFF, request); err != nil {
-			unix.Close(fd)
-			return fmt.Errorf("cannot create a TUN device: %w", err)
-		}
-		tun = os.NewFile(uintptr(fd), tunDevice)
-		return nil
+	must.Succeed(t, e.host.do(func() (err error) {
+		tun, err = openTUN(e.name)
+		return err
 	}))
 	t.Cleanup(func() { tun.Close() })
 	e.addAddress(e.address)

@@ -39,8 +39,9 @@ func TestMain(m *testing.M) {
 		return
 	}
 	if runtime.GOOS != "linux" {
-		fmt.Println("e2e: NOT TESTED: the tests need Linux, for /proc and for all of 127.0.0.0/8")
-		return
+		flag.Parse()
+		flag.Set("test.run", "^TestEndToEndTestsNeedLinux$")
+		os.Exit(m.Run())
 	}
 	flag.Set("test.parallel", parallelTests) // A value on the command line is parsed later, and replaces it.
 	// This process has the clients and servers of all tests. With a thread for each core, it would starve beside the programs that it starts.

@@ -14,8 +14,6 @@ import (
 	"sync"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
@@ -183,7 +181,7 @@ func (h *host) do(open func() error) error {
 		file, err := os.Open(filepath.Join("/var/run/netns", h.namespace))
 		if err == nil {
 			defer file.Close()
-			err = unix.Setns(int(file.Fd()), unix.CLONE_NEWNET)
+			err = enterNetwork(file)
 		}
 		if err == nil {
 			err = open()

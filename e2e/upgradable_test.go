@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testlog"
 )
@@ -45,7 +43,7 @@ func startUpgradableWith(t testing.TB, program, config string) *upgradable {
 // newUpgradable prepares a process without starting it. A test can change l.cmd, then call launch and awaitReady.
 func newUpgradable(t testing.TB, config string) *upgradable {
 	t.Helper()
-	must.Succeed(t, unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)) // adopt processes whose parent has ended, to wait for them
+	must.Succeed(t, adoptOrphans())
 	l := &upgradable{edge: newEdge(t, config)}
 	l.binary = filepath.Join(t.TempDir(), "mqedge")
 	l.install(mqedge)

@@ -23,6 +23,7 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testcert"
 	"github.com/mqedge/mqedge/internal/test/testlog"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testport"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 	"github.com/mqedge/mqedge/proxy/group"
@@ -227,6 +228,7 @@ func TestListenersOnFreePortsKeepTheirOwn(t *testing.T) {
 }
 
 func TestAListenerThatIsGoneAcceptsNoMore(t *testing.T) {
+	testneed.LoopbackAddresses(t)
 	h := startEdge(t, oneListener+"  unused: {endpoints: [{address: \"ECHO\"}]}\n", Options{})
 	addr := testport.ReserveAt(t, "127.0.0.2").String()
 	if err := h.rewrite("listeners:", "listeners:\n  second: {bind: \""+addr+"\", protocol: tcp, upstream: unused}"); err != nil {
@@ -290,6 +292,7 @@ func TestAStartThatFailsLeavesNothingOpen(t *testing.T) {
 
 func TestTheAdminAddressAndTokenChangeOnReload(t *testing.T) {
 	t.Parallel()
+	testneed.LoopbackAddresses(t)
 	first := testport.Reserve(t)
 	h := startEdge(t, strings.Replace(oneListener, `admin: {bind: "127.0.0.1:0"`, `admin: {bind: "`+first+`"`, 1), Options{})
 	token := filepath.Join(t.TempDir(), "token")

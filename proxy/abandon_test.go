@@ -84,6 +84,9 @@ func TestAnAbandonedCONNECTIsReset(t *testing.T) {
 		} {
 			t.Run(way+"/"+why, func(t *testing.T) {
 				t.Parallel()
+				if why == "client left" {
+					needPeerClosed(t)
+				}
 				s := settings(MQTT)
 				if end == nil {
 					s.Route.ConnackTimeout = 200 * time.Millisecond

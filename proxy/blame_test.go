@@ -226,6 +226,7 @@ func TestAfterAnEjectionDuringConnectAnotherEndpointIsTried(t *testing.T) {
 
 func TestALateConnackCountsAndAClosedClientEndsTheWait(t *testing.T) {
 	t.Parallel()
+	needPeerClosed(t)
 	leaf := certificate(t, ca.Leaf{IPs: []net.IP{net.IPv4(127, 0, 0, 1)}})
 	for name, secure := range map[string]bool{"plain": false, "TLS": true} {
 		t.Run(name, func(t *testing.T) {

@@ -82,6 +82,7 @@ func TestAClientThatWaitsTooLongForAPlaceIsRefusedAsWithoutAQueue(t *testing.T) 
 
 func TestAClientThatLeavesFreesItsPlaceInTheQueue(t *testing.T) {
 	t.Parallel()
+	needPeerClosed(t)
 	s := settings(MQTT)
 	s.TLS = serverTLS(t)
 	r, _ := newFullRig(t, s, 1, time.Hour)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/netip"
 	"strings"
 	"testing"
 
@@ -18,16 +17,6 @@ import (
 
 // All of 127.0.0.0/8 is Linux's own.
 const here, alsoHere, nowhere = "127.0.0.11", "127.0.0.12", "192.0.2.1"
-
-func sourcesOf(n int, addresses ...string) *ports.Set {
-	set := ports.New()
-	var all []netip.Addr
-	for _, a := range addresses {
-		all = append(all, netip.MustParseAddr(a))
-	}
-	set.Configure(all, n)
-	return set
-}
 
 func fromSources(p Protocol, set *ports.Set) *Settings {
 	s := settings(p)

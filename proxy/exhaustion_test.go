@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
@@ -56,6 +57,7 @@ func takeFiles(t *testing.T, free int) (release func()) {
 }
 
 func TestOutOfFilesTheAcceptLoopWaitsWithoutSpinningAndRecovers(t *testing.T) {
+	testneed.Linux(t, "connections that stay queued when accept fails")
 	if !inChild(t) {
 		return
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reach"
 )
@@ -105,6 +106,7 @@ func TestWhatFollowsIsDroppedIfTheClientIsRefused(t *testing.T) {
 // A client that has given up may be back already, and the CONNECT of its old connection would close the new one.
 func TestAClientThatClosedIsServedOnlyIfItLeftAMessage(t *testing.T) {
 	t.Parallel()
+	needPeerClosed(t)
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		for name, tt := range map[string]struct {
 			after  []byte
@@ -204,6 +206,7 @@ func (r *recordReader) Read(p []byte) (int, error) {
 // If the session ticket were in the device's socket when it closes, its kernel would discard the rest of the message.
 func TestADeviceThatReadsNothingAfterItsHandshakeDeliversItsMessage(t *testing.T) {
 	t.Parallel()
+	testneed.Linux(t, "event loops")
 	for _, auth := range []tls.ClientAuthType{tls.NoClientCert, tls.RequestClientCert} {
 		e := newEndpoint(t, nil)
 		s := settings(MQTT)

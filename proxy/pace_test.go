@@ -156,6 +156,7 @@ func TestAClientThatWaitsTooLongIsRefused(t *testing.T) {
 
 func TestAClientThatClosesReleasesItsPlaceInTheQueue(t *testing.T) {
 	t.Parallel()
+	needPeerClosed(t)
 	e := newEndpoint(t, echo)
 	r := newPacedRig(t, settings(MQTT), limit(10, 0), e.addr)
 	for i, end := range []func(*net.TCPConn){

@@ -18,10 +18,12 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/group"
+	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/route"
 )
@@ -176,11 +178,12 @@ func (r *rig) dial(t testing.TB) *net.TCPConn {
 	return r.dialFrom(t, "")
 }
 
-// dialFrom connects from an address of this host.
+// dialFrom connects from a loopback address, or ends the test on a system that has no choice of them.
 func (r *rig) dialFrom(t testing.TB, source string) *net.TCPConn {
 	t.Helper()
 	d := net.Dialer{Timeout: testTimeout}
 	if source != "" {
+		testneed.LoopbackAddresses(t)
 		d.LocalAddr = &net.TCPAddr{IP: net.ParseIP(source)}
 	}
 	c, err := d.Dial("tcp", r.addr)
@@ -294,4 +297,21 @@ func newHashPool(endpoints ...string) *balancer.Pool {
 	}
 	p.Update(set)
 	return p
+}
+
+// sourcesOf returns source addresses that have n ports each.
+func sourcesOf(n int, addresses ...string) *ports.Set {
+	set := ports.New()
+	var all []netip.Addr
+	for _, a := range addresses {
+		all = append(all, netip.MustParseAddr(a))
+	}
+	set.Configure(all, n)
+	return set
+}
+
+// needPeerClosed ends a test on systems where [relay.Conn.PeerClosed] is always false.
+func needPeerClosed(t testing.TB) {
+	t.Helper()
+	testneed.Linux(t, "noticing a close without reading")
 }

@@ -62,6 +62,7 @@ func openFiles(t testing.TB) int {
 }
 
 func TestASoakOfMixedConnectionsLeavesNothingBehind(t *testing.T) {
+	testneed.Linux(t, "/proc")
 	const atOnce = 25
 	connections := 100
 	if testneed.Long() {

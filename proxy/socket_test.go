@@ -137,7 +137,7 @@ func TestABindErrorNamesTheAddressAndTheRemedy(t *testing.T) {
 		wants []string
 	}{
 		{taken.Addr().String(), nil, syscall.EADDRINUSE, []string{"address already in use", "ss -ltnp"}},
-		{"192.0.2.1:0", nil, syscall.EADDRNOTAVAIL, []string{"cannot assign requested address", "no such address", "ip address"}},
+		{"192.0.2.1:0", nil, syscall.EADDRNOTAVAIL, []string{syscall.EADDRNOTAVAIL.Error(), "no such address", "ip address"}},
 		{"0.0.0.0:883", privileged, syscall.EACCES, []string{"permission denied", "CAP_NET_BIND_SERVICE"}},
 		{"127.0.0.1:70000", nil, nil, []string{"invalid port"}},
 	} {

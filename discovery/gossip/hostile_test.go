@@ -14,10 +14,12 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 func TestAMemberOutsideOfTheAllowListIsRefused(t *testing.T) {
+	testneed.LoopbackAddresses(t)
 	edge := start(t, Options{Name: "edge", Allow: prefixes("127.0.0.1/32", "10.0.0.0/8")})
 	friend := start(t, Options{Name: "friend", Join: join(edge)})
 	start(t, Options{Name: "stranger", Bind: "127.0.0.2:0", Join: join(edge), rejoin: 20 * time.Millisecond})
@@ -31,6 +33,7 @@ func TestAMemberOutsideOfTheAllowListIsRefused(t *testing.T) {
 
 // The friend has no list of its own and tells the edge of the stranger.
 func TestAMemberOutsideOfTheAllowListIsRefusedAlsoWhenAnotherMemberNamesIt(t *testing.T) {
+	testneed.LoopbackAddresses(t)
 	friend := start(t, Options{Name: "friend"})
 	stranger := start(t, Options{Name: "stranger", Bind: "127.0.0.2:0", Join: join(friend)})
 	members(t, 2, friend, stranger)

@@ -77,6 +77,7 @@ func TestAFreePortCanBeBound(t *testing.T) {
 
 func TestARealHostIsRead(t *testing.T) {
 	t.Parallel()
+	testneed.Linux(t, "/proc")
 	h := Read(t.Context(), Options{})
 	if h.OpenFiles.Hard == 0 || h.Memory.Total == 0 || h.Release == "" || h.Root != (os.Geteuid() == 0) {
 		t.Errorf("%+v", h)
@@ -184,6 +185,7 @@ upstreams:
 
 func TestAnAnnouncedPortThatAnotherProgramHasIsFound(t *testing.T) {
 	t.Parallel()
+	testneed.Linux(t, "/proc")
 	program := testport.ListenAt(t, fmt.Sprint("127.0.0.1:", testport.ReserveAt(t, "::").Port()))
 	ended := make(chan struct{})
 	go func() {

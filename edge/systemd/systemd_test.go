@@ -11,7 +11,8 @@ import (
 )
 
 func TestNotificationsHaveTheFormatOfSystemd(t *testing.T) {
-	socket := filepath.Join(t.TempDir(), "notify")
+	t.Chdir(t.TempDir()) // On macOS, the absolute path would be too long for a socket.
+	const socket = "notify"
 	l, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: socket, Net: "unixgram"})
 	if err != nil {
 		t.Fatal(err)

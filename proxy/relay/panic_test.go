@@ -2,7 +2,6 @@ package relay
 
 import (
 	"io"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -79,7 +78,7 @@ func TestAPanicOfAFollowerOrRewriterEndsItsPair(t *testing.T) {
 		}
 	}
 	everywhere := func(variant) bool { return true }
-	inLoops := func(v variant) bool { return v.loops > 0 && runtime.GOOS == "linux" }
+	inLoops := func(v variant) bool { return v.loops > 0 }
 	spliced := func(v variant) bool { return inLoops(v) && v.tls == 0 }
 	for _, c := range []struct {
 		method   string

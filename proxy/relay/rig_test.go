@@ -5,6 +5,8 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
+	"runtime"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -235,9 +237,11 @@ func (v variant) handshake(t *testing.T, r *Relay, c *Conn) net.Conn {
 	return secure
 }
 
-// variants are every implementation with every transport. Where there are no
-// loops the portable implementation stands in for them.
-var variants = []variant{
+// isUnavailable reports whether the variant needs event loops on a system that has none.
+func (v variant) isUnavailable() bool { return v.loops > 0 && runtime.GOOS != "linux" }
+
+// variants are every implementation that this system has, with every transport.
+var variants = slices.DeleteFunc([]variant{
 	{name: "goroutines, plain"},
 	{name: "goroutines, TLS 1.2", tls: tls.VersionTLS12},
 	{name: "goroutines, TLS 1.3", tls: tls.VersionTLS13},
@@ -248,4 +252,4 @@ var variants = []variant{
 	{name: "loops, TLS 1.3 to an endpoint", loops: 2, tls: tls.VersionTLS13, dials: true},
 	{name: "loops, TLS 1.2 in crypto/tls", loops: 2, tls: tls.VersionTLS12, std: true},
 	{name: "loops, TLS 1.3 in crypto/tls", loops: 2, tls: tls.VersionTLS13, std: true},
-}
+}, variant.isUnavailable)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testcert"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
@@ -171,6 +172,7 @@ func TestSimulatedStreamsEchoAllThatIsSentHoweverItIsCut(t *testing.T) {
 
 func TestAPeerThatChangesItsKeysGetsItsAnswers(t *testing.T) {
 	t.Parallel()
+	testneed.Linux(t, "event loops")
 	for _, std := range []bool{false, true} {
 		v := variant{loops: 1, tls: tls.VersionTLS13, std: std}
 		g := newStreamRig(t, v, GroupOptions{})

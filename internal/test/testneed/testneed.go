@@ -12,6 +12,7 @@ package testneed
 import (
 	"net"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -52,6 +53,20 @@ func IPv6(t testing.TB) {
 		}
 		return l.Close()
 	})
+}
+
+// Linux ends a test on other systems. The feature is what only Linux has, such as "/proc". Unlike a need, it cannot be switched off.
+func Linux(t testing.TB, feature string) {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		Skip(t, feature+": needs Linux")
+	}
+}
+
+// LoopbackAddresses ends a test unless all of 127.0.0.0/8 belongs to the host. macOS has only 127.0.0.1.
+func LoopbackAddresses(t testing.TB) {
+	t.Helper()
+	Linux(t, "loopback addresses other than 127.0.0.1")
 }
 
 // Skip skips and reports a test for a reason that is no failure in CI either, for example that it cannot work with the race detector.
