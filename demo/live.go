@@ -3,13 +3,21 @@ package demo
 import (
 	"context"
 	"errors"
+	"runtime"
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
+// hasLiveMoves says whether mqedge can move clients live on this system.
+const hasLiveMoves = runtime.GOOS == "linux"
+
 // moveLive drains a node of a cluster with move: live.
 func (d *demo) moveLive(ctx context.Context) {
+	if !hasLiveMoves {
+		d.screen.logf("Live moves need Linux, so the demo skips that scene.")
+		return
+	}
 	kept, err := d.drainLive(ctx)
 	if ctx.Err() != nil {
 		return

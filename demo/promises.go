@@ -20,7 +20,7 @@ type promises struct {
 }
 
 func newPromises() *promises {
-	return &promises{
+	p := &promises{
 		found:     promise{text: "the edge learns by gossip everything that an agent announces"},
 		tls:       promise{text: "every device connects through TLS"},
 		addresses: promise{text: "the brokers see each device's own address, through the PROXY protocol"},
@@ -34,13 +34,16 @@ func newPromises() *promises {
 		rejoined:  promise{text: "a hook server that returns gets OnProviderLoaded first, and its devices again"},
 		outage:    promise{text: "no hook call is lost when a hook server is killed and comes back"},
 		migrated:  promise{text: "a share of the devices moves to a new cluster, and the others stay"},
-		live:      promise{text: "a node is drained without disconnecting its devices"},
 		lone:      promise{text: "a node that is outside its cluster gets no devices"},
 		calm:      promise{text: "the list of problems is empty after each scene"},
 		messages:  promise{text: "no QoS 1 message is lost while its connections last"},
 		calls:     promise{text: "every hook call of a broker is answered correctly and in time"},
 		drain:     promise{text: "a drain closes connections gradually and leaves none"},
 	}
+	if hasLiveMoves {
+		p.live.text = "a node is drained without disconnecting its devices"
+	}
+	return p
 }
 
 func (p *promise) record(kept bool, format string, args ...any) {
