@@ -49,7 +49,7 @@ type Agent struct {
 
 	// Only used by Run.
 	known            map[string]*inspected // by id
-	rootless         bool                  // the Engine's host network is not that of the host
+	isolated         isolation             // the networks that a rootless Engine hides from the host
 	foundAtStart     []string              // the ids in the first list; the agent has not seen these containers start
 	hasListed        bool
 	published        []Container
@@ -127,7 +127,7 @@ func (a *Agent) watch(ctx context.Context, notify func([]Container)) error {
 	if err := a.engine.negotiate(ctx); err != nil {
 		return err
 	}
-	a.rootless = a.engine.isRootless(ctx)
+	a.isolated = a.engine.readIsolation(ctx)
 	stream, err := a.engine.events(ctx) // before the list, so that no change is missed
 	if err != nil {
 		return err

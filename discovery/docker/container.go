@@ -162,8 +162,8 @@ func (a *Agent) containers() []Container {
 	out := make([]Container, 0, len(a.known))
 	for id, k := range a.known {
 		c := k.container(id, own)
-		if a.rootless && k.previous == nil { // else the previous agent has logged them
-			c.Warnings = append(c.Warnings, k.rootlessWarnings(c)...)
+		if k.previous == nil { // else the previous agent has logged them
+			c.Warnings = append(c.Warnings, k.rootlessWarnings(c, a.isolated)...)
 		}
 		out = append(out, c)
 	}

@@ -100,7 +100,7 @@ func TestASurveyHasTheNamesOfAllContainersAndThePortsOfEMQXWithoutLabels(t *test
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s.Names["other"] != "name-other" || s.Publishers[netip.MustParseAddrPort("127.0.0.1:21871")] != "name-other" || s.Names["web"] != "name-web" || s.Rootless || len(s.Containers) != 2 {
+	if s.Names["other"] != "name-other" || s.Publishers[netip.MustParseAddrPort("127.0.0.1:21871")] != "name-other" || s.Names["web"] != "name-web" || s.IsolatedHostNetwork || len(s.Containers) != 2 {
 		t.Fatalf("%+v", s)
 	}
 	if c := s.Containers[0]; c.Name != "name-a" || !c.Failing || !c.Running || c.Node != "emqx@127.0.0.1" || len(c.Ports) == 0 || len(c.Endpoints) != 0 {
@@ -112,6 +112,16 @@ func TestASurveyHasTheNamesOfAllContainersAndThePortsOfEMQXWithoutLabels(t *test
 }
 
 func TestWhatARootlessEngineHidesIsWarnedOf(t *testing.T) {
+	for version, onHost := range map[string]string{
+		"dev": rootlessHost, "20.10.24+dfsg1": rootlessHost, "29.4.3": rootlessHost,
+		"29.5.0": "", "29.10.1": "", "30.0.0-rc.1": "",
+	} {
+		t.Run(version, func(t *testing.T) { checkRootlessWarnings(t, version, onHost) })
+	}
+}
+
+// checkRootlessWarnings expects the warning onHost for a container on the host network. The other warnings do not depend on the version.
+func checkRootlessWarnings(t *testing.T, version, onHost string) {
 	f := newFake(t)
 	f.has("host", labels)
 	f.has("inside", labels)
@@ -123,7 +133,7 @@ func TestWhatARootlessEngineHidesIsWarnedOf(t *testing.T) {
 	f.containers["published"]["HostConfig"] = map[string]any{"NetworkMode": "bridge"}
 	f.containers["published"]["NetworkSettings"] = map[string]any{"Networks": bridge, "Ports": map[string]any{"1883/tcp": []any{map[string]any{"HostIp": "0.0.0.0", "HostPort": "21871"}}}}
 	f.mu.Unlock()
-	f.answer("/info", send(200, `{"SecurityOptions": ["name=seccomp,profile=default", "name=rootless", "name=cgroupns"]}`))
+	f.answer("/info", send(200, `{"ServerVersion": "`+version+`", "SecurityOptions": ["name=seccomp,profile=default", "name=rootless", "name=cgroupns"]}`))
 	f.start()
 	w := follow(t, f, time.Hour)
 	w.sees("name-host: emqx :1883", "name-inside: emqx 172.17.0.2:1883", "name-published: emqx :21871")
@@ -133,8 +143,12 @@ func TestWhatARootlessEngineHidesIsWarnedOf(t *testing.T) {
 	for _, c := range w.last {
 		warnings = append(warnings, fmt.Sprint(c.Name, c.Warnings))
 	}
-	if want := []string{"name-host[" + rootlessHost + "]", "name-inside[" + rootlessInside + "]", "name-published[]"}; !slices.Equal(warnings, want) {
+	if want := []string{"name-host[" + onHost + "]", "name-inside[" + rootlessInside + "]", "name-published[]"}; !slices.Equal(warnings, want) {
 		t.Errorf("got  %q\nwant %q", warnings, want)
+	}
+	survey, err := Inspect(t.Context(), Options{Socket: f.path})
+	if want := onHost != ""; err != nil || survey.IsolatedHostNetwork != want {
+		t.Errorf("IsolatedHostNetwork = %v (%v), want %v", survey.IsolatedHostNetwork, err, want)
 	}
 }
 
@@ -155,7 +169,7 @@ func TestAnEngineWhoseInfoIsRefusedOrThatIsPodmanHidesNothing(t *testing.T) {
 		})
 		f.start()
 		s, err := Inspect(t.Context(), Options{Socket: f.path})
-		if err != nil || s.Rootless != c.want || len(s.Containers) != 1 {
+		if err != nil || s.IsolatedHostNetwork != c.want || len(s.Containers) != 1 {
 			t.Errorf("%s: %+v, %v", name, s, err)
 		}
 	}

@@ -14,7 +14,8 @@ type Survey struct {
 	Containers []Surveyed                // with labels of mqedge or an image of EMQX, by name
 	Names      map[string]string         // of all containers, by id
 	Publishers map[netip.AddrPort]string // names of the containers behind published ports
-	Rootless   bool                      // its networks are not those of the host
+
+	IsolatedHostNetwork bool // The Engine is rootless, and --network host is not the network of the host.
 }
 
 // Surveyed is a container with details for finding out why it does not work.
@@ -50,7 +51,8 @@ func Inspect(ctx context.Context, o Options) (Survey, error) {
 	if err != nil {
 		return Survey{}, err
 	}
-	s := Survey{Names: make(map[string]string), Publishers: make(map[netip.AddrPort]string), Rootless: a.engine.isRootless(ctx)}
+	s := Survey{Names: make(map[string]string), Publishers: make(map[netip.AddrPort]string)}
+	s.IsolatedHostNetwork = a.engine.readIsolation(ctx).hostNetwork
 	for _, l := range list {
 		s.Names[l.ID] = l.name()
 		for _, p := range l.Ports {

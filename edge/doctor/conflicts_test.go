@@ -142,7 +142,7 @@ func TestEachContainerIsGivenOtherPortsThanTheNext(t *testing.T) {
 
 func TestNetworksOfARootlessEngineAreNotTakenForTheHosts(t *testing.T) {
 	e := engine(restarts(onHost("emqx1", port("0.0.0.0:41871", tcpBind))))
-	e.Rootless = true
+	e.IsolatedHostNetwork = true
 	config, h := withContainers(e)
 	h.Sockets = []Socket{listens("0.0.0.0:41871", 812, "")}
 	text := Examine(config, h).Text(0)

@@ -88,7 +88,7 @@ func rootlessHostNetwork(e docker.Survey) Finding {
 		Commands: []string{"docker run -p 1883:1883 …"},
 	}
 	for _, c := range e.Containers {
-		if e.Rootless && c.OnHost {
+		if e.IsolatedHostNetwork && c.OnHost {
 			f.Details = append(f.Details, c.Name)
 		}
 	}
@@ -101,7 +101,7 @@ func (h *Host) surveyed() []docker.Surveyed {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(h.Engine.Containers), func(c docker.Surveyed) bool {
-		return h.Engine.Rootless && c.OnHost || !c.Labelled && !c.Running
+		return h.Engine.IsolatedHostNetwork && c.OnHost || !c.Labelled && !c.Running
 	})
 }
 
