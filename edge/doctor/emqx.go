@@ -27,8 +27,13 @@ func (p Process) node() string {
 	return p.Env.NodeName()
 }
 
-// emqx finds EMQX nodes that share a network, such as containers with --network host, and need the same ports.
+// emqx checks the EMQX nodes that run on this host.
 func emqx(s subject) []Finding {
+	return slices.Concat(emqxPorts(s), emqxOpenFiles(s))
+}
+
+// emqxPorts finds EMQX nodes that share a network, such as containers with --network host, and need the same ports.
+func emqxPorts(s subject) []Finding {
 	together := make(map[string][]Process)
 	for _, p := range s.host.Processes {
 		if p.isEMQX() {

@@ -61,6 +61,7 @@ type Process struct {
 	Name      string // as in /proc/PID/comm, at most 15 characters
 	Args      []string
 	Env       emqxenv.Env // only for EMQX, and only its own variables; nil: not readable
+	MaxFiles  uint64      // the soft limit of open files, only for EMQX; 0: not known
 	Network   string      // identifies its network namespace; "": not known
 	Container string      // the id of its container; "": none
 	Shares    bool        // it has the network namespace of this command

@@ -76,10 +76,10 @@ func FuzzWhatTheKernelWrites(f *testing.F) {
 
 func TestTheKernelsFilesAreRead(t *testing.T) {
 	limits := "Limit                     Soft Limit           Hard Limit           Units     \nMax open files            1024                 4096                 files     \n"
-	if n := parseOpenFiles(limits); n != 4096 {
-		t.Errorf("%d", n)
+	if soft, hard := parseOpenFiles(limits); soft != 1024 || hard != 4096 {
+		t.Errorf("limits = %d and %d, want 1024 and 4096", soft, hard)
 	}
-	if n := parseOpenFiles(strings.ReplaceAll(limits, "4096", "unlimited")); n != 1<<64-1 {
+	if _, n := parseOpenFiles(strings.ReplaceAll(limits, "4096", "unlimited")); n != 1<<64-1 {
 		t.Errorf("%d", n)
 	}
 	if parseRoot("Name:\tmqedge\nUid:\t0\t101\t0\t0\n") || !parseRoot("Name:\troot\nUid:\t100\t0\t102\t103\n") {

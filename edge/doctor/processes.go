@@ -57,7 +57,7 @@ func (h *Host) readProcesses(root string) {
 		}
 		elsewhere := p.Network != "" && !p.Shares
 		if p.Serves() && !elsewhere {
-			if hard := parseOpenFiles(readText(dir, "limits")); hard != 0 {
+			if _, hard := parseOpenFiles(readText(dir, "limits")); hard != 0 {
 				h.OpenFiles = OpenFiles{Hard: hard, PID: pid}
 			}
 		}
@@ -80,6 +80,7 @@ func readProcess(dir string, from procfs.Proc) Process {
 	if !p.isErlang() {
 		return p
 	}
+	p.MaxFiles, _ = parseOpenFiles(readText(dir, "limits")) // Every user may read this file, unlike the environment.
 	environ, err := from.Environ()
 	if err != nil {
 		return p
@@ -89,9 +90,15 @@ func readProcess(dir string, from procfs.Proc) Process {
 	return p
 }
 
-// isEMQX distinguishes EMQX from other Erlang programs, such as RabbitMQ.
+// isEMQX distinguishes an EMQX node from other Erlang programs, such as RabbitMQ or EMQX's own command-line tools.
 func (p Process) isEMQX() bool {
-	return p.isErlang() && (len(p.Env) > 0 || slices.ContainsFunc(p.Args, func(a string) bool { return strings.Contains(a, "emqx") }))
+	mentionsEMQX := len(p.Env) > 0 || slices.ContainsFunc(p.Args, func(a string) bool { return strings.Contains(a, "emqx") })
+	return p.isErlang() && mentionsEMQX && !p.isErlangTool()
+}
+
+// isErlangTool recognises scripts and remote shells, such as `emqx ctl` and `emqx remote_console`.
+func (p Process) isErlangTool() bool {
+	return slices.ContainsFunc(p.Args, func(a string) bool { return a == "escript" || a == "-remsh" || a == "--remsh" })
 }
 
 // isErlang also checks the arguments, since EMQX may rename its process to the name of the node.

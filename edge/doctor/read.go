@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"math"
 	"net"
 	"net/netip"
 	"os"
@@ -54,7 +55,7 @@ func Read(ctx context.Context, o Options) *Host {
 		}
 	}
 	h.Release = strings.TrimSpace(readText(root, "proc/sys/kernel/osrelease"))
-	h.OpenFiles.Hard = parseOpenFiles(readText(root, "proc/self/limits"))
+	_, h.OpenFiles.Hard = parseOpenFiles(readText(root, "proc/self/limits"))
 	h.Root = parseRoot(readText(root, "proc/self/status"))
 	if proc, err := procfs.NewFS(filepath.Join(root, "proc")); err == nil {
 		h.Memory.Total = readMemTotal(proc)
@@ -92,25 +93,28 @@ func readText(root, name string) string {
 	return string(text)
 }
 
-// parseOpenFiles returns the hard limit in /proc/PID/limits: "Max open files  1024  4096  files". It is 0 if it is missing, and the greatest
-// number for "unlimited". Package procfs reads only the soft limit.
-func parseOpenFiles(text string) uint64 {
+// parseOpenFiles returns the limits in /proc/PID/limits: "Max open files  1024  4096  files". They are 0 if they are missing. Package
+// procfs reads only the soft limit.
+func parseOpenFiles(text string) (soft, hard uint64) {
 	for line := range strings.Lines(text) {
 		rest, found := strings.CutPrefix(line, "Max open files")
-		fields := strings.Fields(rest)
-		if !found || len(fields) < 2 {
-			continue
+		if fields := strings.Fields(rest); found && len(fields) >= 2 {
+			return parseLimit(fields[0]), parseLimit(fields[1])
 		}
-		if fields[1] == "unlimited" {
-			return 1<<64 - 1
-		}
-		n, err := strconv.ParseUint(fields[1], 10, 64)
-		if err != nil {
-			return 0
-		}
-		return n
 	}
-	return 0
+	return 0, 0
+}
+
+// parseLimit returns the greatest number for "unlimited", and 0 for an invalid limit.
+func parseLimit(text string) uint64 {
+	if text == "unlimited" {
+		return math.MaxUint64
+	}
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return 0
+	}
+	return n
 }
 
 // parseRoot returns whether the effective user in /proc/self/status is root.
