@@ -34,7 +34,7 @@ func distVersion(t *testing.T) string {
 	return shell(t, "jq -r '.metadata.component.version[1:]' dist/mqedge.cdx.json")
 }
 
-// previous returns the program and the unit of a commit, and packages of that program.
+// previous returns the program and the unit of a commit, packages of that program, and a configuration that it accepts.
 func previous(t *testing.T, commit string) tree {
 	dir := t.TempDir()
 	shell(t, "git archive "+commit+" | tar -x -C "+dir)
@@ -45,6 +45,7 @@ func previous(t *testing.T, commit string) tree {
 	usr, err := readTree(dir + "/root/usr")
 	must(t, err)
 	files := tree{"mqedge": old.data, "mqedge.service": []byte(shell(t, "cat "+dir+"/deploy/systemd/mqedge.service"))}
+	files["mqedge.yaml"] = []byte(shell(t, "cat deploy/release/testdata/previous.yaml"))
 	for _, m := range managers {
 		files["previous."+m.format], err = r.pack(m.format, old.arch, old.with(usr))
 		must(t, err)
@@ -90,6 +91,7 @@ func TestAPackageUpgradeKeepsConnectionsAndTheConfiguration(t *testing.T) {
 		t.Run(m.format, func(t *testing.T) {
 			d := boot(t, files)
 			d.run(m.install + "/test/previous." + m.format)
+			d.run("cp /test/mqedge.yaml /etc/mqedge")
 			d.run(enableTLS + "; " + newKey + "; " + shareKey + "; systemctl enable --now mqedge")
 			d.serves(previousVersion)
 			stayed := d.subscribe()
@@ -115,7 +117,6 @@ func TestAPackageUpgradeKeepsConnectionsAndTheConfiguration(t *testing.T) {
 
 func TestUsersOfTheFirstUnitGoOnAndCanChangeToAPackage(t *testing.T) {
 	files := previous(t, firstRelease)
-	files["mqedge.yaml"] = []byte(shell(t, "cat deploy/packages/mqedge.yaml"))
 	for _, m := range managers {
 		t.Run(m.format, func(t *testing.T) {
 			d := boot(t, files)
