@@ -32,6 +32,7 @@ type emqx struct {
 
 type emqxNodes struct {
 	Replicas       int
+	Args           []string
 	Env            []core.EnvVar
 	InitContainers []core.Container
 	ExtraVolumes   []core.Volume
@@ -39,7 +40,7 @@ type emqxNodes struct {
 
 // pod returns what the operator makes of these fields.
 func (n emqxNodes) pod() core.PodSpec {
-	return core.PodSpec{InitContainers: n.InitContainers, Containers: []core.Container{{Name: "emqx", Env: n.Env}}, Volumes: n.ExtraVolumes}
+	return core.PodSpec{InitContainers: n.InitContainers, Containers: []core.Container{{Name: "emqx", Args: n.Args, Env: n.Env}}, Volumes: n.ExtraVolumes}
 }
 
 func checkAgainstCRD(t *testing.T, manifest string) {

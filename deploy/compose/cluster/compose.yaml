@@ -20,7 +20,7 @@ x-emqx: &emqx
     retries: 5
   stop_grace_period: 60s
   ulimits: &ulimits
-    nofile: {soft: 1048576, hard: 1048576}
+    nofile: {soft: 524288, hard: 524288} # rootless Docker usually refuses more
 
 services:
   emqx1:

@@ -24,6 +24,8 @@ spec:
       containers:
         - name: emqx
           image: emqx/emqx:5.8.9 # from 5.9, a cluster needs EMQX_LICENSE__KEY
+          # containerd 2 allows 1,024 open files, and so about 1,000 clients, unless the container raises its own limit.
+          args: [sh, -c, 'ulimit -n $(ulimit -Hn); exec /opt/emqx/bin/emqx foreground']
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

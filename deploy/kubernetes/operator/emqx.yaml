@@ -8,8 +8,19 @@ spec:
     data: |
       listeners.tcp.default {bind = "0.0.0.0:1883", proxy_protocol = true}
       listeners.ws.default {bind = "0.0.0.0:8083", proxy_protocol = true}
-  # The sidecar's patches append to these lists, so they must exist.
+  # The sidecar's patches append to the empty lists, so they must exist.
+  # containerd 2 allows 1,024 open files, and so about 1,000 clients, unless the container raises its own limit.
   coreTemplate:
-    spec: {replicas: 2, env: [], initContainers: [], extraVolumes: []}
+    spec:
+      replicas: 2
+      args: [sh, -c, 'ulimit -n $(ulimit -Hn); exec /opt/emqx/bin/emqx foreground']
+      env: []
+      initContainers: []
+      extraVolumes: []
   replicantTemplate:
-    spec: {replicas: 3, env: [], initContainers: [], extraVolumes: []}
+    spec:
+      replicas: 3
+      args: [sh, -c, 'ulimit -n $(ulimit -Hn); exec /opt/emqx/bin/emqx foreground']
+      env: []
+      initContainers: []
+      extraVolumes: []

@@ -10,7 +10,7 @@ x-emqx: &emqx
   restart: always
   stop_grace_period: 60s
   ulimits:
-    nofile: {soft: 1048576, hard: 1048576}
+    nofile: {soft: 524288, hard: 524288} # rootless Docker usually refuses more
 
 x-environment: &environment
   EMQX_NODE__COOKIE: ${EMQX_COOKIE:?a secret word for the cluster}
