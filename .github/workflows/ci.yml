@@ -24,6 +24,18 @@ jobs:
           check-latest: true
           cache: false # root has its own
       - name: Run .ci/run as root, which namespaces and apt need
-        run: |
-          sudo git config --system --add safe.directory '*'
-          sudo env "PATH=$PATH" .ci/run
+        run: sudo env "PATH=$PATH" .ci/run
+
+  # Newcomers have the current release of Go. Our releases are not built with it, so it does not hold back a tag.
+  stable-go:
+    if: github.ref_type != 'tag'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+      - run: .ci/without-tools make test

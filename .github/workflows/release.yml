@@ -38,7 +38,7 @@ jobs:
           docker load -i "$RUNNER_TEMP/libcrypto.tar"
           docker run --rm mqedge:libcrypto version | grep 'RSA signer: OpenSSL'
           .ci/container mqedge:libcrypto
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: dist
           path: dist
@@ -56,7 +56,7 @@ jobs:
       GH_REPO: ${{ github.repository }}
       PRERELEASE: ${{ contains(github.ref_name, '-') }}
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           name: dist
           path: dist
