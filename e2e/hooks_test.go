@@ -152,20 +152,21 @@ func startEMQX(t testing.TB, addr, node string, secure credentials.TransportCred
 	return &emqx{t: t, conn: c, node: node, version: "v2", timeout: 5 * time.Second}
 }
 
-// announcedDeadline makes a gRPC client tell the server an earlier deadline than the one at which it gives up.
+// announcedDeadline makes a gRPC client tell the server an earlier deadline than the one at which it gives up. The time counts
+// from the moment at which the call is sent, because connecting can use all of it on a busy host, and EMQX connects beforehand.
 type announcedDeadline struct {
 	context.Context
-	at time.Time
+	timeout time.Duration
 }
 
-func (c announcedDeadline) Deadline() (time.Time, bool) { return c.at, true }
+func (c announcedDeadline) Deadline() (time.Time, bool) { return time.Now().Add(c.timeout), true }
 
 // call announces the deadline of EMQX, but waits longer: an answer that mqedge sends just before it can arrive late on a busy host.
 func (n *emqx) call(method, request string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience())
 	defer cancel()
 	in, out := []byte(request), []byte(nil)
-	err := n.conn.Invoke(announcedDeadline{ctx, time.Now().Add(n.timeout)}, "/emqx.exhook."+n.version+".HookProvider/"+method, &in, &out)
+	err := n.conn.Invoke(announcedDeadline{ctx, n.timeout}, "/emqx.exhook."+n.version+".HookProvider/"+method, &in, &out)
 	return string(out), err
 }
 
