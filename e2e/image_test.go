@@ -137,10 +137,13 @@ func (g dockerGuide) replace() {
 	}
 }
 
+// tooSmall starts containers that can run the program, but cannot hold the connections. The program's pages count against the memory limit,
+// and each command or health check in the container is a further process. With less memory they evict each other's pages and barely run.
 func (g dockerGuide) tooSmall() {
 	devices := g.serve()
-	for limit, reason := range map[string]string{"--memory 24m": "too little memory", "--ulimit nofile=200": "too few open files"} {
-		g.run("run_edge --name next " + limit + " mqedge:0.2.0")
+	for limit, reason := range map[string]string{"--memory 36m": "too little memory", "--ulimit nofile=200": "too few open files"} {
+		g.run("run_edge --name next --no-healthcheck " + limit + " mqedge:0.2.0")
+		g.await("docker exec mqedge /mqedge status", "waiting in another container")
 		g.refused(g.section("Replace")[2], reason)
 		g.run("docker stop next && docker rm next")
 		devices.wantDisconnects(0)
