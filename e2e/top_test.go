@@ -150,16 +150,26 @@ func TestEventsAndTheHistoryAreRecorded(t *testing.T) {
 			Attributes  []struct{ Name, Value string }
 		}
 	}
-	all := fetch[list](e, "/api/v1/events")
-	var texts []string
-	for _, event := range all.Events {
-		texts = append(texts, event.Level+" "+event.Text)
+	var all list
+	eventually(t, func() string { // A reload is counted before its event is recorded.
+		all = fetch[list](e, "/api/v1/events")
+		var texts []string
+		for _, event := range all.Events {
+			texts = append(texts, event.Level+" "+event.Text)
+		}
+		if !containsAll(strings.Join(texts, "\n"), []string{"info reloaded", "info endpoint drained by hand", "error reload failed"}) {
+			return fmt.Sprintf("the events are %q", texts)
+		}
+		return ""
+	})
+	// There may be newer events, because the edge looks for problems in the background and will find the failed reload.
+	for _, event := range fetch[list](e, fmt.Sprintf("/api/v1/events?since=%d", all.Last)).Events {
+		if event.ID <= all.Last {
+			t.Errorf("since=%d returned an earlier event: %+v", all.Last, event)
+		}
 	}
-	if !containsAll(strings.Join(texts, "\n"), []string{"info reloaded", "info endpoint drained by hand", "error reload failed"}) {
-		t.Errorf("the events are %q", texts)
-	}
-	if rest := fetch[list](e, fmt.Sprintf("/api/v1/events?since=%d", all.Last)); len(rest.Events) != 0 {
-		t.Errorf("after the last: %+v", rest)
+	if newest := all.Events[len(all.Events)-1]; newest.ID != all.Last {
+		t.Errorf("last_id is %d, but the newest event is %+v", all.Last, newest)
 	}
 	if status, body, _ := e.request("GET", "/api/v1/events?since=x", ""); status != 400 || !strings.Contains(body, "since") {
 		t.Errorf("%d %s", status, body)
