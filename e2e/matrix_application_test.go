@@ -125,6 +125,8 @@ func (a *application) broker(c net.Conn, header http.Header) {
 		case packetConnect:
 			a.see(c.RemoteAddr().String(), header)
 			c.Write([]byte{packetConnack, 2, 0, 0})
+		case packetPingreq: // Without a response, mqedge's probes would eject the endpoint.
+			c.Write([]byte{packetPingresp, 0})
 		case packetPublishQ1:
 			c.Write([]byte{packetPuback, 2, 0, 1})
 			if action(body[2:len(body)-2]) == flood {
