@@ -66,7 +66,9 @@ func TestTheNginxReplacementExampleServesFifteenBrokers(t *testing.T) {
 			t.Errorf("%s came from %v by PROXY v%d", id, got.Addr, got.ProxyVersion)
 		}
 	}
-	brokers[3].Close() // the failure of a node must not affect the others
+	// The failure of a node must not affect the others. Round robin starts anywhere, and the first client has to stay connected.
+	failing := slices.IndexFunc(brokers, func(b *recorder) bool { return len(b.Clients()) == 1 && b.Clients()[0].ID != "client-0" })
+	brokers[failing].Close()
 	for i := range nodes {
 		mustConnect(t, e.addr("mqtts"), pki.trusting(), fmt.Sprintf("later-%d", i))
 	}
