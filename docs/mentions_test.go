@@ -65,6 +65,11 @@ func TestOnlyThePageOnUpgradingNamesReleasedCommits(t *testing.T) {
 	if len(releases) < 3 {
 		t.Errorf("found only the releases %q", releases)
 	}
+	for _, m := range releases {
+		if !strings.Contains(read(t, "guides/upgrading.md"), "\n| "+m[1]) {
+			t.Errorf("guides/upgrading.md has no row for the release %s", m[1])
+		}
+	}
 	for _, page := range pages(t) {
 		for _, m := range releases {
 			if page != "guides/upgrading.md" && strings.Contains(read(t, page), m[1]) {

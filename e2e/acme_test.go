@@ -70,8 +70,9 @@ func TestEdgesShareTheCertificateOfACAByGossip(t *testing.T) {
 }
 
 func TestCompatEdgesShareTheCertificateOfACAThroughAReleasedMember(t *testing.T) {
-	t.Parallel()
-	edgesShareCertificate(t, "tls-alpn-01", firstRelease.program(t))
+	releases.each(t, func(t *testing.T, r *release) {
+		edgesShareCertificate(t, "tls-alpn-01", r.program(t))
+	})
 }
 
 // edgesShareCertificate starts two edges that know each other only through a member without certificates, which runs the given program.

@@ -136,8 +136,8 @@ func TestTheBlockOfAGroupSurvivesAReloadAnUpgradeAndARestart(t *testing.T) {
 }
 
 func TestCompatOlderEdgesAreNamedAndNeverMisreadAGroup(t *testing.T) {
-	eachReleaseBeforeTheFourth(t, func(t *testing.T, r release) {
-		s := newSite(t, r)
+	releases.without(groupBlocks).each(t, func(t *testing.T, r *release) {
+		s := newSiteWith(t, r)
 		old, current := s.mixedEdges()
 		stays, leaves := old.wantLogin("acme", "acme", true), current.wantLogin("acme-2", "acme", true)
 		for _, line := range []string{
@@ -159,7 +159,7 @@ func TestCompatOlderEdgesAreNamedAndNeverMisreadAGroup(t *testing.T) {
 		old.awaitDrain("emqx", s.spare, "drained by hand on host-2")
 		must.Succeed(t, stays.ping())
 		old.wantLogin("acme", "acme", true)
-		if r.hasShares {
+		if r.has(sharesAndBlocks) {
 			old.wantOutput("kick --list", 0, "no client is blocked")
 		}
 	})

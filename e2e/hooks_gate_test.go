@@ -132,7 +132,7 @@ func TestAnExclusionEndsWhenASidecarStopsServingHooks(t *testing.T) {
 }
 
 func TestCompatAnExclusionEndsOnAReleasedEdgeWhenASidecarStopsServingHooks(t *testing.T) {
-	withReleases(t, func(t *testing.T, r release) { sidecarStopsServingHooks(t, r.program(t)) }, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
+	releases.with(hookGate).each(t, func(t *testing.T, r *release) { sidecarStopsServingHooks(t, r.program(t)) })
 }
 
 func sidecarStopsServingHooks(t *testing.T, programOfEdge string) {
@@ -204,10 +204,10 @@ func TestWithoutAnyHooksClientsAreServedUnlessTheyAreToBeRefused(t *testing.T) {
 }
 
 func TestCompatASidecarTellsTheEdgesWhichNodeLacksItsHooksBesideAReleasedMember(t *testing.T) {
-	eachRelease(t, sidecarTellsEdges)
+	releases.each(t, sidecarTellsEdges)
 }
 
-func sidecarTellsEdges(t *testing.T, r release) {
+func sidecarTellsEdges(t *testing.T, r *release) {
 	g := newGated(t)
 	member := func(program, config string) *edge {
 		e := g.prepare(g.section("") + config).withProgram(program)

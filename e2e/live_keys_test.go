@@ -139,27 +139,28 @@ func TestANodeOfEMQX6IsRecognisedAndRememberedAcrossAnUpgrade(t *testing.T) {
 }
 
 func TestCompatADryRunDoesNotTakeAnOlderEdgeForOneWithoutGains(t *testing.T) {
-	t.Parallel()
-	released := thirdRelease.program(t)
-	a, b := liveNodes(t)
-	c, older, current := newCluster(t), newLiveRig(t, a, b), newLiveRig(t, a, b)
-	older.install(released)
-	for _, r := range []*liveRig{older, current} {
-		r.join(c, r.config("move: live"))
-		r.start().device("tcp", cleanWillKind)
-	}
-	current.enable(b)
-	eventually(t, func() string {
-		out, errs, _ := run(t, "drain", "--admin", current.admin, "--host", a.host, "--dry-run")
-		if !strings.Contains(out, "live_move.translate, at least 1 more") || !strings.Contains(out, "too old to say") {
-			return "the dry run says: " + out + errs
+	releases.with(liveMoves).without(translatedClients).each(t, func(t *testing.T, version *release) {
+		released := version.program(t)
+		a, b := liveNodes(t)
+		c, older, current := newCluster(t), newLiveRig(t, a, b), newLiveRig(t, a, b)
+		older.install(released)
+		for _, r := range []*liveRig{older, current} {
+			r.join(c, r.config("move: live"))
+			r.start().device("tcp", cleanWillKind)
 		}
-		return ""
+		current.enable(b)
+		eventually(t, func() string {
+			out, errs, _ := run(t, "drain", "--admin", current.admin, "--host", a.host, "--dry-run")
+			if !strings.Contains(out, "live_move.translate, at least 1 more") || !strings.Contains(out, "too old to say") {
+				return "the dry run says: " + out + errs
+			}
+			return ""
+		})
 	})
 }
 
 func TestCompatClientsWithoutAGraceStayConnectedAndMoveLiveAfterGoingBack(t *testing.T) {
-	withReleases(t, func(t *testing.T, older release) {
+	releases.with(translatedClients).without(optionalGrace).each(t, func(t *testing.T, older *release) {
 		program := older.program(t)
 		a, b := liveNodes(t)
 		r := newLiveRig(t, a, b)
@@ -173,5 +174,5 @@ func TestCompatClientsWithoutAGraceStayConnectedAndMoveLiveAfterGoingBack(t *tes
 		d.awaitWills(0)
 		d.stream.Close()
 		d.awaitWills(1)
-	}, fourthRelease, fifthRelease)
+	})
 }

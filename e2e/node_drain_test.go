@@ -50,7 +50,7 @@ func (s *site) drainNode(other *edge) {
 
 func TestANodeIsDrainedInAllUpstreamsOnAllEdges(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, thirdRelease)
+	s := newSite(t)
 	other := s.prepare(s.withNode())
 	other.launch()
 	other.awaitReady()
@@ -58,15 +58,16 @@ func TestANodeIsDrainedInAllUpstreamsOnAllEdges(t *testing.T) {
 }
 
 func TestCompatTheDrainOfANodeCountsTheClientsOfAnEdgeThatKnowsNoNodes(t *testing.T) {
-	t.Parallel()
-	released := thirdRelease.program(t)
-	s := newSite(t, thirdRelease)
-	s.drainNode(s.edge(released))
+	releases.with(edgeReports).without(nodeDrains).each(t, func(t *testing.T, r *release) {
+		released := r.program(t)
+		s := newSiteWith(t, r)
+		s.drainNode(s.edge(released))
+	})
 }
 
 func TestADrainByTheNameOfAHostListsWhatItLeavesOut(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, thirdRelease)
+	s := newSite(t)
 	e := s.prepare(strings.Replace(s.withNode(), "node: n1", "name: n2", 1))
 	e.launch()
 	e.awaitReady()

@@ -414,7 +414,7 @@ func TestTheCheckIsCriticalIfTheEdgeDoesNotRespond(t *testing.T) {
 }
 
 func TestCompatAnOlderEdgeIsNotShownWithoutProblems(t *testing.T) {
-	eachReleaseBeforeTheFourth(t, func(t *testing.T, r release) {
+	releases.without(problemList).each(t, func(t *testing.T, r *release) {
 		e := newEdge(t, mqttTo("emqx", "endpoints: "+endpoints(startBroker(t).Addr()))).withProgram(r.program(t))
 		e.launch()
 		e.awaitReady()

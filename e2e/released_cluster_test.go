@@ -12,17 +12,25 @@ const siteHost = "127.0.0.2"
 // site is a gossip cluster with brokers, and a configuration that both a released version and the current one accept.
 type site struct {
 	*cluster
-	release release
+	release *release // It is nil unless the site comes from newSiteWith.
 	// The upstream emqx has the endpoints plain, spare and onHost. The upstream next has nextPlain and nextOnHost.
 	plain, spare, onHost, nextPlain, nextOnHost string
 }
 
-func newSite(t *testing.T, r release) *site {
+// newSite returns a site for versions that have shares.
+func newSite(t *testing.T) *site {
 	at := func(host string) string { return startFakeAt(t, host+":0", acknowledge).address() }
 	return &site{
-		cluster: newCluster(t), release: r,
-		plain: at("127.0.0.1"), spare: at("127.0.0.1"), onHost: at(siteHost), nextPlain: at("127.0.0.1"), nextOnHost: at(siteHost),
+		cluster: newCluster(t),
+		plain:   at("127.0.0.1"), spare: at("127.0.0.1"), onHost: at(siteHost), nextPlain: at("127.0.0.1"), nextOnHost: at(siteHost),
 	}
+}
+
+// newSiteWith returns a site for a release and the current version.
+func newSiteWith(t *testing.T, r *release) *site {
+	s := newSite(t)
+	s.release = r
+	return s
 }
 
 // config returns the configuration of a new member.
@@ -32,7 +40,7 @@ func (s *site) config() string {
 
 func (s *site) upstreamsAndListeners() string {
 	routes := ""
-	if s.release.hasShares {
+	if s.release == nil || s.release.has(sharesAndBlocks) {
 		routes = ", routes: [{share: 0%, upstream: next}]"
 	}
 	return fmt.Sprintf(`
@@ -106,23 +114,23 @@ func (e *edge) awaitConnections(address string, n int) {
 }
 
 // inBothDirections runs a test in which a released edge gives the first command, and one in which a current edge does. reason is that of its drains.
-func inBothDirections(t *testing.T, r release, test func(t *testing.T, s *site, from, to *edge, reason string)) {
+func inBothDirections(t *testing.T, r *release, test func(t *testing.T, s *site, from, to *edge, reason string)) {
 	t.Run("from the released version", func(t *testing.T) {
 		t.Parallel()
-		s := newSite(t, r)
+		s := newSiteWith(t, r)
 		old, current := s.mixedEdges()
 		test(t, s, old, current, "drained by hand on host-1")
 	})
 	t.Run("from the current version", func(t *testing.T) {
 		t.Parallel()
-		s := newSite(t, r)
+		s := newSiteWith(t, r)
 		old, current := s.mixedEdges()
 		test(t, s, current, old, "drained by hand on host-2")
 	})
 }
 
 func TestCompatADrainEvictsTheClientsOfReleasedAndCurrentEdges(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	releases.each(t, func(t *testing.T, r *release) {
 		inBothDirections(t, r, func(t *testing.T, s *site, from, to *edge, reason string) {
 			crowd(t, to, 6)
 			from.ownCommand("drain", "emqx", s.spare, "--keep")
@@ -141,8 +149,8 @@ func TestCompatADrainEvictsTheClientsOfReleasedAndCurrentEdges(t *testing.T) {
 }
 
 func TestCompatADryRunNamesAReleasedEdgeThatItCannotAsk(t *testing.T) {
-	eachEarlyRelease(t, func(t *testing.T, r release) {
-		s := newSite(t, r)
+	releases.without(edgeReports).each(t, func(t *testing.T, r *release) {
+		s := newSiteWith(t, r)
 		old, current := s.mixedEdges()
 		crowd(t, current, 6)
 		eventually(t, func() string { // A member is known to be old only some time after it has joined.
@@ -162,9 +170,9 @@ func TestCompatADryRunNamesAReleasedEdgeThatItCannotAsk(t *testing.T) {
 }
 
 func TestCompatAReleasedEdgeObeysAndEndsTheDrainOfAHost(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	releases.each(t, func(t *testing.T, r *release) {
 		const reason = "drained by hand on host-2"
-		s := newSite(t, r)
+		s := newSiteWith(t, r)
 		old, current := s.mixedEdges()
 		current.ownCommand("drain", "--host", siteHost)
 		s.awaitHost(old, reason)
@@ -187,10 +195,10 @@ func TestCompatAReleasedEdgeObeysAndEndsTheDrainOfAHost(t *testing.T) {
 }
 
 func TestCompatHostDrainsSharesAndBlocksReachReleasedAndCurrentEdges(t *testing.T) {
-	withReleases(t, commandsReachBothVersions, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
+	releases.with(sharesAndBlocks).each(t, commandsReachBothVersions)
 }
 
-func commandsReachBothVersions(t *testing.T, r release) {
+func commandsReachBothVersions(t *testing.T, r *release) {
 	inBothDirections(t, r, func(t *testing.T, s *site, from, to *edge, reason string) {
 		from.ownCommand("drain", "--host", siteHost)
 		s.awaitHost(to, reason)
@@ -214,11 +222,11 @@ func commandsReachBothVersions(t *testing.T, r release) {
 }
 
 func TestCompatAShortenedBlockEndsOnReleasedAndCurrentEdges(t *testing.T) {
-	withReleases(t, shortenedBlockEnds, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
+	releases.with(sharesAndBlocks).each(t, shortenedBlockEnds)
 }
 
-func shortenedBlockEnds(t *testing.T, r release) {
-	old, current := newSite(t, r).mixedEdges()
+func shortenedBlockEnds(t *testing.T, r *release) {
+	old, current := newSiteWith(t, r).mixedEdges()
 	current.ownCommand("kick", "blocked", "--for", "1h")
 	old.awaitBlock("blocked", true)
 	current.ownCommand("kick", "blocked", "--for", "1s")

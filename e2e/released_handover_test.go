@@ -1,98 +1,52 @@
 package e2e
 
 import (
+	"crypto/tls"
 	"fmt"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-// These tests cover the formats that the third release has added. Each format is written by either version and read by the other.
-
-// inBothOrders runs a test in both orders with each release that has these formats.
-func inBothOrders(t *testing.T, test func(t *testing.T, first, second string)) {
-	withReleases(t, func(t *testing.T, r release) { r.inBothOrders(t, test) }, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
-}
-
-// inBothOrders runs a test that begins with the release, and one that begins with the current version.
-func (r release) inBothOrders(t *testing.T, test func(t *testing.T, first, second string)) {
-	t.Run("upgrade", func(t *testing.T) {
-		t.Parallel()
-		test(t, r.program(t), mqedge)
-	})
-	t.Run("downgrade", func(t *testing.T) {
-		t.Parallel()
-		test(t, mqedge, r.program(t))
-	})
-}
-
 func TestCompatBusyHookConnectionsAreHandedOverBetweenReleasedAndCurrentVersions(t *testing.T) {
-	inBothOrders(t, func(t *testing.T, first, second string) { busyHookConnectionsSurvive(t, first, second, first) })
+	releases.with(hookHandover).inBothOrders(t, func(t *testing.T, first, second string) { busyHookConnectionsSurvive(t, first, second, first) })
 }
 
 func TestCompatNotificationsStayInOrderBetweenReleasedAndCurrentVersions(t *testing.T) {
-	inBothOrders(t, func(t *testing.T, first, second string) { notificationsStayInOrder(t, first, second, first) })
+	releases.with(hookHandover).inBothOrders(t, func(t *testing.T, first, second string) { notificationsStayInOrder(t, first, second, first) })
 }
 
-// moveAfterEachHandover upgrades to the second program and back to the first, and moves the devices from node a to b and back meanwhile.
-func (r *liveRig) moveAfterEachHandover(devices []*liveDevice, a, b liveNode, first, second string) {
-	underTraffic(devices, func() {
-		r.upgradeTo(second)
-		r.drainTo(b, a, "--wait")
-		r.awaitOn(b, len(devices))
-		r.upgradeTo(first) // These connections have moved live before.
-		r.drainTo(a, b, "--wait")
-		r.awaitOn(a, len(devices))
-	})
-}
+func TestCompatClientsThatAreStillConnectingAreHandedOverLate(t *testing.T) {
+	releases.with(lateHandover).inBothOrders(t, func(t *testing.T, first, second string) {
+		pki := newAuthority(t)
+		l := startUpgradableWith(t, first, fmt.Sprintf(`
+drain: {over: 5m, deadline: 10m}
+listeners:
+  mqtts: {bind: 127.0.0.1:0, upstream: emqx, mqtt: {connect_timeout: 10m}, tls: {certificates: [%s]}}
+upstreams:
+  emqx: {endpoints: %s}
+`, pki.server().yaml(), endpoints(startFake(t, acknowledge).address())))
 
-func TestCompatClientsMoveLiveAfterAHandoverBetweenReleasedAndCurrentVersions(t *testing.T) {
-	inBothOrders(t, func(t *testing.T, first, second string) {
-		a, b := liveNodes(t)
-		r := newLiveRig(t, a, b)
-		r.install(first)
-		devices := r.start().movableDevices()
-		r.moveAfterEachHandover(devices, a, b, first, second)
-		for _, upstream := range []string{"emqx", "emqx-ws"} { // Each has half of the devices, which moved twice.
-			r.awaitMetric(fmt.Sprintf("mqedge_live_moves_total{upstream=%q}", upstream), float64(len(devices)))
+		// Each old process keeps one client. That of the first passes through the second process on its way to the third.
+		var slow []*tls.Conn
+		var previous int
+		for _, program := range []string{second, first} {
+			c := tls.Client(dial(t, l.addr("mqtts")), pki.trusting())
+			must.Succeed(t, c.Handshake())
+			slow, previous = append(slow, c), l.current()
+			l.install(program)
+			l.upgrade()
 		}
-		for _, d := range devices { // The saved CONNECT still had the will.
-			if d.kind.will {
-				d.stream.Close()
-			}
+		var devices []*device
+		for i, c := range slow {
+			devices = append(devices, must.Value(introduce(c, fmt.Sprint("slow-", i), 600))(t))
+		}
+		if oldest, next := l.exit(), l.awaitEnd(previous); oldest != 0 || next > 0 {
+			t.Errorf("exit codes %d and %d of the old processes", oldest, next)
 		}
 		for _, d := range devices {
-			if d.kind.will {
-				d.awaitWills(1)
-			}
+			must.Succeed(t, d.ping())
+			must.Succeed(t, d.leave())
 		}
-	})
-}
-
-func TestCompatTheStateFileWorksInReleasedAndCurrentVersions(t *testing.T) {
-	inBothOrders(t, func(t *testing.T, first, second string) {
-		const reason = "drained by hand"
-		s := newSite(t, thirdRelease)
-		e := newEdge(t, s.upstreamsAndListeners()+"state_file: records\n").withProgram(first) // Without gossip nothing else has the records.
-		e.launch()
-		e.awaitReady()
-		e.ownCommand("drain", "emqx", s.plain)
-		e.ownCommand("drain", "--host", siteHost)
-		e.ownCommand("route", "mqtt", "next", "30%")
-		e.ownCommand("kick", "first", "--for", "1h")
-
-		e = e.restart(second)
-		e.awaitDrain("emqx", s.plain, reason)
-		s.awaitHost(e, reason)
-		e.awaitShare("next", 30)
-		e.awaitBlock("first", true)
-		e.ownCommand("enable", "--host", siteHost)
-		e.ownCommand("kick", "--undo", "first")
-		e.ownCommand("kick", "second", "--for", "1h")
-
-		e = e.restart(first)
-		e.awaitDrain("emqx", s.plain, reason)
-		s.awaitHost(e, "")
-		e.awaitShare("next", 30)
-		e.awaitBlock("first", false)
-		e.awaitBlock("second", true)
 	})
 }

@@ -36,7 +36,7 @@ func missing(before, now map[string]bool) []string {
 }
 
 func TestCompatReleasedCommandsAndFlagsStillExist(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	releases.each(t, func(t *testing.T, r *release) {
 		checkAllExist(t, commands(t, r.program(t)), commands(t, mqedge), 50)
 	})
 }
@@ -67,7 +67,7 @@ func commands(t *testing.T, program string, path ...string) map[string]bool {
 }
 
 func TestCompatReleasedConfigurationKeysStillExist(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	releases.each(t, func(t *testing.T, r *release) {
 		keys := func(program string) map[string]bool {
 			out, err := exec.Command(program, "schema").Output()
 			must.Succeed(t, err)
@@ -109,7 +109,7 @@ func paths(t testing.TB, text []byte, wanted func(path string) bool) map[string]
 }
 
 func TestCompatReleasedMetricsAndAPIFieldsStillExist(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	releases.each(t, func(t *testing.T, r *release) {
 		node, dead := startFake(t, acknowledge), deadAddress(t)
 		p := startProvider(t, "127.0.0.1:0", "client.authenticate")
 		pki := newAuthority(t)
@@ -181,7 +181,7 @@ var aValue = regexp.MustCompile(`="[^"]*"`)
 
 // This finds reasons and metrics that the tests above do not cause. Other tests compare the current pages with the program.
 func TestCompatReleasedReasonsAndMetricsAreDocumented(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	releases.each(t, func(t *testing.T, r *release) {
 		first := regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\|")
 		for _, c := range []struct {
 			pages   [2]string // in the release, and now
@@ -190,7 +190,7 @@ func TestCompatReleasedReasonsAndMetricsAreDocumented(t *testing.T) {
 			{[2]string{"troubleshooting.md", "reference/reasons.md"}, 30},
 			{[2]string{"metrics.md", "reference/metrics.md"}, 50},
 		} {
-			if r.hasReferencePages {
+			if r.has(referencePages) {
 				c.pages[0] = c.pages[1]
 			}
 			var names [2]map[string]bool

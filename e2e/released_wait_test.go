@@ -8,8 +8,8 @@ import (
 )
 
 func TestCompatAWaitNamesAReleasedEdgeUntilItHasLeft(t *testing.T) {
-	eachEarlyRelease(t, func(t *testing.T, r release) {
-		s := newSite(t, r)
+	releases.without(edgeReports).each(t, func(t *testing.T, r *release) {
+		s := newSiteWith(t, r)
 		old, current := s.mixedEdges()
 		out, errs, code := run(t, "drain", "--admin", current.admin, "emqx", s.plain, "--wait")
 		if code != 4 || !strings.Contains(errs, "host-1 is too old to report") {
@@ -23,8 +23,8 @@ func TestCompatAWaitNamesAReleasedEdgeUntilItHasLeft(t *testing.T) {
 }
 
 func TestCompatAWaitDoesNotNeedAReportFromAReleasedAgent(t *testing.T) {
-	eachEarlyRelease(t, func(t *testing.T, r release) {
-		s := newSite(t, r)
+	releases.without(edgeReports).each(t, func(t *testing.T, r *release) {
+		s := newSiteWith(t, r)
 		agent := s.prepare(s.section(announced(s.plain) + ", " + announced(s.spare))).withProgram(r.program(t))
 		agent.launch()
 		agent.awaitReady()
@@ -43,10 +43,10 @@ func TestCompatAWaitDoesNotNeedAReportFromAReleasedAgent(t *testing.T) {
 }
 
 func TestCompatWaitsAndDryRunsCountTheClientsOfBothVersions(t *testing.T) {
-	withReleases(t, waitsCountBothVersions, thirdRelease, fourthRelease, fifthRelease, sixthRelease)
+	releases.with(edgeReports).each(t, waitsCountBothVersions)
 }
 
-func waitsCountBothVersions(t *testing.T, r release) {
+func waitsCountBothVersions(t *testing.T, r *release) {
 	inBothDirections(t, r, func(t *testing.T, s *site, from, to *edge, _ string) {
 		crowd(t, to, 6)
 		eventually(t, func() string { // An edge is known to report only some time after it has joined.

@@ -81,13 +81,21 @@ func TestAReloadRefusesToEndFreebindWhileTheAddressIsAbsent(t *testing.T) {
 
 func TestAReloadAndAnUpgradeGoOnWaitingForAnAddressThatWasTakenAtTheStart(t *testing.T) {
 	t.Parallel()
+	takenAddressStaysAwaited(t, mqedge, mqedge)
+}
+
+func TestCompatAnotherVersionGoesOnWaitingForATakenAddress(t *testing.T) {
+	releases.with(awaitedAddresses).inBothOrders(t, takenAddressStaysAwaited)
+}
+
+func takenAddressStaysAwaited(t *testing.T, first, second string) {
 	node := startFake(t, acknowledge)
 	awaited, alsoTaken := testport.Listen(t), testport.Listen(t)
 	config := func(name, bind string) string {
 		return fmt.Sprintf("listeners:\n  free: {bind: 127.0.0.1:0, upstream: emqx}\n  %s: {bind: [%s], upstream: emqx}\nupstreams: {emqx: {endpoints: %s}}\n",
 			name, bind, endpoints(node.address()))
 	}
-	e := startUpgradable(t, config("taken", awaited.Addr().String()))
+	e := startUpgradableWith(t, first, config("taken", awaited.Addr().String()))
 
 	e.reload(config("renamed", awaited.Addr().String()))
 	status := e.failedReload(config("renamed", awaited.Addr().String()+", "+alsoTaken.Addr().String()))
@@ -96,6 +104,7 @@ func TestAReloadAndAnUpgradeGoOnWaitingForAnAddressThatWasTakenAtTheStart(t *tes
 	}
 
 	e.configure(config("upgraded", awaited.Addr().String()))
+	e.install(second)
 	e.upgrade()
 	awaited.Close()
 	e.awaitLog("address has become free", "listeners.upgraded.bind")

@@ -100,7 +100,7 @@ func TestANewContainerTakesTheConnectionsOnUpgradeAndOnStop(t *testing.T) {
 }
 
 func TestCompatAContainerOfAnotherVersionTakesTheConnectionsOnUpgradeAndOnStop(t *testing.T) {
-	inBothOrdersSinceTheSixth(t, containersTakeTheConnections)
+	releases.with(containerHandover).inBothOrders(t, containersTakeTheConnections)
 }
 
 // containersTakeTheConnections replaces a container of the first program by one of the other program, and that by one of the first again.

@@ -252,10 +252,19 @@ func TestAQuickStopDoesNotWaitForThePreviousContainer(t *testing.T) {
 
 func TestAQuickStopGivesUpTheRequestsOfThePreviousProcess(t *testing.T) {
 	t.Parallel()
+	quickStopGivesUpPreviousRequests(t, mqedge, mqedge)
+}
+
+func TestCompatAQuickStopGivesUpTheRequestsOfAnotherVersion(t *testing.T) {
+	releases.with(boundedQuickStop).inBothOrders(t, quickStopGivesUpPreviousRequests)
+}
+
+func quickStopGivesUpPreviousRequests(t *testing.T, first, second string) {
 	config, _ := stopConfig(t, quickStop)
-	l := startUpgradable(t, config)
+	l := startUpgradableWith(t, first, config)
 	mustConnect(t, l.addr("mqtt"), nil, "device")
 	download := l.beginDownload("http", "/")
+	l.install(second)
 	l.upgrade()
 	l.kill(syscall.SIGTERM)
 	l.awaitLog("connections of the previous process", "connections=1", "mqedge upgrade")

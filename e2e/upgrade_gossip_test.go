@@ -140,6 +140,14 @@ func TestHooksAreServedDuringAnUpgrade(t *testing.T) {
 
 func TestAnUpgradeToAFileWithoutGossipWithdrawsTheEndpoints(t *testing.T) {
 	t.Parallel()
+	upgradeLeavesGossip(t, mqedge, mqedge)
+}
+
+func TestCompatAnUpgradeToAFileWithoutGossipWithdrawsTheEndpoints(t *testing.T) {
+	releases.with(leavingUpgrades).inBothOrders(t, upgradeLeavesGossip)
+}
+
+func upgradeLeavesGossip(t *testing.T, first, second string) {
 	c := newCluster(t)
 	staying, leaving := startFake(t, acknowledge), startFake(t, acknowledge)
 	e := c.prepare(c.fedByGossip(""))
@@ -148,12 +156,14 @@ func TestAnUpgradeToAFileWithoutGossipWithdrawsTheEndpoints(t *testing.T) {
 	withoutGossip := mqttTo("emqx", "endpoints: "+endpoints(leaving.address()))
 	member := newUpgradable(t, withoutGossip+c.section(announced(leaving.address())))
 	mustWrite(t, member.path("keys"), []byte(c.keys))
+	member.install(first)
 	member.launch()
 	member.awaitReady()
 	e.awaitReady()
 	e.awaitEndpoints("emqx", staying.address(), leaving.address())
 
 	member.configure(withoutGossip)
+	member.install(second)
 	member.upgrade()
 	e.awaitLog("endpoint was withdrawn", leaving.address())
 	e.awaitEndpoints("emqx", staying.address())

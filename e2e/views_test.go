@@ -44,7 +44,7 @@ var situations = []situation{
 // One process has all situations at once, so that each view is requested only a few times.
 func TestAllViewsShowTheSameStateOfEachEndpoint(t *testing.T) {
 	t.Parallel()
-	e, addresses := startSituations(t)
+	e, addresses := startSituations(t, mqedge)
 	t.Run("API", func(t *testing.T) { eventually(t, e.in(t).compareAPI) })
 	t.Run("problems", func(t *testing.T) { eventually(t, e.in(t).compareProblems) })
 	t.Run("events", func(t *testing.T) {
@@ -62,7 +62,7 @@ func TestAllViewsShowTheSameStateOfEachEndpoint(t *testing.T) {
 		t.Run(command[0], func(t *testing.T) {
 			eventually(t, func() string {
 				out, _, _ := run(t, append(command, "--admin", e.admin)...)
-				return compareRows(strings.Split(strings.ReplaceAll(out, "\n    ", " "), "\n"), addresses) // Notes join their rows.
+				return compareOutput(out, addresses)
 			})
 		})
 	}
@@ -80,8 +80,8 @@ func TestAllViewsShowTheSameStateOfEachEndpoint(t *testing.T) {
 	})
 }
 
-// startSituations starts an edge, and causes the situations. It returns the address of each node.
-func startSituations(t *testing.T) (*edge, map[string]string) {
+// startSituations starts an edge with a program, and causes the situations. It returns the address of each node.
+func startSituations(t *testing.T, program string) (*edge, map[string]string) {
 	addresses, fakes := make(map[string]string), make(map[string]*fake)
 	for _, node := range []string{"healthy", "drained", "stopped", "idle", "unwatched", "serving", "well", "unhealthy"} {
 		fakes[node] = startFake(t, acknowledge)
@@ -110,7 +110,7 @@ upstreams:
   passive: {endpoints: [%s], balance: first, health: {passive: {max_fails: 1}}}
   hooks: {endpoints: [%s], exhook: {}}
   announced: {gossip: emqx}
-`, lists["checked"], lists["unused"], lists["single"], lists["passive"], lists["hooks"]) + c.section(""))
+`, lists["checked"], lists["unused"], lists["single"], lists["passive"], lists["hooks"]) + c.section("")).withProgram(program)
 	e.launchWithoutEndpoints()
 	announceAsAgent(t, c, e, addresses)
 	e.awaitEndpoints("announced", addresses["well"], addresses["unhealthy"])
@@ -215,6 +215,11 @@ func compareMetrics(got map[string]float64, addresses map[string]string) string 
 		}
 	}
 	return ""
+}
+
+// compareOutput is compareRows for the output of status or top.
+func compareOutput(out string, addresses map[string]string) string {
+	return compareRows(strings.Split(strings.ReplaceAll(out, "\n    ", " "), "\n"), addresses) // Notes join their rows.
 }
 
 // compareRows expects a row for each situation that begins with the node, the address and the state.

@@ -1,71 +1,13 @@
 package e2e
 
 import (
-	"syscall"
+	"fmt"
 	"testing"
+
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/mqedge/mqedge/internal/test/must"
 )
-
-// restart stops an edge and starts a program with its configuration and its state files.
-func (e *edge) restart(program string) *edge {
-	e.t.Helper()
-	e.signal(syscall.SIGTERM)
-	e.exit()
-	next := newEdge(e.t, "").withProgram(program)
-	next.dir, next.cmd.Dir, next.cmd.Args = e.dir, e.dir, []string{program, "run", "-c", e.path("mqedge.yaml")}
-	next.launch()
-	next.awaitReady()
-	return next
-}
-
-func TestCompatSharedCommandsSurviveRestartsWithAnotherVersion(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
-		const reason = "drained by hand on host-1"
-		s := newSite(t, r)
-		e := s.edge(r.program(t))
-		e.ownCommand("drain", "emqx", s.plain)
-		e.ownCommand("drain", "emqx", s.spare)
-		if r.hasShares {
-			e.ownCommand("route", "mqtt", "next", "30%")
-			e.ownCommand("kick", "first", "--for", "1h")
-		}
-
-		e = e.restart(mqedge)
-		e.awaitDrain("emqx", s.plain, reason)
-		e.awaitDrain("emqx", s.spare, reason)
-		e.ownCommand("enable", "emqx", s.spare)
-		e.ownCommand("drain", "--host", siteHost)
-		if r.hasShares {
-			e.awaitShare("next", 30)
-			e.awaitBlock("first", true)
-			e.ownCommand("route", "mqtt", "next", "60%")
-			e.ownCommand("kick", "--undo", "first")
-			e.ownCommand("kick", "second", "--for", "1h")
-		}
-
-		e = e.restart(r.program(t))
-		e.awaitDrain("emqx", s.plain, reason)
-		e.awaitDrain("emqx", s.spare, "")
-		s.awaitHost(e, reason)
-		e.ownCommand("enable", "emqx", s.onHost)
-		e.ownCommand("enable", "next", s.nextOnHost)
-		if r.hasShares {
-			e.awaitShare("next", 60)
-			e.awaitBlock("first", false)
-			e.awaitBlock("second", true)
-			e.ownCommand("route", "mqtt", "next", "0%")
-			e.ownCommand("kick", "--undo", "second")
-		}
-
-		// The file of records still has the commands that the released version has ended.
-		e = e.restart(mqedge)
-		e.awaitDrain("emqx", s.plain, reason)
-		s.awaitHost(e, "")
-		if r.hasShares {
-			e.awaitShare("next", 0)
-			e.awaitBlock("second", false)
-		}
-	})
-}
 
 // upgradeTo upgrades to a program, and waits until the previous process has ended.
 func (l *upgradable) upgradeTo(program string) {
@@ -80,8 +22,62 @@ func (l *upgradable) upgradeTo(program string) {
 	}
 }
 
+func TestCompatAnUpgradeFromTheReleasedVersionAndBackLosesNothing(t *testing.T) {
+	releases.each(t, upgradeLosesNothing)
+}
+
+func upgradeLosesNothing(t *testing.T, r *release) {
+	before := r.program(t)
+	pki, good, drained := newAuthority(t), startFake(t, acknowledge), startFake(t, acknowledge)
+	p := startProvider(t, "127.0.0.1:0", "client.authenticate")
+	l := newUpgradable(t, fmt.Sprintf(`
+listeners:
+  mqtts: {bind: 127.0.0.1:0, upstream: emqx, tls: {certificates: [%s]}}
+  hooks: {bind: 127.0.0.1:0, protocol: grpc, upstream: hooks}
+upstreams:
+  emqx: {endpoints: %s}
+  hooks: {endpoints: %s, exhook: {}}
+`, pki.server().yaml(), endpoints(good.address(), drained.address()), endpoints(p.addr)))
+	l.install(before)
+	l.launch()
+	l.awaitReady()
+	clients := rememberingClients(pki)
+	for _, client := range clients {
+		resumes(t, l.edge, "mqtts", client)
+	}
+	if _, errs, code := run(t, "drain", "emqx", drained.address(), "--admin", l.admin); code != 0 {
+		t.Fatal(errs)
+	}
+	loaded, err := startEMQX(t, l.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials()).load()
+	must.Succeed(t, err)
+	for _, next := range []struct{ name, program string }{{"today's", mqedge}, {"the released one", before}, {"today's again", mqedge}} {
+		l.install(next.program)
+		l.upgrade()
+		for version, client := range clients {
+			if !resumes(t, l.edge, "mqtts", client) {
+				t.Errorf("%s, TLS %x: a full handshake", next.name, version)
+			}
+		}
+		came := drained.came()
+		for range 4 {
+			resumes(t, l.edge, "mqtts", clients[0x0304])
+		}
+		if drained.came() != came {
+			t.Errorf("%s: a client came to the drained endpoint", next.name)
+		}
+		node := startEMQX(t, l.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
+		if got, err := node.authenticate("device"); err != nil || got != allowed {
+			t.Errorf("%s: a hook was answered with %q, %v", next.name, got, err)
+		}
+	}
+	p.Stop()
+	if again, err := startEMQX(t, l.addr("hooks"), "emqx@10.0.0.2", insecure.NewCredentials()).load(); err != nil || again != loaded {
+		t.Errorf("without a provider EMQX gets %q, %v, want %q", again, err, loaded)
+	}
+}
+
 func TestCompatCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	releases.each(t, func(t *testing.T, r *release) {
 		for _, test := range []struct {
 			name, first, second string
 			flags               []string
@@ -94,7 +90,7 @@ func TestCompatCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
 		} {
 			t.Run(test.name, func(t *testing.T) {
 				t.Parallel()
-				s := newSite(t, r)
+				s := newSiteWith(t, r)
 				l := newUpgradable(t, s.config())
 				mustWrite(t, l.path("keys"), []byte(s.keys))
 				l.install(test.first)
@@ -103,7 +99,7 @@ func TestCompatCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
 				command := func(name string, args ...string) { l.ownCommand(name, append(args, test.flags...)...) }
 
 				// No client of the crowd belongs to so small a share, so only the drains move clients.
-				if r.hasShares {
+				if r.has(sharesAndBlocks) {
 					command("route", "mqtt", "next", "0.5%")
 					command("kick", "blocked", "--for", "1h")
 				}
@@ -115,12 +111,12 @@ func TestCompatCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
 					l.upgradeTo(program)
 					l.awaitDrain("emqx", s.spare, test.reason)
 					l.awaitDrain("emqx", s.plain, test.reason)
-					if r.hasShares {
+					if r.has(sharesAndBlocks) {
 						l.awaitShare("next", 0.5)
 						l.awaitBlock("blocked", true)
 					}
 				}
-				if r.handsOverClients {
+				if r.has(clientHandover) {
 					l.awaitConnections(s.plain, 0)
 					l.awaitConnections(s.spare, 10)
 					l.awaitConnections(s.onHost, 10)
@@ -132,13 +128,13 @@ func TestCompatCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
 				l.upgradeTo(test.second)
 				l.awaitDrain("emqx", s.plain, "")
 				l.ownCommand("enable", "emqx", s.spare)
-				if r.hasShares {
+				if r.has(sharesAndBlocks) {
 					l.ownCommand("route", "mqtt", "next", "0%")
 					l.ownCommand("kick", "--undo", "blocked")
 				}
 				l.upgradeTo(test.first)
 				l.awaitDrain("emqx", s.spare, "")
-				if r.hasShares {
+				if r.has(sharesAndBlocks) {
 					l.awaitShare("next", 0)
 					l.awaitBlock("blocked", false)
 				}

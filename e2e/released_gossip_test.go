@@ -1,0 +1,107 @@
+package e2e
+
+import (
+	"fmt"
+	"slices"
+	"syscall"
+	"testing"
+)
+
+func TestCompatReleasedAndCurrentVersionsFormOneCluster(t *testing.T) {
+	releases.each(t, versionsFormOneCluster)
+}
+
+func versionsFormOneCluster(t *testing.T, r *release) {
+	before := r.program(t)
+	for _, programs := range []struct{ name, agent, old, new string }{
+		{"a released agent", before, before, mqedge},
+		{"an agent of today", mqedge, mqedge, before},
+	} {
+		t.Run(programs.name, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t)
+			a, b := startFake(t, acknowledge), startFake(t, acknowledge)
+			agent := c.prepare(c.section(announced(a.address()) + ", " + announced(b.address()))).withProgram(programs.agent)
+			agent.launch()
+			agent.awaitReady()
+			var edges []*edge
+			for _, program := range []string{programs.old, programs.new} {
+				e := c.prepare(c.edgeConfig("gossip: emqx", ", state_file: state")).withProgram(program)
+				e.launch()
+				e.awaitReady()
+				edges = append(edges, e)
+			}
+			for i, e := range edges {
+				e.awaitEndpoints("emqx", a.address(), b.address())
+				e.awaitMetric("mqedge_gossip_members", 3)
+				e.command("drain", "emqx", a.address())
+				edges[1-i].awaitDrain("emqx", a.address(), fmt.Sprintf("drained by hand on host-%d", i+2)) // the agent is host-1
+				edges[1-i].command("enable", "emqx", a.address())
+				e.awaitDrain("emqx", a.address(), "")
+			}
+			agent.signal(syscall.SIGTERM)
+			agent.exit()
+			for _, e := range edges {
+				e.awaitEndpoints("emqx")
+			}
+		})
+	}
+}
+
+func TestCompatAnUpgradeToAnotherServiceKeepsNoEndpointOfThePreviousOne(t *testing.T) {
+	releases.with(serviceHandover).inBothOrders(t, func(t *testing.T, first, second string) {
+		c := newCluster(t)
+		blue, green := startFake(t, acknowledge).address(), startFake(t, acknowledge).address()
+		c.agentWith(fmt.Sprintf("{service: blue, address: %s}, {service: green, address: %s}", blue, green))
+		section := c.section("")
+		l := newUpgradable(t, mqttTo("emqx", "gossip: blue")+section)
+		mustWrite(t, l.path("keys"), []byte(c.keys))
+		l.install(first)
+		l.launch()
+		l.awaitReady()
+		l.awaitEndpoints("emqx", blue)
+
+		l.configure(mqttTo("emqx", "gossip: green") + section)
+		l.upgradeTo(second)
+		// An endpoint that is wrongly kept expires later, so the test checks the first list that has the new one.
+		var listed []string
+		eventually(t, func() string {
+			listed = nil
+			for _, ep := range l.upstream("emqx").Endpoints {
+				if ep.Absent == "" {
+					listed = append(listed, ep.Address)
+				}
+			}
+			if !slices.Contains(listed, green) {
+				return fmt.Sprintf("the endpoints %v lack %s", listed, green)
+			}
+			return ""
+		})
+		if slices.Contains(listed, blue) {
+			t.Errorf("the endpoints %v still include %s of the previous service", listed, blue)
+		}
+	})
+}
+
+func TestCompatAMemberLearnsAfterACrashThatItsFormerEndpointIsObsolete(t *testing.T) {
+	releases.with(obsoleteSets).inBothOrders(t, func(t *testing.T, first, second string) {
+		c := newCluster(t)
+		member := func(program, address string) *edge {
+			// The endpoint of a dead member does not expire while it passes the check.
+			config := mqttTo("emqx", "gossip: emqx, health: {active: "+mqttCheck+"}") + c.section(announced(address))
+			e := c.prepare(config).withProgram(program)
+			e.launch()
+			e.awaitReady()
+			return e
+		}
+		own, former, next := startFake(t, acknowledge).address(), startFake(t, acknowledge).address(), startFake(t, acknowledge).address()
+		witness, crashed := member(first, own), member(second, former)
+		witness.awaitEndpoints("emqx", own, former)
+		crashed.signal(syscall.SIGKILL)
+		crashed.exit()
+		witness.awaitMetric(`mqedge_gossip_suspected{service="emqx"}`, 1)
+
+		c.next-- // The next member gets the address of the crashed one.
+		member(second, next).awaitEndpoints("emqx", own, next)
+	})
+}
