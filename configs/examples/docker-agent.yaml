@@ -2,7 +2,8 @@
 # An agent for each Docker host. It announces every container with the label mqedge.service to the edges, for as long as the
 # container runs:
 #
-#   docker run -d --network host --label mqedge.service=emqx -e EMQX_LISTENERS__TCP__DEFAULT__BIND=21871 … emqx/emqx:5.8.9
+#   docker run -d --network host --ulimit nofile=524288 --label mqedge.service=emqx \
+#     -e EMQX_LISTENERS__TCP__DEFAULT__BIND=21871 … emqx/emqx:5.8.9
 #
 # The agent reads EMQX's port from that variable. Other containers need the label mqedge.port.
 # docs/reference/discovery.md lists all labels.
