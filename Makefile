@@ -120,9 +120,10 @@ check-deploy: ## what deploy has, against the types of Kubernetes, Compose and P
 	  cd deploy/prometheus && promtool check config prometheus.yaml && promtool test rules mqedge.rules_test.yaml; \
 	else echo "NOT TESTED: the alerts, because promtool is switched off or not installed: see make tools"; fi
 
+# These tests share one Engine. If all of them start containers at once, it answers too slowly for mqedge's own timeouts.
 test-docker: build ## the tests that start containers; then the container image, alone and with deploy/compose/cluster
 	@if $(call wanted,docker) && docker info >/dev/null 2>&1; then \
-	  MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -run '^$(DOCKER_TESTS)' ./e2e && .ci/image && .ci/compose mqedge:ci; \
+	  MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -parallel 4 -run '^$(DOCKER_TESTS)' ./e2e && .ci/image && .ci/compose mqedge:ci; \
 	else echo "NOT TESTED: the tests with containers, the image and deploy/compose, because Docker is switched off or no Engine answers"; fi
 
 test-kubernetes: ## rollouts of the chart in the cluster that KUBECONFIG names; see CONTRIBUTING.md
