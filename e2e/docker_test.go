@@ -340,17 +340,22 @@ func (h *dockerHost) taken(t *testing.T) {
 			return ""
 		})
 	}
+	want := []string{
+		fmt.Sprintf("error container %s keeps restarting: port", labelled.name), // containers of other tests can add further lines
+		fmt.Sprintf("(pid %d) listens on 127.0.0.1:%d", os.Getpid(), port),
+		fmt.Sprintf("error container %s keeps restarting: port", ofEMQX.name),
+		fmt.Sprintf("in container %s listens on 127.0.0.1:%d", holder.name, other),
+		"docker run -e EMQX_LISTENERS__TCP__DEFAULT__BIND=",
+	}
 	// Without a docker section, the doctor uses the default socket.
 	for _, section := range []string{"docker: {socket: " + ownEngine(t) + "}", `announce: [{service: emqx, address: "127.0.0.1:1"}]`} {
-		out, code := doctorOf(t, `{gossip: {bind: "127.0.0.1:0", `+section+`}, admin: {bind: ""}}`)
-		if code != 1 || !containsAll(strings.Join(strings.Fields(out), " "), []string{
-			fmt.Sprintf("error container %s keeps restarting: port", labelled.name), // containers of other tests can add further lines
-			fmt.Sprintf("(pid %d) listens on 127.0.0.1:%d", os.Getpid(), port),
-			fmt.Sprintf("error container %s keeps restarting: port", ofEMQX.name),
-			fmt.Sprintf("in container %s listens on 127.0.0.1:%d", holder.name, other),
-			"docker run -e EMQX_LISTENERS__TCP__DEFAULT__BIND=",
-		}) {
-			t.Errorf("%s: exit code %d:\n%s", section, code, out)
-		}
+		// An Engine that is busy starting containers can take longer to answer than the doctor waits.
+		eventually(t, func() string {
+			out, code := doctorOf(t, `{gossip: {bind: "127.0.0.1:0", `+section+`}, admin: {bind: ""}}`)
+			if code != 1 || !containsAll(strings.Join(strings.Fields(out), " "), want) {
+				return fmt.Sprintf("%s: exit code %d:\n%s", section, code, out)
+			}
+			return ""
+		})
 	}
 }
