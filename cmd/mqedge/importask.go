@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -11,6 +10,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
 	"github.com/mqedge/mqedge/configs/starter"
+	"github.com/mqedge/mqedge/edge/survey"
 )
 
 const importAsking = `The import contacts nothing, unless you add --ask. Then it asks the endpoints of the
@@ -57,26 +57,12 @@ func (f *askFlags) run(cmd *cobra.Command, files []string, o convert.Options, co
 		return first, err
 	}
 	say := func(format string, args ...any) { fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...) }
-	brokers := askBrokers(cmd.Context(), say, first)
-	o.SpeakMQTT = brokers.confirm(first)
+	brokers := survey.AskBrokers(cmd.Context(), say, first)
+	o.SpeakMQTT = brokers.Confirm(first)
 	o.Complete = func(c *configs.Config, comments map[string]string) {
-		f.complete(cmd.Context(), say, brokers, c, comments)
+		brokers.Complete(cmd.Context(), survey.Options{Say: say, LiveMoves: f.liveMoves, SessionExpiry: f.sessionExpiry}, c, comments)
 	}
 	return convertFiles(o)
-}
-
-// complete adds to an imported configuration what works with its brokers.
-func (f *askFlags) complete(ctx context.Context, say sayFunc, brokers brokerSurvey, c *configs.Config, comments map[string]string) {
-	upstreams := brokers.upstreamsOf(c)
-	nameNodes(ctx, say, upstreams)
-	advice := upstreamAdvice{say: say, flags: *f, config: c, comments: comments}
-	for _, u := range upstreams {
-		advice.apply(ctx, u)
-	}
-	if f.liveMoves {
-		advice.concludeLiveMoves()
-	}
-	say("")
 }
 
 func checkRereadable(files []string) error {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/starter"
+	"github.com/mqedge/mqedge/edge/survey"
 )
 
 func newInit() *cobra.Command {
@@ -70,7 +71,7 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
 			defer stop()
 			r := initReport{out: cmd.OutOrStdout()}
-			addresses := r.locate(&s, lookUpHosts(ctx, s.Nodes))
+			addresses := r.locate(&s, survey.LookUpHosts(ctx, s.Nodes))
 			s.Large = len(addresses) > starter.MaxCheckedNodes
 			if err := checkAbsent(s); err != nil {
 				return &failure{exitFailed, err}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/starter"
+	"github.com/mqedge/mqedge/edge/survey"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
@@ -14,19 +15,19 @@ func TestANameWithSeveralAddressesIsDiscoveredOrExplained(t *testing.T) {
 	v4 := []netip.Addr{netip.MustParseAddr("127.0.0.11"), netip.MustParseAddr("127.0.0.12")}
 	v6 := []netip.Addr{netip.IPv6Loopback()}
 	for name, c := range map[string]struct {
-		hosts            []resolvedHost
+		hosts            []survey.Host
 		asked            string
 		discovered, told bool
 	}{
-		"a whole cluster":              {[]resolvedHost{{"a", "1", v4, nil}}, "127.0.0.11:1 127.0.0.12:1", true, true},
-		"a host with both families":    {[]resolvedHost{{"a", "1", v4[:1], v6}}, "a:1", false, false},
-		"a cluster with both families": {[]resolvedHost{{"a", "1", v4, v6}}, "a:1", false, true},
-		"one of several nodes":         {[]resolvedHost{{"a", "1", v4, nil}, {"b", "1", nil, v6}}, "a:1 b:1", false, true},
+		"a whole cluster":              {[]survey.Host{{Name: "a", Port: "1", V4: v4}}, "127.0.0.11:1 127.0.0.12:1", true, true},
+		"a host with both families":    {[]survey.Host{{Name: "a", Port: "1", V4: v4[:1], V6: v6}}, "a:1", false, false},
+		"a cluster with both families": {[]survey.Host{{Name: "a", Port: "1", V4: v4, V6: v6}}, "a:1", false, true},
+		"one of several nodes":         {[]survey.Host{{Name: "a", Port: "1", V4: v4}, {Name: "b", Port: "1", V6: v6}}, "a:1 b:1", false, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := starter.Setup{Bind: "127.0.0.1:8883"}
 			for _, h := range c.hosts {
-				s.Nodes = append(s.Nodes, h.name+":"+h.port)
+				s.Nodes = append(s.Nodes, h.Name+":"+h.Port)
 			}
 			var out strings.Builder
 			r := initReport{out: &out}

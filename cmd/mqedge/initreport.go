@@ -17,7 +17,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/starter"
 	"github.com/mqedge/mqedge/edge"
-	"github.com/mqedge/mqedge/edge/doctor"
+	"github.com/mqedge/mqedge/edge/survey"
 )
 
 const enableProxy = "listeners.tcp.default.proxy_protocol = true    # EMQX 4: listener.tcp.external.proxy_protocol = on"
@@ -53,7 +53,7 @@ func (r *initReport) assume(s *starter.Setup) {
 
 // survey asks the nodes, and changes the setup to what works with them.
 func (r *initReport) survey(ctx context.Context, s *starter.Setup, addresses []string) error {
-	nodes := doctor.SurveyNodes(ctx, addresses)
+	nodes := survey.AskNodes(ctx, addresses)
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
@@ -65,22 +65,22 @@ func (r *initReport) survey(ctx context.Context, s *starter.Setup, addresses []s
 		}
 		r.say("%s: %s", label, describeSurvey(n))
 	}
-	if slices.ContainsFunc(nodes, func(n doctor.NodeSurvey) bool { return n.Failure != "" }) {
+	if slices.ContainsFunc(nodes, func(n survey.Port) bool { return n.Failure != "" }) {
 		return errors.New("not every node responds to MQTT: check its address and its port without TLS, wait until EMQX has started, or add --offline")
 	}
-	if slices.ContainsFunc(nodes, func(n doctor.NodeSurvey) bool { return n.ExpectsProxy != nodes[0].ExpectsProxy }) {
+	if slices.ContainsFunc(nodes, func(n survey.Port) bool { return n.ExpectsProxy != nodes[0].ExpectsProxy }) {
 		return errors.New("the nodes disagree about the PROXY protocol; give their listeners the same setting, preferably:\n  " + enableProxy)
 	}
 	if s.NoProxy = !nodes[0].ExpectsProxy; s.NoProxy {
 		r.advise("EMQX will see mqedge's address for every client. To pass on the real ones, set send_proxy: v2, and on each node:", "  "+enableProxy,
 			"That listener then refuses clients that connect directly.")
 	}
-	r.needsLogin = allNeedLogin(nodes)
+	r.needsLogin = survey.AllNeedLogin(nodes)
 	if s.SuitsDeliveryCheck() {
 		r.surveyDelivery(ctx, s, nodes)
 	}
 	if s.LiveMoves {
-		s.NeedsGrace, r.graceTested = tryGrace(ctx, r.say, nodes)
+		s.NeedsGrace, r.graceTested = survey.TryGrace(ctx, r.say, nodes)
 	}
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
@@ -88,7 +88,7 @@ func (r *initReport) survey(ctx context.Context, s *starter.Setup, addresses []s
 	return nil
 }
 
-func describeSurvey(n doctor.NodeSurvey) string {
+func describeSurvey(n survey.Port) string {
 	switch {
 	case n.Failure != "":
 		return admin.Printable(n.Failure)
@@ -98,20 +98,20 @@ func describeSurvey(n doctor.NodeSurvey) string {
 	return "does not expect the PROXY protocol"
 }
 
-func (r *initReport) surveyDelivery(ctx context.Context, s *starter.Setup, nodes []doctor.NodeSurvey) {
-	trial := tryDelivery(ctx, r.say, nodes, len(s.Hooks) > 0)
-	if trial.topic == starter.HookSafeTopic {
-		s.Topic = trial.topic
+func (r *initReport) surveyDelivery(ctx context.Context, s *starter.Setup, nodes []survey.Port) {
+	trial := survey.TryDelivery(ctx, r.say, nodes, len(s.Hooks) > 0)
+	if trial.Topic == starter.HookSafeTopic {
+		s.Topic = trial.Topic
 	} else if len(s.Hooks) > 0 && !r.needsLogin {
 		r.adviseHookSafeTopic()
 	}
 	switch {
-	case trial.topic == "":
+	case trial.Topic == "":
 		s.CheckRefused = true
 		r.advise("A node outside its cluster would go unnoticed. In EMQX, create a user mqedge that may publish and subscribe to",
 			configs.DeliveryTopic+"/#. Put its password into the file mqedge.password, and remove the # before delivery in "+initFile+".")
-	case len(trial.failing) > 0:
-		r.advise(slices.Concat([]string{"The nodes do not form one cluster, or some refuse the delivery check:"}, trial.failing,
+	case len(trial.Failing) > 0:
+		r.advise(slices.Concat([]string{"The nodes do not form one cluster, or some refuse the delivery check:"}, trial.Failing,
 			[]string{"Check `emqx ctl cluster status`. If they are meant to be independent brokers, remove delivery from " + initFile + "."})...)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/discovery/announce"
+	"github.com/mqedge/mqedge/edge/survey"
 )
 
 // announcedPorts checks which programs listen at the announced endpoints: it may be another one than intended.
@@ -38,7 +39,7 @@ func announcedPorts(s subject) []Finding {
 				out = append(out, f)
 			}
 		case asked:
-			out = append(out, s.host.wrongProgram(e, holder, cause(err)))
+			out = append(out, s.host.wrongProgram(e, holder, survey.Cause(err)))
 		case !s.host.ofEMQX(holder):
 			unasked.Details = append(unasked.Details, fmt.Sprintf("%s: %s", line, s.host.holder(holder)))
 		}

@@ -3,24 +3,17 @@ package doctor
 import (
 	"context"
 	"fmt"
-	"log/slog"
-	"net/netip"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/edge/survey"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/forwarded"
-	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/probe"
 )
 
-const (
-	askTimeout = 3 * time.Second // for the answer of an endpoint
-	maxAsked   = 32              // concurrent probes
-)
+const maxAsked = 32 // concurrent probes
 
 // Ask probes every endpoint in the same way as mqedge, and stores the results in h. For MQTT it connects like a client, which also detects
 // whether only one side uses PROXY protocol.
@@ -34,7 +27,7 @@ func Ask(ctx context.Context, h *Host, o Options) {
 		wg.Go(func() {
 			turn <- struct{}{}
 			defer func() { <-turn }()
-			ctx, cancel := context.WithTimeout(ctx, askTimeout)
+			ctx, cancel := context.WithTimeout(ctx, survey.AskTimeout)
 			defer cancel()
 			f(ctx)
 		})
@@ -47,7 +40,7 @@ func Ask(ctx context.Context, h *Host, o Options) {
 			h.Endpoints[key] = err
 		})
 	}
-	name := probeName()
+	name := survey.NewClientID()
 	n := newNeeds(o.Config)
 	var calls map[string]forwarded.Calls
 	if o.Config != nil {
@@ -56,7 +49,7 @@ func Ask(ctx context.Context, h *Host, o Options) {
 	for _, u := range n.upstreams {
 		// Upstreams may share endpoints, and EMQX disconnects a client when another one connects with its id.
 		clientID := name + "-" + u.name
-		d, err := newDialer(u)
+		d, err := survey.NewDialer(u.name, u.config)
 		d.Authority, d.Calls = u.config.Authority, calls[u.name]
 		prober := newProber(u, d, clientID)
 		if err != nil {
@@ -109,28 +102,4 @@ func newProber(u upstream, d dial.Dialer, clientID string) balancer.Prober {
 // onlyMQTT reports whether all listeners of the upstream have the protocol mqtt.
 func (u upstream) onlyMQTT() bool {
 	return len(u.protocols) > 0 && !slices.ContainsFunc(u.protocols, func(p string) bool { return p != "mqtt" })
-}
-
-// newDialer returns a dialler that looks to endpoints like that of a running edge.
-func newDialer(u upstream) (dial.Dialer, error) {
-	d := dial.Dialer{Proxy: dial.ProxyVersion(u.config.SendProxy), Sources: ports.New()}
-	var sources []netip.Addr
-	for _, text := range u.config.SourceAddresses {
-		source, err := netip.ParseAddr(text)
-		if err != nil {
-			return d, err
-		}
-		sources = append(sources, source)
-	}
-	d.Sources.Configure(sources, ports.Available())
-	if t := u.config.TLS; t != nil {
-		store, err := certs.OpenClient("upstreams."+u.name, certs.ClientOptions{
-			CAFile: t.CAFile, CertFile: t.CertFile, KeyFile: t.KeyFile, ServerName: t.ServerName, Legacy: t.Legacy,
-		}, slog.New(slog.DiscardHandler))
-		if err != nil {
-			return d, err
-		}
-		d.TLS = store.ClientConfig
-	}
-	return d, nil
 }

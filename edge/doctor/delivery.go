@@ -6,16 +6,13 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/delivery"
+	"github.com/mqedge/mqedge/edge/survey"
 	"github.com/mqedge/mqedge/internal/numtext"
 )
-
-// deliveryTimeout ends a delivery check whose rounds keep contradicting each other.
-const deliveryTimeout = 10 * time.Second
 
 // NeedsRunningEdge reports whether an edge that runs with a configuration knows nodes that the file does not list.
 func NeedsRunningEdge(c *configs.Config) bool {
@@ -27,7 +24,7 @@ func NeedsRunningEdge(c *configs.Config) bool {
 // CheckDelivery runs the delivery check once for each upstream of MQTT clients with several endpoints, and stores the results in h. It uses the
 // endpoints of the file that [Ask] has found working, and those that a running edge has discovered, by upstream.
 func CheckDelivery(ctx context.Context, h *Host, c *configs.Config, discovered map[string][]balancer.Endpoint) {
-	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
+	ctx, cancel := context.WithTimeout(ctx, survey.DeliveryTimeout)
 	defer cancel()
 	h.Delivery = make(map[string]*delivery.Result)
 	var mu sync.Mutex
@@ -40,12 +37,12 @@ func CheckDelivery(ctx context.Context, h *Host, c *configs.Config, discovered m
 				endpoints = append(endpoints, balancer.Endpoint{Addr: own.Address, Name: own.Name, Node: own.Node})
 			}
 		}
-		dialer, err := newDialer(u)
+		dialer, err := survey.NewDialer(u.name, u.config)
 		if err != nil || len(endpoints) < 2 || !c.Served().MQTT(u.name) { // The probes of the endpoints report the error.
 			continue
 		}
 		wg.Go(func() {
-			result := checkOnce(ctx, u.name, endpoints, delivery.Config{Account: u.account(), Dialer: dialer})
+			result := survey.CheckOnce(ctx, u.name, endpoints, delivery.Config{Account: u.account(), Dialer: dialer})
 			mu.Lock()
 			defer mu.Unlock()
 			h.Delivery[u.name] = result

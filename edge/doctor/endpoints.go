@@ -1,16 +1,13 @@
 package doctor
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"syscall"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/survey"
 	"github.com/mqedge/mqedge/internal/numtext"
-	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/probe"
 )
 
@@ -34,7 +31,7 @@ func endpoints(s subject) []Finding {
 			case drains:
 				drain = append(drain, fmt.Sprintf("%s  %v", e.address, err))
 			default:
-				failed = append(failed, fmt.Sprintf("%s  %s%s", e.address, cause(err), s.host.instead(e)))
+				failed = append(failed, fmt.Sprintf("%s  %s%s", e.address, survey.Cause(err), s.host.instead(e)))
 			}
 		}
 		if failed != nil {
@@ -99,25 +96,4 @@ func mismatched(u upstream, addresses []string, reason *probe.ProxyMismatch) Fin
 		}
 	}
 	return f
-}
-
-// cause describes an error in the operator's terms.
-func cause(err error) string {
-	noName, isName := errors.AsType[*net.DNSError](err)
-	op, inOperation := errors.AsType[*net.OpError](err)
-	switch {
-	case isName:
-		return "the name cannot be resolved: " + noName.Err
-	case dial.IsLimit(err):
-		return err.Error() // it has a remedy
-	case errors.Is(err, syscall.ECONNREFUSED):
-		return "connection refused: nothing listens there"
-	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
-		return "there is no route to the host"
-	case errors.Is(err, context.DeadlineExceeded), inOperation && op.Timeout():
-		return fmt.Sprintf("no answer within %v: the endpoint hangs, or a firewall drops the packets", askTimeout)
-	case inOperation:
-		return op.Err.Error()
-	}
-	return err.Error()
 }

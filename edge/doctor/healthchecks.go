@@ -8,6 +8,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/configs"
 	health "github.com/mqedge/mqedge/edge/endpoints"
+	"github.com/mqedge/mqedge/edge/survey"
 	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/proxy/dial"
 )
@@ -37,7 +38,7 @@ func failingChecks(u upstream, h *Host) []Finding {
 	var failed []string
 	for _, e := range u.endpoints {
 		if err := h.Endpoints[e.checkKey()]; h.Endpoints[e.key] == nil && !answers(err) {
-			failed = append(failed, fmt.Sprintf("%s  %s", e.address, cause(err)))
+			failed = append(failed, fmt.Sprintf("%s  %s", e.address, survey.Cause(err)))
 		}
 	}
 	if failed == nil {

@@ -1,15 +1,12 @@
-package doctor
+package survey
 
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -21,23 +18,23 @@ import (
 )
 
 const (
-	// takeoverTimeout allows for the four logins with which [SurveyGrace] tests a node.
-	takeoverTimeout = 4 * askTimeout
-	// handoverExpiry is the lifetime in seconds of the session that [SurveySessions] hands from one node to another.
+	// takeoverTimeout allows for the four logins with which [askGrace] tests a node.
+	takeoverTimeout = 4 * AskTimeout
+	// handoverExpiry is the lifetime in seconds of the session that [askSessions] hands from one node to another.
 	handoverExpiry = 5
 	// handoverTries allows for a node that learns of a new session a moment late.
 	handoverTries = 3
 )
 
-// Target is an endpoint to ask.
-type Target struct {
+// target is an endpoint to ask.
+type target struct {
 	Address   string
 	Upstream  *configs.Upstream // It says how the endpoint is reached. With nil, the survey finds out whether it needs a PROXY header.
 	WebSocket bool
 }
 
-// NodeSurvey is what a node has shown at one of its ports, before an edge uses it.
-type NodeSurvey struct {
+// Port is what a node has shown at one of its ports, before an edge uses it.
+type Port struct {
 	Address      string
 	Failure      string // Why it does not respond as an MQTT broker, or "".
 	IsBroker     bool   // It has responded in MQTT. Without a Failure, false means that its host allowed no further question.
@@ -50,31 +47,31 @@ type NodeSurvey struct {
 	access probe.Login // Without a client id.
 }
 
-// SurveyNodes asks each node whether it expects the PROXY protocol. It is [SurveyTargets] for nodes without a configuration.
-func SurveyNodes(ctx context.Context, addresses []string) []NodeSurvey {
-	var targets []Target
+// AskNodes asks each node whether it expects the PROXY protocol. It is [askTargets] for nodes without a configuration.
+func AskNodes(ctx context.Context, addresses []string) []Port {
+	var targets []target
 	for _, address := range addresses {
-		targets = append(targets, Target{Address: address})
+		targets = append(targets, target{Address: address})
 	}
-	return SurveyTargets(ctx, targets)
+	return askTargets(ctx, targets)
 }
 
-// SurveyTargets asks each target whether it is a broker, and whether it needs a login. This call and all later questions to its results
+// askTargets asks each target whether it is a broker, and whether it needs a login. This call and all later questions to its results
 // together make at most one failing login at each host.
-func SurveyTargets(ctx context.Context, targets []Target) []NodeSurvey {
+func askTargets(ctx context.Context, targets []target) []Port {
 	gate := new(probe.Gate)
-	all := make([]NodeSurvey, len(targets))
+	all := make([]Port, len(targets))
 	for i, t := range targets {
-		all[i] = NodeSurvey{Address: t.Address, access: probe.Login{Gate: gate, WebSocket: t.WebSocket}}
+		all[i] = Port{Address: t.Address, access: probe.Login{Gate: gate, WebSocket: t.WebSocket}}
 	}
 	// The logins come last, because a host gets no further CONNECT once one of them has failed.
-	askEach(ctx, all, askTimeout, func(ctx context.Context, i int) { all[i].identify(ctx, targets[i].Upstream) })
-	askEach(ctx, all, askTimeout, func(ctx context.Context, i int) { all[i].tryLogin(ctx) })
+	askEach(ctx, all, AskTimeout, func(ctx context.Context, i int) { all[i].identify(ctx, targets[i].Upstream) })
+	askEach(ctx, all, AskTimeout, func(ctx context.Context, i int) { all[i].tryLogin(ctx) })
 	return all
 }
 
 // askEach calls ask with the index of each node. The ports of a host take turns, so that none spends its time waiting at the gate.
-func askEach(ctx context.Context, nodes []NodeSurvey, timeout time.Duration, ask func(ctx context.Context, i int)) {
+func askEach(ctx context.Context, nodes []Port, timeout time.Duration, ask func(ctx context.Context, i int)) {
 	byHost := make(map[string][]int)
 	for i, n := range nodes {
 		byHost[n.host()] = append(byHost[n.host()], i)
@@ -92,23 +89,23 @@ func askEach(ctx context.Context, nodes []NodeSurvey, timeout time.Duration, ask
 	hosts.Wait()
 }
 
-func (n *NodeSurvey) host() string {
+func (n *Port) host() string {
 	host, _, _ := net.SplitHostPort(n.Address)
 	return host
 }
 
 // login returns a login with a new client id.
-func (n *NodeSurvey) login() probe.Login {
+func (n *Port) login() probe.Login {
 	login := n.access
-	login.ClientID = probeName()
+	login.ClientID = NewClientID()
 	return login
 }
 
 // identify finds out how the node is reached, and whether it is a broker. Behind a WebSocket, only the login shows the latter.
-func (n *NodeSurvey) identify(ctx context.Context, configured *configs.Upstream) {
+func (n *Port) identify(ctx context.Context, configured *configs.Upstream) {
 	dialer, err := dial.Dialer{Proxy: 2}, error(nil)
 	if configured != nil {
-		dialer, err = newDialer(upstream{config: configured})
+		dialer, err = NewDialer("", configured)
 	}
 	identity := probe.Unidentified
 	if err == nil && !n.access.WebSocket {
@@ -119,7 +116,7 @@ func (n *NodeSurvey) identify(ctx context.Context, configured *configs.Upstream)
 	}
 	n.IsOther = identity == probe.OtherServer
 	if err != nil {
-		n.Failure = cause(err)
+		n.Failure = Cause(err)
 		return
 	}
 	n.IsBroker = identity == probe.Broker
@@ -127,7 +124,7 @@ func (n *NodeSurvey) identify(ctx context.Context, configured *configs.Upstream)
 	n.access.Dialer = dialer
 }
 
-func (n *NodeSurvey) tryLogin(ctx context.Context) {
+func (n *Port) tryLogin(ctx context.Context) {
 	if n.Failure != "" {
 		return
 	}
@@ -141,16 +138,16 @@ func (n *NodeSurvey) tryLogin(ctx context.Context) {
 		// A broker has agreed to the subprotocol mqtt before the gate can hold the login back.
 		n.IsBroker = errors.Is(err, probe.ErrRefused) || errors.Is(err, probe.ErrSpared)
 		if !n.IsBroker {
-			n.Failure = cause(err)
+			n.Failure = Cause(err)
 			return
 		}
 	}
 	n.NeedsLogin, n.LoginFailure = true, err.Error()
 }
 
-// SurveyDelivery runs the delivery check once, without a login. The nodes must be of one survey, and be reached in the same way.
-func SurveyDelivery(ctx context.Context, nodes []NodeSurvey, topic string) *delivery.Result {
-	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
+// askDelivery runs the delivery check once, without a login. The nodes must be of one survey, and be reached in the same way.
+func askDelivery(ctx context.Context, nodes []Port, topic string) *delivery.Result {
+	ctx, cancel := context.WithTimeout(ctx, DeliveryTimeout)
 	defer cancel()
 	var endpoints []balancer.Endpoint
 	for _, n := range nodes {
@@ -158,12 +155,12 @@ func SurveyDelivery(ctx context.Context, nodes []NodeSurvey, topic string) *deli
 	}
 	access := nodes[0].access
 	account := delivery.Account{Topic: topic, WebSocket: access.WebSocket}
-	return checkOnce(ctx, "emqx", endpoints, delivery.Config{Account: account, Dialer: access.Dialer, Gate: access.Gate})
+	return CheckOnce(ctx, "emqx", endpoints, delivery.Config{Account: account, Dialer: access.Dialer, Gate: access.Gate})
 }
 
-// SurveyGrace reports whether a node hands a clean session over only with a grace, as EMQX 6 does. One such node decides. Otherwise the error
+// askGrace reports whether a node hands a clean session over only with a grace, as EMQX 6 does. One such node decides. Otherwise the error
 // says why a node could not be tested.
-func SurveyGrace(ctx context.Context, nodes []NodeSurvey) (needed bool, err error) {
+func askGrace(ctx context.Context, nodes []Port) (needed bool, err error) {
 	needs, failures := make([]bool, len(nodes)), make([]error, len(nodes))
 	askEach(ctx, nodes, takeoverTimeout, func(ctx context.Context, i int) { needs[i], failures[i] = nodes[i].needsGrace(ctx) })
 	if slices.Contains(needs, true) {
@@ -173,7 +170,7 @@ func SurveyGrace(ctx context.Context, nodes []NodeSurvey) (needed bool, err erro
 }
 
 // needsGrace takes sessions over within one node, so that the state of the cluster does not matter.
-func (n *NodeSurvey) needsGrace(ctx context.Context) (bool, error) {
+func (n *Port) needsGrace(ctx context.Context) (bool, error) {
 	for _, expiry := range []uint32{0, 1} {
 		survives, err := n.login().SurvivesTakeover(ctx, n.Address, n.Address, expiry)
 		if err != nil {
@@ -186,9 +183,9 @@ func (n *NodeSurvey) needsGrace(ctx context.Context) (bool, error) {
 	return false, fmt.Errorf("%s hands no session over", n.Address)
 }
 
-// SurveySessions reports whether each node takes over a session of the first one. Bridged brokers deliver each other's messages, but do not
-// do that. One such node decides. Otherwise the error says why a node could not be tested. The nodes are as for [SurveyDelivery].
-func SurveySessions(ctx context.Context, nodes []NodeSurvey) (shared bool, err error) {
+// askSessions reports whether each node takes over a session of the first one. Bridged brokers deliver each other's messages, but do not
+// do that. One such node decides. Otherwise the error says why a node could not be tested. The nodes are as for [askDelivery].
+func askSessions(ctx context.Context, nodes []Port) (shared bool, err error) {
 	for _, n := range nodes[1:] {
 		takes, failure := n.takesOverFrom(ctx, nodes[0].Address)
 		if failure == nil && !takes {
@@ -199,7 +196,7 @@ func SurveySessions(ctx context.Context, nodes []NodeSurvey) (shared bool, err e
 	return err == nil, err
 }
 
-func (n *NodeSurvey) takesOverFrom(ctx context.Context, address string) (bool, error) {
+func (n *Port) takesOverFrom(ctx context.Context, address string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, takeoverTimeout)
 	defer cancel()
 	for range handoverTries {
@@ -209,15 +206,3 @@ func (n *NodeSurvey) takesOverFrom(ctx context.Context, address string) (bool, e
 	}
 	return false, nil
 }
-
-// checkOnce runs a delivery check that only reports. The configuration says how it connects.
-func checkOnce(ctx context.Context, upstream string, endpoints []balancer.Endpoint, config delivery.Config) *delivery.Result {
-	check := delivery.New(delivery.Options{Upstream: upstream, ClientID: "mqedge-probe-doctor-delivery", Log: slog.New(slog.DiscardHandler)})
-	config.Policy = delivery.Report
-	config.Known = func() []balancer.Endpoint { return endpoints }
-	config.Pool = balancer.New(upstream, balancer.Options{})
-	check.Configure(config)
-	return check.Once(ctx)
-}
-
-func probeName() string { return "mqedge-probe-doctor-" + strings.ToLower(rand.Text()[:6]) }

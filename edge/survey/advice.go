@@ -1,4 +1,4 @@
-package main
+package survey
 
 import (
 	"context"
@@ -9,13 +9,12 @@ import (
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/starter"
-	"github.com/mqedge/mqedge/edge/doctor"
 )
 
 // upstreamAdvice adds the recommended keys that work to the upstreams of an import, and says how to get the others.
 type upstreamAdvice struct {
-	say      sayFunc
-	flags    askFlags
+	say      SayFunc
+	options  Options
 	config   *configs.Config
 	comments map[string]string // By path, as for [configs.Config.Short].
 }
@@ -24,12 +23,12 @@ func (a upstreamAdvice) apply(ctx context.Context, u brokerUpstream) {
 	nodes := onePerNode(responding(u.ports))
 	a.say("upstream %s: %d of %d endpoints respond", u.name, len(responding(u.ports)), len(u.ports))
 	a.addHealthCheck(u)
-	var trial deliveryTrial
+	var trial DeliveryTrial
 	if isSingleNode := len(onePerNode(u.ports)) == 1 && u.config.DNS == nil; isSingleNode {
 		a.say("it has only one node, so it gets neither the delivery check nor live moves")
 	} else {
 		trial = a.addDeliveryCheck(ctx, u, nodes)
-		if a.flags.liveMoves && !trial.apart && a.suitsLiveMoves(ctx, u, nodes) {
+		if a.options.LiveMoves && !trial.apart && a.suitsLiveMoves(ctx, u, nodes) {
 			a.addLiveMoves(ctx, u, nodes)
 		}
 	}
@@ -58,25 +57,25 @@ func (a upstreamAdvice) addHealthCheck(u brokerUpstream) {
 }
 
 // addDeliveryCheck adds the check only if all responding nodes pass it, because it would keep clients away from the others.
-func (a upstreamAdvice) addDeliveryCheck(ctx context.Context, u brokerUpstream, nodes []doctor.NodeSurvey) deliveryTrial {
+func (a upstreamAdvice) addDeliveryCheck(ctx context.Context, u brokerUpstream, nodes []Port) DeliveryTrial {
 	switch {
 	case len(onePerNode(u.ports)) > starter.MaxCheckedNodes:
 		a.say("the delivery check is off, because it puts too much load on more than %d nodes", starter.MaxCheckedNodes)
-		return deliveryTrial{}
+		return DeliveryTrial{}
 	case len(nodes) < 2:
 		a.say("the delivery check cannot be tried with one node; if the upstream is a cluster, remove the # before delivery")
-		return deliveryTrial{}
+		return DeliveryTrial{}
 	}
-	trial := tryDelivery(ctx, a.say, nodes, len(a.hookSections()) > 0)
-	if len(trial.failing) > 0 {
-		a.say("%s", strings.Join(trial.failing, "\n"))
+	trial := TryDelivery(ctx, a.say, nodes, len(a.hookSections()) > 0)
+	if len(trial.Failing) > 0 {
+		a.say("%s", strings.Join(trial.Failing, "\n"))
 	}
 	switch {
 	case trial.works():
 		check := configs.DefaultDelivery()
-		check.Topic = trial.topic
+		check.Topic = trial.Topic
 		u.config.Health.Delivery = &check
-		a.comment(u, "health.delivery", "avoids a node outside its cluster; let rules and subscribers ignore "+trial.topic+"/#")
+		a.comment(u, "health.delivery", "avoids a node outside its cluster; let rules and subscribers ignore "+trial.Topic+"/#")
 	case trial.apart:
 		a.say("the brokers are not one cluster, so they get neither the delivery check nor live moves")
 		a.say("  If they should be one, check `emqx ctl cluster status`, and import again. Otherwise set shared_sessions: false.")
@@ -89,9 +88,9 @@ func (a upstreamAdvice) addDeliveryCheck(ctx context.Context, u brokerUpstream, 
 
 // suitsLiveMoves tests whether the nodes share their sessions. If that cannot be tested, the flag counts as the operator's word for it, as in
 // init, unless the original keeps clients on one broker, as it must for independent ones.
-func (a upstreamAdvice) suitsLiveMoves(ctx context.Context, u brokerUpstream, nodes []doctor.NodeSurvey) bool {
-	if len(nodes) > 1 && !allNeedLogin(nodes) {
-		shared, err := doctor.SurveySessions(ctx, nodes)
+func (a upstreamAdvice) suitsLiveMoves(ctx context.Context, u brokerUpstream, nodes []Port) bool {
+	if len(nodes) > 1 && !AllNeedLogin(nodes) {
+		shared, err := askSessions(ctx, nodes)
 		switch {
 		case shared:
 			return true
@@ -110,18 +109,18 @@ func (a upstreamAdvice) suitsLiveMoves(ctx context.Context, u brokerUpstream, no
 	return true
 }
 
-func (a upstreamAdvice) addLiveMoves(ctx context.Context, u brokerUpstream, nodes []doctor.NodeSurvey) {
+func (a upstreamAdvice) addLiveMoves(ctx context.Context, u brokerUpstream, nodes []Port) {
 	live := configs.LiveMove{Translate: true, Grace: configs.Off}
 	remark := "change grace to 1s before you use EMQX 6"
-	switch needed, tested := tryGrace(ctx, a.say, nodes); {
+	switch needed, tested := TryGrace(ctx, a.say, nodes); {
 	case needed:
 		live.Grace = time.Second
 		remark = "these nodes need the grace; wills and the end of clean sessions come a second later"
 	case !tested:
 		a.say("  If the nodes run EMQX 6, change grace: off to grace: 1s.")
 	}
-	if a.flags.sessionExpiry != "" {
-		live.SessionExpiry, _ = configs.ParseDuration(a.flags.sessionExpiry) // It was checked with the other flags.
+	if a.options.SessionExpiry != "" {
+		live.SessionExpiry, _ = configs.ParseDuration(a.options.SessionExpiry) // It was checked with the other flags.
 	}
 	u.config.Move, u.config.LiveMove = "live", live
 	a.comment(u, "move", "devices stay connected while their node is drained")
@@ -139,7 +138,7 @@ func (a upstreamAdvice) concludeLiveMoves() {
 		a.say("With hide_takeovers, hook servers do not get the disconnect of a live move, which would make the device look offline.")
 	}
 	a.say("With live moves, EMQX's mqtt.server_keepalive must be off, and whatever tracks presence must ignore the reason takenover.")
-	if a.flags.sessionExpiry == "" {
+	if a.options.SessionExpiry == "" {
 		a.say("Some persistent sessions of MQTT 3 reconnect in a drain, unless you add --session-expiry.")
 	}
 }

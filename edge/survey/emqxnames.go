@@ -1,4 +1,4 @@
-package doctor
+package survey
 
 import (
 	"context"
@@ -13,11 +13,11 @@ import (
 // eventPrefix begins the topics of EMQX's events. The name of the node follows.
 const eventPrefix = "$SYS/brokers/"
 
-// SurveyNames asks EMQX which node each port belongs to, and returns the names by address. The error says why some are missing. By default,
+// askNames asks EMQX which node each port belongs to, and returns the names by address. The error says why some are missing. By default,
 // EMQX tells that only to clients from 127.0.0.1.
-func SurveyNames(ctx context.Context, ports []NodeSurvey) (names map[string]string, err error) {
+func askNames(ctx context.Context, ports []Port) (names map[string]string, err error) {
 	names = make(map[string]string)
-	firstPort := make(map[string]NodeSurvey) // By the name of its node.
+	firstPort := make(map[string]Port) // By the name of its node.
 	ambiguous := make(map[string]bool)
 	tells := make(map[string]bool) // By host. A host that has not told the name of its first port is not asked again.
 	for _, port := range ports {
@@ -47,8 +47,8 @@ func SurveyNames(ctx context.Context, ports []NodeSurvey) (names map[string]stri
 }
 
 // nodeAsSeenBy logs in at the port, and returns the node that is named in the event which a subscriber at another port, or the same, gets.
-func (n *NodeSurvey) nodeAsSeenBy(ctx context.Context, observer NodeSurvey) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+func (n *Port) nodeAsSeenBy(ctx context.Context, observer Port) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, AskTimeout)
 	defer cancel()
 	visit, watch := n.login(), observer.login()
 	eventSuffix := "/clients/" + visit.ClientID + "/connected"

@@ -1,4 +1,4 @@
-package main
+package survey
 
 import (
 	"context"
@@ -12,18 +12,17 @@ import (
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
-	"github.com/mqedge/mqedge/edge/doctor"
 )
 
-// brokerSurvey has what the endpoints of each asked upstream have shown, by [surveyKey].
-type brokerSurvey map[string][]doctor.NodeSurvey
+// Brokers has what the endpoints of each asked upstream have shown, by [surveyKey].
+type Brokers map[string][]Port
 
 // brokerUpstream is an upstream of an imported configuration that leads to brokers.
 type brokerUpstream struct {
 	name      string
 	config    *configs.Upstream
 	webSocket bool
-	ports     []doctor.NodeSurvey // In the order of the endpoints. The addresses from the DNS follow.
+	ports     []Port // In the order of the endpoints. The addresses from the DNS follow.
 }
 
 // surveyKey identifies the endpoints of an upstream, and how they are reached. Its name can change with the protocol of its listener.
@@ -56,15 +55,15 @@ func isUndecided(l *configs.Listener, undecided []string) bool {
 	return l.Protocol == "tcp" && slices.Contains(undecided, l.Bind[0])
 }
 
-// askBrokers says which endpoints of an import may be brokers, asks them, and prints what they have shown.
-func askBrokers(ctx context.Context, say sayFunc, imported *convert.Result) brokerSurvey {
+// AskBrokers says which endpoints of an import may be brokers, asks them, and prints what they have shown.
+func AskBrokers(ctx context.Context, say SayFunc, imported *convert.Result) Brokers {
 	upstreams := mqttUpstreams(&imported.Config, imported.Undecided)
 	if len(upstreams) == 0 {
 		say("no listener may be MQTT, so no endpoint is asked")
 		return nil
 	}
 	say("asking the endpoints of the listeners that may be MQTT, with at most one failing login for each host:")
-	var targets []doctor.Target
+	var targets []target
 	var keys []string // Of the upstream of each target.
 	for _, u := range upstreams {
 		if slices.Contains(keys, surveyKey(u)) {
@@ -77,23 +76,23 @@ func askBrokers(ctx context.Context, say sayFunc, imported *convert.Result) brok
 		}
 		say("  upstream %s: %s", u.name, admin.Printable(strings.Join(addresses, ", ")))
 		for _, address := range addresses {
-			targets = append(targets, doctor.Target{Address: address, Upstream: u.config, WebSocket: u.webSocket})
+			targets = append(targets, target{Address: address, Upstream: u.config, WebSocket: u.webSocket})
 			keys = append(keys, surveyKey(u))
 		}
 	}
-	survey := make(brokerSurvey)
-	for i, port := range doctor.SurveyTargets(ctx, targets) {
-		survey[keys[i]] = append(survey[keys[i]], port)
+	found := make(Brokers)
+	for i, port := range askTargets(ctx, targets) {
+		found[keys[i]] = append(found[keys[i]], port)
 		if port.Failure != "" {
 			say("%s: %s", admin.Printable(port.Address), admin.Printable(port.Failure))
 		}
 	}
 	for _, u := range upstreams {
-		if !leadToBrokers(survey[surveyKey(u)]) {
+		if !leadToBrokers(found[surveyKey(u)]) {
 			say("upstream %s is not known to lead to brokers, so nothing is added to it; if it should, import again when they respond", u.name)
 		}
 	}
-	return survey
+	return found
 }
 
 // addressesToAsk returns the endpoints of an upstream, and the present addresses of its DNS name. It skips SRV records, and a name with
@@ -104,20 +103,20 @@ func addressesToAsk(ctx context.Context, u *configs.Upstream) (addresses []strin
 	}
 	if isPlainName := u.DNS != nil && u.DNS.Type == "a" && u.DNS.Resolver == ""; isPlainName {
 		name := net.JoinHostPort(u.DNS.Name, strconv.Itoa(u.DNS.Port))
-		addresses = append(addresses, lookUpHosts(ctx, []string{name})[0].addresses()...)
+		addresses = append(addresses, LookUpHosts(ctx, []string{name})[0].Addresses()...)
 	}
 	return addresses
 }
 
 // leadToBrokers reports whether one of the ports is a broker, and none is another server. Those that are silent serve the same clients.
-func leadToBrokers(ports []doctor.NodeSurvey) bool {
-	hasBroker := slices.ContainsFunc(ports, func(p doctor.NodeSurvey) bool { return p.IsBroker })
-	hasOther := slices.ContainsFunc(ports, func(p doctor.NodeSurvey) bool { return p.IsOther })
+func leadToBrokers(ports []Port) bool {
+	hasBroker := slices.ContainsFunc(ports, func(p Port) bool { return p.IsBroker })
+	hasOther := slices.ContainsFunc(ports, func(p Port) bool { return p.IsOther })
 	return hasBroker && !hasOther
 }
 
-// confirm returns the undecided addresses of an import whose listeners lead only to brokers.
-func (s brokerSurvey) confirm(imported *convert.Result) (addresses []string) {
+// Confirm returns the undecided addresses of an import whose listeners lead only to brokers.
+func (s Brokers) Confirm(imported *convert.Result) (addresses []string) {
 	isUnconfirmed := func(name string) bool {
 		return !leadToBrokers(s[surveyKey(brokerUpstream{config: imported.Config.Upstreams[name]})])
 	}
@@ -130,7 +129,7 @@ func (s brokerSurvey) confirm(imported *convert.Result) (addresses []string) {
 }
 
 // upstreamsOf returns the upstreams of a configuration that were found to lead to brokers.
-func (s brokerSurvey) upstreamsOf(c *configs.Config) (found []brokerUpstream) {
+func (s Brokers) upstreamsOf(c *configs.Config) (found []brokerUpstream) {
 	for _, u := range mqttUpstreams(c, nil) {
 		if u.ports = slices.Clone(s[surveyKey(u)]); leadToBrokers(u.ports) {
 			found = append(found, u)

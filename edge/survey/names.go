@@ -1,4 +1,4 @@
-package main
+package survey
 
 import (
 	"context"
@@ -9,18 +9,17 @@ import (
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/configs/convert"
 	"github.com/mqedge/mqedge/configs/starter"
-	"github.com/mqedge/mqedge/edge/doctor"
 )
 
 // nameNodes sets the node of each port that is an endpoint in the file. The only port of a host gets a name as in init. Several ports of one
 // host may be one node or many, so they get a name only from EMQX.
-func nameNodes(ctx context.Context, say sayFunc, upstreams []brokerUpstream) {
+func nameNodes(ctx context.Context, say SayFunc, upstreams []brokerUpstream) {
 	ports := distinctPorts(upstreams)
 	var addresses []string
 	for _, port := range ports {
 		addresses = append(addresses, port.Address)
 	}
-	alone, together := splitBySharedHost(say, ports, lookUpHosts(ctx, addresses))
+	alone, together := splitBySharedHost(say, ports, LookUpHosts(ctx, addresses))
 	names := askForNames(ctx, say, together)
 	for i, name := range (starter.Setup{Nodes: alone}).NodeNames() {
 		names[alone[i]] = name
@@ -33,7 +32,7 @@ func nameNodes(ctx context.Context, say sayFunc, upstreams []brokerUpstream) {
 }
 
 // distinctPorts returns the ports that are endpoints in the file, each once.
-func distinctPorts(upstreams []brokerUpstream) (ports []doctor.NodeSurvey) {
+func distinctPorts(upstreams []brokerUpstream) (ports []Port) {
 	seen := make(map[string]bool)
 	for _, u := range upstreams {
 		for _, port := range u.ports[:len(u.config.Endpoints)] {
@@ -48,7 +47,7 @@ func distinctPorts(upstreams []brokerUpstream) (ports []doctor.NodeSurvey) {
 
 // splitBySharedHost returns the addresses of the ports that are alone on their host, and the other ports. hosts has the host of each port,
 // because a file can name one host in several ways. A name that may stand for several nodes is in neither result.
-func splitBySharedHost(say sayFunc, ports []doctor.NodeSurvey, hosts []resolvedHost) (alone []string, together []doctor.NodeSurvey) {
+func splitBySharedHost(say SayFunc, ports []Port, hosts []Host) (alone []string, together []Port) {
 	portsAt := make(map[string]int)
 	for _, h := range hosts {
 		for _, spelling := range h.spellings() {
@@ -58,7 +57,7 @@ func splitBySharedHost(say sayFunc, ports []doctor.NodeSurvey, hosts []resolvedH
 	isShared := func(spelling string) bool { return portsAt[spelling] > 1 }
 	for i, port := range ports {
 		switch h := hosts[i]; {
-		case h.mayBeSeveral():
+		case h.MayBeSeveral():
 			say("%s has several addresses, but mqedge takes it for one node, and does not balance over them", admin.Printable(port.Address))
 			say("  If they are several nodes, list one address of each in the original, and import again.")
 		case slices.ContainsFunc(h.spellings(), isShared):
@@ -71,9 +70,9 @@ func splitBySharedHost(say sayFunc, ports []doctor.NodeSurvey, hosts []resolvedH
 }
 
 // spellings returns the name and the IP addresses of the host, each once.
-func (h resolvedHost) spellings() []string {
-	all := []string{convert.SameHost(h.name)}
-	for _, ip := range slices.Concat(h.v4, h.v6) {
+func (h Host) spellings() []string {
+	all := []string{convert.SameHost(h.Name)}
+	for _, ip := range slices.Concat(h.V4, h.V6) {
 		all = append(all, ip.String())
 	}
 	slices.Sort(all)
@@ -81,8 +80,8 @@ func (h resolvedHost) spellings() []string {
 }
 
 // askForNames returns the nodes that EMQX names, by address, and says what to do about the other ports.
-func askForNames(ctx context.Context, say sayFunc, ports []doctor.NodeSurvey) map[string]string {
-	names, err := doctor.SurveyNames(ctx, responding(ports))
+func askForNames(ctx context.Context, say SayFunc, ports []Port) map[string]string {
+	names, err := askNames(ctx, responding(ports))
 	byNode := make(map[string][]string)
 	for _, port := range ports {
 		node := names[port.Address]
@@ -104,12 +103,12 @@ func askForNames(ctx context.Context, say sayFunc, ports []doctor.NodeSurvey) ma
 }
 
 // responding returns the ports without a failure.
-func responding(ports []doctor.NodeSurvey) []doctor.NodeSurvey {
-	return slices.DeleteFunc(slices.Clone(ports), func(p doctor.NodeSurvey) bool { return p.Failure != "" })
+func responding(ports []Port) []Port {
+	return slices.DeleteFunc(slices.Clone(ports), func(p Port) bool { return p.Failure != "" })
 }
 
 // onePerNode returns the first port of each node. A port without a name is its own node.
-func onePerNode(ports []doctor.NodeSurvey) (nodes []doctor.NodeSurvey) {
+func onePerNode(ports []Port) (nodes []Port) {
 	seen := make(map[string]bool)
 	for _, port := range ports {
 		if port.Node == "" || !seen[port.Node] {

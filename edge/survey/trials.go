@@ -1,4 +1,4 @@
-package main
+package survey
 
 import (
 	"cmp"
@@ -9,28 +9,27 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/starter"
 	"github.com/mqedge/mqedge/edge/delivery"
-	"github.com/mqedge/mqedge/edge/doctor"
 )
 
 // This file has the tests that init and import both run on the nodes.
 
-// sayFunc prints a line for the user.
-type sayFunc func(format string, args ...any)
+// SayFunc prints a line for the user.
+type SayFunc func(format string, args ...any)
 
-// deliveryTrial is the result of trying the delivery check without a login.
-type deliveryTrial struct {
-	topic   string   // The topic that the nodes allow, or "" if they allow none.
-	failing []string // A line for each node that does not pass.
+// DeliveryTrial is the result of trying the delivery check without a login.
+type DeliveryTrial struct {
+	Topic   string   // The topic that the nodes allow, or "" if they allow none.
+	Failing []string // A line for each node that does not pass.
 	apart   bool     // Some nodes do not get each other's messages.
 }
 
-func (t deliveryTrial) works() bool { return t.topic != "" && len(t.failing) == 0 }
+func (t DeliveryTrial) works() bool { return t.Topic != "" && len(t.Failing) == 0 }
 
-// tryDelivery tries the delivery check. With hooks, it prefers the topic that EMQX does not pass to them.
-func tryDelivery(ctx context.Context, say sayFunc, nodes []doctor.NodeSurvey, hasHooks bool) deliveryTrial {
-	if allNeedLogin(nodes) {
+// TryDelivery tries the delivery check. With hooks, it prefers the topic that EMQX does not pass to them.
+func TryDelivery(ctx context.Context, say SayFunc, nodes []Port, hasHooks bool) DeliveryTrial {
+	if AllNeedLogin(nodes) {
 		say("the delivery check does not work: %s", admin.Printable(nodes[0].LoginFailure))
-		return deliveryTrial{}
+		return DeliveryTrial{}
 	}
 	topics := []string{configs.DeliveryTopic}
 	if hasHooks {
@@ -39,13 +38,13 @@ func tryDelivery(ctx context.Context, say sayFunc, nodes []doctor.NodeSurvey, ha
 	var result *delivery.Result
 	for _, topic := range topics {
 		say("publishing test messages below %s", topic)
-		result = doctor.SurveyDelivery(ctx, nodes, topic)
+		result = askDelivery(ctx, nodes, topic)
 		if len(nodesWith(result, delivery.Passes, delivery.Outside, delivery.Split)) == 0 {
 			continue
 		}
-		trial := deliveryTrial{
-			topic:   topic,
-			failing: nodesWith(result, delivery.Outside, delivery.Split, delivery.Unchecked, delivery.Down, delivery.Waiting),
+		trial := DeliveryTrial{
+			Topic:   topic,
+			Failing: nodesWith(result, delivery.Outside, delivery.Split, delivery.Unchecked, delivery.Down, delivery.Waiting),
 			apart:   len(nodesWith(result, delivery.Outside, delivery.Split)) > 0,
 		}
 		if trial.works() {
@@ -54,12 +53,12 @@ func tryDelivery(ctx context.Context, say sayFunc, nodes []doctor.NodeSurvey, ha
 		return trial
 	}
 	say("the delivery check does not work: %s", admin.Printable(cmp.Or(result.Nodes[0].Reason, "it has no result")))
-	return deliveryTrial{}
+	return DeliveryTrial{}
 }
 
-// tryGrace reports that live moves need a grace only if a node is seen to need it, because it has side effects while nothing moves.
-func tryGrace(ctx context.Context, say sayFunc, nodes []doctor.NodeSurvey) (needed, tested bool) {
-	needed, err := doctor.SurveyGrace(ctx, nodes)
+// TryGrace reports that live moves need a grace only if a node is seen to need it, because it has side effects while nothing moves.
+func TryGrace(ctx context.Context, say SayFunc, nodes []Port) (needed, tested bool) {
+	needed, err := askGrace(ctx, nodes)
 	switch {
 	case err != nil:
 		say("cannot test a takeover: %s", admin.Printable(err.Error()))
@@ -71,8 +70,8 @@ func tryGrace(ctx context.Context, say sayFunc, nodes []doctor.NodeSurvey) (need
 	return needed, err == nil
 }
 
-func allNeedLogin(nodes []doctor.NodeSurvey) bool {
-	return !slices.ContainsFunc(nodes, func(n doctor.NodeSurvey) bool { return !n.NeedsLogin })
+func AllNeedLogin(nodes []Port) bool {
+	return !slices.ContainsFunc(nodes, func(n Port) bool { return !n.NeedsLogin })
 }
 
 // nodesWith returns a line for each node with one of the verdicts.

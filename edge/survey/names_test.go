@@ -1,11 +1,9 @@
-package main
+package survey
 
 import (
 	"net/netip"
 	"slices"
 	"testing"
-
-	"github.com/mqedge/mqedge/edge/doctor"
 )
 
 func TestOnlyAPortThatIsAloneOnItsHostIsNamedWithoutAsking(t *testing.T) {
@@ -15,16 +13,16 @@ func TestOnlyAPortThatIsAloneOnItsHostIsNamedWithoutAsking(t *testing.T) {
 		}
 		return all
 	}
-	hosts := []resolvedHost{
-		{name: "one.example", port: "1883", v4: ips("10.0.0.1")},
-		{name: "10.0.0.1", port: "8083", v4: ips("10.0.0.1")},
-		{name: "10.0.0.2", port: "1883", v4: ips("10.0.0.2")},
-		{name: "cluster.example", port: "1883", v4: ips("10.0.0.3", "10.0.0.4")},
-		{name: "unknown.example", port: "1883"},
+	hosts := []Host{
+		{Name: "one.example", Port: "1883", V4: ips("10.0.0.1")},
+		{Name: "10.0.0.1", Port: "8083", V4: ips("10.0.0.1")},
+		{Name: "10.0.0.2", Port: "1883", V4: ips("10.0.0.2")},
+		{Name: "cluster.example", Port: "1883", V4: ips("10.0.0.3", "10.0.0.4")},
+		{Name: "unknown.example", Port: "1883"},
 	}
-	var ports []doctor.NodeSurvey
+	var ports []Port
 	for _, h := range hosts {
-		ports = append(ports, doctor.NodeSurvey{Address: h.name + ":" + h.port})
+		ports = append(ports, Port{Address: h.Name + ":" + h.Port})
 	}
 	alone, together := splitBySharedHost(t.Logf, ports, hosts)
 	if want := []string{"10.0.0.2:1883", "unknown.example:1883"}; !slices.Equal(alone, want) {
