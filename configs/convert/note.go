@@ -11,6 +11,13 @@ import (
 const NotTransparent = "mqedge has no transparent proxying, so endpoints see its address instead of the client's: " +
 	"to pass on the client's address, set send_proxy: v2 in the upstream and proxy_protocol = true in EMQX's listener"
 
+// NoUploadLimit is the note about a limit for the bandwidth from clients.
+const NoUploadLimit = "mqedge does not limit bandwidth, so clients can send faster than before: set bytes_rate in EMQX's listener instead"
+
+// NoDownloadLimit is the note about a limit for the bandwidth to clients.
+const NoDownloadLimit = "mqedge does not limit bandwidth, so clients can receive faster than before; " +
+	"EMQX's bytes_rate only limits what they send"
+
 // OwnAuthority is the note about a proxy that passes on the host name of gRPC calls.
 const OwnAuthority = "gRPC calls get the endpoint's address as :authority, and not the Host that the client has sent: " +
 	"if the servers need a certain name, set authority in the upstream"
@@ -64,7 +71,7 @@ type Note struct {
 	Detail    bool   // It leaves the reader nothing to decide.
 
 	order int
-	topic string // for the table of ports
+	topic string // What the table of ports shows, or "" if the note makes no difference to a port.
 }
 
 // String returns FILE:LINE: directive: severity: text.
@@ -82,14 +89,28 @@ func (d *Draft) Detail(at Place, format string, args ...any) {
 	d.add(at, Information, fmt.Sprintf(format, args...), true)
 }
 
+// Lost adds information about a feature that clients or endpoints will miss, although the same clients are served: a limit, a source
+// address, a header or a check. The table of ports says that they are served without it.
+func (d *Draft) Lost(at Place, feature, format string, args ...any) {
+	d.record(at, Note{Text: fmt.Sprintf(format, args...), topic: "without " + feature})
+}
+
 // Stricter notes that the result does not serve some clients or requests that the original serves.
 func (d *Draft) Stricter(at Place, format string, args ...any) {
 	d.add(at, Stricter, fmt.Sprintf(format, args...), false)
 }
 
-// add ignores a repeated note, because outer sections are read for every part of them.
 func (d *Draft) add(at Place, s Severity, text string, detail bool) {
-	note := Note{at.File, at.Line, Quote(at.Word), s, text, detail, at.Order, cmp.Or(at.topic, Quote(at.Word))}
+	note := Note{Severity: s, Text: text, Detail: detail}
+	if s != Information {
+		note.topic = cmp.Or(at.topic, Quote(at.Word))
+	}
+	d.record(at, note)
+}
+
+// record ignores a repeated note, because outer sections are read for every part of them.
+func (d *Draft) record(at Place, note Note) {
+	note.File, note.Line, note.Directive, note.order = at.File, at.Line, Quote(at.Word), at.Order
 	if !d.noted[note] {
 		d.noted[note] = true
 		d.notes = append(d.notes, note)

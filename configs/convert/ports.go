@@ -161,7 +161,7 @@ func (d *Draft) ports() []Port {
 		served bool
 		notes  []Note
 	}
-	changes := slices.DeleteFunc(slices.Clone(d.Notes()), func(n Note) bool { return n.Severity == Information })
+	changes := slices.DeleteFunc(slices.Clone(d.Notes()), func(n Note) bool { return n.topic == "" })
 	listening, states := d.listening(), map[key]*state{}
 	for _, o := range d.originals {
 		for _, s := range o.Sockets {
@@ -218,7 +218,10 @@ func (o Original) concerning(s Socket, notes []Note, plain bool) (found []Note) 
 // note about an inherited setting only describes the sockets that are served.
 func (o Original) causes(notes []Note) []Note {
 	i := slices.IndexFunc(o.Scope, func(s Span) bool { return s.includes(o.At.Order) })
-	notes = slices.DeleteFunc(notes, func(n Note) bool { return n.Severity == Stricter && i >= 0 && !o.Scope[i].includes(n.order) })
+	notes = slices.DeleteFunc(notes, func(n Note) bool {
+		isInherited := i >= 0 && !o.Scope[i].includes(n.order)
+		return n.Severity == Information || n.Severity == Stricter && isInherited
+	})
 	if len(notes) == 0 {
 		return []Note{{File: o.At.File, Line: o.At.Line, order: o.At.Order, topic: Quote(o.At.Word)}}
 	}
@@ -227,13 +230,18 @@ func (o Original) causes(notes []Note) []Note {
 
 // aboutTLS reports whether a note is about a directive for the termination of TLS, which both programs name in the same way.
 func (n Note) aboutTLS() bool {
+	if strings.HasPrefix(n.Directive, "maxssl") {
+		return true
+	}
 	return strings.HasPrefix(strings.TrimPrefix(strings.TrimPrefix(n.Directive, "default "), "tune."), "ssl") && n.Directive != "ssl_preread" &&
 		!strings.HasPrefix(n.Directive, "ssl-server") && !strings.HasPrefix(n.Directive, "ssl-default-server")
 }
 
-// topics returns the different places and topics of notes.
+// topics returns the different places and topics of notes. Lost features come last, so that they do not displace a note about who is served.
 func (d *Draft) topics(notes []Note) (all []string) {
-	slices.SortStableFunc(notes, func(a, b Note) int { return a.order - b.order })
+	slices.SortStableFunc(notes, func(a, b Note) int {
+		return cmp.Or(cmp.Compare(min(b.Severity, Stricter), min(a.Severity, Stricter)), a.order-b.order)
+	})
 	for _, n := range notes {
 		switch topic := d.Origin(Place{File: n.File, Line: n.Line}) + ": " + n.topic; {
 		case slices.Contains(all, topic):

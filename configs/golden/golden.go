@@ -3,6 +3,7 @@
 package golden
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -117,5 +118,26 @@ func Protocols(t *testing.T, importWith func(protocol string) (*convert.Result, 
 		if got := byPort["0.0.0.0:8083"] + " " + byPort["0.0.0.0:7777"] + " " + byPort["0.0.0.0:8883"]; got != want {
 			t.Errorf("with %q they are %s, want %s", protocol, got, want)
 		}
+	}
+}
+
+// Ports compares how the ports of a result are served, such as "1883 as before; 8883 differently without maxsslrate". A note that is
+// printed by default must contain the remedy.
+func Ports(t *testing.T, result *convert.Result, want, remedy string) {
+	t.Helper()
+	var rows []string
+	for _, port := range result.Ports {
+		row := fmt.Sprint(port.Number, " ", port.Served)
+		for _, note := range port.Notes {
+			_, topic, _ := strings.Cut(note, ": ")
+			row += " " + topic
+		}
+		rows = append(rows, row)
+	}
+	if got := strings.Join(rows, "; "); got != want {
+		t.Errorf("the table says %q, want %q", got, want)
+	}
+	if notes := strings.Join(result.Messages(false), "\n"); !strings.Contains(notes, remedy) {
+		t.Errorf("no note names %s:\n%s", remedy, notes)
 	}
 }

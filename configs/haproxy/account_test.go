@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/configs/convert"
+	"github.com/mqedge/mqedge/configs/golden"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
@@ -75,5 +76,20 @@ func TestAPortThatIsNotServedNamesItsFrontend(t *testing.T) {
 	result := must.Value(importText(t, text, convert.Options{}))(t)
 	if table := convert.PortTable(result.Ports); !strings.Contains(table, "8404  not at all   haproxy.cfg:6: listen\n") {
 		t.Error(table)
+	}
+}
+
+func TestOnlyAPortThatLosesAFeatureIsServedDifferently(t *testing.T) {
+	for _, c := range []struct{ global, server, want, remedy string }{
+		{"maxconnrate 9", "", "1 differently without maxconnrate; 2 differently without maxconnrate", "connect_rate"},
+		{"maxsessrate 9", "", "1 differently without maxsessrate; 2 differently without maxsessrate", "connect_rate"},
+		{"maxsslrate 9", "", "1 as before; 2 differently without maxsslrate", "tls.full_handshakes"},
+		{"", "slowstart 9s", "1 differently without slowstart; 2 as before", "slow_start"},
+		{"maxconnrate 0; nbthread 4", "slowstart 0", "1 as before; 2 as before", ""},
+	} {
+		t.Run(c.global+c.server, func(t *testing.T) {
+			text := "global;" + c.global + "; listen a; bind :1; server a a:1883 " + c.server + "; listen b; bind :2 ssl crt a.pem; server a a:1883"
+			golden.Ports(t, must.Value(importText(t, strings.ReplaceAll(text, ";", "\n"), convert.Options{}))(t), c.want, c.remedy)
+		})
 	}
 }

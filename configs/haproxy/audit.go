@@ -59,6 +59,7 @@ func (l *line) apply(k keyword, prefix string) {
 	switch {
 	case k.class == risky:
 		l.risk("%s%s", prefix, k.note)
+	case k.class == missed && l.arg(slices.Index(l.words, k.name)+1) == "0": // It turns the limit off.
 	case k.note != "":
 		k.note = prefix + k.note
 		l.remarks = append(l.remarks, k)
@@ -172,6 +173,8 @@ func (im *importer) remarks(s *section) {
 				switch k.class {
 				case limiting:
 					im.stricter(l, "%s", k.note)
+				case missed:
+					im.lost(l, k.name, "%s", k.note)
 				case automatic:
 					im.Detail(l.place(), "%s", k.note)
 				default:

@@ -124,7 +124,8 @@ func (im *importer) checkType(b *section, l *configs.Listener, a *configs.Active
 		a.Type = "mqtt"
 		im.Detail(rules[0].place(), "imported as mqedge's own MQTT check, which connects as a client, pings and disconnects")
 	case len(rules) > 0:
-		im.note(rules[0], "skipped, because mqedge cannot send or expect custom data in a check: it only tests that it can connect")
+		im.lost(rules[0], "this health check",
+			"skipped, because mqedge cannot send or expect custom data in a check: it only tests that it can connect")
 	}
 	if connect != nil && a.Port == 0 && a.Type == "tcp" {
 		for i, word := range connect.words {

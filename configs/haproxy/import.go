@@ -102,6 +102,10 @@ type importer struct {
 
 func (im *importer) note(l *line, format string, args ...any) { im.Note(l.place(), format, args...) }
 
+func (im *importer) lost(l *line, feature, format string, args ...any) {
+	im.Lost(l.place(), feature, format, args...)
+}
+
 func (im *importer) stricter(l *line, format string, args ...any) {
 	im.Stricter(l.place(), format, args...)
 }

@@ -13,6 +13,7 @@ const (
 	risky     class = iota // It is left out, which may admit more than HAProxy does. Keywords that are not in the table are of this class.
 	harmless               // It is left out, and the same clients are served.
 	automatic              // It is harmless, and its note is only a detail, because mqedge has nothing to set instead.
+	missed                 // It is left out, and the same clients are served, but they or the endpoints can notice the difference.
 	limiting               // It is left out, and fewer clients may be served.
 	setting                // It is translated. Nothing would be opened without it.
 	guard                  // It is translated, and decides who is served or what endpoints get.
@@ -20,6 +21,7 @@ const (
 
 // keyword is a row of the table.
 type keyword struct {
+	name  string
 	class class
 	note  string // It may be empty.
 	args  int    // The maximum number of arguments before a condition. A parameter has exactly that many.
@@ -42,8 +44,9 @@ const (
 	goDefaults = "skipped, because mqedge uses its own secure TLS defaults"
 	noQueue    = "skipped, because connections do not queue for an endpoint: if one is at max_connections, another one is used; " +
 		"only gRPC calls wait, until their deadline"
-	noMail  = "skipped, because mqedge sends no e-mail: set up alerts on its metrics instead"
-	noCheck = "mqedge has no such check, so it only tests that it can connect: see health.active for the types mqtt, emqx and http"
+	sameHeaders = "skipped, because mqedge does not modify response headers"
+	noMail      = "skipped, because mqedge sends no e-mail: set up alerts on its metrics instead"
+	noCheck     = "mqedge has no such check, so it only tests that it can connect: see health.active for the types mqtt, emqx and http"
 )
 
 // keywords returns all that the importer knows. The scopes are global, proxy (defaults, frontend, backend and listen) and resolvers for lines,
@@ -63,7 +66,8 @@ func keywords() table {
 // add adds a row for each name in a list that is separated by commas.
 func (t table) add(scope string, c class, args int, note, names string) {
 	for name := range strings.SplitSeq(names, ",") {
-		t[scope+" "+strings.TrimSpace(name)] = keyword{c, note, args}
+		name = strings.TrimSpace(name)
+		t[scope+" "+name] = keyword{name, c, note, args}
 	}
 }
 
@@ -83,8 +87,10 @@ func (t table) addGlobal() {
 		"nbproc, nbthread, cpu-map, cpu-set, cpu-policy, thread-group, thread-groups, numa-cpu-mapping")
 	ignore("the service manager sets the limit of open files (LimitNOFILE or ulimit -n); to limit the connections of a listener, set "+
 		"max_connections", "maxconn, ulimit-n, maxsock, maxpipes, fd-hard-limit")
-	ignore("skipped, because mqedge's limits apply to each listener: see connect_rate, and tls.full_handshakes for handshakes",
-		"maxconnrate, maxsessrate, maxsslrate, maxsslconn")
+	const perListener = " no longer limited, because mqedge's limits apply to each listener: set "
+	t.add("global", missed, many, "the rate of new connections is"+perListener+"connect_rate", "maxconnrate, maxsessrate")
+	t.add("global", missed, many, "the rate of TLS handshakes is"+perListener+"tls.full_handshakes or connect_rate", "maxsslrate")
+	t.add("global", missed, many, "the number of TLS connections is"+perListener+"max_connections", "maxsslconn")
 	ignore(byAdmin, "stats, stats-file")
 	ignore("skipped, because mqedge does not support finite-field Diffie-Hellman (DHE)", "ssl-dh-param-file, tune.ssl.default-dh-param")
 	detail("mqedge resumes TLS sessions only with tickets, whose keys rotate automatically: nothing to set",
@@ -135,18 +141,20 @@ func (t table) addProxy() {
 		"timeout client-fin, timeout server-fin")
 	ignore("skipped, because mqedge repeats unanswered keepalive probes for as long as tcp.user_timeout says",
 		"clitcpka-cnt, clitcpka-intvl, srvtcpka-cnt, srvtcpka-intvl")
-	ignore(noCheck, `option ssl-hello-chk, option smtpchk, option mysql-check, option pgsql-check, option redis-check, option ldap-check, option external-check,
-		option spop-check, external-check`)
+	t.add("proxy", missed, many, noCheck, `option ssl-hello-chk, option smtpchk, option mysql-check, option pgsql-check, option redis-check,
+		option ldap-check, option external-check, option spop-check, external-check`)
 	ignore("skipped, because mqedge has its own error pages", "errorfile, errorfiles, errorloc, errorloc302, errorloc303, http-error")
 	ignore("skipped, because mqedge neither compresses nor caches",
 		"compression, filter compression, filter cache, http-request cache-use, http-response cache-store")
-	ignore("skipped, because mqedge removes a client's Forwarded header and sends X-Forwarded-For instead", "option forwarded")
+	t.add("proxy", missed, many, "skipped, because mqedge removes a client's Forwarded header and sends X-Forwarded-For instead",
+		"option forwarded")
+	t.add("proxy", missed, many, "mqedge does not add this header to requests", "option originalto, unique-id-header, http-send-name-header")
 	ignore(noTuning, `option abortonclose, option nolinger, option independent-streams, option prefer-last-server, option checkcache, option httpclose, option forceclose,
 		option http-server-close, option http-keep-alive, option http-tunnel, option http-pretend-keepalive, option http-no-delay, option http-buffer-request,
 		option http-use-htx, option http-use-proxy-header, option idle-close-on-response, option disable-h2-upgrade, option h1-case-adjust-bogus-client,
-		option h1-case-adjust-bogus-server, option originalto, timeout http-request, timeout http-keep-alive, timeout tarpit, timeout client-hs, clitimeout, srvtimeout,
+		option h1-case-adjust-bogus-server, timeout http-request, timeout http-keep-alive, timeout tarpit, timeout client-hs, clitimeout, srvtimeout,
 		contimeout, redispatch, grace, http-reuse, max-keep-alive-queue, max-session-srv-conns, retry-on, load-server-state-from-file, server-state-file-name,
-		unique-id-header, http-send-name-header, filter trace, tcp-response inspect-delay, http-check disable-on-404, http-check send-state, http-check set-var*,
+		filter trace, tcp-response inspect-delay, http-check disable-on-404, http-check send-state, http-check set-var*,
 		http-check unset-var*, tcp-check send-lf, tcp-check send-binary-lf, tcp-check set-var*, tcp-check unset-var*`)
 	t.add("proxy", limiting, many, "skipped, because mqedge accepts only valid HTTP",
 		`option accept-invalid-http-request, option accept-invalid-http-response,
@@ -154,6 +162,8 @@ func (t table) addProxy() {
 	t.add("proxy", limiting, many, "skipped: add this address to the upstream's endpoints", "dispatch")
 	t.add("proxy", risky, many, convert.NotTransparent, "option transparent")
 	t.add("proxy", risky, many, "mqedge cannot choose a server by a rule, so these clients can reach the other servers", "use-server")
+	t.add("proxy", risky, many, convert.NoUploadLimit, "filter bwlim-in")
+	t.add("proxy", risky, many, convert.NoDownloadLimit, "filter bwlim-out")
 	t.add("proxy", risky, many, "mqedge has no filters, so clients that this filter refuses are served", "filter")
 }
 
@@ -175,10 +185,10 @@ func (t table) addRules() {
 	t.add("proxy http-request", harmless, many, noTuning, "set-timeout, wait-for-body, wait-for-handshake, disable-l7-retry, early-hint, strict-mode")
 	t.add("proxy tcp-response content", harmless, 0, "", "accept")
 	for _, rules := range []string{"http-response", "http-after-response"} {
-		t.add("proxy "+rules, harmless, many, "skipped, because mqedge does not modify response headers",
-			"allow, set-header, add-header, del-header, replace-header, replace-value, strict-mode, track-sc*")
+		t.add("proxy "+rules, missed, many, sameHeaders, "set-header, add-header, del-header, replace-header, replace-value")
+		t.add("proxy "+rules, harmless, many, sameHeaders, "allow, strict-mode, track-sc*")
 	}
-	t.add("proxy", harmless, many, "skipped, because mqedge does not modify response headers", "rspadd, rspdel, rspidel")
+	t.add("proxy", missed, many, sameHeaders, "rspadd, rspdel, rspidel")
 }
 
 func (t table) addParameters() {
@@ -190,7 +200,8 @@ func (t table) addParameters() {
 	t.add("bind", harmless, 0, "", "v4v6, defer-accept, tfo, quic-force-retry, prefer-client-ciphers, no-ca-names, no-alpn, no-strict-sni")
 	t.add("bind", harmless, 1, "", `backlog, name, nice, id, idle-ping, process, thread, shards, user, group, mode, uid, gid, level, proto, severity-output, guid-prefix,
 		expose-fd, nbconn, label, ca-sign-pass, quic-cc-algo, quic-socket, ktls`)
-	t.add("bind", harmless, 1, noTuning, "mss, cc, npn, ocsp-update, ech")
+	t.add("bind", missed, 1, noTuning, "mss")
+	t.add("bind", harmless, 1, noTuning, "cc, npn, ocsp-update, ech")
 	t.add("bind", harmless, 0, "skipped, because mqedge does not accept TLS early data", "allow-0rtt")
 	t.add("bind", harmless, 1, "mqedge cannot use HAProxy's key files; set tls.ticket_keys_file to keep ticket keys across restarts and "+
 		"share them between edges", "tls-ticket-keys")
@@ -218,10 +229,10 @@ func (t table) addParameters() {
 		no-verifyhost, no-sslv3, no-tlsv10, no-tlsv11, tfo, no-tfo, allow-0rtt, check-reuse-pool, no-agent-check, strict-maxconn, sni-auto, no-sni-auto`)
 	t.add("server", harmless, 1, "", `init-addr, init-state, resolve-opts, cookie, id, alpn, proto, check-proto, check-alpn, check-sni, pool-max-conn, pool-purge-delay,
 		pool-low-conn, pool-conn-name, max-reuse, log-proto, guid, ws, hash-key, idle-ping, shard`)
-	t.add("server", harmless, 1, "skipped, because mqedge's slow start limits the connection rate instead of the weight: "+
+	t.add("server", missed, 1, "skipped, because mqedge's slow start limits the connection rate instead of the weight: "+
 		"set it in the upstream, such as slow_start: {connects_per_second: 50, for: 30s}", "slowstart")
 	t.add("server", harmless, 1, noQueue, "minconn, maxqueue")
-	t.add("server", harmless, 0, "skipped, because mqedge checks each endpoint directly: see health.active", "agent-check")
+	t.add("server", missed, 0, "skipped, because mqedge checks each endpoint directly: see health.active", "agent-check")
 	t.add("server", harmless, 1, "skipped, because mqedge checks each endpoint directly: see health.active",
 		"track, agent-port, agent-inter, agent-addr, agent-send, addr")
 	t.add("server", harmless, 1, "skipped, because mqedge uses the same interval, inter, for all checks", "fastinter, downinter")

@@ -190,8 +190,9 @@ func (im *importer) option(s *server, l *line, p parameter) {
 		s.leaves = p.value == "shutdown-sessions"
 	case "proxy-v2-options":
 		if strings.Contains(p.value, "unique-id") || strings.Contains(p.value, "crc32c") {
-			im.note(l, "%s: send_proxy v2 always carries TLS data, the server name and a verified common name, but neither unique-id nor "+
-				"crc32c", convert.Quote(p.value))
+			im.lost(l, "unique-id and crc32c",
+				"%s: send_proxy v2 always carries TLS data, the server name and a verified common name, but neither unique-id nor "+
+					"crc32c", convert.Quote(p.value))
 		}
 	}
 }
@@ -210,7 +211,8 @@ func (im *importer) sni(s *server, l *line, expression string) {
 func (im *importer) sourceOption(l *line, p parameter) {
 	switch p.name {
 	case "interface":
-		im.note(l, "%s is skipped, so the kernel chooses the interface from its routing table", p)
+		im.lost(l, "this source interface",
+			"%s is skipped, so the kernel chooses the interface from its routing table", p)
 	case "usesrc":
 		l.risk("%s: the endpoint's address-based rules no longer apply, because %s", p, convert.NotTransparent)
 	default:

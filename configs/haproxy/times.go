@@ -132,7 +132,8 @@ func (im *importer) rate(f *section, l *configs.Listener) {
 	im.stricter(limit, "HAProxy leaves clients over this rate in the socket's backlog, but mqedge queues them, fairly between networks, "+
 		"and refuses them if the queue is full; connect_rate.queue %d is a guess that holds ten seconds' worth", l.ConnectRate.Queue)
 	if l.Unlimited != nil {
-		im.note(limit, "HAProxy applies this rate to all clients, but mqedge exempts %s, because unlimited covers both "+
-			"max_connections_per_ip and connect_rate", convert.From(l.Unlimited...))
+		im.lost(limit, "rate-limit for some clients",
+			"HAProxy applies this rate to all clients, but mqedge exempts %s, because unlimited covers both "+
+				"max_connections_per_ip and connect_rate", convert.From(l.Unlimited...))
 	}
 }

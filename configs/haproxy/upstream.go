@@ -244,7 +244,8 @@ func (im *importer) template(b *section, u *configs.Upstream) []server {
 	dns.Name = name
 	im.resolver(s.resolvers, &dns)
 	if s.endpoint != configs.DefaultEndpoint() {
-		im.note(l, "weight, maxconn and backup are skipped: each resolved address gets the values from its SRV record, or the defaults")
+		im.lost(l, "weight, maxconn and backup",
+			"weight, maxconn and backup are skipped: each resolved address gets the values from its SRV record, or the defaults")
 	}
 	u.DNS = &dns
 	return []server{s}

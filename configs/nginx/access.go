@@ -160,7 +160,8 @@ func (im *importer) perIP(s *directive, l *configs.Listener, ofPeers bool) {
 				"max_connections_per_ip for each client address", convert.Quote(key))
 		default:
 			if ofPeers && variable(key) != "proxy_protocol_addr" {
-				im.note(d, "nginx counts the connections of each load balancer, but mqedge counts those of each client behind it")
+				im.lost(d, "a limit for each load balancer",
+					"nginx counts the connections of each load balancer, but mqedge counts those of each client behind it")
 			}
 			if l.MaxConnectionsPerIP == 0 || n < l.MaxConnectionsPerIP {
 				l.MaxConnectionsPerIP, l.Unlimited = n, unlimited.Prefixes()

@@ -10,18 +10,19 @@ import (
 
 // account tells the draft about each server of a block. It must be called after their import, while the upstreams are those of the block.
 func (im *importer) account(block *directive) {
-	var outer []convert.Span
+	var outer []*directive
 	for at := block; at != nil; at = at.parent {
 		for _, d := range im.inheritable(at) {
 			hasOtherServers := d.name == "mail" || d.unread != "" && d.isTopLevel()
 			if !hasOtherServers {
-				outer = append(outer, d.span())
+				outer = append(outer, d)
 			}
 		}
 	}
 	for _, server := range block.named("server") {
-		o := convert.Original{At: server.place(), Sockets: socketsOf(server), Scope: append(slices.Clone(outer), server.span())}
-		for _, d := range im.referred(server) {
+		o := convert.Original{At: server.place(), Sockets: socketsOf(server)}
+		inherited := slices.DeleteFunc(slices.Clone(outer), server.overrides)
+		for _, d := range slices.Concat(inherited, []*directive{server}, im.referred(server)) {
 			o.Scope = append(o.Scope, d.span())
 		}
 		switch s := im.sites[server]; {
@@ -39,6 +40,13 @@ func (im *importer) account(block *directive) {
 		}
 		im.Account(o)
 	}
+}
+
+// overrides reports whether a server has its own value for an outer directive whose loss the table of ports would show.
+func (d *directive) overrides(outer *directive) bool {
+	r, _ := outer.row()
+	mayBeLost := r.effect == missed || outer.name == "proxy_bind" || outer.name == "grpc_bind"
+	return mayBeLost && has(d, outer.name)
 }
 
 func socketsOf(server *directive) (all []convert.Socket) {

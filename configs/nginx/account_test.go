@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/configs/convert"
+	"github.com/mqedge/mqedge/configs/golden"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
@@ -117,5 +118,23 @@ func TestTheTableOfPortsSaysWhatDiffers(t *testing.T) {
 `
 	if got := convert.PortTable(must.Value(importText(t, text, convert.Options{}))(t).Ports); got != want {
 		t.Error(got)
+	}
+}
+
+func TestOnlyAPortThatLosesAFeatureIsServedDifferently(t *testing.T) {
+	const transparent = "proxy_bind $remote_addr transparent;"
+	for _, c := range []struct{ outer, first, want, remedy string }{
+		{"", "proxy_upload_rate 1k;", "1 differently without proxy_upload_rate; 2 as before", "bytes_rate"},
+		{"", "proxy_download_rate 1k;", "1 differently without proxy_download_rate; 2 as before", "receive faster"},
+		{"", transparent, "1 differently without transparent proxy_bind; 2 as before", "send_proxy"},
+		{"", "health_check;", "1 differently without health_check; 2 as before", "health.active"},
+		{"proxy_upload_rate 1k;", "proxy_upload_rate 0;", "1 as before; 2 differently without proxy_upload_rate", "bytes_rate"},
+		{transparent, "proxy_bind off;", "1 as before; 2 differently without transparent proxy_bind", "send_proxy"},
+		{"ssl_stapling on;", "proxy_session_drop off; tcp_nodelay on;", "1 as before; 2 as before", ""},
+	} {
+		t.Run(c.outer+c.first, func(t *testing.T) {
+			text := "stream { " + c.outer + " server { listen 1; proxy_pass a:1883; " + c.first + " } server { listen 2; proxy_pass a:1883; } }"
+			golden.Ports(t, must.Value(importText(t, text, convert.Options{}))(t), c.want, c.remedy)
+		})
 	}
 }

@@ -12,6 +12,11 @@ func (im *importer) note(d *directive, format string, args ...any) {
 	im.Note(d.place(), format, args...)
 }
 
+// lost notes that clients or endpoints will miss a feature that a directive gave them.
+func (im *importer) lost(d *directive, feature, format string, args ...any) {
+	im.Lost(d.place(), feature, format, args...)
+}
+
 // stricter notes that some clients are no longer served because of a directive.
 func (im *importer) stricter(d *directive, format string, args ...any) {
 	im.Stricter(d.place(), format, args...)
@@ -130,6 +135,9 @@ func (a audit) judge(d *directive) (valid bool) {
 		a.looser(d, "%s", r.note)
 	case r.effect == stricter:
 		a.stricter(d, "%s", r.note)
+	case r.effect == missed && (d.is("0") || d.is("off")): // It turns the feature off.
+	case r.effect == missed:
+		a.lost(d, d.name, "%s", r.note)
 	case d.section() == inHTTP && !a.applies(d):
 	case r.effect == automatic:
 		a.Detail(d.place(), "%s", r.note)

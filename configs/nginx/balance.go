@@ -20,7 +20,8 @@ func (im *importer) balancing(u *directive) convert.Balancing {
 	}
 	switch d := method; d.name {
 	case "least_time":
-		im.note(d, "mqedge does not balance by response time, so least_conn is used instead")
+		im.lost(d, "least_time",
+			"mqedge does not balance by response time, so least_conn is used instead")
 	case "random":
 		b.Method = "random_two"
 		if len(d.args) == 0 || d.args[0] != "two" {

@@ -3,6 +3,8 @@ package nginx
 import (
 	"strings"
 	"sync"
+
+	"github.com/mqedge/mqedge/configs/convert"
 )
 
 // effect is what the import of a server does with a directive in its scope.
@@ -11,6 +13,7 @@ type effect int
 const (
 	looser     effect = iota // It may refuse clients, and mqedge lacks it. This is also the effect of a directive that is not in the table.
 	stricter                 // Without it, some clients or requests are no longer served.
+	missed                   // Without it, the same clients are served, but they or the endpoints can notice the difference.
 	harmless                 // Without it, the same clients and requests are served.
 	automatic                // It is harmless, and its note is only a detail, because mqedge has nothing to set instead.
 	translated               // The importer reads it wherever it applies, and reports the values that it cannot translate.
@@ -44,6 +47,7 @@ func directives() []row {
 		oneProcess = "mqedge is a single process that uses all cores: nothing to set"
 		openFiles  = "the service manager sets the limit of open files, which limits the number of connections: " +
 			"see LimitNOFILE or ulimit -n"
+		ownChecks = "skipped: configure health.active instead, whose checks understand MQTT and EMQX"
 		noScripts = "skipped, because mqedge runs no scripts; with protocol mqtt it reads the client id and the user name from CONNECT " +
 			"itself, for hash_key and the access log"
 	)
@@ -86,8 +90,8 @@ func directives() []row {
 		{harmless, inServers, "ssl_session_ticket_key", "mqedge cannot use nginx's key files, so ticket keys are kept in memory; set " +
 			"tls.ticket_keys_file to keep them across restarts and share them between edges"},
 		{harmless, inServers, "ssl_password_file proxy_ssl_password_file grpc_ssl_password_file", "mqedge cannot read encrypted keys: decrypt the file with openssl pkey, and restrict its permissions"},
-		{harmless, inServers, "ssl_stapling ssl_stapling_file ssl_stapling_responder ssl_stapling_verify", "skipped, because mqedge does " +
-			"not support OCSP stapling"},
+		{missed, inServers, "ssl_stapling", "skipped, because mqedge does not support OCSP stapling"},
+		{harmless, inServers, "ssl_stapling_file ssl_stapling_responder ssl_stapling_verify", ""},
 		{harmless, inServers, `proxy_ssl_session_reuse proxy_ssl_protocols proxy_ssl_ciphers proxy_ssl_conf_command proxy_ssl_verify_depth grpc_ssl_session_reuse
 			grpc_ssl_protocols grpc_ssl_ciphers grpc_ssl_conf_command grpc_ssl_verify_depth`, "skipped, because mqedge uses its own " +
 			"secure TLS defaults for connections to endpoints"},
@@ -103,23 +107,25 @@ func directives() []row {
 			"buffers automatically: nothing to set"},
 		{harmless, inStream, "preread_timeout", "the equivalent is mqtt.connect_timeout, the time for the whole CONNECT packet, which is " +
 			"60s by default"},
-		{harmless, inServers, "proxy_upload_rate proxy_download_rate proxy_limit_rate limit_rate limit_rate_after", "skipped, because " +
-			"mqedge does not limit bandwidth"},
+		{missed, inServers, "proxy_upload_rate", convert.NoUploadLimit},
+		{missed, inServers, "proxy_download_rate proxy_limit_rate limit_rate", convert.NoDownloadLimit},
+		{harmless, inServers, "limit_rate_after", ""},
 		{automatic, inStream, "proxy_half_close", "mqedge always forwards a half-close with protocol tcp, and MQTT does not use " +
 			"half-closes: nothing to set"},
 		{harmless, inStream, "proxy_requests proxy_responses", "skipped, because it only applies to UDP"},
-		{harmless, inStream, "proxy_session_drop", "clients stay connected when their endpoint goes down: " +
+		{missed, inStream, "proxy_session_drop", "clients stay connected when their endpoint goes down: " +
 			"to disconnect them, set health.on_down: close and configure health.active"},
 		{automatic, inServers, "limit_conn_log_level", "refused connections are counted in the metrics and written to the access log: " +
 			"nothing to set"},
 		{harmless, inServers, "resolver", "it is only imported for upstream servers with the resolve parameter and for names in variables; " +
 			"other names use the system's resolver, unless the upstream has dns.resolver"},
-		{harmless, inServers | inUpstream, "health_check health_check_timeout match check check_http_send check_http_expect_alive check_keepalive_requests check_shm_size",
-			"skipped: configure health.active instead, whose checks understand MQTT and EMQX"},
+		{missed, inServers | inUpstream, "health_check check", ownChecks},
+		{harmless, inServers | inUpstream, `health_check_timeout match check_http_send check_http_expect_alive check_keepalive_requests
+			check_shm_size`, ownChecks},
 		{automatic, inServers, "status_zone", "counters of listeners and upstreams are at /metrics: nothing to set"},
 		{automatic, inUpstream, "keepalive keepalive_requests keepalive_time keepalive_timeout", "mqedge reuses connections to endpoints " +
 			"automatically: nothing to set"},
-		{harmless, inUpstream, "fair queue", "skipped, because mqedge has no equivalent"},
+		{missed, inUpstream, "fair queue", "skipped, because mqedge has no equivalent"},
 		{stricter, inUpstream, "state ntlm", "skipped, because mqedge has no equivalent"},
 		{harmless, inServers | inUpstream, "zone resolver_timeout", ""},
 		{harmless, inServers, `tcp_nodelay mqtt_buffers mqtt_rewrite_buffer_size open_log_file_cache map_hash_bucket_size map_hash_max_size
@@ -133,7 +139,7 @@ func directives() []row {
 		// HTTP: tuning, compression, files, logs, and settings that only matter together with a directive further down.
 		{harmless, inHTTP, `absolute_redirect aio aio_write autoindex autoindex_exact_size autoindex_format autoindex_localtime break charset charset_map
 			charset_types chunked_transfer_encoding client_body_buffer_size client_body_in_file_only client_body_in_single_buffer client_body_temp_path
-			client_body_timeout client_header_buffer_size client_max_body_size connection_pool_size default_type directio directio_alignment disable_symlinks
+			client_body_timeout client_header_buffer_size connection_pool_size default_type directio directio_alignment disable_symlinks
 			early_hints etag if_modified_since ignore_invalid_headers index keepalive_disable keepalive_min_timeout keepalive_requests keepalive_time
 			keepalive_timeout large_client_header_buffers lingering_close lingering_time lingering_timeout log_not_found log_subrequest max_ranges
 			merge_slashes msie_padding msie_refresh open_file_cache open_file_cache_errors open_file_cache_min_uses open_file_cache_valid output_buffers
@@ -170,12 +176,13 @@ func directives() []row {
 
 			otel_exporter otel_service_name otel_span_attr otel_span_name otel_trace otel_trace_context vhost_traffic_status vhost_traffic_status_zone
 			vhost_traffic_status_filter_by_host vhost_traffic_status_filter_by_set_key`, ""},
-		{harmless, inHTTP, "add_header add_trailer expires more_set_headers userid proxy_cookie_flags", "mqedge adds no headers to " +
+		{missed, inHTTP, "add_header add_trailer expires more_set_headers userid proxy_cookie_flags", "mqedge adds no headers to " +
 			"responses, so clients get this header only if the endpoint sends it"},
-		{harmless, inHTTP, "proxy_hide_header grpc_hide_header more_clear_headers", "mqedge does not hide response headers, so clients " +
+		{missed, inHTTP, "proxy_hide_header grpc_hide_header more_clear_headers", "mqedge does not hide response headers, so clients " +
 			"get this header if the endpoint sends it"},
+		{missed, inHTTP, "client_max_body_size", "mqedge does not limit the size of a request body: set that limit in the endpoints"},
 		{harmless, inHTTP, "error_page", "skipped, because mqedge responds to failures with its own short text or gRPC status"},
-		{harmless, inHTTP, "mirror", "skipped, because mqedge does not mirror requests"},
+		{missed, inHTTP, "mirror", "skipped, because mqedge does not mirror requests"},
 		{stricter, inHTTP, "satisfy", "allow and deny always apply in mqedge"},
 		{stricter, inHTTP, "sub_filter ssi add_before_body add_after_body proxy_cookie_domain proxy_cookie_path", "skipped, because " +
 			"mqedge does not modify responses"},

@@ -43,7 +43,8 @@ func (im *importer) discovered(s *directive) (*configs.DNS, configs.Passive) {
 		return nil, passive
 	}
 	if e.Address = ""; e != configs.DefaultEndpoint() {
-		im.note(s, "weight, max_conns and backup are skipped: each resolved address gets the values from its SRV record, or the defaults")
+		im.lost(s, "weight, max_conns and backup",
+			"weight, max_conns and backup are skipped: each resolved address gets the values from its SRV record, or the defaults")
 	}
 	im.resolver(s.parent, &dns)
 	return &dns, passive

@@ -44,10 +44,12 @@ func (im *importer) requestHeaders(r webRoute) map[string]string {
 			im.stricter(d, "mqedge cannot compute %s, so gRPC servers get %s only from the load balancers in websocket.trust_forwarded",
 				convert.Quote(value), convert.Quote(name))
 		case namesClient(lower) && !strings.Contains(value, "$ssl_"):
-			im.note(d, "mqedge cannot compute %s: endpoints get mqedge's own X-Forwarded headers, and not those of clients", convert.Quote(value))
+			im.lost(d, "this header value",
+				"mqedge cannot compute %s: endpoints get mqedge's own X-Forwarded headers, and not those of clients", convert.Quote(value))
 		case variable(value) == "request_id":
 			headers[name] = ""
-			im.note(d, "mqedge has no request ids: %s is removed from requests", convert.Quote(name))
+			im.lost(d, "request ids",
+				"mqedge has no request ids: %s is removed from requests", convert.Quote(name))
 		default:
 			headers[name] = ""
 			im.looser(d, "mqedge cannot compute %s, so %s is removed from requests, and endpoints cannot use it to refuse clients",

@@ -58,7 +58,8 @@ func (im *importer) redirectListener(server *directive, kind []listen) {
 func (im *importer) noteRedirect(server *directive) {
 	d := toHTTPS(server)
 	if !d.keepsURL() {
-		im.note(d, "the redirect target %s is not imported: mqedge redirects to the host and path of the request",
+		im.lost(d, "this redirect target",
+			"the redirect target %s is not imported: mqedge redirects to the host and path of the request",
 			convert.Quote(d.args[len(d.args)-1]))
 	}
 	for _, location := range locations(server) {

@@ -197,7 +197,7 @@ func (im *importer) source(s *directive, name string) []string {
 	}
 	d := binds[0]
 	if slices.Contains(d.args, "transparent") {
-		im.note(d, "%s", convert.NotTransparent)
+		im.lost(d, "transparent "+name, "%s", convert.NotTransparent)
 		return nil
 	}
 	if split := im.split(s, d.args[0]); split != nil {
@@ -205,8 +205,9 @@ func (im *importer) source(s *directive, name string) []string {
 	}
 	address, ok := convert.SourceAddress(d.args[0])
 	if !ok {
-		im.note(d, "skipped, because %s is not a usable source address, so the kernel chooses one; to use several addresses, list them "+
-			"in source_addresses", convert.Quote(d.args[0]))
+		im.lost(d, "this source address",
+			"skipped, because %s is not a usable source address, so the kernel chooses one; to use several addresses, list them "+
+				"in source_addresses", convert.Quote(d.args[0]))
 		return nil
 	}
 	return []string{address}

@@ -180,7 +180,8 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 	case "", "off":
 		return ""
 	case "optional_no_ca":
-		im.note(d, "mqedge cannot request a client certificate without verifying it, so it requests none")
+		im.lost(d, "client certificates",
+			"mqedge cannot request a client certificate without verifying it, so it requests none")
 		return ""
 	default:
 		return "ssl_verify_client " + convert.Quote(verify) + " is not understood"
@@ -202,7 +203,8 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 		t.ClientCRLFile = im.File(crl)
 	}
 	if depth := im.one(s, "ssl_verify_depth"); depth != nil {
-		im.note(depth, "mqedge does not limit the length of a certificate chain, but it verifies every certificate in the chain")
+		im.lost(depth, "ssl_verify_depth",
+			"mqedge does not limit the length of a certificate chain, but it verifies every certificate in the chain")
 	}
 	return ""
 }

@@ -204,8 +204,9 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 				"add it to endpoints when it is back (`mqedge drain` takes an endpoint out of service at runtime)")
 			return e, p, false
 		case "slow_start":
-			im.note(s, "%s is skipped, because mqedge's slow start limits the connection rate instead of the weight: "+
-				"set it in the upstream, such as slow_start: {connects_per_second: 50, for: 30s}", convert.Quote(option))
+			im.lost(s, "slow_start",
+				"%s is skipped, because mqedge's slow start limits the connection rate instead of the weight: "+
+					"set it in the upstream, such as slow_start: {connects_per_second: 50, for: 30s}", convert.Quote(option))
 		default:
 			s.risk("the importer does not know the parameter %s, and it may keep clients away from this endpoint", convert.Quote(option))
 		}
