@@ -248,6 +248,9 @@ func (d *decoder) scalar(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p
 		if expanded == text && !d.fits(n, v, tag, p) {
 			return
 		}
+		if isSecret(tag) {
+			d.warnOfBlankInFile(text, expanded, p)
+		}
 		text = expanded
 	}
 	err := d.read(text, v, tag, p)

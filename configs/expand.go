@@ -83,7 +83,11 @@ func (d *decoder) valueFile(file string) (string, error) {
 	if file == "" {
 		return "", errors.New("${file:} names no file: " + expandForms)
 	}
-	file = d.resolve(file)
+	return ReadValue(d.resolve(file))
+}
+
+// ReadValue returns what ${file:…} stands for: the text of a file without the line breaks at its end.
+func ReadValue(file string) (string, error) {
 	data, err := readRegular(file, maxValueFile)
 	if err != nil {
 		return "", err

@@ -3,6 +3,9 @@ package configs
 import (
 	"maps"
 	"reflect"
+	"regexp"
+	"strings"
+	"unicode"
 
 	"gopkg.in/yaml.v3"
 
@@ -45,3 +48,15 @@ func mayFollowComma(e entry, mapping *yaml.Node) bool {
 func (d *decoder) splitSecret(e entry, section path) {
 	d.add(position{e.key.Line, e.key.Column}, section.text, "a key has no value: if it is a part of the value before the comma, quote that value", false)
 }
+
+var endsWithFile = regexp.MustCompile(`\$\{file:([^}]+)\}$`)
+
+// warnOfBlankInFile warns if a secret ends in a blank that comes from a file, where nobody sees it. The blank is kept, because it may be meant.
+func (d *decoder) warnOfBlankInFile(written, expanded string, p path) {
+	if found := endsWithFile.FindStringSubmatch(written); found != nil && EndsInBlank(expanded) {
+		d.warnf(p.text, "the text in %s ends in a blank, which counts as a part of the secret: remove it unless that is intended", found[1])
+	}
+}
+
+// EndsInBlank reports whether a secret ends in white space.
+func EndsInBlank(secret string) bool { return strings.TrimRightFunc(secret, unicode.IsSpace) != secret }
