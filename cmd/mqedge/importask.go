@@ -17,13 +17,15 @@ const importAsking = `The import contacts nothing, unless you add --ask. Then it
 listeners that may be MQTT, as init does, and writes what works: the protocol, a
 health check, the delivery check and the names of the nodes. That publishes a few
 test messages, and makes at most one failing login for each host. --live-moves also
-tests a takeover, and implies --ask.`
+tests a takeover, and implies --ask. So do --username and --password-file, which give
+the questions and the delivery check a login.`
 
 // askFlags are the flags with which an import asks the endpoints.
 type askFlags struct {
 	ask           bool
 	liveMoves     bool
 	sessionExpiry string
+	credentials   loginFlags
 }
 
 // importFunc converts the files of the command line.
@@ -33,6 +35,7 @@ func (f *askFlags) add(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.ask, "ask", false, "ask the endpoints that may be brokers, and write the checks and node names that work")
 	cmd.Flags().BoolVar(&f.liveMoves, "live-moves", false, "keep devices connected while their node is drained; implies --ask")
 	cmd.Flags().StringVar(&f.sessionExpiry, "session-expiry", "", "EMQX's mqtt.session_expiry_interval as a `DURATION`, to move all persistent sessions of MQTT 3 live")
+	f.credentials.add(cmd)
 }
 
 // run imports the files, and asks the endpoints if the flags say so.
@@ -43,7 +46,12 @@ func (f *askFlags) run(cmd *cobra.Command, files []string, o convert.Options, co
 	if err := checkSessionExpiry(starter.Setup{LiveMoves: f.liveMoves, SessionExpiry: f.sessionExpiry}); err != nil {
 		return nil, err
 	}
-	if !f.ask && !f.liveMoves {
+	say := func(format string, args ...any) { fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...) }
+	login, err := f.credentials.readAbsolute(say)
+	if err != nil {
+		return nil, err
+	}
+	if asks := f.ask || f.liveMoves || !login.IsAnonymous(); !asks {
 		return convertFiles(o)
 	}
 	if f.liveMoves && o.Protocol == "tcp" {
@@ -56,11 +64,11 @@ func (f *askFlags) run(cmd *cobra.Command, files []string, o convert.Options, co
 	if err != nil || first.YAML == nil {
 		return first, err
 	}
-	say := func(format string, args ...any) { fmt.Fprintf(cmd.ErrOrStderr(), format+"\n", args...) }
-	brokers := survey.AskBrokers(cmd.Context(), say, first)
-	o.SpeakMQTT = brokers.Confirm(first)
-	o.Complete = func(c *configs.Config, comments map[string]string) {
-		brokers.Complete(cmd.Context(), survey.Options{Say: say, LiveMoves: f.liveMoves, SessionExpiry: f.sessionExpiry}, c, comments)
+	choices := survey.Options{Say: say, Login: login, LiveMoves: f.liveMoves, SessionExpiry: f.sessionExpiry}
+	brokers := survey.AskBrokers(cmd.Context(), choices, first)
+	o.SpeakMQTT, o.SpeakOther = brokers.Confirm(first), brokers.Refute(first)
+	o.Complete = func(c *configs.Config, comments map[string]string) map[string]string {
+		return brokers.Complete(cmd.Context(), choices, c, comments)
 	}
 	return convertFiles(o)
 }

@@ -19,6 +19,7 @@ import (
 func newInit() *cobra.Command {
 	var s starter.Setup
 	var offline bool
+	var credentials loginFlags
 	cmd := &cobra.Command{
 		Use:        "init [NODE... | PORT...]",
 		Short:      "Write the recommended configuration for some EMQX nodes",
@@ -31,6 +32,7 @@ init writes into the directory that is mounted at /etc/mqedge.
 init asks each node whether it expects the PROXY protocol. With 2 to 30 nodes it also
 tries the delivery check, which publishes a few test messages, and with --live-moves a
 takeover. It writes what works, and prints what to change in EMQX to get the rest.
+If EMQX needs a login, add --username and --password-file.
 
 With --gossip or --docker the edge discovers the nodes, and none is asked. --gossip
 also writes agent.yaml for all EMQX hosts, and gossip.keys unless it exists. Each PORT
@@ -68,16 +70,19 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 			if err := completeSetup(&s, args); err != nil {
 				return err
 			}
+			login, err := credentials.read()
+			if err != nil {
+				return err
+			}
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
 			defer stop()
-			r := initReport{out: cmd.OutOrStdout()}
+			r := initReport{out: cmd.OutOrStdout(), login: login}
 			addresses := r.locate(&s, survey.LookUpHosts(ctx, s.Nodes))
-			s.Large = len(addresses) > starter.MaxCheckedNodes
 			if err := checkAbsent(s); err != nil {
 				return &failure{exitFailed, err}
 			}
 			if offline || s.Discovers() {
-				r.assume(&s)
+				r.assume(ctx, &s, addresses)
 			} else if err := r.survey(ctx, &s, addresses); err != nil {
 				return &failure{exitFailed, fmt.Errorf("%w\nnothing was written", err)}
 			}
@@ -97,7 +102,8 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 	cmd.Flags().StringSliceVar(&s.Hooks, "hooks", nil, "balance EMQX's hooks over the hook servers at these `ADDRESSES`, separated by commas")
 	cmd.Flags().StringSliceVar(&s.Edges, "gossip", nil, "let agents announce the nodes to the edges at these `ADDRESSES`, separated by commas")
 	cmd.Flags().BoolVar(&s.Docker, "docker", false, "find the nodes by the labels of their containers")
-	cmd.Flags().BoolVar(&offline, "offline", false, "do not contact the nodes, and assume that they allow everything")
+	cmd.Flags().BoolVar(&offline, "offline", false, "do not contact the nodes, and write the delivery check only with a login")
+	credentials.add(cmd)
 	return cmd
 }
 

@@ -40,7 +40,7 @@ func TestANameWithSeveralAddressesIsDiscoveredOrExplained(t *testing.T) {
 			config, problems := configs.Parse(initFile, s.File())
 			must.Succeed(t, problems.Err())
 			u := config.Upstreams["emqx"]
-			if discovered := u.DNS != nil && u.Health.Delivery != nil; discovered != c.discovered {
+			if discovered := u.DNS != nil; discovered != c.discovered {
 				t.Errorf("init writes\n%s", s.File())
 			}
 		})

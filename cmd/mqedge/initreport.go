@@ -27,8 +27,8 @@ type initReport struct {
 	out    io.Writer
 	advice []string
 
-	needsLogin  bool // No node accepts a client without one.
-	graceTested bool // A takeover has shown whether the nodes need a grace.
+	login      survey.Login
+	needsLogin bool // The nodes are not known to accept a client without one.
 }
 
 func (r *initReport) say(format string, args ...any) { fmt.Fprintf(r.out, format+"\n", args...) }
@@ -36,13 +36,14 @@ func (r *initReport) say(format string, args ...any) { fmt.Fprintf(r.out, format
 // advise adds a paragraph for the end of the report.
 func (r *initReport) advise(lines ...string) { r.advice = append(r.advice, strings.Join(lines, "\n")) }
 
+// surveyOptions returns the choices of the command line that the survey needs.
+func (r *initReport) surveyOptions(s starter.Setup) survey.Options {
+	return survey.Options{Say: r.say, Login: r.login, LiveMoves: s.LiveMoves, SessionExpiry: s.SessionExpiry, Hooks: len(s.Hooks) > 0}
+}
+
 // assume takes the place of survey if the nodes are not asked.
-func (r *initReport) assume(s *starter.Setup) {
-	// If the hooks authenticate, only a node that lacks them would pass a check without a login, and would then get all clients.
-	if len(s.Hooks) > 0 && s.SuitsDeliveryCheck() {
-		s.CheckRefused = true
-		r.advise("To avoid a node outside its cluster, give the delivery check in " + initFile + " a login, and remove the # before it.")
-	}
+func (r *initReport) assume(ctx context.Context, s *starter.Setup, addresses []string) {
+	survey.CompleteSetup(ctx, r.surveyOptions(*s), s, addresses, nil)
 	if s.Docker {
 		r.adviseContainers()
 	}
@@ -53,14 +54,14 @@ func (r *initReport) assume(s *starter.Setup) {
 
 // survey asks the nodes, and changes the setup to what works with them.
 func (r *initReport) survey(ctx context.Context, s *starter.Setup, addresses []string) error {
-	nodes := survey.AskNodes(ctx, addresses)
+	nodes := survey.AskNodes(ctx, addresses, r.login)
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
 	names := s.NodeNames()
 	for i, n := range nodes {
 		label := n.Address
-		if !s.DNS {
+		if hasOwnName := !s.DNS && r.login.IsAnonymous(); hasOwnName {
 			label = names[i] + " " + n.Address
 		}
 		r.say("%s: %s", label, describeSurvey(n))
@@ -76,12 +77,7 @@ func (r *initReport) survey(ctx context.Context, s *starter.Setup, addresses []s
 			"That listener then refuses clients that connect directly.")
 	}
 	r.needsLogin = survey.AllNeedLogin(nodes)
-	if s.SuitsDeliveryCheck() {
-		r.surveyDelivery(ctx, s, nodes)
-	}
-	if s.LiveMoves {
-		s.NeedsGrace, r.graceTested = survey.TryGrace(ctx, r.say, nodes)
-	}
+	survey.CompleteSetup(ctx, r.surveyOptions(*s), s, addresses, nodes)
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
@@ -98,29 +94,6 @@ func describeSurvey(n survey.Port) string {
 	return "does not expect the PROXY protocol"
 }
 
-func (r *initReport) surveyDelivery(ctx context.Context, s *starter.Setup, nodes []survey.Port) {
-	trial := survey.TryDelivery(ctx, r.say, nodes, len(s.Hooks) > 0)
-	if trial.Topic == starter.HookSafeTopic {
-		s.Topic = trial.Topic
-	} else if len(s.Hooks) > 0 && !r.needsLogin {
-		r.adviseHookSafeTopic()
-	}
-	switch {
-	case trial.Topic == "":
-		s.CheckRefused = true
-		r.advise("A node outside its cluster would go unnoticed. In EMQX, create a user mqedge that may publish and subscribe to",
-			configs.DeliveryTopic+"/#. Put its password into the file mqedge.password, and remove the # before delivery in "+initFile+".")
-	case len(trial.Failing) > 0:
-		r.advise(slices.Concat([]string{"The nodes do not form one cluster, or some refuse the delivery check:"}, trial.Failing,
-			[]string{"Check `emqx ctl cluster status`. If they are meant to be independent brokers, remove delivery from " + initFile + "."})...)
-	}
-}
-
-func (r *initReport) adviseHookSafeTopic() {
-	r.advise("A message.publish hook gets the messages of the delivery check. To prevent that, let EMQX's ACL allow the check",
-		starter.HookSafeTopic+"/#, and set topic: "+starter.HookSafeTopic+" under delivery.")
-}
-
 // conclude is called when the files have been written.
 func (r *initReport) conclude(s starter.Setup, written []string) {
 	r.say("wrote %s", strings.Join(written, ", "))
@@ -131,11 +104,8 @@ func (r *initReport) conclude(s starter.Setup, written []string) {
 	for _, w := range warnings {
 		r.say("%v", w)
 	}
-	if s.Large {
-		r.advise(fmt.Sprintf("The delivery check is off, because it puts too much load on more than %d nodes.", starter.MaxCheckedNodes))
-	}
 	if s.LiveMoves {
-		r.adviseLiveMoves()
+		r.advise("Live moves affect wills and presence tracking: read the comments on them in " + initFile + ".")
 	}
 	if len(s.Hooks) > 0 {
 		r.adviseHooks(s)
@@ -170,7 +140,7 @@ func (r *initReport) firstMessage(s starter.Setup) string {
 		trust = cmp.Or(trustOption(chain), trust)
 	}
 	login := ""
-	if r.needsLogin {
+	if r.needsLogin || !r.login.IsAnonymous() {
 		login = " -u USER -P PASSWORD"
 	}
 	return fmt.Sprintf("mosquitto_rr -h %s -p %s %s%s -t test/hello -e test/hello -m hello", shellWord(host), port, trust, login)

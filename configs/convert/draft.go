@@ -23,8 +23,11 @@ type Options struct {
 	ForImage bool
 	// SpeakMQTT has those of [Result.Undecided] from an earlier import of the same file whose endpoints were found to be brokers.
 	SpeakMQTT []string
-	// Complete may add to the configuration and its comments before they are printed. It may be nil.
-	Complete func(c *configs.Config, comments map[string]string)
+	// SpeakOther has the first addresses of the listeners whose endpoints have contradicted the protocol of an earlier import.
+	SpeakOther []string
+	// Complete may add to the configuration and its comments before they are printed. It may be nil. It returns the line for
+	// health.delivery by upstream, because a Config can hold neither a key that is a comment nor a reference to a password's file.
+	Complete func(c *configs.Config, comments map[string]string) (deliveryLines map[string]string)
 }
 
 // ErrNothing is returned for a file that contains nothing for mqedge. The notes of the Result say why.
@@ -46,8 +49,8 @@ type Draft struct {
 	upstreamAt    map[string]Place // by name
 	acceptLeftOut []string
 
-	speakMQTT, undecided []string // The first addresses of listeners.
-	complete             func(*configs.Config, map[string]string)
+	speakMQTT, speakOther, undecided []string // The first addresses of listeners.
+	complete                         func(*configs.Config, map[string]string) map[string]string
 
 	accept   []string
 	unit     *unit    // The server that is being imported, or else the whole file.
@@ -83,7 +86,7 @@ func NewDraft(file string, o Options) (*Draft, error) {
 		Config: configs.Default(), Comments: map[string]string{}, dir: dir, accept: o.Accept, unit: &unit{},
 		noted: map[Note]bool{}, listeners: numbers{}, upstreams: numbers{}, taken: map[string]map[string]claim{},
 		granted: map[claim]string{}, upstreamAt: map[string]Place{}, acceptLeftOut: o.AcceptLeftOut,
-		speakMQTT: o.SpeakMQTT, complete: o.Complete,
+		speakMQTT: o.SpeakMQTT, speakOther: o.SpeakOther, complete: o.Complete,
 	}
 	d.Config.Listeners, d.Config.Upstreams = map[string]*configs.Listener{}, map[string]*configs.Upstream{}
 	return d, nil
@@ -136,8 +139,9 @@ func (d *Draft) File(name string) string {
 // Without listeners, the result has only notes.
 func (d *Draft) Finish(file, program, remark string) *Result {
 	d.settleRisks()
+	var deliveryLines map[string]string
 	if d.complete != nil {
-		d.complete(&d.Config, d.Comments)
+		deliveryLines = d.complete(&d.Config, d.Comments)
 	}
 	d.noteSharedHosts()
 	ports := d.ports() // It comes first, because the note about a lost broker does not concern the other ports of that server.
@@ -151,7 +155,7 @@ func (d *Draft) Finish(file, program, remark string) *Result {
 	head := "# Generated from " + Quote(filepath.Base(file)) + " by `mqedge import " + program + "`. A comment such as " + remark +
 		" names the line that\n# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.\n\n"
 	result.Config = d.Config
-	result.YAML = append([]byte(head), d.recommend(d.Config.Short(d.Comments))...)
+	result.YAML = append([]byte(head), d.recommend(d.Config.Short(d.Comments), deliveryLines)...)
 	_, problems := configs.Parse("mqedge.yaml", result.YAML)
 	for _, p := range problems {
 		// There is a note about these, with the place in the file.

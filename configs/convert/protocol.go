@@ -101,8 +101,13 @@ func (s Stream) Protocol() (protocol, why string) {
 }
 
 // Protocol is [Stream.Protocol] for a listener that has its addresses. Where the file leaves MQTT open, [Options.SpeakMQTT] decides.
+// [Options.SpeakOther] overrules a guess, but neither the operator nor directives that refuse other clients.
 func (d *Draft) Protocol(s Stream, l *configs.Listener) (protocol, why string) {
 	protocol, why = s.Protocol()
+	isGuess := protocol != "tcp" && s.Said == "" && !s.OnlyMQTT
+	if isGuess && len(l.Bind) > 0 && slices.Contains(d.speakOther, l.Bind[0]) {
+		return "tcp", "the endpoints respond in another protocol than " + protocol
+	}
 	if isOpen := why == mayBeMQTT && s.Broker() && len(l.Bind) > 0; !isOpen {
 		return protocol, why
 	}

@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"cmp"
 	"maps"
 	"net"
 	"slices"
@@ -43,7 +44,7 @@ func (d *Draft) noteSharedHosts() {
 
 // recommend adds the missing recommended keys as a comment at the end of each upstream with several brokers. It relies on the layout of
 // [configs.Config.Short], in which an empty line ends an upstream, and health is its last key.
-func (d *Draft) recommend(printed []byte) []byte {
+func (d *Draft) recommend(printed []byte, deliveryLines map[string]string) []byte {
 	clusters, inUpstreams := d.clusters(), false
 	blocks := strings.Split(strings.TrimSuffix(string(printed), "\n"), "\n\n")
 	for i, block := range blocks {
@@ -51,13 +52,13 @@ func (d *Draft) recommend(printed []byte) []byte {
 		inUpstreams = first || (inUpstreams && strings.HasPrefix(block, " "))
 		key, _, _ := strings.Cut(entry, ":")
 		if name := strings.Trim(key, ` "'`); inUpstreams && clusters[name] != "" {
-			blocks[i] = withRecommended(block, d.Config.Upstreams[name], clusters[name])
+			blocks[i] = withRecommended(block, d.Config.Upstreams[name], clusters[name], deliveryLines[name])
 		}
 	}
 	return []byte(strings.Join(blocks, "\n\n") + "\n")
 }
 
-func withRecommended(block string, u *configs.Upstream, protocol string) string {
+func withRecommended(block string, u *configs.Upstream, protocol, deliveryLine string) string {
 	if !strings.Contains(block, "\n    health:") {
 		block += "\n    #health:"
 	}
@@ -66,7 +67,7 @@ func withRecommended(block string, u *configs.Upstream, protocol string) string 
 		block += "\n      #active: {type: " + checks[protocol] + "}"
 	}
 	if u.Health.Delivery == nil {
-		block += "\n      #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes."
+		block += "\n      " + cmp.Or(deliveryLine, "#delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.")
 	}
 	if !u.MovesLive() {
 		block += "\n    #move: live\n    #live_move: {translate: true, grace: \"off\"} # EMQX 6 needs grace: 1s."

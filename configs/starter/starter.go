@@ -3,6 +3,7 @@ package starter
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
 	"net"
 	"net/netip"
@@ -25,7 +26,7 @@ const SidecarAdmin = "127.0.0.1:9902"
 //go:embed *.tmpl
 var templates embed.FS
 
-// Setup has the choices. The zero value of each optional field is the recommendation.
+// Setup has the choices. Package survey adds those that depend on the nodes.
 type Setup struct {
 	Nodes, Hooks []string // Addresses with ports.
 	Bind         string
@@ -37,7 +38,6 @@ type Setup struct {
 
 	RemoteNodes []string // Those of Nodes that are not on this host.
 	DNS         bool     // The only item of Nodes is a name for the addresses of all nodes.
-	Large       bool     // There are more than MaxCheckedNodes nodes.
 
 	Cert, Key       string // Without them, the listener has no TLS.
 	TestCertificate bool
@@ -46,9 +46,9 @@ type Setup struct {
 	NeedsGrace    bool   // The nodes end a clean session in a takeover.
 	SessionExpiry string // EMQX's mqtt.session_expiry_interval; "" if it is not known.
 
-	NoProxy      bool   // The nodes do not expect the PROXY protocol.
-	CheckRefused bool   // They do not let the delivery check work without a login, or may not.
-	Topic        string // Of the delivery check; "" is the default.
+	NoProxy   bool // The nodes do not expect the PROXY protocol.
+	Delivery  DeliveryCheck
+	EMQXNames map[string]string // The names that EMQX has told for some of Nodes.
 }
 
 // File returns the configuration file. It is valid if the addresses and the certificate are.
@@ -60,10 +60,13 @@ func (s Setup) SidecarFile() []byte { return s.render("sidecar.yaml.tmpl") }
 // NeedsSidecars reports whether some nodes cannot reach the hooks of the edge.
 func (s Setup) NeedsSidecars() bool { return len(s.Hooks) > 0 && len(s.RemoteNodes) > 0 }
 
-// SuitsDeliveryCheck reports whether the delivery check is recommended for this number of nodes.
-func (s Setup) SuitsDeliveryCheck() bool {
-	isCluster := len(s.Nodes) > 1 || s.DNS || s.Discovers()
-	return isCluster && !s.Large
+// EndpointNodes returns the node of each item of Nodes, preferably by the name that it has in EMQX.
+func (s Setup) EndpointNodes() []string {
+	names := s.NodeNames()
+	for i, address := range s.Nodes {
+		names[i] = cmp.Or(s.EMQXNames[address], names[i])
+	}
+	return names
 }
 
 func (s Setup) render(name string) []byte {
@@ -89,7 +92,7 @@ func WithPort(address, port string) string {
 	return net.JoinHostPort(host, port)
 }
 
-var plain = regexp.MustCompile(`^[\w/.][\w/.:-]*\w$`)
+var plain = regexp.MustCompile(`^[\w/.][\w/.:@-]*\w$`)
 
 // value returns a text as YAML, in which nothing is expanded.
 func value(text string) string {

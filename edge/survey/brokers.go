@@ -56,8 +56,12 @@ func isUndecided(l *configs.Listener, undecided []string) bool {
 }
 
 // AskBrokers says which endpoints of an import may be brokers, asks them, and prints what they have shown.
-func AskBrokers(ctx context.Context, say SayFunc, imported *convert.Result) Brokers {
-	upstreams := mqttUpstreams(&imported.Config, imported.Undecided)
+func AskBrokers(ctx context.Context, o Options, imported *convert.Result) Brokers {
+	return askUpstreams(ctx, o, mqttUpstreams(&imported.Config, imported.Undecided))
+}
+
+func askUpstreams(ctx context.Context, o Options, upstreams []brokerUpstream) Brokers {
+	say := o.Say
 	if len(upstreams) == 0 {
 		say("no listener may be MQTT, so no endpoint is asked")
 		return nil
@@ -71,12 +75,12 @@ func AskBrokers(ctx context.Context, say SayFunc, imported *convert.Result) Brok
 		}
 		addresses := addressesToAsk(ctx, u.config)
 		if len(addresses) == 0 {
-			say("  upstream %s is not asked, because the system's resolver gives no address for it", u.name)
+			say("  upstream %s is not asked, because neither the file nor the system's resolver gives an address for it", u.name)
 			continue
 		}
 		say("  upstream %s: %s", u.name, admin.Printable(strings.Join(addresses, ", ")))
 		for _, address := range addresses {
-			targets = append(targets, target{Address: address, Upstream: u.config, WebSocket: u.webSocket})
+			targets = append(targets, target{Address: address, Upstream: u.config, WebSocket: u.webSocket, Login: o.Login.orThatOf(u.config)})
 			keys = append(keys, surveyKey(u))
 		}
 	}
@@ -88,8 +92,8 @@ func AskBrokers(ctx context.Context, say SayFunc, imported *convert.Result) Brok
 		}
 	}
 	for _, u := range upstreams {
-		if !leadToBrokers(found[surveyKey(u)]) {
-			say("upstream %s is not known to lead to brokers, so nothing is added to it; if it should, import again when they respond", u.name)
+		if ports := found[surveyKey(u)]; len(ports) > 0 && !leadToBrokers(ports) {
+			say("upstream %s is not known to lead to brokers, so nothing is added to it; if it should, repeat this command when they respond", u.name)
 		}
 	}
 	return found
@@ -109,10 +113,17 @@ func addressesToAsk(ctx context.Context, u *configs.Upstream) (addresses []strin
 }
 
 // leadToBrokers reports whether one of the ports is a broker, and none is another server. Those that are silent serve the same clients.
-func leadToBrokers(ports []Port) bool {
-	hasBroker := slices.ContainsFunc(ports, func(p Port) bool { return p.IsBroker })
-	hasOther := slices.ContainsFunc(ports, func(p Port) bool { return p.IsOther })
-	return hasBroker && !hasOther
+func leadToBrokers(ports []Port) bool { return haveBroker(ports) && !haveOther(ports) }
+
+// leadElsewhere reports whether one of the ports is another server, and none is a broker.
+func leadElsewhere(ports []Port) bool { return haveOther(ports) && !haveBroker(ports) }
+
+func haveBroker(ports []Port) bool {
+	return slices.ContainsFunc(ports, func(p Port) bool { return p.IsBroker })
+}
+
+func haveOther(ports []Port) bool {
+	return slices.ContainsFunc(ports, func(p Port) bool { return p.IsOther })
 }
 
 // Confirm returns the undecided addresses of an import whose listeners lead only to brokers.
@@ -122,6 +133,20 @@ func (s Brokers) Confirm(imported *convert.Result) (addresses []string) {
 	}
 	for _, l := range imported.Config.Listeners {
 		if isUndecided(l, imported.Undecided) && !slices.ContainsFunc(l.Upstreams(), isUnconfirmed) {
+			addresses = append(addresses, l.Bind[0])
+		}
+	}
+	return addresses
+}
+
+// Refute returns the first address of each listener of an import with an upstream that does not speak the listener's kind of MQTT.
+func (s Brokers) Refute(imported *convert.Result) (addresses []string) {
+	refuted := make(map[string]bool)
+	for _, u := range mqttUpstreams(&imported.Config, nil) {
+		refuted[u.name] = leadElsewhere(s[surveyKey(u)])
+	}
+	for _, l := range imported.Config.Listeners {
+		if slices.ContainsFunc(l.Upstreams(), func(name string) bool { return refuted[name] }) {
 			addresses = append(addresses, l.Bind[0])
 		}
 	}

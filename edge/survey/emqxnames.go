@@ -14,13 +14,17 @@ import (
 const eventPrefix = "$SYS/brokers/"
 
 // askNames asks EMQX which node each port belongs to, and returns the names by address. The error says why some are missing. By default,
-// EMQX tells that only to clients from 127.0.0.1.
+// EMQX tells that only to clients from 127.0.0.1, and from 6.3 on to nobody.
 func askNames(ctx context.Context, ports []Port) (names map[string]string, err error) {
 	names = make(map[string]string)
 	firstPort := make(map[string]Port) // By the name of its node.
 	ambiguous := make(map[string]bool)
 	tells := make(map[string]bool) // By host. A host that has not told the name of its first port is not asked again.
 	for _, port := range ports {
+		if port.NeedsLogin {
+			err = errors.New(port.LoginFailure)
+			continue
+		}
 		if told, asked := tells[port.host()]; asked && !told {
 			continue
 		}

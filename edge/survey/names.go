@@ -24,6 +24,9 @@ func nameNodes(ctx context.Context, say SayFunc, upstreams []brokerUpstream) {
 	for i, name := range (starter.Setup{Nodes: alone}).NodeNames() {
 		names[alone[i]] = name
 	}
+	// Hooks need EMQX's own names, which it tells a user with the recommended rules.
+	keepsName := func(p Port) bool { return p.access.Username == "" || !slices.Contains(alone, p.Address) }
+	maps.Copy(names, nameByEMQX(ctx, say, slices.DeleteFunc(responding(ports), keepsName)))
 	for _, u := range upstreams {
 		for i := range u.config.Endpoints {
 			u.ports[i].Node = names[u.ports[i].Address]

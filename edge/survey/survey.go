@@ -2,27 +2,104 @@ package survey
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/mqedge/mqedge/configs"
 )
 
+// SayFunc prints a line for the user.
+type SayFunc func(format string, args ...any)
+
 // Options are the operator's choices.
 type Options struct {
 	Say           SayFunc
+	Login         Login // Without one, an upstream is asked with the login of its delivery check, if it has one.
 	LiveMoves     bool
 	SessionExpiry string // EMQX's mqtt.session_expiry_interval as a valid duration; "" if it is not known.
+	Hooks         bool   // EMQX will call hooks, even if the configuration has none.
+	Offline       bool   // [Recommend] contacts nothing.
 }
 
-// Complete adds to an imported configuration what works with its brokers.
-func (s Brokers) Complete(ctx context.Context, o Options, c *configs.Config, comments map[string]string) {
+// Recommend asks the endpoints of the MQTT upstreams of a configuration, which it does not change, and returns their settings by name. An
+// upstream that cannot be asked, offline or because its endpoints are discovered, gets the delivery check only with a login. One at which no
+// broker responds is not in the result.
+func Recommend(ctx context.Context, c *configs.Config, o Options) map[string]Settings {
+	var found Brokers
+	if !o.Offline {
+		found = askUpstreams(ctx, o, mqttUpstreams(c, nil))
+	}
+	o.Hooks = o.Hooks || len(hookSections(c)) > 0
+	all := found.recommend(ctx, o, c)
+	for _, u := range mqttUpstreams(c, nil) {
+		if wasAsked := len(found[surveyKey(u)]) > 0; !wasAsked {
+			all[u.name] = u.settings(ctx, o)
+		}
+	}
+	conclude(o, all)
+	return all
+}
+
+// Complete adds to an imported configuration what works with its brokers. It is a [convert.Options.Complete].
+func (s Brokers) Complete(ctx context.Context, o Options, c *configs.Config, comments map[string]string) (deliveryLines map[string]string) {
+	o.Hooks = len(hookSections(c)) > 0
+	all := s.recommend(ctx, o, c)
+	deliveryLines = make(map[string]string)
+	for name, settings := range all {
+		settings.applyTo(name, c.Upstreams[name], comments)
+		deliveryLines[name] = settings.Delivery.Line() + " # " + settings.DeliveryComment()
+	}
+	if haveLiveMoves(all) {
+		for _, hooks := range hookSections(c) {
+			hooks.HideTakeovers = true
+			o.Say("With hide_takeovers, hook servers do not get the disconnect of a live move, which would make the device look offline.")
+		}
+	}
+	conclude(o, all)
+	o.Say("")
+	return deliveryLines
+}
+
+// recommend returns the settings of the upstreams that were found to lead to brokers.
+func (s Brokers) recommend(ctx context.Context, o Options, c *configs.Config) map[string]Settings {
+	for _, u := range mqttUpstreams(c, nil) {
+		if !u.webSocket && leadElsewhere(s[surveyKey(u)]) {
+			o.Say("upstream %s does not speak MQTT, but its listener is set to read it, and would serve nobody: give it protocol: tcp", u.name)
+		}
+	}
 	upstreams := s.upstreamsOf(c)
 	nameNodes(ctx, o.Say, upstreams)
-	advice := upstreamAdvice{say: o.Say, options: o, config: c, comments: comments}
+	all := make(map[string]Settings)
 	for _, u := range upstreams {
-		advice.apply(ctx, u)
+		o.Say("upstream %s: %d of %d endpoints respond", u.name, len(responding(u.ports)), len(u.ports))
+		all[u.name] = u.settings(ctx, o)
 	}
-	if o.LiveMoves {
-		advice.concludeLiveMoves()
+	return all
+}
+
+// conclude says what the settings need from the operator.
+func conclude(o Options, all map[string]Settings) {
+	switch {
+	case haveLiveMoves(all):
+		o.Say("With live moves, EMQX's mqtt.server_keepalive must be off, and whatever tracks presence must ignore the reason takenover.")
+		if o.SessionExpiry == "" {
+			o.Say("Some persistent sessions of MQTT 3 reconnect in a drain, unless you add --session-expiry.")
+		}
+	case o.LiveMoves:
+		o.Say("--live-moves has no effect: no upstream has got them")
 	}
-	o.Say("")
+	sayRules(o.Say, o.Login, slices.Collect(maps.Values(all)))
+}
+
+func haveLiveMoves(all map[string]Settings) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(all)), func(s Settings) bool { return s.LiveMove != nil })
+}
+
+func hookSections(c *configs.Config) (sections []*configs.ExHook) {
+	for _, u := range c.Upstreams {
+		if u.ExHook != nil {
+			sections = append(sections, u.ExHook)
+		}
+	}
+	return sections
 }

@@ -4,72 +4,56 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/starter"
 	"github.com/mqedge/mqedge/edge/delivery"
 )
 
-// This file has the tests that init and import both run on the nodes.
-
-// SayFunc prints a line for the user.
-type SayFunc func(format string, args ...any)
-
-// DeliveryTrial is the result of trying the delivery check without a login.
-type DeliveryTrial struct {
-	Topic   string   // The topic that the nodes allow, or "" if they allow none.
-	Failing []string // A line for each node that does not pass.
-	apart   bool     // Some nodes do not get each other's messages.
+// deliveryTrial is the result of trying the delivery check.
+type deliveryTrial struct {
+	topic string // The topic with which all nodes pass, or "".
+	apart bool   // Some nodes do not get each other's messages.
 }
 
-func (t DeliveryTrial) works() bool { return t.Topic != "" && len(t.Failing) == 0 }
+func (t deliveryTrial) works() bool { return t.topic != "" }
 
-// TryDelivery tries the delivery check. With hooks, it prefers the topic that EMQX does not pass to them.
-func TryDelivery(ctx context.Context, say SayFunc, nodes []Port, hasHooks bool) DeliveryTrial {
+// tryDelivery tries the delivery check with one topic after the other, until all nodes pass it or are seen to be apart.
+func tryDelivery(ctx context.Context, say SayFunc, nodes []Port, topics []string) deliveryTrial {
 	if AllNeedLogin(nodes) {
 		say("the delivery check does not work: %s", admin.Printable(nodes[0].LoginFailure))
-		return DeliveryTrial{}
+		return deliveryTrial{}
 	}
-	topics := []string{configs.DeliveryTopic}
-	if hasHooks {
-		topics = []string{starter.HookSafeTopic, configs.DeliveryTopic}
-	}
-	var result *delivery.Result
+	accepting := nodes[slices.IndexFunc(nodes, func(n Port) bool { return !n.NeedsLogin })]
 	for _, topic := range topics {
-		say("publishing test messages below %s", topic)
-		result = askDelivery(ctx, nodes, topic)
-		if len(nodesWith(result, delivery.Passes, delivery.Outside, delivery.Split)) == 0 {
+		// The check itself would repeat a refused subscription at every node.
+		if err := accepting.tryTopic(ctx, topic); err != nil {
+			say("the delivery check does not work below %s: %s", topic, admin.Printable(accepting.Address+": "+err.Error()))
 			continue
 		}
-		trial := DeliveryTrial{
-			Topic:   topic,
-			Failing: nodesWith(result, delivery.Outside, delivery.Split, delivery.Unchecked, delivery.Down, delivery.Waiting),
-			apart:   len(nodesWith(result, delivery.Outside, delivery.Split)) > 0,
-		}
-		if trial.works() {
+		say("publishing test messages below %s", topic)
+		result := askDelivery(ctx, nodes, topic)
+		failing := nodesWith(result, delivery.Outside, delivery.Split, delivery.Unchecked, delivery.Down, delivery.Waiting)
+		if len(failing) == 0 {
 			say("the nodes deliver each other's messages")
+			return deliveryTrial{topic: topic}
 		}
-		return trial
+		say("the delivery check does not work:\n%s", strings.Join(failing, "\n"))
+		if len(nodesWith(result, delivery.Outside, delivery.Split)) > 0 {
+			return deliveryTrial{apart: true}
+		}
 	}
-	say("the delivery check does not work: %s", admin.Printable(cmp.Or(result.Nodes[0].Reason, "it has no result")))
-	return DeliveryTrial{}
+	return deliveryTrial{}
 }
 
-// TryGrace reports that live moves need a grace only if a node is seen to need it, because it has side effects while nothing moves.
-func TryGrace(ctx context.Context, say SayFunc, nodes []Port) (needed, tested bool) {
-	needed, err := askGrace(ctx, nodes)
-	switch {
-	case err != nil:
-		say("cannot test a takeover: %s", admin.Printable(err.Error()))
-	case needed:
-		say("a test takeover has ended a clean session, as in EMQX 6, so live moves need grace: 1s")
-	default:
-		say("a test takeover has kept a clean session, so live moves need no grace")
-	}
-	return needed, err == nil
+// tryTopic subscribes to a topic with the same levels as those of the delivery check.
+func (n *Port) tryTopic(ctx context.Context, prefix string) error {
+	ctx, cancel := context.WithTimeout(ctx, AskTimeout)
+	defer cancel()
+	return n.login().TrySubscription(ctx, n.Address, prefix+"/trial/0/all", 0)
 }
 
+// AllNeedLogin reports whether none of the nodes is known to accept the login of the survey.
 func AllNeedLogin(nodes []Port) bool {
 	return !slices.ContainsFunc(nodes, func(n Port) bool { return !n.NeedsLogin })
 }

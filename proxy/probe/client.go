@@ -186,13 +186,20 @@ func (c *Client) next(kind byte) (body []byte, err error) {
 		case err != nil:
 			return nil, reason(err)
 		case packet[0] == mqtt.SubackType && refusesSubscription(body):
-			return nil, fmt.Errorf("the subscription is refused: %s", mqtt.CodeName(mqtt.Level5, body[len(body)-1]))
+			return nil, subscriptionRefused(body[len(body)-1])
 		case packet[0]&0xf0 == kind:
 			return body, nil
 		case packet[0] == mqtt.DisconnectType:
 			return nil, disconnected(body)
 		}
 	}
+}
+
+// subscriptionRefused is the reason code of a SUBACK, as an error.
+type subscriptionRefused byte
+
+func (code subscriptionRefused) Error() string {
+	return "the subscription is refused: " + mqtt.CodeName(mqtt.Level5, byte(code))
 }
 
 // refusesSubscription reads the body of a SUBACK packet for one topic, which ends with the reason code.

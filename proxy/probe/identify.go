@@ -2,7 +2,9 @@ package probe
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
+	"net"
 
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/mqtt"
@@ -12,7 +14,7 @@ import (
 type Identity int
 
 const (
-	Unidentified Identity = iota // It has sent nothing.
+	Unidentified Identity = iota // It has sent nothing that shows a protocol.
 	Broker                       // It has sent a CONNACK.
 	OtherServer                  // It has sent something else.
 )
@@ -41,10 +43,31 @@ func (m MQTT) Identify(ctx context.Context, addr string) (Identity, error) {
 	if _, mismatch := errors.AsType[*ProxyMismatch](err); mismatch {
 		return Broker, err
 	}
-	if isSilent := isDial(a.err) || isClosed(a.err) || dial.IsTimeout(a.err); isSilent {
-		return Unidentified, result(ctx, err)
+	if errors.Is(a.err, mqtt.ErrNotConnack) {
+		return OtherServer, err
 	}
-	return OtherServer, err
+	if mayBeTLS := m.Dialer.TLS == nil && !isDial(a.err); mayBeTLS && speaksTLS(ctx, o.dialer, addr) {
+		return OtherServer, errors.New("the endpoint expects TLS")
+	}
+	return Unidentified, result(ctx, err)
+}
+
+// speaksTLS reports whether an endpoint responds to a ClientHello in TLS. Many such servers close without an alert if they get anything else.
+func speaksTLS(ctx context.Context, plain dial.Dialer, addr string) bool {
+	c, err := connect(ctx, plain, addr)
+	if err != nil {
+		return false
+	}
+	defer c.hangUp()
+	if c.start() != nil {
+		return false
+	}
+	host, _, _ := net.SplitHostPort(addr)
+	err = tls.Client(c, &tls.Config{ServerName: host}).Handshake()
+	_, hasCertificate := errors.AsType[*tls.CertificateVerificationError](err)
+	op, inOperation := errors.AsType[*net.OpError](err)
+	hasAlert := inOperation && op.Op == "remote error"
+	return err == nil || hasCertificate || hasAlert
 }
 
 // isFromBroker reports whether the endpoint has understood CONNECT, and has responded with a CONNACK.

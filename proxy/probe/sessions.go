@@ -38,3 +38,16 @@ func (l Login) SurvivesTakeover(ctx context.Context, from, to string, expiry uin
 	defer second.Close()
 	return second.sessionPresent, nil
 }
+
+// ErrNoSharing is the response of a broker that does not support shared subscriptions for a session. An ACL refuses with another code.
+const ErrNoSharing = subscriptionRefused(0x9e)
+
+// TrySubscription subscribes in a new session with this expiry, in seconds, and disconnects. The context must have a deadline.
+func (l Login) TrySubscription(ctx context.Context, addr, filter string, expiry uint32) error {
+	l.sessionExpiry, l.Topics = expiry, []string{filter}
+	client, err := l.Open(ctx, addr)
+	if err == nil {
+		client.Close()
+	}
+	return err
+}

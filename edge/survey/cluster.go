@@ -1,0 +1,140 @@
+package survey
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/configs/starter"
+)
+
+// cluster is the brokers of one upstream, which may turn out to be independent. It decides on the delivery check and on live moves, for all
+// commands.
+type cluster struct {
+	options Options
+	asked   bool
+	nodes   []Port // One port of each node that responds.
+	size    int    // The number of known nodes, including those that do not respond.
+
+	discovered           bool   // Nodes may appear that are not known yet.
+	keepsClientsTogether bool   // The upstream balances as it must for independent brokers.
+	topic                string // That of the present delivery check, or "".
+}
+
+func (c cluster) say(format string, args ...any) { c.options.Say(format, args...) }
+
+func (c cluster) isSingleNode() bool { return c.size == 1 && !c.discovered }
+
+// settings returns the keys that work, and says how to get the others.
+func (c cluster) settings(ctx context.Context) Settings {
+	if i := slices.IndexFunc(c.nodes, func(n Port) bool { return n.NeedsLogin }); i >= 0 && !c.options.Login.IsAnonymous() {
+		c.sayRefusedLogin(c.nodes[i])
+	}
+	check, trial := c.deliveryCheck(ctx)
+	s := Settings{Delivery: check, OneCluster: trial.works()}
+	if c.options.LiveMoves && !trial.apart && c.suitsLiveMoves(ctx) {
+		s.LiveMove = &configs.LiveMove{Translate: true}
+		s.LiveMove.Grace, s.LiveMoveComment = c.grace(ctx)
+		if c.options.SessionExpiry != "" {
+			s.LiveMove.SessionExpiry, _ = configs.ParseDuration(c.options.SessionExpiry) // It was checked with the other flags.
+		}
+	}
+	return s
+}
+
+func (c cluster) sayRefusedLogin(at Port) {
+	login := c.options.Login
+	c.say("the user %s cannot log in: %s", admin.Printable(login.Username), admin.Printable(at.LoginFailure))
+	if configs.EndsInBlank(login.password) {
+		c.say("  The password ends in a blank. Remove it unless that is intended.")
+	}
+}
+
+// deliveryCheck returns a check that is on only if it was seen to work, or has a login and cannot be tried. An anonymous one might fail
+// logins for ever.
+func (c cluster) deliveryCheck(ctx context.Context) (starter.DeliveryCheck, deliveryTrial) {
+	login := c.options.Login
+	check := login.suggestedCheck()
+	switch {
+	case c.isSingleNode():
+	case c.size > starter.MaxCheckedNodes:
+		c.say("the delivery check is off, because it puts too much load on more than %d nodes", starter.MaxCheckedNodes)
+	case len(c.nodes) > 1:
+		trial := tryDelivery(ctx, c.say, c.nodes, c.topics())
+		return c.checkAfter(trial), trial
+	case c.asked:
+		c.say("the delivery check cannot be tried with one node; if the upstream is a cluster, remove the # before delivery")
+	case c.keepsClientsTogether:
+		c.say("the delivery check was not tried, and the brokers may be independent; if they are a cluster, remove the # before delivery")
+	case login.IsAnonymous():
+		c.say("the delivery check was not tried, and has no login; if EMQX needs none, write delivery: {} under health")
+		check = c.suggestLogin()
+	default:
+		check = login.check(c.topic)
+	}
+	return check, deliveryTrial{}
+}
+
+// topics returns the topics to try. With hooks, the first is the one that EMQX does not pass to them.
+func (c cluster) topics() []string {
+	topic := cmp.Or(c.topic, configs.DeliveryTopic)
+	if c.options.Hooks && topic == configs.DeliveryTopic {
+		return []string{starter.HookSafeTopic, topic}
+	}
+	return []string{topic}
+}
+
+// checkAfter returns a check that is on only if all responding nodes have passed it, because it would keep clients away from the others.
+func (c cluster) checkAfter(trial deliveryTrial) starter.DeliveryCheck {
+	login := c.options.Login
+	switch {
+	case trial.works():
+		if c.options.Hooks && trial.topic == configs.DeliveryTopic {
+			c.say("  A message.publish hook gets these messages. To prevent that, let EMQX's ACL allow the check")
+			c.say("  %[1]s/#, and set topic: %[1]s under delivery.", starter.HookSafeTopic)
+		}
+		return login.check(trial.topic)
+	case trial.apart:
+		c.say("the brokers do not form one cluster, so they get neither the delivery check nor live moves")
+		c.say("  If they should, check `emqx ctl cluster status`, and repeat this command. If they are not one cluster, set shared_sessions: false.")
+	case login.IsAnonymous():
+		return c.suggestLogin()
+	default:
+		c.say("  The check is written as a comment. Correct the login or EMQX's ACL, and repeat this command.")
+	}
+	return login.suggestedCheck()
+}
+
+func (c cluster) suggestLogin() starter.DeliveryCheck {
+	user, file := suggestedLogin.Username, suggestedLogin.PasswordFile
+	c.say("  To avoid a node outside its cluster, create a user %s in EMQX, and put its password into the file %s.", user, file)
+	c.say("  Then remove the # before delivery, or repeat this command with --username %s --password-file %s.", user, file)
+	return suggestedLogin.suggestedCheck()
+}
+
+// suitsLiveMoves tests whether the nodes share their sessions. If that cannot be tested, the flag counts as the operator's word for it,
+// unless the upstream keeps clients on one broker.
+func (c cluster) suitsLiveMoves(ctx context.Context) bool {
+	if len(c.nodes) > 1 && !AllNeedLogin(c.nodes) {
+		shared, err := askSessions(ctx, c.nodes)
+		switch {
+		case shared:
+			return true
+		case err == nil:
+			c.say("the brokers do not take over each other's sessions, so they get no live moves; set shared_sessions: false")
+			return false
+		}
+	}
+	const untested = "cannot test whether the brokers share their sessions"
+	if c.keepsClientsTogether {
+		c.say("%s, and the original keeps clients on one of them, so they get no live moves", untested)
+		c.say("  If they are a cluster, remove the # before move and live_move.")
+		return false
+	}
+	if c.asked && !c.isSingleNode() {
+		c.say("%s; if they are no cluster, remove move and live_move", untested)
+	}
+	return true
+}

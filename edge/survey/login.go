@@ -1,0 +1,85 @@
+package survey
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/configs/starter"
+)
+
+// suggestedLogin is the login that comments and ACL rules show if the operator has given none.
+var suggestedLogin = Login{Username: "mqedge", PasswordFile: "mqedge.password"}
+
+// Login is the user as which the brokers are asked, and which the delivery check gets. The zero value is anonymous.
+type Login struct {
+	Username     string
+	PasswordFile string // The path that the configuration gets. It is "" for the login of an existing check.
+
+	password string
+}
+
+// ReadLogin reads the password in the same way as the edge will.
+func ReadLogin(username, passwordFile string) (Login, error) {
+	if strings.Contains(passwordFile, "}") {
+		return Login{}, fmt.Errorf("a configuration cannot refer to %s, because that path has a }: rename it", passwordFile)
+	}
+	password, err := configs.ReadValue(passwordFile)
+	switch {
+	case err != nil:
+		return Login{}, err
+	case password == "":
+		return Login{}, fmt.Errorf("%s is empty: write the password into it", passwordFile)
+	}
+	return Login{Username: username, PasswordFile: passwordFile, password: password}, nil
+}
+
+// IsAnonymous reports whether there is no login.
+func (l Login) IsAnonymous() bool { return l == Login{} }
+
+// orThatOf returns the login, or else that of the upstream's delivery check.
+func (l Login) orThatOf(u *configs.Upstream) Login {
+	if check := u.Health.Delivery; l.IsAnonymous() && check != nil {
+		return Login{Username: check.Username, password: check.Password}
+	}
+	return l
+}
+
+// check returns a delivery check with this login that is on.
+func (l Login) check(topic string) starter.DeliveryCheck {
+	if topic == configs.DeliveryTopic {
+		topic = ""
+	}
+	return starter.DeliveryCheck{On: true, Username: l.Username, PasswordFile: l.PasswordFile, Topic: topic}
+}
+
+// suggestedCheck returns a delivery check with this login that is a comment.
+func (l Login) suggestedCheck() starter.DeliveryCheck {
+	return starter.DeliveryCheck{Username: l.Username, PasswordFile: l.PasswordFile}
+}
+
+// sayRules prints the ACL rules that the checks need. Those for a user also allow all trials, and the topic for hooks, which may come later.
+func sayRules(say SayFunc, given Login, all []Settings) {
+	users := []string{given.Username}
+	usesDefaultRule := false
+	for _, s := range all {
+		users = append(users, s.Delivery.Username)
+		if s.Delivery.Username == "" && s.Delivery.Topic == starter.HookSafeTopic {
+			usesDefaultRule = true
+		}
+	}
+	users = slices.DeleteFunc(users, func(user string) bool { return user == "" })
+	slices.Sort(users)
+	for _, user := range slices.Compact(users) {
+		say("The user %s needs these rules at the top of EMQX's acl.conf, for the delivery check and for the names of the nodes:", admin.Printable(user))
+		say(`  {allow, {username, %q}, all, ["%s/#", "%s/#"]}.`, user, configs.DeliveryTopic, starter.HookSafeTopic)
+		say(`  {allow, {username, %q}, subscribe, ["%s+/clients/+/connected"]}.`, user, eventPrefix)
+	}
+	if usesDefaultRule {
+		say("From 6.3 on, EMQX's default ACL refuses the topic of the delivery check, and such a node gets no clients.")
+		say("Put this rule, with the edge's address, at the top of acl.conf:")
+		say(`  {allow, {ipaddr, "127.0.0.1"}, all, ["%s/#"]}.`, starter.HookSafeTopic)
+	}
+}

@@ -1,0 +1,49 @@
+package survey
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/configs/starter"
+)
+
+// MoveComment is the comment for move: live.
+const MoveComment = "devices stay connected while their node is drained"
+
+// Settings are the recommended keys of an upstream.
+type Settings struct {
+	ActiveCheck string // The type of health.active; "" if the upstream has a check. It never has a login.
+
+	// Delivery has a user name but no password file if the login is that of the upstream's present check.
+	Delivery starter.DeliveryCheck
+
+	LiveMove        *configs.LiveMove // It comes with move: live, and is nil without live moves.
+	LiveMoveComment string
+
+	Nodes      map[string]string // The node of each address whose node is known, and may be written.
+	OneCluster bool              // The brokers were seen to deliver each other's messages.
+}
+
+// DeliveryComment returns the comment for health.delivery.
+func (s Settings) DeliveryComment() string {
+	if !s.Delivery.On {
+		return "These keys are recommended if the brokers are a cluster, this one for up to 30 nodes."
+	}
+	return "avoids a node outside its cluster; let rules and subscribers ignore " + cmp.Or(s.Delivery.Topic, configs.DeliveryTopic) + "/#"
+}
+
+// applyTo adds all but the delivery check to an imported upstream. The comments are by path, as for [configs.Config.Short].
+func (s Settings) applyTo(name string, u *configs.Upstream, comments map[string]string) {
+	u.Health.Active.Type = cmp.Or(s.ActiveCheck, u.Health.Active.Type)
+	if s.LiveMove != nil {
+		u.Move, u.LiveMove = "live", *s.LiveMove
+		comments["upstreams."+name+".move"] = MoveComment
+		comments["upstreams."+name+".live_move"] = s.LiveMoveComment
+	}
+	// Upstreams that come from one block of the original share their list.
+	u.Endpoints = slices.Clone(u.Endpoints)
+	for i, e := range u.Endpoints {
+		u.Endpoints[i].Node = cmp.Or(s.Nodes[e.Address], e.Node)
+	}
+}
