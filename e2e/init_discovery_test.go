@@ -90,7 +90,7 @@ func (h *host) mqedge(args ...string) string {
 
 func TestTheFilesOfInitForGossipWorkUnchangedOnEveryHost(t *testing.T) {
 	t.Parallel()
-	for name, options := range map[string][]string{"plain": nil, "hooks": {"--hooks", "127.0.0.1:9100"}} {
+	for name, options := range map[string][]string{"plain": loginArgs(t, surveyPassword), "hooks": {"--hooks", "127.0.0.1:9100"}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := newInternet(t, "init-"+name, 3)
@@ -109,7 +109,7 @@ func TestTheFilesOfInitForGossipWorkUnchangedOnEveryHost(t *testing.T) {
 			}
 			for _, e := range []*edge{first, second} {
 				e.awaitEndpoints("emqx", nodes...)
-				if name == "plain" { // With hooks, the check is off until it has a login.
+				if name == "plain" { // The check is off without a login.
 					e.awaitVerdicts("emqx", "passes", len(nodes))
 				}
 			}

@@ -149,11 +149,14 @@ func TestInitWritesWhatWorksAndSaysHowToGetTheRest(t *testing.T) {
 			nodes, last := startNodesForInit(t, broker.Options{})
 			last.SetFault(broker.Alone)
 			return nodes
-		}, "do not form one cluster", "  delivery: {}"},
+		}, "do not form one cluster", "#delivery: {}"},
 		"hooks": {func(t *testing.T) []string {
 			nodes, _ := startNodesForInit(t, broker.Options{})
 			return append(nodes, "--hooks", deadAddress(t))
-		}, "mechanism = scram", "topic: $SYS/mqedge"},
+		}, "mechanism = scram", "{topic: $SYS/mqedge}"},
+		"a topic that EMQX 6.3 refuses": {func(t *testing.T) []string {
+			return append(startOnHosts(t, broker.Options{}, 2, 3), "--hooks", deadAddress(t))
+		}, `{allow, {ipaddr, "127.0.0.1"}, all, ["$SYS/mqedge/#"]}.`, "{topic: $SYS/mqedge}"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

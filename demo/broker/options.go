@@ -44,6 +44,9 @@ type Options struct {
 	// and is called concurrently. Without it all clients are accepted.
 	Authenticate func(ctx context.Context, connect packets.Packet, client net.Addr) byte
 
+	// Authorize returns the code with which a subscription is refused, or 0. It must not block or call the node. Without it all are accepted.
+	Authorize func(client Client, filter string) byte
+
 	// OnEvent is called from the goroutine of the connection, so concurrently. It must not call Close. It is not called after Close has
 	// returned.
 	OnEvent func(Event)
@@ -62,5 +65,8 @@ func (o Options) withDefaults() Options {
 	o.MaxPacketSize = cmp.Or(o.MaxPacketSize, 1<<20)
 	o.SessionExpiry = cmp.Or(o.SessionExpiry, 2*time.Hour)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	if o.Authorize == nil {
+		o.Authorize = func(Client, string) byte { return 0 }
+	}
 	return o
 }

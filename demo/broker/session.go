@@ -127,6 +127,10 @@ func (s *session) released(id uint16) {
 func (s *session) subscribe(pk packets.Packet) {
 	ack := codec.New(packets.Suback, pk.PacketID)
 	for _, f := range pk.Filters {
+		if refusal := s.conn.node.opts.Authorize(s.conn.client, f.Filter); refusal != 0 {
+			ack.ReasonCodes = append(ack.ReasonCodes, refusal)
+			continue
+		}
 		s.subscriptions[f.Filter] = f.Qos
 		ack.ReasonCodes = append(ack.ReasonCodes, f.Qos)
 	}

@@ -172,7 +172,8 @@ func (n *Port) tryLogin(ctx context.Context) {
 		// A broker has agreed to the subprotocol mqtt before the gate can hold the login back.
 		n.IsBroker = errors.Is(err, probe.ErrRefused) || errors.Is(err, probe.ErrSpared)
 		if !n.IsBroker {
-			n.Failure, n.lacksWebSocket = Cause(err), true
+			n.Failure = Cause(err)
+			n.lacksWebSocket = !dial.IsTimeout(err) // A slow login says nothing about the protocol.
 			return
 		}
 	}

@@ -1,0 +1,57 @@
+package survey
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/mochi-mqtt/server/v2/packets"
+
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/test/must"
+)
+
+func parse(t *testing.T, upstream string) *configs.Config {
+	t.Helper()
+	c, problems := configs.Parse("mqedge.yaml", []byte("listeners: {mqtt: {bind: '127.0.0.1:0', upstream: emqx}}\nupstreams: {emqx: {"+upstream+"}}"))
+	must.Succeed(t, problems.Err())
+	return c
+}
+
+func TestAnUntriedCheckNeedsALoginAndNoSignOfIndependentBrokers(t *testing.T) {
+	const two = "endpoints: ['127.0.0.1:1', '127.0.0.1:2']"
+	for name, c := range map[string]struct {
+		upstream    string
+		login       Login
+		check, live bool
+	}{
+		"a login":            {two, suggestedLogin, true, true},
+		"no login":           {two, Login{}, false, true},
+		"one node":           {"endpoints: ['127.0.0.1:1']", suggestedLogin, false, false},
+		"a standby":          {two + ", balance: first", suggestedLogin, false, false},
+		"no shared sessions": {two + ", shared_sessions: false", suggestedLogin, false, false},
+	} {
+		s := Recommend(t.Context(), parse(t, c.upstream), Options{Say: t.Logf, Login: c.login, LiveMoves: true, Offline: true})["emqx"]
+		if s.Delivery.On != c.check || (s.LiveMove != nil) != c.live {
+			t.Errorf("%s: the settings are %+v, want the check: %t, live moves: %t", name, s, c.check, c.live)
+		}
+	}
+}
+
+func TestAnUpstreamIsAskedWithTheLoginAndTheTopicOfItsCheck(t *testing.T) {
+	o := broker.Options{Authorize: func(client broker.Client, filter string) byte {
+		if client.Username == "edge" && strings.HasPrefix(filter, "site/") {
+			return 0
+		}
+		return packets.ErrNotAuthorized.Code
+	}}
+	nodes := broker.NewCluster()
+	a, b := must.Value(nodes.Start(o))(t), must.Value(nodes.Start(o))(t)
+	defer a.Close()
+	defer b.Close()
+	c := parse(t, fmt.Sprintf(`send_proxy: "off", endpoints: [%q, %q], health: {delivery: {username: edge, password: x, topic: site}}`, a.Addr(), b.Addr()))
+	if s := Recommend(t.Context(), c, Options{Say: t.Logf, Hooks: true})["emqx"]; !s.OneCluster || s.Delivery.Topic != "site" {
+		t.Errorf("the settings are %+v, want a working check below site", s)
+	}
+}
