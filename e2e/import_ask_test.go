@@ -223,7 +223,7 @@ listen mqtt_ws
 	if code != 0 || strings.Contains(config, "protocol: tcp") || strings.Contains(config, "\n    move: live") || strings.Count(config, "\n      delivery: {}") != 2 {
 		t.Errorf("exit code %d\n%s\n%s", code, said, config)
 	}
-	if !containsAll(config, []string{"192.0.2.0/24", "active: {type: mqtt}", "active: {type: tcp}", "node: node4"}) {
+	if !containsAll(config, []string{"192.0.2.0/24", "active: {type: mqtt}", "active: {type: tcp}", "node: d"}) {
 		t.Error(config)
 	}
 }

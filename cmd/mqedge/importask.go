@@ -26,6 +26,7 @@ type askFlags struct {
 	liveMoves     bool
 	sessionExpiry string
 	credentials   loginFlags
+	nodePorts     nodePortsFlag
 }
 
 // importFunc converts the files of the command line.
@@ -35,6 +36,7 @@ func (f *askFlags) add(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.ask, "ask", false, "ask the endpoints that may be brokers, and write the checks and node names that work")
 	cmd.Flags().BoolVar(&f.liveMoves, "live-moves", false, "keep devices connected while their node is drained; implies --ask")
 	cmd.Flags().StringVar(&f.sessionExpiry, "session-expiry", "", "EMQX's mqtt.session_expiry_interval as a `DURATION`, to move all persistent sessions of MQTT 3 live")
+	cmd.Flags().Var(&f.nodePorts, "node-ports", "the `PORTS` of each node of a host, such as 1883+8883,1884+8884, if EMQX does not name them; can be repeated")
 	f.credentials.add(cmd)
 }
 
@@ -52,7 +54,7 @@ func (f *askFlags) run(cmd *cobra.Command, files []string, o convert.Options, co
 		return nil, err
 	}
 	if asks := f.ask || f.liveMoves || !login.IsAnonymous(); !asks {
-		return convertFiles(o)
+		return f.nodePorts.importWithoutAsking(say, o, convertFiles)
 	}
 	if f.liveMoves && o.Protocol == "tcp" {
 		return nil, errors.New("--live-moves needs listeners that read MQTT: remove --protocol tcp")
@@ -64,7 +66,10 @@ func (f *askFlags) run(cmd *cobra.Command, files []string, o convert.Options, co
 	if err != nil || first.YAML == nil {
 		return first, err
 	}
-	choices := survey.Options{Say: say, Login: login, LiveMoves: f.liveMoves, SessionExpiry: f.sessionExpiry}
+	if err := f.nodePorts.check(&first.Config); err != nil {
+		return first, err
+	}
+	choices := survey.Options{Say: say, Login: login, LiveMoves: f.liveMoves, SessionExpiry: f.sessionExpiry, NodePorts: f.nodePorts.groups}
 	brokers := survey.AskBrokers(cmd.Context(), choices, first)
 	o.SpeakMQTT, o.SpeakOther = brokers.Confirm(first), brokers.Refute(first)
 	o.Complete = func(c *configs.Config, comments map[string]string) map[string]string {

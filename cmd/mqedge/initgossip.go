@@ -48,7 +48,7 @@ func parseNodePorts(args []string) (nodes [][]int, err error) {
 		for text := range strings.SplitSeq(node, "+") {
 			port, err := strconv.ParseUint(text, 10, 16)
 			if err != nil || port == 0 {
-				return nil, fmt.Errorf("%q is not a port: with --gossip, list the MQTT ports of an EMQX host, such as 1883, and separate the edges by commas", text)
+				return nil, fmt.Errorf("%q is %w: with --gossip, list the MQTT ports of an EMQX host, such as 1883, and separate the edges by commas", text, errNotAPort)
 			}
 			if slices.Contains(all, int(port)) {
 				return nil, fmt.Errorf("the port %d is given twice", port)

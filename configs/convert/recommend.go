@@ -35,7 +35,7 @@ func (d *Draft) noteSharedHosts() {
 			}
 			host, _, _ := net.SplitHostPort(e.Address)
 			if count[host]++; count[host] == 2 {
-				d.Note(d.upstreamAt[name], "several endpoints are on %s: if they are ports of one broker, give them the same node, "+
+				d.Note(d.upstreamAt[name], "several endpoints are on %s: if they are ports of one broker, give them the same node (see --node-ports), "+
 					"or draining one port moves its clients to the same broker", Quote(host))
 			}
 		}

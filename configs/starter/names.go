@@ -30,17 +30,24 @@ func hasOtherNumber(host, number string) bool {
 
 // namesOfHosts returns the shortest form of the addresses that tells them apart.
 func namesOfHosts(addresses []string) []string {
-	hostAndPort := func(address string) string { return hostOf(address) + "-" + portOf(address) }
 	names := make([]string, len(addresses))
-	for _, form := range []func(string) string{shortHost, hostOf, hostAndPort} {
+	for form := range HostNames(addresses[0]) {
 		distinct := make(map[string]bool)
 		for i, address := range addresses {
-			names[i] = strings.ReplaceAll(form(address), ":", "_") // A name must not have the colons of IPv6.
+			names[i] = HostNames(address)[form]
 			distinct[names[i]] = true
 		}
 		if len(distinct) == len(names) {
 			break
 		}
+	}
+	return names
+}
+
+// HostNames returns the names that a node can get from its address, from the shortest to the most specific.
+func HostNames(address string) (names []string) {
+	for _, name := range []string{shortHost(address), hostOf(address), hostOf(address) + "-" + portOf(address)} {
+		names = append(names, strings.ReplaceAll(name, ":", "_")) // A name must not have the colons of IPv6.
 	}
 	return names
 }

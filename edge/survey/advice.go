@@ -17,17 +17,6 @@ func (u brokerUpstream) settings(ctx context.Context, o Options) Settings {
 		s = c.settings(ctx)
 	}
 	s.ActiveCheck = u.missingCheck()
-	// A strict hash ranks the names in place of the addresses, so names could separate clients that meet through different upstreams.
-	if u.config.HashStrict && !s.OneCluster {
-		o.Say("upstream %s gets no node names, because they would change which broker its hash chooses", u.name)
-		return s
-	}
-	s.Nodes = make(map[string]string)
-	for _, port := range u.ports {
-		if port.Node != "" {
-			s.Nodes[port.Address] = port.Node
-		}
-	}
 	return s
 }
 

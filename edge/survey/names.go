@@ -3,35 +3,124 @@ package survey
 import (
 	"context"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/configs/convert"
-	"github.com/mqedge/mqedge/configs/starter"
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/configs/nodenames"
 )
 
-// nameNodes sets the node of each port that is an endpoint in the file. The only port of a host gets a name as in init. Several ports of one
-// host may be one node or many, so they get a name only from EMQX.
-func nameNodes(ctx context.Context, say SayFunc, upstreams []brokerUpstream) {
-	ports := distinctPorts(upstreams)
+// NameWithoutAsking writes the node names that follow from a configuration and the operator's groups. It does not even use the DNS.
+func NameWithoutAsking(o Options, c *configs.Config) {
+	all := make(map[string]Settings)
+	addNames(o.Say, nameOffline(o, c), nil, all)
+	for name, settings := range all {
+		settings.applyTo(name, c.Upstreams[name], nil)
+	}
+}
+
+// nameOffline takes the endpoints of all MQTT listeners for brokers.
+func nameOffline(o Options, c *configs.Config) *nodenames.Plan {
+	evidence := nodenames.Evidence{Groups: o.NodePorts}
+	for _, u := range mqttUpstreams(c, nil) {
+		evidence.Brokers = append(evidence.Brokers, u.name)
+	}
+	plan := nodenames.New(c, evidence)
+	reportNodes(o.Say, plan)
+	return plan
+}
+
+// nameNodes asks EMQX and the DNS, and sets the node of each port that is an endpoint in the file. It does not change the file.
+func nameNodes(ctx context.Context, o Options, c *configs.Config, upstreams []brokerUpstream) *nodenames.Plan {
+	if o.Offline {
+		return nameOffline(o, c)
+	}
+	reported, err := askNames(ctx, responding(distinctPorts(upstreams)))
+	if err != nil {
+		o.Say("cannot ask for the name of a node: %s", admin.Printable(err.Error()))
+	}
+	evidence := nodenames.Evidence{Reported: reported, Groups: o.NodePorts, IPs: lookUpEndpoints(ctx, o.Say, c, distinctPorts(upstreams))}
+	for _, u := range upstreams {
+		evidence.Brokers = append(evidence.Brokers, u.name)
+	}
+	plan := nodenames.New(c, evidence)
+	reportNodes(o.Say, plan)
+	for _, u := range upstreams {
+		for i := range u.config.Endpoints {
+			u.ports[i].Node = plan.Node(u.ports[i].Address)
+		}
+	}
+	return plan
+}
+
+// lookUpEndpoints returns the addresses of all hosts, because a file can name one host in several ways. It reports the brokers whose
+// name may stand for several nodes.
+func lookUpEndpoints(ctx context.Context, say SayFunc, c *configs.Config, brokers []Port) map[string][]netip.Addr {
 	var addresses []string
+	for _, u := range c.Upstreams {
+		for _, e := range u.Endpoints {
+			addresses = append(addresses, e.Address)
+		}
+	}
+	slices.Sort(addresses)
+	addresses = slices.Compact(addresses)
+	ips := make(map[string][]netip.Addr)
+	for i, h := range LookUpHosts(ctx, addresses) {
+		ips[h.Name] = slices.Concat(h.V4, h.V6)
+		if h.MayBeSeveral() && slices.ContainsFunc(brokers, func(p Port) bool { return p.Address == addresses[i] }) {
+			say("%s has several addresses, but mqedge takes it for one node, and does not balance over them", admin.Printable(addresses[i]))
+			say("  If they are several nodes, list one address of each.")
+		}
+	}
+	return ips
+}
+
+// reportNodes lists the ports of each node, and says what to do about the other ports.
+func reportNodes(say SayFunc, plan *nodenames.Plan) {
+	for _, group := range plan.Overruled {
+		say("the ports %v are not grouped, because EMQX or the file says that they belong to different nodes", group)
+	}
+	addresses := plan.Addresses()
+	for _, node := range slices.Sorted(maps.Keys(addresses)) {
+		if node != "" {
+			say("node %s has %s", node, admin.Printable(strings.Join(addresses[node], ", ")))
+		}
+	}
+	if unnamed := addresses[""]; len(unnamed) > 0 {
+		say("a drain by node name misses these endpoints, because their node is not known: %s", admin.Printable(strings.Join(unnamed, ", ")))
+		say("  Import with a flag such as --node-ports 1883+8883 for each node of a host, or add the same node: NAME to all its ports.")
+		say("  If a host has only one node, mqedge drain --host needs no names.")
+	}
+}
+
+// addNames adds the nodes to the settings of each upstream. One that is not for MQTT, as for TLS passthrough, gets no other settings.
+func addNames(say SayFunc, plan *nodenames.Plan, asked []brokerUpstream, all map[string]Settings) {
+	var clusters [][]string
+	for _, u := range asked {
+		if all[u.name].OneCluster {
+			clusters = append(clusters, addressesOf(responding(u.ports)))
+		}
+	}
+	nodes, skipped := plan.Endpoints(clusters)
+	for name := range nodes {
+		settings, hasOthers := all[name]
+		settings.Nodes, settings.OnlyNodes = nodes[name], !hasOthers
+		all[name] = settings
+	}
+	for _, name := range skipped {
+		say("upstream %s gets no node names, because they would change which broker its hash chooses", name)
+		say("  If the brokers are one cluster, add node: NAME to its endpoints. Otherwise drain them by address, or with --host.")
+	}
+}
+
+// addressesOf returns the address of each port.
+func addressesOf(ports []Port) (addresses []string) {
 	for _, port := range ports {
 		addresses = append(addresses, port.Address)
 	}
-	alone, together := splitBySharedHost(say, ports, LookUpHosts(ctx, addresses))
-	names := askForNames(ctx, say, together)
-	for i, name := range (starter.Setup{Nodes: alone}).NodeNames() {
-		names[alone[i]] = name
-	}
-	// Hooks need EMQX's own names, which it tells a user with the recommended rules.
-	keepsName := func(p Port) bool { return p.access.Username == "" || !slices.Contains(alone, p.Address) }
-	maps.Copy(names, nameByEMQX(ctx, say, slices.DeleteFunc(responding(ports), keepsName)))
-	for _, u := range upstreams {
-		for i := range u.config.Endpoints {
-			u.ports[i].Node = names[u.ports[i].Address]
-		}
-	}
+	return addresses
 }
 
 // distinctPorts returns the ports that are endpoints in the file, each once.
@@ -46,63 +135,6 @@ func distinctPorts(upstreams []brokerUpstream) (ports []Port) {
 		}
 	}
 	return ports
-}
-
-// splitBySharedHost returns the addresses of the ports that are alone on their host, and the other ports. hosts has the host of each port,
-// because a file can name one host in several ways. A name that may stand for several nodes is in neither result.
-func splitBySharedHost(say SayFunc, ports []Port, hosts []Host) (alone []string, together []Port) {
-	portsAt := make(map[string]int)
-	for _, h := range hosts {
-		for _, spelling := range h.spellings() {
-			portsAt[spelling]++
-		}
-	}
-	isShared := func(spelling string) bool { return portsAt[spelling] > 1 }
-	for i, port := range ports {
-		switch h := hosts[i]; {
-		case h.MayBeSeveral():
-			say("%s has several addresses, but mqedge takes it for one node, and does not balance over them", admin.Printable(port.Address))
-			say("  If they are several nodes, list one address of each in the original, and import again.")
-		case slices.ContainsFunc(h.spellings(), isShared):
-			together = append(together, port)
-		default:
-			alone = append(alone, port.Address)
-		}
-	}
-	return alone, together
-}
-
-// spellings returns the name and the IP addresses of the host, each once.
-func (h Host) spellings() []string {
-	all := []string{convert.SameHost(h.Name)}
-	for _, ip := range slices.Concat(h.V4, h.V6) {
-		all = append(all, ip.String())
-	}
-	slices.Sort(all)
-	return slices.Compact(all)
-}
-
-// askForNames returns the nodes that EMQX names, by address, and says what to do about the other ports.
-func askForNames(ctx context.Context, say SayFunc, ports []Port) map[string]string {
-	names, err := askNames(ctx, responding(ports))
-	byNode := make(map[string][]string)
-	for _, port := range ports {
-		node := names[port.Address]
-		byNode[node] = append(byNode[node], admin.Printable(port.Address))
-	}
-	unnamed := byNode[""]
-	delete(byNode, "")
-	for _, node := range slices.Sorted(maps.Keys(byNode)) {
-		say("node %s has %s", node, strings.Join(byNode[node], ", "))
-	}
-	if err != nil {
-		say("cannot ask for the name of a node: %s", admin.Printable(err.Error()))
-	}
-	if len(unnamed) > 0 {
-		say("these endpoints share a host with others, and their node is not known: %s", strings.Join(unnamed, ", "))
-		say("  Add the same node: NAME to all ports of one node. If a host has only one node, mqedge drain --host needs no names.")
-	}
-	return names
 }
 
 // responding returns the ports without a failure.

@@ -22,6 +22,7 @@ type Settings struct {
 	LiveMoveComment string
 
 	Nodes      map[string]string // The node of each address whose node is known, and may be written.
+	OnlyNodes  bool              // The upstream has ports of these nodes, but none was seen to speak MQTT, so nothing else is recommended.
 	OneCluster bool              // The brokers were seen to deliver each other's messages.
 }
 

@@ -19,11 +19,13 @@ type Options struct {
 	SessionExpiry string // EMQX's mqtt.session_expiry_interval as a valid duration; "" if it is not known.
 	Hooks         bool   // EMQX will call hooks, even if the configuration has none.
 	Offline       bool   // [Recommend] contacts nothing.
+
+	NodePorts [][]int // The ports of each node of a host, for those that EMQX does not name.
 }
 
 // Recommend asks the endpoints of the MQTT upstreams of a configuration, which it does not change, and returns their settings by name. An
 // upstream that cannot be asked, offline or because its endpoints are discovered, gets the delivery check only with a login. One at which no
-// broker responds is not in the result.
+// broker responds, or whose TLS is passed through, is in the result only if it has nodes: see [Settings.OnlyNodes].
 func Recommend(ctx context.Context, c *configs.Config, o Options) map[string]Settings {
 	var found Brokers
 	if !o.Offline {
@@ -33,7 +35,9 @@ func Recommend(ctx context.Context, c *configs.Config, o Options) map[string]Set
 	all := found.recommend(ctx, o, c)
 	for _, u := range mqttUpstreams(c, nil) {
 		if wasAsked := len(found[surveyKey(u)]) > 0; !wasAsked {
-			all[u.name] = u.settings(ctx, o)
+			settings := u.settings(ctx, o)
+			settings.Nodes = all[u.name].Nodes
+			all[u.name] = settings
 		}
 	}
 	conclude(o, all)
@@ -47,7 +51,9 @@ func (s Brokers) Complete(ctx context.Context, o Options, c *configs.Config, com
 	deliveryLines = make(map[string]string)
 	for name, settings := range all {
 		settings.applyTo(name, c.Upstreams[name], comments)
-		deliveryLines[name] = settings.Delivery.Line() + " # " + settings.DeliveryComment()
+		if !settings.OnlyNodes {
+			deliveryLines[name] = settings.Delivery.Line() + " # " + settings.DeliveryComment()
+		}
 	}
 	if haveLiveMoves(all) {
 		for _, hooks := range hookSections(c) {
@@ -68,12 +74,13 @@ func (s Brokers) recommend(ctx context.Context, o Options, c *configs.Config) ma
 		}
 	}
 	upstreams := s.upstreamsOf(c)
-	nameNodes(ctx, o.Say, upstreams)
+	plan := nameNodes(ctx, o, c, upstreams)
 	all := make(map[string]Settings)
 	for _, u := range upstreams {
 		o.Say("upstream %s: %d of %d endpoints respond", u.name, len(responding(u.ports)), len(u.ports))
 		all[u.name] = u.settings(ctx, o)
 	}
+	addNames(o.Say, plan, upstreams, all)
 	return all
 }
 

@@ -1,0 +1,108 @@
+// Package nodenames decides which endpoints of a configuration are ports of one node, and what that node is called. It contacts nothing.
+//
+// An operator restarts the machine whose name was drained. So a name must cover all ports of its node, and must not suggest another
+// machine. In doubt an endpoint gets no name, which a drain reports.
+package nodenames
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+
+	"github.com/mqedge/mqedge/configs"
+)
+
+// Evidence is what is known about the endpoints besides the configuration. Addresses and hosts are spelled as they are there.
+type Evidence struct {
+	Brokers  []string                // The names of the upstreams that are known to lead to brokers.
+	Reported map[string]string       // The name that EMQX has reported for an address.
+	Groups   [][]int                 // The ports that the operator has declared to be one node, on each host.
+	IPs      map[string][]netip.Addr // The addresses of each host name.
+}
+
+// Plan has the nodes of a configuration.
+type Plan struct {
+	// Overruled has the groups of [Evidence] whose ports belong to several nodes, according to EMQX or the configuration.
+	Overruled [][]int
+
+	site *site
+}
+
+// New finds the nodes of a configuration, without changing it.
+func New(c *configs.Config, e Evidence) *Plan {
+	s := newSite(c, e)
+	// The best evidence comes first, because ports are not joined against what is known already.
+	s.joinByName()
+	overruled := s.joinGroups(e.Groups)
+	s.joinParallelUpstreams()
+	s.nameNodes()
+	return &Plan{Overruled: overruled, site: s}
+}
+
+// UnknownPorts returns those of the port numbers that no endpoint has, apart from hook servers.
+func UnknownPorts(c *configs.Config, numbers []int) []int {
+	ports := newSite(c, Evidence{}).ports
+	return slices.DeleteFunc(slices.Clone(numbers), func(number int) bool {
+		return slices.ContainsFunc(ports, func(p *port) bool { return p.number == number && p.role != hookServer })
+	})
+}
+
+// Node returns the name of the node that has an address, or "" if it is not known.
+func (p *Plan) Node(address string) string {
+	if port := p.site.find(address); port != nil {
+		return port.node.name
+	}
+	return ""
+}
+
+// Addresses returns the addresses of each node by its name. Those of brokers whose node is not known are under "".
+func (p *Plan) Addresses() map[string][]string {
+	all := make(map[string][]string)
+	for _, port := range p.site.ports {
+		isBesideBroker := port.role == likelyBroker && len(port.host.nodes(broker)) > 0
+		if port.role == broker || isBesideBroker {
+			all[port.node.name] = append(all[port.node.name], port.address)
+		}
+	}
+	return all
+}
+
+// Endpoints returns, for each upstream that has nodes, the node that each address is to have in the file. Nodes that are there already
+// stay. Each of the clusters has addresses that were seen to be one cluster.
+//
+// A strict hash ranks the names in place of the addresses, so new names would give its clients other brokers. Unless those are one
+// cluster, such an upstream is skipped.
+func (p *Plan) Endpoints(clusters [][]string) (nodes map[string]map[string]string, skipped []string) {
+	nodes = make(map[string]map[string]string)
+	for _, u := range p.site.upstreams {
+		names, hasNewName := make(map[string]string), false
+		for i, e := range u.config.Endpoints {
+			if name := cmp.Or(e.Node, u.ports[i].node.name); name != "" {
+				names[e.Address], hasNewName = name, hasNewName || e.Node == ""
+			}
+		}
+		isWithin := func(cluster []string) bool { return p.isWithin(u, cluster) }
+		changesHash := u.config.HashStrict && hasNewName && (len(u.ports) > 1 || u.discovers())
+		switch {
+		case u.role == hookServer, len(names) == 0:
+		case changesHash && !slices.ContainsFunc(clusters, isWithin):
+			skipped = append(skipped, u.name)
+		default:
+			nodes[u.name] = names
+		}
+	}
+	return nodes, skipped
+}
+
+// isWithin reports whether all ports of an upstream are among the addresses. Only for a port that could not be asked, another port of
+// its node counts too, because hosts can run a cluster beside independent brokers.
+func (p *Plan) isWithin(u *upstream, addresses []string) bool {
+	ports, nodes := make(map[*port]bool), make(map[*node]bool)
+	for _, address := range addresses {
+		if port := p.site.find(address); port != nil {
+			ports[port], nodes[port.node] = true, true
+		}
+	}
+	isOutside := func(port *port) bool { return !nodes[port.node] || port.asked && !ports[port] }
+	return !u.discovers() && !slices.ContainsFunc(u.ports, isOutside)
+}
