@@ -1,0 +1,78 @@
+package locate
+
+import (
+	"bufio"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+)
+
+// stateListen is TCP_LISTEN of Linux.
+const stateListen = 0x0A
+
+// ownAddresses returns the addresses of this host. It leaves out interfaces that are down, because kube-proxy keeps the addresses of all
+// Services on such an interface.
+func ownAddresses() ([]netip.Addr, error) {
+	all, err := net.InterfaceAddrs()
+	if err != nil {
+		return nil, err
+	}
+	interfaces, err := net.Interfaces()
+	if err != nil {
+		return nil, err
+	}
+	var unused []netip.Addr
+	for _, i := range interfaces {
+		if i.Flags&net.FlagUp == 0 {
+			addresses, _ := i.Addrs() // The interface may be gone.
+			unused = append(unused, ipsOf(addresses)...)
+		}
+	}
+	return slices.DeleteFunc(ipsOf(all), func(ip netip.Addr) bool { return slices.Contains(unused, ip) }), nil
+}
+
+func ipsOf(addresses []net.Addr) (ips []netip.Addr) {
+	for _, a := range addresses {
+		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
+			ips = append(ips, prefix.Addr())
+		}
+	}
+	return ips
+}
+
+// listeningSockets returns the addresses of the listening TCP sockets, by port. It finds none on other systems than Linux.
+func listeningSockets() map[uint16][]netip.Addr {
+	found := make(map[uint16][]netip.Addr)
+	for _, path := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
+		if table, err := os.Open(path); err == nil {
+			addListening(found, table)
+			table.Close()
+		}
+	}
+	return found
+}
+
+// addListening reads the beginning of a table of sockets. Linux lists the listening ones first, and a million connections may follow.
+func addListening(found map[uint16][]netip.Addr, table io.Reader) {
+	lines := bufio.NewScanner(table)
+	lines.Scan() // The heading.
+	for lines.Scan() {
+		var slot, remote string
+		var local []byte
+		var port, state uint16
+		_, err := fmt.Sscanf(lines.Text(), "%s %x:%x %s %x", &slot, &local, &port, &remote, &state)
+		if err != nil || state != stateListen {
+			return
+		}
+		for word := local; len(word) >= 4; word = word[4:] { // Each word is printed as a number of the host's byte order.
+			binary.NativeEndian.PutUint32(word, binary.BigEndian.Uint32(word))
+		}
+		if ip, ok := netip.AddrFromSlice(local); ok {
+			found[port] = append(found[port], ip.Unmap())
+		}
+	}
+}
