@@ -46,7 +46,7 @@ type Report struct {
 	WaitsFor string `json:"waits_for,omitempty"`
 	// Losing is set if the eviction is paused because sessions are being lost.
 	Losing bool `json:"losing,omitempty"`
-	// Evicted says how the clients of upstreams with `move: live` have left so far.
+	// Evicted says how the clients have left so far. It is zero unless a drained upstream has `move: live`.
 	Evicted Clients `json:"moved,omitzero"`
 	// Run identifies the memory from which Away is counted. An upgrade keeps it, and a restart changes it.
 	Run uint32 `json:"run,omitempty"`

@@ -131,9 +131,8 @@ func (r *Reconciler) moveLive(e *eviction, l *lane, c served.Conn, info *served.
 		return moving // Two goals have selected it, or a later scan has found it again.
 	}
 	if !r.movesLive(e, info.Upstream) {
-		replacesLiveMove := e.goal.Forced && e.goal.Reroute == nil && r.path.MovesLive(info.Upstream)
-		if replacesLiveMove && !r.live.moving(id) { // A move in flight is counted when it ends.
-			r.count(e, from, served.MoveResult{Reason: Forced})
+		if !r.live.moving(id) { // A move in flight is counted when it ends.
+			r.countReconnect(e, l, c, info)
 		}
 		return reconnects
 	}
@@ -157,6 +156,22 @@ func (r *Reconciler) moveLive(e *eviction, l *lane, c served.Conn, info *served.
 	}
 	r.beginMove(&attempt{conn: c, id: id, from: from, eviction: e, sample: e.sampleFor(l.destination), began: now, transient: transient}, info)
 	return moving
+}
+
+// countReconnect counts a client for which no live move is considered. A drain that reports live moves must also report the clients that it
+// disconnects in other upstreams, such as one that has been renamed since they connected.
+func (r *Reconciler) countReconnect(e *eviction, l *lane, c served.Conn, info *served.Info) {
+	from := placeOf(info)
+	if r.path.MovesLive(info.Upstream) {
+		if e.goal.Forced && e.goal.Reroute == nil {
+			r.count(e, from, served.MoveResult{Reason: Forced})
+		}
+		return
+	}
+	drainsLive := func(other intent.EndpointState) bool { return other.Drain != nil && r.path.MovesLive(other.Upstream) }
+	if e.goal.ByHand && slices.ContainsFunc(r.conditions.Endpoints, drainsLive) {
+		r.tracker.count(from, served.MoveResult{Reason: cmp.Or(Obstacle(c, info, l.destination), served.NotEnabled)})
+	}
 }
 
 // beginMove asks a connection to move. [Reconciler.collect] takes the result.
