@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/edge/statefile"
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/probe"
 	"github.com/mqedge/mqedge/proxy/served"
 )
@@ -87,14 +88,14 @@ func moveResultsState(c *maintenance.Coordinator) component.State[any] {
 
 // useMaintenance adds the step that gives the listeners their settings, after the pools have got their drains. It comes before the sockets accept clients.
 func (p *planner) useMaintenance() error {
-	p.plan.Then(func() { p.maintenance.Configure(func() { p.path.Configure(pathConfig(p.g)) }, time.Now()) })
+	p.plan.Then(func() { p.maintenance.Configure(func() { p.path.Configure(pathConfig(p.g, p.names)) }, time.Now()) })
 	return nil
 }
 
-func pathConfig(g *generation) datapath.Config {
+func pathConfig(g *generation, names *dial.Names) datapath.Config {
 	member := g.config.Gossip
 	c := datapath.Config{
-		Member: member != nil, Shared: member != nil && slices.Contains(member.Share, "drains"), Over: g.config.Drain.Over,
+		Member: member != nil, Shared: member != nil && slices.Contains(member.Share, "drains"), Over: g.config.Drain.Over, Names: names,
 		Upstreams: make(map[string]datapath.Upstream), Listeners: make(map[string]datapath.Listener),
 	}
 	for name, up := range g.upstreams {
@@ -103,7 +104,9 @@ func pathConfig(g *generation) datapath.Config {
 		if up.calls != nil {
 			calls = up.calls.carrier.LongCalls
 		}
+		servesRequests := up.calls != nil || up.requests != nil
 		c.Upstreams[name] = datapath.Upstream{
+			OtherService:    servesRequests && !g.served.MQTT(name),
 			KeepsNoSessions: probe.MQTT{Dialer: up.dialer, ClientID: "mqedge-sessions-" + rand.Text()[:8]}.KeepsNoSessions,
 			Pool:            up.pool, Merger: up.merger, Calls: calls, Gossip: up.gossip, Sources: sourcesOf(u), CloseOnDown: u.Health.OnDown == "close" && up.check != nil,
 			Delivery: up.judgedBy, MoveLive: u.MovesLive(), SharedSessions: u.SharedSessions, RebalanceRate: u.Rebalance.DisconnectsPerSecond, Threshold: u.Rebalance.ThresholdPercent,

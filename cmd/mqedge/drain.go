@@ -122,6 +122,7 @@ func (d *drain) forecast(ctx context.Context, cmd *cobra.Command, c *admin.Clien
 	} else {
 		_, err = io.WriteString(out, terminal.DryRun(f, d.how.Keep))
 		warnLeftOut(out, f.LeftOut)
+		warnDoubtful(out, f.Change, f.Edges)
 		for _, upstream := range f.Emptied {
 			fmt.Fprintf(out, "warning: no endpoint would be left in %s; clients would be refused\n", admin.Printable(upstream))
 		}
@@ -147,6 +148,7 @@ func (d *drain) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t 
 	}
 	printChange(out, t, change, "draining")
 	warnLeftOut(out, change.LeftOut)
+	warnDoubtful(out, change.Change, forecast.Edges)
 	warnUnsaved(errs, change.Unsaved)
 	fmt.Fprint(errs, terminal.MissingKeys(forecast))
 	if d.how.Force {
@@ -280,6 +282,27 @@ func printChange(w io.Writer, typed intent.Target, c admin.Change, done string) 
 			e.Endpoint += " (" + e.Name + ")"
 		}
 		line(strings.TrimSpace(c.Node+" "+e.Upstream), e.Endpoint)
+	}
+}
+
+// warnDoubtful names the endpoints that may be on the drained node: those of this edge, and those that the other edges of a forecast have reported.
+func warnDoubtful(w io.Writer, own maintenance.Change, edges []maintenance.EdgeForecast) {
+	warn := func(e maintenance.Endpoint, edge string) {
+		const format = "warning: %[1]s %[2]s keeps its clients%[3]s, but may be the same node; if it is, also run%[3]s: mqedge drain %[1]s %[2]s --wait"
+		fmt.Fprintln(w, admin.Printable(fmt.Sprintf(format, e.Upstream, e.Endpoint, scope(edge))))
+	}
+	for _, e := range own.Doubtful {
+		if !slices.Contains(own.LeftOut, e) {
+			warn(e, "")
+		}
+	}
+	others := edges[min(1, len(edges)):]
+	for _, other := range others {
+		for _, e := range other.Doubtful {
+			if !slices.Contains(own.Doubtful, e) {
+				warn(e, other.Edge)
+			}
+		}
 	}
 }
 

@@ -43,6 +43,8 @@ type Change struct {
 	Emptied []string `json:"emptied,omitempty"`
 	// LeftOut are the unnamed endpoints at the address of a host that may belong to another node.
 	LeftOut []Endpoint `json:"left_out,omitempty"`
+	// Doubtful are the broker endpoints of this edge whose clients stay, although they may be on the drained node.
+	Doubtful []Endpoint `json:"doubtful,omitempty"`
 	// OfNode is the full name of the node, if the command means one.
 	OfNode string `json:"-"`
 }
@@ -129,7 +131,9 @@ func find(b *intent.Book, t intent.Target) (intent.Target, Change, error) {
 	if err != nil {
 		return t, Change{}, err
 	}
-	return t, Change{Endpoints: endpointsOf(s.Of(t)), Emptied: s.EmptiedBy(t), LeftOut: endpointsOf(s.LeftOut(t)), OfNode: t.Node}, nil
+	return t, Change{
+		Endpoints: endpointsOf(s.Of(t)), Emptied: s.EmptiedBy(t), LeftOut: endpointsOf(s.LeftOut(t)), Doubtful: endpointsOf(s.Doubtful(t)), OfNode: t.Node,
+	}, nil
 }
 
 func endpointsOf(states []intent.EndpointState) (endpoints []Endpoint) {
@@ -164,6 +168,7 @@ func (c *Coordinator) Enable(t intent.Target, local bool, now time.Time) (change
 		// These describe the effects of a drain.
 		change.Emptied = nil
 		change.LeftOut = nil
+		change.Doubtful = nil
 		return b.Enable(t, local)
 	}, nil)
 	change.Outcome = o

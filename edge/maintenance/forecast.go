@@ -33,6 +33,8 @@ type EdgeForecast struct {
 	State ReportState `json:"state"`
 	Clients
 	Gains *Gains `json:"gains,omitempty"` // Nil if the edge has not reported them.
+	// Doubtful is as in [Change]. Older versions do not report it.
+	Doubtful []Endpoint `json:"doubtful,omitempty"`
 }
 
 // Gains counts the reconnecting clients that each key of live_move would let move live. A client is counted once, for the first key that suffices.
@@ -145,6 +147,7 @@ func (c *Coordinator) askForecasts(ctx context.Context, t intent.Target, peers [
 // merge adds the response about one of the targets. The edge is complete only if all its responses are, and silent if one of them is missing.
 func (e *EdgeForecast) merge(r EdgeForecast) {
 	e.addAll(r.Live, r.Reasons)
+	e.Doubtful = append(e.Doubtful, r.Doubtful...)
 	if r.Gains != nil {
 		sum := *r.Gains
 		if e.Gains != nil {
@@ -162,7 +165,7 @@ func (c *Coordinator) countClients(t intent.Target, now time.Time) EdgeForecast 
 	c.mu.Lock()
 	state := c.book(now).Desired()
 	conns := c.o.Path.Conns()
-	part := EdgeForecast{State: c.countState()}
+	part := EdgeForecast{State: c.countState(), Doubtful: endpointsOf(state.Doubtful(t))}
 	origins := c.originsOf(t, &state, now)
 	c.mu.Unlock()
 

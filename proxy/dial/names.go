@@ -82,6 +82,15 @@ func (n *Names) Known() map[string][]netip.Addr {
 	return known
 }
 
+// Prefetch resolves a host in the background, unless it has been looked up before.
+func (n *Names) Prefetch(host string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.known[host] == nil && n.ctx.Err() == nil {
+		n.beginQuery(host, n.add(host, nil))
+	}
+}
+
 // Stale returns the error of the latest query for a host whose previous addresses are still in use, or nil. It repeats a failed query in the
 // background, because without new connections nothing else would notice that the resolver works again.
 func (n *Names) Stale(host string) error {

@@ -14,7 +14,9 @@ import (
 	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/edge/endpoints"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/locate"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/route"
 	"github.com/mqedge/mqedge/proxy/served"
 )
@@ -27,6 +29,7 @@ const settleTime = time.Minute
 type Config struct {
 	Member, Shared bool          // As in [intent.View].
 	Over           time.Duration // drain.over
+	Names          *dial.Names   // Those of the diallers. It may be nil.
 	Upstreams      map[string]Upstream
 	Listeners      map[string]Listener
 }
@@ -39,6 +42,7 @@ type Upstream struct {
 	Sources        []string                     // As in [intent.Upstream].
 	Calls          func() iter.Seq[served.Conn] // It lists the gRPC calls that may never end. It is nil for other protocols.
 	Delivery       []*delivery.Check            // The checks that judge its nodes.
+	OtherService   bool                         // As in [intent.Upstream].
 	CloseOnDown    bool
 	MoveLive       bool
 	SharedSessions bool
@@ -63,7 +67,9 @@ type Path struct {
 	removedListeners []*proxy.Listener
 	shares           map[string][]route.Share // Those that the listeners have, by name.
 	sessionTests     map[intent.Place]*sessionTest
-	routes           uint64 // Counts the changes of routes.
+	routes           uint64          // Counts the changes of routes.
+	otherServices    map[string]bool // [Upstream].OtherService by name, also of removed upstreams.
+	host             locate.Host
 }
 
 // Configure replaces the configuration. The listeners get their settings with the next call of [Path.Apply], together with the shares that were set by hand.
@@ -76,6 +82,14 @@ func (p *Path) Configure(c Config) {
 	for _, l := range p.config.Listeners {
 		listeners = append(listeners, l.Proxy)
 	}
+	otherServices := make(map[string]bool)
+	for _, pool := range pools {
+		otherServices[pool.Name()] = p.otherServices[pool.Name()]
+	}
+	for name, u := range c.Upstreams {
+		otherServices[name] = u.OtherService
+	}
+	p.otherServices = otherServices
 	p.config = c
 	p.shares = make(map[string][]route.Share)
 	p.sessionTests = make(map[intent.Place]*sessionTest)
@@ -92,11 +106,14 @@ func (p *Path) SetRemoved(pools []*balancer.Pool, listeners []*proxy.Listener) {
 func (p *Path) View(successors func() intent.Successors) intent.View {
 	v := intent.View{Member: p.config.Member, Shared: p.config.Shared, Over: p.config.Over}
 	for name, u := range p.config.Upstreams {
-		v.Upstreams = append(v.Upstreams, intent.Upstream{Name: name, Sources: u.Sources, RebalanceRate: u.RebalanceRate, Endpoints: u.endpoints()})
+		v.Upstreams = append(v.Upstreams, intent.Upstream{
+			Name: name, Sources: u.Sources, OtherService: u.OtherService, RebalanceRate: u.RebalanceRate, Endpoints: u.endpoints(),
+		})
 	}
 	if len(p.removedPools) > 0 {
 		v.Upstreams = append(v.Upstreams, p.removedUpstreams(v.Upstreams, successors())...)
 	}
+	v.Locate = p.locator(v.Upstreams)
 	slices.SortFunc(v.Upstreams, func(a, b intent.Upstream) int { return strings.Compare(a.Name, b.Name) })
 	for _, name := range slices.Sorted(maps.Keys(p.config.Listeners)) {
 		l := p.config.Listeners[name]

@@ -11,7 +11,7 @@ import (
 func (p *Path) removedUpstreams(current []intent.Upstream, successors intent.Successors) (removed []intent.Upstream) {
 	for _, pool := range p.removedPools {
 		heirs := heirsAmong(current, successors[pool.Name()])
-		u := intent.Upstream{Name: pool.Name(), Removed: true}
+		u := intent.Upstream{Name: pool.Name(), Removed: true, OtherService: p.otherServices[pool.Name()]}
 		for _, e := range Connected(pool) {
 			u.Endpoints = append(u.Endpoints, intent.Endpoint{
 				Address: e.Address, Name: e.Name, Node: e.Node, Connections: int(e.Connections), Absent: true,

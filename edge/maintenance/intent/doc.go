@@ -10,7 +10,7 @@
 // # When a record ends
 //
 //   - A drain belongs to the endpoint, node or host that it was given for, whatever its address or the name of its upstream is later. It ends with a command,
-//     with its pod, or a week after the last edge has lost its endpoint. scope.go decides which endpoints that means.
+//     with its pod, or a week after the last edge has lost its endpoint. scope.go and aliases.go decide which endpoints that means.
 //   - A share ends on an edge, for good, when that edge loads a file that lacks the route or has another share for it. It stays on the other edges. An edge
 //     that joins later, or gets the route later, takes it up unless it has ended on all edges that used it.
 //   - A ban ends at its time or with a command, and then counts against no limit.

@@ -67,7 +67,7 @@ func (b *Book) Drain(t Target, how How) (Command, error) {
 		}
 	}
 	emptied := s.EmptiedBy(t)
-	for _, e := range endpoints {
+	for _, e := range s.Drains.recorded(t, endpoints, c.Local) {
 		own := value
 		own.Guarded = !slices.Contains(emptied, e.Upstream)
 		own.Hosts = s.Drains.groupsOf(e.Subject(), t.group(), c.Local)
@@ -217,7 +217,7 @@ func (b *Book) Enable(t Target, local bool) error {
 // that could tell them of the change. So each such key gets its own deletion.
 func (d *Drains) keysToEnable(t Target, endpoints []EndpointState, local bool) []string {
 	var keys []string
-	for _, e := range endpoints {
+	for _, e := range d.recorded(t, endpoints, local) {
 		for _, name := range d.former.all(e.Upstream) {
 			keys = append(keys, Place{name, e.Address}.Key())
 		}

@@ -3,6 +3,7 @@ package intent
 import (
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/mqedge/mqedge/internal/records"
@@ -101,12 +102,17 @@ type Drains struct {
 	added   map[string]uint64  // As in [nameValue], by upstream.
 	changed uint64             // The stamp of the latest change of the upstreams.
 	book    Book               // Without the store and the pools.
+
+	sockets func() *sockets // It builds the index at its first call.
+	inForce bool            // Something is drained. Deletions alone are not worth building that index.
 }
 
 // drains decodes and indexes the records of all drains.
 func (b *Book) drains() *Drains {
 	d := &Drains{listed: b.View.endpoints(), former: b.names(kindUpstream), book: Book{View: View{Member: b.View.Member, Over: b.View.Over}}}
 	d.renamed = d.former.successors()
+	locate := b.View.Locate
+	d.sockets = sync.OnceValue(func() *sockets { return newSockets(d.listed, locate) })
 	for _, r := range b.list(KindDrain) {
 		if place, ok := parsePlace(r.Key); ok {
 			d.endpoints = append(d.endpoints, drainRecord{Record: r, drainValue: decode[drainValue](r), place: place, live: r.Applies(b.Now)})
@@ -129,6 +135,7 @@ func (d *Drains) indexEndpoints() {
 	d.away = make(map[label][]*drainRecord)
 	for i := range d.endpoints {
 		r := &d.endpoints[i]
+		d.inForce = d.inForce || r.live
 		d.byAddress[r.place.Address] = append(d.byAddress[r.place.Address], r)
 		if r.Pod != "" {
 			d.byPod[r.Pod] = append(d.byPod[r.Pod], r)
@@ -148,7 +155,11 @@ func (d *Drains) addGroup(r records.Record, now time.Time) {
 		}
 		group.pods = podsOf(parts)
 	}
-	group.includes = d.members(groupOf(r.Key, group.Addresses))
+	if t := groupOf(r.Key, group.Addresses); d.inForce {
+		group.includes = d.membersWithAliases(t)
+	} else {
+		group.includes = d.members(t)
+	}
 	d.groups = append(d.groups, group)
 }
 

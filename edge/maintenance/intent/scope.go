@@ -41,12 +41,13 @@ func shortNode(node string) string {
 
 func hostOf(address string) string { return address[:max(strings.LastIndexByte(address, ':'), 0)] }
 
-// about returns all records that concern an endpoint: those at its address, those that have followed it from another address, the deletions of both,
-// and those of its host or node.
+// about returns all records that concern an endpoint: those at its address or at that of its replacement, those that have followed it from another
+// address, their deletions, and those of its host or node.
 func (d *Drains) about(e Subject) (found []*drainRecord) {
-	for _, r := range d.byAddress[e.Address] {
-		if d.reaches(r, e.Upstream) && !d.isOtherEndpoint(r, e) {
-			found = append(found, r)
+	found = d.atAddressOf(e)
+	if d.inForce {
+		for _, replacement := range d.replacements(e) {
+			found = append(found, d.atAddressOf(replacement.Subject)...)
 		}
 	}
 	samePodOrLabel := slices.Concat(d.byPod[d.listed[e.Place].Pod], d.away[e.label()])
@@ -63,6 +64,11 @@ func (d *Drains) about(e Subject) (found []*drainRecord) {
 		}
 	}
 	return found
+}
+
+// atAddressOf returns the records that concern an endpoint because of its address.
+func (d *Drains) atAddressOf(e Subject) []*drainRecord {
+	return filter(d.byAddress[e.Address], func(r *drainRecord) bool { return d.reaches(r, e.Upstream) && !d.isOtherEndpoint(r, e) })
 }
 
 // withDeletions appends the deleted and expired records that have the key of one of the given records. A deletion has no value that could say more than
@@ -254,12 +260,15 @@ func (d *Drains) Means(t Target) func(Subject) bool {
 	if t.group() != "" {
 		return d.meansGroup(t)
 	}
-	return d.meansEndpoint(t)
+	means := d.meansEndpoint(t)
+	return func(e Subject) bool {
+		return means(e) || slices.ContainsFunc(d.replacements(e), func(replacement sourced) bool { return means(replacement.Subject) })
+	}
 }
 
-// meansGroup selects the members of a host or a node, and the endpoints that are still drained as a part of it.
+// meansGroup selects the members of a host or a node, their aliases, and the endpoints that are still drained as a part of it.
 func (d *Drains) meansGroup(t Target) func(Subject) bool {
-	isMember := d.members(t)
+	isMember := d.membersWithAliases(t)
 	group := t.group()
 	isPart := func(r *drainRecord) bool { return r.isPartOf(group) }
 	return func(e Subject) bool { return isMember(e) || slices.ContainsFunc(d.about(e), isPart) }

@@ -40,6 +40,8 @@ type EndpointState struct {
 	Down      bool
 	Failing   bool
 	Outside   bool
+
+	otherService bool // As in [Upstream].
 }
 
 // Subject returns what identifies the endpoint.
@@ -85,6 +87,8 @@ func stateOf(u Upstream, e Endpoint, drains *Drains, withdrawals []Place) Endpoi
 		Down:        e.Down,
 		Failing:     e.Failing,
 		Outside:     e.Outside,
+
+		otherService: u.OtherService,
 	}
 	if drain, found := drains.Of(state.Subject()); found {
 		state.Drain = &drain

@@ -244,7 +244,7 @@ func (s *State) WithoutNodes(t Target) (targets []Target) {
 	if t.Host != "" {
 		targets = append(targets, Target{Host: t.Host})
 	}
-	for _, e := range s.Of(t) {
+	for _, e := range s.Drains.recorded(t, s.Of(t), false) {
 		coveredByHost := t.Host != "" && onHost(e.Subject(), t.Host)
 		if !coveredByHost {
 			targets = append(targets, Target{Upstream: e.Upstream, Endpoint: e.Address})

@@ -3,6 +3,8 @@ package intent
 import (
 	"slices"
 	"time"
+
+	"github.com/mqedge/mqedge/edge/maintenance/locate"
 )
 
 // View is the configuration and the pools of an edge at one moment.
@@ -13,6 +15,9 @@ type View struct {
 
 	Upstreams []Upstream // Ordered by name.
 	Listeners []Listener // Ordered by name, without removed ones.
+
+	// Locate says where addresses lead. It reads from the system, so it is called only for drains. It may be nil.
+	Locate func() locate.Map
 }
 
 // Upstream is an upstream with the state of its pool.
@@ -23,6 +28,8 @@ type Upstream struct {
 	Sources []string
 	// Removed is set if the upstream is not in the configuration any more but may still have connections.
 	Removed bool
+	// OtherService is set if its endpoints are known not to be brokers.
+	OtherService bool
 	// RebalanceRate is how many connections automatic rebalancing closes in a second. It is 0 if that is off.
 	RebalanceRate int
 	Endpoints     []Endpoint
