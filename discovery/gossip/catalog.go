@@ -55,11 +55,7 @@ func (c *catalog) memberJoined(name string, addr netip.AddrPort, now time.Time) 
 	// The news may be about a process that ended long ago. A member that is new here is accepted with any time of start: clocks may change.
 	over := m != nil && !m.Alive && other != name && bootOf(other) > bootOf(name)
 	if m == nil {
-		if len(c.members) >= 2*maxMembers {
-			c.forgetDead()
-		}
-		m = &Member{Name: name}
-		c.members[name] = m
+		m = c.addMember(name)
 	}
 	if !m.Alive {
 		s := c.sets[name]
@@ -68,6 +64,10 @@ func (c *catalog) memberJoined(name string, addr netip.AddrPort, now time.Time) 
 		c.aliveCount++
 	}
 	m.Addr, m.Unconfirmed = addr, false
+	c.markDirty(c.sets[name])
+	if m.Foreign {
+		return // It does not take the address from a member on this host.
+	}
 	if before := c.members[other]; other != name && before != nil && !before.Alive {
 		before.Left = true // another process has its address now
 	}
@@ -75,7 +75,15 @@ func (c *catalog) memberJoined(name string, addr netip.AddrPort, now time.Time) 
 		c.at[addr] = name
 		c.markDirty(c.sets[other])
 	}
-	c.markDirty(c.sets[name])
+}
+
+// addMember adds a member that is not alive yet.
+func (c *catalog) addMember(name string) *Member {
+	if len(c.members) >= 2*maxMembers {
+		c.forgetDead()
+	}
+	c.members[name] = &Member{Name: name}
+	return c.members[name]
 }
 
 // memberGone records that a member died or left. memberlist does not distinguish these, but a set does.

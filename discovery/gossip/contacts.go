@@ -20,6 +20,8 @@ const minLostResponses = 3
 type contacts struct {
 	// ownAddressWorks is set by the first response to a probe over UDP, which a member sends to the address that this node advertises.
 	ownAddressWorks atomic.Bool
+	// otherHosts is set by the first contact with an address that may belong to another host.
+	otherHosts atomic.Bool
 
 	mu   sync.Mutex
 	byIP map[netip.Addr]contact

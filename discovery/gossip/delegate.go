@@ -89,7 +89,7 @@ func (d delegate) NotifyAlive(node *memberlist.Node) error {
 func (d delegate) NotifyJoin(node *memberlist.Node) {
 	n := d.node
 	n.changed(node.Name, func(now time.Time) {
-		n.catalog.memberJoined(node.Name, addrOf(node), now)
+		n.noteJoin(node.Name, addrOf(node), now)
 		n.contacts.watch(addrOf(node).Addr())
 		n.log.Debug("gossip member joined", "name", node.Name, "address", addrOf(node))
 	})

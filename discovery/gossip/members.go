@@ -31,6 +31,8 @@ type Member struct {
 	// NeverResponded is true if the member has come back after it was found dead, although this node has never had contact with the IP
 	// address that it advertises. A member behind NAT keeps coming back through its own connections, so Alive may be true or false meanwhile.
 	NeverResponded bool `json:"-"`
+	// Foreign is true if the member advertises a loopback address, and seems to be on another host. Its loopback endpoints are refused.
+	Foreign bool `json:"-"`
 
 	wasGone  bool // This node has seen it die or leave, even if it is alive again.
 	cameBack bool // It was alive again after that, even if it is dead now.

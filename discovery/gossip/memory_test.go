@@ -15,7 +15,8 @@ import (
 type memory struct {
 	mu    sync.Mutex
 	hosts map[string]*memoryHost
-	ports uint16 // The last port that was chosen for a node.
+	ports uint16  // The last port that was chosen for a node.
+	outer *memory // It has the addresses that this network lacks. It may be nil.
 }
 
 // inMemory runs a test with the clock of synctest, so that memberlist's timers cost no time and a busy host makes no member look dead.
@@ -68,7 +69,17 @@ func (m *memory) open(bind netip.AddrPort) (sockets, error) {
 func (m *memory) host(addr string) *memoryHost {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.hosts[addr] == nil && m.outer != nil {
+		return m.outer.host(addr)
+	}
 	return m.hosts[addr]
+}
+
+// attach makes a host reachable at a further address.
+func (m *memory) attach(addr netip.AddrPort, h *memoryHost) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.hosts[addr.String()] = h
 }
 
 func (h *memoryHost) Close() error {

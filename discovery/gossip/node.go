@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,8 @@ type Node struct {
 	watchers   watchers
 	inbox      chan direct // for Options.Receive
 	restoring  sync.Once
+
+	foreignJoined chan struct{} // wakes locate
 
 	listening sync.Mutex // held by Listen
 	transport *transport // set by Listen
@@ -89,6 +92,8 @@ func New(o Options) (*Node, error) {
 		missing:  make(map[string]*missingSet),
 		relayed:  make(map[string]uint64),
 		inbox:    make(chan direct, maxInbox),
+
+		foreignJoined: make(chan struct{}, 1),
 	}
 	var err error
 	if n.bind, err = parseBind(o.Bind); err != nil {
@@ -268,7 +273,7 @@ func (n *Node) Problem() error {
 	}
 	return errors.Join(
 		alone,
-		n.ownAddressProblem(),
+		cmp.Or(n.ownLoopbackProblem(), n.ownAddressProblem()),
 		n.keysLoaded.Err(problem.FileUnusable, "gossip key_file", "gossip.key_file could not be reloaded, so the previous keys stay in use"),
 		n.stateSaved.Err(problem.StateNotSaved, "gossip state_file", "gossip.state_file cannot be written, so endpoints will be unknown after a restart"),
 	)

@@ -23,7 +23,7 @@ func (n *Node) reportObsoleteSets(now time.Time) {
 // successorThatLacks returns the live member that has the address of the set's dead node, if it does not announce all endpoints of the set.
 // Otherwise it returns "".
 func (c *catalog) successorThatLacks(s *set) string {
-	if c.alive(s.origin) || !c.superseded(s) {
+	if c.alive(s.origin) || !c.superseded(s) || c.members[s.origin].Foreign {
 		return ""
 	}
 	successor := c.at[c.members[s.origin].Addr]

@@ -48,6 +48,8 @@ type Options struct {
 	rejoin  time.Duration
 	open    func(bind netip.AddrPort) (sockets, error)
 	resolve func(ctx context.Context, host string) ([]netip.Addr, error)
+
+	ownAddresses func() []netip.Addr
 }
 
 const (
@@ -79,6 +81,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.resolve == nil {
 		o.resolve = resolve.Addresses
+	}
+	if o.ownAddresses == nil {
+		o.ownAddresses = resolve.OwnAddresses
 	}
 	return o
 }

@@ -50,6 +50,7 @@ func (n *Node) Run(ctx context.Context) error {
 		wg.Go(func() { n.sendQueued(working) })
 	}
 	wg.Go(func() { n.rejoin(working) })
+	wg.Go(func() { n.locate(working) })
 	wg.Go(func() { n.deliver(working) })
 	if n.o.StateFile != "" {
 		wg.Go(func() { n.keepState(working) })

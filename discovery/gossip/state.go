@@ -34,6 +34,8 @@ type savedMember struct {
 	Name  string         `json:"name"`
 	Addr  netip.AddrPort `json:"address"`
 	Since time.Time      `json:"silent_since"` // of one that was alive, when the file was written
+
+	Foreign bool `json:"foreign,omitempty"`
 }
 
 type savedSet struct {
@@ -90,7 +92,7 @@ func (n *Node) restore() {
 			if since.After(now) { // The clock has not been set yet.
 				since = now
 			}
-			n.catalog.members[m.Name] = &Member{Name: m.Name, Addr: m.Addr, Since: since, Unconfirmed: m.Since.Equal(saved.Saved)}
+			n.catalog.members[m.Name] = &Member{Name: m.Name, Addr: m.Addr, Since: since, Unconfirmed: m.Since.Equal(saved.Saved), Foreign: m.Foreign}
 		}
 	}
 	n.savedSets = saved.Sets
@@ -220,7 +222,7 @@ func (n *Node) stateToSave(now time.Time, secrets bool) savedState {
 		if m.Alive || n.unconfirmed(m, now) {
 			since = now
 		}
-		saved.Members = append(saved.Members, savedMember{m.Name, m.Addr, since})
+		saved.Members = append(saved.Members, savedMember{m.Name, m.Addr, since, m.Foreign})
 	}
 	for _, s := range n.catalog.sets {
 		if s.left || n.catalog.superseded(s) {

@@ -85,7 +85,7 @@ func TestMalformedSavedRecordsAreSkipped(t *testing.T) {
 // savedAt returns the state of a process that knew a member, and the drain x with an hour left.
 func savedAt(saved time.Time) savedState {
 	fact := savedFact{Kind: "drain", Key: "x", Value: []byte("1"), Owner: "a~1", Stamp: uint64(saved.UnixMilli()) << 16, Until: saved.Add(time.Hour)}
-	member := savedMember{"b~1", netip.MustParseAddrPort("127.0.0.1:1"), saved}
+	member := savedMember{"b~1", netip.MustParseAddrPort("127.0.0.1:1"), saved, false}
 	return savedState{Saved: saved, Facts: []savedFact{fact}, Members: []savedMember{member}}
 }
 
@@ -118,7 +118,7 @@ func TestRestoredMembersAreUnconfirmedUntilSeenOrGivenUp(t *testing.T) {
 		now := time.Now()
 		addr := func(port uint16) netip.AddrPort { return netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), port) }
 		n := withState(t, savedState{Saved: now, Members: []savedMember{
-			{"dead~1", addr(1), now.Add(-time.Hour)}, {"restarted~1", addr(2), now}, {"seen~1", addr(3), now}, {"silent~1", addr(4), now},
+			{"dead~1", addr(1), now.Add(-time.Hour), false}, {"restarted~1", addr(2), now, false}, {"seen~1", addr(3), now, false}, {"silent~1", addr(4), now, false},
 		}})
 		expect := func(n *Node, want ...string) {
 			t.Helper()

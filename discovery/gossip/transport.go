@@ -187,7 +187,15 @@ func (t *transport) admits(from net.Addr) bool {
 		return false
 	}
 	t.contacts.received(addr.Addr().Unmap())
+	t.noteHost(addr.Addr().Unmap())
 	return true
+}
+
+// noteHost records whether a peer may be on another host.
+func (t *transport) noteHost(peer netip.Addr) {
+	if !peer.IsLoopback() && peer != t.advertise.Addr() {
+		t.contacts.otherHosts.Store(true)
+	}
 }
 
 func (t *transport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
@@ -226,6 +234,7 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 		return nil, err
 	}
 	t.contacts.connected(to.Addr().Unmap())
+	t.noteHost(to.Addr().Unmap())
 	_ = conn.SetDeadline(time.Now().Add(timeout)) // memberlist sets none for the messages of SendReliable.
 	s := &stream{Conn: conn, transport: t}
 	s.stop = context.AfterFunc(t.ctx, func() { conn.Close() })

@@ -112,8 +112,8 @@ func (v *view) rebuild(c *catalog, now time.Time) bool {
 		} else if v.present && (s.failed || !v.within(later(m.lastAlive, s.worked), c.limit, now)) {
 			s.expired = true
 		}
-		if s.expired {
-			s.in = false
+		if s.expired || m.hasLeftLoopback(merged) {
+			s.in = false // It is not listed as Left, so its clients stay.
 			continue
 		}
 		s.appear(now)
@@ -239,7 +239,7 @@ func merge(c *catalog, service string) map[netip.AddrPort]mergedEndpoint {
 		}
 		state, same := Suspected, c.ownAddr.Addr().IsLoopback()
 		if m := c.members[s.origin]; m != nil {
-			same = m.Addr.Addr().IsLoopback()
+			same = m.Addr.Addr().IsLoopback() && !m.Foreign
 			if m.Alive {
 				state = Present
 			}

@@ -81,6 +81,7 @@ func TestEachStateHasItsKindOrNone(t *testing.T) {
 		"a member that has left":              {func(p parts) { p.Members = []gossip.Member{{Left: true}} }, "", false},
 		"a dead member":                       {func(p parts) { p.Members = []gossip.Member{{}} }, "member_unreachable", false},
 		"a member behind NAT":                 {func(p parts) { p.Members = []gossip.Member{{Alive: true, NeverResponded: true}} }, "member_unreachable", false},
+		"a member on a foreign loopback":      {func(p parts) { p.Members = []gossip.Member{{Alive: true, Foreign: true}} }, "member_unreachable", false},
 		"that member at its new address":      {func(p parts) { p.Members = []gossip.Member{{Left: true, NeverResponded: true}} }, "", false},
 		"Docker does not respond":             {func(p parts) { p.Announced.Docker = &announce.EngineStatus{Error: "refused"} }, "discovery_failing", false},
 		"Kubernetes does not respond":         {func(p parts) { p.Upstreams[0].DiscoveryError = "refused" }, "discovery_failing", false},

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/internal/problem"
@@ -82,6 +83,11 @@ func (f *finder) discovery() {
 		subject := "gossip member " + m.Host
 		switch {
 		case m.Left || m.Unconfirmed:
+		case m.Foreign:
+			f.add(problem.MemberUnreachable, subject,
+				"gossip member %s advertises the loopback address %s, but is not on this host, so its loopback endpoints are not used", m.Host, m.Addr)
+			f.advise("on the member's host, " + gossip.LoopbackRemedy)
+			f.share(m.Host, "gossip members that advertise another host's loopback address, whose loopback endpoints are not used")
 		case m.NeverResponded:
 			f.add(problem.MemberUnreachable, subject, "gossip member %s has joined, but has never responded at its address %s", m.Host, m.Addr)
 			f.advise("if that host is running, it may be behind NAT: set its gossip.advertise to the address at which this host reaches it, " +
