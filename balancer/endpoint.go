@@ -14,6 +14,9 @@ type Endpoint struct {
 	// Node is the server that the endpoint belongs to. Its other ports have the same Node, in any upstream. "" means that the endpoint is its own node.
 	Node string `json:",omitempty"`
 
+	// EMQXName is what the source knows of the name that EMQX gives itself there: NAME@HOST, only NAME, or "". The pool only passes it on.
+	EMQXName string `json:",omitempty"`
+
 	// Terminating means that the endpoint still works but is about to end. It is picked only if no other endpoint can be, not even a backup.
 	Terminating bool `json:",omitempty"`
 

@@ -27,6 +27,8 @@ type EndpointStatus struct {
 	Ejected  bool   `json:"ejected"`  // by passive health
 	Reason   string `json:"reason"`   // why it gets no or few connections, or soon may; empty when all is well
 
+	EMQXName string `json:"-"` // See [Endpoint].
+
 	// Cause is why it is not up, without the counts and times of Reason. So it is equal for endpoints that fail in the same way.
 	Cause string `json:"cause,omitempty"`
 
@@ -174,6 +176,7 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 		Address:        m.Addr,
 		Name:           m.Name,
 		Node:           m.Node,
+		EMQXName:       m.EMQXName,
 		Weight:         m.Weight,
 		Source:         m.Source,
 		Backup:         m.Backup,

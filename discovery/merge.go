@@ -15,6 +15,7 @@ func Merge(sets ...[]balancer.Endpoint) []balancer.Endpoint {
 		for _, e := range endpoints {
 			if i, seen := at[e.Addr]; seen {
 				all[i].Name, all[i].Node = cmp.Or(all[i].Name, e.Name), cmp.Or(all[i].Node, e.Node)
+				all[i].EMQXName = cmp.Or(all[i].EMQXName, e.EMQXName)
 				all[i].Terminating = all[i].Terminating || e.Terminating
 				continue
 			}

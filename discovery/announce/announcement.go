@@ -15,6 +15,7 @@ const (
 	FactContainer = "container"  // the name of the endpoint's container
 	FactName      = "name"       // the name of the endpoint; without it that of its container is used
 	FactNode      = "node"       // the node of an endpoint from the file
+	factEMQXName  = "emqx_name"  // see [docker.Container].EMQXName
 )
 
 // AnyProxy is the value of [FactSendProxy] for an endpoint that accepts a PROXY header of either version.

@@ -21,6 +21,9 @@ func (a *Announcer) ofContainer(c docker.Container, o docker.Endpoint) *entry {
 	if o.Name != "" {
 		facts[FactName] = o.Name
 	}
+	if c.EMQXName != "" {
+		facts[factEMQXName] = c.EMQXName
+	}
 	interval := cmp.Or(o.Check.Interval, defaults.Check.Interval)
 	state := containerState{phase: c.Phase, impairment: c.Impairment, reason: c.Reason}
 	return &entry{container: c.Name, run: runOf(c), note: o.Note, docker: state, Endpoint: Endpoint{

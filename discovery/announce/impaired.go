@@ -54,6 +54,7 @@ func (e *entry) setContainerState(s containerState) {
 // the agent's own check.
 func Interpret(e gossip.Endpoint) gossip.Endpoint {
 	e.Name, e.Node = nameOf(e.Facts), nodeOf(e)
+	e.EMQXName = e.Facts[factEMQXName]
 	if state := e.Facts[factImpairment]; state != "" {
 		e.Impaired = "Docker reports its container as " + state
 	}

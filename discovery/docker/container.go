@@ -23,6 +23,9 @@ type Container struct {
 
 	OnHost bool // it has the host's network
 
+	// EMQXName is the name of its EMQX node. It lacks the @ and the host if those are unknown, and is "" if nothing is known.
+	EMQXName string `json:",omitempty"`
+
 	Endpoints []Endpoint `json:"Offers"` // the name in the handover of released versions
 	Reason    string     // why it has no endpoints, or is impaired
 	Wrong     bool       // the reason is a mistake in the labels, not a state
@@ -181,6 +184,7 @@ func (k *inspected) container(id string, own hostAddress) Container {
 	c := Container{ID: id, Name: clean(strings.TrimPrefix(d.Name, "/")), Run: d.State.StartedAt, Stopping: k.stopping, OnHost: k.onHost()}
 	c.Name = cmp.Or(c.Name, id[:min(len(id), 12)])
 	c.Phase = k.phase
+	c.EMQXName = d.emqxName()
 	switch {
 	case k.failed != "" && d.Name == "":
 		c.Reason = k.failed

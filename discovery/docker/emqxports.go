@@ -1,7 +1,6 @@
 package docker
 
 import (
-	"cmp"
 	"maps"
 	"net/netip"
 	"slices"
@@ -9,19 +8,6 @@ import (
 
 	"github.com/mqedge/mqedge/internal/emqxenv"
 )
-
-// node returns the name that EMQX's image gives the node.
-func (d details) node() string {
-	env := d.environment()
-	if name := env.NodeName(); name != "" {
-		return name
-	}
-	name := "emqx"
-	if d.isOld(env) {
-		name = d.Config.Hostname
-	}
-	return cmp.Or(env.Value("EMQX_NAME"), name) + "@" + cmp.Or(env.Value("EMQX_HOST"), "127.0.0.1")
-}
 
 // emqxPorts returns the TCP ports that EMQX listens on, according to its environment.
 func (d details) emqxPorts() []Port {
