@@ -119,7 +119,7 @@ func New(o Options) *Edge {
 		Store: e.records, Path: &e.path, Peers: e.peers, Save: e.current.saveCommand, Process: e.process, Log: e.log,
 		Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 	})
-	e.hookGate = hookgate.New(hookgate.Options{Store: e.records, Resolve: resolve.Refresh, Log: e.log})
+	e.hookGate = hookgate.New(hookgate.Options{Store: e.records, Resolve: resolve.Refresh, OwnAddresses: resolve.OwnAddresses, Log: e.log})
 	e.problems = problems.New(problems.Options{Facts: e.facts, Paused: e.upgrades.Running, Log: e.log})
 	e.components = component.NewSet(e.log)
 	e.life = newLifecycle(e.components, e.upgrades)

@@ -30,9 +30,10 @@ const (
 
 // Options do not change while the process runs.
 type Options struct {
-	Store   *records.Store
-	Resolve func(ctx context.Context, host string, known []netip.Addr) ([]netip.Addr, error)
-	Log     *slog.Logger
+	Store        *records.Store
+	Resolve      func(ctx context.Context, host string, known []netip.Addr) ([]netip.Addr, error)
+	OwnAddresses func() []netip.Addr
+	Log          *slog.Logger
 }
 
 // Config is what a reload can change.
@@ -75,6 +76,7 @@ type Gate struct {
 	reports    map[subject]report     // As of the latest step.
 	places     map[subject][]place    // The endpoints that each node was last matched to. They may have left their pools since.
 	resolved   map[string][]string    // The addresses of host names.
+	own        []netip.Addr           // The addresses of this host.
 	excluded   map[place]string       // With the reasons.
 	unmatched  map[string][]Unmatched // By upstream.
 	complained time.Time              // About the store.
@@ -94,7 +96,7 @@ func (g *Gate) Configure(c Config) {
 			u.Pool.Exclude(Kind, balancer.Exclusion{})
 		}
 	}
-	g.config = c
+	g.config, g.own = c, g.o.OwnAddresses()
 	g.step(time.Now())
 }
 
@@ -214,7 +216,7 @@ func (g *Gate) findNodes() (places map[subject][]place, doubts map[subject]map[s
 		if r.ended() {
 			continue
 		}
-		found, doubted := m.findAll(r, indexes)
+		found, doubted := m.locate(r, indexes)
 		if len(found) > 0 {
 			places[s] = found
 		}
@@ -292,7 +294,7 @@ func (g *Gate) indexes() (map[string]index, matcher) {
 	for s := range g.reports {
 		hosts = append(hosts, s.host())
 	}
-	m, indexes := newMatcher(g.reports, g.resolved), make(map[string]index)
+	m, indexes := newMatcher(g.reports, g.resolved, g.own), make(map[string]index)
 	for name, u := range g.config.Upstreams {
 		endpoints := u.Pool.Status().Endpoints
 		indexes[name] = m.index(endpoints)

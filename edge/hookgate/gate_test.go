@@ -43,6 +43,7 @@ func start(t *testing.T, store *records.Store) *member {
 	m.pool.Update([]balancer.Endpoint{{Addr: "10.0.0.1:1883"}, {Addr: endpoint}})
 	m.Gate = hookgate.New(hookgate.Options{
 		Store: store, Log: slog.New(slog.DiscardHandler),
+		OwnAddresses: func() []netip.Addr { return []netip.Addr{netip.MustParseAddr("10.0.0.9")} },
 		Resolve: func(_ context.Context, host string, _ []netip.Addr) ([]netip.Addr, error) {
 			if host != "node2.example" {
 				return nil, &net.DNSError{Name: host}

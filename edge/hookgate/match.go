@@ -16,6 +16,8 @@ type matcher struct {
 	resolved map[string][]string // The addresses of host names.
 	onHost   map[string][]string // The names of the nodes, by host name and by address.
 	callers  map[string][]string // The names of the nodes, by the address that they call from.
+	running  []report            // The reports of the nodes that have not stopped.
+	own      []netip.Addr        // The addresses of this host.
 }
 
 // match is the endpoint of an EMQX node in one upstream. It is the zero value if the upstream has nothing that may be the node.
@@ -25,8 +27,8 @@ type match struct {
 	doubt   string // Why the match is not certain.
 }
 
-func newMatcher(reports map[subject]report, resolved map[string][]string) matcher {
-	m := matcher{resolved: resolved, onHost: make(map[string][]string), callers: make(map[string][]string)}
+func newMatcher(reports map[subject]report, resolved map[string][]string, own []netip.Addr) matcher {
+	m := matcher{resolved: resolved, own: own, onHost: make(map[string][]string), callers: make(map[string][]string)}
 	add := func(names map[string][]string, key, node string) {
 		if !slices.Contains(names[key], node) {
 			names[key] = append(names[key], node)
@@ -36,6 +38,7 @@ func newMatcher(reports map[subject]report, resolved map[string][]string) matche
 		if r.Stopped || r.ended() {
 			continue // Another node may have got its address.
 		}
+		m.running = append(m.running, r)
 		for _, alias := range m.aliases(r.host()) {
 			add(m.onHost, alias, r.Node)
 		}
@@ -51,12 +54,12 @@ func (m matcher) aliases(host string) []string { return append([]string{host}, m
 
 // index holds the endpoints of an upstream by what an EMQX node can be found by.
 type index struct {
-	byName, byHost, byNode map[string][]balancer.EndpointStatus
+	byName, byHost, byNode, byEMQXName map[string][]balancer.EndpointStatus
 }
 
 func (m matcher) index(endpoints []balancer.EndpointStatus) index {
 	type table = map[string][]balancer.EndpointStatus
-	x := index{byName: make(table), byHost: make(table), byNode: make(table)}
+	x := index{byName: make(table), byHost: make(table), byNode: make(table), byEMQXName: make(table)}
 	for _, e := range endpoints {
 		add := func(t table, key string) {
 			if key != "" {
@@ -66,6 +69,7 @@ func (m matcher) index(endpoints []balancer.EndpointStatus) index {
 		add(x.byName, e.Name)
 		add(x.byName, e.Node)
 		add(x.byNode, e.Node)
+		add(x.byEMQXName, e.EMQXName)
 		if strings.Contains(e.Name, "@") {
 			continue // The name says which node it is.
 		}
@@ -76,12 +80,20 @@ func (m matcher) index(endpoints []balancer.EndpointStatus) index {
 	return x
 }
 
-// findAll returns the endpoints of an EMQX node in all upstreams, and why there is no certain one in the others that may have it. A match
-// in one upstream covers all endpoints of the same node in every upstream.
-func (m matcher) findAll(r report, indexes map[string]index) (places []place, doubts map[string]string) {
+// locate returns the endpoints of an EMQX node in all upstreams, and why there is no certain one in the others that may have it.
+func (m matcher) locate(r report, indexes map[string]index) (places []place, doubts map[string]string) {
+	places, doubts = findAll(r, indexes, m.find)
+	if len(places) == 0 && len(doubts) == 0 {
+		places = m.findLocal(r, indexes)
+	}
+	return places, doubts
+}
+
+// findAll calls find for each upstream. A match in one of them covers all endpoints of the same node in every upstream.
+func findAll(r report, indexes map[string]index, find func(report, index) match) (places []place, doubts map[string]string) {
 	doubts, nodes := make(map[string]string), make(map[string]bool)
 	for name, x := range indexes {
-		switch found := m.find(r, x); {
+		switch found := find(r, x); {
 		case found.node != "":
 			nodes[found.node] = true
 		case found.address != "":
@@ -101,21 +113,42 @@ func (m matcher) findAll(r report, indexes map[string]index) (places []place, do
 	return places, doubts
 }
 
-// find returns an endpoint that has the name of the EMQX node, or else one of the only node on its host.
+// find returns an endpoint that has the name of the EMQX node or whose container has it, or else one on the node's host.
 func (m matcher) find(r report, x index) match {
 	if named := x.byName[r.Node]; len(named) > 0 {
 		return only(named, "have its name")
 	}
 	caller := m.atSource(r, x)
+	if named := m.inContainer(r, x); len(named) > 0 && !contradicts(caller, named) {
+		if found := only(named, "have its name"); found.doubt == "" {
+			return found
+		}
+	}
+	return m.findByHost(r, x)
+}
+
+// contradicts reports whether a node calls from a host with endpoints, none of which belongs to the node of a candidate.
+func contradicts(caller, candidates []balancer.EndpointStatus) bool {
+	for _, c := range caller {
+		if slices.ContainsFunc(candidates, func(e balancer.EndpointStatus) bool { return sameNode(e, c) }) {
+			return false
+		}
+	}
+	return len(caller) > 0
+}
+
+// findByHost returns an endpoint on the node's host that has its short name, or else one of the only node there.
+func (m matcher) findByHost(r report, x index) match {
+	caller := m.atSource(r, x)
 	for _, host := range m.aliases(r.host()) {
-		there := x.byHost[host]
+		there := m.candidatesOn(host, r, x)
 		if len(there) == 0 {
 			continue
 		}
-		short, _, _ := strings.Cut(r.Node, "@")
+		short := r.shortName()
 		named := slices.DeleteFunc(slices.Clone(there), func(e balancer.EndpointStatus) bool { return e.Name != short && e.Node != short })
 		switch {
-		case len(caller) > 0 && !slices.ContainsFunc(there, func(e balancer.EndpointStatus) bool { return sameNode(e, caller[0]) }):
+		case contradicts(caller, there):
 			return match{doubt: fmt.Sprintf("the node's name points to %s, but its calls come from the host of %s", there[0].Address, caller[0].Address)}
 		case len(named) > 0:
 			return only(named, "are on "+host)
@@ -138,7 +171,12 @@ func (m matcher) atSource(r report, x index) []balancer.EndpointStatus {
 	if hasOther(m.callers[source], r.Node) || source == "127.0.0.1" || source == "::1" {
 		return nil
 	}
-	return x.byHost[source]
+	return m.candidatesOn(source, r, x)
+}
+
+// candidatesOn returns the endpoints on a host, except those whose container is known to run another node.
+func (m matcher) candidatesOn(host string, r report, x index) []balancer.EndpointStatus {
+	return slices.DeleteFunc(slices.Clone(x.byHost[host]), func(e balancer.EndpointStatus) bool { return m.mayRunOther(r, e) && !m.mayRunIn(r, e) })
 }
 
 func hasOther(nodes []string, node string) bool {

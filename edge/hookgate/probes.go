@@ -78,9 +78,11 @@ func (g *Gate) probed(before report, runs bool, now time.Time) {
 	g.write(r, now)
 }
 
-// resolveAll looks up the host names of nodes and endpoints. A name that cannot be resolved keeps its addresses.
+// resolveAll looks up this host, and the host names of nodes and endpoints. A name that cannot be resolved keeps its addresses.
 func (g *Gate) resolveAll(ctx context.Context) {
+	own := g.o.OwnAddresses()
 	g.mu.Lock()
+	g.own = own
 	before := maps.Clone(g.resolved)
 	g.mu.Unlock()
 	forEach(slices.Collect(maps.Keys(before)), func(host string) {

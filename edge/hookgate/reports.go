@@ -65,6 +65,12 @@ func (s subject) key() string {
 	return "other " + s.Node
 }
 
+// shortName returns the part of the node's name before the @.
+func (s subject) shortName() string {
+	name, _, _ := strings.Cut(s.Node, "@")
+	return name
+}
+
 // host returns the part of the node's name after the @.
 func (s subject) host() string {
 	_, host, _ := strings.Cut(s.Node, "@")

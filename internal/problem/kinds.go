@@ -105,7 +105,7 @@ var kinds = map[Kind]struct {
 	HooksDiffer:      {Warning, brief, "list all hooks in exhook.hooks, then disable and enable the exhook in EMQX, which admits every client in between"},
 	HookCallsFailing: {Critical, brief, "check the log and the load of the hook servers, or add more of them"},
 	HookCallsLost:    {Warning, 0, "check the log and the load of the hook servers, or add more of them"},
-	NodeUnmatched:    {Warning, brief, "set the node of its endpoint to the name of the EMQX node"},
+	NodeUnmatched:    {Warning, brief, "set the node of its endpoint to the name of the EMQX node, or give its labelled container EMQX_NODE_NAME"},
 
 	DiscoveryFailing:      {Warning, 0, "restore the source of the endpoints; those that are known stay in use"},
 	MemberUnreachable:     {Warning, brief, "check the other host, the gossip keys, and that the gossip port is open for TCP and UDP"},
