@@ -73,6 +73,10 @@ func TestNodesFollowTheBestEvidence(t *testing.T) {
 			file: "a mqtt x:1883 y:1883", want: "- node1",
 			evidence: Evidence{IPs: map[string][]netip.Addr{"x": {one, two}}, Reported: map[string]string{"x:1883": "e@x"}},
 		},
+		"the short name of another node": {
+			file: "a mqtt x:1883/node0 y:1883/node1", want: "node1@x y",
+			evidence: Evidence{Reported: map[string]string{"x:1883": "node1@x"}},
+		},
 		"two nodes on a host": {
 			file: plain + "b mqtt x:1884 y:1884; c tcp x:8883 y:8883", want: "e@x e@y; f@x e@y; - e@y",
 			evidence: Evidence{Reported: map[string]string{"x:1883": "e@x", "x:1884": "f@x", "y:1883": "e@y"}},

@@ -116,7 +116,8 @@ func (s *site) addEndpoint(endpoint configs.Endpoint, r role, e Evidence) *port 
 		p.servers = append(p.servers, endpoint.Name)
 	}
 	s.taken[endpoint.Node] = true
-	for _, name := range append(starter.HostNames(endpoint.Address), endpoint.Name) {
+	shortNode, _, _ := strings.Cut(cmp.Or(endpoint.Node, p.node.reported), "@") // Commands accept it for the whole name.
+	for _, name := range append(starter.HostNames(endpoint.Address), endpoint.Name, shortNode) {
 		name = strings.ToLower(name)
 		s.suggested[name] = append(s.suggested[name], p)
 	}
