@@ -122,7 +122,7 @@ func inline(v reflect.Value, tag reflect.StructTag, complete bool) string {
 	var parts []string
 	switch v = reflect.Indirect(v); {
 	case isSecret(tag) && !complete:
-		return hidden
+		return Hidden
 	case isScalar(v.Type()):
 		text := printedScalar(v, tag).Value
 		if text == "" || strings.ContainsAny(text, " ,;\"\n") {

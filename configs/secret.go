@@ -12,8 +12,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/forwarded"
 )
 
-// hidden is shown in place of a secret.
-const hidden = "(hidden)"
+// Hidden is shown in place of a secret.
+const Hidden = "(hidden)"
 
 func isSecret(tag reflect.StructTag) bool { return tag.Get("kind") == "secret" }
 
@@ -25,7 +25,7 @@ func withoutSecret(v reflect.Value) reflect.Value {
 	if headers, ok := reflect.TypeAssert[map[string]string](v); ok {
 		return reflect.ValueOf(publicHeaders(headers))
 	}
-	return reflect.ValueOf(hidden)
+	return reflect.ValueOf(Hidden)
 }
 
 // publicHeaders hides all literal values, because any header can carry a token.
@@ -33,7 +33,7 @@ func publicHeaders(headers map[string]string) map[string]string {
 	public := maps.Clone(headers)
 	for name, value := range headers {
 		if rule, err := forwarded.ParseRule(name, value); err != nil || rule.MayBeSecret() {
-			public[name] = hidden
+			public[name] = Hidden
 		}
 	}
 	return public

@@ -19,6 +19,7 @@ import (
 func newInit() *cobra.Command {
 	var s starter.Setup
 	var offline bool
+	var from string
 	var credentials loginFlags
 	cmd := &cobra.Command{
 		Use:        "init [NODE... | PORT...]",
@@ -44,18 +45,24 @@ Without --cert it creates a test certificate, cert.pem and key.pem. With --hooks
 nodes on other hosts it also writes sidecar.yaml, which must run beside each of them.
 With --gossip, the agents serve the hooks instead.
 
+With --from, init adds --gossip, --docker, --hooks, --live-moves or the login to a
+copy of FILE, named FILE.new, and shows the difference. Names, comments and listed
+endpoints stay. --gossip writes an agent's file for each host in that list, and needs
+each PORT only if EMQX does not name its nodes. Agents' files beside FILE are extended too.
+
 Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes disagree,
 2 wrong usage. Nothing is written unless it is 0.`,
 		Example: `  mqedge init 127.0.0.1
   mqedge init 10.0.0.11 10.0.0.12 10.0.0.13:1884 --live-moves \
       --cert fullchain.pem --key privkey.pem
   mqedge init --gossip 10.0.0.1,10.0.0.2 21871 21872
-  mqedge init --docker`,
+  mqedge init --docker
+  mqedge init --from /etc/mqedge/mqedge.yaml --gossip 10.0.0.1,10.0.0.2`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("gossip") && !s.HasAgents() {
 				return errors.New("--gossip is empty: give it the address of at least one edge")
 			}
-			if len(args) == 0 && !s.Discovers() {
+			if len(args) == 0 && !s.Discovers() && !cmd.Flags().Changed("from") {
 				return errors.New("init needs the address of at least one EMQX node, or --gossip or --docker")
 			}
 			return nil
@@ -66,6 +73,10 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 				if err := enterMountedDirectory(); err != nil {
 					return &failure{exitFailed, err}
 				}
+			}
+			if cmd.Flags().Changed("from") {
+				extension := initFrom{file: from, setup: s, offline: offline, report: initReport{out: cmd.OutOrStdout()}}
+				return extension.run(cmd, args, credentials)
 			}
 			if err := completeSetup(&s, args); err != nil {
 				return err
@@ -103,6 +114,7 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 	cmd.Flags().StringSliceVar(&s.Edges, "gossip", nil, "let agents announce the nodes to the edges at these `ADDRESSES`, separated by commas")
 	cmd.Flags().BoolVar(&s.Docker, "docker", false, "find the nodes by the labels of their containers")
 	cmd.Flags().BoolVar(&offline, "offline", false, "do not contact the nodes, and write the delivery check only with a login")
+	cmd.Flags().StringVar(&from, "from", "", "extend a copy of this configuration `FILE`, instead of writing a new one")
 	credentials.add(cmd)
 	return cmd
 }
@@ -126,7 +138,11 @@ func completeSetup(s *starter.Setup, args []string) error {
 		s.Bind = "0.0.0.0:" + s.Bind
 	}
 	s.Bind = starter.WithPort(s.Bind, "8883")
-	for _, f := range configurationsOf(*s) {
+	return checkConfigurations(*s)
+}
+
+func checkConfigurations(s starter.Setup) error {
+	for _, f := range configurationsOf(s) {
 		if err := checkConfiguration(f); err != nil {
 			return &failure{exitUsage, err}
 		}

@@ -12,8 +12,8 @@ import (
 // The files that init creates.
 const (
 	initFile      = "mqedge.yaml"
-	sidecarFile   = "sidecar.yaml"
-	agentFile     = "agent.yaml"
+	sidecarFile   = starter.SidecarName
+	agentFile     = starter.AgentName
 	gossipKeyFile = "gossip.keys"
 	testCertFile  = "cert.pem"
 	testKeyFile   = "key.pem"
@@ -75,14 +75,23 @@ func writeSetup(s *starter.Setup) (names []string, err error) {
 		s.Cert, s.Key, s.TestCertificate = testCertFile, testKeyFile, true
 		credentials = append(credentials, setupFile{testCertFile, cert, 0o644}, setupFile{testKeyFile, key, 0o600})
 	}
-	for _, f := range append(configurationsOf(*s), credentials...) {
+	return createFiles(append(configurationsOf(*s), credentials...))
+}
+
+// createFiles creates all files or none, and returns their names.
+func createFiles(files []setupFile) (names []string, err error) {
+	for _, f := range files {
 		if err := createFile(f.name, f.content, f.mode); err != nil {
-			for _, written := range names {
-				err = errors.Join(err, os.Remove(written))
-			}
-			return nil, err
+			return nil, errors.Join(err, removeFiles(names))
 		}
 		names = append(names, f.name)
 	}
 	return names, nil
+}
+
+func removeFiles(names []string) (err error) {
+	for _, name := range names {
+		err = errors.Join(err, os.Remove(name))
+	}
+	return err
 }

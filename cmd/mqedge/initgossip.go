@@ -12,7 +12,9 @@ import (
 	"github.com/mqedge/mqedge/configs/starter"
 )
 
-// completeDiscovery adds the default port to the edges, and the ports that agents announce.
+const startAgent = "  mqedge run " + agentFile + "    # or, with the files in /etc/mqedge: systemctl enable --now mqedge-agent"
+
+// completeDiscovery completes a setup that has no list of nodes.
 func completeDiscovery(s *starter.Setup, args []string) error {
 	switch {
 	case !s.HasAgents() && len(args) > 0:
@@ -20,6 +22,11 @@ func completeDiscovery(s *starter.Setup, args []string) error {
 	case !s.Docker && len(args) == 0:
 		return errors.New("--gossip needs the MQTT port of each node on an EMQX host, such as 1883, or --docker")
 	}
+	return completeGossip(s, args)
+}
+
+// completeGossip adds the default port to the edges, and the ports that agents announce.
+func completeGossip(s *starter.Setup, args []string) error {
 	for i, edge := range s.Edges {
 		if isNumber(edge) {
 			return fmt.Errorf("--gossip: %s is not the address of an edge: write the edges first, as in --gossip 10.0.0.1,10.0.0.2 1883", edge)
@@ -69,7 +76,7 @@ func (r *initReport) adviseContainers() {
 
 // adviseAgents says which host needs which files.
 func (r *initReport) adviseAgents(s starter.Setup) {
-	network := fmt.Sprintf("Open ports %s and %s between all hosts, for TCP and UDP.", s.EdgeGossipPort(), s.AgentGossipPort())
+	network := gossipPortsAdvice(s)
 	edges := fmt.Sprintf("Each edge needs %s, %s and the certificate.", initFile, gossipKeyFile)
 	if configs.InImage() {
 		// The image's health check and its commands find the admin address only in a file with the default name.
@@ -80,5 +87,9 @@ func (r *initReport) adviseAgents(s starter.Setup) {
 	}
 	r.advise(network+" "+edges,
 		fmt.Sprintf("Copy %s and %s to each EMQX host, and run there:", agentFile, gossipKeyFile),
-		"  mqedge run "+agentFile)
+		startAgent)
+}
+
+func gossipPortsAdvice(s starter.Setup) string {
+	return fmt.Sprintf("Open ports %s and %s between all hosts, for TCP and UDP.", s.EdgeGossipPort(), s.AgentGossipPort())
 }

@@ -9,15 +9,21 @@ import (
 	"github.com/mqedge/mqedge/configs/starter"
 )
 
-func (r *initReport) adviseHooks(s starter.Setup) {
-	r.advise("List your hooks under exhook.hooks in "+filesWithHooks(s)+", and let EMQX call them through mqedge:",
-		fmt.Sprintf(`  exhook.servers = [{name = hooks, url = "http://%s", failed_action = deny, auto_reconnect = 2s}]`, s.HookBind()),
+// adviseExHook says how to connect EMQX to the hooks that these files serve.
+func (r *initReport) adviseExHook(files, bind string) {
+	r.advise("List your hooks under exhook.hooks in "+files+", and let EMQX call them through mqedge:",
+		fmt.Sprintf(`  exhook.servers = [{name = hooks, url = "http://%s", failed_action = deny, auto_reconnect = 2s}]`, bind),
 		"Only if the hooks authenticate ALL clients, add this, or a node without its hooks accepts every password. It replaces",
 		"EMQX's own authenticators, and locks out whoever the hooks do not accept:",
 		"  authentication = [{mechanism = scram, backend = built_in_database}]    # EMQX 4: allow_anonymous = false")
+}
+
+func (r *initReport) adviseHooks(s starter.Setup) {
+	r.adviseExHook(filesWithHooks(s), s.HookBind())
 	if s.Discovers() && len(s.NodePorts) > 1 {
 		r.advise("The edges can avoid a node without its hooks only if they know which one it is. So with several nodes on a host,",
-			"set each node in "+agentFile+" to the name that it has in EMQX, such as emqx1@10.0.0.5.")
+			"set each node in "+agentFile+" to the name that it has in EMQX, such as emqx1@10.0.0.5.",
+			"To have init ask for these names, give it the nodes' addresses first, and then add --gossip and --hooks with --from.")
 	}
 	if s.Docker {
 		r.advise("Only containers with --network host can reach that URL.")

@@ -55,6 +55,14 @@ func (p *Plan) Node(address string) string {
 	return ""
 }
 
+// Reported returns the name that EMQX has given for the node at an address, or "".
+func (p *Plan) Reported(address string) string {
+	if port := p.site.find(address); port != nil {
+		return port.node.reported
+	}
+	return ""
+}
+
 // Addresses returns the addresses of each node by its name. Those of brokers whose node is not known are under "".
 func (p *Plan) Addresses() map[string][]string {
 	all := make(map[string][]string)

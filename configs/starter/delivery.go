@@ -17,19 +17,22 @@ type DeliveryCheck struct {
 func (c DeliveryCheck) Value() string {
 	var keys []string
 	if c.Username != "" {
-		keys = append(keys, "username: "+value(c.Username))
+		keys = append(keys, "username: "+Value(c.Username))
 	}
 	if c.PasswordFile != "" {
-		keys = append(keys, "password: "+strconv.Quote("${file:"+c.PasswordFile+"}"))
+		keys = append(keys, "password: "+c.PasswordValue())
 	}
 	switch {
 	case c.Topic == HookSafeTopic:
 		keys = append(keys, "topic: "+HookSafeTopic) // It needs no quotes.
 	case c.Topic != "":
-		keys = append(keys, "topic: "+value(c.Topic))
+		keys = append(keys, "topic: "+Value(c.Topic))
 	}
 	return "{" + strings.Join(keys, ", ") + "}"
 }
+
+// PasswordValue returns the reference to the password file as YAML.
+func (c DeliveryCheck) PasswordValue() string { return strconv.Quote("${file:" + c.PasswordFile + "}") }
 
 // Line returns the key with its value, behind a # unless the check is on.
 func (c DeliveryCheck) Line() string {

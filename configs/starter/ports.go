@@ -47,7 +47,7 @@ func (s Setup) optionalBind(port int) string {
 // unusedAddress returns an address with the first port, from this one on, that nothing else in the setup may have on this host.
 func (s Setup) unusedAddress(host string, port int) string {
 	used := make(map[string]bool)
-	for _, address := range slices.Concat([]string{s.Bind}, s.Hooks, s.Nodes) {
+	for _, address := range slices.Concat([]string{s.Bind}, s.Hooks, s.Nodes, s.Occupied) {
 		if !slices.Contains(s.RemoteNodes, address) {
 			used[portOf(address)] = true
 		}

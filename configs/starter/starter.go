@@ -23,6 +23,12 @@ const MaxCheckedNodes = 30
 // SidecarAdmin is the admin address of a sidecar. Another mqedge on the same host may have the default one.
 const SidecarAdmin = "127.0.0.1:9902"
 
+// The names of the files for the hosts of the nodes.
+const (
+	AgentName   = "agent.yaml"
+	SidecarName = "sidecar.yaml"
+)
+
 //go:embed *.tmpl
 var templates embed.FS
 
@@ -35,6 +41,10 @@ type Setup struct {
 	Edges     []string // The gossip addresses of the edges, which all have the same port.
 	NodePorts [][]int  // The ports of each node that an agent announces.
 	Docker    bool     // The agents announce their hosts' containers. Without agents, the edge does.
+
+	// These come from an existing configuration.
+	Announced []Announcement // What the agent of one host announces.
+	Occupied  []string       // Addresses whose ports the hooks must not take.
 
 	RemoteNodes []string // Those of Nodes that are not on this host.
 	DNS         bool     // The only item of Nodes is a name for the addresses of all nodes.
@@ -72,7 +82,7 @@ func (s Setup) EndpointNodes() []string {
 func (s Setup) render(name string) []byte {
 	var file bytes.Buffer
 	functions := template.FuncMap{
-		"value": value, "host": hostOf, "port": portOf,
+		"value": Value, "host": hostOf, "port": portOf,
 		"sidecarAdmin": func() string { return SidecarAdmin },
 		"agentAdmin":   func() string { return AgentAdmin },
 	}
@@ -94,8 +104,8 @@ func WithPort(address, port string) string {
 
 var plain = regexp.MustCompile(`^[\w/.][\w/.:@-]*\w$`)
 
-// value returns a text as YAML, in which nothing is expanded.
-func value(text string) string {
+// Value returns a text as YAML, in which nothing is expanded.
+func Value(text string) string {
 	isKeyword := slices.Contains([]string{"null", "true", "false"}, strings.ToLower(text))
 	if plain.MatchString(text) && !isKeyword {
 		return text

@@ -102,7 +102,7 @@ func (c cluster) checkAfter(trial deliveryTrial) starter.DeliveryCheck {
 	case login.IsAnonymous():
 		return c.suggestLogin()
 	default:
-		c.say("  The check is written as a comment. Correct the login or EMQX's ACL, and repeat this command.")
+		c.say("  No check uses this login. Correct the login or EMQX's ACL, and repeat this command.")
 	}
 	return login.suggestedCheck()
 }

@@ -107,6 +107,10 @@ func addNames(say SayFunc, plan *nodenames.Plan, asked []brokerUpstream, all map
 	for name := range nodes {
 		settings, hasOthers := all[name]
 		settings.Nodes, settings.OnlyNodes = nodes[name], !hasOthers
+		settings.EMQXNames = make(map[string]string)
+		for address := range nodes[name] {
+			settings.EMQXNames[address] = plan.Reported(address)
+		}
 		all[name] = settings
 	}
 	for _, name := range skipped {

@@ -23,6 +23,7 @@ type Settings struct {
 
 	Nodes      map[string]string // The node of each address whose node is known, and may be written.
 	OnlyNodes  bool              // The upstream has ports of these nodes, but none was seen to speak MQTT, so nothing else is recommended.
+	EMQXNames  map[string]string // What EMQX calls the nodes at these addresses. The file may have other names for them.
 	OneCluster bool              // The brokers were seen to deliver each other's messages.
 }
 

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/signal"
+	"slices"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqedge/mqedge/configs/nodenames"
+	"github.com/mqedge/mqedge/configs/starter"
+	"github.com/mqedge/mqedge/edge/extend"
+	"github.com/mqedge/mqedge/edge/survey"
+)
+
+// initFrom is a run of init --from.
+type initFrom struct {
+	file    string
+	setup   starter.Setup
+	offline bool
+	report  initReport
+}
+
+func (x *initFrom) run(cmd *cobra.Command, args []string, credentials loginFlags) (err error) {
+	if x.report.login, err = credentials.readAbsolute(x.report.say); err != nil {
+		return err
+	}
+	if err := x.complete(cmd, args); err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	if err := x.extend(ctx); err != nil {
+		return &failure{exitFailed, fmt.Errorf("%w\nnothing was written", err)}
+	}
+	return nil
+}
+
+// complete adds the ports to the setup, and reports mistakes in the command line.
+func (x *initFrom) complete(cmd *cobra.Command, args []string) error {
+	s := &x.setup
+	addsSomething := s.Discovers() || len(s.Hooks) > 0 || s.LiveMoves || !x.report.login.IsAnonymous()
+	switch {
+	case x.file == "":
+		return errEmptyConfigName
+	case slices.ContainsFunc([]string{"bind", "cert", "key"}, cmd.Flags().Changed):
+		return errors.New("--from keeps the listeners of the file: remove --bind, --cert and --key")
+	case len(args) > 0 && !s.HasAgents():
+		return errors.New("--from takes the nodes from the file: remove " + shellWord(args[0]))
+	case !addsSomething:
+		return errors.New("--from needs something to add: --gossip, --docker, --hooks, --live-moves, or --username with --password-file")
+	}
+	if err := errors.Join(checkSessionExpiry(*s), completeGossip(s, args)); err != nil {
+		return err
+	}
+	// The recommended files show whether the addresses are valid. They need some node.
+	sample := *s
+	sample.Nodes, sample.NodePorts = []string{"127.0.0.1:1883"}, [][]int{{1883}}
+	return checkConfigurations(sample)
+}
+
+func (x *initFrom) extend(ctx context.Context) error {
+	site, err := extend.Open(x.file, x.setup, x.report.say)
+	if err != nil {
+		return err
+	}
+	recommended, err := x.ask(ctx, site)
+	if err != nil {
+		return err
+	}
+	site.AddSettings(recommended)
+	var added additions
+	if x.setup.Discovers() {
+		if added.services, err = site.AddDiscovery(); err != nil {
+			return err
+		}
+	}
+	if len(x.setup.Hooks) > 0 {
+		isRemoteNode := func(address string) bool { return !isLocalHost(survey.LookUpHosts(ctx, []string{address})[0]) }
+		if added.hookFiles, err = site.AddHooks(isRemoteNode); err != nil {
+			return err
+		}
+	}
+	if added.outputs, err = site.Outputs(); err != nil {
+		return err
+	}
+	// An existing key is kept, because other hosts may have it already.
+	if key := site.Path(gossipKeyFile); x.setup.HasAgents() && site.Config().Gossip == nil && !isPresent(key) {
+		added.keyFile = key
+	}
+	if err := added.write(); err != nil {
+		return err
+	}
+	x.conclude(site, added)
+	return nil
+}
+
+// ask contacts the nodes only if their answers are needed.
+func (x *initFrom) ask(ctx context.Context, site *extend.Site) (map[string]survey.Settings, error) {
+	s := x.setup
+	if unknown := nodenames.UnknownPorts(site.Config(), slices.Concat(s.NodePorts...)); len(unknown) > 0 && !site.NeedsPorts() {
+		return nil, fmt.Errorf("no endpoint in %s has the port %d: leave the ports out, and add new nodes to the agent's file", x.file, unknown[0])
+	}
+	if needsAnswers := s.LiveMoves || !x.report.login.IsAnonymous() || site.LacksNames(); !needsAnswers || !site.IsEdge() {
+		return nil, nil
+	}
+	recommended := survey.Recommend(ctx, site.Config(), survey.Options{
+		Say: x.report.say, Login: x.report.login, Offline: x.offline, NodePorts: s.NodePorts,
+		LiveMoves: s.LiveMoves, SessionExpiry: s.SessionExpiry, Hooks: len(s.Hooks) > 0,
+	})
+	if ctx.Err() != nil {
+		return nil, errors.New("interrupted")
+	}
+	return recommended, nil
+}

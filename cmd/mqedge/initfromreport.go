@@ -1,0 +1,87 @@
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/mqedge/mqedge/edge/extend"
+)
+
+// conclude shows the differences, and says how to apply them.
+func (x *initFrom) conclude(site *extend.Site, added additions) {
+	r := &x.report
+	if len(added.outputs) == 0 {
+		r.say("there is nothing to add to %s, so nothing was written", x.file)
+		return
+	}
+	var commands, agents []string
+	for _, o := range added.outputs {
+		switch {
+		case o.Original != "":
+			r.say("%s", o.Difference)
+			commands = append(commands, fmt.Sprintf("  mv %s %s && mqedge reload -c %[2]s", shellWord(o.Name), shellWord(o.Original)))
+		case filepath.Base(o.Name) != sidecarFile:
+			agents = append(agents, o.Name)
+		}
+	}
+	r.say("wrote %s", strings.Join(added.names(), ", "))
+	if added.keyFile != "" {
+		r.advise("Every edge and agent needs the new key, and its user must be able to read it. With a package:",
+			fmt.Sprintf("  chgrp mqedge %[1]s && chmod g+r %[1]s", shellWord(added.keyFile)))
+	}
+	r.advise(append([]string{"Apply the changes on each host that uses the file. No client is disconnected:"}, commands...)...)
+	if x.setup.LiveMoves {
+		r.advise("Some devices can move live only after they have connected again. `mqedge drain NODE --dry-run` counts them.")
+	}
+	x.adviseDiscovery(added.services, agents)
+	if len(added.hookFiles) > 0 {
+		x.adviseHooks(site, added.hookFiles)
+	}
+	r.say("\n%s", strings.Join(r.advice, "\n\n"))
+}
+
+func (x *initFrom) adviseDiscovery(services, agents []string) {
+	r := &x.report
+	if len(agents) > 0 {
+		r.advise(gossipPortsAdvice(x.setup),
+			fmt.Sprintf("Put the key and the agent's file (%s) into /etc/mqedge on the host of its nodes,", strings.Join(agents, ", ")),
+			"the latter as "+agentFile+", and run there:",
+			startAgent)
+	}
+	if len(services) == 0 {
+		return
+	}
+	if x.setup.Docker {
+		r.advise(labelsAdvice(services)...)
+	}
+	r.advise("The listed endpoints stay in use. Remove them when `mqedge members` shows that all are announced.",
+		"Their clients stay connected. The nodes must listen on an address that all edges can reach.")
+}
+
+func labelsAdvice(services []string) []string {
+	lines := []string{"mqedge's user needs access to Docker's socket, and each EMQX container needs these labels:"}
+	if len(services) == 1 {
+		return append(lines, "  --label mqedge.service="+shellWord(services[0]))
+	}
+	for i, service := range services {
+		lines = append(lines, fmt.Sprintf("  --label mqedge.%d.service=%s --label mqedge.%[1]d.port=PORT", i, shellWord(service)))
+	}
+	return lines
+}
+
+func (x *initFrom) adviseHooks(site *extend.Site, files []string) {
+	r := &x.report
+	r.adviseExHook(strings.Join(files, " and "), site.HookBind())
+	if sidecar := site.Path(sidecarFile); files[len(files)-1] == sidecar {
+		r.advise("Nodes on other hosts cannot reach that URL without a sidecar. Copy "+sidecar+" there, and run it before EMQX starts:",
+			"  mqedge run "+sidecarFile)
+	}
+	for _, u := range site.Config().Upstreams {
+		if u.Health.Delivery != nil {
+			r.advise("The hooks must allow the login and the topic of the delivery check, or a node that calls them gets no clients.",
+				"If the check has no login, add one first with --username and --password-file.")
+			return
+		}
+	}
+}

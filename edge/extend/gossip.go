@@ -1,0 +1,118 @@
+package extend
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/configs/starter"
+)
+
+// AddDiscovery lets the upstreams also use the endpoints that agents or Docker labels announce, and plans the files of the agents.
+// It returns the services that are new to the edge.
+func (s *Site) AddDiscovery() (services []string, err error) {
+	if err := s.addMembership(); err != nil {
+		return nil, err
+	}
+	if s.usesGossip() || !s.IsEdge() {
+		return nil, nil
+	}
+	upstreams := s.brokerUpstreams()
+	if len(upstreams) == 0 {
+		return nil, fmt.Errorf("%s has no listener for MQTT: give one protocol: mqtt, or add node: NAME to the endpoints of the brokers", s.edge.name)
+	}
+	agents := make(agents)
+	for _, name := range upstreams {
+		if reason := needsItsList(s.Config().Upstreams[name]); reason != "" {
+			s.say("upstream %s uses only its list of endpoints, because %s", name, reason)
+			continue
+		}
+		service := name
+		if len(upstreams) == 1 {
+			service = starter.Service
+		}
+		services = append(services, service)
+		s.edge.set(upstreamPath(name, "gossip"), starter.Value(service), "also uses the endpoints that are announced as this service")
+		s.announce(agents, name, service)
+	}
+	if !s.setup.HasAgents() || len(services) == 0 {
+		return services, nil
+	}
+	return services, s.createAgents(agents)
+}
+
+// needsItsList returns why announced endpoints could harm the clients of an upstream, or "".
+func needsItsList(u *configs.Upstream) string {
+	switch {
+	case u.HashStrict, u.Balance == "hash" && !u.SharedSessions:
+		return "other addresses would change which broker its hash chooses"
+	case u.Balance == "first":
+		return "balance: first depends on their order"
+	case u.TLS != nil && u.TLS.ServerName == "":
+		return "the brokers' certificates may lack the announced addresses; set tls.server_name first"
+	}
+	return ""
+}
+
+// addMembership adds a gossip section, or completes those that exist.
+func (s *Site) addMembership() error {
+	present := s.Config().Gossip
+	if present == nil {
+		s.edge.setSection([]string{"gossip"}, s.setup.GossipSection())
+		return nil
+	}
+	bind, _ := netip.ParseAddrPort(present.Bind) // The file was checked.
+	if s.setup.HasAgents() && bind.Addr().IsLoopback() {
+		return fmt.Errorf("%s: gossip.bind is %s, which other hosts cannot reach: change it to 0.0.0.0:%d, and set gossip.key_file to a key from "+
+			"mqedge keygen", s.edge.name, bind, bind.Port())
+	}
+	for _, f := range append(s.agentFiles(), s.edge) {
+		f.join(s.setup.Edges)
+	}
+	getsNewAgents := s.setup.HasAgents() && s.IsEdge() && !s.usesGossip()
+	if !s.setup.Docker || getsNewAgents {
+		return nil
+	}
+	for _, f := range s.filesOfNodeHosts() {
+		if f.config.Gossip.Docker == nil {
+			f.setSection([]string{"gossip", "docker"}, s.setup.DockerSection())
+		}
+	}
+	return nil
+}
+
+// agentFiles returns the existing files of the agents.
+func (s *Site) agentFiles() []*file {
+	return slices.DeleteFunc(slices.Clone(s.companions), func(f *file) bool { return !f.announces() })
+}
+
+// filesOfNodeHosts returns the existing files of the processes that run beside the nodes.
+func (s *Site) filesOfNodeHosts() []*file {
+	if agents := s.agentFiles(); len(agents) > 0 {
+		return agents
+	}
+	return []*file{s.edge}
+}
+
+func (f *file) announces() bool {
+	g := f.config.Gossip
+	return g != nil && (len(g.Announce) > 0 || g.Docker != nil)
+}
+
+// join adds the edges that gossip.join lacks.
+func (f *file) join(edges []string) {
+	known := slices.Clone(f.config.Gossip.Join)
+	for _, edge := range edges {
+		switch {
+		case slices.Contains(known, edge):
+			continue
+		case len(known) == 0:
+			f.set([]string{"gossip", "join"}, "["+starter.Value(edge)+"]", "")
+		default:
+			f.set([]string{"gossip", "join", strconv.Itoa(len(known))}, starter.Value(edge), "")
+		}
+		known = append(known, edge)
+	}
+}

@@ -1,0 +1,82 @@
+package extend
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/configs/starter"
+)
+
+// HookBind returns the address that EMQX is to call.
+func (s *Site) HookBind() string { return s.setup.HookBind() }
+
+// AddHooks lets the processes beside the nodes serve the hooks: the agents, or else the edge, with sidecars for other hosts. Call it after
+// [Site.AddDiscovery], whose new agents already have them. It returns the files that have the hooks, under the names with which they will run.
+func (s *Site) AddHooks(isRemote func(address string) bool) (files []string, err error) {
+	for _, f := range s.files() {
+		if present := f.hookUpstreams(); len(present) > 0 {
+			return nil, fmt.Errorf("%s already serves hooks: change the servers under %s", f.name, configs.Path("upstreams", present[0], "endpoints"))
+		}
+	}
+	if hasNewAgents := len(s.created) > 0; !hasNewAgents {
+		if files, err = s.addHooksToPresentFiles(isRemote); err != nil {
+			return nil, err
+		}
+	}
+	for _, created := range s.created {
+		files = append(files, created.Name)
+	}
+	return files, nil
+}
+
+func (s *Site) addHooksToPresentFiles(isRemote func(address string) bool) (files []string, err error) {
+	hasAgentFiles := len(s.agentFiles()) > 0
+	if s.usesGossip() && !hasAgentFiles && !s.edge.announces() {
+		return nil, fmt.Errorf("the agents must serve the hooks, because they run beside the nodes: copy their file to %s", s.Path(starter.AgentName))
+	}
+	for _, f := range s.filesOfNodeHosts() {
+		stateFile := "agent-exhook.json"
+		if f == s.edge && s.IsEdge() {
+			stateFile = "exhook.json"
+		}
+		f.addHooks(s.setup, stateFile)
+		files = append(files, f.name)
+	}
+	if !hasAgentFiles && s.hasRemoteNodes(isRemote) {
+		s.created = append(s.created, Output{Name: s.Path(starter.SidecarName), Content: string(s.setup.SidecarFile())})
+	}
+	return files, nil
+}
+
+func (s *Site) hasRemoteNodes(isRemote func(address string) bool) bool {
+	return slices.ContainsFunc(s.brokerUpstreams(), func(name string) bool {
+		u := s.Config().Upstreams[name]
+		listsRemote := slices.ContainsFunc(u.Endpoints, func(e configs.Endpoint) bool { return isRemote(e.Address) })
+		return listsRemote || u.DNS != nil || u.Kubernetes != nil
+	})
+}
+
+func (f *file) addHooks(setup starter.Setup, stateFile string) {
+	name := "hooks"
+	for number := 2; f.config.Listeners[name] != nil || f.config.Upstreams[name] != nil; number++ {
+		name = fmt.Sprint("hooks", number)
+	}
+	f.setSection([]string{"listeners", name}, setup.HookListenerSection())
+	f.set([]string{"listeners", name, "upstream"}, name, "")
+	f.setSection(upstreamPath(name), setup.HookUpstreamSection(stateFile))
+}
+
+func (f *file) hideTakeovers() {
+	for _, name := range f.hookUpstreams() {
+		if !f.config.Upstreams[name].ExHook.HideTakeovers {
+			f.set(upstreamPath(name, "exhook", "hide_takeovers"), "true", "a live move must not make the device look offline")
+		}
+	}
+}
+
+func (f *file) hookUpstreams() []string {
+	names := slices.Sorted(maps.Keys(f.config.Upstreams))
+	return slices.DeleteFunc(names, func(name string) bool { return f.config.Upstreams[name].ExHook == nil })
+}
