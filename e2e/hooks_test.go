@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -61,7 +62,10 @@ func startProvider(t testing.TB, addr string, hooks ...string) *provider {
 
 func (p *provider) start(t testing.TB, addr string, config *tls.Config) *provider {
 	t.Helper()
-	l := testport.ListenAt(t, addr)
+	return p.serve(t, testport.ListenAt(t, addr), config)
+}
+
+func (p *provider) serve(t testing.TB, l net.Listener, config *tls.Config) *provider {
 	p.addr = l.Addr().String()
 	options := []grpc.ServerOption{grpc.ForceServerCodec(raw{}), grpc.UnknownServiceHandler(p.answer)}
 	if config != nil {
@@ -143,10 +147,10 @@ type emqx struct {
 	timeout time.Duration // that its calls announce
 }
 
-func startEMQX(t testing.TB, addr, node string, secure credentials.TransportCredentials) *emqx {
+func startEMQX(t testing.TB, addr, node string, secure credentials.TransportCredentials, options ...grpc.DialOption) *emqx {
 	t.Helper()
-	c, err := grpc.NewClient("passthrough:///"+addr, grpc.WithTransportCredentials(secure), grpc.WithNoProxy(),
-		grpc.WithDefaultCallOptions(grpc.ForceCodec(raw{})))
+	options = append(options, grpc.WithTransportCredentials(secure), grpc.WithNoProxy(), grpc.WithDefaultCallOptions(grpc.ForceCodec(raw{})))
+	c, err := grpc.NewClient("passthrough:///"+addr, options...)
 	must.Succeed(t, err)
 	t.Cleanup(func() { c.Close() })
 	return &emqx{t: t, conn: c, node: node, version: "v2", timeout: 5 * time.Second}

@@ -40,15 +40,19 @@ func startOnHosts(t *testing.T, o broker.Options, hosts ...int) (addresses []str
 	return addresses
 }
 
+// reportLogins lets a stand-in publish its logins below $SYS under the name of an EMQX node, once it has started.
+func reportLogins(self *atomic.Pointer[broker.Node], name string) func(broker.Event) {
+	return func(e broker.Event) {
+		if node := self.Load(); node != nil && e.Kind == broker.Connected {
+			_ = node.Publish(broker.Message{Topic: "$SYS/brokers/" + name + "/clients/" + e.Client.ID + "/connected"})
+		}
+	}
+}
+
 // startNamedPort starts a stand-in for one port of an EMQX node, which reports logins below $SYS.
 func startNamedPort(t *testing.T, cluster *broker.Cluster, name string) string {
 	var self atomic.Pointer[broker.Node]
-	report := func(e broker.Event) {
-		if e.Kind == broker.Connected {
-			_ = self.Load().Publish(broker.Message{Topic: "$SYS/brokers/" + name + "/clients/" + e.Client.ID + "/connected"})
-		}
-	}
-	_, node := startStandIn(t, cluster, broker.Options{Addr: "127.0.0.2:0", OnEvent: report})
+	_, node := startStandIn(t, cluster, broker.Options{Addr: "127.0.0.2:0", OnEvent: reportLogins(&self, name)})
 	self.Store(node)
 	return node.Addr()
 }

@@ -1,0 +1,225 @@
+package e2e
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"net/url"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	paho3 "github.com/eclipse/paho.mqtt.golang"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/mqedge/mqedge/configs/starter"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
+)
+
+// journey follows the migration guide, with Paho clients that stay connected all the time.
+type journey struct {
+	t             *testing.T
+	first, second guideHost
+	shell         *console
+	nodes         *guideCluster
+	edges         []*edge
+	trust         *tls.Config
+
+	devices     []paho3.Client
+	disconnects atomic.Int64
+}
+
+func TestTheMigrationGuideDisconnectsDevicesOnlyWhenNginxEnds(t *testing.T) {
+	t.Parallel()
+	for _, program := range []string{"nginx", "mosquitto_pub", "tar", "unshare", "hostname"} {
+		testneed.Program(t, program)
+	}
+	n := newInternet(t, "journey", 2)
+	j := &journey{t: t, first: newGuideHost(t, n.hosts[0]), second: newGuideHost(t, n.hosts[1])}
+	j.shell, j.nodes = j.first.console(j.second), startGuideCluster(j.first)
+	j.startNginx()
+	const behindNginx = 15
+	j.connect(j.first, behindNginx)
+
+	j.switchPorts()
+	j.wantDisconnects(0)
+	for _, step := range []func(){j.endNginx, j.addGossip, j.removeList, j.addHooks, j.addEdge, j.restartNodes} {
+		step()
+		j.connect(j.first, 2)
+		j.wantDisconnects(behindNginx)
+	}
+	j.shell.await("mqedge status --check")
+}
+
+func (j *journey) commands(heading string) []string {
+	return documentedCommands(j.t, migrationGuide, heading)
+}
+
+// edit is one of the three manual edits that the guide asks for.
+func (j *journey) edit(pattern, replacement string) {
+	const file = "/etc/mqedge/mqedge.yaml"
+	text, old := j.first.read(file), regexp.MustCompile(pattern)
+	if !old.MatchString(text) {
+		j.t.Fatalf("the file lacks %q:\n%s", pattern, text)
+	}
+	j.first.write(file, old.ReplaceAllString(text, replacement))
+}
+
+func (j *journey) startNginx() {
+	h := j.first
+	cert, key, err := starter.TestCertificate(nil)
+	must.Succeed(j.t, err)
+	j.trust = &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "localhost"}
+	j.trust.RootCAs.AppendCertsFromPEM(cert)
+	h.write("/etc/nginx/certs/cert.pem", string(cert))
+	h.write("/etc/nginx/certs/key.pem", string(key))
+	h.write("/etc/mqedge/ca.pem", string(cert))
+
+	const main = "daemon off;\npid /var/log/nginx/pid;\nerror_log stderr;\nevents {}\n"
+	h.write("/etc/nginx/nginx.conf", loadStream()+h.localize(main+string(mustRead(j.t, "../configs/nginx/testdata/tcpstream.conf"))))
+	runOther(j.t, h.command("nginx", "-e", "stderr", "-c", h.localize("/etc/nginx/nginx.conf")), h.localize("/var/log/nginx/pid"))
+}
+
+func (j *journey) switchPorts() {
+	j.first.write("/etc/mqedge/mqedge.password", journeyPassword+"\n")
+	var said string
+	eventually(j.t, func() string { // On a busy host, a node can respond too late for the import.
+		said = j.shell.run(j.commands("1. Convert the configuration")...)
+		file := j.first.read("/etc/mqedge/mqedge.yaml")
+		if strings.Count(file, "node: emq") != 15 || !containsAll(file, []string{" delivery:", " move: live"}) {
+			return said + "\n" + file
+		}
+		return ""
+	})
+	for _, rule := range regexp.MustCompile(`\{allow, .*`).FindAllString(said, -1) {
+		if !strings.Contains(string(mustRead(j.t, migrationGuide)), rule) {
+			j.t.Errorf("the guide lacks the ACL rule %s", rule)
+		}
+	}
+	j.edit("log/nginx/access", "log/mqedge/access")
+	j.edit(`0\.0\.0\.0:8884`, "[0.0.0.0:8884, 127.0.0.1:18883]")
+	j.shell.run(j.commands("2. Start it beside the old program")...)
+	j.edges = append(j.edges, j.first.startService("mqedge.yaml"))
+	for _, command := range j.commands("3. Test it") {
+		j.shell.await(command)
+	}
+	j.shell.run(j.commands("4. Let the old program release its ports")...)
+}
+
+func (j *journey) endNginx() {
+	j.shell.await("mqedge status --check") // It fails until mqedge has the port.
+	j.shell.run(j.commands("5. End the old program")...)
+	j.edges[0].awaitMetric(`mqedge_connections_active{listener="mqtts"}`, float64(len(j.devices)))
+}
+
+// addGossip leaves the start of the agent to the next step, because devices must be served without it.
+func (j *journey) addGossip() {
+	j.shell.run(j.commands("6. Add gossip")...)
+	j.shell.await("mqedge health")
+}
+
+func (j *journey) removeList() {
+	j.first.startService("agent.yaml")
+	j.edges[0].awaitEndpoints("mqtt_broker", append(guideEndpoints("127.0.0.1"), guideEndpoints(j.first.gossipAddr)...)...)
+	j.edit(` +endpoints:\n( +- .*\n)+`, "")
+	j.shell.run("mqedge reload")
+}
+
+func guideEndpoints(host string) (addresses []string) {
+	for number := 1; number <= 5; number++ {
+		for _, port := range guidePorts(number) {
+			addresses = append(addresses, fmt.Sprint(host, ":", port))
+		}
+	}
+	return addresses
+}
+
+func (j *journey) addHooks() {
+	for _, h := range []guideHost{j.first, j.second} {
+		(&provider{hooks: []string{"client.authenticate"}}).serve(j.t, h.listen(h.gossipAddr+":9001"), nil)
+	}
+	j.shell.run(j.commands("7. Add hooks")...)
+}
+
+func (j *journey) addEdge() {
+	j.shell.run(j.commands("8. Add a second edge")...)
+	// The hosts of the test have different root directories.
+	j.second.write("/etc/mqedge/mqedge.yaml", strings.ReplaceAll(j.second.read("/etc/mqedge/mqedge.yaml"), j.first.root, j.second.root))
+	j.edges = append(j.edges, j.second.startService("mqedge.yaml"))
+	j.edges[1].awaitEndpoints("mqtt_broker", guideEndpoints(j.first.gossipAddr)...)
+	j.shell.await("mqedge members", "host2")
+	j.connect(j.second, 15)
+}
+
+func (j *journey) restartNodes() {
+	commands := j.commands("9. Restart the nodes")
+	drain, _, _ := strings.Cut(commands[0], " && docker restart")
+	for number := 1; number <= 5; number++ {
+		for _, e := range j.edges {
+			e.awaitVerdicts("mqtt_broker", "passes", 5)
+		}
+		forNode := strings.NewReplacer(guideNodeName(1), guideNodeName(number)).Replace
+		j.shell.run(forNode(drain) + " --over 0s")
+		j.nodes.restart(number)
+		j.loadHooks(guideNodeName(number))
+		j.shell.run(forNode(commands[1]))
+	}
+}
+
+func (j *journey) loadHooks(node string) {
+	onHost := grpc.WithContextDialer(func(_ context.Context, address string) (net.Conn, error) { return j.first.dial(address) })
+	caller := startEMQX(j.t, "127.0.0.1:9000", node, insecure.NewCredentials(), onHost)
+	eventually(j.t, func() string {
+		if hooks, err := caller.load(); !strings.Contains(hooks, "client.authenticate") {
+			return fmt.Sprintf("%s gets the hooks %q: %v", node, hooks, err)
+		}
+		return ""
+	})
+}
+
+// connect adds devices with Paho's defaults, which must be accepted at their first attempt.
+func (j *journey) connect(to guideHost, count int) {
+	j.t.Helper()
+	for range count {
+		o := paho3.NewClientOptions().AddBroker("ssl://" + to.gossipAddr + ":8884").SetProtocolVersion(4)
+		o.SetClientID(fmt.Sprint("device-", len(j.devices))).SetUsername("device").SetPassword(journeyPassword).SetPingTimeout(patience())
+		o.SetConnectionLostHandler(func(paho3.Client, error) { j.disconnects.Add(1) })
+		o.SetCustomOpenConnectionFn(func(server *url.URL, _ paho3.ClientOptions) (net.Conn, error) {
+			conn, err := j.second.dial(server.Host)
+			if err != nil {
+				return nil, err
+			}
+			return tls.Client(conn, j.trust), nil
+		})
+		device := paho3.NewClient(o)
+		if token := device.Connect(); !token.WaitTimeout(patience()) || token.Error() != nil {
+			j.t.Fatalf("%s cannot connect: %v", o.ClientID, token.Error())
+		}
+		j.t.Cleanup(func() { device.Disconnect(0) })
+		j.devices = append(j.devices, device)
+	}
+}
+
+// wantDisconnects checks that every device is served, and the total since the start.
+func (j *journey) wantDisconnects(want int64) {
+	j.t.Helper()
+	for i, device := range j.devices {
+		eventually(j.t, func() string {
+			if !device.IsConnectionOpen() {
+				return fmt.Sprintf("device-%d is offline", i)
+			}
+			return ""
+		})
+		if token := device.Publish("test", 1, false, "hello"); !token.WaitTimeout(patience()) || token.Error() != nil {
+			j.t.Fatalf("device-%d is not served: %v", i, token.Error())
+		}
+	}
+	if got := j.disconnects.Load(); got != want {
+		j.t.Fatalf("the devices counted %d disconnects, want %d", got, want)
+	}
+}
