@@ -149,7 +149,7 @@ func (s *State) meansNode(text string) bool {
 		return false
 	}
 	endpoints := filter(match(s.Endpoints, text), func(e EndpointState) bool { return !e.Gone })
-	namesOtherNode := slices.ContainsFunc(endpoints, func(e EndpointState) bool { return e.Node != node.Node })
+	namesOtherNode := slices.ContainsFunc(endpoints, func(e EndpointState) bool { return !s.mayShareName(e, node) })
 	if namesOtherNode {
 		return false
 	}
@@ -159,6 +159,17 @@ func (s *State) meansNode(text string) bool {
 	}
 	namesOneOfSeveral := len(endpoints) == 1 && len(s.Of(node)) != 1
 	return !namesOneOfSeveral
+}
+
+// mayShareName reports whether an endpoint can have the name of a node without making it ambiguous: it is drained with the node, or it is
+// another service on the node's host.
+func (s *State) mayShareName(e EndpointState, node Target) bool {
+	if e.Node != "" {
+		return e.Node == node.Node
+	}
+	return slices.ContainsFunc(s.Of(node), func(member EndpointState) bool {
+		return member.Place == e.Place || e.otherService && hostOf(member.Address) == hostOf(e.Address)
+	})
 }
 
 // findNode returns the node with this name. It also accepts the name of a container without its host, if only one host has such a container.
