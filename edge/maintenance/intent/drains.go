@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mqedge/mqedge/edge/maintenance/locate"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -103,16 +104,17 @@ type Drains struct {
 	changed uint64             // The stamp of the latest change of the upstreams.
 	book    Book               // Without the store and the pools.
 
-	sockets func() *sockets // It builds the index at its first call.
-	inForce bool            // Something is drained. Deletions alone are not worth building that index.
+	locator func() locate.Map // As in [View].
+	indexed sync.Once
+	index   *sockets // Use [Drains.sockets].
+	inForce bool     // Something is drained. Deletions alone are not worth building that index.
 }
 
 // drains decodes and indexes the records of all drains.
 func (b *Book) drains() *Drains {
 	d := &Drains{listed: b.View.endpoints(), former: b.names(kindUpstream), book: Book{View: View{Member: b.View.Member, Over: b.View.Over}}}
 	d.renamed = d.former.successors()
-	locate := b.View.Locate
-	d.sockets = sync.OnceValue(func() *sockets { return newSockets(d.listed, locate) })
+	d.locator = b.View.Locate
 	for _, r := range b.list(KindDrain) {
 		if place, ok := parsePlace(r.Key); ok {
 			d.endpoints = append(d.endpoints, drainRecord{Record: r, drainValue: decode[drainValue](r), place: place, live: r.Applies(b.Now)})

@@ -20,6 +20,12 @@ type sourced struct {
 	source string
 }
 
+// sockets returns the index, which it builds at its first call.
+func (d *Drains) sockets() *sockets {
+	d.indexed.Do(func() { d.index = newSockets(d.listed, d.locator) })
+	return d.index
+}
+
 // newSockets indexes the endpoints of a view. Locate may be nil.
 func newSockets(listed map[Place]Endpoint, locate func() locate.Map) *sockets {
 	s := &sockets{existing: make(map[string][]sourced), sharedSockets: make(map[string]bool), sharedAddresses: make(map[string]bool)}
