@@ -1,14 +1,11 @@
 package certs
 
 import (
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
 
-	"github.com/mqedge/mqedge/internal/fileerror"
+	"github.com/mqedge/mqedge/internal/permission"
 )
 
 // maxFile is well above the size of a CRL with a million entries (about 40 MiB). It prevents that a wrong path exhausts the memory.
@@ -51,36 +48,5 @@ func openFile(name string) (*os.File, error) {
 }
 
 func unreadable(name string, err error) error {
-	if errors.Is(err, fs.ErrPermission) {
-		if path, info := obstacle(name); info != nil {
-			return fmt.Errorf("cannot read %s: permission denied: %s", name, denied(path, info, account{os.Geteuid(), os.Getegid()}))
-		}
-	}
-	return fmt.Errorf("cannot read %s: %w", name, fileerror.Cause(err))
-}
-
-// obstacle returns the file or directory that this process has no permission for. It follows links, because the directory may be on the path of
-// their target, as with certbot's live and archive.
-func obstacle(path string) (string, fs.FileInfo) {
-	for range 100 { // links may form a circle
-		info, err := os.Lstat(path)
-		switch {
-		case errors.Is(err, fs.ErrPermission) && filepath.Dir(path) != path:
-			path = filepath.Dir(path)
-		case err != nil:
-			return "", nil
-		case info.Mode()&fs.ModeSymlink == 0:
-			return path, info
-		default:
-			to, err := os.Readlink(path)
-			if err != nil {
-				return "", nil
-			}
-			if !filepath.IsAbs(to) {
-				to = filepath.Join(filepath.Dir(path), to)
-			}
-			path = to
-		}
-	}
-	return "", nil
+	return fmt.Errorf("cannot read %s: %w", name, permission.Cause(name, err))
 }

@@ -1,4 +1,4 @@
-package certs
+package permission
 
 import (
 	"io/fs"
@@ -49,20 +49,21 @@ func TestAMissingPermissionIsReportedWithTheOwnerAndARemedy(t *testing.T) {
 }
 
 func TestTheObstacleIsLookedForThroughLinks(t *testing.T) {
-	files := newFolder(t)
+	dir := t.TempDir()
 	for _, err := range []error{
-		os.Mkdir(files.file("archive"), 0o755), os.Symlink("archive", files.file("live")),
-		os.Symlink("loop", files.file("loop")), os.Symlink(files.file("live/key"), files.file("key")),
+		os.Mkdir(dir+"/archive", 0o755), os.Symlink("archive", dir+"/live"),
+		os.Symlink("loop", dir+"/loop"), os.Symlink(dir+"/live/key", dir+"/key"),
 	} {
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	key := files.put("archive/key", nil)
-	if path, info := obstacle(files.file("key")); info == nil || !os.SameFile(info, must.Value(os.Stat(key))(t)) {
+	key := dir + "/archive/key"
+	must.Succeed(t, os.WriteFile(key, nil, 0o600))
+	if path, info := obstacle(dir + "/key"); info == nil || !os.SameFile(info, must.Value(os.Stat(key))(t)) {
 		t.Errorf("got %s", path)
 	}
-	if path, info := obstacle(files.file("loop")); info != nil {
+	if path, info := obstacle(dir + "/loop"); info != nil {
 		t.Errorf("a link to itself leads to %s", path)
 	}
 }

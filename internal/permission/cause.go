@@ -1,0 +1,48 @@
+// Package permission finds what keeps a user from opening a file, and says how to correct it.
+package permission
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/mqedge/mqedge/internal/fileerror"
+)
+
+// Cause is [fileerror.Cause] for a file that this process cannot read. If a permission is missing, it adds the remedy.
+func Cause(name string, err error) error {
+	if errors.Is(err, fs.ErrPermission) {
+		if path, info := obstacle(name); info != nil {
+			return fmt.Errorf("permission denied: %s", denied(path, info, account{os.Geteuid(), os.Getegid()}))
+		}
+	}
+	return fileerror.Cause(err)
+}
+
+// obstacle returns the file or directory that this process has no permission for. It follows links, because the directory may be on the path of
+// their target, as with certbot's live and archive.
+func obstacle(path string) (string, fs.FileInfo) {
+	for range 100 { // links may form a circle
+		info, err := os.Lstat(path)
+		switch {
+		case errors.Is(err, fs.ErrPermission) && filepath.Dir(path) != path:
+			path = filepath.Dir(path)
+		case err != nil:
+			return "", nil
+		case info.Mode()&fs.ModeSymlink == 0:
+			return path, info
+		default:
+			to, err := os.Readlink(path)
+			if err != nil {
+				return "", nil
+			}
+			if !filepath.IsAbs(to) {
+				to = filepath.Join(filepath.Dir(path), to)
+			}
+			path = to
+		}
+	}
+	return "", nil
+}
