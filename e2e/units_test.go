@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -84,16 +85,33 @@ func TestTheSystemdUnitsMatchTheProgram(t *testing.T) {
 	}
 }
 
+func TestTheUnitOfTheAgentDiffersOnlyInItsFileAndDirectories(t *testing.T) {
+	t.Parallel()
+	got, want := unit(t, "mqedge-agent.service"), unit(t, "mqedge.service")
+	want["Description"] = got["Description"]
+	for _, key := range []string{"ExecStart", "ExecReload"} {
+		want[key][0] = strings.Replace(want[key][0], "mqedge.yaml", "agent.yaml", 1)
+	}
+	for _, key := range []string{"StateDirectory", "LogsDirectory", "Environment"} {
+		want[key][0] += "-agent"
+	}
+	if !maps.EqualFunc(got, want, slices.Equal) {
+		t.Errorf("the agent's unit has\n%q, want\n%q", got, want)
+	}
+}
+
 func TestSystemdAcceptsTheUnits(t *testing.T) {
 	t.Parallel()
 	analyze := testneed.Program(t, "systemd-analyze")
 	dir := t.TempDir()
-	for _, name := range []string{"mqedge.service", "mqedge.socket"} {
+	args := []string{"verify", "--man=no"}
+	for _, name := range []string{"mqedge.service", "mqedge-agent.service", "mqedge.socket"} {
+		args = append(args, filepath.Join(dir, name))
 		text, err := os.ReadFile(unitFolder + name)
 		must.Succeed(t, err)
 		mustWrite(t, filepath.Join(dir, name), []byte(strings.ReplaceAll(string(text), installed, mqedge)))
 	}
-	out, err := exec.Command(analyze, "verify", "--man=no", filepath.Join(dir, "mqedge.service"), filepath.Join(dir, "mqedge.socket")).CombinedOutput()
+	out, err := exec.Command(analyze, args...).CombinedOutput()
 	if err != nil || len(out) > 0 {
 		t.Errorf("%v\n%s", err, out)
 	}

@@ -86,6 +86,7 @@ func TestAReleaseHasItsVersionEverywhereAndDoesNotDependOnTheHost(t *testing.T) 
 	shell(t, "deb/usr/bin/mqedge version; cat deb/DEBIAN/control", "RSA signer: OpenSSL ", ", libc6, libssl3t64 | libssl3 |")
 	shell(t, "cat deb/DEBIAN/conffiles", "/etc/mqedge/mqedge.yaml")
 	shell(t, "cat deb/usr/lib/systemd/system/mqedge.service", "\nUser=mqedge\n", "\nExecStart=/usr/bin/mqedge ")
+	shell(t, "cat deb/usr/lib/systemd/system/mqedge-agent.service", "\nUser=mqedge\n", "\nExecStart=/usr/bin/mqedge ")
 }
 
 func TestASourceArchiveInstallsAndKnowsItsVersion(t *testing.T) {
