@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
 	"google.golang.org/grpc/credentials/insecure"
@@ -60,9 +62,14 @@ func (d initDirectory) trusting() *tls.Config {
 // connect connects a device on a host to an edge.
 func (d initDirectory) connect(h *host, e *edge) *device {
 	d.t.Helper()
+	return d.connectAs(h, e, "device")
+}
+
+func (d initDirectory) connectAs(h *host, e *edge, id string) *device {
+	d.t.Helper()
 	conn := must.Value(h.dial(e.addr("mqtts")))(d.t)
 	d.t.Cleanup(func() { conn.Close() })
-	return must.Value(introduce(tls.Client(conn, d.trusting()), "device", 0))(d.t)
+	return must.Value(introduce(tls.Client(conn, d.trusting()), id, 0))(d.t)
 }
 
 // startNode starts a node of a stand-in cluster on the host.
@@ -126,6 +133,59 @@ func TestTheFilesOfInitForGossipWorkUnchangedOnEveryHost(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestStoppingEitherOfTwoEdgesLeavesTheOtherServingAllNodes(t *testing.T) {
+	t.Parallel()
+	n := newInternet(t, "either", 2)
+	d := newInitDirectory(t, "--gossip", n.hosts[0].gossipAddr+","+n.hosts[1].gossipAddr, "21871")
+	startEdgeOn := func(h *host) *edge { return d.start(h, "mqedge.yaml", "gossip.keys", "cert.pem", "key.pem") }
+	cluster := broker.NewCluster()
+	var nodes []string
+	var edges []*edge
+	for _, h := range n.hosts { // Each host has a node, an edge and an agent.
+		nodes = append(nodes, h.startNode(t, cluster, "21871"))
+		edges = append(edges, startEdgeOn(h))
+		d.start(h, "agent.yaml", "gossip.keys")
+	}
+	for i, stoppedHost := range n.hosts {
+		stopped, other, otherHost := edges[i], edges[1-i], n.hosts[1-i]
+		stopped.awaitEndpoints("emqx", nodes...)
+		other.awaitMetric("mqedge_gossip_members", 4)
+		devices := d.connectToEach(otherHost, other, nodes)
+
+		stopped.signal(syscall.SIGTERM)
+		stopped.exit()
+		other.awaitMetric("mqedge_gossip_members", 3)
+		devices = append(devices, d.connectToEach(otherHost, other, nodes)...)
+		for _, device := range devices {
+			must.Succeed(t, device.ping())
+			must.Succeed(t, device.leave())
+		}
+		edges[i] = startEdgeOn(stoppedHost)
+	}
+}
+
+// connectToEach connects new devices to an edge until each of the nodes has got one.
+func (d initDirectory) connectToEach(h *host, e *edge, nodes []string) (devices []*device) {
+	d.t.Helper()
+	e.awaitEndpoints("emqx", nodes...)
+	e.awaitReadyz()
+	for _, node := range nodes {
+		served := func() int {
+			state := e.endpoint("emqx", node)
+			return state.Connects - state.Failures
+		}
+		before := served()
+		eventually(d.t, func() string {
+			devices = append(devices, d.connectAs(h, e, rand.Text()))
+			if served() == before {
+				return "no new device has reached " + node
+			}
+			return ""
+		})
+	}
+	return devices
 }
 
 func TestTheAgentOfInitServesHooks(t *testing.T) {
