@@ -50,6 +50,7 @@ type decoder struct {
 	dir      string
 	keys     []string // every key of the format
 	defaults knownDefaults
+	inserted []string // The files that ${file:…} has read for the current value.
 }
 
 type field struct {
@@ -254,6 +255,7 @@ func (d *decoder) scalar(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p
 		text = expanded
 	}
 	err := d.read(text, v, tag, p)
+	d.recordFiles(n.Value, v, tag, p)
 	switch curly := n.Style == 0 && curlyQuoted.MatchString(n.Value); {
 	case curly && err != nil:
 		d.errorf(p.text, "%s", straightQuotes(unlessSecret(n.Value, tag)))

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/mqedge/mqedge/internal/fileerror"
+	"github.com/mqedge/mqedge/internal/permission"
 	"github.com/mqedge/mqedge/internal/textfile"
 )
 
@@ -83,7 +83,9 @@ func (d *decoder) valueFile(file string) (string, error) {
 	if file == "" {
 		return "", errors.New("${file:} names no file: " + expandForms)
 	}
-	return ReadValue(d.resolve(file))
+	file = d.resolve(file)
+	d.inserted = append(d.inserted, file)
+	return ReadValue(file)
 }
 
 // ReadValue returns what ${file:…} stands for: the text of a file without the line breaks at its end.
@@ -103,7 +105,7 @@ func openRegular(file string, limit int64) (*os.File, error) {
 	info, err := os.Stat(file)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("cannot read %s: %s", file, fileerror.Cause(err))
+		return nil, fmt.Errorf("cannot read %s: %s", file, permission.Cause(file, err))
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("cannot read %s: it is not a regular file", file)
 	case info.Size() > limit:
@@ -111,7 +113,7 @@ func openRegular(file string, limit int64) (*os.File, error) {
 	}
 	f, err := os.Open(file)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read %s: %s", file, fileerror.Cause(err))
+		return nil, fmt.Errorf("cannot read %s: %s", file, permission.Cause(file, err))
 	}
 	return f, nil
 }
@@ -125,7 +127,7 @@ func readRegular(file string, limit int64) ([]byte, error) {
 	defer f.Close()
 	data, err := io.ReadAll(io.LimitReader(f, limit+1))
 	if err != nil {
-		return nil, fmt.Errorf("cannot read %s: %s", file, fileerror.Cause(err))
+		return nil, fmt.Errorf("cannot read %s: %s", file, permission.Cause(file, err))
 	}
 	if int64(len(data)) > limit {
 		return nil, fmt.Errorf("cannot read %s: it is larger than %s", file, formatSize(limit))

@@ -65,6 +65,7 @@ type report struct {
 	unread    map[string]bool     // paths of which something was skipped because of an error
 	duplicate bool                // a key is written twice, so it is not known which value is meant
 	at        map[string]position // by path; for a section or list the position of its key
+	uses      []FileUse
 }
 
 func newReport(file string) *report {

@@ -15,10 +15,18 @@ import (
 func Cause(name string, err error) error {
 	if errors.Is(err, fs.ErrPermission) {
 		if path, info := obstacle(name); info != nil {
-			return fmt.Errorf("permission denied: %s", denied(path, info, account{os.Geteuid(), os.Getegid()}))
+			text, command := unreadable(path, info).Explain(self())
+			return fmt.Errorf("permission denied: %s%s", text, command)
 		}
 	}
 	return fileerror.Cause(err)
+}
+
+func unreadable(path string, info fs.FileInfo) Obstacle {
+	if info.IsDir() {
+		return Obstacle{path, info, Search}
+	}
+	return Obstacle{path, info, Read}
 }
 
 // obstacle returns the file or directory that this process has no permission for. It follows links, because the directory may be on the path of

@@ -1,6 +1,7 @@
 package permission
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os/user"
@@ -10,64 +11,62 @@ import (
 	"syscall"
 )
 
-const (
-	imageUser = 65532 // USER in the Dockerfile
-
-	// The range of DynamicUser= in systemd.exec(5). No file should belong to these numbers, because they can change at every start.
-	minDynamicUser, maxDynamicUser = 61184, 65519
-)
-
 var shellWord = regexp.MustCompile(`^[\w./-]+$`)
 
-// account is the user and group of a process or file.
-type account struct{ uid, gid int }
-
-// denied describes the owner and mode of a file or directory, and how to give the process permission.
-func denied(path string, info fs.FileInfo, process account) string {
+// Explain describes the owner and mode of the obstacle, and how to give the process permission. If a shell command is enough, the
+// text ends where that command follows.
+func (o Obstacle) Explain(process Account) (text, command string) {
+	path, info := o.Path, o.Info
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
-		return "give mqedge's user permission to read it"
+		return "give mqedge's user permission to read it", ""
 	}
 	if info.Mode().Perm() == 0 && (path == "/root" || path == "/home") {
-		return "ProtectHome= in the systemd unit hides " + path + ": move the file to /etc/mqedge"
+		return "ProtectHome= in the systemd unit hides " + path + ": move the file to /etc/mqedge", ""
 	}
-	owner := account{int(stat.Uid), int(stat.Gid)}
+	owner := Account{UID: int(stat.Uid), GID: int(stat.Gid)}
+	runsAs := userName(process.UID)
+	if process.IsDynamic() {
+		runsAs = "a dynamic user"
+	}
+	instructions, command := o.permit(owner, process)
 	return fmt.Sprintf("%s belongs to %s:%s with mode %04o and mqedge runs as %s: %s",
-		path, userName(owner.uid), groupName(owner.gid), info.Mode().Perm(), userName(process.uid), permit(path, info.Mode(), owner, process))
+		path, userName(owner.UID), groupName(owner.GID), info.Mode().Perm(), runsAs, instructions), command
 }
 
-// permit returns the commands that give the process permission.
-func permit(path string, mode fs.FileMode, owner, process account) string {
+// permit returns how to give the process permission: either instructions, or a command that is enough.
+func (o Obstacle) permit(owner, process Account) (instructions, command string) {
+	path, right := o.Path, o.Lacks
 	if !shellWord.MatchString(path) {
 		path = "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
-	}
-	right, groupBit := "r", fs.FileMode(0o040)
-	if mode.IsDir() {
-		right, groupBit = "x", 0o010
 	}
 	share := func(group string) string {
 		return fmt.Sprintf("chgrp %s %s && chmod g+%s %s", group, path, right, path)
 	}
 	join := func(group string) string {
-		return "add SupplementaryGroups=" + group + " to [Service] with systemctl edit mqedge, and restart"
+		return "add SupplementaryGroups=" + group + " to [Service] with systemctl edit " + cmp.Or(process.Service, "mqedge") + ", and restart"
 	}
-	dynamic := process.uid >= minDynamicUser && process.uid <= maxDynamicUser
-	shared := owner.gid != 0 && mode&groupBit != 0 // as with ssl-cert: chgrp would lock other programs out
+	dynamic := process.IsDynamic()
+	groupRights := Right(o.Info.Mode().Perm() >> 3)
+	isSocket := o.Info.Mode()&fs.ModeSocket != 0
+	shared := owner.GID != 0 && groupRights&right == right // as with ssl-cert: chgrp would lock other programs out
 	switch {
-	case owner.uid == process.uid:
-		return fmt.Sprintf("chmod u+%s %s", right, path)
-	case process.uid == imageUser && shared:
-		return fmt.Sprintf("start the container with --group-add %d", owner.gid)
-	case process.uid == imageUser:
-		return fmt.Sprintf("start the container with --user %d, or run this on the host, using the host's path: %s", owner.uid, share(strconv.Itoa(process.gid)))
-	case dynamic && shared:
-		return join(groupName(owner.gid))
+	case owner.UID == process.UID:
+		return "", fmt.Sprintf("chmod u+%s %s", right, path)
+	case process.UID == imageUser && shared:
+		return fmt.Sprintf("start the container with --group-add %d", owner.GID), ""
+	case process.UID == imageUser:
+		return fmt.Sprintf("start the container with --user %d, or run this on the host, using the host's path: %s", owner.UID, share(strconv.Itoa(process.GID))), ""
+	case right&Write != 0 && o.Info.IsDir() && !shared: // It may be /var/log, which must not change its group.
+		return "use a directory that belongs to mqedge's user", ""
+	case (dynamic || isSocket) && shared: // An edge has the user of its agent, but must not get Docker's group with it.
+		return join(groupName(owner.GID)), ""
 	case dynamic:
-		return "groupadd -rf ssl-cert && " + share("ssl-cert") + ", then " + join("ssl-cert")
+		return "groupadd -rf ssl-cert && " + share("ssl-cert") + ", then " + join("ssl-cert"), ""
 	case shared:
-		return fmt.Sprintf("usermod -aG %s %s, and restart", groupName(owner.gid), userName(process.uid))
+		return fmt.Sprintf("usermod -aG %s %s, and restart", groupName(owner.GID), userName(process.UID)), ""
 	}
-	return share(groupName(process.gid))
+	return "", share(groupName(process.GID))
 }
 
 func userName(id int) string {

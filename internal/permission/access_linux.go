@@ -1,0 +1,44 @@
+package permission
+
+import (
+	"errors"
+	"runtime"
+	"strconv"
+
+	"golang.org/x/sys/unix"
+)
+
+// lacks reports whether the kernel denies the account a right to the file itself, whatever the directories above it permit.
+func (a Account) lacks(path string, right Right) bool {
+	fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return false
+	}
+	defer unix.Close(fd)
+	denied := make(chan bool)
+	go func() {
+		runtime.LockOSThread() // It is never unlocked, so no other goroutine gets the changed thread.
+		if a.applyToThread() != nil {
+			denied <- false
+			return
+		}
+		err := unix.Access("/proc/self/fd/"+strconv.Itoa(fd), uint32(right))
+		denied <- errors.Is(err, unix.EACCES)
+	}()
+	return <-denied
+}
+
+// applyToThread sets the groups and the real ids, by which access(2) decides. Go's wrappers for the ids would change all threads.
+func (a Account) applyToThread() error {
+	const unchanged = ^uintptr(0)
+	if err := unix.Setgroups(a.Groups); err != nil {
+		return err
+	}
+	if _, _, errno := unix.RawSyscall(unix.SYS_SETRESGID, uintptr(a.GID), unchanged, unchanged); errno != 0 {
+		return errno
+	}
+	if _, _, errno := unix.RawSyscall(unix.SYS_SETRESUID, uintptr(a.UID), unchanged, unchanged); errno != 0 {
+		return errno
+	}
+	return nil
+}

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package permission
+
+func (Account) lacks(string, Right) bool { return false }
