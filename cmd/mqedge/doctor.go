@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -34,8 +35,8 @@ command that corrects it; mqedge itself changes nothing.
 ` + defaultConfigHelp + `
 If neither exists, or with -c "", only the host's general settings are checked.
 
-Run it as the user that runs mqedge, to check that user's permissions. Only root can
-see which process uses a port. The endpoints are tested with a short MQTT connection.
+As root, it sees which process uses a port, and checks the permissions of the service
+or process that runs FILE. The endpoints are tested with a short MQTT connection.
 To find nodes that are outside their cluster, doctor publishes a few test messages on
 each node, below the topic mqedge/delivery. --offline skips both.
 
@@ -84,6 +85,9 @@ func examine(ctx context.Context, out io.Writer, file string, o doctor.Options, 
 		o.Config = c
 	}
 	h := doctor.Read(ctx, o)
+	if path, err := filepath.Abs(file); err == nil && o.Config != nil && o.Root == "/" {
+		doctor.ReadRunner(h, runnerOf(ctx, path, h.Processes), path)
+	}
 	if o.Config != nil && !o.Offline {
 		doctor.Ask(ctx, h, o)
 		running := runningUpstreams(ctx, o.Config)

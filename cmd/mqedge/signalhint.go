@@ -105,18 +105,22 @@ func adminAmong(open []string, c *configs.Config) string {
 
 // configOf returns the path at which this process can read the configuration file of a `mqedge run`, or "".
 func configOf(p doctor.Process, proc string) string {
-	var config configFlag
-	run := new(cobra.Command)
-	config.add(run)
-	if run.ParseFlags(p.Args[2:]) != nil {
-		return ""
-	}
-	locate := func(file string) string {
+	return configIn(p.Args[2:], func(file string) string {
 		base := "cwd"
 		if filepath.IsAbs(file) {
 			base = "root"
 		}
 		return filepath.Join(proc, strconv.Itoa(p.PID), base) + "/" + file // Join would resolve ".." before the link.
+	})
+}
+
+// configIn returns the configuration file that the arguments of `mqedge run` select, or "". locate translates a path for this process.
+func configIn(runArgs []string, locate func(file string) string) string {
+	var config configFlag
+	run := new(cobra.Command)
+	config.add(run)
+	if run.ParseFlags(runArgs) != nil {
+		return ""
 	}
 	args := run.Flags().Args()
 	if usesDefaultConfig(run, args) {

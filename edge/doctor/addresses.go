@@ -56,7 +56,7 @@ func refused(b bind, h *Host) (Finding, bool) {
 		f.What += ", which is a privileged port"
 		f.Why = "Ports below net.ipv4.ip_unprivileged_port_start require root or CAP_NET_BIND_SERVICE. Give mqedge that capability, " +
 			"or lower the setting. With Docker's --network host, lower it on the host, because --cap-add works only with --user 0."
-		f.Commands = append(dropIn("ports", "AmbientCapabilities=CAP_NET_BIND_SERVICE"), fmt.Sprintf("sysctl -w net.ipv4.ip_unprivileged_port_start=%d", b.port))
+		f.Commands = append(h.Runner.dropIn("ports", "AmbientCapabilities=CAP_NET_BIND_SERVICE"), fmt.Sprintf("sysctl -w net.ipv4.ip_unprivileged_port_start=%d", b.port))
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		f.What += ", which is not an address of this host"
 		f.Why = "Use one of the host's addresses, or add this address to the host."
@@ -81,7 +81,7 @@ func privileged(b bind, h *Host) (Finding, bool) {
 	}
 	return Finding{
 		Severity: Note, What: fmt.Sprintf("%s: port %d requires root or CAP_NET_BIND_SERVICE", b.key, b.port),
-		Why: "This check ran as root, but mqedge may run as another user.", Commands: dropIn("ports", "AmbientCapabilities=CAP_NET_BIND_SERVICE"),
+		Why: "This check ran as root, but mqedge may run as another user.", Commands: h.Runner.dropIn("ports", "AmbientCapabilities=CAP_NET_BIND_SERVICE"),
 	}, true
 }
 
@@ -101,6 +101,8 @@ func taken(b bind, h *Host) Finding {
 	switch {
 	case !found:
 		f.Why = "Another process is using the port. Find and stop that process, or choose another port."
+	case known && h.Runner.Unit != nil && h.Runner.Others[p.PID] != "":
+		f.Why = fmt.Sprintf("%s is in use by the service %s, which runs another file. Choose another port.", holder.Local, h.Runner.Others[p.PID])
 	case known && p.Name == mqedgeName:
 		return Finding{Severity: Note, What: fmt.Sprintf("%s: mqedge is already running (pid %d) and uses port %d", b.key, p.PID, b.port)}
 	case !holder.Listen:

@@ -35,7 +35,7 @@ func memory(s subject) []Finding {
 				of, perConnection>>10, acceptPercent, numtext.Grouped(room)),
 		}
 		if limit == m.Limit {
-			f.Commands = append(dropIn("memory", fmt.Sprintf("MemoryMax=%dM", want)), fmt.Sprintf("docker run --memory %dm …", want))
+			f.Commands = append(s.host.Runner.dropIn("memory", fmt.Sprintf("MemoryMax=%dM", want)), fmt.Sprintf("docker run --memory %dm …", want))
 		} else {
 			f.Why += " Use a larger host, several edges, or a lower max_connections."
 		}
@@ -65,6 +65,6 @@ func processors(s subject) []Finding {
 		Severity: Warning, What: fmt.Sprintf("the CPU quota limits mqedge to %.2g of a processor", p.Quota),
 		Why: fmt.Sprintf("Whenever mqedge uses up its quota (%s), all clients wait until the next period begins, usually within 100 ms. A burst of TLS handshakes needs at least one whole processor.",
 			p.File),
-		Commands: append(dropIn("processors", "CPUQuota=200%%"), "docker run --cpus 2 …"),
+		Commands: append(s.host.Runner.dropIn("processors", "CPUQuota=200%%"), "docker run --cpus 2 …"),
 	}}
 }

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -32,7 +33,8 @@ func (h *Host) inspectEngine(ctx context.Context, c *configs.Config, n needs) {
 	ctx, cancel := context.WithTimeout(ctx, engineTimeout)
 	defer cancel()
 	survey, err := docker.Inspect(ctx, docker.Options{Socket: section.Socket})
-	if err != nil && !configured {
+	if err != nil && !configured { // Most such hosts have no Docker, or not for this user.
+		h.EngineTimedOut = errors.Is(err, context.DeadlineExceeded)
 		return
 	}
 	if !configured && len(n.announced) == 0 { // other containers are irrelevant
@@ -55,6 +57,12 @@ func needsOneOf(c docker.Surveyed, endpoints []endpoint) bool {
 
 // containers checks the containers with labels.
 func containers(s subject) []Finding {
+	if s.host.EngineTimedOut {
+		return []Finding{{
+			Severity: Note, What: fmt.Sprintf("containers were not checked, because the Docker Engine did not respond within %v", engineTimeout),
+			Why: "If EMQX runs in containers on this host, run doctor again when the Engine is less busy.",
+		}}
+	}
 	if err := s.host.Engine.Err; err != nil {
 		return []Finding{{
 			Severity: Error, What: "no container can be announced, because the Docker Engine cannot be queried",

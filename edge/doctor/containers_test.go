@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"context"
 	"errors"
 	"net/netip"
 	"strings"
@@ -40,6 +41,17 @@ func TestAnEngineThatCannotBeAskedIsFound(t *testing.T) {
 	text := Examine(withContainers(Engine{Err: errors.New("this user may not open /var/run/docker.sock")})).Text(0)
 	if !strings.Contains(text, "error    no container can be announced") || !strings.Contains(text, "gossip.docker.socket: this user may not open") {
 		t.Error(text)
+	}
+}
+
+func TestAnEngineThatTimesOutIsNotedWithoutADockerSection(t *testing.T) {
+	c := parse(t, `gossip: {bind: "127.0.0.1:0", announce: [{service: emqx, address: ":1883"}]}`)
+	expired, cancel := context.WithTimeout(t.Context(), 0) // So no Engine is contacted.
+	defer cancel()
+	var h Host
+	h.inspectEngine(expired, c, newNeeds(c))
+	if got := findings("containers", c, &h); len(got) != 1 || got[0].Severity != Note {
+		t.Errorf("findings = %+v, want one note", got)
 	}
 }
 

@@ -29,7 +29,7 @@ func checks() []check {
 		{"ports", configured, portFindings},
 		{"endpoints", asked, endpoints},
 		{"Kubernetes", func(s subject) bool { return len(s.host.Services) > 0 }, services},
-		{"containers", func(s subject) bool { return s.host.Engine != nil }, containers},
+		{"containers", func(s subject) bool { return s.host.Engine != nil || s.host.EngineTimedOut }, containers},
 		{"EMQX", nil, emqx},
 		{"nodes without hooks", func(s subject) bool { return configured(s) && (servesHooks(s.config) || s.host.Unmatched != nil) }, unmatchedNodes},
 		{"split clusters", func(s subject) bool { return len(s.host.Delivery) > 0 }, splitClusters},
@@ -41,6 +41,7 @@ func checks() []check {
 		{"processors", nil, processors},
 		{"libcrypto", lacksLibcrypto, libcrypto},
 		{"files", configured, files},
+		{"permissions", checksPermissions, permissions},
 		{"automatic certificates", hasAutomatic, automatic},
 		{"state file", hasStateFile, stateFile},
 		{"access log", configured, accessLog},
@@ -85,9 +86,10 @@ func mebibytes(n uint64) string {
 }
 
 // dropIn returns commands that add a line to the [Service] section of mqedge's unit.
-func dropIn(name, line string) []string {
+func (r Runner) dropIn(name, line string) []string {
+	dir := "/etc/systemd/system/" + r.service() + ".service.d"
 	return []string{
-		"mkdir -p /etc/systemd/system/mqedge.service.d",
-		fmt.Sprintf(`printf '[Service]\n%s\n' > /etc/systemd/system/mqedge.service.d/doctor-%s.conf && systemctl daemon-reload`, line, name),
+		"mkdir -p " + dir,
+		fmt.Sprintf(`printf '[Service]\n%s\n' > %s/doctor-%s.conf && systemctl daemon-reload`, line, dir, name),
 	}
 }

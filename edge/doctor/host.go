@@ -34,6 +34,10 @@ type Host struct {
 	RSA        rsasign.Status          // The signer that this program uses.
 	Now        time.Time
 
+	Runner         Runner
+	Denials        []Denial
+	EngineTimedOut bool // The default Engine, which the configuration does not name, did not answer in time.
+
 	Delivery  map[string]*delivery.Result // the results of the delivery check, by upstream
 	Services  map[string]Service          // the answers of the Kubernetes API, by upstream
 	Unmatched map[string][]string         // the EMQX nodes that the running edge cannot match to endpoints, with the reasons, by upstream
@@ -41,8 +45,9 @@ type Host struct {
 
 // OpenFiles is the hard limit. mqedge raises the soft limit itself.
 type OpenFiles struct {
-	Hard uint64 // 0: not known
-	PID  int    // of the running mqedge that has this limit; 0: that of this command
+	Hard    uint64 // 0: not known
+	PID     int    // of the running mqedge that has this limit; 0: that of this command
+	Service string // The service that has this limit, if it does not run.
 }
 
 // Socket is a TCP socket.

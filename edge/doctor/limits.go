@@ -26,6 +26,9 @@ func openFiles(s subject) []Finding {
 	if pid := s.host.OpenFiles.PID; pid != 0 {
 		whose = fmt.Sprintf("the limit of the running mqedge, pid %d", pid)
 	}
+	if service := s.host.OpenFiles.Service; service != "" {
+		whose = "the limit of the service " + service
+	}
 	room := (hard - min(hard, filesSpare)) / filesEach
 	needed := uint64(fewFiles)
 	why := fmt.Sprintf("Each connection needs two open files, so the limit allows %s connections.", numtext.Grouped(room))
@@ -40,7 +43,7 @@ func openFiles(s subject) []Finding {
 		f := Finding{
 			Severity: Warning, What: fmt.Sprintf("only %s open files are allowed (%s), but %s are needed", numtext.Grouped(hard), whose, numtext.Grouped(needed)),
 			Why:      why + " A service gets its limit from its systemd unit or container, not from this shell.",
-			Commands: append(dropIn("files", fmt.Sprintf("LimitNOFILE=%d", want)), fmt.Sprintf("docker run --ulimit nofile=%d:%[1]d …", want)),
+			Commands: append(s.host.Runner.dropIn("files", fmt.Sprintf("LimitNOFILE=%d", want)), fmt.Sprintf("docker run --ulimit nofile=%d:%[1]d …", want)),
 		}
 		if most, ok := s.host.number("fs.nr_open"); ok && uint64(most) < want {
 			f.Sysctls = append(f.Sysctls, Setting{"fs.nr_open", strconv.FormatUint(want, 10)})
