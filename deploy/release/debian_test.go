@@ -44,7 +44,7 @@ func boot(t *testing.T, files tree) debian {
 		` sh -c 'mount -t cgroup2 cgroup2 /sys/fs/cgroup && exec /usr/lib/systemd/systemd --unit=basic.target --log-target=journal'`)}
 	t.Cleanup(func() {
 		if t.Failed() {
-			out, _ := d.try("journalctl -n 40 -u mqedge -u subscriber")
+			out, _ := d.try("journalctl -n 40 -u mqedge -u mqedge-agent -u subscriber")
 			t.Log(out)
 		}
 		shell(t, "docker rm -f "+d.id)

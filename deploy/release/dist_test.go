@@ -28,6 +28,14 @@ var managers = []manager{
 	{"rpm", "rpm -U --replacepkgs --nodeps ", "rpm -e mqedge", "mqedge.yaml.rpmsave"}, // rpm does not know Debian's packages
 }
 
+// reinstall returns the command that installs the release, even if that is installed already.
+func (m manager) reinstall() string {
+	if m.format == "deb" {
+		return m.install + inDist(".deb") + " --reinstall"
+	}
+	return m.install + inDist(".rpm")
+}
+
 func inDist(extension string) string { return "/dist/" + thisHost().fileName(extension) }
 
 func distVersion(t *testing.T) string {
@@ -100,10 +108,8 @@ func TestAPackageUpgradeKeepsConnectionsAndTheConfiguration(t *testing.T) {
 			stayed()
 			d.run("grep drain /etc/mqedge/mqedge.yaml; systemctl is-enabled mqedge")
 
-			again := m.install + inDist("."+m.format)
-			if m.format == "deb" {
-				again += " --reinstall"
-			} else { // config and noreplace: also if the default file changes
+			again := m.reinstall()
+			if m.format == "rpm" { // config and noreplace: also if the default file changes
 				d.run("rpm -q --qf '[%{FILENAMES} %{FILEFLAGS:fflags}\\n]' mqedge | grep -x '/etc/mqedge/mqedge.yaml cn'")
 			}
 			d.run("echo 'nonsense: 1' >>/etc/mqedge/mqedge.yaml; "+again, "NOT RUNNING", "nonsense")
