@@ -113,22 +113,27 @@ func (d *document) endOfEntries(n *yaml.Node) int {
 	return d.end(n.Content[len(n.Content)-1])
 }
 
-// endOfBlock returns the offset after the last line of a section or a list. That includes the comments that directly follow it at its depth.
+// endOfBlock returns the offset after the last line of a section or a list. That includes the comments that directly follow it at its depth,
+// and all deeper ones, which may be keys of its last entry.
 func (d *document) endOfBlock(n *yaml.Node, depth int) int {
 	start := d.start(n)
 	at, end := start, start
+	hasLeft := false // A comment has begun that belongs to what follows.
 	for line := range strings.Lines(d.text[start:]) {
 		content := strings.TrimSpace(line)
 		lineDepth := len(line) - len(strings.TrimLeft(line, " "))
 		isNextKey := n.Kind == yaml.SequenceNode && lineDepth == depth && !strings.HasPrefix(content, "-")
 		isOutside := lineDepth < depth || isNextKey || content == "..."
+		isComment := strings.HasPrefix(content, "#")
+		isSetApart := end < at && lineDepth == depth
 		switch {
 		case content == "":
-		case strings.HasPrefix(content, "#") && (isOutside || end < at):
+		case isComment && (hasLeft || isOutside || isSetApart):
+			hasLeft = true
 		case isOutside && at > start:
 			return end
 		default:
-			end = at + len(line)
+			end, hasLeft = at+len(line), false
 		}
 		at += len(line)
 	}

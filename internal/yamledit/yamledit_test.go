@@ -29,6 +29,7 @@ func TestApplyKeepsTheRestOfTheText(t *testing.T) {
 		{"a block with a comment", "a: 1\n", "x=y: 3 # three\n", "a: 1\n\nx:\n  y: 3 # three\n"},
 		{"a block between braces", "{a: 1}", "x=y: ${Y} # three\n", `{a: 1, x: {y: "${Y}"}}`},
 		{"a section in a comment", "a:\n  b: 1\n\n#c:\n  #d: 2\n", "a.x=3", "a:\n  b: 1\n  x: 3\n\n#c:\n  #d: 2\n"},
+		{"a last entry in a comment", "a:\n  b: 1\n\n  #c: 2\n", "x=3", "a:\n  b: 1\n\n  #c: 2\n\nx: 3\n"},
 		{"a comment at the margin", "a:\n  b: 1\n#c: 2\n  d: 4\n", "a.x=3", "a:\n  b: 1\n#c: 2\n  d: 4\n  x: 3\n"},
 		{"no last line break", "a:\n  b: 1", "a.x=3", "a:\n  b: 1\n  x: 3\n"},
 		{"Windows", "a:\r\n  b: 1\r\n", "a.x=3", "a:\r\n  b: 1\r\n  x: 3\r\n"},
