@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/edge/extend"
@@ -31,17 +32,20 @@ func (x *initFrom) conclude(site *extend.Site, added additions) {
 			fmt.Sprintf("  chgrp mqedge %[1]s && chmod g+r %[1]s", shellWord(added.keyFile)))
 	}
 	r.advise(append([]string{"Apply the changes on each host that uses the file. No client is disconnected:"}, commands...)...)
+	if x.offline && !r.login.IsAnonymous() {
+		r.advise("The login was not tried. Create its user and its ACL rules in EMQX before you reload.")
+	}
 	if x.setup.LiveMoves {
 		r.advise("Some devices can move live only after they have connected again. `mqedge drain NODE --dry-run` counts them.")
 	}
-	x.adviseDiscovery(added.services, agents)
+	x.adviseDiscovery(site, added.services, agents)
 	if len(added.hookFiles) > 0 {
 		x.adviseHooks(site, added.hookFiles)
 	}
 	r.say("\n%s", strings.Join(r.advice, "\n\n"))
 }
 
-func (x *initFrom) adviseDiscovery(services, agents []string) {
+func (x *initFrom) adviseDiscovery(site *extend.Site, services, agents []string) {
 	r := &x.report
 	if len(agents) > 0 {
 		r.advise(gossipPortsAdvice(x.setup),
@@ -49,20 +53,20 @@ func (x *initFrom) adviseDiscovery(services, agents []string) {
 			"the latter as "+agentFile+", and run there:",
 			startAgent)
 	}
-	if len(services) == 0 {
-		return
+	if all := slices.Concat(site.PresentServices(), services); x.setup.Docker && len(all) > 0 {
+		r.advise(labelsAdvice(all)...)
 	}
-	if x.setup.Docker {
-		r.advise(labelsAdvice(services)...)
+	if len(services) > 0 {
+		r.advise("The listed endpoints stay in use. Remove only those that `mqedge members` shows as announced.",
+			"Their clients stay connected. The nodes must listen on an address that all edges can reach.")
 	}
-	r.advise("The listed endpoints stay in use. Remove them when `mqedge members` shows that all are announced.",
-		"Their clients stay connected. The nodes must listen on an address that all edges can reach.")
 }
 
 func labelsAdvice(services []string) []string {
 	lines := []string{"mqedge's user needs access to Docker's socket, and each EMQX container needs these labels:"}
 	if len(services) == 1 {
-		return append(lines, "  --label mqedge.service="+shellWord(services[0]))
+		return append(lines, "  --label mqedge.service="+shellWord(services[0]),
+			"Unless the upstream uses EMQX's default TCP listener, add --label mqedge.port=PORT, with the port inside the container.")
 	}
 	for i, service := range services {
 		lines = append(lines, fmt.Sprintf("  --label mqedge.%d.service=%s --label mqedge.%[1]d.port=PORT", i, shellWord(service)))
@@ -77,6 +81,8 @@ func (x *initFrom) adviseHooks(site *extend.Site, files []string) {
 		r.advise("Nodes on other hosts cannot reach that URL without a sidecar. Copy "+sidecar+" there, and run it before EMQX starts:",
 			"  mqedge run "+sidecarFile)
 	}
+	remote := slices.DeleteFunc(slices.Clone(files), func(file string) bool { return file == x.file })
+	r.adviseHookReach(x.setup, strings.Join(remote, " and "))
 	for _, u := range site.Config().Upstreams {
 		if u.Health.Delivery != nil {
 			r.advise("The hooks must allow the login and the topic of the delivery check, or a node that calls them gets no clients.",

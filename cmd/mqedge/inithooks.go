@@ -25,15 +25,20 @@ func (r *initReport) adviseHooks(s starter.Setup) {
 			"set each node in "+agentFile+" to the name that it has in EMQX, such as emqx1@10.0.0.5.",
 			"To have init ask for these names, give it the nodes' addresses first, and then add --gossip and --hooks with --from.")
 	}
-	if s.Docker {
-		r.advise("Only containers with --network host can reach that URL.")
-	}
 	if s.NeedsSidecars() {
 		r.advise("Nodes on other hosts cannot reach that URL without a sidecar: "+strings.Join(s.RemoteNodes, ", "),
 			"Copy "+sidecarFile+" there, and run it before EMQX starts:",
 			"  mqedge run "+sidecarFile)
 	}
-	if file := remoteHookFile(s); file != "" && slices.ContainsFunc(s.Hooks, isLoopbackAddress) {
+	r.adviseHookReach(s, remoteHookFile(s))
+}
+
+// adviseHookReach warns of loopback addresses on the way of a hook call. The file is that for the nodes' hosts, or "".
+func (r *initReport) adviseHookReach(s starter.Setup, file string) {
+	if s.Docker {
+		r.advise("Only containers with --network host can reach that URL.")
+	}
+	if file != "" && slices.ContainsFunc(s.Hooks, isLoopbackAddress) {
 		r.advise("A hook server has a loopback address. Unless each EMQX host runs one, correct it in " + file + ".")
 	}
 }

@@ -17,6 +17,9 @@ import (
 // thisHost stands for the host of all loopback addresses.
 const thisHost = "localhost"
 
+// spareAdmin is the admin address of an agent if a sidecar or the edge has the usual one.
+const spareAdmin = "127.0.0.1:9903"
+
 // agents has what each host is to announce. Each gets a file of its own, because the nodes keep their names.
 type agents map[string][]starter.Announcement
 
@@ -96,6 +99,9 @@ func (s *Site) createAgents(all agents) error {
 		content, err := yamledit.Apply(string(setup.AgentFile()), s.clusterSettings()...)
 		if err != nil {
 			return err
+		}
+		if slices.Contains(s.setup.Occupied, starter.AgentAdmin) {
+			content = strings.ReplaceAll(content, starter.AgentAdmin, spareAdmin) // A comment has it too.
 		}
 		s.created = append(s.created, Output{Name: s.Path(name), Content: content})
 	}

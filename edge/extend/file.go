@@ -2,6 +2,7 @@ package extend
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +16,9 @@ import (
 
 // CopySuffix follows the name of a file in that of its extended copy. The copy is beside it, so that relative paths keep their meaning.
 const CopySuffix = ".new"
+
+// secretInComment matches a comment with a key such as a former password, and then the rest of its line.
+var secretInComment = regexp.MustCompile(`(?i)(#.*?(?:password|token|secret)"?:[ \t]+)(.+)`)
 
 // Output is a file to create.
 type Output struct {
@@ -86,7 +90,7 @@ func (f *file) output() (Output, error) {
 	return copied, nil
 }
 
-// hideSecrets keeps references to variables and files, which tell nothing.
+// hideSecrets keeps the values that refer to variables and files, which tell nothing.
 func (f *file) hideSecrets(text string) (string, error) {
 	var changes []yamledit.Change
 	for _, path := range yamledit.PathsOf(string(f.config.Public()), configs.Hidden) {
@@ -96,5 +100,6 @@ func (f *file) hideSecrets(text string) (string, error) {
 			changes = append(changes, yamledit.Change{Path: path, Value: configs.Hidden})
 		}
 	}
-	return yamledit.Apply(text, changes...)
+	hidden, err := yamledit.Apply(text, changes...)
+	return secretInComment.ReplaceAllString(hidden, "${1}"+configs.Hidden), err
 }

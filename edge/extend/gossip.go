@@ -43,6 +43,16 @@ func (s *Site) AddDiscovery() (services []string, err error) {
 	return services, s.createAgents(agents)
 }
 
+// PresentServices returns the gossip services that the brokers' upstreams use already.
+func (s *Site) PresentServices() (services []string) {
+	for _, name := range s.brokerUpstreams() {
+		if service := s.Config().Upstreams[name].Gossip; service != "" && !slices.Contains(services, service) {
+			services = append(services, service)
+		}
+	}
+	return services
+}
+
 // needsItsList returns why announced endpoints could harm the clients of an upstream, or "".
 func needsItsList(u *configs.Upstream) string {
 	switch {

@@ -110,7 +110,7 @@ func (c cluster) checkAfter(trial deliveryTrial) starter.DeliveryCheck {
 func (c cluster) suggestLogin() starter.DeliveryCheck {
 	user, file := suggestedLogin.Username, suggestedLogin.PasswordFile
 	c.say("  To avoid a node outside its cluster, create a user %s in EMQX, and put its password into the file %s.", user, file)
-	c.say("  Then remove the # before delivery, or repeat this command with --username %s --password-file %s.", user, file)
+	c.say("  Then repeat this command with --username %s --password-file %s, or give health.delivery that login.", user, file)
 	return suggestedLogin.suggestedCheck()
 }
 

@@ -91,6 +91,7 @@ func reportNodes(say SayFunc, plan *nodenames.Plan) {
 	if unnamed := addresses[""]; len(unnamed) > 0 {
 		say("a drain by node name misses these endpoints, because their node is not known: %s", admin.Printable(strings.Join(unnamed, ", ")))
 		say("  Import with a flag such as --node-ports 1883+8883 for each node of a host, or add the same node: NAME to all its ports.")
+		say("  init --from takes such groups of ports as arguments, together with --gossip.")
 		say("  If a host has only one node, mqedge drain --host needs no names.")
 	}
 }
