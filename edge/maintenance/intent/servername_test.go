@@ -7,7 +7,7 @@ func TestANodeMayShareItsNameWithEndpointsThatHaveNoNode(t *testing.T) {
 	for other, want := range map[string]bool{
 		"hashed far:1 static":     true,
 		"hooks far:2 static":      true,
-		"tls far:2 static":        false, // A drain of the node would leave its clients.
+		"tls far:2 static":        true, // The drain warns if it has clients.
 		"hooks 10.0.0.8:2 static": false,
 		"b far:2 static n2":       false,
 	} {

@@ -162,13 +162,13 @@ func (s *State) meansNode(text string) bool {
 }
 
 // mayShareName reports whether an endpoint can have the name of a node without making it ambiguous: it is drained with the node, or it is
-// another service on the node's host.
+// on the node's host, like its dashboard. [State.Doubtful] reports it if it may have devices.
 func (s *State) mayShareName(e EndpointState, node Target) bool {
 	if e.Node != "" {
 		return e.Node == node.Node
 	}
 	return slices.ContainsFunc(s.Of(node), func(member EndpointState) bool {
-		return member.Place == e.Place || e.otherService && hostOf(member.Address) == hostOf(e.Address)
+		return member.Place == e.Place || hostOf(member.Address) == hostOf(e.Address)
 	})
 }
 
