@@ -113,3 +113,27 @@ func TestAnAliasStaysDrainedWhenEitherEndpointLeavesTheView(t *testing.T) {
 		}
 	}
 }
+
+func TestTheDrainOfANodeSparesAnotherNodeAtTheLoopbackAddressOfAnotherHost(t *testing.T) {
+	one, two := pair(t)
+	one.onHost("10.0.0.1", "a 127.0.0.1:1 static n1")
+	two.onHost("10.0.0.2", "a 127.0.0.1:1 static n2")
+	isDrained := func(e *edge, node string) bool {
+		_, drained := e.state().Drains.Of(Subject{Place: Place{"a", "127.0.0.1:1"}, Node: node})
+		return drained
+	}
+	one.drain(Target{Node: "n1"}, false)
+	two.learn(one)
+	if isDrained(two, "n2") {
+		t.Error("the drain of n1 has drained n2")
+	}
+	if !isDrained(one, "renamed") {
+		t.Error("on the node's own host, another name ends its drain")
+	}
+
+	two.drain(Target{Node: "n2"}, false)
+	one.learn(two)
+	if !isDrained(one, "n1") || !isDrained(two, "n2") {
+		t.Error("the two nodes cannot be drained together")
+	}
+}

@@ -100,6 +100,9 @@ func (s *State) describe(v *drainValue, e EndpointState, t Target, drained []End
 	if unnamedOn(e.Subject(), strings.Fields(t.Addresses)) {
 		v.DrainedWithHost = t.Host
 	}
+	if sockets := s.Drains.sockets(); t.Node != "" && sockets.IsLoopback(e.Address) {
+		v.Machine = sockets.Machine()
+	}
 	// If the operator has named the host in the endpoint's address, the drain stays with that address and does not follow the endpoint.
 	drainedByAddress := balancer.IsOnHost(e.Address, t.Host)
 	v.Unique = !drainedByAddress && s.hasUniqueLabel(e)
@@ -140,7 +143,9 @@ func containsPlace(endpoints []EndpointState, p Place) bool {
 
 // groupsOf returns the groups that a new drain of an endpoint is part of: that of its command, and those of the drain that it replaces.
 func (d *Drains) groupsOf(e Subject, group string, local bool) (groups []string) {
-	for _, r := range d.about(e) {
+	// The nodes of several hosts can have the same loopback address, and so share one record.
+	ofOtherMachines := filter(d.byAddress[e.Address], func(r *drainRecord) bool { return d.isForOtherMachine(r, e) })
+	for _, r := range slices.Concat(d.about(e), ofOtherMachines) {
 		isReplaced := r.place == e.Place && r.Local == local
 		if r.live && isReplaced {
 			groups = r.Hosts

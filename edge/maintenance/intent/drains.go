@@ -49,6 +49,8 @@ type drainValue struct {
 	Unique bool   `json:"unique,omitempty"` // The name and the node identify it in its upstream, so the drain can follow it to another address.
 	// DrainedWithHost is set for an endpoint without a name that is drained only because it has the address of a drained host. It is the name of that host.
 	DrainedWithHost string `json:"beside,omitempty"`
+	// Machine identifies the host of the commanding edge, if it has drained a node at a loopback address.
+	Machine uint32 `json:"machine,omitempty"`
 
 	Hosts  []string `json:"hosts,omitempty"`  // The keys of the groups that this drain is part of.
 	Former []string `json:"former,omitempty"` // Former names of the upstream, which other edges may still use.

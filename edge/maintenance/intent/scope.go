@@ -141,11 +141,11 @@ func (d *Drains) hasLeftUpstream(r *drainRecord) bool {
 	return reconfiguredSince && !stillThere
 }
 
-// isOtherEndpoint reports whether an endpoint has only taken the address or the name of the one that was drained. That is so if it is another pod, if
-// the drained endpoint has moved away, or if the source that named the drained endpoint gives this one another name.
+// isOtherEndpoint reports whether an endpoint has only taken the address or the name of the one that was drained. That is so if it is another pod or on
+// another machine, if the drained endpoint has moved away, or if the source that named the drained endpoint gives this one another name.
 func (d *Drains) isOtherEndpoint(r *drainRecord, e Subject) bool {
 	current := d.listed[e.Place]
-	if r.isForOtherPod(current.Pod) {
+	if r.isForOtherPod(current.Pod) || d.isForOtherMachine(r, e) {
 		return true
 	}
 	drained := r.subject().label()
@@ -158,6 +158,13 @@ func (d *Drains) isOtherEndpoint(r *drainRecord, e Subject) bool {
 	namedByDiscovery := current.Source != "" && current.Source != "static"
 	sameSource := r.Source == "" || r.Source == current.Source
 	return namedByDiscovery && sameSource && drained.contradicts(e.label())
+}
+
+// isForOtherMachine reports whether a drain was given for a node at a loopback address of another host, and the endpoint is another node.
+// Neither suffices alone, because a node may be renamed, and a host may get other addresses.
+func (d *Drains) isForOtherMachine(r *drainRecord, e Subject) bool {
+	isOtherNode := e.Node != "" && r.Node != "" && e.Node != r.Node
+	return isOtherNode && r.Machine != 0 && r.Machine != d.sockets().Machine()
 }
 
 // isForOtherPod reports whether a drain was given for pods, and the pod with this UID is not one of them. It is false for an endpoint that is not a pod.

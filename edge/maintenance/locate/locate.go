@@ -4,6 +4,7 @@
 package locate
 
 import (
+	"hash/crc32"
 	"maps"
 	"net"
 	"net/netip"
@@ -54,6 +55,16 @@ func (m Map) SameHost(a, b string) bool {
 func (m Map) IsLoopback(address string) bool {
 	host, _ := split(address)
 	return slices.ContainsFunc(m.resolve(host), netip.Addr.IsLoopback)
+}
+
+// Machine returns a checksum of this host's addresses, which tells it from other hosts. It is 0 if none is known.
+func (m Map) Machine() (sum uint32) {
+	for _, ip := range m.Own {
+		if ip.IsGlobalUnicast() { // Link-local addresses come and go with containers.
+			sum += crc32.ChecksumIEEE(ip.AsSlice())
+		}
+	}
+	return sum
 }
 
 // HostName returns the host of an address, or "" if that is an IP address.
