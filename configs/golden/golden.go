@@ -127,12 +127,12 @@ func Ports(t *testing.T, result *convert.Result, want, remedy string) {
 	t.Helper()
 	var rows []string
 	for _, port := range result.Ports {
-		row := fmt.Sprint(port.Number, " ", port.Served)
+		row := []string{fmt.Sprint(port.Number, " ", port.Served)}
 		for _, note := range port.Notes {
 			_, topic, _ := strings.Cut(note, ": ")
-			row += " " + topic
+			row = append(row, topic)
 		}
-		rows = append(rows, row)
+		rows = append(rows, strings.Join(row, " "))
 	}
 	if got := strings.Join(rows, "; "); got != want {
 		t.Errorf("the table says %q, want %q", got, want)
