@@ -57,7 +57,7 @@ func (x *initFrom) adviseDiscovery(site *extend.Site, services, agents []string)
 		r.advise(labelsAdvice(all)...)
 	}
 	if len(services) > 0 {
-		r.advise("The listed endpoints stay in use. Remove only those that `mqedge members` shows as announced.",
+		r.advise("The listed endpoints stay in use. Remove only those that the status of the announcing process shows as up.",
 			"Their clients stay connected. The nodes must listen on an address that all edges can reach.")
 	}
 }
