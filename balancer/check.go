@@ -162,7 +162,11 @@ func (c *checker) watch(ctx context.Context, e *endpointState) {
 		if ctx.Err() != nil {
 			return // the probe was interrupted, which says nothing about the endpoint
 		}
-		if IsInconclusive(err) || e.isBusy(err) {
+		if IsInconclusive(err) {
+			continue
+		}
+		if e.isBusy(err) {
+			e.noteBusy()
 			continue
 		}
 		e.recordCheck(err, began, c.Rise, c.Fall)

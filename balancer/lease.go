@@ -193,6 +193,9 @@ func (l *Lease) end(o Outcome, client Key, err error) {
 	}
 	if l.endpoint.isBusy(err) {
 		l.endpoint.failures.Add(1)
+		if o != Unserved {
+			l.endpoint.noteBusy()
+		}
 		l.endpoint.beginBackoff(Unserved)
 		l.endpoint.release()
 		return

@@ -43,6 +43,9 @@ type EndpointStatus struct {
 	// Refusing means that it is down only because it has refused new clients, as a full node does. It may still serve those that it has.
 	Refusing bool `json:"-"`
 
+	// BusyFor is how long it has kept closing new connections without a response, while it accepted others.
+	BusyFor time.Duration `json:"-"`
+
 	DownSince time.Time `json:"down_since,omitzero"` // zero if it is up
 
 	Connections    int64   `json:"connections"`
@@ -98,6 +101,7 @@ type observation struct {
 	check     CheckState
 	contact   Contact
 	downSince time.Time
+	busyFor   time.Duration
 	active    int64
 	excluded  bool // An exclusion or an impairment keeps new connections away now.
 }
@@ -114,6 +118,9 @@ func (s *snapshot) observe(m member, now time.Duration) observation {
 	}
 	ejectedForRefusals := o.ejected && e.why == Refused && len(e.recent) > 0 // An ejection by probes or by a trial leaves no recent failures.
 	o.refusing = ejectedForRefusals && o.check.status != failing
+	if e.inBusySpell(now) {
+		o.busyFor = e.busy.latest - e.busy.first
+	}
 	if e.downAt != 0 {
 		o.downSince = time.Now().Add(time.Duration(e.downAt) - now)
 	}
@@ -187,6 +194,7 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 		Ejected:        o.ejected,
 		Refusing:       o.refusing,
 		Reason:         strings.Join(s.reasons(m, o), "; "),
+		BusyFor:        o.busyFor,
 		Cause:          o.cause,
 		Contact:        o.contact,
 		DownSince:      o.downSince,

@@ -130,6 +130,7 @@ func (v *verifier) verify(ctx context.Context, e *endpointState) {
 	case ctx.Err() != nil, IsInconclusive(err): // the result says nothing, so the probe is still needed
 		e.suspect()
 	case e.isBusy(err): // Further probes would only take the places of clients.
+		e.noteBusy()
 	case isAlive(err):
 		e.probedInSilence(true, v.pool.now()-began)
 		e.probeSucceeded(ejection)

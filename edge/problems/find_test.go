@@ -60,6 +60,8 @@ func TestEachStateHasItsKindOrNone(t *testing.T) {
 		"an unready pod":                      {func(p parts) { p.a.Absent, p.a.Failing = "pod is not serving", true }, "endpoint_down", false},
 		"endpoints that nothing has reached":  {func(p parts) { p.a.Contact.NeverReached, p.b.Contact.NeverReached = true, true }, "", false},
 		"an upstream that nothing uses":       {func(p parts) { p.Upstreams[0].Protocol, p.a.Up = "", false }, "", false},
+		"a node that is busy for a moment":    {func(p parts) { p.a.BusyFor = 20 * time.Second }, "", false},
+		"a node that stays busy":              {func(p parts) { p.a.BusyFor = time.Minute }, "endpoint_busy", false},
 		"a distant node":                      {func(p parts) { slow(p.a, 0.2) }, "", false},
 		"a much slower node":                  {func(p parts) { slow(p.a, 0.3) }, "endpoint_slow", true},
 		"equally distant nodes":               {func(p parts) { slow(p.a, 0.3); slow(p.b, 0.3) }, "", false},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/internal/problem"
@@ -17,6 +18,9 @@ const (
 	slowerSeconds = 0.25
 	slowerFactor  = 10
 )
+
+// busyTooLong is how long an endpoint may limit its new connections, as in a short storm, before that is a problem.
+const busyTooLong = 30 * time.Second
 
 // upstreams has the rules for endpoints.
 func (f *finder) upstreams() {
@@ -72,7 +76,7 @@ func isUsable(e admin.Endpoint) bool {
 	return e.State.InService() && hasCapacity
 }
 
-// availability reports each endpoint that is down or nearly full, and an upstream that has no usable endpoint.
+// availability reports each endpoint that is down, busy or nearly full, and an upstream that has no usable endpoint.
 func (f *finder) availability(u *admin.Upstream) {
 	subject := problem.UpstreamSubject(u.Name)
 	if len(u.Endpoints) == 0 {
@@ -83,6 +87,9 @@ func (f *finder) availability(u *admin.Upstream) {
 		for _, e := range node {
 			if e.State == admin.Down {
 				f.endpointDown(u, node, &e)
+			}
+			if e.State.InService() && e.BusyFor >= busyTooLong {
+				f.add(problem.EndpointBusy, subjectOf(u, &e), "%s keeps closing new connections without a response, and accepts only some", nameOf(u, &e))
 			}
 			f.limit(subjectOf(u, &e), "max_connections of "+nameOf(u, &e), e.Connections, int64(e.MaxConnections))
 		}

@@ -25,6 +25,7 @@ const (
 	NoEndpoint            Kind = "no_endpoint"
 	EndpointDown          Kind = "endpoint_down"
 	EndpointLoginsFailing Kind = "endpoint_logins_failing"
+	EndpointBusy          Kind = "endpoint_busy"
 	EndpointSlow          Kind = "endpoint_slow"
 	ProxyMismatch         Kind = "proxy_mismatch"
 	NodeOutsideCluster    Kind = "node_outside_cluster"
@@ -93,6 +94,7 @@ var kinds = map[Kind]struct {
 	EndpointDown: {Warning, brief, "check the server and the network to it, or remove the endpoint if it was retired"},
 	EndpointLoginsFailing: {Critical, lasting, "try a wrong password at each node, because either this one refuses valid clients, or another admits everybody, as one without its hooks does; " +
 		"drain the faulty node, and run mqedge rebalance after its repair"},
+	EndpointBusy:       {Warning, 0, "check max_conn_rate and max_connections of EMQX's listener, and the node's limit of open files"},
 	EndpointSlow:       {Warning, brief, "check its CPU load and what it waits for, such as a database or a hook"},
 	ProxyMismatch:      {Critical, 0, "make send_proxy agree with proxy_protocol of EMQX's listener"},
 	NodeOutsideCluster: {Critical, 0, "check `emqx ctl cluster status` and the RPC ports"},
