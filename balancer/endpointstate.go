@@ -35,7 +35,8 @@ type endpointState struct {
 	loggedInAt atomic.Int64  // the pool time of the latest accepted MQTT login; 0 before
 	passedAt   atomic.Int64  // the pool time of the latest successful probe of Verify; 0 before
 
-	refusals refusals
+	refusals       refusals
+	loginOverdueAt atomic.Int64 // the pool time at which a login was last overdue; 0 after a timely response
 
 	ownPort, otherPort portState
 	reachAt            atomic.Int64 // the pool time from which Reach may probe the endpoint

@@ -200,6 +200,7 @@ func (e *endpointState) forget() {
 	e.refusals.forget()
 	e.answer.Store(0)
 	e.loggedInAt.Store(0)
+	e.loginOverdueAt.Store(0)
 	e.workedAt.Store(0)
 	e.failedAt.Store(0)
 	e.workedBefore.Store(false)

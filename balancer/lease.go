@@ -111,7 +111,13 @@ func (l *Lease) Established(took time.Duration) {
 // whatever it was ejected for, so callers that report Refused must also report this. Done must still be called.
 func (l *Lease) Answered(took time.Duration) {
 	e := l.endpoint
-	if e == nil || l.otherPort {
+	if e == nil {
+		return
+	}
+	if took < timelyResponse {
+		e.loginOverdueAt.Store(0)
+	}
+	if l.otherPort {
 		return
 	}
 	e.answeredAt.Store(timestamp(e.pool.now()))

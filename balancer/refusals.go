@@ -10,7 +10,7 @@ const (
 	maxTurnsLost = 256
 )
 
-// refusals make an endpoint lose turns for the logins that it has refused since it last accepted one.
+// refusals make an endpoint lose turns for the logins that it has refused or kept waiting since it last accepted one.
 //
 // They are counted in turns and not in time, because a device may try again after a second or after some minutes. They are not added to the
 // connections, because a restarted node can be 100,000 connections behind the others.
@@ -24,13 +24,17 @@ type refusals struct {
 // LoginRefused reports that the endpoint has refused a client for a reason that may be the client's, such as its password. That does not
 // affect the endpoint's health. key is that of the pick.
 func (l *Lease) LoginRefused(key Key) {
-	if l.endpoint == nil {
-		return
+	if l.endpoint != nil {
+		l.endpoint.loseTurns(key)
 	}
-	r := &l.endpoint.refusals
+}
+
+// loseTurns charges the endpoint for a login that is refused or overdue.
+func (e *endpointState) loseTurns(key Key) {
+	r := &e.refusals
 	turns := int32(1)
 	// While all endpoints refuse, none is worse than another. The first to recover would otherwise get the whole fleet.
-	accepted := l.endpoint.pool.accepted.Load()
+	accepted := e.pool.accepted.Load()
 	acceptedAtLastRefusal := r.accepted.Swap(accepted)
 	if anotherAccepted := accepted != acceptedAtLastRefusal; anotherAccepted {
 		doublings := r.doublings.Add(1) - 1

@@ -181,8 +181,10 @@ func sourceAddresses(upstream string, texts []string, inUse []netip.Addr) ([]net
 
 // routeTo translates all but the pool, the dialler and the calls.
 func routeTo(u *configs.Upstream) *proxy.Route {
+	usual, longest := u.ConnackTimeouts()
 	return &proxy.Route{
-		ConnackTimeout: u.ConnackTimeout, Tries: u.Tries, HashKey: hashKey(u), MoveLive: u.MovesLive(), LiveMove: liveMoveSettings(u.LiveMove),
+		ConnackTimeout: usual, MaxConnackWait: longest,
+		Tries: u.Tries, HashKey: hashKey(u), MoveLive: u.MovesLive(), LiveMove: liveMoveSettings(u.LiveMove),
 	}
 }
 

@@ -32,6 +32,7 @@ func (s *setup) decide(r *access.Request) error {
 	}
 	s.decision, s.login = d, d.Upstream().login(&s.client)
 	s.login.Caller, s.login.Timeout, s.login.OneEndpoint = s.pending, d.Upstream().ConnackTimeout, s.settings.OneEndpoint
+	s.login.MaxTimeout = d.Upstream().MaxConnackWait
 	if routes := s.settings.Routes; routes != nil {
 		client := s.client.forRoutes()
 		s.routedByShare = routes.Table.Splits(&client)

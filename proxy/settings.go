@@ -46,6 +46,7 @@ type Route struct {
 	Dialer         dial.Dialer        // how the endpoints of Upstream are reached
 	WebSocketPort  int                // with Auto: of the endpoints, for MQTTOverWebSocket; 0 = the port in their address
 	ConnackTimeout time.Duration      // for the answer to CONNECT; it also limits how long further endpoints are tried
+	MaxConnackWait time.Duration      // if longer, it replaces ConnackTimeout while no other endpoint would be faster; not for live moves
 	Tries          int                // different endpoints tried for one connection; 0 = all
 	HashKey        string             // by what the pool keeps clients together: client_id, username, source_ip, source_net, sni; "" = nothing
 	MoveLive       bool               // MQTT: CONNECT is kept, so that clients can move to another endpoint while they stay connected

@@ -27,7 +27,7 @@ type Response struct {
 type attempt struct {
 	conn    dial.Conn
 	lease   balancer.Lease
-	client  Client
+	login   *Login
 	connect []byte        // The CONNECT that the endpoint gets.
 	level   byte          // The protocol level in connect.
 	took    time.Duration // The time until CONNECT was sent, or that failed. It does not include held.
@@ -35,7 +35,7 @@ type attempt struct {
 	asked   bool          // The endpoint may have received CONNECT.
 	sent    int
 	unread  []byte    // as in [Endpoint]
-	until   time.Time // When Read gives up.
+	askedAt time.Time // When the wait for the next packet began.
 }
 
 // awaitConnack reads the endpoint's response to CONNECT, after any exchange of AUTH packets. The client does not get it while another endpoint
@@ -45,23 +45,21 @@ func (l *Login) awaitConnack() (Response, error) {
 	if len(a.connect) == 0 {
 		return Response{}, nil
 	}
-	askedAt := time.Now()
 	r, err := l.readConnack()
 	for errors.Is(err, mqtt.ErrAuthFirst) {
-		a.lease.Answered(time.Since(askedAt))
+		a.lease.Answered(time.Since(a.askedAt))
 		l.authenticating = true
 		err = l.Client.Authenticate(a, r.Bytes)
 		if err != nil {
 			break
 		}
-		askedAt = time.Now()
 		r, err = l.readConnack()
 	}
 	switch {
 	case err == nil:
-		return l.judgeConnack(r, askedAt)
+		return l.judgeConnack(r)
 	case errors.Is(err, mqtt.ErrTooLarge): // The packet is passed on unparsed, and the client and the endpoint continue.
-		l.recordResponse(r.ReasonCode, askedAt)
+		l.recordResponse(r.ReasonCode)
 		return r, nil
 	case errors.Is(err, mqtt.ErrNotConnack), endedWaiting(err):
 		return Response{}, err
@@ -72,7 +70,7 @@ func (l *Login) awaitConnack() (Response, error) {
 // judgeConnack returns a CONNACK that the client is to get, or an error if the attempt has failed. A live move fails unless the endpoint
 // accepts the client and has found its session. Any other login fails only at a refusal that another endpoint may not repeat, and only if
 // another endpoint may be tried.
-func (l *Login) judgeConnack(r Response, askedAt time.Time) (Response, error) {
+func (l *Login) judgeConnack(r Response) (Response, error) {
 	a := &l.current
 	liveMove := l.Takeover != nil
 	refused := r.ReasonCode != 0
@@ -92,14 +90,14 @@ func (l *Login) judgeConnack(r Response, askedAt time.Time) (Response, error) {
 		}
 		return r, nil
 	}
-	l.recordResponse(r.ReasonCode, askedAt)
+	l.recordResponse(r.ReasonCode)
 	return r, nil
 }
 
 // recordResponse tells the pool that the endpoint has answered, and whether it has accepted the login.
-func (l *Login) recordResponse(reasonCode byte, askedAt time.Time) {
+func (l *Login) recordResponse(reasonCode byte) {
 	lease := &l.current.lease
-	lease.Answered(time.Since(askedAt))
+	lease.Answered(time.Since(l.current.askedAt))
 	if reasonCode == 0 {
 		lease.LoginAccepted()
 	} else {
@@ -115,7 +113,7 @@ func endedWaiting(err error) bool {
 // readConnack reads the next packet of the endpoint, which should be CONNACK.
 func (l *Login) readConnack() (r Response, err error) {
 	a := &l.current
-	a.until = time.Now().Add(l.Timeout)
+	a.askedAt = time.Now()
 	if l.Upgrade == nil {
 		r.Connack, r.Bytes, err = mqtt.ReadConnack(a, l.Buffer, a.level, l.MaxResponse)
 	} else {
@@ -126,20 +124,21 @@ func (l *Login) readConnack() (r Response, err error) {
 	return r, err
 }
 
-// Read waits for the response to CONNECT. While there is none, the endpoint is probed. The wait ends early if the probes eject the endpoint,
-// or if the client leaves.
+// Read waits for the response to CONNECT. While there is none, the endpoint is probed and loses turns. The wait ends early if the probes eject
+// the endpoint, or if the client leaves.
 func (a *attempt) Read(b []byte) (int, error) {
 	for {
-		a.conn.SetReadDeadline(time.Now().Add(min(probeAfter, time.Until(a.until))))
+		a.conn.SetReadDeadline(time.Now().Add(a.login.untilNextLook()))
 		n, err := a.conn.Read(b)
 		if n > 0 || !dial.IsTimeout(err) {
 			return n, err
 		}
 		a.lease.Suspect()
+		a.lease.LoginOverdue(a.login.Search.Key)
 		switch {
-		case a.client.Left():
+		case a.login.Client.Left():
 			return 0, ErrClientLeft
-		case !time.Now().Before(a.until):
+		case !a.login.keepsWaiting():
 			return 0, errSilent
 		case a.lease.Ejected():
 			return 0, errEjected

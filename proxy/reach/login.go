@@ -56,6 +56,7 @@ type Login struct {
 	Header   []byte // The PROXY header, if any. Its spare capacity is used for what is sent with it.
 
 	Timeout     time.Duration // How long each endpoint may take to respond. No attempt begins later than 5 s after that time.
+	MaxTimeout  time.Duration // If it is longer, it replaces Timeout while no other endpoint would be faster.
 	OneEndpoint bool          // No other endpoint is tried after one that has been sent anything.
 
 	Upgrade       Upgrade        // nil without WebSocket
@@ -73,7 +74,9 @@ type Login struct {
 	Buffer      []byte       // Receives the response if it is large enough. It may be nil.
 
 	current        attempt
-	started        time.Time // When the current attempt began.
+	began          time.Time     // When the first attempt began.
+	overtime       time.Duration // How long a response was awaited beyond Timeout.
+	started        time.Time     // When the current attempt began.
 	suspects       []suspect
 	failed         []accesslog.Attempt
 	authenticating bool // The client has got an AUTH packet, so no other endpoint can serve it.
@@ -128,7 +131,7 @@ func (l *Login) Started() time.Time { return l.started }
 // tryEach tries one endpoint after the other, until one has served the client, the client is gone, or no other may be tried.
 func (l *Login) tryEach() (Endpoint, Response, error) {
 	a := &l.current
-	began := time.Now()
+	l.began = time.Now()
 	var last *Error
 	for !l.Caller.Canceled() {
 		lease, err := l.Search.Next(l.Upstream)
@@ -141,9 +144,9 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 		for i := range l.suspects {
 			l.suspects[i].compare(&lease)
 		}
-		*a = attempt{lease: lease, client: l.Client}
+		*a = attempt{lease: lease, login: l}
 		l.started = time.Now()
-		r, err := l.try(began)
+		r, err := l.try()
 		if err == nil {
 			return a.commit(), r, nil
 		}
@@ -156,7 +159,7 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 		last = last.next(&lease, err)
 		l.Search.Failed(&lease, err)
 		l.blameOrDefer(err, lasted)
-		if !l.mayTryAnother(err, began) {
+		if !l.mayTryAnother(err) {
 			return Endpoint{}, Response{}, last
 		}
 	}
@@ -165,13 +168,12 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 
 // mayTryAnother reports whether the search goes on after the current attempt has failed. It ends if the client is bound to this endpoint,
 // if the time is up, or if the process can open no more files.
-func (l *Login) mayTryAnother(err error, began time.Time) bool {
+func (l *Login) mayTryAnother(err error) bool {
 	usedItsOneEndpoint := l.OneEndpoint && l.current.sent > 0 // The endpoint may have received CONNECT.
 	if l.authenticating || usedItsOneEndpoint {
 		return false
 	}
-	timeIsUp := time.Since(began) > l.Timeout+moreTries
-	return !timeIsUp && !dial.IsExhausted(err)
+	return !l.isTooLateForAnother() && !dial.IsExhausted(err)
 }
 
 // Frame returns a packet as the endpoints expect it.
@@ -184,13 +186,13 @@ func (l *Login) Frame(packet []byte) []byte {
 
 // logIn connects to the endpoint of the current attempt, and waits for the response to a CONNECT, if there is one. After an error the connection
 // is closed, except after errNoSession: the caller has to log out then.
-func (l *Login) logIn(connect []byte, level byte, began time.Time) (Response, error) {
+func (l *Login) logIn(connect []byte, level byte) (Response, error) {
 	a := &l.current
 	addr := l.address()
 	a.connect = connect
 	a.level = level
 	dialer := l.Dialer.Watched(l.Search.Watch(&a.lease))
-	if err := l.connect(dialer, addr, began); err != nil {
+	if err := l.connect(dialer, addr); err != nil {
 		return Response{}, err
 	}
 	a.lease.Established(a.took)
@@ -216,8 +218,8 @@ func (l *Login) address() string {
 	return addr
 }
 
-// connect dials addr, and sends the PROXY header, the request for a WebSocket and CONNECT. The client has waited since began.
-func (l *Login) connect(d *dial.Dialer, addr string, began time.Time) error {
+// connect dials addr, and sends the PROXY header, the request for a WebSocket and CONNECT.
+func (l *Login) connect(d *dial.Dialer, addr string) error {
 	a := &l.current
 	start := time.Now()
 	defer func() { a.took = time.Since(start) - a.held }()
@@ -240,7 +242,7 @@ func (l *Login) connect(d *dial.Dialer, addr string, began time.Time) error {
 			return err
 		}
 	}
-	if l.isConnectStale(began) {
+	if l.isConnectStale() {
 		a.conn.Close() // The endpoint has nothing to act on.
 		return ErrClientLeft
 	}
@@ -252,11 +254,11 @@ func (l *Login) connect(d *dial.Dialer, addr string, began time.Time) error {
 }
 
 // isConnectStale reports whether there is a CONNECT whose client has given up. That is checked only once it has waited for [StaleAfter].
-func (l *Login) isConnectStale(began time.Time) bool {
+func (l *Login) isConnectStale() bool {
 	if len(l.current.connect) == 0 {
 		return false
 	}
-	return time.Since(began) > StaleAfter && l.Client.Left()
+	return time.Since(l.began) > StaleAfter && l.Client.Left()
 }
 
 // upgrade requests a WebSocket from the endpoint.

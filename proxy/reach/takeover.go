@@ -23,12 +23,12 @@ type Takeover interface {
 }
 
 // takeOver is try for a live move. Each CONNECT that may have reached the endpoint and has not taken the session over is reported to the move.
-func (l *Login) takeOver(began time.Time) (Response, error) {
+func (l *Login) takeOver() (Response, error) {
 	a := &l.current
 	if a.lease.LastResort() { // An ejected or impaired endpoint is not worth trying, because this client has a working one.
 		return Response{}, errEjected
 	}
-	r, err := l.logIn(l.Connect, l.Level, began)
+	r, err := l.logIn(l.Connect, l.Level)
 	if err == nil && !r.Complete { // A CONNACK that is too large to parse does not show whether the session was found.
 		err = mqtt.ErrNotConnack
 		a.abandon(err)
@@ -127,8 +127,9 @@ func (l *Login) PublishWill(at balancer.Lease, resumes bool) {
 // visit logs in at one endpoint without judging it. If the endpoint accepts, the caller has to close the connection of the returned Login.
 func (l Login) visit(at balancer.Lease, connect []byte) (_ *Login, r Response, accepted bool) {
 	l.Takeover = nil
-	l.current = attempt{lease: at, client: l.Client, connect: connect, level: l.Level}
-	err := l.connect(l.Dialer, l.address(), time.Now())
+	l.began = time.Now()
+	l.current = attempt{lease: at, login: &l, connect: connect, level: l.Level}
+	err := l.connect(l.Dialer, l.address())
 	if err != nil {
 		return nil, r, false
 	}

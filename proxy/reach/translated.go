@@ -13,25 +13,25 @@ import (
 // logoutTimeout is how long an endpoint may take to close after a DISCONNECT.
 const logoutTimeout = time.Second
 
-// try logs in at the endpoint of the current attempt. The client has waited since began. If there is a translated CONNECT, that is sent first,
+// try logs in at the endpoint of the current attempt. If there is a translated CONNECT, that is sent first,
 // unless the endpoint is known to rule it out. The client's own CONNECT follows if the translation may be what has failed.
-func (l *Login) try(began time.Time) (Response, error) {
+func (l *Login) try() (Response, error) {
 	a := &l.current
 	if l.Takeover != nil {
-		return l.takeOver(began)
+		return l.takeOver()
 	}
 	translates := l.Translated != nil && a.lease.Translation() != balancer.Untranslated
 	if !translates {
-		return l.logIn(l.Connect, l.Level, began)
+		return l.logIn(l.Connect, l.Level)
 	}
-	r, err := l.logIn(l.Translated, mqtt.Level5, began)
+	r, err := l.logIn(l.Translated, mqtt.Level5)
 	responded := err == nil
 	ruledOut := responded && l.rulesOutTranslation(r)
 	if ruledOut || l.mayBeDueToTranslation(r, err) {
 		if responded {
 			l.logOut(r)
 		}
-		return l.fallBack(began, ruledOut)
+		return l.fallBack(ruledOut)
 	}
 	r.Translated = responded
 	if responded && r.ReasonCode == 0 {
@@ -64,10 +64,10 @@ func (l *Login) mayBeDueToTranslation(r Response, err error) bool {
 
 // fallBack logs in at the same endpoint with the client's own CONNECT. Later clients are affected only if the endpoint has stated that it rules
 // out translation. A close or an unspecific refusal may have any cause, and clients that are not translated cannot move live.
-func (l *Login) fallBack(began time.Time, ruledOut bool) (Response, error) {
+func (l *Login) fallBack(ruledOut bool) (Response, error) {
 	a := &l.current
-	*a = attempt{lease: a.lease, client: a.client}
-	r, err := l.logIn(l.Connect, l.Level, began)
+	*a = attempt{lease: a.lease, login: l}
+	r, err := l.logIn(l.Connect, l.Level)
 	// If the endpoint refuses both versions, the cause is this client.
 	accepted := err == nil && r.ReasonCode == 0
 	if ruledOut && accepted {
