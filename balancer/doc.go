@@ -58,6 +58,11 @@
 // one before, up to a limit. This is not a failure, because the passwords may be wrong. A login that hangs ([Lease.LoginOverdue]) costs
 // turns in the same way.
 //
+// # Probation
+//
+// An endpoint that goes down again within five minutes of its return is on probation until it has stayed up for that long. [LeastConn] and
+// [RandomTwo] then give it less than its round-robin share of new connections, instead of refilling it. A drain ends the probation.
+//
 // # Silence
 //
 // The address of a deleted pod answers nothing, not even with a reset. A [Search] leaves such an endpoint after a fraction of a second if

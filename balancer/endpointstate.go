@@ -35,6 +35,7 @@ type endpointState struct {
 	loggedInAt atomic.Int64  // the pool time of the latest accepted MQTT login; 0 before
 	passedAt   atomic.Int64  // the pool time of the latest successful probe of Verify; 0 before
 
+	outages        outages
 	refusals       refusals
 	loginOverdueAt atomic.Int64 // the pool time at which a login was last overdue; 0 after a timely response
 
@@ -75,10 +76,20 @@ func (e *endpointState) noteUpOrDown() {
 	switch {
 	case e.up() && wasDown:
 		e.downAt = 0
+		e.endOutage()
 		e.upAt.Store(timestamp(e.pool.now()))
 	case !e.up() && !wasDown:
 		e.downAt = timestamp(e.pool.now())
+		e.beginOutage()
 	}
+}
+
+// noteJoined records that the endpoint has joined the pool. Discovery may have removed it for an outage.
+func (e *endpointState) noteJoined() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.upAt.Store(timestamp(e.pool.now()))
+	e.endOutage()
 }
 
 // ejected reports whether passive health keeps the endpoint out of use.

@@ -24,6 +24,11 @@ type HealthState struct {
 
 	ConnectError string        `json:"connect_error,omitempty"` // as in [Contact]
 	FailingFor   time.Duration `json:"failing_for,omitempty"`   // since the first of these attempts
+
+	// Its recent unplanned outages. An older version sets none of these.
+	InOutage    bool          `json:"in_outage,omitempty"`
+	FailedAgain bool          `json:"failed_again,omitempty"` // the latest one began soon after the one before
+	StableIn    time.Duration `json:"stable_in,omitempty"`    // until they are forgotten
 }
 
 // HealthStates returns the health of the endpoints that have been tried.
@@ -59,6 +64,11 @@ func (e *endpointState) healthState(now time.Duration) HealthState {
 	}
 	if c := e.contact(now); c.ConnectError != "" {
 		h.ConnectError, h.FailingFor = c.ConnectError, now-e.connectFailures.first
+	}
+	if e.outages.ongoing || e.outages.areRecent(now) {
+		h.InOutage = e.outages.ongoing
+		h.FailedAgain = e.outages.repeated.Load()
+		h.StableIn = max(time.Duration(e.outages.stableAt.Load())-now, 0)
 	}
 	return h
 }
@@ -101,6 +111,7 @@ func (e *endpointState) adopt(h HealthState, checked bool, s *snapshot) {
 		e.adoptEjection(h, s.FailTimeout)
 	}
 	e.noteUpOrDown()
+	e.adoptOutages(h)
 	if e.downAt != 0 {
 		e.downAt -= int64(max(h.DownFor, 0)) // before this pool, so it may be negative
 	}

@@ -19,6 +19,8 @@ type Pool struct {
 	// turns is the position of the rotation of each tier. It is not in the pickers, so that frequent updates do not restart the rotation.
 	turns [3]atomic.Uint64
 
+	probationsUntil atomic.Int64 // the pool time after which no endpoint is on probation; 0 if none is
+
 	accepted atomic.Uint64 // logins; see Lease.LoginAccepted
 	worked   atomic.Bool   // see HasWorked
 	checked  atomic.Bool   // Check is running
@@ -179,7 +181,7 @@ func (p *Pool) admit(endpoints []Endpoint) (members []member, present map[string
 		spec.Weight = max(spec.Weight, 1)
 		e := p.stateOf(spec.Addr)
 		if joins := !e.present.Load(); joins {
-			e.upAt.Store(timestamp(p.now()))
+			e.noteJoined()
 			if !poolIsNew {
 				e.startSlowly()
 			}
@@ -192,7 +194,7 @@ func (p *Pool) admit(endpoints []Endpoint) (members []member, present map[string
 }
 
 // markPresent records which of the known endpoints are in the pool. The others lose their health, and are remembered only while they have
-// connections or a manual drain. p.mu is held.
+// connections, a manual drain or a recent outage. p.mu is held.
 func (p *Pool) markPresent(present map[string]bool) {
 	for addr, e := range p.known {
 		if present[addr] {
@@ -202,7 +204,7 @@ func (p *Pool) markPresent(present map[string]bool) {
 		e.present.Store(false)
 		e.forget()
 		_, drained := p.drains[addr]
-		stillNeeded := e.active.Load() != 0 || drained
+		stillNeeded := e.active.Load() != 0 || drained || e.outages.areRecent(p.now())
 		if !stillNeeded {
 			delete(p.known, addr)
 		}
@@ -242,6 +244,9 @@ func (p *Pool) SetDrains(rule DrainRule) {
 		before := p.drains
 		p.drains = drains
 		changes = republish(p, before, drains)
+		for addr := range drains {
+			p.known[addr].forgetOutages()
+		}
 	}
 	p.mu.Unlock()
 	p.notify(changes)

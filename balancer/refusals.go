@@ -77,7 +77,7 @@ func (r *refusals) losesTurn(key Key) bool {
 // pick applies the policy, and passes over an endpoint that loses its turn. It stays within the tier, because wrong passwords must not send
 // anybody to a backup.
 func (t *tier) pick(q query) *endpointState {
-	first := t.picker.pick(q)
+	first := t.choose(q)
 	if first == nil {
 		return nil
 	}
@@ -99,7 +99,7 @@ func (t *tier) pick(q query) *endpointState {
 func (t *tier) pickInstead(q query) *endpointState {
 	notRefusing := q
 	notRefusing.avoidRefusing = true
-	e := t.picker.pick(notRefusing)
+	e := t.choose(notRefusing)
 	for _, c := range t.candidates {
 		if c.endpoint.refusals.losesTurn(q.Key) {
 			c.endpoint.refusals.turnsLost.Add(-1)

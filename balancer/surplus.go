@@ -13,8 +13,8 @@ import (
 // Endpoints that have failed and never worked are ignored. With all, every other endpoint has to be in use. Without it, those that are
 // drained, excluded, impaired or unhealthy are ignored too, with their connections.
 //
-// There is no surplus while an endpoint that counts could not take its share: because it is not in use, starts slowly, or is full. Then
-// waitsFor is a sentence that names this endpoint.
+// There is no surplus while an endpoint that counts could not take its share: because it is not in use, starts slowly, is on probation,
+// or is full. Then waitsFor is a sentence that names this endpoint.
 func (p *Pool) Surplus(threshold int, all bool) (surplus map[string]int, waitsFor string) {
 	s := p.current.Load()
 	counted, waitsFor := p.balanced(s, all)
@@ -94,6 +94,8 @@ func (p *Pool) balanced(s *snapshot, all bool) (counted []*member, waitsFor stri
 			return nil, m.sentence("is down")
 		case q.slow(m.state):
 			return nil, m.sentence("is in slow start")
+		case s.holdsBack(m.state, q.now()):
+			return nil, m.sentence("is on probation after repeated failures; drain and enable it if it is repaired")
 		default:
 			counted = append(counted, m)
 		}

@@ -1,0 +1,139 @@
+package balancer
+
+import (
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// stableAfter is how long an endpoint must stay up until its outages are forgotten.
+	stableAfter = 5 * time.Minute
+	// probationDivisor divides the weight of an endpoint on probation. Its full share would never make up for the first refill, which it has
+	// already lost.
+	probationDivisor = 4
+)
+
+// outages is the recent history of an endpoint's unplanned outages. One that has failed again soon after its return is on probation: it is
+// the emptiest after each crash, so a policy that counts connections would refill it for the next one.
+//
+// Changes need endpointState.mu.
+type outages struct {
+	ongoing  bool         // The endpoint has not returned from the latest one.
+	repeated atomic.Bool  // The latest one began before the endpoint was stable.
+	stableAt atomic.Int64 // The pool time at which they are forgotten; 0 if there are none.
+}
+
+func (o *outages) areRecent(now time.Duration) bool { return now < time.Duration(o.stableAt.Load()) }
+
+func (o *outages) onProbation(now time.Duration) bool { return o.repeated.Load() && o.areRecent(now) }
+
+// beginOutage records that the endpoint has gone down. That does not count if it is drained or has yet to start. e.mu is held.
+func (e *endpointState) beginOutage() {
+	m := e.pool.current.Load().member(e.id)
+	if m == nil || m.outOnPurpose(e.checkResult()) || !e.hasWorked() {
+		return
+	}
+	now := e.pool.now()
+	// A node that boots or is full may pass a probe, and then refuse clients. That is still the same outage.
+	servedSinceReturn := e.answeredAt.Load() >= e.upAt.Load()
+	stillRefuses := e.ejected() && !e.wasUnreachable() && !servedSinceReturn
+	switch {
+	case !e.outages.areRecent(now):
+		e.outages.repeated.Store(false)
+	case !stillRefuses:
+		e.outages.repeated.Store(true)
+	}
+	e.outages.ongoing = true
+	e.becomeStableAt(now + stableAfter)
+}
+
+// endOutage records that the endpoint is up. e.mu is held.
+func (e *endpointState) endOutage() {
+	if e.outages.ongoing {
+		e.outages.ongoing = false
+		e.becomeStableAt(e.pool.now() + stableAfter)
+	}
+}
+
+// becomeStableAt sets the end of a probation, and makes picks look for probations until then.
+func (e *endpointState) becomeStableAt(at time.Duration) {
+	e.outages.stableAt.Store(int64(at))
+	if e.outages.repeated.Load() {
+		e.pool.probationsUntil.Store(int64(e.pool.now() + stableAfter))
+	}
+}
+
+// forgetOutages is called for a drained endpoint, which the operator is taking care of.
+func (e *endpointState) forgetOutages() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.outages.ongoing = false
+	e.outages.repeated.Store(false)
+	e.outages.stableAt.Store(0)
+}
+
+// adoptOutages continues with the history of the previous process. e.mu is held.
+func (e *endpointState) adoptOutages(h HealthState) {
+	e.outages.ongoing = h.InOutage && !e.up()
+	e.outages.repeated.Store(h.FailedAgain)
+	e.becomeStableAt(e.pool.now() + min(max(h.StableIn, 0), stableAfter))
+}
+
+// prefersEmpty reports whether the policy refills an empty endpoint. The others need no probation.
+func (s *snapshot) prefersEmpty() bool { return s.Policy == LeastConn || s.Policy == RandomTwo }
+
+// holdsBack reports whether a probation limits the endpoint's new connections.
+func (s *snapshot) holdsBack(e *endpointState, now time.Duration) bool {
+	return s.prefersEmpty() && !s.single && e.outages.onProbation(now)
+}
+
+// mayMeetProbation reports whether any endpoint may be on probation. It notes when all are over, so that later picks need no clock.
+func (q *query) mayMeetProbation() bool {
+	until := q.pool.probationsUntil.Load()
+	if until == 0 || !q.snapshot.prefersEmpty() {
+		return false
+	}
+	if q.now() < time.Duration(until) {
+		return true
+	}
+	q.pool.probationsUntil.CompareAndSwap(until, 0)
+	return false
+}
+
+// choose applies the policy. An endpoint on probation takes part only if it wins a draw, or if the tier has no stable one to offer.
+func (t *tier) choose(q query) *endpointState {
+	if q.mayMeetProbation() {
+		limited := q
+		limited.drawn = t.draw(&q)
+		if e := t.picker.pick(limited); e != nil {
+			return e
+		}
+	}
+	return t.picker.pick(q)
+}
+
+// draw returns a random available endpoint, by weights that are reduced for a probation. It returns nil if all are on probation.
+func (t *tier) draw(q *query) *endpointState {
+	var drawn *endpointState
+	var total uint64
+	anyStable := false
+	for _, c := range t.candidates {
+		if !q.available(c.endpoint, c.endpoint.active.Load()) {
+			continue
+		}
+		weight := uint64(c.weight)
+		if !c.endpoint.outages.onProbation(q.now()) {
+			weight *= probationDivisor
+			anyStable = true
+		}
+		total += weight
+		if rand.Uint64N(total) < weight {
+			drawn = c.endpoint
+		}
+	}
+	if !anyStable {
+		return nil
+	}
+	return drawn
+}
