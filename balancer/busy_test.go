@@ -2,6 +2,7 @@ package balancer_test
 
 import (
 	"context"
+	"math/rand/v2"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -85,6 +86,49 @@ func TestASlowLoginEndsOnlyAnEjectionForUnansweredCloses(t *testing.T) {
 				slow.LoginAccepted()
 				slow.Done(balancer.Served)
 				mustBeEjected(t, p, "B", c.staysEjected)
+			})
+		})
+	}
+}
+
+func TestALongFailTimeoutDoesNotLetADeadEndpointPassAsBusy(t *testing.T) {
+	verified(t, func(t *testing.T, p *balancer.Pool, asked *prober) {
+		p.Configure(balancer.Options{MaxFails: 3, FailTimeout: time.Hour})
+		if out := failInEveryWay(t, p, asked, balancer.ErrUnanswered, 2*time.Second); out != 13*time.Second {
+			t.Errorf("it is out of use after %v", out)
+		}
+	})
+}
+
+func TestSimulatedClosesAreShownOnlyIfTheyAreManyLastingAndTheEndpointsFault(t *testing.T) {
+	for situation, c := range map[string]struct {
+		percent, seconds int
+		outcome          balancer.Outcome
+		shown            bool
+	}{
+		"a broken node":                  {90, 60, balancer.Refused, true},
+		"a short storm":                  {90, 20, balancer.Refused, false},
+		"rare closes":                    {2, 60, balancer.Refused, false},
+		"clients that every node closes": {50, 60, balancer.Unserved, false},
+	} {
+		t.Run(situation, func(t *testing.T) {
+			eachSeed(t, func(t *testing.T, random *rand.Rand) {
+				p := newPool(balancer.Options{MaxFails: 3}, endpoints(1, 1))
+				shown := false
+				for i := range 900 {
+					time.Sleep(100 * time.Millisecond)
+					l := takeAt(t, p, "B")
+					faulty := i > 0 && i < 10*c.seconds
+					if faulty && random.IntN(100) < c.percent {
+						l.DoneError(c.outcome, balancer.ErrUnanswered)
+					} else {
+						l.LoginAccepted()
+					}
+					shown = shown || status(t, p, "B").BusyFor >= 30*time.Second
+				}
+				if e := status(t, p, "B"); shown != c.shown || e.BusyFor != 0 || !e.Up {
+					t.Errorf("shown: %v, want %v; in the end it is %+v", shown, c.shown, e)
+				}
 			})
 		})
 	}

@@ -22,6 +22,12 @@ func (l *Lease) LoginOverdue(key Key) {
 	l.endpoint.loseTurns(key)
 }
 
+// isOnlySlow reports whether the endpoint has overdue logins, but has not kept failing while others accepted clients. In a storm that is true
+// of all endpoints, and the policy spreads the clients more evenly than chance.
+func (e *endpointState) isOnlySlow(now time.Duration) bool {
+	return isRecent(&e.loginOverdueAt, now, overdueTime) && e.refusals.doublings.Load() <= maxDoublings
+}
+
 // HasPromptAlternative reports whether the search could go from the latest lease to an endpoint whose logins are not overdue. An idle endpoint
 // is assumed to be prompt. Backups count only if no primary endpoint is left, since the search would not reach them otherwise.
 func (s *Search) HasPromptAlternative(l *Lease) bool {

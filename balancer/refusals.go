@@ -86,7 +86,7 @@ func (t *tier) pick(q query) *endpointState {
 	if ignoresRefusals || !first.refusals.losesTurn(q.Key) {
 		return first
 	}
-	other := t.pickInstead(q)
+	other := t.pickInstead(q, first)
 	if other == nil {
 		return first
 	}
@@ -94,9 +94,9 @@ func (t *tier) pick(q query) *endpointState {
 	return other
 }
 
-// pickInstead picks among the endpoints that lose no turn, or at random if all do. Each endpoint that had a turn to lose has one fewer
-// afterwards.
-func (t *tier) pickInstead(q query) *endpointState {
+// pickInstead picks among the endpoints that lose no turn. If all do, it picks at random, or returns nil if the policy's first choice is
+// only slow. Each endpoint that had a turn to lose has one fewer afterwards.
+func (t *tier) pickInstead(q query, first *endpointState) *endpointState {
 	notRefusing := q
 	notRefusing.avoidRefusing = true
 	e := t.choose(notRefusing)
@@ -105,7 +105,7 @@ func (t *tier) pickInstead(q query) *endpointState {
 			c.endpoint.refusals.turnsLost.Add(-1)
 		}
 	}
-	if e == nil {
+	if e == nil && !first.isOnlySlow(q.now()) {
 		return q.takeAny(t.candidates)
 	}
 	return e

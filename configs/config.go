@@ -225,14 +225,6 @@ type Upstream struct {
 	ExHook          *ExHook       `yaml:"exhook"` // nil: the calls are those of any gRPC service
 }
 
-// ConnackTimeouts returns how long a response to CONNECT is usually awaited, and how long if no other endpoint would be faster.
-func (u *Upstream) ConnackTimeouts() (usual, longest time.Duration) {
-	if u.ConnackTimeout == Auto {
-		return 30 * time.Second, 2 * time.Minute
-	}
-	return u.ConnackTimeout, u.ConnackTimeout
-}
-
 // MovesLive reports whether MQTT clients get another endpoint without being disconnected.
 func (u *Upstream) MovesLive() bool { return u.Move == "live" }
 

@@ -99,3 +99,16 @@ func TestTemporaryRefusalsCloseUnlessConnackIsWritten(t *testing.T) {
 		t.Error("the schema accepts an unknown word")
 	}
 }
+
+func TestConnackTimeoutIsAutoUnlessADurationIsWritten(t *testing.T) {
+	for keys, want := range map[string]time.Duration{
+		"": Auto, "connack_timeout: auto": Auto, "connack_timeout: 30s": 30 * time.Second,
+	} {
+		written := parseValid(t, withKeys("", keys))
+		for _, cfg := range []*Config{written, parseValid(t, written.YAML()), parseValid(t, written.Short(nil))} {
+			if got := cfg.Upstreams["emqx"].ConnackTimeout; got != want {
+				t.Errorf("%q: got %v, want %v", keys, got, want)
+			}
+		}
+	}
+}

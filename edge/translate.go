@@ -181,11 +181,19 @@ func sourceAddresses(upstream string, texts []string, inUse []netip.Addr) ([]net
 
 // routeTo translates all but the pool, the dialler and the calls.
 func routeTo(u *configs.Upstream) *proxy.Route {
-	usual, longest := u.ConnackTimeouts()
+	usual, longest := connackTimeouts(u)
 	return &proxy.Route{
 		ConnackTimeout: usual, MaxConnackWait: longest,
 		Tries: u.Tries, HashKey: hashKey(u), MoveLive: u.MovesLive(), LiveMove: liveMoveSettings(u.LiveMove),
 	}
+}
+
+// connackTimeouts returns how long a response to CONNECT is usually awaited, and how long if no other endpoint would be faster.
+func connackTimeouts(u *configs.Upstream) (usual, longest time.Duration) {
+	if u.ConnackTimeout == configs.Auto {
+		return 30 * time.Second, 2 * time.Minute
+	}
+	return u.ConnackTimeout, u.ConnackTimeout
 }
 
 func liveMoveSettings(m configs.LiveMove) translate.Settings {

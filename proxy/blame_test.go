@@ -358,3 +358,16 @@ func TestAClientThatIsDroppedForItsProxyHeaderEjectsNoEndpoint(t *testing.T) {
 	}
 	testwait.Until(t, "a probe", func() bool { return asked.asked.Load() > 0 })
 }
+
+func TestAClientWaitsBeyondTheUsualTimeoutForTheOnlyEndpoint(t *testing.T) {
+	t.Parallel()
+	release := make(chan struct{})
+	s := settings(MQTT)
+	s.Route.ConnackTimeout, s.Route.MaxConnackWait = time.Millisecond, time.Hour
+	_, asked := judging(t, s, 1, newEndpoint(t, held(release)))
+	c := newRig(t, s).dial(t)
+	send(t, c, connects("patient")["3.1.1"])
+	testwait.Until(t, "the login is overdue", func() bool { return asked.asked.Load() > 0 })
+	close(release)
+	receiveText(t, c, string(connack))
+}

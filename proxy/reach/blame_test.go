@@ -1,6 +1,7 @@
 package reach
 
 import (
+	"io"
 	"testing"
 	"time"
 
@@ -30,5 +31,25 @@ func TestALateRefusalCountsOnlyIfOthersServedMeanwhile(t *testing.T) {
 	a := suspect{err: refused, waited: 15 * time.Second}
 	if a.compare(&next); a.stalled {
 		t.Error("not blamed though another endpoint served meanwhile")
+	}
+}
+
+func TestANodeThatClosesAClientButAcceptsOthersIsNotBlamed(t *testing.T) {
+	for _, acceptsOthers := range []bool{true, false} {
+		pool := balancer.New("emqx", balancer.Options{MaxFails: 2})
+		pool.Update([]balancer.Endpoint{{Addr: "closes"}, {Addr: "accepts"}})
+		id := pool.Members()[0].ID
+		for client := range balancer.Key(2) {
+			lease := must.Value(pool.Take(id))(t)
+			if acceptsOthers {
+				lease.LoginAccepted()
+			}
+			l := Login{Connect: connect, ClientKey: client + 1, current: attempt{lease: lease, asked: true}}
+			l.blameOrDefer(closedEarly(io.EOF), 0)
+			l.suspects[0].settle(true)
+		}
+		if pool.InUse(id) != acceptsOthers {
+			t.Errorf("accepts others: %v, but in use: %v", acceptsOthers, pool.InUse(id))
+		}
 	}
 }
