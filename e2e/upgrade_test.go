@@ -208,7 +208,7 @@ func TestAFailedUpgradeChangesNothing(t *testing.T) {
 func TestAnUpgradeIsRefusedWhileDrainingAndWhileAnotherIsUnderWay(t *testing.T) {
 	t.Parallel()
 	node := startFake(t, acknowledge)
-	l := startUpgradable(t, fmt.Sprintf(upgrading, "10s", endpoints(node.address()), ""))
+	l := startUpgradable(t, fmt.Sprintf(upgrading, "10s, delay: 1h", endpoints(node.address()), "")) // Only the second signal ends it.
 	mustConnect(t, l.addr("mqtt"), nil, "stays")
 	hang := []byte("#!/bin/sh\nexec sleep 3600\n")
 	writeProgram(t, l.binary, hang)
