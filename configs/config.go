@@ -206,7 +206,7 @@ type Upstream struct {
 	SendProxy       string        `yaml:"send_proxy" default:"off" one_of:"off v1 v2"`
 	TLS             *UpstreamTLS  `yaml:"tls"` // nil: plain TCP to the endpoints
 	ConnectTimeout  time.Duration `yaml:"connect_timeout" default:"3s" min:"1ms"`
-	ConnackTimeout  time.Duration `yaml:"connack_timeout" default:"auto" kind:"auto" min:"1ms"`
+	ConnackTimeout  time.Duration `yaml:"connack_timeout" default:"30s" min:"1ms" written:"ConnackTimeoutWritten"`
 	ResponseTimeout time.Duration `yaml:"response_timeout" default:"2m"`                     // of http; 0: no limit
 	WebSocketPort   int           `yaml:"websocket_port" default:"8083" min:"1" max:"65535"` // with auto, if endpoints speak MQTT without WebSocket
 	Tries           int           `yaml:"tries" default:"3" min:"0"`
@@ -223,6 +223,8 @@ type Upstream struct {
 	Kubernetes      *Kubernetes   `yaml:"kubernetes"`                     // nil: none
 	Health          Health        `yaml:"health"`
 	ExHook          *ExHook       `yaml:"exhook"` // nil: the calls are those of any gRPC service
+
+	ConnackTimeoutWritten bool
 }
 
 // MovesLive reports whether MQTT clients get another endpoint without being disconnected.

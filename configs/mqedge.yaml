@@ -283,8 +283,8 @@ upstreams:
     # next endpoint is tried.
     connect_timeout: 3s
     # The timeout for an endpoint's response to CONNECT. When it expires, the next endpoint is tried. A database or hook server that hangs
-    # can delay EMQX's response by up to 25 s. auto is 30 s, or 120 s while no other endpoint would be faster.
-    connack_timeout: auto
+    # can delay EMQX's response by up to 25 s. Unless you set this key, mqedge waits up to 120 s while no other endpoint would be faster.
+    #connack_timeout: 30s
     websocket_port: 8083            # The endpoints' WebSocket port, for listeners with protocol auto. EMQX uses 8083, and 8084 with TLS.
     response_timeout: 2m            # The timeout from the end of an HTTP request to the headers of its response. 0 means no limit.
     tries: 3                        # How many endpoints are tried for a connection or request. 0 tries all of them.

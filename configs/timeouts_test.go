@@ -100,13 +100,11 @@ func TestTemporaryRefusalsCloseUnlessConnackIsWritten(t *testing.T) {
 	}
 }
 
-func TestConnackTimeoutIsAutoUnlessADurationIsWritten(t *testing.T) {
-	for keys, want := range map[string]time.Duration{
-		"": Auto, "connack_timeout: auto": Auto, "connack_timeout: 30s": 30 * time.Second,
-	} {
+func TestAWrittenConnackTimeoutIsToldFromTheDefault(t *testing.T) {
+	for keys, want := range map[string]bool{"": false, "connack_timeout: 30s": true} {
 		written := parseValid(t, withKeys("", keys))
 		for _, cfg := range []*Config{written, parseValid(t, written.YAML()), parseValid(t, written.Short(nil))} {
-			if got := cfg.Upstreams["emqx"].ConnackTimeout; got != want {
+			if got := cfg.Upstreams["emqx"].ConnackTimeoutWritten; got != want {
 				t.Errorf("%q: got %v, want %v", keys, got, want)
 			}
 		}

@@ -181,19 +181,18 @@ func sourceAddresses(upstream string, texts []string, inUse []netip.Addr) ([]net
 
 // routeTo translates all but the pool, the dialler and the calls.
 func routeTo(u *configs.Upstream) *proxy.Route {
-	usual, longest := connackTimeouts(u)
 	return &proxy.Route{
-		ConnackTimeout: usual, MaxConnackWait: longest,
+		ConnackTimeout: u.ConnackTimeout, MaxConnackWait: maxConnackWait(u),
 		Tries: u.Tries, HashKey: hashKey(u), MoveLive: u.MovesLive(), LiveMove: liveMoveSettings(u.LiveMove),
 	}
 }
 
-// connackTimeouts returns how long a response to CONNECT is usually awaited, and how long if no other endpoint would be faster.
-func connackTimeouts(u *configs.Upstream) (usual, longest time.Duration) {
-	if u.ConnackTimeout == configs.Auto {
-		return 30 * time.Second, 2 * time.Minute
+// maxConnackWait returns how long a response to CONNECT is awaited if no other endpoint would be faster.
+func maxConnackWait(u *configs.Upstream) time.Duration {
+	if u.ConnackTimeoutWritten {
+		return u.ConnackTimeout
 	}
-	return u.ConnackTimeout, u.ConnackTimeout
+	return 2 * time.Minute
 }
 
 func liveMoveSettings(m configs.LiveMove) translate.Settings {
