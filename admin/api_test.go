@@ -137,7 +137,7 @@ func (*complete) Upstreams() []Upstream {
 			Connected: true, Loaded: true, Nodes: []string{"emqx@10.0.0.1"}, Hooks: []string{"emqx.exhook.v3 message.publish (#)"},
 			InFlight: 1, Limit: 12, Calls: 2, Failures: 3, Seconds: 0.5, LastError: "OnMessagePublish: no",
 		}}}, ExHook: &exhook.Status{
-			Nodes:   []exhook.NodeStatus{{Node: "emqx@10.0.0.1", Version: "5.8.9", Cluster: "emqxcl", Protocol: "emqx.exhook.v3", Calls: 1, Hooks: "partial", Reason: "early"}},
+			Nodes:   []exhook.NodeStatus{{Node: "emqx@10.0.0.1", Version: "5.8.9", Cluster: "emqxcl", Protocol: "emqx.exhook.v3", CalledAs: "emqx.exhook.v2", Calls: 1, Hooks: "partial", Reason: "early"}},
 			Hooks:   []exhook.HookStatus{{Name: "message.publish", Providers: 1, Calls: 2, Errors: 3, Seconds: 0.5, Fallbacks: 4, EarlyQueued: 5, EarlyDropped: 6}},
 			Drift:   []exhook.DriftStatus{{Node: "emqx@10.0.0.1", Unknown: []string{"client.connected"}, Unserved: []string{"client.authorize"}}},
 			Queues:  []exhook.QueueStatus{{Name: "early_ack", Waiting: 6, OldestSeconds: 1.5, Failing: true}},

@@ -83,7 +83,7 @@ func showsAll(t *testing.T, b *browser) {
 	p, addr := watch(t, b, admintest.Busy(), screen(1440, 900, false))
 	for _, text := range []string{
 		"ready", "1.2.3", "mqtts", "0.0.0.0:8884, [::]:8884", "48,210", "mqtt + TLS", "tls_failed 120",
-		"node1", "down since", "812 MiB", "100,000", "p99", "Hook latency", "Hooks in sync", "Expires in", "Since",
+		"node1", "down since", "812 MiB", "100,000", "p99", "Hook latency", "Hooks in sync", "v3 as v2", "Expires in", "Since",
 		"10.0.0.11:1883", "17,002", "drained by hand", "3 failures in 10s", "610 ms", "6 endpoints: 3 up, 1 draining, 2 down",
 		"client.authenticate", "emqx@10.0.0.12", "message.dropped", "9 days", "node-15", "unreachable",
 		"10.9.9.9 is not in proxy_protocol.trust", "×3",

@@ -13,12 +13,17 @@ import (
 // During an upgrade from EMQX 5.8 to 5.9, nodes use v2 and v3 at the same time.
 func TestProvidersOfOneVersionServeARollingUpgradeOfEMQX(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"v2", "v3"} {
-		t.Run(version, func(t *testing.T) {
+	for name, c := range map[string]struct{ version, settings, shown string }{
+		"negotiated v2": {"v2", "exhook: {}", "emqx.exhook.v3 as v2"},
+		"negotiated v3": {"v3", "exhook: {}", "emqx.exhook.v2 as v3"},
+		"configured v2": {"v2", "exhook: {call_as: v2}", "emqx.exhook.v3 as v2"},
+		"configured v3": {"v3", "exhook: {call_as: v3}", "emqx.exhook.v2 as v3"},
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := &provider{hooks: []string{"client.authenticate"}, only: "emqx.exhook." + version + "."}
+			p := &provider{hooks: []string{"client.authenticate"}, only: "emqx.exhook." + c.version + "."}
 			p.start(t, "127.0.0.1:0", nil)
-			e := start(t, hooking("exhook: {call_as: "+version+"}", p))
+			e := start(t, hooking(c.settings, p))
 			older := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
 			newer := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.2", insecure.NewCredentials())
 			newer.version = "v3"
@@ -32,6 +37,12 @@ func TestProvidersOfOneVersionServeARollingUpgradeOfEMQX(t *testing.T) {
 					}
 				}
 			}
+			eventually(t, func() string {
+				if out, _, _ := run(t, "status", "--admin", e.admin); !strings.Contains(out, c.shown) {
+					return "the status lacks the conversion:\n" + out
+				}
+				return ""
+			})
 		})
 	}
 }
@@ -41,21 +52,21 @@ func TestANodeWithAnUnsupportedVersionIsReported(t *testing.T) {
 	p := &provider{hooks: []string{"client.authenticate"}, only: "emqx.exhook.v2."}
 	p.start(t, "127.0.0.1:0", nil)
 	e := start(t, hooking("exhook: {timeout: 3s}", p))
-	older := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
-	newer := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.2", insecure.NewCredentials())
-	if _, err := older.load(); err != nil {
+	supported := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
+	unsupported := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.2", insecure.NewCredentials())
+	if _, err := supported.load(); err != nil {
 		t.Fatal(err)
 	}
-	newer.version = "v3"
-	if _, err := newer.load(); status.Code(err) != codes.Unavailable {
-		t.Errorf("the node with v3 got %v", err)
+	unsupported.version = "v1"
+	if _, err := unsupported.load(); status.Code(err) != codes.Unavailable {
+		t.Errorf("the node with v1 got %v", err)
 	}
-	if got, err := older.authenticate("device"); err != nil || got != allowed {
+	if got, err := supported.authenticate("device"); err != nil || got != allowed {
 		t.Errorf("the node with v2: %q %v", got, err)
 	}
 	eventually(t, func() string {
 		out, _, _ := run(t, "status", "--admin", e.admin)
-		if flat := strings.Join(strings.Fields(out), " "); !strings.Contains(flat, "it does not serve emqx.exhook.v3") {
+		if flat := strings.Join(strings.Fields(out), " "); !strings.Contains(flat, "it does not serve emqx.exhook.v1") {
 			return "the status lacks the reason:\n" + out
 		}
 		return ""

@@ -44,6 +44,7 @@ type call struct {
 	hedgeAfter time.Duration // when a second provider is asked as well; 0: never
 	winnerTook time.Duration // The time of the attempt that succeeded.
 	rechecking bool          // it is queued until the result of a recheck is known
+	doubt      doubt         // what that recheck is about, if not an outage
 	exhausted  bool          // it fails unless the recheck finds an outage
 	hedged     bool
 	timedOut   bool       // by Hooks.Timeout, which is shorter than the client's
@@ -66,6 +67,7 @@ type attempt struct {
 	call      *call
 	provider  *provider
 	lease     balancer.Lease
+	sentAs    hook.Version
 	load      int           // See sample.
 	sentAfter time.Duration // The age of the call when it was sent. It is only set if it may be hedged.
 }
@@ -214,10 +216,10 @@ func (d *dispatcher) forward(c *call, p *provider, lease balancer.Lease) bool {
 		a = &c.attempts[1]
 	}
 	p.begin(&c.requirements)
-	*a = attempt{call: c, provider: p, lease: lease, load: p.hookCalls}
+	*a = attempt{call: c, provider: p, lease: lease, sentAs: p.calledAs(c.version), load: p.hookCalls}
 	o := grpcrelay.ForwardOptions{Data: a}
-	if c.hook != hook.None && c.version != c.method.Version {
-		o.Path = hook.Method{Version: c.version, Hook: c.hook}.Path()
+	if c.hook != hook.None && a.sentAs != c.method.Version {
+		o.Path = hook.Method{Version: a.sentAs, Hook: c.hook}.Path()
 	}
 	if err := c.rpc.Forward(p.conn, o); err != nil {
 		d.providers.ended(p, &c.requirements)
@@ -265,12 +267,14 @@ func (d *dispatcher) allowedTime(c *call) time.Duration {
 // Forwarded implements grpcrelay.Handler.
 func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	a := o.Data.(*attempt)
-	c, p := a.call, a.provider
+	c, p, sentAs := a.call, a.provider, a.sentAs
 	d.providers.ended(p, &c.requirements)
 	d.long.unlist(c)
 	if o.Abandoned && c.hook != hook.None && d.rules.Hooks.RetryCancelled {
 		o.Unprocessed = true
 	}
+	wrongVersion := o.FromProvider && d.loader.renegotiates(p, &c.requirements, sentAs, o.Code)
+	o.Unprocessed = o.Unprocessed || wrongVersion
 	v := d.judge(c, p, o)
 	if c.hook != hook.None {
 		p.measure(rpc.Now(), sample{hook: c.hook, load: a.load, took: o.Took, allowed: d.allowedTime(c)}, v)
@@ -308,6 +312,8 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 		d.fail(c, c.code, c.text)
 	case rpc.InFlight() > 0:
 		rpc.Hold() // the other provider may respond better
+	case next.again && wrongVersion:
+		d.awaitVersion(c, doubt{p, sentAs})
 	case next.again:
 		d.send(c)
 	case c.hook == hook.None:

@@ -98,7 +98,7 @@ func (s *providerSet) replaceable(p *provider) bool {
 			return false
 		}
 		for v := hook.V1; v <= hook.V3; v++ {
-			if p.serves[v] && !slices.EqualFunc(p.specs[v], other.specs[v], sameSpec) {
+			if p.serves[v] && !slices.EqualFunc(p.specs[v], other.specs[v], sameSpec) || p.implements(v) && other.substitutes[v] {
 				return false
 			}
 		}

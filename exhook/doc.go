@@ -11,6 +11,7 @@
 //   - OnProviderUnloaded is answered at once, and delivered to the providers afterwards. See unload.go.
 //   - Every other hook goes to one provider that registered it. If none did, EMQX gets the neutral response at once. See
 //     pick.go.
+//   - Calls are converted between v2 and v3 if no provider of their own version can take them. See versions.go.
 //   - If no provider responds, EMQX gets the configured response. See result.go.
 //   - Notifications may be acknowledged before they are delivered. See notifications.go and redelivery.go.
 //   - A provider at which calls expire gets only those that it can answer soon. The others wait, by priority. See limit.go and priority.go.

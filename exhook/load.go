@@ -111,6 +111,7 @@ func (l *loader) loadAll(p *provider, now time.Time) {
 func (l *loader) reloadAll() {
 	for _, p := range l.providers.all {
 		clear(p.loads)
+		p.forgetRefusals()
 		if p.nodesLoaded = false; p.ready {
 			l.loadAll(p, time.Now())
 		}
@@ -119,25 +120,21 @@ func (l *loader) reloadAll() {
 }
 
 func (l *loader) load(p *provider, n *node) {
-	s, conn := &p.loads[n.slot], p.conn
-	if conn == nil || p.unloads[n.broker.Node] != nil { // the end of the unload calls loadAll
+	if p.conn == nil || p.unloads[n.broker.Node] != nil { // the end of the unload calls loadAll
 		return
 	}
-	as := l.rules.loadedAs(n.version)
-	err := l.call(p, n, hook.ProviderLoaded, n.request, func(r grpcrelay.Response) {
-		p.releaseUnload(n)
-		if p.conn == conn && n.slot >= 0 {
-			l.loadAnswered(p, n, as, r)
-		}
-	})
-	if err == nil {
-		s.state = asked
+	if err := l.negotiate(p, n, l.rules.loadedAs(n.version)); err == nil {
+		p.loads[n.slot].state = asked
 	}
 }
 
 // call sends a provider the OnProviderLoaded or OnProviderUnloaded of a node.
 func (l *loader) call(p *provider, n *node, h hook.Hook, request []byte, done func(grpcrelay.Response)) error {
-	m := hook.Method{Version: l.rules.loadedAs(n.version), Hook: h}
+	return l.callIn(p, hook.Method{Version: p.calledAs(l.rules.loadedAs(n.version)), Hook: h}, request, done)
+}
+
+// callIn is like call, but does not use the negotiated version.
+func (l *loader) callIn(p *provider, m hook.Method, request []byte, done func(grpcrelay.Response)) error {
 	calls := l.rules.Calls
 	return p.conn.Call(grpcrelay.OwnCall{
 		Header: l.rules.ownHeader, Path: m.Path(), Message: request, Timeout: loadTimeout,
@@ -149,8 +146,8 @@ func (l *loader) call(p *provider, n *node, h hook.Hook, request []byte, done fu
 }
 
 // loadAnswered handles a provider's response to OnProviderLoaded.
-func (l *loader) loadAnswered(p *provider, n *node, as hook.Version, r grpcrelay.Response) {
-	s := &p.loads[n.slot]
+func (l *loader) loadAnswered(p *provider, n *node, offered hook.Version, r grpcrelay.Response) {
+	s, as := &p.loads[n.slot], l.rules.loadedAs(n.version)
 	var specs []hook.Spec
 	var err error
 	if r.Code == codes.OK {
@@ -158,13 +155,17 @@ func (l *loader) loadAnswered(p *provider, n *node, as hook.Version, r grpcrelay
 			r.Code, r.Text = codes.Internal, err.Error()
 		}
 	}
-	switch r.Code {
-	case codes.OK:
+	// A proxy can deny both versions while the provider behind it is replaced. Forgetting its hooks would let clients in unchecked.
+	lostBoth := offered != as && p.serves[as]
+	switch {
+	case r.Code == codes.OK:
 		*s = load{state: answered}
+		l.agree(p, as, offered)
 		l.registered(p, as, n.broker.Complete(specs, p.specs[as]), true)
-	case codes.Unimplemented:
+	case r.Code == codes.Unimplemented && !lostBoth:
 		*s = load{state: answered, problem: "it does not serve " + as.String() + "; see exhook.call_as"}
 		l.log.add(slog.LevelWarn, "a hook server does not support the ExHook protocol version of an EMQX node", "endpoint", p.addr, "protocol", as.String(), "node", n.broker.Node)
+		p.substitutes[as] = false
 		l.registered(p, as, nil, false)
 	default:
 		const first, longest = 500 * time.Millisecond, 30 * time.Second
@@ -186,8 +187,8 @@ func (l *loader) registered(p *provider, as hook.Version, specs []hook.Spec, ser
 	if p.interests[as] != nil && p.serves[as] == serves && slices.EqualFunc(p.specs[as], specs, sameSpec) {
 		return
 	}
-	p.interests[as], p.specs[as], p.serves[as] = hook.NewInterest(as, specs), specs, serves
-	_, warnings := hook.Merge(as, []hook.Answer{{Provider: p.addr, Specs: specs}})
+	p.interests[as], p.specs[as], p.serves[as] = hook.NewInterest(p.calledAs(as), specs), specs, serves
+	_, warnings := hook.Merge(p.calledAs(as), []hook.Answer{{Provider: p.addr, Specs: specs}})
 	for _, r := range warnings {
 		l.log.add(slog.LevelWarn, "a hook server registered an invalid hook", "endpoint", r.Provider, "hook", r.Hook, "reason", r.Text)
 	}
@@ -229,6 +230,9 @@ func (l *loader) timerExpired(rpc *grpcrelay.Call) {
 // answerLoading responds to EMQX. If no hooks are known it waits on, unless this is the last moment.
 func (l *loader) answerLoading(rpc *grpcrelay.Call, last bool) {
 	o := l.loading[rpc]
+	if last || !slices.ContainsFunc(l.providers.all, func(p *provider) bool { return p.ready }) {
+		l.hooks.borrow(o.node.version)
+	}
 	specs, ok := l.hooks.loadedResponse(o.node.version)
 	switch {
 	case ok:

@@ -16,6 +16,7 @@ type notificationQueue struct {
 	stats     *stats
 	nodes     *nodeRegistry
 	providers *providerSet
+	loader    *loader
 
 	byClient   map[balancer.Key]*clientQueue
 	ready      queueList      // queues whose first notification can be sent
@@ -66,6 +67,7 @@ type notification struct {
 	load     int  // See sample.
 	provider *provider
 	lease    balancer.Lease
+	sentAs   hook.Version
 	done     func(grpcrelay.Response)
 	next     *notification
 
@@ -185,9 +187,9 @@ func (ns *notificationQueue) sendNext(q *clientQueue) bool {
 	}
 	n.provider, n.lease, q.inFlight = p, lease, true
 	p.begin(&n.requirements)
-	n.load = p.hookCalls
+	n.load, n.sentAs = p.hookCalls, p.calledAs(n.version)
 	err := p.conn.Call(grpcrelay.OwnCall{
-		Header: n.header, Path: hook.Method{Version: n.version, Hook: n.hook}.Path(), Message: n.message, Timeout: deliveryTimeout, Done: n.done,
+		Header: n.header, Path: hook.Method{Version: n.sentAs, Hook: n.hook}.Path(), Message: n.message, Timeout: deliveryTimeout, Done: n.done,
 	})
 	if err != nil {
 		q.inFlight = false

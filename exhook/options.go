@@ -76,7 +76,7 @@ type Hooks struct {
 	EarlyAckQueue int
 	// HideTakeovers keeps the calls for which [hook.ReportsTakeover] holds from the providers.
 	HideTakeovers bool
-	// CallAs is the protocol version in which providers are called, where hook.Method.In can convert. 0: the version of EMQX.
+	// CallAs is the protocol version in which providers are called, where hook.Method.In can convert. 0: it is negotiated.
 	CallAs hook.Version
 	// MaxMessage bounds requests and responses, in bytes. Larger ones get the response of OnFailure. Default 4 MiB.
 	MaxMessage int

@@ -11,7 +11,7 @@ import (
 // requirements are what a provider must meet to get a call.
 type requirements struct {
 	hook     hook.Hook    // None: not a hook
-	version  hook.Version // in which the provider is called
+	version  hook.Version // in which the provider is called, unless it is a substitute
 	class    class
 	priority priority
 	key      balancer.Key
@@ -128,7 +128,7 @@ func (s *providerSet) availability(p *provider, need *requirements) availability
 		return notWanted
 	}
 	switch {
-	case len(need.tried) > 0 && slices.Contains(need.tried, p.id):
+	case len(need.tried) > 0 && slices.Contains(need.tried, p.id), s.standsBy(p, need):
 		return unavailable
 	case p.conn == nil || !p.ready:
 		return p.reconnecting(need.patience())

@@ -16,6 +16,7 @@ type registration struct {
 	merged      []hook.Spec // of all providers
 	complete    bool        // every provider responded in this process
 	unserved    bool        // every provider responded that it does not implement the version
+	implemented bool        // a provider has the version itself, and is not a substitute
 	sent        []hook.Spec // to EMQX, in the latest response
 	answered    bool
 	restored    bool           // from the state file
@@ -38,6 +39,7 @@ func (t *hookTable) merge(providers []*provider) {
 	changed := false
 	for v := hook.V1; v <= hook.V3; v++ {
 		m := &t.versions[v]
+		m.implemented = slices.ContainsFunc(providers, func(p *provider) bool { return p.implements(v) })
 		var answers []hook.Answer
 		served := false
 		complete := len(providers) > 0
@@ -45,7 +47,7 @@ func (t *hookTable) merge(providers []*provider) {
 			complete = complete && p.interests[v] != nil
 			if p.serves[v] {
 				served = true
-				answers = append(answers, hook.Answer{Provider: p.addr, Specs: p.specs[v]})
+				answers = append(answers, hook.Answer{Provider: p.addr, Specs: t.contribution(p, v)})
 			}
 		}
 		m.complete, m.unserved = complete, complete && !served

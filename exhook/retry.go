@@ -33,7 +33,7 @@ const (
 	causeFault                      // Its response was invalid, or it reset the stream.
 	causeLost                       // The connection broke after the call was sent.
 	causeRefused                    // The provider has not processed the call, but its connection takes others.
-	causeUnsent                     // The provider has not processed the call, because the connection was ending.
+	causeUnsent                     // The provider has not processed the call, because the connection was ending or the version was wrong.
 	causeOverBudget                 // There was no memory for the response.
 	causeUnimplemented              // The provider does not implement a method that is not a hook.
 	causeOutage                     // The providers are away; see recheck.go, and outage.go for acknowledged notifications.
@@ -43,7 +43,7 @@ func causeOf(h hook.Hook, o grpcrelay.Outcome, v result) cause {
 	switch {
 	case h == hook.None && v.fromProvider && v.code == codes.Unimplemented:
 		return causeUnimplemented
-	case o.Unprocessed && o.Provider.Ready():
+	case o.Unprocessed && o.Provider.Ready() && v.code != codes.Unimplemented:
 		return causeRefused
 	case o.Unprocessed:
 		return causeUnsent

@@ -57,7 +57,8 @@ type NodeStatus struct {
 	Node     string `json:"name"`
 	Version  string `json:"version"`
 	Cluster  string `json:"cluster"`
-	Protocol string `json:"protocol"` // the package of its calls
+	Protocol string `json:"protocol"`  // the package of its calls
+	CalledAs string `json:"called_as"` // the package in which providers get them
 	Calls    uint64 `json:"calls"`
 
 	Hooks  NodeHooks `json:"hooks"`
@@ -95,11 +96,16 @@ func (u *Upstream) publish(now time.Time) {
 	s.callsByLabel = u.nodes.labels.update(now, nodes)
 	loading := slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return !n.unloadedAt.IsZero() })
 	for _, p := range u.providers.all {
-		s.Providers = append(s.Providers, p.status(loading, now))
+		status := p.status(loading, now)
+		status.addReason(u.providers.standbyReason(p, loading))
+		s.Providers = append(s.Providers, status)
 	}
 	for _, n := range nodes {
 		hooks, why := u.hooks.hooksOf(n)
-		s.Nodes = append(s.Nodes, NodeStatus{n.broker.Node, n.broker.Version, n.broker.Cluster, n.version.String(), n.calls.Load(), hooks, why})
+		s.Nodes = append(s.Nodes, NodeStatus{
+			Node: n.broker.Node, Version: n.broker.Version, Cluster: n.broker.Cluster, Protocol: n.version.String(),
+			CalledAs: u.providers.versionInUse(n).String(), Calls: n.calls.Load(), Hooks: hooks, Reason: why,
+		})
 		if d := u.hooks.driftOf(n); len(d.Unknown)+len(d.Unserved) > 0 {
 			s.Drift = append(s.Drift, DriftStatus{n.broker.Node, described(d.Unknown), described(d.Unserved)})
 		}
@@ -136,7 +142,9 @@ func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 		if p.serves[v] {
 			s.specs[v] = p.specs[v]
 			for _, name := range described(p.specs[v]) {
-				s.Hooks = append(s.Hooks, v.String()+" "+name)
+				if text := p.calledAs(v).String() + " " + name; !slices.Contains(s.Hooks, text) {
+					s.Hooks = append(s.Hooks, text)
+				}
 			}
 		}
 	}

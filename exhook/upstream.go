@@ -67,7 +67,7 @@ func New(o Options, loop Loop) *Upstream {
 		loading: make(map[*grpcrelay.Call]*loading),
 	}
 	u.notifications = &notificationQueue{
-		rules: r, stats: &u.stats, nodes: u.nodes, providers: u.providers,
+		rules: r, stats: &u.stats, nodes: u.nodes, providers: u.providers, loader: u.loader,
 		byClient: make(map[balancer.Key]*clientQueue), memory: u.budget.Meter(budget.Notification), hold: hold{all: o.HoldNotifications},
 	}
 	u.dispatcher = &dispatcher{

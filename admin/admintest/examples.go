@@ -64,7 +64,7 @@ func BusyAt(now time.Time) *Scene {
 				Provider:       &exhook.ProviderStatus{Calls: 100, Failures: 9},
 			},
 		}, ExHook: &exhook.Status{
-			Nodes: []exhook.NodeStatus{{Node: "emqx@10.0.0.11", Version: "5.8.9", Protocol: "emqx.exhook.v3", Calls: 80120}, {Node: "emqx@10.0.0.12", Version: "5.8.9", Protocol: "emqx.exhook.v3", Calls: 39911}},
+			Nodes: []exhook.NodeStatus{{Node: "emqx@10.0.0.11", Version: "5.8.9", Protocol: "emqx.exhook.v3", Calls: 80120}, {Node: "emqx@10.0.0.12", Version: "5.8.9", Protocol: "emqx.exhook.v3", CalledAs: "emqx.exhook.v2", Calls: 39911}},
 			Drift: []exhook.DriftStatus{{Node: "emqx@10.0.0.12", Unknown: []string{"message.dropped"}}},
 			Hooks: []exhook.HookStatus{
 				{Name: "client.authenticate", Providers: 1, Calls: 4210, Seconds: 9, Fallbacks: 3, Errors: 3},

@@ -175,7 +175,7 @@ func (p *page) exhook(x *exhook.Status) {
 			listed("calls hooks that no hook server has registered: ", d.Unserved))
 	}
 	for _, n := range x.Nodes {
-		rows = append(rows, row{cells: []string{nameOf(n), n.Version, n.Protocol, strconv.FormatUint(n.Calls, 10)}, note: sentence(hooksOf(n), drift[n.Node])})
+		rows = append(rows, row{cells: []string{nameOf(n), n.Version, protocolOf(n), strconv.FormatUint(n.Calls, 10)}, note: sentence(hooksOf(n), drift[n.Node])})
 	}
 	if len(x.Nodes) == 0 {
 		rows[0].note = "no EMQX node has called yet"
@@ -185,6 +185,14 @@ func (p *page) exhook(x *exhook.Status) {
 
 // nameOf is the name of a node. EMQX 4.3 does not send it at first.
 func nameOf(n exhook.NodeStatus) string { return cmp.Or(n.Node, "(unnamed)") }
+
+// protocolOf is the version of a node's calls, with the version that they are converted to. Older edges do not report the latter.
+func protocolOf(n exhook.NodeStatus) string {
+	if n.CalledAs == "" || n.CalledAs == n.Protocol {
+		return n.Protocol
+	}
+	return n.Protocol + " as " + strings.TrimPrefix(n.CalledAs, "emqx.exhook.")
+}
 
 // hooksOf describes what is wrong with the hooks of a node.
 func hooksOf(n exhook.NodeStatus) string {

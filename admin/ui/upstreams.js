@@ -168,6 +168,7 @@ class View {
       { label: "EMQX node", kind: "name", sort: (r) => r.name, value: nodeName },
       { label: "Hooks in sync", kind: "state", value: hooksInSync },
       { label: "Version", kind: "text", value: (r) => r.version },
+      { label: "Protocol", kind: "text", value: hookProtocol },
       { label: "Calls/s", kind: "number", sort: (r) => r.rate || 0, value: (r) => rate(r.rate) },
     ], { sortable: true, stack: true }), "EMQX nodes", "No EMQX node has called yet.");
     this.queueTable ||= this.addTable(new Table(`Queues of ${this.name}`, [
@@ -249,4 +250,10 @@ function summary(u, shown) {
   if (early) parts.push(`${plural(early, "notification is", "notifications are")} queued`);
   if (shown.length < u.endpoints.length) parts.push(`${count(shown.length)} shown`);
   return (u.protocol ? u.protocol + " · " : "") + parts.join(" · ");
+}
+
+// The version of a node's calls, with the version that they are converted to.
+function hookProtocol(n) {
+  const converted = n.called_as && n.called_as !== n.protocol;
+  return (converted ? `${n.protocol} as ${n.called_as}` : n.protocol).replaceAll("emqx.exhook.", "");
 }

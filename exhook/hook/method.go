@@ -59,10 +59,21 @@ func (m Method) RPC() string {
 func (m Method) In(v Version) (Method, bool) {
 	switch {
 	case m.Hook == None || m.Hook >= hookCount || !m.Hook.existsIn(v):
-	case v == m.Version, v == V2 && m.Version == V3, v == V3 && m.Version == V2:
+	case v == m.Version, v == m.Version.Compatible():
 		return Method{v, m.Hook}, true
 	}
 	return Method{}, false
+}
+
+// Compatible returns the other version that [Method.In] converts to, or v itself if there is none.
+func (v Version) Compatible() Version {
+	switch v {
+	case V2:
+		return V3
+	case V3:
+		return V2
+	}
+	return v
 }
 
 func allPaths() (all [V3 + 1][hookCount]string) {
