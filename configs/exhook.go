@@ -14,7 +14,7 @@ type ExHook struct {
 	EarlyAck       []string      `yaml:"early_ack" kind:"notification"`
 	EarlyAckQueue  int           `yaml:"early_ack_queue" default:"65536" min:"1" max:"10000000"`
 	HideTakeovers  bool          `yaml:"hide_takeovers"`
-	CallAs         string        `yaml:"call_as" one_of:"- v2 v3"` // "": as EMQX calls
+	CallAs         string        `yaml:"call_as" one_of:"- v2 v3"` // "": negotiated
 	InFlight       InFlight      `yaml:"in_flight"`
 
 	MaxMessageSize int64 `yaml:"max_message_size" default:"4MiB" kind:"size" min:"64KiB" max:"512MiB"` // of a request, and of an answer

@@ -435,7 +435,7 @@ upstreams:
       #early_ack_queue: 65536
       # mqedge itself answers client.disconnected with the reason takenover. Set it if a hook server tracks presence.
       #hide_takeovers: false
-      # The ExHook protocol version in which hook servers are called. "" keeps the version that EMQX uses, which is v3 from EMQX 5.9 on.
+      # The ExHook protocol version in which hook servers are called. "" negotiates it with each server, and prefers the version of EMQX.
       # Calls in v1, from EMQX 4, are not converted.
       #call_as: ""
       # Upper bounds for the concurrent calls to each hook server. mqedge finds a lower limit by itself when a server is overloaded. Up to
