@@ -45,7 +45,9 @@ Without --cert it creates a test certificate, cert.pem and key.pem. With --hooks
 nodes on other hosts it also writes sidecar.yaml, which must run beside each of them.
 With --gossip, the agents serve the hooks instead.
 
-With --from, init adds --gossip, --docker, --hooks, --live-moves or the login to a
+--fast-failover needs the delivery check, and so a login if no node is asked.
+
+With --from, init adds discovery, --hooks, --live-moves, --fast-failover or the login to a
 copy of FILE, named FILE.new, and shows the difference. Names, comments and listed
 endpoints stay. --gossip writes an agent's file for each host in that list, and needs
 each PORT only if EMQX does not name its nodes. Agents' files beside FILE are extended too.
@@ -92,6 +94,7 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 			if err := checkAbsent(s); err != nil {
 				return &failure{exitFailed, err}
 			}
+			wantsFastFailover := s.FastFailover
 			if offline || s.Discovers() {
 				r.assume(ctx, &s, addresses)
 			} else if err := r.survey(ctx, &s, addresses); err != nil {
@@ -100,6 +103,9 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 			written, err := writeSetup(&s)
 			if err != nil {
 				return &failure{exitFailed, err}
+			}
+			if wantsFastFailover {
+				r.adviseFastFailover(s)
 			}
 			r.conclude(s, written)
 			return nil
@@ -110,6 +116,7 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 	cmd.Flags().StringVar(&s.Key, "key", "", "`FILE` with the private key")
 	cmd.Flags().BoolVar(&s.LiveMoves, "live-moves", false, "keep devices connected while their node is drained")
 	cmd.Flags().StringVar(&s.SessionExpiry, "session-expiry", "", "EMQX's mqtt.session_expiry_interval as a `DURATION`, to move all persistent sessions of MQTT 3 live")
+	cmd.Flags().BoolVar(&s.FastFailover, "fast-failover", false, "disconnect the devices of a node that hangs or is outside its cluster")
 	cmd.Flags().StringSliceVar(&s.Hooks, "hooks", nil, "balance EMQX's hooks over the hook servers at these `ADDRESSES`, separated by commas")
 	cmd.Flags().StringSliceVar(&s.Edges, "gossip", nil, "let agents announce the nodes to the edges at these `ADDRESSES`, separated by commas")
 	cmd.Flags().BoolVar(&s.Docker, "docker", false, "find the nodes by the labels of their containers")

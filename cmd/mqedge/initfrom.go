@@ -42,7 +42,7 @@ func (x *initFrom) run(cmd *cobra.Command, args []string, credentials loginFlags
 // complete adds the ports to the setup, and reports mistakes in the command line.
 func (x *initFrom) complete(cmd *cobra.Command, args []string) error {
 	s := &x.setup
-	addsSomething := s.Discovers() || len(s.Hooks) > 0 || s.LiveMoves || !x.report.login.IsAnonymous()
+	addsSomething := s.Discovers() || len(s.Hooks) > 0 || s.LiveMoves || s.FastFailover || !x.report.login.IsAnonymous()
 	switch {
 	case x.file == "":
 		return errEmptyConfigName
@@ -51,7 +51,7 @@ func (x *initFrom) complete(cmd *cobra.Command, args []string) error {
 	case len(args) > 0 && !s.HasAgents():
 		return errors.New("--from takes the nodes from the file: remove " + shellWord(args[0]))
 	case !addsSomething:
-		return errors.New("--from needs something to add: --gossip, --docker, --hooks, --live-moves, or --username with --password-file")
+		return errors.New("--from needs something to add: --gossip, --docker, --hooks, --live-moves, --fast-failover, or --username with --password-file")
 	}
 	if err := errors.Join(checkSessionExpiry(*s), completeGossip(s, args)); err != nil {
 		return err
@@ -72,6 +72,9 @@ func (x *initFrom) extend(ctx context.Context) error {
 		return err
 	}
 	site.AddSettings(recommended)
+	if x.setup.FastFailover {
+		x.adviseFastFailover(recommended)
+	}
 	var added additions
 	if x.setup.Discovers() {
 		if added.services, err = site.AddDiscovery(); err != nil {
@@ -104,11 +107,11 @@ func (x *initFrom) ask(ctx context.Context, site *extend.Site) (map[string]surve
 	if unknown := nodenames.UnknownPorts(site.Config(), slices.Concat(s.NodePorts...)); len(unknown) > 0 && !site.NeedsPorts() {
 		return nil, fmt.Errorf("no endpoint in %s has the port %d: leave the ports out, and add new nodes to the agent's file", x.file, unknown[0])
 	}
-	if needsAnswers := s.LiveMoves || !x.report.login.IsAnonymous() || site.LacksNames(); !needsAnswers || !site.IsEdge() {
+	if needsAnswers := s.LiveMoves || s.FastFailover || !x.report.login.IsAnonymous() || site.LacksNames(); !needsAnswers || !site.IsEdge() {
 		return nil, nil
 	}
 	recommended := survey.Recommend(ctx, site.Config(), survey.Options{
-		Say: x.report.say, Login: x.report.login, Offline: x.offline, NodePorts: s.NodePorts,
+		Say: x.report.say, Login: x.report.login, Offline: x.offline, NodePorts: s.NodePorts, FastFailover: s.FastFailover,
 		LiveMoves: s.LiveMoves, SessionExpiry: s.SessionExpiry, Hooks: len(s.Hooks) > 0,
 	})
 	if ctx.Err() != nil {

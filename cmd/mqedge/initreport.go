@@ -38,7 +38,10 @@ func (r *initReport) advise(lines ...string) { r.advice = append(r.advice, strin
 
 // surveyOptions returns the choices of the command line that the survey needs.
 func (r *initReport) surveyOptions(s starter.Setup) survey.Options {
-	return survey.Options{Say: r.say, Login: r.login, LiveMoves: s.LiveMoves, SessionExpiry: s.SessionExpiry, Hooks: len(s.Hooks) > 0}
+	return survey.Options{
+		Say: r.say, Login: r.login, FastFailover: s.FastFailover,
+		LiveMoves: s.LiveMoves, SessionExpiry: s.SessionExpiry, Hooks: len(s.Hooks) > 0,
+	}
 }
 
 // assume takes the place of survey if the nodes are not asked.

@@ -20,6 +20,12 @@ const HookSafeTopic = "$SYS/mqedge"
 // MaxCheckedNodes is the largest cluster for which the delivery check is recommended. Its cost grows with the square of the nodes.
 const MaxCheckedNodes = 30
 
+// TickTime is the value of EMQX's node.dist_net_ticktime that is recommended for fast failover.
+const TickTime = "60s"
+
+// OnDownComment is the comment for on_down: close.
+const OnDownComment = "fast failover, with on_split; EMQX needs node.dist_net_ticktime = " + TickTime
+
 // SidecarAdmin is the admin address of a sidecar. Another mqedge on the same host may have the default one.
 const SidecarAdmin = "127.0.0.1:9902"
 
@@ -56,6 +62,8 @@ type Setup struct {
 	NeedsGrace    bool   // The nodes end a clean session in a takeover.
 	SessionExpiry string // EMQX's mqtt.session_expiry_interval; "" if it is not known.
 
+	FastFailover bool // The clients of a node that is down or outside its cluster are disconnected.
+
 	NoProxy   bool // The nodes do not expect the PROXY protocol.
 	Delivery  DeliveryCheck
 	EMQXNames map[string]string // The names that EMQX has told for some of Nodes.
@@ -83,8 +91,9 @@ func (s Setup) render(name string) []byte {
 	var file bytes.Buffer
 	functions := template.FuncMap{
 		"value": Value, "host": hostOf, "port": portOf,
-		"sidecarAdmin": func() string { return SidecarAdmin },
-		"agentAdmin":   func() string { return AgentAdmin },
+		"sidecarAdmin":  func() string { return SidecarAdmin },
+		"agentAdmin":    func() string { return AgentAdmin },
+		"onDownComment": func() string { return OnDownComment },
 	}
 	t := template.Must(template.New("").Funcs(functions).ParseFS(templates, "*.tmpl"))
 	if err := t.ExecuteTemplate(&file, name, s); err != nil {

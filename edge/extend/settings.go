@@ -1,6 +1,7 @@
 package extend
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -9,12 +10,13 @@ import (
 	"github.com/mqedge/mqedge/edge/survey"
 )
 
-// AddSettings adds the node names, the login and the live moves that a survey recommends. Call it first, because the agents' files need
-// the names, and the hooks depend on live moves.
+// AddSettings adds the node names, the login, fast failover and the live moves that a survey recommends. Call it first, because the agents'
+// files need the names, and the hooks depend on live moves.
 func (s *Site) AddSettings(recommended map[string]survey.Settings) {
 	for _, name := range slices.Sorted(maps.Keys(recommended)) {
 		s.addNames(name, recommended[name])
-		s.addLogin(name, recommended[name])
+		s.addDeliveryCheck(name, recommended[name])
+		s.addFastFailover(name, recommended[name])
 		s.addLiveMoves(name, recommended[name])
 	}
 	isRequested := s.setup.LiveMoves
@@ -28,16 +30,37 @@ func (s *Site) AddSettings(recommended map[string]survey.Settings) {
 	}
 }
 
-// addLogin leaves a present check alone unless the new login works.
-func (s *Site) addLogin(upstream string, settings survey.Settings) {
+// addDeliveryCheck adds a check for a new login or for fast failover. A present check keeps its login unless the new one works.
+func (s *Site) addDeliveryCheck(upstream string, settings survey.Settings) {
 	check := settings.Delivery
-	switch isNewLogin := check.On && check.PasswordFile != ""; {
-	case !isNewLogin:
-	case s.Config().Upstreams[upstream].Health.Delivery == nil:
+	isNewLogin := check.On && check.PasswordFile != ""
+	lacksCheck := s.Config().Upstreams[upstream].Health.Delivery == nil
+	switch {
+	case lacksCheck && (isNewLogin || settings.FastFailover):
 		s.edge.set(upstreamPath(upstream, "health", "delivery"), check.Value(), settings.DeliveryComment())
-	default:
+	case isNewLogin:
 		s.edge.set(upstreamPath(upstream, "health", "delivery", "username"), starter.Value(check.Username), "")
 		s.edge.set(upstreamPath(upstream, "health", "delivery", "password"), check.PasswordValue(), "")
+	}
+}
+
+// addFastFailover also adds an active check if there is none, because on_down depends on it.
+func (s *Site) addFastFailover(upstream string, settings survey.Settings) {
+	if !settings.FastFailover {
+		return
+	}
+	health := s.Config().Upstreams[upstream].Health
+	if settings.ActiveCheck != "" {
+		s.edge.set(upstreamPath(upstream, "health", "active", "type"), settings.ActiveCheck, "")
+	}
+	if cmp.Or(settings.ActiveCheck, health.Active.Type) == "tcp" {
+		s.say("upstream %s keeps the clients of a frozen node, which passes a tcp check: set health.active.type to emqx", upstream)
+	}
+	if health.OnDown != "close" {
+		s.edge.set(upstreamPath(upstream, "health", "on_down"), "close", starter.OnDownComment)
+	}
+	if health.Delivery != nil && health.Delivery.OnSplit != "close" {
+		s.edge.set(upstreamPath(upstream, "health", "delivery", "on_split"), "close", "")
 	}
 }
 

@@ -27,6 +27,8 @@ func (c cluster) say(format string, args ...any) { c.options.Say(format, args...
 
 func (c cluster) isSingleNode() bool { return c.size == 1 && !c.discovered }
 
+func (c cluster) hasCheck() bool { return c.topic != "" }
+
 // settings returns the keys that work, and says how to get the others.
 func (c cluster) settings(ctx context.Context) Settings {
 	if i := slices.IndexFunc(c.nodes, func(n Port) bool { return n.NeedsLogin }); i >= 0 && !c.options.Login.IsAnonymous() {
@@ -34,6 +36,8 @@ func (c cluster) settings(ctx context.Context) Settings {
 	}
 	check, trial := c.deliveryCheck(ctx)
 	s := Settings{Delivery: check, OneCluster: trial.works()}
+	s.FastFailover = c.options.FastFailover && c.suitsFastFailover(check)
+	s.Delivery.CloseOnSplit = s.FastFailover
 	if c.options.LiveMoves && !trial.apart && c.suitsLiveMoves(ctx) {
 		s.LiveMove = &configs.LiveMove{Translate: true}
 		s.LiveMove.Grace, s.LiveMoveComment = c.grace(ctx)
@@ -68,7 +72,7 @@ func (c cluster) deliveryCheck(ctx context.Context) (starter.DeliveryCheck, deli
 		c.say("the delivery check cannot be tried with one node; if the upstream is a cluster, remove the # before delivery")
 	case c.keepsClientsTogether:
 		c.say("the delivery check was not tried, and the brokers may be independent; if they are a cluster, remove the # before delivery")
-	case login.IsAnonymous():
+	case login.IsAnonymous() && !c.hasCheck():
 		c.say("the delivery check was not tried, and has no login; if EMQX needs none, write delivery: {} under health")
 		check = c.suggestLogin()
 	default:
@@ -112,6 +116,18 @@ func (c cluster) suggestLogin() starter.DeliveryCheck {
 	c.say("  To avoid a node outside its cluster, create a user %s in EMQX, and put its password into the file %s.", user, file)
 	c.say("  Then repeat this command with --username %s --password-file %s, or give health.delivery that login.", user, file)
 	return suggestedLogin.suggestedCheck()
+}
+
+// suitsFastFailover reports whether the upstream will have a delivery check. One that it already has counts unless it was tried in vain.
+func (c cluster) suitsFastFailover(check starter.DeliveryCheck) bool {
+	hasUntriedCheck := c.hasCheck() && len(c.nodes) < 2
+	if !check.On && !hasUntriedCheck {
+		return false
+	}
+	if c.size == 2 && !c.discovered {
+		c.say("with two nodes, fast failover does not help in a partition, because neither is a majority")
+	}
+	return true
 }
 
 // suitsLiveMoves tests whether the nodes share their sessions. If that cannot be tested, the flag counts as the operator's word for it,

@@ -18,6 +18,8 @@ type Settings struct {
 	// Delivery has a user name but no password file if the login is that of the upstream's present check.
 	Delivery starter.DeliveryCheck
 
+	FastFailover bool // Both health.on_down and health.delivery.on_split are to be close.
+
 	LiveMove        *configs.LiveMove // It comes with move: live, and is nil without live moves.
 	LiveMoveComment string
 

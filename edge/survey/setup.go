@@ -21,6 +21,7 @@ func CompleteSetup(ctx context.Context, o Options, s *starter.Setup, addresses [
 	}
 	settings := c.settings(ctx)
 	s.Delivery = settings.Delivery
+	s.FastFailover = settings.FastFailover
 	s.LiveMoves = settings.LiveMove != nil
 	s.NeedsGrace = s.LiveMoves && settings.LiveMove.Grace != configs.Off
 	sayRules(o.Say, o.Login, []Settings{settings})

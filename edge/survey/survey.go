@@ -15,6 +15,7 @@ type SayFunc func(format string, args ...any)
 type Options struct {
 	Say           SayFunc
 	Login         Login // Without one, an upstream is asked with the login of its delivery check, if it has one.
+	FastFailover  bool
 	LiveMoves     bool
 	SessionExpiry string // EMQX's mqtt.session_expiry_interval as a valid duration; "" if it is not known.
 	Hooks         bool   // EMQX will call hooks, even if the configuration has none.
