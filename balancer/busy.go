@@ -8,6 +8,8 @@ import (
 const (
 	// maxBusyTime is how long an accepted login excuses closed connections. A port forwarder in front of a dead node closes them too.
 	maxBusyTime = 10 * time.Second
+	// probeGrace is how long the probe that restores an endpoint excuses them. It may have taken the last place that the endpoint's rate allowed.
+	probeGrace = 2 * time.Second
 	// A busy spell ends after maxBusyGap without a close, or when fewer than minBusyPercent of its connections were closed.
 	maxBusyGap     = 20 * time.Second
 	minBusyPercent = 10
@@ -45,6 +47,9 @@ func (e *endpointState) inBusySpell(now time.Duration) bool {
 func (e *endpointState) isBusy(err error) bool {
 	if !errors.Is(err, ErrUnanswered) {
 		return false
+	}
+	if isRecent(&e.restoredAt, e.pool.now(), probeGrace) {
+		return true
 	}
 	at := time.Duration(e.loggedInAt.Load())
 	return at != 0 && e.pool.now()-at <= min(e.pool.current.Load().FailTimeout, maxBusyTime)

@@ -133,3 +133,23 @@ func TestSimulatedClosesAreShownOnlyIfTheyAreManyLastingAndTheEndpointsFault(t *
 		})
 	}
 }
+
+func TestTheProbeThatRestoresAnEndpointExcusesClosesForAMoment(t *testing.T) {
+	verified(t, func(t *testing.T, p *balancer.Pool, _ *prober) {
+		closeClients := func() {
+			for range 3 {
+				l := takeAt(t, p, "B")
+				l.DoneError(balancer.Refused, balancer.ErrUnanswered)
+			}
+		}
+		closeClients()
+		mustBeEjected(t, p, "B", true)
+		time.Sleep(failTimeout)
+		synctest.Wait()
+		closeClients()
+		mustBeEjected(t, p, "B", false)
+		time.Sleep(2 * time.Second)
+		closeClients()
+		mustBeEjected(t, p, "B", true)
+	})
+}

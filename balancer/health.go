@@ -158,6 +158,7 @@ func (e *endpointState) endEjection(ejection uint32, p proof) bool {
 	e.failedProbes = 0
 	if refusedClients && p == probes {
 		e.keepAllButOneFailure()
+		e.restoredAt.Store(timestamp(e.pool.now()))
 	} else {
 		e.recent = nil
 	}
@@ -200,6 +201,7 @@ func (e *endpointState) forget() {
 	e.refusals.forget()
 	e.answer.Store(0)
 	e.loggedInAt.Store(0)
+	e.restoredAt.Store(0)
 	e.loginOverdueAt.Store(0)
 	e.workedAt.Store(0)
 	e.failedAt.Store(0)
