@@ -58,8 +58,9 @@ type EndpointID uint64
 
 // Member is an endpoint of the pool, for callers that keep their own state for each.
 type Member struct {
-	ID   EndpointID
-	Addr string
+	ID             EndpointID
+	Addr           string
+	MaxConnections int // 0 or less means no limit
 }
 
 // New returns an empty pool. The name is that of the upstream.

@@ -57,7 +57,7 @@ func snapshotFrom(minimum Firmness, p *Pool, o Options, members []member) *snaps
 			s.weakest = min(s.weakest, exclusion.holds)
 		}
 		s.members[i] = m
-		s.public[i] = Member{m.state.id, m.Addr}
+		s.public[i] = Member{m.state.id, m.Addr, m.MaxConnections}
 	}
 	s.buildTiers(p)
 	if s.weakest < Always {

@@ -25,7 +25,8 @@ type dispatcher struct {
 
 	calls         int // in progress
 	waiting       [priorities]callQueue
-	longLogins    bool // See order.
+	shareTurn     priority // The account that has last had its turn in sendShares.
+	longLogins    bool     // See order.
 	lateLogins    lateLogins
 	freeCalls     []*call
 	endedCalls    []*call   // reused after the turn
@@ -257,8 +258,10 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	v := d.judge(c, p, o)
 	if c.hook != hook.None {
 		p.measure(rpc.Now(), sample{hook: c.hook, load: a.load, took: o.Took, allowed: d.allowedTime(c)}, v)
-		v.excused = v.failure && d.providers.merelyBusy(p, c.hook, v.code, o.Took)
+	} else if v.ok {
+		p.paces[hook.None].answeredAt = rpc.Now() // Its duration says nothing, because it may be a stream.
 	}
+	v.excused = v.failure && d.providers.merelyBusy(p, c.hook, v.code, o.Took)
 	shown := v.redacted(d.rules, c.method, rpc.Message())
 	p.record(c.hook, shown, o.Took, &a.lease)
 	if v.failure || v.fromProvider && !v.ok && c.hook != hook.None { // other services may use errors as normal responses
@@ -283,7 +286,7 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	if c.sends, next = retry(c.sends, f); next.avoid {
 		c.tried = append(c.tried, p.id)
 	}
-	blamesRequest := v.fromProvider && !v.failure && !o.Unprocessed
+	blamesRequest := v.fromProvider && !v.failure && !v.inconclusive && !o.Unprocessed
 	switch {
 	case blamesRequest && d.rules.onFailure[c.hook] == hook.Deny:
 		// EMQX publishes a message after any status, so deny applies to all of them. The other fallbacks must not, or UNAUTHENTICATED would
@@ -356,6 +359,10 @@ func (d *dispatcher) Ended(rpc *grpcrelay.Call, e grpcrelay.End) {
 	d.calls--
 	if c.queued {
 		d.waiting[c.priority].remove(c)
+	}
+	if c.waited && c.hook == hook.None && c.ranOutOfTime(e) { // A hook may end with a fallback instead; see fail.
+		d.waiting[c.priority].markOld()
+		d.stats.expiredOthers.Add(1)
 	}
 	if c.hook == hook.ProviderLoaded {
 		d.loader.loadedEnded(rpc, e)

@@ -14,7 +14,8 @@
 //   - Calls are converted between v2 and v3 if no provider of their own version can take them. See versions.go.
 //   - If no provider responds, EMQX gets the configured response. See result.go.
 //   - Notifications may be acknowledged before they are delivered. See notifications.go and redelivery.go.
-//   - A provider at which calls expire gets only those that it can answer soon. The others wait, by priority. See limit.go and priority.go.
+//   - A provider at which calls expire gets only those that it can answer soon. The others wait, by priority. See limit.go, priority.go
+//     and shares.go.
 //
 // The upstream only connects its parts, which its struct lists. Read calls.go for the life of a call, retry.go for how often it is
 // sent, and connection.go for the life of a connection to a provider.

@@ -75,3 +75,20 @@ func (p *ProviderStatus) registered() map[string]bool {
 	}
 	return names
 }
+
+// OtherCalls counts the calls that are not handled as hooks, which are all calls of an upstream without [Hooks].
+type OtherCalls struct {
+	Ended   uint64
+	Expired uint64 // They ran out of time after they had waited in the queue.
+}
+
+// OtherCalls returns their counts.
+func (s *Status) OtherCalls() OtherCalls {
+	counts := OtherCalls{Expired: s.expiredOthers}
+	for _, h := range s.Hooks {
+		if h.Name == "other" {
+			counts.Ended = h.Calls
+		}
+	}
+	return counts
+}

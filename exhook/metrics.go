@@ -28,10 +28,11 @@ const codeSlots = int(codes.Unauthenticated) + 1
 
 // stats may be read from any goroutine.
 type stats struct {
-	calls        [hookSlots][codeSlots]atomic.Pointer[series]
-	fallbacks    [hookSlots]atomic.Uint64
-	earlyQueued  [hookSlots]atomic.Uint64
-	earlyDropped [hookSlots]atomic.Uint64
+	calls         [hookSlots][codeSlots]atomic.Pointer[series]
+	expiredOthers atomic.Uint64 // See OtherCalls.
+	fallbacks     [hookSlots]atomic.Uint64
+	earlyQueued   [hookSlots]atomic.Uint64
+	earlyDropped  [hookSlots]atomic.Uint64
 }
 
 func (s *stats) called(h hook.Hook, e grpcrelay.End) {

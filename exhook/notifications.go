@@ -185,6 +185,12 @@ func (ns *notificationQueue) sendNext(q *clientQueue) bool {
 		n.tried = n.tried[:0] // they may do better next time
 		return false
 	}
+	return ns.sendTo(q, p, lease)
+}
+
+// sendTo sends the first notification of a queue to a provider. It returns false if the provider could not take it.
+func (ns *notificationQueue) sendTo(q *clientQueue, p *provider, lease balancer.Lease) bool {
+	n := q.first
 	n.provider, n.lease, q.inFlight = p, lease, true
 	p.begin(&n.requirements)
 	n.load, n.sentAs = p.hookCalls, p.calledAs(n.version)

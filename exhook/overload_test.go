@@ -19,7 +19,7 @@ const usualCapacity = 180
 // limitInForce is when calls have expired at twice the capacity, and the servers have worked off their queues.
 const limitInForce = 16 * time.Second
 
-// usualSite has the servers of the benchmark, and the settings of the guide.
+// usualSite has the servers of the benchmark, and hedge_after as in the chart.
 func usualSite(sidecars int) sitePlan {
 	return sitePlan{servers: 2, workers: 10, sidecars: sidecars, work: taking(20*ms, 200*ms), hooks: exhook.Hooks{HedgeAfter: 200 * ms}}
 }

@@ -75,11 +75,11 @@ func (p *provider) hasSpareCapacity() bool {
 	return !p.limit.delayed() && p.hookCalls < p.limit.size
 }
 
-// merelyBusy reports whether load explains why a provider has failed a hook after this time. An ejection would then overload the others.
+// merelyBusy reports whether load explains why a provider has failed a call after this time. An ejection would then overload the others.
 func (s *providerSet) merelyBusy(p *provider, h hook.Hook, code codes.Code, took time.Duration) bool {
 	switch code {
 	case codes.ResourceExhausted:
-		return p.answeredWithin(h, recentAnswer)
+		return h != hook.None && p.answeredWithin(h, recentAnswer)
 	case codes.DeadlineExceeded:
 		if s.othersStalled(p, h, took) {
 			s.stalledAt = time.Now() // They do not all recover at the same moment.

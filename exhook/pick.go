@@ -18,6 +18,7 @@ type requirements struct {
 	topic    []byte
 	node     *node                 // the caller; nil: unknown
 	tried    []balancer.EndpointID // have failed this call
+	rivals   int                   // The number of waiting calls while this one claims its share, or else 0. See pickOwing.
 
 	path        string // of a call that is not a hook
 	anyProvider bool   // no provider is known to implement path, so try any
@@ -80,7 +81,8 @@ func (s *providerSet) pick(need *requirements, lastResort bool) (*provider, bala
 	return s.takeAny()
 }
 
-// anyAtMaxConnections reports whether a provider could take the call as soon as one of its calls ends.
+// anyAtMaxConnections reports whether a provider could take the call as soon as one of its calls ends. The pool knows that before
+// the provider does after a reload, and it also counts the calls from before an endpoint left and returned.
 func (s *providerSet) anyAtMaxConnections(need *requirements) bool {
 	return slices.ContainsFunc(s.all, func(p *provider) bool { return s.pool.Full(p.id) && s.availability(p, need) == available })
 }
@@ -141,6 +143,8 @@ func (s *providerSet) availability(p *provider, need *requirements) availability
 		return p.reconnecting(need.patience())
 	case p.conn.FreeStreams() == 0 || s.full(p, need):
 		return busy
+	case need.rivals > 0 && !s.owesShare(p, need.priority, need.rivals):
+		return busy
 	}
 	return available
 }
@@ -192,17 +196,6 @@ func (s *providerSet) hasCapacity(of priority) bool {
 	return false
 }
 
-// owesShare reports whether a provider that is short of streams has one free, and has fewer calls of a priority than their share.
-func (s *providerSet) owesShare(to priority) bool {
-	return slices.ContainsFunc(s.all, func(p *provider) bool {
-		if !p.ready || p.conn.FreeStreams() == 0 {
-			return false
-		}
-		streams := p.conn.InFlight() + p.conn.FreeStreams()
-		return p.conn.FreeStreams() < p.conn.InFlight() && p.byAccount[to] < to.share(streams)
-	})
-}
-
 // atLimit reports whether the provider's limit holds back calls of a priority.
 func (p *provider) atLimit(of priority) bool {
 	applies := p.limit.enforced || of == priorityAcknowledged
@@ -211,6 +204,9 @@ func (p *provider) atLimit(of priority) bool {
 
 // full reports whether a provider is at its limit for such calls.
 func (s *providerSet) full(p *provider, need *requirements) bool {
+	if p.maxCalls > 0 && p.inFlight() >= p.maxCalls {
+		return true
+	}
 	c := need.class
 	if c == general {
 		return false

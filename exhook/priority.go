@@ -67,6 +67,8 @@ func priorityOf(h hook.Hook) priority {
 		return priorityConnect
 	case hook.MessagePublish, hook.MessageIngress:
 		return priorityPublish
+	case hook.None:
+		return priorityGeneral
 	default:
 		return priorityEvent
 	}

@@ -69,6 +69,7 @@ type provider struct {
 	byAccount [priorities]int
 	hookCalls int
 
+	maxCalls int // The endpoint's MaxConnections, or 0.
 	limit    limit
 	paces    [hookSlots]pace
 	progress time.Time // When the hook call that it has last answered was sent.
@@ -128,6 +129,7 @@ func (s *providerSet) syncEndpoints(now time.Time, slots int) {
 		if p == nil {
 			p = &provider{id: m.ID, addr: m.Addr, since: now, dialAt: now, loads: make([]load, slots), limit: limit{size: firstLimit}}
 		}
+		p.maxCalls = m.MaxConnections
 		s.all, s.byID[m.ID] = append(s.all, p), p
 	}
 	for id, p := range before {

@@ -1,6 +1,13 @@
 package exhook
 
-import "slices"
+import (
+	"slices"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/grpcrelay"
+)
 
 // callQueue has the calls of one priority that wait for a provider, oldest first.
 type callQueue struct {
@@ -63,13 +70,7 @@ const maxMisses = 256
 // all is true, as it is at every tick.
 func (d *dispatcher) sendWaiting(all bool) {
 	d.providers.woken = false
-	// A share may exceed the limit, but not the provider's streams. So messages must get those before logins have taken them all.
-	for q := &d.waiting[priorityPublish]; q.length > 0 && d.providers.owesShare(priorityPublish); {
-		before := q.length
-		if d.resume(q, q.head()); q.length == before {
-			break
-		}
-	}
+	d.sendShares()
 	for _, p := range order(d.longLogins) {
 		switch {
 		case p == priorityAcknowledged:
@@ -110,15 +111,36 @@ func (d *dispatcher) resume(q *callQueue, c *call) bool {
 	case state == busy:
 		return false
 	case state == available:
-		q.remove(c)
-		if !d.forward(c, p, lease) {
-			d.send(c)
-		}
+		d.forwardQueued(c, p, lease)
 	default:
 		q.remove(c)
 		d.send(c) // answers it
 	}
 	return true
+}
+
+// forwardQueued takes a call from its queue to a provider.
+func (d *dispatcher) forwardQueued(c *call, p *provider, lease balancer.Lease) {
+	d.waiting[c.priority].remove(c)
+	if !d.forward(c, p, lease) {
+		d.send(c)
+	}
+}
+
+// waitingCalls returns the length of all queues.
+func (d *dispatcher) waitingCalls() (calls int) {
+	for i := range d.waiting {
+		calls += d.waiting[i].length
+	}
+	return calls
+}
+
+// ranOutOfTime reports whether its deadline has ended a call that is not a hook. The relay, the provider and the client each have a timer
+// for it. The client's is usually first, and cancels the call.
+func (c *call) ranOutOfTime(e grpcrelay.End) bool {
+	left, hasDeadline := c.rpc.TimeLeft()
+	nearDeadline := hasDeadline && left < e.Took/10
+	return e.Code == codes.DeadlineExceeded || e.Cancelled && nearDeadline
 }
 
 // hooksWait reports whether EMQX waits for a call that is queued.
@@ -134,7 +156,7 @@ func (d *dispatcher) expireForHandover() {
 		for c := q.first; q.old && c != nil; {
 			next := c.next
 			if c.queued && c.rpc.Client().AwaitsHandover() && c.rpc.Took() > d.allowedTime(c)/5 {
-				d.expire(c, "the hook servers are overloaded")
+				d.expire(c, "the servers are overloaded")
 			}
 			c = next
 		}

@@ -49,9 +49,11 @@ func (d *dispatcher) judge(c *call, p *provider, o grpcrelay.Outcome) result {
 		v.failure = overtaken && !p.responsive()
 		v.inconclusive = !v.failure
 		v.code, v.text = codes.DeadlineExceeded, "a hedged call to another hook server was answered first"
+	case o.FromProvider && o.Code == codes.DeadlineExceeded && c.waited: // The provider's timer for the deadline may be ahead of the relay's.
+		v.failure = c.hadTime(o)
+		v.inconclusive = !v.failure
 	case !o.FromProvider && (o.Code == codes.DeadlineExceeded || o.Cancelled && c.timedOut):
-		// Blame a provider for a timeout only if it had most of that time.
-		v.failure = o.Took >= minBlameTime && o.Took >= c.rpc.Took()/2
+		v.failure = c.hadTime(o)
 		v.inconclusive = !v.failure
 		v.code, v.text = codes.DeadlineExceeded, "the hook server did not answer in time"
 	case o.Cancelled, o.OverBudget:
@@ -95,6 +97,11 @@ func isHandlerError(c codes.Code) bool { return c == codes.Unknown || c == codes
 
 // minBlameTime is how long a provider must have had to be blamed for not responding.
 const minBlameTime = 500 * time.Millisecond
+
+// hadTime reports whether an attempt had most of the call's time, so that its provider can be blamed for a timeout.
+func (c *call) hadTime(o grpcrelay.Outcome) bool {
+	return o.Took >= minBlameTime && o.Took >= c.rpc.Took()/2
+}
 
 // invalidResponse returns why EMQX must not get a response. EMQX takes a response without a value for IGNORE, so that is only logged.
 func (d *dispatcher) invalidResponse(c *call, p *provider, o grpcrelay.Outcome) string {

@@ -32,6 +32,7 @@ const (
 type sitePlan struct {
 	servers, workers int
 	sidecars         int // The default is 1.
+	maxConnections   int
 	work             work
 	hooks            exhook.Hooks
 	options          []grpc.ServerOption
@@ -58,6 +59,7 @@ func simulateSite(t *testing.T, plan sitePlan, test func(t *testing.T, s *site))
 	simulate(t, func(t *testing.T, in *pipes) {
 		s := &site{t: t}
 		t.Cleanup(s.working.Wait)
+		var endpoints []balancer.Endpoint
 		for i := range plan.servers {
 			p := in.provider(t, "client.connect", "client.authenticate", "session.created", "client.connected", "client.connack",
 				"client.authorize", "client.disconnected", "message.publish", "message.delivered")
@@ -66,10 +68,12 @@ func simulateSite(t *testing.T, plan sitePlan, test func(t *testing.T, s *site))
 			p.start()
 			p.answers(s.workerPool(i, plan))
 			s.servers = append(s.servers, p)
+			endpoints = append(endpoints, balancer.Endpoint{Addr: p.addr, MaxConnections: plan.maxConnections})
 		}
 		for range max(plan.sidecars, 1) {
 			pool := balancer.Options{MaxFails: 3, FailTimeout: 10 * time.Second, OnChange: s.healthChanged}
 			r := aRig(t, setup{pool: pool, settings: exhook.Settings{Retries: 1, Hooks: &plan.hooks}}, s.servers...)
+			r.pool.Update(endpoints)
 			r.mustLoad(node1)
 			r.loaded(s.servers...)
 			s.sidecars = append(s.sidecars, r)

@@ -24,10 +24,11 @@ type Status struct {
 
 	Relay grpcrelay.Stats `json:"-"` // what was wrong with connections and calls of clients
 
-	backlog      backlog
-	callsByLabel map[string]uint64 // See Stats.Nodes.
-	observations []Observation
-	checksNobody bool // The hooks are known, and none of them checks clients.
+	expiredOthers uint64
+	backlog       backlog
+	callsByLabel  map[string]uint64 // See Stats.Nodes.
+	observations  []Observation
+	checksNobody  bool // The hooks are known, and none of them checks clients.
 }
 
 // ProviderStatus is one provider.
@@ -76,6 +77,7 @@ type DriftStatus struct {
 func (u *Upstream) Status() *Status {
 	s := *u.status.Load()
 	s.Hooks = u.stats.hooks(s.Providers)
+	s.expiredOthers = u.stats.expiredOthers.Load()
 	return &s
 }
 
@@ -87,9 +89,7 @@ func newStatus(name string) *Status {
 func (u *Upstream) publish(now time.Time) {
 	s, nodes := newStatus(u.name), u.nodes.shown()
 	s.EarlyWaiting, s.Relay = u.notifications.length, u.group.Stats()
-	for i := range u.dispatcher.waiting {
-		s.Waiting += u.dispatcher.waiting[i].length
-	}
+	s.Waiting = u.dispatcher.waitingCalls()
 	s.backlog = u.notifications.backlog(now, u.status.Load().backlog)
 	s.Queues = u.dispatcher.queues(s.backlog.QueueStatus)
 	s.observations, s.checksNobody = u.hooks.observations()

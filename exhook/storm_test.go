@@ -25,7 +25,7 @@ func sidecarCounts() []int {
 	return []int{1}
 }
 
-// benchmarkSite has the servers of the benchmark, and the settings of the guide.
+// benchmarkSite has the servers of the benchmark, and hedge_after as in the chart.
 func benchmarkSite(sidecars int, login []hook.Hook) modelSite {
 	s := modelSite{
 		seed: 1, servers: 3, workers: 10, sidecars: sidecars, settings: exhook.Hooks{HedgeAfter: 200 * ms},
@@ -70,6 +70,14 @@ func TestASimulatedStormUsesTheCapacityForWholeLogins(t *testing.T) {
 				benchmarkSite(10, login).storm(t, 0.75) // Each sidecar has only a tenth of the calls to measure.
 			}
 		})
+	}
+}
+
+func TestAStormUsesTheCapacityAtMaxConnections(t *testing.T) {
+	for _, withoutExHook := range []bool{false, true} {
+		s := benchmarkSite(1, authenticateOnly)
+		s.maxConnections, s.withoutExHook = s.workers, withoutExHook
+		s.storm(t, 0.95)
 	}
 }
 

@@ -20,16 +20,21 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// callTimeout is EMQX's timeout of 5 s, less the margin by which mqedge ends a call earlier so that its status arrives in time.
-const callTimeout = 4750 * ms
+// callTimeout is EMQX's timeout of 5 s, less the margin by which mqedge ends a hook call earlier so that its status arrives in time.
+func (s modelSite) callTimeout() time.Duration {
+	if s.withoutExHook {
+		return 5 * time.Second
+	}
+	return 4750 * ms
+}
 
 // newPool returns a pool in which the address of each server is its index. It hashes, as the guide recommends. The other policies make
 // random choices, which no seed could repeat.
-func (w *world) newPool() *balancer.Pool {
-	pool := balancer.New("hooks", balancer.Options{Policy: balancer.Hash, MaxFails: 3, FailTimeout: 10 * time.Second, Trials: true})
+func (w *world) newPool(maxConnections int) *balancer.Pool {
+	pool := balancer.New("hooks", balancer.Options{Policy: balancer.Hash, MaxFails: 3, FailTimeout: 10 * time.Second, Trials: !w.site.withoutExHook})
 	var endpoints []balancer.Endpoint
 	for i := range w.servers {
-		endpoints = append(endpoints, balancer.Endpoint{Addr: strconv.Itoa(i)})
+		endpoints = append(endpoints, balancer.Endpoint{Addr: strconv.Itoa(i), MaxConnections: maxConnections})
 	}
 	pool.Update(endpoints)
 	return pool
@@ -44,7 +49,7 @@ type plainProxy struct {
 	pool  *balancer.Pool
 }
 
-func newPlainProxy(t *testing.T, w *world) hookProxy { return &plainProxy{t, w, w.newPool()} }
+func newPlainProxy(t *testing.T, w *world) hookProxy { return &plainProxy{t, w, w.newPool(0)} }
 
 func (*plainProxy) tick() {}
 
@@ -59,7 +64,7 @@ func (p *plainProxy) call(c *modelCall) {
 		}
 	}
 	j.respond = func() { end(true) }
-	deadline := (p.world.now + callTimeout + worldTick - 1).Truncate(worldTick) // The relay also notices a deadline at the next tick.
+	deadline := (p.world.now + p.world.site.callTimeout() + worldTick - 1).Truncate(worldTick) // The relay also notices a deadline at the next tick.
 	p.world.at(deadline, func() { end(false) })
 	p.world.server(lease.Addr()).add(j)
 }
@@ -80,9 +85,12 @@ type sidecar struct {
 
 func newSidecar(t *testing.T, w *world) hookProxy {
 	s := &sidecar{world: w, out: newWire(), stream: 1, calls: make(map[uint32]*modelCall)}
-	pool := w.newPool()
+	pool := w.newPool(w.site.maxConnections)
 	dial := func(_ context.Context, addr string) (net.Conn, error) { return dialled{server: w.server(addr)}, nil }
 	settings := exhook.Settings{Retries: 1, Dial: dial, Hooks: &w.site.settings}
+	if w.site.withoutExHook {
+		settings.Hooks, settings.HashHeader = nil, "device"
+	}
 	u := exhook.New(exhook.Options{Name: "hooks", Pool: pool, Settings: settings}, s)
 	s.group = grpcrelay.NewGroup(u.Relay())
 	var running sync.WaitGroup
@@ -144,7 +152,9 @@ func (s *sidecar) call(c *modelCall) {
 	s.calls[s.stream] = c
 	work := text(99, string(binary.BigEndian.AppendUint64(nil, uint64(c.work))))
 	message := append(request(c.hook, strconv.Itoa(c.device), "site/1", node1), work...)
-	s.out.request(s.stream, hook.Method{Version: hook.V2, Hook: c.hook}.Path(), message)
+	s.out.headers(s.stream, false, ":scheme", "http", ":path", hook.Method{Version: hook.V2, Hook: c.hook}.Path(), ":method", "POST",
+		":authority", "hooks:9000", "content-type", "application/grpc", "te", "trailers", "grpc-timeout", "5S", "device", strconv.Itoa(c.device))
+	s.out.fr.WriteData(s.stream, true, framed(message))
 	s.send(s.client, s.out)
 }
 

@@ -16,6 +16,8 @@ type modelSite struct {
 	seed                       uint64
 	servers, workers, sidecars int
 	settings                   exhook.Hooks
+	maxConnections             int  // Of each endpoint, in each sidecar.
+	withoutExHook              bool // The upstream has no exhook section.
 
 	login    []hook.Hook
 	messages float64                     // The share of the arrivals that are messages.
