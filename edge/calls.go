@@ -148,3 +148,14 @@ func fallback(h hook.Hook, word string) hook.Fallback {
 	}
 	return f
 }
+
+// otherCalls returns the counts of the gRPC calls that are not hooks, by upstream.
+func (g *generation) otherCalls() map[string]exhook.OtherCalls {
+	counts := make(map[string]exhook.OtherCalls)
+	for name, up := range g.upstreams {
+		if up.calls != nil {
+			counts[name] = up.calls.carrier.Status().OtherCalls()
+		}
+	}
+	return counts
+}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy/logins"
@@ -20,12 +21,13 @@ type Facts struct {
 	Reported []problem.Problem
 
 	Stopping     bool
-	Shortage     string                   // Why the process accepts no connections for lack of memory or files, or "".
-	Logins       map[string]logins.Report // By listener.
-	EMQXNodes    map[[2]string][]string   // The names by which nodes call hooks, by upstream and address of their endpoints.
-	HooksInUse   map[string]bool          // By upstream, including what gossip reports.
-	Ports        map[string]*ports.Set    // By upstream.
-	Stalls       uint64                   // Of the event loops, in total.
+	Shortage     string                       // Why the process accepts no connections for lack of memory or files, or "".
+	Logins       map[string]logins.Report     // By listener.
+	EMQXNodes    map[[2]string][]string       // The names by which nodes call hooks, by upstream and address of their endpoints.
+	HooksInUse   map[string]bool              // By upstream, including what gossip reports.
+	OtherCalls   map[string]exhook.OtherCalls // By upstream.
+	Ports        map[string]*ports.Set        // By upstream.
+	Stalls       uint64                       // Of the event loops, in total.
 	Panics       panics.History
 	LostLogLines uint64 // Of the program's log, in total.
 }

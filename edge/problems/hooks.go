@@ -55,7 +55,7 @@ func (f *finder) waitingCalls(u *admin.Upstream) {
 	if len(queues) == 0 {
 		return
 	}
-	cause, remedy := "the hook servers do not keep up", "add hook servers; if they have spare capacity, check in_flight"
+	cause, remedy := "the hook servers do not keep up", "add hook servers; "+problem.HookOverloadAdvice
 	switch {
 	case !slices.ContainsFunc(u.Endpoints, takesCalls):
 		cause, remedy = "no hook server is connected and up", "start a hook server, or see in mqedge status why the present ones get no calls"
@@ -134,4 +134,23 @@ func (f *finder) calls(u *admin.Upstream, h *exhook.HookStatus) {
 	case significant(int(failed), int(all), minLost):
 		f.add(problem.HookCallsLost, subject, "%d of the latest %d %s calls of upstream %s have failed", failed, all, h.Name, u.Name)
 	}
+}
+
+// expiredCalls reports calls that are not hooks and have waited in vain. Their other errors may be normal responses of their service.
+func (f *finder) expiredCalls(u *admin.Upstream) {
+	counts, found := f.OtherCalls[u.Name]
+	if !found {
+		return
+	}
+	subject := problem.UpstreamSubject(u.Name) + " other"
+	all, expired := f.trends.increase(subject, "ended", counts.Ended), f.trends.increase(subject, "expired", counts.Expired)
+	if !significant(int(expired), int(all), minLost) {
+		return
+	}
+	kind := problem.HookCallsLost
+	if mostFail(expired, all) {
+		kind = problem.HookCallsFailing
+	}
+	f.add(kind, subject, "%d of the latest %d calls of upstream %s have expired after waiting for a server", expired, all, u.Name)
+	f.advise("add servers; if they have idle threads, raise max_connections of their endpoints")
 }

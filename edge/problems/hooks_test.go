@@ -49,3 +49,29 @@ func TestLastingHookQueuesAreAProblemWithTheirCause(t *testing.T) {
 		})
 	}
 }
+
+func TestFullGRPCServersAreAnOutageOnlyIfCallsExpire(t *testing.T) {
+	for name, c := range map[string]struct {
+		hooks   *exhook.Status
+		expired uint64
+		want    string
+	}{
+		"hook servers":      {&exhook.Status{}, 0, ""},
+		"other servers":     {nil, 0, "near_limit"},
+		"some calls expire": {nil, 10, "near_limit hook_calls_lost"},
+		"most calls expire": {nil, 60, "hook_calls_failing near_limit"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newProcess()
+			u := &p.facts.Upstreams[0]
+			u.Protocol, u.ExHook, u.Endpoints = "grpc", c.hooks, u.Endpoints[:1]
+			u.Endpoints[0].MaxConnections = int(u.Endpoints[0].Connections)
+			p.facts.OtherCalls = map[string]exhook.OtherCalls{u.Name: {}}
+			p.after(time.Minute)
+			p.facts.OtherCalls[u.Name] = exhook.OtherCalls{Ended: 100, Expired: c.expired}
+			if got := p.after(5 * time.Second); got != c.want {
+				t.Errorf("%s: got %q, want %q", name, got, c.want)
+			}
+		})
+	}
+}

@@ -36,6 +36,7 @@ func (f *finder) upstreams() {
 		f.slowness(&u)
 		f.sourcePorts(&u)
 		f.hooks(&u)
+		f.expiredCalls(&u)
 	}
 	f.pausedEvictions()
 }
@@ -70,10 +71,10 @@ func nameOf(u *admin.Upstream, e *admin.Endpoint) string {
 	return "endpoint " + e.Label() + " of upstream " + u.Name
 }
 
-// isUsable reports whether an endpoint can take another client or call.
-func isUsable(e admin.Endpoint) bool {
+// isUsable reports whether an endpoint serves new clients or calls. Clients are refused if it is full, but gRPC calls wait for their turn.
+func isUsable(u *admin.Upstream, e admin.Endpoint) bool {
 	hasCapacity := e.MaxConnections == 0 || e.Connections < int64(e.MaxConnections)
-	return e.State.InService() && hasCapacity
+	return e.State.InService() && (hasCapacity || u.Protocol == "grpc")
 }
 
 // availability reports each endpoint that is down, busy or nearly full, and an upstream that has no usable endpoint.
@@ -83,6 +84,7 @@ func (f *finder) availability(u *admin.Upstream) {
 		f.add(problem.NoEndpoint, subject, "%s has no endpoints", subject)
 		return
 	}
+	hasHookServers := u.Protocol == "grpc" && u.ExHook != nil // They are meant to work at their limit.
 	for _, node := range u.Nodes() {
 		for _, e := range node {
 			if e.State == admin.Down {
@@ -91,10 +93,12 @@ func (f *finder) availability(u *admin.Upstream) {
 			if e.State.InService() && e.BusyFor >= busyTooLong {
 				f.add(problem.EndpointBusy, subjectOf(u, &e), "%s keeps closing new connections without a response, and accepts only some", nameOf(u, &e))
 			}
-			f.limit(subjectOf(u, &e), "max_connections of "+nameOf(u, &e), e.Connections, int64(e.MaxConnections))
+			if !hasHookServers {
+				f.limit(subjectOf(u, &e), "max_connections of "+nameOf(u, &e), e.Connections, int64(e.MaxConnections))
+			}
 		}
 	}
-	if !slices.ContainsFunc(u.Endpoints, isUsable) {
+	if !slices.ContainsFunc(u.Endpoints, func(e admin.Endpoint) bool { return isUsable(u, e) }) {
 		example := slices.MinFunc(u.Endpoints, func(a, b admin.Endpoint) int { return cmp.Compare(a.State.Rank(), b.State.Rank()) })
 		why := strings.TrimSuffix(fmt.Sprintf("%s is %s: %s", example.Label(), example.State, example.Reason), ": ")
 		work := "clients"

@@ -105,8 +105,8 @@ var kinds = map[Kind]struct {
 	HooksMissing:     {Critical, 0, "start a hook server, or enable the exhook on that node"},
 	HooksUnused:      {Warning, lasting, "check the exhook's url in EMQX; if the nodes call sidecars or another edge, join those by gossip, or remove the hooks here"},
 	HooksDiffer:      {Warning, brief, "list all hooks in exhook.hooks, then disable and enable the exhook in EMQX, which admits every client in between"},
-	HookCallsFailing: {Critical, brief, "check the log and the load of the hook servers, or add more of them"},
-	HookCallsLost:    {Warning, 0, "check the log and the load of the hook servers, or add more of them"},
+	HookCallsFailing: {Critical, brief, "check the log and the load of the hook servers, or add more of them; " + HookOverloadAdvice},
+	HookCallsLost:    {Warning, 0, "check the log and the load of the hook servers, or add more of them; " + HookOverloadAdvice},
 	NodeUnmatched:    {Warning, brief, "set the node of its endpoint to the name of the EMQX node, or give its labelled container EMQX_NODE_NAME"},
 
 	DiscoveryFailing:      {Warning, 0, "restore the source of the endpoints; those that are known stay in use"},
@@ -146,3 +146,7 @@ func (k Kind) isAboutLogins() bool {
 
 // Delay returns how long the condition must last until it is a problem.
 func (k Kind) Delay() time.Duration { return kinds[k].delay }
+
+// HookOverloadAdvice is part of the remedy of each problem that overloaded hook servers cause.
+const HookOverloadAdvice = "in a storm, max_connections at each server's number of threads prevents denied subscriptions, " +
+	"and connect_rate below their capacity also prevents refused logins"
