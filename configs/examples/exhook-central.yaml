@@ -58,7 +58,7 @@ upstreams:
         - {name: message.publish}
       state_file: ${STATE_DIRECTORY:-.}/hooks.json
       retries: 2
-      hedge_after: 200ms
+      #hedge_after: 200ms           # optional: saves logins at a server that hangs, but adds load; not for one-time passwords
       on_failure:
         client.authenticate: deny   # regardless of EMQX's failed_action
         client.authorize: deny

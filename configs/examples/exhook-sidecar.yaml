@@ -24,7 +24,7 @@ listeners:
 upstreams:
   hooks:
     balance: hash                   # by client id
-    endpoints:
+    endpoints:                      # add max_connections, the number of its threads, to each
       - {address: 10.0.0.21:9000}
       - {address: 10.0.0.22:9000}
       - {address: 10.0.0.23:9000}
@@ -35,4 +35,4 @@ upstreams:
         - {name: message.publish, topics: ["site/#"]}
       state_file: ${STATE_DIRECTORY:-.}/exhook.json
       #hide_takeovers: true         # with live moves, if your hook servers track which devices are online
-      hedge_after: 200ms            # after this time, authenticate and authorize calls also go to a second hook server
+      #hedge_after: 200ms           # optional: saves logins at a server that hangs, but adds load; not for one-time passwords

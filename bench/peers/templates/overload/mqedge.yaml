@@ -14,8 +14,7 @@ upstreams:
         - {name: client.authorize}
         - {name: message.publish, topics: ["site/#"]}
       state_file: {{.Dir}}/exhook.json
-      hedge_after: 200ms
     endpoints:
 {{- range .Endpoints}}
-      - {address: {{.}}}
+      - {address: {{.}}{{if $.Limit}}, max_connections: 10{{end}}}
 {{- end}}
