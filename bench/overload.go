@@ -22,6 +22,9 @@ const (
 	pauseAfter     = 3 * time.Second
 	pauseFor       = 2 * time.Second
 
+	fleetSize    = 1640 // The servers need 30 s for their logins.
+	fleetTimeout = 2 * time.Minute
+
 	// maxLateArrival is small against the time of a call. A generator that is later shows that the host also delayed the servers.
 	maxLateArrival = 20 * time.Millisecond
 )
@@ -35,6 +38,20 @@ func tooManyLogins(_ context.Context, b *bed, _ settings) (report.Measurement, e
 	}
 	m.Value = 100 * float64(r.UsefulCalls) / (callCapacity * overloadWindow.Seconds())
 	m.Shares["logins accepted"] = percent(r.Accepted, r.Logins)
+	return m, nil
+}
+
+// returningFleet measures the time until 90 % of a fleet is back. Its devices arrive as in tooManyLogins, but try again.
+func returningFleet(_ context.Context, b *bed, _ settings) (report.Measurement, error) {
+	m, r, err := b.callBusyServers(overload.Options{Logins: 3 * loginCapacity, Fleet: fleetSize, For: fleetTimeout})
+	if err != nil {
+		return m, err
+	}
+	m.Value = r.FleetTook.Seconds()
+	m.Shares = map[string]float64{"devices back": percent(r.Accepted, fleetSize), "of them complete": percent(r.Complete, r.Accepted)}
+	if r.FleetTook == fleetTimeout {
+		m.Remark("the fleet was not back when the measurement ended")
+	}
 	return m, nil
 }
 

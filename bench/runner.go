@@ -64,7 +64,8 @@ func (r *runner) present(ctx context.Context, result *report.Report) (present []
 		fmt.Fprintln(r.progress, "skipped:", err)
 	}
 	binary := r.mqedge
-	if binary == "" && (wanted(r.peers, "mqedge") || wanted(r.peers, "mqedge-live") || wanted(r.peers, "mqedge-translate")) {
+	needsMqedge := slices.ContainsFunc(peers.All("mqedge", r.root), func(p peers.Peer) bool { return p.IsMqedge() && wanted(r.peers, p.Name) })
+	if binary == "" && needsMqedge {
 		if binary, err = build(ctx, r.dir); err != nil {
 			leaveOut(err)
 		}

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -131,11 +132,12 @@ func callScenarios() []scenario {
 func overloadScenarios() []scenario {
 	all := []scenario{
 		{name: "overload-logins", title: "capacity that serves logins in time, at 3 times the capacity (more is better)", more: true, target: &report.Target{Value: 90}, measure: tooManyLogins},
+		{name: "overload-fleet", title: "time until 90 % of a fleet that retries is back", unit: "s", measure: returningFleet},
 		{name: "overload-messages", title: "logins that succeed beside messages at twice the capacity (more is better)", more: true, target: &report.Target{Value: 99}, measure: tooManyMessages},
 		{name: "overload-pause", title: "logins that fail at 85 % load with a pause of 2 s", target: &report.Target{BestPeer: true}, measure: pausedServers},
 	}
 	for i := range all {
-		all[i].unit, all[i].against = "%", forBusy
+		all[i].unit, all[i].against = cmp.Or(all[i].unit, "%"), forBusy
 		all[i].grpc, all[i].busy, all[i].slow = true, true, true
 	}
 	return all
@@ -184,8 +186,10 @@ func (s scenario) takes(p peers.Peer, set settings) bool {
 		return false
 	case len(set.peers) > 0:
 		return true
-	case set.quick || p.IsMqedge():
+	case set.quick:
 		return p.Variant() == ""
+	case p.IsMqedge():
+		return p.Variant() == "" || p.Variant() == "limit"
 	}
 	return slices.Contains(s.against, p.Variant())
 }

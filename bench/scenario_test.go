@@ -26,7 +26,7 @@ func TestVariantsTakePartWhereTheyCanBeTheBest(t *testing.T) {
 		"setup-plain":     "nginx nginx-4k-w1 haproxy haproxy-4k-w1 mqedge",
 		"bulk-plain-up-8": "nginx-64k nginx-64k-w1 haproxy-64k haproxy-64k-w1 mqedge",
 		"grpc-full":       "nginx-grpc nginx-grpc-w1 haproxy-grpc haproxy-grpc-w1 mqedge",
-		"overload-pause":  "nginx-grpc-w1 nginx-limit-w1 haproxy-grpc-w1 haproxy-limit-w1 mqedge",
+		"overload-pause":  "nginx-grpc-w1 nginx-limit-w1 haproxy-grpc-w1 haproxy-limit-w1 mqedge mqedge-limit",
 		"http-256":        "nginx nginx-w1 haproxy haproxy-w1 mqedge",
 	} {
 		if got := taking(name, settings{}); got != want {

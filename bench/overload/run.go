@@ -17,6 +17,8 @@ type Options struct {
 	Logins, Messages float64       // Arrivals per second. Their sum must be positive.
 	WarmUp, For      time.Duration // The result counts what begins during For, which follows WarmUp.
 	Seed             uint64
+	// Fleet, if it is set, is the number of devices that arrive. They retry until 90 % are accepted, or For is over. Messages must be 0.
+	Fleet int
 }
 
 // Result counts what began in the measured period.
@@ -30,6 +32,8 @@ type Result struct {
 
 	P50, P99 time.Duration // Duration of accepted logins.
 	LateP99  time.Duration // Delay of arrivals by the generator.
+
+	FleetTook time.Duration // The time until 90 % of Options.Fleet were accepted, or else Options.For.
 }
 
 // tally collects a Result from concurrent logins and messages.
@@ -71,6 +75,9 @@ func run(ctx context.Context, n *node, opts Options) (Result, error) {
 	if err := n.load(calls); err != nil {
 		return Result{}, err
 	}
+	if opts.Fleet > 0 {
+		return runFleet(calls, n, opts), ctx.Err()
+	}
 	var (
 		measured, ignored tally
 		counted, others   sync.WaitGroup
@@ -102,14 +109,15 @@ func (t *tally) job(ctx context.Context, n *node, a arrival) func() {
 	return func() { t.publish(ctx, n, a.device) }
 }
 
-func (t *tally) login(ctx context.Context, n *node, device int) {
+// login reports whether the device is accepted.
+func (t *tally) login(ctx context.Context, n *node, device int) bool {
 	began := time.Now()
 	accepted, answered := n.login(ctx, device)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.counts.Logins++
-	if !accepted {
-		return
+	if !accepted || ctx.Err() != nil { // The end of the run cuts calls short.
+		return false
 	}
 	t.took.Record(time.Since(began))
 	t.counts.Accepted++
@@ -117,6 +125,13 @@ func (t *tally) login(ctx context.Context, n *node, device int) {
 	if answered == LoginCalls {
 		t.counts.Complete++
 	}
+	return true
+}
+
+func (t *tally) accepted() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.counts.Accepted
 }
 
 func (t *tally) publish(ctx context.Context, n *node, device int) {

@@ -55,7 +55,7 @@ func All(mqedge string, root Root) []Peer {
 		}
 	}
 	if mqedge != "" {
-		all = append(all, Mqedge(mqedge), Mqedge(mqedge).tuned("live"), Mqedge(mqedge).tuned("translate"))
+		all = append(all, Mqedge(mqedge), Mqedge(mqedge).tuned("limit"), Mqedge(mqedge).tuned("live"), Mqedge(mqedge).tuned("translate"))
 	}
 	return all
 }
@@ -165,6 +165,9 @@ type settings struct {
 	Module          string // nginx's stream module, unless it is built in
 }
 
+// grpcErrorPage replaces HAProxy's HTML page for calls that expire in its queue, which crashes EMQX's gRPC client.
+const grpcErrorPage = "HTTP/1.1 200 OK\r\ncontent-type: application/grpc\r\ngrpc-status: 14\r\ncontent-length: 0\r\n\r\n"
+
 func (p Peer) writeConfig(ctx context.Context, s settings) (path string, err error) {
 	if p.template == "nginx.conf" && !s.Calls && !s.HTTP {
 		if s.Module, err = p.streamModule(ctx); err != nil {
@@ -186,6 +189,11 @@ func (p Peer) writeConfig(ctx context.Context, s settings) (path string, err err
 		folder += "http/"
 	case len(s.WebSockets) > 0:
 		folder += "mixed/"
+	}
+	if s.Limit && p.Family == "haproxy" {
+		if err := os.WriteFile(filepath.Join(s.Dir, "unavailable.http"), []byte(grpcErrorPage), 0o644); err != nil {
+			return "", err
+		}
 	}
 	t, err := template.ParseFS(templates, folder+p.template)
 	if err != nil {
