@@ -438,7 +438,7 @@ upstreams:
       # The ExHook protocol version in which hook servers are called. "" negotiates it with each server, and prefers the version of EMQX.
       # Calls in v1, from EMQX 4, are not converted.
       #call_as: ""
-      # Upper bounds for the concurrent calls to each hook server. mqedge finds a lower limit by itself when a server is overloaded. Up to
+      # Upper bounds for the concurrent calls to each hook server. Prefer the endpoint's max_connections, which covers all calls. Up to
       # 16,384 further calls wait in each queue. A call that times out while it waits gets the on_failure response.
       #in_flight:
         #deciding: 16384            # The limit for client.authenticate and client.authorize.
