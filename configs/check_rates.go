@@ -8,12 +8,10 @@ func (c *checker) rates(l *Listener, path string) {
 	if len(l.Unlimited) > 0 && l.MaxConnectionsPerIP == 0 && l.ConnectRate.PerSecond == 0 && !c.failed(path+".max_connections_per_ip") && !c.failed(path+".connect_rate") {
 		c.warnf(path+".unlimited", "has no effect without max_connections_per_ip or connect_rate: set one of them, or remove this key")
 	}
-	c.rate(l.ConnectRate, path+".connect_rate")
-	waiting := l.ConnectRate.Queue
-	if l.TLS != nil {
-		c.rate(l.TLS.FullHandshakes, path+".tls.full_handshakes")
-		waiting += l.TLS.FullHandshakes.Queue
-	}
+	connects, handshakes := l.Rates()
+	c.rate(connects, path+".connect_rate")
+	c.rate(handshakes, path+".tls.full_handshakes")
+	waiting := connects.Queue + handshakes.Queue
 	at := path + ".max_half_open"
 	if l.MaxHalfOpen > 0 && l.MaxHalfOpen <= waiting && !c.failed(at) {
 		c.warnf(at, "queued clients count as half-open, so the limit of %d is reached before the rate limits' queues are full: "+
@@ -27,7 +25,7 @@ func (c *checker) rate(r Rate, path string) {
 		return
 	}
 	if r.PerSecond == 0 {
-		if r != defaults[Rate]() {
+		if r.Burst != 0 || r.Queue != 0 || r.Wait != 0 {
 			c.warnf(path, "has no effect without per_second: set the rate, or remove this section")
 		}
 		return

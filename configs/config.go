@@ -160,10 +160,12 @@ type TLS struct {
 
 // Rate limits how many are accepted in a second. The others wait in a queue. They are refused if it is full or they have waited too long.
 type Rate struct {
-	PerSecond int           `yaml:"per_second" min:"0" max:"1000000"` // 0: no limit
-	Burst     int           `yaml:"burst" min:"0" max:"1000000"`      // 0: as many as in a second
-	Queue     int           `yaml:"queue" min:"0" max:"1000000"`      // 0: none wait
-	Wait      time.Duration `yaml:"wait"`                             // 0: as long as it takes
+	PerSecond int           `yaml:"per_second" min:"0" max:"1000000"`                   // 0: no limit
+	Burst     int           `yaml:"burst" min:"0" max:"1000000"`                        // 0: as many as in a second
+	Queue     int           `yaml:"queue" min:"0" max:"1000000" written:"QueueWritten"` // see [Listener.Rates]
+	Wait      time.Duration `yaml:"wait"`                                               // 0: as long as it takes
+
+	QueueWritten bool
 }
 
 // Certificate is a certificate chain with its key, in PEM files.

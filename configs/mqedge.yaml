@@ -177,7 +177,9 @@ listeners:
       full_handshakes:
         per_second: 0               # Full handshakes per second. 0 means no limit.
         burst: 0                    # How many handshakes can start at once after a quiet period. 0 uses the value of per_second.
-        queue: 0                    # How many clients can wait. Further clients are closed with the reason handshake_rate.
+        # How many clients can wait. Further clients are closed with the reason handshake_rate. If the key is not written, it is
+        # chosen as for connect_rate.
+        #queue: 0
         # How long a client can wait in the queue. 0 means no limit. This time does not count towards handshake_timeout.
         wait: 0s
       legacy: false                 # Accepts SHA-1, RSA key exchange and other outdated features, for old devices. This is insecure.
@@ -222,7 +224,9 @@ listeners:
       per_second: 0                 # New connections per second. 0 means no limit.
       # How many connections are accepted at once after a quiet period. 0 uses the value of per_second. The minimum is 1% of per_second.
       burst: 0
-      queue: 0                      # How many clients can wait. Further clients are refused.
+      # How many clients can wait. Further clients are refused. If the key is not written, it is 5 times per_second, reduced to keep both
+      # rates' queues below half of max_half_open and max_connections.
+      #queue: 0
       wait: 0s                      # A client that has waited this long is refused. 0 means no limit.
     # Settings for the protocols mqtt, mqtt_ws and auto.
     mqtt:

@@ -17,7 +17,9 @@ func (c *Config) YAML() []byte { return printer{}.file(c) }
 
 // Public is YAML without the values of the fields that are tagged as secrets. It has the keys that YAML leaves out, because clients of the API
 // rely on these fields.
-func (c *Config) Public() []byte { return printer{allKeys: true, hideSecrets: true}.file(c) }
+func (c *Config) Public() []byte {
+	return printer{allKeys: true, hideSecrets: true}.file(c.withQueuesInForce())
+}
 
 // printer writes values as in a file.
 type printer struct{ allKeys, hideSecrets bool }

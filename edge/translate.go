@@ -206,6 +206,7 @@ func liveMoveSettings(m configs.LiveMove) translate.Settings {
 
 // settings translates all but TLS, the addresses of clients, the limit for slow ones, and the routes.
 func settings(l *configs.Listener) *proxy.Settings {
+	connects, handshakes := l.Rates()
 	s := &proxy.Settings{
 		Protocol:         proxy.Protocol(l.Protocol),
 		RedirectPort:     l.RedirectPort,
@@ -216,7 +217,7 @@ func settings(l *configs.Listener) *proxy.Settings {
 		ConnectTimeout: l.MQTT.ConnectTimeout, MaxConnectSize: int(l.MQTT.MaxConnectSize), OneEndpoint: !l.MQTT.Retry,
 		MaxConnections: l.MaxConnections, MaxWaiting: l.MaxConnectionsQueue, MaxWait: l.MaxConnectionsWait,
 		MaxConnectionsPerIP: l.MaxConnectionsPerIP,
-		MaxHalfOpen:         l.MaxHalfOpen, ConnectRate: limit(l.ConnectRate),
+		MaxHalfOpen:         l.MaxHalfOpen, ConnectRate: limit(connects),
 		Policy: proxy.Policy{TrustForwarded: l.WebSocket.TrustForwarded}, HealthPath: l.WebSocket.HealthPath,
 		KeepAliveMultiplier: l.MQTT.KeepAliveMultiplier.Float(), TemporaryConnack: l.MQTT.TemporaryRefusals == "connack",
 	}
@@ -226,7 +227,7 @@ func settings(l *configs.Listener) *proxy.Settings {
 	s.MatchClientID = l.MQTT.MatchIdentity == "client_id" || l.MQTT.MatchIdentity == "both"
 	s.MatchUsername = l.MQTT.MatchIdentity == "username" || l.MQTT.MatchIdentity == "both"
 	if l.TLS != nil {
-		s.FullHandshakes = limit(l.TLS.FullHandshakes)
+		s.FullHandshakes = limit(handshakes)
 		s.Identity, s.NeedsIdentity = certs.Identity(l.TLS.Identity), l.TLS.Identity != "" && l.TLS.ClientAuth != "none"
 	}
 	if p := l.ProxyProtocol; p != nil {
