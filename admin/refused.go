@@ -24,6 +24,9 @@ type RefusedList struct {
 	Total   int             `json:"total"`   // that match
 	Refused []refused.Entry `json:"refused"` // the latest first; up to the limit
 
+	// Addresses is the number of addresses among all that match. Older servers omit it.
+	Addresses int `json:"addresses,omitempty"`
+
 	// Unidentified is the number of entries that might match too, but whose CONNECT packet was not read. It is nil if the query does not need
 	// that packet, or if the server is too old to tell.
 	Unidentified *int `json:"unidentified,omitempty"`
@@ -43,6 +46,7 @@ func (s *Server) refused(w http.ResponseWriter, r *http.Request) {
 	}
 	all := orEmpty(s.findRefused(query))
 	list := RefusedList{Total: len(all), Refused: all[:min(len(all), query.Limit)], TCPListeners: s.tcpListeners(query)}
+	list.Addresses = refused.CountAddresses(all)
 	w.Header().Set(filtersHeader, applied(query.parameters()))
 	if query.NeedsConnect() {
 		query.Filter = query.Undecided()

@@ -32,7 +32,7 @@ func TestRefusedClientsAreFound(t *testing.T) {
 			t.Errorf("%+v: %+v, %v", test.query, list, err)
 		}
 	}
-	if list, err := c.Refused(context.Background(), admin.RefusedQuery{Limit: 1}); err != nil || list.Total != 3 || len(list.Refused) != 1 || list.Refused[0].Count != 91 {
+	if list, err := c.Refused(context.Background(), admin.RefusedQuery{Limit: 1}); err != nil || list.Total != 3 || list.Addresses != 3 || len(list.Refused) != 1 || list.Refused[0].Count != 91 {
 		t.Errorf("got %+v, %v", list, err)
 	}
 }

@@ -31,7 +31,7 @@ func RenderRefused(w io.Writer, query admin.RefusedQuery, list admin.RefusedList
 		p.table(rows)
 		p.text.WriteByte('\n')
 	}
-	p.line(0, countRefused(query, list))
+	p.line(0, countRefused(query, list)+fromAddresses(list))
 	if note := refusedWithoutID(query, list); note != "" {
 		p.line(0, note)
 	}
@@ -100,4 +100,12 @@ func countRefused(query admin.RefusedQuery, list admin.RefusedList) string {
 	default:
 		return numtext.Grouped(shown) + " clients were not served"
 	}
+}
+
+// fromAddresses qualifies the number of clients, because one device with random ids counts as many.
+func fromAddresses(list admin.RefusedList) string {
+	if list.Total <= 1 || list.Addresses == 0 {
+		return ""
+	}
+	return ", from " + numtext.Count(list.Addresses, "address")
 }

@@ -15,8 +15,8 @@ func (f *finder) logins() {
 	for _, h := range f.judge.Update(f.Logins, f.connected(), f.now) {
 		subject, name := f.namesOf(h.Subject)
 		kind := kindOf(h)
-		f.add(kind, subject, "most logins at %s fail, and %s: %s cannot log in; the most common reason is %s: %s",
-			name, describeFleet(h), numtext.Count(h.Clients, "client"), h.Cause.Reason, h.Cause.What)
+		f.add(kind, subject, "most logins at %s fail, and %s: %s; the most common reason is %s: %s",
+			name, describeFleet(h), describeFailing(h), h.Cause.Reason, h.Cause.What)
 		if prefersRemedyOfCause(kind, h.Cause) {
 			f.advise(h.Cause.Remedy)
 		}
@@ -68,6 +68,15 @@ func kindOf(h logins.History) problem.Kind {
 		return problem.EndpointLoginsFailing
 	}
 	return problem.LoginsFailing
+}
+
+// describeFailing says how many clients fail, and from how many addresses, because one device with random ids counts as many clients.
+func describeFailing(h logins.History) string {
+	text := numtext.Count(h.Clients, "client") + " cannot log in"
+	if h.Addresses == 0 {
+		return text
+	}
+	return text + " from " + numtext.Count(h.Addresses, "address")
 }
 
 // describeFleet says how many clients a subject serves, and how many it had if it has lost some in a lockout.

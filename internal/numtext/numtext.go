@@ -25,6 +25,9 @@ func Count[N Integer](n N, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
+	if strings.HasSuffix(noun, "ss") {
+		return Grouped(n) + " " + noun + "es"
+	}
 	return Grouped(n) + " " + noun + "s"
 }
 

@@ -31,6 +31,15 @@ func (all failures) clients() (n int) {
 	return n
 }
 
+// addresses counts the addresses that the clients come from.
+func (all failures) addresses() int {
+	seen := make(map[uint64]bool)
+	for _, f := range all {
+		seen[f.Client.Address] = true
+	}
+	return len(seen)
+}
+
 // devices counts the failing devices. A device may make up a name for each attempt, so an address counts for no more devices than were
 // served from there, or than have come again with the same name.
 func (all failures) devices() (n int) {

@@ -34,10 +34,11 @@ const (
 // History is what a judge remembers of a subject. It is passed to the next process in an upgrade.
 type History struct {
 	Subject
-	Level   Level   `json:"level,omitempty"`
-	Clients int     `json:"clients,omitempty"` // How many clients fail. It is 0 if the level is Fine.
-	Cause   Failure `json:"cause,omitzero"`    // Why most of them fail.
-	Through string  `json:"through,omitempty"` // The listener of the latest failure.
+	Level     Level   `json:"level,omitempty"`
+	Clients   int     `json:"clients,omitempty"`   // How many clients fail. It is 0 if the level is Fine.
+	Addresses int     `json:"addresses,omitempty"` // How many addresses they have. Older versions do not pass it on.
+	Cause     Failure `json:"cause,omitzero"`      // Why most of them fail.
+	Through   string  `json:"through,omitempty"`   // The listener of the latest failure.
 
 	Connected int       `json:"connected,omitempty"`
 	Fleet     [2]Fleet  `json:"fleet"`              // In this period and the previous one.
@@ -113,11 +114,13 @@ func (h *History) judge(all failures, t Tally, now time.Time) {
 	h.Level = level
 	if level == Fine {
 		h.Clients = 0
+		h.Addresses = 0
 		h.Cause = Failure{}
 		h.FineAt = now
 		return
 	}
 	h.Clients = failing.clients()
+	h.Addresses = failing.addresses()
 	h.Cause = failing.cause()
 }
 

@@ -11,12 +11,12 @@ import (
 // maxEntries limits the history. An entry takes about half a KiB, and at most 3 KiB.
 const maxEntries = 1000
 
-// History keeps the latest entries. If it is full, the oldest entry of the most frequent kind makes room, so that many refusals of one
+// History keeps the latest entries. If it is full, an entry of the most frequent kind is evicted, so that many refusals of one
 // kind displace no others. The zero value is empty and ready. Its methods may be called concurrently.
 type History struct {
 	mu      sync.Mutex
 	entries map[key]*list.Element
-	kinds   map[kind]*list.List // of *Entry, the latest last; none is empty
+	kinds   map[kind]*evictionQueue // none is empty
 }
 
 // kind is the same for refusals that the same remedy prevents.
@@ -46,7 +46,7 @@ func (h *History) Add(e Entry) {
 		return
 	}
 	if h.entries == nil {
-		h.entries, h.kinds = make(map[key]*list.Element), make(map[kind]*list.List)
+		h.entries, h.kinds = make(map[key]*list.Element), make(map[kind]*evictionQueue)
 	}
 	var own *Entry
 	if len(h.entries) < maxEntries {
@@ -58,10 +58,10 @@ func (h *History) Add(e Entry) {
 	own.bound()
 	of := h.kinds[own.kind()]
 	if of == nil {
-		of = list.New()
+		of = newEvictionQueue()
 		h.kinds[own.kind()] = of
 	}
-	h.entries[own.key()] = of.PushBack(own)
+	h.entries[own.key()] = of.add(own)
 }
 
 // repeat adds an attempt to the entry of its client.
@@ -75,20 +75,20 @@ func (h *History) repeat(known *list.Element, e *Entry) {
 		return
 	}
 	old.setDetails(e)
-	h.kinds[old.kind()].MoveToBack(known)
+	h.kinds[old.kind()].refresh(known)
 }
 
-// makeRoom removes the oldest entry of the kind with the most, and returns it.
+// makeRoom removes an entry of the kind with the most, and returns it.
 func (h *History) makeRoom() *Entry {
-	var most *list.List
-	for _, l := range h.kinds {
-		if most == nil || l.Len() > most.Len() {
-			most = l
+	var most *evictionQueue
+	for _, q := range h.kinds {
+		if most == nil || q.size > most.size {
+			most = q
 		}
 	}
-	oldest := most.Remove(most.Front()).(*Entry)
+	oldest := most.evict()
 	delete(h.entries, oldest.key())
-	if most.Len() == 0 {
+	if most.size == 0 {
 		delete(h.kinds, oldest.kind())
 	}
 	return oldest
@@ -112,4 +112,13 @@ func (h *History) Find(f Filter) []Entry {
 // Sort sorts entries by time, the latest first.
 func Sort(all []Entry) {
 	slices.SortFunc(all, func(a, b Entry) int { return cmp.Or(b.Time.Compare(a.Time), a.Address.Compare(b.Address)) })
+}
+
+// CountAddresses returns from how many addresses the entries come.
+func CountAddresses(all []Entry) int {
+	seen := make(map[netip.Addr]bool)
+	for i := range all {
+		seen[all[i].Address] = true
+	}
+	return len(seen)
 }
