@@ -237,7 +237,8 @@ func (c *client) refusedEntry(listener, why string, x refused.Explanation, attem
 		e.Protocol = ""
 	}
 	if n := len(attempts); n > 0 {
-		e.Endpoint, e.EndpointName = attempts[n-1].Addr, attempts[n-1].Name
+		last := attempts[n-1]
+		e.Endpoint, e.EndpointName, e.Node = last.Addr, last.Name, last.Node
 	}
 	connect := c.connect.unpack()
 	e.ClientID, e.Username, e.MQTTVersion = c.connect.chosenID(), connect.Username, connect.Version()

@@ -51,7 +51,7 @@ func (e *endpointLink) earlier() []accesslog.Attempt {
 
 // attempt describes the present endpoint for the access log.
 func (e *endpointLink) attempt() accesslog.Attempt {
-	return accesslog.Attempt{Addr: e.lease.Addr(), Name: e.lease.Name(), ConnectTime: e.connectTime.duration()}
+	return accesslog.Attempt{Addr: e.lease.Addr(), Name: e.lease.Name(), Node: e.lease.Node(), ConnectTime: e.connectTime.duration()}
 }
 
 // release returns the lease and the source port, and must be called once. It works on copies, because others may still read the link.

@@ -56,7 +56,7 @@ func (p *page) unseenLogins(listeners []string) {
 func circumstances(e *refused.Entry) string {
 	var parts []string
 	for _, part := range []struct{ what, value string }{
-		{"certificate of ", e.CommonName}, {"user name ", e.Username}, {"server name ", e.ServerName}, {"TLS ", e.TLSVersion},
+		{"certificate of ", e.CommonName}, {"user name ", e.Username}, {"server name ", e.ServerName}, {"TLS ", e.TLSVersion}, {"node ", e.Node},
 	} {
 		if part.value != "" {
 			parts = append(parts, part.what+visible(part.value))

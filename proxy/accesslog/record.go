@@ -60,6 +60,7 @@ type Record struct {
 type Attempt struct {
 	Addr        string
 	Name        string `json:",omitempty"` // "" for none
+	Node        string `json:",omitempty"` // "" if it is not known
 	ConnectTime time.Duration
 	Failed      bool          // it did not serve the connection; "-" is printed as the connect time
 	Lasted      time.Duration `json:",omitempty"` // until it failed; 0 = unknown

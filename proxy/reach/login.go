@@ -151,7 +151,7 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 			return a.commit(), r, nil
 		}
 		lasted := time.Since(l.started)
-		l.failed = append(l.failed, accesslog.Attempt{Addr: lease.Addr(), Name: lease.Name(), ConnectTime: a.took, Failed: true, Lasted: lasted})
+		l.failed = append(l.failed, accesslog.Attempt{Addr: lease.Addr(), Name: lease.Name(), Node: lease.Node(), ConnectTime: a.took, Failed: true, Lasted: lasted})
 		if isClientGone(err) || err == ErrCanceled {
 			a.lease.Done(balancer.Broken)
 			return Endpoint{}, Response{}, err

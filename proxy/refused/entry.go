@@ -35,6 +35,7 @@ type Entry struct {
 	Upstream     string `json:"upstream"` // It is not known for HTTP requests and gRPC calls.
 	Endpoint     string `json:"endpoint"` // The last one that was tried.
 	EndpointName string `json:"endpoint_name,omitempty"`
+	Node         string `json:"endpoint_node,omitempty"`
 }
 
 // ID returns the client id as the client sent it.
@@ -50,7 +51,7 @@ func (e *Entry) Traits() *group.Client {
 	return &group.Client{
 		ClientID: e.ID(), Username: e.Username, MQTTVersion: e.MQTTVersion, Unidentified: e.ID() == "" && e.Username == "",
 		Address: e.Address, Identity: e.CommonName, TLSVersion: cmp.Or(e.TLSVersion, group.NoTLS), TLSCipher: e.TLSCipher,
-		Listener: e.Listener, Protocol: e.Protocol, Upstream: e.Upstream, Endpoint: e.Endpoint, EndpointName: e.EndpointName,
+		Listener: e.Listener, Protocol: e.Protocol, Upstream: e.Upstream, Endpoint: e.Endpoint, EndpointName: e.EndpointName, Node: e.Node,
 		Reason: e.Reason, Attempts: e.Count,
 	}
 }
@@ -81,7 +82,7 @@ func (e *Entry) setDetails(latest *Entry) {
 	}
 	e.Time, e.TLSVersion, e.Protocol = latest.Time, latest.TLSVersion, latest.Protocol
 	e.MQTTVersion, e.TLSCipher = latest.MQTTVersion, latest.TLSCipher
-	e.Upstream, e.Endpoint, e.EndpointName = latest.Upstream, latest.Endpoint, latest.EndpointName
+	e.Upstream, e.Endpoint, e.EndpointName, e.Node = latest.Upstream, latest.Endpoint, latest.EndpointName, latest.Node
 	set(&e.Username, cut(latest.Username))
 	set(&e.ServerName, cut(latest.ServerName))
 	set(&e.Error, safetext.Shorten(latest.Error, maxText)) // A long path must not push out the reason after it.

@@ -173,7 +173,7 @@ func (t *transport) try(r *http.Request, a *attempt, lease *balancer.Lease) (*ht
 	began := time.Now()
 	answer, err := t.http.RoundTrip(out)
 	connected := time.Duration(a.took.Load())
-	x.attempts = append(x.attempts, accesslog.Attempt{Addr: lease.Addr(), Name: lease.Name(), ConnectTime: connected, Failed: err != nil})
+	x.attempts = append(x.attempts, accesslog.Attempt{Addr: lease.Addr(), Name: lease.Name(), Node: lease.Node(), ConnectTime: connected, Failed: err != nil})
 	if connected > 0 {
 		lease.Established(connected)
 	}
