@@ -23,12 +23,15 @@ const (
 	moreHeader  = "X-More"
 	// unidentifiedHeader has ConnectionList.Unidentified.
 	unidentifiedHeader = "X-Unidentified-Count"
+	// sortHeader confirms the parameter sort, which older servers ignore.
+	sortHeader = "X-Sort"
 )
 
 // ConnectionList has some of the connections that match.
 type ConnectionList struct {
 	Total       int                `json:"total"` // that match
 	Connections []proxy.Connection `json:"connections"`
+	Sort        Sort               `json:"sort,omitempty"`
 
 	// Unidentified is the number of connections that might match too, but whose CONNECT packet was not read. It is nil if the filter does not
 	// need that packet, or if the server is too old to tell.
@@ -41,7 +44,12 @@ func (s *Server) connections(w http.ResponseWriter, r *http.Request) {
 		fail(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	total, some := s.o.Source.Connections(filter, limit)
+	by := Sort(r.URL.Query().Get("sort"))
+	if err := by.Check(limit); err != nil {
+		fail(w, http.StatusBadRequest, err.Error())
+		return
+	}
+	total, some := s.findConnections(filter, by, limit)
 	if total == 0 {
 		if missing := s.unknown(filter); missing != "" {
 			fail(w, http.StatusNotFound, missing)
@@ -53,6 +61,9 @@ func (s *Server) connections(w http.ResponseWriter, r *http.Request) {
 	if filter.NeedsConnect() {
 		n, _ := s.o.Source.Connections(filter.Undecided(), 0)
 		w.Header().Set(unidentifiedHeader, strconv.Itoa(n))
+	}
+	if by != "" {
+		w.Header().Set(sortHeader, string(by))
 	}
 	if total > limit {
 		w.Header().Set(moreHeader, "true")
@@ -126,7 +137,7 @@ func (s *Server) kick(w http.ResponseWriter, r *http.Request) {
 // Connections requests up to limit live connections; 0 leaves the limit to the server. If the server is too old to know a filter, the
 // client applies it.
 func (c *Client) Connections(ctx context.Context, f group.Filter, limit int) (ConnectionList, error) {
-	list, filtered, err := c.connections(ctx, f, limit)
+	list, filtered, err := c.connections(ctx, f.Query(), limit)
 	if err != nil || filtered {
 		return list, err
 	}
@@ -134,8 +145,9 @@ func (c *Client) Connections(ctx context.Context, f group.Filter, limit int) (Co
 }
 
 // connections sends one request, and reports whether the server confirms that it has applied the whole filter.
-func (c *Client) connections(ctx context.Context, f group.Filter, limit int) (list ConnectionList, filtered bool, err error) {
-	header, err := c.fetch(ctx, http.MethodGet, "/api/v1/connections?"+withLimit(f.Query(), limit), &list.Connections)
+func (c *Client) connections(ctx context.Context, q url.Values, limit int) (list ConnectionList, filtered bool, err error) {
+	wanted := applied(q)
+	header, err := c.fetch(ctx, http.MethodGet, "/api/v1/connections?"+withLimit(q, limit), &list.Connections)
 	if err != nil {
 		return ConnectionList{}, false, err
 	}
@@ -145,7 +157,8 @@ func (c *Client) connections(ctx context.Context, f group.Filter, limit int) (li
 	if n, err := strconv.Atoi(header.Get(unidentifiedHeader)); err == nil {
 		list.Unidentified = &n
 	}
-	return list, header.Get(filtersHeader) == applied(f.Query()), nil
+	list.Sort = Sort(header.Get(sortHeader))
+	return list, header.Get(filtersHeader) == wanted, nil
 }
 
 // withLimit adds a limit to parameters unless it is 0, and encodes them.

@@ -34,7 +34,7 @@ func (c *Client) filterHere(ctx context.Context, f group.Filter, limit int, list
 		return list, nil
 	}
 	if len(list.Connections) < list.Total && list.Total <= maxFilteredHere {
-		if list, _, err = c.connections(ctx, f, maxFilteredHere); err != nil {
+		if list, _, err = c.connections(ctx, f.Query(), maxFilteredHere); err != nil {
 			return ConnectionList{}, err
 		}
 	}

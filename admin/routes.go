@@ -31,6 +31,7 @@ GET  /api/v1/version
 GET  /api/v1/connections           ?client_id=X &client_id_prefix=X &username=NAME &address=ADDR_OR_NETWORK &identity=NAME
                                    &listener=NAME &upstream=NAME &endpoint=ADDR &limit=N (1000)
                                    &tls_version=1.0 (or none) &tls_cipher=CBC &mqtt_version=3.1.1 &protocol=mqtt
+                                   &sort=in (or out, total) for those with the most traffic
 DELETE /api/v1/connections         ?client_id=X
 GET  /api/v1/connections/groups    the largest groups: the same filters, and ?by=username (or network, endpoint, mqtt_version, tls_version)
 GET  /api/v1/refused               clients that were not served, and why: the filters of connections, and ?reason=X &since=10m

@@ -34,11 +34,19 @@ func RenderConnections(w io.Writer, list admin.ConnectionList, now time.Time, wi
 		if fullWidth(rows) > width {
 			hint = "--wide shows all columns in full"
 		}
-		p.table(p.without(rows, "NODE", "CIPHER", "PROTOCOL", ">KEEPALIVE", ">OUT", ">IN", "LISTENER", "USER NAME", "IDENTITY"))
+		p.table(p.without(rows, optionalColumns(list)...))
 		p.text.WriteByte('\n')
 	}
 	p.line(0, sentence(count(list), hint))
 	return p.write(w)
+}
+
+// optionalColumns returns the columns in the order in which a narrow screen loses them. A list that is sorted by traffic keeps that.
+func optionalColumns(list admin.ConnectionList) []string {
+	if list.Sort != "" {
+		return []string{"CIPHER", "PROTOCOL", "MOVE", "TLS", "MQTT", ">KEEPALIVE", "LISTENER", "NODE", "USER NAME", "IDENTITY"}
+	}
+	return []string{"NODE", "CIPHER", "PROTOCOL", ">KEEPALIVE", ">OUT", ">IN", "LISTENER", "USER NAME", "IDENTITY"}
 }
 
 // Unidentified explains which connections a filter could not check, or returns "".

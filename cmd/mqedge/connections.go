@@ -26,7 +26,7 @@ func newConnections() *cobra.Command {
 		Short:      "List the connections of a running mqedge",
 		SuggestFor: []string{"clients", "sessions", "list", "ls"},
 		Long: `List the open connections of one edge that match all given filters: at most --limit
-of them, in no particular order. --by counts all of them instead, and shows the
+of them, unsorted without --sort. --by counts all of them instead, and shows the
 largest groups. CLIENT_ID is short for --client-id.
 
 The client id, the user name and the MQTT version come from the CONNECT packet, which
@@ -49,6 +49,12 @@ Exit codes: 0 success, 1 mqedge did not respond, or no client has the given clie
 			if l.by, err = byOf(cmd, false); err != nil {
 				return err
 			}
+			if err := l.sort.Check(l.limit); err != nil {
+				return fmt.Errorf("--sort: %w", err)
+			}
+			if l.sort != "" && l.by != "" {
+				return errors.New("--sort lists connections, and --by counts them: give only one")
+			}
 			return f.ask(func(ctx context.Context, c *admin.Client) error {
 				return l.run(ctx, c, cmd.OutOrStdout(), cmd.ErrOrStderr())
 			})
@@ -57,6 +63,8 @@ Exit codes: 0 success, 1 mqedge did not respond, or no client has the given clie
 	f.add(cmd)
 	f.addFilters(cmd, nil)
 	f.addBy(cmd, false)
+	cmd.Flags().StringVar((*string)(&l.sort), "sort", "", "list first the connections with the most bytes in this `DIRECTION`: in (from the client), out, total")
+	f.completeFlag(cmd, "sort", oneOf(admin.Sorts()...))
 	cmd.Flags().IntVar(&l.limit, "limit", defaultConnections, "show at most this `NUMBER` of connections or groups")
 	cmd.Flags().BoolVar(&l.wide, "wide", false, "show all columns, such as the user name, even if the terminal is too narrow")
 	jsonFlag(cmd, &l.asJSON)
@@ -66,6 +74,7 @@ Exit codes: 0 success, 1 mqedge did not respond, or no client has the given clie
 type connectionListing struct {
 	filter       group.Filter
 	by           group.By // It is empty for a list of single connections.
+	sort         admin.Sort
 	limit        int
 	asJSON, wide bool
 }
@@ -96,7 +105,7 @@ func (l *connectionListing) run(ctx context.Context, c *admin.Client, out, errs 
 }
 
 func (l *connectionListing) list(ctx context.Context, c *admin.Client, out io.Writer, width int) (admin.ConnectionList, error) {
-	list, err := c.Connections(ctx, l.filter, l.limit)
+	list, err := c.SortedConnections(ctx, l.filter, l.sort, l.limit)
 	switch {
 	case err != nil:
 		return list, err
