@@ -18,6 +18,7 @@ func (s *Server) reconnects(w http.ResponseWriter, r *http.Request) {
 	}
 	report := s.o.Source.Reconnects(q.Get("client_id"))
 	report.Clients = orEmpty(report.Clients[:min(len(report.Clients), limit)])
+	report.Addresses = report.Addresses[:min(len(report.Addresses), limit)]
 	answer(w, http.StatusOK, report)
 }
 

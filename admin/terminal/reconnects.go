@@ -26,6 +26,7 @@ func RenderReconnects(w io.Writer, report reconnect.Report, now time.Time, width
 	if report.Incomplete {
 		p.line(0, "The list is incomplete, because more client ids reconnect often than mqedge can track.")
 	}
+	p.reconnectingAddresses(report, now)
 	_, err := io.WriteString(w, p.text.String())
 	return err
 }
@@ -45,6 +46,24 @@ func (p *page) reconnectingClient(c *reconnect.Client, now time.Time) {
 		p.line(4, fmt.Sprintf("and %d more, which --json shows", more))
 	}
 	p.line(4, c.Explanation)
+}
+
+func (p *page) reconnectingAddresses(report reconnect.Report, now time.Time) {
+	if len(report.Addresses) == 0 {
+		return
+	}
+	for _, a := range report.Addresses {
+		p.text.WriteString("\n" + a.Address.String() + "\n")
+		p.line(4, fmt.Sprintf("%s short connections in %s, the last %s ago",
+			numtext.Grouped(a.Count), age(max(a.Time.Sub(a.First), time.Second)), age(now.Sub(a.Time))))
+		p.line(4, "for example: "+describeOrigin(a.Origin))
+	}
+	p.text.WriteByte('\n')
+	p.line(0, numtext.Count(report.TotalAddresses, "address")+" made many short connections with changing client ids. "+
+		"That may be a device that loops with random ids, or many devices behind a NAT that each connect briefly.")
+	if len(report.Addresses) < report.TotalAddresses {
+		p.line(0, "Raise --limit to see all addresses.")
+	}
 }
 
 // describeOrigin returns what helps to find a device, besides its address.

@@ -27,8 +27,8 @@ type bucket [bucketSize]counter
 // counters is the first stage of a shard.
 type counters [bucketsPerShard]bucket
 
-// add counts a connection. If the counter was full before, it returns true and when the first counted connection ended.
-func (cs *counters) add(key uint64, now time.Time) (first time.Time, full bool) {
+// add counts a connection. It returns when the first counted connection ended, and the count before this one, which stops at maxCount.
+func (cs *counters) add(key uint64, now time.Time) (first time.Time, earlier int) {
 	b := &cs[key/shards%bucketsPerShard]
 	tag, seconds := uint32(key>>32)&^countMask, uint32(now.Unix())
 	at := 0
@@ -40,10 +40,11 @@ func (cs *counters) add(key uint64, now time.Time) (first time.Time, full bool) 
 	if age := time.Duration(int32(seconds-c.first)) * time.Second; c.tagAndCount&^countMask != tag || age.Abs() >= Window {
 		c = counter{tag, seconds}
 	}
-	if full = c.tagAndCount&countMask == maxCount; !full {
+	earlier = int(c.tagAndCount & countMask)
+	if earlier < maxCount {
 		c.tagAndCount++
 	}
 	copy(b[1:at+1], b[:at])
 	b[0] = c
-	return time.Unix(int64(c.first), 0), full
+	return time.Unix(int64(c.first), 0), earlier
 }

@@ -13,6 +13,10 @@ type Report struct {
 	Total      int      `json:"total"`      // client ids that match
 	Incomplete bool     `json:"incomplete"` // Within the Window, more client ids reconnected often than the tracker has records.
 	Clients    []Client `json:"clients"`    // active ones first, then by pattern and by count; never nil
+
+	// Addresses have many short connections with changing ids, the most first. A report for one client id has none.
+	Addresses      []Address `json:"addresses,omitempty"`
+	TotalAddresses int       `json:"total_addresses,omitempty"`
 }
 
 // Client is a client id that has reconnected unusually often in one upstream.
@@ -61,6 +65,10 @@ func (t *Tracker) Report(clientID string, now time.Time) Report {
 		report.Clients[i] = r.describe(now, others)
 	}
 	slices.SortFunc(report.Clients, compareClients)
+	if clientID == "" {
+		report.Addresses = t.addresses.list(now)
+		report.TotalAddresses = len(report.Addresses)
+	}
 	return report
 }
 

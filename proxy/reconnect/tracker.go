@@ -23,7 +23,8 @@ const (
 
 // Tracker follows the client ids of a process. The zero value is empty and ready. Its methods may be called concurrently.
 type Tracker struct {
-	shards [shards]shard
+	shards    [shards]shard
+	addresses addressTable
 }
 
 type shard struct {
@@ -35,11 +36,22 @@ type shard struct {
 }
 
 // Ended counts a connection. The same client id in two upstreams is two clients, because they may be different clusters. Ended does not
-// block, keeps no reference to its arguments except for upstream, Listener and Version, and allocates only for ids that reconnect often.
+// block, keeps no reference to its arguments except for upstream, Listener and Version, and allocates only for frequent reconnects.
 func (t *Tracker) Ended(upstream, clientID string, c Connection) {
-	if clientID == "" || c.End.Sub(c.Start) >= Window {
+	if c.End.Sub(c.Start) >= Window {
 		return
 	}
+	earlier := 0
+	if clientID != "" {
+		earlier = t.countID(upstream, clientID, c)
+	}
+	if earlier < maxCount { // An id that loops is reported itself, and says nothing about the others at its address.
+		t.addresses.add(&c, earlier == 0)
+	}
+}
+
+// countID counts a connection of a client id, and returns how many it has had recently, up to maxCount.
+func (t *Tracker) countID(upstream, clientID string, c Connection) int {
 	key := xxhash.Sum64String(clientID) ^ bits.RotateLeft64(xxhash.Sum64String(upstream), 1)
 	s := &t.shards[key%shards]
 	s.mu.Lock()
@@ -47,24 +59,25 @@ func (t *Tracker) Ended(upstream, clientID string, c Connection) {
 	if at := s.find(key); at >= 0 {
 		if r := s.records[at]; !r.isExpired(c.End) {
 			r.add(c)
-			return
+			return maxCount
 		}
 		s.records[at] = nil
 	}
 	if s.counters == nil {
 		s.counters = new(counters)
 	}
-	first, full := s.counters.add(key, c.End)
-	if !full {
-		return
+	first, earlier := s.counters.add(key, c.End)
+	if earlier < maxCount {
+		return earlier
 	}
 	at := s.place(c.End, c.ByBroker)
 	if at < 0 {
-		return
+		return maxCount
 	}
 	r := &Record{Key: key, Upstream: upstream, ID: []byte(cutID(clientID)), First: first, Count: maxCount}
 	r.add(c)
 	s.keys[at], s.records[at] = key, r
+	return maxCount
 }
 
 // Active returns how many client ids reconnect unusually often now.
