@@ -1,11 +1,12 @@
 package mqtt
 
 // boundary follows one direction of an MQTT stream and knows where its packets end. The zero value is ready at the
-// start of any packet. It reads the fixed headers (MQTT 5.0 section 2.1), and of a PUBREC the reason code.
+// start of any packet. It reads the fixed headers (MQTT 5.0 section 2.1), and of PUBREC and DISCONNECT the reason code.
 type boundary struct {
 	left  uint32 // bytes of the body to come; within a header, the length as far as it is read
 	state state
 	first byte // of the current packet: its type and flags
+	code  byte // of the latest DISCONNECT
 }
 
 // state is also part of [SavedStream], so the values must not change.
@@ -21,6 +22,7 @@ const (
 	beforeCode2
 	beforeCode1
 	lost
+	beforeDisconnectCode // It is saved as inBody, because older versions do not know it.
 )
 
 // skip accounts for n bytes that were not shown, at most skippable. With more the stream is lost.

@@ -107,6 +107,8 @@ func position(stream []byte) (skippable int, atBoundary bool) {
 	switch {
 	case len(stream) > end:
 		return 0, false
+	case h.first&0xf0 == DisconnectType && h.left > 0 && len(stream) == h.at:
+		return 0, false
 	case h.first>>4 == pubrec && h.left >= 3 && len(stream) < h.at+3: // the reason code has to be seen
 		return 0, false
 	}

@@ -78,7 +78,7 @@ func (f *Follower) QoS2Open() bool {
 func (b *boundary) follow(p []byte, own, other *exchanges) (messages int, ok bool) {
 	for b.state != lost {
 		if b.state >= beforeCode3 {
-			if p = b.pubrecCode(p, other); len(p) == 0 {
+			if p = b.reasonCode(p, other); len(p) == 0 {
 				break
 			}
 		}
@@ -110,9 +110,27 @@ func (b *boundary) follow(p []byte, own, other *exchanges) (messages int, ok boo
 			own.released()
 		case pubcomp:
 			other.end()
+		case DisconnectType >> 4:
+			b.code = 0
+			if b.left > 0 {
+				b.state = beforeDisconnectCode
+			}
 		}
 	}
 	return messages, b.state != lost
+}
+
+// reasonCode reads up to the reason code of a DISCONNECT or a PUBREC, and returns the rest of p.
+func (b *boundary) reasonCode(p []byte, other *exchanges) []byte {
+	if b.state != beforeDisconnectCode {
+		return b.pubrecCode(p, other)
+	}
+	if len(p) == 0 {
+		return nil
+	}
+	b.code, b.state = p[0], inBody
+	b.left--
+	return p[1:]
 }
 
 // pubrecCode reads the packet identifier and the reason code of a PUBREC (MQTT 5.0 section 3.5.2), or as much of them

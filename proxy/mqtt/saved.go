@@ -39,7 +39,12 @@ func RestoreFollower(s SavedFollower) *Follower {
 	}
 }
 
-func (b *boundary) save() SavedStream { return SavedStream{uint8(b.state), b.first, b.left} }
+func (b *boundary) save() SavedStream {
+	if b.state == beforeDisconnectCode {
+		return SavedStream{uint8(inBody), b.first, b.left}
+	}
+	return SavedStream{uint8(b.state), b.first, b.left}
+}
 
 func (s SavedStream) restore() boundary {
 	return boundary{state: min(state(s.State), lost), first: s.First, left: s.Left} // a state that this version does not know is lost

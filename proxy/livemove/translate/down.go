@@ -30,7 +30,9 @@ func (t *Translator) fromServer(dst []byte, h *header) ([]byte, error) {
 		dst = h.append(dst, 0, h.at)
 		d.Drop = uint32(h.left())
 	case disconnect:
-		return dst, io.EOF
+		if h.left() == 0 || h.skip(1) { // The follower must see the reason code before the stream ends.
+			return dst, io.EOF
+		}
 	default:
 		h.malformed = true
 	}

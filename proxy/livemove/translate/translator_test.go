@@ -101,6 +101,7 @@ func TestSinglePackets(t *testing.T) {
 		"a ban":                            {connect311, fromServer, "\x20\x03\x00\x8a\x00", "\x20\x02\x00\x05", nil},
 		"a busy node":                      {connect311, fromServer, "\x20\x03\x00\x89\x00", "\x20\x02\x00\x03", nil},
 		"the endpoint's DISCONNECT":        {connect311, fromServer, "\xd0\x00\xe0\x02\x8e\x00\xd0\x00", "\xd0\x00", io.EOF},
+		"the same before its reason code":  {connect311, fromServer, "\xe0\x02", "", nil},
 		"the endpoint's AUTH":              {connect311, fromServer, "\xf0\x00", "", translate.ErrMalformed},
 		"properties beyond their packet":   {connect311, fromServer, "\x30\x04\x00\x01t\x01", "", translate.ErrMalformed},
 	} {
