@@ -254,7 +254,7 @@ func (p *loopPair) sideEnded(i int) {
 // sideFailed stops reading side i.
 func (p *loopPair) sideFailed(i int, err error) {
 	p.sides[i].over = true
-	p.setReason(sideBroke(i), err)
+	p.setEnding(ending{reason: sideBroke(i), err: err, clientSilence: p.clientSilence()})
 	p.lingerFor(int32(ticks(p.at().relay.grace.afterError)))
 }
 
@@ -353,7 +353,7 @@ func (p *loopPair) finish() {
 		l.pairs[p.slot] = nil
 		l.free = append(l.free, p.slot)
 	}
-	res := p.result()
+	res := p.result(p.clientSilence())
 	p.sides, p.closing = [2]side{}, nil // to free memory, because done may keep the pair
 	l.countPairs(-1)
 	p.done(res)

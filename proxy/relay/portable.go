@@ -96,7 +96,7 @@ func (p *portablePair) run(f *flow) {
 	p.client.close(!p.down.discard)
 	p.upstream.close(!p.up.discard)
 	p.relay.live.Add(-1)
-	p.done(p.result())
+	p.done(p.result(p.clientSilence()))
 	p.relay.pairs.Done()
 }
 
@@ -223,7 +223,7 @@ func (f *flow) run() {
 	p := f.pair
 	switch {
 	case errors.Is(err, io.EOF):
-		p.setEnding(ending{reason: f.closed, clientSilence: span(p.relay.clock.Load() - p.lastClient.Load())})
+		p.setEnding(ending{reason: f.closed, clientSilence: p.clientSilence()})
 		p.linger(p.options.linger)
 	case isTimeout(err): // Close was called
 	default:
@@ -374,4 +374,9 @@ func (e end) close(complete bool) {
 	default:
 		e.conn.Close()
 	}
+}
+
+// clientSilence returns how long ago bytes last came from the client.
+func (p *portablePair) clientSilence() time.Duration {
+	return span(p.relay.clock.Load() - p.lastClient.Load())
 }

@@ -50,7 +50,7 @@ type Options struct {
 type Result struct {
 	Reason Reason
 	Err    error // what broke, for ClientReset and UpstreamReset
-	// ClientSilence is how long the client had sent nothing, for UpstreamClosed. Its resolution is 100 ms.
+	// ClientSilence is how long the client had sent nothing when a side ended, or else when the pair was closed. Its resolution is 100 ms.
 	ClientSilence time.Duration
 
 	FromClient, ToUpstream uint64 // bytes of payload, client to endpoint
@@ -260,8 +260,11 @@ type pairOptions struct {
 type ending struct {
 	reason        Reason
 	err           error
-	clientSilence time.Duration
+	clientSilence time.Duration // or unknownSilence
 }
+
+// unknownSilence is for endings that are set where the times of the pair cannot be read.
+const unknownSilence = -1
 
 func newPairState(o Options, done func(Result)) pairState {
 	t := pairOptions{counters: o.Counters}
@@ -295,7 +298,9 @@ func EndedByUpstream(p Pair) bool {
 func (l *pairState) firstEnding() *ending { return l.ending.Load() }
 
 // setReason records why the pair ends, unless that is known already.
-func (l *pairState) setReason(why Reason, err error) { l.setEnding(ending{reason: why, err: err}) }
+func (l *pairState) setReason(why Reason, err error) {
+	l.setEnding(ending{reason: why, err: err, clientSilence: unknownSilence})
+}
 
 func (l *pairState) setEnding(e ending) {
 	if l.ending.Load() == nil {
@@ -303,10 +308,14 @@ func (l *pairState) setEnding(e ending) {
 	}
 }
 
-func (l *pairState) result() Result {
+// result takes the client's silence until now, which counts unless the ending has its own.
+func (l *pairState) result(silence time.Duration) Result {
 	e := l.ending.Load()
+	if e.clientSilence != unknownSilence {
+		silence = e.clientSilence
+	}
 	return Result{
-		Reason: e.reason, Err: e.err, ClientSilence: e.clientSilence,
+		Reason: e.reason, Err: e.err, ClientSilence: silence,
 		FromClient: l.fromClient.Load(), ToUpstream: l.toUpstream.Load(),
 		FromUpstream: l.fromUpstream.Load(), ToClient: l.toClient.Load(),
 	}
