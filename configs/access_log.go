@@ -15,7 +15,7 @@ func AccessLogVariables() []string {
 		"status", "bytes_sent", "bytes_received", "session_time", "upstream_addr", "upstream_bytes_sent",
 		"upstream_bytes_received", "upstream_connect_time", "listener", "ssl_protocol", "ssl_cipher",
 		"ssl_server_name", "ssl_client_s_dn_cn", "mqtt_client_id", "mqtt_username", "mqtt_version",
-		"mqtt_keepalive", "connack_code", "request_method", "host", "uri",
+		"mqtt_keepalive", "connack_code", "disconnect_by", "disconnect_code", "request_method", "host", "uri",
 		"server_protocol", "upstream_header_time", "reason", "error", "endpoint_name",
 		"connection", "hostname", "pid", "msec", "server_addr", "server_port", "realip_remote_addr", "realip_remote_port",
 		"proxy_protocol_port", "proxy_protocol_server_addr", "proxy_protocol_server_port", "ssl_alpn_protocol", "ssl_session_reused",

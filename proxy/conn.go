@@ -99,10 +99,12 @@ func (c *conn) done(res relay.Result) {
 	}
 	c.release(outcome)
 	why, status := c.countEnd(res)
-	c.trackReconnect(why)
+	end := c.recordEnd(res, why)
+	c.trackReconnect(&end)
 	c.noteEnd(res)
 	c.finish(accesslog.Record{
-		Status: status, Reason: why, Error: c.rememberEnd(res),
+		Status: status, Reason: why, Error: c.rememberEnd(res, &end),
+		DisconnectBy: end.Disconnect.Sender.String(), DisconnectCode: end.Disconnect.Code,
 		BytesReceived: res.FromClient, BytesSent: res.ToClient,
 		UpstreamBytesSent: uint64(c.endpoint.sent) + res.ToUpstream, UpstreamBytesReceived: uint64(c.answered) + res.FromUpstream,
 	})

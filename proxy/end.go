@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/device"
 	"github.com/mqedge/mqedge/proxy/livemove"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reach"
@@ -73,7 +74,7 @@ func endedByEndpoint(why relay.Reason) bool {
 }
 
 // rememberEnd keeps why a client was not served although its connection has reached an endpoint. It returns that as text, or "".
-func (c *conn) rememberEnd(res relay.Result) string {
+func (c *conn) rememberEnd(res relay.Result, end *device.End) string {
 	if failure, ok := errors.AsType[livemove.Error](res.Err); ok {
 		return failure.Error()
 	}
@@ -83,12 +84,14 @@ func (c *conn) rememberEnd(res relay.Result) string {
 	switch {
 	case c.client.connackCode > 0:
 		why, x = reason.UpstreamDeclined, refused.ExplainConnack(endpoint, c.client.connect.level, byte(c.client.connackCode))
+	case end.By == mqtt.Broker && end.Disconnect.Sender == mqtt.Broker && end.Lasted < earlyEnd:
+		x = refused.ExplainDisconnect(endpoint, end.Disconnect.Code)
 	case !endedByEndpoint(res.Reason):
 		return ""
 	case c.client.protocol().opaque && res.FromUpstream == 0:
 		x = refused.Explanation{What: endpoint + " closed the connection without an answer", Remedy: "check that the endpoint speaks the client's protocol, and that it and send_proxy agree about the PROXY protocol"}
 	case c.client.protocol().name == MQTT && time.Since(c.since()) < earlyEnd && !c.packets.ClientLeft():
-		x = refused.Explanation{What: endpoint + " closed the connection soon after it had accepted the client", Remedy: "another client may have the same client id: see mqedge reconnects and EMQX's log"}
+		x = refused.Explanation{What: endpoint + " closed the connection soon after it had accepted the client", Remedy: "the node may have stopped, or another client may have the same client id: see mqedge reconnects and EMQX's log"}
 	default:
 		return ""
 	}
@@ -101,23 +104,19 @@ func (c *conn) rememberEnd(res relay.Result) string {
 	return x.String()
 }
 
-// trackReconnect tells [Settings].Reconnects that the connection of an accepted MQTT client has ended for this reason.
-func (c *conn) trackReconnect(why string) {
+// trackReconnect tells [Settings].Reconnects that the connection of an accepted MQTT client has ended.
+func (c *conn) trackReconnect(end *device.End) {
 	tracker := c.listener.settings.Load().Reconnects
 	if tracker == nil || !c.client.protocol().mqtt() || c.client.connackCode != 0 {
 		return
 	}
-	var byBroker bool
-	switch relay.Reason(why) {
-	case relay.UpstreamClosed, relay.UpstreamReset:
-		byBroker = true
-	case relay.ClientClosed, relay.ClientReset, relay.IdleTimeout, reason.KeepAlive:
-	default:
+	fellSilent := end.Reason == reason.KeepAlive || end.Reason == string(relay.IdleTimeout)
+	if end.By == mqtt.Nobody && !fellSilent {
 		return // mqedge has closed it, for example in a drain, which says nothing about the client.
 	}
-	// After a DISCONNECT both sides close, and either may be faster.
-	if packets := c.followedPackets(); packets != nil && why != reason.KeepAlive {
-		byBroker = packets.ServerLeft() || byBroker && !packets.ClientLeft()
+	var brokerCode byte
+	if end.Disconnect.Sender == mqtt.Broker {
+		brokerCode = end.Disconnect.Code
 	}
 	connect := c.client.connect.unpack()
 	tracker.Ended(c.endpoint.lease.Upstream(), c.client.connect.chosenID(), reconnect.Connection{
@@ -125,7 +124,7 @@ func (c *conn) trackReconnect(why string) {
 			Address: c.client.from().Addr().WithZone(""), Listener: c.listener.name, Username: connect.Username, CommonName: c.client.commonName(),
 			Version: connect.Version(), KeepAlive: connect.KeepAlive,
 		},
-		Start: c.since(), End: time.Now(), ByBroker: byBroker,
+		Start: c.since(), End: end.Time, ByBroker: end.By == mqtt.Broker && !fellSilent, BrokerCode: brokerCode, LostAfter: end.LostAfter(),
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/logins"
+	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/refused"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/web"
@@ -55,6 +56,7 @@ type Listener struct {
 	refused        tally[string]
 	closed         tally[string]
 	declined       tally[string] // by the name of the code in an endpoint's CONNACK
+	disconnects    tally[mqtt.Disconnect]
 	failedRequests tally[string]
 	closedEarly    atomic.Uint64
 	bytes          relay.Counters

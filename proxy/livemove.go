@@ -65,7 +65,11 @@ func (c *conn) beginMove(why string, done func(served.MoveResult)) (*livemove.Mo
 	m, obstacle := livemove.New(livemove.Options{
 		Relay: l.relay, Counters: &l.bytes, StageTimeout: l.stageTimeout, MaxStall: c.maxStall(),
 		Pair: c.pair, From: c.endpoint.lease, Login: login, Resumes: c.client.resumes(), CommonName: c.client.commonName(),
-		Reason: relay.Reason(why), FinalPacket: c.finalPacket(why), Replace: c.replaceEndpoint, Done: c.done,
+		Reason: relay.Reason(why), FinalPacket: c.finalPacket(why), Done: c.done,
+		Replace: func(next reach.Endpoint, sent, received uint64) reach.Endpoint {
+			c.recordMove(why)
+			return c.replaceEndpoint(next, sent, received)
+		},
 		Result: done,
 		Finished: func(pair relay.Pair, silence time.Duration) {
 			if pair != nil {

@@ -101,10 +101,15 @@ func (c *conn) loginFailure(res relay.Result) *logins.Failure {
 	}
 	switch {
 	case c.client.protocol().mqtt():
-		if packets := c.followedPackets(); packets == nil || packets.ClientLeft() {
+		packets := c.followedPackets()
+		if packets == nil || packets.ClientLeft() {
 			return nil
 		}
 		f.Remedy = "see EMQX's log for a forbidden topic, and mqedge reconnects for clients with the same id"
+		if packets.ServerLeft() {
+			x := refused.ExplainDisconnect("the endpoint", packets.Disconnect().Code)
+			f.What, f.Remedy = x.What, x.Remedy
+		}
 	case res.FromUpstream > maxRefusal:
 		f.Doubt = logins.MayBeComplete
 	default:

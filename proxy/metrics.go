@@ -32,7 +32,7 @@ type Metrics struct {
 
 	accepted, active, halfOpen, waiting, refused, closed, bytes, acceptErrors, handshakes, connacks, messages, routed, requests *prometheus.Desc
 
-	tlsVersions, tlsCiphers, mqttVersions, protocols, refusedRequests *prometheus.Desc
+	tlsVersions, tlsCiphers, mqttVersions, protocols, refusedRequests, disconnects *prometheus.Desc
 }
 
 // NewMetrics returns a collector. It calls listeners at each scrape.
@@ -63,6 +63,7 @@ func NewMetrics(listeners func() []*Listener) *Metrics {
 		acceptErrors: desc("mqedge_accept_errors_total", "Times that accepting a connection failed, for example because no file descriptor was available."),
 		handshakes:   desc("mqedge_tls_handshakes_total", "TLS handshakes with clients: full, resumed or failed.", "result"),
 		connacks:     desc("mqedge_mqtt_connacks_total", "CONNACK packets sent to clients, by endpoints or by mqedge itself, by decimal reason code. 0 accepts the client.", "code"),
+		disconnects:  desc("mqedge_mqtt_disconnects_total", "Connections that the client or the broker ended with DISCONNECT, by decimal reason code.", "sender", "code"),
 		routed:       desc("mqedge_connections_routed_total", "Connections by the route that they took.", "route", "upstream"),
 		requests:     desc("mqedge_http_requests_total", "HTTP requests, by the first digit of the status.", "status"),
 		tlsVersions:  desc("mqedge_connections_by_tls_version", "Served connections by TLS version: none, 1.0 to 1.3, or unknown if a load balancer does not report it.", "version"),
@@ -82,7 +83,7 @@ func (m *Metrics) Describe(out chan<- *prometheus.Desc) {
 	}
 	for _, d := range []*prometheus.Desc{
 		m.accepted, m.active, m.halfOpen, m.waiting, m.refused, m.closed, m.bytes, m.acceptErrors, m.handshakes, m.connacks, m.messages, m.routed, m.requests,
-		m.tlsVersions, m.tlsCiphers, m.mqttVersions, m.protocols, m.refusedRequests,
+		m.tlsVersions, m.tlsCiphers, m.mqttVersions, m.protocols, m.refusedRequests, m.disconnects,
 	} {
 		out <- d
 	}
@@ -130,6 +131,9 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 		byLabel(gauge, m.protocols, s.Protocols)
 		byLabel(counter, m.refusedRequests, s.RefusedRequests)
 		byLabel(counter, m.requests, s.Requests)
+		for d, n := range l.disconnects.snapshot() {
+			counter(m.disconnects, n, d.Sender.String(), strconv.Itoa(int(d.Code)))
+		}
 		for code := range l.connacks {
 			if n := l.connacks[code].Load(); n > 0 {
 				counter(m.connacks, n, strconv.Itoa(code))

@@ -215,6 +215,7 @@ type line struct {
 	Version           string  `json:"mqtt_version"`
 	KeepAlive         int     `json:"mqtt_keepalive"`
 	Connack           *int    `json:"connack_code"`
+	DisconnectBy      string  `json:"disconnect_by"`
 	Method            string  `json:"request_method"`
 	URI               string  `json:"uri"`
 	Host              string  `json:"host"`

@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/admit"
+	"github.com/mqedge/mqedge/proxy/device"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 	"github.com/mqedge/mqedge/proxy/livemove/translate"
@@ -122,6 +123,8 @@ type Settings struct {
 	Arrived func(served.Arrival)
 	// Reconnects is told about the MQTT connections that end. All listeners of a process share it. It may be nil.
 	Reconnects *reconnect.Tracker
+	// Devices remembers how they ended. It is shared too, and may be nil.
+	Devices *device.History
 }
 
 // routeTo returns how MQTT and TCP connections reach an upstream, or nil if no route leads there.

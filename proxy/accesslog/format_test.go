@@ -38,6 +38,8 @@ func exampleRecord() *Record {
 		MQTTVersion:           "3.1.1",
 		MQTTKeepalive:         60,
 		ConnackCode:           0,
+		DisconnectBy:          "broker",
+		DisconnectCode:        0x87,
 		Method:                "GET",
 		Host:                  "dash.example.com",
 		Path:                  "/api/v5/nodes",
@@ -130,7 +132,8 @@ func TestJSONHasEveryVariableWithNumbersAsNumbers(t *testing.T) {
 		`"upstream_bytes_sent":30,"upstream_bytes_received":50,"upstream_connect_time":0.001,"listener":"mqtts",` +
 		`"ssl_protocol":"TLSv1.3","ssl_cipher":"TLS_AES_128_GCM_SHA256","ssl_server_name":"edge.example.com",` +
 		`"ssl_client_s_dn_cn":"device 7","mqtt_client_id":"dev-7","mqtt_username":"ana","mqtt_version":"3.1.1",` +
-		`"mqtt_keepalive":60,"connack_code":0,"request_method":"GET","host":"dash.example.com","uri":"/api/v5/nodes",` +
+		`"mqtt_keepalive":60,"connack_code":0,"disconnect_by":"broker","disconnect_code":135,` +
+		`"request_method":"GET","host":"dash.example.com","uri":"/api/v5/nodes",` +
 		`"server_protocol":"HTTP/2.0","upstream_header_time":0.012,"reason":"client_closed","error":"it did not answer"}`
 	got := line(t, "json", exampleRecord())
 	if got != want {

@@ -48,6 +48,9 @@ type Record struct {
 	MQTTKeepalive uint16 // seconds
 	ConnackCode   int    // reason code of the CONNACK; -1 = none was seen
 
+	DisconnectBy   string // client or broker, if one of them sent DISCONNECT
+	DisconnectCode byte   // The reason code in that packet.
+
 	// Of an HTTP request, which has a record of its own:
 	Method      string
 	Host        string

@@ -46,6 +46,8 @@ var variables = [...]variable{
 	{name: "mqtt_version", text: func(dst []byte, r *Record) []byte { return append(dst, r.MQTTVersion...) }},
 	number("mqtt_keepalive", appendKeepalive),
 	number("connack_code", appendConnackCode),
+	{name: "disconnect_by", text: func(dst []byte, r *Record) []byte { return append(dst, r.DisconnectBy...) }},
+	number("disconnect_code", appendDisconnectCode),
 	{name: "request_method", text: func(dst []byte, r *Record) []byte { return append(dst, r.Method...) }},
 	{name: "host", text: func(dst []byte, r *Record) []byte { return append(dst, r.Host...) }},
 	{name: "uri", text: func(dst []byte, r *Record) []byte { return append(dst, r.Path...) }},
@@ -165,6 +167,13 @@ func appendConnackCode(dst []byte, r *Record) []byte {
 		return dst
 	}
 	return strconv.AppendInt(dst, int64(r.ConnackCode), 10)
+}
+
+func appendDisconnectCode(dst []byte, r *Record) []byte {
+	if r.DisconnectBy == "" {
+		return dst
+	}
+	return strconv.AppendUint(dst, uint64(r.DisconnectCode), 10)
 }
 
 func appendAnswerTime(dst []byte, r *Record) []byte {

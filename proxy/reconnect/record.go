@@ -29,6 +29,9 @@ type Connection struct {
 	Start    time.Time `json:"start"` // when mqedge accepted it
 	End      time.Time `json:"end"`
 	ByBroker bool      `json:"by_broker"` // The broker ended it, not the client.
+
+	BrokerCode byte          `json:"broker_code,omitempty"` // The reason code of the broker's DISCONNECT.
+	LostAfter  time.Duration `json:"lost_after,omitempty"`  // See [device.End.LostAfter].
 }
 
 // Record has the latest connections of a client id in one upstream. Its JSON is part of the handover state, so fields keep their meaning.

@@ -31,6 +31,8 @@ type Client struct {
 	Pattern     Pattern   `json:"pattern"`
 	Explanation string    `json:"explanation"` // the pattern and its remedy in plain words
 	Sources     []Source  `json:"sources"`     // The origins of the latest connections, the most frequent first.
+
+	SameSilence float64 `json:"same_silence_seconds,omitempty"` // The latest connections were all lost after this silence.
 }
 
 // Source is an origin of the latest connections of a client id.
@@ -81,6 +83,7 @@ func (r *Record) describe(now time.Time, otherUpstreams []string) Client {
 	slices.SortStableFunc(r.Recent, func(a, b Connection) int { return a.Start.Compare(b.Start) })
 	c.Pattern = patternOf(r.Recent)
 	c.Explanation, c.Sources = c.Pattern.explain(otherUpstreams), sourcesOf(r.Recent)
+	c.explainCause(r.Recent)
 	return c
 }
 

@@ -1,0 +1,42 @@
+package device
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/relay"
+)
+
+// End is the end of an accepted client's stay on a node.
+type End struct {
+	Labels
+	Time       time.Time
+	Lasted     time.Duration // The age of the connection.
+	Silence    time.Duration // How long the client had sent nothing.
+	Address    netip.Addr
+	KeepAlive  uint16      // The keepalive in force, in seconds.
+	By         mqtt.Sender // Who has ended the connection. Nobody stands for mqedge.
+	Disconnect mqtt.Disconnect
+	Moved      bool // The client has stayed connected, and is on another node now.
+}
+
+// Labels are the texts of an [End]. Clients do not choose them, so many ends share the same ones.
+type Labels struct {
+	Listener string `json:"listener"`
+	Upstream string `json:"upstream"`
+	Endpoint string `json:"endpoint"`
+	Node     string `json:"node"`   // The endpoint's node, or else its name, or empty.
+	Reason   string `json:"reason"` // As in the access log.
+}
+
+// ClosedFirst returns the side that has closed or reset a connection which ended for this reason.
+func ClosedFirst(why relay.Reason) mqtt.Sender {
+	switch why {
+	case relay.ClientClosed, relay.ClientReset:
+		return mqtt.Client
+	case relay.UpstreamClosed, relay.UpstreamReset:
+		return mqtt.Broker
+	}
+	return mqtt.Nobody
+}

@@ -1,0 +1,48 @@
+package proxy
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/device"
+	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/relay"
+)
+
+// recordEnd counts and remembers how the connection of an accepted MQTT client has ended. For other connections it returns the zero value.
+func (c *conn) recordEnd(res relay.Result, why string) device.End {
+	if !c.client.protocol().mqtt() || c.client.connackCode != 0 {
+		return device.End{}
+	}
+	end := c.describeEnd(why)
+	end.Silence, end.By = res.ClientSilence, device.ClosedFirst(res.Reason)
+	if packets := c.followedPackets(); packets != nil {
+		end.Disconnect = packets.Disconnect()
+	}
+	if end.Disconnect.Sender != mqtt.Nobody {
+		c.listener.disconnects.add(end.Disconnect)
+	}
+	if end.By != mqtt.Nobody { // After a DISCONNECT both sides close, and either may be faster.
+		end.By = cmp.Or(end.Disconnect.Sender, end.By)
+	}
+	c.listener.settings.Load().Devices.Add(c.client.connect.chosenID(), end)
+	return end
+}
+
+// recordMove remembers that the client is leaving its endpoint in a live move.
+func (c *conn) recordMove(why string) {
+	end := c.describeEnd(why)
+	end.Moved = true
+	c.listener.settings.Load().Devices.Add(c.client.connect.chosenID(), end)
+}
+
+// describeEnd returns what an end and a live move have in common.
+func (c *conn) describeEnd(why string) device.End {
+	now, lease := time.Now(), c.endpoint.lease
+	return device.End{
+		Labels: device.Labels{
+			Listener: c.listener.name, Upstream: lease.Upstream(), Endpoint: lease.Addr(), Node: cmp.Or(lease.Node(), lease.Name()), Reason: why,
+		},
+		Time: now, Lasted: now.Sub(c.since()), Address: c.client.from().Addr(), KeepAlive: c.client.keepAlive,
+	}
+}

@@ -1,0 +1,60 @@
+package proxy
+
+import (
+	"io"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
+	"github.com/mqedge/mqedge/proxy/device"
+	"github.com/mqedge/mqedge/proxy/mqtt"
+)
+
+func TestAGoodbyeIsTheClientsDoingEvenIfTheBrokerClosesFirst(t *testing.T) {
+	t.Parallel()
+	e := newEndpoint(t, func(c *net.TCPConn) {
+		mqtt.ReadConnect(c, nil, 1<<16)
+		c.Write(connack)
+		io.ReadFull(c, make([]byte, 2))
+		c.Close()
+	})
+	s := settings(MQTT)
+	s.Devices = new(device.History)
+	r := newRig(t, s, e.addr)
+	client := r.dial(t)
+	send(t, client, testmqtt.Connect("dev-7", 60))
+	receive(t, client, len(connack))
+	send(t, client, []byte{mqtt.DisconnectType, 0})
+	receiveEnd(t, client)
+	client.Close()
+	if got := r.wantClosed(t, "upstream_closed").DisconnectBy; got != "client" {
+		t.Errorf("disconnect_by = %q, want client", got)
+	}
+	if got := s.Devices.Report("dev-7", nil, time.Time{}).Events; len(got) != 1 || got[0].EndedBy != "client" {
+		t.Errorf("history = %+v, want one end by the client", got)
+	}
+}
+
+func TestTheHistoryHasALiveMoveAndTheBrokersReasonOverEveryTransport(t *testing.T) {
+	t.Parallel()
+	eachLiveTransport(t, func(t *testing.T, l *liveRig) {
+		s := *l.Listener.settings.Load()
+		s.Devices = new(device.History)
+		l.Listener.settings.Store(&s)
+		l.completeMove(l.beginMove())
+		packet := mqtt.AppendDisconnect(nil, mqtt.NotAuthorized)
+		send(t, l.old, packet)
+		l.expect(l.client, packet)
+		hangUp(t, l.client, l.old)
+		l.wantClosed(t, "client_closed")
+		got := s.Devices.Report("device", nil, time.Time{}).Events
+		if len(got) != 2 || !strings.Contains(got[0].Explanation, "Not authorized") || got[1].Kind != device.Moved {
+			t.Errorf("history = %+v, want the broker's reason after a move", got)
+		}
+		if n := l.disconnects.snapshot()[mqtt.Disconnect{Sender: mqtt.Broker, Code: mqtt.NotAuthorized}]; n != 1 {
+			t.Errorf("the code was counted %d times, want once", n)
+		}
+	})
+}

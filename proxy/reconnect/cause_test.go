@@ -1,0 +1,24 @@
+package reconnect
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestAKnownCauseReplacesTheGuess(t *testing.T) {
+	for want, c := range map[string]Connection{
+		"tcp.keepalive":    {LostAfter: 10 * time.Second},
+		"Packet too large": {ByBroker: true, BrokerCode: 0x95},
+	} {
+		var tracker Tracker
+		c.End = time.Now()
+		for range 2 * Threshold {
+			c.Start, c.End = c.End, c.End.Add(10*time.Second)
+			tracker.Ended("emqx", "dev-7", c)
+		}
+		if got := tracker.Report("", c.End).Clients; len(got) != 1 || !strings.Contains(got[0].Explanation, want) {
+			t.Errorf("got %+v, want an explanation with %q", got, want)
+		}
+	}
+}
