@@ -12,6 +12,7 @@ import (
 	"strconv"
 
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/device"
 	"github.com/mqedge/mqedge/proxy/group"
 )
 
@@ -36,6 +37,9 @@ type ConnectionList struct {
 	// Unidentified is the number of connections that might match too, but whose CONNECT packet was not read. It is nil if the filter does not
 	// need that packet, or if the server is too old to tell.
 	Unidentified *int `json:"unidentified,omitempty"`
+
+	// History is added by the command if a client id is its only filter.
+	History *device.Report `json:"history,omitempty"`
 }
 
 func (s *Server) connections(w http.ResponseWriter, r *http.Request) {

@@ -7,6 +7,8 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/admintest"
+	"github.com/mqedge/mqedge/proxy/device"
+	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
 func handlesClients(t *testing.T, b *browser) {
@@ -82,5 +84,18 @@ func showsReconnects(t *testing.T, b *browser) {
 	} {
 		p.says(text)
 	}
+	p.clean()
+}
+
+func showsDeviceHistory(t *testing.T, b *browser) {
+	s := admintest.Busy()
+	s.Devices.Add("a&b", device.End{Time: time.Now(), By: mqtt.Broker, Disconnect: mqtt.Disconnect{Sender: mqtt.Broker, Code: 0x95}})
+	p, _ := watch(t, b, s)
+	p.enter("#client-id", "a&b")
+	p.says("ended by broker: DISCONNECT 0x95")
+	p.says("raise mqtt.max_packet_size")
+	p.enter("#client-id", "dev-7")
+	p.says("No connection with exactly this id has ended")
+	p.until(`document.querySelector("#found").innerText.match(/keepalive .*B in.*B out/s)`)
 	p.clean()
 }

@@ -48,6 +48,7 @@ func TestTheDashboard(t *testing.T) {
 		"says why clients were refused":                              explainsRefusals,
 		"shows routes with their connected clients":                  showsRoutes,
 		"shows client ids that reconnect often":                      showsReconnects,
+		"shows the history of a device":                              showsDeviceHistory,
 		"shows limits, and knows when it is the only edge":           standsAlone,
 		"takes a token and forgets it":                               takesToken,
 		"asks for the token if reading is protected":                 asksForTokenToRead,

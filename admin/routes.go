@@ -36,6 +36,7 @@ DELETE /api/v1/connections         ?client_id=X
 GET  /api/v1/connections/groups    the largest groups: the same filters, and ?by=username (or network, endpoint, mqtt_version, tls_version)
 GET  /api/v1/refused               clients that were not served, and why: the filters of connections, and ?reason=X &since=10m
 GET  /api/v1/refused/groups        the largest groups of them: the same filters, and ?by= as above, or ?by=reason
+GET  /api/v1/connections/history   how the latest connections of a device ended: ?client_id=X
 GET  /api/v1/reconnects            client ids that reconnect unusually often: ?client_id=X &limit=N (1000)
 GET  /api/v1/blocked               blocked clients
 POST /api/v1/blocked               ?client_id=X &for=1h &local=true
@@ -138,6 +139,7 @@ func (s *Server) routes(g *guard) map[string]methods {
 	route("/api/v1/config", methods{http.MethodGet: s.config})
 	route("/api/v1/connections", methods{http.MethodGet: s.connections, http.MethodDelete: s.kick})
 	route("/api/v1/connections/groups", methods{http.MethodGet: s.connectionGroups})
+	route("/api/v1/connections/history", methods{http.MethodGet: s.deviceHistory})
 	route("/api/v1/refused", methods{http.MethodGet: s.refused})
 	route("/api/v1/refused/groups", methods{http.MethodGet: s.refusedGroups})
 	route("/api/v1/reconnects", methods{http.MethodGet: s.reconnects})

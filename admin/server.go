@@ -20,6 +20,7 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/edge/upgrade/container"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/device"
 	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/reconnect"
 	"github.com/mqedge/mqedge/proxy/refused"
@@ -46,12 +47,13 @@ type Source interface {
 	Clients() iter.Seq[*group.Client]
 	Refused(refused.Filter) []refused.Entry      // clients that were not served, the latest first
 	Reconnects(clientID string) reconnect.Report // client ids that reconnect unusually often; "" matches all
-	Reconnecting() int                           // how many of them still do
-	Events(since uint64) journal.EventList       // those with a greater id; all when since is 0 or was never reached
-	History(since uint64) journal.History        // the samples after that number; likewise
-	Day() journal.Day                            // the summary of the samples of the latest day
-	Config() []byte                              // the configuration in effect, as YAML
-	Ready() (bool, string)                       // with the reason why not, or what is missing although it is ready
+	DeviceHistory(clientID string) device.Report
+	Reconnecting() int                     // how many of them still do
+	Events(since uint64) journal.EventList // those with a greater id; all when since is 0 or was never reached
+	History(since uint64) journal.History  // the samples after that number; likewise
+	Day() journal.Day                      // the summary of the samples of the latest day
+	Config() []byte                        // the configuration in effect, as YAML
+	Ready() (bool, string)                 // with the reason why not, or what is missing although it is ready
 }
 
 // Control changes the running process. Its methods may be called concurrently.

@@ -30,6 +30,7 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/edge/upgrade/container"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/device"
 	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/reconnect"
 	"github.com/mqedge/mqedge/proxy/refused"
@@ -163,6 +164,8 @@ func (p *process) Limits() limits.Usage {
 func (p *process) Refused(refused.Filter) []refused.Entry { return nil }
 
 func (p *process) Reconnects(string) reconnect.Report { return reconnect.Report{} }
+
+func (p *process) DeviceHistory(string) device.Report { return device.Report{} }
 
 func (p *process) Reconnecting() int { return 0 }
 

@@ -300,7 +300,8 @@ func (e *Edge) loopStalled(loop int, since time.Duration) {
 func (e *Edge) status() *status {
 	return &status{
 		current: &e.current, journal: e.journal, maintenance: e.maintenance, hookGate: e.hookGate, limits: e.limits, names: e.names,
-		reconnects: &e.reconnects, upgrades: e.upgrades, problems: e.problems, readiness: e.readiness, reloader: e.reloader,
+		reconnects: &e.reconnects, devices: &e.devices, started: e.started,
+		upgrades: e.upgrades, problems: e.problems, readiness: e.readiness, reloader: e.reloader,
 		successors: e.successors,
 	}
 }

@@ -51,6 +51,7 @@ func (p *planner) useListener(name string) (*listener, error) {
 	}
 	s.Arrived = func(a served.Arrival) { coordinator.Arrived(a, time.Now()) }
 	s.Reconnects = &p.reconnects
+	s.Devices = &p.devices
 	s.SlowClients = p.g.slowClients()
 	protocols := c.Protocols()
 	if c.Upstream != "" {

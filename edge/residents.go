@@ -24,6 +24,7 @@ import (
 	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/device"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/reconnect"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -44,6 +45,7 @@ type residents struct {
 	maintenance      *maintenance.Coordinator
 	hookGate         *hookgate.Gate
 	reconnects       reconnect.Tracker
+	devices          device.History
 	path             datapath.Path // Only the coordinator uses it.
 	limits           *limits.Limits
 	files            *filecache.Cache
@@ -87,6 +89,7 @@ func (r *residents) declare() []component.Resident {
 		{Name: "peers", Value: r.peers, Stateless: "what it shares is in the store of records"},
 		{Name: "relay", Value: r.relay, Stateless: "its connections are handed over one by one, after the state"},
 		{Name: "panics", Value: r.guard, Stateless: "the bugs of this version say nothing about the next one"},
+		{Name: "device history", Value: &r.devices, Stateless: "it is large, and says how far back it reaches"},
 		{Name: "limits", Value: r.limits, Stateless: "each process measures its own memory and files"},
 		{Name: "files", Value: r.files, Stateless: "the next process parses the files itself"},
 		{Name: "acme answers", Value: &r.answers, Stateless: "an order that is in progress starts again, with new challenges"},

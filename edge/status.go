@@ -21,6 +21,7 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/edge/upgrade/container"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/device"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/reconnect"
@@ -36,6 +37,8 @@ type status struct {
 	limits      *limits.Limits
 	names       *dial.Names
 	reconnects  *reconnect.Tracker
+	devices     *device.History
+	started     time.Time
 	upgrades    *upgrade.Tracker
 	successors  *container.Registry
 	problems    *problems.List
@@ -249,3 +252,8 @@ func (s *status) Reconnects(clientID string) reconnect.Report {
 }
 
 func (s *status) Reconnecting() int { return s.reconnects.Active(time.Now()) }
+
+func (s *status) DeviceHistory(clientID string) device.Report {
+	refusals := s.Refused(refused.Filter{Filter: group.Filter{ClientID: clientID}})
+	return s.devices.Report(clientID, refusals, s.started)
+}

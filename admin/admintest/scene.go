@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/device"
 	"github.com/mqedge/mqedge/proxy/reconnect"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
@@ -38,6 +39,7 @@ type Scene struct {
 	Forecasts []maintenance.EdgeForecast // What each edge, this one first, reports for each endpoint in the dry run of a drain.
 
 	Reconnects reconnect.Tracker // It has its own locks.
+	Devices    device.History    // So has this.
 
 	mu    sync.Mutex
 	calls []string

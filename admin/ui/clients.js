@@ -3,9 +3,10 @@
 import { change, get, list } from "./api.js";
 import { idOf, idQuery } from "./clientid.js";
 import * as actions from "./actions.js";
+import { DeviceHistory } from "./device.js";
 import { ask } from "./dialog.js";
 import { $, el, state, text } from "./dom.js";
-import { count, endpointLabel, plural, span } from "./format.js";
+import { bytes, count, endpointLabel, keepalive, plural, span } from "./format.js";
 import { actionColumn, compare, Table } from "./table.js";
 
 const limit = 25;
@@ -25,6 +26,7 @@ export class Clients {
     ];
     this.found = this.foundTable();
     this.blocked = this.blockedTable();
+    this.history = new DeviceHistory();
     $("found").append(this.found.element);
     $("blocked").append(this.blocked.element);
     this.form.onsubmit = (e) => {
@@ -34,6 +36,7 @@ export class Clients {
     this.form.onreset = () => {
       this.searches++;
       this.show([], "");
+      this.history.show(null);
     };
     $("keep-out").onclick = () => actions.blockByID(page.drains, this.form.elements.client_id_prefix.value, (result) => this.changed(result));
   }
@@ -55,9 +58,10 @@ export class Clients {
     return new Table("Connected clients", [
       { label: "Client id", kind: "name", value: (c) => idOf(c) || "–" },
       { label: "Address", kind: "text", value: (c) => c.client },
-      { label: "Endpoint", kind: "text", value: (c) => c.endpoint_name || c.endpoint || "–" },
-      { label: "Protocol", kind: "text", value: (c) => `${c.protocol} ${c.mqtt_version}`.trim() || "–" },
+      { label: "Node", kind: "text", value: (c) => c.endpoint_node || c.endpoint_name || c.endpoint || "–" },
+      { label: "Protocol", kind: "state", value: protocol },
       { label: "Encryption", kind: "state", value: (c) => state("plain", c.tls_version ? `TLS ${c.tls_version}` : "no TLS", c.tls_cipher) },
+      { label: "Traffic", kind: "state", value: (c) => state("plain", `${bytes(c.bytes_in)} in`, `${bytes(c.bytes_out)} out`) },
       { label: "Age", kind: "number", value: (c) => span((this.page.now - Date.parse(c.since)) / 1000) },
       actionColumn((c) => this.page.allowed() && c.client_id && {
         verb: "Disconnect", object: idOf(c), run: () => actions.disconnect(this.page.drains, c, (result) => this.changed(result)),
@@ -100,17 +104,20 @@ export class Clients {
 
   async search() {
     const mine = ++this.searches, query = new URLSearchParams(new FormData(this.form));
-    let rows = [], result;
+    let rows = [], history = null, result;
     try {
       const { items, total, unidentified } = await find(query);
       rows = items;
+      history = await this.history.fetch(query.get("client_id_prefix"));
       result = total ? `${total > items.length ? `${items.length} of ` : ""}${plural(total, "connection")} on this edge.`
         : "No matching client is connected to this edge. See also the refused clients.";
       if (!total && unidentified) result += ` The client id and user name of ${plural(unidentified, "connection")} are unknown; search by address instead.`;
     } catch (err) {
       result = "The search failed: " + err.message;
     }
-    if (mine === this.searches) this.show(rows, result); // answers may overtake each other
+    if (mine !== this.searches) return; // answers may overtake each other
+    this.show(rows, result);
+    this.history.show(history);
   }
 
   show(rows, result) {
@@ -126,6 +133,10 @@ export class Clients {
     $("client-result").focus();
     this.page.changed();
   }
+}
+
+function protocol(c) {
+  return state("plain", `${c.protocol} ${c.mqtt_version}`.trim() || "–", c.mqtt_version && `keepalive ${keepalive(c.keepalive)}`);
 }
 
 // find makes sure that dev-7 is listed even if a thousand other ids begin with dev-7.

@@ -42,6 +42,8 @@ export function span(s) {
   return `${s} s`;
 }
 
+export const keepalive = (s) => (s ? `${s}\u00a0s` : "none");
+
 // Dates are written year-month-day and times with 24 hours, whatever the browser's language is, because 03/04 means different days in
 // different countries. Both are in the browser's time zone, which the header of the page names.
 export const calendarDate = (date) => `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`;

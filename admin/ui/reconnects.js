@@ -44,7 +44,7 @@ export class Reconnects {
   }
 }
 
-const cause = (c) => (causes[c.pattern] || c.pattern) + (c.active ? "" : " (stopped)");
+const cause = (c) => (c.same_silence_seconds ? "lost when idle" : causes[c.pattern] || c.pattern) + (c.active ? "" : " (stopped)");
 
 // showSources lists the addresses. Their details are shown if an address alone does not tell the devices apart.
 function showSources(c, cell) {

@@ -29,6 +29,9 @@ func newConnections() *cobra.Command {
 of them, unsorted without --sort. --by counts all of them instead, and shows the
 largest groups. CLIENT_ID is short for --client-id.
 
+With only a client id, also show how its latest connections ended, and its refusals,
+even while the device is offline.
+
 The client id, the user name and the MQTT version come from the CONNECT packet, which
 listeners with protocol tcp do not read. Find their clients with --address.
 
@@ -92,6 +95,11 @@ func (l *connectionListing) run(ctx context.Context, c *admin.Client, out, errs 
 	if err != nil {
 		return err
 	}
+	if list.History != nil && !l.asJSON {
+		if err := showHistory(out, errs, list, width); err != nil {
+			return err
+		}
+	}
 	if list.Total == 0 && l.filter.Endpoint != "" {
 		noteUnknown(ctx, c, errs, l.filter.Endpoint)
 	}
@@ -106,6 +114,10 @@ func (l *connectionListing) run(ctx context.Context, c *admin.Client, out, errs 
 
 func (l *connectionListing) list(ctx context.Context, c *admin.Client, out io.Writer, width int) (admin.ConnectionList, error) {
 	list, err := c.SortedConnections(ctx, l.filter, l.sort, l.limit)
+	onlyByID := l.filter.ClientID != "" && l.filter == group.Filter{ClientID: l.filter.ClientID}
+	if err == nil && onlyByID {
+		list.History, err = c.DeviceHistory(ctx, l.filter.ClientID)
+	}
 	switch {
 	case err != nil:
 		return list, err
@@ -128,6 +140,17 @@ func (l *connectionListing) count(ctx context.Context, c *admin.Client, out io.W
 		return list, printJSON(out, groups)
 	}
 	return list, terminal.RenderConnectionGroups(out, groups, width)
+}
+
+// showHistory writes the history of a device below its open connections. That it is empty is only a note.
+func showHistory(out, errs io.Writer, list admin.ConnectionList, width int) error {
+	switch {
+	case len(list.History.Events) == 0:
+		out = errs
+	case list.Total > 0:
+		fmt.Fprintln(out)
+	}
+	return terminal.RenderDeviceHistory(out, list.History, time.Now(), width)
 }
 
 // notConnected returns the error for a client id that was not found, with what is known about connections whose id cannot be seen.

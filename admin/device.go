@@ -1,0 +1,28 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+
+	"github.com/mqedge/mqedge/proxy/device"
+)
+
+func (s *Server) deviceHistory(w http.ResponseWriter, r *http.Request) {
+	id := r.URL.Query().Get("client_id")
+	if id == "" {
+		fail(w, http.StatusBadRequest, "the parameter client_id is missing: add ?client_id=X for the device whose history you want")
+		return
+	}
+	answer(w, http.StatusOK, s.o.Source.DeviceHistory(id))
+}
+
+// DeviceHistory requests the recent history of a client id. It returns nil if the server is too old to keep one.
+func (c *Client) DeviceHistory(ctx context.Context, clientID string) (*device.Report, error) {
+	report, err := request[*device.Report](ctx, c, http.MethodGet, "/api/v1/connections/history?client_id="+url.QueryEscape(clientID))
+	if errors.Is(err, ErrUnknownPath) {
+		return nil, nil
+	}
+	return report, err
+}

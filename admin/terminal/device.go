@@ -1,0 +1,66 @@
+package terminal
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/mqedge/mqedge/internal/numtext"
+	"github.com/mqedge/mqedge/proxy/device"
+)
+
+// RenderDeviceHistory writes the history of a client id for a screen of the given width. With width 0 it has all columns. It omits the id,
+// because scripts search the output for that to learn whether the device is connected.
+func RenderDeviceHistory(w io.Writer, report *device.Report, now time.Time, width int) error {
+	rows := historyRows(report.Events, now)
+	p := page{width: width}
+	if width <= 0 {
+		p.width = max(fullWidth(rows), defaultWidth)
+	}
+	reach := age(now.Sub(report.Since))
+	if len(report.Events) == 0 {
+		p.line(0, "This edge's history reaches back "+reach+", and has nothing about this client id.")
+		return p.write(w)
+	}
+	p.line(0, "Recent history on this edge, complete for the last "+reach+":")
+	p.table(p.without(rows, "ADDRESS"))
+	if report.Diagnosis != "" {
+		p.text.WriteByte('\n')
+		p.line(0, report.Diagnosis)
+	}
+	return p.write(w)
+}
+
+// historyRows explains only the first of several events in a row that have the same cause.
+func historyRows(events []device.Event, now time.Time) []row {
+	rows := []row{{cells: []string{">AGO", ">LASTED", "ADDRESS", "NODE", "ENDED BY", "REASON", ">SILENT/KEEPALIVE"}}}
+	previous := ""
+	for _, e := range events {
+		r := row{cells: historyCells(&e, now)}
+		note := sentence(e.Explanation, e.Remedy)
+		if e.Attempts > 1 {
+			note += " (" + numtext.Grouped(e.Attempts) + " attempts)"
+		}
+		if note != previous {
+			r.note = note
+		}
+		previous = note
+		rows = append(rows, r)
+	}
+	return rows
+}
+
+func historyCells(e *device.Event, now time.Time) []string {
+	lasted, by, why, silence := "-", "("+e.Kind+")", e.Reason, "-"
+	if e.Kind != device.Refused {
+		lasted = age(time.Duration(e.Lasted * float64(time.Second)).Round(time.Second))
+	}
+	if e.Kind == device.Ended {
+		by, silence = e.EndedBy, fmt.Sprintf("%.0fs/%ds", e.Silence, e.KeepAlive)
+	}
+	if e.DisconnectCode != nil && e.DisconnectBy == e.EndedBy {
+		why = fmt.Sprintf("DISCONNECT 0x%02X", *e.DisconnectCode)
+	}
+	return []string{age(now.Sub(e.Time)), lasted, e.Address.String(), cmp.Or(e.Node, e.Endpoint, "-"), by, why, silence}
+}

@@ -1,0 +1,34 @@
+package terminal
+
+import (
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/proxy/device"
+	"github.com/mqedge/mqedge/proxy/mqtt"
+)
+
+func TestADevicesHistoryFitsInto80ColumnsAndExplainsARepeatedCauseOnce(t *testing.T) {
+	var h device.History
+	for range 3 {
+		h.Add("dev-7", device.End{
+			Labels: device.Labels{Node: "emqx@10.0.0.11"}, Time: noon, Address: netip.MustParseAddr("203.0.113.77"), KeepAlive: 60,
+			By: mqtt.Broker, Disconnect: mqtt.Disconnect{Sender: mqtt.Broker, Code: 0x95},
+		})
+	}
+	var out strings.Builder
+	must.Succeed(t, RenderDeviceHistory(&out, new(h.Report("dev-7", nil, noon)), noon.Add(time.Minute), 80))
+	for text, want := range map[string]int{"emqx@10.0.0.11": 3, "DISCONNECT 0x95": 3, "0s/60s": 3, "Packet too large": 1, "dev-7": 0} {
+		if got := strings.Count(out.String(), text); got != want {
+			t.Errorf("%q appears %d times, want %d:\n%s", text, got, want, &out)
+		}
+	}
+	for line := range strings.SplitSeq(out.String(), "\n") {
+		if columns(line) > 80 {
+			t.Errorf("this line is too wide: %s", line)
+		}
+	}
+}
