@@ -59,7 +59,9 @@ func handlesClients(t *testing.T, b *browser) {
 func explainsRefusals(t *testing.T, b *browser) {
 	s := admintest.Busy()
 	s.NotServed[1].Username = "<i>\u202eadmin"
+	s.NotServed[1].Node = "node9"
 	p, _ := watch(t, b, s)
+	p.says("node node9")
 	p.says(`user <i>\u{202e}admin`)
 	for _, text := range []string{"203.0.113.7 ×91", "certificate expired on", "Remedy: renew it", "server name mqtt.example.com", `\x1b[31m\xff at 2001:db8::77`} {
 		p.says(text)
@@ -68,6 +70,7 @@ func explainsRefusals(t *testing.T, b *browser) {
 	p.says("write an address or a network")
 	p.enter("#refused [name=address]", "203.0.113.0/24")
 	p.until(`document.querySelectorAll("#refused li").length === 2`)
+	p.says("2 refused clients, from 2 addresses.")
 	p.enter("#refused [name=client_id]", "nobody")
 	p.says("No refused client matches. 2 refused clients failed before sending a client id.")
 	p.clean()
@@ -77,10 +80,14 @@ func showsReconnects(t *testing.T, b *browser) {
 	s := admintest.Busy()
 	p, _ := watch(t, b, s)
 	p.until(`document.querySelector("#reconnects").hidden`)
+	s.LoopWithRandomIDs("192.0.2.99", time.Now())
+	p.until(`!document.querySelector("#reconnects").hidden`)
+	p.until(`document.querySelector("#reconnects").innerText.match(/192.0.2.99.*changing client ids.*user camera/s)`)
 	s.Fight("<b>\x1b\xff", time.Now(), "192.0.2.1", "192.0.2.2")
 	s.Fight("earlier", time.Now().Add(-20*time.Minute), "192.0.2.3")
 	for _, text := range []string{
 		"Frequent reconnects", `<b>\x1b\xff`, "192.0.2.1\n192.0.2.2", "Give each device its own id", "replaces its open connection (stopped)",
+		"on node1, node2",
 	} {
 		p.says(text)
 	}

@@ -14,6 +14,7 @@ import (
 // withRoutesAndReconnects returns a scene in which every section of the page is visible.
 func withRoutesAndReconnects() *admintest.Scene {
 	s := failing()
+	s.LoopWithRandomIDs("2001:db8::99", time.Now())
 	s.Fight("meter-0001", time.Now(), "203.0.113.7", "198.51.100.24")
 	s.Now.Listeners[0].Routes = []proxy.RouteStats{
 		{Name: "client_id test-*", Share: 100, Clients: 12},

@@ -125,6 +125,7 @@ func (c *conn) trackReconnect(end *device.End) {
 			Version: connect.Version(), KeepAlive: connect.KeepAlive,
 		},
 		Start: c.since(), End: end.Time, ByBroker: end.By == mqtt.Broker && !fellSilent, BrokerCode: brokerCode, LostAfter: end.LostAfter(),
+		Node: cmp.Or(end.Node, end.Endpoint),
 	})
 }
 

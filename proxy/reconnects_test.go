@@ -35,6 +35,9 @@ func wantPattern(t *testing.T, got []reconnect.Client, want reconnect.Pattern) {
 	if len(got) != 1 || got[0].ClientID != "dev-7" || got[0].Pattern != want {
 		t.Fatalf("got %+v, want dev-7 with pattern %s", got, want)
 	}
+	if len(got[0].Nodes) != 1 {
+		t.Errorf("got the nodes %q, want the only one", got[0].Nodes)
+	}
 }
 
 func TestTwoDevicesBehindALoadBalancerAreReportedWithTheirOwnAddresses(t *testing.T) {

@@ -45,6 +45,9 @@ func (p *page) reconnectingClient(c *reconnect.Client, now time.Time) {
 	if more := len(c.Sources) - len(shown); more > 0 {
 		p.line(4, fmt.Sprintf("and %d more, which --json shows", more))
 	}
+	if len(c.Nodes) > 0 {
+		p.hanging("    on ", visible(strings.Join(c.Nodes, ", ")))
+	}
 	p.line(4, c.Explanation)
 }
 

@@ -24,10 +24,11 @@ export class RefusedClients {
     const query = this.query;
     let entries = [], result = "";
     try {
-      const { refused, total, unidentified, tcp_listeners: unseen } = await get(`api/v1/refused?limit=${limit}&${query}`);
+      const { refused, total, addresses, unidentified, tcp_listeners: unseen } = await get(`api/v1/refused?limit=${limit}&${query}`);
       entries = refused;
       if (!total) result = query ? "No refused client matches." : "No client was refused.";
-      else if (total > refused.length) result = `Showing the latest ${refused.length} of ${count(total)} refused clients.`;
+      else if (total > refused.length) result = `Showing the latest ${refused.length} of ${count(total)} refused clients${from(addresses)}.`;
+      else if (total > 1) result = `${count(total)} refused clients${from(addresses)}.`;
       if (unidentified) result += ` ${plural(unidentified, "refused client")} failed before sending a client id. Search by address to find those.`;
       if (unseen) result += ` mqedge cannot see the logins that a broker refuses on listeners with protocol tcp: ${unseen.join(", ")}.`;
     } catch (err) {
@@ -42,9 +43,16 @@ export class RefusedClients {
   }
 }
 
+// from qualifies the number of clients, because one device with random ids counts as many. Older versions do not count addresses.
+function from(addresses) {
+  if (!addresses) return "";
+  return addresses === 1 ? ", from 1 address" : `, from ${count(addresses)} addresses`;
+}
+
 function described(e) {
   const details = [
     ["reason", e.reason], ["listener", e.listener], ["TLS", e.tls_version], ["server name", e.server_name], ["certificate", e.common_name], ["user", e.username],
+    ["node", e.endpoint_node || e.endpoint_name],
   ].filter(([, value]) => value);
   return el("li", {},
     el("time", { datetime: e.time }, clock(new Date(e.time))),

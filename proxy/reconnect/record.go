@@ -30,6 +30,7 @@ type Connection struct {
 	End      time.Time `json:"end"`
 	ByBroker bool      `json:"by_broker"` // The broker ended it, not the client.
 
+	Node       string        `json:"node,omitempty"`        // The endpoint's node, or else its name or address.
 	BrokerCode byte          `json:"broker_code,omitempty"` // The reason code of the broker's DISCONNECT.
 	LostAfter  time.Duration `json:"lost_after,omitempty"`  // See [device.End.LostAfter].
 }

@@ -32,7 +32,8 @@ type Client struct {
 	Explanation string    `json:"explanation"` // the pattern and its remedy in plain words
 	Sources     []Source  `json:"sources"`     // The origins of the latest connections, the most frequent first.
 
-	SameSilence float64 `json:"same_silence_seconds,omitempty"` // The latest connections were all lost after this silence.
+	Nodes       []string `json:"nodes,omitempty"`                // The nodes on which the latest connections ended, sorted.
+	SameSilence float64  `json:"same_silence_seconds,omitempty"` // The latest connections were all lost after this silence.
 }
 
 // Source is an origin of the latest connections of a client id.
@@ -83,6 +84,7 @@ func (r *Record) describe(now time.Time, otherUpstreams []string) Client {
 	slices.SortStableFunc(r.Recent, func(a, b Connection) int { return a.Start.Compare(b.Start) })
 	c.Pattern = patternOf(r.Recent)
 	c.Explanation, c.Sources = c.Pattern.explain(otherUpstreams), sourcesOf(r.Recent)
+	c.Nodes = nodesOf(r.Recent)
 	c.explainCause(r.Recent)
 	return c
 }
@@ -98,6 +100,17 @@ func sourcesOf(connections []Connection) []Source {
 	}
 	slices.SortStableFunc(all, func(a, b Source) int { return cmp.Or(b.Connections-a.Connections, a.Address.Compare(b.Address)) })
 	return all
+}
+
+func nodesOf(connections []Connection) []string {
+	var nodes []string
+	for _, c := range connections {
+		if c.Node != "" { // Older versions hand over records without nodes.
+			nodes = append(nodes, c.Node)
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
 }
 
 func compareClients(a, b Client) int {
