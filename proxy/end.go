@@ -134,13 +134,22 @@ func (c *conn) followedPackets() *mqtt.Follower {
 	if c.client.protocol().name == MQTT {
 		return &c.packets
 	}
+	if frames := c.followedFrames(); frames != nil {
+		return frames.Packets()
+	}
+	return nil
+}
+
+// followedFrames returns the follower of a WebSocket that has ended, or nil if it is not available.
+func (c *conn) followedFrames() *ws.Follower {
+	if c.client.protocol().name == MQTT {
+		return nil
+	}
 	if !c.mu.TryLock() { // The connection may end while serve still holds the lock.
 		return nil
 	}
 	defer c.mu.Unlock()
 	f, _ := livemove.Unwrap(relay.FollowerOf(c.pair))
-	if frames, ok := f.(*ws.Follower); ok {
-		return frames.Packets()
-	}
-	return nil
+	frames, _ := f.(*ws.Follower)
+	return frames
 }

@@ -22,6 +22,9 @@ func (c *conn) recordEnd(res relay.Result, why string) device.End {
 	if end.Disconnect.Sender != mqtt.Nobody {
 		c.listener.disconnects.add(end.Disconnect)
 	}
+	if frames := c.followedFrames(); end.By == mqtt.Client && frames != nil && frames.ClosedByServer() {
+		end.By = mqtt.Broker // MQTT 3 has no DISCONNECT from the broker, so its close frame is the only evidence.
+	}
 	if end.By != mqtt.Nobody { // After a DISCONNECT both sides close, and either may be faster.
 		end.By = cmp.Or(end.Disconnect.Sender, end.By)
 	}

@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gorilla/websocket"
+
+	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
 	"github.com/mqedge/mqedge/proxy/device"
 	"github.com/mqedge/mqedge/proxy/mqtt"
@@ -57,4 +60,20 @@ func TestTheHistoryHasALiveMoveAndTheBrokersReasonOverEveryTransport(t *testing.
 			t.Errorf("the code was counted %d times, want once", n)
 		}
 	})
+}
+
+func TestTheBrokersCloseFrameCountsEvenIfTheClientHangsUpFirst(t *testing.T) {
+	t.Parallel()
+	l := prepareLiveRig(t, liveTransport{webSocket: true})
+	l.settings.Devices = new(device.History)
+	l.use(newRig(t, l.settings, l.addrs...))
+	l.connect(connects("device")["5"])
+	broker, client := l.old.Conn.(*messageConn), l.client.(*messageConn)
+	must.Succeed(t, broker.ws.WriteMessage(websocket.CloseMessage, nil))
+	client.ws.ReadMessage() // This answers the close frame.
+	hangUp(t, client.Conn, broker.Conn)
+	l.wantClosed(t, "client_closed")
+	if got := l.settings.Devices.Report("device", nil, time.Time{}).Events; len(got) != 1 || got[0].EndedBy != "broker" {
+		t.Errorf("history = %+v, want one end by the broker", got)
+	}
 }

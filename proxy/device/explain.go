@@ -19,7 +19,7 @@ func (e *End) explain() (what, remedy string) {
 	case e.Reason == reason.KeepAlive:
 		return "the client missed its keepalive", refused.RemedyKeepAlive
 	case e.By == mqtt.Broker:
-		return "the node gave no reason", "see mqedge events for whether it crashed or stopped, and otherwise EMQX's log"
+		return "the node gave no reason", "see mqedge events for a crash or a stop, and otherwise EMQX's log, as MQTT 3 cannot carry a reason"
 	}
 	return explainOwnClose(e.Reason)
 }

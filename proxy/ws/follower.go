@@ -38,6 +38,11 @@ type Follower struct {
 // Packets returns the follower of the packets in the frames. The caller must not show it any bytes.
 func (f *Follower) Packets() *mqtt.Follower { return &f.packets }
 
+// ClosedByServer reports whether the server has sent a close frame, and the client has answered with its own.
+func (f *Follower) ClosedByServer() bool {
+	return f.client.state == closed && f.client.flags&answering != 0
+}
+
 // FromClient is shown the next bytes from the client. It returns how many message headers end in them, and false if
 // that stream cannot be followed any more.
 func (f *Follower) FromClient(p []byte) (messages int, ok bool) { return f.ObserveClient(p, nil) }
@@ -45,6 +50,9 @@ func (f *Follower) FromClient(p []byte) (messages int, ok bool) { return f.Obser
 // ObserveClient is FromClient, and also shows the packets to o unless that is nil.
 func (f *Follower) ObserveClient(p []byte, o Observer) (messages int, ok bool) {
 	f.client.flags |= masked
+	if f.server.state == closed && f.client.state != closed {
+		f.client.flags |= answering
+	}
 	var plain Unmasked
 	for len(p) > 0 {
 		var payload []byte

@@ -216,3 +216,14 @@ func FuzzFollower(f *testing.F) {
 		}
 	})
 }
+
+func TestAServerThatOnlyAnswersACloseFrameHasNotClosed(t *testing.T) {
+	var f Follower
+	closeFrame := frame(0x88, "\x03\xe8")
+	f.FromClient([]byte(mask(closeFrame)))
+	f.FromServer([]byte(closeFrame))
+	f.FromClient([]byte(mask(closeFrame)))
+	if f.ClosedByServer() {
+		t.Error("the server is blamed for the client's close")
+	}
+}

@@ -55,10 +55,11 @@ const (
 )
 
 const (
-	masked  = 1 << iota // the frames come from a client
-	open                // a fragmented message is incomplete
-	control             // the current frame is a control frame
-	closing             // the current frame is a close frame
+	masked    = 1 << iota // the frames come from a client
+	open                  // a fragmented message is incomplete
+	control               // the current frame is a control frame
+	closing               // the current frame is a close frame
+	answering             // the other side's close frame came first
 )
 
 func (f *frames) broken() bool { return f.state >= brokenText }
