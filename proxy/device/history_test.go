@@ -87,6 +87,7 @@ func TestOnlyLossesAfterTheSameSilenceSuggestANAT(t *testing.T) {
 		"a NAT drops the ping":           {sent(mqtt.Broker, mqtt.SessionTakenOver), []int{305, 310, 306}, true},
 		"two devices share an id":        {sent(mqtt.Broker, mqtt.SessionTakenOver), []int{10, 10, 10}, false},
 		"only twice":                     {lost, []int{60, 60}, false},
+		"three of many by chance":        {lost, []int{5, 20, 140, 60, 60, 60}, false},
 		"a bad network":                  {lost, []int{60, 20, 140, 60}, false},
 		"it has stopped":                 {lost, []int{60, 60, 60, 7}, false},
 		"one connection per message":     {lost, []int{0, 0, 0}, false},

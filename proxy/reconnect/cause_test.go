@@ -22,3 +22,13 @@ func TestAKnownCauseReplacesTheGuess(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOverlapIsNoTakeoverIfTheBrokerGivesAnotherReason(t *testing.T) {
+	var connections []Connection
+	for i := range int64(Threshold) {
+		connections = append(connections, Connection{Start: time.Unix(i, 0), End: time.Unix(i+2, 0), ByBroker: true, BrokerCode: 0x95})
+	}
+	if got := patternOf(connections); got != ClosedByBroker {
+		t.Errorf("got the pattern %s, want %s", got, ClosedByBroker)
+	}
+}
