@@ -28,8 +28,23 @@ func (o *outages) areRecent(now time.Duration) bool { return now < time.Duration
 
 func (o *outages) onProbation(now time.Duration) bool { return o.repeated.Load() && o.areRecent(now) }
 
+// NoteOutage records that a source is about to remove its endpoint for being down, which the pool may not have noticed yet. It does nothing
+// if the pool has that address from another source, and so keeps it.
+func (p *Pool) NoteOutage(down Endpoint) {
+	for _, m := range p.current.Load().members {
+		if m.Addr == down.Addr && m.Source == down.Source {
+			m.state.mu.Lock()
+			m.state.beginOutage()
+			m.state.mu.Unlock()
+		}
+	}
+}
+
 // beginOutage records that the endpoint has gone down. That does not count if it is drained or has yet to start. e.mu is held.
 func (e *endpointState) beginOutage() {
+	if e.outages.ongoing { // Both the pool and the endpoint's source have noticed it.
+		return
+	}
 	m := e.pool.current.Load().member(e.id)
 	if m == nil || m.outOnPurpose(e.checkResult()) || !e.hasWorked() {
 		return

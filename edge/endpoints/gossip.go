@@ -111,11 +111,20 @@ func (g *Gossip) merge(endpoints []gossip.Endpoint) {
 	for _, ep := range endpoints {
 		if ep.State != gossip.Left && !slices.Contains(next.usable, ep.Endpoint) {
 			next.unready = append(next.unready, ep.Endpoint)
+			g.noteOutage(ep)
 		}
 	}
 	if !slices.Equal(next.usable, g.current.usable) || !slices.Equal(next.unready, g.current.unready) || g.kept.len() != before {
 		g.current = next
 		g.updateMerger()
+	}
+}
+
+// noteOutage tells the pool if an endpoint is about to leave it because it has just gone down. It needs g.mu.
+func (g *Gossip) noteOutage(ep gossip.Endpoint) {
+	wasDown := g.announced[ep.Addr].Health == gossip.Down
+	if ep.Health == gossip.Down && !wasDown {
+		g.options.Merger.pool.NoteOutage(ep.Endpoint)
 	}
 }
 
