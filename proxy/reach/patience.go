@@ -13,6 +13,7 @@ func (l *Login) keepsWaiting() bool {
 		return true
 	}
 	if waited >= l.MaxTimeout {
+		l.overtime = 0 // The whole wait counts now, or the client would wait as long again at another slow endpoint.
 		return false
 	}
 	l.overtime = waited - l.Timeout

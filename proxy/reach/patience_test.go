@@ -66,8 +66,8 @@ func TestALoginWaitsLongerOnlyIfNoOtherEndpointWouldBeFaster(t *testing.T) {
 				if waited := time.Since(start); waited != c.want {
 					t.Errorf("it waited for %v, want %v", waited, c.want)
 				}
-				if c.want < longest && !l.mayTryAnother(errSilent) {
-					t.Error("it does not try another endpoint")
+				if got, want := l.mayTryAnother(errSilent), c.want < longest; got != want {
+					t.Errorf("it may try another endpoint: %v, want %v", got, want)
 				}
 			})
 		})
