@@ -48,7 +48,7 @@ func returningFleet(_ context.Context, b *bed, _ settings) (report.Measurement, 
 		return m, err
 	}
 	m.Value = r.FleetTook.Seconds()
-	m.Shares = map[string]float64{"devices back": percent(r.Accepted, fleetSize), "of them complete": percent(r.Complete, r.Accepted)}
+	m.Shares = map[string]float64{"devices back": percent(r.Accepted, fleetSize), "their logins complete": percent(r.Complete, r.Accepted)}
 	if r.FleetTook == fleetTimeout {
 		m.Remark("the fleet was not back when the measurement ended")
 	}
