@@ -240,6 +240,7 @@ func (e *endpointState) endCheck() {
 	changed := e.publishCheckStatus(before)
 	e.mu.Unlock()
 	if changed {
+		e.forgetOutages() // It has not recovered, so a failure of the next check is not a second outage.
 		e.notifyCheck("", "the endpoint is no longer checked")
 	}
 }

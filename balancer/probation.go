@@ -79,7 +79,7 @@ func (e *endpointState) becomeStableAt(at time.Duration) {
 	}
 }
 
-// forgetOutages is called for a drained endpoint, which the operator is taking care of.
+// forgetOutages is called when the operator takes care of an endpoint, by draining it or by changing a check that it fails.
 func (e *endpointState) forgetOutages() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
