@@ -142,10 +142,12 @@ func (l *connectionListing) count(ctx context.Context, c *admin.Client, out io.W
 	return list, terminal.RenderConnectionGroups(out, groups, width)
 }
 
-// showHistory writes the history of a device below its open connections. That it is empty is only a note.
+// showHistory writes the history of a device below its open connections. That it is empty is only worth a note if the device is offline.
 func showHistory(out, errs io.Writer, list admin.ConnectionList, width int) error {
-	switch {
-	case len(list.History.Events) == 0:
+	switch isEmpty := len(list.History.Events) == 0; {
+	case isEmpty && list.Total > 0:
+		return nil
+	case isEmpty:
 		out = errs
 	case list.Total > 0:
 		fmt.Fprintln(out)
