@@ -26,7 +26,7 @@ access_log:
   # $proxy_protocol_addr $forwarded_addr $time_local $time_iso8601 $protocol $status $bytes_sent $bytes_received $session_time
   # $upstream_addr $upstream_bytes_sent $upstream_bytes_received $upstream_connect_time $endpoint_name $listener $ssl_protocol
   # $ssl_cipher $ssl_server_name $ssl_client_s_dn_cn $mqtt_client_id $mqtt_username $mqtt_version $mqtt_keepalive $connack_code
-  # $reason $error, and for HTTP $request_method $host $uri $server_protocol $upstream_header_time.
+  # $disconnect_by $disconnect_code $reason $error, and for HTTP $request_method $host $uri $server_protocol $upstream_header_time.
   # Only templates have $connection $hostname $pid $msec $server_addr $server_port $realip_remote_addr $realip_remote_port
   # $proxy_protocol_port $proxy_protocol_server_addr $proxy_protocol_server_port $ssl_alpn_protocol $ssl_session_reused $ssl_curve
   # $ssl_client_verify $ssl_client_s_dn $ssl_client_i_dn $ssl_client_serial $ssl_client_fingerprint $ssl_client_v_start
