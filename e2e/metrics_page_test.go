@@ -49,7 +49,7 @@ upstreams:
 	e.launch()
 	e.awaitReady()
 	mustConnect(t, e.addr("mqtts"), pki.trusting(), "stays")
-	must.Succeed(t, mustConnect(t, e.addr("mqtts"), pki.trusting(), "leaves").Close())
+	must.Succeed(t, mustConnect(t, e.addr("mqtts"), pki.trusting(), "leaves").leave())
 	bad := dial(t, e.addr("mqtts"))
 	bad.Write([]byte("not TLS"))
 	awaitClosed(t, bad)
