@@ -43,6 +43,7 @@ func TestTheMigrationGuideDisconnectsDevicesOnlyWhenNginxEnds(t *testing.T) {
 	j := &journey{t: t, first: newGuideHost(t, n.hosts[0]), second: newGuideHost(t, n.hosts[1])}
 	j.shell, j.nodes = j.first.console(j.second), startGuideCluster(j.first)
 	j.startNginx()
+	defer j.disconnect()
 	const behindNginx = 15
 	j.connect(j.first, behindNginx)
 
@@ -200,8 +201,14 @@ func (j *journey) connect(to guideHost, count int) {
 		if token := device.Connect(); !token.WaitTimeout(patience()) || token.Error() != nil {
 			j.t.Fatalf("%s cannot connect: %v", o.ClientID, token.Error())
 		}
-		j.t.Cleanup(func() { device.Disconnect(0) })
 		j.devices = append(j.devices, device)
+	}
+}
+
+// disconnect must run before the servers stop, because a device that tries to reconnect would outlive the test.
+func (j *journey) disconnect() {
+	for _, device := range j.devices {
+		device.Disconnect(uint(patience().Milliseconds()))
 	}
 }
 
