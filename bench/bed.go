@@ -36,13 +36,15 @@ type bedOptions struct {
 	busy  bool         // the hook servers have few workers and take time
 	http  bool         // a site in place of the sink, and plain TCP
 	apart bool         // the proxy has one core, and everything else the others
+	cores int          // The proxy runs as if the host had so many cores, unless this is 0.
 	seed  uint64
 }
 
 // newBed starts the three processes. Call close even after an error.
 func newBed(ctx context.Context, opts bedOptions) (*bed, error) {
 	b := &bed{clean: opts.peer.Tuned == "translate", tls12: opts.tls12, http: opts.http, seed: opts.seed}
-	proxied, upstream := peers.Options{Dir: opts.dir, TLS12: opts.tls12, Calls: opts.grpc, Overload: opts.busy, HTTP: opts.http}, "sink"
+	proxied := peers.Options{Dir: opts.dir, TLS12: opts.tls12, Calls: opts.grpc, Overload: opts.busy, HTTP: opts.http, Cores: opts.cores}
+	upstream := "sink"
 	switch {
 	case opts.busy:
 		upstream = "workers"

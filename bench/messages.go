@@ -27,32 +27,41 @@ func messages(rate float64, conns int) measure {
 		if err != nil {
 			return m, err
 		}
-		run := load.RunOptions{Rate: rate / 2, For: s.warmUp, MinPayload: 64, MaxPayload: 256, Seed: b.seed, Grace: grace}
-		if _, err := b.ask(load.Request{Run: &run}); err != nil {
+		if _, err := b.publish(rate, s.warmUp, b.seed); err != nil {
 			return m, err
 		}
-		run.For, run.Seed = s.window, b.seed+1
-		var r *load.RunResult
-		cost, err := b.meter(func() error {
-			reply, err := b.ask(load.Request{Run: &run})
-			r = reply.Result
-			return err
-		})
-		if err != nil {
-			return m, err
-		}
-		if r.Received == 0 {
-			return m, errors.New("no message came back")
-		}
-
-		m.Messages = 2 * r.Received
-		m.Value = micros(cost.proxy) / float64(m.Messages)
-		m.P50, m.P99 = micros(r.P50), micros(r.P99)
-		cost.shares(&m)
-		checkLost(&m, r)
-		late(&m, r.LateP99)
-		return m, nil
+		err = b.meterMessages(&m, rate, s.window)
+		return m, err
 	}
+}
+
+// publish lets the connected clients exchange messages with the sink. The sender of each is chosen at random.
+func (b *bed) publish(rate float64, d time.Duration, seed uint64) (*load.RunResult, error) {
+	run := load.RunOptions{Rate: rate / 2, For: d, MinPayload: 64, MaxPayload: 256, Seed: seed, Grace: grace}
+	reply, err := b.ask(load.Request{Run: &run})
+	return reply.Result, err
+}
+
+// meterMessages publishes for the time of window, and adds the CPU time per message and the latency to m.
+func (b *bed) meterMessages(m *report.Measurement, rate float64, window time.Duration) error {
+	var r *load.RunResult
+	cost, err := b.meter(func() (err error) {
+		r, err = b.publish(rate, window, b.seed+1)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if r.Received == 0 {
+		return errors.New("no message came back")
+	}
+	m.Messages = 2 * r.Received
+	m.Value = micros(cost.proxy) / float64(m.Messages)
+	m.P50, m.P99 = micros(r.P50), micros(r.P99)
+	cost.shares(m)
+	checkLost(m, r)
+	late(m, r.LateP99)
+	return nil
 }
 
 // checkLost marks the measurement if messages did not come back.

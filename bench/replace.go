@@ -63,8 +63,13 @@ func (u *upgrades) upgradeOnce(ctx context.Context, n int) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(u.out, "| %d | %.1f s | %.2f s | %d | %s | %s | %s |\n",
-		n, began.Seconds(), took.Seconds(), u.clients.Open(), mebibytes(before), mebibytes(max(during, before)), mebibytes(after))
+	inUse, loops, err := countLoops(ctx, u.admin)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(u.out, "| %d | %.1f s | %.2f s | %d | %d of %d | %s | %s | %s |\n",
+		n, began.Seconds(), took.Seconds(), u.clients.Open(), inUse, loops,
+		mebibytes(before), mebibytes(max(during, before)), mebibytes(after))
 	return nil
 }
 

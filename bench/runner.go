@@ -167,7 +167,10 @@ func (r *runner) measureUndisturbed(ctx context.Context, sc scenario, p peers.Pe
 
 func (r *runner) measure(ctx context.Context, sc scenario, p peers.Peer, seed uint64) (report.Measurement, error) {
 	r.beds++
-	opts := bedOptions{dir: filepath.Join(r.dir, fmt.Sprint(r.beds)), peer: p, cert: r.certs[sc.key], tls12: sc.tls12, grpc: sc.grpc, busy: sc.busy, http: sc.http, apart: sc.apart, seed: seed}
+	opts := bedOptions{
+		dir: filepath.Join(r.dir, fmt.Sprint(r.beds)), peer: p, cert: r.certs[sc.key], seed: seed,
+		tls12: sc.tls12, grpc: sc.grpc, busy: sc.busy, http: sc.http, apart: sc.apart, cores: sc.cores,
+	}
 	if err := os.Mkdir(opts.dir, 0o755); err != nil {
 		return report.Measurement{}, err
 	}

@@ -27,6 +27,7 @@ type scenario struct {
 	busy              bool     // the hook servers have few workers and take time
 	http              bool     // requests to a site
 	apart             bool     // the proxy has one core, and everything else the others
+	cores             int      // The proxy runs as if the host had so many cores, unless this is 0.
 	more              bool     // more is better
 	latency           bool     // the summary has the round trip beside the figure
 	against           []string // the variants of nginx and HAProxy that take part
@@ -39,13 +40,17 @@ type scenario struct {
 }
 
 func scenarios() []scenario {
-	return slices.Concat(idleScenarios(), messageScenarios(), setupScenarios(), limitScenarios(), bulkScenarios(), callScenarios(), overloadScenarios())
+	return slices.Concat(
+		idleScenarios(), messageScenarios(), quietScenarios(), setupScenarios(), limitScenarios(),
+		bulkScenarios(), callScenarios(), overloadScenarios(),
+	)
 }
 
 // Each scenario compares with the variants that can be the best in it. All variants would take hours.
 var (
 	leanest    = []string{"4k-w1"}
 	forSmall   = []string{"", "4k-w1"}
+	forQuiet   = []string{""}
 	forBulk    = []string{"64k", "64k-w1"}
 	forCalls   = []string{"grpc", "grpc-w1"}
 	forBusy    = []string{"grpc-w1", "limit-w1"}
@@ -80,6 +85,20 @@ func messageScenarios() []scenario {
 		})
 	}
 	return small(all)
+}
+
+// quietScenarios measure the usual state of an edge, in which many cores have little to do.
+func quietScenarios() []scenario {
+	all := []scenario{
+		{name: "quiet-100", title: "CPU per TLS message of a quiet fleet, 100/s", measure: quietFleet(100)},
+		{name: "quiet-1k", title: "CPU per TLS message of a quiet fleet, 1,000/s", measure: quietFleet(1_000)},
+	}
+	for i := range all {
+		all[i].title += fmt.Sprintf(", %d imitated cores", quietCores)
+		all[i].unit, all[i].against, all[i].target = "µs", forQuiet, &report.Target{TimesNginx: 1.4}
+		all[i].key, all[i].cores, all[i].slow = ecdsaKey, quietCores, true
+	}
+	return all
 }
 
 func setupScenarios() []scenario {

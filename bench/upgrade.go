@@ -24,6 +24,7 @@ const (
 // upgradeSettings select what `bench upgrade` does.
 type upgradeSettings struct {
 	conns, upgrades int
+	loops           int // 0 leaves the number to mqedge.
 	rate            float64
 	kill, command   bool
 	mqedge          string
@@ -35,6 +36,7 @@ func parseUpgrade(args []string) (s upgradeSettings, err error) {
 	flags := flag.NewFlagSet("bench upgrade", flag.ContinueOnError)
 	flags.IntVar(&s.conns, "conns", 9000, "connections: a fifth each over TCP, TLS 1.2, TLS 1.3, WebSocket, and WebSocket with TLS")
 	flags.IntVar(&s.upgrades, "upgrades", 10, "upgrades, one after the other")
+	flags.IntVar(&s.loops, "loops", 0, "event loops of mqedge, which imitate a host with so many cores; 0 is one for each real core")
 	flags.Float64Var(&s.rate, "rate", 1000, "messages a second over all connections")
 	flags.BoolVar(&s.kill, "kill", false, "kill each new process when it has taken over half of the connections")
 	flags.BoolVar(&s.command, "command", false, "run 'mqedge upgrade' instead of sending SIGUSR2")
@@ -50,6 +52,8 @@ func parseUpgrade(args []string) (s upgradeSettings, err error) {
 		return s, fmt.Errorf("unexpected %q; see bench upgrade --help", flags.Arg(0))
 	case s.conns < exchange.Kinds || s.upgrades < 1 || s.rate <= 0:
 		return s, fmt.Errorf("at least %d connections, an upgrade and a message are needed", exchange.Kinds)
+	case s.loops < 0:
+		return s, errors.New("--loops must not be negative")
 	case (len(s.endpoints) > 0) != (len(s.webSockets) > 0):
 		return s, errors.New("real brokers need both --endpoints and --websocket-endpoints")
 	}
@@ -90,7 +94,7 @@ func upgrade(ctx context.Context, args []string, out, progress io.Writer) error 
 	}
 	cert := certs[ecdsaKey]
 	proxy, err := peers.Mqedge(s.mqedge).Start(ctx, peers.Options{
-		Dir: dir, Cert: cert.certFile, Key: cert.keyFile, Endpoints: s.endpoints, WebSockets: s.webSockets,
+		Dir: dir, Cert: cert.certFile, Key: cert.keyFile, Endpoints: s.endpoints, WebSockets: s.webSockets, Cores: s.loops,
 	})
 	if err != nil {
 		return err
@@ -153,7 +157,8 @@ func (u *upgrades) run(ctx context.Context) (err error) {
 }
 
 func (u *upgrades) upgradeAll(ctx context.Context) error {
-	fmt.Fprint(u.out, "| upgrade | begins at | takes | connections | PSS before | during | after |\n|---|---|---|---|---|---|---|\n")
+	fmt.Fprintln(u.out, "| upgrade | begins at | takes | connections | loops in use | PSS before | during | after |")
+	fmt.Fprintln(u.out, "|---|---|---|---|---|---|---|---|")
 	for n := 1; n <= u.upgrades && u.clients.Open() > 0; n++ {
 		if err := pause(ctx, upgradePause); err != nil {
 			return err

@@ -6,9 +6,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/bench/load"
@@ -36,56 +33,21 @@ func (v vitals) highest(other vitals) vitals {
 
 // readVitals reads metrics of mqedge and values of the kernel.
 func readVitals(ctx context.Context, p *peers.Process) (v vitals, err error) {
-	if v.goroutines, v.connections, err = scrape(ctx, "http://"+p.AdminAddr+"/metrics"); err != nil {
-		return v, fmt.Errorf("metrics of mqedge: %w", err)
+	text, err := scrape(ctx, p.AdminAddr)
+	if err != nil {
+		return v, err
+	}
+	if v.goroutines, err = gauge(text, "go_goroutines"); err != nil {
+		return v, err
+	}
+	if v.connections, err = gauge(text, "mqedge_connections_active"); err != nil {
+		return v, err
 	}
 	if v.fds, err = process.FDs(p.PID()); err != nil {
 		return v, err
 	}
 	v.pss, err = process.PSS(p.PID())
 	return v, err
-}
-
-func scrape(ctx context.Context, url string) (goroutines, connections int, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return 0, 0, err
-	}
-	request.Close = true // an open connection would be counted
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return 0, 0, err
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	if err != nil {
-		return 0, 0, err
-	}
-	if goroutines, err = gauge(string(text), "go_goroutines"); err != nil {
-		return 0, 0, err
-	}
-	connections, err = gauge(string(text), "mqedge_connections_active")
-	return goroutines, connections, err
-}
-
-// gauge returns the sum of a metric over all labels in Prometheus' text format.
-func gauge(text, name string) (sum int, err error) {
-	found := false
-	for line := range strings.Lines(text) {
-		rest, ok := strings.CutPrefix(line, name)
-		if !ok || rest[0] != ' ' && rest[0] != '{' {
-			continue
-		}
-		value, err := strconv.ParseFloat(strings.TrimSpace(rest[strings.LastIndexByte(rest, ' ')+1:]), 64)
-		if err != nil {
-			return 0, fmt.Errorf("%s: %w", name, err)
-		}
-		sum, found = sum+int(value), true
-	}
-	if !found {
-		return 0, fmt.Errorf("no metric %s", name)
-	}
-	return sum, nil
 }
 
 // watch writes a table of the vitals during a soak.

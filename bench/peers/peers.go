@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"cmp"
 	"context"
 	"embed"
 	"fmt"
@@ -148,6 +149,8 @@ type Options struct {
 	Calls     bool     // plain gRPC to hook servers instead of connections
 	Overload  bool     // with Calls: the hook servers have ten workers each, and too much work
 	HTTP      bool     // plain HTTP/1.1 requests instead of connections
+	// Cores imitates a host with so many cores, unless it is 0. It is the number of mqedge's loops, nginx's workers or HAProxy's threads.
+	Cores int
 	// WebSockets are endpoints for MQTT over WebSocket. With them, which only mqedge supports, it has four listeners. See Process.Addrs.
 	WebSockets []string
 }
@@ -176,7 +179,7 @@ func (p Peer) writeConfig(ctx context.Context, s settings) (path string, err err
 	}
 	s.BufferSize, s.Tuned, s.Translate = p.bufferSize, p.Tuned != "", p.Tuned == "translate"
 	s.Limit = p.Tuned == "limit"
-	if s.Workers = 2; p.OneWorker {
+	if s.Workers = cmp.Or(s.Cores, 2); p.OneWorker {
 		s.Workers = 1
 	}
 	folder := "templates/"

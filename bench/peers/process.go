@@ -30,7 +30,7 @@ const (
 type Process struct {
 	Addr      string   // of the listener
 	Addrs     []string // of all listeners: MQTT, and with Options.WebSockets also MQTT over TLS, WebSocket, and WebSocket over TLS
-	AdminAddr string   // of mqedge
+	AdminAddr string   // of mqedge; "" for other programs
 	Output    string   // file with all that it has written
 
 	cmd          *exec.Cmd
@@ -66,17 +66,21 @@ func (p Peer) Start(ctx context.Context, opts Options) (_ *Process, err error) {
 	defer output.Close()
 
 	cmd := p.root.command(context.WithoutCancel(ctx), p.binary, p.arguments(config)...)
+	if p.IsMqedge() && opts.Cores > 0 {
+		cmd.Env = append(cmd.Environ(), fmt.Sprintf("GOMAXPROCS=%d", opts.Cores))
+	}
 	cmd.Stdout, cmd.Stderr = output, output
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that Stop can end its workers too
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", p.Name, err)
 	}
-	process := &Process{Addr: addrs[0], Addrs: addrs, AdminAddr: admin, cmd: cmd, Output: output.Name(), ended: make(chan struct{}), releasePorts: release}
+	process := &Process{Addr: addrs[0], Addrs: addrs, cmd: cmd, Output: output.Name(), ended: make(chan struct{}), releasePorts: release}
 	go func() {
 		_ = cmd.Wait()
 		close(process.ended)
 	}()
 	if p.IsMqedge() { // it opens and closes its addresses once as a check, so a connection proves nothing yet
+		process.AdminAddr = admin
 		err = process.await(ctx, admin, isLive)
 	}
 	for i := 0; err == nil && i < len(addrs); i++ {

@@ -34,16 +34,13 @@ func (r Report) Markdown(w io.Writer) error {
 
 func (s Scenario) markdown(b *strings.Builder) {
 	fmt.Fprintf(b, "\n### %s: %s\n\n", s.Name, s.Title)
-	references, latency, rate := s.references(), s.has(Measurement.p50), s.has(Measurement.rate)
+	references, columns := s.references(), s.columns()
 	head := []string{"proxy", "min", "median " + s.Unit, "max"}
 	for _, ref := range references {
 		head = append(head, "/ "+ref.name)
 	}
-	if latency {
-		head = append(head, "p50 µs", "p99 µs")
-	}
-	if rate {
-		head = append(head, "calls/s")
+	for _, c := range columns {
+		head = append(head, c.name)
 	}
 	head = append(head, s.shareNames()...)
 	head = append(head, "rounds")
@@ -61,11 +58,8 @@ func (s Scenario) markdown(b *strings.Builder) {
 		for _, ref := range references {
 			cells = append(cells, number(stats.Ratio(row.values(), ref.best), "%.2f"))
 		}
-		if latency {
-			cells = append(cells, row.median(Measurement.p50), row.median(Measurement.p99))
-		}
-		if rate {
-			cells = append(cells, row.median(Measurement.rate))
+		for _, c := range columns {
+			cells = append(cells, c.median(row))
 		}
 		for _, name := range s.shareNames() {
 			cells = append(cells, row.share(name))
@@ -108,6 +102,32 @@ func (s Scenario) references() (all []reference) {
 	return all
 }
 
+// column is a figure that only some scenarios measure.
+type column struct {
+	name, format string
+	figure       func(Measurement) float64
+}
+
+func (c column) median(r Row) string {
+	median := stats.Median(r.each(c.figure))
+	if median == 0 {
+		return "–"
+	}
+	return number(median, c.format)
+}
+
+// columns returns the figures that were measured beside the value.
+func (s Scenario) columns() []column {
+	all := []column{
+		{"p50 µs", "%.0f", Measurement.p50},
+		{"p99 µs", "%.0f", Measurement.p99},
+		{"calls/s", "%.0f", Measurement.rate},
+		{"wake-ups per message", "%.2f", Measurement.wakeUps},
+		{"loops in use", "%.0f", Measurement.loopsInUse},
+	}
+	return slices.DeleteFunc(all, func(c column) bool { return !s.has(c.figure) })
+}
+
 // has reports whether a value was measured.
 func (s Scenario) has(figure func(Measurement) float64) bool {
 	return slices.ContainsFunc(s.Rows, func(r Row) bool {
@@ -135,14 +155,6 @@ func (r Row) rounds(valid int) string {
 		text += fmt.Sprintf(", %d repeated", repeats)
 	}
 	return text
-}
-
-func (r Row) median(figure func(Measurement) float64) string {
-	median := stats.Median(r.each(figure))
-	if median == 0 {
-		return "–"
-	}
-	return number(median, "%.0f")
 }
 
 // harness shows whether the load generator and the sink limited the result.

@@ -81,6 +81,9 @@ type Measurement struct {
 	P99      float64 `json:"p99_us,omitempty"`
 	LateP99  float64 `json:"late_p99_us,omitempty"` // delay by the load generator
 
+	WakeUps    float64 `json:"wake_ups,omitempty"`     // How often a thread of the proxy woke up, per message.
+	LoopsInUse int     `json:"loops_in_use,omitempty"` // The event loops of mqedge that had connections.
+
 	ProxyCPU float64 `json:"proxy_cpu,omitempty"` // share of one core
 	LoadCPU  float64 `json:"load_cpu,omitempty"`
 	SinkCPU  float64 `json:"sink_cpu,omitempty"`
@@ -95,6 +98,8 @@ func (m Measurement) p50() float64  { return m.P50 }
 func (m Measurement) p99() float64  { return m.P99 }
 func (m Measurement) rate() float64 { return m.Rate }
 
+func (m Measurement) wakeUps() float64             { return m.WakeUps }
+func (m Measurement) loopsInUse() float64          { return float64(m.LoopsInUse) }
 func (m Measurement) endpointConnections() float64 { return float64(m.EndpointConnections) }
 
 // values returns the values of all rounds, NaN for failed ones.

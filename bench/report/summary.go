@@ -87,6 +87,9 @@ func (s Scenario) cell(r Row) string {
 	if n := stats.Median(r.each(Measurement.endpointConnections)); n > 0 {
 		text += fmt.Sprintf(", %.0f connections", n)
 	}
+	if n := stats.Median(r.each(Measurement.wakeUps)); n > 0 {
+		text += fmt.Sprintf(", %.1f wake-ups", n)
+	}
 	parts := []string{text}
 	for _, name := range s.shareNames() {
 		parts = append(parts, r.share(name)+" of "+name)
