@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/bench/load"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func TestASoakFailsForLostMessagesAndLeaks(t *testing.T) {
@@ -51,9 +52,10 @@ mqedge_connections_active{listener="b c"} 1.2e+02
 `
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, exposition) }))
 	defer server.Close()
-	goroutines, connections, err := scrape(t.Context(), server.URL)
-	if err != nil || goroutines != 17 || connections != 123 {
-		t.Errorf("%d goroutines, %d connections, %v; want 17 and 123", goroutines, connections, err)
+	text := must.Value(scrape(t.Context(), server.Listener.Addr().String()))(t)
+	goroutines, connections := must.Value(gauge(text, "go_goroutines"))(t), must.Value(gauge(text, "mqedge_connections_active"))(t)
+	if goroutines != 17 || connections != 123 {
+		t.Errorf("%d goroutines, %d connections; want 17 and 123", goroutines, connections)
 	}
 	if _, err := gauge(exposition, "go_threads"); err == nil || !strings.Contains(err.Error(), "go_threads") {
 		t.Errorf("error %v, want the metric that is missing", err)

@@ -51,3 +51,12 @@ func TestRealBrokersNeedBothKindsOfEndpoints(t *testing.T) {
 		t.Errorf("%+v, %v", s, err)
 	}
 }
+
+func TestTheLoopsOfAnUpgradeCanBeSet(t *testing.T) {
+	if s, err := parseUpgrade([]string{"--loops", "16"}); err != nil || s.loops != 16 {
+		t.Errorf("%+v, %v", s, err)
+	}
+	if _, err := parseUpgrade([]string{"--loops", "-1"}); err == nil {
+		t.Error("no error for a negative number")
+	}
+}

@@ -27,6 +27,9 @@ func TestTheReportSaysWhetherATargetIsMet(t *testing.T) {
 	noMoreThanPeers := func(rows ...report.Row) report.Scenario {
 		return report.Scenario{Target: &report.Target{BestPeer: true}, Rows: rows}
 	}
+	nearNginx := func(rows ...report.Row) report.Scenario {
+		return report.Scenario{Target: &report.Target{TimesNginx: 1.4}, Rows: rows}
+	}
 	failed := report.Row{Peer: "mqedge", Rounds: []report.Measurement{{Failed: "it did not start"}}}
 
 	wantInMarkdown(t, atLeast90(row("mqedge", 90)), "mqedge meets the target of 90.00")
@@ -35,6 +38,9 @@ func TestTheReportSaysWhetherATargetIsMet(t *testing.T) {
 	wantInMarkdown(t, noMoreThanPeers(row("nginx", 3), row("haproxy", 1), row("mqedge", 2)), "mqedge **misses** the target of 1.00")
 	wantInMarkdown(t, noMoreThanPeers(row("nginx", 3), failed), "mqedge **misses**")
 	wantInMarkdown(t, noMoreThanPeers(row("mqedge", 0)), "mqedge has no target")
+	wantInMarkdown(t, nearNginx(row("nginx", 10), row("haproxy", 1), row("mqedge", 13)), "mqedge meets the target of 14.00")
+	wantInMarkdown(t, nearNginx(row("nginx", 10), row("mqedge", 15)), "mqedge **misses**")
+	wantInMarkdown(t, nearNginx(row("haproxy", 1), row("mqedge", 1)), "mqedge has no target")
 }
 
 func TestSharesAreShownAsMedians(t *testing.T) {
@@ -43,6 +49,13 @@ func TestSharesAreShownAsMedians(t *testing.T) {
 		row.Rounds = append(row.Rounds, report.Measurement{Shares: map[string]float64{"messages answered": share}})
 	}
 	for _, want := range []string{", 20.0 % of messages answered |", "| messages answered | rounds |", "| 20.0 % | 3 |"} {
+		wantInMarkdown(t, report.Scenario{Rows: []report.Row{row}}, want)
+	}
+}
+
+func TestWakeUpsAndLoopsAreShown(t *testing.T) {
+	row := report.Row{Peer: "mqedge", Rounds: []report.Measurement{{WakeUps: 1.23, LoopsInUse: 32}}}
+	for _, want := range []string{", 1.2 wake-ups |", "| wake-ups per message | loops in use | rounds |", "| 1.23 | 32 | 1 |"} {
 		wantInMarkdown(t, report.Scenario{Rows: []report.Row{row}}, want)
 	}
 }
