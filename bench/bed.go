@@ -23,6 +23,7 @@ type bed struct {
 	ca    []byte // nil is plain TCP
 	tls12 bool   // instead of TLS 1.3
 	http  bool   // the clients do not speak MQTT
+	ws    bool   // MQTT over WebSocket
 	clean bool   // the clients have clean sessions, which mqedge translates
 	seed  uint64
 }
@@ -35,6 +36,7 @@ type bedOptions struct {
 	grpc  bool         // hook servers in place of the sink, and plain TCP
 	busy  bool         // the hook servers have few workers and take time
 	http  bool         // a site in place of the sink, and plain TCP
+	ws    bool         // MQTT over WebSocket
 	apart bool         // the proxy has one core, and everything else the others
 	cores int          // The proxy runs as if the host had so many cores, unless this is 0.
 	seed  uint64
@@ -42,8 +44,11 @@ type bedOptions struct {
 
 // newBed starts the three processes. Call close even after an error.
 func newBed(ctx context.Context, opts bedOptions) (*bed, error) {
-	b := &bed{clean: opts.peer.Tuned == "translate", tls12: opts.tls12, http: opts.http, seed: opts.seed}
-	proxied := peers.Options{Dir: opts.dir, TLS12: opts.tls12, Calls: opts.grpc, Overload: opts.busy, HTTP: opts.http, Cores: opts.cores}
+	translates := opts.peer.Tuned == "translate" && !opts.ws // Over WebSocket, only a persistent session can move live.
+	b := &bed{clean: translates, tls12: opts.tls12, http: opts.http, ws: opts.ws, seed: opts.seed}
+	proxied := peers.Options{
+		Dir: opts.dir, TLS12: opts.tls12, Calls: opts.grpc, Overload: opts.busy, HTTP: opts.http, OverWebSocket: opts.ws, Cores: opts.cores,
+	}
 	upstream := "sink"
 	switch {
 	case opts.busy:
@@ -97,7 +102,10 @@ func (b *bed) ask(request load.Request) (load.Reply, error) { return b.load.gene
 
 // client returns the options for n connections to the proxy.
 func (b *bed) client(n, firstPublish int) load.Options {
-	return load.Options{Addr: b.proxy.Addr, Conns: n, CA: b.ca, ServerName: serverName, TLS12: b.tls12, HTTP: b.http, FirstPublish: firstPublish, CleanSession: b.clean}
+	return load.Options{
+		Addr: b.proxy.Addr, Conns: n, CA: b.ca, ServerName: serverName, TLS12: b.tls12, HTTP: b.http, WebSocket: b.ws,
+		FirstPublish: firstPublish, CleanSession: b.clean,
+	}
 }
 
 // connect opens n connections and starts a measurement with the result.

@@ -169,7 +169,7 @@ func (r *runner) measure(ctx context.Context, sc scenario, p peers.Peer, seed ui
 	r.beds++
 	opts := bedOptions{
 		dir: filepath.Join(r.dir, fmt.Sprint(r.beds)), peer: p, cert: r.certs[sc.key], seed: seed,
-		tls12: sc.tls12, grpc: sc.grpc, busy: sc.busy, http: sc.http, apart: sc.apart, cores: sc.cores,
+		tls12: sc.tls12, grpc: sc.grpc, busy: sc.busy, http: sc.http, ws: sc.ws, apart: sc.apart, cores: sc.cores,
 	}
 	if err := os.Mkdir(opts.dir, 0o755); err != nil {
 		return report.Measurement{}, err

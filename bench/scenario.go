@@ -26,6 +26,7 @@ type scenario struct {
 	grpc              bool     // calls to hook servers
 	busy              bool     // the hook servers have few workers and take time
 	http              bool     // requests to a site
+	ws                bool     // MQTT over WebSocket
 	apart             bool     // the proxy has one core, and everything else the others
 	cores             int      // The proxy runs as if the host had so many cores, unless this is 0.
 	more              bool     // more is better
@@ -61,6 +62,10 @@ func idleScenarios() []scenario {
 	return []scenario{
 		{name: "idle-tls", title: "memory per idle TLS connection", unit: "KiB", key: ecdsaKey, against: leanest, memory: true, measure: idle},
 		{name: "idle-tls12", title: "memory per idle TLS 1.2 connection", unit: "KiB", key: ecdsaKey, tls12: true, against: leanest, memory: true, extra: true, measure: idle},
+		{
+			name: "idle-wss", title: "memory per idle WebSocket with TLS", unit: "KiB",
+			key: ecdsaKey, ws: true, against: leanest, memory: true, slow: true, measure: idle,
+		},
 		{name: "idle-plain", title: "memory per idle plain connection", unit: "KiB", against: leanest, memory: true, measure: idle},
 		{name: "burst-traffic", title: "memory per TLS connection after a burst, with traffic", unit: "KiB", key: ecdsaKey, against: leanest, memory: true, extra: true, measure: afterBurst(0)},
 		{name: "burst-churn", title: "memory per TLS connection after a burst, with traffic and churn", unit: "KiB", key: ecdsaKey, against: leanest, memory: true, extra: true, measure: afterBurst(20)},
@@ -75,6 +80,7 @@ func messageScenarios() []scenario {
 		{name: "msg-tls-4k", title: "CPU per TLS message, 4,000/s", key: ecdsaKey, measure: messages(4_000, 500)},
 		{name: "msg-tls12-20k", title: "CPU per TLS 1.2 message, 20,000/s", key: ecdsaKey, tls12: true, extra: true, measure: messages(20_000, 500)},
 		{name: "msg-tls12-4k", title: "CPU per TLS 1.2 message, 4,000/s", key: ecdsaKey, tls12: true, extra: true, measure: messages(4_000, 500)},
+		{name: "msg-wss-4k", title: "CPU per WebSocket message with TLS, 4,000/s", key: ecdsaKey, ws: true, slow: true, measure: messages(4_000, 500)},
 		{name: "msg-plain-20k", title: "CPU per plain message, 20,000/s", measure: messages(20_000, 500)},
 		{name: "msg-plain-4k", title: "CPU per plain message, 4,000/s", measure: messages(4_000, 500)},
 	}
@@ -109,6 +115,7 @@ func setupScenarios() []scenario {
 		{name: "setup-resumed", title: "CPU per TLS connection, resumed", key: ecdsaKey, measure: setup(resumed)},
 		{name: "setup-tls12", title: "CPU per TLS 1.2 connection, ECDSA P-256", key: ecdsaKey, tls12: true, extra: true, measure: setup(full)},
 		{name: "setup-tls12-resumed", title: "CPU per TLS 1.2 connection, resumed", key: ecdsaKey, tls12: true, extra: true, measure: setup(resumed)},
+		{name: "setup-wss", title: "CPU per WebSocket with TLS, ECDSA P-256", key: ecdsaKey, ws: true, slow: true, measure: setup(full)},
 		{name: "setup-plain", title: "CPU per plain connection", measure: setup(full)},
 	})
 }

@@ -6,12 +6,14 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/gorilla/websocket"
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/bench/endpoints"
 	"github.com/mqedge/mqedge/bench/mqtt"
+	"github.com/mqedge/mqedge/bench/ws"
 )
+
+const socketBuffer = 1024 // bytes; most messages fit
 
 // Broker returns every message to its sender, with the same topic and QoS. It expects a PROXY header before MQTT, but not before WebSocket.
 type Broker struct {
@@ -48,14 +50,12 @@ func (b *Broker) Close() {
 }
 
 func serveWebSocket(w http.ResponseWriter, r *http.Request) {
-	upgrader := websocket.Upgrader{Subprotocols: []string{"mqtt"}, ReadBufferSize: socketBuffer, WriteBufferSize: socketBuffer}
-	conn, err := upgrader.Upgrade(w, r, nil)
+	conn, err := ws.Upgrade(w, r)
 	if err != nil {
 		return // the client has got the reason
 	}
 	defer conn.Close()
-	ws := &webSocket{Conn: conn}
-	_ = serve(ws, bufio.NewReaderSize(ws, socketBuffer))
+	_ = serve(conn, bufio.NewReaderSize(conn, socketBuffer))
 }
 
 func serveProxied(c net.Conn) error {

@@ -7,9 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"time"
 
-	"github.com/gorilla/websocket"
+	"github.com/mqedge/mqedge/bench/ws"
 )
 
 // Kind is a way to connect.
@@ -75,7 +74,7 @@ func (d *dialer) layers(ctx context.Context, conn net.Conn, k Kind, addr string)
 		}
 	}
 	if k == WebSocket || k == WebSocketTLS {
-		return openWebSocket(ctx, conn, addr)
+		return ws.Open(ctx, conn, addr)
 	}
 	return conn, nil
 }
@@ -88,21 +87,4 @@ func (d *dialer) secure(ctx context.Context, tcp net.Conn, k Kind) (net.Conn, er
 	}
 	conn := tls.Client(tcp, config)
 	return conn, conn.HandshakeContext(ctx)
-}
-
-func openWebSocket(ctx context.Context, conn net.Conn, addr string) (net.Conn, error) {
-	d := websocket.Dialer{
-		NetDialContext:  func(context.Context, string, string) (net.Conn, error) { return conn, nil },
-		Subprotocols:    []string{"mqtt"},
-		ReadBufferSize:  socketBuffer,
-		WriteBufferSize: socketBuffer,
-	}
-	ws, answer, err := d.DialContext(ctx, "ws://"+addr+"/mqtt", nil) // conn has TLS already, if any
-	if err != nil {
-		if answer != nil {
-			err = fmt.Errorf("%w: %s", err, answer.Status)
-		}
-		return nil, err
-	}
-	return &webSocket{Conn: ws}, conn.SetDeadline(time.Time{})
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/bench/mqtt"
+	"github.com/mqedge/mqedge/bench/ws"
 )
 
 const (
@@ -31,6 +32,7 @@ type Options struct {
 	TLS12        bool   `json:"tls12"`                   // instead of TLS 1.3
 	MLKEM        bool   `json:"mlkem"`                   // offer X25519MLKEM768 before X25519
 	HTTP         bool   `json:"http"`                    // send no CONNECT
+	WebSocket    bool   `json:"websocket"`               // beneath MQTT; only for Connect and Setups
 	FirstPublish int    `json:"first_publish"`           // payload of a QoS 1 PUBLISH after CONNACK; 0 is none
 	CleanSession bool   `json:"clean_session,omitempty"` // instead of a persistent one
 }
@@ -73,7 +75,7 @@ func Connect(ctx context.Context, opts Options) (*Clients, Outcome, error) {
 		mu     sync.Mutex
 	)
 	each(opts.Conns, dialers, func(_, i int) {
-		c, err := dial(ctx, opts.Addr, config)
+		c, err := opts.open(ctx, config)
 		if err == nil && !opts.HTTP {
 			err = c.greet(fmt.Sprintf("bench-%05d", i), opts)
 		}
@@ -140,6 +142,22 @@ func (o Options) tls() (*tls.Config, error) {
 		config.CurvePreferences = append(config.CurvePreferences, tls.CurveP256) // that of the certificate (RFC 8422 section 5.1)
 	}
 	return config, nil
+}
+
+// open returns a connection that is ready for CONNECT.
+func (o Options) open(ctx context.Context, config *tls.Config) (*client, error) {
+	c, err := dial(ctx, o.Addr, config)
+	if err != nil || !o.WebSocket {
+		return c, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if c.Conn, err = ws.Open(ctx, c.Conn, o.Addr); err != nil {
+		_ = c.tcp.Close()
+		return nil, err
+	}
+	c.in.Reset(c.Conn)
+	return c, nil
 }
 
 func dial(ctx context.Context, addr string, config *tls.Config) (*client, error) {

@@ -49,7 +49,7 @@ func (s *Setups) Run(ctx context.Context, opts SetupOptions) (SetupResult, error
 	)
 	each(opts.Conns, opts.Workers, func(worker, i int) {
 		began := time.Now()
-		c, err := dial(ctx, opts.Addr, configs[worker])
+		c, err := opts.open(ctx, configs[worker])
 		if err == nil {
 			err = c.greet(fmt.Sprintf("bench-%05d", i), opts.Options)
 		}

@@ -151,6 +151,8 @@ type Options struct {
 	HTTP      bool     // plain HTTP/1.1 requests instead of connections
 	// Cores imitates a host with so many cores, unless it is 0. It is the number of mqedge's loops, nginx's workers or HAProxy's threads.
 	Cores int
+	// OverWebSocket says that the clients speak MQTT over WebSocket, which nginx and HAProxy pass on as bytes.
+	OverWebSocket bool
 	// WebSockets are endpoints for MQTT over WebSocket. With them, which only mqedge supports, it has four listeners. See Process.Addrs.
 	WebSockets []string
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/mqedge/mqedge/bench/bulk"
 	"github.com/mqedge/mqedge/bench/endpoints"
 	"github.com/mqedge/mqedge/bench/mqtt"
+	"github.com/mqedge/mqedge/bench/ws"
 )
 
 // BroadcastTopic is the topic of messages that the sink sends to all its clients.
@@ -60,13 +61,21 @@ func (s *Sink) Stats() Stats {
 	}
 }
 
-func (s *Sink) serve(c *lazyConn) {
+func (s *Sink) serve(tcp *lazyConn) {
+	var c net.Conn = tcp
 	r := bufio.NewReader(c)
 	_, err := proxyproto.Read(r)
 	headless := errors.Is(err, proxyproto.ErrNoProxyProtocol)
 	if err != nil && !headless {
 		s.count(err)
 		return
+	}
+	if ws.Requested(r) {
+		if c, err = ws.Accept(tcp, r); err != nil {
+			s.count(err)
+			return
+		}
+		r = bufio.NewReader(c)
 	}
 	if _, err := mqtt.NewReader(r).Expect(mqtt.Connect); err != nil {
 		s.count(err)
@@ -78,11 +87,12 @@ func (s *Sink) serve(c *lazyConn) {
 	}
 	s.clients.Store(c, nil)
 	defer s.clients.Delete(c)
-	s.count(s.answer(c, r, mqtt.AppendConnack(nil)))
+	s.count(s.answer(c, r, tcp))
 }
 
-// answer writes out and the answers to all packets. It uses one write for packets that arrive together.
-func (s *Sink) answer(c *lazyConn, r *bufio.Reader, out []byte) error {
+// answer writes CONNACK and the answers to all packets to c, which runs over tcp. It uses one write for packets that arrive together.
+func (s *Sink) answer(c net.Conn, r *bufio.Reader, tcp *lazyConn) error {
+	out := mqtt.AppendConnack(nil)
 	packets := mqtt.NewReader(r)
 	for {
 		if !packets.Buffered() && len(out) > 0 {
@@ -113,7 +123,7 @@ func (s *Sink) answer(c *lazyConn, r *bufio.Reader, out []byte) error {
 				continue
 			}
 			if string(p.Topic()) == OneWayTopic {
-				if err := c.beLazy(); err != nil {
+				if err := tcp.beLazy(); err != nil {
 					return err
 				}
 				continue
@@ -143,7 +153,8 @@ func (s *Sink) broadcast(packet []byte) {
 // count counts connections with invalid data. A connection that just ends, such as a readiness check, is not counted.
 func (s *Sink) count(err error) {
 	var network net.Error
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, &network) {
+	ended := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || ws.Ended(err)
+	if ended || errors.As(err, &network) {
 		return
 	}
 	s.malformed.Add(1)

@@ -64,6 +64,7 @@ func TestInvalidMQTTIsCountedAndAnEmptyConnectionIsNot(t *testing.T) {
 	}{
 		"garbage":      {"PROXY UNKNOWN\r\n\xc0\x00", 1},
 		"a bad header": {"PROXY TCP4 x\r\n", 1},
+		"no upgrade":   {"GET / HTTP/1.1\r\nHost: a\r\n\r\n", 1},
 		"a probe":      {"", 0},
 	} {
 		s, err := sink.Listen("127.0.0.1:0")

@@ -5,7 +5,7 @@ drain: {over: 0s, deadline: 1s}
 listeners:
   bench:
     bind: {{.Addr}}
-    protocol: mqtt
+    protocol: {{if .OverWebSocket}}mqtt_ws{{else}}mqtt{{end}}
     upstream: sink
 {{- if .Cert}}
     tls:

@@ -1,0 +1,49 @@
+//go:build linux
+
+package peers
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/mqedge/mqedge/internal/test/must"
+)
+
+func TestOptionsReachTheConfigurations(t *testing.T) {
+	for _, c := range []struct {
+		peer string
+		opts Options
+		want string
+	}{
+		{"nginx", Options{}, "backlog=4096;"},
+		{"nginx", Options{Cores: 32}, " reuseport;"},
+		{"nginx", Options{Cores: 32}, "worker_processes 32;"},
+		{"haproxy", Options{}, "nbthread 2\n"},
+		{"haproxy", Options{Cores: 32}, "nbthread 32\n"},
+		{"haproxy-w1", Options{Cores: 32}, "nbthread 1\n"},
+		{"mqedge", Options{OverWebSocket: true}, "protocol: mqtt_ws\n"},
+	} {
+		t.Run(c.peer, func(t *testing.T) {
+			p := named(t, c.peer)
+			if p.Family == "nginx" { // Its configuration names an installed module.
+				installedVersion(t, p)
+			}
+			c.opts.Dir = t.TempDir()
+			path := must.Value(p.writeConfig(t.Context(), settings{Options: c.opts}))(t)
+			if config := string(must.Value(os.ReadFile(path))(t)); !strings.Contains(config, c.want) {
+				t.Errorf("no %q in:\n%s", c.want, config)
+			}
+		})
+	}
+}
+
+func TestImitatedCoresReplaceTheInheritedGOMAXPROCS(t *testing.T) {
+	t.Setenv("GOMAXPROCS", "3")
+	for cores, want := range map[int]string{0: "has 3 loops", 16: "has 16 loops"} {
+		_, err := shell("mqedge", "echo has $GOMAXPROCS loops").Start(t.Context(), Options{Dir: t.TempDir(), Cores: cores})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("error %v, want the output %q", err, want)
+		}
+	}
+}
