@@ -19,6 +19,11 @@ PREFIX     ?= /usr/local
 VERSION           ?=
 SOURCE_DATE_EPOCH ?= $(shell test -e .git && git log -1 --format=%ct)
 
+BUILD_STATIC    = $(GO_BUILD) -o mqedge ./cmd/mqedge
+BUILD_LIBCRYPTO = $(GO_BUILD) -tags libcrypto -o mqedge-libcrypto ./cmd/mqedge
+# This script chooses between the two builds. With STATIC=1, for build or for install, it chooses the static one.
+FROM_SOURCE     = deploy/packages/from-source
+
 DOCKER_BUILD = docker build --build-arg VERSION=$(or $(VERSION),$(shell test -e .git && git describe --tags --always --dirty))
 # The base of the image with libcrypto. It has glibc, libcrypto and no shell.
 LIBCRYPTO_BASE ?= gcr.io/distroless/base-debian13
@@ -51,19 +56,27 @@ LONG_PACKAGES    = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func T
 comma  := ,
 wanted  = test -z '$(filter all $(1),$(subst $(comma), ,$(MQEDGE_TEST_WITHOUT)))'
 
-.PHONY: build build-libcrypto install demo unit test test-skipped test-long test-libcrypto race lint check vulncheck check-deploy test-docker test-kubernetes kubetest-image fuzz bench image image-libcrypto release-base release check-release test-release tools release-tools clean
+.PHONY: build mqedge build-libcrypto install demo unit test test-skipped test-long test-libcrypto race lint check vulncheck check-deploy test-docker test-kubernetes kubetest-image fuzz bench image image-libcrypto release-base release check-release test-release tools release-tools clean
 
-build: ## the program, static: ./mqedge
-	$(GO_BUILD) -o mqedge ./cmd/mqedge
+build: ## what install installs: the static ./mqedge, and on Linux with glibc also ./mqedge-libcrypto
+	@$(FROM_SOURCE) begin
+	$(BUILD_STATIC)
+	if $(FROM_SOURCE) wants-libcrypto; then $(BUILD_LIBCRYPTO); fi
+	@$(FROM_SOURCE) finish
 
-build-libcrypto: ## the program with faster RSA, for Linux with glibc: ./mqedge-libcrypto
-	$(GO_BUILD) -tags libcrypto -o mqedge-libcrypto ./cmd/mqedge
+mqedge: ## only ./mqedge, which spares the demo and the tests a second compilation
+	$(BUILD_STATIC)
 
-# Builds only a missing program, because sudo often has no Go in its PATH.
-install: $(if $(wildcard mqedge),,build) ## ./mqedge, manual pages, completion and units, below DESTDIR and PREFIX
-	DESTDIR="$(DESTDIR)" PREFIX="$(PREFIX)" deploy/packages/install ./mqedge
+build-libcrypto: ## only the program with faster RSA, for Linux with glibc: ./mqedge-libcrypto
+	$(BUILD_LIBCRYPTO)
 
-demo: build ## the product at work on loopback, until Ctrl-C
+# install never repeats a build, whose VERSION and GOARCH it does not know. It makes the first one if it has Go, which sudo often has not.
+FIRST_BUILD = $(if $(wildcard mqedge .built-*),,$(shell command -v go >/dev/null && echo build))
+
+install: $(FIRST_BUILD) $(filter build,$(MAKECMDGOALS)) ## the result of build, manual pages, completion and units, below DESTDIR and PREFIX
+	@DESTDIR="$(DESTDIR)" PREFIX="$(PREFIX)" $(FROM_SOURCE) install
+
+demo: mqedge ## the product at work on loopback, until Ctrl-C
 	./mqedge demo
 
 unit: ## the quick tests, for use while working: under a minute once they are compiled
@@ -73,14 +86,14 @@ unit: ## the quick tests, for use while working: under a minute once they are co
 unit test test-skipped: export GOGC ?= 400
 
 test: GOTEST_FLAGS = -save-skipped '$(SKIPPED_TESTS)'
-test: build ## every test of the current version that needs no container, end to end too; ends with what it could not test, and its verdict
+test: mqedge ## every test of the current version that needs no container, end to end too; ends with what it could not test, and its verdict
 	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -skip '^($(COMPAT_TESTS)|$(DOCKER_TESTS)|$(LIBCRYPTO_TESTS))' $(LONGEST_PACKAGES) $(PRODUCT_PACKAGES)
 
 test-skipped: GOTEST_FLAGS = -only '$(or $(SKIPPED_TESTS),$(error set SKIPPED_TESTS to the same file as for make test))'
-test-skipped: build ## the tests that `make test SKIPPED_TESTS=FILE` has skipped
+test-skipped: mqedge ## the tests that `make test SKIPPED_TESTS=FILE` has skipped
 	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1
 
-test-long: build ## the soaks and simulations at their full size, the tests with released versions, and those of the benchmark
+test-long: mqedge ## the soaks and simulations at their full size, the tests with released versions, and those of the benchmark
 	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" MQEDGE_TEST_LONG=1 $(GO_TEST) -count=1 -run '$(LONG_TESTS)|^$(COMPAT_TESTS)' ./e2e $(LONG_PACKAGES)
 	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 ./bench/...
 
@@ -121,7 +134,7 @@ check-deploy: ## what deploy has, against the types of Kubernetes, Compose and P
 	else echo "NOT TESTED: the alerts, because promtool is switched off or not installed: see make tools"; fi
 
 # These tests share one Engine. If all of them start containers at once, it answers too slowly for mqedge's own timeouts.
-test-docker: build ## the tests that start containers; then the container image, alone and with deploy/compose/cluster
+test-docker: mqedge ## the tests that start containers; then the container image, alone and with deploy/compose/cluster
 	@if $(call wanted,docker) && docker info >/dev/null 2>&1; then \
 	  MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -parallel 4 -run '^$(DOCKER_TESTS)' ./e2e && .ci/image && .ci/compose mqedge:ci; \
 	else echo "NOT TESTED: the tests with containers, the image and deploy/compose, because Docker is switched off or no Engine answers"; fi
@@ -139,7 +152,7 @@ fuzz: ## each fuzz target below the directories in FUZZ, for FUZZ_TIME
 	    $(GO) test -vet=off -run '^$$' -fuzz "^$$t$$" -fuzztime $(FUZZ_TIME) -fuzzminimizetime 1x ./$$(dirname $$f) || exit 1; \
 	  done || exit 1; done
 
-bench: build build-libcrypto ## side by side with nginx and HAProxy; see bench/README.md
+bench: mqedge build-libcrypto ## side by side with nginx and HAProxy; see bench/README.md
 	$(GO) run ./bench --mqedge ./mqedge --mqedge-libcrypto ./mqedge-libcrypto $(BENCH)
 
 image: ## the container image mqedge:latest
@@ -160,7 +173,7 @@ check-release: ## the quick tests of install and release, for this host's platfo
 
 test-release: ## the workflows, and every way to install dist; needs root and Docker, see CONTRIBUTING.md
 	$(ACTIONLINT)
-	shellcheck deploy/packages/*install deploy/packages/*remove
+	shellcheck deploy/packages/*install deploy/packages/*remove $(FROM_SOURCE)
 	cd deploy/release && go test -count=1 -timeout 30m -tags dist -v .
 
 tools: ## what bench and the tests with real clients use, on Debian
@@ -171,4 +184,4 @@ release-tools: ## what test-release uses, on Debian
 	apt-get install -y -q --no-install-recommends debootstrap debian-archive-keyring skopeo qemu-user shellcheck mosquitto-clients openssl jq man-db
 
 clean:
-	rm -rf mqedge mqedge-libcrypto dist
+	rm -rf mqedge mqedge-libcrypto .built-* dist

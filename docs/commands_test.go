@@ -37,7 +37,6 @@ var notRun = map[string]string{
 	"nginx -s quit":             "needs a running nginx",
 	"for i in 1 2 3; do docker": "needs images",
 	"ssh ":                      "needs another host",
-	"install mqedge":            "would replace a program of this host",
 	"docker ":                   "needs images; tested by make test-docker",
 	"sudo chown":                "needs root",
 	"echo \"EMQX_COOKIE":        "needs a compose file; tested by .ci/compose",

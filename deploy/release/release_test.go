@@ -96,7 +96,7 @@ func TestASourceArchiveInstallsAndKnowsItsVersion(t *testing.T) {
 	shell(t, "git -C git tag v1.2.3; git -C git archive --prefix source/ v1.2.3 | tar -x")
 	shell(t, "make -C source install PREFIX=/opt/edge DESTDIR="+dir)
 	t.Chdir("opt/edge")
-	shell(t, "bin/mqedge version", "mqedge 1.2.3 ")
+	shell(t, "bin/mqedge version", "mqedge 1.2.3 ", "RSA signer: OpenSSL ")
 	shell(t, "cat lib/systemd/system/mqedge.service", "\nExecStart=/opt/edge/bin/mqedge ", "\nDynamicUser=yes\n")
 
 	// Each manual page has the words of its --help, and nothing that man warns of.
