@@ -15,11 +15,11 @@ var tinyProgram = tree{
 		import ("os"; "example.com/tiny/part")
 		var release string
 		func main() { os.Stdout.WriteString(part.Variant + release) }`),
-	"part/static.go":       []byte("//go:build !libcrypto\n\npackage part\nconst Variant = `static`\n"),
-	"part/libcrypto.go":    []byte("//go:build libcrypto\n\npackage part\nconst Variant = `libcrypto`\n"),
-	"part/files.go":        []byte("package part\nimport `embed`\n//go:embed ui *.tmpl\nvar Files embed.FS\n"),
-	"part/first.tmpl":      nil,
-	"part/ui/icons/up.svg": nil,
+	"part/static.go":     []byte("//go:build !libcrypto\n\npackage part\nconst Variant = `static`\n"),
+	"part/libcrypto.go":  []byte("//go:build libcrypto\n\npackage part\nconst Variant = `libcrypto`\n"),
+	"part/files.go":      []byte("package part\nimport `embed`\n//go:embed ui *.tmpl\nvar Files embed.FS\n"),
+	"part/first.tmpl":    nil,
+	"part/ui/an icon/up": nil,
 }
 
 // enterTinySource changes to a directory with tinyProgram and the real Makefile and scripts.
@@ -70,7 +70,7 @@ func TestInstallRefusesAStaleBuild(t *testing.T) {
 		"go.mod":                    {"make build; echo >>go.mod", changed},
 		"a new file":                {"make build; touch part/new.go", changed},
 		"a deleted file":            {"make build; rm part/files.go", changed},
-		"an embedded file":          {"make build; echo >>part/ui/icons/up.svg", changed},
+		"an embedded file":          {"make build; echo >>part/ui/an?icon/up", changed},
 		"a new embedded file":       {"make build; touch part/second.tmpl", changed},
 	} {
 		t.Run(name, func(t *testing.T) {
