@@ -15,6 +15,12 @@ func Until(interval time.Duration) time.Duration {
 	return now.Add(interval + interval/8).Truncate(interval).Sub(now)
 }
 
+// Last returns when the clock last showed a multiple of the interval. Unlike the result of Truncate, it has a monotonic reading.
+func Last(interval time.Duration) time.Time {
+	now := time.Now()
+	return now.Add(-now.Sub(now.Truncate(interval)))
+}
+
 // After is time.After for [Until].
 func After(interval time.Duration) <-chan time.Time { return time.After(Until(interval)) }
 

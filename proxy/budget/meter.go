@@ -61,6 +61,9 @@ func (m *Meter) CountRefusal() { m.budget.CountRefusal(m.use) }
 // Settle returns what was charged ahead, and brings Scarce up to date.
 func (m *Meter) Settle() { m.update(m.used) }
 
+// Settled reports whether nothing is charged ahead.
+func (m *Meter) Settled() bool { return m.charged == m.used }
+
 func (m *Meter) update(charged int64) {
 	b := m.budget
 	b.mu.Lock()

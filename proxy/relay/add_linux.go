@@ -74,7 +74,7 @@ func (c *Conn) release(l *loop) (registered bool) {
 	}
 	registered = c.socket.forget()
 	if registered && c.socket.loop != l {
-		unix.EpollCtl(c.socket.loop.epoll, unix.EPOLL_CTL_DEL, c.socket.fd, nil)
+		unix.EpollCtl(c.socket.loop.poller.epoll, unix.EPOLL_CTL_DEL, c.socket.fd, nil)
 		registered = false
 	}
 	c.socket.fd = -1

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
@@ -44,12 +42,11 @@ func carried(t *testing.T, l *loop, before func(client, server *net.TCPConn)) (p
 
 // turn is one of a loop that does not run; it returns how many events came.
 func turn(l *loop, wait time.Duration) int {
-	var events [16]unix.EpollEvent
-	n := l.wait(events[:], wait, true)
-	for i := range events[:n] {
+	events := l.poller.poll(wait)
+	for i := range events {
 		l.handle(&events[i])
 	}
-	return n
+	return len(events)
 }
 
 func TestAPairToWhichNothingHappensGivesItsLoopNothingToDo(t *testing.T) {

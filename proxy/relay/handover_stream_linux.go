@@ -66,7 +66,7 @@ func (s *loopStream) continueWith(unsent []byte, begin func(Stream) Handler) {
 // forget closes the descriptor of a detached stream.
 func (s *loopStream) forget(err error) {
 	// Closing does not remove a socket from epoll while another process has it open.
-	unix.EpollCtl(s.group.loop.epoll, unix.EPOLL_CTL_DEL, int(s.fd), nil)
+	unix.EpollCtl(s.group.loop.poller.epoll, unix.EPOLL_CTL_DEL, int(s.fd), nil)
 	s.err = err
 	s.finish()
 }

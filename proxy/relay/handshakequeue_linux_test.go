@@ -119,14 +119,12 @@ func (g *stormRig) begin(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 // runUntil makes turns until done returns true.
 func (g *stormRig) runUntil(done func() bool) {
 	g.t.Helper()
-	events := make([]unix.EpollEvent, perTurn)
 	for began := time.Now(); !done(); {
 		if time.Since(began) > patience {
 			g.t.Fatalf("the loop makes no progress after %v", g.events)
 		}
 		g.loop.readInbox() // The first turn then has the events of all new clients.
-		n := g.loop.wait(events, 0, false)
-		g.loop.turn(events[:n])
+		g.loop.turn(g.loop.poller.poll(0))
 	}
 }
 

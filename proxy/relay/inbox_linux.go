@@ -1,11 +1,5 @@
 package relay
 
-import (
-	"unsafe"
-
-	"golang.org/x/sys/unix"
-)
-
 // maxIdleInbox is the capacity up to which an empty inbox is reused.
 const maxIdleInbox = 256
 
@@ -46,21 +40,16 @@ func (l *loop) post(m message) bool {
 	l.inbox = append(l.inbox, m)
 	if l.asleep {
 		l.asleep = false
-		l.wake()
+		l.poller.wake()
 	}
 	return true
-}
-
-func (l *loop) wake() {
-	one := uint64(1)
-	unix.Write(l.wakeFD, (*[8]byte)(unsafe.Pointer(&one))[:])
 }
 
 // stop makes run return. No pair may be left.
 func (l *loop) stop() {
 	l.mu.Lock()
 	l.stopping = true
-	l.wake() // while locked, since the loop may end afterwards and close wakeFD
+	l.poller.wake() // Once the lock is released, the loop may end and close its poller.
 	l.mu.Unlock()
 }
 

@@ -28,7 +28,7 @@ func (c *Conn) leaveLoop() error {
 		c.ticket = nil
 	}
 	if s.forget() { // epoll watches a socket until its last descriptor is closed, and the netpoller gets a duplicate
-		unix.EpollCtl(s.loop.epoll, unix.EPOLL_CTL_DEL, s.fd, nil)
+		unix.EpollCtl(s.loop.poller.epoll, unix.EPOLL_CTL_DEL, s.fd, nil)
 	}
 	rawSetInt(s.fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, independentUnsent)
 	f := os.NewFile(uintptr(s.fd), "client")

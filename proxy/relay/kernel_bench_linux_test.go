@@ -66,15 +66,15 @@ func measureKernel(b *testing.B, total map[string]time.Duration) {
 	}
 	r := newRelay(b, 1)
 	defer r.Close()
-	l, message, events := r.loops[0], make([]byte, 150), make([]unix.EpollEvent, perTurn)
+	l, message := r.loops[0], make([]byte, 150)
 	measure("control", func(i int) { must.Succeed(b, l.watch(unix.EPOLL_CTL_ADD, near[i], false, 0, 0)) })
-	measure("wait", func(int) { l.wait(events, 0, true) })
+	measure("wait", func(int) { l.poller.poll(0) })
 	for _, fd := range far {
 		rawWrite(fd, message)
 	}
 	measure("event", func(i int) {
 		if i%perTurn == 0 {
-			l.wait(events, 0, true)
+			l.poller.poll(0)
 		}
 	})
 	measure("read", func(i int) { rawRead(near[i], l.in) })

@@ -5,9 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-	"unsafe"
 
-	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/relay/record"
 	"golang.org/x/sys/unix"
@@ -20,8 +18,8 @@ type loop struct {
 	relay  *Relay
 	index  int // in relay.loops
 	kernel kernel
-	epoll  int
-	wakeFD int // eventfd
+	poller *poller
+	pace   pace
 
 	pairs []*loopPair // by slot; nil where free or reserved
 	free  []int32     // slots
@@ -90,13 +88,6 @@ const (
 	perTurn = 256
 	// cheapPerTurn is the same for work without system calls.
 	cheapPerTurn = 4096
-
-	// A loop that had events recently waits for the next one without telling the Go scheduler. Otherwise the
-	// scheduler's monitor thread, which looks for threads that are stuck in system calls, uses up to a quarter of the
-	// CPU time. The wait is short, because the loop keeps its processor (a P) meanwhile. After quietTurns without
-	// events the loop waits in the ordinary way.
-	shortWait  = 20 * time.Millisecond
-	quietTurns = 10
 )
 
 func (r *Relay) openLoops(n int) error {
@@ -112,20 +103,12 @@ func (r *Relay) openLoops(n int) error {
 }
 
 func openLoop(r *Relay) (*loop, error) {
-	ep, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
+	p, err := newPoller()
 	if err != nil {
-		return nil, err
-	}
-	wakeFD, err := unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK)
-	if err == nil {
-		err = unix.EpollCtl(ep, unix.EPOLL_CTL_ADD, wakeFD, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: wakeSlot})
-	}
-	if err != nil {
-		unix.Close(ep)
 		return nil, err
 	}
 	return &loop{
-		relay: r, index: len(r.loops), kernel: hostKernel{}, epoll: ep, wakeFD: wakeFD, backlogs: r.budget.Meter(budget.Backlog),
+		relay: r, index: len(r.loops), kernel: hostKernel{}, poller: p, backlogs: r.budget.Meter(budget.Backlog),
 		sockets: make(map[slotSide]*socket),
 		in:      make([]byte, maxRead), plain: make([]byte, maxRead+record.MaxRecord), staged: make([]byte, 0, minRead),
 	}, nil
@@ -146,35 +129,35 @@ func (l *loop) close() {
 	for _, co := range l.idle {
 		co.stop()
 	}
-	unix.Close(l.epoll)
-	unix.Close(l.wakeFD)
+	l.poller.close()
 }
 
 func (l *loop) run() {
 	// The goroutine is not locked to its thread. The runtime preempts whatever runs for 10 ms, and a locked goroutine
 	// would hand its processor to another thread and get it back a hundred times a second.
 	defer l.close()
-	events := make([]unix.EpollEvent, perTurn)
-	quiet := 0
 	l.awake = time.Now()
 	for {
-		timeout, short := l.nextWait(quiet)
-		if timeout != 0 && !l.prepareSleep() {
-			timeout = 0
-		}
 		l.busy += time.Since(l.awake)
 		l.workingSince.Store(0)
-		n := l.wait(events, timeout, short)
+		events := l.wait()
 		l.awake = time.Now()
 		l.workingSince.Store(int64(l.awake.Sub(l.relay.began)))
-		quiet++
-		if n > 1 || n == 1 && events[0].Fd != wakeSlot { // A message alone, such as a periodic one, does not promise more work.
-			quiet = 0
-		}
-		if l.turn(events[:n]) {
+		if l.turn(events) {
 			return
 		}
 	}
+}
+
+// wait returns the events for the next turn, which may be none.
+func (l *loop) wait() []unix.EpollEvent {
+	if l.hasWork() || !l.prepareSleep() {
+		return l.poller.pending()
+	}
+	if busy := l.pace.countWait(l.now); busy {
+		return l.poller.waitBusy()
+	}
+	return l.poller.waitQuiet(l.wakeTime())
 }
 
 // turn does the work after a wait that ended at l.awake. It reports whether the loop has to end.
@@ -215,57 +198,18 @@ func takeFirst[T any](queue *[]T, n int) []T {
 	return first[:n]
 }
 
-// nextWait returns how long to wait, and whether to hide the wait from the scheduler.
-func (l *loop) nextWait(quiet int) (timeout time.Duration, short bool) {
-	if l.hasWork() {
-		return 0, true
-	}
-	if quiet < quietTurns {
-		return shortWait, true
-	}
-	if len(l.pairs) == len(l.free) && l.running.Load() == 0 && len(l.idle) == 0 && len(l.streams.groups) == 0 {
-		return -1, false
-	}
-	timeout = beat.Until(beat.IdleInterval) // for the sweep
-	if due := l.nextDue(); due != 0 {
-		timeout = min(timeout, time.Until(l.relay.began.Add(time.Duration(due)*tick)))
-	}
-	return max(timeout, 0), false // a negative timeout means for ever
-}
-
-func (l *loop) wait(events []unix.EpollEvent, timeout time.Duration, short bool) int {
-	ms := -1
-	if timeout >= 0 {
-		ms = int((timeout + time.Millisecond - 1) / time.Millisecond)
-	}
-	var n uintptr
-	var errno unix.Errno
-	if short {
-		n, _, errno = unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(l.epoll),
-			uintptr(unsafe.Pointer(&events[0])), uintptr(len(events)), uintptr(ms), 0, 0)
-	} else {
-		n, _, errno = unix.Syscall6(unix.SYS_EPOLL_PWAIT, uintptr(l.epoll),
-			uintptr(unsafe.Pointer(&events[0])), uintptr(len(events)), uintptr(ms), 0, 0)
-	}
-	if errno != 0 {
-		return 0 // EINTR: the runtime preempts this thread
-	}
-	return int(n)
-}
-
 // watch starts or changes the events that the loop gets for a socket. The events carry slot and kind.
 func (l *loop) watch(op, fd int, watchWrites bool, slot, kind int32) error {
 	ev := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLPRI | unix.EPOLLRDHUP | unix.EPOLLET&0xffffffff, Fd: slot, Pad: kind}
 	if watchWrites {
 		ev.Events |= unix.EPOLLOUT
 	}
-	return l.kernel.control(l.epoll, op, fd, ev)
+	return l.kernel.control(l.poller.epoll, op, fd, ev)
 }
 
 func (l *loop) handle(ev *unix.EpollEvent) {
 	if ev.Fd == wakeSlot {
-		var b [8]byte
-		unix.Read(l.wakeFD, b[:])
+		l.poller.clearWake()
 		return
 	}
 	if ev.Pad == streamEvent {
@@ -294,7 +238,7 @@ func (l *loop) handle(ev *unix.EpollEvent) {
 // remove makes the loop forget a pair that lives on.
 func (l *loop) remove(p *loopPair) {
 	for i := range p.sides {
-		l.kernel.control(l.epoll, unix.EPOLL_CTL_DEL, int(p.sides[i].fd), unix.EpollEvent{})
+		l.kernel.control(l.poller.epoll, unix.EPOLL_CTL_DEL, int(p.sides[i].fd), unix.EpollEvent{})
 	}
 	l.releaseBuffers(p)
 	l.wheel.take(p)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"runtime"
 
 	"golang.org/x/sys/unix"
 )
@@ -26,12 +27,28 @@ func (c *Conn) readPolled(p []byte) (int, error) {
 		for got.err = unix.EINTR; got.err == unix.EINTR; {
 			got.n, got.err = rawRead(int(fd), p)
 		}
+		c.countRead(got.err)
 		return got.err != unix.EAGAIN
 	})
 	if err = c.polledError("read", err, got.err); err == nil && got.n == 0 {
 		return 0, io.EOF
 	}
 	return got.n, err
+}
+
+// yieldAfter is the number of reads without a wait after which a goroutine yields. It may have taken the netpoller's thread, and the
+// sleeping monitor thread would not notice. A fast download would then hold up all quiet loops; see poller_linux.go.
+const yieldAfter = 16
+
+func (c *Conn) countRead(err error) {
+	c.quickReads++
+	switch {
+	case err == unix.EAGAIN:
+		c.quickReads = 0
+	case c.quickReads >= yieldAfter:
+		c.quickReads = 0
+		runtime.Gosched()
+	}
 }
 
 func (c *Conn) writePolled(p []byte) (int, error) {

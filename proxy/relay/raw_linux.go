@@ -50,6 +50,16 @@ func rawReady(fd int, events int16) bool {
 	return errno != 0 || n > 0
 }
 
+// rawEpollWait returns the number of events. That is 0 if the runtime interrupts the wait to preempt the thread.
+func rawEpollWait(epoll int, events []unix.EpollEvent, milliseconds int) int {
+	n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(epoll),
+		uintptr(unsafe.Pointer(&events[0])), uintptr(len(events)), uintptr(milliseconds), 0, 0)
+	if errno != 0 {
+		return 0
+	}
+	return int(n)
+}
+
 func rawClose(fd int) { unix.RawSyscall(unix.SYS_CLOSE, uintptr(fd), 0, 0) }
 
 func rawShutdown(fd int) { unix.RawSyscall(unix.SYS_SHUTDOWN, uintptr(fd), unix.SHUT_WR, 0) }

@@ -9,12 +9,16 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
 // tick is the resolution of idle times and timestamps.
 const tick = 100 * time.Millisecond
+
+// beatTicks is the interval of work that can wait. Its multiples are the moments at which the rest of an idle process wakes.
+const beatTicks = int64(beat.IdleInterval / tick)
 
 // Reason says why a pair ended.
 type Reason string
@@ -119,7 +123,8 @@ type RelayOptions struct {
 
 // New returns a relay that carries nothing yet.
 func New(o RelayOptions) (*Relay, error) {
-	r := &Relay{options: o, began: time.Now(), grace: defaultGraceTimes(), budget: budget.New()}
+	r := &Relay{options: o, began: beat.Last(beat.IdleInterval), grace: defaultGraceTimes(), budget: budget.New()}
+	r.clock.Store(r.tick(time.Now()))
 	if err := r.openLoops(o.Loops); err != nil {
 		return nil, err
 	}

@@ -40,7 +40,7 @@ func (r *Relay) join(streams [2]Stream, saved Saved, o Options, done func(Result
 			side.backlog, p.watchWrites[i] = &backlog{pending: unsent}, true
 		}
 		l := s.group.loop
-		unix.EpollCtl(l.epoll, unix.EPOLL_CTL_DEL, int(s.fd), nil)
+		unix.EpollCtl(l.poller.epoll, unix.EPOLL_CTL_DEL, int(s.fd), nil)
 		if s.tls != nil {
 			l.charge(&s.tls.charged, 0)
 		}

@@ -65,7 +65,7 @@ func (s *loopStream) begin(begin func(Stream) Handler, rest leftOver, registered
 	if registered {
 		op = unix.EPOLL_CTL_MOD
 	}
-	if err := unix.EpollCtl(l.epoll, op, int(s.fd), &unix.EpollEvent{
+	if err := unix.EpollCtl(l.poller.epoll, op, int(s.fd), &unix.EpollEvent{
 		Events: unix.EPOLLIN | unix.EPOLLPRI | unix.EPOLLOUT | unix.EPOLLRDHUP | unix.EPOLLET&0xffffffff,
 		Fd:     s.slot, Pad: streamEvent,
 	}); err != nil {

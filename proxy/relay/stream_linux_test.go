@@ -179,7 +179,7 @@ func TestALoopDoesNotWaitWhileAStreamHasMoreToRead(t *testing.T) {
 	r := newRelay(t, 1)
 	defer r.Close()
 	l := r.loops[0]
-	if d, _ := l.nextWait(0); d == 0 {
+	if l.hasWork() {
 		t.Error("a loop with nothing to do does not wait")
 	}
 	for _, ok := range []func(s Stream){
@@ -187,8 +187,8 @@ func TestALoopDoesNotWaitWhileAStreamHasMoreToRead(t *testing.T) {
 		func(s Stream) { s.Close() }, // the peer may be stuck until what it sent is read
 	} {
 		ok(&loopStream{group: &loopGroup{loop: l}, readable: true, paused: true})
-		if d, _ := l.nextWait(0); d != 0 {
-			t.Errorf("it waits for %v", d)
+		if !l.hasWork() {
+			t.Error("the loop waits although a stream has more to read")
 		}
 		l.streams.again = nil
 	}

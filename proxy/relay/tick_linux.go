@@ -3,8 +3,6 @@ package relay
 import (
 	"slices"
 	"time"
-
-	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // What a loop does once a tick. The parts that grow with the number of pairs are spread over as many turns as they need.
@@ -13,16 +11,30 @@ const (
 	// sweepTicks is how many ticks it takes to check all pairs.
 	sweepTicks = int(5 * time.Second / tick)
 	// maxIdleTicks is more ticks than an idle loop with pairs ever skips.
-	maxIdleTicks = int64(2 * beat.IdleInterval / tick)
+	maxIdleTicks = 2 * beatTicks
 )
 
-// nextDue returns the next tick at which something must be done even without an event, or 0 if only the sweep is left.
+// wakeTime returns when the loop needs a turn even without an event, or the zero time if it never does.
+func (l *loop) wakeTime() time.Time {
+	upToDate := l.load.Load() == 0 && l.backlogs.Settled() // Others see neither past load nor past charges.
+	if l.isEmpty() && upToDate {
+		return time.Time{}
+	}
+	return l.relay.began.Add(time.Duration(l.nextDue()) * tick)
+}
+
+func (l *loop) isEmpty() bool {
+	return len(l.pairs) == len(l.free) && l.running.Load() == 0 && len(l.idle) == 0 && len(l.streams.groups) == 0
+}
+
+// nextDue returns the next tick at which something must be done. The sweep can wait for the next beat.
 func (l *loop) nextDue() int64 {
 	setupsNeedTicks := len(l.idle) > 0 || len(l.handshakes) > 0
 	if setupsNeedTicks || l.load.Load() >= spareLoad || l.backlogs.Scarce() || slices.ContainsFunc(l.streams.groups, (*loopGroup).needsTicks) {
 		return l.now + 1
 	}
-	return earlier(l.wheel.next(maxIdleTicks), l.deadlines.next(maxIdleTicks))
+	untilBeat := beatTicks - l.now%beatTicks
+	return earlier(l.now+untilBeat, earlier(l.wheel.next(untilBeat), l.deadlines.next(untilBeat)))
 }
 
 // beginTick also makes up for the ticks that a loop without work has left out.

@@ -25,7 +25,7 @@ func TestAnIdleLoopSleepsUntilSomethingIsDue(t *testing.T) {
 				m.Relay.NewGroup(*c.group)
 			}
 			m.Pass(time.Millisecond)
-			if got, _ := m.Relay.loops[0].nextWait(quietTurns); got != c.want {
+			if got := time.Until(m.Relay.loops[0].wakeTime()); got != c.want {
 				t.Errorf("%s: it sleeps for %v, want %v", name, got, c.want)
 			}
 		})
@@ -70,6 +70,47 @@ func TestCoroutinesGiveWayToPairs(t *testing.T) {
 			l.awake = time.Now().Add(-relayed)
 			if l.runCoroutines(); resumed != want || len(l.runnable) != 20-want {
 				t.Errorf("after %v for pairs, %d handshakes ran and %d wait; want %d to run", relayed, resumed, len(l.runnable), want)
+			}
+		})
+	}
+}
+
+func TestTheTimeoutsOfActiveClientsDoNotWakeALoopBetweenBeats(t *testing.T) {
+	t.Parallel()
+	onMachine(t, 1, func(t *testing.T, m *rigged) {
+		m.idle = 15 * time.Second
+		for range beatTicks {
+			m.adopt(0)
+			m.Pass(tick)
+		}
+		for i := range 600 {
+			if i%100 == 0 {
+				m.Broadcast([]byte("ping"))
+			}
+			m.Pass(tick)
+			if due := m.Relay.loops[0].nextDue(); due%beatTicks != 0 {
+				t.Fatalf("the loop wakes at tick %d", due)
+			}
+		}
+	})
+}
+
+func TestAnEmptyLoopSleepsForGoodOnlyAfterItHasSettled(t *testing.T) {
+	t.Parallel()
+	for name, leave := range map[string]func(*loop){
+		"load":     func(l *loop) { l.load.Store(fullLoad) },
+		"a charge": func(l *loop) { l.backlogs.Add(1); l.backlogs.Add(-1) },
+	} {
+		onMachine(t, 1, func(t *testing.T, m *rigged) {
+			l := m.Relay.loops[0]
+			l.running.Store(0) // It has no acceptor.
+			leave(l)
+			if l.wakeTime().IsZero() {
+				t.Errorf("the loop leaves %s behind", name)
+			}
+			m.Pass(tick)
+			if !l.wakeTime().IsZero() {
+				t.Errorf("the loop keeps waking after it had %s", name)
 			}
 		})
 	}

@@ -34,7 +34,7 @@ type timer[P any] struct {
 	filed, ended bool
 }
 
-// put schedules a check of p at a tick, which is limited to the range of the wheel.
+// put schedules a check of p at a tick, or earlier if that is distant.
 func (w *wheel[P]) put(p P, at int64) {
 	w.mu.Lock()
 	w.link(p, at)
@@ -48,6 +48,10 @@ func (w *wheel[P]) link(p P, at int64) {
 	}
 	w.unlink(p)
 	at = max(min(at, w.done+slots-1), w.now+1)
+	if isDistant := at > w.now+2*beatTicks; isDistant {
+		// Most distant times never come due, because their pair is active before. So they are checked early, when a loop wakes anyway.
+		at -= at % beatTicks
+	}
 	t.slot = int32(at % slots)
 	t.filed = true
 	var none P

@@ -1,0 +1,77 @@
+package relay
+
+import (
+	"os"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// gate connects the epoll instance of a loop to Go's netpoller. It is another epoll instance between the two, which can be shut so that
+// the events of a busy loop do not wake the netpoller. Adding and removing the loop's instance would do the same, but Linux then visits
+// all its sockets under a global lock (ep_loop_check).
+type gate struct {
+	fd, epoll int
+	file      *os.File
+	raw       syscall.RawConn
+	isOpen    bool
+	deadline  time.Time // The zero time means none.
+}
+
+// newGate returns a gate for an epoll instance. It is shut.
+func newGate(epoll int) (*gate, error) {
+	fd, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
+	if err != nil {
+		return nil, os.NewSyscallError("epoll_create1", err)
+	}
+	unix.SetNonblock(fd, true) // NewFile gives only such descriptors to the netpoller. connect checks the result.
+	g := &gate{fd: fd, epoll: epoll, file: os.NewFile(uintptr(fd), "epoll")}
+	if err := g.connect(); err != nil {
+		g.close()
+		return nil, err
+	}
+	return g, nil
+}
+
+func (g *gate) connect() (err error) {
+	if err := g.file.SetReadDeadline(time.Time{}); err != nil { // The netpoller has not accepted the file.
+		return err
+	}
+	if g.raw, err = g.file.SyscallConn(); err != nil {
+		return err
+	}
+	return os.NewSyscallError("epoll_ctl", unix.EpollCtl(g.fd, unix.EPOLL_CTL_ADD, g.epoll, &unix.EpollEvent{}))
+}
+
+func (g *gate) close() { g.file.Close() }
+
+// wait opens the gate, and calls ready at once and after each event, until it returns true or the deadline passes. It may give up earlier.
+func (g *gate) wait(deadline time.Time, ready func(uintptr) bool) {
+	if !g.isOpen {
+		g.isOpen = true
+		g.pass(unix.EPOLLIN)
+	}
+	// Changing a timer wakes a thread, so an earlier deadline is left to expire.
+	if comesFirst := g.deadline.IsZero() || deadline.Before(g.deadline); comesFirst && !deadline.IsZero() {
+		g.setDeadline(deadline)
+	}
+	if expired := g.raw.Read(ready) != nil; expired {
+		g.setDeadline(time.Time{})
+	}
+}
+
+func (g *gate) shut() {
+	g.isOpen = false
+	g.pass(0)
+}
+
+// pass chooses the events that reach the netpoller. Modifying an existing entry cannot fail.
+func (g *gate) pass(events uint32) {
+	unix.EpollCtl(g.fd, unix.EPOLL_CTL_MOD, g.epoll, &unix.EpollEvent{Events: events})
+}
+
+func (g *gate) setDeadline(t time.Time) {
+	g.deadline = t
+	g.file.SetReadDeadline(t)
+}

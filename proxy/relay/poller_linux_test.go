@@ -1,0 +1,134 @@
+package relay
+
+import (
+	"math/rand/v2"
+	"runtime"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/test/must"
+)
+
+func openPoller(t *testing.T) *poller {
+	t.Helper()
+	p := must.Value(newPoller())(t)
+	t.Cleanup(p.close)
+	return p
+}
+
+func TestOnlyALoopThatWaitsOftenKeepsItsProcessor(t *testing.T) {
+	t.Parallel()
+	var p pace
+	for now, c := range []struct{ waits, wantBusy int }{
+		{1, 0}, {busyWaits - 1, 0}, {busyWaits - 1, 0}, {busyWaits + 9, 10}, {busyWaits, busyWaits}, {5, 5}, {5, 0},
+	} {
+		busy := 0
+		for range c.waits {
+			if p.countWait(int64(now)) {
+				busy++
+			}
+		}
+		if busy != c.wantBusy {
+			t.Errorf("at tick %d, %d of %d waits keep the processor, want %d", now, busy, c.waits, c.wantBusy)
+		}
+	}
+}
+
+// No timer helps a poller here before the test's patience ends, so a single lost wake-up fails it.
+func TestASoakOfPollersLosesNoWakeUpHoweverTheyWait(t *testing.T) {
+	t.Parallel()
+	var all sync.WaitGroup
+	for seed := range uint64(16) {
+		p, requests := openPoller(t), make(chan struct{}, 1)
+		all.Go(func() {
+			for range requests {
+				p.wake()
+			}
+		})
+		all.Go(func() {
+			defer close(requests)
+			random := rand.New(rand.NewPCG(seed, 4))
+			for round := range sized(300, 10_000) {
+				requests <- struct{}{}
+				if !awaitAnyhow(p, random) {
+					t.Errorf("seed %d: wake-up %d was lost", seed, round)
+					return
+				}
+				p.clearWake()
+			}
+		})
+	}
+	for range 3 {
+		runtime.GC()
+	}
+	all.Wait()
+}
+
+// awaitAnyhow waits for an event in randomly chosen ways, and reports whether it has come in time.
+func awaitAnyhow(p *poller, random *rand.Rand) bool {
+	limit := time.Now().Add(patience)
+	for time.Now().Before(limit) {
+		var events []unix.EpollEvent
+		switch random.IntN(6) {
+		case 0:
+			events = p.waitBusy()
+		case 1:
+			events = p.pending()
+		case 2:
+			events = p.waitQuiet(time.Now().Add(time.Duration(random.IntN(100)) * time.Microsecond))
+		default:
+			p.gate.setDeadline(limit) // An earlier one would hide a loss.
+			events = p.waitQuiet(limit)
+		}
+		if len(events) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+func TestAQuietWaitEndsAtTheEarliestDeadline(t *testing.T) {
+	t.Parallel()
+	p := openPoller(t)
+	rescue := time.AfterFunc(patience, p.wake)
+	defer rescue.Stop()
+	p.gate.setDeadline(time.Now().Add(time.Hour))
+	for range 2 {
+		deadline := time.Now().Add(5 * time.Millisecond)
+		if events := p.waitQuiet(deadline); len(events) > 0 || time.Now().Before(deadline) {
+			t.Fatalf("the wait has ended %v after its deadline, with %d events", time.Since(deadline), len(events))
+		}
+	}
+}
+
+func TestALoopLeavesTheNetpollerOnlyForLongerWork(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		events int
+		worked time.Duration
+		leaves bool
+	}{
+		"a message":   {1, briefWork, false},
+		"a broadcast": {fewEvents + 1, 0, true},
+		"a download":  {1, 2 * briefWork, true},
+	} {
+		p := openPoller(t)
+		p.gate.wait(time.Now(), p.hasEvents) // This opens the gate.
+		for range c.events {
+			fd := must.Value(unix.Eventfd(1, unix.EFD_CLOEXEC))(t)
+			t.Cleanup(func() { unix.Close(fd) })
+			must.Succeed(t, unix.EpollCtl(p.epoll, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: unix.EPOLLIN}))
+		}
+		synctest.Test(t, func(*testing.T) {
+			p.woke = time.Now().Add(-c.worked)
+			p.pending()
+		})
+		if reached := rawReady(p.gate.fd, unix.POLLIN); reached == c.leaves {
+			t.Errorf("%s: its events reach the netpoller = %v, want %v", name, reached, !c.leaves)
+		}
+	}
+}
