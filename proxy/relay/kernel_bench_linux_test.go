@@ -77,6 +77,7 @@ func measureKernel(b *testing.B, total map[string]time.Duration) {
 			l.poller.poll(0)
 		}
 	})
+	l.in.take(maxRead)
 	measure("read", func(i int) { rawRead(near[i], l.in) })
 	measure("write", func(i int) { rawWrite(near[i], message) })
 	measure("info", func(i int) { rawTCPInfo(near[i]) })

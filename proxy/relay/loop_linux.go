@@ -48,9 +48,10 @@ type loop struct {
 	lastShed    int   // slot that transferSome looked at last
 	calmFor     int64 // ticks in a row; see regather
 
-	in     []byte // buffer for reads
-	plain  []byte // buffer for decrypted bytes
-	staged []byte // buffer for encrypted bytes
+	in       scratch // buffer for reads
+	plain    scratch // buffer for decrypted bytes
+	staged   []byte  // buffer for encrypted bytes
+	topGrade uint8   // See readSize.
 
 	rewritten []byte // buffer for the results of rewriters; nil until one needs it
 	work      record.Work
@@ -72,14 +73,6 @@ type loop struct {
 }
 
 const (
-	// maxRead is the size of the largest read. It is large, because the cost of bulk transfers is in the system
-	// calls, and all pairs of a loop share the buffer.
-	maxRead = 256 << 10
-	// minRead is the size of reads until a pair has shown that its reads are full and its writes are accepted. If a
-	// peer stops reading, so much is left in memory.
-	minRead = 16 << 10
-	// maxGrade is the grade of reads of maxRead.
-	maxGrade = 4
 	// turnShare limits what one pair may read before others have their turn.
 	turnShare = 512 << 10
 
@@ -109,8 +102,7 @@ func openLoop(r *Relay) (*loop, error) {
 	}
 	return &loop{
 		relay: r, index: len(r.loops), kernel: hostKernel{}, poller: p, backlogs: r.budget.Meter(budget.Backlog),
-		sockets: make(map[slotSide]*socket),
-		in:      make([]byte, maxRead), plain: make([]byte, maxRead+record.MaxRecord), staged: make([]byte, 0, minRead),
+		sockets: make(map[slotSide]*socket), topGrade: maxGrade,
 	}, nil
 }
 

@@ -108,7 +108,7 @@ func (p *loopPair) pump(i int) {
 			return
 		}
 		l := p.at()
-		size := minRead << min(src.streak, maxGrade)
+		size := l.readSize(src.streak)
 		if l.backlogs.Scarce() {
 			if size = p.throttledSize(i); size == 0 {
 				return
@@ -122,7 +122,7 @@ func (p *loopPair) pump(i int) {
 			share -= n
 			continue
 		}
-		n, err := l.kernel.read(int(src.fd), l.in[:size])
+		n, err := l.kernel.read(int(src.fd), l.in.take(size))
 		switch {
 		case err == unix.EINTR:
 			continue
@@ -181,6 +181,9 @@ func (p *loopPair) take(i int, b []byte, end error) {
 		p.sideFailed(i, end)
 	}
 }
+
+// lastActive returns the tick at which bytes last came from either side.
+func (p *loopPair) lastActive() int32 { return max(p.sides[client].last, p.sides[upstream].last) }
 
 // clientSilence returns how long ago bytes last came from the client.
 func (p *loopPair) clientSilence() time.Duration {

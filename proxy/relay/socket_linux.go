@@ -137,8 +137,9 @@ func (s *socket) read(p []byte) (int, error) {
 
 // ahead returns the next bytes in the loop's buffer. They are valid until the coroutine yields.
 func (s *socket) ahead() ([]byte, error) {
-	n, err := s.read(s.loop.in[:minRead])
-	return s.loop.in[:n], err
+	in := s.loop.in.take(minRead) // The loop may replace its buffer while the read waits.
+	n, err := s.read(in)
+	return in[:n], err
 }
 
 // discard drops the next bytes. It lets the rest of the loop run first, because a fast peer would never make it wait.

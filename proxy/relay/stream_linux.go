@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
 // loopStream is a stream in a loop, and belongs to the loop's goroutine. Only settle and endOverdue close sockets and
@@ -128,8 +130,8 @@ func (s *loopStream) pump() {
 			s.readLater()
 			return
 		}
-		size := minRead << s.grade
-		n, err := rawRead(int(s.fd), l.in[:size])
+		size := l.readSize(s.grade)
+		n, err := rawRead(int(s.fd), l.in.take(size))
 		switch {
 		case err == unix.EINTR:
 			continue
@@ -184,8 +186,7 @@ func (s *loopStream) take(b []byte, end error) {
 
 func (s *loopStream) open(b []byte, end error) error {
 	l := s.group.loop
-	plain, err := s.tls.own.Open(l.plain[:0], b, &l.work)
-	l.charge(&s.tls.charged, s.tls.own.Buffered())
+	plain, err := l.decrypt(s.tls, b)
 	s.answer(l.work.Reply)
 	l.work.Reply = l.work.Reply[:0]
 	if len(plain) > 0 {
@@ -201,7 +202,7 @@ func (s *loopStream) openStd(b []byte, end error) error {
 	l, t := s.group.loop, s.tls
 	t.under.unread, t.under.end = b, end
 	for {
-		n, err := t.std.Read(l.plain)
+		n, err := t.std.Read(l.plain.take(record.MaxPayload))
 		s.answer(l.staged)
 		l.staged = l.staged[:0]
 		if n > 0 {

@@ -94,7 +94,7 @@ func (p *loopPair) wholeRecords(s *side) int {
 	if missing := s.tls.own.Missing(); missing > 0 {
 		return missing
 	}
-	in := p.at().in[:record.MaxRecord]
+	in := p.at().in.take(record.MaxRecord)
 	n, err := rawPeek(int(s.fd), in)
 	if err != nil && err != unix.EAGAIN && err != unix.EINTR { // the kernel reports an error only once
 		p.sideFailed(int(p.number(s)), os.NewSyscallError("read", err))

@@ -60,8 +60,7 @@ func (p *loopPair) open(src *side, i int, b []byte, end error) error {
 		return p.openStd(src, i, b, end)
 	}
 	l := p.at()
-	plain, err := src.tls.own.Open(l.plain[:0], b, &l.work)
-	l.charge(&src.tls.charged, src.tls.own.Buffered())
+	plain, err := l.decrypt(src.tls, b)
 	if len(l.work.Reply) > 0 { // the reply to a KeyUpdate, or an alert
 		p.write(src, l.work.Reply, 0)
 		l.work.Reply = l.work.Reply[:0]
@@ -76,7 +75,7 @@ func (p *loopPair) open(src *side, i int, b []byte, end error) error {
 }
 
 func (p *loopPair) openStd(src *side, i int, b []byte, end error) error {
-	t, plain, n := src.tls, p.at().plain, 0
+	t, plain, n := src.tls, p.at().plain.take(len(b)+record.MaxRecord), 0
 	t.under.unread, t.under.end = b, end
 	for {
 		m, err := t.std.Read(plain[n:])
@@ -130,7 +129,7 @@ func (t *tlsSide) closeNotify(l *loop) {
 const dropKeysAfter = int32(4 * time.Second / tick)
 
 func (p *loopPair) dropIdleKeys() {
-	if int32(p.at().now)-max(p.sides[client].last, p.sides[upstream].last) < dropKeysAfter {
+	if int32(p.at().now)-p.lastActive() < dropKeysAfter {
 		return
 	}
 	for i := range p.sides {
