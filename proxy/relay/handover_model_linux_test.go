@@ -217,11 +217,11 @@ func (w *handoverWorld) tell(graceful bool) {
 	w.pair.Close("told")
 }
 
-// transfer gives the pair to the other loop of its relay, as shed does.
+// transfer gives the pair to the other loop of its relay, as shedWork does.
 func (w *handoverWorld) transfer() {
 	p := w.current()
 	from := p.loop.Load()
-	if p.queued || !from.carries(p) {
+	if !from.carries(p) {
 		return
 	}
 	for _, to := range from.relay.loops {

@@ -47,6 +47,7 @@ type loop struct {
 	unswept     int   // slots that are left to check in this tick
 	lastShed    int   // slot that transferSome looked at last
 	calmFor     int64 // ticks in a row; see regather
+	sample      workSample
 
 	in       scratch // buffer for reads
 	plain    scratch // buffer for decrypted bytes

@@ -119,6 +119,7 @@ func (p *loopPair) pump(i int) {
 				return
 			}
 			l.backlogs.Pass(n)
+			l.sample.countPair(p, n)
 			share -= n
 			continue
 		}
@@ -138,6 +139,7 @@ func (p *loopPair) pump(i int) {
 		}
 		share -= n
 		l.backlogs.Pass(n)
+		l.sample.countPair(p, n)
 		full := n == size
 		if !full && !src.readFully {
 			// That was everything. The next edge-triggered event announces more (epoll(7)).

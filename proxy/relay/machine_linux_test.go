@@ -24,6 +24,9 @@ const (
 	acceptCost   = 4900 * time.Nanosecond
 )
 
+// byteCost is the time for each byte of a flood of small messages.
+const byteCost = 2 * time.Nanosecond
+
 // setupTime is the CPU time of a connection with a full ECDSA handshake, from the scenario setup-ecdsa of the benchmark.
 const setupTime = 300 * time.Microsecond
 
@@ -65,6 +68,7 @@ type modelSocket struct {
 	slot          int32
 	side          int8
 	readable, eof bool
+	flooded       bool // Every read is full.
 }
 
 // NewMachine returns a machine with a relay. cpu reads the CPU time of the calling thread; a constant makes the machine deterministic.
@@ -226,7 +230,7 @@ func (c *core) turn() {
 
 // notify gives an event to the loop that watches a socket.
 func (m *Machine) notify(fd int) {
-	if s := m.socket(fd); s.core != nil && (s.readable || s.eof) {
+	if s := m.socket(fd); s.core != nil && (s.readable || s.eof || s.flooded) {
 		s.core.ready = append(s.core.ready, int32(fd))
 	}
 }
@@ -244,6 +248,9 @@ func (c *core) control(_, op, fd int, ev unix.EpollEvent) error {
 func (c *core) read(fd int, b []byte) (int, error) {
 	c.calls += readCost
 	switch s := c.socket(fd); {
+	case s.flooded:
+		c.calls += time.Duration(len(b)) * byteCost
+		return len(b), nil
 	case s.readable:
 		s.readable = false
 		c.notify(fd)

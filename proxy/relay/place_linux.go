@@ -1,6 +1,8 @@
 package relay
 
 import (
+	"math"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -32,11 +34,12 @@ const (
 // occupancy is what others read of a loop for each new connection. It has its own cache line, because the loop writes to the
 // fields around it in every turn.
 type occupancy struct {
-	_        [cacheLine]byte
-	assigned atomic.Int32 // pairs, including those that are detached or on their way to the loop
-	running  atomic.Int32 // coroutines that have a connection, or are about to get one
-	load     atomic.Int32 // share of the last tick that was spent on pairs and streams, in thousandths
-	_        [cacheLine]byte
+	_            [cacheLine]byte
+	assigned     atomic.Int32 // pairs, including those that are detached or on their way to the loop
+	running      atomic.Int32 // coroutines that have a connection, or are about to get one
+	load         atomic.Int32 // share of the last tick that was spent on pairs and streams, in thousandths
+	claimedUntil atomic.Int64 // The first tick at which a full loop may give work to this one.
+	_            [cacheLine]byte
 }
 
 // countPairs changes the number of pairs of the loop and of its relay.
@@ -112,20 +115,16 @@ func (r *Relay) prefer(l *loop) *loop {
 	return r.choose()
 }
 
-// shed transfers a share of the pairs to a loop with spare capacity, if this one is close to its limit or beyond the bound. It is
-// called once a tick.
-func (l *loop) shed() {
-	r, pairs := l.relay, l.assigned.Load()
-	n := pairs - r.bound()
-	if l.load.Load() >= fullLoad {
-		n = max(n, (pairs+4)/8)
-	}
+// shedSurplus transfers idle pairs to a loop with spare capacity, if this one is beyond the bound. It is called once a tick.
+func (l *loop) shedSurplus() {
+	r := l.relay
+	n := l.assigned.Load() - r.bound()
 	if n <= 0 {
 		return
 	}
 	to := r.chooseBelow(spareLoad)
 	if to != nil && to != l {
-		l.transferSome(min(n, r.bound()-to.assigned.Load()), to)
+		l.transferSome(min(n, r.bound()-to.assigned.Load()), to, l.now-1)
 	}
 }
 
@@ -138,7 +137,7 @@ func (l *loop) regather(ticks int64) {
 		return
 	}
 	if l.calmFor += ticks; l.calmFor >= regatherTicks {
-		l.transferSome(maxShed, r.loops[0])
+		l.transferSome(maxShed, r.loops[0], math.MaxInt64)
 	}
 }
 
@@ -149,12 +148,12 @@ func (r *Relay) totalLoad() (sum int32) {
 	return sum
 }
 
-// transferSome transfers up to n pairs to another loop. It continues where it has stopped the last time.
-func (l *loop) transferSome(n int32, to *loop) {
+// transferSome transfers up to n pairs that have been silent since a tick to another loop. It continues where it stopped the last time.
+func (l *loop) transferSome(n int32, to *loop, silentSince int64) {
 	n = min(n, maxShed)
 	for left := min(len(l.pairs), cheapPerTurn); left > 0 && n > 0; left-- {
 		l.lastShed = (l.lastShed + 1) % len(l.pairs)
-		if p := l.pairs[l.lastShed]; p != nil && !p.queued {
+		if p := l.pairs[l.lastShed]; p != nil && int64(p.lastActive()) < silentSince {
 			l.transfer(p, to)
 			n--
 		}
@@ -162,6 +161,10 @@ func (l *loop) transferSome(n int32, to *loop) {
 }
 
 func (l *loop) transfer(p *loopPair, to *loop) {
+	if p.queued { // The other loop gets an event for what is left to read.
+		p.queued = false
+		l.again = slices.DeleteFunc(l.again, func(q *loopPair) bool { return q == p })
+	}
 	l.remove(p)
 	l.assigned.Add(-1)
 	to.assigned.Add(1)

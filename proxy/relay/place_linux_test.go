@@ -123,24 +123,6 @@ func TestALoopShedsWhatExceedsTheBoundWhenOthersHaveLostTheirPairs(t *testing.T)
 	})
 }
 
-func TestAFullLoopShedsAnEighthInATickAndGetsItBackWhenAllIsCalm(t *testing.T) {
-	t.Parallel()
-	onMachine(t, 3, func(t *testing.T, m *rigged) {
-		m.trickle(1600)
-		m.Pass(tick)
-		m.Relay.loops[0].busy = tick
-		m.Pass(2 * tick)
-		m.expectSpread(1400, 200, 0)
-		for range 3 * regatherTicks { // too much for one loop
-			m.Relay.loops[0].busy, m.Relay.loops[1].busy = tick/3, tick/3
-			m.Pass(tick)
-		}
-		m.expectSpread(1400, 200, 0)
-		m.Pass(2 * time.Second)
-		m.expectSpread(1600, 0, 0)
-	})
-}
-
 func TestMetricsShowTheConnectionsAndTheWorkOfEachLoop(t *testing.T) {
 	t.Parallel()
 	onMachine(t, 2, func(t *testing.T, m *rigged) {

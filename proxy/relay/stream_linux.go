@@ -146,6 +146,7 @@ func (s *loopStream) pump() {
 			return
 		}
 		share -= n
+		l.sample.countStream(n)
 		if n < size && !s.readFully {
 			s.readable = false // see loopPair.pump
 		}

@@ -51,7 +51,8 @@ func (l *loop) beginTick() {
 	l.load.Store(int32(max(l.busy-l.settingUp, 0) * 1000 / (time.Duration(ticks) * tick)))
 	l.worked.Add(int64(l.busy))
 	l.busy, l.settingUp, l.lastTick = 0, 0, l.now
-	l.shed()
+	l.shedWork()
+	l.shedSurplus()
 	l.regather(ticks)
 }
 
