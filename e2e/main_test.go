@@ -46,6 +46,9 @@ func TestMain(m *testing.M) {
 	flag.Set("test.parallel", parallelTests) // A value on the command line is parsed later, and replaces it.
 	// This process has the clients and servers of all tests. With a thread for each core, it would starve beside the programs that it starts.
 	runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), 8))
+	if loops := testneed.Loops(0); loops > 0 {
+		os.Setenv("GOMAXPROCS", fmt.Sprint(loops)) // The programs inherit it.
+	}
 	dir, err := os.MkdirTemp(os.Getenv("GOTMPDIR"), "mqedge-e2e-") // beside the directories of tests, which link to its programs
 	if err == nil {
 		mqedge = filepath.Join(dir, "mqedge")

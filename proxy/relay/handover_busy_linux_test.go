@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -18,7 +19,7 @@ func TestSimulatedPairsAreHandedOverWhileEverythingIsBusy(t *testing.T) {
 	for _, v := range detachable() {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
-			n := &nomads{t: t, relays: [2]*Relay{newRelay(t, 2), newRelay(t, 2)}}
+			n := &nomads{t: t, relays: [2]*Relay{newRelay(t, testneed.Loops(2)), newRelay(t, testneed.Loops(2))}}
 			stop, stop2 := running(t, n.relays[0]), running(t, n.relays[1])
 			var all sync.WaitGroup
 			for i := range uint64(pairs) {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
@@ -65,7 +66,7 @@ func twoRelays(t *testing.T, o Options, f func(t *testing.T, g *rig, handOver fu
 	for _, v := range detachable() {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
-			other := newRelay(t, 2)
+			other := newRelay(t, testneed.Loops(2))
 			t.Cleanup(running(t, other))
 			g := newRig(t, v, o)
 			if v.dials && v.tls != 0 {

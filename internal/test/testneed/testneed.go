@@ -7,6 +7,7 @@
 //   - MQEDGE_TEST_WITHOUT lists, separated by commas, the needs that are switched off, such as "nginx,namespaces". Their tests are skipped
 //     whatever the host has, even with CI=true. "all" switches every need off.
 //   - MQEDGE_TEST_LONG=1 makes soaks and simulations run at their full size; see [Long].
+//   - MQEDGE_TEST_LOOPS imitates a host with so many cores; see [Loops].
 package testneed
 
 import (
@@ -14,6 +15,7 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -79,6 +81,14 @@ func Skip(t testing.TB, why string) {
 // Long reports whether soaks and simulations run at their full size. Otherwise they run a sample, so that `make test` stays quick. Such a
 // test has Soak or Simulat in its name, by which `make test-long` selects it.
 func Long() bool { return os.Getenv("MQEDGE_TEST_LONG") != "" }
+
+// Loops returns the number of event loops for a test that must pass with any number: MQEDGE_TEST_LOOPS, or else the usual one.
+func Loops(usual int) int {
+	if n, err := strconv.Atoi(os.Getenv("MQEDGE_TEST_LOOPS")); err == nil {
+		return n
+	}
+	return usual
+}
 
 func switchedOff(name string) bool {
 	without := strings.Split(os.Getenv("MQEDGE_TEST_WITHOUT"), ",")
