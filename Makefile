@@ -56,7 +56,7 @@ LONG_PACKAGES    = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func T
 comma  := ,
 wanted  = test -z '$(filter all $(1),$(subst $(comma), ,$(MQEDGE_TEST_WITHOUT)))'
 
-.PHONY: build mqedge build-libcrypto install demo unit test test-skipped test-long test-libcrypto race lint check vulncheck check-deploy test-docker test-kubernetes kubetest-image fuzz bench image image-libcrypto release-base release check-release test-release tools release-tools clean
+.PHONY: build mqedge build-libcrypto install demo unit test test-skipped test-long test-libcrypto race race-loops lint check vulncheck check-deploy test-docker test-kubernetes kubetest-image fuzz bench image image-libcrypto release-base release check-release test-release tools release-tools clean
 
 build: ## what install installs: the static ./mqedge, and on Linux with glibc also ./mqedge-libcrypto
 	@$(FROM_SOURCE) begin
@@ -104,6 +104,13 @@ test-libcrypto: ## the signer and the program of build-libcrypto, against this h
 race: CGO = 1
 race: ## every test under the race detector, or those that RACE names as arguments of go test
 	$(GO_TEST) -race -count=1 $(or $(RACE),./...)
+
+race-loops: CGO = 1
+race-loops: export MQEDGE_TEST_LOOPS = 16
+race-loops: ## the tests of the relay and of upgrades under the race detector, with the event loops of 16 cores
+	$(GO_TEST) -race -count=1 ./proxy/relay ./edge/upgrade/handover/conns
+	$(GO_TEST) -race -count=1 -run 'HandedOver|Handover|Adopted' ./proxy
+	$(GO_TEST) -race -count=1 -parallel 4 -run 'Upgrad' -skip '^($(COMPAT_TESTS)|$(DOCKER_TESTS)|$(LIBCRYPTO_TESTS))' ./e2e
 
 lint: ## format and mistakes, in all modules; .golangci.yml says which
 	$(LINT) run ./...

@@ -9,13 +9,14 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
 // newProcess is a rig with a relay of its own, as the next process has one.
 func newProcess(t testing.TB, s *Settings, endpoints ...string) *rig {
 	t.Helper()
-	own := runRelay(t, relay.RelayOptions{Loops: 2})
+	own := runRelay(t, relay.RelayOptions{Loops: testneed.Loops(2)})
 	copied := *s
 	copied.Route.Upstream = nil
 	r := prepareRigOn(t, own, "127.0.0.1:0", &copied, endpoints...)

@@ -13,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -31,7 +32,7 @@ type process struct {
 
 func newProcess(t testing.TB, echo string) *process {
 	t.Helper()
-	r, err := relay.New(relay.RelayOptions{Loops: 1})
+	r, err := relay.New(relay.RelayOptions{Loops: testneed.Loops(1)})
 	must.Succeed(t, err)
 	p := &process{pool: balancer.New("up", balancer.Options{Policy: balancer.RoundRobin})}
 	p.pool.Update([]balancer.Endpoint{{Addr: echo}})
