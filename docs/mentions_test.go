@@ -60,19 +60,20 @@ func TestEveryPageNamedOutsideTheManualExists(t *testing.T) {
 	}
 }
 
-func TestOnlyThePageOnUpgradingNamesReleasedCommits(t *testing.T) {
+func TestOnlyThePageOnEarlierBuildsNamesReleasedCommits(t *testing.T) {
+	const earlierBuilds = "reference/earlier-builds.md"
 	releases := regexp.MustCompile(`commit: "([0-9a-f]{7})`).FindAllStringSubmatch(read(t, "../e2e/released_test.go"), -1)
 	if len(releases) < 3 {
 		t.Errorf("found only the releases %q", releases)
 	}
 	for _, m := range releases {
-		if !strings.Contains(read(t, "guides/upgrading.md"), "\n| "+m[1]) {
-			t.Errorf("guides/upgrading.md has no row for the release %s", m[1])
+		if !strings.Contains(read(t, earlierBuilds), "\n| "+m[1]) {
+			t.Errorf("%s has no row for the release %s", earlierBuilds, m[1])
 		}
 	}
 	for _, page := range pages(t) {
 		for _, m := range releases {
-			if page != "guides/upgrading.md" && strings.Contains(read(t, page), m[1]) {
+			if page != earlierBuilds && strings.Contains(read(t, page), m[1]) {
 				t.Errorf("%s names the commit %s", page, m[1])
 			}
 		}
