@@ -123,9 +123,9 @@ func (g dockerGuide) restart() {
 
 func (g dockerGuide) replace() {
 	devices := g.serve()
-	for _, step := range []struct{ heading, survivor string }{{"Go back", "mqedge"}, {"Finish", "next"}, {"Finish", "next"}} {
+	for _, step := range []struct{ heading, survivor string }{{"Roll back", "mqedge"}, {"Finish", "next"}, {"Finish", "next"}} {
 		g.run(g.section("Replace")...)
-		if step.heading == "Go back" {
+		if step.heading == "Roll back" {
 			g.await("docker exec next /mqedge status", "waiting in another container")
 		}
 		want := g.run("docker inspect -f {{.Id}} " + step.survivor)
