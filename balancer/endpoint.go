@@ -87,9 +87,7 @@ type Change struct {
 }
 
 func (o Options) withDefaults() Options {
-	switch o.Policy {
-	case RoundRobin, LeastConn, RandomTwo, Hash, First:
-	default:
+	if unknown := o.Policy.constructor() == nil; unknown {
 		o.Policy = LeastConn
 	}
 	strictHash := o.Policy == Hash && o.Strict

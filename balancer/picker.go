@@ -19,19 +19,24 @@ type candidate struct {
 	seed     uint64 // for Hash
 }
 
-func newPicker(policy Policy, candidates []candidate, turns *atomic.Uint64) picker {
-	switch policy {
+// newPicker returns a picker for candidates. The count of turns outlives the pool's snapshots.
+type newPicker func(candidates []candidate, turns *atomic.Uint64) picker
+
+// constructor is the only list of policies. It returns nil for an unknown one.
+func (p Policy) constructor() newPicker {
+	switch p {
 	case RoundRobin:
-		return newRoundRobin(candidates, turns)
+		return func(c []candidate, turns *atomic.Uint64) picker { return newRoundRobin(c, turns) }
+	case LeastConn:
+		return func(c []candidate, turns *atomic.Uint64) picker { return &leastConn{c, turns} }
 	case RandomTwo:
-		return newRandomTwo(candidates)
+		return func(c []candidate, _ *atomic.Uint64) picker { return newRandomTwo(c) }
 	case Hash:
-		return newRendezvous(candidates)
+		return func(c []candidate, _ *atomic.Uint64) picker { return newRendezvous(c) }
 	case First:
-		return inOrder(candidates)
-	default:
-		return &leastConn{candidates, turns}
+		return func(c []candidate, _ *atomic.Uint64) picker { return inOrder(c) }
 	}
+	return nil
 }
 
 // query is the state of one Pick.

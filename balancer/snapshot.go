@@ -96,7 +96,7 @@ func (s *snapshot) buildTiers(p *Pool) {
 
 func (s *snapshot) addTier(candidates []candidate, turns *atomic.Uint64) {
 	if len(candidates) > 0 {
-		s.tiers = append(s.tiers, tier{candidates, newPicker(s.Policy, candidates, turns)})
+		s.tiers = append(s.tiers, tier{candidates, s.Policy.constructor()(candidates, turns)})
 	}
 }
 

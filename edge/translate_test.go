@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -54,5 +55,16 @@ func TestThePoolAndItsCheckGetWhatTheFileSays(t *testing.T) {
 	want := endpoints.CheckSettings{Type: "tcp", Interval: 5 * time.Second, Timeout: 2 * time.Second, Rise: 2, Fall: 3, SendProxy: 2}
 	if got := checkSettings(&u); got != want {
 		t.Errorf("check %+v", got)
+	}
+}
+
+// A pool would silently use least_conn for a method that only the configuration knows.
+func TestPoolsKnowEveryBalancingMethodOfTheConfiguration(t *testing.T) {
+	field, _ := reflect.TypeFor[configs.Upstream]().FieldByName("Balance")
+	for method := range strings.SplitSeq(field.Tag.Get("one_of"), " ") {
+		pool := balancer.New("emqx", poolOptions(&configs.Upstream{Balance: method}, nil))
+		if got := pool.Status().Policy; string(got) != method {
+			t.Errorf("with balance: %s, the pool uses %s; add the method in balancer/picker.go", method, got)
+		}
 	}
 }
