@@ -159,11 +159,7 @@ func isRemote(ip netip.Addr) bool {
 	if ip = ip.Unmap(); ip.IsLoopback() || ip.IsUnspecified() {
 		return false
 	}
-	own, _ := net.InterfaceAddrs() // Without them, no other address counts as local.
-	return !slices.ContainsFunc(own, func(a net.Addr) bool {
-		network, ok := a.(*net.IPNet)
-		return ok && network.IP.Equal(ip.AsSlice())
-	})
+	return !slices.Contains(resolve.OwnAddresses(), ip.WithZone(""))
 }
 
 // readConfiguredToken is readToken for a file that the user has not named.

@@ -3,7 +3,6 @@ package doctor
 import (
 	"context"
 	"math"
-	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -69,7 +68,7 @@ func Read(ctx context.Context, o Options) *Host {
 	if n, file, ok := cgroup.Processors(root); ok {
 		h.Processors = Processors{Quota: n, File: file}
 	}
-	h.Addresses = interfaceAddresses()
+	h.Addresses = resolve.OwnAddresses()
 
 	n := newNeeds(o.Config)
 	if !o.Offline { // first, since the results decide which sockets are relevant
@@ -135,20 +134,6 @@ func readMemTotal(proc procfs.FS) uint64 {
 		return 0
 	}
 	return *info.MemTotalBytes
-}
-
-func interfaceAddresses() []netip.Addr {
-	list, err := net.InterfaceAddrs()
-	if err != nil {
-		return nil // loopback is always known
-	}
-	var out []netip.Addr
-	for _, a := range list {
-		if p, err := netip.ParsePrefix(a.String()); err == nil {
-			out = append(out, p.Addr().Unmap().WithZone(""))
-		}
-	}
-	return out
 }
 
 // readSockets keeps the sockets that listen, those that use an address of the configuration, and one for each port of an endpoint or
