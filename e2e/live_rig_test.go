@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// realClusterVariable names two nodes of a real cluster to test with. CONTRIBUTING.md has the format.
+	// realClusterVariable names two nodes of a real cluster to test with. docs/internals/testing.md has the format.
 	realClusterVariable = "MQEDGE_TEST_EMQX"
 
 	livePassword = "correct-horse-battery"
