@@ -66,7 +66,7 @@ Exit codes: 0 success, 1 mqedge did not respond, or no client has the given clie
 	f.add(cmd)
 	f.addFilters(cmd, nil)
 	f.addBy(cmd, false)
-	cmd.Flags().StringVar((*string)(&l.sort), "sort", "", "list first the connections with the most bytes in this `DIRECTION`: in (from the client), out, total")
+	cmd.Flags().StringVar((*string)(&l.sort), "sort", "", "list the busiest connections first, by bytes in this `DIRECTION`: in (from the client), out, total")
 	f.completeFlag(cmd, "sort", oneOf(admin.Sorts()...))
 	cmd.Flags().IntVar(&l.limit, "limit", defaultConnections, "show at most this `NUMBER` of connections or groups")
 	cmd.Flags().BoolVar(&l.wide, "wide", false, "show all columns, such as the user name, even if the terminal is too narrow")

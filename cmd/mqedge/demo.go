@@ -24,7 +24,7 @@ and restart a broker and a hook server, add and remove a broker, and show what
 happens. On Linux, also upgrade an edge in a child process while its devices stay
 connected. The demo uses free ports on loopback and removes its files at the end.
 
-Exit codes: 0 everything worked as expected, 1 a check of the demo failed.`,
+Exit codes: 0 everything worked as expected, 1 a check failed.`,
 		Args: takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)

@@ -27,7 +27,7 @@ func newDoctor() *cobra.Command {
 		Use:        "doctor [FILE]",
 		Short:      "Check whether this host is suitable for a configuration",
 		SuggestFor: []string{"diagnose"},
-		Long: `Check whether this host is suitable for a configuration: open files, ports, source
+		Long: `Check whether this host is suitable for a configuration: open files, ports, ephemeral
 ports, kernel queues, connection tracking, memory, files, endpoints, containers whose
 ports are taken, and EMQX nodes that conflict with each other. Each finding shows the
 command that corrects it; mqedge itself changes nothing.
@@ -37,8 +37,8 @@ If neither exists, or with -c "", only the host's general settings are checked.
 
 As root, it sees which process uses a port, and checks the permissions of the service
 or process that runs FILE. The endpoints are tested with a short MQTT connection.
-To find nodes that are outside their cluster, doctor publishes a few test messages on
-each node, below the topic mqedge/delivery. --offline skips both.
+To find nodes outside their cluster (split brain), doctor publishes a few test
+messages on each node, below the topic mqedge/delivery. --offline skips both.
 
 Exit codes: 0 no problems (there may be notes), 1 errors or warnings, 2 wrong usage or
 an invalid configuration, whose errors are printed as by mqedge check.`,

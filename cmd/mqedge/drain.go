@@ -27,17 +27,18 @@ func newDrain() *cobra.Command {
 		Use:   "drain NODE | [UPSTREAM] ENDPOINT | --host HOST",
 		Short: "Move clients away from a node, an endpoint or a host",
 		Long: `Stop new connections to an endpoint, and disconnect its clients gradually, so that
-they reconnect to the other endpoints. NODE means all endpoints of a node in all
-upstreams; mqedge status shows the nodes. ENDPOINT is an address or a name. You can
-omit UPSTREAM if only one upstream has that endpoint. With --host, the command drains
-all endpoints of a host in all upstreams. HOST is an IP address, a host name from the
-endpoints' addresses, or the name of an endpoint or a node. A name also covers the
-unnamed endpoints at its address, unless another named node is there. On a terminal,
-the command asks for confirmation before it leaves an upstream without any endpoint.
+they reconnect to the other endpoints, as in a rolling upgrade of EMQX. NODE means all
+endpoints of a node in all upstreams; mqedge status shows the nodes. ENDPOINT is an
+address or a name. You can omit UPSTREAM if only one upstream has that endpoint. With
+--host, the command drains all endpoints of a host in all upstreams. HOST is an IP
+address, a host name from the endpoints' addresses, or the name of an endpoint or a
+node. A name also covers the unnamed endpoints at its address, unless another named
+node is there. On a terminal, the command asks for confirmation before it leaves an
+upstream without any endpoint.
 
-If the upstream has move: live, MQTT clients stay connected while they move, as far
-as that is safe. --dry-run changes nothing. It says how many clients of all edges
-can move live and why the others must reconnect. Without move: live, it says how many
+If the upstream has move: live, MQTT clients stay connected while they move, where
+that is safe. --dry-run changes nothing. It says how many clients of all edges can
+move live and why the others must reconnect. Without move: live, it says how many
 could stay connected with that setting.
 
 A drain pauses while its clients have nowhere to go. Repeat it with --force to
@@ -49,7 +50,7 @@ of offline devices stay on the node; only EMQX's own evacuation moves them.
 
 Exit codes:
   0  success
-  1  mqedge did not respond, the endpoint does not exist, or the drain was ended
+  1  mqedge did not respond, the endpoint does not exist, or the drain was cancelled
   3  the drain was not finished after --timeout
   4  an edge does not respond, or is too old to report or to force
   5  some clients have not reconnected within --return-timeout, or have lost
@@ -206,7 +207,7 @@ func newEnable() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "enable NODE | [UPSTREAM] ENDPOINT | --host HOST",
 		SuggestFor:        []string{"undrain", "resume", "restore"},
-		Short:             "End the drain of a node, an endpoint or a host",
+		Short:             "Stop draining a node, an endpoint or a host",
 		Example:           "  mqedge enable emqx node2\n  mqedge enable --host 10.0.0.12",
 		Args:              endpointOrHost(&host),
 		ValidArgsFunction: f.complete(upstreamsAndNodes, endpointNames),

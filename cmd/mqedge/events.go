@@ -28,7 +28,7 @@ func newEvents() *cobra.Command {
 		SuggestFor: []string{"log", "logs", "journal"},
 		Long: `List the latest events of a running mqedge, oldest first. Events are the log messages
 of level info and above. A repeated event is listed once, at its latest time, with
-a count and the time when it began.
+a count and its start time.
 
 With --follow, the command keeps printing new events until you press Ctrl-C. It
 continues across an upgrade, and waits while mqedge restarts. Together with --json,

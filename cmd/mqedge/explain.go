@@ -17,13 +17,13 @@ func newExplain() *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:        "explain [KEY]",
-		Short:      "Explain a key of the configuration and its values",
+		Short:      "Explain a configuration key and its values",
 		SuggestFor: []string{"describe", "config", "man"},
-		Long: `Show what a key of the configuration does, its possible values and its default.
-For a section, list its keys. Without KEY, list the sections of the file.
+		Long: `Show what a configuration key does, its possible values and its default. For a
+section, list its keys. Without KEY, list the sections of the file.
 
-A name can be written as in the file, as NAME or as *. The index of a list can be
-omitted. These commands do the same:
+A name can be written as in the file, as NAME or as *. List indexes can be omitted.
+These commands are equivalent:
   mqedge explain upstreams.emqx.health.active.type
   mqedge explain 'upstreams.*.health.active.type'
 

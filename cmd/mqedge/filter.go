@@ -27,9 +27,9 @@ func filterFlags() []filterFlag {
 		{"listener", "clients of the listener `NAME`", listenerNames},
 		{"upstream", "clients of the upstream `NAME`", upstreamNames},
 		{"endpoint", "clients of this `ENDPOINT`: its node, its name, or its address with or without the port", endpointNames},
-		{"tls-version", "clients with this `VERSION` of TLS, such as 1.0; none selects clients without TLS", oneOf(group.Values("tls_version")...)},
+		{"tls-version", "clients with this TLS `VERSION`, such as 1.0; none selects clients without TLS", oneOf(group.Values("tls_version")...)},
 		{"tls-cipher", "clients with this `TEXT` in their cipher suite, such as CBC", oneOf()},
-		{"mqtt-version", "clients with this `VERSION` of MQTT: 3.1, 3.1.1 or 5", oneOf(group.Values("mqtt_version")...)},
+		{"mqtt-version", "clients with this MQTT `VERSION`: 3.1, 3.1.1 or 5", oneOf(group.Values("mqtt_version")...)},
 		{"protocol", "clients with this `PROTOCOL`: mqtt, mqtt_ws, tcp, grpc or http", oneOf(group.Values("protocol")...)},
 	}
 }
@@ -39,7 +39,7 @@ func (f filterFlag) parameter() string { return strings.ReplaceAll(f.name, "-", 
 // addFilters adds the flags that select clients. Unless it is nil, adapt may replace the completer of each parameter.
 func (f *adminFlags) addFilters(cmd *cobra.Command, adapt func(values completer, parameter string) completer) {
 	for _, flag := range filterFlags() {
-		cmd.Flags().String(flag.name, "", "select only "+flag.usage)
+		cmd.Flags().String(flag.name, "", "select "+flag.usage)
 		if adapt != nil {
 			flag.values = adapt(flag.values, flag.parameter())
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/mqedge/mqedge/configs/nginx"
 )
 
-const importNotes = `For each line that needs your decision, there is a note on stderr:
+const importNotes = `Each line that needs your decision gets a note on stderr:
   FILE:LINE: directive: severity: the reason, and what mqedge does instead
 
 The severity is "information", "stricter than before" or "looser than before".
@@ -34,7 +34,7 @@ not at all), and what differs.`
 func newImport() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "import",
-		Short:      "Convert the configuration of another program",
+		Short:      "Convert an nginx or HAProxy configuration",
 		SuggestFor: []string{"convert", "migrate"},
 		Args:       noCommand,
 		RunE: func(*cobra.Command, []string) error {
@@ -52,11 +52,10 @@ func newImportNginx() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "nginx FILE",
 		Short: "Convert an nginx configuration: stream {}, proxy_pass and grpc_pass",
-		Long: `Print a configuration that does the same as the servers of an nginx configuration
-that proxy clients: those in stream {}, and those with proxy_pass or grpc_pass.
-FILE is the main file, such as /etc/nginx/nginx.conf, or a file that is included
-in stream {} or http {}. Files that it includes are read too.
-FILE can also be the output of nginx -T from another host.
+		Long: `Print a configuration equivalent to the nginx servers that proxy clients: those in
+stream {}, and those with proxy_pass or grpc_pass. FILE is the main file, such as
+/etc/nginx/nginx.conf, or a file included in stream {} or http {}. Files that it
+includes are read too. FILE can also be the output of nginx -T from another host.
 
 ` + importAsking + `
 
@@ -91,12 +90,11 @@ func newImportHAProxy() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "haproxy FILE...",
 		Short: "Convert an HAProxy configuration: frontends and backends",
-		Long: `Print a configuration that does the same as an HAProxy configuration for TCP
-(mode tcp), MQTT over WebSocket, and gRPC. FILE is the main file, such as
-/etc/haproxy/haproxy.cfg. HAProxy does not have to be installed. If FILE uses
-environment variables, run the command in the environment of HAProxy.
-If HAProxy is started with several -f files or directories, name all of them in
-the same order.
+		Long: `Print a configuration equivalent to an HAProxy configuration for TCP (mode tcp), MQTT
+over WebSocket, and gRPC. FILE is the main file, such as /etc/haproxy/haproxy.cfg.
+HAProxy does not have to be installed. If FILE uses environment variables, run the
+command in HAProxy's environment. If HAProxy is started with several -f files or
+directories, name all of them in the same order.
 
 ` + importAsking + `
 
@@ -127,9 +125,9 @@ clients of a broker would no longer be served,
 
 func importFlags(cmd *cobra.Command, o *convert.Options, verbose *bool) {
 	cmd.Flags().BoolVar(verbose, "verbose", false, "also print the notes that need no decision, and repeated ones")
-	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener although the line at `FILE:LINE` makes it looser than before, or without a value any line; can be repeated")
+	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener even if `FILE:LINE` (without a value: any line) makes it looser than before; can be repeated")
 	cmd.Flags().Lookup(convert.AcceptFlag).NoOptDefVal = convert.AcceptAll
-	cmd.Flags().StringArrayVar(&o.AcceptLeftOut, convert.AcceptLeftOutFlag, nil, "succeed although the server at `FILE:LINE`, which may lead to a broker, is left out, or without a value any server; can be repeated")
+	cmd.Flags().StringArrayVar(&o.AcceptLeftOut, convert.AcceptLeftOutFlag, nil, "succeed even if the server at `FILE:LINE` (without a value: any server) is left out and may lead to a broker; can be repeated")
 	cmd.Flags().Lookup(convert.AcceptLeftOutFlag).NoOptDefVal = convert.AcceptAll
 	cmd.Flags().StringVar(&o.Protocol, "protocol", "", "the protocol of all listeners, `mqtt|tcp`, instead of a guess")
 	cmd.RegisterFlagCompletionFunc("protocol", cobra.FixedCompletions([]string{"mqtt", "tcp"}, cobra.ShellCompDirectiveNoFileComp))

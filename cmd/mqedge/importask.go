@@ -13,12 +13,12 @@ import (
 	"github.com/mqedge/mqedge/edge/survey"
 )
 
-const importAsking = `The import contacts nothing, unless you add --ask. Then it asks the endpoints of the
+const importAsking = `The import contacts nothing, unless you add --ask. Then it probes the endpoints of
 listeners that may be MQTT, as init does, and writes what works: the protocol, a
-health check, the delivery check and the names of the nodes. That publishes a few
-test messages, and makes at most one failing login for each host. --live-moves also
-tests a takeover, and implies --ask. So do --username and --password-file, which give
-the questions and the delivery check a login.`
+health check, the delivery check and the node names. That publishes a few test
+messages, and makes at most one failing login for each host. --live-moves also tests a
+takeover, and implies --ask. So do --username and --password-file, which supply a
+login for the probes and the delivery check.`
 
 // askFlags are the flags with which an import asks the endpoints.
 type askFlags struct {
@@ -33,9 +33,9 @@ type askFlags struct {
 type importFunc func(convert.Options) (*convert.Result, error)
 
 func (f *askFlags) add(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.ask, "ask", false, "ask the endpoints that may be brokers, and write the checks and node names that work")
+	cmd.Flags().BoolVar(&f.ask, "ask", false, "probe the endpoints that may be brokers, and write the checks and node names that work")
 	cmd.Flags().BoolVar(&f.liveMoves, "live-moves", false, "keep devices connected while their node is drained; implies --ask")
-	cmd.Flags().StringVar(&f.sessionExpiry, "session-expiry", "", "EMQX's mqtt.session_expiry_interval as a `DURATION`, to move all persistent sessions of MQTT 3 live")
+	cmd.Flags().StringVar(&f.sessionExpiry, "session-expiry", "", "EMQX's mqtt.session_expiry_interval as a `DURATION`, to move all persistent MQTT 3 sessions live")
 	cmd.Flags().Var(&f.nodePorts, "node-ports", "the `PORTS` of each node of a host, such as 1883+8883,1884+8884, if EMQX does not name them; can be repeated")
 	f.credentials.add(cmd)
 }

@@ -23,37 +23,37 @@ func newInit() *cobra.Command {
 	var credentials loginFlags
 	cmd := &cobra.Command{
 		Use:        "init [NODE... | PORT...]",
-		Short:      "Write the recommended configuration for some EMQX nodes",
+		Short:      "Write the recommended configuration for your EMQX nodes",
 		SuggestFor: []string{"setup", "new"},
 		Long: `Write mqedge.yaml into the current directory, with TLS in front of these EMQX nodes.
 A NODE is a host, with a port unless that is 1883. A single NODE can also be a name
-with the addresses of all nodes. No file is ever overwritten. In the container image,
-init writes into the directory that is mounted at /etc/mqedge.
+that resolves to all nodes. No file is ever overwritten. In the container image, init
+writes into the directory mounted at /etc/mqedge.
 
-init asks each node whether it expects the PROXY protocol. With 2 to 30 nodes it also
+init probes whether each node expects the PROXY protocol. With 2 to 30 nodes it also
 tries the delivery check, which publishes a few test messages, and with --live-moves a
-takeover. It writes what works, and prints what to change in EMQX to get the rest.
-If EMQX needs a login, add --username and --password-file.
+takeover. It writes what works, and prints what to change in EMQX to get the rest. If
+EMQX needs a login, add --username and --password-file.
 
-With --gossip or --docker the edge discovers the nodes, and none is asked. --gossip
-also writes agent.yaml for all EMQX hosts, and gossip.keys unless it exists. Each PORT
-is the MQTT port of a node on such a host; join several ports of one node with +.
---docker finds the containers with the label mqedge.service=emqx: on the edge's host,
-or with --gossip on the agents' hosts.
+With --gossip or --docker the edge uses service discovery, and no node is probed.
+--gossip also writes agent.yaml for all EMQX hosts, and gossip.keys unless it exists.
+Each PORT is the MQTT port of a node on such a host; join several ports of one node
+with +. --docker finds the containers with the label mqedge.service=emqx: on the
+edge's host, or with --gossip on the agents' hosts.
 
-Without --cert it creates a test certificate, cert.pem and key.pem. With --hooks and
-nodes on other hosts it also writes sidecar.yaml, which must run beside each of them.
-With --gossip, the agents serve the hooks instead.
+Without --cert it creates a self-signed test certificate, cert.pem and key.pem. With
+--hooks and nodes on other hosts it also writes sidecar.yaml, which must run beside
+each of them. With --gossip, the agents serve the hooks instead.
 
---fast-failover needs the delivery check, and so a login if no node is asked.
+--fast-failover needs the delivery check, which requires a login if no node is probed.
 
 With --from, init adds discovery, --hooks, --live-moves, --fast-failover or the login to a
-copy of FILE, named FILE.new, and shows the difference. Names, comments and listed
-endpoints stay. --gossip writes an agent's file for each host in that list, and needs
-each PORT only if EMQX does not name its nodes. Agents' files beside FILE are extended too.
+copy of FILE, named FILE.new, and shows a diff. Names, comments and listed endpoints
+stay. --gossip writes an agent file for each host in that list, and needs each PORT
+only if EMQX does not name its nodes. Agent files beside FILE are extended too.
 
 Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes disagree,
-2 wrong usage. Nothing is written unless it is 0.`,
+2 wrong usage. Nothing is written on failure.`,
 		Example: `  mqedge init 127.0.0.1
   mqedge init 10.0.0.11 10.0.0.12 10.0.0.13:1884 --live-moves \
       --cert fullchain.pem --key privkey.pem
@@ -115,7 +115,7 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 	cmd.Flags().StringVar(&s.Cert, "cert", "", "`FILE` with the certificate and its intermediate certificates")
 	cmd.Flags().StringVar(&s.Key, "key", "", "`FILE` with the private key")
 	cmd.Flags().BoolVar(&s.LiveMoves, "live-moves", false, "keep devices connected while their node is drained")
-	cmd.Flags().StringVar(&s.SessionExpiry, "session-expiry", "", "EMQX's mqtt.session_expiry_interval as a `DURATION`, to move all persistent sessions of MQTT 3 live")
+	cmd.Flags().StringVar(&s.SessionExpiry, "session-expiry", "", "EMQX's mqtt.session_expiry_interval as a `DURATION`, to move all persistent MQTT 3 sessions live")
 	cmd.Flags().BoolVar(&s.FastFailover, "fast-failover", false, "disconnect the devices of a node that hangs or is outside its cluster")
 	cmd.Flags().StringSliceVar(&s.Hooks, "hooks", nil, "balance EMQX's hooks over the hook servers at these `ADDRESSES`, separated by commas")
 	cmd.Flags().StringSliceVar(&s.Edges, "gossip", nil, "let agents announce the nodes to the edges at these `ADDRESSES`, separated by commas")

@@ -19,8 +19,8 @@ func newKeygen() *cobra.Command {
 		Use:        "keygen [FILE]",
 		Short:      "Write a new gossip key into a file that only you can read",
 		SuggestFor: []string{"genkey"},
-		Long: `Write a random key of 32 bytes in base64 into a new file, which only its owner can
-read. An existing file is never overwritten. Without FILE, print the key.
+		Long: `Write a random 32-byte key in base64 into a new file, which only its owner can read.
+An existing file is never overwritten. Without FILE, print the key.
 
 Exit codes: 0 success, 1 the file exists or cannot be written.`,
 		Example: "  mqedge keygen /etc/mqedge/gossip.keys",

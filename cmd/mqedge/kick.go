@@ -23,15 +23,14 @@ func newKick() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "kick CLIENT_ID | FILTERS",
 		Short: "Disconnect a client or a group, and optionally block it for a time",
-		Long: `Close the connections of an MQTT client to this edge. The client can connect
-again, unless you block it with --for: then all edges of the gossip cluster disconnect
-and refuse it. EMQX also has its own list of banned clients, which applies to all of
-EMQX's listeners.
+		Long: `Disconnect an MQTT client from this edge. The client can reconnect unless you block it
+with --for: then all edges of the gossip cluster disconnect and refuse it. EMQX also
+has its own list of banned clients, which applies to all of EMQX's listeners.
 
-With the filters of mqedge connections in place of an id, all edges close the
-connections that match. The command says how many these are and asks for confirmation;
-without a terminal it needs --yes. --for then takes exactly one of --username, --address,
---client-id-prefix and --client-id.
+With the filters of mqedge connections in place of an id, all edges close the matching
+connections. The command counts them and asks for confirmation; without a terminal it
+needs --yes. --for then takes exactly one of --username, --address, --client-id-prefix
+and --client-id.
 
 A listener with protocol tcp reads no client ids or user names, so block its clients with
 --address. An id is never a pattern. Write -- before an id that begins with a dash.
@@ -64,7 +63,7 @@ Exit codes: 0 success, 1 mqedge did not respond, or no client was found,
 	cmd.Flags().BoolVar(&k.DryRun, "dry-run", false, "say how many connections match, and change nothing")
 	cmd.Flags().BoolVar(&k.yes, "yes", false, "do not ask for confirmation of a kick with filters")
 	cmd.Flags().BoolVar(&k.list, "list", false, "list the blocked clients and groups")
-	cmd.Flags().BoolVar(&k.undo, "undo", false, "end the block of the client or group")
+	cmd.Flags().BoolVar(&k.undo, "undo", false, "unblock the client or group")
 	jsonFlag(cmd, &k.asJSON)
 	return cmd
 }

@@ -20,7 +20,7 @@ type loginFlags struct {
 }
 
 func (f *loginFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.username, "username", "", "ask the nodes as the MQTT user with this `NAME`, and give the delivery check that login")
+	cmd.Flags().StringVar(&f.username, "username", "", "the MQTT user `NAME` for probing the nodes and for the delivery check")
 	cmd.Flags().StringVar(&f.passwordFile, "password-file", "", "`FILE` with that user's password; the configuration refers to it")
 }
 

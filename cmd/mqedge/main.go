@@ -74,12 +74,12 @@ func newRoot() *cobra.Command {
 	var showVersion bool
 	root := &cobra.Command{
 		Use:   "mqedge",
-		Short: "The edge of an EMQX cluster in one process",
+		Short: "A load balancer for EMQX clusters",
 		Long: `mqedge terminates TLS and balances MQTT connections over the nodes of an EMQX
-cluster. It passes each client's address to them with the PROXY protocol.
+cluster. It passes the real client IP to them with the PROXY protocol.
 
 One running mqedge is called an edge. Most commands contact an edge at its admin
-address.`,
+address. For troubleshooting, start with mqedge status.`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          noCommand,
@@ -94,8 +94,8 @@ address.`,
 	// With cobra's own flag, every command would compute the text, and load libcrypto for it.
 	root.Flags().BoolVarP(&showVersion, "version", "v", false, "print the version")
 	addGroup(root, "Set up and run:", newInit(), newRun(), newDemo(), newCheck(), newDoctor(), newExplain(), newImport(), newKeygen())
-	addGroup(root, "Watch an edge:", newStatus(), newTop(), newEvents(), newMembers(), newHealth())
-	addGroup(root, "Find and disconnect clients:", newConnections(), newRefused(), newReconnects(), newKick())
+	addGroup(root, "Monitor an edge:", newStatus(), newTop(), newEvents(), newMembers(), newHealth())
+	addGroup(root, "Troubleshoot and disconnect clients:", newConnections(), newRefused(), newReconnects(), newKick())
 	addGroup(root, "Move clients between nodes:", newDrain(), newEnable(), newRebalance(), newRoute())
 	addGroup(root, "Control the process:", newReload(), newReopen(), newUpgrade(), newStop())
 	root.AddCommand(newSchema(), newVersion(), newCompletion(), newMan())

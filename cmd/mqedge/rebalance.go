@@ -21,12 +21,12 @@ func newRebalance() *cobra.Command {
 		Use:   "rebalance UPSTREAM",
 		Short: "Move connected clients to endpoints with fewer clients",
 		Long: `Disconnect clients of endpoints that have more than their share, so that they
-reconnect to the other endpoints. This happens once, and gradually. Use it after an
-endpoint was added or has recovered. With upstreams.NAME.rebalance, mqedge does this
-automatically. With move: live, clients stay connected as far as that is safe.
+reconnect to the other endpoints. This happens once, and gradually. Use it to correct
+uneven load after an endpoint joins or recovers. With upstreams.NAME.rebalance, mqedge
+does this automatically. With move: live, clients stay connected where that is safe.
 
---cancel ends a rebalance that this command has begun. The exit code is 4 if an edge
-is too old for --cancel or --force.`,
+--cancel ends a rebalance that this command started. The exit code is 4 if an edge is
+too old for --cancel or --force.`,
 		Example:           "  mqedge rebalance emqx --over 10m\n  mqedge rebalance emqx --cancel",
 		Args:              takes(1, 1),
 		ValidArgsFunction: f.complete(upstreamNames),

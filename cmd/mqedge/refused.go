@@ -21,8 +21,8 @@ func newRefused() *cobra.Command {
 		Use:   "refused [CLIENT_ID]",
 		Short: "Show which clients could not connect, why, and how to fix it",
 		Long: `Show the clients that a running mqedge did not serve, latest first, with the reason
-and a remedy. Attempts of one client that failed for the same reason share one entry.
-CLIENT_ID and the filters are those of mqedge connections. --by counts the clients
+and a remedy. A client's attempts that failed for the same reason share one entry.
+CLIENT_ID and the filters work as in mqedge connections. --by counts the clients
 instead, and shows the largest groups.
 
 A client that fails before its CONNECT packet is read, for example in the TLS
@@ -65,7 +65,7 @@ handshake, has no known client id. Find it with --address.`,
 	f.add(cmd)
 	f.addFilters(cmd, amongRefused)
 	f.addBy(cmd, true)
-	cmd.Flags().StringVar(&query.Reason, "reason", "", "select only clients that were refused for this `REASON`, such as tls_failed")
+	cmd.Flags().StringVar(&query.Reason, "reason", "", "select clients that were refused for this `REASON`, such as tls_failed")
 	cmd.Flags().Var(momentAgo{seconds{&query.Since}}, "since", "show only attempts since this `TIME`: a duration such as 10m, a time of day, or a date")
 	cmd.Flags().IntVar(&query.Limit, "limit", query.Limit, "show at most this `NUMBER` of entries or groups")
 	cmd.PreRunE = notEmpty("reason")

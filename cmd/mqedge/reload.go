@@ -14,14 +14,14 @@ func newReload() *cobra.Command {
 	var f adminFlags
 	cmd := &cobra.Command{
 		Use:   "reload",
-		Short: "Reload the configuration, and print what changed or what is wrong",
-		Long: `Make a running mqedge read its configuration again, as SIGHUP does. The command
-prints "reloaded", and lists the changed keys on standard error. It never shows the
-values of secrets. If the file has errors, the command prints them, and the previous
+		Short: "Hot reload the configuration and print changes or errors",
+		Long: `Trigger a hot reload of the configuration, as SIGHUP does. The command prints
+"reloaded", and lists the changed keys on standard error. It never shows the values of
+secrets. If the file has errors, the command prints them, and the previous
 configuration stays in force.
 
-mqedge always reads the file with which it was started, also with -c. After a change
-of admin.bind, give the previous address with --admin.
+mqedge always reads the file it was started with, even with -c. After changing
+admin.bind, give the previous address with --admin.
 
 Exit codes: 0 reloaded, 1 mqedge did not respond or the configuration has errors.`,
 		SuggestFor: []string{"hup", "refresh"},

@@ -16,16 +16,16 @@ func newRoute() *cobra.Command {
 	var local, force, asJSON bool
 	cmd := &cobra.Command{
 		Use:        "route LISTENER [UPSTREAM SHARE]",
-		Short:      "Show the routes of a listener, or set the share of one",
+		Short:      "Show a listener's routes, or set a route's share of clients",
 		SuggestFor: []string{"routes", "split"},
-		Long: `Without UPSTREAM, route shows where the clients of a listener go, how many are
-connected to each upstream, and how many are left to move.
+		Long: `Without UPSTREAM, route shows where a listener's clients go, how many are connected to
+each upstream, and how many are left to move.
 
 With UPSTREAM and SHARE, such as 20%, it sets the share of the route to that
-upstream, on all edges of the gossip cluster. Clients that now belong to another
-upstream are moved gradually, within the time drain.over. The share applies until
-you change that route's share in the configuration file. To return to the configured
-share, write the word "file" as SHARE.
+upstream on all edges of the gossip cluster, as in a canary rollout. Clients that now
+belong to another upstream are moved gradually, within drain.over. The share applies
+until you change that route's share in the configuration file. To return to the
+configured share, write the word "file" as SHARE.
 
 The move pauses while the clients have nowhere to go. To cancel it, set the previous
 share again. --force, with LISTENER alone, disconnects the clients anyway.`,

@@ -29,21 +29,21 @@ func newRun() *cobra.Command {
 	var config configFlag
 	cmd := &cobra.Command{
 		Use:        "run [FILE]",
-		Short:      "Serve until SIGTERM or SIGINT, then drain",
+		Short:      "Serve until SIGTERM or SIGINT, then shut down gracefully",
 		SuggestFor: []string{"start", "serve", "server"},
 		Long: `Serve in the foreground.
 
 ` + defaultConfigHelp + `
-Reloads and upgrades read the file that was chosen at the start.
+Reloads and upgrades read the file chosen at startup.
 
-  SIGHUP            reload the configuration; an invalid one changes nothing
+  SIGHUP            hot reload; an invalid configuration changes nothing
   SIGUSR1           reopen log files
   SIGUSR2           upgrade: start the program again, which may have been replaced,
                     and pass the connections to it; if that fails, continue
-  SIGTERM, SIGINT   drain and exit; a second signal exits at once
+  SIGTERM, SIGINT   graceful shutdown; a second signal exits at once
 
 In a container, wait while another container serves with the same state file,
-network and listener. That one passes its connections on SIGUSR2 or SIGTERM.
+network and listener. That container hands over its connections on SIGUSR2 or SIGTERM.
 
 Exit codes: 0 ended by a signal, 1 could not start, 2 invalid command line or configuration.`,
 		Example: "  mqedge run /etc/mqedge/mqedge.yaml",

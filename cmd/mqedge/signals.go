@@ -13,7 +13,7 @@ func newReopen() *cobra.Command {
 	var f adminFlags
 	cmd := &cobra.Command{
 		Use:        "reopen",
-		Short:      "Reopen the log files after a rotation, as SIGUSR1 does",
+		Short:      "Reopen the log files after log rotation, as SIGUSR1 does",
 		SuggestFor: []string{"rotate", "logrotate"},
 		Args:       takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -34,10 +34,10 @@ func newStop() *cobra.Command {
 	var f adminFlags
 	cmd := &cobra.Command{
 		Use:        "stop",
-		Short:      "Drain a running mqedge and end it, as SIGTERM does",
+		Short:      "Shut down a running mqedge gracefully, as SIGTERM does",
 		SuggestFor: []string{"quit", "shutdown", "exit", "kill"},
-		Long: `Drain a running mqedge according to the drain section of its configuration, and wait
-until it has exited. Ctrl-C stops this command, but the drain continues.
+		Long: `Start a graceful shutdown, as configured in the drain section, and wait until mqedge
+has exited. Ctrl-C stops this command, but the drain continues.
 
 Under systemd, use systemctl stop mqedge instead. In a container, stop the container.
 Otherwise the supervisor may restart mqedge after it has exited.

@@ -19,7 +19,7 @@ func newStatus() *cobra.Command {
 		Use:   "status",
 		Short: "Show the state of a running mqedge",
 		Long: `Show what needs attention in a running mqedge, and then its listeners, endpoints, gossip
-members and certificates. Each problem has a kind, the time that it has lasted, and a remedy.
+members and certificates. Each problem has a kind, a duration and a remedy.
 
 With --check, print only the problems and exit as a monitoring plugin does: with 0 if there
 are none, with 1 for warnings, and with 2 if one is critical or mqedge does not respond.`,

@@ -15,12 +15,12 @@ func newUpgrade() *cobra.Command {
 	var f adminFlags
 	cmd := &cobra.Command{
 		Use:        "upgrade",
-		Short:      "Restart or replace the program without closing connections",
+		Short:      "Upgrade, roll back or restart mqedge with zero downtime",
 		SuggestFor: []string{"restart", "update"},
-		Long: `Make a running mqedge start its program again, as SIGUSR2 does, and wait until
-the new process has taken over the connections. To upgrade to another version,
-replace the edge's program file first: the program that runs this command is not
-used. The command prints the version and the path that serve on standard error.
+		Long: `Restart mqedge, as SIGUSR2 does, and wait until the new process has taken over the
+connections, with zero downtime on Linux. For an upgrade or a rollback, replace the
+edge's binary first: the binary that runs this command is not used. The new process's
+version and path are printed on standard error.
 
 In a container, first start a second one with the same options and the new image.
 It waits, and this command passes the connections to it. Both need the host's
