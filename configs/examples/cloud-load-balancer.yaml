@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../mqedge.schema.json
 # mqedge behind a cloud load balancer that forwards TCP and sends a PROXY header, such as an AWS NLB with proxy protocol v2 enabled
-# on its target group. mqedge takes the client's address from the header and passes it on to EMQX.
+# on its target group. mqedge takes the real client IP from the header and passes it on to EMQX.
 #
 # What to change: the certificate files, the endpoints, and trust, which must list the subnets that the load balancer connects from.
 # Trusted peers must send a header, and other peers are refused if they send one.

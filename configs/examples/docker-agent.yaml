@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../mqedge.schema.json
-# An agent for each Docker host. It announces every container with the label mqedge.service to the edges, for as long as the
-# container runs:
+# Service discovery with an agent on each Docker host. The agent announces every container with the label mqedge.service to the edges, for
+# as long as the container runs:
 #
 #   docker run -d --network host --ulimit nofile=524288 --label mqedge.service=emqx \
 #     -e EMQX_LISTENERS__TCP__DEFAULT__BIND=21871 … emqx/emqx:5.8.9

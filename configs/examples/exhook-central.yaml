@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../mqedge.schema.json
-# EMQX's hooks, with one central mqedge for all nodes of the cluster. EMQX connects with TLS and a client certificate. mqedge
-# connects to the hook servers with TLS, and checks their health. A second group of hook servers, such as a bridge to Kafka or a
-# database, only gets notifications, and EMQX does not wait for it.
+# EMQX's hooks, with one central mqedge for all nodes of the cluster. EMQX connects with a client certificate (mTLS). mqedge connects to
+# the hook servers with TLS, and checks their health. A second group of hook servers, such as a bridge to Kafka or a database, only gets
+# notifications, and EMQX does not wait for it.
 #
-# What to change: the files under certs, the endpoints and the host names. For redundancy, run two of these behind one DNS name.
+# What to change: the files under certs, the endpoints and the host names. For high availability, run two of these behind one DNS name.
 #
 # On EMQX 5 and later, set this once for the cluster. The URLs must use DNS names that are in the certificate, because EMQX does not
 # match IP addresses in it.

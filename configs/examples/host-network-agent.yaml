@@ -13,8 +13,8 @@
 #   EMQX 5 and later    listeners.tcp.NAME.proxy_protocol = true
 #   EMQX 4 and before   listener.tcp.NAME.proxy_protocol = on
 #
-# By default, Linux uses ports up to 60999 for outgoing connections, so these ports cannot collide with them. Run `mqedge doctor` on
-# this file to check that on your host. docs/guides/gossip.md describes the whole setup.
+# By default, Linux's ephemeral ports end at 60999, so outgoing connections cannot take these ports. Run `mqedge doctor` on this file to
+# check that on your host. docs/guides/gossip.md describes the whole setup.
 
 admin:
   bind: 127.0.0.1:9902              # the edge on this host uses 9901

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../mqedge.schema.json
-# Devices with their own certificates. A device can connect only if its certificate is signed by your CA and not revoked. EMQX gets
-# the common name (CN) of the certificate in a PROXY protocol v2 header.
+# Mutual TLS (mTLS) for devices with their own certificates. A device can connect only if its certificate is signed by your CA and not
+# revoked. EMQX gets the common name (CN) of the certificate in a PROXY protocol v2 header.
 #
 # What to change: the files under certs, and the endpoints. Renewed files, including the CRL, are loaded automatically.
 #

@@ -15,8 +15,8 @@
 #   EMQX 5 and later    listeners.tcp.default.proxy_protocol = true
 #   EMQX 4 and before   listener.tcp.external.proxy_protocol = on
 #
-# The ports of the endpoints are below Linux's default ip_local_port_range, 32768 to 60999, so that no outgoing
-# connection of this host can occupy one of them when EMQX starts.
+# The endpoints' ports are below Linux's ephemeral ports (ip_local_port_range, by default 32768 to 60999), so that no outgoing connection
+# of this host can occupy one of them when EMQX starts.
 
 access_log:
   path: "-"                         # or /var/log/mqedge/access.log; reopened on SIGUSR1, as nginx does

@@ -3,8 +3,8 @@
 #
 # What to change: the endpoints.
 #
-# EMQX needs no change, but it sees mqedge's address as the address of every client. To pass on the clients' addresses, set
-# send_proxy: v2 here and listeners.tcp.default.proxy_protocol = true in EMQX, both at the same time.
+# EMQX needs no change, but it sees mqedge's address as the address of every client. To pass on the real client IP, set send_proxy: v2
+# here and listeners.tcp.default.proxy_protocol = true in EMQX, both at the same time.
 
 listeners:
   mqtt:

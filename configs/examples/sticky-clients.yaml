@@ -1,8 +1,7 @@
 # yaml-language-server: $schema=../mqedge.schema.json
-# A device that reconnects gets the same EMQX node, where its session is, because clients are balanced by a hash of the client id.
-# All edges with the same endpoints pick the same node, in whatever order the endpoints are listed. When a node goes away, its
-# clients are spread over the other nodes, and return to it when they reconnect after it is back. All other clients stay where they
-# are.
+# Sticky sessions: a device that reconnects gets the same EMQX node, where its session is, because clients are balanced by a hash of the
+# client id. All edges with the same endpoints pick the same node, in whatever order the endpoints are listed. When a node goes away, its
+# clients are spread over the other nodes, and return to it when they reconnect after it is back. All other clients stay where they are.
 #
 # The health check asks EMQX's HTTP API whether a node accepts clients, so a node that is starting or is being evacuated gets none.
 # Slow start protects a returning node from too many connections at once.
