@@ -10,7 +10,7 @@ import (
 
 // gate connects the epoll instance of a loop to Go's netpoller. It is another epoll instance between the two, which can be shut so that
 // the events of a busy loop do not wake the netpoller. Adding and removing the loop's instance would do the same, but Linux then visits
-// all its sockets under a global lock (ep_loop_check).
+// all its sockets under a global lock (ep_loop_check). With a gate, it takes that lock only briefly for each new socket.
 type gate struct {
 	fd, epoll int
 	file      *os.File

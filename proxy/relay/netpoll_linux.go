@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"runtime"
 
 	"golang.org/x/sys/unix"
 )
@@ -36,9 +35,9 @@ func (c *Conn) readPolled(p []byte) (int, error) {
 	return got.n, err
 }
 
-// yieldAfter is the number of reads without a wait after which a goroutine yields. It may have taken the netpoller's thread, and the
-// sleeping monitor thread would not notice. A fast download would then hold up all quiet loops; see poller_linux.go.
-const yieldAfter = 16
+// yieldAfter is the number of reads without a wait after which a goroutine yields, which is about once a millisecond. A fast transfer
+// may have taken the netpoller's thread or the last free processor, and would then hold up all quiet loops; see poller_linux.go.
+const yieldAfter = 32
 
 func (c *Conn) countRead(err error) {
 	c.quickReads++
@@ -47,7 +46,7 @@ func (c *Conn) countRead(err error) {
 		c.quickReads = 0
 	case c.quickReads >= yieldAfter:
 		c.quickReads = 0
-		runtime.Gosched()
+		yieldToNetpoller()
 	}
 }
 

@@ -1,7 +1,6 @@
 package relay
 
 import (
-	"encoding/binary"
 	"os"
 	"runtime"
 	"time"
@@ -82,11 +81,7 @@ func (p *poller) close() {
 }
 
 // wake causes an event for wakeSlot, which repeats until clearWake is called.
-func (p *poller) wake() {
-	var count [8]byte
-	binary.NativeEndian.PutUint64(count[:], 1)
-	rawTransfer(unix.SYS_WRITE, p.wakeFD, count[:], 0)
-}
+func (p *poller) wake() { rawSignal(p.wakeFD) }
 
 func (p *poller) clearWake() {
 	var count [8]byte

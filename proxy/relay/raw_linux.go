@@ -60,6 +60,13 @@ func rawEpollWait(epoll int, events []unix.EpollEvent, milliseconds int) int {
 	return int(n)
 }
 
+// rawSignal makes an eventfd readable.
+func rawSignal(eventfd int) {
+	var count [8]byte
+	binary.NativeEndian.PutUint64(count[:], 1)
+	rawTransfer(unix.SYS_WRITE, eventfd, count[:], 0)
+}
+
 func rawClose(fd int) { unix.RawSyscall(unix.SYS_CLOSE, uintptr(fd), 0, 0) }
 
 func rawShutdown(fd int) { unix.RawSyscall(unix.SYS_SHUTDOWN, uintptr(fd), unix.SHUT_WR, 0) }
