@@ -32,6 +32,9 @@ upstreams:
 	for i := range 10 {
 		must.Succeed(t, mustConnect(t, e.addr("mqtt"), nil, fmt.Sprint("device-", i)).ping())
 	}
+	if _, exists := e.metrics()[`mqedge_relay_connections{loop="8"}`]; exists {
+		t.Error("there is more than one loop for each 8 MiB")
+	}
 }
 
 func TestQuietDevicesAreServedBesideBusyLoopsScrapesCollectionsAndAnUpgrade(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/mqedge/mqedge/edge"
 	"github.com/mqedge/mqedge/edge/doctor"
+	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/systemd"
 	"github.com/mqedge/mqedge/edge/upgrade"
 )
@@ -122,9 +123,9 @@ func startFailure(err error) *failure {
 	return &failure{code: code}
 }
 
-// eventLoops returns the number of event loops: one for each processor. Call it once.
+// eventLoops returns the number of event loops: one for each processor, as far as the memory limit allows. Call it once.
 func eventLoops() int {
-	loops := runtime.GOMAXPROCS(0)
+	loops := limits.AffordableCores(runtime.GOMAXPROCS(0))
 	// A busy loop does not yield its processor, and other goroutines need one. But the garbage collector uses every spare one, and two of
 	// its threads would leave a single loop only a third of its core.
 	runtime.GOMAXPROCS(loops + min(loops, 2))

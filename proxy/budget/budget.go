@@ -83,13 +83,6 @@ func (b *Budget) Update(measure func() Measurement) (left Amount) {
 	return left
 }
 
-// MemoryLimit returns the limit of the last measurement.
-func (b *Budget) MemoryLimit() int64 {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.measured.Limit.Memory
-}
-
 // Wanted receives a value when the last measurement may be out of date: something did not fit, or much was charged since.
 func (b *Budget) Wanted() <-chan struct{} { return b.wanted }
 

@@ -1,10 +1,6 @@
 package relay
 
-import (
-	"math/bits"
-
-	"github.com/mqedge/mqedge/proxy/relay/record"
-)
+import "github.com/mqedge/mqedge/proxy/relay/record"
 
 const (
 	// minRead is the size of reads until a connection has shown that its reads are full and its writes are accepted. If a
@@ -15,11 +11,6 @@ const (
 	// maxRead is the size of the largest read. It is large, because the cost of bulk transfers is in the system
 	// calls, and all pairs of a loop share the buffer.
 	maxRead = minRead << maxGrade
-
-	// Larger reads than minRead may make the buffers of all loops take this part of the memory limit at most.
-	buffersDivisor = 8
-	// buffersEach is the number of a loop's buffers that grow with its reads: for received, decrypted and encrypted bytes.
-	buffersEach = 3
 )
 
 // scratch is a buffer that all connections of a loop share. It grows when needed, because most loops of a large host never carry bulk
@@ -32,15 +23,6 @@ func (s *scratch) take(n int) []byte {
 		*s = make([]byte, max(n, min(2*len(*s), maxRead+record.MaxRecord)))
 	}
 	return (*s)[:n]
-}
-
-// readSize returns the size of a read after so many full ones.
-func (l *loop) readSize(fullReads uint8) int { return minRead << min(fullReads, l.topGrade) }
-
-// topGrade returns how often the size of reads may double within a memory limit.
-func topGrade(memory int64, loops int) uint8 {
-	affordable := memory / buffersDivisor / buffersEach / int64(loops)
-	return uint8(min(bits.Len64(uint64(affordable/minRead/2)), maxGrade))
 }
 
 // decrypt returns the payload of the records that b completes. It is valid until the next call.

@@ -1,10 +1,6 @@
 package relay
 
-import (
-	"testing"
-
-	"github.com/mqedge/mqedge/proxy/budget"
-)
+import "testing"
 
 func (m *rigged) bufferSize() (sum int) {
 	for _, l := range m.Relay.loops {
@@ -32,31 +28,14 @@ func TestLoopsHaveOnlyTheBuffersThatTheirTrafficNeeds(t *testing.T) {
 	})
 }
 
-func TestBulkTransfersReadLessAtOnceOnlyIfManyLoopsShareLittleMemory(t *testing.T) {
+func TestABulkTransferGrowsOnlyTheBufferOfItsLoop(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		memory      int64
-		loops, want int
-	}{
-		{budget.Unlimited, 96, maxRead},
-		{1 << 30, 96, maxRead},
-		{64 << 20, 2, maxRead},
-		{64 << 20, 32, 64 << 10},
-		{64 << 20, 96, minRead},
-		{16 << 20, 96, minRead},
-	} {
-		onMachine(t, c.loops, func(t *testing.T, m *rigged) {
-			limit := budget.Amount{Memory: c.memory, Files: budget.Unlimited}
-			m.Relay.budget.Update(func() budget.Measurement { return budget.Measurement{Limit: limit, Free: limit} })
-			m.adopt(0)
-			m.Pass(tick)
-			for range maxGrade + 1 {
-				m.Broadcast(make([]byte, maxRead))
-				m.Finish()
-			}
-			if got := m.bufferSize(); got != c.want {
-				t.Errorf("%d loops with %d MiB read %d bytes at once, want %d", c.loops, c.memory>>20, got, c.want)
-			}
-		})
-	}
+	onMachine(t, 16, func(t *testing.T, m *rigged) {
+		m.adopt(0)
+		m.flood(m.pairs)
+		m.Pass(tick)
+		if got := m.bufferSize(); got != maxRead {
+			t.Errorf("the loops have %d bytes of buffers, want %d", got, maxRead)
+		}
+	})
 }

@@ -49,10 +49,9 @@ type loop struct {
 	calmFor     int64 // ticks in a row; see regather
 	sample      workSample
 
-	in       scratch // buffer for reads
-	plain    scratch // buffer for decrypted bytes
-	staged   []byte  // buffer for encrypted bytes
-	topGrade uint8   // See readSize.
+	in     scratch // buffer for reads
+	plain  scratch // buffer for decrypted bytes
+	staged []byte  // buffer for encrypted bytes
 
 	rewritten []byte // buffer for the results of rewriters; nil until one needs it
 	work      record.Work
@@ -103,7 +102,7 @@ func openLoop(r *Relay) (*loop, error) {
 	}
 	return &loop{
 		relay: r, index: len(r.loops), kernel: hostKernel{}, poller: p, backlogs: r.budget.Meter(budget.Backlog),
-		sockets: make(map[slotSide]*socket), topGrade: maxGrade,
+		sockets: make(map[slotSide]*socket),
 	}, nil
 }
 

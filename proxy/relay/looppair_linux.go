@@ -108,7 +108,7 @@ func (p *loopPair) pump(i int) {
 			return
 		}
 		l := p.at()
-		size := l.readSize(src.streak)
+		size := minRead << min(src.streak, maxGrade)
 		if l.backlogs.Scarce() {
 			if size = p.throttledSize(i); size == 0 {
 				return

@@ -130,7 +130,7 @@ func (s *loopStream) pump() {
 			s.readLater()
 			return
 		}
-		size := l.readSize(s.grade)
+		size := minRead << s.grade
 		n, err := rawRead(int(s.fd), l.in.take(size))
 		switch {
 		case err == unix.EINTR:

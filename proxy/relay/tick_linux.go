@@ -44,7 +44,6 @@ func (l *loop) beginTick() {
 	l.unswept = sweepShare(len(l.pairs), ticks)
 	l.deadlines.advance(l.now)
 	l.backlogs.Settle()
-	l.topGrade = topGrade(l.relay.budget.MemoryLimit(), len(l.relay.loops))
 	l.tickGroups(ticks)
 	l.stopIdle()
 	// Setups do not count as load. They give way to the pairs and are soon over, but pairs that were spread because of them would stay so.
