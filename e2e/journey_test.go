@@ -104,17 +104,17 @@ func (j *journey) switchPorts() {
 	}
 	j.edit("log/nginx/access", "log/mqedge/access")
 	j.edit(`0\.0\.0\.0:8884`, "[0.0.0.0:8884, 127.0.0.1:18883]")
-	j.shell.run(j.commands("2. Start it beside the old program")...)
+	j.shell.run(j.commands("2. Start it beside the old proxy")...)
 	j.edges = append(j.edges, j.first.startService("mqedge.yaml"))
 	for _, command := range j.commands("3. Test it") {
 		j.shell.await(command)
 	}
-	j.shell.run(j.commands("4. Let the old program release its ports")...)
+	j.shell.run(j.commands("4. Let the old proxy release its ports")...)
 }
 
 func (j *journey) endNginx() {
 	j.shell.await("mqedge status --check") // It fails until mqedge has the port.
-	j.shell.run(j.commands("5. End the old program")...)
+	j.shell.run(j.commands("5. Stop the old proxy")...)
 	j.edges[0].awaitMetric(`mqedge_connections_active{listener="mqtts"}`, float64(len(j.devices)))
 }
 
