@@ -143,10 +143,11 @@ func (l *loop) run() {
 
 // wait returns the events for the next turn, which may be none.
 func (l *loop) wait() []unix.EpollEvent {
+	busy := l.pace.countTurn(l.now)
 	if l.hasWork() || !l.prepareSleep() {
 		return l.poller.pending()
 	}
-	if busy := l.pace.countWait(l.now); busy {
+	if busy {
 		return l.poller.waitBusy()
 	}
 	return l.poller.waitQuiet(l.wakeTime())

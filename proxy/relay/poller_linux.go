@@ -21,8 +21,8 @@ import (
 // meanwhile, and the monitor thread may be asleep. So a loop must call [poller.leaveNetpoller] before any longer work.
 
 const (
-	// busyWaits is the number of waits in a tick from which a loop is busy. Both ways of waiting cost about the same there.
-	busyWaits = 50
+	// busyTurns is the number of turns in a tick from which a loop is busy. Both ways of waiting cost about the same there.
+	busyTurns = 50
 	// shortWait limits the wait of a busy loop, because it keeps its processor meanwhile.
 	shortWait = 20 * time.Millisecond
 
@@ -141,17 +141,17 @@ func (p *poller) poll(timeout time.Duration) []unix.EpollEvent {
 // pace tells busy loops from quiet ones.
 type pace struct {
 	tick      int64
-	waits     int   // The number of waits in that tick.
+	turns     int   // The number of turns in that tick.
 	busyUntil int64 // The first tick at which the loop is quiet again.
 }
 
-// countWait counts a wait that begins at a tick, and reports whether the loop is busy.
-func (p *pace) countWait(now int64) (busy bool) {
+// countTurn counts a turn at a tick, and reports whether the loop is busy.
+func (p *pace) countTurn(now int64) (busy bool) {
 	if now != p.tick {
-		p.tick, p.waits = now, 0
+		p.tick, p.turns = now, 0
 	}
-	p.waits++
-	if p.waits >= busyWaits {
+	p.turns++
+	if p.turns >= busyTurns {
 		p.busyUntil = now + 2
 	}
 	return now < p.busyUntil

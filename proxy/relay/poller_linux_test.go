@@ -20,20 +20,20 @@ func openPoller(t *testing.T) *poller {
 	return p
 }
 
-func TestOnlyALoopThatWaitsOftenKeepsItsProcessor(t *testing.T) {
+func TestOnlyALoopWithManyTurnsKeepsItsProcessor(t *testing.T) {
 	t.Parallel()
 	var p pace
-	for now, c := range []struct{ waits, wantBusy int }{
-		{1, 0}, {busyWaits - 1, 0}, {busyWaits - 1, 0}, {busyWaits + 9, 10}, {busyWaits, busyWaits}, {5, 5}, {5, 0},
+	for now, c := range []struct{ turns, wantBusy int }{
+		{1, 0}, {busyTurns - 1, 0}, {busyTurns - 1, 0}, {busyTurns + 9, 10}, {busyTurns, busyTurns}, {5, 5}, {5, 0},
 	} {
 		busy := 0
-		for range c.waits {
-			if p.countWait(int64(now)) {
+		for range c.turns {
+			if p.countTurn(int64(now)) {
 				busy++
 			}
 		}
 		if busy != c.wantBusy {
-			t.Errorf("at tick %d, %d of %d waits keep the processor, want %d", now, busy, c.waits, c.wantBusy)
+			t.Errorf("at tick %d, %d of %d turns keep the processor, want %d", now, busy, c.turns, c.wantBusy)
 		}
 	}
 }
