@@ -62,7 +62,7 @@ drain:
   # gradually over this time.
   #over: 30s
   # Connections still open this long after the delay are closed forcibly. It must be at least as long as over. It also limits how long an
-  # upgrade waits. Above 60s, a quick shutdown waits longer too.
+  # upgrade waits. If it is above 60s, a quick shutdown waits longer too.
   deadline: 60s
   # Whether MQTT 5 clients get a DISCONNECT packet when they are moved, or when mqedge stops. Some client libraries do not reconnect after
   # one.
@@ -478,7 +478,7 @@ upstreams:
     #- service: emqx                # The service name, which edges refer to in upstreams.NAME.gossip.
       #address: ":1883"             # The endpoint's address. The host defaults to the address at which other members reach this host.
       #name: ""                     # The endpoint's name, such as node2.
-      #node: ""                     # The EMQX node that the endpoint belongs to. Node names must be unique across all hosts.
+      #node: ""                     # The EMQX node that the endpoint belongs to. No other node, on any host, may have that name.
       #weight: 1                    # The endpoint's weight.
       #tags: {}                     # Free-form labels for operators, such as zone: b.
       # The PROXY protocol version that the server expects. The check uses it, and an edge logs a warning if its own send_proxy differs. ""

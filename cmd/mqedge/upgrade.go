@@ -17,7 +17,7 @@ func newUpgrade() *cobra.Command {
 		Use:        "upgrade",
 		Short:      "Upgrade, roll back or restart mqedge with zero downtime",
 		SuggestFor: []string{"restart", "update"},
-		Long: `Restart mqedge, as SIGUSR2 does, and wait until the new process has taken over the
+		Long: `Start a new mqedge process, as SIGUSR2 does, and wait until it has taken over the
 connections, with zero downtime on Linux. For an upgrade or a rollback, replace the
 edge's binary first: the binary that runs this command is not used. The new process's
 version and path are printed on standard error.

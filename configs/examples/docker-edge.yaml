@@ -22,7 +22,7 @@ upstreams:
     live_move:
       translate: true
       grace: "off"                  # change it to 1s before you use EMQX 6
-      #session_expiry: 2h           # moves all persistent sessions of MQTT 3 too; it must equal EMQX's mqtt.session_expiry_interval
+      #session_expiry: 2h           # moves all persistent MQTT 3 sessions too; it must equal EMQX's mqtt.session_expiry_interval
     slow_start: {connects_per_second: 200, for: 30s}
 
 gossip:

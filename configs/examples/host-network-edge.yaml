@@ -26,7 +26,7 @@ upstreams:
     live_move:
       translate: true
       grace: "off"                  # change it to 1s before you use EMQX 6
-      #session_expiry: 2h           # moves all persistent sessions of MQTT 3 too; it must equal EMQX's mqtt.session_expiry_interval
+      #session_expiry: 2h           # moves all persistent MQTT 3 sessions too; it must equal EMQX's mqtt.session_expiry_interval
     # source_addresses: [127.0.1.1, 127.0.1.2]   # each address allows 28,000 more connections to each endpoint
 
 gossip:

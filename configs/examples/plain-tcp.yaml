@@ -20,7 +20,7 @@ upstreams:
     live_move:
       translate: true
       grace: "off"                  # change it to 1s before you use EMQX 6
-      #session_expiry: 2h           # moves all persistent sessions of MQTT 3 too; it must equal EMQX's mqtt.session_expiry_interval
+      #session_expiry: 2h           # moves all persistent MQTT 3 sessions too; it must equal EMQX's mqtt.session_expiry_interval
     endpoints:
       - {address: 10.0.0.11:1883, node: node1}
       - {address: 10.0.0.12:1883, node: node2}

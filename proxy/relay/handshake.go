@@ -10,7 +10,7 @@ import (
 )
 
 // secrets collects the secrets of a connection during its handshake. crypto/tls gives them only to Config.KeyLogWriter.
-// They never leave this process, except for the master secret, which every encrypted session ticket contains.
+// They leave this process only in an upgrade, except for the master secret, which every encrypted session ticket contains.
 type secrets struct {
 	handshake      []byte // secret of TLS 1.3 with which the server encrypts its handshake
 	client, server []byte // traffic secrets of TLS 1.3
