@@ -21,7 +21,9 @@ type registration struct {
 	answered    bool
 	restored    bool           // from the state file
 	assumed     *hook.Interest // for providers that have not responded yet
-	loggedDrift string
+
+	loggedDrift     string
+	loggedConverted []hook.Spec
 }
 
 // hookTable merges the hooks that providers have registered, and compares them with those that EMQX was told. It belongs to the loop.
@@ -47,18 +49,21 @@ func (t *hookTable) merge(providers []*provider) {
 			complete = complete && p.interests[v] != nil
 			if p.serves[v] {
 				served = true
-				answers = append(answers, hook.Answer{Provider: p.addr, Specs: t.contribution(p, v)})
+				answers = append(answers, hook.Answer{Provider: p.addr, Specs: p.contribution(v)})
 			}
 		}
 		m.complete, m.unserved = complete, complete && !served
 		if !served {
 			continue
 		}
-		if !complete && m.known {
+		t.reportConverted(v, providers)
+		wasKnown := m.known
+		if !complete {
+			t.borrow(v)
 			answers = append(answers, hook.Answer{Specs: m.merged})
 		}
 		merged, _ := hook.Merge(v, answers)
-		if !m.known || !slices.EqualFunc(merged, m.merged, sameSpec) {
+		if !wasKnown || !slices.EqualFunc(merged, m.merged, sameSpec) {
 			m.known, m.merged, changed = true, merged, true
 		}
 	}

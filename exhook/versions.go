@@ -112,24 +112,40 @@ func (s *providerSet) standbyReason(p *provider, nodes []*node) string {
 	return ""
 }
 
-// contribution returns the hooks that a provider adds to those of a version. Beside providers of that version, a substitute only keeps
-// the hooks that nodes already call: it may have replaced the one provider that authenticated.
-func (t *hookTable) contribution(p *provider, v hook.Version) []hook.Spec {
-	if !p.substitutes[v] {
-		return p.specs[v]
-	}
+// contribution returns the hooks that a provider adds to those of a version. A substitute adds its hooks like any other provider, because it
+// may be the only one that checks passwords.
+func (p *provider) contribution(v hook.Version) []hook.Spec {
 	specs, _ := hook.Merge(p.calledAs(v), []hook.Answer{{Specs: p.specs[v]}})
-	m := &t.versions[v]
-	if !m.implemented {
-		return specs
-	}
-	return slices.DeleteFunc(slices.Clone(m.sent), func(sent hook.Spec) bool {
-		return !slices.ContainsFunc(specs, func(s hook.Spec) bool { return s.Name == sent.Name })
-	})
+	return specs
 }
 
-// borrow takes the hooks of the alternative for a version of which none are known. Otherwise a node that is upgraded while the providers
-// are away would accept every client.
+// reportConverted logs each hook that only substitutes have registered in a pool with both versions. They may be meant for another cluster.
+func (t *hookTable) reportConverted(v hook.Version, providers []*provider) {
+	m := &t.versions[v]
+	if !m.implemented {
+		return
+	}
+	var own, other []hook.Answer
+	for _, p := range providers {
+		if p.substitutes[v] {
+			other = append(other, hook.Answer{Specs: p.contribution(v)})
+		} else {
+			own = append(own, hook.Answer{Specs: p.contribution(v)})
+		}
+	}
+	ownHooks, _ := hook.Merge(v, own)
+	otherHooks, _ := hook.Merge(v, other)
+	converted := hook.Compare(ownHooks, otherHooks).Unknown
+	for _, name := range described(hook.Compare(m.loggedConverted, converted).Unknown) {
+		t.log.add(slog.LevelWarn, "EMQX nodes get a hook that only hook servers of another protocol version have registered",
+			"hook", name, "protocol", v.String(), "called_as", v.Compatible().String(),
+			"advice", "if those servers are for another cluster, give each cluster its own upstream")
+	}
+	m.loggedConverted = converted
+}
+
+// borrow takes the hooks of the alternative for a version of which none are known. Otherwise a node that is upgraded while the provider
+// that checks passwords is away would accept every client.
 func (t *hookTable) borrow(v hook.Version) {
 	other, negotiable := t.rules.alternative(v)
 	if m, from := &t.versions[v], &t.versions[other]; negotiable && from.known && !m.known {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -96,7 +97,7 @@ func TestAPoolWithBothVersionsConvertsOnlyDuringAnOutage(t *testing.T) {
 		a, b := in.provider(t, "client.authenticate").speaks(own), in.provider(t, "client.connected", "client.authenticate").speaks(other)
 		r := aRig(t, setup{settings: exhook.Settings{Retries: 1}}, a, b)
 		for range 2 {
-			r.wantTold(own, "[client.authenticate]")
+			r.wantTold(own, "[client.connected client.authenticate]")
 			r.wantLoginsChecked(own)
 			if got := b.got(); len(got) > 0 {
 				t.Fatalf("the provider of the other version got %v", got)
@@ -108,6 +109,35 @@ func TestAPoolWithBothVersionsConvertsOnlyDuringAnOutage(t *testing.T) {
 			time.Sleep(time.Minute)
 			b.forget()
 		}
+	})
+}
+
+func TestHooksOfTheOtherVersionAreAddedAndLoggedOnce(t *testing.T) {
+	inBothDirections(t, func(t *testing.T, in *pipes, own, other hook.Version) {
+		events := in.provider(t, "client.connected").speaks(own)
+		passwords := in.provider(t, "client.connected", "client.authenticate").speaks(other)
+		r := aRig(t, setup{}, events, passwords)
+		r.wantTold(own, "[client.connected client.authenticate]")
+		r.wantLoginsChecked(own)
+
+		passwords.register("client.connected", "client.authenticate", "client.authorize")
+		r.wantTold(own, "[client.connected client.authenticate client.authorize]")
+		synctest.Wait()
+		for name, want := range map[string]int{"client.connected": 0, "client.authenticate": 1, "client.authorize": 1} {
+			if got := strings.Count(r.log.String(), "hook="+name); got != want {
+				t.Errorf("%s was logged %d times, want %d", name, got, want)
+			}
+		}
+	})
+}
+
+func TestAnUpgradedNodeKeepsTheHooksOfAProviderThatIsAway(t *testing.T) {
+	inBothDirections(t, func(t *testing.T, in *pipes, own, other hook.Version) {
+		events, passwords := in.provider(t, "client.connected").speaks(own), in.provider(t, "client.authenticate").speaks(own)
+		r := aRig(t, setup{}, events, passwords)
+		r.wantTold(own, "[client.connected client.authenticate]")
+		passwords.kill()
+		r.wantTold(other, "[client.connected client.authenticate]")
 	})
 }
 
