@@ -84,8 +84,11 @@ func (s *providerSet) shortenPauses(p *provider, now time.Time) {
 	if p.conn == nil && p.dialAt.After(latest) && !s.replaceable(p) {
 		p.dialAt = latest
 	}
+	runs := slices.ContainsFunc(p.loads, func(l load) bool { return l.state == answered })
 	for i := range p.loads {
-		if l := &p.loads[i]; l.state == failed && l.retryAt.After(latest) && !s.replaceable(p) {
+		l := &p.loads[i]
+		lacksVersion := runs && l.denied // That is no outage, and may last for good.
+		if l.state == failed && !lacksVersion && l.retryAt.After(latest) && !s.replaceable(p) {
 			l.retryAt = latest
 		}
 	}
@@ -98,7 +101,7 @@ func (s *providerSet) replaceable(p *provider) bool {
 			return false
 		}
 		for v := hook.V1; v <= hook.V3; v++ {
-			if p.serves[v] && !slices.EqualFunc(p.specs[v], other.specs[v], sameSpec) || p.implements(v) && other.substitutes[v] {
+			if p.serves(v) && !slices.EqualFunc(p.specs[v], other.specs[v], sameSpec) || p.implements(v) && other.substitutes[v] {
 				return false
 			}
 		}

@@ -103,7 +103,8 @@ func (u *Upstream) AwaitProviders(ctx context.Context, working []string) bool {
 	})
 }
 
-// takesCalls reports whether a provider is connected, and has responded to OnProviderLoaded of every node.
+// takesCalls reports whether a provider is connected, and has responded to OnProviderLoaded of every node. A denial counts, because the
+// provider may be there only for the nodes of another version, or for another service.
 func (u *Upstream) takesCalls(p *provider) bool {
-	return p.ready && !slices.ContainsFunc(u.nodes.all, func(n *node) bool { return p.loadState(n) != answered })
+	return p.ready && !slices.ContainsFunc(u.nodes.all, func(n *node) bool { return p.loadState(n) != answered && !p.denies(n) })
 }

@@ -36,6 +36,7 @@ type load struct {
 	attempts int
 	retryAt  time.Time // if it failed
 	problem  string
+	denied   bool // The latest attempt got UNIMPLEMENTED in every version that was offered.
 }
 
 type loadState uint8
@@ -44,7 +45,7 @@ const (
 	notAsked loadState = iota
 	asked              // in flight
 	failed             // will be repeated
-	answered           // or the provider does not implement the version, and so wants no hooks
+	answered
 )
 
 // loadState returns the state of a node's OnProviderLoaded. For an unknown node it is that of all nodes together.
@@ -111,7 +112,6 @@ func (l *loader) loadAll(p *provider, now time.Time) {
 func (l *loader) reloadAll() {
 	for _, p := range l.providers.all {
 		clear(p.loads)
-		p.forgetRefusals()
 		if p.nodesLoaded = false; p.ready {
 			l.loadAll(p, time.Now())
 		}
@@ -147,7 +147,7 @@ func (l *loader) callIn(p *provider, m hook.Method, request []byte, done func(gr
 
 // loadAnswered handles a provider's response to OnProviderLoaded.
 func (l *loader) loadAnswered(p *provider, n *node, offered hook.Version, r grpcrelay.Response) {
-	s, as := &p.loads[n.slot], l.rules.loadedAs(n.version)
+	as := l.rules.loadedAs(n.version)
 	var specs []hook.Spec
 	var err error
 	if r.Code == codes.OK {
@@ -155,39 +155,48 @@ func (l *loader) loadAnswered(p *provider, n *node, offered hook.Version, r grpc
 			r.Code, r.Text = codes.Internal, err.Error()
 		}
 	}
-	// A proxy can deny both versions while the provider behind it is replaced. Forgetting its hooks would let clients in unchecked.
-	lostBoth := offered != as && p.serves[as]
-	switch {
-	case r.Code == codes.OK:
-		*s = load{state: answered}
+	if r.Code == codes.OK {
+		p.loads[n.slot] = load{state: answered}
 		l.agree(p, as, offered)
-		l.registered(p, as, n.broker.Complete(specs, p.specs[as]), true)
-	case r.Code == codes.Unimplemented && !lostBoth:
-		*s = load{state: answered, problem: "it does not serve " + as.String() + "; see exhook.call_as"}
-		l.log.add(slog.LevelWarn, "a hook server does not support the ExHook protocol version of an EMQX node", "endpoint", p.addr, "protocol", as.String(), "node", n.broker.Node)
-		p.substitutes[as] = false
-		l.registered(p, as, nil, false)
-	default:
-		const first, longest = 500 * time.Millisecond, 30 * time.Second
-		pause := min(first<<min(s.attempts, 10), longest)
-		*s = load{state: failed, attempts: s.attempts + 1, retryAt: time.Now().Add(pause)}
-		s.problem = "OnProviderLoaded: " + failure{r.Code, r.Text}.Error()
-		if s.attempts == 1 {
-			l.log.add(slog.LevelWarn, "OnProviderLoaded failed on a hook server",
-				"endpoint", p.addr, "node", n.broker.Node, "code", r.Code.String(), "reason", printable(r.Text))
-		}
+		l.registered(p, as, n.broker.Complete(specs, p.specs[as]))
+	} else {
+		l.loadFailed(p, n, r)
 	}
 	l.loadAll(p, time.Now())
 	l.checkLoading()
 	l.providers.wake()
 }
 
-// registered records which hooks a provider registered.
-func (l *loader) registered(p *provider, as hook.Version, specs []hook.Spec, serves bool) {
-	if p.interests[as] != nil && p.serves[as] == serves && slices.EqualFunc(p.specs[as], specs, sameSpec) {
+// loadFailed schedules the next attempt. UNIMPLEMENTED is a failure like any other, because a proxy responds with it while it has no route
+// to the provider. Concluding that the provider wants no hooks would let clients in unchecked.
+func (l *loader) loadFailed(p *provider, n *node, r grpcrelay.Response) {
+	const first, longest = 500 * time.Millisecond, 30 * time.Second
+	s := &p.loads[n.slot]
+	wasDenied := s.denied
+	pause := min(first<<min(s.attempts, 10), longest)
+	*s = load{state: failed, attempts: s.attempts + 1, retryAt: time.Now().Add(pause), denied: r.Code == codes.Unimplemented}
+	if s.denied {
+		protocol := l.rules.loadedAs(n.version).String()
+		s.problem = "it does not serve " + protocol + "; see exhook.call_as"
+		if !wasDenied {
+			l.log.add(slog.LevelWarn, "a hook server does not support the ExHook protocol version of an EMQX node",
+				"endpoint", p.addr, "protocol", protocol, "node", n.broker.Node)
+		}
 		return
 	}
-	p.interests[as], p.specs[as], p.serves[as] = hook.NewInterest(p.calledAs(as), specs), specs, serves
+	s.problem = "OnProviderLoaded: " + failure{r.Code, r.Text}.Error()
+	if s.attempts == 1 {
+		l.log.add(slog.LevelWarn, "OnProviderLoaded failed on a hook server",
+			"endpoint", p.addr, "node", n.broker.Node, "code", r.Code.String(), "reason", printable(r.Text))
+	}
+}
+
+// registered records which hooks a provider registered.
+func (l *loader) registered(p *provider, as hook.Version, specs []hook.Spec) {
+	if p.serves(as) && slices.EqualFunc(p.specs[as], specs, sameSpec) {
+		return
+	}
+	p.interests[as], p.specs[as] = hook.NewInterest(p.calledAs(as), specs), specs
 	_, warnings := hook.Merge(p.calledAs(as), []hook.Answer{{Provider: p.addr, Specs: specs}})
 	for _, r := range warnings {
 		l.log.add(slog.LevelWarn, "a hook server registered an invalid hook", "endpoint", r.Provider, "hook", r.Hook, "reason", r.Text)
@@ -240,8 +249,8 @@ func (l *loader) answerLoading(rpc *grpcrelay.Call, last bool) {
 		rpc.Reply(hook.AppendLoaded(nil, o.node.sent))
 	case last:
 		o.problem = noAnswer
-		if as := l.rules.loadedAs(o.node.version); l.hooks.versions[as].unserved {
-			o.problem = "no provider serves " + as.String() + ": see exhook.call_as"
+		if l.providers.allDeny(o.node) {
+			o.problem = "no provider serves " + l.rules.loadedAs(o.node.version).String() + ": see exhook.call_as"
 		}
 		rpc.Fail(codes.Unavailable, o.problem)
 	}

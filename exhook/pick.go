@@ -41,7 +41,7 @@ func (s *providerSet) pick(need *requirements, lastResort bool) (*provider, bala
 	switch {
 	case len(s.all) == 0 && time.Since(s.emptySince) < need.patience():
 		best = busy
-	case len(s.all) == 0 || s.hooks.versions[need.version].unserved:
+	case len(s.all) == 0:
 		best = unavailable
 	}
 	s.unfit = s.unfit[:0]
@@ -136,7 +136,7 @@ func (s *providerSet) availability(p *provider, need *requirements) availability
 		return p.reconnecting(need.patience())
 	case need.hook == hook.None && !p.nodesLoaded:
 		return busy
-	case need.hook != hook.None && (p.loadState(need.node) != answered || p.interests[need.version] == nil):
+	case need.hook != hook.None && (p.loadState(need.node) != answered || !p.serves(need.version)):
 		if p.loadState(need.node) <= asked {
 			return busy
 		}

@@ -55,7 +55,6 @@ type provider struct {
 	loads     []load // by node.slot
 	interests [hook.V3 + 1]*hook.Interest
 	specs     [hook.V3 + 1][]hook.Spec
-	serves    [hook.V3 + 1]bool // it takes the calls of the version
 
 	substitutes [hook.V3 + 1]bool // It takes the calls of the version only in the compatible one; see versions.go.
 	doubted     [hookSlots]bool   // The hook has caused a new negotiation, and has not succeeded since.

@@ -44,7 +44,7 @@ func (l *loader) recheck(p *provider) {
 		return
 	}
 	for _, n := range l.nodes.all {
-		if n.unloadedAt.IsZero() && p.loads[n.slot] == (load{state: answered}) && p.repeating != n {
+		if n.unloadedAt.IsZero() && p.loads[n.slot].state == answered && p.repeating != n {
 			p.recheckedAt = time.Now()
 			l.load(p, n)
 		}

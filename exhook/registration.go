@@ -15,7 +15,6 @@ type registration struct {
 	known       bool        // a provider registered its hooks, perhaps before a restart
 	merged      []hook.Spec // of all providers
 	complete    bool        // every provider responded in this process
-	unserved    bool        // every provider responded that it does not implement the version
 	implemented bool        // a provider has the version itself, and is not a substitute
 	sent        []hook.Spec // to EMQX, in the latest response
 	answered    bool
@@ -43,22 +42,18 @@ func (t *hookTable) merge(providers []*provider) {
 		m := &t.versions[v]
 		m.implemented = slices.ContainsFunc(providers, func(p *provider) bool { return p.implements(v) })
 		var answers []hook.Answer
-		served := false
-		complete := len(providers) > 0
 		for _, p := range providers {
-			complete = complete && p.interests[v] != nil
-			if p.serves[v] {
-				served = true
+			if p.serves(v) {
 				answers = append(answers, hook.Answer{Provider: p.addr, Specs: p.contribution(v)})
 			}
 		}
-		m.complete, m.unserved = complete, complete && !served
-		if !served {
+		m.complete = len(providers) > 0 && len(answers) == len(providers)
+		if len(answers) == 0 {
 			continue
 		}
 		t.reportConverted(v, providers)
 		wasKnown := m.known
-		if !complete {
+		if !m.complete {
 			t.borrow(v)
 			answers = append(answers, hook.Answer{Specs: m.merged})
 		}
@@ -130,14 +125,14 @@ func (t *hookTable) unregistered(v hook.Version, providers []*provider) []*provi
 	if t.versions[v].restored || len(t.rules.specs) > 0 {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(providers), func(p *provider) bool { return p.interests[v] != nil })
+	return slices.DeleteFunc(slices.Clone(providers), func(p *provider) bool { return p.serves(v) })
 }
 
 // hooksOf returns the state of a node's hooks, with the reason, for the status.
 func (t *hookTable) hooksOf(n *node) (NodeHooks, string) {
 	if n.hooks != HooksMissing && len(n.unregistered) > 0 {
 		as := t.rules.loadedAs(n.version)
-		silent := slices.DeleteFunc(slices.Clone(n.unregistered), func(p *provider) bool { return p.removed || p.interests[as] != nil })
+		silent := slices.DeleteFunc(slices.Clone(n.unregistered), func(p *provider) bool { return p.removed || p.serves(as) })
 		if len(silent) > 0 {
 			return HooksPartial, "the node loaded its hooks before these hook servers had registered theirs: " + addresses(silent)
 		}

@@ -49,6 +49,8 @@ type ProviderStatus struct {
 	Since time.Time `json:"-"` // of the present state of Connected
 	// ConnectError is the error of the failed connection that Reason describes, in the words of the pool, or "".
 	ConnectError string `json:"-"`
+	// LacksService is true if it responds to a node's OnProviderLoaded with UNIMPLEMENTED or 404.
+	LacksService bool `json:"-"`
 
 	specs [hook.V3 + 1][]hook.Spec // what Hooks describes, by version
 }
@@ -129,17 +131,18 @@ func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 	}
 	for _, n := range nodes {
 		at := p.loads[n.slot]
-		if at.state == answered && at.problem == "" {
+		if at.state == answered {
 			s.Nodes = append(s.Nodes, n.broker.Node)
 		}
 		s.addReason(at.problem)
+		s.LacksService = s.LacksService || at.denied
 		if at.state == asked {
 			s.addReason(waitsForLoaded)
 		}
 	}
 	s.Loaded = p.ready && len(s.Nodes) == len(nodes)
 	for v := hook.V1; v <= hook.V3; v++ {
-		if p.serves[v] {
+		if p.serves(v) {
 			s.specs[v] = p.specs[v]
 			for _, name := range described(p.specs[v]) {
 				if text := p.calledAs(v).String() + " " + name; !slices.Contains(s.Hooks, text) {

@@ -42,7 +42,7 @@ func (l *loader) unloadedCalled(rpc *grpcrelay.Call, m hook.Method, name []byte)
 	l.log.add(slog.LevelInfo, "an EMQX node is unloading its hooks", "node", n.broker.Node)
 	for _, p := range l.providers.all {
 		// A provider that is reconnecting may have got OnProviderLoaded on its previous connection.
-		knowsNode := p.loads[n.slot].state != notAsked || !p.ready && p.serves[l.rules.loadedAs(n.version)]
+		knowsNode := p.loads[n.slot].state != notAsked || !p.ready && p.serves(l.rules.loadedAs(n.version))
 		if !knowsNode || p.unloads[n.broker.Node] != nil {
 			continue
 		}

@@ -31,8 +31,11 @@ func (p *provider) calledAs(v hook.Version) hook.Version {
 	return v
 }
 
+// serves reports whether the provider has registered hooks for the calls of a version, on this connection or an earlier one.
+func (p *provider) serves(v hook.Version) bool { return p.interests[v] != nil }
+
 // implements reports whether the provider takes the calls of a version without conversion.
-func (p *provider) implements(v hook.Version) bool { return p.serves[v] && !p.substitutes[v] }
+func (p *provider) implements(v hook.Version) bool { return p.serves(v) && !p.substitutes[v] }
 
 // negotiate sends a provider a node's OnProviderLoaded in the offered version, and then in the alternative if it lacks the first.
 func (l *loader) negotiate(p *provider, n *node, offered hook.Version) error {
@@ -64,13 +67,12 @@ func (l *loader) agree(p *provider, v, accepted hook.Version) {
 		"endpoint", p.addr, "protocol", v.String(), "called_as", accepted.String())
 }
 
-// forgetRefusals makes calls wait for the provider's next OnProviderLoaded in the versions that it has not served.
-func (p *provider) forgetRefusals() {
-	for v, served := range p.serves {
-		if !served {
-			p.interests[v] = nil
-		}
-	}
+// denies reports whether the provider has responded that it has no version for a node's calls.
+func (p *provider) denies(n *node) bool { return n.slot >= 0 && p.loads[n.slot].denied }
+
+// allDeny reports whether there are providers, and none has a version for a node's calls.
+func (s *providerSet) allDeny(n *node) bool {
+	return len(s.all) > 0 && !slices.ContainsFunc(s.all, func(p *provider) bool { return !p.denies(n) })
 }
 
 // standsBy reports whether a provider is a substitute that a call does not need.

@@ -50,6 +50,20 @@ func TestLastingHookQueuesAreAProblemWithTheirCause(t *testing.T) {
 	}
 }
 
+func TestAServerWithoutExHookIsAProblemWithItsOwnRemedy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProcess()
+		e := &p.facts.Upstreams[0].Endpoints[0]
+		e.Provider = &exhook.ProviderStatus{Connected: true, LacksService: true}
+		if got := p.after(time.Minute); got != "endpoint_down" {
+			t.Fatalf("the problems are %q, want endpoint_down", got)
+		}
+		if got := p.Current()[0]; !strings.Contains(got.Message, e.Address) || !strings.Contains(got.Remedy, "if it is not a hook server") {
+			t.Errorf("the problem lacks the server or the remedy: %+v", got)
+		}
+	})
+}
+
 func TestFullGRPCServersAreAnOutageOnlyIfCallsExpire(t *testing.T) {
 	for name, c := range map[string]struct {
 		hooks   *exhook.Status

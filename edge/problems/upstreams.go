@@ -120,6 +120,9 @@ func (f *finder) endpointDown(u *admin.Upstream, node admin.Node, e *admin.Endpo
 	if e.Contact.NeverReached && e.Provider == nil {
 		f.advise("check the address, the server and the network, since no connection has succeeded yet; drain what is not meant to run yet")
 	}
+	if e.Provider != nil && e.Provider.LacksService {
+		f.advise("correct its port, the route of a proxy in front of it, or exhook.call_as; remove the endpoint if it is not a hook server")
+	}
 }
 
 // slowness reports the endpoints in service that respond slowly, or much more slowly than is usual in their upstream. A response time
