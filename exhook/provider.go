@@ -48,7 +48,7 @@ type provider struct {
 	attempts    int    // to connect, since the last stable connection
 	dialAt      time.Time
 	since       time.Time // of the current state of ready
-	recheckedAt time.Time // when it last got OnProviderLoaded because it had answered UNAVAILABLE
+	recheckedAt time.Time // when it last got OnProviderLoaded because it had answered UNAVAILABLE or UNIMPLEMENTED
 	err         error     // why it is not connected
 
 	// Responses to OnProviderLoaded: loads on this connection, the others on any.

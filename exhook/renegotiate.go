@@ -1,6 +1,8 @@
 package exhook
 
 import (
+	"time"
+
 	"google.golang.org/grpc/codes"
 
 	"github.com/mqedge/mqedge/exhook/hook"
@@ -8,6 +10,10 @@ import (
 
 // Behind a proxy, a provider can be replaced by one of another version while its connection stays. So a hook that is answered with
 // UNIMPLEMENTED causes a recheck, and is sent again unless that confirms the version.
+
+// confirmationTime is how long a recheck that has confirmed the version holds. The provider may have registered a hook that it does not
+// implement, but the recheck may also have reached one of the last old servers behind the proxy.
+const confirmationTime = 10 * time.Second
 
 // doubt is a provider that may no longer have a version.
 type doubt struct {
@@ -27,7 +33,8 @@ func (l *loader) renegotiates(p *provider, need *requirements, sentAs hook.Versi
 	if p.removed || sentAs != p.calledAs(need.version) {
 		return true
 	}
-	if !p.doubted[need.hook] { // A provider may also register a hook that it does not implement.
+	recentlyConfirmed := p.doubted[need.hook] && time.Since(p.recheckedAt) < confirmationTime
+	if !recentlyConfirmed {
 		l.recheck(p)
 	}
 	if p.loadState(need.node) != asked {

@@ -26,15 +26,19 @@ func (p *provider) speaks(v hook.Version) *provider {
 		case <-time.After(5 * time.Millisecond):
 		case <-ctx.Done():
 		}
-		switch {
-		case !strings.Contains(h.path, v.String()):
-			return nil, grpcstatus.Error(codes.Unimplemented, "unknown service")
-		case h.hook == hook.ClientAuthenticate:
-			return []byte(rejected), nil
-		}
-		return nil, nil
+		return respondIn(v, h)
 	})
 	return p
+}
+
+func respondIn(v hook.Version, h received) ([]byte, error) {
+	switch {
+	case !strings.Contains(h.path, v.String()):
+		return nil, grpcstatus.Error(codes.Unimplemented, "unknown service")
+	case h.hook == hook.ClientAuthenticate:
+		return []byte(rejected), nil
+	}
+	return nil, nil
 }
 
 func (p *provider) awaitCall(m hook.Method) {
@@ -219,7 +223,31 @@ func TestAVersionMayChangeBehindAProxy(t *testing.T) {
 	})
 }
 
-func TestAnUnimplementedHookQuestionsTheVersionOnlyOnce(t *testing.T) {
+// isHalfReplacedBy lets the provider respond like a proxy that sends OnProviderLoaded to an old server, and all hooks to a new one.
+func (p *provider) isHalfReplacedBy(next hook.Version) {
+	p.answers(func(_ context.Context, h received, _ []byte) ([]byte, error) {
+		if h.hook == hook.ProviderLoaded {
+			return respondIn(next.Compatible(), h)
+		}
+		return respondIn(next, h)
+	})
+}
+
+func TestAVersionThatAnOldServerHasConfirmedIsQuestionedAgain(t *testing.T) {
+	inBothDirections(t, func(t *testing.T, in *pipes, own, other hook.Version) {
+		a := in.provider(t, "client.authenticate").speaks(own)
+		r := aRig(t, setup{}, a)
+		r.wantLoginsChecked(own)
+		a.isHalfReplacedBy(other)
+		_, err := r.callFrom(own, hook.ClientAuthenticate, "c")
+		wantCode(t, err, codes.Unimplemented)
+		a.speaks(other)
+		time.Sleep(10 * time.Second)
+		r.wantLoginsChecked(own)
+	})
+}
+
+func TestAnUnimplementedHookQuestionsTheVersionOnlyOnceInTenSeconds(t *testing.T) {
 	bubble(t, setup{}, func(t *testing.T, r *rig, p *provider) {
 		p.answers(func(_ context.Context, h received, _ []byte) ([]byte, error) {
 			if h.hook == hook.ProviderLoaded {
