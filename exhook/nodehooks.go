@@ -73,6 +73,7 @@ func (r *nodeRegistry) hookCalled(n *node, source netip.Addr) {
 // hooksUnloaded records an OnProviderUnloaded.
 func (r *nodeRegistry) hooksUnloaded(n *node, source netip.Addr) {
 	n.unloadedAt, n.source, n.asking = time.Now(), source, nil
+	n.sent = nil // It may load other hooks through another process.
 	r.hooksAre(n, HooksMissing, unloadedHooks)
 }
 

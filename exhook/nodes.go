@@ -24,7 +24,7 @@ type node struct {
 	stopped    bool       // it has unloaded its hooks, and its endpoints do not respond
 
 	answeredAt   time.Time   // zero if this process has not answered its OnProviderLoaded
-	sent         []hook.Spec // the hooks in the latest response, if answered
+	sent         []hook.Spec // The hooks in the latest response, also of an earlier process. It is empty if they are unknown.
 	unregistered []*provider // providers whose hooks were unknown then
 
 	hooks   NodeHooks

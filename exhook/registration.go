@@ -150,8 +150,10 @@ func addresses(providers []*provider) string {
 
 // driftOf compares the hooks that a node was told with those registered now.
 func (t *hookTable) driftOf(n *node) hook.Drift {
-	sent, answered := n.sent, !n.answeredAt.IsZero()
-	if !answered {
+	// A node that is only remembered may be gone for good, and would then never load the current hooks.
+	onlyRemembered := n.answeredAt.IsZero() && n.hooks != HooksLoaded
+	sent, answered := n.sent, true
+	if onlyRemembered || len(sent) == 0 {
 		sent, answered = t.versions[n.version].sent, t.versions[n.version].answered
 	}
 	m := &t.versions[t.rules.loadedAs(n.version)]
@@ -231,7 +233,11 @@ func (t *hookTable) state() hook.State {
 		}
 	}
 	for _, n := range t.nodes.all {
-		s.Nodes.Put(n.saved())
+		saved := n.saved()
+		if !slices.EqualFunc(n.sent, t.versions[n.version].sent, sameSpec) {
+			saved.Hooks = n.sent
+		}
+		s.Nodes.Put(saved)
 	}
 	return s
 }
@@ -251,4 +257,19 @@ func (t *hookTable) restore(versions map[hook.Version]hook.Answers) {
 		}
 	}
 	t.assumeInterests()
+}
+
+// restoreSent uses the saved hooks of the nodes that have not loaded theirs in this process. A node that lacks a hook must stay reported
+// when another one loads it.
+func (t *hookTable) restoreSent(s hook.State) {
+	for _, saved := range s.Nodes.All() {
+		n := t.nodes.byName[saved.Version][saved.Broker.Node]
+		if n == nil || !n.answeredAt.IsZero() || n.hooks == HooksMissing {
+			continue
+		}
+		n.sent = saved.Hooks
+		if len(n.sent) == 0 {
+			n.sent = s.Versions[n.version].Known
+		}
+	}
 }

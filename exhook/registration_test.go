@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc/codes"
 
@@ -147,4 +148,21 @@ func TestAnUpgradedNodeIsKnownInItsNewVersionOnly(t *testing.T) {
 			return len(n) == 1 && n[0].Protocol == "emqx.exhook.v3"
 		})
 	})
+}
+
+func TestANodeThatLacksAHookStaysReportedThroughUpgradesUnlessItIsGone(t *testing.T) {
+	bubble(t, setup{}, func(t *testing.T, r *rig, p *provider) {
+		r.mustLoad(node1)
+		r.mustLoad("emqx@gone")
+		p.register("client.connected", "client.authenticate")
+		for upgrade := range 2 {
+			r = aRig(t, setup{state: r.u.State(t.Context())}, p)
+			r.mustLoad(node2)
+			r.mustCall(hook.ClientConnected, "c", "")
+			time.Sleep(time.Second)
+			if d := r.u.Status().Drift; len(d) != 1 || d[0].Node != node1 || fmt.Sprint(d[0].Unknown) != "[client.authenticate]" {
+				t.Fatalf("the drift after upgrade %d is %+v, want only client.authenticate at %s", upgrade+1, d, node1)
+			}
+		}
+	}, "client.connected")
 }

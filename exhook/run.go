@@ -144,6 +144,7 @@ func (u *Upstream) applyState(s hook.State) {
 	for _, n := range s.Nodes.All() {
 		u.loader.restoreNode(n)
 	}
+	u.hooks.restoreSent(s)
 	u.hooks.merge(u.providers.all)
 }
 

@@ -36,6 +36,9 @@ type Loaded struct {
 	Since    time.Time  // when that was last seen; zero if it is unknown
 	Source   netip.Addr // that the node calls from; zero if it is unknown
 	Unloaded bool       // the node has sent OnProviderUnloaded since
+
+	// Hooks are those that the node was told, if they differ from [Answers].Known because another node has loaded its hooks later.
+	Hooks []Spec `json:",omitempty"`
 }
 
 // Nodes keeps the latest OnProviderLoaded of up to 1000 EMQX nodes. EMQX up to 5.8 sends it only once, but providers

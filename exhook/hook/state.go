@@ -66,6 +66,7 @@ type stateNode struct {
 	Problem string     `json:"problem,omitempty"`
 	Since   time.Time  `json:"since,omitzero"`
 	Source  netip.Addr `json:"source,omitzero"`
+	Hooks   []Spec     `json:"hooks,omitempty"`
 }
 
 // LoadState reads a state file. A missing file is an empty state. Other errors are *StateError and also return an empty
@@ -115,7 +116,7 @@ func (s State) Encode() ([]byte, error) {
 		if n.Unloaded {
 			list = &f.Unloaded
 		}
-		*list = append(*list, stateNode{n.Version.String(), n.Broker.Node, n.Request, n.Problem, n.Since, n.Source})
+		*list = append(*list, stateNode{n.Version.String(), n.Broker.Node, n.Request, n.Problem, n.Since, n.Source, n.Hooks})
 	}
 	return json.MarshalIndent(f, "", " ")
 }
@@ -168,7 +169,10 @@ func ParseState(data []byte) (State, error) {
 		if !known || !ok {
 			return State{}, fmt.Errorf("nodes[%d] is not a valid OnProviderLoaded request", i)
 		}
-		s.Nodes.Put(Loaded{Version: v, Broker: b, Request: n.Request, Problem: n.Problem, Since: n.Since, Source: n.Source, Unloaded: i >= len(f.Nodes)})
+		hooks, _ := Merge(v, []Answer{{Specs: n.Hooks}}) // This skips the names that only a later version of mqedge knows.
+		s.Nodes.Put(Loaded{
+			Version: v, Broker: b, Request: n.Request, Problem: n.Problem, Since: n.Since, Source: n.Source, Unloaded: i >= len(f.Nodes), Hooks: hooks,
+		})
 	}
 	return s, nil
 }
