@@ -159,3 +159,12 @@ func (g *generation) otherCalls() map[string]exhook.OtherCalls {
 	}
 	return counts
 }
+
+// stalledCalls returns for each upstream whether its gRPC calls wait without any progress.
+func (g *generation) stalledCalls() map[string]bool {
+	stalled := make(map[string]bool)
+	for name, up := range g.upstreams {
+		stalled[name] = up.calls != nil && up.calls.carrier.Status().Stalled
+	}
+	return stalled
+}

@@ -23,6 +23,8 @@ type Status struct {
 	Queues       []QueueStatus    `json:"queues"`        // by priority; a large early_ack queue is measured once a second
 
 	Relay grpcrelay.Stats `json:"-"` // what was wrong with connections and calls of clients
+	// Stalled is true if calls have waited for [StallTime], and none has begun or ended at a provider meanwhile.
+	Stalled bool `json:"-"`
 
 	expiredOthers uint64
 	backlog       backlog
@@ -112,6 +114,7 @@ func (u *Upstream) publish(now time.Time) {
 			s.Drift = append(s.Drift, DriftStatus{n.broker.Node, described(d.Unknown), described(d.Unserved)})
 		}
 	}
+	s.Stalled = u.stall.observe(now, s)
 	u.status.Store(s)
 }
 

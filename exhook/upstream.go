@@ -34,6 +34,7 @@ type Upstream struct {
 	loader        *loader
 	notifications *notificationQueue
 	dispatcher    *dispatcher
+	stall         stall
 	stateChanged  bool            // since the state file was written
 	idleWaiters   []chan struct{} // closed when no call is in progress
 

@@ -26,6 +26,7 @@ type Facts struct {
 	EMQXNodes    map[[2]string][]string       // The names by which nodes call hooks, by upstream and address of their endpoints.
 	HooksInUse   map[string]bool              // By upstream, including what gossip reports.
 	OtherCalls   map[string]exhook.OtherCalls // By upstream.
+	StalledCalls map[string]bool              // By upstream; see [exhook.Status].Stalled.
 	Ports        map[string]*ports.Set        // By upstream.
 	Stalls       uint64                       // Of the event loops, in total.
 	Panics       panics.History

@@ -64,16 +64,18 @@ func TestAServerWithoutExHookIsAProblemWithItsOwnRemedy(t *testing.T) {
 	})
 }
 
-func TestFullGRPCServersAreAnOutageOnlyIfCallsExpire(t *testing.T) {
+func TestFullGRPCServersAreAnOutageOnlyIfCallsExpireOrStall(t *testing.T) {
 	for name, c := range map[string]struct {
 		hooks   *exhook.Status
 		expired uint64
+		stalled bool
 		want    string
 	}{
-		"hook servers":      {&exhook.Status{}, 0, ""},
-		"other servers":     {nil, 0, "near_limit"},
-		"some calls expire": {nil, 10, "near_limit hook_calls_lost"},
-		"most calls expire": {nil, 60, "hook_calls_failing near_limit"},
+		"hook servers":      {&exhook.Status{}, 0, false, ""},
+		"other servers":     {nil, 0, false, "near_limit"},
+		"some calls expire": {nil, 10, false, "near_limit hook_calls_lost"},
+		"most calls expire": {nil, 60, false, "hook_calls_failing near_limit"},
+		"streams fill them": {nil, 0, true, "no_endpoint near_limit"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p := newProcess()
@@ -83,6 +85,7 @@ func TestFullGRPCServersAreAnOutageOnlyIfCallsExpire(t *testing.T) {
 			p.facts.OtherCalls = map[string]exhook.OtherCalls{u.Name: {}}
 			p.after(time.Minute)
 			p.facts.OtherCalls[u.Name] = exhook.OtherCalls{Ended: 100, Expired: c.expired}
+			p.facts.StalledCalls = map[string]bool{u.Name: c.stalled}
 			if got := p.after(5 * time.Second); got != c.want {
 				t.Errorf("%s: got %q, want %q", name, got, c.want)
 			}

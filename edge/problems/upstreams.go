@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy/ports"
 )
@@ -33,6 +34,7 @@ func (f *finder) upstreams() {
 			f.add(problem.DiscoveryFailing, problem.UpstreamSubject(u.Name), "the pods of upstream %s cannot be watched in Kubernetes: %s", u.Name, u.DiscoveryError)
 		}
 		f.availability(&u)
+		f.stalledCalls(&u)
 		f.slowness(&u)
 		f.sourcePorts(&u)
 		f.hooks(&u)
@@ -73,8 +75,22 @@ func nameOf(u *admin.Upstream, e *admin.Endpoint) string {
 
 // isUsable reports whether an endpoint serves new clients or calls. Clients are refused if it is full, but gRPC calls wait for their turn.
 func isUsable(u *admin.Upstream, e admin.Endpoint) bool {
-	hasCapacity := e.MaxConnections == 0 || e.Connections < int64(e.MaxConnections)
-	return e.State.InService() && (hasCapacity || u.Protocol == "grpc")
+	return e.State.InService() && (!isFull(e) || u.Protocol == "grpc")
+}
+
+func isFull(e admin.Endpoint) bool {
+	return e.MaxConnections > 0 && e.Connections >= int64(e.MaxConnections)
+}
+
+// stalledCalls reports a gRPC upstream whose calls wait for a turn that does not come.
+func (f *finder) stalledCalls(u *admin.Upstream) {
+	hasFullServer := slices.ContainsFunc(u.Endpoints, func(e admin.Endpoint) bool { return e.State.InService() && isFull(e) })
+	if !hasFullServer || !f.StalledCalls[u.Name] {
+		return
+	}
+	subject := problem.UpstreamSubject(u.Name)
+	f.add(problem.NoEndpoint, subject, "no endpoint of %s can take calls: open calls fill max_connections, and none has ended for %v", subject, exhook.StallTime)
+	f.advise("raise max_connections of its endpoints, which also counts long-lived streams, or restart servers that hang")
 }
 
 // availability reports each endpoint that is down, busy or nearly full, and an upstream that has no usable endpoint.
