@@ -224,7 +224,7 @@ listeners:
       per_second: 0                 # New connections per second. 0 means no limit.
       # How many connections are accepted at once after a quiet period. 0 uses the value of per_second. The minimum is 1% of per_second.
       burst: 0
-      # How many clients can wait. Further clients are refused. If omitted, it is 5 times per_second, reduced to keep both rates' queues
+      # How many clients can wait. Further clients are refused. If omitted, it equals per_second, reduced to keep both rates' queues
       # below half of max_half_open and max_connections.
       #queue: 0
       wait: 0s                      # A client that has waited this long is refused. 0 means no limit.

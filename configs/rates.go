@@ -1,8 +1,9 @@
 package configs
 
 const (
-	// defaultQueueSeconds is how long a rate takes to empty its default queue. Devices usually wait at least twice as long for CONNACK.
-	defaultQueueSeconds = 5
+	// defaultQueueSeconds is how long a rate takes to empty its default queue. In a storm both queues are full, so longer ones would spend
+	// the rate on devices that are about to give up.
+	defaultQueueSeconds = 1
 	// maxQueue is the longest queue that a file may ask for.
 	maxQueue = 1_000_000
 )

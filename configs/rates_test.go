@@ -9,13 +9,13 @@ func TestARateHasAQueueUnlessZeroIsWritten(t *testing.T) {
 	for keys, want := range map[string]int{
 		"": 0,
 		"connect_rate: {per_second: 0, queue: 0}":                        0,
-		"connect_rate: {per_second: 10}":                                 50,
-		"connect_rate: {per_second: 10, wait: 2s}":                       50,
+		"connect_rate: {per_second: 10}":                                 10,
+		"connect_rate: {per_second: 10, wait: 2s}":                       10,
 		"connect_rate: {per_second: 10, queue: 0}":                       0,
 		"connect_rate: {per_second: 1000000}":                            maxQueue,
 		"connect_rate: {per_second: 10}, max_half_open: 1":               0,
 		"connect_rate: {per_second: 10}, max_half_open: 20":              9,
-		"connect_rate: {per_second: 10}, max_connections: 21":            10,
+		"connect_rate: {per_second: 50}, max_connections: 21":            10,
 		"connect_rate: {per_second: 10, queue: 70}, max_connections: 21": 70,
 	} {
 		written := parseValid(t, withKeys(keys, ""))
@@ -42,7 +42,7 @@ func TestDefaultQueuesShareWhatWrittenOnesLeave(t *testing.T) {
 
 func TestTheAPIShowsTheDefaultQueueAsANumber(t *testing.T) {
 	cfg := parseValid(t, withKeys("connect_rate: {per_second: 7}", ""))
-	if text := string(cfg.Public()); !strings.Contains(text, " queue: 35\n") || cfg.Listeners["mqtt"].ConnectRate.Queue != 0 {
+	if text := string(cfg.Public()); !strings.Contains(text, " queue: 7\n") || cfg.Listeners["mqtt"].ConnectRate.Queue != 0 {
 		t.Errorf("the queue is missing, or printing has changed the configuration:\n%s", text)
 	}
 }
