@@ -45,7 +45,7 @@ func (d *Drains) representatives(isMember func(Subject) bool) []Subject {
 		case !isMember(subject):
 		case e.exists():
 			existing = append(existing, subject)
-		case e.Discovery != Withdrawn:
+		case e.Discovery != Withdrawn && !d.isRetiredName(p):
 			removed = append(removed, subject)
 		}
 	}
@@ -77,12 +77,22 @@ func (d *Drains) commanded(group string) (found []Subject) {
 		}
 		current, listed := d.listed[r.place]
 		replaced := listed && d.isOtherEndpoint(r, current.subject(r.place.Upstream))
-		mayBeOtherNode := replaced || r.moved || r.Pod != "" || d.sockets().IsLoopback(r.place.Address)
+		mayBeOtherNode := replaced || d.isRetiredName(r.place) || r.moved || r.Pod != "" || d.sockets().IsLoopback(r.place.Address)
 		if !mayBeOtherNode {
 			found = append(found, r.subject())
 		}
 	}
 	return found
+}
+
+// isRetiredName reports whether an endpoint with a host name is both drained and removed. A new node may have got the name's last IP address.
+// The aliases that the command has found stay drained, because they have their own records.
+func (d *Drains) isRetiredName(p Place) bool {
+	if current, listed := d.listed[p]; listed && current.exists() {
+		return false
+	}
+	isName := locate.HostName(p.Address) != "" && !d.sockets().IsLoopback(p.Address)
+	return isName && slices.ContainsFunc(d.byAddress[p.Address], func(r *drainRecord) bool { return r.live })
 }
 
 // replacements returns the endpoints that reach the socket of a removed endpoint under another address. It shares their drains.

@@ -42,20 +42,21 @@ func TestADrainCoversAliasesAndNamesDoubtfulEndpoints(t *testing.T) {
 		target    Target
 		endpoints []string
 	}{
-		"replaced list":   {n1, []string{"+a 10.0.0.1:1 gossip n1", "-a 10.0.0.1:2 gossip n2", "+a 127.0.0.1:1 removed old", "-a 127.0.0.1:2 removed"}},
-		"back to a list":  {n1, []string{"+a 127.0.0.1:1 static n1", "+a 10.0.0.1:1 removed old"}},
-		"host name":       {n1, []string{"+a 10.0.0.9:1 gossip n1", "+a far:1 removed", "?a 127.0.0.1:1 removed"}},
-		"by host":         {Target{Host: "10.0.0.1"}, []string{"+a 10.0.0.1:1 gossip", "+a 127.0.0.1:1 removed", "-a far:1 static"}},
-		"by endpoint":     {Target{Endpoint: "10.0.0.1:1"}, []string{"+a 10.0.0.1:1 gossip", "+a 127.0.0.1:1 removed", "-b 127.0.0.1:1 static"}},
-		"by former name":  {n1, []string{"+a 127.0.0.1:1 removed n1", "+a 10.0.0.1:1 gossip new", "+ws 10.0.0.1:2 gossip new"}},
-		"reused name":     {n1, []string{"+a 127.0.0.1:1 removed n1", "-a 10.0.0.1:1 gossip n0", "+a 10.0.0.1:2 gossip n1"}},
-		"list and gossip": {n1, []string{"+a 10.0.0.1:1 gossip n1", "+a 127.0.0.1:1 static old", "+ws 127.0.0.1:2 static old"}},
-		"hashed upstream": {n1, []string{"+a far:1 static n1", "-a far:2 static n2", "+hashed far:1 static", "-hashed far:2 static"}},
-		"two candidates":  {n1, []string{"+a 10.0.0.1:1 static n1", "-a 127.0.0.2:1 static n2", "?a 127.0.0.1:1 removed"}},
-		"shared proxy":    {n1, []string{"+a far:1 static n1", "?b tenant:1 static"}},
-		"unknown socket":  {n1, []string{"+a 10.0.0.1:4 gossip n1", "?a 127.0.0.1:4 static old", "-a 127.0.0.1:5 static n2"}},
-		"second network":  {n1, []string{"+a far:1 gossip n1", "-a far:2 gossip n2", "?a 10.1.0.9:1 removed old", "-a 10.1.0.9:2 removed n2"}},
-		"other ports":     {n1, []string{"+a far:1 static n1", "?tls 10.0.0.9:2 static", "-tls 10.0.0.8:2 static", "-hooks far:3 static"}},
+		"replaced list":    {n1, []string{"+a 10.0.0.1:1 gossip n1", "-a 10.0.0.1:2 gossip n2", "+a 127.0.0.1:1 removed old", "-a 127.0.0.1:2 removed"}},
+		"back to a list":   {n1, []string{"+a 127.0.0.1:1 static n1", "+a 10.0.0.1:1 removed old"}},
+		"host name":        {n1, []string{"+a 10.0.0.9:1 gossip n1", "+a far:1 removed", "?a 127.0.0.1:1 removed"}},
+		"by host":          {Target{Host: "10.0.0.1"}, []string{"+a 10.0.0.1:1 gossip", "+a 127.0.0.1:1 removed", "-a far:1 static"}},
+		"by endpoint":      {Target{Endpoint: "10.0.0.1:1"}, []string{"+a 10.0.0.1:1 gossip", "+a 127.0.0.1:1 removed", "-b 127.0.0.1:1 static"}},
+		"by former name":   {n1, []string{"+a 127.0.0.1:1 removed n1", "+a 10.0.0.1:1 gossip new", "+ws 10.0.0.1:2 gossip new"}},
+		"former host name": {n1, []string{"+a far:1 removed n1", "+a 10.0.0.9:1 gossip new", "+ws 10.0.0.9:2 gossip new"}},
+		"reused name":      {n1, []string{"+a 127.0.0.1:1 removed n1", "-a 10.0.0.1:1 gossip n0", "+a 10.0.0.1:2 gossip n1"}},
+		"list and gossip":  {n1, []string{"+a 10.0.0.1:1 gossip n1", "+a 127.0.0.1:1 static old", "+ws 127.0.0.1:2 static old"}},
+		"hashed upstream":  {n1, []string{"+a far:1 static n1", "-a far:2 static n2", "+hashed far:1 static", "-hashed far:2 static"}},
+		"two candidates":   {n1, []string{"+a 10.0.0.1:1 static n1", "-a 127.0.0.2:1 static n2", "?a 127.0.0.1:1 removed"}},
+		"shared proxy":     {n1, []string{"+a far:1 static n1", "?b tenant:1 static"}},
+		"unknown socket":   {n1, []string{"+a 10.0.0.1:4 gossip n1", "?a 127.0.0.1:4 static old", "-a 127.0.0.1:5 static n2"}},
+		"second network":   {n1, []string{"+a far:1 gossip n1", "-a far:2 gossip n2", "?a 10.1.0.9:1 removed old", "-a 10.1.0.9:2 removed n2"}},
+		"other ports":      {n1, []string{"+a far:1 static n1", "?tls 10.0.0.9:2 static", "-tls 10.0.0.8:2 static", "-hooks far:3 static"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var endpoints []string
@@ -110,6 +111,28 @@ func TestAnAliasStaysDrainedWhenEitherEndpointLeavesTheView(t *testing.T) {
 		d := e.state().Drains
 		if _, drained := d.Of(alias); !drained || !d.Means(n1)(alias) {
 			t.Errorf("with only %q left, the alias is no longer part of the drain", left)
+		}
+	}
+}
+
+func TestARemovedHostNameDoesNotPassItsDrainToANewEndpointAtItsIPAddress(t *testing.T) {
+	const other = "a 10.0.0.2:1 static n2"
+	retired := Subject{Place: Place{"a", "far:1"}, Node: "n1"}
+	for _, target := range []Target{{Node: "n1"}, {Host: "far"}} {
+		for _, successor := range []string{"a tenant:1 static n4", "a tenant:1 static", "a 10.0.0.9:1 gossip n4"} {
+			e := newEdge(t, "one")
+			e.onHost("10.0.0.1", "a far:1 static n1", other)
+			e.drain(target, false)
+			for _, endpoints := range [][]string{{successor, other, "a far:1 removed n1"}, {successor, other}} {
+				e.onHost("10.0.0.1", endpoints...)
+				d, added := e.state().Drains, e.View.Upstream("a").Endpoints[0].subject("a")
+				if _, drained := d.Of(added); drained || d.Means(target)(added) {
+					t.Errorf("the first of %q has inherited the drain of %+v", endpoints, target)
+				}
+				if _, drained := d.Of(retired); !drained || !d.Means(target)(retired) {
+					t.Errorf("with %q, the drain of %+v misses the clients of the removed name", endpoints, target)
+				}
+			}
 		}
 	}
 }
