@@ -311,6 +311,9 @@ func (p *Pool) publish(o Options, members []member) []Change {
 	s := newSnapshot(p, o, members)
 	previous := p.current.Swap(s)
 	close(previous.replaced)
+	if p.probationsUntil.Load() != 0 {
+		s.noteDepartures(previous)
+	}
 	p.signalFailure() // the last endpoint that works may be gone or drained
 
 	var reason string

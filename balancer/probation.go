@@ -17,7 +17,7 @@ const (
 // outages is the recent history of an endpoint's unplanned outages. One that has failed again soon after its return is on probation: it is
 // the emptiest after each crash, so a policy that counts connections would refill it for the next one.
 //
-// Changes need endpointState.mu.
+// Changes need endpointState.mu, except that another endpoint may clear repeated.
 type outages struct {
 	ongoing  bool         // The endpoint has not returned from the latest one.
 	repeated atomic.Bool  // The latest one began before the endpoint was stable.
@@ -61,6 +61,30 @@ func (e *endpointState) beginOutage() {
 	}
 	e.outages.ongoing = true
 	e.becomeStableAt(now + stableAfter)
+	e.endOtherProbations()
+}
+
+// endOtherProbations is called when the endpoint fails or leaves. Its clients need the other nodes, including those on probation.
+// Otherwise a single stable node could end up with most of the fleet.
+func (e *endpointState) endOtherProbations() {
+	node := e.labelOrNone().node
+	for _, m := range e.pool.current.Load().members {
+		sameNode := m.state == e || node != "" && m.Node == node
+		if !sameNode {
+			m.state.outages.repeated.Store(false)
+		}
+	}
+}
+
+// noteDepartures ends probations for each endpoint that has been drained or removed since the previous snapshot, or has begun to terminate.
+func (s *snapshot) noteDepartures(previous *snapshot) {
+	for _, before := range previous.members {
+		now := s.member(before.state.id)
+		isOut := now == nil || now.outOnPurpose(passing)
+		if isOut && !before.outOnPurpose(passing) {
+			before.state.endOtherProbations()
+		}
+	}
 }
 
 // endOutage records that the endpoint is up. e.mu is held.
@@ -128,7 +152,8 @@ func (t *tier) choose(q query) *endpointState {
 	return t.picker.pick(q)
 }
 
-// draw returns a random available endpoint, by weights that are reduced for a probation. It returns nil if all are on probation.
+// draw returns a random available endpoint, by weights that are reduced for a probation. It returns nil if all have had recent
+// outages, as in a rolling restart.
 func (t *tier) draw(q *query) *endpointState {
 	var drawn *endpointState
 	var total uint64
@@ -140,8 +165,8 @@ func (t *tier) draw(q *query) *endpointState {
 		weight := uint64(c.weight)
 		if !c.endpoint.outages.onProbation(q.now()) {
 			weight *= probationDivisor
-			anyStable = true
 		}
+		anyStable = anyStable || !c.endpoint.outages.areRecent(q.now())
 		total += weight
 		if rand.Uint64N(total) < weight {
 			drawn = c.endpoint

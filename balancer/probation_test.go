@@ -120,6 +120,37 @@ func TestWhichOutagesLeadToProbation(t *testing.T) {
 	}
 }
 
+func TestAProbationEndsWhenAnotherNodeFailsOrLeaves(t *testing.T) {
+	type site struct {
+		*balancer.Pool
+		set []balancer.Endpoint
+	}
+	for situation, c := range map[string]struct {
+		happen func(site)
+		ends   bool
+	}{
+		"A fails":      {func(s site) { restart(t, s.Pool, "A", 0) }, true},
+		"A is drained": {func(s site) { drain(s.Pool, "A") }, true},
+		"A is removed": {func(s site) { s.Update(s.set[1:]) }, true},
+		"A terminates": {func(s site) {
+			s.set[0].Terminating = true
+			s.Update(s.set)
+		}, true},
+		"a node is added":                {func(s site) { s.Update(append(s.set, balancer.Endpoint{Addr: "E"})) }, false},
+		"another port of its node fails": {func(s site) { restart(t, s.Pool, "D", 0) }, false},
+	} {
+		set := endpoints(1, 1, 1, 1)
+		set[2].Node, set[3].Node = "node3", "node3"
+		p := newPool(balancer.Options{MaxFails: 1}, set)
+		restart(t, p, "C", 0)
+		restart(t, p, "C", 0)
+		c.happen(site{p, set})
+		if ended := !strings.Contains(status(t, p, "C").Reason, "probation"); ended != c.ends {
+			t.Errorf("%s: the probation of C has ended: %v, want %v", situation, ended, c.ends)
+		}
+	}
+}
+
 func TestAProbationIsShownDelaysARebalanceAndRefusesNobody(t *testing.T) {
 	p := poolWithEmptyC(t, balancer.LeastConn)
 	restart(t, p, "C", 0)
