@@ -15,6 +15,7 @@ type passive struct {
 	failedProbes int       // probes of Verify that failed in a row
 	probeError   string    // why the latest probe failed, if the endpoint is ejected
 	answers      answers
+	overdue      overdueLogins
 	busy         busySpell
 }
 

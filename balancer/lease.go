@@ -10,6 +10,7 @@ type Lease struct {
 	done      bool
 	backedOff bool // the endpoint was in backoff when picked
 	otherPort bool // see UseOtherPort
+	overdue   bool // LoginOverdue has counted it
 }
 
 // newLease returns the lease of a connection that is reserved on the endpoint.
@@ -123,6 +124,9 @@ func (l *Lease) Answered(took time.Duration) {
 	e.answeredAt.Store(timestamp(e.pool.now()))
 	e.mu.Lock()
 	e.answer.Store(int64(e.answers.add(max(took, 1))))
+	if took < timelyResponse {
+		e.overdue = overdueLogins{}
+	}
 	e.forgetRefusals()
 	e.mu.Unlock()
 	e.endBackoff(true)

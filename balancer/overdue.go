@@ -10,16 +10,40 @@ const (
 	overdueTime = 30 * time.Second
 	// timelyResponse is the limit for a response that shows the opposite: a client would gain by starting again at that endpoint.
 	timelyResponse = 15 * time.Second
+	// hangShownFor is how long hanging logins are shown without a new one. An endpoint that is avoided gets a client only now and then.
+	hangShownFor = 5 * time.Minute
 )
+
+// overdueLogins are those since an endpoint's last timely response. They are only for views. They are kept apart from its answers, because
+// an endpoint that is avoided gets too few clients to move the median.
+type overdueLogins struct {
+	count  int
+	waited time.Duration // How long the one that was reported last had waited.
+}
 
 // LoginOverdue is called every few seconds while the endpoint owes a response to CONNECT. Each call costs turns as a refusal does, because an
 // endpoint whose clients give up gains no connections either. key is that of the pick.
-func (l *Lease) LoginOverdue(key Key) {
+func (l *Lease) LoginOverdue(key Key, waited time.Duration) {
 	if l.endpoint == nil {
 		return
 	}
 	l.endpoint.loginOverdueAt.Store(timestamp(l.endpoint.pool.now()))
 	l.endpoint.loseTurns(key)
+	l.endpoint.mu.Lock()
+	defer l.endpoint.mu.Unlock()
+	l.endpoint.overdue.waited = waited
+	if !l.overdue && !l.otherPort {
+		l.overdue = true
+		l.endpoint.overdue.count++
+	}
+}
+
+// hangTime returns how long logins wait at an endpoint that has stopped responding to them, or 0. e.mu is held.
+func (e *endpointState) hangTime(now time.Duration) time.Duration {
+	if e.overdue.count < minSamples || !isRecent(&e.loginOverdueAt, now, hangShownFor) {
+		return 0
+	}
+	return e.overdue.waited
 }
 
 // isOnlySlow reports whether the endpoint has overdue logins, but has not kept failing while others accepted clients. In a storm that is true

@@ -46,6 +46,9 @@ type EndpointStatus struct {
 	// BusyFor is how long it has kept closing new connections without a response, while it accepted others.
 	BusyFor time.Duration `json:"-"`
 
+	// LoginsHang means that its latest logins are all overdue. AnswerSeconds is then at least their wait.
+	LoginsHang bool `json:"-"`
+
 	DownSince time.Time `json:"down_since,omitzero"` // zero if it is up
 
 	Connections    int64   `json:"connections"`
@@ -102,6 +105,7 @@ type observation struct {
 	contact   Contact
 	downSince time.Time
 	busyFor   time.Duration
+	hangTime  time.Duration
 	active    int64
 	excluded  bool // An exclusion or an impairment keeps new connections away now.
 }
@@ -118,6 +122,7 @@ func (s *snapshot) observe(m member, now time.Duration) observation {
 	}
 	ejectedForRefusals := o.ejected && e.why == Refused && len(e.recent) > 0 // An ejection by probes or by a trial leaves no recent failures.
 	o.refusing = ejectedForRefusals && o.check.status != failing
+	o.hangTime = e.hangTime(now)
 	if e.inBusySpell(now) {
 		o.busyFor = e.busy.latest - e.busy.first
 	}
@@ -198,6 +203,7 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 		Refusing:       o.refusing,
 		Reason:         strings.Join(s.reasons(m, o), "; "),
 		BusyFor:        o.busyFor,
+		LoginsHang:     o.hangTime > 0,
 		Cause:          o.cause,
 		Contact:        o.contact,
 		DownSince:      o.downSince,
@@ -207,6 +213,6 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 		FailuresTotal:  e.failures.Load(),
 		RetriesTotal:   e.retries.Load(),
 		ConnectSeconds: time.Duration(e.connect.Load()).Seconds(),
-		AnswerSeconds:  time.Duration(e.answer.Load()).Seconds(),
+		AnswerSeconds:  max(time.Duration(e.answer.Load()), o.hangTime).Seconds(),
 	}
 }

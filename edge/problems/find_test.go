@@ -64,6 +64,7 @@ func TestEachStateHasItsKindOrNone(t *testing.T) {
 		"a node that stays busy":              {func(p parts) { p.a.BusyFor = time.Minute }, "endpoint_busy", false},
 		"a distant node":                      {func(p parts) { slow(p.a, 0.2) }, "", false},
 		"a much slower node":                  {func(p parts) { slow(p.a, 0.3) }, "endpoint_slow", true},
+		"an avoided node whose logins hang":   {func(p parts) { p.a.AnswerSeconds, p.a.LoginsHang, p.b.ConnectsTotal = 9, true, 10 }, "endpoint_slow", true},
 		"equally distant nodes":               {func(p parts) { slow(p.a, 0.3); slow(p.b, 0.3) }, "", false},
 		"all nodes slow":                      {func(p parts) { slow(p.a, 2); slow(p.b, 2) }, "endpoint_slow endpoint_slow", true},
 		"a few reconnecting devices":          {func(p parts) { p.Reconnecting = 9 }, "", false},

@@ -142,17 +142,23 @@ func (f *finder) endpointDown(u *admin.Upstream, node admin.Node, e *admin.Endpo
 }
 
 // slowness reports the endpoints in service that respond slowly, or much more slowly than is usual in their upstream. A response time
-// counts only while new clients or calls confirm it.
+// counts only while new clients or calls confirm it. An endpoint whose logins hang is avoided, so for it the clients of all endpoints count.
 func (f *finder) slowness(u *admin.Upstream) {
 	usual := usualResponseTime(u)
+	hasNewClients := func(e admin.Endpoint) bool {
+		_, count := e.Responses()
+		return f.trends.increase(subjectOf(u, &e), "responses", count) > 0
+	}
 	for _, e := range u.Endpoints {
-		seconds, count := e.Responses()
-		confirmed := f.trends.increase(subjectOf(u, &e), "responses", count) > 0
+		seconds, _ := e.Responses()
+		confirmed := hasNewClients(e) || e.LoginsHang && slices.ContainsFunc(u.Endpoints, hasNewClients)
 		if !confirmed || !e.State.InService() {
 			continue
 		}
 		slowerThanOthers := seconds >= slowerSeconds && seconds >= slowerFactor*usual
 		switch {
+		case e.LoginsHang:
+			f.add(problem.EndpointSlow, subjectOf(u, &e), "logins at %s wait %.1f s or longer for a response", nameOf(u, &e), seconds)
 		case slowerThanOthers:
 			f.add(problem.EndpointSlow, subjectOf(u, &e), "%s takes %.1f s to respond, and the others %.0f ms", nameOf(u, &e), seconds, 1000*usual)
 		case seconds >= slowSeconds:
