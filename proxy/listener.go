@@ -136,11 +136,7 @@ func (l *Listener) Wait() { l.serving.Wait() }
 func (l *Listener) Refused(f refused.Filter) []refused.Entry { return l.unserved.Find(f) }
 
 // RestoreRefused adds the clients that the previous process did not serve.
-func (l *Listener) RestoreRefused(entries []refused.Entry) {
-	for _, e := range entries {
-		l.unserved.Add(e)
-	}
-}
+func (l *Listener) RestoreRefused(entries []refused.Entry) { l.unserved.Restore(entries) }
 
 // countCode counts a refusal by the name of its code. That is in lower case, because MQTT 3.1.1 and MQTT 5 capitalise the same names differently.
 func (l *Listener) countCode(level, code byte) {

@@ -6,74 +6,96 @@ import (
 	"net/netip"
 )
 
-// evictionQueue orders the entries of one kind. The oldest entry of the address with the most is evicted first, so that a device that
-// makes up a client id for each attempt displaces only its own entries.
+// crowdSize is the number of entries above which an address is crowded. It then has either a large fleet behind a NAT, or a device that
+// makes up a client id for each attempt. The two look the same.
+const crowdSize = maxEntries / 20
+
+// evictionQueue orders the entries of one kind. The oldest is evicted first, unless crowded addresses have more than half of the entries.
+// Then the address with the most loses its oldest. They share that half, so that a few floods together displace no more than one does.
 type evictionQueue struct {
-	size      int
+	entries   list.List // of *queuedEntry, the latest last
+	crowded   int       // The number of entries of crowded addresses.
 	byAddress map[netip.Addr]*source
 	sources   sourceHeap
 }
 
+// queuedEntry is an entry with its positions in an [evictionQueue].
+type queuedEntry struct {
+	Entry
+	inQueue, inSource *list.Element
+}
+
 // source has the entries of one address.
 type source struct {
-	entries list.List // of *Entry, the latest last; never empty
+	entries list.List // of *queuedEntry, the latest last; never empty
 	index   int       // in the heap
 }
 
-func (s *source) oldest() *Entry { return s.entries.Front().Value.(*Entry) }
+// crowded returns the number of entries if the address is crowded, and otherwise 0.
+func (s *source) crowded() int {
+	if n := s.entries.Len(); n > crowdSize {
+		return n
+	}
+	return 0
+}
+
+func oldestOf(entries *list.List) *queuedEntry { return entries.Front().Value.(*queuedEntry) }
 
 func newEvictionQueue() *evictionQueue {
 	return &evictionQueue{byAddress: make(map[netip.Addr]*source)}
 }
 
-func (q *evictionQueue) add(e *Entry) *list.Element {
-	q.size++
-	if s := q.byAddress[e.Address]; s != nil {
-		element := s.entries.PushBack(e)
-		heap.Fix(&q.sources, s.index)
-		return element
-	}
-	s := new(source)
-	element := s.entries.PushBack(e)
-	q.byAddress[e.Address] = s
-	heap.Push(&q.sources, s)
-	return element
-}
+func (q *evictionQueue) size() int { return q.entries.Len() }
 
-// refresh makes an entry the latest of its address.
-func (q *evictionQueue) refresh(element *list.Element) {
-	s := q.byAddress[element.Value.(*Entry).Address]
-	s.entries.MoveToBack(element)
+func (q *evictionQueue) add(e *queuedEntry) {
+	s := q.byAddress[e.Address]
+	if s == nil {
+		s = new(source)
+		q.byAddress[e.Address] = s
+		heap.Push(&q.sources, s)
+	}
+	q.crowded -= s.crowded()
+	e.inQueue, e.inSource = q.entries.PushBack(e), s.entries.PushBack(e)
+	q.crowded += s.crowded()
 	heap.Fix(&q.sources, s.index)
 }
 
+// refresh makes an entry the latest.
+func (q *evictionQueue) refresh(e *queuedEntry) {
+	q.entries.MoveToBack(e.inQueue)
+	q.byAddress[e.Address].entries.MoveToBack(e.inSource)
+}
+
 // evict removes an entry and returns it. The queue must not be empty.
-func (q *evictionQueue) evict() *Entry {
-	q.size--
-	s := q.sources[0]
-	e := s.oldest()
-	if s.entries.Len() == 1 {
-		heap.Pop(&q.sources)
-		delete(q.byAddress, e.Address)
-		return e
+func (q *evictionQueue) evict() *queuedEntry {
+	e := oldestOf(&q.entries)
+	if isFlooded := 2*q.crowded > q.size(); isFlooded {
+		e = oldestOf(&q.sources[0].entries)
 	}
-	s.entries.Remove(s.entries.Front())
-	heap.Fix(&q.sources, 0)
+	q.remove(e)
 	return e
 }
 
-// sourceHeap implements [heap.Interface]. Its first source is the next to lose an entry.
+func (q *evictionQueue) remove(e *queuedEntry) {
+	s := q.byAddress[e.Address]
+	q.crowded -= s.crowded()
+	q.entries.Remove(e.inQueue)
+	s.entries.Remove(e.inSource)
+	q.crowded += s.crowded()
+	if s.entries.Len() > 0 {
+		heap.Fix(&q.sources, s.index)
+		return
+	}
+	heap.Remove(&q.sources, s.index)
+	delete(q.byAddress, e.Address)
+}
+
+// sourceHeap implements [heap.Interface]. Its first source has the most entries.
 type sourceHeap []*source
 
 func (h *sourceHeap) Len() int { return len(*h) }
 
-func (h *sourceHeap) Less(i, j int) bool {
-	a, b := (*h)[i], (*h)[j]
-	if a.entries.Len() != b.entries.Len() {
-		return a.entries.Len() > b.entries.Len()
-	}
-	return a.oldest().Time.Before(b.oldest().Time)
-}
+func (h *sourceHeap) Less(i, j int) bool { return (*h)[i].entries.Len() > (*h)[j].entries.Len() }
 
 func (h *sourceHeap) Swap(i, j int) {
 	all := *h

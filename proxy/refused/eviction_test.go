@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestADeviceWithRandomIDsDisplacesOnlyItsOwnEntries(t *testing.T) {
+func TestADeviceThatFloodsTheHistoryDisplacesItsOwnEntries(t *testing.T) {
 	const behindNAT = 200
 	var h History
 	add := func(address, second int) {
@@ -46,5 +46,57 @@ func TestAmongEqualAddressesTheOldestEntryIsEvicted(t *testing.T) {
 		if len(q.byAddress) != maxEntries {
 			t.Errorf("%d addresses are kept", len(q.byAddress))
 		}
+	}
+}
+
+func TestWhatFleetsAndFloodsKeepOfEachOther(t *testing.T) {
+	// The devices of an incident take turns among its addresses. At least minKept of them must be known after the last incident.
+	type incident struct{ devices, addresses, attempts, minKept int }
+	outage := incident{1200, 1200, 1, 0}
+	for name, incidents := range map[string][]incident{
+		"a factory after an outage":               {outage, {40, 1, 3, 40}},
+		"a factory after an outage of many sites": {{1200, 60, 1, 0}, {40, 1, 3, 40}},
+		"a large fleet after an outage":           {outage, {500, 1, 3, 500}},
+		"a larger fleet after an outage":          {outage, {5000, 1, 3, 500}},
+		"a large fleet alone":                     {{1000, 1, 3, 1000}},
+		"a large fleet after a flood":             {{5000, 1, 1, 0}, {400, 1, 3, 400}},
+		"a flood after an outage":                 {{1200, 1200, 1, 499}, {5000, 1, 1, 0}},
+		"a flood after a factory":                 {outage, {40, 1, 3, 40}, {5000, 1, 1, 0}},
+		"a few floods after an outage":            {{1200, 1200, 1, 499}, {5000, 8, 1, 0}},
+		"many floods after a few devices":         {{5, 5, 1, 5}, {40, 1, 1, 40}, {5000, 16, 1, 0}},
+		"an outage after a flood":                 {{5000, 1, 1, 0}, {1000, 1000, 1, 1000}},
+	} {
+		var h History
+		second := 0
+		for i, in := range incidents {
+			for n := range in.devices * in.attempts {
+				second++
+				device := n % in.devices
+				e := entry(2000*i+device%in.addresses, second, "declined")
+				e.ClientID, e.Username = strconv.Itoa(device), strconv.Itoa(i)
+				h.Add(e)
+			}
+		}
+		kept := make(map[string]int)
+		for _, e := range h.Find(Filter{}) {
+			kept[e.Username]++
+		}
+		for i, in := range incidents {
+			if got := kept[strconv.Itoa(i)]; got < in.minKept {
+				t.Errorf("%s: incident %d keeps %d entries, want at least %d", name, i, got, in.minKept)
+			}
+		}
+	}
+}
+
+func TestTheOldestEntryIsStillEvictedAfterAnUpgrade(t *testing.T) {
+	var previous, next History
+	for n := range maxEntries {
+		previous.Add(entry(n, n, "denied"))
+	}
+	next.Restore(previous.Find(Filter{}))
+	next.Add(entry(maxEntries, maxEntries, "denied"))
+	if got := len(next.Find(Filter{Since: began.Add(time.Second)})); got != maxEntries {
+		t.Errorf("%d of the latest entries are kept, want %d", got, maxEntries)
 	}
 }

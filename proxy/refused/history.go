@@ -2,7 +2,6 @@ package refused
 
 import (
 	"cmp"
-	"container/list"
 	"net/netip"
 	"slices"
 	"sync"
@@ -15,7 +14,7 @@ const maxEntries = 1000
 // kind displace no others. The zero value is empty and ready. Its methods may be called concurrently.
 type History struct {
 	mu      sync.Mutex
-	entries map[key]*list.Element
+	entries map[key]*queuedEntry
 	kinds   map[kind]*evictionQueue // none is empty
 }
 
@@ -46,27 +45,35 @@ func (h *History) Add(e Entry) {
 		return
 	}
 	if h.entries == nil {
-		h.entries, h.kinds = make(map[key]*list.Element), make(map[kind]*evictionQueue)
+		h.entries, h.kinds = make(map[key]*queuedEntry), make(map[kind]*evictionQueue)
 	}
-	var own *Entry
+	var own *queuedEntry
 	if len(h.entries) < maxEntries {
-		own = new(Entry)
+		own = new(queuedEntry)
 	} else {
 		own = h.makeRoom()
 	}
-	*own = e
+	own.Entry = e
 	own.bound()
 	of := h.kinds[own.kind()]
 	if of == nil {
 		of = newEvictionQueue()
 		h.kinds[own.kind()] = of
 	}
-	h.entries[own.key()] = of.add(own)
+	of.add(own)
+	h.entries[own.key()] = own
+}
+
+// Restore adds what [History.Find] has returned in the previous process. It begins with the oldest entry, because entries are evicted in
+// the order in which they were added.
+func (h *History) Restore(entries []Entry) {
+	for _, e := range slices.Backward(entries) {
+		h.Add(e)
+	}
 }
 
 // repeat adds an attempt to the entry of its client.
-func (h *History) repeat(known *list.Element, e *Entry) {
-	old := known.Value.(*Entry)
+func (h *History) repeat(old *queuedEntry, e *Entry) {
 	old.Count += e.Count
 	if e.First.Before(old.First) {
 		old.First = e.First
@@ -75,20 +82,20 @@ func (h *History) repeat(known *list.Element, e *Entry) {
 		return
 	}
 	old.setDetails(e)
-	h.kinds[old.kind()].refresh(known)
+	h.kinds[old.kind()].refresh(old)
 }
 
 // makeRoom removes an entry of the kind with the most, and returns it.
-func (h *History) makeRoom() *Entry {
+func (h *History) makeRoom() *queuedEntry {
 	var most *evictionQueue
 	for _, q := range h.kinds {
-		if most == nil || q.size > most.size {
+		if most == nil || q.size() > most.size() {
 			most = q
 		}
 	}
 	oldest := most.evict()
 	delete(h.entries, oldest.key())
-	if most.size == 0 {
+	if most.size() == 0 {
 		delete(h.kinds, oldest.kind())
 	}
 	return oldest
@@ -100,9 +107,9 @@ func (h *History) Find(f Filter) []Entry {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var found []Entry
-	for _, element := range h.entries {
-		if e := element.Value.(*Entry); f.matches(e) {
-			found = append(found, *e)
+	for _, e := range h.entries {
+		if f.matches(&e.Entry) {
+			found = append(found, e.Entry)
 		}
 	}
 	Sort(found)
