@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/admin"
@@ -54,6 +55,7 @@ func (p *page) groups(g admin.Groups, noun string) {
 		if g.Groups[0].Attempts > 0 {
 			rows[0].cells = append(rows[0].cells, ">ATTEMPTS")
 		}
+		appendNodes(rows, g.Groups)
 		p.table(rows)
 		p.text.WriteByte('\n')
 	}
@@ -62,4 +64,15 @@ func (p *page) groups(g admin.Groups, noun string) {
 		return
 	}
 	p.line(0, fmt.Sprintf("%s; not shown: %s, in groups of at most %s", numtext.Count(g.Total, noun), numtext.Grouped(g.Total-listed), numtext.Grouped(g.MaxUnlisted)))
+}
+
+// appendNodes adds a column if any group has a node. It is the last one, because scripts may read the others by their positions.
+func appendNodes(rows []row, groups []group.Group) {
+	if !slices.ContainsFunc(groups, func(g group.Group) bool { return len(g.Nodes) > 0 }) {
+		return
+	}
+	rows[0].cells = append(rows[0].cells, "NODE")
+	for i, g := range groups {
+		rows[i+1].cells = append(rows[i+1].cells, orDash(strings.Join(g.Nodes, ",")))
+	}
 }

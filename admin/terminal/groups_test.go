@@ -23,3 +23,17 @@ acme\x1b           400  20.0%
 		t.Errorf("got:\n%s", &got)
 	}
 }
+
+func TestATableOfEndpointsNamesTheirNodes(t *testing.T) {
+	groups := []group.Group{{Value: "10.0.0.1:1883", Count: 3, Attempts: 9, Nodes: []string{"node1"}}, {Count: 1, Attempts: 1}}
+	counts := group.Counts{By: group.ByEndpoint, Total: 4, Groups: groups}
+	var got strings.Builder
+	must.Succeed(t, RenderRefusedGroups(&got, admin.RefusedQuery{}, admin.Groups{Counts: counts}, 80))
+	const want = `ENDPOINT       CLIENTS  SHARE  ATTEMPTS  NODE
+10.0.0.1:1883        3  75.0%         9  node1
+-                    1  25.0%         1  -
+`
+	if !strings.HasPrefix(got.String(), want) {
+		t.Errorf("got:\n%s\nwant:\n%s", &got, want)
+	}
+}

@@ -44,6 +44,8 @@ type Group struct {
 	Bytes    []byte `json:"value_base64,omitempty"` // It is set if Value is not UTF-8, which JSON cannot have.
 	Count    int    `json:"count"`
 	Attempts uint64 `json:"attempts,omitempty"` // Of refused clients.
+	// Nodes has the node of an endpoint, if that is known. There are several if upstreams use one endpoint name for different nodes.
+	Nodes []string `json:"nodes,omitempty"`
 }
 
 // tally is the size of a group during a count.
@@ -73,9 +75,12 @@ func ParseBy(text string, refused bool) (By, error) {
 // Count returns up to limit of the largest groups. It may iterate twice, and keeps no pointer that the iterator yields.
 func Count(clients iter.Seq[*Client], by By, limit int) Counts {
 	var c Counts
-	if by == ByNetwork { // A text would cost an allocation for each client.
+	switch by {
+	case ByNetwork: // A text would cost an allocation for each client.
 		c = count(clients, func(c *Client) netip.Prefix { return admit.NetworkOf(c.Address) }, netip.Prefix.String, limit)
-	} else {
+	case ByEndpoint:
+		c = countEndpoints(clients, limit)
+	default:
 		c = count(clients, by.valueOf, func(value string) string { return value }, limit)
 	}
 	c.By = by
@@ -94,14 +99,29 @@ func (by By) valueOf(c *Client) string {
 	switch by {
 	case ByUsername:
 		return c.Username
-	case ByEndpoint:
-		return cmp.Or(c.EndpointName, c.Endpoint)
 	case ByMQTTVersion:
 		return c.MQTTVersion
 	case ByTLSVersion:
 		return c.TLSVersion
 	}
 	return c.Reason
+}
+
+// countEndpoints also collects the nodes of each group. Clients do not choose endpoints, so that needs no bound.
+func countEndpoints(clients iter.Seq[*Client], limit int) Counts {
+	nodes := make(map[string][]string)
+	endpointOf := func(c *Client) string {
+		endpoint := cmp.Or(c.EndpointName, c.Endpoint)
+		if c.Node != "" && !slices.Contains(nodes[endpoint], c.Node) {
+			nodes[endpoint] = append(nodes[endpoint], c.Node)
+		}
+		return endpoint
+	}
+	counts := count(clients, endpointOf, func(value string) string { return value }, limit)
+	for i, g := range counts.Groups {
+		counts.Groups[i].Nodes = slices.Sorted(slices.Values(nodes[g.Value]))
+	}
+	return counts
 }
 
 // count uses the algorithm of Misra and Gries. Whenever the table is full, a round takes one client from every group, and so frees the

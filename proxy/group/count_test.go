@@ -15,9 +15,9 @@ func TestGroupsAreListedLargestFirst(t *testing.T) {
 	}
 	all := slices.Values([]*Client{client("\xff", "10.0.0.1"), client("bob", "10.0.0.2"), client("bob", "2001:db8:0:1::1"), client("", "10.0.0.3")})
 	for _, want := range []Counts{
-		{By: ByUsername, Total: 4, Groups: []Group{{"bob", nil, 2, 4}, {"", nil, 1, 2}, {"\xff", []byte{0xff}, 1, 2}}},
-		{By: ByUsername, Total: 4, Groups: []Group{{"bob", nil, 2, 4}}, MaxUnlisted: 1},
-		{By: ByNetwork, Total: 4, Groups: []Group{{"10.0.0.0/24", nil, 3, 6}, {"2001:db8::/56", nil, 1, 2}}},
+		{By: ByUsername, Total: 4, Groups: []Group{{"bob", nil, 2, 4, nil}, {"", nil, 1, 2, nil}, {"\xff", []byte{0xff}, 1, 2, nil}}},
+		{By: ByUsername, Total: 4, Groups: []Group{{"bob", nil, 2, 4, nil}}, MaxUnlisted: 1},
+		{By: ByNetwork, Total: 4, Groups: []Group{{"10.0.0.0/24", nil, 3, 6, nil}, {"2001:db8::/56", nil, 1, 2, nil}}},
 	} {
 		if got := Count(all, want.By, len(want.Groups)); !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, want %+v", got, want)
@@ -62,5 +62,22 @@ func TestOnlyRefusedClientsAreCountedByReason(t *testing.T) {
 	}
 	if _, err := ParseBy("reason", true); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestGroupsOfEndpointsNameTheirNodes(t *testing.T) {
+	all := []*Client{
+		{Endpoint: "10.0.0.1:1883"}, // It was refused before the node was known.
+		{Endpoint: "10.0.0.1:1883", Node: "node1"},
+		{Endpoint: "10.0.0.1:1883", Node: "node1"},
+		{Endpoint: "10.0.0.3:1883", EndpointName: "main", Node: "node3"},
+		{Endpoint: "10.0.0.2:1883", EndpointName: "main", Node: "node2"},
+		{},
+	}
+	want := []Group{
+		{Value: "10.0.0.1:1883", Count: 3, Nodes: []string{"node1"}}, {Value: "main", Count: 2, Nodes: []string{"node2", "node3"}}, {Count: 1},
+	}
+	if got := Count(slices.Values(all), ByEndpoint, 10).Groups; !reflect.DeepEqual(got, want) {
+		t.Errorf("groups = %+v, want %+v", got, want)
 	}
 }
