@@ -214,7 +214,7 @@ func (r *Relay) restore(s Saved, o Options, done func(Result)) (*loopPair, error
 	p.fromUpstream.Store(s.FromUpstream)
 	p.toClient.Store(s.ToClient)
 	if ends {
-		p.setEnding(ending{reason: s.Reason, clientSilence: s.Client.Silence})
+		p.setEnding(ending{reason: s.Reason, silence: silences{client: s.Client.Silence, upstream: s.Upstream.Silence}})
 	}
 	now := r.tick(time.Now())
 	if s.LingerLeft > 0 {

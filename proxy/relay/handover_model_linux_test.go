@@ -362,7 +362,10 @@ func (w *handoverWorld) check() {
 	case c.gone || u.gone:
 		return
 	case !w.told:
-		want := Result{Reason: res.Reason, ClientSilence: res.ClientSilence, FromClient: uint64(c.sent), ToUpstream: uint64(c.sent), FromUpstream: uint64(u.sent), ToClient: uint64(u.sent)}
+		want := Result{
+			Reason: res.Reason, ClientSilence: res.ClientSilence, UpstreamSilence: res.UpstreamSilence,
+			FromClient: uint64(c.sent), ToUpstream: uint64(c.sent), FromUpstream: uint64(u.sent), ToClient: uint64(u.sent),
+		}
 		if res != want || c.received != u.sent || u.received != c.sent || len(c.extra) > 0 {
 			w.t.Error("something is missing: " + what)
 		}

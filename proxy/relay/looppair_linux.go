@@ -192,6 +192,14 @@ func (p *loopPair) clientSilence() time.Duration {
 	return span(p.at().now - int64(p.sides[client].last))
 }
 
+func (p *loopPair) silences() silences {
+	s := silences{client: p.clientSilence()}
+	if clientIsBehind := p.sides[client].blocked() || p.clientStall() > 0; !clientIsBehind {
+		s.upstream = span(p.at().now - int64(p.sides[upstream].last))
+	}
+	return s
+}
+
 func closedBy(i int) Reason {
 	if i == client {
 		return ClientClosed
@@ -252,14 +260,14 @@ func (p *loopPair) countReceived(i int, n uint64) {
 // sideEnded notes that side i has ended its stream.
 func (p *loopPair) sideEnded(i int) {
 	p.sides[i].over = true
-	p.setEnding(ending{reason: closedBy(i), clientSilence: p.clientSilence()})
+	p.setEnding(ending{reason: closedBy(i), silence: p.silences()})
 	p.lingerFor(p.options.linger)
 }
 
 // sideFailed stops reading side i.
 func (p *loopPair) sideFailed(i int, err error) {
 	p.sides[i].over = true
-	p.setEnding(ending{reason: sideBroke(i), err: err, clientSilence: p.clientSilence()})
+	p.setEnding(ending{reason: sideBroke(i), err: err, silence: p.silences()})
 	p.lingerFor(int32(ticks(p.at().relay.grace.afterError)))
 }
 
@@ -336,6 +344,7 @@ func (p *loopPair) end(grace time.Duration) {
 // finish closes both sockets and calls done.
 func (p *loopPair) finish() {
 	p.gone = true
+	silence := p.silences() // It depends on the backlog, which is released below.
 	l := p.loop.Load()
 	l.wheel.remove(p)
 	l.releaseBuffers(p)
@@ -358,7 +367,7 @@ func (p *loopPair) finish() {
 		l.pairs[p.slot] = nil
 		l.free = append(l.free, p.slot)
 	}
-	res := p.result(p.clientSilence())
+	res := p.result(silence)
 	p.sides, p.closing = [2]side{}, nil // to free memory, because done may keep the pair
 	l.countPairs(-1)
 	p.done(res)

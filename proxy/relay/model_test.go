@@ -288,7 +288,10 @@ func playPair(t *testing.T, r *Relay, add adder, v variant, seed uint64) {
 	if !clientClean || !serverClean || fromServer != s.total || fromClient != c.total {
 		t.Error("something is missing:", what)
 	}
-	want := Result{Reason: res.Reason, ClientSilence: res.ClientSilence, FromClient: uint64(c.total), ToUpstream: uint64(c.total), FromUpstream: uint64(s.total), ToClient: uint64(s.total)}
+	want := Result{
+		Reason: res.Reason, ClientSilence: res.ClientSilence, UpstreamSilence: res.UpstreamSilence,
+		FromClient: uint64(c.total), ToUpstream: uint64(c.total), FromUpstream: uint64(s.total), ToClient: uint64(s.total),
+	}
 	if res != want {
 		t.Error("counts are wrong:", what)
 	}

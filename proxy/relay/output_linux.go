@@ -151,11 +151,11 @@ func writeSome(fd int, b []byte) (n int, err error) {
 
 // writeFailed drops all output to s. The other side, and what s sent before it broke, can still end normally.
 func (p *loopPair) writeFailed(s *side, err error) {
+	p.setEnding(ending{reason: sideBroke(int(p.number(s))), err: err, silence: p.silences()})
 	if b := s.backlog; b != nil {
 		p.at().returnPipe(b.pipe)
 		p.at().charge(&b.charged, 0)
 	}
 	s.broken, s.shut, s.backlog = true, true, nil // how much of it arrived is not known
-	p.setReason(sideBroke(int(p.number(s))), err)
 	p.lingerFor(int32(ticks(p.at().relay.grace.afterError)))
 }

@@ -96,7 +96,7 @@ func (p *portablePair) run(f *flow) {
 	p.client.close(!p.down.discard)
 	p.upstream.close(!p.up.discard)
 	p.relay.live.Add(-1)
-	p.done(p.result(p.clientSilence()))
+	p.done(p.result(p.silences()))
 	p.relay.pairs.Done()
 }
 
@@ -223,11 +223,11 @@ func (f *flow) run() {
 	p := f.pair
 	switch {
 	case errors.Is(err, io.EOF):
-		p.setEnding(ending{reason: f.closed, clientSilence: p.clientSilence()})
+		p.setEnding(ending{reason: f.closed, silence: p.silences()})
 		p.linger(p.options.linger)
 	case isTimeout(err): // Close was called
 	default:
-		p.setReason(f.srcBroke, err)
+		p.setEnding(ending{reason: f.srcBroke, err: err, silence: p.silences()})
 		p.linger(int32(ticks(p.relay.grace.afterError)))
 	}
 	ended := p.closeAtEnd(f)
@@ -322,7 +322,7 @@ func (f *flow) deliver(b []byte) {
 	}
 	f.discard = true
 	if !isTimeout(err) {
-		f.pair.setReason(f.dstBroke, err)
+		f.pair.setEnding(ending{reason: f.dstBroke, err: err, silence: f.pair.silences()})
 		f.pair.linger(int32(ticks(f.pair.relay.grace.afterError)))
 	}
 }
@@ -376,7 +376,11 @@ func (e end) close(complete bool) {
 	}
 }
 
-// clientSilence returns how long ago bytes last came from the client.
-func (p *portablePair) clientSilence() time.Duration {
-	return span(p.relay.clock.Load() - p.lastClient.Load())
+func (p *portablePair) silences() silences {
+	now := p.relay.clock.Load()
+	s := silences{client: span(now - p.lastClient.Load())}
+	if clientIsBehind := p.fromUpstream.Load() > p.toClient.Load(); !clientIsBehind {
+		s.upstream = span(now - p.lastUpstream.Load())
+	}
+	return s
 }

@@ -56,6 +56,8 @@ type Result struct {
 	Err    error // what broke, for ClientReset and UpstreamReset
 	// ClientSilence is how long the client had sent nothing when a side ended, or else when the pair was closed. Its resolution is 100 ms.
 	ClientSilence time.Duration
+	// UpstreamSilence is the same for the endpoint. It is 0 if bytes were waiting for the client, because the endpoint may not be read then.
+	UpstreamSilence time.Duration
 
 	FromClient, ToUpstream uint64 // bytes of payload, client to endpoint
 	FromUpstream, ToClient uint64 // bytes of payload, endpoint to client; the final packet of a graceful close counts as ToClient
@@ -263,10 +265,13 @@ type pairOptions struct {
 }
 
 type ending struct {
-	reason        Reason
-	err           error
-	clientSilence time.Duration // or unknownSilence
+	reason  Reason
+	err     error
+	silence silences // The client's may be unknownSilence, and then neither is known.
 }
+
+// silences has the ClientSilence and the UpstreamSilence of a [Result].
+type silences struct{ client, upstream time.Duration }
 
 // unknownSilence is for endings that are set where the times of the pair cannot be read.
 const unknownSilence = -1
@@ -304,7 +309,7 @@ func (l *pairState) firstEnding() *ending { return l.ending.Load() }
 
 // setReason records why the pair ends, unless that is known already.
 func (l *pairState) setReason(why Reason, err error) {
-	l.setEnding(ending{reason: why, err: err, clientSilence: unknownSilence})
+	l.setEnding(ending{reason: why, err: err, silence: silences{client: unknownSilence}})
 }
 
 func (l *pairState) setEnding(e ending) {
@@ -313,14 +318,14 @@ func (l *pairState) setEnding(e ending) {
 	}
 }
 
-// result takes the client's silence until now, which counts unless the ending has its own.
-func (l *pairState) result(silence time.Duration) Result {
+// result takes the silences until now, which count unless the ending has its own.
+func (l *pairState) result(silence silences) Result {
 	e := l.ending.Load()
-	if e.clientSilence != unknownSilence {
-		silence = e.clientSilence
+	if e.silence.client != unknownSilence {
+		silence = e.silence
 	}
 	return Result{
-		Reason: e.reason, Err: e.err, ClientSilence: silence,
+		Reason: e.reason, Err: e.err, ClientSilence: silence.client, UpstreamSilence: silence.upstream,
 		FromClient: l.fromClient.Load(), ToUpstream: l.toUpstream.Load(),
 		FromUpstream: l.fromUpstream.Load(), ToClient: l.toClient.Load(),
 	}

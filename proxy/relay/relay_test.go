@@ -77,7 +77,10 @@ func TestASoakWithHalfCloseLosesNothingEitherWay(t *testing.T) {
 				t.Error("server to client: bytes differ")
 			}
 			res := g.wait(t)
-			want := Result{Reason: res.Reason, ClientSilence: res.ClientSilence, FromClient: size, ToUpstream: size, FromUpstream: size, ToClient: size}
+			want := Result{
+				Reason: res.Reason, ClientSilence: res.ClientSilence, UpstreamSilence: res.UpstreamSilence,
+				FromClient: size, ToUpstream: size, FromUpstream: size, ToClient: size,
+			}
 			if res != want {
 				t.Errorf("result %+v, want %+v", res, want)
 			}
