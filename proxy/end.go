@@ -124,7 +124,7 @@ func (c *conn) trackReconnect(end *device.End) {
 			Address: c.client.from().Addr().WithZone(""), Listener: c.listener.name, Username: connect.Username, CommonName: c.client.commonName(),
 			Version: connect.Version(), KeepAlive: connect.KeepAlive,
 		},
-		Start: c.since(), End: end.Time, ByBroker: end.By == mqtt.Broker && !fellSilent, BrokerCode: brokerCode, LostAfter: end.LostAfter(),
+		Start: c.since(), End: end.Time, ByBroker: end.By == mqtt.Broker && !fellSilent, BrokerCode: brokerCode, Loss: end.Loss(),
 		Node: cmp.Or(end.Node, end.Endpoint),
 	})
 }

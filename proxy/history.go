@@ -16,6 +16,7 @@ func (c *conn) recordEnd(res relay.Result, why string) device.End {
 	}
 	end := c.describeEnd(why)
 	end.Silence, end.By = res.ClientSilence, device.ClosedFirst(res.Reason)
+	end.Receiving = device.WasReceiving(res)
 	if packets := c.followedPackets(); packets != nil {
 		end.Disconnect = packets.Disconnect()
 	}

@@ -19,6 +19,7 @@ type End struct {
 	By         mqtt.Sender // Who has ended the connection. Nobody stands for mqedge.
 	Disconnect mqtt.Disconnect
 	Moved      bool // The client has stayed connected, and is on another node now.
+	Receiving  bool // See [WasReceiving].
 }
 
 // Labels are the texts of an [End]. Clients do not choose them, so many ends share the same ones.

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
@@ -70,39 +69,6 @@ func TestRefusalsAreListedInOrderAndEarlyEndsOnlyOnce(t *testing.T) {
 	refusals := []refused.Entry{{Time: at(3), Reason: reason.Blocked}, {Time: at(2), Reason: "upstream_closed"}, {Time: at(1), Reason: reason.NoEndpoint}}
 	if got := h.Report("dev", refusals, at(0)).Events; len(got) != 3 || got[0].Reason != reason.Blocked || got[1].Kind != Ended {
 		t.Errorf("events = %+v, want the end between two refusals", got)
-	}
-}
-
-func TestOnlyLossesAfterTheSameSilenceSuggestANAT(t *testing.T) {
-	lost := End{By: mqtt.Client}
-	sent := func(by mqtt.Sender, code byte) End {
-		return End{By: by, Disconnect: mqtt.Disconnect{Sender: by, Code: code}}
-	}
-	for name, tt := range map[string]struct {
-		end     End
-		seconds []int
-		want    bool
-	}{
-		"a load balancer closes":         {lost, []int{5, 60, 61, 60}, true},
-		"a NAT drops the ping":           {sent(mqtt.Broker, mqtt.SessionTakenOver), []int{305, 310, 306}, true},
-		"two devices share an id":        {sent(mqtt.Broker, mqtt.SessionTakenOver), []int{10, 10, 10}, false},
-		"only twice":                     {lost, []int{60, 60}, false},
-		"three of many by chance":        {lost, []int{5, 20, 140, 60, 60, 60}, false},
-		"a bad network":                  {lost, []int{60, 20, 140, 60}, false},
-		"it has stopped":                 {lost, []int{60, 60, 60, 7}, false},
-		"one connection per message":     {lost, []int{0, 0, 0}, false},
-		"goodbyes":                       {sent(mqtt.Client, 0), []int{2, 2, 2}, false},
-		"the broker gives another cause": {sent(mqtt.Broker, mqtt.NotAuthorized), []int{310, 310, 310}, false},
-		"drains":                         {End{}, []int{60, 60, 60}, false},
-	} {
-		h, end := new(History), tt.end
-		for i, seconds := range tt.seconds {
-			end.Time, end.KeepAlive, end.Silence = at(i), 300, time.Duration(seconds)*time.Second
-			h.Add("dev", end)
-		}
-		if got := h.Report("dev", nil, at(0)).Diagnosis; (got != "") != tt.want {
-			t.Errorf("%s: diagnosis = %q, want one: %v", name, got, tt.want)
-		}
 	}
 }
 

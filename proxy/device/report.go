@@ -50,15 +50,15 @@ func (h *History) Report(clientID string, refusals []refused.Entry, began time.T
 		since = began
 	}
 	r := Report{Since: since, Events: refusalEvents(refusals)}
-	var lostAfter []time.Duration
+	var losses []Loss
 	for _, e := range ends {
 		r.Events = append(r.Events, e.event())
 		if saysSomethingAboutDevice := e.By != mqtt.Nobody || e.Reason == reason.KeepAlive; saysSomethingAboutDevice {
-			lostAfter = append(lostAfter, e.LostAfter())
+			losses = append(losses, e.Loss())
 		}
 	}
-	if silence := SameSilence(lostAfter); silence > 0 {
-		r.Diagnosis = ExplainSilence(silence)
+	if loss, found := RepeatedLoss(losses); found {
+		r.Diagnosis = loss.Explain()
 	}
 	slices.SortStableFunc(r.Events, func(a, b Event) int { return b.Time.Compare(a.Time) })
 	return r

@@ -2,7 +2,6 @@ package reconnect
 
 import (
 	"slices"
-	"time"
 
 	"github.com/mqedge/mqedge/proxy/device"
 	"github.com/mqedge/mqedge/proxy/mqtt"
@@ -14,16 +13,19 @@ func (c *Client) explainCause(connections []Connection) {
 	if c.Pattern == SharedID {
 		return
 	}
-	var lostAfter []time.Duration
+	var losses []device.Loss
 	codes := make(map[byte]int)
 	for _, connection := range slices.Backward(connections) {
-		lostAfter = append(lostAfter, connection.LostAfter)
+		losses = append(losses, connection.Loss)
 		if connection.rulesOutTakeover() {
 			codes[connection.BrokerCode]++
 		}
 	}
-	if silence := device.SameSilence(lostAfter); silence > 0 {
-		c.SameSilence, c.Explanation = silence.Seconds(), device.ExplainSilence(silence)
+	if loss, found := device.RepeatedLoss(losses); found {
+		c.Explanation = loss.Explain()
+		if loss.WasIdle() {
+			c.SameSilence = loss.Silence.Seconds()
+		}
 		return
 	}
 	for code, n := range codes {

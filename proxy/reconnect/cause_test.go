@@ -1,14 +1,20 @@
 package reconnect
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/proxy/device"
 )
 
 func TestAKnownCauseReplacesTheGuess(t *testing.T) {
 	for want, c := range map[string]Connection{
-		"tcp.keepalive":    {LostAfter: 10 * time.Second},
+		"10s of silence":   {Loss: device.Loss{Silence: 10 * time.Second}},
+		"lose power":       {Loss: device.Loss{Silence: 10 * time.Second, MissedKeepAlive: true}},
+		"cannot keep up":   {Loss: device.Loss{Silence: 10 * time.Second, Receiving: true}},
 		"Packet too large": {ByBroker: true, BrokerCode: 0x95},
 	} {
 		var tracker Tracker
@@ -17,8 +23,12 @@ func TestAKnownCauseReplacesTheGuess(t *testing.T) {
 			c.Start, c.End = c.End, c.End.Add(10*time.Second)
 			tracker.Ended("emqx", "dev-7", c)
 		}
-		if got := tracker.Report("", c.End).Clients; len(got) != 1 || !strings.Contains(got[0].Explanation, want) {
-			t.Errorf("got %+v, want an explanation with %q", got, want)
+		got := tracker.Report("", c.End).Clients
+		if len(got) != 1 || !strings.Contains(got[0].Explanation, want) {
+			t.Fatalf("got %+v, want an explanation with %q", got, want)
+		}
+		if wasIdle := want == "10s of silence"; (got[0].SameSilence > 0) != wasIdle {
+			t.Errorf("%s: same silence = %v, want one only for idle connections", want, got[0].SameSilence)
 		}
 	}
 }
@@ -30,5 +40,13 @@ func TestAnOverlapIsNoTakeoverIfTheBrokerGivesAnotherReason(t *testing.T) {
 	}
 	if got := patternOf(connections); got != ClosedByBroker {
 		t.Errorf("got the pattern %s, want %s", got, ClosedByBroker)
+	}
+}
+
+func TestTheSilenceThatAnOlderVersionHandsOverIsRead(t *testing.T) {
+	var c Connection
+	must.Succeed(t, json.Unmarshal([]byte(`{"lost_after": 60000000000}`), &c))
+	if want := (device.Loss{Silence: time.Minute}); c.Loss != want {
+		t.Errorf("loss = %+v, want %+v", c.Loss, want)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/mqedge/mqedge/proxy/device"
 )
 
 const (
@@ -26,13 +28,13 @@ type Origin struct {
 // Connection is an MQTT connection that a broker had accepted, and that the client or the broker has ended.
 type Connection struct {
 	Origin
-	Start    time.Time `json:"start"` // when mqedge accepted it
-	End      time.Time `json:"end"`
-	ByBroker bool      `json:"by_broker"` // The broker ended it, not the client.
+	Start time.Time `json:"start"` // when mqedge accepted it
+	End   time.Time `json:"end"`
 
-	Node       string        `json:"node,omitempty"`        // The endpoint's node, or else its name or address.
-	BrokerCode byte          `json:"broker_code,omitempty"` // The reason code of the broker's DISCONNECT.
-	LostAfter  time.Duration `json:"lost_after,omitempty"`  // See [device.End.LostAfter].
+	Node       string `json:"node,omitempty"`        // The endpoint's node, or else its name or address.
+	ByBroker   bool   `json:"by_broker"`             // The broker ended it, not the client.
+	BrokerCode byte   `json:"broker_code,omitempty"` // The reason code of the broker's DISCONNECT.
+	device.Loss
 }
 
 // Record has the latest connections of a client id in one upstream. Its JSON is part of the handover state, so fields keep their meaning.

@@ -33,7 +33,7 @@ type Client struct {
 	Sources     []Source  `json:"sources"`     // The origins of the latest connections, the most frequent first.
 
 	Nodes       []string `json:"nodes,omitempty"`                // The nodes on which the latest connections ended, sorted.
-	SameSilence float64  `json:"same_silence_seconds,omitempty"` // The latest connections were all lost after this silence.
+	SameSilence float64  `json:"same_silence_seconds,omitempty"` // The latest connections were all idle, and lost after this silence.
 }
 
 // Source is an origin of the latest connections of a client id.

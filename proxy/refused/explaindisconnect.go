@@ -14,7 +14,7 @@ func ExplainDisconnect(who string, code byte) Explanation {
 }
 
 // RemedyKeepAlive is the remedy for a missed keepalive.
-const RemedyKeepAlive = "check the device's power and network, and that it sends its pings in time"
+const RemedyKeepAlive = "check the device's power and network, whether it hangs or sends no pings, and whether a NAT drops idle connections"
 
 func remedyForDisconnect(name string) string {
 	switch strings.ToLower(name) {

@@ -1,0 +1,95 @@
+package device
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/reason"
+	"github.com/mqedge/mqedge/proxy/relay"
+)
+
+const (
+	minRepeats   = 3                       // So many connections in a row must be lost in the same way.
+	minSilence   = 1500 * time.Millisecond // No idle timeout is shorter.
+	minTolerance = 500 * time.Millisecond  // Silences are the same if they differ by this, or by a tenth.
+	maxFlowPause = 10 * time.Second        // After a longer pause, data is not flowing any more.
+)
+
+// Loss describes a connection that ended while its client was silent. The zero value stands for any other end. Its JSON is part of the
+// handover state.
+type Loss struct {
+	Silence         time.Duration `json:"lost_after,omitempty"`
+	MissedKeepAlive bool          `json:"missed_keepalive,omitempty"`
+	Receiving       bool          `json:"receiving,omitempty"` // Data was flowing to the client, or waiting for it.
+}
+
+// WasReceiving reports whether data was flowing to the client, or waiting for it, when a connection ended. The response to the client's
+// last packet does not count, because an idle connection has that too.
+func WasReceiving(res relay.Result) bool {
+	return res.UpstreamSilence < min(res.ClientSilence/2, maxFlowPause)
+}
+
+// Loss returns how the connection was lost, or the zero value if it has ended in another way.
+func (e *End) Loss() Loss {
+	d := e.Disconnect
+	hasOtherCause := d.Sender != mqtt.Nobody && d.Code != mqtt.SessionTakenOver && d.Code != mqtt.KeepAliveTimeout
+	// If the device connects again before its keepalive expires, the broker ends the old connection in a takeover.
+	pingIsOverdue := e.KeepAlive > 0 && e.Silence >= time.Duration(e.KeepAlive)*time.Second
+	brokerMissedPing := e.By == mqtt.Broker && (pingIsOverdue || d.Code == mqtt.KeepAliveTimeout)
+	switch {
+	case hasOtherCause:
+		return Loss{}
+	case e.Reason == reason.KeepAlive || brokerMissedPing:
+		return Loss{Silence: e.Silence, MissedKeepAlive: true} // Receiving says nothing here, since the broker's DISCONNECT is data too.
+	case e.By == mqtt.Client && e.Silence >= minSilence:
+		return Loss{Silence: e.Silence, Receiving: e.Receiving}
+	}
+	return Loss{}
+}
+
+// RepeatedLoss returns how a device keeps losing its connection, if it does. It takes the losses of its connections, the latest first.
+// Those that resemble each other must be the latest ones, and the majority. The result is idle only if all of them were.
+func RepeatedLoss(losses []Loss) (repeated Loss, found bool) {
+	repeats := 0
+	for _, l := range losses {
+		if !l.resembles(losses[0]) {
+			break
+		}
+		repeats++
+		repeated.MissedKeepAlive = repeated.MissedKeepAlive || l.MissedKeepAlive
+		repeated.Receiving = repeated.Receiving || l.Receiving
+	}
+	if repeats < minRepeats || 2*repeats <= len(losses) {
+		return Loss{}, false
+	}
+	repeated.Silence = losses[0].Silence.Round(time.Second)
+	return repeated, true
+}
+
+// WasIdle reports whether the connection carried nothing, and no keepalive accounts for the length of the silence.
+func (l Loss) WasIdle() bool { return !l.MissedKeepAlive && !l.Receiving }
+
+// Explain lists the possible causes for a result of [RepeatedLoss]. A NAT is always among them, because it forgets a connection without
+// telling anybody. That shows only later, when a ping does not arrive or a message is answered with a reset.
+func (l Loss) Explain() string {
+	const remedyForNAT = "To rule that out, lower the listener's tcp.keepalive or the device's keepalive."
+	switch {
+	case l.MissedKeepAlive:
+		return "The device keeps missing its keepalive. It may lose power or its network, hang, send no pings, or be a slow subscriber " +
+			"that is stuck on its messages. A NAT or a load balancer that drops idle connections is one more possibility. " + remedyForNAT
+	case l.Receiving:
+		return "The latest connections ended while data was flowing to the device or waiting for it. It may be a slow subscriber that " +
+			"cannot keep up, crash on a message, or have a bad network. If its messages are rare, a NAT may also have dropped the " +
+			"connection between two of them."
+	}
+	return fmt.Sprintf("The latest connections all ended after about %s of silence. The device may go to sleep, or hang, crash or be too "+
+		"slow at the same point each time. A NAT or a load balancer may also drop idle connections, and its timeout can be much shorter "+
+		"than this silence. %s", l.Silence, remedyForNAT)
+}
+
+func (l Loss) resembles(other Loss) bool {
+	sameEvidence := l.MissedKeepAlive && other.MissedKeepAlive || l.Receiving && other.Receiving
+	sameSilence := l.Silence >= minSilence && (l.Silence-other.Silence).Abs() <= max(minTolerance, l.Silence/10)
+	return sameEvidence || sameSilence
+}
