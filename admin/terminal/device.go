@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/mqedge/mqedge/internal/numtext"
@@ -24,12 +25,27 @@ func RenderDeviceHistory(w io.Writer, report *device.Report, now time.Time, widt
 		return p.write(w)
 	}
 	p.line(0, "Recent history on this edge, complete for the last "+reach+":")
-	p.table(p.without(rows, "ADDRESS"))
+	p.table(p.fitHistory(rows))
 	if report.Diagnosis != "" {
 		p.text.WriteByte('\n')
 		p.line(0, report.Diagnosis)
 	}
 	return p.write(w)
+}
+
+// fitHistory makes the table fit the page. The address always stays, because it tells apart the devices that share a client id.
+func (p *page) fitHistory(rows []row) []row {
+	const minNodeWidth = len("emqx@192.168.100.100")
+	if fullWidth(rows) <= p.width {
+		return rows
+	}
+	header := rows[0].cells
+	header[slices.Index(header, ">SILENT/KEEPALIVE")] = ">SILENT"
+	node, excess := slices.Index(header, "NODE"), fullWidth(rows)-p.width
+	for _, r := range rows {
+		r.cells[node] = keepEnd(r.cells[node], max(columns(r.cells[node])-excess, minNodeWidth))
+	}
+	return p.without(rows, ">LASTED", "ENDED BY", ">SILENT", "NODE")
 }
 
 // historyRows explains only the first of several events in a row that have the same cause.
