@@ -3,11 +3,14 @@ package edge
 import (
 	"io"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/internal/test/testwait"
+	"github.com/mqedge/mqedge/proxy/device"
+	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reconnect"
 )
 
@@ -51,5 +54,21 @@ access_log: {path: ""}
 	next := startEdge(t, config, Options{Predecessor: &upgrade.Predecessor{State: previous.handoverState()}})
 	if got := next.status().Reconnects("dev-7"); got.Total != 1 || got.Clients[0].Upstream != "emqx" {
 		t.Errorf("after the upgrade: %+v", got)
+	}
+}
+
+func TestADevicesHistoryShowsTheVerdictOfReconnects(t *testing.T) {
+	s := startEdge(t, `
+listeners: {plain: {bind: 127.0.0.1:0, protocol: mqtt, upstream: emqx}}
+upstreams: {emqx: {endpoints: ["127.0.0.1:1"]}}
+admin: {bind: ""}
+`, Options{}).status()
+	now := time.Now()
+	for range 2 * reconnect.Threshold {
+		s.devices.Add("dev-7", device.End{Time: now, By: mqtt.Broker, MQTT3: true})
+		s.reconnects.Ended("emqx", "dev-7", reconnect.Connection{Start: now.Add(-time.Second), End: now, ByBroker: true})
+	}
+	if got := s.DeviceHistory("dev-7").Diagnosis; !strings.Contains(got, "share this client id") {
+		t.Errorf("diagnosis = %q, want a shared client id", got)
 	}
 }

@@ -255,5 +255,7 @@ func (s *status) Reconnecting() int { return s.reconnects.Active(time.Now()) }
 
 func (s *status) DeviceHistory(clientID string) device.Report {
 	refusals := s.Refused(refused.Filter{Filter: group.Filter{ClientID: clientID}})
-	return s.devices.Report(clientID, refusals, s.started)
+	history := s.devices.Report(clientID, refusals, s.started)
+	s.Reconnects(clientID).Diagnose(&history)
+	return history
 }

@@ -145,11 +145,16 @@ func (c *conn) followedFrames() *ws.Follower {
 	if c.client.protocol().name == MQTT {
 		return nil
 	}
+	f, _ := livemove.Unwrap(c.followerAtEnd())
+	frames, _ := f.(*ws.Follower)
+	return frames
+}
+
+// followerAtEnd returns the follower of a pair that has ended, or nil if it is not available.
+func (c *conn) followerAtEnd() relay.Follower {
 	if !c.mu.TryLock() { // The connection may end while serve still holds the lock.
 		return nil
 	}
 	defer c.mu.Unlock()
-	f, _ := livemove.Unwrap(relay.FollowerOf(c.pair))
-	frames, _ := f.(*ws.Follower)
-	return frames
+	return relay.FollowerOf(c.pair)
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/device"
+	"github.com/mqedge/mqedge/proxy/livemove"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
@@ -16,7 +17,7 @@ func (c *conn) recordEnd(res relay.Result, why string) device.End {
 	}
 	end := c.describeEnd(why)
 	end.Silence, end.By = res.ClientSilence, device.ClosedFirst(res.Reason)
-	end.Receiving = device.WasReceiving(res)
+	end.Receiving, end.MQTT3 = device.WasReceiving(res), c.brokerSpokeMQTT3()
 	if packets := c.followedPackets(); packets != nil {
 		end.Disconnect = packets.Disconnect()
 	}
@@ -31,6 +32,11 @@ func (c *conn) recordEnd(res relay.Result, why string) device.End {
 	}
 	c.listener.settings.Load().Devices.Add(c.client.connect.chosenID(), end)
 	return end
+}
+
+// brokerSpokeMQTT3 reports whether a connection that has ended was that of an MQTT 3 client which mqedge did not translate.
+func (c *conn) brokerSpokeMQTT3() bool {
+	return c.client.connect.level < mqtt.Level5 && livemove.TranslatorOf(c.followerAtEnd()) == nil
 }
 
 // recordMove remembers that the client is leaving its endpoint in a live move.

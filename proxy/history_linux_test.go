@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/proxy/device"
+	"github.com/mqedge/mqedge/proxy/livemove/translate"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -47,5 +48,42 @@ func TestTheBrokersCloseFrameCountsEvenIfTheClientHangsUpFirst(t *testing.T) {
 	l.wantClosed(t, "client_closed")
 	if got := l.settings.Devices.Report("device", nil, time.Time{}).Events; len(got) != 1 || got[0].EndedBy != "broker" {
 		t.Errorf("history = %+v, want one end by the broker", got)
+	}
+}
+
+func TestTheHistoryMentionsMQTT3OnlyIfTheBrokerSpokeIt(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		version            string
+		translate          bool
+		fromNode, toClient []byte
+		want               bool
+	}{
+		"MQTT 3":     {"3.1.1", false, connack, connack, true},
+		"translated": {"3.1.1", true, newSession, connack, false},
+		"MQTT 5":     {"5", false, newSession, newSession, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := prepareLiveRig(t, liveTransport{})
+			l.settings.Devices = new(device.History)
+			l.settings.Route.LiveMove = translate.Settings{Grace: 5, Translate: tt.translate, SessionExpiry: 7200}
+			l.use(newRig(t, l.settings, l.addrs...))
+			client := l.dial(t)
+			send(t, client, connects("device")[tt.version])
+			broker := l.accept()
+			broker.readConnect(t)
+			send(t, broker, tt.fromNode)
+			l.expect(client, tt.toClient)
+			send(t, client, pingreq)
+			l.expect(broker, pingreq)
+			broker.Close()
+			receiveEnd(t, client)
+			client.Close()
+			l.wantClosed(t, "upstream_closed")
+			got := l.settings.Devices.Report("device", nil, time.Time{}).Events
+			if len(got) != 1 || strings.Contains(got[0].Explanation+got[0].Remedy, "MQTT 3") != tt.want {
+				t.Errorf("history = %+v, want one end that mentions MQTT 3: %v", got, tt.want)
+			}
+		})
 	}
 }

@@ -20,6 +20,7 @@ type End struct {
 	Disconnect mqtt.Disconnect
 	Moved      bool // The client has stayed connected, and is on another node now.
 	Receiving  bool // See [WasReceiving].
+	MQTT3      bool // The broker has spoken MQTT 3, in which it cannot send DISCONNECT. It is false for translated clients.
 }
 
 // Labels are the texts of an [End]. Clients do not choose them, so many ends share the same ones.

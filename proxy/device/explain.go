@@ -18,8 +18,11 @@ func (e *End) explain() (what, remedy string) {
 		return "the client left with '" + e.Disconnect.Name() + "'", ""
 	case e.Reason == reason.KeepAlive:
 		return "the client missed its keepalive", refused.RemedyKeepAlive
+	case e.By == mqtt.Broker && e.MQTT3:
+		return "the node closed the connection, and MQTT 3 cannot carry a reason",
+			"check whether another device has the same client id, and otherwise see mqedge events and EMQX's log"
 	case e.By == mqtt.Broker:
-		return "the node gave no reason", "see mqedge events for a crash or a stop, and otherwise EMQX's log, as MQTT 3 cannot carry a reason"
+		return "the node gave no reason", "see mqedge events for a crash or a stop, and otherwise EMQX's log"
 	}
 	return explainOwnClose(e.Reason)
 }

@@ -43,6 +43,7 @@ type entry struct {
 	disconnect      mqtt.Disconnect
 	moved           bool
 	receiving       bool
+	mqtt3           bool
 }
 
 // Add remembers an end, unless h is nil or the client id is empty.
@@ -108,7 +109,7 @@ func pack(key uint64, e *End) entry {
 	return entry{
 		labels: unique.Make(e.Labels), key: key, time: e.Time.UnixNano(), lasted: e.Lasted, silence: e.Silence,
 		address: e.Address.As16(), keepAlive: e.KeepAlive, by: e.By, disconnect: e.Disconnect, moved: e.Moved,
-		receiving: e.Receiving,
+		receiving: e.Receiving, mqtt3: e.MQTT3,
 	}
 }
 
@@ -116,6 +117,6 @@ func (e *entry) unpack() End {
 	return End{
 		Labels: e.labels.Value(), Time: time.Unix(0, e.time), Lasted: e.lasted, Silence: e.silence,
 		Address: netip.AddrFrom16(e.address).Unmap(), KeepAlive: e.keepAlive, By: e.by, Disconnect: e.disconnect, Moved: e.moved,
-		Receiving: e.receiving,
+		Receiving: e.receiving, MQTT3: e.mqtt3,
 	}
 }

@@ -8,6 +8,33 @@ import (
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
+// Diagnose adds the verdict about takeovers to the history of the same client id, unless that has a diagnosis. The history cannot
+// recognize them itself, because in MQTT 3 the broker only closes the connection.
+func (r Report) Diagnose(history *device.Report) {
+	for _, c := range r.Clients {
+		isDisplaced := c.Pattern == SharedID || c.Pattern == Takeover
+		if isDisplaced && history.Diagnosis == "" && c.accountsFor(history.Events) {
+			history.Diagnosis = c.Explanation
+		}
+	}
+}
+
+// accountsFor reports whether most of the ends among the events may be takeovers that c has counted. A client id stays listed for the
+// [Retention], and its connections may have ended for other reasons since.
+func (c *Client) accountsFor(events []device.Event) bool {
+	var ends, counted int
+	for _, e := range events {
+		if e.Kind != device.Ended {
+			continue
+		}
+		ends++
+		if e.EndedBy == mqtt.Broker.String() && !e.Time.After(c.Time) {
+			counted++
+		}
+	}
+	return 2*counted > ends
+}
+
 // explainCause replaces the general explanation of the pattern if the connections, which are sorted by their start, show a cause.
 func (c *Client) explainCause(connections []Connection) {
 	if c.Pattern == SharedID {

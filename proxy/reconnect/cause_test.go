@@ -50,3 +50,26 @@ func TestTheSilenceThatAnOlderVersionHandsOverIsRead(t *testing.T) {
 		t.Errorf("loss = %+v, want %+v", c.Loss, want)
 	}
 }
+
+func TestTheHistoryGetsAVerdictOnlyForTheTakeoversThatItShows(t *testing.T) {
+	now := time.Now()
+	for name, tt := range map[string]struct {
+		pattern   Pattern
+		endedBy   string
+		ended     time.Time
+		own, want string
+	}{
+		"two addresses":            {SharedID, "broker", now, "", "verdict"},
+		"one address":              {Takeover, "broker", now, "", "verdict"},
+		"a node in a crash loop":   {ClosedByBroker, "broker", now, "", ""},
+		"later crashes":            {SharedID, "broker", now.Add(time.Minute), "", ""},
+		"the client closes by now": {SharedID, "client", now, "", ""},
+		"missed keepalives by now": {SharedID, "broker", now, "own", "own"},
+	} {
+		history := device.Report{Diagnosis: tt.own, Events: []device.Event{{Kind: device.Refused}, {Kind: device.Ended, EndedBy: tt.endedBy, Time: tt.ended}}}
+		Report{Clients: []Client{{Pattern: tt.pattern, Time: now, Explanation: "verdict"}}}.Diagnose(&history)
+		if history.Diagnosis != tt.want {
+			t.Errorf("%s: diagnosis = %q, want %q", name, history.Diagnosis, tt.want)
+		}
+	}
+}
