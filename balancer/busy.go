@@ -55,6 +55,16 @@ func (e *endpointState) isBusy(err error) bool {
 	return at != 0 && e.pool.now()-at <= min(e.pool.current.Load().FailTimeout, maxBusyTime)
 }
 
+// NoteLogin records that the endpoint at addr, if the pool has one, has accepted the login of a check. That login may have taken the last
+// place that the endpoint's rate allowed, so it counts like a client's.
+func (p *Pool) NoteLogin(addr string) {
+	for _, m := range p.current.Load().members {
+		if m.Addr == addr {
+			m.state.noteLogin()
+		}
+	}
+}
+
 // noteLogin records that the endpoint has accepted a client. If logins are slow, it closes connections before it accepts the first one, and
 // is ejected for that. The login shows that it was only busy, although it began before the ejection.
 func (e *endpointState) noteLogin() {

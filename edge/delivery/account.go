@@ -56,6 +56,7 @@ func (c *Check) worksAt(ctx context.Context, address string) bool {
 		return false
 	}
 	defer client.Close()
+	c.loggedIn(address)
 	defer context.AfterFunc(ctx, client.Interrupt)()
 	client.Publish(own, address)
 	for {

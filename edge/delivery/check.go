@@ -287,6 +287,16 @@ func (c *Check) login() (probe.Login, topics) {
 	}, c.topics()
 }
 
+// loggedIn tells the pools that an address has accepted the check's login. They may report a change, so c.mu is not held meanwhile.
+func (c *Check) loggedIn(address string) {
+	c.mu.Lock()
+	pools := c.pools()
+	c.mu.Unlock()
+	for _, p := range pools {
+		p.NoteLogin(address)
+	}
+}
+
 // opened is called when a link has a new connection. It tests the node at once, so that the node does not wait another round for its clients.
 func (c *Check) opened(l *link) {
 	c.mu.Lock()

@@ -101,6 +101,26 @@ func TestANodeThatClosesOrDoesNotRespondIsWithheldUntilItIsHeard(t *testing.T) {
 	await(t, c, map[int]delivery.Verdict{1: delivery.Unchecked}, 1)
 }
 
+func TestTheLoginOfTheCheckShowsThatANodeWhichClosesClientsIsOnlyBusy(t *testing.T) {
+	nodes, endpoints := startNodes(t, 5)
+	nodes[1].SetFault(broker.Full)
+	config := configOf(endpoints)
+	config.Pool.Configure(balancer.Options{MaxFails: 1, FailTimeout: time.Hour})
+	isEjected := func(node int) bool { return config.Pool.Status().Endpoints[node].Ejected }
+	for i, m := range config.Pool.Members()[:2] {
+		lease := must.Value(config.Pool.Take(m.ID))(t)
+		lease.DoneError(balancer.Refused, balancer.ErrUnanswered)
+		if !isEjected(i) {
+			t.Fatalf("node %d is not ejected before the check has logged in", i)
+		}
+	}
+	c := startCheckWith(t, config, delivery.Options{})
+	await(t, c, map[int]delivery.Verdict{1: delivery.Down}, 1)
+	if isEjected(0) || !isEjected(1) {
+		t.Errorf("the node that accepts the check is ejected: %v, and the full one: %v; want only the latter", isEjected(0), isEjected(1))
+	}
+}
+
 func excludedIn(p *balancer.Pool) (addresses []string) {
 	for _, e := range p.Status().Endpoints {
 		if e.Excluded {

@@ -153,6 +153,7 @@ func (l *link) connect(ctx context.Context, address string, loginTime time.Durat
 		return false, err
 	}
 	defer client.Close()
+	l.check.loggedIn(address)
 	defer context.AfterFunc(ctx, client.Interrupt)()
 	l.setClient(client, login.Topics)
 	defer l.setClient(nil, nil)
