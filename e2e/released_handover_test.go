@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 
+	"google.golang.org/grpc/credentials/insecure"
+
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
@@ -14,6 +16,21 @@ func TestCompatBusyHookConnectionsAreHandedOverBetweenReleasedAndCurrentVersions
 
 func TestCompatNotificationsStayInOrderBetweenReleasedAndCurrentVersions(t *testing.T) {
 	releases.with(hookHandover).inBothOrders(t, func(t *testing.T, first, second string) { notificationsStayInOrder(t, first, second, first) })
+}
+
+func TestCompatConvertedHooksAreServedAfterAHandoverBesideAServerWithoutExHook(t *testing.T) {
+	releases.with(negotiatedHooks).inBothOrders(t, func(t *testing.T, first, second string) {
+		passwords := (&provider{hooks: []string{"client.authenticate"}, only: "emqx.exhook.v3."}).start(t, "127.0.0.1:0", nil)
+		stranger := (&provider{only: "another.Service"}).start(t, "127.0.0.1:0", nil)
+		l := startUpgradableWith(t, first, hooking("exhook: {}", passwords, stranger))
+		node := startEMQX(t, l.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
+		must.Value(node.load())(t)
+		l.upgradeTo(second)
+		if got, err := node.authenticate("device"); err != nil || got != allowed {
+			t.Errorf("the login got %q, %v, want the hook server's response", got, err)
+		}
+		l.awaitProblem("endpoint_down", stranger.addr)
+	})
 }
 
 func TestCompatClientsThatAreStillConnectingAreHandedOverLate(t *testing.T) {

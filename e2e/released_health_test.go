@@ -102,6 +102,26 @@ func TestCompatAnEndpointThatRefusesConnectionsStaysDownAfterAHandover(t *testin
 	})
 }
 
+func TestCompatAProbationContinuesAfterAHandover(t *testing.T) {
+	releases.with(outageHistory).inBothOrders(t, func(t *testing.T, first, second string) {
+		nodes := startCheckedCluster(t).nodes
+		const check = "send_proxy: v2, health: {active: {type: mqtt, interval: 100ms, timeout: 1h, rise: 1, fall: 1}}, "
+		l := startUpgradableWith(t, first, mqttTo("emqx", check+"endpoints: "+endpoints(nodes[0].Addr(), nodes[1].Addr())))
+		crashing := nodes[1]
+		eventually(t, func() string { // Outages count only after the first successful check.
+			crashing.SetFault(broker.Full)
+			l.awaitState(crashing.Addr(), false, "check failed")
+			crashing.SetFault(broker.Healthy)
+			if got := l.awaitState(crashing.Addr(), true, ""); !strings.Contains(got.Reason, "probation") {
+				return fmt.Sprintf("%+v, want a probation", got)
+			}
+			return ""
+		})
+		l.upgradeTo(second)
+		l.awaitState(crashing.Addr(), true, "probation")
+	})
+}
+
 func TestCompatAnotherVersionShowsTheStateOfEachEndpoint(t *testing.T) {
 	releases.with(endpointStates).inBothOrders(t, func(t *testing.T, first, second string) {
 		e, addresses := startSituations(t, first)

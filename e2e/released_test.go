@@ -25,6 +25,7 @@ var releases = releaseList{
 	{commit: "02dbe286", introduces: []capability{loginHistory, lateHandover, pausedMoves}},
 	{commit: "8d32f5b8", introduces: []capability{containerHandover, forcedMoves, optionalGrace}},
 	{commit: "f9750da9", introduces: []capability{awaitedAddresses, leavingUpgrades, serviceHandover, obsoleteSets, endpointStates, boundedQuickStop}},
+	{commit: "d9602108", introduces: []capability{negotiatedHooks, outageHistory}},
 }
 
 // capability is something that only the versions from a certain release on can do. Tests select their versions by capabilities.
@@ -49,9 +50,11 @@ const (
 	leavingUpgrades   capability = "leaves the cluster in an upgrade to a file without gossip"
 	liveMoves         capability = "moves clients live"
 	loginHistory      capability = "hands over the history of logins"
+	negotiatedHooks   capability = "negotiates the version of ExHook, and saves the hooks under the node's version"
 	nodeDrains        capability = "drains a node by its name"
 	obsoleteSets      capability = "tells a restarted member that its former announcements are obsolete"
 	optionalGrace     capability = "accepts off for live_move.grace"
+	outageHistory     capability = "hands over the recent outages of its endpoints"
 	pausedMoves       capability = "pauses a move whose clients have nowhere to go"
 	privateACMEKeys   capability = "keeps the keys of certificates out of the shared records"
 	problemList       capability = "lists problems"
