@@ -253,7 +253,7 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	if o.Abandoned && c.hook != hook.None && d.rules.Hooks.RetryCancelled {
 		o.Unprocessed = true
 	}
-	wrongVersion := o.FromProvider && d.loader.renegotiates(p, &c.requirements, sentAs, o.Code)
+	wrongVersion := o.FromProvider && d.loader.renegotiates(rpc.Now(), p, &c.requirements, sentAs, o.Code)
 	o.Unprocessed = o.Unprocessed || wrongVersion
 	v := d.judge(c, p, o)
 	if c.hook != hook.None {

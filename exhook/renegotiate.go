@@ -11,8 +11,8 @@ import (
 // Behind a proxy, a provider can be replaced by one of another version while its connection stays. So a hook that is answered with
 // UNIMPLEMENTED causes a recheck, and is sent again unless that confirms the version.
 
-// confirmationTime is how long a recheck that has confirmed the version holds. The provider may have registered a hook that it does not
-// implement, but the recheck may also have reached one of the last old servers behind the proxy.
+// confirmationTime is how long a recheck or a successful call confirms the version. The provider may have registered a hook that it does
+// not implement, but the confirmation may also have come from one of the last old servers behind the proxy.
 const confirmationTime = 10 * time.Second
 
 // doubt is a provider that may no longer have a version.
@@ -22,8 +22,9 @@ type doubt struct {
 }
 
 // renegotiates takes the status of a call that was sent in a version, and reports whether that version is outdated or being rechecked.
-func (l *loader) renegotiates(p *provider, need *requirements, sentAs hook.Version, code codes.Code) bool {
+func (l *loader) renegotiates(now time.Time, p *provider, need *requirements, sentAs hook.Version, code codes.Code) bool {
 	if code == codes.OK {
+		p.succeededAt[sentAs] = now
 		p.doubted[need.hook] = false
 		return false
 	}
@@ -33,8 +34,8 @@ func (l *loader) renegotiates(p *provider, need *requirements, sentAs hook.Versi
 	if p.removed || sentAs != p.calledAs(need.version) {
 		return true
 	}
-	recentlyConfirmed := p.doubted[need.hook] && time.Since(p.recheckedAt) < confirmationTime
-	if !recentlyConfirmed {
+	confirmedAgo := min(now.Sub(p.recheckedAt), now.Sub(p.succeededAt[sentAs]))
+	if !p.doubted[need.hook] || confirmedAgo >= confirmationTime {
 		l.recheck(p)
 	}
 	if p.loadState(need.node) != asked {

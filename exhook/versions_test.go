@@ -247,15 +247,18 @@ func TestAVersionThatAnOldServerHasConfirmedIsQuestionedAgain(t *testing.T) {
 	})
 }
 
-func TestAnUnimplementedHookQuestionsTheVersionOnlyOnceInTenSeconds(t *testing.T) {
+func TestAnUnimplementedHookQuestionsTheVersionOnlyOnceWhileOthersSucceed(t *testing.T) {
 	bubble(t, setup{}, func(t *testing.T, r *rig, p *provider) {
 		p.answers(func(_ context.Context, h received, _ []byte) ([]byte, error) {
-			if h.hook == hook.ProviderLoaded {
+			if h.hook != hook.ClientConnected {
 				return nil, nil
 			}
 			return nil, grpcstatus.Error(codes.Unimplemented, "unknown method")
 		})
-		for range 5 {
+		for i := range 30 {
+			if recheckExpires := i >= 5; recheckExpires {
+				r.mustCall(hook.ClientAuthenticate, "c", "")
+			}
 			_, err := r.call(hook.ClientConnected, "c", "")
 			wantCode(t, err, codes.Unimplemented)
 			time.Sleep(2 * time.Second)
@@ -263,7 +266,7 @@ func TestAnUnimplementedHookQuestionsTheVersionOnlyOnceInTenSeconds(t *testing.T
 		if got := len(p.got(hook.ProviderLoaded)); got != 2 {
 			t.Errorf("the provider got OnProviderLoaded %d times, want 2", got)
 		}
-	}, "client.connected")
+	}, "client.connected", "client.authenticate")
 }
 
 func TestEveryLoginIsCheckedWhileProvidersChangeTheirVersionOneByOne(t *testing.T) {
