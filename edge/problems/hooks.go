@@ -105,6 +105,7 @@ func (f *finder) hooksOfNodes(u *admin.Upstream) {
 		case exhook.HooksPartial:
 			f.add(problem.HooksDiffer, subject, "EMQX node %s may not call all hooks of upstream %s: %s", name, u.Name, n.Reason)
 			f.share(name, "may not call all hooks of upstream "+u.Name+": "+n.Reason)
+			f.advise("start, correct or remove these hook servers; the status then shows whether the node lacks a hook")
 		}
 	}
 	for _, d := range u.ExHook.Drift {

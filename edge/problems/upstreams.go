@@ -137,7 +137,8 @@ func (f *finder) endpointDown(u *admin.Upstream, node admin.Node, e *admin.Endpo
 		f.advise("check the address, the server and the network, since no connection has succeeded yet; drain what is not meant to run yet")
 	}
 	if e.Provider != nil && e.Provider.LacksService {
-		f.advise("correct its port, the route of a proxy in front of it, or exhook.call_as; remove the endpoint if it is not a hook server")
+		f.advise("correct its port, the route of a proxy in front of it, or exhook.call_as; remove the endpoint if it is not a hook server, " +
+			"because calls of hooks that no other server registers fail until then")
 	}
 }
 
