@@ -80,8 +80,8 @@ func (l Loss) Explain() string {
 			"that is stuck on its messages. A NAT or a load balancer that drops idle connections is one more possibility. " + remedyForNAT
 	case l.Receiving:
 		return "The latest connections ended while data was flowing to the device or waiting for it. It may be a slow subscriber that " +
-			"cannot keep up, crash on a message, or have a bad network. If its messages are rare, a NAT may also have dropped the " +
-			"connection between two of them."
+			"cannot keep up, crash on a message, restart, or have a bad network. If its messages are rare, a NAT may also have " +
+			"dropped the connection between two of them."
 	}
 	return fmt.Sprintf("The latest connections all ended after about %s of silence. The device may go to sleep, or hang, crash or be too "+
 		"slow at the same point each time. A NAT or a load balancer may also drop idle connections, and its timeout can be much shorter "+
