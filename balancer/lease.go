@@ -10,7 +10,6 @@ type Lease struct {
 	done      bool
 	backedOff bool // the endpoint was in backoff when picked
 	otherPort bool // see UseOtherPort
-	overdue   bool // LoginOverdue has counted it
 }
 
 // newLease returns the lease of a connection that is reserved on the endpoint.

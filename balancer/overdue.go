@@ -17,30 +17,35 @@ const (
 // overdueLogins are those since an endpoint's last timely response. They are only for views. They are kept apart from its answers, because
 // an endpoint that is avoided gets too few clients to move the median.
 type overdueLogins struct {
-	count  int
-	waited time.Duration // How long the one that was reported last had waited.
+	clients []Key         // Up to minSamples different ones, because a single client may hang for its own reasons.
+	waited  time.Duration // How long the one that was reported last had waited.
 }
 
 // LoginOverdue is called every few seconds while the endpoint owes a response to CONNECT. Each call costs turns as a refusal does, because an
-// endpoint whose clients give up gains no connections either. key is that of the pick.
-func (l *Lease) LoginOverdue(key Key, waited time.Duration) {
+// endpoint whose clients give up gains no connections either. key is that of the pick, and client identifies the client.
+func (l *Lease) LoginOverdue(key, client Key, waited time.Duration) {
 	if l.endpoint == nil {
 		return
 	}
 	l.endpoint.loginOverdueAt.Store(timestamp(l.endpoint.pool.now()))
 	l.endpoint.loseTurns(key)
-	l.endpoint.mu.Lock()
-	defer l.endpoint.mu.Unlock()
-	l.endpoint.overdue.waited = waited
-	if !l.overdue && !l.otherPort {
-		l.overdue = true
-		l.endpoint.overdue.count++
+	if !l.otherPort {
+		l.endpoint.mu.Lock()
+		l.endpoint.overdue.add(client, waited)
+		l.endpoint.mu.Unlock()
+	}
+}
+
+func (o *overdueLogins) add(client Key, waited time.Duration) {
+	o.waited = waited
+	if len(o.clients) < minSamples && !slices.Contains(o.clients, client) {
+		o.clients = append(o.clients, client)
 	}
 }
 
 // hangTime returns how long logins wait at an endpoint that has stopped responding to them, or 0. e.mu is held.
 func (e *endpointState) hangTime(now time.Duration) time.Duration {
-	if e.overdue.count < minSamples || !isRecent(&e.loginOverdueAt, now, hangShownFor) {
+	if len(e.overdue.clients) < minSamples || !isRecent(&e.loginOverdueAt, now, hangShownFor) {
 		return 0
 	}
 	return e.overdue.waited

@@ -44,7 +44,7 @@ func (a arrivals) run(t *testing.T, p *balancer.Pool, random *rand.Rand) map[str
 			takes := a.loginTime(l.Addr())
 			lasts := min(takes, a.patience)
 			for waited := overdueEvery; waited < lasts; waited += overdueEvery {
-				schedule(began+waited, func() { l.LoginOverdue(0, time.Duration(waited)*time.Millisecond) })
+				schedule(began+waited, func() { l.LoginOverdue(0, 1, time.Duration(waited)*time.Millisecond) })
 			}
 			schedule(began+lasts, func() {
 				if takes > a.patience {
@@ -106,7 +106,7 @@ func TestOverdueLoginsAndOutagesLeaveFixedOrdersAndBackupsAlone(t *testing.T) {
 		restart(t, p, home.Addr(), 0)
 		restart(t, p, home.Addr(), 0)
 		for range 100 {
-			home.LoginOverdue(info.Key, 3*time.Second)
+			home.LoginOverdue(info.Key, 1, 3*time.Second)
 			if l := must.Value(p.Pick(info))(t); l.Addr() != home.Addr() {
 				t.Fatalf("%s: the client has left its endpoint", name)
 			}
@@ -117,11 +117,11 @@ func TestOverdueLoginsAndOutagesLeaveFixedOrdersAndBackupsAlone(t *testing.T) {
 func TestSeveralHangingLoginsInARowCountAsASlowResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPool(balancer.Options{}, endpoints(1, 1))
-		hang := func(logins int) {
-			for range logins {
+		hang := func(clients ...balancer.Key) {
+			for _, client := range clients {
 				l := takeAt(t, p, "A")
 				for waited := 3 * time.Second; waited <= 30*time.Second; waited += 3 * time.Second {
-					l.LoginOverdue(0, waited)
+					l.LoginOverdue(0, client, waited)
 				}
 				l.Done(balancer.Broken)
 			}
@@ -132,17 +132,17 @@ func TestSeveralHangingLoginsInARowCountAsASlowResponse(t *testing.T) {
 				t.Errorf("%s: the response time is %v s, want %v s; logins hang: %v", situation, s.AnswerSeconds, seconds, s.LoginsHang)
 			}
 		}
-		for range 20 {
+		for client := range balancer.Key(20) {
 			workAt(t, p, "A")
-			hang(1)
+			hang(client, client, client)
 		}
-		want("one device hangs among others", 0.001)
-		hang(2)
+		want("single devices hang again and again", 0.001)
+		hang(1, 2)
 		time.Sleep(time.Minute)
 		want("all logins hang", 30)
 		workAt(t, p, "A")
 		want("it has recovered", 0.001)
-		hang(3)
+		hang(1, 2, 3)
 		time.Sleep(6 * time.Minute)
 		want("it has had no client for long", 0.001)
 	})

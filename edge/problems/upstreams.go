@@ -159,7 +159,7 @@ func (f *finder) slowness(u *admin.Upstream) {
 		slowerThanOthers := seconds >= slowerSeconds && seconds >= slowerFactor*usual
 		switch {
 		case e.LoginsHang:
-			f.add(problem.EndpointSlow, subjectOf(u, &e), "logins at %s wait %.1f s or longer for a response", nameOf(u, &e), seconds)
+			f.add(problem.EndpointSlow, subjectOf(u, &e), "the latest logins at %s have waited %.1f s or longer for a response", nameOf(u, &e), seconds)
 		case slowerThanOthers:
 			f.add(problem.EndpointSlow, subjectOf(u, &e), "%s takes %.1f s to respond, and the others %.0f ms", nameOf(u, &e), seconds, 1000*usual)
 		case seconds >= slowSeconds:

@@ -134,7 +134,7 @@ func (a *attempt) Read(b []byte) (int, error) {
 			return n, err
 		}
 		a.lease.Suspect()
-		a.lease.LoginOverdue(a.login.Search.Key, time.Since(a.askedAt))
+		a.lease.LoginOverdue(a.login.Search.Key, a.login.refusedClient(), time.Since(a.askedAt))
 		switch {
 		case a.login.Client.Left():
 			return 0, ErrClientLeft
