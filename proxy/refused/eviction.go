@@ -6,15 +6,10 @@ import (
 	"net/netip"
 )
 
-// crowdSize is the number of entries above which an address is crowded. It then has either a large fleet behind a NAT, or a device that
-// makes up a client id for each attempt. The two look the same.
-const crowdSize = maxEntries / 20
-
-// evictionQueue orders the entries of one kind. The oldest is evicted first, unless crowded addresses have more than half of the entries.
-// Then the address with the most loses its oldest. They share that half, so that a few floods together displace no more than one does.
+// evictionQueue orders the entries of one kind. The oldest is evicted first, unless one address has more than a quarter of the entries, and
+// loses its own oldest. That may be a device that makes up a client id for each attempt, but a large fleet behind a NAT looks the same.
 type evictionQueue struct {
 	entries   list.List // of *queuedEntry, the latest last
-	crowded   int       // The number of entries of crowded addresses.
 	byAddress map[netip.Addr]*source
 	sources   sourceHeap
 }
@@ -29,14 +24,6 @@ type queuedEntry struct {
 type source struct {
 	entries list.List // of *queuedEntry, the latest last; never empty
 	index   int       // in the heap
-}
-
-// crowded returns the number of entries if the address is crowded, and otherwise 0.
-func (s *source) crowded() int {
-	if n := s.entries.Len(); n > crowdSize {
-		return n
-	}
-	return 0
 }
 
 func oldestOf(entries *list.List) *queuedEntry { return entries.Front().Value.(*queuedEntry) }
@@ -54,9 +41,7 @@ func (q *evictionQueue) add(e *queuedEntry) {
 		q.byAddress[e.Address] = s
 		heap.Push(&q.sources, s)
 	}
-	q.crowded -= s.crowded()
 	e.inQueue, e.inSource = q.entries.PushBack(e), s.entries.PushBack(e)
-	q.crowded += s.crowded()
 	heap.Fix(&q.sources, s.index)
 }
 
@@ -69,8 +54,9 @@ func (q *evictionQueue) refresh(e *queuedEntry) {
 // evict removes an entry and returns it. The queue must not be empty.
 func (q *evictionQueue) evict() *queuedEntry {
 	e := oldestOf(&q.entries)
-	if isFlooded := 2*q.crowded > q.size(); isFlooded {
-		e = oldestOf(&q.sources[0].entries)
+	largest := &q.sources[0].entries
+	if floods := 4*largest.Len() > q.size(); floods {
+		e = oldestOf(largest)
 	}
 	q.remove(e)
 	return e
@@ -78,10 +64,8 @@ func (q *evictionQueue) evict() *queuedEntry {
 
 func (q *evictionQueue) remove(e *queuedEntry) {
 	s := q.byAddress[e.Address]
-	q.crowded -= s.crowded()
 	q.entries.Remove(e.inQueue)
 	s.entries.Remove(e.inSource)
-	q.crowded += s.crowded()
 	if s.entries.Len() > 0 {
 		heap.Fix(&q.sources, s.index)
 		return

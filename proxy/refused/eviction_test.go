@@ -56,14 +56,14 @@ func TestWhatFleetsAndFloodsKeepOfEachOther(t *testing.T) {
 	for name, incidents := range map[string][]incident{
 		"a factory after an outage":               {outage, {40, 1, 3, 40}},
 		"a factory after an outage of many sites": {{1200, 60, 1, 0}, {40, 1, 3, 40}},
-		"a large fleet after an outage":           {outage, {500, 1, 3, 500}},
-		"a larger fleet after an outage":          {outage, {5000, 1, 3, 500}},
+		"a large fleet after an outage":           {outage, {250, 1, 3, 250}},
+		"a large fleet after other fleets":        {{1200, 15, 1, 0}, {250, 1, 3, 250}},
+		"a larger fleet after an outage":          {outage, {5000, 1, 3, 250}},
 		"a large fleet alone":                     {{1000, 1, 3, 1000}},
 		"a large fleet after a flood":             {{5000, 1, 1, 0}, {400, 1, 3, 400}},
-		"a flood after an outage":                 {{1200, 1200, 1, 499}, {5000, 1, 1, 0}},
+		"a flood after an outage":                 {{1200, 1200, 1, 749}, {5000, 1, 1, 0}},
 		"a flood after a factory":                 {outage, {40, 1, 3, 40}, {5000, 1, 1, 0}},
-		"a few floods after an outage":            {{1200, 1200, 1, 499}, {5000, 8, 1, 0}},
-		"many floods after a few devices":         {{5, 5, 1, 5}, {40, 1, 1, 40}, {5000, 16, 1, 0}},
+		"three floods after an outage":            {{1200, 1200, 1, 247}, {5000, 3, 1, 0}},
 		"an outage after a flood":                 {{5000, 1, 1, 0}, {1000, 1000, 1, 1000}},
 	} {
 		var h History
