@@ -263,12 +263,15 @@ func (c *Check) recheckEndpoints(before, now *Result) {
 		was, _ := before.node(n.Name)
 		isDown := n.Verdict == Down
 		wasDown := was.Verdict == Down
-		if isDown == wasDown {
-			continue
+		if isDown != wasDown {
+			c.recheck(n.Name)
 		}
-		for _, p := range c.pools() {
-			p.Recheck(func(e balancer.Endpoint) bool { return nameOf(e.Node, e.Addr) == n.Name })
-		}
+	}
+}
+
+func (c *Check) recheck(node string) {
+	for _, p := range c.pools() {
+		p.Recheck(func(e balancer.Endpoint) bool { return nameOf(e.Node, e.Addr) == node })
 	}
 }
 
@@ -318,4 +321,5 @@ func (c *Check) lost(l *link) {
 	}
 	c.judge.restarted(l.node)
 	c.apply()
+	c.recheck(l.node) // Probes that began only at the end of the round could miss a quick restart.
 }

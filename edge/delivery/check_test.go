@@ -20,6 +20,7 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testport"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -118,6 +119,34 @@ func TestTheLoginOfTheCheckShowsThatANodeWhichClosesClientsIsOnlyBusy(t *testing
 	await(t, c, map[int]delivery.Verdict{1: delivery.Down}, 1)
 	if isEjected(0) || !isEjected(1) {
 		t.Errorf("the node that accepts the check is ejected: %v, and the full one: %v; want only the latter", isEjected(0), isEjected(1))
+	}
+}
+
+// probeCount is a prober that always succeeds.
+type probeCount struct{ atomic.Int32 }
+
+func (c *probeCount) Probe(context.Context, string) error {
+	c.Add(1)
+	return nil
+}
+
+func TestANodeIsProbedAsSoonAsItEndsTheConnectionAndStaysUpIfItRuns(t *testing.T) {
+	nodes, endpoints := startNodes(t, 3)
+	config := configOf(endpoints)
+	config.Pool.Configure(balancer.Options{MaxFails: 1})
+	var probes probeCount
+	var verifying sync.WaitGroup
+	verifying.Go(func() { config.Pool.Verify(t.Context(), &probes) })
+	t.Cleanup(verifying.Wait)
+	c := startCheckWith(t, config, delivery.Options{})
+	await(t, c, nil)
+
+	takeover := probe.Login{Dialer: config.Dialer, ClientID: nodes[0].Clients()[0].ID, Topics: []string{"other"}}
+	must.Value(takeover.Open(t.Context(), nodes[0].Addr()))(t).Close()
+	testwait.Until(t, "a probe", func() bool { return probes.Load() > 0 })
+	await(t, c, nil)
+	if e := config.Pool.Status().Endpoints[0]; !e.Up {
+		t.Errorf("the running node is down: %s", e.Reason)
 	}
 }
 
