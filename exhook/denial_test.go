@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 // deniesEverything lets the provider respond like another gRPC service, or like a proxy without a route.
@@ -51,6 +52,22 @@ func TestAProviderThatDeniesEveryVersionIsAskedAgain(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A released version saves the hooks without those of a provider that it has found without a route.
+func TestAProviderThatDeniesEveryVersionMayOwnHooksThatTheSavedStateLacks(t *testing.T) {
+	simulate(t, func(t *testing.T, in *pipes) {
+		events, passwords := in.provider(t, "client.connected"), in.provider(t, "client.authenticate").deniesEverything()
+		previous := aRig(t, setup{}, events)
+		previous.mustLoad(node1)
+		for _, pool := range [][]*provider{{passwords}, {events, passwords}} {
+			r := aRig(t, setup{state: previous.u.State(t.Context())}, pool...)
+			testwait.Until(t, "the denial", func() bool { return r.status(passwords.addr).LacksService })
+			if reply, err := r.call(hook.ClientAuthenticate, "c", ""); grpcstatus.Code(err) != codes.Unavailable {
+				t.Errorf("with %d providers, a login got %x, %v, want UNAVAILABLE", len(pool), reply, err)
+			}
+		}
+	})
 }
 
 func TestAServerWithoutExHookDelaysNoLoginAndNoUpgrade(t *testing.T) {

@@ -126,7 +126,7 @@ func (s *providerSet) takeAny() (*provider, balancer.Lease, availability) {
 
 // availability of one provider for a call.
 func (s *providerSet) availability(p *provider, need *requirements) availability {
-	if need.hook != hook.None && !s.hooks.interest(p, need.version).Wants(need.hook, need.topic) || need.hook == hook.None && p.unimplemented[need.path] && !need.anyProvider {
+	if need.hook != hook.None && !s.hooks.mayWant(p, need) || need.hook == hook.None && p.unimplemented[need.path] && !need.anyProvider {
 		return notWanted
 	}
 	switch {

@@ -81,12 +81,14 @@ func (t *hookTable) assumeInterests() {
 	}
 }
 
-// interest returns which hooks a provider registered. If it has not responded yet, that is assumed from the other information.
-func (t *hookTable) interest(p *provider, v hook.Version) *hook.Interest {
-	if i := p.interests[v]; i != nil {
-		return i
+// mayWant reports whether a provider has registered the hook of a call. If it has not registered any yet, that is assumed from the other
+// information. One that denies the node's version may want any hook, because released versions have saved the hooks without its own.
+func (t *hookTable) mayWant(p *provider, need *requirements) bool {
+	if i := p.interests[need.version]; i != nil {
+		return i.Wants(need.hook, need.topic)
 	}
-	return t.versions[v].assumed
+	deniesVersion := need.node != nil && p.denies(need.node)
+	return deniesVersion || t.versions[need.version].assumed.Wants(need.hook, need.topic)
 }
 
 func everything(v hook.Version) []hook.Spec {
