@@ -117,6 +117,9 @@ func (s *providerSet) standbyReason(p *provider, nodes []*node) string {
 // contribution returns the hooks that a provider adds to those of a version. A substitute adds its hooks like any other provider, because it
 // may be the only one that checks passwords.
 func (p *provider) contribution(v hook.Version) []hook.Spec {
+	if !p.substitutes[v] {
+		return p.specs[v]
+	}
 	specs, _ := hook.Merge(p.calledAs(v), []hook.Answer{{Specs: p.specs[v]}})
 	return specs
 }
@@ -134,6 +137,10 @@ func (t *hookTable) reportConverted(v hook.Version, providers []*provider) {
 		} else {
 			own = append(own, hook.Answer{Specs: p.contribution(v)})
 		}
+	}
+	if len(other) == 0 {
+		m.loggedConverted = nil
+		return
 	}
 	ownHooks, _ := hook.Merge(v, own)
 	otherHooks, _ := hook.Merge(v, other)
