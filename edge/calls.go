@@ -149,22 +149,14 @@ func fallback(h hook.Hook, word string) hook.Fallback {
 	return f
 }
 
-// otherCalls returns the counts of the gRPC calls that are not hooks, by upstream.
-func (g *generation) otherCalls() map[string]exhook.OtherCalls {
-	counts := make(map[string]exhook.OtherCalls)
+// callFacts returns, by upstream, the counts of the gRPC calls that are not hooks, and whether calls wait without any progress.
+func (g *generation) callFacts() (others map[string]exhook.OtherCalls, stalled map[string]bool) {
+	others, stalled = make(map[string]exhook.OtherCalls), make(map[string]bool)
 	for name, up := range g.upstreams {
 		if up.calls != nil {
-			counts[name] = up.calls.carrier.Status().OtherCalls()
+			status := up.calls.carrier.Status()
+			others[name], stalled[name] = status.OtherCalls(), status.Stalled
 		}
 	}
-	return counts
-}
-
-// stalledCalls returns for each upstream whether its gRPC calls wait without any progress.
-func (g *generation) stalledCalls() map[string]bool {
-	stalled := make(map[string]bool)
-	for name, up := range g.upstreams {
-		stalled[name] = up.calls != nil && up.calls.carrier.Status().Stalled
-	}
-	return stalled
+	return others, stalled
 }
