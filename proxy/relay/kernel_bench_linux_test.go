@@ -67,6 +67,7 @@ func measureKernel(b *testing.B, total map[string]time.Duration) {
 	r := newRelay(b, 1)
 	defer r.Close()
 	l, message := r.loops[0], make([]byte, 150)
+	l.generations.renew(0, client)
 	measure("control", func(i int) { must.Succeed(b, l.watch(unix.EPOLL_CTL_ADD, near[i], false, 0, 0)) })
 	measure("wait", func(int) { l.poller.poll(0) })
 	for _, fd := range far {

@@ -25,6 +25,8 @@ type loop struct {
 	free  []int32     // slots
 	again []*loopPair // have more to read than fits in one turn
 
+	generations generations // of the slots of pairs and streams
+
 	coroutines int          // have a connection
 	idle       []*coroutine // have no connection
 	runnable   []*coroutine // to be resumed
@@ -191,9 +193,13 @@ func takeFirst[T any](queue *[]T, n int) []T {
 	return first[:n]
 }
 
-// watch starts or changes the events that the loop gets for a socket. The events carry slot and kind.
+// watch starts or changes the events that the loop gets for a socket. The events carry slot, kind and generation.
 func (l *loop) watch(op, fd int, watchWrites bool, slot, kind int32) error {
-	ev := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLPRI | unix.EPOLLRDHUP | unix.EPOLLET&0xffffffff, Fd: slot, Pad: kind}
+	ev := unix.EpollEvent{
+		Events: unix.EPOLLIN | unix.EPOLLPRI | unix.EPOLLRDHUP | unix.EPOLLET&0xffffffff,
+		Fd:     slot,
+		Pad:    l.generations.encode(slot, kind),
+	}
 	if watchWrites {
 		ev.Events |= unix.EPOLLOUT
 	}
@@ -205,18 +211,22 @@ func (l *loop) handle(ev *unix.EpollEvent) {
 		l.poller.clearWake()
 		return
 	}
-	if ev.Pad == streamEvent {
+	kind, isCurrent := l.generations.decode(ev)
+	if !isCurrent {
+		return
+	}
+	if kind == streamEvent {
 		l.handleStream(ev.Fd, ev.Events)
 		return
 	}
 	p := l.pairs[ev.Fd]
 	if p == nil {
-		if s := l.sockets[slotSide{ev.Fd, ev.Pad}]; s != nil { // Otherwise it was closed earlier in this turn.
+		if s := l.sockets[slotSide{ev.Fd, kind}]; s != nil { // Otherwise it has been closed.
 			s.handle(ev.Events)
 		}
 		return
 	}
-	s := &p.sides[ev.Pad]
+	s := &p.sides[kind]
 	if ev.Events&(unix.EPOLLIN|unix.EPOLLPRI|endEvents) != 0 {
 		s.readable = true
 		// A read also ends before an urgent byte (RFC 6093).
@@ -282,6 +292,7 @@ func (l *loop) carry(m *message) {
 		if m.settled[i] {
 			continue
 		}
+		l.generations.renew(p.slot, int32(i))
 		if err := l.watch(op, int(s.fd), p.watchWrites[i], p.slot, int32(i)); err != nil {
 			p.setReason(sideBroke(i), err)
 			p.finish()

@@ -62,6 +62,7 @@ func TestRepliesOfTLSDoNotPileUpForAPeerThatReadsNothing(t *testing.T) {
 	p.loop.Store(r.loops[0])
 	s := &p.sides[client]
 	s.fd = int32(fds[0])
+	r.loops[0].generations.renew(0, client)
 	must.Succeed(t, r.loops[0].watch(unix.EPOLL_CTL_ADD, fds[0], false, 0, client))
 	answer := make([]byte, 100<<10)
 	for range 100 {

@@ -361,7 +361,7 @@ func (p *loopPair) finish() {
 				unix.SetsockoptLinger(int(s.fd), unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
 			}
 		}
-		l.kernel.close(int(s.fd)) // which takes it out of epoll
+		l.kernel.close(int(s.fd)) // This removes it from epoll, unless a copy is open; see generations.
 	}
 	if !p.detached {
 		l.pairs[p.slot] = nil

@@ -65,7 +65,7 @@ type core struct {
 
 type modelSocket struct {
 	core          *core // nil unless a loop watches it
-	slot          int32
+	slot, pad     int32 // as in its events
 	side          int8
 	readable, eof bool
 	flooded       bool // Every read is full.
@@ -217,7 +217,7 @@ func (c *core) turn() {
 	events := buffer[:0]
 	for _, fd := range takeFirst(&c.ready, len(buffer)) {
 		if s := c.socket(int(fd)); s.core == c {
-			events = append(events, unix.EpollEvent{Events: unix.EPOLLIN, Fd: s.slot, Pad: int32(s.side)})
+			events = append(events, unix.EpollEvent{Events: unix.EPOLLIN, Fd: s.slot, Pad: s.pad})
 		}
 	}
 	c.calls += waitCost + time.Duration(len(events))*eventCost
@@ -238,7 +238,8 @@ func (m *Machine) notify(fd int) {
 func (c *core) control(_, op, fd int, ev unix.EpollEvent) error {
 	c.calls += controlCost
 	s := c.socket(fd)
-	if s.core, s.slot, s.side = c, ev.Fd, int8(ev.Pad); op == unix.EPOLL_CTL_DEL {
+	s.core, s.slot, s.pad, s.side = c, ev.Fd, ev.Pad, int8(ev.Pad&kindMask)
+	if op == unix.EPOLL_CTL_DEL {
 		s.core = nil
 	}
 	c.notify(fd)

@@ -57,6 +57,7 @@ func (l *loop) reserveSlot(s *socket) {
 		s.slot, s.side = l.takeSlot(), upstream
 	}
 	l.sockets[slotSide{s.slot, s.side}] = s
+	l.generations.renew(s.slot, s.side)
 }
 
 // forget removes s from the loop's table. It reports whether the loop still watches the socket.

@@ -67,10 +67,8 @@ func (s *loopStream) begin(begin func(Stream) Handler, rest leftOver, registered
 	if registered {
 		op = unix.EPOLL_CTL_MOD
 	}
-	if err := unix.EpollCtl(l.poller.epoll, op, int(s.fd), &unix.EpollEvent{
-		Events: unix.EPOLLIN | unix.EPOLLPRI | unix.EPOLLOUT | unix.EPOLLRDHUP | unix.EPOLLET&0xffffffff,
-		Fd:     s.slot, Pad: streamEvent,
-	}); err != nil {
+	l.generations.renew(s.slot, streamEvent)
+	if err := l.watch(op, int(s.fd), true, s.slot, streamEvent); err != nil {
 		s.lost(os.NewSyscallError("epoll_ctl", err))
 		return
 	}
@@ -292,7 +290,7 @@ func (s *loopStream) finish() {
 	s.gone = true
 	g.streams--
 	s.drop()
-	rawClose(int(s.fd)) // this also removes it from epoll
+	rawClose(int(s.fd)) // This removes it from epoll, unless a copy is open; see generations.
 	l.streams.bySlot[s.slot] = nil
 	l.streams.free = append(l.streams.free, s.slot)
 	if s.tls != nil {
