@@ -2,43 +2,71 @@
 // go test prints packages in the order of its arguments, so a slow one hides all others. The lines and the exit code are those of go test.
 //
 // It ends with a line for each reason why tests were skipped, which go test shows only with -v, and then with the verdict, and the name
-// and the first lines of each test that failed.
+// and the first lines of each test that failed. After a failure, the last line names a file with the whole output.
 package main
 
 import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"slices"
+
+	"github.com/mqedge/mqedge/internal/test/testlog"
 )
 
 func main() {
 	save := flag.String("save-skipped", "", "write the list of the skipped tests to this `file`")
 	only := flag.String("only", "", "run only the tests in this `file` from -save-skipped, and fail if one of them does not run")
 	flag.Parse()
-	code, err := run(flag.Args(), *save, *only)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "gotest:", err)
-		code = 1
-	}
-	os.Exit(code)
+	os.Exit(runAndKeep(os.Stdout, flag.Args(), *save, *only))
 }
 
-func run(args []string, saveFile, onlyFile string) (exitCode int, err error) {
+// runAndKeep runs the tests, and keeps the output of a failed run, because a rare failure may not come again.
+func runAndKeep(out io.Writer, args []string, saveFile, onlyFile string) (exitCode int) {
+	var whole testlog.Buffer
+	both := io.MultiWriter(&whole, out)
+	exitCode, err := run(both, args, saveFile, onlyFile)
+	if err != nil {
+		fmt.Fprintln(both, "gotest:", err)
+		exitCode = 1
+	}
+	if exitCode == 0 {
+		return 0
+	}
+	if file, err := keep(whole.String()); err != nil {
+		fmt.Fprintf(out, "The output could not be kept: %v. TMPDIR selects another directory.\n", err)
+	} else {
+		fmt.Fprintln(out, "The whole output is in", file)
+	}
+	return exitCode
+}
+
+// keep writes the output to a new file, so that no later run replaces it.
+func keep(output string) (name string, err error) {
+	file, err := os.CreateTemp("", "mqedge-test-*.log")
+	if err != nil {
+		return "", err
+	}
+	_, err = file.WriteString(output)
+	return file.Name(), errors.Join(err, file.Close())
+}
+
+func run(out io.Writer, args []string, saveFile, onlyFile string) (exitCode int, err error) {
 	var wanted []testID
 	if onlyFile != "" {
 		if wanted, err = readList(onlyFile); err != nil {
 			return 0, err
 		}
 		if len(wanted) == 0 {
-			fmt.Println("PASSED: no test was skipped, so there is nothing to run")
+			fmt.Fprintln(out, "PASSED: no test was skipped, so there is nothing to run")
 			return 0, nil
 		}
 		args = slices.Concat(args, selecting(wanted))
 	}
-	results, exitCode, err := goTest(args)
+	results, exitCode, err := goTest(out, args)
 	if err != nil {
 		return 0, err
 	}
@@ -46,7 +74,7 @@ func run(args []string, saveFile, onlyFile string) (exitCode int, err error) {
 	if exitCode == 0 && len(results.failures()) > 0 {
 		exitCode = 1
 	}
-	results.print(os.Stdout, exitCode)
+	results.print(out, exitCode)
 	if saveFile != "" {
 		err = writeList(saveFile, results.with("skip"))
 	}
@@ -54,9 +82,9 @@ func run(args []string, saveFile, onlyFile string) (exitCode int, err error) {
 }
 
 // goTest runs go test and prints its output. A test that fails is no error.
-func goTest(args []string) (results *summary, exitCode int, err error) {
+func goTest(out io.Writer, args []string) (results *summary, exitCode int, err error) {
 	test := exec.Command("go", append([]string{"test", "-json"}, args...)...)
-	test.Stderr = os.Stderr
+	test.Stderr = out
 	events, err := test.StdoutPipe()
 	if err != nil {
 		return nil, 0, err
@@ -64,7 +92,7 @@ func goTest(args []string) (results *summary, exitCode int, err error) {
 	if err := test.Start(); err != nil {
 		return nil, 0, err
 	}
-	results = printEvents(os.Stdout, events)
+	results = printEvents(out, events)
 	err = test.Wait()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return results, exit.ExitCode(), nil
