@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -20,7 +19,7 @@ import (
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 
-	"github.com/mqedge/mqedge/internal/test/testneed"
+	"github.com/mqedge/mqedge/internal/test/testbrowser"
 )
 
 var screenshots = flag.String("screenshots", "", "a folder for pictures of the dashboard")
@@ -56,24 +55,7 @@ type browser struct {
 // startBrowser runs the system's Chromium until the test ends. On CI it has to be there.
 func startBrowser(t *testing.T) *browser {
 	t.Helper()
-	path := testneed.Program(t, "chromium", "chromium-browser", "google-chrome")
-	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.ExecPath(path), chromedp.Flag("host-resolver-rules", "MAP evil.example 127.0.0.1"), chromedp.UserDataDir(t.TempDir()))
-	options = append(options, chromedp.WSURLReadTimeout(4*patience)) // it starts slowly on a busy host
-	// Chromium would otherwise emulate a GPU, start a process for each page, and load the pages of its own user interface.
-	options = append(options, chromedp.DisableGPU, chromedp.Flag("disable-software-rasterizer", true), chromedp.Flag("disable-features", unusedFeatures))
-	if os.Geteuid() == 0 {
-		options = append(options, chromedp.NoSandbox) // it refuses to run as root otherwise
-	}
-	allocator, endAllocator := chromedp.NewExecAllocator(context.Background(), options...)
-	ctx, end := chromedp.NewContext(allocator)
-	if err := chromedp.Do(ctx); err != nil {
-		t.Fatalf("chromium: %v", err)
-	}
-	t.Cleanup(func() {
-		_ = chromedp.Cancel(ctx) // waits for its end
-		end()
-		endAllocator()
-	})
+	ctx := testbrowser.Start(t, chromedp.Flag("host-resolver-rules", "MAP evil.example 127.0.0.1"))
 	b := &browser{ctx: ctx}
 	if err := chromedp.Listen(ctx, b.record); err != nil {
 		t.Fatal(err)
@@ -83,9 +65,6 @@ func startBrowser(t *testing.T) *browser {
 	command(p, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: heldPolls})
 	return b
 }
-
-const unusedFeatures = "Translate,BackForwardCache,RenderDocument,SpareRendererForSitePerProcess,OriginKeyedProcessesByDefault,ProactivelySwapBrowsingInstance," +
-	"WebUIOmniboxPopup,WebUIOmniboxAimPopup,InitialWebUI,PreloadTopChromeWebUI"
 
 func (b *browser) record(event any) {
 	b.mu.Lock()

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"io"
 	"net"
 	"net/http"
@@ -9,17 +10,16 @@ import (
 	"os/exec"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
+	"github.com/chromedp/chromedp"
 	paho3 "github.com/eclipse/paho.mqtt.golang"
 	"google.golang.org/grpc/credentials"
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
-	"github.com/mqedge/mqedge/internal/test/testlog"
+	"github.com/mqedge/mqedge/internal/test/testbrowser"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
@@ -105,22 +105,17 @@ func TestMQTTWebSocketDashboardAndHooksShareThePortAsDocumented(t *testing.T) {
 		}
 	})
 	t.Run("browser", func(t *testing.T) {
-		browser := exec.Command(testneed.Program(t, "chromium"), "--headless", "--no-sandbox", "--disable-gpu", "--user-data-dir="+t.TempDir(), "--ignore-certificate-errors",
-			"--host-resolver-rules=MAP * 127.0.0.1", "--remote-debugging-port=0", "https://dash.example.com:"+port+"/page")
-		browser.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-		log := new(testlog.Buffer) // Wait then also waits for the child processes, which write to the temporary folder.
-		browser.Stderr, browser.WaitDelay = log, patience()
-		must.Succeed(t, browser.Start())
-		orphans.watch(t, browser.Process)
-		defer browser.Wait()
-		defer syscall.Kill(-browser.Process.Pid, syscall.SIGKILL)
+		tab := testbrowser.Start(t, chromedp.IgnoreCertErrors, chromedp.Flag("host-resolver-rules", "MAP * 127.0.0.1"))
+		loading, cancel := context.WithTimeout(tab, 6*patience())
+		defer cancel()
+		must.Succeed(t, chromedp.Do(loading, chromedp.Navigate("https://dash.example.com:"+port+"/page")))
 		select {
 		case got := <-fromPage:
 			if got != "32,2,0,0" { // CONNACK
 				t.Errorf("the page got %s", got)
 			}
-		case <-time.After(6 * patience()): // the browser starts slowly on a busy host
-			t.Errorf("the page has sent nothing:\n%s", log.String())
+		case <-loading.Done():
+			t.Error("the page has sent nothing")
 		}
 	})
 	t.Run("HTTP/2", func(t *testing.T) {

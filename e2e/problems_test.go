@@ -21,6 +21,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testbrowser"
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
@@ -174,16 +175,7 @@ func knock(addr string, opening []byte) {
 
 // startPage returns a function that loads a dashboard in the one tab of a browser, and returns the text that an expression makes of it.
 func startPage(t *testing.T, expression string) func(admin string) (string, error) {
-	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.ExecPath(testneed.Program(t, "chromium")),
-		chromedp.UserDataDir(t.TempDir()), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.WSURLReadTimeout(2*patience()))
-	allocator, endAllocator := chromedp.NewExecAllocator(context.Background(), options...)
-	ctx, end := chromedp.NewContext(allocator)
-	t.Cleanup(func() {
-		chromedp.Cancel(ctx) // It waits for the end of the browser.
-		end()
-		endAllocator()
-	})
-	must.Succeed(t, chromedp.Do(ctx))
+	ctx := testbrowser.Start(t)
 	var tab sync.Mutex
 	return func(admin string) (string, error) {
 		tab.Lock()
