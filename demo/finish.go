@@ -2,9 +2,7 @@ package demo
 
 import (
 	"context"
-	"fmt"
 	"net"
-	"slices"
 	"time"
 
 	"github.com/mqedge/mqedge/internal/numtext"
@@ -43,12 +41,15 @@ func (d *demo) drain() {
 	addr, n := d.front.addr().String(), connected(d.fleet.snapshot())
 	d.screen.logf("The edge drains, as on SIGTERM: it stops accepting clients, and closes its %d connections evenly over %v.", n, d.plan.drainOver)
 	began := time.Now()
-	d.front.drain()
-	took := time.Since(began)
-	left := 0
-	gone := until(context.Background(), timeout, func() bool {
-		left = connected(d.fleet.snapshot()) + d.cluster.connections()
-		return left == 0
+	var took time.Duration
+	left, gone := 0, false
+	pause := longestPause(func() {
+		d.front.drain()
+		took = time.Since(began)
+		gone = until(context.Background(), timeout, func() bool {
+			left = connected(d.fleet.snapshot()) + d.cluster.connections()
+			return left == 0
+		})
 	})
 	var ends []time.Duration
 	for _, s := range d.fleet.snapshot() {
@@ -56,9 +57,8 @@ func (d *demo) drain() {
 			ends = append(ends, s.until.Sub(began))
 		}
 	}
-	quarters := inQuarters(ends, d.plan.drainOver)
-	d.screen.logf("The drain took %s and closed %d connections (%s in each quarter of that time); %d are left.",
-		brief(took), len(ends), join(quarters), left)
+	pace := newPace(ends, d.plan.drainOver, pause)
+	d.screen.logf("The drain took %s and closed %d connections (%v); %d are left.", brief(took), len(ends), pace, left)
 	if n == 0 {
 		return
 	}
@@ -66,24 +66,7 @@ func (d *demo) drain() {
 	if err == nil {
 		_ = c.Close()
 	}
-	d.promises.drain.record(gone && err != nil && gradual(quarters),
-		"%d closed in %s (%s in each quarter); %d left; the port is %s",
-		len(ends), brief(took), join(quarters), left, map[bool]string{true: "closed", false: "still open"}[err != nil])
+	d.promises.drain.record(gone && err != nil && pace.isGradual(),
+		"%d closed in %s (%v); %d left; the port is %s",
+		len(ends), brief(took), pace, left, map[bool]string{true: "closed", false: "still open"}[err != nil])
 }
-
-// inQuarters counts the times in each quarter of the whole. Later ones count in the last quarter.
-func inQuarters(times []time.Duration, whole time.Duration) [4]int {
-	var n [4]int
-	for _, t := range times {
-		n[min(max(int(4*t/whole), 0), 3)]++
-	}
-	return n
-}
-
-// gradual returns false if nearly all came at once. It is not stricter, because on a busy machine the devices may
-// notice late.
-func gradual(n [4]int) bool {
-	return 10*slices.Max(n[:]) <= 9*(n[0]+n[1]+n[2]+n[3])
-}
-
-func join(n [4]int) string { return fmt.Sprintf("%d, %d, %d and %d", n[0], n[1], n[2], n[3]) }

@@ -124,10 +124,12 @@ func (d *demo) withdraw(ctx context.Context) {
 	}
 	d.screen.logf("The agent withdraws broker %d, with %d devices on it.", addedBroker+1, len(its))
 	back, left := 0, 0
-	until(ctx, d.plan.drainOver+timeout, func() bool {
-		back, _ = returned(before, d.fleet.snapshot(), its, began)
-		left = len(d.cluster.clientsOf(addedBroker))
-		return back == len(its) && left == 0
+	pause := longestPause(func() {
+		until(ctx, d.plan.drainOver+timeout, func() bool {
+			back, _ = returned(before, d.fleet.snapshot(), its, began)
+			left = len(d.cluster.clientsOf(addedBroker))
+			return back == len(its) && left == 0
+		})
 	})
 	if ctx.Err() != nil {
 		return
@@ -135,32 +137,24 @@ func (d *demo) withdraw(ctx context.Context) {
 	last, now := time.Since(began), d.fleet.snapshot()
 	others := fleetSize - len(its)
 	kept := undisturbed(before, now, its)
-	quarters := inQuarters(disconnectTimes(before, now, its), d.plan.drainOver)
+	pace := newPace(disconnectTimes(before, now, its, began), d.plan.drainOver, pause)
 	_, err := d.front.endpoint(ctx, d.cluster.addr(addedBroker))
 	d.cluster.kill(addedBroker)
-	d.promises.withdrawn.record(back > 0 && back == len(its) && left == 0 && kept == others && err != nil && gradual(quarters),
-		"%d of %d within %s, %s in each quarter of %v; %d of the %d others kept their connection",
-		back, len(its), brief(last), join(quarters), d.plan.drainOver, kept, others)
-	d.screen.logf("%d of its %d devices are on other brokers after %s. They were disconnected over %v (%s in each quarter); %d of the %d other devices kept their connection. "+
+	d.promises.withdrawn.record(back > 0 && back == len(its) && left == 0 && kept == others && err != nil && pace.isGradual(),
+		"%d of %d within %s, %v; %d of the %d others kept their connection",
+		back, len(its), brief(last), pace, kept, others)
+	d.screen.logf("%d of its %d devices are on other brokers after %s (%v); %d of the %d other devices kept their connection. "+
 		"Broker %d has %d clients left and stops.",
-		back, len(its), brief(last), d.plan.drainOver, join(quarters), kept, others, addedBroker+1, left)
+		back, len(its), brief(last), pace, kept, others, addedBroker+1, left)
 }
 
-// disconnectTimes returns when the connections of these devices ended, measured from the first of them.
-func disconnectTimes(before, now []state, whose map[string]bool) []time.Duration {
-	var first time.Time
-	var ends []time.Time
+// disconnectTimes returns how long after began the connections of these devices ended.
+func disconnectTimes(before, now []state, whose map[string]bool, began time.Time) []time.Duration {
+	var ends []time.Duration
 	for i, s := range now {
 		if whose[s.id] && s.until.After(before[i].since) {
-			ends = append(ends, s.until)
-			if first.IsZero() || s.until.Before(first) {
-				first = s.until
-			}
+			ends = append(ends, s.until.Sub(began))
 		}
 	}
-	var after []time.Duration
-	for _, end := range ends {
-		after = append(after, end.Sub(first))
-	}
-	return after
+	return ends
 }

@@ -19,8 +19,9 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
-// goValue matches what fmt makes of a struct, a map, a pointer, a wrong verb and a duration that is not rounded.
-var goValue = regexp.MustCompile(`[ =]&?\{\w|map\[|0x[0-9a-f]{8}|<nil>|%!|\.\d{4,}m?s`)
+// goValue matches what fmt makes of a struct, a map, a pointer, a wrong verb and a duration that is not rounded. It does not match
+// YAML such as {address: x}, which a table shows if it is printed just after a reload.
+var goValue = regexp.MustCompile(`[ =]&?\{\w+([^\w:]|:\S)|map\[|0x[0-9a-f]{8}|<nil>|%!|\.\d{4,}m?s`)
 
 func TestThePlanHasRoundDurations(t *testing.T) {
 	if p := planFor(14 * time.Second); goValue.MatchString(p.drainOver.String() + p.failTimeout.String()) {

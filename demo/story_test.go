@@ -31,23 +31,6 @@ func TestTheStoryFitsIntoItsTime(t *testing.T) {
 	}
 }
 
-func TestADrainThatEndsNearlyAllAtOnceIsNotGradual(t *testing.T) {
-	var times []time.Duration
-	for i := range 48 {
-		times = append(times, time.Duration(i)*time.Second/48)
-	}
-	if n := inQuarters(append(times, 2*time.Second), time.Second); n != [4]int{12, 12, 12, 13} {
-		t.Errorf("quarters %v", n)
-	}
-	for n, want := range map[[4]int]bool{
-		{12, 12, 12, 12}: true, {12, 7, 0, 29}: true, {4, 4, 0, 40}: true, {1, 1, 1, 45}: false, {0, 0, 0, 48}: false, {48, 0, 0, 0}: false,
-	} {
-		if gradual(n) != want {
-			t.Errorf("gradual(%v) = %t", n, !want)
-		}
-	}
-}
-
 func TestWhoReturnedHasANewConnection(t *testing.T) {
 	before := []state{{id: "a", connections: 1, connected: true}, {id: "b", connections: 1, connected: true}, {id: "c", connections: 2, connected: true}}
 	now := []state{
@@ -67,15 +50,15 @@ func TestWhoReturnedHasANewConnection(t *testing.T) {
 	}
 }
 
-func TestDisconnectTimesAreMeasuredFromTheFirst(t *testing.T) {
+func TestDisconnectTimesAreMeasuredFromTheBeginningOfTheDrain(t *testing.T) {
 	before := []state{{id: "a", since: start}, {id: "b", since: start}, {id: "c", since: start}, {id: "d", since: start}}
 	now := []state{
 		{id: "a", until: start.Add(5 * time.Second)}, {id: "b", until: start.Add(3 * time.Second)},
 		{id: "c", until: start.Add(-time.Second)}, // before all this
 		{id: "d", until: start.Add(4 * time.Second)},
 	}
-	got := disconnectTimes(before, now, map[string]bool{"a": true, "b": true, "c": true})
-	if !slices.Equal(got, []time.Duration{2 * time.Second, 0}) {
+	got := disconnectTimes(before, now, map[string]bool{"a": true, "b": true, "c": true}, start.Add(time.Second))
+	if !slices.Equal(got, []time.Duration{4 * time.Second, 2 * time.Second}) {
 		t.Errorf("%v", got)
 	}
 }

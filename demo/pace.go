@@ -1,0 +1,72 @@
+package demo
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+)
+
+// pace describes how the disconnects of a drain were spread over time.
+type pace struct {
+	over     time.Duration // The time over which the edge should spread them.
+	quarters [4]int        // How many came in each quarter of that time.
+	took     time.Duration // The time from the beginning of the drain to the last one.
+	pause    time.Duration // The longest time for which the host did not run the demo meanwhile.
+}
+
+// newPace counts the quarters from the first disconnect, because gossip delays the beginning. Later ones count in the last quarter.
+func newPace(sinceBeginning []time.Duration, over, pause time.Duration) pace {
+	p := pace{over: over, pause: pause}
+	if len(sinceBeginning) == 0 {
+		return p
+	}
+	p.took = slices.Max(sinceBeginning)
+	first := slices.Min(sinceBeginning)
+	for _, t := range sinceBeginning {
+		p.quarters[min(4*(t-first)/over, 3)]++
+	}
+	return p
+}
+
+func (p pace) String() string {
+	n := p.quarters
+	text := fmt.Sprintf("%d, %d, %d and %d in each quarter of %v", n[0], n[1], n[2], n[3], p.over)
+	if p.wasPaused() {
+		text += ", while the busy host paused the demo for " + brief(p.pause)
+	}
+	return text
+}
+
+// isGradual returns false if nearly all disconnects came at once. But the edge rightly catches up after a pause, so then it is only
+// required not to have finished early.
+func (p pace) isGradual() bool {
+	n := p.quarters
+	isSpread := 10*slices.Max(n[:]) <= 9*(n[0]+n[1]+n[2]+n[3])
+	mayHaveCaughtUp := p.wasPaused() && p.took >= p.over/2
+	return isSpread || mayHaveCaughtUp
+}
+
+func (p pace) wasPaused() bool { return p.pause >= p.over/4 }
+
+// longestPause calls f, and returns the longest time for which this process did not run meanwhile.
+func longestPause(f func()) (longest time.Duration) {
+	const interval = 10 * time.Millisecond
+	done, last := make(chan struct{}), time.Now()
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for {
+			select {
+			case <-done:
+				return
+			case <-time.After(interval):
+			}
+			now := time.Now()
+			longest, last = max(longest, now.Sub(last)), now
+		}
+	})
+	f()
+	close(done)
+	watching.Wait()
+	return max(longest, time.Since(last))
+}
