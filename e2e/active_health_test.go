@@ -134,12 +134,13 @@ func TestACheckReportsAPROXYProtocolMismatch(t *testing.T) {
 		if !expects {
 			wrong, right = right, wrong
 		}
+		// The timeout must not fire. A check would then ping, take the close for a sign of life, and report the mismatch anew.
 		config := `
 listeners: {mqtt: {bind: "127.0.0.1:0", upstream: emqx}}
 upstreams:
   emqx:
     send_proxy: %s
-    health: {active: {type: mqtt, interval: 100ms, timeout: 2s, fall: 2}}
+    health: {active: {type: mqtt, interval: 100ms, timeout: 1h, fall: 2}}
     endpoints: %s
 `
 		addresses := endpoints(one.Addr(), two.Addr())
@@ -151,6 +152,8 @@ upstreams:
 		if out, _, _ := run(t, "status", "--admin", e.admin); !strings.Contains(strings.Join(strings.Fields(out), " "), says) {
 			t.Errorf("mqedge status:\n%s", out)
 		}
+		e.awaitLog("PROXY protocol on one side only", one.Addr())
+		e.awaitLog("PROXY protocol on one side only", two.Addr())
 		more := one.probes() + 3
 		eventually(t, func() string {
 			if one.probes() < more {

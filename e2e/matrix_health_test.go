@@ -3,17 +3,24 @@ package e2e
 import (
 	"bufio"
 	"fmt"
+	"net"
 	"net/http"
 )
 
 // healthPathInAShortage uses up the open files, and leaves silent clients in the queue in front of the load balancer's check.
 func healthPathInAShortage(r *rig) {
 	const limit = 128
-	r.start(setup{webSocket: "health_path: /health", prepare: func(e *edge) { e.limitOpenFiles(limit) }})
+	r.start(setup{listener: r.greetingTimeouts("1h"), webSocket: "health_path: /health", prepare: func(e *edge) { e.limitOpenFiles(limit) }})
 	leave := r.overload(limit, 1, hold)
-	for range 20 {
-		r.dialAs(carol)
+	var silent []net.Conn
+	addSilentClients := func() {
+		for range 20 {
+			if c, err := r.dialAs(carol); err == nil {
+				silent = append(silent, c)
+			}
+		}
 	}
+	addSilentClients()
 	ours := r.tls
 	r.tls = r.pki.trusting() // without HTTP/2
 	eventually(r.t, func() string {
@@ -24,12 +31,15 @@ func healthPathInAShortage(r *rig) {
 		}
 		defer response.Body.Close()
 		if response.StatusCode != http.StatusServiceUnavailable {
-			r.dialAs(carol) // It takes the files that are still free.
+			addSilentClients() // They take the files that are still free. On a busy host, the load may have left most of them.
 			return fmt.Sprintf("the check got %s", response.Status)
 		}
 		return ""
 	})
 	r.tls = ours
 	leave()
+	for _, c := range silent {
+		c.Close()
+	}
 	r.awaitServed(bob, reply)
 }
