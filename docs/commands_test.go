@@ -97,7 +97,6 @@ func commands(t *testing.T, page string) []command {
 // The commands run exactly as written, page by page, in namespaces with their own network, processes, /etc and /run. There a
 // stand-in for EMQX listens on port 1883, and mqedge runs with the configuration of the README.
 func TestEveryCommandOfTheDocsRuns(t *testing.T) {
-	t.Parallel()
 	requireTools(t)
 	dir := t.TempDir()
 	must.Succeed(t, program.Build(filepath.Join(dir, "bin", "standin"), "../deploy/standin")) // It creates the directory.

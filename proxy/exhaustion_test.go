@@ -14,13 +14,13 @@ import (
 )
 
 // inChild runs the test by itself in a process whose limits and resolver it may change, and reports whether this is that process.
+// The test must not be parallel, because a starting process keeps the sockets open that other tests close.
 func inChild(t *testing.T) bool {
 	t.Helper()
 	const mark = "MQEDGE_TEST_CHILD"
 	if os.Getenv(mark) != "" {
 		return true
 	}
-	t.Parallel()
 	self, err := os.Executable()
 	must.Succeed(t, err)
 	cmd := exec.Command(self, "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=60s")

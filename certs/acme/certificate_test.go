@@ -76,6 +76,7 @@ func startFront(t *testing.T) *front {
 	return f
 }
 
+// authority starts Pebble. The test must not be parallel, because a starting process keeps the sockets open that other tests close.
 func (f *front) authority(t *testing.T, accounts map[string]string) *pebble.Authority {
 	return pebble.Start(t, pebble.Options{
 		Addresses: []string{"127.0.0.1"}, HTTPPort: f.http.Addr().(*net.TCPAddr).Port, TLSPort: f.tls.Addr().(*net.TCPAddr).Port, Accounts: accounts,
@@ -113,12 +114,10 @@ func (c *Certificate) await(t *testing.T, what string, is func(Status) bool) (s 
 func issued(s Status) bool { return s.State == Issued }
 
 func TestACertificateIsObtainedWithEachChallenge(t *testing.T) {
-	t.Parallel()
 	f := startFront(t)
 	a := f.authority(t, nil)
 	for _, challenge := range []string{"tls-alpn-01", "http-01"} {
 		t.Run(challenge, func(t *testing.T) {
-			t.Parallel()
 			o := options(t, a, challenge, "mqtt.example.com", "broker.example.com")
 			o.Email, o.KeyType = "ops@example.com", RSA2048
 			c := run(t, o, &f.Answers)
@@ -149,7 +148,6 @@ func TestACertificateIsObtainedWithEachChallenge(t *testing.T) {
 }
 
 func TestTheAuthorityDecidesWhenToRenew(t *testing.T) {
-	t.Parallel()
 	f := startFront(t)
 	a := f.authority(t, nil)
 	c := run(t, options(t, a, "http-01", "mqtt.example.com"), &f.Answers)
@@ -164,7 +162,6 @@ func TestTheAuthorityDecidesWhenToRenew(t *testing.T) {
 }
 
 func TestAnExternalAccountIsBound(t *testing.T) {
-	t.Parallel()
 	const key = "zWNDZM6eQGHWpSRTPal5eIUYFTu7EajVIoguysqZ9wG44nMEtx3MUAsUDkMTQ12WAA"
 	f := startFront(t)
 	a := f.authority(t, map[string]string{"customer": key})
@@ -179,7 +176,6 @@ func TestAnExternalAccountIsBound(t *testing.T) {
 }
 
 func TestAnOrderIsRepeatedWhenTheAuthorityIsBack(t *testing.T) {
-	t.Parallel()
 	f := startFront(t)
 	a := f.authority(t, nil)
 	a.Stop()
@@ -197,7 +193,6 @@ func TestAnOrderIsRepeatedWhenTheAuthorityIsBack(t *testing.T) {
 
 // Two processes share a folder: the CA asks the one that has not ordered, too.
 func TestEdgesWithACommonFolderOrderOnceAndAnswerForEachOther(t *testing.T) {
-	t.Parallel()
 	f, other := startFront(t), &Answers{}
 	a := f.authority(t, nil)
 	o := options(t, a, "tls-alpn-01", "mqtt.example.com")

@@ -56,7 +56,6 @@ func TestAnOrderWithoutReplacesCountsAndTheNextAttemptHasTheFieldAgain(t *testin
 }
 
 func TestPebbleRenewsACertificateThatCannotBeReplaced(t *testing.T) {
-	t.Parallel()
 	f := startFront(t)
 	a := f.authority(t, nil)
 	c := New(options(t, a, "http-01", "mqtt.example.com"), &f.Answers, alone{}, slog.New(slog.NewTextHandler(t.Output(), nil)))
