@@ -103,3 +103,24 @@ func TestNodesFollowTheBestEvidence(t *testing.T) {
 		}
 	}
 }
+
+// The one listed endpoint shares the hash with those that are discovered, so a name would change which clients it gets.
+func TestAStrictHashWithDiscoveryGetsNoNodeNames(t *testing.T) {
+	for source, c := range map[string]struct {
+		upstream configs.Upstream
+		want     string
+	}{
+		"none":       {configs.Upstream{}, "e@x"},
+		"dns":        {configs.Upstream{DNS: &configs.DNS{}}, "-"},
+		"gossip":     {configs.Upstream{Gossip: "emqx"}, "-"},
+		"kubernetes": {configs.Upstream{Kubernetes: &configs.Kubernetes{}}, "-"},
+	} {
+		config, brokers := configOf("a mqtt strict x:1883")
+		u := config.Upstreams["a"]
+		u.DNS, u.Gossip, u.Kubernetes = c.upstream.DNS, c.upstream.Gossip, c.upstream.Kubernetes
+		nodes, _ := New(config, Evidence{Brokers: brokers, Reported: map[string]string{"x:1883": "e@x"}}).Endpoints(nil)
+		if got := describe(config, nodes); got != c.want {
+			t.Errorf("with the source %s, the node is %q, want %q", source, got, c.want)
+		}
+	}
+}

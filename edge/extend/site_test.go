@@ -60,6 +60,10 @@ func TestEachKindOfSiteGetsItsFiles(t *testing.T) {
 			settings: survey.Settings{EMQXNames: texts{"127.0.0.1:1884": "emq1@a"}},
 			has:      texts{"agent.yaml": `name: emq1@a, node: "node1"`},
 		},
+		"a node keeps its weight": {
+			upstream: "endpoints: [{address: 127.0.0.1:1884, weight: 3}]", setup: gossip,
+			has: texts{"agent.yaml": "weight: 3"},
+		},
 		"a backup stays one": {
 			upstream: "endpoints: [127.0.0.1:1884, {address: 127.0.0.1:1885, backup: true}]", setup: gossip,
 			has: texts{"agent.yaml": ":1884", "said": "keep 127.0.0.1:1885"}, lacks: texts{"agent.yaml": ":1885"},

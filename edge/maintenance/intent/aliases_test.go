@@ -137,6 +137,16 @@ func TestARemovedHostNameDoesNotPassItsDrainToANewEndpointAtItsIPAddress(t *test
 	}
 }
 
+func TestANodeAtALoopbackAddressStaysDrainedWhenItsHostGetsAnotherAddress(t *testing.T) {
+	for _, endpoint := range []string{"a 127.0.0.1:1 static n1", "a 127.0.0.1:1 static"} {
+		e := newEdge(t, "one")
+		e.onHost("10.0.0.1", "a 127.0.0.1:1 static n1")
+		e.drain(Target{Node: "n1"}, false)
+		e.onHost("10.0.0.2", endpoint)
+		e.wantDrained("a 127.0.0.1:1")
+	}
+}
+
 func TestTheDrainOfANodeSparesAnotherNodeAtTheLoopbackAddressOfAnotherHost(t *testing.T) {
 	one, two := pair(t)
 	one.onHost("10.0.0.1", "a 127.0.0.1:1 static n1")
