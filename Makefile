@@ -30,27 +30,31 @@ LIBCRYPTO_BASE ?= gcr.io/distroless/base-debian13
 
 # go test, with each package printed when it ends. `make lint` runs vet, which would add a pass over all dependencies here.
 # Tests wait much of the time, so more packages and tests run at once than the host has cores. Package e2e chooses its own -parallel.
-# The compiler and the linker get the time that tests leave, because only tests have timers that fire if they wait too long for a core.
-GO_TEST    = $(GO) run ./e2e/gotest $(GOTEST_FLAGS) -- -vet=off -toolexec nice -timeout 30m -p $(TEST_JOBS)
-TEST_JOBS ?= 6
+# The compiler and the linker have a lower priority, because only tests have timers that fire if they wait too long for a core.
+# Several of them run at once, so more than one thread each would only add to the load.
+GO_TEST    = $(GO) run ./e2e/gotest $(GOTEST_FLAGS) -- -vet=off -toolexec 'env GOMAXPROCS=1 nice -n 5' -timeout 30m -p $(TEST_JOBS)
+TEST_JOBS ?= 5
 
-# Packages start in the order of the arguments, so those that take longest come first.
-LONGEST_UNITS    = ./edge ./proxy/relay ./proxy ./exhook ./edge/maintenance ./configs ./edge/problems
-LONGEST_PACKAGES = ./e2e ./docs ./discovery/gossip ./admin ./demo ./proxy/probe ./certs ./certs/acme $(LONGEST_UNITS) ./cmd/mqedge
+# Packages start in the order of the arguments, so those that take longest come first. The two that keep most threads busy, proxy/relay
+# and proxy, are far apart.
+LONGEST_UNITS    = ./edge ./exhook ./edge/delivery ./proxy/web ./proxy ./edge/upgrade/container ./proxy/dial ./edge/maintenance ./configs
+LONGEST_PACKAGES = ./e2e ./proxy/relay ./proxy/probe ./demo ./discovery/gossip ./certs/acme ./docs ./admin ./certs $(LONGEST_UNITS) ./cmd/mqedge
 # The benchmark is a program beside the product, with many small packages to link. `make test-long` tests it.
 PRODUCT_PACKAGES = $$(go list ./... | grep -Ev '/bench(/|$$)')
-# What `make unit` leaves to `make test`: packages and tests that start other programs or wait for real timers.
+# What `make unit` leaves out: the long scenarios, and packages and tests that start other programs or wait for real timers.
 SLOW_PACKAGES    = /(proxy/probe|bench.*|certs|certs/acme|cmd/mqedge|demo.*|discovery/gossip|e2e.*)$$
-SLOW_TESTS       = TestTheDashboard|TestEveryCommandOfTheDocsRuns|TestUnderLoad
+SLOW_TESTS       = TestTheDashboard|TestEveryCommandOfTheDocsRuns|TestUnderLoad|$(LONG_TESTS)
 # The tests that run released versions. Building those takes a fifth of the time of all tests, so they are left to `make test-long`.
 COMPAT_TESTS     = TestCompat
 # The tests that start containers, which `make test` must not do on the Docker Engine of a newcomer.
 DOCKER_TESTS     = TestDocker
 # The tests that run the program with libcrypto. Its build tag makes Go compile most packages again.
 LIBCRYPTO_TESTS  = TestLibcrypto
-# The tests whose size depends on MQEDGE_TEST_LONG, and their packages.
-LONG_TESTS       = Soak|Simulat|EveryCommandOfTheDocs
-LONG_PACKAGES    = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func Test[A-Za-z0-9]*($(LONG_TESTS))' .)))
+# The scenarios that take too much time, or too many ports, for `make test`.
+LONG_TESTS       = TestLong
+# The tests whose size depends on MQEDGE_TEST_LONG.
+SAMPLED_TESTS    = Soak|Simulat|EveryCommandOfTheDocs
+LONG_PACKAGES    = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func ($(LONG_TESTS)|Test[A-Za-z0-9]*($(SAMPLED_TESTS)))' .)))
 
 # $(call wanted,NAME) is a command that fails if MQEDGE_TEST_WITHOUT switches NAME off, as it does in package internal/test/testneed.
 comma  := ,
@@ -79,22 +83,22 @@ install: $(FIRST_BUILD) $(filter build,$(MAKECMDGOALS)) ## the result of build, 
 demo: mqedge ## the product at work on loopback, until Ctrl-C
 	./mqedge demo
 
-unit: ## the quick tests, for use while working: under a minute once they are compiled
-	$(GO_TEST) -skip '$(SLOW_TESTS)' $(LONGEST_UNITS) $$(go list ./... | grep -Ev '$(SLOW_PACKAGES)')
+unit: ## the quick tests, for use while working: about a minute once they are compiled
+	$(GO_TEST) -skip '$(SLOW_TESTS)' ./proxy ./proxy/relay $(LONGEST_UNITS) $$(go list ./... | grep -Ev '$(SLOW_PACKAGES)')
 
 # Most tests and the programs that they start have small heaps, which Go would collect all the time.
 unit test test-skipped: export GOGC ?= 400
 
 test: GOTEST_FLAGS = -save-skipped '$(SKIPPED_TESTS)'
-test: mqedge ## every test of the current version that needs no container, end to end too; ends with what it could not test, and its verdict
-	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -skip '^($(COMPAT_TESTS)|$(DOCKER_TESTS)|$(LIBCRYPTO_TESTS))' $(LONGEST_PACKAGES) $(PRODUCT_PACKAGES)
+test: mqedge ## tests of every feature, end to end too, without containers; ends with what it could not test, and its verdict
+	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -skip '^($(LONG_TESTS)|$(COMPAT_TESTS)|$(DOCKER_TESTS)|$(LIBCRYPTO_TESTS))' $(LONGEST_PACKAGES) $(PRODUCT_PACKAGES)
 
 test-skipped: GOTEST_FLAGS = -only '$(or $(SKIPPED_TESTS),$(error set SKIPPED_TESTS to the same file as for make test))'
 test-skipped: mqedge ## the tests that `make test SKIPPED_TESTS=FILE` has skipped
 	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1
 
-test-long: mqedge ## the soaks and simulations at their full size, the tests with released versions, and those of the benchmark
-	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" MQEDGE_TEST_LONG=1 $(GO_TEST) -count=1 -run '$(LONG_TESTS)|^$(COMPAT_TESTS)' ./e2e $(LONG_PACKAGES)
+test-long: mqedge ## the long scenarios, the soaks and simulations at their full size, the tests with released versions, and those of the benchmark
+	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" MQEDGE_TEST_LONG=1 $(GO_TEST) -count=1 -run '$(SAMPLED_TESTS)|^($(LONG_TESTS)|$(COMPAT_TESTS))' ./e2e $(LONG_PACKAGES)
 	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 ./bench/...
 
 test-libcrypto: ## the signer and the program of build-libcrypto, against this host's library

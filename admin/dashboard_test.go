@@ -25,11 +25,20 @@ import (
 
 // TestTheDashboard looks at the page in a real browser.
 func TestTheDashboard(t *testing.T) {
-	b := startBrowser(t)
-	for name, test := range map[string]func(*testing.T, *browser){
-		"shows all there is and asks nobody else":                    showsAll,
+	runInBrowser(t, map[string]func(*testing.T, *browser){
+		"shows all there is and asks nobody else":        showsAll,
+		"shows the edge's problems, and none of its own": showsProblems,
+		"drains and enables after asking":                drains,
+		"shows hostile text as text":                     showsText,
+		"takes a token and forgets it":                   takesToken,
+		"cannot be used by pages of others":              resistsOthers,
+		"is read-only where nobody may change things":    isReadOnly,
+	})
+}
+
+func TestLongTheDashboardInDetail(t *testing.T) {
+	runInBrowser(t, map[string]func(*testing.T, *browser){
 		"shows an endpoint that goes down, and why":                  showsChanges,
-		"shows the edge's problems, and none of its own":             showsProblems,
 		"says when the edge has no list of problems":                 saysTheListIsUnavailable,
 		"has problems and nodes on the first screen":                 beginsWithProblemsAndNodes,
 		"plots ten minutes or a day over a time axis":                showsHistory,
@@ -39,7 +48,6 @@ func TestTheDashboard(t *testing.T) {
 		"groups ports and problems by node":                          groupsByNode,
 		"drains a node from its row":                                 drainsNodeFromItsRow,
 		"warns by the target of a drain":                             warnsByTarget,
-		"drains and enables after asking":                            drains,
 		"says how many clients a drain will disconnect":              forecastsDrains,
 		"drains and enables a whole node":                            drainsNode,
 		"recognises a manual drain whatever its reason says":         recognisesManualDrains,
@@ -50,12 +58,8 @@ func TestTheDashboard(t *testing.T) {
 		"shows client ids that reconnect often":                      showsReconnects,
 		"shows the history of a device":                              showsDeviceHistory,
 		"shows limits, and knows when it is the only edge":           standsAlone,
-		"takes a token and forgets it":                               takesToken,
 		"asks for the token if reading is protected":                 asksForTokenToRead,
 		"offers no changes with the read token":                      takesReadToken,
-		"is read-only where nobody may change things":                isReadOnly,
-		"shows hostile text as text":                                 showsText,
-		"cannot be used by pages of others":                          resistsOthers,
 		"says when mqedge is away, and recovers":                     recovers,
 		"claims nothing before the first status":                     claimsNothingBeforeTheFirstStatus,
 		"says how an upgrade goes":                                   followsAnUpgrade,
@@ -66,7 +70,12 @@ func TestTheDashboard(t *testing.T) {
 		"fits on a telephone":                                        fits,
 		"can be read in light and in dark":                           canBeRead,
 		"has a name for everything that can be used, and a landmark": hasNames,
-	} {
+	})
+}
+
+func runInBrowser(t *testing.T, tests map[string]func(*testing.T, *browser)) {
+	b := startBrowser(t)
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) { test(t, b) })
 	}
 }

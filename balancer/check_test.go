@@ -213,7 +213,7 @@ func (p *partlyHung) Probe(ctx context.Context, addr string) error {
 	return nil
 }
 
-func TestTheIntervalHoldsForThousandsOfEndpointsOfWhichManyHang(t *testing.T) {
+func TestLongTheIntervalHoldsForThousandsOfEndpointsOfWhichManyHang(t *testing.T) {
 	for hung, wantLate := range map[int]bool{60: false, 1000: false, 5000: true} {
 		synctest.Test(t, func(t *testing.T) {
 			all := numbered(5000)

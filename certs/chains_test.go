@@ -15,7 +15,7 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
-func TestLaterCRLsApplyToTheChainsOfFullAndResumedHandshakes(t *testing.T) {
+func TestLongLaterCRLsApplyToTheChainsOfFullAndResumedHandshakes(t *testing.T) {
 	large, server, files := newLargeChain(t), testcert.NewCA(t), newFolder(t)
 	base := Options{
 		Certificates:  []KeyPair{issue(t, server, ca.Leaf{DNSNames: []string{"edge.example"}})},

@@ -30,7 +30,7 @@ func TestLoadSaysWhatIsWrongWithAFileItCannotRead(t *testing.T) {
 	}
 }
 
-func TestAFileMayHaveThousandsOfEndpoints(t *testing.T) {
+func TestLongAFileMayHaveThousandsOfEndpoints(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("listeners: {mqtt: {bind: \":1883\", upstream: emqx}}\nupstreams:\n  emqx:\n    endpoints:\n")
 	for i := range 65_000 {

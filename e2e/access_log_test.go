@@ -103,7 +103,7 @@ func awaitText(t testing.TB, file string) string {
 	return string(text)
 }
 
-func TestARotationNeitherLosesNorRepeatsLines(t *testing.T) {
+func TestLongARotationNeitherLosesNorRepeatsLines(t *testing.T) {
 	t.Parallel()
 	const rotations = 20
 	node := startFake(t, acknowledge)

@@ -54,7 +54,7 @@ func (e *acmeEdge) terminate() {
 	e.exit()
 }
 
-func TestAStolenKeyIsReplacedOnAllEdgesAndNeverReachesAnAgent(t *testing.T) {
+func TestLongAStolenKeyIsReplacedOnAllEdgesAndNeverReachesAnAgent(t *testing.T) {
 	t.Parallel()
 	c := newACMECluster(t, mqedge)
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}

@@ -59,7 +59,7 @@ func freePortAt(t *testing.T, host string) int {
 	return int(testport.ReserveAt(t, host).Port())
 }
 
-func TestEdgesShareTheCertificateOfACAThroughADirectory(t *testing.T) {
+func TestLongEdgesShareTheCertificateOfACAThroughADirectory(t *testing.T) {
 	t.Parallel()
 	edgesShareCertificate(t, "http-01", "")
 }
@@ -159,7 +159,7 @@ upstreams:
 	must.Succeed(t, device.ping())
 }
 
-func TestAnEdgeStartsWithoutTheCAAndTellsWhy(t *testing.T) {
+func TestLongAnEdgeStartsWithoutTheCAAndTellsWhy(t *testing.T) {
 	t.Parallel()
 	a := pebble.Start(t, pebble.Options{Addresses: []string{"127.0.0.1"}})
 	a.Stop()
@@ -196,7 +196,7 @@ upstreams:
 	})
 }
 
-func TestTheCertificateStaysInUseUntilThatForNewNamesIsIssued(t *testing.T) {
+func TestLongTheCertificateStaysInUseUntilThatForNewNamesIsIssued(t *testing.T) {
 	t.Parallel()
 	c, dir, node := newCluster(t), t.TempDir(), startFake(t, acknowledge)
 	host := c.net + "11"

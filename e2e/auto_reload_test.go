@@ -72,7 +72,7 @@ func TestAutoReloadFollowsAConfigMapAcrossAnUpgrade(t *testing.T) {
 	}
 }
 
-func TestAutoReloadKeepsTheConfigurationUntilTheNewOneWorks(t *testing.T) {
+func TestLongAutoReloadKeepsTheConfigurationUntilTheNewOneWorks(t *testing.T) {
 	t.Parallel()
 	node := startFake(t, acknowledge)
 	good := reloading(true, "first", node)
@@ -96,7 +96,7 @@ func TestAutoReloadKeepsTheConfigurationUntilTheNewOneWorks(t *testing.T) {
 	e.awaitListener("second")
 }
 
-func TestReloadsTurnAutoReloadOnAndOff(t *testing.T) {
+func TestLongReloadsTurnAutoReloadOnAndOff(t *testing.T) {
 	t.Parallel()
 	node := startFake(t, acknowledge)
 	e := start(t, reloading(false, "first", node))

@@ -17,7 +17,7 @@ const outageLength = 70 * time.Second
 type badSituation struct {
 	name       string
 	roundTrip  time.Duration // It applies to the devices' link.
-	quick      bool          // Whether it takes only seconds, so that `make test` can run it.
+	quick      bool          // Whether it takes only seconds, so that it also runs without MQEDGE_TEST_LONG.
 	twoBrokers bool          // Whether the proxies have a backup, which the brokerLink also leads to.
 	happen     func(*badNetwork)
 }
@@ -34,7 +34,7 @@ var badSituations = []badSituation{
 
 // The same devices run behind mqedge and behind nginx, both with default settings. A device is kept if it gets its messages, has needed
 // no other connection, and the broker has not seen it leave.
-func TestOnSimulatedBadNetworksNoDeviceIsLostThatNginxKeeps(t *testing.T) {
+func TestLongOnSimulatedBadNetworksNoDeviceIsLostThatNginxKeeps(t *testing.T) {
 	t.Parallel()
 	// The situations wait nearly all the time. With t.Parallel they would queue behind other tests for the places of -parallel.
 	var running sync.WaitGroup

@@ -141,7 +141,7 @@ func TestAFullEndpointIsSkippedAndAFullUpstreamRefuses(t *testing.T) {
 	mustConnect(t, e.addr("mqtt"), nil, "next")
 }
 
-func TestARebalanceReunitesClientsThatMustMeet(t *testing.T) {
+func TestLongARebalanceReunitesClientsThatMustMeet(t *testing.T) {
 	t.Parallel()
 	a, b := startFake(t, acknowledge).address(), startFake(t, acknowledge).address()
 	for name, policy := range map[string]string{"first": "first", "hash": "hash, hash_key: source_ip, hash_strict: true"} {

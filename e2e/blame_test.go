@@ -23,7 +23,7 @@ func TestAWebServerAmongTheEndpointsLosesNoClient(t *testing.T) {
 	e.awaitLog("endpoint is down", web.address(), "it looks like HTTP")
 }
 
-func TestAHangingNodeIsEjectedBeforeItsClientTimesOutAndRestored(t *testing.T) {
+func TestLongAHangingNodeIsEjectedBeforeItsClientTimesOutAndRestored(t *testing.T) {
 	t.Parallel()
 	var hung atomic.Bool
 	hung.Store(true)

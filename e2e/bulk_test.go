@@ -29,7 +29,7 @@ func digest(t testing.TB, r io.Reader) []byte {
 	return h.Sum(nil)
 }
 
-func Test64MiBPassThroughTLSInBothDirections(t *testing.T) {
+func TestLong64MiBPassThroughTLSInBothDirections(t *testing.T) {
 	t.Parallel()
 	const up, down = 1, 2
 	pki := newAuthority(t)

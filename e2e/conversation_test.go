@@ -17,7 +17,7 @@ var (
 
 // Each conversation is played twice: directly with a broker, and through an edge that runs the file of `init --live-moves`. Its clients must
 // observe the same, except for the differences in conversation_rules_test.go.
-func TestSimulatedConversationsAreTheSameThroughTheFileOfInit(t *testing.T) {
+func TestLongSimulatedConversationsAreTheSameThroughTheFileOfInit(t *testing.T) {
 	t.Parallel()
 	for name, sessionExpiry := range map[string]time.Duration{"default": 0, "session-expiry": 2 * time.Hour} {
 		t.Run(name, func(t *testing.T) {

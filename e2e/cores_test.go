@@ -37,7 +37,7 @@ upstreams:
 	}
 }
 
-func TestQuietDevicesAreServedBesideBusyLoopsScrapesCollectionsAndAnUpgrade(t *testing.T) {
+func TestLongQuietDevicesAreServedBesideBusyLoopsScrapesCollectionsAndAnUpgrade(t *testing.T) {
 	const consumers = 2 // They fill two cores, so the test does not run in parallel with others.
 	e := newUpgradable(t, fmt.Sprintf(`
 listeners:

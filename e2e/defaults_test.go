@@ -32,7 +32,7 @@ upstreams:
 
 // The silent clients would keep their places for the whole test if only their timeout ended them. A limit that they do not reach
 // must not change that.
-func TestSilentClientsDoNotLockADeviceOut(t *testing.T) {
+func TestLongSilentClientsDoNotLockADeviceOut(t *testing.T) {
 	t.Parallel()
 	node := startFake(t, acknowledge)
 	e := newEdge(t, fmt.Sprintf(`

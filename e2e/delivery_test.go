@@ -78,7 +78,7 @@ func (e *edge) connectSix(prefix string, n *broker.Node) int {
 	return e.endpoint("emqx", n.Addr()).Connects - before
 }
 
-func TestANodeOutsideItsClusterGetsNoClientsAcrossAReloadAndAnUpgrade(t *testing.T) {
+func TestLongANodeOutsideItsClusterGetsNoClientsAcrossAReloadAndAnUpgrade(t *testing.T) {
 	t.Parallel()
 	for checked, fault := range map[string]broker.Fault{"emqx": broker.Alone, "ws": broker.NotDelivering} {
 		t.Run(checked, func(t *testing.T) {
@@ -161,7 +161,7 @@ func TestCloseDisconnectsTheClientsOfANodeOutsideItsCluster(t *testing.T) {
 	e.awaitActive("mqtt", 4)
 }
 
-func TestARefusedDeliveryCheckOnlyReportsWhatToAllow(t *testing.T) {
+func TestLongARefusedDeliveryCheckOnlyReportsWhatToAllow(t *testing.T) {
 	t.Parallel()
 	c := startCheckedCluster(t)
 	c.nodes[2].SetFault(broker.Alone)
@@ -179,7 +179,7 @@ func TestARefusedDeliveryCheckOnlyReportsWhatToAllow(t *testing.T) {
 	}
 }
 
-func TestTwoEdgesCheckOneClusterWithoutDisturbingEachOther(t *testing.T) {
+func TestLongTwoEdgesCheckOneClusterWithoutDisturbingEachOther(t *testing.T) {
 	t.Parallel()
 	c := startCheckedCluster(t)
 	first, second := start(t, c.config("emqx", checkLogin)), start(t, c.config("emqx", checkLogin))
@@ -194,7 +194,7 @@ func TestTwoEdgesCheckOneClusterWithoutDisturbingEachOther(t *testing.T) {
 	}
 }
 
-func TestARestartedNodeGetsNoClientsBeforeItIsHeard(t *testing.T) {
+func TestLongARestartedNodeGetsNoClientsBeforeItIsHeard(t *testing.T) {
 	t.Parallel()
 	cluster, at := broker.NewCluster(), testport.ReserveAt(t, "127.0.0.3")
 	c := &checkedCluster{}

@@ -193,8 +193,8 @@ func (c *comparison) importAndStart(t *testing.T, text string) (notes string, sw
 	}
 }
 
-// TestAnImportKeepsTheSameSimulatedClientsTogether compares mqedge with nginx and HAProxy, which are the only oracle.
-func TestAnImportKeepsTheSameSimulatedClientsTogether(t *testing.T) {
+// TestLongAnImportKeepsTheSameSimulatedClientsTogether compares mqedge with nginx and HAProxy, which are the only oracle.
+func TestLongAnImportKeepsTheSameSimulatedClientsTogether(t *testing.T) {
 	t.Parallel()
 	for _, o := range originals() {
 		t.Run(o.name, func(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestAnImportSendsTheSameHost compares the Host or :authority that endpoints get. Each case is a server with its own port.
-func TestAnImportSendsTheSameHost(t *testing.T) {
+// TestLongAnImportSendsTheSameHost compares the Host or :authority that endpoints get. Each case is a server with its own port.
+func TestLongAnImportSendsTheSameHost(t *testing.T) {
 	t.Parallel()
 	const (
 		upgrade = "proxy_http_version 1.1; proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection upgrade;"

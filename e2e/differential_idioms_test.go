@@ -66,7 +66,7 @@ func haproxyIdioms() (frame string, all []idiom) {
 		}
 }
 
-func TestImportedIdiomsServeSimulatedClientsTheSamePathsAsTheOriginal(t *testing.T) {
+func TestLongImportedIdiomsServeSimulatedClientsTheSamePathsAsTheOriginal(t *testing.T) {
 	t.Parallel()
 	for _, o := range originals() {
 		t.Run(o.name, func(t *testing.T) {

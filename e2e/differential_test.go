@@ -48,7 +48,7 @@ func originals() []original {
 	}
 }
 
-func TestAnImportAdmitsOnlySimulatedClientsThatTheOriginalAdmits(t *testing.T) {
+func TestLongAnImportAdmitsOnlySimulatedClientsThatTheOriginalAdmits(t *testing.T) {
 	t.Parallel()
 	for _, o := range originals() {
 		t.Run(o.name, func(t *testing.T) {

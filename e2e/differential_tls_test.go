@@ -77,8 +77,8 @@ func (d tlsDevice) connect(t *testing.T, h *host, openssl string) (r tlsResult) 
 	return r
 }
 
-// TestAnImportServesTheSameSimulatedTLSDevices compares mqedge with nginx and HAProxy, which are the only oracle. A difference needs its note.
-func TestAnImportServesTheSameSimulatedTLSDevices(t *testing.T) {
+// TestLongAnImportServesTheSameSimulatedTLSDevices compares mqedge with nginx and HAProxy, which are the only oracle. A difference needs its note.
+func TestLongAnImportServesTheSameSimulatedTLSDevices(t *testing.T) {
 	t.Parallel()
 	const (
 		nginx = `error_log stderr; events {}

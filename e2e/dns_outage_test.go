@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestClientsAreServedDuringADNSOutage(t *testing.T) {
+func TestLongClientsAreServedDuringADNSOutage(t *testing.T) {
 	t.Parallel()
 	n := newInternet(t, "names", 2)
 	at, node := n.hosts[0], n.hosts[1]

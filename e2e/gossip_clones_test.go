@@ -9,7 +9,7 @@ import (
 	"github.com/mqedge/mqedge/demo/broker"
 )
 
-func TestClonedHostsAreAProblemUntilTheirNodesAreRenamed(t *testing.T) {
+func TestLongClonedHostsAreAProblemUntilTheirNodesAreRenamed(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	e := c.prepare(c.section("") + "listeners: {mqtt: {bind: 127.0.0.1:0, upstream: emqx}}\nupstreams: {emqx: {gossip: emqx, send_proxy: v2}}\n")

@@ -110,7 +110,7 @@ func TestTheGossipKeyCanBeReplacedWithoutARestart(t *testing.T) {
 	e.awaitEndpoints("emqx", node.address(), stranger.address())
 }
 
-func TestAReloadCanRemoveAndAddGossip(t *testing.T) {
+func TestLongAReloadCanRemoveAndAddGossip(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	fixed, node := startFake(t, acknowledge), startFake(t, acknowledge)

@@ -59,7 +59,7 @@ func (e *edge) awaitDrain(upstream, address, reason string) {
 	})
 }
 
-func TestAManualDrainAppliesToEveryEdgeAndCanBeEndedOnAny(t *testing.T) {
+func TestLongAManualDrainAppliesToEveryEdgeAndCanBeEndedOnAny(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	a, b := startFake(t, acknowledge), startFake(t, acknowledge)
@@ -118,7 +118,7 @@ func TestAManualDrainAppliesToEveryEdgeAndCanBeEndedOnAny(t *testing.T) {
 	second.awaitDrain("emqx", a.address(), "")
 }
 
-func TestADrainCanBeLocalAndCanPrecedeItsEndpoint(t *testing.T) {
+func TestLongADrainCanBeLocalAndCanPrecedeItsEndpoint(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	a, b, late := startFake(t, acknowledge), startFake(t, acknowledge), startFake(t, acknowledge)

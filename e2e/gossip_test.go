@@ -113,7 +113,7 @@ func (e *edge) awaitEndpoints(upstream string, want ...string) {
 
 const mqttCheck = `{type: mqtt, interval: 200ms, timeout: 20s}`
 
-func TestEndpointsFollowTheAnnouncementsOfAgents(t *testing.T) {
+func TestLongEndpointsFollowTheAnnouncementsOfAgents(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	a, b, late, stranger := startBroker(t), startBroker(t), startBroker(t), startBroker(t)
@@ -235,7 +235,7 @@ upstreams:
 	e.awaitEndpoints("emqx", there.Addr(), address)
 }
 
-func TestAReloadChangesAnnouncementsAndGossipSettings(t *testing.T) {
+func TestLongAReloadChangesAnnouncementsAndGossipSettings(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	a, b := startBroker(t), startBroker(t)

@@ -128,7 +128,7 @@ func copyOf(config *tls.Config) *tls.Config {
 	return c
 }
 
-func TestOpenSSLResumesOnAnotherEdgeOfTheCluster(t *testing.T) {
+func TestLongOpenSSLResumesOnAnotherEdgeOfTheCluster(t *testing.T) {
 	t.Parallel()
 	openssl := testneed.Program(t, "openssl")
 	c := newCluster(t)

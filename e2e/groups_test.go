@@ -109,7 +109,7 @@ func TestAGroupIsFoundDisconnectedAndBlockedOnAllEdges(t *testing.T) {
 	all[1].wantLogin("evil-1", "acme", false)
 }
 
-func TestTheBlockOfAGroupSurvivesAReloadAnUpgradeAndARestart(t *testing.T) {
+func TestLongTheBlockOfAGroupSurvivesAReloadAnUpgradeAndARestart(t *testing.T) {
 	t.Parallel()
 	config := fmt.Sprintf("listeners: {mqtt: {bind: \"127.0.0.1:0\", upstream: emqx}}\nupstreams: {emqx: {endpoints: %s}}\nstate_file: state\n",
 		endpoints(startFake(t, acknowledge).address()))

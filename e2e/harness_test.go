@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-func TestAWrittenProgramStartsWhileOtherTestsFork(t *testing.T) {
+func TestLongAWrittenProgramStartsWhileOtherTestsFork(t *testing.T) {
 	t.Parallel()
 	script := []byte("#!/bin/sh\nexit\n" + strings.Repeat("#", 256<<10))
 	var writers sync.WaitGroup

@@ -89,7 +89,7 @@ func TestAClientReachesTheSameEndpointOnEveryEdgeAndAfterAReload(t *testing.T) {
 	}
 }
 
-func TestClientsWithTheSameHashKeyShareAnEndpoint(t *testing.T) {
+func TestLongClientsWithTheSameHashKeyShareAnEndpoint(t *testing.T) {
 	t.Parallel()
 	pki := newAuthority(t)
 	pair := pki.server()

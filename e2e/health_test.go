@@ -46,7 +46,7 @@ func TestAClientIsRefusedAfterAllTriesFail(t *testing.T) {
 }
 
 // The dead endpoints have no clients, so least_conn prefers them. A client meets more of them than it has tries.
-func TestNoClientIsRefusedWhenFourOfFiveEndpointsDie(t *testing.T) {
+func TestLongNoClientIsRefusedWhenFourOfFiveEndpointsDie(t *testing.T) {
 	t.Parallel()
 	var brokers []*fake
 	var addresses []string

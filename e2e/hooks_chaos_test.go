@@ -192,7 +192,7 @@ func (tr *traffic) awaitEarlier(t testing.TB) {
 }
 
 // It is not parallel, because healthy hook servers must respond within a real timeout.
-func TestSoakEveryCallIsAnsweredDespiteFailingProviders(t *testing.T) {
+func TestLongSoakEveryCallIsAnsweredDespiteFailingProviders(t *testing.T) {
 	a, b, c := startUnreliable(t, "127.0.0.1:0"), startUnreliable(t, "127.0.0.1:0"), startUnreliable(t, "127.0.0.1:0")
 	all := []*provider{a.provider, b.provider, c.provider}
 	e := start(t, hooking("health: {passive: {fail_timeout: 1s}}, exhook: {timeout: 2s, retries: 2, hedge_after: 200ms}", all...))

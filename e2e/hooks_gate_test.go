@@ -253,7 +253,7 @@ func TestStatusAndDoctorSayWhereAMatchIsNotCertain(t *testing.T) {
 	}
 }
 
-func TestUnusedHooksAreAProblemUntilANodeLoadsThemAtTheEdgeOrAtASidecar(t *testing.T) {
+func TestLongUnusedHooksAreAProblemUntilANodeLoadsThemAtTheEdgeOrAtASidecar(t *testing.T) {
 	t.Parallel()
 	for _, place := range []string{"edge", "sidecar"} {
 		t.Run(place, func(t *testing.T) {

@@ -64,7 +64,7 @@ func keepBusy(t testing.TB, wires ...*wire) (check func()) {
 	}
 }
 
-func TestSoakBusyHookConnectionsSurviveUpgrades(t *testing.T) {
+func TestLongSoakBusyHookConnectionsSurviveUpgrades(t *testing.T) {
 	t.Parallel()
 	busyHookConnectionsSurvive(t, mqedge, slices.Repeat([]string{mqedge}, soakSize(3, 20))...)
 }

@@ -18,7 +18,7 @@ func instancePorts(number int) []string {
 	return []string{fmt.Sprint(61880 + number), fmt.Sprint(61890 + number), fmt.Sprint(61870 + number)}
 }
 
-func TestTheHostNetworkExampleServesInstancesThatStartAndDie(t *testing.T) {
+func TestLongTheHostNetworkExampleServesInstancesThatStartAndDie(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	edgeHost, host := c.net+"1", c.net+"2"

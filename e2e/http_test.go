@@ -87,7 +87,7 @@ upstreams:
 	}
 }
 
-func TestSoakCurlSendsALargeFileWithHTTP2(t *testing.T) {
+func TestLongSoakCurlSendsALargeFileWithHTTP2(t *testing.T) {
 	t.Parallel()
 	curl, pki := testneed.Program(t, "curl"), newAuthority(t)
 	e := start(t, fmt.Sprintf(`
@@ -115,7 +115,7 @@ upstreams:
 	}
 }
 
-func TestNoRequestFailsWhileTheProgramIsReplaced(t *testing.T) {
+func TestLongNoRequestFailsWhileTheProgramIsReplaced(t *testing.T) {
 	t.Parallel()
 	pki := newAuthority(t)
 	l := startUpgradable(t, fmt.Sprintf(`

@@ -87,7 +87,7 @@ func TestAnImportWithLiveMovesKeepsAClientConnectedInDrainsByNodeName(t *testing
 	}
 }
 
-func TestAnImportThatAsksWritesOnlyWhatWorks(t *testing.T) {
+func TestLongAnImportThatAsksWritesOnlyWhatWorks(t *testing.T) {
 	t.Parallel()
 	const (
 		active, delivery, live = "\n      active: {type: mqtt}", "\n      delivery:", "\n    move: live"
@@ -205,7 +205,7 @@ func TestAnImportAsksOnlyWhatMayBeMQTTAndOnlyWithTheFlag(t *testing.T) {
 	}
 }
 
-func TestAnImportOfHAProxyAsksPlainAndWebSocketEndpoints(t *testing.T) {
+func TestLongAnImportOfHAProxyAsksPlainAndWebSocketEndpoints(t *testing.T) {
 	t.Parallel()
 	cluster := broker.NewCluster()
 	a, _ := startStandIn(t, cluster, broker.Options{Addr: "127.0.0.2:0"})

@@ -100,7 +100,7 @@ backend mqtt_backend
 	}
 }
 
-func TestTheImportAcceptsTheSameFilesAsHAProxy(t *testing.T) {
+func TestLongTheImportAcceptsTheSameFilesAsHAProxy(t *testing.T) {
 	t.Parallel()
 	binary := testneed.Program(t, "haproxy")
 	dir := t.TempDir()

@@ -95,7 +95,7 @@ func TestAnImportedNginxConfigurationServesClients(t *testing.T) {
 	}
 }
 
-func TestTheImportAcceptsTheSameFilesAsNginx(t *testing.T) {
+func TestLongTheImportAcceptsTheSameFilesAsNginx(t *testing.T) {
 	t.Parallel()
 	binary := testneed.Program(t, "nginx")
 	pair := newAuthority(t).server()

@@ -92,7 +92,7 @@ stream {
 	compareRoutes(t, "nginx", conf, addresses, runOther(t, exec.Command(binary, "-p", dir, "-c", conf), ready))
 }
 
-func TestImportedRulesOfHAProxyLeadToTheSameEndpoints(t *testing.T) {
+func TestLongImportedRulesOfHAProxyLeadToTheSameEndpoints(t *testing.T) {
 	t.Parallel()
 	binary, dir, pki := testneed.Program(t, "haproxy"), t.TempDir(), newAuthority(t)
 	conf, ready := filepath.Join(dir, "haproxy.cfg"), filepath.Join(dir, "haproxy.pid")

@@ -48,7 +48,7 @@ func gets(t testing.TB, from, url, host string, certificates ...tls.Certificate)
 	return string(body)
 }
 
-func TestImportedSitesOfOneAddressGetTheSameClients(t *testing.T) {
+func TestLongImportedSitesOfOneAddressGetTheSameClients(t *testing.T) {
 	t.Parallel()
 	binary, dir, pki := testneed.Program(t, "nginx"), t.TempDir(), newAuthority(t)
 	pair := pki.server()

@@ -95,7 +95,7 @@ func (h *host) mqedge(args ...string) string {
 	return string(out)
 }
 
-func TestTheFilesOfInitForGossipWorkUnchangedOnEveryHost(t *testing.T) {
+func TestLongTheFilesOfInitForGossipWorkUnchangedOnEveryHost(t *testing.T) {
 	t.Parallel()
 	for name, options := range map[string][]string{"plain": loginArgs(t, surveyPassword), "hooks": {"--hooks", "127.0.0.1:9100"}} {
 		t.Run(name, func(t *testing.T) {
@@ -135,7 +135,7 @@ func TestTheFilesOfInitForGossipWorkUnchangedOnEveryHost(t *testing.T) {
 	}
 }
 
-func TestStoppingEitherOfTwoEdgesLeavesTheOtherServingAllNodes(t *testing.T) {
+func TestLongStoppingEitherOfTwoEdgesLeavesTheOtherServingAllNodes(t *testing.T) {
 	t.Parallel()
 	n := newInternet(t, "either", 2)
 	d := newInitDirectory(t, "--gossip", n.hosts[0].gossipAddr+","+n.hosts[1].gossipAddr, "21871")

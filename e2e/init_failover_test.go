@@ -69,7 +69,7 @@ func TestFastFailoverDisconnectsOnlyTheDevicesOfAFailedNode(t *testing.T) {
 	}
 }
 
-func TestFastFailoverDisconnectsNobodyWithoutAMajority(t *testing.T) {
+func TestLongFastFailoverDisconnectsNobodyWithoutAMajority(t *testing.T) {
 	t.Parallel()
 	r := startFailoverRig(t)
 	for _, node := range r.nodes {
@@ -85,7 +85,7 @@ func TestFastFailoverDisconnectsNobodyWithoutAMajority(t *testing.T) {
 	}
 }
 
-func TestInitAddsFastFailoverOnlyIfTheDeliveryCheckWorks(t *testing.T) {
+func TestLongInitAddsFastFailoverOnlyIfTheDeliveryCheckWorks(t *testing.T) {
 	t.Parallel()
 	nodes, last := startNodesForInit(t, broker.Options{})
 	dir := t.TempDir()

@@ -34,7 +34,7 @@ type journey struct {
 	disconnects atomic.Int64
 }
 
-func TestTheMigrationGuideDisconnectsDevicesOnlyWhenNginxEnds(t *testing.T) {
+func TestLongTheMigrationGuideDisconnectsDevicesOnlyWhenNginxEnds(t *testing.T) {
 	t.Parallel()
 	for _, program := range []string{"nginx", "mosquitto_pub", "tar", "unshare", "hostname"} {
 		testneed.Program(t, program)

@@ -21,7 +21,7 @@ func (p *edgePair) serve(clients int) (active, standby *upgradable, c *failoverC
 	return active, standby, c
 }
 
-func TestClientsResumeTLSOnTheStandbyWhenTheActiveEdgeIsKilled(t *testing.T) {
+func TestLongClientsResumeTLSOnTheStandbyWhenTheActiveEdgeIsKilled(t *testing.T) {
 	t.Parallel()
 	const clients = 20
 	p := newEdgePair(t, "keepalived")
@@ -39,7 +39,7 @@ func TestClientsResumeTLSOnTheStandbyWhenTheActiveEdgeIsKilled(t *testing.T) {
 	}
 }
 
-func TestIdleClientsGoToTheStandbyWhenTheActiveEdgeIsStopped(t *testing.T) {
+func TestLongIdleClientsGoToTheStandbyWhenTheActiveEdgeIsStopped(t *testing.T) {
 	t.Parallel()
 	p := newEdgePair(t, "keepalived-stop")
 	p.pingEvery = time.Hour

@@ -123,7 +123,7 @@ func TestLiveMovesDoNotReplayEnhancedAuthentication(t *testing.T) {
 	r.awaitFallbacks("emqx", "enhanced_authentication", 1)
 }
 
-func TestLiveMovesThatAreRefusedLeaveTheOldConnection(t *testing.T) {
+func TestLongLiveMovesThatAreRefusedLeaveTheOldConnection(t *testing.T) {
 	t.Parallel()
 	for transport, upstream := range map[string]string{"tls": "emqx", "ws": "emqx-ws"} {
 		refused := make(chan struct{}, 16)
@@ -161,7 +161,7 @@ func TestAClientStaysAndIsTriedAgainIfTheNewNodeIsUnreachable(t *testing.T) {
 	underTraffic([]*liveDevice{d}, func() {})
 }
 
-func TestLiveMovesFallBackIfTheNewNodeHasNoSession(t *testing.T) {
+func TestLongLiveMovesFallBackIfTheNewNodeHasNoSession(t *testing.T) {
 	t.Parallel()
 	a, _ := startStandIn(t, broker.NewCluster(), broker.Options{Addr: "127.0.0.2:0"})
 	b, _ := startStandIn(t, broker.NewCluster(), broker.Options{Addr: "127.0.0.3:0"})
@@ -202,7 +202,7 @@ func TestLiveMovesPublishTheWillOfAClientThatVanishesMeanwhile(t *testing.T) {
 	}
 }
 
-func TestLiveMovesPublishTheWillIfTheNewNodeFailsMeanwhile(t *testing.T) {
+func TestLongLiveMovesPublishTheWillIfTheNewNodeFailsMeanwhile(t *testing.T) {
 	t.Parallel()
 	for reason, fail := range map[string]func(*broker.Node){
 		"new_node_closed": (*broker.Node).Close,

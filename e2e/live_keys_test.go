@@ -32,7 +32,7 @@ func TestADrainNamesTheKeyThatItsClientsLack(t *testing.T) {
 	}
 }
 
-func TestADryRunForeseesWhatEachKeyOfLiveMoveGains(t *testing.T) {
+func TestLongADryRunForeseesWhatEachKeyOfLiveMoveGains(t *testing.T) {
 	t.Parallel()
 	a, b := liveNodes(t)
 	r := newLiveRig(t, a, b)
@@ -110,7 +110,7 @@ func TestWithTheGraceOffADrainOfEMQX6SaysWhatItNeeds(t *testing.T) {
 	r.awaitLog("ends sessions with expiry 0", a.tcp)
 }
 
-func TestANodeOfEMQX6IsRecognisedAndRememberedAcrossAnUpgrade(t *testing.T) {
+func TestLongANodeOfEMQX6IsRecognisedAndRememberedAcrossAnUpgrade(t *testing.T) {
 	t.Parallel()
 	c := broker.NewCluster()
 	a, _ := startStandIn(t, c, broker.Options{Addr: "127.0.0.2:0", Version: broker.EMQX63})

@@ -72,7 +72,7 @@ func TestLiveMovesFollowAWithdrawal(t *testing.T) {
 	})
 }
 
-func TestLiveMovesFollowARebalance(t *testing.T) {
+func TestLongLiveMovesFollowARebalance(t *testing.T) {
 	t.Parallel()
 	r := startLiveRig(t)
 	var devices []*liveDevice
@@ -86,7 +86,7 @@ func TestLiveMovesFollowARebalance(t *testing.T) {
 	})
 }
 
-func TestLiveMovesFollowADrainOnAnotherEdge(t *testing.T) {
+func TestLongLiveMovesFollowADrainOnAnotherEdge(t *testing.T) {
 	t.Parallel()
 	a, b := liveNodes(t)
 	c, asked, other := newCluster(t), newLiveRig(t, a, b), newLiveRig(t, a, b)

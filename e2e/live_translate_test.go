@@ -42,7 +42,7 @@ func (r *liveRig) changedDevices() []*liveDevice {
 	return all
 }
 
-func TestTranslatedClientsMoveLiveBeforeAndAfterAnUpgrade(t *testing.T) {
+func TestLongTranslatedClientsMoveLiveBeforeAndAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
 	a, b := liveNodes(t)
 	r := startTranslatingRig(t, a, b)
@@ -98,7 +98,7 @@ func TestTranslatedClientsMayPublishBeforeTheirConnack(t *testing.T) {
 	backend.await("the message", func() bool { return backend.wills == 1 })
 }
 
-func TestTranslatedClientsInASlowLiveMoveSurviveAnUpgrade(t *testing.T) {
+func TestLongTranslatedClientsInASlowLiveMoveSurviveAnUpgrade(t *testing.T) {
 	t.Parallel()
 	cluster := broker.NewCluster()
 	a, _ := startStandIn(t, cluster, broker.Options{Addr: "127.0.0.2:0"})

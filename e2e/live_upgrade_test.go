@@ -2,7 +2,7 @@ package e2e
 
 import "testing"
 
-func TestLiveMovesWorkAfterAReloadAndAnUpgrade(t *testing.T) {
+func TestLongLiveMovesWorkAfterAReloadAndAnUpgrade(t *testing.T) {
 	t.Parallel()
 	r := startLiveRig(t)
 	devices := r.devicesWithWills()

@@ -20,7 +20,7 @@ import (
 )
 
 // parallelTests is the default of -parallel. It is far above the number of cores, because most tests wait most of the time.
-const parallelTests = "14"
+const parallelTests = "8"
 
 // mqedge is the path of the program. TestMain builds it.
 var mqedge string

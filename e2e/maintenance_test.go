@@ -57,7 +57,7 @@ func connectWithSession(t *testing.T, e *edge, id string) net.Conn {
 	return c
 }
 
-func TestAWaitSucceedsOnlyWhenAnEvictedClientIsBackOnAnyEdge(t *testing.T) {
+func TestLongAWaitSucceedsOnlyWhenAnEvictedClientIsBackOnAnyEdge(t *testing.T) {
 	t.Parallel()
 	nodeA, nodeB := liveNodes(t)
 	a, b := nodeA.tcp, nodeB.tcp
@@ -144,7 +144,7 @@ func TestAShareSurvivesARestartWithoutGossip(t *testing.T) {
 	start(t, config).awaitShare("emqx-new", 100)
 }
 
-func TestARebalanceContinuesAfterAnUpgradeAndIgnoresAnEndpointThatNeverWorked(t *testing.T) {
+func TestLongARebalanceContinuesAfterAnUpgradeAndIgnoresAnEndpointThatNeverWorked(t *testing.T) {
 	t.Parallel()
 	a, b, spare := startFake(t, acknowledge).address(), startFake(t, acknowledge).address(), deadAddress(t)
 	e := startUpgradable(t, mqttTo("emqx", "health: {passive: {max_fails: 1}}, endpoints: "+endpoints(a, b, spare)))

@@ -99,7 +99,7 @@ func stricterTLS(r *rig) {
 	}
 }
 
-func TestRevocationClosesConnectionsOfEveryProtocolAfterAnUpgrade(t *testing.T) {
+func TestLongRevocationClosesConnectionsOfEveryProtocolAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, p := range protocols() {
 		t.Run(p.name, func(t *testing.T) {

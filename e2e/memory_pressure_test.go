@@ -62,7 +62,7 @@ func fill(t *testing.T, e *edge) (hogs []net.Conn) {
 	return hogs
 }
 
-func TestUnderMemoryPressureOnlyExistingConnectionsAreServed(t *testing.T) {
+func TestLongUnderMemoryPressureOnlyExistingConnectionsAreServed(t *testing.T) {
 	t.Parallel()
 	e := limited(t, "48MiB")
 	subscriber, publisher := mustConnect(t, e.addr("mqtt"), nil, "subscriber"), mustConnect(t, e.addr("other"), nil, "publisher")
@@ -131,7 +131,7 @@ func TestUnderMemoryPressureOnlyExistingConnectionsAreServed(t *testing.T) {
 	must.Succeed(t, subscriber.ping())
 }
 
-func TestReloadAndExitWorkUnderMemoryPressure(t *testing.T) {
+func TestLongReloadAndExitWorkUnderMemoryPressure(t *testing.T) {
 	t.Parallel()
 	e := limited(t, "48MiB")
 	hogs := fill(t, e)

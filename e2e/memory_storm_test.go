@@ -46,7 +46,7 @@ func (e *edge) peak() int {
 }
 
 // It is not parallel, because it needs the whole machine.
-func TestSoakManyHandshakesStayWithinTheMemoryLimit(t *testing.T) {
+func TestLongSoakManyHandshakesStayWithinTheMemoryLimit(t *testing.T) {
 	if testrace.Enabled {
 		testneed.Skip(t, "the race detector needs more memory than the limit")
 	}

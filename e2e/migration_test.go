@@ -156,7 +156,7 @@ upstreams:
 `, share, endpoints(old.Addr()), endpoints(latest.Addr()))
 }
 
-func TestAFleetMovesToAnotherClusterAndBackWithoutLosingAMessage(t *testing.T) {
+func TestLongAFleetMovesToAnotherClusterAndBackWithoutLosingAMessage(t *testing.T) {
 	t.Parallel()
 	const n = 40
 	old, latest := startBrokerWith(t, broker.Options{}), startBrokerWith(t, broker.Options{})
@@ -242,7 +242,7 @@ func TestAManualShareLastsUntilTheFileChanges(t *testing.T) {
 	}
 }
 
-func TestTheEvictionsOfAShareContinueAfterAnUpgrade(t *testing.T) {
+func TestLongTheEvictionsOfAShareContinueAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
 	const n = 20
 	old, latest := startBrokerWith(t, broker.Options{}), startBrokerWith(t, broker.Options{})

@@ -52,7 +52,7 @@ func reversed(t *testing.T, addr string, options []string, lines ...string) (got
 	return got
 }
 
-func TestOpenSSLExchangesDataAsClientAndAsEndpoint(t *testing.T) {
+func TestLongOpenSSLExchangesDataAsClientAndAsEndpoint(t *testing.T) {
 	t.Parallel()
 	testneed.Program(t, "openssl")
 	pki := newAuthority(t)

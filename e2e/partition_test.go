@@ -43,7 +43,7 @@ func (h *host) serves(e *edge, clients int) (by map[string]int) {
 	return by
 }
 
-func TestInASimulatedPartitionOnlyUnreachableEndpointsAreEjected(t *testing.T) {
+func TestLongInASimulatedPartitionOnlyUnreachableEndpointsAreEjected(t *testing.T) {
 	t.Parallel()
 	n := newInternet(t, "cut", 4)
 	edgeHost, near, far := n.hosts[0], n.hosts[1], n.hosts[2:]
@@ -167,7 +167,7 @@ func (e *edge) silentFor(name string, limit time.Duration) string {
 	return name + " has not been silent for " + limit.String()
 }
 
-func TestMembersFindAnEdgeAtANewAddressByName(t *testing.T) {
+func TestLongMembersFindAnEdgeAtANewAddressByName(t *testing.T) {
 	t.Parallel()
 	n := newInternet(t, "move", 2)
 	edgeHost, one := n.hosts[0], n.hosts[1]

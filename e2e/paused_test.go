@@ -86,7 +86,7 @@ func edgesWithRefusingNode(t *testing.T, first, second string) (asked, serving *
 	return asked, serving
 }
 
-func TestAPausedDrainIsCanceledAndForcedByTheCommandsThatItNames(t *testing.T) {
+func TestLongAPausedDrainIsCanceledAndForcedByTheCommandsThatItNames(t *testing.T) {
 	t.Parallel()
 	pausedDrainIsCanceledAndForced(t, mqedge, mqedge)
 }
@@ -175,7 +175,7 @@ func TestCompatForcingAndCancelingNameAnEdgeThatIgnoresThem(t *testing.T) {
 	})
 }
 
-func TestAForcedDrainContinuesAfterAnUpgrade(t *testing.T) {
+func TestLongAForcedDrainContinuesAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
 	forcedDrainContinues(t, mqedge, mqedge)
 }

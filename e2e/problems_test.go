@@ -196,12 +196,12 @@ func startPage(t *testing.T, expression string) func(admin string) (string, erro
 	}
 }
 
-func TestEachSimulatedFaultIsAProblemEverywhereUntilItEnds(t *testing.T) {
+func TestLongEachSimulatedFaultIsAProblemEverywhereUntilItEnds(t *testing.T) {
 	t.Parallel()
 	eachFaultIsAProblem(t, false, startPage(t, `[...document.querySelectorAll("#problems [data-kind]")].map((p) => p.dataset.kind).join(" ")`))
 }
 
-func TestEachFaultIsAProblemWithTheRecommendedSettings(t *testing.T) {
+func TestEachSimulatedFaultIsAProblemWithTheRecommendedSettings(t *testing.T) {
 	t.Parallel()
 	eachFaultIsAProblem(t, true, nil)
 }
@@ -302,7 +302,7 @@ func eachFaultIsAProblem(t *testing.T, recommended bool, page func(admin string)
 			return undo
 		}, "requests_failing", "5xx"},
 	} {
-		if page != nil && !testneed.Long() && name != "a dead node" { // The test without the browser has all faults.
+		if isInSample := name == "a dead node" || name == "all logins are refused"; !isInSample && !testneed.Long() {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
@@ -348,7 +348,7 @@ func eachFaultIsAProblem(t *testing.T, recommended bool, page func(admin string)
 	}
 }
 
-func TestAScannerAndAFewBadDevicesAreNoProblem(t *testing.T) {
+func TestLongAScannerAndAFewBadDevicesAreNoProblem(t *testing.T) {
 	t.Parallel()
 	s := startBusyEdge(t)
 	addr := s.addr("mqtt")
@@ -371,7 +371,7 @@ func TestAScannerAndAFewBadDevicesAreNoProblem(t *testing.T) {
 	}
 }
 
-func TestAProblemKeepsItsBeginningAcrossAReloadAndAnUpgrade(t *testing.T) {
+func TestLongAProblemKeepsItsBeginningAcrossAReloadAndAnUpgrade(t *testing.T) {
 	t.Parallel()
 	s := startBusyEdge(t)
 	s.refuseAll(true)
@@ -383,7 +383,7 @@ func TestAProblemKeepsItsBeginningAcrossAReloadAndAnUpgrade(t *testing.T) {
 	}
 }
 
-func TestAWaitThatFailsNamesWhyClientsCannotComeBack(t *testing.T) {
+func TestLongAWaitThatFailsNamesWhyClientsCannotComeBack(t *testing.T) {
 	t.Parallel()
 	s := startBusyEdge(t)
 	s.command("drain", "emqx", s.nodes[1].Addr(), "--keep")
@@ -419,7 +419,7 @@ func TestCompatAnOlderEdgeIsNotShownWithoutProblems(t *testing.T) {
 	})
 }
 
-func TestALockoutOnATCPListenerIsCritical(t *testing.T) {
+func TestLongALockoutOnATCPListenerIsCritical(t *testing.T) {
 	t.Parallel()
 	var refuses atomic.Bool
 	_, node := startStandIn(t, broker.NewCluster(), broker.Options{Addr: "127.0.0.2:0", Authenticate: func(context.Context, packets.Packet, net.Addr) byte {

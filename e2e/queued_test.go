@@ -9,9 +9,9 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-func TestSIGTERMAnswersClientsInTheAcceptQueue(t *testing.T) {
+func TestSoakSIGTERMAnswersClientsInTheAcceptQueue(t *testing.T) {
 	t.Parallel()
-	const clients = 1000
+	clients := soakSize(150, 1000)
 	node := startFake(t, acknowledge)
 	e := start(t, fmt.Sprintf(`
 drain: {over: 1h, deadline: 2h}
@@ -34,9 +34,9 @@ upstreams:
 	}
 }
 
-func TestClientsInTheQueueOfARemovedListenerAreServed(t *testing.T) {
+func TestSoakClientsInTheQueueOfARemovedListenerAreServed(t *testing.T) {
 	t.Parallel()
-	const clients = 1000
+	clients := soakSize(150, 1000)
 	kept := fmt.Sprintf(`
 upstreams:
   emqx: {endpoints: %s}

@@ -149,7 +149,7 @@ func (e *edge) awaitNoMoreThan(before map[string]float64) {
 	})
 }
 
-func TestFailedReloadsLeakNothing(t *testing.T) {
+func TestLongFailedReloadsLeakNothing(t *testing.T) {
 	t.Parallel()
 	pki, node := newAuthority(t), startFake(t, acknowledge)
 	config := fmt.Sprintf(oneCertificate, pki.server().yaml(), endpoints(node.address()))

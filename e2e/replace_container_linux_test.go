@@ -121,7 +121,7 @@ func containersTakeTheConnections(t *testing.T, program, otherProgram string) {
 	h.command("upgrade", 1, "no other container waits", h.volume, "with -p")
 }
 
-func TestTheNewestContainerTakesOverAndTheOthersGoOnWaiting(t *testing.T) {
+func TestLongTheNewestContainerTakesOverAndTheOthersGoOnWaiting(t *testing.T) {
 	t.Parallel()
 	h := newEdgeHost(t)
 	first := h.serving()
@@ -137,7 +137,7 @@ func TestTheNewestContainerTakesOverAndTheOthersGoOnWaiting(t *testing.T) {
 	forgotten.awaitMetric(`mqedge_upgrades_total{result="failed"}`, 0)
 }
 
-func TestAnUnfitContainerIsRefusedBeforeAnythingMoves(t *testing.T) {
+func TestLongAnUnfitContainerIsRefusedBeforeAnythingMoves(t *testing.T) {
 	t.Parallel()
 	for want, launch := range map[string]func(*containerHost){
 		"raise --ulimit nofile from 64": func(h *containerHost) { h.waiting(func(e *edge) { e.limitOpenFiles(64) }) },
@@ -169,7 +169,7 @@ func TestAnUnfitContainerIsRefusedBeforeAnythingMoves(t *testing.T) {
 	}
 }
 
-func TestAWaitingContainerStartsNormallyIfTheOtherCannotHandOver(t *testing.T) {
+func TestLongAWaitingContainerStartsNormallyIfTheOtherCannotHandOver(t *testing.T) {
 	t.Parallel()
 	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM} {
 		t.Run(signal.String(), func(t *testing.T) {
@@ -216,7 +216,7 @@ func TestAContainerWithoutAVolumeServesAndSaysWhatAnUpgradeNeeds(t *testing.T) {
 	h.command("upgrade", 1, "writable volume", h.volume)
 }
 
-func TestReplacingTheContainerOfASidecarFailsNoCall(t *testing.T) {
+func TestLongReplacingTheContainerOfASidecarFailsNoCall(t *testing.T) {
 	t.Parallel()
 	h := newContainerHost(t, fmt.Sprintf(`
 listeners: {hooks: {bind: %q, protocol: grpc, upstream: hooks}}
@@ -231,7 +231,7 @@ upstreams: {hooks: {exhook: {}, endpoints: %s}}
 	check()
 }
 
-func TestReplacingTheContainerOfAnAgentWithdrawsNoEndpoint(t *testing.T) {
+func TestLongReplacingTheContainerOfAnAgentWithdrawsNoEndpoint(t *testing.T) {
 	t.Parallel()
 	c, node := newCluster(t), startBrokerWith(t, broker.Options{})
 	h := newContainerHost(t, c.section(fmt.Sprintf("{service: emqx, address: %s}", node.Addr())))

@@ -89,7 +89,7 @@ func (c *caller) recovers(t testing.TB) {
 	c.works(t, "after the restart")
 }
 
-func TestARestartDuringALongDrainKeepsServingHooks(t *testing.T) {
+func TestLongARestartDuringALongDrainKeepsServingHooks(t *testing.T) {
 	t.Parallel()
 	node, hooks := startFake(t, acknowledge), startProvider(t, "127.0.0.1:0", "client.authenticate")
 	mqtt, calls := deadAddress(t), deadAddress(t)
@@ -127,7 +127,7 @@ func TestARestartDuringALongDrainKeepsServingHooks(t *testing.T) {
 	t.Logf("%d calls were answered, %d failed", caller.good.Load(), caller.failed.Load())
 }
 
-func TestWithASystemdSocketCallsWaitForTheNextProcess(t *testing.T) {
+func TestLongWithASystemdSocketCallsWaitForTheNextProcess(t *testing.T) {
 	t.Parallel()
 	m, node, hooks := newManager(t), startFake(t, acknowledge), startProvider(t, "127.0.0.1:0", "client.authenticate")
 	mqtt, calls := listen(t, "tcp", "127.0.0.1:0"), listen(t, "tcp", "127.0.0.1:0")
@@ -251,7 +251,7 @@ func TestAnUpgradeHandsOverHooksAndClients(t *testing.T) {
 	}
 }
 
-func TestADrainingEdgeKeepsTheProvidersThatItAnnounces(t *testing.T) {
+func TestLongADrainingEdgeKeepsTheProvidersThatItAnnounces(t *testing.T) {
 	t.Parallel()
 	c, node, hooks := newCluster(t), startFake(t, acknowledge), startProvider(t, "127.0.0.1:0", "client.authenticate")
 	config := fmt.Sprintf(restarting, deadAddress(t), "over: 0s", deadAddress(t), deadAddress(t), endpoints(node.address()), "[]") +

@@ -229,7 +229,7 @@ func TestAListOfClientsInAFileIsWatchedAndABadOneIsNotUsed(t *testing.T) {
 	want("gate-4", "gateways")
 }
 
-func TestAShareOfTheClientsIsTheSameOnEveryEdgeAndGrows(t *testing.T) {
+func TestLongAShareOfTheClientsIsTheSameOnEveryEdgeAndGrows(t *testing.T) {
 	t.Parallel()
 	const clients = 60
 	all := startNodes(t, "old", "new")

@@ -38,7 +38,7 @@ func (r *liveRig) wantWait(code int, says string, flags ...string) {
 	}
 }
 
-func TestAWaitNamesTheNodeThatLackedASession(t *testing.T) {
+func TestLongAWaitNamesTheNodeThatLackedASession(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ move, transport string }{
 		"reconnect": {"reconnect", "tcp"}, "WebSocket": {"reconnect", "ws"}, "failed live move": {"live", "tcp"},
@@ -58,7 +58,7 @@ func TestAWaitNamesTheNodeThatLackedASession(t *testing.T) {
 	}
 }
 
-func TestAWaitLearnsOfASessionThatWasLostOnAnotherEdge(t *testing.T) {
+func TestLongAWaitLearnsOfASessionThatWasLostOnAnotherEdge(t *testing.T) {
 	t.Parallel()
 	c, r := newCluster(t), newLoneRig(t, "")
 	other := newLiveRig(t, r.a, r.b)

@@ -11,7 +11,7 @@ import (
 )
 
 // With the default limits, clients that stall in any phase of their setup do not keep others from being served. Here they never time out.
-func TestSoakStalledClientsDoNotAffectOthers(t *testing.T) {
+func TestLongSoakStalledClientsDoNotAffectOthers(t *testing.T) {
 	t.Parallel()
 	stalled, others := soakSize(400, 2000), soakSize(20, 100)
 	pki, b := newAuthority(t), startBrokerWith(t, broker.Options{})

@@ -32,7 +32,7 @@ func simple(bind string) string {
 	return fmt.Sprintf("listeners:\n  mqtt: {bind: %q, upstream: emqx}\nupstreams:\n  emqx: {endpoints: [{address: 127.0.0.1:1}]}\n", bind)
 }
 
-func TestATakenPortIsReportedWithARemedy(t *testing.T) {
+func TestLongATakenPortIsReportedWithARemedy(t *testing.T) {
 	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	must.Succeed(t, err)

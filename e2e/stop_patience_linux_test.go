@@ -140,7 +140,7 @@ func TestAQuickStopGivesUpRequestsAndCallsWhetherTheyMakeProgressOrNot(t *testin
 	e.awaitLog("cutting off gRPC calls", "connections=1")
 }
 
-func TestAQuickStopGivesUpStalledNotifications(t *testing.T) {
+func TestLongAQuickStopGivesUpStalledNotifications(t *testing.T) {
 	t.Parallel()
 	for name, fail := range map[string]func(*gate){"frozen": func(*gate) {}, "dead": (*gate).Stop} {
 		t.Run(name, func(t *testing.T) {
@@ -155,7 +155,7 @@ func TestAQuickStopGivesUpStalledNotifications(t *testing.T) {
 	}
 }
 
-func TestARaisedDeadlineMakesAQuickStopWaitForRequestsAndCalls(t *testing.T) {
+func TestLongARaisedDeadlineMakesAQuickStopWaitForRequestsAndCalls(t *testing.T) {
 	t.Parallel()
 	e, hooks := startWithDevice(t, patientStop)
 	result := e.beginCall(hooks)
@@ -168,7 +168,7 @@ func TestARaisedDeadlineMakesAQuickStopWaitForRequestsAndCalls(t *testing.T) {
 	expectExit(e, 0)
 }
 
-func TestAQuickStopWaitsForASlowBacklog(t *testing.T) {
+func TestLongAQuickStopWaitsForASlowBacklog(t *testing.T) {
 	t.Parallel()
 	const times = 5
 	e, hooks := startWithDevice(t, quickStop)
@@ -199,7 +199,7 @@ func TestAQuickStopWaitsForAHookServerThatRestarts(t *testing.T) {
 	checkOrder(t, 1, 5, restarted)
 }
 
-func TestAStopThatKeepsNoDeviceOfflineWaitsUntilTheDeadline(t *testing.T) {
+func TestLongAStopThatKeepsNoDeviceOfflineWaitsUntilTheDeadline(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		drain   string
@@ -220,7 +220,7 @@ func TestAStopThatKeepsNoDeviceOfflineWaitsUntilTheDeadline(t *testing.T) {
 	}
 }
 
-func TestAReplacedProcessWaitsUntilTheDeadlineAndLogsOnlyWhatItCuts(t *testing.T) {
+func TestLongAReplacedProcessWaitsUntilTheDeadlineAndLogsOnlyWhatItCuts(t *testing.T) {
 	t.Parallel()
 	config, _ := stopConfig(t, "{deadline: 30s}")
 	l := startUpgradable(t, config)
@@ -234,7 +234,7 @@ func TestAReplacedProcessWaitsUntilTheDeadlineAndLogsOnlyWhatItCuts(t *testing.T
 	}
 }
 
-func TestAQuickStopDoesNotWaitForThePreviousContainer(t *testing.T) {
+func TestLongAQuickStopDoesNotWaitForThePreviousContainer(t *testing.T) {
 	t.Parallel()
 	config, _ := stopConfig(t, patientStop)
 	h := newContainerHost(t, config)
@@ -250,7 +250,7 @@ func TestAQuickStopDoesNotWaitForThePreviousContainer(t *testing.T) {
 	expectExit(first, 0)
 }
 
-func TestAQuickStopGivesUpTheRequestsOfThePreviousProcess(t *testing.T) {
+func TestLongAQuickStopGivesUpTheRequestsOfThePreviousProcess(t *testing.T) {
 	t.Parallel()
 	quickStopGivesUpPreviousRequests(t, mqedge, mqedge)
 }

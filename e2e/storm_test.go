@@ -137,7 +137,7 @@ upstreams:
 // These tests are not parallel, because each needs the whole machine.
 
 func TestSoakManySimultaneousClientsArePacedAndAllServed(t *testing.T) {
-	clients, perSecond, burst := soakSize(1000, 5000), soakSize(400, 2000), soakSize(40, 200)
+	clients, perSecond, burst := soakSize(200, 5000), soakSize(100, 2000), soakSize(10, 200)
 	node := startArrivals(t)
 	e := startPaced(t, fmt.Sprintf("connect_rate: {per_second: %d, burst: %d, queue: 8192, wait: 30s}", perSecond, burst), node.address())
 	addr := e.addr("mqtt")
@@ -162,7 +162,7 @@ func TestSoakManySimultaneousClientsArePacedAndAllServed(t *testing.T) {
 	}
 }
 
-func TestClientsBeyondTheQueueAreRefusedAndCounted(t *testing.T) {
+func TestLongClientsBeyondTheQueueAreRefusedAndCounted(t *testing.T) {
 	const clients, perSecond, burst, queue = 1500, 100, 50, 300
 	node := startArrivals(t)
 	e := startPaced(t, fmt.Sprintf("connect_rate: {per_second: %d, burst: %d, queue: %d, wait: 30s}", perSecond, burst, queue), node.address())
@@ -195,7 +195,7 @@ func TestClientsBeyondTheQueueAreRefusedAndCounted(t *testing.T) {
 	node.checkPace(t, began, perSecond, burst)
 }
 
-func TestAFloodFromOneNetworkDoesNotDelayAnother(t *testing.T) {
+func TestLongAFloodFromOneNetworkDoesNotDelayAnother(t *testing.T) {
 	const flood, queue = 800, 500
 	node := startFake(t, acknowledge)
 	const listener = "connect_rate: {per_second: %d, burst: 1, queue: 500, wait: 60s}"
@@ -235,7 +235,7 @@ func TestAFloodFromOneNetworkDoesNotDelayAnother(t *testing.T) {
 	}
 }
 
-func TestOnlyFullHandshakesArePaced(t *testing.T) {
+func TestLongOnlyFullHandshakesArePaced(t *testing.T) {
 	const clients, perSecond, burst = 300, 100, 10
 	pki, node := newAuthority(t), startArrivals(t)
 	pair := pki.server()

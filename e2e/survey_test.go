@@ -62,7 +62,7 @@ func forInitAndImport(t *testing.T, test func(*testing.T, surveyCommand)) {
 	}
 }
 
-func TestASurveyGivesItsLoginOnlyToTheDeliveryCheck(t *testing.T) {
+func TestLongASurveyGivesItsLoginOnlyToTheDeliveryCheck(t *testing.T) {
 	forInitAndImport(t, func(t *testing.T, ask surveyCommand) {
 		var failed atomic.Int32
 		config, said := ask(t, startOnHosts(t, withPassword(&failed), 2, 3), loginArgs(t, surveyPassword)...)
@@ -151,7 +151,7 @@ func TestASurveyChoosesNoGraceThatBreaksSharedSubscriptions(t *testing.T) {
 	}
 }
 
-func TestASurveyOverrulesOnlyAGuessedProtocol(t *testing.T) {
+func TestLongASurveyOverrulesOnlyAGuessedProtocol(t *testing.T) {
 	t.Parallel()
 	web := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(web.Close)

@@ -9,7 +9,7 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
 
-func TestAnUpgradeOfAFullEdgeMovesItsClientsBeforeItAcceptsWaitingOnes(t *testing.T) {
+func TestLongAnUpgradeOfAFullEdgeMovesItsClientsBeforeItAcceptsWaitingOnes(t *testing.T) {
 	t.Parallel()
 	const files, connected, waiting = 400, 120, 150
 	e := newUpgradable(t, fmt.Sprintf(`

@@ -72,7 +72,7 @@ upstreams:
 	edge.awaitEndpoints("emqx")
 }
 
-func TestSharedDrainsSurviveAnUpgrade(t *testing.T) {
+func TestLongSharedDrainsSurviveAnUpgrade(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	a, b := startFake(t, acknowledge), startFake(t, acknowledge)
@@ -100,7 +100,7 @@ func TestSharedDrainsSurviveAnUpgrade(t *testing.T) {
 	l.awaitDrain("emqx", a.address(), "")
 }
 
-func TestHooksAreServedDuringAnUpgrade(t *testing.T) {
+func TestLongHooksAreServedDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	p := startProvider(t, "127.0.0.1:0", "client.authenticate", "client.connected")
 	l := startUpgradable(t, "drain: {over: 500ms, deadline: 20s}\n"+hooking("exhook: {}", p))
@@ -138,7 +138,7 @@ func TestHooksAreServedDuringAnUpgrade(t *testing.T) {
 	}
 }
 
-func TestAnUpgradeToAFileWithoutGossipWithdrawsTheEndpoints(t *testing.T) {
+func TestLongAnUpgradeToAFileWithoutGossipWithdrawsTheEndpoints(t *testing.T) {
 	t.Parallel()
 	upgradeLeavesGossip(t, mqedge, mqedge)
 }

@@ -43,7 +43,7 @@ func TestASetupThatOutlastsUpgradesIsHandedOverLater(t *testing.T) {
 	must.Succeed(t, d.leave())
 }
 
-func TestABlockReachesAClientThatWasStillConnectingDuringAnUpgrade(t *testing.T) {
+func TestLongABlockReachesAClientThatWasStillConnectingDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	l, slow := startWithSlowClient(t)
 	l.upgrade()
@@ -56,7 +56,7 @@ func TestABlockReachesAClientThatWasStillConnectingDuringAnUpgrade(t *testing.T)
 	awaitClosed(t, slow)
 }
 
-func TestASilentConnectionDelaysNoDrainOrStopAfterAnUpgrade(t *testing.T) {
+func TestLongASilentConnectionDelaysNoDrainOrStopAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
 	l, silent := startWithSlowClient(t)
 	l.upgrade()

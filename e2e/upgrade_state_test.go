@@ -76,7 +76,7 @@ func TestEventsAndPlotsSurviveAnUpgrade(t *testing.T) {
 	}
 }
 
-func TestConnectionsOfRenamedListenersAndUpstreamsSurviveUpgrades(t *testing.T) {
+func TestLongConnectionsOfRenamedListenersAndUpstreamsSurviveUpgrades(t *testing.T) {
 	t.Parallel()
 	for name, rename := range map[string]func(*edge, string){"by a reload": (*edge).reload, "by the upgrade": (*edge).configure} {
 		t.Run(name, func(t *testing.T) {
@@ -127,7 +127,7 @@ func blockedPipe(t *testing.T) *os.File {
 	return w
 }
 
-func TestABlockedLogDoesNotBlockAStartAnUpgradeOrAStop(t *testing.T) {
+func TestLongABlockedLogDoesNotBlockAStartAnUpgradeOrAStop(t *testing.T) {
 	t.Parallel()
 	// The process cannot log its addresses or the id of its successor, so it reports to a syslog server as well.
 	server, err := net.ListenPacket("udp", "127.0.0.1:0")

@@ -29,7 +29,7 @@ upstreams:
   emqx: {endpoints: %s%s}
 `
 
-func TestAnUpgradeUnderTrafficRefusesNoConnectionAndLosesNoMessage(t *testing.T) {
+func TestLongAnUpgradeUnderTrafficRefusesNoConnectionAndLosesNoMessage(t *testing.T) {
 	t.Parallel()
 	const publishers, rounds = 4, 2
 	node := startBrokerWith(t, broker.Options{})

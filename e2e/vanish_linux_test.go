@@ -69,7 +69,7 @@ upstreams:
 }
 
 // The kernel's user timeout would also end a connection whose peer is alive but keeps its receive window closed.
-func TestADeviceThatAcceptsNoDataStaysWhileItPings(t *testing.T) {
+func TestLongADeviceThatAcceptsNoDataStaysWhileItPings(t *testing.T) {
 	t.Parallel()
 	const userTimeout = 8 * time.Second
 	pings := make(chan struct{}, 1)

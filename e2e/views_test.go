@@ -42,7 +42,7 @@ var situations = []situation{
 }
 
 // One process has all situations at once, so that each view is requested only a few times.
-func TestAllViewsShowTheSameStateOfEachEndpoint(t *testing.T) {
+func TestLongAllViewsShowTheSameStateOfEachEndpoint(t *testing.T) {
 	t.Parallel()
 	e, addresses := startSituations(t, mqedge)
 	t.Run("API", func(t *testing.T) { eventually(t, e.in(t).compareAPI) })

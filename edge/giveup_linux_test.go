@@ -17,12 +17,12 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
-var giveUpSeed = flag.Uint64("giveup.seed", 0, "the seed of TestSoakClientsThatGiveUpLeaveNothingBehind; 0 is a random one")
+var giveUpSeed = flag.Uint64("giveup.seed", 0, "the seed of TestLongSoakClientsThatGiveUpLeaveNothingBehind; 0 is a random one")
 
 // Clients of every protocol close, reset or stall at every step of an exchange. The seed decides their order, the moment
 // within the step, the byte at which a message is cut, and the version of TLS. The test counts the goroutines and files
 // of the process, so it cannot run in parallel with others.
-func TestSoakClientsThatGiveUpLeaveNothingBehind(t *testing.T) {
+func TestLongSoakClientsThatGiveUpLeaveNothingBehind(t *testing.T) {
 	seed := cmp.Or(*giveUpSeed, rand.Uint64())
 	t.Logf("repeat with -giveup.seed %d", seed)
 	for i, implementation := range []string{"goroutines", "loops"} {

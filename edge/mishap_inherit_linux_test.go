@@ -16,7 +16,7 @@ import (
 
 // The edge is upgraded from fullFile to each variant and back, while a device is connected. A hook server is away during the upgrade, so
 // that the new process still has work to do with what it has inherited.
-func TestSoakEveryComponentInheritsIntoAFileThatChangesOrLacksIt(t *testing.T) {
+func TestLongSoakEveryComponentInheritsIntoAFileThatChangesOrLacksIt(t *testing.T) {
 	s := newSite(t)
 	h := s.start(fullFile)
 	variants := s.variants()

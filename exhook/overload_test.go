@@ -41,7 +41,7 @@ func TestUnderLoadStormThatBeginsWithAPause(t *testing.T) {
 	})
 }
 
-func TestUnderLoadDevicesThatAreOnlinePassALoginStorm(t *testing.T) {
+func TestLongUnderLoadDevicesThatAreOnlinePassALoginStorm(t *testing.T) {
 	for name, streams := range map[string]uint32{"the limit is full": math.MaxInt32, "the streams are full": 12} {
 		t.Run(name, func(t *testing.T) {
 			plan := usualSite(1)
@@ -56,7 +56,7 @@ func TestUnderLoadDevicesThatAreOnlinePassALoginStorm(t *testing.T) {
 	}
 }
 
-func TestUnderLoadFloodOfAuthorizationsStarvesNothing(t *testing.T) {
+func TestLongUnderLoadFloodOfAuthorizationsStarvesNothing(t *testing.T) {
 	simulateSite(t, usualSite(1), func(t *testing.T, s *site) {
 		flood := s.start(offer{hooks: []hook.Hook{hook.ClientAuthorize}, rate: 2 * usualCapacity, seconds: 25})
 		time.Sleep(limitInForce)
@@ -106,7 +106,7 @@ func TestUnderLoadSlowServerLosesItsCallsUntilItRecovers(t *testing.T) {
 	})
 }
 
-func TestUnderLoadHedgesSaveTheLoginsAtAServerThatHangs(t *testing.T) {
+func TestLongUnderLoadHedgesSaveTheLoginsAtAServerThatHangs(t *testing.T) {
 	forSidecars(t, func(t *testing.T, plan sitePlan) {
 		var hanging period
 		plan.servers, plan.work = 3, hanging.choosing(oneServerTakes(time.Minute), plan.work)
@@ -117,7 +117,7 @@ func TestUnderLoadHedgesSaveTheLoginsAtAServerThatHangs(t *testing.T) {
 	})
 }
 
-func TestUnderLoadOverloadDoesNotHoldBackOtherServices(t *testing.T) {
+func TestLongUnderLoadOverloadDoesNotHoldBackOtherServices(t *testing.T) {
 	simulateSite(t, usualSite(1), func(t *testing.T, s *site) {
 		storm := s.start(offer{hooks: authenticateOnly, rate: 2 * usualCapacity, seconds: 20})
 		time.Sleep(limitInForce)
@@ -130,7 +130,7 @@ func TestUnderLoadOverloadDoesNotHoldBackOtherServices(t *testing.T) {
 	})
 }
 
-func TestUnderLoadOverloadDoesNotPreventAHandover(t *testing.T) {
+func TestLongUnderLoadOverloadDoesNotPreventAHandover(t *testing.T) {
 	simulateSite(t, usualSite(1), func(t *testing.T, s *site) {
 		storm := s.start(offer{hooks: authenticateOnly, rate: 3 * usualCapacity, seconds: 20})
 		forClients := func(f func(*grpcrelay.Client)) {

@@ -26,7 +26,7 @@ func limitedSite(workers int) sitePlan {
 	return sitePlan{servers: 1, workers: workers, maxConnections: workers, work: taking(average*3/4, average*5/4)}
 }
 
-func TestUnderLoadNoFloodStarvesOtherHooksAtAnyLimit(t *testing.T) {
+func TestLongUnderLoadNoFloodStarvesOtherHooksAtAnyLimit(t *testing.T) {
 	streams, inFlight := limitedSite(10), limitedSite(10)
 	streams.maxConnections, streams.options = 0, []grpc.ServerOption{grpc.MaxConcurrentStreams(10)}
 	inFlight.maxConnections, inFlight.hooks.Limits = 0, exhook.Limits{Deciding: 10, Publish: 10, Notifying: 10}

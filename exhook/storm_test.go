@@ -61,7 +61,7 @@ func (s modelSite) storm(t *testing.T, share float64) outcome {
 
 func (o outcome) average() time.Duration { return o.took / time.Duration(max(o.served, 1)) }
 
-func TestASimulatedStormUsesTheCapacityForWholeLogins(t *testing.T) {
+func TestLongASimulatedStormUsesTheCapacityForWholeLogins(t *testing.T) {
 	for _, login := range [][]hook.Hook{authenticateOnly, wholeLogin, wholeLogin[1:]} {
 		t.Run(fmt.Sprint(len(login), " hooks"), func(t *testing.T) {
 			got := benchmarkSite(1, login).storm(t, 0.95)
@@ -73,7 +73,7 @@ func TestASimulatedStormUsesTheCapacityForWholeLogins(t *testing.T) {
 	}
 }
 
-func TestAStormUsesTheCapacityAtMaxConnections(t *testing.T) {
+func TestLongAStormUsesTheCapacityAtMaxConnections(t *testing.T) {
 	for _, withoutExHook := range []bool{false, true} {
 		s := benchmarkSite(1, authenticateOnly)
 		s.maxConnections, s.withoutExHook = s.workers, withoutExHook
@@ -81,7 +81,7 @@ func TestAStormUsesTheCapacityAtMaxConnections(t *testing.T) {
 	}
 }
 
-func TestAStormUsesTheCapacityOfSlowServers(t *testing.T) {
+func TestLongAStormUsesTheCapacityOfSlowServers(t *testing.T) {
 	for name, c := range map[string]struct {
 		workers, sidecars int
 		work, timeout     time.Duration
@@ -101,7 +101,7 @@ func TestAStormUsesTheCapacityOfSlowServers(t *testing.T) {
 	}
 }
 
-func TestAuthenticationsGoBeforeTheOnlyOtherHookOfALogin(t *testing.T) {
+func TestLongAuthenticationsGoBeforeTheOnlyOtherHookOfALogin(t *testing.T) {
 	for _, login := range [][]hook.Hook{{hook.ClientConnect, hook.ClientAuthenticate}, {hook.ClientAuthenticate, hook.ClientConnected}} {
 		benchmarkSite(1, login).storm(t, 1.5)
 	}

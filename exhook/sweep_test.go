@@ -58,7 +58,7 @@ func seedRange() (first, last uint64) {
 	return 1, 10
 }
 
-func TestSimulatedSitesFareNoWorseThanBehindAPlainProxy(t *testing.T) {
+func TestLongSimulatedSitesFareNoWorseThanBehindAPlainProxy(t *testing.T) {
 	first, last := seedRange()
 	for _, v := range variants {
 		for seed := first; seed <= last; seed++ {

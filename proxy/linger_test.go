@@ -59,7 +59,7 @@ func refusingAtOnce(t *testing.T, discards bool) string {
 	})
 }
 
-func TestSoakAClientThatReadsAfterItsUploadGetsAnEarlyResponse(t *testing.T) {
+func TestLongSoakAClientThatReadsAfterItsUploadGetsAnEarlyResponse(t *testing.T) {
 	t.Parallel()
 	const host = "Host: app\r\n"
 	for name, c := range map[string]struct {

@@ -20,7 +20,7 @@ import (
 // Tests with sockets run in parallel, unless they start a program, or count what belongs to the whole process, such as allocations,
 // goroutines or files.
 func TestMain(m *testing.M) {
-	flag.Set("test.parallel", "32") // The tests mostly wait, so one for each core is too few. The command line overrides this.
+	flag.Set("test.parallel", "16") // The tests mostly wait, so one for each core is too few. The command line overrides this.
 	runtime.GOMAXPROCS(16)          // An event loop keeps its processor while it waits, and many tests have their own loops.
 	// After it has cut off an upload, net/http sleeps for longer than goleak waits, and then ends.
 	goleak.VerifyTestMain(relayed{m}, goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait"))

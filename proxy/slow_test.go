@@ -48,7 +48,7 @@ func (r *rig) awaitedClients() int {
 	return int(r.awaited.n)
 }
 
-func TestClientsThatWaitForTheirTurnAreNotSlow(t *testing.T) {
+func TestLongClientsThatWaitForTheirTurnAreNotSlow(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t, broker)
 	s := settings(MQTT)

@@ -133,7 +133,7 @@ func TestAnotherListenersOptionsReachTheBoundSocket(t *testing.T) {
 }
 
 // The end of the endpoint's stream comes after bytes that the client will never take, and no user timeout ends the wait.
-func TestAVanishedClientIsFreedByItsBrokerWhileDataWaitsForIt(t *testing.T) {
+func TestLongAVanishedClientIsFreedByItsBrokerWhileDataWaitsForIt(t *testing.T) {
 	t.Parallel()
 	testneed.SocketFilters(t)
 	e := newEndpoint(t, nil)

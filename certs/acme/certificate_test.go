@@ -175,7 +175,7 @@ func TestAnExternalAccountIsBound(t *testing.T) {
 	run(t, o, &f.Answers).await(t, "issued", issued)
 }
 
-func TestAnOrderIsRepeatedWhenTheAuthorityIsBack(t *testing.T) {
+func TestLongAnOrderIsRepeatedWhenTheAuthorityIsBack(t *testing.T) {
 	f := startFront(t)
 	a := f.authority(t, nil)
 	a.Stop()

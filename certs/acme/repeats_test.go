@@ -55,7 +55,7 @@ func TestAnOrderWithoutReplacesCountsAndTheNextAttemptHasTheFieldAgain(t *testin
 	}
 }
 
-func TestPebbleRenewsACertificateThatCannotBeReplaced(t *testing.T) {
+func TestLongPebbleRenewsACertificateThatCannotBeReplaced(t *testing.T) {
 	f := startFront(t)
 	a := f.authority(t, nil)
 	c := New(options(t, a, "http-01", "mqtt.example.com"), &f.Answers, alone{}, slog.New(slog.NewTextHandler(t.Output(), nil)))

@@ -20,9 +20,13 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"mqedge": main})
 }
 
-func TestScripts(t *testing.T) {
+func TestScripts(t *testing.T) { runScripts(t, "testdata/script") }
+
+func TestLongScripts(t *testing.T) { runScripts(t, "testdata/longscript") }
+
+func runScripts(t *testing.T, dir string) {
 	testscript.Run(t, testscript.Params{
-		Dir:   "testdata/script",
+		Dir:   dir,
 		Setup: setUp,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits":    exits,

@@ -64,7 +64,7 @@ func adds(kinds ...kind) func(*site, group) {
 	}
 }
 
-func TestNoHealthyEdgeIsEverCritical(t *testing.T) {
+func TestLongNoHealthyEdgeIsEverCritical(t *testing.T) {
 	var (
 		fleet    = kind{count: 500}
 		retired  = kind{count: 12, fault: password, retry: 3 * second}
@@ -116,7 +116,7 @@ func TestNoHealthyEdgeIsEverCritical(t *testing.T) {
 	}
 }
 
-func TestEveryOutageStaysListedUntilClientsAreServedAgain(t *testing.T) {
+func TestLongEveryOutageStaysListedUntilClientsAreServedAgain(t *testing.T) {
 	const (
 		listener = "logins_failing listener mqtt"
 		warning  = "logins_refused listener mqtt"

@@ -42,7 +42,7 @@ func TestTimesAndDatesReadAsNginxWritesThem(t *testing.T) {
 	}
 }
 
-func TestLongDetailsAreShortenedWithoutChangingThem(t *testing.T) {
+func TestOverlongDetailsAreShortenedWithoutChangingThem(t *testing.T) {
 	long := strings.Repeat("a", 9000)
 	d := Details{Rejected: long, Subject: long, Issuer: long, Serial: long, HelloServerName: long, HelloALPN: long}
 	r := &Record{Status: 400, Details: new(d)}

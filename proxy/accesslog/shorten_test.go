@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestLongTextsAreShortenedAndTheLineKeepsItsFields(t *testing.T) {
+func TestOverlongTextsAreShortenedAndTheLineKeepsItsFields(t *testing.T) {
 	const size = 7000
 	long := strings.Repeat("\x01\xff\"\u202e", 10_000)
 	r := &Record{

@@ -112,7 +112,7 @@ func TestMemoryThatIsSetAsideIsNotSharedOut(t *testing.T) {
 	}
 }
 
-func TestLongLivedRequestsMayFillThreeQuartersOfTheMemory(t *testing.T) {
+func TestRequestsThatLiveLongMayFillThreeQuartersOfTheMemory(t *testing.T) {
 	b, held := limited(Amount{Memory: 200 * mib}), int64(0)
 	for range 10 {
 		held += flood(b, Request, Amount{Memory: mib})

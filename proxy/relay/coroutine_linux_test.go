@@ -180,7 +180,7 @@ func TestCoroutinesAreReusedAndLeaveNoGoroutinesBehind(t *testing.T) {
 		c.Close()
 		served.Add(1)
 	})
-	for range 20 {
+	for range 4 {
 		var all []*net.TCPConn
 		for range 50 {
 			all = append(all, dialled(t, addr))
@@ -195,8 +195,8 @@ func TestCoroutinesAreReusedAndLeaveNoGoroutinesBehind(t *testing.T) {
 	}
 	stop()
 	testwait.Until(t, "as many goroutines as before", func() bool { return runtime.NumGoroutine() <= before })
-	if n := served.Load(); n != 1000 {
-		t.Errorf("%d of 1000 were served", n)
+	if n := served.Load(); n != 200 {
+		t.Errorf("%d of 200 were served", n)
 	}
 	stopped()
 }

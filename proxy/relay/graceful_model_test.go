@@ -19,7 +19,7 @@ import (
 // The model of a graceful close: the client reads whole packets and then exactly the
 // final one, and exchanges that were begun are finished if there was enough time.
 
-func TestSimulatedClientsReadWholePacketsAndThenTheFinalOne(t *testing.T) {
+func TestLongSimulatedClientsReadWholePacketsAndThenTheFinalOne(t *testing.T) {
 	t.Parallel()
 	pairs := sized(4, 40)
 	for _, v := range variants {

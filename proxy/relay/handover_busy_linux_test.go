@@ -12,8 +12,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// The same as TestSimulatedHandoversChangeNothing, but everything happens at once, which is for the race detector.
-func TestSimulatedPairsAreHandedOverWhileEverythingIsBusy(t *testing.T) {
+// The same as TestLongSimulatedHandoversChangeNothing, but everything happens at once, which is for the race detector.
+func TestLongSimulatedPairsAreHandedOverWhileEverythingIsBusy(t *testing.T) {
 	t.Parallel()
 	pairs := sized(1, 4)
 	for _, v := range detachable() {

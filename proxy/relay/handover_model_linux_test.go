@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	firstSeed = flag.Uint64("handovers.seed", 0, "the first seed of TestSimulatedHandoversChangeNothing")
+	firstSeed = flag.Uint64("handovers.seed", 0, "the first seed of TestLongSimulatedHandoversChangeNothing")
 	seeds     = flag.Uint64("handovers.seeds", uint64(sized(15, 300)), "the number of its seeds")
 )
 
@@ -32,7 +32,7 @@ func (c *coverage) add(state string) {
 }
 
 // The test decides when each loop has a turn and how time passes, so a seed does the same each time.
-func TestSimulatedHandoversChangeNothing(t *testing.T) {
+func TestLongSimulatedHandoversChangeNothing(t *testing.T) {
 	t.Parallel()
 	seen := &coverage{count: make(map[string]int)}
 	t.Run("seeds", func(t *testing.T) { // returns when all have ended

@@ -49,7 +49,7 @@ func mqttPacket(first byte, n int) string {
 	}
 }
 
-func TestMessagesOfSimulatedPairsAddUpExactly(t *testing.T) {
+func TestLongMessagesOfSimulatedPairsAddUpExactly(t *testing.T) {
 	t.Parallel()
 	pairs := sized(2, 24)
 	for _, v := range variants {

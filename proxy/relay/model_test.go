@@ -114,7 +114,7 @@ func (p *player) play(t *testing.T, rng *rand.Rand) (received int, clean bool) {
 	}
 }
 
-func TestSimulatedPeersGetWhatWasSentWhateverHappens(t *testing.T) {
+func TestLongSimulatedPeersGetWhatWasSentWhateverHappens(t *testing.T) {
 	t.Parallel()
 	pairs := sized(4, 40)
 	for n, v := range variants {

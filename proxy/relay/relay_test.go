@@ -22,7 +22,7 @@ import (
 
 // Tests run in parallel, unless they count what belongs to the whole process, such as goroutines or files.
 func TestMain(m *testing.M) {
-	flag.Set("test.parallel", "32") // The tests mostly wait, so one for each core is too few. The command line overrides this.
+	flag.Set("test.parallel", "16") // The tests mostly wait, so one for each core is too few. The command line overrides this.
 	runtime.GOMAXPROCS(64)          // An event loop keeps its processor while it waits, and each test has its own loops.
 	goleak.VerifyTestMain(m)
 }

@@ -58,7 +58,7 @@ func BenchmarkScale(b *testing.B) {
 	}
 }
 
-func TestALargeEdgeStaysSpreadAndItsTurnsStayShort(t *testing.T) {
+func TestLongALargeEdgeStaysSpreadAndItsTurnsStayShort(t *testing.T) {
 	t.Parallel()
 	const clients, loops = 12_000, 4
 	synctest.Test(t, func(t *testing.T) {

@@ -44,7 +44,7 @@ func countLoops(pairs []Pair) int {
 	return len(slices.Compact(slices.Sorted(slices.Values(loopsOf(pairs)))))
 }
 
-func TestSimulatedBusyClientsGetALoopEachAndThenStayThere(t *testing.T) {
+func TestLongSimulatedBusyClientsGetALoopEachAndThenStayThere(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(sized(12, 150)) {
 		random := rand.New(rand.NewPCG(seed, 1))
