@@ -349,8 +349,12 @@ func TestTheAccessLogMovesWithoutLosingALine(t *testing.T) {
 	one, two := filepath.Join(dir, "one"), filepath.Join(dir, "two")
 	h := startEdge(t, strings.Replace(oneListener, `path: ""`, fmt.Sprintf("format: $status, path: %q", one), 1), Options{})
 	stays := h.talk("front")
+	read := func(file string) string { return string(must.Value(os.ReadFile(file))(t)) }
 	h.talk("front").Close()
-	testwait.Until(t, "the client is connected", func() bool { return h.current.Load().listeners["front"].proxy.Stats().Active == 1 })
+	testwait.Until(t, "the first line is written", func() bool { return read(one) != "" })
+	// This line is usually in the buffer during the reload. But a connection is logged after it has left the count, so either file may get it.
+	h.talk("front").Close()
+	testwait.Until(t, "only one client is left", func() bool { return h.current.Load().listeners["front"].proxy.Stats().Active == 1 })
 	if err := h.rewrite(one, two); err != nil {
 		t.Fatal(err)
 	}
@@ -358,10 +362,9 @@ func TestTheAccessLogMovesWithoutLosingALine(t *testing.T) {
 	stays.Close()
 	h.drain()
 	h.waitEnd()
-	for file, want := range map[string]string{one: "200\n", two: "200\n200\n"} {
-		if got, err := os.ReadFile(file); string(got) != want || err != nil {
-			t.Errorf("%s: %q, %v, want %q", filepath.Base(file), got, err, want)
-		}
+	first, second := read(one), read(two)
+	if first+second != strings.Repeat("200\n", 4) || strings.Count(second, "\n") < 2 {
+		t.Errorf("the files have %q and %q, want four lines, with at least two in the second file", first, second)
 	}
 }
 
