@@ -25,7 +25,7 @@ type loop struct {
 	free  []int32     // slots
 	again []*loopPair // have more to read than fits in one turn
 
-	generations generations // of the slots of pairs and streams
+	generations generations // Pairs and streams both count the reuse of their slots here.
 
 	coroutines int          // have a connection
 	idle       []*coroutine // have no connection
