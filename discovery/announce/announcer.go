@@ -142,7 +142,7 @@ func (a *Announcer) update() {
 
 // announce gives the node all endpoints that no longer wait for their first check. a.mu is held.
 func (a *Announcer) announce() {
-	if a.config.Docker != nil && a.startup.waits(a.entries) {
+	if a.startup.waits(a.entries, a.config.Docker != nil) {
 		return
 	}
 	a.startup.over = true

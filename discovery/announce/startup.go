@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// maxStartup is how long endpoints that are ready wait for the Docker Engine, and for the first checks of containers.
+// maxStartup is how long endpoints that are ready wait for the Docker Engine, and for the first checks of the others.
 const maxStartup = 3 * time.Second
 
-// startup delays the first announcement of a process that follows Docker. That announcement replaces the one of a previous process that
-// was killed, so edges would move the clients of every container that it lacks.
+// startup delays the first announcement of a process. That announcement replaces the one of a previous process that was killed, so edges
+// would move the clients of every endpoint that it lacks.
 type startup struct {
 	over    bool
 	listed  bool // The Engine has reported its containers.
@@ -17,11 +17,12 @@ type startup struct {
 }
 
 // waits reports whether it is too early to announce the entries. There is no time limit while none of them is ready.
-func (s startup) waits(entries []*entry) bool {
+func (s startup) waits(entries []*entry, followsDocker bool) bool {
 	if s.over {
 		return false
 	}
-	incomplete := !s.listed || slices.ContainsFunc(entries, (*entry).awaitsFirstCheck)
+	awaitsEngine := followsDocker && !s.listed
+	incomplete := awaitsEngine || slices.ContainsFunc(entries, (*entry).awaitsFirstCheck)
 	anyReady := slices.ContainsFunc(entries, func(e *entry) bool { return e.health.announced })
 	mustNotWait := s.overdue && anyReady
 	return incomplete && !mustNotWait
@@ -37,7 +38,7 @@ func (a *Announcer) startupOverdue() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.startup.overdue = true
-	if a.config.Docker != nil {
+	if isConfigured := a.config.Node != nil; isConfigured {
 		a.announce()
 	}
 }
