@@ -59,7 +59,7 @@ type Reload struct {
 	Unchanged bool `json:"unchanged,omitempty"` // The configuration equals the previous one. The files that it names were read again.
 
 	Changes  []string `json:"changes,omitempty"`  // One line for each key that differs, without secrets.
-	Warnings []string `json:"warnings,omitempty"` // Those that `mqedge check` prints for the file.
+	Warnings []string `json:"warnings,omitempty"` // Those that `mqedge check` prints for the file, and one for each upstream without endpoints.
 	Problems []string `json:"problems,omitempty"` // As in the status, just after the reload.
 }
 
@@ -164,7 +164,14 @@ type Endpoint struct {
 	Failing   bool                   `json:"-"`                   // It is absent because it does not work, and not on purpose.
 	Container string                 `json:"container,omitempty"` // that it is announced to be in
 	Provider  *exhook.ProviderStatus `json:"provider,omitempty"`  // of gRPC calls
+
+	// Announcement is the state in which a live gossip member announces this address: up, down or draining, or else [NotAnnounced]. It is
+	// empty if the upstream does not use gossip, or if the endpoint is not in the pool.
+	Announcement string `json:"announcement,omitempty"`
 }
+
+// NotAnnounced is the Announcement of an endpoint that no live member announces.
+const NotAnnounced = "none"
 
 // Responses returns how long the endpoint takes to respond to CONNECT or to calls, and how many of those it has got.
 func (e *Endpoint) Responses() (seconds float64, total uint64) {

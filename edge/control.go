@@ -33,7 +33,18 @@ type control struct {
 	stop        func()
 }
 
-func (c *control) Reload(context.Context) (admin.Reload, error) { return c.reloader.reload(requested) }
+func (c *control) Reload(ctx context.Context) (admin.Reload, error) {
+	result, err := c.reloader.reload(requested)
+	if err != nil {
+		return result, err
+	}
+	g := c.current.Load()
+	if !result.Unchanged {
+		g.awaitEndpoints(ctx)
+	}
+	result.Warnings = append(result.Warnings, g.emptyUpstreamWarnings()...)
+	return result, nil
+}
 
 func (c *control) Upgrade(ctx context.Context) error {
 	if c.upgrade == nil {

@@ -20,7 +20,7 @@ func (up *upstream) members() []admin.Endpoint {
 	containers := up.gossip.Containers()
 	all := []admin.Endpoint{}
 	for _, known := range up.pool.Status().Endpoints {
-		e := admin.Endpoint{EndpointStatus: known, Container: containers[known.Address]}
+		e := admin.Endpoint{EndpointStatus: known, Container: containers[known.Address], Announcement: up.announcementOf(known.Address)}
 		e.Reason = up.mismatches.Explain(e.Address, e.Reason, time.Now())
 		if i := slices.IndexFunc(providers, func(p exhook.ProviderStatus) bool { return p.Address == e.Address }); i >= 0 {
 			e.Provider = &providers[i]
@@ -29,6 +29,16 @@ func (up *upstream) members() []admin.Endpoint {
 		all = append(all, e)
 	}
 	return all
+}
+
+func (up *upstream) announcementOf(address string) string {
+	if up.gossip == nil {
+		return ""
+	}
+	if health, announced := up.gossip.AnnouncedAs(address); announced {
+		return health.String()
+	}
+	return admin.NotAnnounced
 }
 
 // absent returns the endpoints outside the pool that still have connections, or that their source reports as unready. It skips those of

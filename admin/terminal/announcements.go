@@ -1,9 +1,12 @@
 package terminal
 
 import (
+	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/discovery/announce"
 )
 
@@ -41,4 +44,31 @@ func (p *page) announcements(a announce.Status) {
 		rows = append(rows, row{cells: []string{c.Name, announced}, note: sentence(append([]string{c.Reason}, c.Warnings...)...)})
 	}
 	p.table(rows)
+}
+
+// hasGossipAndOtherSource reports whether an upstream uses gossip, but has endpoints that it would also have without an announcement.
+func hasGossipAndOtherSource(u admin.Upstream) bool {
+	return slices.ContainsFunc(u.Endpoints, func(e admin.Endpoint) bool { return e.Announcement != "" && e.Source != "gossip" })
+}
+
+// announcedCell says whether gossip alone would keep an endpoint, or the ports of a node, in service.
+func announcedCell(n admin.Node) string {
+	announced := 0
+	for _, e := range n {
+		if e.Announcement == string(admin.Up) {
+			announced++
+		}
+	}
+	switch state := n[0].Announcement; {
+	case announced == len(n):
+		return "yes"
+	case len(n) > 1:
+		return fmt.Sprintf("%d of %d", announced, len(n))
+	case state == admin.NotAnnounced:
+		return "no"
+	case state == "":
+		return "-"
+	default:
+		return "as " + state
+	}
 }

@@ -1,6 +1,7 @@
 package terminal
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -40,6 +41,24 @@ func TestTopShowsDeadNodesBeforeOneWithADeadPort(t *testing.T) {
 	_, rest, _ := strings.Cut(text, "node5 (3 ports) down")
 	if !strings.Contains(rest, "node1 (3 ports) mixed") || !strings.Contains(rest, "2 up, 1 down 10.0.0.1:1884 down") || strings.Contains(text, "10.0.0.1:1883") {
 		t.Error(strings.Join(screen, "\n"))
+	}
+}
+
+func TestTheStatusShowsWhichListedEndpointsAreAnnounced(t *testing.T) {
+	render := func(source string) string {
+		u := admintest.Nodes(noon, 1, 3, 0).Now.Upstreams[0]
+		for i, announcement := range []string{"up", "down", admin.NotAnnounced} {
+			u.Endpoints[i].Source, u.Endpoints[i].Announcement = source, announcement
+		}
+		p := page{width: 80}
+		p.upstream(u, noon)
+		return p.text.String()
+	}
+	if text := render("static"); !regexp.MustCompile(`ANNOUNCED\n.* 1 of 3\n.* yes\n.* as down\n.* no\n`).MatchString(text) {
+		t.Errorf("the last column is wrong:\n%s", text)
+	}
+	if text := render("gossip"); strings.Contains(text, "ANNOUNCED") {
+		t.Errorf("an upstream without a list has the column:\n%s", text)
 	}
 }
 

@@ -126,7 +126,12 @@ func waiting(n int) string {
 
 func (p *page) upstream(u admin.Upstream, now time.Time) {
 	header := row{cells: []string{"UPSTREAM " + u.Name, "STATE", ">WEIGHT", ">ACTIVE", ">CONNECTS", ">FAILURES"}}
-	rows := (&endpointTable{header: header, nodes: u.Nodes(), now: now, figures: statusFigures}).rows(p.width)
+	table := endpointTable{header: header, nodes: u.Nodes(), now: now, figures: statusFigures}
+	if hasGossipAndOtherSource(u) {
+		table.header.cells = append(table.header.cells, "ANNOUNCED")
+		table.figures = func(n admin.Node) []string { return append(statusFigures(n), announcedCell(n)) }
+	}
+	rows := table.rows(p.width)
 	rows[0].note = sentence(removed(u), discoveryError(u), listed("accepts ", u.Accepts), notReached(u))
 	if len(u.Endpoints) == 0 {
 		rows[0].note = sentence("no endpoints", rows[0].note)

@@ -212,6 +212,7 @@ function label(r, cell) {
 // details returns what the state of an endpoint shows besides its reason.
 function details(e) {
   const parts = [];
+  if (e.announcement && e.source !== "gossip") parts.push(e.announcement === "none" ? "not announced" : `also announced as ${e.announcement}`);
   for (const other of e.manual?.elsewhere || []) parts.push(`${plural(other.connections, "connection")} left on ${other.edge}`);
   const p = e.provider;
   if (p) {

@@ -18,7 +18,8 @@ func newReload() *cobra.Command {
 		Long: `Trigger a hot reload of the configuration, as SIGHUP does. The command prints
 "reloaded", and lists the changed keys on standard error. It never shows the values of
 secrets. If the file has errors, the command prints them, and the previous
-configuration stays in force.
+configuration stays in force. An upstream that is left without endpoints gets a
+warning, which does not change the exit code.
 
 mqedge always reads the file it was started with, even with -c. After changing
 admin.bind, give the previous address with --admin.

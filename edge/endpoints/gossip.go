@@ -193,6 +193,12 @@ func (g *Gossip) Withdrawn(addr string) (withdrawn, known bool) {
 	return known && ep.State == gossip.Left, known
 }
 
+// AnnouncedAs returns the health with which a live member announces an address, if one does.
+func (g *Gossip) AnnouncedAs(addr string) (health gossip.Health, announced bool) {
+	ep, known := g.announcement(addr)
+	return ep.Health, known && ep.State == gossip.Present
+}
+
 // Problems returns a problem for each node that runs on several hosts. A nil Gossip has none.
 func (g *Gossip) Problems() []problem.Problem {
 	if g == nil {
