@@ -18,8 +18,14 @@ func announcedPorts(s subject) []Finding {
 	var out []Finding
 	unasked := Finding{Severity: Note, What: "programs other than EMQX listen on announced ports, and were not checked"}
 	nobody := Finding{Severity: Note, What: "nothing listens on some announced ports yet", Why: "These endpoints are announced once their health check succeeds."}
+	elsewhere := Finding{
+		Severity: Note, What: "some announced addresses are not this host's",
+		Why: `That is right behind NAT, or for nodes on other hosts. But if this host has a new address, or the file comes from another host, ` +
+			`the nodes here get no clients. Then correct each address and node name. A port alone, such as ":1883", is announced with this host's gossip address.`,
+	}
 	for i, e := range s.needs.announced {
 		if !e.isLocal(s.host) {
+			elsewhere.Details = append(elsewhere.Details, e.address+"  "+e.key)
 			continue
 		}
 		ip := s.host.announcedAddress(s.config.Gossip, e)
@@ -44,7 +50,7 @@ func announcedPorts(s subject) []Finding {
 			unasked.Details = append(unasked.Details, fmt.Sprintf("%s: %s", line, s.host.holder(holder)))
 		}
 	}
-	for _, f := range []Finding{unasked, nobody} {
+	for _, f := range []Finding{elsewhere, unasked, nobody} {
 		if len(f.Details) > 0 {
 			out = append(out, f)
 		}

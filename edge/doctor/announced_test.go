@@ -46,6 +46,18 @@ func TestAnAnnouncedEndpointHasToListenOnTheAnnouncedAddress(t *testing.T) {
 	}
 }
 
+func TestAnAnnouncedAddressOfAnotherHostGetsANote(t *testing.T) {
+	for address, want := range map[string]bool{":1883": false, "10.1.0.5:1883": false, "10.0.0.6:1883": true} {
+		config := parse(t, fmt.Sprintf(`{gossip: {bind: "127.0.0.1:7946", announce: [{service: emqx, address: %q}]}, admin: {bind: ""}}`, address))
+		found := findings("ports", config, emqxHost("0.0.0.0:1883"))
+		text := Report{Findings: found}.Text(0)
+		noted := len(found) == 1 && found[0].Severity == Note && strings.Contains(text, address)
+		if noted != want {
+			t.Errorf("%s has a note = %v, want %v:\n%s", address, noted, want, text)
+		}
+	}
+}
+
 // emqxHost has two addresses and an EMQX that listens.
 func emqxHost(at ...string) *Host {
 	h := &Host{

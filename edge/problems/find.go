@@ -48,6 +48,7 @@ func find(facts Facts, t *trends, j *logins.Judge, now time.Time) []problem.Prob
 	f := &finder{Facts: facts, trends: t, judge: j, now: now, found: slices.Clone(facts.Reported)}
 	f.process()
 	f.discovery()
+	f.idleAgent()
 	f.certificates()
 	f.clients()
 	f.logins()

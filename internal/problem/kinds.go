@@ -46,6 +46,7 @@ const (
 
 // Problems of discovery and certificates.
 const (
+	NothingAnnounced      Kind = "nothing_announced"
 	DiscoveryFailing      Kind = "discovery_failing"
 	MemberUnreachable     Kind = "member_unreachable"
 	CertificateUrgent     Kind = "certificate_urgent"
@@ -109,6 +110,7 @@ var kinds = map[Kind]struct {
 	HookCallsLost:    {Warning, 0, "check the log and the load of the hook servers, or add more of them; " + HookOverloadAdvice},
 	NodeUnmatched:    {Warning, brief, "set the node of its endpoint to the name of the EMQX node, or give its labelled container EMQX_NODE_NAME"},
 
+	NothingAnnounced:      {Warning, lasting, "start the nodes, or correct gossip.announce; mqedge doctor compares its addresses with this host's"},
 	DiscoveryFailing:      {Warning, 0, "restore the source of the endpoints; those that are known stay in use"},
 	MemberUnreachable:     {Warning, brief, "check the other host, the gossip keys, and that the gossip port is open for TCP and UDP"},
 	CertificateUrgent:     {Critical, 0, "replace the file now"},
