@@ -48,14 +48,25 @@ func (g *Gossip) empty() bool {
 	return len(g.Join)+len(g.Allow)+len(g.Announce) == 0 && reflect.DeepEqual(rest, DefaultGossip())
 }
 
-// purpose checks that there is a listener or an announcement.
+// purpose checks that the file has a listener, unless it is an agent's.
 func (c *checker) purpose() {
 	if len(c.cfg.Listeners) > 0 || c.failed("") || c.failed("listeners") || c.failed("gossip") || c.failed("gossip.announce") || c.failed("gossip.docker") {
 		return
 	}
-	if c.cfg.Gossip == nil || len(c.cfg.Gossip.Announce) == 0 && c.cfg.Gossip.Docker == nil {
+	g := c.cfg.Gossip
+	announces := g != nil && (len(g.Announce) > 0 || g.Docker != nil)
+	if !announces && !c.isAgentWithoutNodes() {
 		c.missing("listeners", "define at least one listener, with bind and upstream")
 	}
+}
+
+// isAgentWithoutNodes tells the file of an agent whose last node was deleted from the file of an edge that has lost its listeners.
+func (c *checker) isAgentWithoutNodes() bool {
+	if c.cfg.Gossip == nil || len(c.cfg.Upstreams) > 0 {
+		return false
+	}
+	_, hasList := c.at["gossip.announce"]
+	return hasList || len(c.cfg.Gossip.Join) > 0
 }
 
 // missing reports a key that is required unless another one is set.

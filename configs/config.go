@@ -9,6 +9,7 @@ import (
 //
 //	yaml      the name
 //	default   the value if the key is not written, as in a file; without the tag it is the zero value
+//	nullable  a list may have no value, which is what remains when its last item is deleted
 //	one_of    the allowed words; "-" stands for the empty one
 //	min, max  the bounds, written as in a file
 //	kind      what a text stands for, see (*decoder).text; "size" for a number of bytes, "secret" for a value that no message shows,

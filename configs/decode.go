@@ -146,7 +146,10 @@ func (d *decoder) mark(e entry, p path) {
 // value decodes n into v. After an error v keeps its default.
 func (d *decoder) value(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p path) {
 	if isNull(n) {
-		d.errorf(p.text, "has no value: write one, or remove it")
+		isEmptyList := v.Kind() == reflect.Slice && tag.Get("nullable") != ""
+		if !isEmptyList {
+			d.errorf(p.text, "has no value: write one, or remove it")
+		}
 		return
 	}
 	if v.Kind() == reflect.Pointer { // also for a wrong value, so that other keys do not miss the section

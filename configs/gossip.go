@@ -25,7 +25,7 @@ type Gossip struct {
 	Allow     []netip.Prefix `yaml:"allow" restricts:"yes"`                                                                               // empty: all
 	StateFile string         `yaml:"state_file" kind:"file"`                                                                              // "": none
 	Share     []string       `yaml:"share" default:"[drains, health, tickets, certificates]" one_of:"drains health tickets certificates"` // what edges share beside endpoints
-	Announce  []Announcement `yaml:"announce"`
+	Announce  []Announcement `yaml:"announce" nullable:"true"`
 	Docker    *Docker        `yaml:"docker"` // nil: containers are not looked at
 }
 

@@ -223,6 +223,24 @@ func TestAFileWithoutListenersIsThatOfAnAgent(t *testing.T) {
 	}
 }
 
+func TestAnAgentsFileStaysValidWithoutItsLastNode(t *testing.T) {
+	dir := t.TempDir()
+	fixtures(t, dir)
+	for rest, want := range map[string]bool{
+		"announce:":             true,
+		"announce: []":          true,
+		"join: [10.0.0.1:7946]": true,
+		"announce: [null]":      false,
+		"label: nothing-to-do":  false,
+		"join: [10.0.0.1:7946]\nupstreams: {emqx: {gossip: emqx}}": false, // This edge has lost its listeners.
+	} {
+		_, problems := parseText(dir, "gossip:\n  key_file: gossip.keys\n  "+rest)
+		if valid := problems.Err() == nil; valid != want {
+			t.Errorf("with %q, valid = %v, want %v: %v", rest, valid, want, problems)
+		}
+	}
+}
+
 func TestAFileThatOnlyAnnouncesContainersIsThatOfAnAgent(t *testing.T) {
 	dir := t.TempDir()
 	fixtures(t, dir)

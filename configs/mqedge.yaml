@@ -473,7 +473,7 @@ upstreams:
   # What edges share besides endpoints. drains shares commands such as drain and kick --for. health shares health reports. tickets shares
   # TLS session ticket keys. certificates shares the certificates of tls.acme, with their private keys.
   #share: [drains, health, tickets, certificates]
-  # The endpoints on this host that are announced to the edges.
+  # The endpoints on this host that are announced to the edges. The list may be empty.
   #announce:
     #- service: emqx                # The service name, which edges refer to in upstreams.NAME.gossip.
       #address: ":1883"             # The endpoint's address. The host defaults to the address at which other members reach this host.

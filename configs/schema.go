@@ -112,6 +112,9 @@ func (b schemaBuilder) listShape(item reflect.Type, tag reflect.StructTag, p pat
 	if required {
 		list["minItems"] = 1
 	}
+	if tag.Get("nullable") != "" {
+		list["type"] = []string{"array", "null"}
+	}
 	if tag.Get("single") == "" {
 		return list
 	}
