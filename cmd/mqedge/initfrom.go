@@ -75,14 +75,14 @@ func (x *initFrom) extend(ctx context.Context) error {
 	if x.setup.FastFailover {
 		x.adviseFastFailover(recommended)
 	}
+	isRemoteNode := func(address string) bool { return !isLocalHost(survey.LookUpHosts(ctx, []string{address})[0]) }
 	var added additions
 	if x.setup.Discovers() {
-		if added.services, err = site.AddDiscovery(); err != nil {
+		if added.services, err = site.AddDiscovery(isRemoteNode); err != nil {
 			return err
 		}
 	}
 	if len(x.setup.Hooks) > 0 {
-		isRemoteNode := func(address string) bool { return !isLocalHost(survey.LookUpHosts(ctx, []string{address})[0]) }
 		if added.hookFiles, err = site.AddHooks(isRemoteNode); err != nil {
 			return err
 		}

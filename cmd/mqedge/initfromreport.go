@@ -9,6 +9,9 @@ import (
 	"github.com/mqedge/mqedge/edge/extend"
 )
 
+// installedAgentFile is the file that the unit mqedge-agent reads.
+const installedAgentFile = "/etc/mqedge/" + agentFile
+
 // conclude shows the differences, and says how to apply them.
 func (x *initFrom) conclude(site *extend.Site, added additions) {
 	r := &x.report
@@ -16,12 +19,13 @@ func (x *initFrom) conclude(site *extend.Site, added additions) {
 		r.say("there is nothing to add to %s, so nothing was written", x.file)
 		return
 	}
-	var commands, agents []string
+	var copies []extend.Output
+	var agents []string
 	for _, o := range added.outputs {
 		switch {
 		case o.Original != "":
 			r.say("%s", o.Difference)
-			commands = append(commands, fmt.Sprintf("  mv %s %s && mqedge reload -c %[2]s", shellWord(o.Name), shellWord(o.Original)))
+			copies = append(copies, o)
 		case filepath.Base(o.Name) != sidecarFile:
 			agents = append(agents, o.Name)
 		}
@@ -31,7 +35,7 @@ func (x *initFrom) conclude(site *extend.Site, added additions) {
 		r.advise("Every edge and agent needs the new key, and its user must be able to read it. With a package:",
 			fmt.Sprintf("  chgrp mqedge %[1]s && chmod g+r %[1]s", shellWord(added.keyFile)))
 	}
-	r.advise(append([]string{"Apply the changes on each host that uses the file. No client is disconnected:"}, commands...)...)
+	x.adviseReloads(copies)
 	if x.offline && !r.login.IsAnonymous() {
 		r.advise("The login was not tried. Create its user and its ACL rules in EMQX before you reload.")
 	}
@@ -43,6 +47,44 @@ func (x *initFrom) conclude(site *extend.Site, added additions) {
 		x.adviseHooks(site, added.hookFiles)
 	}
 	r.say("\n%s", strings.Join(r.advice, "\n\n"))
+}
+
+// adviseReloads says how to put the extended copies in force. A reload succeeds whichever file -c names, so each command must replace the
+// very file that the process reads.
+func (x *initFrom) adviseReloads(copies []extend.Output) {
+	var reloads, installs, renames []string
+	for _, o := range copies {
+		rename := fmt.Sprintf("  mv %s %s", shellWord(o.Name), shellWord(o.Original))
+		if !extend.IsAgentOfOneHost(o.Original) {
+			reloads = append(reloads, rename+" && mqedge reload -c "+shellWord(o.Original))
+			continue
+		}
+		installs = append(installs, fmt.Sprintf("  cp %s %s && mqedge reload -c %[2]s", shellWord(filepath.Base(o.Name)), installedAgentFile))
+		renames = append(renames, rename)
+	}
+	if len(reloads) > 0 {
+		x.report.advise("Apply the changes on each host that uses the file, in the place where it is installed. No client is disconnected:",
+			strings.Join(reloads, "\n"))
+	}
+	if len(installs) > 0 {
+		x.report.advise("Copy each agent's new file to its host, and run its command there. If a host's "+agentFile+" was edited there, or has",
+			"no copy here, add the lines shown above to it instead, because the agent withdraws each node that its file lacks.",
+			strings.Join(installs, "\n"),
+			"Then update the copies on this host, from which init starts the next time:",
+			strings.Join(renames, "\n"))
+	}
+}
+
+// installedNames returns the names under which the operator finds these files once they are in use.
+func installedNames(files []string) string {
+	var names []string
+	for _, name := range files {
+		if extend.IsAgentOfOneHost(name) {
+			name = "each host's " + agentFile
+		}
+		names = append(names, name)
+	}
+	return strings.Join(slices.Compact(names), " and ")
 }
 
 func (x *initFrom) adviseDiscovery(site *extend.Site, services, agents []string) {
@@ -57,7 +99,7 @@ func (x *initFrom) adviseDiscovery(site *extend.Site, services, agents []string)
 		r.advise(labelsAdvice(all)...)
 	}
 	if len(services) > 0 {
-		r.advise("The listed endpoints stay in use. Remove only those that the status of the announcing process shows as up.",
+		r.advise("The listed endpoints stay in use. Remove a node's entries only when `mqedge status` on each edge shows it as ANNOUNCED.",
 			"Their clients stay connected. The nodes must listen on an address that all edges can reach.")
 	}
 }
@@ -76,13 +118,13 @@ func labelsAdvice(services []string) []string {
 
 func (x *initFrom) adviseHooks(site *extend.Site, files []string) {
 	r := &x.report
-	r.adviseExHook(strings.Join(files, " and "), site.HookBind())
+	r.adviseExHook(installedNames(files), site.HookBind())
 	if sidecar := site.Path(sidecarFile); files[len(files)-1] == sidecar {
 		r.advise("Nodes on other hosts cannot reach that URL without a sidecar. Copy "+sidecar+" there, and run it before EMQX starts:",
 			"  mqedge run "+sidecarFile)
 	}
 	remote := slices.DeleteFunc(slices.Clone(files), func(file string) bool { return file == x.file })
-	r.adviseHookReach(x.setup, strings.Join(remote, " and "))
+	r.adviseHookReach(x.setup, installedNames(remote))
 	for _, u := range site.Config().Upstreams {
 		if u.Health.Delivery != nil {
 			r.advise("The hooks must allow the login and the topic of the delivery check, or a node that calls them gets no clients.",

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,8 +31,14 @@ func (s *Site) NeedsPorts() bool {
 
 func agentName(host string) string { return "agent-" + strings.ReplaceAll(host, ":", "_") + ".yaml" }
 
+// IsAgentOfOneHost reports whether a file is named after the host of its nodes, where it is installed as [starter.AgentName].
+func IsAgentOfOneHost(path string) bool {
+	matches, _ := filepath.Match(agentName("*"), filepath.Base(path)) // The pattern is valid.
+	return matches
+}
+
 // announce gives the endpoints of an upstream to the agents of their hosts.
-func (s *Site) announce(all agents, upstream, service string) {
+func (s *Site) announce(all agents, upstream, service string, isRemote func(address string) bool) {
 	u := s.Config().Upstreams[upstream]
 	common := starter.Announcement{Service: service, SendProxy: u.SendProxy, Check: "tcp"}
 	if isPlainMQTT := s.serves(upstream, "mqtt") && u.TLS == nil; isPlainMQTT {
@@ -46,10 +53,29 @@ func (s *Site) announce(all agents, upstream, service string) {
 			continue
 		}
 		host, address := locate(e.Address)
+		if own := s.listenerAt(address); own != "" && (host == thisHost || !isRemote(e.Address)) {
+			s.say("upstream %s: keep %s in the list, and do not announce it, because mqedge itself listens on %s, so clients could loop. "+
+				"To announce the node, give it another port, on an address that all edges can reach", upstream, e.Address, own)
+			continue
+		}
 		a := common
 		a.Address, a.Name, a.Node, a.Weight = address, e.Name, e.Node, e.Weight
 		all[host] = append(all[host], a)
 	}
+}
+
+// listenerAt returns the address of a listener that an agent on the edge's host may announce by this address, or "". That can happen only
+// with a port alone, which the agent completes with an address of the host.
+func (s *Site) listenerAt(announced string) string {
+	for _, name := range slices.Sorted(maps.Keys(s.Config().Listeners)) {
+		for _, bind := range s.Config().Listeners[name].Bind {
+			host, port, _ := net.SplitHostPort(bind) // The file was checked.
+			if announced == ":"+port && !net.ParseIP(host).IsLoopback() {
+				return bind
+			}
+		}
+	}
+	return ""
 }
 
 // unannounceable returns a key of the endpoint that clients would bypass at its announced address, or "".

@@ -3,6 +3,7 @@ package extend
 import (
 	"fmt"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"strconv"
 
@@ -12,7 +13,7 @@ import (
 
 // AddDiscovery lets the upstreams also use the endpoints that agents or Docker labels announce, and plans the files of the agents.
 // It returns the services that are new to the edge.
-func (s *Site) AddDiscovery() (services []string, err error) {
+func (s *Site) AddDiscovery(isRemote func(address string) bool) (services []string, err error) {
 	if err := s.addMembership(); err != nil {
 		return nil, err
 	}
@@ -35,7 +36,7 @@ func (s *Site) AddDiscovery() (services []string, err error) {
 		}
 		services = append(services, service)
 		s.edge.set(upstreamPath(name, "gossip"), starter.Value(service), "also uses the endpoints that are announced as this service")
-		s.announce(agents, name, service)
+		s.announce(agents, name, service, isRemote)
 	}
 	if !s.setup.HasAgents() || len(services) == 0 {
 		return services, nil
@@ -56,7 +57,10 @@ func (s *Site) PresentServices() (services []string) {
 // needsItsList returns why announced endpoints could harm the clients of an upstream, or "".
 func needsItsList(u *configs.Upstream) string {
 	switch {
-	case u.HashStrict, u.Balance == "hash" && !u.SharedSessions:
+	case u.HashStrict:
+		return "other addresses would change which broker its strict hash chooses. If the brokers are one EMQX cluster, and clients with the " +
+			"same key need not share a node, remove hash_strict, delete the files that init writes now, and run init again"
+	case u.Balance == "hash" && !u.SharedSessions:
 		return "other addresses would change which broker its hash chooses"
 	case u.Balance == "first":
 		return "balance: first depends on their order"
@@ -95,7 +99,7 @@ func (s *Site) addMembership() error {
 
 // agentFiles returns the existing files of the agents.
 func (s *Site) agentFiles() []*file {
-	return slices.DeleteFunc(slices.Clone(s.companions), func(f *file) bool { return !f.announces() })
+	return slices.DeleteFunc(slices.Clone(s.companions), func(f *file) bool { return !f.isAgent() })
 }
 
 // filesOfNodeHosts returns the existing files of the processes that run beside the nodes.
@@ -104,6 +108,12 @@ func (s *Site) filesOfNodeHosts() []*file {
 		return agents
 	}
 	return []*file{s.edge}
+}
+
+// isAgent reports whether a companion is an agent's file. It stays one when its last node is deleted.
+func (f *file) isAgent() bool {
+	isSidecar := filepath.Base(f.name) == starter.SidecarName
+	return f.announces() || f.config.Gossip != nil && !isSidecar
 }
 
 func (f *file) announces() bool {

@@ -90,8 +90,7 @@ func (s *Site) openCompanions() error {
 }
 
 func (s *Site) isCompanion(name string) bool {
-	isAgentOfHost, _ := filepath.Match(agentName("*"), name) // The pattern is valid.
-	isAgent := name == starter.AgentName || isAgentOfHost
+	isAgent := name == starter.AgentName || IsAgentOfOneHost(name)
 	return name == starter.SidecarName || isAgent && s.usesGossip()
 }
 

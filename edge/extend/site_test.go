@@ -24,11 +24,14 @@ func extendFile(t *testing.T, text string, setup starter.Setup, settings survey.
 	say := func(format string, args ...any) { results["said"] += fmt.Sprintf(format, args...) }
 	site := must.Value(Open(filepath.Join(dir, "mqedge.yaml"), setup, say))(t)
 	site.AddSettings(map[string]survey.Settings{"brokers": settings})
+	isRemote := func(address string) bool {
+		return !strings.HasPrefix(address, "127.") && !strings.HasPrefix(address, "self.")
+	}
 	if setup.Discovers() {
-		must.Value(site.AddDiscovery())(t)
+		must.Value(site.AddDiscovery(isRemote))(t)
 	}
 	if len(setup.Hooks) > 0 {
-		must.Value(site.AddHooks(func(address string) bool { return !strings.HasPrefix(address, "127.") }))(t)
+		must.Value(site.AddHooks(isRemote))(t)
 	}
 	for _, o := range must.Value(site.Outputs())(t) {
 		if _, problems := configs.Parse(o.Name, []byte(o.Content)); problems.Err() != nil {
@@ -68,9 +71,13 @@ func TestEachKindOfSiteGetsItsFiles(t *testing.T) {
 			upstream: "endpoints: [127.0.0.1:1884, {address: 127.0.0.1:1885, backup: true}]", setup: gossip,
 			has: texts{"agent.yaml": ":1884", "said": "keep 127.0.0.1:1885"}, lacks: texts{"agent.yaml": ":1885"},
 		},
+		"the edge's own port is not announced": {
+			upstream: "endpoints: [127.0.0.1:1883, self.test:1883, 127.0.0.1:1884]", setup: gossip,
+			has: texts{"agent.yaml": ":1884", "said": "itself listens on 10.0.0.1:1883"}, lacks: texts{"agent.yaml": ":1883"},
+		},
 		"a strict hash keeps its brokers": {
 			upstream: "balance: hash, hash_strict: true, endpoints: [127.0.0.1:1884, 127.0.0.1:1885]", setup: gossip,
-			has: texts{edge: "join:", "said": "only its list"}, lacks: texts{edge: "gossip: emqx"},
+			has: texts{edge: "join:", "said": "remove hash_strict"}, lacks: texts{edge: "gossip: emqx"},
 		},
 		"hosts from the DNS share a file": {
 			upstream: "dns: {name: emqx.test, port: 1883}", setup: starter.Setup{Edges: edges, NodePorts: [][]int{{1883}}},
@@ -103,7 +110,7 @@ func TestEachKindOfSiteGetsItsFiles(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			text := "listeners:\n  mqtt: {bind: 127.0.0.1:1883, upstream: brokers}\nupstreams:\n  brokers: {" + c.upstream + "}\n" + c.more
+			text := "listeners:\n  mqtt: {bind: 10.0.0.1:1883, upstream: brokers}\nupstreams:\n  brokers: {" + c.upstream + "}\n" + c.more
 			got := extendFile(t, text, c.setup, c.settings)
 			for file, part := range c.has {
 				if !strings.Contains(got[file], part) {
