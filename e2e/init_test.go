@@ -156,7 +156,7 @@ func TestInitWritesWhatWorksAndSaysHowToGetTheRest(t *testing.T) {
 		}, "mechanism = scram", "{topic: $SYS/mqedge}"},
 		"a topic that EMQX 6.3 refuses": {func(t *testing.T) []string {
 			return append(startOnHosts(t, broker.Options{}, 2, 3), "--hooks", deadAddress(t))
-		}, `{allow, {ipaddr, "127.0.0.1"}, all, ["$SYS/mqedge/#"]}.`, "{topic: $SYS/mqedge}"},
+		}, `{allow, {ipaddr, "127.0.0.1"}, publish, ["$SYS/mqedge/#"]}.`, "{topic: $SYS/mqedge}"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -69,7 +69,7 @@ func TestLongASurveyGivesItsLoginOnlyToTheDeliveryCheck(t *testing.T) {
 		if failed.Load() > 0 || strings.Contains(config+said, "s3cret") {
 			t.Errorf("%d logins have failed, or the password is shown:\n%s\n%s", failed.Load(), said, config)
 		}
-		if !strings.Contains(config, " active: {type: mqtt}") || !containsAll(said, []string{`{allow, {username, "edge"}, all,`, "need no grace"}) {
+		if !strings.Contains(config, " active: {type: mqtt}") || !containsAll(said, []string{`{allow, {user, "edge"}, publish,`, "need no grace"}) {
 			t.Errorf("want an anonymous active check, ACL rules and a takeover:\n%s\n%s", said, config)
 		}
 		start(t, config).awaitVerdicts("emqx", "passes", 2)

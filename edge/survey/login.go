@@ -61,6 +61,7 @@ func (l Login) suggestedCheck() starter.DeliveryCheck {
 }
 
 // sayRules prints the ACL rules that the checks need. Those for a user also allow all trials, and the topic for hooks, which may come later.
+// They must suit every version: EMQX 4 crashes on {username, ...} and on the action all.
 func sayRules(say SayFunc, given Login, all []Settings) {
 	users := []string{given.Username}
 	usesDefaultRule := false
@@ -74,12 +75,14 @@ func sayRules(say SayFunc, given Login, all []Settings) {
 	slices.Sort(users)
 	for _, user := range slices.Compact(users) {
 		say("The user %s needs these rules at the top of EMQX's acl.conf, for the delivery check and for the names of the nodes:", admin.Printable(user))
-		say(`  {allow, {username, %q}, all, ["%s/#", "%s/#"]}.`, user, configs.DeliveryTopic, starter.HookSafeTopic)
-		say(`  {allow, {username, %q}, subscribe, ["%s+/clients/+/connected"]}.`, user, eventPrefix)
+		say(`  {allow, {user, %q}, publish, ["%s/#", "%s/#"]}.`, user, configs.DeliveryTopic, starter.HookSafeTopic)
+		say(`  {allow, {user, %q}, subscribe, ["%s/#", "%s/#", "%s+/clients/+/connected"]}.`,
+			user, configs.DeliveryTopic, starter.HookSafeTopic, eventPrefix)
 	}
 	if usesDefaultRule {
 		say("From 6.3 on, EMQX's default ACL refuses the topic of the delivery check, and such a node gets no clients.")
-		say("Put this rule, with the edge's address, at the top of acl.conf:")
-		say(`  {allow, {ipaddr, "127.0.0.1"}, all, ["%s/#"]}.`, starter.HookSafeTopic)
+		say("Put these rules, with the edge's address, at the top of acl.conf:")
+		say(`  {allow, {ipaddr, "127.0.0.1"}, publish, ["%s/#"]}.`, starter.HookSafeTopic)
+		say(`  {allow, {ipaddr, "127.0.0.1"}, subscribe, ["%s/#"]}.`, starter.HookSafeTopic)
 	}
 }
