@@ -41,5 +41,6 @@ func (x *initFrom) adviseFastFailover(recommended map[string]survey.Settings) {
 func (r *initReport) adviseTickTime() {
 	r.advise("Fast failover needs this setting on every EMQX node. Restart them one after the other:",
 		"  node.dist_net_ticktime = "+starter.TickTime+"    # in a container: -e EMQX_NODE__DIST_NET_TICKTIME="+starter.TickTime,
+		"For EMQX 4, write "+starter.TickSeconds+" without the unit. From EMQX 6.2 on, this is the default, and no restart is needed.",
 		"A pause of more than 40 s can then split the cluster. First read \"Fast failover\" in docs/guides/emqx-nodes.md.")
 }

@@ -21,10 +21,13 @@ const HookSafeTopic = "$SYS/mqedge"
 const MaxCheckedNodes = 30
 
 // TickTime is the value of EMQX's node.dist_net_ticktime that is recommended for fast failover.
-const TickTime = "60s"
+const TickTime = TickSeconds + "s"
+
+// TickSeconds is [TickTime] for EMQX 4, where the key is an integer.
+const TickSeconds = "60"
 
 // OnDownComment is the comment for on_down: close.
-const OnDownComment = "fast failover, with on_split; EMQX needs node.dist_net_ticktime = " + TickTime
+const OnDownComment = "fast failover, with on_split; EMQX needs node.dist_net_ticktime = " + TickTime + " (EMQX 4: " + TickSeconds + ")"
 
 // SidecarAdmin is the admin address of a sidecar. Another mqedge on the same host may have the default one.
 const SidecarAdmin = "127.0.0.1:9902"
