@@ -123,16 +123,16 @@ func TestASurveyWritesNoLiveMovesForIndependentBrokers(t *testing.T) {
 	})
 }
 
-func TestASurveyChoosesNoGraceThatBreaksSharedSubscriptions(t *testing.T) {
+func TestASurveyOmitsLiveMoveOnlyForDurableSessions(t *testing.T) {
 	t.Parallel()
 	const notAuthorized, notSupported = 0x87, 0x9e
 	for name, c := range map[string]struct {
 		clean, lasting byte // The codes for a shared subscription in such a session.
-		grace          string
+		durable        bool
 	}{
-		"durable sessions":        {0, notSupported, "off"},
-		"a refusal by the ACL":    {notAuthorized, notAuthorized, "1s"},
-		"sharing is switched off": {notSupported, notSupported, "1s"},
+		"durable sessions":        {0, notSupported, true},
+		"a refusal by the ACL":    {notAuthorized, notAuthorized, false},
+		"sharing is switched off": {notSupported, notSupported, false},
 	} {
 		o := broker.Options{Version: broker.EMQX63, Authorize: func(client broker.Client, _ string) byte {
 			if client.SessionExpiry > 0 {
@@ -142,9 +142,13 @@ func TestASurveyChoosesNoGraceThatBreaksSharedSubscriptions(t *testing.T) {
 		}}
 		t.Run(name, func(t *testing.T) {
 			forInitAndImport(t, func(t *testing.T, ask surveyCommand) {
-				config, said := ask(t, startOnHosts(t, o, 2, 3))
-				if !regexp.MustCompile(`(?m)^[^#\n]*grace: "?` + c.grace).MatchString(config) {
-					t.Errorf("want grace: %s:\n%s\n%s", c.grace, said, config)
+				config, said := ask(t, startOnHosts(t, o, 2, 3), "--session-expiry", "2h")
+				hasGrace := regexp.MustCompile(`(?m)^[^#\n]*grace: 1s`).MatchString(config)
+				if hasGrace == c.durable || strings.Contains(config, "live_move:") == c.durable {
+					t.Errorf("want live_move with a grace: %t\n%s\n%s", !c.durable, said, config)
+				}
+				if !strings.Contains(config, " move: live") || !strings.Contains(said, "delays wills") {
+					t.Errorf("want move: live, and advice about wills:\n%s\n%s", said, config)
 				}
 			})
 		})

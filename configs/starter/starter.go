@@ -29,6 +29,9 @@ const TickSeconds = "60"
 // OnDownComment is the comment for on_down: close.
 const OnDownComment = "fast failover, with on_split; EMQX needs node.dist_net_ticktime = " + TickTime + " (EMQX 4: " + TickSeconds + ")"
 
+// DurableComment is the comment for move: live in front of EMQX 5 with durable sessions.
+const DurableComment = "without live_move, which delays wills by up to 10 minutes in EMQX 5 with durable sessions"
+
 // SidecarAdmin is the admin address of a sidecar. Another mqedge on the same host may have the default one.
 const SidecarAdmin = "127.0.0.1:9902"
 
@@ -61,9 +64,10 @@ type Setup struct {
 	Cert, Key       string // Without them, the listener has no TLS.
 	TestCertificate bool
 
-	LiveMoves     bool
-	NeedsGrace    bool   // The nodes end a clean session in a takeover.
-	SessionExpiry string // EMQX's mqtt.session_expiry_interval; "" if it is not known.
+	LiveMoves       bool
+	NeedsGrace      bool   // The nodes end a clean session in a takeover.
+	DurableSessions bool   // The nodes run EMQX 5 with durable sessions, and must not get live_move.
+	SessionExpiry   string // EMQX's mqtt.session_expiry_interval; "" if it is not known.
 
 	FastFailover bool // The clients of a node that is down or outside its cluster are disconnected.
 
@@ -94,9 +98,10 @@ func (s Setup) render(name string) []byte {
 	var file bytes.Buffer
 	functions := template.FuncMap{
 		"value": Value, "host": hostOf, "port": portOf,
-		"sidecarAdmin":  func() string { return SidecarAdmin },
-		"agentAdmin":    func() string { return AgentAdmin },
-		"onDownComment": func() string { return OnDownComment },
+		"sidecarAdmin":   func() string { return SidecarAdmin },
+		"agentAdmin":     func() string { return AgentAdmin },
+		"durableComment": func() string { return DurableComment },
+		"onDownComment":  func() string { return OnDownComment },
 	}
 	t := template.Must(template.New("").Funcs(functions).ParseFS(templates, "*.tmpl"))
 	if err := t.ExecuteTemplate(&file, name, s); err != nil {

@@ -72,9 +72,16 @@ func (s *Site) addLiveMoves(upstream string, settings survey.Settings) {
 	u := s.Config().Upstreams[upstream]
 	if !u.MovesLive() {
 		u.Move = "live"
-		s.edge.set(upstreamPath(upstream, "move"), u.Move, survey.MoveComment)
+		s.edge.set(upstreamPath(upstream, "move"), u.Move, settings.MoveComment())
 	}
-	if u.LiveMove == (configs.LiveMove{}) {
+	hasSection := u.LiveMove != configs.LiveMove{}
+	if settings.DurableSessions {
+		if hasSection {
+			s.say("warning: upstream %s has live_move, which delays wills by up to 10 minutes with durable sessions: remove that section", upstream)
+		}
+		return
+	}
+	if !hasSection {
 		grace := `"off"`
 		if settings.LiveMove.Grace != configs.Off {
 			grace = settings.LiveMove.Grace.String()

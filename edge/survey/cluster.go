@@ -39,11 +39,7 @@ func (c cluster) settings(ctx context.Context) Settings {
 	s.FastFailover = c.options.FastFailover && c.suitsFastFailover(check)
 	s.Delivery.CloseOnSplit = s.FastFailover
 	if c.options.LiveMoves && !trial.apart && c.suitsLiveMoves(ctx) {
-		s.LiveMove = &configs.LiveMove{Translate: true}
-		s.LiveMove.Grace, s.LiveMoveComment = c.grace(ctx)
-		if c.options.SessionExpiry != "" {
-			s.LiveMove.SessionExpiry, _ = configs.ParseDuration(c.options.SessionExpiry) // It was checked with the other flags.
-		}
+		c.addLiveMoves(ctx, &s)
 	}
 	return s
 }

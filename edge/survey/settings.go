@@ -8,9 +8,6 @@ import (
 	"github.com/mqedge/mqedge/configs/starter"
 )
 
-// MoveComment is the comment for move: live.
-const MoveComment = "devices stay connected while their node is drained"
-
 // Settings are the recommended keys of an upstream.
 type Settings struct {
 	ActiveCheck string // The type of health.active; "" if the upstream has a check. It never has a login.
@@ -22,6 +19,7 @@ type Settings struct {
 
 	LiveMove        *configs.LiveMove // It comes with move: live, and is nil without live moves.
 	LiveMoveComment string
+	DurableSessions bool // Every key of live_move would delay wills by minutes, so LiveMove is empty.
 
 	Nodes      map[string]string // The node of each address whose node is known, and may be written.
 	OnlyNodes  bool              // The upstream has ports of these nodes, but none was seen to speak MQTT, so nothing else is recommended.
@@ -37,12 +35,23 @@ func (s Settings) DeliveryComment() string {
 	return "avoids a node outside its cluster; let rules and subscribers ignore " + cmp.Or(s.Delivery.Topic, configs.DeliveryTopic) + "/#"
 }
 
+// MoveComment returns the comment for move: live.
+func (s Settings) MoveComment() string {
+	if s.DurableSessions {
+		return starter.DurableComment
+	}
+	return "devices stay connected while their node is drained"
+}
+
+// translates reports whether the settings have live_move.translate.
+func (s Settings) translates() bool { return s.LiveMove != nil && s.LiveMove.Translate }
+
 // applyTo adds all but the delivery check to an imported upstream. The comments are by path, as for [configs.Config.Short].
 func (s Settings) applyTo(name string, u *configs.Upstream, comments map[string]string) {
 	u.Health.Active.Type = cmp.Or(s.ActiveCheck, u.Health.Active.Type)
 	if s.LiveMove != nil {
 		u.Move, u.LiveMove = "live", *s.LiveMove
-		comments["upstreams."+name+".move"] = MoveComment
+		comments["upstreams."+name+".move"] = s.MoveComment()
 		comments["upstreams."+name+".live_move"] = s.LiveMoveComment
 	}
 	// Upstreams that come from one block of the original share their list.

@@ -23,7 +23,8 @@ func CompleteSetup(ctx context.Context, o Options, s *starter.Setup, addresses [
 	s.Delivery = settings.Delivery
 	s.FastFailover = settings.FastFailover
 	s.LiveMoves = settings.LiveMove != nil
-	s.NeedsGrace = s.LiveMoves && settings.LiveMove.Grace != configs.Off
+	s.DurableSessions = settings.DurableSessions
+	s.NeedsGrace = settings.translates() && settings.LiveMove.Grace != configs.Off
 	sayRules(o.Say, o.Login, []Settings{settings})
 }
 

@@ -90,7 +90,7 @@ func conclude(o Options, all map[string]Settings) {
 	switch {
 	case haveLiveMoves(all):
 		o.Say("With live moves, EMQX's mqtt.server_keepalive must be off, and whatever tracks presence must ignore the reason takenover.")
-		if o.SessionExpiry == "" {
+		if o.SessionExpiry == "" && slices.ContainsFunc(slices.Collect(maps.Values(all)), Settings.translates) {
 			o.Say("Some persistent sessions of MQTT 3 reconnect in a drain, unless you add --session-expiry.")
 		}
 	case o.LiveMoves:
