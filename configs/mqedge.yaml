@@ -316,6 +316,7 @@ upstreams:
     # each client's CONNECT packet, including its password, in memory.
     move: reconnect
     # Lets more kinds of clients move live, by changing what EMQX sees of them. It applies to clients that connect afterwards.
+    # Omit it for EMQX 5 with durable sessions, where it delays wills by up to 10 minutes.
     live_move:
       # Write "off" for EMQX 4 or 5, and 1s for EMQX 6. A duration, rounded up to seconds, makes EMQX keep a lost client's session and will
       # for at least that long. "off" delays only the wills of persistent sessions, by 1s. The default, 0s, stands for "not set": mqedge

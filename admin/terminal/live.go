@@ -76,7 +76,8 @@ func gains(f maintenance.Forecast) (lines []string) {
 		}
 	}
 	if len(lines) > 0 {
-		lines = append(lines, "these keys apply to clients that connect while they and move: live are set")
+		lines = append(lines, "these keys apply to clients that connect while they and move: live are set",
+			"do not set live_move for EMQX 5 with durable sessions, where it delays wills by up to 10 minutes")
 	}
 	if f.Gains.Grace+f.Gains.Translate > 0 {
 		lines = append(lines, `clean sessions need grace: 1s on EMQX 6, and with a will over WebSocket; otherwise grace: "off" has fewer side effects`)

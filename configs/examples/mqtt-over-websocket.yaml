@@ -28,6 +28,7 @@ upstreams:
       active: {type: tcp}
       delivery: {}                  # avoids a node outside its cluster (for up to 30 nodes); add username and password if EMQX needs them
     move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
+    # Omit live_move for EMQX 5 with durable sessions, where it delays wills by up to 10 minutes.
     live_move:
       translate: true               # has no effect over WebSocket, where most clients of MQTT 3 reconnect in a drain
       grace: "off"                  # change it to 1s before you use EMQX 6

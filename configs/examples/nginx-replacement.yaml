@@ -49,7 +49,7 @@ upstreams:
       #active: {type: mqtt}         # the four keys that nginx lacks are recommended: see docs/start/production.md
       #delivery: {}                 # up to 30 nodes
     #move: live
-    #live_move: {translate: true, grace: "off"}    # EMQX 6 needs grace: 1s
+    #live_move: {translate: true, grace: "off"}    # EMQX 6 needs grace: 1s; omit it for EMQX 5 with durable sessions
     endpoints:                      # node joins the ports of an instance, so that `mqedge drain emqx2` drains all three
       - {address: 127.0.0.1:21871, node: emqx1}
       - {address: 127.0.0.1:21872, node: emqx2}

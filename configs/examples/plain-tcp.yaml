@@ -17,6 +17,7 @@ upstreams:
       active: {type: mqtt}
       delivery: {}                  # avoids a node outside its cluster (for up to 30 nodes); add username and password if EMQX needs them
     move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
+    # Omit live_move for EMQX 5 with durable sessions, where it delays wills by up to 10 minutes.
     live_move:
       translate: true
       grace: "off"                  # change it to 1s before you use EMQX 6

@@ -19,6 +19,6 @@ upstreams:
       active: {type: mqtt}          # connects to each node every 5 s
       #delivery: {}                 # avoids a node outside its cluster (for 2 to 30 nodes)
     #move: live                     # with these two keys, devices stay connected while their node is drained
-    #live_move: {translate: true, grace: "off"}    # EMQX 6 needs grace: 1s
+    #live_move: {translate: true, grace: "off"}    # EMQX 6 needs grace: 1s; omit it for EMQX 5 with durable sessions
     endpoints:
       - {address: 127.0.0.1:1883, node: node1}    # one line for each node

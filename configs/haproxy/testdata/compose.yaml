@@ -60,7 +60,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   emqx_dashboard_backend: # compose.cfg:65
     balance: hash
@@ -83,7 +83,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   emqx_ws_backend: # compose.cfg:50
     balance: round_robin
@@ -95,7 +95,7 @@ upstreams:
       #active: {type: tcp}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   emqx_wss_backend: # compose.cfg:60
     balance: round_robin
@@ -108,4 +108,4 @@ upstreams:
       #active: {type: tcp}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.

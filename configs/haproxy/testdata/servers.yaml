@@ -58,7 +58,7 @@ upstreams:
       active: {type: emqx, interval: 1s, timeout: 1s, rise: 5, fall: 2}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   by_name: # servers.cfg:88
     send_proxy: v2
@@ -77,7 +77,7 @@ upstreams:
       active: {type: tcp, interval: 3s, rise: 3, fall: 2}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   payload: # servers.cfg:60
     balance: hash
@@ -94,7 +94,7 @@ upstreams:
       active: {type: mqtt, interval: 3s, rise: 3, fall: 2}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   secure: # servers.cfg:80
     balance: random_two
@@ -112,7 +112,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   weighted: # servers.cfg:39
     send_proxy: v2
@@ -128,7 +128,7 @@ upstreams:
       passive: {max_fails: 5}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   weighted_1889: # servers.cfg:39
     send_proxy: v2
@@ -144,4 +144,4 @@ upstreams:
       passive: {max_fails: 5}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.

@@ -33,7 +33,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   brokers: # dns.conf:10
     balance: round_robin
@@ -51,7 +51,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   by_service: # dns.conf:5
     balance: round_robin
@@ -62,4 +62,4 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.

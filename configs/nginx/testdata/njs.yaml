@@ -36,7 +36,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   by_script: # njs.conf:8
     balance: hash
@@ -50,7 +50,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   by_tenant: # njs.conf:14
     tries: 0 # all endpoints, nginx's default
@@ -62,4 +62,4 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.

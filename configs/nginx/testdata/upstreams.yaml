@@ -83,7 +83,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   mqtt_a_1889: # upstreams.conf:3
     send_proxy: v1
@@ -100,7 +100,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   mqtt_b: # upstreams.conf:15
     balance: hash
@@ -116,7 +116,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   mqtt_c: # upstreams.conf:22
     balance: random_two
@@ -129,7 +129,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
-    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s.
+    #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   mqtt_d: # upstreams.conf:27
     tries: 0 # all endpoints, nginx's default
