@@ -151,4 +151,4 @@ func (k Kind) Delay() time.Duration { return kinds[k].delay }
 
 // HookOverloadAdvice is part of the remedy of each problem that overloaded hook servers cause.
 const HookOverloadAdvice = "in a storm, max_connections at each server's number of threads prevents denied subscriptions, " +
-	"and connect_rate below their capacity also prevents refused logins"
+	"and connect_rate below their capacity, divided among the listeners of all edges, also prevents refused logins"
