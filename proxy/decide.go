@@ -2,9 +2,12 @@ package proxy
 
 import (
 	"errors"
+	"fmt"
 	"math"
+	"strings"
 
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/internal/safetext"
 	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/forwarded"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -24,6 +27,9 @@ func (s *setup) decide(r *access.Request) error {
 	if err == nil && (d.Upstream() == nil || d.Upstream().Upstream == nil) {
 		err = access.ErrNoRoute // the route is only for requests or calls
 	}
+	if errors.Is(err, access.ErrNoRoute) && r.Target != "" {
+		return &refusal{reason: reason.NoRoute, status: 403, err: describePath(r.Target)}
+	}
 	if err != nil {
 		return refusalOf(err)
 	}
@@ -38,6 +44,15 @@ func (s *setup) decide(r *access.Request) error {
 		s.routedByShare = routes.Table.Splits(&client)
 	}
 	return nil
+}
+
+// describePath returns the detail for a WebSocket client without a route. It omits the query, which may have secrets.
+func describePath(target string) error {
+	const maxPath = 256
+	if end := strings.IndexAny(target, "?#"); end >= 0 {
+		target = target[:end]
+	}
+	return fmt.Errorf("its WebSocket path is %q", safetext.Shorten(target, maxPath))
 }
 
 // identify finds out who the client is before its request is complete, and applies allow and deny.

@@ -114,7 +114,7 @@ func Explain(why string, err error, f Facts) Explanation {
 	case reason.ClientGone:
 		return explainGone(f, text)
 	case reason.NoRoute:
-		return Explanation{"the client matches no route, or matches a route that refuses it", remedyNoRoute}
+		return explainNoRoute(err)
 	case reason.InternalError:
 		return Explanation{"mqedge ran into a bug while it served this client", "please report it, with the stack from mqedge's log"}
 	case reason.Shutdown:
@@ -192,6 +192,15 @@ func explainDenied(inDeny bool) Explanation {
 		return Explanation{"the address is in the deny list", "take it out of the listener's deny or deny_file if the client may connect"}
 	}
 	return Explanation{"the address is not in the allow list", "add it to the listener's allow or allow_file if the client may connect"}
+}
+
+// explainNoRoute takes an error that names the path of a WebSocket client, or nil for other clients.
+func explainNoRoute(path error) Explanation {
+	const what = "the client matches no route, or matches a route that refuses it"
+	if path == nil {
+		return Explanation{what, remedyNoRoute}
+	}
+	return Explanation{what + "; " + path.Error(), "check the client's path, or " + remedyNoRoute}
 }
 
 func explainMalformed(err error) Explanation {
