@@ -89,7 +89,7 @@ func (c *conn) rememberEnd(res relay.Result, end *device.End) string {
 	case !endedByEndpoint(res.Reason):
 		return ""
 	case c.client.protocol().opaque && res.FromUpstream == 0:
-		x = refused.Explanation{What: endpoint + " closed the connection without an answer", Remedy: "check that the endpoint speaks the client's protocol, and that it and send_proxy agree about the PROXY protocol"}
+		x = refused.Explanation{What: endpoint + " closed the connection without an answer", Remedy: "check that the endpoint speaks the client's protocol and is below its max_connections, and that it and send_proxy agree about the PROXY protocol"}
 	case c.client.protocol().name == MQTT && time.Since(c.since()) < earlyEnd && !c.packets.ClientLeft():
 		x = refused.Explanation{What: endpoint + " closed the connection soon after it had accepted the client", Remedy: "the node may have stopped, or another client may have the same client id: see mqedge reconnects and EMQX's log"}
 	default:

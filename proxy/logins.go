@@ -97,7 +97,7 @@ func (c *conn) loginFailure(res relay.Result) *logins.Failure {
 	}
 	f := &logins.Failure{
 		Reason: string(res.Reason), What: "the endpoint closes the connection at once",
-		Remedy: "see the endpoint's log, and check that it and send_proxy agree about the PROXY protocol",
+		Remedy: "see the endpoint's log, and check its max_connections, and that it and send_proxy agree about the PROXY protocol",
 	}
 	switch {
 	case c.client.protocol().mqtt():

@@ -122,6 +122,7 @@ func (f *finder) availability(u *admin.Upstream) {
 			work = "calls"
 		}
 		f.add(problem.NoEndpoint, subject, "no endpoint of %s can take %s (%s)", subject, work, why)
+		f.adviseIfClosing(u, &example)
 	}
 }
 
@@ -133,6 +134,7 @@ func (f *finder) endpointDown(u *admin.Upstream, node admin.Node, e *admin.Endpo
 		name = node.Name()
 	}
 	f.share(name, "down in upstream "+u.Name+": "+cmp.Or(e.Cause, e.Reason))
+	f.adviseIfClosing(u, e)
 	if e.Contact.NeverReached && e.Provider == nil {
 		f.advise("check the address, the server and the network, since no connection has succeeded yet; drain what is not meant to run yet")
 	}

@@ -269,7 +269,10 @@ func (l *Login) upgrade(header []byte) error {
 	if err == nil {
 		a.unread, err = ws.ReadAccepted(a.conn.Conn, key)
 	}
-	if err != nil && !hasAnswered(err) { // The request may be the cause: Mosquitto closes the connection if the cookies are large.
+	switch {
+	case dial.IsClosedByPeer(err): // The request may be the cause: Mosquitto closes the connection if the cookies are large.
+		return fmt.Errorf("%w, it closed the connection: %w", errNoUpgrade, err)
+	case err != nil && !hasAnswered(err):
 		return fmt.Errorf("%w: %w", errNoUpgrade, err)
 	}
 	return err
