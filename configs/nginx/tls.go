@@ -79,7 +79,7 @@ func (im *importer) versions(s *directive, t *configs.TLS) {
 	versions := []string{"1.0", "1.1", "1.2", "1.3"}
 	var on []int
 	for _, arg := range d.args {
-		i := slices.Index(names, arg)
+		i := slices.IndexFunc(names, func(name string) bool { return strings.EqualFold(name, arg) }) // nginx ignores the case.
 		if i < 0 {
 			im.stricter(d, "mqedge does not support %s, so devices that support nothing newer cannot connect", convert.Quote(arg))
 			continue
