@@ -138,6 +138,7 @@ func (im *importer) ruleList(s *directive) []*directive {
 
 // perIP imports the lowest limit of connections from one address, and who has none.
 func (im *importer) perIP(s *directive, l *configs.Listener, ofPeers bool) {
+	var imported []zoneLimit
 	for _, d := range s.inherited("limit_conn") {
 		if len(d.args) != 2 {
 			continue // The audit reports it.
@@ -152,6 +153,7 @@ func (im *importer) perIP(s *directive, l *configs.Listener, ofPeers bool) {
 		case key == "":
 			im.looser(d, "there is no limit_conn_zone named %s, so connections are not limited", convert.Quote(d.args[0]))
 		case slices.Contains([]string{"server_port", "server_addr"}, variable(key)) && s.section() == inStream:
+			imported = append(imported, zoneLimit{from: d, perPort: variable(key) == "server_port", key: "max_connections"})
 			if l.MaxConnections == 0 || n < l.MaxConnections {
 				l.MaxConnections = n
 			}
@@ -163,11 +165,13 @@ func (im *importer) perIP(s *directive, l *configs.Listener, ofPeers bool) {
 				im.lost(d, "a limit for each load balancer",
 					"nginx counts the connections of each load balancer, but mqedge counts those of each client behind it")
 			}
+			imported = append(imported, zoneLimit{from: d, key: "max_connections_per_ip"})
 			if l.MaxConnectionsPerIP == 0 || n < l.MaxConnectionsPerIP {
 				l.MaxConnectionsPerIP, l.Unlimited = n, unlimited.Prefixes()
 			}
 		}
 	}
+	im.zoneLimits[s] = imported
 }
 
 // zoneKey returns the key by which a zone counts, or "".

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
 )
 
@@ -22,7 +23,7 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 		Draft: draft, protocol: o.Protocol, forImage: o.ForImage,
 		blocks: map[string]*directive{}, targets: map[*directive]*target{}, made: map[string]string{}, variables: map[string]*definition{}, redirecting: map[string]bool{},
 		outer: map[*directive][]*directive{}, audited: map[*directive]bool{}, sockets: map[string][]socket{},
-		members: map[*directive]convert.Stream{},
+		members: map[*directive]convert.Stream{}, zoneLimits: map[*directive][]zoneLimit{}, limitsOf: map[*configs.Listener][]zoneLimit{},
 	}
 	streams, https := root.named("stream"), root.named("http")
 	for _, block := range slices.Concat(streams, https) {
@@ -40,6 +41,7 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 	for _, mail := range root.named("mail") {
 		im.account(mail)
 	}
+	im.noteSharedZones()
 	im.accessLog(streams)
 	im.noteUnread(root)
 	result := im.Finish(file, "nginx", "nginx.conf:12")
@@ -78,6 +80,9 @@ type importer struct {
 	audited map[*directive]bool           // What is in the scope of an imported server.
 	sockets map[string][]socket           // The addresses of all servers, by port.
 	members map[*directive]convert.Stream // The names and ports of upstreams.
+
+	zoneLimits map[*directive][]zoneLimit        // The imported limits of each server or location.
+	limitsOf   map[*configs.Listener][]zoneLimit // The imported limits of each listener that proxies clients.
 
 	carriedHTTP bool // there is a listener for something in http
 

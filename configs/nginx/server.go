@@ -77,6 +77,7 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 	im.refuseIPv4(kind, &l)
 	im.noteOverlap(&l, s)
 	im.AddListener(&l, comments)
+	im.limitsOf[&l] = im.zoneLimits[s]
 }
 
 // orDefault returns the time of a directive, or nginx's default with a comment.

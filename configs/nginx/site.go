@@ -191,6 +191,7 @@ func (im *importer) webListener(kind []listen) {
 	for _, s := range together {
 		if !s.refused {
 			servers = append(servers, s.server)
+			im.limitsOf[l] = append(im.limitsOf[l], im.zoneLimits[s.settings]...)
 			im.noteSite(s.site)
 			im.audit(s.server, s.passing())
 		}
