@@ -18,7 +18,8 @@ listeners that may be MQTT, as init does, and writes what works: the protocol, a
 health check, the delivery check and the node names. That publishes a few test
 messages, and makes at most one failing login for each host. --live-moves also tests a
 takeover, and implies --ask. So do --username and --password-file, which supply a
-login for the probes and the delivery check.`
+login for the probes and the delivery check. A hash on the whole client id stays
+strict unless the probes, which then include a takeover, find one cluster.`
 
 // askFlags are the flags with which an import asks the endpoints.
 type askFlags struct {
@@ -72,7 +73,7 @@ func (f *askFlags) run(cmd *cobra.Command, files []string, o convert.Options, co
 	choices := survey.Options{Say: say, Login: login, LiveMoves: f.liveMoves, SessionExpiry: f.sessionExpiry, NodePorts: f.nodePorts.groups}
 	brokers := survey.AskBrokers(cmd.Context(), choices, first)
 	o.SpeakMQTT, o.SpeakOther = brokers.Confirm(first), brokers.Refute(first)
-	o.Complete = func(c *configs.Config, comments map[string]string) map[string]string {
+	o.Complete = func(c *configs.Config, comments map[string]string) convert.Findings {
 		return brokers.Complete(cmd.Context(), choices, c, comments)
 	}
 	return convertFiles(o)

@@ -45,9 +45,9 @@ func (f *nodePortsFlag) importWithoutAsking(say survey.SayFunc, o convert.Option
 	if len(f.groups) == 0 {
 		return convertFiles(o)
 	}
-	o.Complete = func(c *configs.Config, _ map[string]string) map[string]string {
+	o.Complete = func(c *configs.Config, _ map[string]string) convert.Findings {
 		survey.NameWithoutAsking(survey.Options{Say: say, NodePorts: f.groups}, c)
-		return nil
+		return convert.Findings{}
 	}
 	result, err := convertFiles(o)
 	if err != nil || result.YAML == nil {

@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/mqedge/mqedge/configs"
@@ -16,6 +17,7 @@ type Affinity struct {
 	Key     string // the hash_key for the value, Constant, or "" if mqedge has none
 	Header  string // the request header that is the value, in lower case, or ""
 	Derived bool   // The value is computed from Key, so clients with different keys may share it.
+	Guessed bool   // Key is inferred from a name, so the value may be something else.
 	Table   bool   // The original remembers the server, even if it was a second choice.
 	Bounded bool   // The original skips a server that has too many clients.
 }
@@ -77,6 +79,9 @@ func (d *Draft) hashClients(a Affinity, l *configs.Listener, u *configs.Upstream
 		d.splits(a, u, "mqedge hashes only on the whole "+u.HashKey)
 	case first:
 		d.noteHash(a, u)
+		if key == "client_id" && !a.Guessed {
+			d.byClientID[u] = a.At
+		}
 	}
 }
 
@@ -118,6 +123,25 @@ func (d *Draft) splits(a Affinity, u *configs.Upstream, why string) {
 func (d *Draft) separates(a Affinity, u *configs.Upstream, text string) {
 	if len(u.Endpoints) > 1 || u.DNS != nil {
 		d.Stricter(a.At.About("choice of server"), "%s", text)
+	}
+}
+
+// relaxHashes gives a cluster the ordinary hash in place of a strict one on the whole client id. That key only returns a client to its own
+// session, which every node of a cluster finds. Any other key may be meant to keep different clients together.
+func (d *Draft) relaxHashes(oneCluster map[string]bool) {
+	for _, name := range slices.Sorted(maps.Keys(oneCluster)) {
+		u := d.Config.Upstreams[name]
+		at, isByClientID := d.byClientID[u]
+		switch {
+		case !isByClientID:
+		case oneCluster[name]:
+			u.HashStrict = false
+			d.Note(at, "the brokers of upstream %s are one cluster, so it gets the ordinary hash instead of a strict one: a client may get "+
+				"another node while its own is busy, and finds its session there", name)
+		default:
+			d.Note(at, "upstream %s keeps a strict hash, because not all its brokers were seen to be one cluster: if they are, remove "+
+				"hash_strict, and mqtt.retry from its listeners", name)
+		}
 	}
 }
 

@@ -25,9 +25,17 @@ type Options struct {
 	SpeakMQTT []string
 	// SpeakOther has the first addresses of the listeners whose endpoints have contradicted the protocol of an earlier import.
 	SpeakOther []string
-	// Complete may add to the configuration and its comments before they are printed. It may be nil. It returns the line for
-	// health.delivery by upstream, because a Config can hold neither a key that is a comment nor a reference to a password's file.
-	Complete func(c *configs.Config, comments map[string]string) (deliveryLines map[string]string)
+	// Complete may add to the configuration and its comments before they are printed. It may be nil.
+	Complete func(c *configs.Config, comments map[string]string) Findings
+}
+
+// Findings are what [Options.Complete] has learned from the brokers, by upstream.
+type Findings struct {
+	// DeliveryLines has the line for health.delivery, because a Config can hold neither a key that is a comment nor a reference to a
+	// password's file.
+	DeliveryLines map[string]string
+	// OneCluster says whether all brokers were seen to be one cluster. It has only the asked upstreams with a strict hash on the client id.
+	OneCluster map[string]bool
 }
 
 // ErrNothing is returned for a file that contains nothing for mqedge. The notes of the Result say why.
@@ -49,8 +57,10 @@ type Draft struct {
 	upstreamAt    map[string]Place // by name
 	acceptLeftOut []string
 
+	byClientID map[*configs.Upstream]Place // The rule of each upstream whose original hashes or sticks on the whole client id.
+
 	speakMQTT, speakOther, undecided []string // The first addresses of listeners.
-	complete                         func(*configs.Config, map[string]string) map[string]string
+	complete                         func(*configs.Config, map[string]string) Findings
 
 	accept   []string
 	unit     *unit    // The server that is being imported, or else the whole file.
@@ -86,7 +96,7 @@ func NewDraft(file string, o Options) (*Draft, error) {
 		Config: configs.Default(), Comments: map[string]string{}, dir: dir, accept: o.Accept, unit: &unit{},
 		noted: map[Note]bool{}, listeners: numbers{}, upstreams: numbers{}, taken: map[string]map[string]claim{},
 		granted: map[claim]string{}, upstreamAt: map[string]Place{}, acceptLeftOut: o.AcceptLeftOut,
-		speakMQTT: o.SpeakMQTT, speakOther: o.SpeakOther, complete: o.Complete,
+		speakMQTT: o.SpeakMQTT, speakOther: o.SpeakOther, complete: o.Complete, byClientID: map[*configs.Upstream]Place{},
 	}
 	d.Config.Listeners, d.Config.Upstreams = map[string]*configs.Listener{}, map[string]*configs.Upstream{}
 	return d, nil
@@ -139,10 +149,11 @@ func (d *Draft) File(name string) string {
 // Without listeners, the result has only notes.
 func (d *Draft) Finish(file, program, remark string) *Result {
 	d.settleRisks()
-	var deliveryLines map[string]string
+	var found Findings
 	if d.complete != nil {
-		deliveryLines = d.complete(&d.Config, d.Comments)
+		found = d.complete(&d.Config, d.Comments)
 	}
+	d.relaxHashes(found.OneCluster)
 	d.noteSharedHosts()
 	ports := d.ports() // It comes first, because the note about a lost broker does not concern the other ports of that server.
 	lost := d.lostBrokers()
@@ -155,7 +166,7 @@ func (d *Draft) Finish(file, program, remark string) *Result {
 	head := "# Generated from " + Quote(filepath.Base(file)) + " by `mqedge import " + program + "`. A comment such as " + remark +
 		" names the line that\n# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.\n\n"
 	result.Config = d.Config
-	result.YAML = append([]byte(head), d.recommend(d.Config.Short(d.Comments), deliveryLines)...)
+	result.YAML = append([]byte(head), d.recommend(d.Config.Short(d.Comments), found.DeliveryLines)...)
 	_, problems := configs.Parse("mqedge.yaml", result.YAML)
 	for _, p := range problems {
 		// There is a note about these, with the place in the file.

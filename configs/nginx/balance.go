@@ -64,6 +64,7 @@ func (im *importer) hash(d *directive) convert.Affinity {
 		if header, ok := strings.CutPrefix(name, "http_"); ok && !strings.HasPrefix(header, "grpc_") {
 			a.Header = strings.ReplaceAll(strings.ToLower(header), "_", "-")
 		} else if a.Key = im.scripted(name); a.Key != "" {
+			a.Guessed = true
 			im.note(d, "the script seems to read the %s, which mqedge takes from CONNECT itself", a.Key)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/configs/convert"
 )
 
 // SayFunc prints a line for the user.
@@ -46,14 +47,14 @@ func Recommend(ctx context.Context, c *configs.Config, o Options) map[string]Set
 }
 
 // Complete adds to an imported configuration what works with its brokers. It is a [convert.Options.Complete].
-func (s Brokers) Complete(ctx context.Context, o Options, c *configs.Config, comments map[string]string) (deliveryLines map[string]string) {
+func (s Brokers) Complete(ctx context.Context, o Options, c *configs.Config, comments map[string]string) convert.Findings {
 	o.Hooks = len(hookSections(c)) > 0
 	all := s.recommend(ctx, o, c)
-	deliveryLines = make(map[string]string)
+	found := convert.Findings{DeliveryLines: make(map[string]string), OneCluster: s.stickyClusters(ctx, c, all)}
 	for name, settings := range all {
 		settings.applyTo(name, c.Upstreams[name], comments)
 		if !settings.OnlyNodes {
-			deliveryLines[name] = settings.Delivery.Line() + " # " + settings.DeliveryComment()
+			found.DeliveryLines[name] = settings.Delivery.Line() + " # " + settings.DeliveryComment()
 		}
 	}
 	if haveLiveMoves(all) {
@@ -64,7 +65,7 @@ func (s Brokers) Complete(ctx context.Context, o Options, c *configs.Config, com
 	}
 	conclude(o, all)
 	o.Say("")
-	return deliveryLines
+	return found
 }
 
 // recommend returns the settings of the upstreams that were found to lead to brokers.
