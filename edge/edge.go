@@ -117,7 +117,8 @@ func New(o Options) *Edge {
 	e.peers = peers.New(peers.Options{Log: e.log, Answers: &e.answers})
 	e.maintenance = maintenance.New(maintenance.Options{
 		Store: e.records, Path: &e.path, Peers: e.peers, Save: e.current.saveCommand, Process: e.process, Log: e.log,
-		Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+		Devices: maintenance.Devices{Find: e.findDevice, Encrypted: e.peers.Encrypted, ProtectsReads: e.current.protectsReads},
+		Random:  rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 	})
 	e.hookGate = hookgate.New(hookgate.Options{Store: e.records, Resolve: resolve.Refresh, OwnAddresses: resolve.OwnAddresses, Log: e.log})
 	e.problems = problems.New(problems.Options{Facts: e.facts, Paused: e.upgrades.Running, Log: e.log})

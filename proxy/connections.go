@@ -36,6 +36,8 @@ type Connection struct {
 	BytesOut   uint64         `json:"bytes_out"`
 	CanMove    bool           `json:"can_move"`      // to another endpoint, without reconnecting
 	Obstacle   string         `json:"move_obstacle"` // why it cannot; "" if it can
+
+	Edge string `json:"edge,omitempty"` // Only a search on all edges sets it.
 }
 
 // connectionJSON is a [Connection] without its methods. A client id is any bytes, and JSON is UTF-8: for one that is not,

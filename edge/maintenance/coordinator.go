@@ -52,6 +52,7 @@ type Options struct {
 	Store   *records.Store
 	Path    DataPath
 	Peers   Peers
+	Devices Devices
 	Process func() Process
 	// Save writes the store to the state file. The text of an error tells the operator why a restart will end the effect of a command.
 	Save   func() error
@@ -64,6 +65,7 @@ type Coordinator struct {
 	o        Options
 	roster   roster
 	wake     chan struct{}
+	searches chan struct{} // A semaphore; see maxSearches.
 	tracker  evict.Tracker
 	arrivals arrivalLog
 	latest   atomic.Pointer[snapshot]
@@ -76,7 +78,7 @@ type Coordinator struct {
 	reporter   *reporter
 	elsewhere  *arrivalReader
 	followed   map[string]uint64                  // The stamps of the shares that this edge has reported on, by key.
-	forecasts  map[uint64]chan<- forecastResponse // The dry runs and kicks that wait for other edges, by the ID of their request.
+	forecasts  map[uint64]chan<- forecastResponse // The dry runs, kicks and searches that wait for other edges, by the ID of their request.
 
 	configured bool
 	frozen     bool           // The next process has got the state.
@@ -101,7 +103,7 @@ type snapshot struct {
 // New returns a coordinator that does nothing until [Coordinator.Configure] is called.
 func New(o Options) *Coordinator {
 	c := &Coordinator{
-		o: o, roster: roster{o.Peers, o.Store}, wake: make(chan struct{}, 1),
+		o: o, roster: roster{o.Peers, o.Store}, wake: make(chan struct{}, 1), searches: make(chan struct{}, maxSearches),
 		followed: make(map[string]uint64), forecasts: make(map[uint64]chan<- forecastResponse),
 	}
 	c.waiter = newWaiter(c.roster, o.Store)

@@ -27,7 +27,8 @@ type message struct {
 	Arrivals *arrivalsPage     `json:"arrivals,omitempty"`
 	Count    *forecastRequest  `json:"count,omitempty"`
 	Kick     *kickRequest      `json:"kick,omitempty"`
-	Forecast *forecastResponse `json:"forecast,omitempty"` // The response to Count and to Kick.
+	Find     *findRequest      `json:"find,omitempty"`
+	Forecast *forecastResponse `json:"forecast,omitempty"` // The response to Count, Kick and Find.
 }
 
 // query asks an edge for its report on a command.
@@ -58,6 +59,8 @@ func (c *Coordinator) Receive(from string, data []byte, now time.Time) {
 		c.roster.send(from, message{Forecast: &forecastResponse{ID: m.Count.ID, EdgeForecast: c.countClients(m.Count.Target, now)}})
 	case m.Kick != nil:
 		c.roster.send(from, message{Forecast: c.serveKick(m.Kick, now)})
+	case m.Find != nil:
+		c.roster.send(from, message{Forecast: c.serveFind(m.Find)})
 	default:
 		c.receiveWithLock(from, m, now)
 	}

@@ -87,7 +87,8 @@ type forecastRequest struct {
 type forecastResponse struct {
 	ID uint64 `json:"id"` // That of the request.
 	EdgeForecast
-	Matching int `json:"matching,omitempty"` // For a [kickRequest].
+	Matching int     `json:"matching,omitempty"` // For a [kickRequest].
+	Device   *Device `json:"device,omitempty"`   // For a [findRequest].
 }
 
 // Forecast returns what [Coordinator.Drain] would do to the clients, and changes nothing. It waits for the other edges, but not for long.

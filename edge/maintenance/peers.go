@@ -62,6 +62,9 @@ type roleValue struct {
 	Nodes  bool `json:"nodes"`  // Its version knows nodes.
 	Groups bool `json:"groups"` // Its version knows kicks and bans of groups.
 	Force  bool `json:"force"`  // Its version can force a move, and cancel a rebalance.
+	Find   bool `json:"find"`   // Its version responds to a search for a device.
+
+	NoDevices bool `json:"no_devices,omitempty"` // See [intent.View].
 }
 
 type edgeValue struct {
@@ -90,7 +93,9 @@ type peer struct {
 	role role
 	left map[string]int // From its record of kind edge. It is nil without one.
 
-	knowsNodes, knowsGroups, knowsForce bool
+	knowsNodes, knowsGroups, knowsForce, knowsFind bool
+
+	noDevices bool // It has upstreams only for hooks.
 }
 
 // followsCommands reports whether a member is alive, and is not known to ignore the commands of other edges.
@@ -121,7 +126,8 @@ func (c *Coordinator) publish(s *snapshot, now time.Time) {
 	}
 	self := members[0].Name
 	isEdge := len(s.view.Upstreams) > 0
-	c.publishRecord(kindRole, self, roleValue{Edge: isEdge, Shares: s.view.Shared, Nodes: true, Groups: true, Force: true}, 0, now)
+	stated := roleValue{Edge: isEdge, Shares: s.view.Shared, Nodes: true, Groups: true, Force: true, Find: true, NoDevices: s.view.NoDevices}
+	c.publishRecord(kindRole, self, stated, 0, now)
 	followsCommands := isEdge && s.view.Shared
 	if !followsCommands || s.process.Upgrading { // During an upgrade, the other process has some of the connections.
 		return

@@ -44,6 +44,7 @@ func (r roster) peerOf(m Member, now time.Time) (p peer, mayBeEdge bool) {
 		p.left = map[string]int{}
 	}
 	stated, hasRoleRecord := shared[roleValue](r.store, kindRole, m.Name, now)
+	p.knowsFind, p.noDevices = stated.Find, stated.NoDevices
 	switch {
 	case !hasRoleRecord:
 		p.role = presumeRole(m, hasEdgeRecord, now)

@@ -90,6 +90,12 @@ func (s *State) Join(m Member) {
 	s.member = m
 }
 
+// Encrypted reports whether [State.Send] encrypts its messages.
+func (s *State) Encrypted() bool {
+	node := s.node()
+	return node != nil && node.Encrypted()
+}
+
 // Configure puts a configuration and what is known of the other edges in force. Call it between two runs.
 func (s *State) Configure(c Config) {
 	s.mu.Lock()

@@ -19,7 +19,7 @@ const (
 	Refused = "refused"
 )
 
-// Report is the recent history of one client id on one edge.
+// Report is the recent history of one client id on one edge, or merged from several.
 type Report struct {
 	Since     time.Time `json:"since"`               // No connection that ended after this time is missing.
 	Events    []Event   `json:"events"`              // The latest is first.
@@ -41,6 +41,8 @@ type Event struct {
 	DisconnectCode *int    `json:"disconnect_code,omitempty"` // The reason code in that packet.
 	Explanation    string  `json:"explanation,omitempty"`
 	Remedy         string  `json:"remedy,omitempty"`
+
+	Edge string `json:"edge,omitempty"` // Only a search on all edges sets it.
 }
 
 // Report returns the history of a client id together with its refusals, of which the latest is first. began is when h was created.

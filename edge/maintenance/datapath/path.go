@@ -32,6 +32,8 @@ type Config struct {
 	Names          *dial.Names   // Those of the diallers. It may be nil.
 	Upstreams      map[string]Upstream
 	Listeners      map[string]Listener
+
+	NoDevices bool // See [intent.View].
 }
 
 // Upstream is an upstream of the configuration.
@@ -104,7 +106,7 @@ func (p *Path) SetRemoved(pools []*balancer.Pool, listeners []*proxy.Listener) {
 
 // View describes the configuration and the pools. It calls successors only if removed upstreams have connections left.
 func (p *Path) View(successors func() intent.Successors) intent.View {
-	v := intent.View{Member: p.config.Member, Shared: p.config.Shared, Over: p.config.Over}
+	v := intent.View{Member: p.config.Member, Shared: p.config.Shared, Over: p.config.Over, NoDevices: p.config.NoDevices}
 	for name, u := range p.config.Upstreams {
 		v.Upstreams = append(v.Upstreams, intent.Upstream{
 			Name: name, Sources: u.Sources, OtherService: u.OtherService, RebalanceRate: u.RebalanceRate, Endpoints: u.endpoints(),

@@ -13,6 +13,8 @@ type View struct {
 	Shared bool          // It also shares drains, shares, bans and rebalances with other edges.
 	Over   time.Duration // How long an eviction takes unless its command says otherwise.
 
+	NoDevices bool // It has no listeners other than for gRPC, as an agent that serves hooks.
+
 	Upstreams []Upstream // Ordered by name.
 	Listeners []Listener // Ordered by name, without removed ones.
 

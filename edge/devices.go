@@ -1,0 +1,46 @@
+package edge
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/group"
+)
+
+func (s *status) FindDevice(ctx context.Context, clientID string, o maintenance.FindOptions) maintenance.DeviceSearch {
+	return s.maintenance.FindDevice(ctx, clientID, o)
+}
+
+func (s *status) OtherEdges() int { return s.maintenance.OtherEdges(time.Now()) }
+
+// findDevice returns this edge's part of a search on all edges.
+func (e *Edge) findDevice(clientID string) maintenance.Device {
+	s, filter := e.status(), group.Filter{ClientID: clientID}
+	total, listed := s.Connections(filter, maintenance.MaxDeviceConnections)
+	found := maintenance.Device{Total: total, Connections: slices.Collect(listed), History: s.DeviceHistory(clientID)}
+	found.Unidentified, _ = s.Connections(filter.Undecided(), 0)
+	return found
+}
+
+// protectsReads returns admin.protect_reads. Gossip can deliver a request just before the first configuration is in force.
+func (f *inForce) protectsReads() (protects, known bool) {
+	c := f.Load().config
+	if c == nil {
+		return false, false
+	}
+	return c.Admin.ProtectReads, true
+}
+
+// acceptsDevices is false for an agent, even if it serves hooks.
+func acceptsDevices(c *configs.Config) bool {
+	for _, l := range c.Listeners {
+		if l.Protocol != string(proxy.GRPC) {
+			return true
+		}
+	}
+	return false
+}

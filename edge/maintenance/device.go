@@ -1,0 +1,94 @@
+package maintenance
+
+import (
+	"encoding/json"
+
+	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/device"
+)
+
+// MaxDeviceConnections is the number of connections that one edge lists for a client id. It counts the others.
+const MaxDeviceConnections = 100
+
+// These limits keep a response within the 1 MiB of a gossip message. The JSON of a connection with the longest client id and user name
+// still fits, even if each of their bytes is escaped.
+const (
+	maxConnectionBytes = 896 << 10
+	maxEventBytes      = 64 << 10
+	maxEvents          = 100
+)
+
+// Devices is what a search for a device needs from the rest of the edge. Its functions are called concurrently.
+type Devices struct {
+	// Find returns what this edge knows about a client id.
+	Find func(clientID string) Device
+	// Encrypted reports whether gossip is encrypted.
+	Encrypted func() bool
+	// ProtectsReads reports whether reading the admin address needs a token. Known is false while the edge is starting.
+	ProtectsReads func() (protects, known bool)
+}
+
+// Device is what one edge, or several together, know about a client id. Edges send it to each other, so its JSON must stay compatible.
+type Device struct {
+	Total        int                `json:"total"` // The open connections, including those that are not listed.
+	Connections  []proxy.Connection `json:"connections"`
+	Unidentified int                `json:"unidentified"` // The connections whose client id is unknown.
+	History      device.Report      `json:"history"`
+}
+
+// findRequest asks an edge what it knows about a client id.
+type findRequest struct {
+	ID        uint64 `json:"id"`
+	ClientID  []byte `json:"client_id"` // A JSON string would change an id that is not UTF-8.
+	Protected bool   `json:"protected"` // The sender protects its reads.
+}
+
+// serveFind responds to the request of another edge. It trusts what that edge says about itself, because the sender has the gossip key.
+func (c *Coordinator) serveFind(r *findRequest) *forecastResponse {
+	response := &forecastResponse{ID: r.ID}
+	switch protects, known := c.o.Devices.ProtectsReads(); {
+	case !c.o.Devices.Encrypted():
+		response.State = Unencrypted
+	case !known:
+		response.State = Upgrading
+	case protects && !r.Protected:
+		response.State = Protected
+	case len(r.ClientID) == 0: // An empty filter would match all clients. Only a later version could mean something by it.
+		response.State = TooOld
+	default:
+		response.Device, response.State = c.findHere(string(r.ClientID))
+	}
+	return response
+}
+
+// findHere returns the part of this edge. It visits the connections without the lock, so that no eviction has to wait.
+func (c *Coordinator) findHere(clientID string) (*Device, ReportState) {
+	c.mu.Lock()
+	state := c.countState()
+	c.mu.Unlock()
+	return new(c.o.Devices.Find(clientID).bounded()), state
+}
+
+// bounded drops the connections and the oldest events that exceed the limits of one edge.
+func (d Device) bounded() Device {
+	d.Connections = fitting(d.Connections, MaxDeviceConnections, maxConnectionBytes)
+	events := d.History.Events
+	d.History.Events = fitting(events, maxEvents, maxEventBytes)
+	if dropped := events[len(d.History.Events):]; len(dropped) > 0 && dropped[0].Time.After(d.History.Since) {
+		d.History.Since = dropped[0].Time
+	}
+	return d
+}
+
+// fitting returns the longest beginning of a list that has at most maxItems, and whose JSON has at most maxBytes.
+func fitting[T any](list []T, maxItems, maxBytes int) []T {
+	size := 0
+	for i, item := range list {
+		data, err := json.Marshal(item)
+		size += len(data) + len(",")
+		if err != nil || i == maxItems || size > maxBytes {
+			return list[:i]
+		}
+	}
+	return list
+}

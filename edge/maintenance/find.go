@@ -1,0 +1,109 @@
+package maintenance
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+)
+
+// maxSearches is how many searches ask other edges at one time. Further ones wait, because [Peers] drops messages if many are on their
+// way to one member. A script with parallel searches would make a healthy edge look silent, also to a drain.
+const maxSearches = 4
+
+// FindOptions describe the admin server that was asked for a device.
+type FindOptions struct {
+	Host      string // It names this edge if there is no gossip.
+	Protected bool   // The server protects its reads.
+}
+
+// FindDevice returns what all edges know about a client id, which must not be empty. It waits for the other edges, but not for long. It
+// changes nothing, so it also asks the edges that do not share commands.
+func (c *Coordinator) FindDevice(ctx context.Context, clientID string, o FindOptions) DeviceSearch {
+	responses := c.askForDevice(ctx, clientID, o.Protected)
+
+	// The roles are read again, because a new member may have turned out to be an agent or too old in the meantime.
+	edges, presumedAgents := c.roster.deviceEdges(time.Now())
+	view := c.latest.Load().view
+	self := cmp.Or(c.roster.ownHost(), o.Host)
+	s := NewDeviceSearch()
+	s.Alone, s.PresumedAgents = !view.Member, presumedAgents
+	if isAgent := view.Member && view.NoDevices; !isAgent {
+		found, state := c.findHere(clientID)
+		s.Add(SearchedEdge{Edge: self, Self: true, State: state}, found)
+	}
+	for _, p := range edges {
+		r := responses[p.Name]
+		if r.State == "" || r.State == Silent {
+			r.State = cmp.Or(c.whyNotAsk(p), Silent)
+		}
+		s.Add(SearchedEdge{Edge: distinctName(p, self, edges), State: r.State}, r.Device)
+	}
+	return s
+}
+
+// OtherEdges returns the number of other edges that a search for a device concerns.
+func (c *Coordinator) OtherEdges(now time.Time) int {
+	edges, _ := c.roster.deviceEdges(now)
+	return len(edges)
+}
+
+// askForDevice returns the responses of the edges that can be asked, by their names as members.
+func (c *Coordinator) askForDevice(ctx context.Context, clientID string, protected bool) map[string]forecastResponse {
+	select {
+	case c.searches <- struct{}{}:
+		defer func() { <-c.searches }()
+	case <-ctx.Done():
+		return nil
+	}
+	edges, _ := c.roster.deviceEdges(time.Now())
+	var members []string
+	for _, p := range edges {
+		if c.whyNotAsk(p) == "" {
+			members = append(members, p.Name)
+		}
+	}
+	request := func(_ int, id uint64) message {
+		return message{Find: &findRequest{ID: id, ClientID: []byte(clientID), Protected: protected}}
+	}
+	responses := make(map[string]forecastResponse)
+	for i, r := range c.askAll(ctx, members, request) {
+		responses[members[i]] = r
+	}
+	return responses
+}
+
+// whyNotAsk returns the state of an edge that cannot be asked for a device, or "".
+func (c *Coordinator) whyNotAsk(p peer) ReportState {
+	switch {
+	case p.Dead:
+		return Unreachable
+	case !c.o.Devices.Encrypted(): // The client id in the request is client data too.
+		return Unencrypted
+	case !p.knowsFind && p.role != undecided:
+		return TooOld
+	}
+	return ""
+}
+
+// deviceEdges returns the other members that may have devices, and the hosts of those that are only presumed to have none.
+func (r roster) deviceEdges(now time.Time) (edges []peer, presumedAgents []string) {
+	for _, p := range r.peers(now) {
+		switch {
+		case p.role == presumedAgent:
+			presumedAgents = append(presumedAgents, p.Host)
+		case !p.noDevices:
+			edges = append(edges, p)
+		}
+	}
+	return edges, presumedAgents
+}
+
+// distinctName returns the host of another edge, or its name as a member if several edges have that host.
+func distinctName(p peer, self string, edges []peer) string {
+	sharesHost := func(other peer) bool { return other.Host == p.Host && other.Name != p.Name }
+	if p.Host == self || slices.ContainsFunc(edges, sharesHost) {
+		return p.Name
+	}
+	return p.Host
+}
