@@ -26,6 +26,8 @@ const (
 	unidentifiedHeader = "X-Unidentified-Count"
 	// sortHeader confirms the parameter sort, which older servers ignore.
 	sortHeader = "X-Sort"
+	// otherEdgesHeader has ConnectionList.OtherEdges.
+	otherEdgesHeader = "X-Other-Edges"
 )
 
 // ConnectionList has some of the connections that match.
@@ -40,6 +42,9 @@ type ConnectionList struct {
 
 	// History is added by the command if a client id is its only filter.
 	History *device.Report `json:"history,omitempty"`
+
+	// OtherEdges is the number of other edges that [Client.FindDevice] concerns. It is 0 if the server is too old for that search.
+	OtherEdges int `json:"-"`
 }
 
 func (s *Server) connections(w http.ResponseWriter, r *http.Request) {
@@ -62,6 +67,7 @@ func (s *Server) connections(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set(totalHeader, strconv.Itoa(total))
 	w.Header().Set(filtersHeader, applied(filter.Query()))
+	w.Header().Set(otherEdgesHeader, strconv.Itoa(s.o.Source.OtherEdges()))
 	if filter.NeedsConnect() {
 		n, _ := s.o.Source.Connections(filter.Undecided(), 0)
 		w.Header().Set(unidentifiedHeader, strconv.Itoa(n))
@@ -161,6 +167,7 @@ func (c *Client) connections(ctx context.Context, q url.Values, limit int) (list
 	if n, err := strconv.Atoi(header.Get(unidentifiedHeader)); err == nil {
 		list.Unidentified = &n
 	}
+	list.OtherEdges, _ = strconv.Atoi(header.Get(otherEdgesHeader))
 	list.Sort = Sort(header.Get(sortHeader))
 	return list, header.Get(filtersHeader) == wanted, nil
 }

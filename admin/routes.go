@@ -37,6 +37,7 @@ GET  /api/v1/connections/groups    the largest groups: the same filters, and ?by
 GET  /api/v1/refused               clients that were not served, and why: the filters of connections, and ?reason=X &since=10m
 GET  /api/v1/refused/groups        the largest groups of them: the same filters, and ?by= as above, or ?by=reason
 GET  /api/v1/connections/history   how the latest connections of a device ended: ?client_id=X
+GET  /api/v1/connections/all-edges the connections and the history of a device on all edges: ?client_id=X &limit=N (1000)
 GET  /api/v1/reconnects            client ids that reconnect unusually often: ?client_id=X &limit=N (1000)
 GET  /api/v1/blocked               blocked clients
 POST /api/v1/blocked               ?client_id=X &for=1h &local=true
@@ -140,6 +141,7 @@ func (s *Server) routes(g *guard) map[string]methods {
 	route("/api/v1/connections", methods{http.MethodGet: s.connections, http.MethodDelete: s.kick})
 	route("/api/v1/connections/groups", methods{http.MethodGet: s.connectionGroups})
 	route("/api/v1/connections/history", methods{http.MethodGet: s.deviceHistory})
+	route(allEdgesPath, methods{http.MethodGet: s.findDevice})
 	route("/api/v1/refused", methods{http.MethodGet: s.refused})
 	route("/api/v1/refused/groups", methods{http.MethodGet: s.refusedGroups})
 	route("/api/v1/reconnects", methods{http.MethodGet: s.reconnects})

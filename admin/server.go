@@ -54,6 +54,10 @@ type Source interface {
 	Day() journal.Day                      // the summary of the samples of the latest day
 	Config() []byte                        // the configuration in effect, as YAML
 	Ready() (bool, string)                 // with the reason why not, or what is missing although it is ready
+
+	// FindDevice asks all edges about a client id, and waits some seconds for them.
+	FindDevice(ctx context.Context, clientID string, o maintenance.FindOptions) DeviceSearch
+	OtherEdges() int // How many other edges that search concerns.
 }
 
 // Control changes the running process. Its methods may be called concurrently.

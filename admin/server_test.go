@@ -167,6 +167,12 @@ func (p *process) Reconnects(string) reconnect.Report { return reconnect.Report{
 
 func (p *process) DeviceHistory(string) device.Report { return device.Report{} }
 
+func (p *process) FindDevice(context.Context, string, maintenance.FindOptions) DeviceSearch {
+	return maintenance.NewDeviceSearch()
+}
+
+func (p *process) OtherEdges() int { return 0 }
+
 func (p *process) Reconnecting() int { return 0 }
 
 func (p *process) Config() []byte { return []byte(p.config) }

@@ -21,7 +21,7 @@ import (
 const readableRoutes = `/metrics /api/v1/{$} /api/v1/access /api/v1/announcements /api/v1/blocked /api/v1/certificates /api/v1/config
 	/api/v1/connections /api/v1/connections/groups /api/v1/connections/history /api/v1/drains /api/v1/drains/{command} /api/v1/events /api/v1/history
 	/api/v1/history/day /api/v1/kick/preview /api/v1/listeners /api/v1/members /api/v1/problems /api/v1/reconnects /api/v1/refused
-	/api/v1/refused/groups /api/v1/status /api/v1/upstreams /api/v1/version
+	/api/v1/refused/groups /api/v1/status /api/v1/upstreams /api/v1/version /api/v1/connections/all-edges
 	/api/v1/hosts/{host}/drain/preview /api/v1/hosts/{host}/drain/forecast
 	/api/v1/nodes/{node}/drain/preview /api/v1/nodes/{node}/drain/forecast
 	/api/v1/endpoints/{endpoint}/drain/preview /api/v1/endpoints/{endpoint}/drain/forecast

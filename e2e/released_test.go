@@ -40,6 +40,7 @@ const (
 	commandStateFile  capability = "saves commands in the top-level state_file"
 	containerHandover capability = "hands over connections to another container"
 	deliveryVerdicts  capability = "hands over the verdicts of the delivery check"
+	deviceSearch      capability = "responds to a search for a device on all edges"
 	edgeReports       capability = "reports its clients for the waits and dry runs of other edges"
 	endpointStates    capability = "reports the state of an endpoint, and hands over its connect errors"
 	forcedMoves       capability = "forces and cancels moves"

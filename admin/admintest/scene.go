@@ -38,6 +38,8 @@ type Scene struct {
 
 	Forecasts []maintenance.EdgeForecast // What each edge, this one first, reports for each endpoint in the dry run of a drain.
 
+	Elsewhere []DevicePart // What the other edges contribute to any search for a device.
+
 	Reconnects reconnect.Tracker // It has its own locks.
 	Devices    device.History    // So has this.
 

@@ -46,7 +46,11 @@ func optionalColumns(list admin.ConnectionList) []string {
 	if list.Sort != "" {
 		return []string{"CIPHER", "PROTOCOL", "MOVE", "TLS", "MQTT", ">KEEPALIVE", "LISTENER", "NODE", "USER NAME", "IDENTITY"}
 	}
-	return []string{"NODE", "CIPHER", "PROTOCOL", ">KEEPALIVE", ">OUT", ">IN", "LISTENER", "USER NAME", "IDENTITY"}
+	optional := []string{"NODE", "CIPHER", "PROTOCOL", ">KEEPALIVE", ">OUT", ">IN", "LISTENER", "USER NAME", "IDENTITY"}
+	if namesEdges := list.Connections[0].Edge != ""; namesEdges {
+		optional = append(optional, "MOVE", "TLS", "MQTT")
+	}
+	return optional
 }
 
 // Unidentified explains which connections a filter could not check, or returns "".
@@ -84,6 +88,10 @@ func connectionRows(connections []proxy.Connection, now time.Time) []row {
 	if nodes {
 		rows[0].cells = append(rows[0].cells, "NODE")
 	}
+	edges := slices.ContainsFunc(connections, func(c proxy.Connection) bool { return c.Edge != "" })
+	if edges {
+		rows[0].cells = slices.Insert(rows[0].cells, 1, "EDGE")
+	}
 	for _, c := range connections {
 		cells := []string{
 			keepEnd(visible(c.ClientID), widestClientID), c.Client.String(), c.Listener, cmp.Or(c.Name, c.Endpoint), age(now.Sub(c.Since)),
@@ -100,6 +108,9 @@ func connectionRows(connections []proxy.Connection, now time.Time) []row {
 		}
 		if nodes {
 			cells = append(cells, c.Node)
+		}
+		if edges {
+			cells = slices.Insert(cells, 1, c.Edge)
 		}
 		for i := range cells {
 			cells[i] = orDash(cells[i])

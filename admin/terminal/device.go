@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/internal/numtext"
@@ -14,6 +15,16 @@ import (
 // RenderDeviceHistory writes the history of a client id for a screen of the given width. With width 0 it has all columns. It omits the id,
 // because scripts search the output for that to learn whether the device is connected.
 func RenderDeviceHistory(w io.Writer, report *device.Report, now time.Time, width int) error {
+	return historyOf{edges: "this edge", subject: "This edge's history"}.render(w, report, now, width)
+}
+
+// historyOf says where a history comes from.
+type historyOf struct {
+	edges   string // It follows the word "on".
+	subject string // It begins a sentence.
+}
+
+func (h historyOf) render(w io.Writer, report *device.Report, now time.Time, width int) error {
 	rows := historyRows(report.Events, now)
 	p := page{width: width}
 	if width <= 0 {
@@ -21,14 +32,14 @@ func RenderDeviceHistory(w io.Writer, report *device.Report, now time.Time, widt
 	}
 	reach := age(now.Sub(report.Since))
 	if len(report.Events) == 0 {
-		p.line(0, "This edge's history reaches back "+reach+", and has nothing about this client id.")
+		p.line(0, h.subject+" reaches back "+reach+", and has nothing about this client id.")
 		return p.write(w)
 	}
-	p.line(0, "Recent history on this edge, complete for the last "+reach+":")
+	p.line(0, "Recent history on "+h.edges+", complete for the last "+reach+":")
 	p.table(p.fitHistory(rows))
-	if report.Diagnosis != "" {
+	for diagnosis := range strings.Lines(report.Diagnosis) {
 		p.text.WriteByte('\n')
-		p.line(0, report.Diagnosis)
+		p.line(0, strings.TrimSpace(diagnosis))
 	}
 	return p.write(w)
 }
@@ -51,9 +62,16 @@ func (p *page) fitHistory(rows []row) []row {
 // historyRows explains only the first of several events in a row that have the same cause.
 func historyRows(events []device.Event, now time.Time) []row {
 	rows := []row{{cells: []string{">AGO", ">LASTED", "ADDRESS", "NODE", "ENDED BY", "REASON", ">SILENT/KEEPALIVE"}}}
+	edges := slices.ContainsFunc(events, func(e device.Event) bool { return e.Edge != "" })
+	if edges {
+		rows[0].cells = slices.Insert(rows[0].cells, 1, "EDGE")
+	}
 	previous := ""
 	for _, e := range events {
 		r := row{cells: historyCells(&e, now)}
+		if edges {
+			r.cells = slices.Insert(r.cells, 1, e.Edge)
+		}
 		note := sentence(e.Explanation, e.Remedy)
 		if e.Attempts > 1 {
 			note += " (" + numtext.Grouped(e.Attempts) + " attempts)"

@@ -30,7 +30,8 @@ of them, unsorted without --sort. --by counts all of them instead, and shows the
 largest groups. CLIENT_ID is short for --client-id.
 
 With only a client id, also show how its latest connections ended, and its refusals,
-even while the device is offline.
+even while the device is offline. --all-edges also asks the other edges through
+encrypted gossip, merges their histories, and names each edge that gave no data.
 
 The client id, the user name and the MQTT version come from the CONNECT packet, which
 listeners with protocol tcp do not read. Find their clients with --address.
@@ -38,8 +39,9 @@ listeners with protocol tcp do not read. Find their clients with --address.
 A client id can contain any bytes. The table escapes unprintable bytes as in a shell's
 $'...' quoting. In JSON, client_id_base64 holds an id that is not valid UTF-8.
 
-Exit codes: 0 success, 1 mqedge did not respond, or no client has the given client id.`,
-		Example:           "  mqedge connections dev-7\n  mqedge connections --by username\n  mqedge connections --address 10.0.0.0/24 --username fleet\n  mqedge connections --client-id-prefix sensor-",
+Exit codes: 0 success, 1 mqedge did not respond, or no client has the given client id,
+4 with --all-edges, the data of an edge is missing.`,
+		Example:           "  mqedge connections dev-7\n  mqedge connections dev-7 --all-edges\n  mqedge connections --by username\n  mqedge connections --address 10.0.0.0/24 --username fleet\n  mqedge connections --client-id-prefix sensor-",
 		Args:              takesClientID,
 		ValidArgsFunction: f.complete(clientIDs),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
@@ -58,6 +60,9 @@ Exit codes: 0 success, 1 mqedge did not respond, or no client has the given clie
 			if l.sort != "" && l.by != "" {
 				return errors.New("--sort lists connections, and --by counts them: give only one")
 			}
+			if err := l.checkAllEdges(); err != nil {
+				return err
+			}
 			return f.ask(func(ctx context.Context, c *admin.Client) error {
 				return l.run(ctx, c, cmd.OutOrStdout(), cmd.ErrOrStderr())
 			})
@@ -70,6 +75,7 @@ Exit codes: 0 success, 1 mqedge did not respond, or no client has the given clie
 	f.completeFlag(cmd, "sort", oneOf(admin.Sorts()...))
 	cmd.Flags().IntVar(&l.limit, "limit", defaultConnections, "show at most this `NUMBER` of connections or groups")
 	cmd.Flags().BoolVar(&l.wide, "wide", false, "show all columns, such as the user name, even if the terminal is too narrow")
+	cmd.Flags().BoolVar(&l.allEdges, "all-edges", false, "find the client id on all edges, and merge its history")
 	jsonFlag(cmd, &l.asJSON)
 	return cmd
 }
@@ -80,12 +86,20 @@ type connectionListing struct {
 	sort         admin.Sort
 	limit        int
 	asJSON, wide bool
+	allEdges     bool
+}
+
+func (l *connectionListing) onlyByID() bool {
+	return l.filter.ClientID != "" && l.filter == group.Filter{ClientID: l.filter.ClientID}
 }
 
 func (l *connectionListing) run(ctx context.Context, c *admin.Client, out, errs io.Writer) error {
 	width := terminalWidth()
 	if l.wide {
 		width = 0
+	}
+	if l.allEdges {
+		return l.searchAllEdges(ctx, c, out, errs, width)
 	}
 	show := l.list
 	if l.by != "" {
@@ -99,6 +113,9 @@ func (l *connectionListing) run(ctx context.Context, c *admin.Client, out, errs 
 		if err := showHistory(out, errs, list, width); err != nil {
 			return err
 		}
+	}
+	if l.filter.ClientID != "" && !l.asJSON {
+		noteOtherEdges(errs, list.OtherEdges)
 	}
 	if list.Total == 0 && l.filter.Endpoint != "" {
 		noteUnknown(ctx, c, errs, l.filter.Endpoint)
@@ -114,8 +131,7 @@ func (l *connectionListing) run(ctx context.Context, c *admin.Client, out, errs 
 
 func (l *connectionListing) list(ctx context.Context, c *admin.Client, out io.Writer, width int) (admin.ConnectionList, error) {
 	list, err := c.SortedConnections(ctx, l.filter, l.sort, l.limit)
-	onlyByID := l.filter.ClientID != "" && l.filter == group.Filter{ClientID: l.filter.ClientID}
-	if err == nil && onlyByID {
+	if err == nil && l.onlyByID() {
 		list.History, err = c.DeviceHistory(ctx, l.filter.ClientID)
 	}
 	switch {

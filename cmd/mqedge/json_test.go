@@ -40,6 +40,7 @@ func printed() []struct {
 		{"top", terminal.TopReport{}},
 		{"events", journal.EventList{}},
 		{"connections", admin.ConnectionList{}},
+		{"connections ID --all-edges", admin.DeviceSearch{}},
 		{"refused", admin.RefusedList{}},
 		{"connections --by FIELD", admin.Groups{}},
 		{"refused --by FIELD", admin.Groups{}},

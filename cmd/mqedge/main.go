@@ -21,7 +21,7 @@ const (
 	exitUsage   = 2 // bad command line or configuration
 	exitTimeout = 3 // what the command waits for has not happened in time
 
-	exitUnreported = 4 // an edge is silent, or too old to report on a drain or a kick
+	exitUnreported = 4 // an edge has not reported on a drain, a kick or a search
 	exitNotBack    = 5 // a drained node is empty, but some of its clients are not back
 )
 
