@@ -29,6 +29,7 @@ func TestTheDashboard(t *testing.T) {
 		"shows all there is and asks nobody else":        showsAll,
 		"shows the edge's problems, and none of its own": showsProblems,
 		"drains and enables after asking":                drains,
+		"finds a device on all edges":                    findsOnAllEdges,
 		"shows hostile text as text":                     showsText,
 		"takes a token and forgets it":                   takesToken,
 		"cannot be used by pages of others":              resistsOthers,

@@ -34,7 +34,8 @@ export const get = async (path, headers) => (await call("GET", path, headers)).b
 // list is get for a list that may be incomplete.
 export async function list(path) {
   const { body, headers } = await call("GET", path);
-  return { items: body, total: Number(headers.get("X-Total-Count")), unidentified: Number(headers.get("X-Unidentified-Count")) };
+  const number = (name) => Number(headers.get(name));
+  return { items: body, total: number("X-Total-Count"), unidentified: number("X-Unidentified-Count"), otherEdges: number("X-Other-Edges") };
 }
 
 function authorization() {

@@ -1,5 +1,6 @@
 // Finding connected clients, and the list of blocked ones.
 
+import { edgeColumn, findOnAllEdges } from "./alledges.js";
 import { change, get, list } from "./api.js";
 import { idOf, idQuery } from "./clientid.js";
 import * as actions from "./actions.js";
@@ -35,10 +36,22 @@ export class Clients {
     };
     this.form.onreset = () => {
       this.searches++;
-      this.show([], "");
-      this.history.show(null);
+      this.showSearch({ result: "" });
+      this.adaptForm(false);
+    };
+    $("all-edges").onchange = (e) => {
+      this.adaptForm(e.target.checked);
+      if ($("client-id").value) this.search();
     };
     $("keep-out").onclick = () => actions.blockByID(page.drains, this.form.elements.client_id_prefix.value, (result) => this.changed(result));
+  }
+
+  // adaptForm disables the filters that a search on all edges does not have.
+  adaptForm(allEdges) {
+    const id = $("client-id");
+    for (const field of this.form.querySelectorAll("[name]")) field.disabled = allEdges && field !== id;
+    id.required = allEdges;
+    id.placeholder = allEdges ? "exact id" : "id or prefix";
   }
 
   // version adds a choice to the form, and a button that counts and lists its clients.
@@ -57,13 +70,15 @@ export class Clients {
   foundTable() {
     return new Table("Connected clients", [
       { label: "Client id", kind: "name", value: (c) => idOf(c) || "–" },
+      edgeColumn,
       { label: "Address", kind: "text", value: (c) => c.client },
       { label: "Node", kind: "text", value: (c) => c.endpoint_node || c.endpoint_name || c.endpoint || "–" },
       { label: "Protocol", kind: "state", value: protocol },
       { label: "Encryption", kind: "state", value: (c) => state("plain", c.tls_version ? `TLS ${c.tls_version}` : "no TLS", c.tls_cipher) },
       { label: "Traffic", kind: "state", value: (c) => state("plain", `${bytes(c.bytes_in)} in`, `${bytes(c.bytes_out)} out`) },
       { label: "Age", kind: "number", value: (c) => span((this.page.now - Date.parse(c.since)) / 1000) },
-      actionColumn((c) => this.page.allowed() && c.client_id && {
+      // Disconnect closes only the connections of this edge.
+      actionColumn((c) => this.page.allowed() && c.client_id && !c.elsewhere && {
         verb: "Disconnect", object: idOf(c), run: () => actions.disconnect(this.page.drains, c, (result) => this.changed(result)),
       }),
     ], { stack: true });
@@ -81,6 +96,7 @@ export class Clients {
   update(s, blocked) {
     $("clients").hidden = $("to-clients").hidden = !s.listeners.length;
     $("keep-out").hidden = !this.page.allowed();
+    $("all-edges").parentElement.hidden = s.members.length < 2 && !$("all-edges").checked;
     for (const v of this.versions) {
       const n = s.listeners.filter((l) => l.protocol !== "grpc").reduce((sum, l) => sum + v.of(l), 0);
       v.button.hidden = !n;
@@ -103,25 +119,31 @@ export class Clients {
   }
 
   async search() {
-    const mine = ++this.searches, query = new URLSearchParams(new FormData(this.form));
-    let rows = [], history = null, result;
-    try {
-      const { items, total, unidentified } = await find(query);
-      rows = items;
-      history = await this.history.fetch(query.get("client_id_prefix"));
-      result = total ? `${total > items.length ? `${items.length} of ` : ""}${plural(total, "connection")} on this edge.`
-        : "No matching client is connected to this edge. See also the refused clients.";
-      if (!total && unidentified) result += ` The client id and user name of ${plural(unidentified, "connection")} are unknown; search by address instead.`;
-    } catch (err) {
-      result = "The search failed: " + err.message;
-    }
-    if (mine !== this.searches) return; // answers may overtake each other
+    const mine = ++this.searches, allEdges = $("all-edges").checked;
+    if (allEdges) this.showSearch({ result: "Asking the other edges…" }); // A silent edge delays the result by seconds.
+    const search = allEdges ? findOnAllEdges($("client-id").value, limit) : this.findHere();
+    const found = await search.catch((err) => ({ result: "The search failed: " + err.message }));
+    if (mine === this.searches) this.showSearch(found); // Responses may overtake each other.
+  }
+
+  async findHere() {
+    const query = new URLSearchParams(new FormData(this.form)), id = query.get("client_id_prefix");
+    const { items, total, unidentified, otherEdges } = await find(query);
+    let result = total ? `${total > items.length ? `${items.length} of ` : ""}${plural(total, "connection")} on this edge.`
+      : "No matching client is connected to this edge. See also the refused clients.";
+    if (id && otherEdges) result += ` Select “All edges” to search ${plural(otherEdges, "other edge")} too.`;
+    return { rows: items, history: await this.history.fetch(id), result, unidentified };
+  }
+
+  showSearch({ rows = [], history = null, warnings = [], result, unidentified }) {
+    if (!rows.length && unidentified) result += ` The client id and user name of ${plural(unidentified, "connection")} are unknown; search by address instead.`;
     this.show(rows, result);
     this.history.show(history);
+    $("missing-edges").replaceChildren(...warnings.map((warning) => el("p", {}, `▲ ${warning}`)));
   }
 
   show(rows, result) {
-    this.rows = rows.map((c) => ({ ...c, key: `${c.listener}|${c.id}` })).sort((a, b) => compare(a.client_id, b.client_id));
+    this.rows = rows.map((c) => ({ ...c, key: `${c.edge}|${c.listener}|${c.id}` })).sort((a, b) => compare(a.client_id, b.client_id));
     this.found.update(this.rows);
     $("found").hidden = !rows.length;
     text($("client-result"), result);
@@ -129,7 +151,7 @@ export class Clients {
 
   // changed shows the result of a dialog. That gets the focus, because the button may be gone with its row.
   changed({ message, gone }) {
-    this.show(this.rows.filter((c) => idQuery(c) !== gone), message);
+    this.show(this.rows.filter((c) => c.elsewhere || idQuery(c) !== gone), message);
     $("client-result").focus();
     this.page.changed();
   }
@@ -145,7 +167,7 @@ async function find(query) {
   const found = await list(path), { items, total } = found;
   if (!typed || total <= items.length) return found;
   const exact = await get(`${path}&${idQuery({ client_id: typed })}`);
-  return { items: [...exact, ...items.filter((c) => c.client_id !== typed)].slice(0, limit), total };
+  return { ...found, items: [...exact, ...items.filter((c) => c.client_id !== typed)].slice(0, limit) };
 }
 
 // blockTarget returns whom a block refuses: as a name for people, and as the parameter that ends the block.

@@ -1,5 +1,6 @@
 // The recent history of the client id that was searched for.
 
+import { edgeColumn } from "./alledges.js";
 import { get } from "./api.js";
 import { idQuery } from "./clientid.js";
 import { $, el, state, text } from "./dom.js";
@@ -11,6 +12,7 @@ export class DeviceHistory {
     this.table = new Table("Recent history of the client id", [
       { label: "Time", kind: "name", value: (e) => clock(new Date(e.time)) },
       { label: "What happened", kind: "state", value: (e) => state("plain", outcome(e), [e.explanation, e.remedy].filter(Boolean).join("; ")) },
+      edgeColumn,
       { label: "Address", kind: "text", value: (e) => e.address },
       { label: "Node", kind: "text", value: (e) => e.node || e.endpoint || "–" },
       { label: "Lasted", kind: "number", value: (e) => (e.kind === "refused" ? "–" : span(Math.round(e.lasted_seconds))) },
@@ -34,12 +36,12 @@ export class DeviceHistory {
   show(report) {
     $("device").hidden = !report;
     if (!report) return;
-    const { events, diagnosis } = report, since = clock(new Date(report.since));
+    const { events, diagnosis, edges = "this edge" } = report, since = clock(new Date(report.since));
     this.table.update(events.map((e, i) => ({ ...e, key: String(i) })));
     this.table.element.hidden = !events.length;
     text(this.diagnosis, diagnosis || "");
-    text(this.reach, events.length ? `This edge's history is complete since ${since}.`
-      : `No connection with exactly this id has ended on this edge since ${since}.`);
+    text(this.reach, events.length ? `The history on ${edges} is complete since ${since}.`
+      : `No connection with exactly this id has ended on ${edges} since ${since}.`);
   }
 }
 

@@ -3,7 +3,8 @@
 import { className, el, showState, text } from "./dom.js";
 
 // Table takes columns {name, label, kind, sort, value}: kind is name, state, number, text, node or action; value(row)
-// is what is shown, sort(row) what the rows are ordered by. With sortable its headings are buttons.
+// is what is shown, sort(row) what the rows are ordered by. With sortable its headings are buttons. A column with when(row) is shown
+// only if that is true for some row.
 export class Table {
   constructor(caption, columns, { sortable = false, stack = false } = {}) {
     this.columns = columns;
@@ -63,8 +64,17 @@ export class Table {
       else this.body.insertBefore(row, at);
       this.fill(row, r);
     }
+    this.hideUnusedColumns(rows);
     if (focused && focused !== document.activeElement) focused.focus({ preventScroll: true });
     this.scroller.classList.toggle("long", rows.length > 25);
+  }
+
+  hideUnusedColumns(rows) {
+    this.columns.forEach((c, i) => {
+      if (!c.when) return;
+      const unused = !rows.some(c.when);
+      for (const row of this.table.rows) row.children[i].hidden = unused;
+    });
   }
 
   // inOrder sorts the rows if that was asked for. The children of a row stay below it.
