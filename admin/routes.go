@@ -25,6 +25,7 @@ GET  /api/v1/problems              what needs an operator's attention, the most 
 GET  /api/v1/listeners
 GET  /api/v1/upstreams
 GET  /api/v1/members
+POST /api/v1/members/MEMBER/forget stops reporting a dead member
 GET  /api/v1/announcements
 GET  /api/v1/certificates
 GET  /api/v1/version
@@ -129,6 +130,7 @@ func (s *Server) routes(g *guard) map[string]methods {
 	list("/api/v1/listeners", func() any { return orEmpty(src.Listeners()) })
 	list("/api/v1/upstreams", func() any { return orEmpty(src.Upstreams()) })
 	list("/api/v1/members", func() any { return orEmpty(src.Members()) })
+	route("/api/v1/members/{member}/forget", methods{http.MethodPost: s.forget})
 	list("/api/v1/announcements", func() any { return src.Announcements() })
 	list("/api/v1/certificates", func() any { return orEmpty(src.Certificates()) })
 	list("/api/v1/version", func() any { return s.o.Version })

@@ -99,6 +99,8 @@ type Control interface {
 	KickGroup(context.Context, group.Filter, KickOptions) (Kicking, error)
 	// Unblock ends the block that has this filter. The error is [intent.ErrNotBanned] if there is nothing to end.
 	Unblock(group.Filter) error
+	// Forget ends the problem of a dead gossip member on all edges and agents. The error is [gossip.ErrUnknownMember] if there is no such member.
+	Forget(member string) (Forgetting, error)
 }
 
 // Drain is how an endpoint is drained. The zero value evicts its clients over the time in the configuration.

@@ -44,6 +44,7 @@ const (
 	edgeReports       capability = "reports its clients for the waits and dry runs of other edges"
 	endpointStates    capability = "reports the state of an endpoint, and hands over its connect errors"
 	forcedMoves       capability = "forces and cancels moves"
+	forgottenMembers  capability = "forgets a dead member"
 	groupBlocks       capability = "blocks groups of clients"
 	hookGate          capability = "withholds a node that lacks its hooks"
 	hookHandover      capability = "hands over hook connections and notifications"

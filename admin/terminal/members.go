@@ -29,6 +29,8 @@ func (p *page) members(members []gossip.Member, now time.Time) {
 		switch {
 		case m.Left:
 			state = "left"
+		case m.Forgotten:
+			state = "forgotten"
 		case !m.Alive:
 			state = "silent"
 		}

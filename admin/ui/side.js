@@ -116,12 +116,18 @@ export class Certificates {
   }
 }
 
+function memberState(m) {
+  if (m.alive) return state("ok", "alive", m.self ? "this process" : "");
+  if (m.left) return state("info", "left", "");
+  return m.forgotten ? state("info", "forgotten", "") : state("warn", "unreachable", "");
+}
+
 export class Members {
   constructor() {
     this.table = new Table("Gossip members", [
       { label: "Member", kind: "name", value: (m) => m.host },
       { label: "Address", kind: "text", value: (m) => m.address },
-      { label: "State", kind: "state", value: (m) => (m.alive ? state("ok", "alive", m.self ? "this process" : "") : m.left ? state("info", "left", "") : state("warn", "unreachable", "")) },
+      { label: "State", kind: "state", value: memberState },
       { label: "Since", kind: "text", value: (m) => m.time },
     ], { stack: true });
     this.none = el("p", { class: "muted" }, "Gossip is not configured.");

@@ -94,7 +94,7 @@ address. For troubleshooting, start with mqedge status.`,
 	// With cobra's own flag, every command would compute the text, and load libcrypto for it.
 	root.Flags().BoolVarP(&showVersion, "version", "v", false, "print the version")
 	addGroup(root, "Set up and run:", newInit(), newRun(), newDemo(), newCheck(), newDoctor(), newExplain(), newImport(), newKeygen())
-	addGroup(root, "Monitor an edge:", newStatus(), newTop(), newEvents(), newMembers(), newHealth())
+	addGroup(root, "Monitor an edge:", newStatus(), newTop(), newEvents(), newMembers(), newForget(), newHealth())
 	addGroup(root, "Troubleshoot and disconnect clients:", newConnections(), newRefused(), newReconnects(), newKick())
 	addGroup(root, "Move clients between nodes:", newDrain(), newEnable(), newRebalance(), newRoute())
 	addGroup(root, "Control the process:", newReload(), newReopen(), newUpgrade(), newStop())

@@ -141,6 +141,7 @@ func (d delegate) AckPayload() []byte { return nil }
 func (d delegate) NotifyPingComplete(node *memberlist.Node, _ time.Duration, _ []byte) {
 	d.node.contacts.received(addrOf(node).Addr())
 	d.node.contacts.ownAddressWorks.Store(true)
+	d.node.watchAgain(node.Name, addrOf(node), time.Now())
 }
 
 // addrOf copies the address, since memberlist goes on changing the node.

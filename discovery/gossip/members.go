@@ -20,6 +20,9 @@ type Member struct {
 	Self  bool           `json:"self"`  // this node
 	Since time.Time      `json:"since"` // when it was first seen alive, or found dead
 
+	// Forgotten is true if the member is not alive, and an operator has said that it is gone for good. See [Node.Forget].
+	Forgotten bool `json:"forgotten,omitempty"`
+
 	// Announces is true if the member announces at least one endpoint.
 	Announces bool `json:"-"`
 	// Unconfirmed is true if the member was alive according to the state file or the previous process, and this node has not heard of it
@@ -53,6 +56,7 @@ func (n *Node) Members() []Member {
 			one.Alive, one.Left = false, true
 		}
 		one.Left = one.Left && !one.Alive
+		one.Forgotten = !one.Alive && n.isForgotten(m.Name, m.Addr, now)
 		one.NeverResponded = m.cameBack && !n.contacts.with(m.Addr.Addr()).works
 		if s := c.sets[m.Name]; s != nil {
 			one.Announces = len(s.announcements) > 0

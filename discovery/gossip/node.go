@@ -55,8 +55,9 @@ type Node struct {
 	leaving     sync.WaitGroup // calls of Leave that use list
 	catalog     *catalog
 	inboxBytes  int
-	savedSets   []savedSet // from Restore, until Run begins
-	running     time.Time  // when Run began
+	savedSets   []savedSet       // from Restore, until Run begins
+	running     time.Time        // when Run began
+	joinAddrs   []netip.AddrPort // Where Options.Join leads. It is nil unless all names were resolved.
 	views       map[string]*view
 	missing     map[string]*missingSet
 	relayed     map[string]uint64 // by origin, the newest sequence number that was relayed
@@ -268,7 +269,7 @@ func (n *Node) Reload() error {
 // Problem returns why the node cannot join, cannot be reached, cannot use its key file, or cannot write its state file, or nil.
 func (n *Node) Problem() error {
 	var alone error
-	if n.aliveCount.Load() == 0 { // Any one member is enough to learn of all others.
+	if n.aliveCount.Load() == 0 && !n.joinsOnlyForgotten(time.Now()) { // Any one member is enough to learn of all others.
 		alone = n.joinTried.Err(problem.MemberUnreachable, "gossip", "no other gossip member can be reached, so endpoints and commands such as drain are not shared")
 	}
 	return errors.Join(

@@ -87,6 +87,7 @@ func (n *Node) joinMissing(ctx context.Context, settling bool) (tried bool, err 
 		return false, nil
 	}
 	configured, err := n.resolveJoin(ctx)
+	n.noteJoinAddrs(configured, err)
 	configured = slices.DeleteFunc(configured, n.isMember)
 	targets := append(configured, n.deadMembers()...)
 	if settling {

@@ -175,6 +175,7 @@ func (n *Node) publish(now time.Time) {
 // maintain removes what has expired. n.mu is held.
 func (n *Node) maintain(now time.Time) {
 	n.maintained = now
+	n.watchAgain(n.name, n.catalog.ownAddr, now)
 	n.reportObsoleteSets(now)
 	n.catalog.expire(now, n.needed(now))
 	n.contacts.prune(n.catalog.members)

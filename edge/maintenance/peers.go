@@ -54,6 +54,7 @@ type Member struct {
 	Dead       bool      // Gossip has declared it dead.
 	Since      time.Time // When it was first seen, or declared dead.
 	Announces  bool      // It announces endpoints.
+	Forgotten  bool      // An operator has said that it is gone for good.
 }
 
 type roleValue struct {
@@ -62,6 +63,7 @@ type roleValue struct {
 	Nodes  bool `json:"nodes"`  // Its version knows nodes.
 	Groups bool `json:"groups"` // Its version knows kicks and bans of groups.
 	Force  bool `json:"force"`  // Its version can force a move, and cancel a rebalance.
+	Forget bool `json:"forget"` // Its version stops reporting a forgotten member.
 	Find   bool `json:"find"`   // Its version responds to a search for a device.
 
 	NoDevices bool `json:"no_devices,omitempty"` // See [intent.View].
@@ -101,6 +103,9 @@ type peer struct {
 // followsCommands reports whether a member is alive, and is not known to ignore the commands of other edges.
 func (p peer) followsCommands() bool { return !p.Dead && p.role != independent }
 
+// isUnreachableEdge reports whether a member is dead to gossip, but may still serve clients.
+func (p peer) isUnreachableEdge() bool { return p.Dead && !p.Forgotten && p.role != presumedAgent }
+
 func containsPeer(peers []peer, name string) bool {
 	return slices.ContainsFunc(peers, func(p peer) bool { return p.Name == name })
 }
@@ -126,7 +131,10 @@ func (c *Coordinator) publish(s *snapshot, now time.Time) {
 	}
 	self := members[0].Name
 	isEdge := len(s.view.Upstreams) > 0
-	stated := roleValue{Edge: isEdge, Shares: s.view.Shared, Nodes: true, Groups: true, Force: true, Find: true, NoDevices: s.view.NoDevices}
+	stated := roleValue{
+		Edge: isEdge, Shares: s.view.Shared, NoDevices: s.view.NoDevices,
+		Nodes: true, Groups: true, Force: true, Forget: true, Find: true,
+	}
 	c.publishRecord(kindRole, self, stated, 0, now)
 	followsCommands := isEdge && s.view.Shared
 	if !followsCommands || s.process.Upgrading { // During an upgrade, the other process has some of the connections.

@@ -16,7 +16,9 @@ func (s *State) Members() (members []maintenance.Member) {
 	}
 	for _, m := range node.Members() {
 		if !m.Left {
-			members = append(members, maintenance.Member{Name: m.Name, Host: m.Host, Dead: !m.Alive && !m.Unconfirmed, Since: m.Since, Announces: m.Announces})
+			members = append(members, maintenance.Member{
+				Name: m.Name, Host: m.Host, Dead: !m.Alive && !m.Unconfirmed, Since: m.Since, Announces: m.Announces, Forgotten: m.Forgotten,
+			})
 		}
 	}
 	return members

@@ -82,7 +82,7 @@ func (f *finder) discovery() {
 	for _, m := range f.Members {
 		subject := "gossip member " + m.Host
 		switch {
-		case m.Left || m.Unconfirmed:
+		case m.Left || m.Unconfirmed || m.Forgotten:
 		case m.Foreign:
 			f.add(problem.MemberUnreachable, subject,
 				"gossip member %s advertises the loopback address %s, but is not on this host, so its loopback endpoints are not used", m.Host, m.Addr)
@@ -91,7 +91,7 @@ func (f *finder) discovery() {
 		case m.NeverResponded:
 			f.add(problem.MemberUnreachable, subject, "gossip member %s has joined, but has never responded at its address %s", m.Host, m.Addr)
 			f.advise("if that host is running, it may be behind NAT: set its gossip.advertise to the address at which this host reaches it, " +
-				"and open or forward its gossip port for TCP and UDP")
+				"and open or forward its gossip port for TCP and UDP; " + problem.ForgetAdvice)
 			f.share(m.Host, "gossip members that have joined, but have never responded")
 		case !m.Alive:
 			f.add(problem.MemberUnreachable, subject, "gossip member %s (%s) is unreachable; its endpoints stay in use while they respond", m.Host, m.Addr)

@@ -112,7 +112,7 @@ var kinds = map[Kind]struct {
 
 	NothingAnnounced:      {Warning, lasting, "start the nodes, or correct gossip.announce; mqedge doctor compares its addresses with this host's"},
 	DiscoveryFailing:      {Warning, 0, "restore the source of the endpoints; those that are known stay in use"},
-	MemberUnreachable:     {Warning, brief, "check the other host, the gossip keys, and that the gossip port is open for TCP and UDP"},
+	MemberUnreachable:     {Warning, brief, "check the other host, the gossip keys, and that the gossip port is open for TCP and UDP; " + ForgetAdvice},
 	CertificateUrgent:     {Critical, 0, "replace the file now"},
 	CertificateExpiring:   {Warning, 0, "replace the file; mqedge loads it without a reload"},
 	CertificateNotRenewed: {Warning, 0, "remove the cause, then run mqedge reload to try again sooner"},
@@ -152,3 +152,6 @@ func (k Kind) Delay() time.Duration { return kinds[k].delay }
 // HookOverloadAdvice is part of the remedy of each problem that overloaded hook servers cause.
 const HookOverloadAdvice = "in a storm, max_connections at each server's number of threads prevents denied subscriptions, " +
 	"and connect_rate below their capacity, divided among the listeners of all edges, also prevents refused logins"
+
+// ForgetAdvice ends the remedy for a dead member. It does not name the member, because several of them are shown as one problem.
+const ForgetAdvice = "if a member is gone for good, run mqedge forget MEMBER"

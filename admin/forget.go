@@ -1,0 +1,34 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/netip"
+	"net/url"
+
+	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/edge/maintenance"
+)
+
+// Forgetting is the response to a request to forget a dead gossip member.
+type Forgetting struct {
+	Forgotten []gossip.Member `json:"forgotten"`
+	maintenance.Laggards
+	InJoin  []netip.AddrPort `json:"in_join,omitempty"` // The forgotten addresses to which gossip.join of this process still leads.
+	Unsaved string           `json:"unsaved,omitempty"` // As in [maintenance.Outcome].
+}
+
+func (s *Server) forget(w http.ResponseWriter, r *http.Request) {
+	result, err := s.o.Control.Forget(r.PathValue("member"))
+	if errors.Is(err, gossip.ErrUnknownMember) {
+		fail(w, http.StatusNotFound, err.Error())
+		return
+	}
+	conclude(w, result, err)
+}
+
+// Forget ends the problem of a dead gossip member on all edges and agents. The error is [ErrUnknownPath] for an older server.
+func (c *Client) Forget(ctx context.Context, member string) (Forgetting, error) {
+	return request[Forgetting](ctx, c, http.MethodPost, "/api/v1/members/"+url.PathEscape(member)+"/forget")
+}

@@ -1,0 +1,86 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqedge/mqedge/admin"
+)
+
+func newForget() *cobra.Command {
+	var f adminFlags
+	cmd := &cobra.Command{
+		Use:   "forget MEMBER",
+		Short: "Stop reporting a gossip member that is gone for good",
+		Long: `End the problem member_unreachable for a dead member, on the edges and agents of the
+gossip cluster. MEMBER is a name or an address from mqedge members. If several members
+have it, the dead ones are forgotten. A live member is refused.
+
+The member's endpoints, the attempts to reach it and a running drain --wait are not
+affected. If the member returns, it is watched again.
+
+Exit codes: 0 success, 1 mqedge did not respond, or the member is alive or unknown,
+4 an edge is too old to follow.`,
+		SuggestFor: []string{"force-leave", "retire", "remove"},
+		Example:    "  mqedge forget host3\n  mqedge forget 10.0.0.13:7946",
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) != 1 || args[0] == "" {
+				return errors.New("forget takes one MEMBER: a name or an address from mqedge members")
+			}
+			return nil
+		},
+		ValidArgsFunction: f.complete(silentMembers),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return f.ask(func(ctx context.Context, c *admin.Client) error {
+				result, err := c.Forget(ctx, args[0])
+				if errors.Is(err, admin.ErrUnknownPath) {
+					return &failure{exitUnreported, errors.New("this edge is too old to forget a member: upgrade it, and repeat the command")}
+				}
+				if err != nil {
+					return err
+				}
+				return concludeForget(result, cmd.OutOrStdout(), cmd.ErrOrStderr())
+			})
+		},
+	}
+	f.add(cmd)
+	return cmd
+}
+
+// concludeForget writes which members were forgotten, and who does not follow yet. The error names the edges that are too old.
+func concludeForget(result admin.Forgetting, out, errs io.Writer) error {
+	for _, m := range result.Forgotten {
+		fmt.Fprintf(out, "%s (%s): forgotten\n", admin.Printable(m.Host), m.Addr)
+	}
+	warnUnsaved(errs, result.Unsaved)
+	for _, addr := range result.InJoin {
+		fmt.Fprintf(errs, "note: gossip.join still leads to %s; replace it with a live edge in the files of your edges and agents\n", addr)
+	}
+	if len(result.TooOldAgents) > 0 {
+		fmt.Fprintf(errs, "note: these agents are too old to forget a member, and follow once they are upgraded: %s\n", hostList(result.TooOldAgents))
+	}
+	if len(result.Unreachable) > 0 {
+		fmt.Fprintf(errs, "warning: these edges are unreachable, and follow once they are back: %s\n", hostList(result.Unreachable))
+	}
+	if len(result.TooOld) > 0 {
+		return &failure{exitUnreported, fmt.Errorf("these edges are too old to forget a member, and follow once they are upgraded: %s", hostList(result.TooOld))}
+	}
+	return nil
+}
+
+func hostList(hosts []string) string { return admin.Printable(strings.Join(hosts, ", ")) }
+
+func silentMembers(ctx context.Context, c *admin.Client, _ []string, _ string) (names []candidate, _ error) {
+	members, err := c.Members(ctx)
+	for _, m := range members {
+		if !m.Alive && !m.Left && !m.Forgotten {
+			names = append(names, candidate{m.Host, m.Addr.String()})
+		}
+	}
+	return names, err
+}

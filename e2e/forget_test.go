@@ -1,0 +1,70 @@
+package e2e
+
+import (
+	"fmt"
+	"regexp"
+	"syscall"
+	"testing"
+)
+
+// awaitMember waits until `mqedge members` lists a host in a state.
+func (e *edge) awaitMember(host, state string) {
+	e.t.Helper()
+	row := regexp.MustCompile(host + ` +\S+ +` + state)
+	eventually(e.t, func() string {
+		if out := e.command("members"); !row.MatchString(out) {
+			return fmt.Sprintf("%s is not %s:\n%s", host, state, out)
+		}
+		return ""
+	})
+}
+
+func TestLongAForgottenMemberIsNoProblemUntilItReturnsAndDiesAgain(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	first, away := s.edge(mqedge), s.edge(mqedge)
+	agent, lost := s.agentWith(announced(s.plain)), s.agentWith(announced(s.spare))
+	for _, e := range []*edge{first, away, agent} {
+		e.awaitMember("host-4", "alive")
+	}
+	first.wantOutput("forget host-4", 1, "is alive")
+	first.wantOutput("forget host-9", 1, "unknown gossip member")
+
+	lost.signal(syscall.SIGSTOP)
+	for _, e := range []*edge{first, away, agent} {
+		e.awaitProblem("member_unreachable", "host-4")
+	}
+	first.wantOutput("status", 0, "mqedge forget")
+	away.signal(syscall.SIGSTOP)
+	first.awaitMember("host-2", "silent")
+	first.wantOutput("forget host-4", 0, "forgotten", "follow once they are back: host-2")
+	away.signal(syscall.SIGCONT)
+	first.awaitMember("host-2", "alive")
+	first = first.restart(mqedge)
+	for _, e := range []*edge{first, away, agent} {
+		e.awaitMember("host-4", "forgotten")
+		e.awaitNoProblems()
+	}
+
+	lost.signal(syscall.SIGCONT)
+	first.awaitMetric(`mqedge_gossip_facts{kind="forgotten"}`, 0)
+	lost.signal(syscall.SIGKILL)
+	lost.exit()
+	first.awaitProblem("member_unreachable", "host-4")
+}
+
+func TestCompatAReleasedEdgeIsNamedAndForgetsAMemberOnceItIsUpgraded(t *testing.T) {
+	releases.without(forgottenMembers).each(t, func(t *testing.T, r *release) {
+		s := newSiteWith(t, r)
+		old, current := s.mixedEdges()
+		lost := s.agentWith(announced(s.plain))
+		old.awaitMember("host-3", "alive")
+		current.awaitMember("host-3", "alive")
+		lost.signal(syscall.SIGKILL)
+		lost.exit()
+		current.awaitMember("host-3", "silent")
+		old.wantOutput("forget host-3", 4, "this edge is too old")
+		current.wantOutput("forget host-3", 4, "forgotten", "follow once they are upgraded: host-1")
+		old.restart(mqedge).awaitMember("host-3", "forgotten")
+	})
+}
