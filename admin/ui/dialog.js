@@ -61,6 +61,8 @@ export function timeField(value) {
 // edgeChoice says which edges a change affects, and offers this edge alone. Drains is that part of the status.
 export function edgeChoice(drains) {
   if (drains.on !== "all edges") return { element: el("p", {}, "This affects this edge only."), local: () => false };
-  const where = choice("Affected edges", { all: [`all edges: ${drains.edges.join(", ")}`], local: [`this edge only: ${drains.edges[0]}`] });
+  const reached = drains.edges.join(", "), missed = [...drains.unreachable ?? [], ...drains.independent ?? []].join(", ");
+  const shared = missed ? `${reached}, but not ${missed} (unreachable, or not sharing commands)` : `all edges: ${reached}`;
+  const where = choice("Affected edges", { all: [shared], local: [`this edge only: ${drains.edges[0]}`] });
   return { element: where.element, local: () => where.is("local") };
 }

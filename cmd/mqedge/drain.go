@@ -37,22 +37,26 @@ node is there. On a terminal, the command asks for confirmation before it leaves
 upstream without any endpoint.
 
 If the upstream has move: live, MQTT clients stay connected while they move, where
-that is safe. --dry-run changes nothing. It says how many clients of all edges can
-move live and why the others must reconnect. Without move: live, it says how many
-could stay connected with that setting.
+that is safe. --dry-run changes nothing. It says how many clients of the reachable
+edges can move live and why the others must reconnect. Without move: live, it says
+how many could stay connected with that setting.
 
 A drain pauses while its clients have nowhere to go. Repeat it with --force to
 disconnect them anyway, or cancel it with mqedge enable.
 
-With --wait, the command succeeds when every edge has reported that no client is
-left on the endpoint, and the moved clients with persistent sessions are back. Sessions
-of offline devices stay on the node; only EMQX's own evacuation moves them.
+With --wait, the command succeeds when each reachable edge has reported that no client
+is left on the endpoint, and the moved clients with persistent sessions are back.
+Sessions of offline devices stay on the node; only EMQX's own evacuation moves them.
+
+An edge that gossip has already lost is not drained or counted, although it may still
+serve clients. The command then ends with a warning, but can exit with 0. Check
+mqedge members first.
 
 Exit codes:
   0  success
   1  mqedge did not respond, the endpoint does not exist, or the drain was cancelled
   3  the drain was not finished after --timeout
-  4  an edge does not respond, or is too old to report or to force
+  4  an edge stops responding, or is too old to report or to force
   5  some clients have not reconnected within --return-timeout, or have lost
      their sessions; after a loss, the node may still have clients
 
@@ -78,7 +82,7 @@ The drain continues after exit codes 3, 4 and 5.`,
 			if d.dryRun {
 				run = d.forecast
 			}
-			return f.ask(func(ctx context.Context, c *admin.Client) error { return run(ctx, cmd, c, targetOf(host, args)) })
+			return f.askEdges(&d.covered, func(ctx context.Context, c *admin.Client) error { return run(ctx, cmd, c, targetOf(host, args)) })
 		},
 	}
 	f.add(cmd)
@@ -88,7 +92,7 @@ The drain continues after exit codes 3, 4 and 5.`,
 	cmd.Flags().BoolVar(&d.how.Force, "force", false, forceUsage)
 	cmd.Flags().BoolVar(&d.how.Local, "local", false, "drain it on this edge only, not on all edges of the gossip cluster")
 	cmd.Flags().BoolVar(&d.yes, "yes", false, "do not ask before leaving an upstream without any endpoint")
-	cmd.Flags().BoolVar(&d.wait.on, "wait", false, "wait until no edge has a client on the endpoint, and the moved clients have reconnected")
+	cmd.Flags().BoolVar(&d.wait.on, "wait", false, "wait until no reachable edge has a client on the endpoint, and the moved clients have reconnected")
 	cmd.Flags().Var(seconds{&d.wait.timeout}, "timeout", "wait no longer than this `TIME`")
 	cmd.Flags().Var(seconds{&d.wait.returnTime}, "return-timeout", "once the endpoint is empty, wait this `TIME` for moved clients to reconnect; with 0, only a lost session fails the command")
 	cmd.Flags().BoolVar(&d.dryRun, "dry-run", false, "change nothing, and say how many clients would move live or reconnect")
@@ -106,6 +110,8 @@ type drain struct {
 	wait wait
 
 	dryRun, asJSON bool
+
+	covered coverage
 }
 
 // forecast is the dry run.
@@ -116,6 +122,9 @@ func (d *drain) forecast(ctx context.Context, cmd *cobra.Command, c *admin.Clien
 	}
 	if err != nil {
 		return err
+	}
+	if !d.how.Local {
+		d.covered.check(ctx, c)
 	}
 	out := cmd.OutOrStdout()
 	if d.asJSON {
@@ -147,6 +156,7 @@ func (d *drain) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t 
 	if err != nil {
 		return err
 	}
+	change.On = d.covered.narrow(ctx, c, change.On)
 	printChange(out, t, change, "draining")
 	warnLeftOut(out, change.LeftOut)
 	warnDoubtful(out, change.Change, forecast.Edges)
@@ -162,7 +172,7 @@ func (d *drain) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t 
 		}
 	}
 	if err != nil && len(change.Emptied) > 0 {
-		err = reportNow(errs, err) // The warning is to be the last line, also where both streams go to one log.
+		err = reportNow(errs, err) // The warning is to follow the error, also where both streams go to one log.
 	}
 	for _, upstream := range change.Emptied {
 		fmt.Fprintf(out, "warning: no endpoint is left in %s; clients will be refused\n", admin.Printable(upstream))
@@ -202,6 +212,7 @@ func (d *drain) confirm(ctx context.Context, cmd *cobra.Command, c *admin.Client
 
 func newEnable() *cobra.Command {
 	var f adminFlags
+	var covered coverage
 	var local bool
 	var host string
 	cmd := &cobra.Command{
@@ -212,12 +223,13 @@ func newEnable() *cobra.Command {
 		Args:              endpointOrHost(&host),
 		ValidArgsFunction: f.complete(upstreamsAndNodes, endpointNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.ask(func(ctx context.Context, c *admin.Client) error {
+			return f.askEdges(&covered, func(ctx context.Context, c *admin.Client) error {
 				t := targetOf(host, args)
 				change, err := c.Enable(ctx, t, local)
 				if err != nil {
 					return err
 				}
+				change.On = covered.narrow(ctx, c, change.On)
 				printChange(cmd.OutOrStdout(), t, change, "enabled")
 				warnUnsaved(cmd.ErrOrStderr(), change.Unsaved)
 				explainReturn(ctx, c, change, cmd.ErrOrStderr())

@@ -30,7 +30,7 @@ has its own list of banned clients, which applies to all of EMQX's listeners.
 With the filters of mqedge connections in place of an id, all edges close the matching
 connections. The command counts them and asks for confirmation; without a terminal it
 needs --yes. --for then takes exactly one of --username, --address, --client-id-prefix
-and --client-id.
+and --client-id. Edges that gossip has lost are left out, and named in a warning.
 
 A listener with protocol tcp reads no client ids or user names, so block its clients with
 --address. An id is never a pattern. Write -- before an id that begins with a dash.
@@ -53,7 +53,7 @@ Exit codes: 0 success, 1 mqedge did not respond, or no client was found,
 		ValidArgsFunction: f.complete(k.orBlocked(clientIDs, "client_id")),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			notePattern(cmd.ErrOrStderr(), k.filter)
-			return f.ask(func(ctx context.Context, c *admin.Client) error { return k.run(ctx, cmd, c) })
+			return f.askEdges(&k.covered, func(ctx context.Context, c *admin.Client) error { return k.run(ctx, cmd, c) })
 		},
 	}
 	f.add(cmd)
@@ -73,6 +73,7 @@ type kick struct {
 	filter                  group.Filter
 	byID                    bool // The filter has the client id from the argument.
 	yes, list, undo, asJSON bool
+	covered                 coverage
 }
 
 // readTarget sets the filter from the argument or from the flags.
@@ -167,6 +168,7 @@ func (k *kick) unblock(ctx context.Context, c *admin.Client, out io.Writer) erro
 	if err := c.Unblock(ctx, k.filter); err != nil {
 		return err
 	}
+	k.covered.check(ctx, c)
 	who := "the clients"
 	if k.filter.ClientID != "" {
 		who = "the client"
@@ -197,7 +199,7 @@ func (k *kick) runOne(ctx context.Context, c *admin.Client, out, errs io.Writer)
 	if result.Kicked > 0 { // otherwise it may have been connected to another edge
 		fmt.Fprintf(out, "kicked %d\n", result.Kicked)
 	}
-	printBlock(out, result.On, result.Ban)
+	printBlock(out, k.covered.narrow(ctx, c, result.On), result.Ban)
 	warnUnsaved(errs, result.Unsaved)
 	if result.Assigned > 0 {
 		fmt.Fprintln(errs, "EMQX assigned this client id, so the client may get another id when it reconnects.\nTo block it, add its address to `deny` of the listener.")

@@ -14,6 +14,7 @@ import (
 
 func newRebalance() *cobra.Command {
 	var f adminFlags
+	var covered coverage
 	var how admin.Drain
 	var cancel bool
 	var over time.Duration
@@ -34,14 +35,17 @@ too old for --cancel or --force.`,
 			if cmd.Flags().Changed("over") {
 				how.Over = &over
 			}
-			return f.ask(func(ctx context.Context, c *admin.Client) error {
+			return f.askEdges(&covered, func(ctx context.Context, c *admin.Client) error {
 				if cancel {
-					return cancelRebalance(ctx, c, args[0], how.Local, cmd.OutOrStdout())
+					result, err := c.CancelRebalance(ctx, args[0], how.Local)
+					result.On = covered.narrow(ctx, c, result.On)
+					return concludeOverride(cmd.OutOrStdout(), "--cancel", args[0]+": rebalance canceled", result, err)
 				}
 				result, err := c.Rebalance(ctx, args[0], how)
 				if err != nil {
 					return err
 				}
+				result.On = covered.narrow(ctx, c, result.On)
 				_, err = fmt.Fprintln(cmd.OutOrStdout(), result)
 				if err == nil && how.Force {
 					return checkOverride("--force", result.Override)
@@ -59,11 +63,6 @@ too old for --cancel or --force.`,
 		return cmp.Or(exclusive("cancel", "force")(cmd, args), exclusive("cancel", "over")(cmd, args))
 	}
 	return cmd
-}
-
-func cancelRebalance(ctx context.Context, c *admin.Client, upstream string, local bool, out io.Writer) error {
-	result, err := c.CancelRebalance(ctx, upstream, local)
-	return concludeOverride(out, "--cancel", upstream+": rebalance canceled", result, err)
 }
 
 // explainReturn says which of the enabled endpoints are still not up, and how clients return to the others unless they do by themselves.

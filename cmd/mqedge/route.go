@@ -13,6 +13,7 @@ import (
 
 func newRoute() *cobra.Command {
 	var f adminFlags
+	var covered coverage
 	var local, force, asJSON bool
 	cmd := &cobra.Command{
 		Use:        "route LISTENER [UPSTREAM SHARE]",
@@ -22,7 +23,7 @@ func newRoute() *cobra.Command {
 each upstream, and how many are left to move.
 
 With UPSTREAM and SHARE, such as 20%, it sets the share of the route to that
-upstream on all edges of the gossip cluster, as in a canary rollout. Clients that now
+upstream on the edges that gossip reaches, as in a canary rollout. Clients that now
 belong to another upstream are moved gradually, within drain.over. The share applies
 until you change that route's share in the configuration file. To return to the
 configured share, write the word "file" as SHARE.
@@ -41,9 +42,10 @@ share again. --force, with LISTENER alone, disconnects the clients anyway.`,
 		},
 		ValidArgsFunction: f.complete(listenerNames, routeNames, oneOf("file\tthe share in the configuration file")),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.ask(func(ctx context.Context, c *admin.Client) error {
+			return f.askEdges(&covered, func(ctx context.Context, c *admin.Client) error {
 				if force {
 					result, err := c.ForceReroute(ctx, args[0], local)
+					result.On = covered.narrow(ctx, c, result.On)
 					return concludeOverride(cmd.OutOrStdout(), "--force", args[0]+": move forced", result, err)
 				}
 				if len(args) == 1 {
@@ -63,6 +65,9 @@ share again. --force, with LISTENER alone, disconnects the clients anyway.`,
 				result, err := c.SetShare(ctx, args[0], args[1], args[2], local)
 				if err != nil {
 					return err
+				}
+				if !local {
+					covered.check(ctx, c)
 				}
 				defer warnUnsaved(cmd.ErrOrStderr(), result.Unsaved)
 				if asJSON {

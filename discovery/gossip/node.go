@@ -266,11 +266,14 @@ func (n *Node) Reload() error {
 	return n.keysLoaded.Set(useKeys(n.ring, keys))
 }
 
+// AloneSubject is the subject of the problem that a node reaches no other member.
+const AloneSubject = "gossip"
+
 // Problem returns why the node cannot join, cannot be reached, cannot use its key file, or cannot write its state file, or nil.
 func (n *Node) Problem() error {
 	var alone error
 	if n.aliveCount.Load() == 0 && !n.joinsOnlyForgotten(time.Now()) { // Any one member is enough to learn of all others.
-		alone = n.joinTried.Err(problem.MemberUnreachable, "gossip", "no other gossip member can be reached, so endpoints and commands such as drain are not shared")
+		alone = n.joinTried.Err(problem.MemberUnreachable, AloneSubject, "no other gossip member can be reached, so endpoints and commands such as drain are not shared")
 	}
 	return errors.Join(
 		alone,

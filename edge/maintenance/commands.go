@@ -16,6 +16,9 @@ import (
 
 var errUpgrading = errors.New("mqedge is being upgraded: try again in a moment")
 
+// AllEdges is [Outcome].On for a shared command. [Drains] names the edges that it does not reach.
+const AllEdges = "all edges"
+
 // Outcome is what every command says about its reach.
 type Outcome struct {
 	// On says for people which edges the command affects. It is empty if this process is not a member of gossip.
@@ -107,7 +110,7 @@ func (c *Coordinator) apply(local bool, now time.Time, write func(*intent.Book) 
 func scope(v *intent.View, local bool) string {
 	switch {
 	case v.Shared && !local:
-		return "all edges"
+		return AllEdges
 	case v.Member:
 		return "this edge alone"
 	}

@@ -24,7 +24,7 @@ func (r roster) laggards(now time.Time) Laggards {
 	l := Laggards{TooOld: []string{}, TooOldAgents: []string{}, Unreachable: []string{}}
 	members := r.gossip.Members()
 	for _, m := range members[min(1, len(members)):] {
-		stated, _ := shared[roleValue](r.store, kindRole, m.Name, now)
+		stated, _ := r.statedRole(m, now)
 		p, mayBeEdge := r.peerOf(m, now)
 		switch {
 		case mayBeEdge && p.isUnreachableEdge():

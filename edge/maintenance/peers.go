@@ -129,6 +129,7 @@ func (c *Coordinator) publish(s *snapshot, now time.Time) {
 	if len(members) == 0 {
 		return
 	}
+	c.keepRolesOfDead(members, now)
 	self := members[0].Name
 	isEdge := len(s.view.Upstreams) > 0
 	stated := roleValue{

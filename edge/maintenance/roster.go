@@ -43,7 +43,7 @@ func (r roster) peerOf(m Member, now time.Time) (p peer, mayBeEdge bool) {
 	if hasEdgeRecord && p.left == nil {
 		p.left = map[string]int{}
 	}
-	stated, hasRoleRecord := shared[roleValue](r.store, kindRole, m.Name, now)
+	stated, hasRoleRecord := r.statedRole(m, now)
 	p.knowsFind, p.noDevices = stated.Find, stated.NoDevices
 	switch {
 	case !hasRoleRecord:

@@ -17,6 +17,10 @@ type Drains struct {
 	Drained   []DrainedEndpoint `json:"drained"`        // On this edge.
 	Evictions []Eviction        `json:"moves"`          // Of this edge, for any reason.
 	Live      []LiveMoves       `json:"live,omitempty"` // Of this edge, for each upstream with `move: live`.
+
+	// These are the hosts of the edges that a shared command misses.
+	Unreachable []string `json:"unreachable,omitempty"` // Gossip has declared them dead, and they are not forgotten.
+	Independent []string `json:"independent,omitempty"` // They do not share drains.
 }
 
 // DrainedEndpoint is an endpoint that was drained by hand.
@@ -63,7 +67,9 @@ func (c *Coordinator) Drains(now time.Time) Drains {
 	if members := c.o.Peers.Members(); len(members) > 0 {
 		d.Edges = append(d.Edges, members[0].Host)
 	}
-	others := slices.DeleteFunc(c.roster.peers(now), func(p peer) bool {
+	peers := c.roster.peers(now)
+	d.Unreachable, d.Independent = missedEdges(peers)
+	others := slices.DeleteFunc(peers, func(p peer) bool {
 		publishesDrains := p.followsCommands() && p.left != nil
 		return !s.view.Shared || !publishesDrains
 	})
@@ -87,6 +93,19 @@ func (c *Coordinator) Drains(now time.Time) Drains {
 		}
 	}
 	return d
+}
+
+// missedEdges returns the hosts for [Drains].Unreachable and Independent.
+func missedEdges(peers []peer) (unreachable, notSharing []string) {
+	for _, p := range peers {
+		switch {
+		case p.isUnreachableEdge():
+			unreachable = append(unreachable, p.Host)
+		case p.role == independent && !p.Dead:
+			notSharing = append(notSharing, p.Host)
+		}
+	}
+	return unreachable, notSharing
 }
 
 // describeDrained describes a drained endpoint, with the connections that the other edges have published for it.
