@@ -129,8 +129,32 @@ func (s *State) Doubtful(t Target) []EndpointState {
 	drained := s.Of(t)
 	return filter(s.Endpoints, func(e EndpointState) bool {
 		clientsLeave := containsPlace(drained, e.Place) || e.Withdrawn || e.Drain != nil && !e.Drain.Keep
-		return e.Connections > 0 && !e.otherService && !clientsLeave && s.Drains.mayBelong(e, t, drained)
+		if e.otherService || clientsLeave {
+			return false
+		}
+		// A second address matters even while it is empty, because the drain may move clients to it.
+		mayHaveClients := e.Connections > 0 || e.Drain == nil
+		isSecondAddress := slices.ContainsFunc(drained, func(other EndpointState) bool {
+			mayBeOutdated := t.group() != "" && (other.Absent || other.Gone) // Another node may have got the port of a group's former endpoint.
+			return !mayBeOutdated && s.Drains.isSecondAddress(e, other)
+		})
+		return mayHaveClients && isSecondAddress || e.Connections > 0 && s.Drains.mayBelong(e, t, drained)
 	})
+}
+
+// isSecondAddress reports whether e may keep the port of a drained endpoint in its upstream, as when a port is listed as 127.0.0.1 and also
+// announced. The socket is unknown behind Docker's NAT, so the same port of one node is enough, or of one host from two sources.
+func (d *Drains) isSecondAddress(e, drained EndpointState) bool {
+	own, listed := d.listed[e.Place]
+	isCandidate := listed && own.exists() && e.Upstream == drained.Upstream && e.Address != drained.Address
+	if !isCandidate || !locate.SamePort(e.Address, drained.Address) {
+		return false
+	}
+	s := d.sockets()
+	sameNode := e.Node != "" && e.Node == drained.Node
+	source := d.listed[drained.Place].Source
+	twoSources := source != "" && source != own.Source
+	return sameNode || s.same(e.Address, drained.Address) || twoSources && s.SameHost(e.Address, drained.Address)
 }
 
 // nodeExists reports whether a source still has an endpoint of a node.

@@ -47,6 +47,11 @@ func TestADrainCoversAliasesAndNamesDoubtfulEndpoints(t *testing.T) {
 		"host name":        {n1, []string{"+a 10.0.0.9:1 gossip n1", "+a far:1 removed", "?a 127.0.0.1:1 removed"}},
 		"by host":          {Target{Host: "10.0.0.1"}, []string{"+a 10.0.0.1:1 gossip", "+a 127.0.0.1:1 removed", "-a far:1 static"}},
 		"by endpoint":      {Target{Endpoint: "10.0.0.1:1"}, []string{"+a 10.0.0.1:1 gossip", "+a 127.0.0.1:1 removed", "-b 127.0.0.1:1 static"}},
+		"also announced":   {Target{Endpoint: "127.0.0.1:1"}, []string{"+a 127.0.0.1:1 static n1", "?a 10.0.0.1:1 gossip n1", "-a 10.0.0.1:2 gossip n2"}},
+		"also listed":      {Target{Endpoint: "10.0.0.1:1"}, []string{"+a 10.0.0.1:1 gossip", "?a 127.0.0.1:1 static", "-a far:1 static"}},
+		"only announced":   {Target{Endpoint: "127.0.0.1:1"}, []string{"+a 127.0.0.1:1 removed", "?a 10.0.0.1:1 gossip"}},
+		"listed by name":   {Target{Endpoint: "far:1"}, []string{"+a far:1 static", "?a 10.0.0.9:1 gossip"}},
+		"behind NAT":       {Target{Endpoint: "127.0.0.1:4"}, []string{"+a 127.0.0.1:4 static", "?a 10.0.0.1:4 gossip", "-a 127.0.0.2:4 static"}},
 		"by former name":   {n1, []string{"+a 127.0.0.1:1 removed n1", "+a 10.0.0.1:1 gossip new", "+ws 10.0.0.1:2 gossip new"}},
 		"former host name": {n1, []string{"+a far:1 removed n1", "+a 10.0.0.9:1 gossip new", "+ws 10.0.0.9:2 gossip new"}},
 		"reused name":      {n1, []string{"+a 127.0.0.1:1 removed n1", "-a 10.0.0.1:1 gossip n0", "+a 10.0.0.1:2 gossip n1"}},
@@ -168,5 +173,15 @@ func TestTheDrainOfANodeSparesAnotherNodeAtTheLoopbackAddressOfAnotherHost(t *te
 	one.learn(two)
 	if !isDrained(one, "n1") || !isDrained(two, "n2") {
 		t.Error("the two nodes cannot be drained together")
+	}
+}
+
+func TestASecondAddressIsDoubtfulBeforeItHasClients(t *testing.T) {
+	e := newEdge(t, "one")
+	e.onHost("10.0.0.1", "a 127.0.0.1:1 static", "a 10.0.0.1:1 gossip")
+	e.View.Upstreams[0].Endpoints[1].Connections = 0
+	s := e.state()
+	if got := describe(s.Doubtful(e.find(Target{Endpoint: "127.0.0.1:1"})), EndpointState.Key); !slices.Equal(got, []string{"a 10.0.0.1:1"}) {
+		t.Errorf("doubtful endpoints = %q, want the announced one", got)
 	}
 }
