@@ -52,9 +52,11 @@ export function drain(drains, u, e, done) {
 
 export function enable(drains, u, e, done) {
   const edges = edgeChoice(drains), target = targetChoice(u, e);
+  const effect = e.gone ? "This endpoint is gone, and gets no clients until it is listed or discovered again."
+    : `Upstream ${u.name} will use this ${e.children ? "node" : "endpoint"} again. ${howTheyReturn(u)}`;
   ask({
     title: `Enable ${target.label}?`,
-    parts: [`Upstream ${u.name} will use this ${e.children ? "node" : "endpoint"} again. ${howTheyReturn(u)}`, target.element, edges.element],
+    parts: [effect, target.element, edges.element],
     button: () => "Enable",
     submit: () => change("POST", `${target.path("enable")}?local=${edges.local()}`),
     done,

@@ -2,6 +2,7 @@ package main
 
 import (
 	"io"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/admintest"
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/maintenance"
 )
 
@@ -43,11 +45,15 @@ func TestEnableSaysWhenTheEndpointStaysOutOfUse(t *testing.T) {
 	other := admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.2:1883", Up: true}}
 	held := admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.3:1883", Up: true, Draining: true, Excluded: true, Reason: "cannot connect"}}
 	s := new(admintest.Scene)
-	s.Now.Upstreams = []admin.Upstream{{Name: "emqx", Endpoints: []admin.Endpoint{pod, other, held}}}
+	lost := admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.4:1883", Up: true}}
+	at := netip.MustParseAddrPort
+	s.Now.Members = []gossip.Member{{Addr: at("10.0.0.4:7946")}, {Addr: at("10.0.0.2:7946")}, {Addr: at("10.0.0.2:7947"), Alive: true}}
+	s.Now.Upstreams = []admin.Upstream{{Name: "emqx", Endpoints: []admin.Endpoint{pod, other, held, lost}}}
 	c := admin.NewClient(s.Serve(t, admintest.Loopback, ""))
 	for address, want := range map[string]string{
 		pod.Address:   "note: emqx emqx-0 10.0.0.1:1883 is still draining: " + terminating + "\n",
 		held.Address:  "note: emqx 10.0.0.3:1883 is withheld until it passes its checks: cannot connect\n",
+		lost.Address:  "note: emqx 10.0.0.4:1883 gets clients only if it still runs; gossip cannot reach its host\n",
 		other.Address: "The endpoint gets clients as they reconnect.\nTo move connected clients now: mqedge rebalance emqx\n",
 	} {
 		var enabled admin.Change
@@ -55,6 +61,19 @@ func TestEnableSaysWhenTheEndpointStaysOutOfUse(t *testing.T) {
 		var errs strings.Builder
 		if explainReturn(t.Context(), c, enabled, &errs); errs.String() != want {
 			t.Errorf("%s: %q", address, &errs)
+		}
+	}
+}
+
+func TestEnablePromisesNoClientsToAnEndpointThatIsGone(t *testing.T) {
+	c := admin.NewClient(admintest.Busy().Serve(t, admintest.Loopback, ""))
+	for situation, address := range map[string]string{"unused": "10.0.0.99:1883", "reused": "10.0.0.12:1883"} {
+		var enabled admin.Change
+		enabled.Endpoints = []maintenance.Endpoint{{Upstream: "emqx", Endpoint: address, Name: "old"}}
+		want := "note: emqx old " + address + " is gone, and gets no clients until it is listed or discovered again\n"
+		var errs strings.Builder
+		if explainReturn(t.Context(), c, enabled, &errs); errs.String() != want {
+			t.Errorf("the text for the %s address is %q, want %q", situation, &errs, want)
 		}
 	}
 }

@@ -5,11 +5,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/discovery/gossip"
 )
 
 func newRebalance() *cobra.Command {
@@ -65,7 +68,7 @@ too old for --cancel or --force.`,
 	return cmd
 }
 
-// explainReturn says which of the enabled endpoints are still not up, and how clients return to the others unless they do by themselves.
+// explainReturn says which of the enabled endpoints are gone or not up, and how clients return to the others unless they do by themselves.
 func explainReturn(ctx context.Context, c *admin.Client, enabled admin.Change, errs io.Writer) {
 	s, err := c.Status(ctx)
 	if err != nil {
@@ -73,13 +76,21 @@ func explainReturn(ctx context.Context, c *admin.Client, enabled admin.Change, e
 	}
 	var returning []string
 	for _, one := range enabled.Endpoints {
-		if e, found := s.Endpoint(one.Upstream, one.Endpoint); found && !e.State.InService() {
+		e, found := s.Endpoint(one.Upstream, one.Endpoint)
+		addressReused := one.Name != "" && e.Name != one.Name || one.Node != "" && e.Node != one.Node
+		switch {
+		case !found || addressReused:
+			fmt.Fprintln(errs, admin.Printable(fmt.Sprintf("note: %s %s is gone, and gets no clients until it is listed or discovered again",
+				one.Upstream, strings.TrimSpace(cmp.Or(one.Node, one.Name)+" "+one.Endpoint))))
+		case !e.State.InService():
 			state := "is still " + string(e.State)
 			if e.State == admin.Withheld {
 				state = "is withheld until it passes its checks"
 			}
 			fmt.Fprintln(errs, admin.Printable(fmt.Sprintf("note: %s %s %s: %s", one.Upstream, e.Label(), state, e.Reason)))
-		} else {
+		case isOnSilentHost(e.Address, s.Members):
+			fmt.Fprintln(errs, admin.Printable(fmt.Sprintf("note: %s %s gets clients only if it still runs; gossip cannot reach its host", one.Upstream, e.Label())))
+		default:
 			returning = append(returning, one.Upstream)
 		}
 	}
@@ -89,4 +100,19 @@ func explainReturn(ctx context.Context, c *admin.Client, enabled admin.Change, e
 		}
 		fmt.Fprintf(errs, "To move connected clients now: mqedge rebalance %s\n", name)
 	}
+}
+
+// isOnSilentHost reports whether the host of an endpoint has a dead gossip member, and no live one. Without active checks, the state of a
+// drained endpoint does not show that its host is gone.
+func isOnSilentHost(address string, members []gossip.Member) (silent bool) {
+	for _, m := range members {
+		if m.Left || !balancer.IsOnHost(address, m.Addr.Addr().String()) {
+			continue
+		}
+		if m.Alive {
+			return false
+		}
+		silent = true
+	}
+	return silent
 }
