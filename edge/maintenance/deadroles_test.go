@@ -32,6 +32,7 @@ func TestMembersThatDoNotFollowAreNamedByTheirRolesEvenDaysLater(t *testing.T) {
 	add("old edge", Member{}, roleValue{Edge: true})
 	add("agent", Member{}, roleValue{Forget: true})
 	add("dead agent", Member{Dead: true}, roleValue{Forget: true})
+	add("dead agent with hooks", Member{Dead: true}, roleValue{Edge: true, Shares: true, Forget: true, NoDevices: true})
 	add("old agent", Member{}, roleValue{})
 	c.publish(&snapshot{view: intent.View{Member: true}}, now)
 

@@ -90,6 +90,7 @@ func (c *Coordinator) whyNotAsk(p peer) ReportState {
 func (r roster) deviceEdges(now time.Time) (edges []peer, presumedAgents []string) {
 	for _, p := range r.peers(now) {
 		switch {
+		case p.Forgotten: // The operator has said that it is gone for good.
 		case p.role == presumedAgent:
 			presumedAgents = append(presumedAgents, p.Host)
 		case !p.noDevices:

@@ -123,6 +123,7 @@ func TestASearchSaysWhyAnEdgeGaveNoData(t *testing.T) {
 		"old and just joined":    {func(a, b *searchMember) { b.role, b.Since, a.alter = "", time.Now(), lose }, "b too_old", true, false},
 		"shares no commands":     {func(_, b *searchMember) { b.role = `{"edge":true,"find":true}` }, "b complete", true, true},
 		"on the same host":       {func(_, b *searchMember) { b.Host = "a" }, "b~1 complete", true, true},
+		"forgotten":              {func(_, b *searchMember) { b.Dead, b.Forgotten = true, true }, "", false, false},
 		"dead agent":             {func(_, b *searchMember) { b.role, b.Dead = `{"find":true}`, true }, "", false, false},
 		"agent with hooks":       {func(_, b *searchMember) { b.role = `{"edge":true,"find":true,"no_devices":true}` }, "", false, false},
 		"agent without its role": {func(_, b *searchMember) { b.role, b.Announces = "", true }, "b", false, false},

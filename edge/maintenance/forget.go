@@ -27,7 +27,7 @@ func (r roster) laggards(now time.Time) Laggards {
 		stated, _ := r.statedRole(m, now)
 		p, mayBeEdge := r.peerOf(m, now)
 		switch {
-		case mayBeEdge && p.isUnreachableEdge():
+		case mayBeEdge && !p.noDevices && p.isUnreachableEdge():
 			l.Unreachable = append(l.Unreachable, m.Host)
 		case m.Dead || stated.Forget || p.role == undecided:
 		case mayBeEdge && p.role != presumedAgent:

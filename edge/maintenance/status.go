@@ -68,7 +68,7 @@ func (c *Coordinator) Drains(now time.Time) Drains {
 		d.Edges = append(d.Edges, members[0].Host)
 	}
 	peers := c.roster.peers(now)
-	d.Unreachable, d.Independent = missedEdges(peers)
+	d.Unreachable, d.Independent = missedEdges(peers, !s.view.NoDevices)
 	others := slices.DeleteFunc(peers, func(p peer) bool {
 		publishesDrains := p.followsCommands() && p.left != nil
 		return !s.view.Shared || !publishesDrains
@@ -96,9 +96,10 @@ func (c *Coordinator) Drains(now time.Time) Drains {
 }
 
 // missedEdges returns the hosts for [Drains].Unreachable and Independent.
-func missedEdges(peers []peer) (unreachable, notSharing []string) {
+func missedEdges(peers []peer, servesDevices bool) (unreachable, notSharing []string) {
 	for _, p := range peers {
 		switch {
+		case servesDevices && p.noDevices: // An agent that serves hooks has none of the devices that this edge's commands concern.
 		case p.isUnreachableEdge():
 			unreachable = append(unreachable, p.Host)
 		case p.role == independent && !p.Dead:
