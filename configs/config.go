@@ -33,6 +33,16 @@ type Config struct {
 	Gossip     *Gossip              `yaml:"gossip"` // nil: none
 }
 
+// AcceptsDevices reports whether a listener may serve devices. An agent or a sidecar has listeners only for hooks.
+func (c *Config) AcceptsDevices() bool {
+	for _, l := range c.Listeners {
+		if l.Protocol != "grpc" {
+			return true
+		}
+	}
+	return false
+}
+
 // Log is the log of the program's own messages.
 type Log struct {
 	Level  string  `yaml:"level" default:"info" one_of:"debug info warn error"`

@@ -5,9 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/maintenance"
-	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/group"
 )
 
@@ -33,14 +31,4 @@ func (f *inForce) protectsReads() (protects, known bool) {
 		return false, false
 	}
 	return c.Admin.ProtectReads, true
-}
-
-// acceptsDevices is false for an agent, even if it serves hooks.
-func acceptsDevices(c *configs.Config) bool {
-	for _, l := range c.Listeners {
-		if l.Protocol != string(proxy.GRPC) {
-			return true
-		}
-	}
-	return false
 }

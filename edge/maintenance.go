@@ -96,7 +96,7 @@ func pathConfig(g *generation, names *dial.Names) datapath.Config {
 	member := g.config.Gossip
 	c := datapath.Config{
 		Member: member != nil, Shared: member != nil && slices.Contains(member.Share, "drains"), Over: g.config.Drain.Over, Names: names,
-		Upstreams: make(map[string]datapath.Upstream), Listeners: make(map[string]datapath.Listener), NoDevices: !acceptsDevices(g.config),
+		Upstreams: make(map[string]datapath.Upstream), Listeners: make(map[string]datapath.Listener), NoDevices: !g.config.AcceptsDevices(),
 	}
 	for name, up := range g.upstreams {
 		u := g.config.Upstreams[name]

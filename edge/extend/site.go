@@ -46,14 +46,7 @@ func (s *Site) Config() *configs.Config { return s.edge.config }
 func (s *Site) Path(name string) string { return filepath.Join(filepath.Dir(s.edge.name), name) }
 
 // IsEdge reports whether the configuration may serve devices, unlike that of an agent or a sidecar.
-func (s *Site) IsEdge() bool {
-	for _, l := range s.Config().Listeners {
-		if l.Protocol != "grpc" {
-			return true
-		}
-	}
-	return false
-}
+func (s *Site) IsEdge() bool { return s.Config().AcceptsDevices() }
 
 // Outputs returns the copies of the files that change, and then the new files.
 func (s *Site) Outputs() (outputs []Output, err error) {
