@@ -18,6 +18,7 @@ import (
 
 const (
 	migrationGuide  = "../docs/start/migrate.md"
+	guideNginxFile  = "../configs/nginx/testdata/tcpstream.conf"
 	journeyPassword = "open-sesame"
 )
 
@@ -28,12 +29,16 @@ type guideHost struct {
 	root string
 }
 
-func newGuideHost(t *testing.T, h *host) guideHost {
-	g := guideHost{h, t, t.TempDir()}
-	for _, dir := range []string{"etc/mqedge", "etc/nginx/certs", "var/log/nginx", "var/log/mqedge"} {
-		must.Succeed(t, os.MkdirAll(filepath.Join(g.root, dir), 0o755))
+func newGuideHosts(t *testing.T, n *internet) (all []guideHost) {
+	roots := t.TempDir()
+	for _, h := range n.hosts {
+		g := guideHost{h, t, filepath.Join(roots, h.gossipAddr)}
+		for _, dir := range []string{"etc/mqedge", "etc/nginx/certs", "var/log/nginx", "var/log/mqedge"} {
+			must.Succeed(t, os.MkdirAll(filepath.Join(g.root, dir), 0o755))
+		}
+		all = append(all, g)
 	}
-	return g
+	return all
 }
 
 // localize changes the paths and addresses of the guide to those of the test.
@@ -47,18 +52,26 @@ func (g guideHost) read(path string) string {
 
 func (g guideHost) write(path, text string) { mustWrite(g.t, g.localize(path), []byte(text)) }
 
-// console returns a shell in /etc/mqedge. Its ssh only unpacks an archive on the other host, and its systemctl does nothing, because
-// [guideHost.startService] stands for the units, which have their own tests.
-func (g guideHost) console(other guideHost) *console {
+// console returns a shell in /etc/mqedge. Its ssh runs a command in the other host's namespace and root directory. Its systemctl and emqx
+// do nothing, because [guideHost.startService] and [guideNode] stand for the units, which have their own tests.
+func (g guideHost) console() *console {
 	functions := fmt.Sprintf(`
-on_host() { ip netns exec %[1]s "$@"; }
-mqedge() { on_host %[2]s "$@"; }
-nginx() { on_host nginx -e stderr -c %[3]s/etc/nginx/nginx.conf "$@"; }
+namespaces=%s program=%s roots=%s address=%s
+on_host() { HOSTNAME=host${address##*.} ip netns exec "$namespaces-${address##*.}" "$@"; }
+mqedge() { on_host "$program" "$@"; }
+nginx() { on_host nginx -e stderr -c "$roots/$address/etc/nginx/nginx.conf" "$@"; }
 mosquitto_pub() { on_host mosquitto_pub "$@"; }
 chgrp() { shift; command chgrp "$(id -g)" "$@"; }
-ssh() { shift; "$@" --transform 's,%[3]s,%[4]s,'; }
+ssh() (
+	relocate="s,$roots/$address,$roots/$1,g"
+	address=$1 && shift
+	export TAR_OPTIONS="--transform=$relocate"
+	cd "$roots/$address" && eval "$(echo "$*" | sed "$relocate")"
+)
+scp() { ssh "$(echo "$2" | cut -d: -f1)" "cat > ${2#*:}" < "$1"; }
 systemctl() { :; }
-`, g.namespace, mqedge, g.root, other.root)
+emqx() { :; }
+`, g.of.name, mqedge, filepath.Dir(g.root), g.gossipAddr)
 	placeholders := strings.NewReplacer("USER", "device", "PASSWORD", journeyPassword)
 	adapt := func(command string) string { return functions + g.localize(placeholders.Replace(command)) }
 	return &console{t: g.t, dir: g.localize("/etc/mqedge"), adapt: adapt}
@@ -76,45 +89,34 @@ func (g guideHost) startService(file string) *edge {
 	return e
 }
 
-// guideCluster stands for the five nodes of the guide. They have three ports each, need a password, and report logins below $SYS.
-type guideCluster struct {
+// guideNode stands for an EMQX node of the guide. It needs a password, and reports logins below $SYS.
+type guideNode struct {
 	on      guideHost
 	cluster *broker.Cluster
-	ports   map[int][]*broker.Node // By the number of the node.
+	name    string
+	ports   []int
+	running []*broker.Node // Each port has a stand-in of its own.
 }
 
-func guideNodeName(number int) string { return fmt.Sprintf("emq%d@127.0.0.1", number) }
-
-func startGuideCluster(on guideHost) *guideCluster {
-	c := &guideCluster{on: on, cluster: broker.NewCluster(), ports: make(map[int][]*broker.Node)}
-	for number := 1; number <= 5; number++ {
-		c.restart(number)
+func (n *guideNode) start() {
+	for _, port := range n.ports {
+		var self atomic.Pointer[broker.Node]
+		o := broker.Options{Addr: fmt.Sprint("0.0.0.0:", port), ProxyProtocol: true, Authenticate: needPassword, OnEvent: reportLogins(&self, n.name)}
+		must.Succeed(n.on.t, n.on.do(func() error {
+			node, err := n.cluster.Start(o)
+			self.Store(node)
+			return err
+		}))
+		n.on.t.Cleanup(self.Load().Close)
+		n.running = append(n.running, self.Load())
 	}
-	return c
 }
 
-func guidePorts(number int) []int { return []int{21870 + number, 21880 + number, 21890 + number} }
-
-func (c *guideCluster) restart(number int) {
-	for _, port := range c.ports[number] {
+func (n *guideNode) stop() {
+	for _, port := range n.running {
 		port.Close()
 	}
-	c.ports[number] = nil
-	for _, port := range guidePorts(number) {
-		c.ports[number] = append(c.ports[number], c.startPort(guideNodeName(number), port))
-	}
-}
-
-func (c *guideCluster) startPort(name string, port int) *broker.Node {
-	var self atomic.Pointer[broker.Node]
-	o := broker.Options{Addr: fmt.Sprint("0.0.0.0:", port), ProxyProtocol: true, Authenticate: needPassword, OnEvent: reportLogins(&self, name)}
-	must.Succeed(c.on.t, c.on.do(func() error {
-		node, err := c.cluster.Start(o)
-		self.Store(node)
-		return err
-	}))
-	c.on.t.Cleanup(self.Load().Close)
-	return self.Load()
+	n.running = nil
 }
 
 func needPassword(_ context.Context, connect packets.Packet, _ net.Addr) byte {

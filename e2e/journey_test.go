@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/configs/starter"
+	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
@@ -24,9 +25,11 @@ import (
 // journey follows the migration guide, with Paho clients that stay connected all the time.
 type journey struct {
 	t             *testing.T
-	first, second guideHost
+	first, second guideHost // The hosts of the edges.
 	shell         *console
-	nodes         *guideCluster
+	hosts         []guideHost
+	cluster       *broker.Cluster
+	nodes         []*guideNode
 	edges         []*edge
 	trust         *tls.Config
 
@@ -36,25 +39,51 @@ type journey struct {
 
 func TestLongTheMigrationGuideDisconnectsDevicesOnlyWhenNginxEnds(t *testing.T) {
 	t.Parallel()
+	j := newJourney(t, "journey", 2)
+	for number := 1; number <= 5; number++ {
+		j.startNode(j.first, fmt.Sprintf("emq%d@127.0.0.1", number), 21870+number, 21880+number, 21890+number)
+	}
+	j.startNginx(string(mustRead(t, guideNginxFile)))
+	defer j.disconnect()
+	j.migrate(j.addGossip, j.startLocalAgent, j.removeList, j.addHooks, j.addEdge, j.restartNodes)
+	j.shell.await("mqedge status --check")
+}
+
+func newJourney(t *testing.T, name string, hosts int) *journey {
 	for _, program := range []string{"nginx", "mosquitto_pub", "tar", "unshare", "hostname"} {
 		testneed.Program(t, program)
 	}
-	n := newInternet(t, "journey", 2)
-	j := &journey{t: t, first: newGuideHost(t, n.hosts[0]), second: newGuideHost(t, n.hosts[1])}
-	j.shell, j.nodes = j.first.console(j.second), startGuideCluster(j.first)
-	j.startNginx()
-	defer j.disconnect()
+	all := newGuideHosts(t, newInternet(t, name, hosts))
+	return &journey{t: t, hosts: all, first: all[0], second: all[1], shell: all[0].console(), cluster: broker.NewCluster()}
+}
+
+// migrate replaces nginx, and then takes further steps, none of which may refuse or disconnect a device.
+func (j *journey) migrate(further ...func()) {
 	const behindNginx = 15
 	j.connect(j.first, behindNginx)
-
 	j.switchPorts()
 	j.wantDisconnects(0)
-	for _, step := range []func(){j.endNginx, j.addGossip, j.removeList, j.addHooks, j.addEdge, j.restartNodes} {
+	for _, step := range append([]func(){j.endNginx}, further...) {
 		step()
 		j.connect(j.first, 2)
 		j.wantDisconnects(behindNginx)
 	}
-	j.shell.await("mqedge status --check")
+}
+
+func (j *journey) startNode(on guideHost, name string, ports ...int) {
+	node := &guideNode{on: on, cluster: j.cluster, name: name, ports: ports}
+	node.start()
+	j.nodes = append(j.nodes, node)
+}
+
+// endpoints returns the addresses that the agents should announce.
+func (j *journey) endpoints() (addresses []string) {
+	for _, node := range j.nodes {
+		for _, port := range node.ports {
+			addresses = append(addresses, fmt.Sprint(node.on.gossipAddr, ":", port))
+		}
+	}
+	return addresses
 }
 
 func (j *journey) commands(heading string) []string {
@@ -71,7 +100,7 @@ func (j *journey) edit(pattern, replacement string) {
 	j.first.write(file, old.ReplaceAllString(text, replacement))
 }
 
-func (j *journey) startNginx() {
+func (j *journey) startNginx(config string) {
 	h := j.first
 	cert, key, err := starter.TestCertificate(nil)
 	must.Succeed(j.t, err)
@@ -82,7 +111,7 @@ func (j *journey) startNginx() {
 	h.write("/etc/mqedge/ca.pem", string(cert))
 
 	const main = "daemon off;\npid /var/log/nginx/pid;\nerror_log stderr;\nevents {}\n"
-	h.write("/etc/nginx/nginx.conf", loadStream()+h.localize(main+string(mustRead(j.t, "../configs/nginx/testdata/tcpstream.conf"))))
+	h.write("/etc/nginx/nginx.conf", loadStream()+h.localize(main+config))
 	runOther(j.t, h.command("nginx", "-e", "stderr", "-c", h.localize("/etc/nginx/nginx.conf")), h.localize("/var/log/nginx/pid"))
 }
 
@@ -92,7 +121,7 @@ func (j *journey) switchPorts() {
 	eventually(j.t, func() string { // On a busy host, a node can respond too late for the import.
 		said = j.shell.run(j.commands("1. Convert the configuration")...)
 		file := j.first.read("/etc/mqedge/mqedge.yaml")
-		if strings.Count(file, "node: emq") != 15 || !containsAll(file, []string{" delivery:", " move: live"}) {
+		if strings.Count(file, "node: emq") != len(j.endpoints()) || !containsAll(file, []string{" delivery:", " move: live"}) {
 			return said + "\n" + file
 		}
 		return ""
@@ -124,26 +153,24 @@ func (j *journey) addGossip() {
 	j.shell.await("mqedge health")
 }
 
+func (j *journey) startLocalAgent() { j.first.startService("agent.yaml") }
+
 func (j *journey) removeList() {
-	j.first.startService("agent.yaml")
-	j.edges[0].awaitEndpoints("mqtt_broker", append(guideEndpoints("127.0.0.1"), guideEndpoints(j.first.gossipAddr)...)...)
+	for _, address := range j.endpoints() {
+		j.shell.await("COLUMNS=200 mqedge status | grep '" + address + " .* yes$'")
+	}
 	j.edit(` +endpoints:\n( +- .*\n)+`, "")
 	j.shell.run("mqedge reload")
 }
 
-func guideEndpoints(host string) (addresses []string) {
-	for number := 1; number <= 5; number++ {
-		for _, port := range guidePorts(number) {
-			addresses = append(addresses, fmt.Sprint(host, ":", port))
-		}
-	}
-	return addresses
-}
-
-func (j *journey) addHooks() {
+func (j *journey) startHookServers() {
 	for _, h := range []guideHost{j.first, j.second} {
 		(&provider{hooks: []string{"client.authenticate"}}).serve(j.t, h.listen(h.gossipAddr+":9001"), nil)
 	}
+}
+
+func (j *journey) addHooks() {
+	j.startHookServers()
 	j.shell.run(j.commands("7. Add hooks")...)
 }
 
@@ -152,7 +179,7 @@ func (j *journey) addEdge() {
 	// The hosts of the test have different root directories.
 	j.second.write("/etc/mqedge/mqedge.yaml", strings.ReplaceAll(j.second.read("/etc/mqedge/mqedge.yaml"), j.first.root, j.second.root))
 	j.edges = append(j.edges, j.second.startService("mqedge.yaml"))
-	j.edges[1].awaitEndpoints("mqtt_broker", guideEndpoints(j.first.gossipAddr)...)
+	j.edges[1].awaitEndpoints("mqtt_broker", j.endpoints()...)
 	j.shell.await("mqedge members", "host2")
 	j.connect(j.second, 15)
 }
@@ -160,20 +187,27 @@ func (j *journey) addEdge() {
 func (j *journey) restartNodes() {
 	commands := j.commands("9. Restart the nodes")
 	drain, _, _ := strings.Cut(commands[0], " && docker restart")
-	for number := 1; number <= 5; number++ {
-		for _, e := range j.edges {
-			e.awaitVerdicts("mqtt_broker", "passes", 5)
-		}
-		forNode := strings.NewReplacer(guideNodeName(1), guideNodeName(number)).Replace
+	for _, node := range j.nodes {
+		j.awaitNodes()
+		forNode := strings.NewReplacer("emq1@127.0.0.1", node.name).Replace
 		j.shell.run(forNode(drain) + " --over 0s")
-		j.nodes.restart(number)
-		j.loadHooks(guideNodeName(number))
+		node.stop()
+		node.start()
+		j.loadHooks(node.on, node.name)
 		j.shell.run(forNode(commands[1]))
 	}
 }
 
-func (j *journey) loadHooks(node string) {
-	onHost := grpc.WithContextDialer(func(_ context.Context, address string) (net.Conn, error) { return j.first.dial(address) })
+// awaitNodes waits until each edge uses exactly the running nodes.
+func (j *journey) awaitNodes() {
+	for _, e := range j.edges {
+		e.awaitEndpoints("mqtt_broker", j.endpoints()...)
+		e.awaitVerdicts("mqtt_broker", "passes", len(j.nodes))
+	}
+}
+
+func (j *journey) loadHooks(on guideHost, node string) {
+	onHost := grpc.WithContextDialer(func(_ context.Context, address string) (net.Conn, error) { return on.dial(address) })
 	caller := startEMQX(j.t, "127.0.0.1:9000", node, insecure.NewCredentials(), onHost)
 	eventually(j.t, func() string {
 		if hooks, err := caller.load(); !strings.Contains(hooks, "client.authenticate") {
