@@ -78,8 +78,10 @@ func (x *initFrom) adviseReloads(copies []extend.Output) {
 // installedNames returns the names under which the operator finds these files once they are in use.
 func installedNames(files []string) string {
 	var names []string
+	severalHosts := slices.ContainsFunc(files, extend.IsAgentOfOneHost)
 	for _, name := range files {
-		if extend.IsAgentOfOneHost(name) {
+		isAgent := extend.IsAgentOfOneHost(name) || filepath.Base(name) == agentFile
+		if isAgent && severalHosts {
 			name = "each host's " + agentFile
 		}
 		names = append(names, name)
@@ -95,12 +97,15 @@ func (x *initFrom) adviseDiscovery(site *extend.Site, services, agents []string)
 			"the latter as "+agentFile+", and run there:",
 			startAgent)
 	}
+	if slices.ContainsFunc(agents, extend.IsAgentOfOneHost) {
+		r.advise("Keep the files of other hosts here, so that init can extend them later. If one is for this host, rename it to " + agentFile + ".")
+	}
 	if all := slices.Concat(site.PresentServices(), services); x.setup.Docker && len(all) > 0 {
 		r.advise(labelsAdvice(all)...)
 	}
 	if len(services) > 0 {
-		r.advise("The listed endpoints stay in use. Remove a node's entries only when `mqedge status` on each edge shows it as ANNOUNCED.",
-			"Their clients stay connected. The nodes must listen on an address that all edges can reach.")
+		r.advise("The listed endpoints stay in use. Remove a node's entries only when `mqedge status` on each edge shows it as ANNOUNCED",
+			"at its host's address. Their clients stay connected. The nodes must listen on an address that all edges can reach.")
 	}
 }
 

@@ -56,6 +56,7 @@ func (s *Site) announce(all agents, upstream, service string, isRemote func(addr
 		if own := s.listenerAt(address); own != "" && (host == thisHost || !isRemote(e.Address)) {
 			s.say("upstream %s: keep %s in the list, and do not announce it, because mqedge itself listens on %s, so clients could loop. "+
 				"To announce the node, give it another port, on an address that all edges can reach", upstream, e.Address, own)
+			s.keepsLocalPort = true
 			continue
 		}
 		a := common
@@ -112,12 +113,16 @@ func (s *Site) createAgents(all agents) error {
 	if s.setup.Docker { // The labels say what to announce, so all hosts share one file.
 		all = agents{thisHost: nil}
 	}
+	if len(all) == 0 && s.keepsLocalPort {
+		return errors.New("the agents would have nothing to announce: give the nodes other ports than those of mqedge's listeners")
+	}
 	if len(all) == 0 {
 		return errors.New("the agents would have nothing to announce: if the file lists no endpoints, add the ports of the nodes, or --docker")
 	}
 	for _, host := range slices.Sorted(maps.Keys(all)) {
 		name := agentName(host)
-		if len(all) == 1 {
+		// Under the plain name, the file of another host could be started on this one, and announce the edge after all.
+		if isOnlyHost := len(all) == 1 && (host == thisHost || !s.keepsLocalPort); isOnlyHost {
 			name = starter.AgentName
 		}
 		setup := s.setup

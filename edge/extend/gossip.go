@@ -59,7 +59,8 @@ func needsItsList(u *configs.Upstream) string {
 	switch {
 	case u.HashStrict:
 		return "other addresses would change which broker its strict hash chooses. If the brokers are one EMQX cluster, and clients with the " +
-			"same key need not share a node, remove hash_strict, delete the files that init writes now, and run init again"
+			"same key need not share a node, remove hash_strict, delete the files that init writes now, and run init again. You can then " +
+			"also remove mqtt.retry from the listeners that have no other strict upstream"
 	case u.Balance == "hash" && !u.SharedSessions:
 		return "other addresses would change which broker its hash chooses"
 	case u.Balance == "first":

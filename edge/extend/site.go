@@ -19,6 +19,8 @@ type Site struct {
 	edge       *file
 	companions []*file
 	created    []Output
+
+	keepsLocalPort bool // A node on this host is not announced, because a listener has its port.
 }
 
 // Open reads a configuration and its companions. The setup says what to add.

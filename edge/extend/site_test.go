@@ -75,6 +75,10 @@ func TestEachKindOfSiteGetsItsFiles(t *testing.T) {
 			upstream: "endpoints: [127.0.0.1:1883, self.test:1883, 127.0.0.1:1884]", setup: gossip,
 			has: texts{"agent.yaml": ":1884", "said": "itself listens on 10.0.0.1:1883"}, lacks: texts{"agent.yaml": ":1883"},
 		},
+		"another host's file does not look like this host's": {
+			upstream: "endpoints: [127.0.0.1:1883, b.test:1883]", setup: gossip,
+			has: texts{"agent-b.test.yaml": ":1883"}, lacks: texts{"agent.yaml": ":1883"},
+		},
 		"a strict hash keeps its brokers": {
 			upstream: "balance: hash, hash_strict: true, endpoints: [127.0.0.1:1884, 127.0.0.1:1885]", setup: gossip,
 			has: texts{edge: "join:", "said": "remove hash_strict"}, lacks: texts{edge: "gossip: emqx"},
