@@ -119,3 +119,13 @@ func TestCompatASearchNamesAReleasedEdgeThatItCannotAsk(t *testing.T) {
 		old.wantOutput("connections dev-7", 1, "no client with the id")
 	})
 }
+
+func TestASearchIsIncompleteOnAnEdgeThatHasNeverReachedGossip(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.section("") // The first member, which all others join, never starts.
+	e := c.prepare(c.section("") + "listeners: {mqtt: {bind: '127.0.0.1:0', upstream: emqx}}\nupstreams: {emqx: {gossip: emqx}}\n")
+	e.launchWithoutEndpoints()
+	e.awaitProblem("member_unreachable", "no other gossip member")
+	e.wantOutput("connections dev-7 --all-edges", 4, "gossip.join gave no data")
+}

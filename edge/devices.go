@@ -5,12 +5,23 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy/group"
 )
 
 func (s *status) FindDevice(ctx context.Context, clientID string, o maintenance.FindOptions) maintenance.DeviceSearch {
-	return s.maintenance.FindDevice(ctx, clientID, o)
+	found := s.maintenance.FindDevice(ctx, clientID, o)
+	if node := s.current.node(); node != nil && hasFailedToJoin(node) {
+		found.Add(maintenance.SearchedEdge{Edge: "gossip.join", State: maintenance.Unreachable}, nil)
+	}
+	return found
+}
+
+// hasFailedToJoin reports whether the file names other members, but the node has never reached one, and so does not know their names.
+func hasFailedToJoin(node *gossip.Node) bool {
+	return len(node.Members()) <= 1 && slices.ContainsFunc(problem.In(node.Problem()), gossip.MeansAlone)
 }
 
 func (s *status) OtherEdges() int { return s.maintenance.OtherEdges(time.Now()) }

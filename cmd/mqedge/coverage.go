@@ -12,7 +12,6 @@ import (
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/maintenance"
-	"github.com/mqedge/mqedge/internal/problem"
 )
 
 // coverage keeps a command from claiming edges that it has not reached. It changes only the text: after an edge has crashed, scripts depend
@@ -71,11 +70,8 @@ func missedEdges(s admin.Status) (warnings []string) {
 			"repeat the command there; if it is gone for good, run: mqedge forget %[1]s", host))
 	}
 	// An edge that has started while it was cut off may not know the names of the others.
-	isAlone := func(p admin.Problem) bool {
-		return p.Kind == problem.MemberUnreachable && p.Subject == gossip.AloneSubject
-	}
 	hasJoinedSince := slices.ContainsFunc(s.Members, func(m gossip.Member) bool { return m.Alive && !m.Self })
-	if len(warnings) == 0 && !hasJoinedSince && slices.ContainsFunc(s.Attention, isAlone) {
+	if len(warnings) == 0 && !hasJoinedSince && slices.ContainsFunc(s.Attention, gossip.MeansAlone) {
 		return []string{"no other edge is covered, because no member in gossip.join responds; repeat the command on each edge that serves clients"}
 	}
 	return warnings

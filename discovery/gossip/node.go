@@ -269,6 +269,11 @@ func (n *Node) Reload() error {
 // AloneSubject is the subject of the problem that a node reaches no other member.
 const AloneSubject = "gossip"
 
+// MeansAlone reports whether a problem says that a node reaches no other member.
+func MeansAlone(p problem.Problem) bool {
+	return p.Kind == problem.MemberUnreachable && p.Subject == AloneSubject
+}
+
 // Problem returns why the node cannot join, cannot be reached, cannot use its key file, or cannot write its state file, or nil.
 func (n *Node) Problem() error {
 	var alone error
