@@ -68,7 +68,7 @@ func concludeForget(result admin.Forgetting, out, errs io.Writer) error {
 		fmt.Fprintf(errs, "warning: these edges are unreachable, and follow once they are back: %s\n", hostList(result.Unreachable))
 	}
 	if len(result.TooOld) > 0 {
-		return &failure{exitUnreported, fmt.Errorf("these edges are too old to forget a member, and follow once they are upgraded: %s", hostList(result.TooOld))}
+		return &failure{exitUnreported, fmt.Errorf("these members are too old to forget a member, and follow once they are upgraded: %s", hostList(result.TooOld))}
 	}
 	return nil
 }
