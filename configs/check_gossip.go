@@ -53,9 +53,7 @@ func (c *checker) purpose() {
 	if len(c.cfg.Listeners) > 0 || c.failed("") || c.failed("listeners") || c.failed("gossip") || c.failed("gossip.announce") || c.failed("gossip.docker") {
 		return
 	}
-	g := c.cfg.Gossip
-	announces := g != nil && (len(g.Announce) > 0 || g.Docker != nil)
-	if !announces && !c.isAgentWithoutNodes() {
+	if !c.cfg.Announces() && !c.isAgentWithoutNodes() {
 		c.missing("listeners", "define at least one listener, with bind and upstream")
 	}
 }

@@ -43,6 +43,12 @@ func (c *Config) AcceptsDevices() bool {
 	return false
 }
 
+// Announces reports whether the process announces listed endpoints or containers.
+func (c *Config) Announces() bool {
+	g := c.Gossip
+	return g != nil && (len(g.Announce) > 0 || g.Docker != nil)
+}
+
 // Log is the log of the program's own messages.
 type Log struct {
 	Level  string  `yaml:"level" default:"info" one_of:"debug info warn error"`

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/edge/maintenance"
@@ -16,7 +15,7 @@ const forceUsage = "disconnect the clients without pausing, even if they cannot 
 func checkOverride(flag string, o *maintenance.Override) error {
 	tooOld := "this edge"
 	if o != nil {
-		tooOld = admin.Printable(strings.Join(o.TooOld, ", "))
+		tooOld = hostList(o.TooOld)
 	}
 	if tooOld == "" {
 		return nil

@@ -114,12 +114,7 @@ func (s *Site) filesOfNodeHosts() []*file {
 // isAgent reports whether a companion is an agent's file. It stays one when its last node is deleted.
 func (f *file) isAgent() bool {
 	isSidecar := filepath.Base(f.name) == starter.SidecarName
-	return f.announces() || f.config.Gossip != nil && !isSidecar
-}
-
-func (f *file) announces() bool {
-	g := f.config.Gossip
-	return g != nil && (len(g.Announce) > 0 || g.Docker != nil)
+	return f.config.Announces() || f.config.Gossip != nil && !isSidecar
 }
 
 // join adds the edges that gossip.join lacks.

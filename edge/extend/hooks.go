@@ -33,7 +33,7 @@ func (s *Site) AddHooks(isRemote func(address string) bool) (files []string, err
 
 func (s *Site) addHooksToPresentFiles(isRemote func(address string) bool) (files []string, err error) {
 	hasAgentFiles := len(s.agentFiles()) > 0
-	if s.usesGossip() && !hasAgentFiles && !s.edge.announces() {
+	if s.usesGossip() && !hasAgentFiles && !s.Config().Announces() {
 		return nil, fmt.Errorf("the agents must serve the hooks, because they run beside the nodes: copy their file to %s", s.Path(starter.AgentName))
 	}
 	for _, f := range s.filesOfNodeHosts() {
