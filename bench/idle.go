@@ -70,7 +70,7 @@ func idleCPU(ctx context.Context, b *bed, s settings) (report.Measurement, error
 	if err != nil {
 		return m, err
 	}
-	m.Value = micros(cost.proxy) / 1000 / cost.took.Seconds()
+	m.Value = cost.proxyMillisPerSecond()
 	err = b.checkAlive(&m)
 	return m, err
 }

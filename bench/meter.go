@@ -51,6 +51,8 @@ func (s spent) shares(m *report.Measurement) {
 	m.SinkCPU = float64(s.sink) / float64(s.took)
 }
 
+func (s spent) proxyMillisPerSecond() float64 { return 1000 * s.proxy.Seconds() / s.took.Seconds() }
+
 // maxOthers is the share of one core that other programs can use before a measurement at full speed counts as disturbed. Programs that
 // share a core or a cache slow each other down by up to half.
 const maxOthers = 0.25

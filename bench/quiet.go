@@ -29,23 +29,29 @@ func quietFleet(rate float64) measure {
 		if _, err := b.publish(rate, quietWarmUp, b.seed); err != nil {
 			return m, err
 		}
-		before, err := process.WakeUps(b.proxy.PID())
-		if err != nil {
-			return m, err
-		}
-		if err := b.meterMessages(&m, rate, quietWindow); err != nil {
-			return m, err
-		}
-		after, err := process.WakeUps(b.proxy.PID())
-		if err != nil {
-			return m, err
-		}
-		m.WakeUps = float64(after-before) / float64(m.Messages)
-		if b.proxy.AdminAddr != "" { // The scrape comes last, so that its garbage is not collected during the measurement.
-			m.LoopsInUse, _, err = countLoops(ctx, b.proxy.AdminAddr)
-		}
+		err = b.meterWakeUps(ctx, &m, func() error { return b.meterMessages(&m, rate, quietWindow) })
 		return m, err
 	}
+}
+
+// meterWakeUps calls work, which must count its messages in m. It adds the wake-ups per message and the loops in use.
+func (b *bed) meterWakeUps(ctx context.Context, m *report.Measurement, work func() error) error {
+	before, err := process.WakeUps(b.proxy.PID())
+	if err != nil {
+		return err
+	}
+	if err := work(); err != nil {
+		return err
+	}
+	after, err := process.WakeUps(b.proxy.PID())
+	if err != nil {
+		return err
+	}
+	m.WakeUps = float64(after-before) / float64(m.Messages)
+	if b.proxy.AdminAddr != "" { // The scrape comes last, so that its garbage is not collected during the measurement.
+		m.LoopsInUse, _, err = countLoops(ctx, b.proxy.AdminAddr)
+	}
+	return err
 }
 
 // connectFleet returns when the devices have been silent for a while. They connect in a storm, because mqedge would otherwise gather them

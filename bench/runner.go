@@ -52,6 +52,9 @@ func benchmark(ctx context.Context, s settings, out, progress io.Writer) error {
 			return errors.Join(err, write(result, s.out, out, progress))
 		}
 		result.Scenarios = append(result.Scenarios, measured)
+		if sc.memoryTitle != "" {
+			result.Scenarios = append(result.Scenarios, measured.Memory(sc.memoryTitle))
+		}
 	}
 	return write(result, s.out, out, progress)
 }

@@ -21,6 +21,7 @@ type measure func(context.Context, *bed, settings) (report.Measurement, error)
 // calls and requests.
 type scenario struct {
 	name, title, unit string
+	memoryTitle       string // The title of a second figure, if the scenario also measures memory.
 	key               keyType
 	tls12             bool     // instead of TLS 1.3
 	grpc              bool     // calls to hook servers
@@ -31,7 +32,7 @@ type scenario struct {
 	cores             int      // The proxy runs as if the host had so many cores, unless this is 0.
 	more              bool     // more is better
 	latency           bool     // the summary has the round trip beside the figure
-	against           []string // the variants of nginx and HAProxy that take part
+	against           []string // the variants that take part, besides the default mqedge
 	memory            bool     // varies little, so few rounds are enough
 	manyRounds        int      // The rounds that it needs because it varies much, or 0.
 	slow              bool     // not with --quick
@@ -42,20 +43,22 @@ type scenario struct {
 
 func scenarios() []scenario {
 	return slices.Concat(
-		idleScenarios(), messageScenarios(), quietScenarios(), setupScenarios(), limitScenarios(),
+		idleScenarios(), messageScenarios(), quietScenarios(), dayScenarios(), setupScenarios(), limitScenarios(),
 		bulkScenarios(), callScenarios(), overloadScenarios(),
 	)
 }
 
 // Each scenario compares with the variants that can be the best in it. All variants would take hours.
 var (
-	leanest    = []string{"4k-w1"}
-	forSmall   = []string{"", "4k-w1"}
-	forQuiet   = []string{""}
-	forBulk    = []string{"64k", "64k-w1"}
-	forCalls   = []string{"grpc", "grpc-w1"}
-	forBusy    = []string{"grpc-w1", "limit-w1"}
-	forRequest = []string{"", "w1"}
+	leanest     = []string{"4k-w1"}
+	forSmall    = []string{"", "4k-w1"}
+	forQuiet    = []string{""}
+	forBulk     = []string{"64k", "64k-w1"}
+	forCalls    = []string{"grpc", "grpc-w1"}
+	forBusy     = []string{"grpc-w1", "limit-w1"}
+	forDay      = []string{"", "4k-w1", "translate"}
+	forLargeDay = []string{"4k", "translate"}
+	forRequest  = []string{"", "w1"}
 )
 
 func idleScenarios() []scenario {
@@ -105,6 +108,20 @@ func quietScenarios() []scenario {
 		all[i].key, all[i].cores, all[i].slow = ecdsaKey, quietCores, true
 	}
 	return all
+}
+
+// dayScenarios measure what an operator pays for most of the time.
+func dayScenarios() []scenario {
+	day := scenario{
+		name: "ordinary-day", title: "CPU for 9,000 TLS devices", memoryTitle: "memory per device", unit: "ms/s",
+		key: ecdsaKey, against: forDay, slow: true, target: &report.Target{BestPeer: true}, measure: ordinaryDay,
+	}
+	large := day
+	large.name, large.cores, large.against = "ordinary-day-32", quietCores, forLargeDay
+	imitated := fmt.Sprintf(", %d imitated cores", quietCores)
+	large.title += imitated
+	large.memoryTitle += imitated
+	return []scenario{day, large}
 }
 
 func setupScenarios() []scenario {
@@ -214,8 +231,8 @@ func (s scenario) takes(p peers.Peer, set settings) bool {
 		return true
 	case set.quick:
 		return p.Variant() == ""
-	case p.IsMqedge():
-		return p.Variant() == "" || p.Variant() == "limit"
+	case p.IsMqedge() && (p.Variant() == "" || p.Variant() == "limit"):
+		return true
 	}
 	return slices.Contains(s.against, p.Variant())
 }

@@ -24,6 +24,8 @@ func TestVariantsTakePartWhereTheyCanBeTheBest(t *testing.T) {
 	for name, want := range map[string]string{
 		"idle-tls":        "nginx-4k-w1 haproxy-4k-w1 mqedge",
 		"quiet-100":       "nginx haproxy mqedge",
+		"ordinary-day":    "nginx nginx-4k-w1 haproxy haproxy-4k-w1 mqedge mqedge-translate",
+		"ordinary-day-32": "nginx-4k haproxy-4k mqedge mqedge-translate",
 		"setup-plain":     "nginx nginx-4k-w1 haproxy haproxy-4k-w1 mqedge",
 		"bulk-plain-up-8": "nginx-64k nginx-64k-w1 haproxy-64k haproxy-64k-w1 mqedge",
 		"grpc-full":       "nginx-grpc nginx-grpc-w1 haproxy-grpc haproxy-grpc-w1 mqedge",

@@ -29,11 +29,14 @@ type Request struct {
 	Saturate  *SaturateOptions  `json:"saturate,omitempty"`
 	Broadcast int               `json:"broadcast,omitempty"` // size of the payload
 	HTTP      time.Duration     `json:"http,omitempty"`      // for how long requests are sent
+
+	Fleet    *FleetOptions `json:"fleet,omitempty"`
+	RunFleet time.Duration `json:"run_fleet,omitempty"`
 }
 
 // Reply is the answer to a Request.
 type Reply struct {
-	Outcome  *Outcome         `json:"outcome,omitempty"` // to Connect, Bulk, Ping, Broadcast, Dial and Again
+	Outcome  *Outcome         `json:"outcome,omitempty"` // to Connect, Fleet, Bulk, Ping, Broadcast, Dial and Again
 	Result   *RunResult       `json:"result,omitempty"`  // to Run
 	Setup    *SetupResult     `json:"setup,omitempty"`
 	Storm    *StormResult     `json:"storm,omitempty"`
@@ -42,15 +45,17 @@ type Reply struct {
 	HTTP     *RequestResult   `json:"http,omitempty"`
 	Saturate *SaturateResult  `json:"saturate,omitempty"`
 	Overload *overload.Result `json:"overload,omitempty"`
+	Fleet    *FleetResult     `json:"fleet,omitempty"` // to RunFleet
 	Error    string           `json:"error,omitempty"`
 }
 
 // Serve answers requests in JSON until in ends. Then it closes the connections.
 func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
-	state := state{clients: new(Clients), callers: new(Callers)}
+	state := state{clients: new(Clients), callers: new(Callers), fleet: new(Fleet)}
 	defer func() {
 		state.clients.Close()
 		state.callers.Close()
+		state.fleet.Close()
 	}()
 	requests, replies := json.NewDecoder(in), json.NewEncoder(out)
 	for {
@@ -76,6 +81,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 type state struct {
 	clients *Clients
 	callers *Callers
+	fleet   *Fleet
 	setups  Setups
 }
 
@@ -112,6 +118,17 @@ func (s *state) answer(ctx context.Context, r Request) (Reply, error) {
 	case r.Soak != nil:
 		result, err := Soak(ctx, *r.Soak)
 		return Reply{Soak: &result}, err
+	case r.Fleet != nil:
+		fleet, outcome, err := ConnectFleet(ctx, *r.Fleet)
+		if err != nil {
+			return Reply{}, err
+		}
+		s.fleet.Close()
+		s.fleet = fleet
+		return Reply{Outcome: &outcome}, nil
+	case r.RunFleet > 0:
+		result, err := s.fleet.Run(ctx, r.RunFleet)
+		return Reply{Fleet: &result}, err
 	case r.Dial != nil:
 		dialed, outcome, err := Dial(ctx, *r.Dial)
 		if err != nil {

@@ -2,6 +2,7 @@ package load
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -35,6 +36,7 @@ type Options struct {
 	WebSocket    bool   `json:"websocket"`               // beneath MQTT; only for Connect and Setups
 	FirstPublish int    `json:"first_publish"`           // payload of a QoS 1 PUBLISH after CONNACK; 0 is none
 	CleanSession bool   `json:"clean_session,omitempty"` // instead of a persistent one
+	Keepalive    uint16 `json:"keepalive,omitempty"`     // in seconds; 0 is longer than any measurement
 }
 
 // Outcome has the number of successful clients, and the errors of the others.
@@ -208,14 +210,19 @@ func (c *client) greet(id string, o Options) error {
 	if o.CleanSession {
 		connect = mqtt.AppendConnect
 	}
-	err := c.exchange(connect(nil, id, keepalive), mqtt.Connack)
+	err := c.exchange(connect(nil, id, cmp.Or(o.Keepalive, keepalive)), mqtt.Connack)
 	if err == nil && o.FirstPublish > 0 {
-		err = c.exchange(mqtt.AppendPublish(nil, topic, 1, 1, make([]byte, o.FirstPublish)), mqtt.Puback)
+		err = c.publish(o.FirstPublish)
 	}
 	if err != nil {
 		_ = c.Close()
 	}
 	return err
+}
+
+// publish sends a QoS 1 message, and waits for its PUBACK.
+func (c *client) publish(size int) error {
+	return c.exchange(mqtt.AppendPublish(nil, topic, 1, 1, make([]byte, size)), mqtt.Puback)
 }
 
 func (c *client) ping() error { return c.exchange(mqtt.AppendPingreq(nil), mqtt.Pingresp) }

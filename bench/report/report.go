@@ -81,6 +81,7 @@ type Measurement struct {
 	P99      float64 `json:"p99_us,omitempty"`
 	LateP99  float64 `json:"late_p99_us,omitempty"` // delay by the load generator
 
+	Memory     float64 `json:"memory_kib,omitempty"`   // The growth of the proxy per connection, if the value is something else.
 	WakeUps    float64 `json:"wake_ups,omitempty"`     // How often a thread of the proxy woke up, per message.
 	LoopsInUse int     `json:"loops_in_use,omitempty"` // The event loops of mqedge that had connections.
 

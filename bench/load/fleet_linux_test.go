@@ -1,0 +1,46 @@
+package load_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/bench/load"
+	"github.com/mqedge/mqedge/internal/test/must"
+)
+
+const fleetPeriod = 60 * time.Millisecond
+
+func connectFleet(t *testing.T, upstream string) *load.Fleet {
+	t.Helper()
+	addr, root := terminate(t, upstream)
+	clients := load.Options{Addr: addr, CA: root, ServerName: "soak.test", Conns: 20}
+	fleet, outcome, err := load.ConnectFleet(t.Context(), load.FleetOptions{Options: clients, Period: fleetPeriod, Payload: 10, Reconnects: 6})
+	if err != nil || outcome.OK != 20 {
+		t.Fatalf("connecting = %+v, %v; want 20 devices", outcome, err)
+	}
+	t.Cleanup(fleet.Close)
+	return fleet
+}
+
+func TestAFleetDoesTheSameWorkInAnyTimeOfOnePeriod(t *testing.T) {
+	s := listen(t)
+	fleet := connectFleet(t, s.Addrs()[0])
+	warmUp := must.Value(fleet.Run(t.Context(), fleetPeriod/3))(t)
+	r := must.Value(fleet.Run(t.Context(), fleetPeriod))(t)
+	if r.Acknowledged != 20 || r.Reconnected != 6 || r.Resumed != 3 || len(r.Failed) > 0 {
+		t.Errorf("one period = %+v, want 20 messages and 6 reconnects, 3 of them with a ticket", r)
+	}
+	if got, want := s.Stats().Connections, 20+warmUp.Reconnected+6; got != want {
+		t.Errorf("the sink saw %d connections, want %d", got, want)
+	}
+}
+
+func TestAFleetReportsWhatFails(t *testing.T) {
+	s := listen(t)
+	fleet := connectFleet(t, s.Addrs()[0])
+	s.Close()
+	r := must.Value(fleet.Run(t.Context(), fleetPeriod))(t)
+	if r.Acknowledged != 0 || r.Reconnected != 0 || len(r.Failed) == 0 {
+		t.Errorf("one period without a broker = %+v, want only failures", r)
+	}
+}
