@@ -61,6 +61,13 @@ func (g *gate) wait(deadline time.Time, ready func(uintptr) bool) {
 	}
 }
 
+// hasEvent reports whether the loop has events. A loop must ask this before it sleeps, instead of polling its own instance: gVisor passes
+// an event on only if the gate has been polled since the previous one.
+func (g *gate) hasEvent() bool {
+	var event [1]unix.EpollEvent
+	return rawEpollWait(g.fd, event[:], 0) > 0
+}
+
 func (g *gate) shut() {
 	g.isOpen = false
 	g.pass(0)

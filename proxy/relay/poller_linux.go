@@ -39,18 +39,14 @@ type poller struct {
 
 	buffer    [perTurn]unix.EpollEvent
 	events    []unix.EpollEvent  // The result of the latest poll.
-	hasEvents func(uintptr) bool // It polls for the gate, and is kept here to avoid an allocation for each wait.
+	hasEvents func(uintptr) bool // It is pollOrSleep, and is kept here to avoid an allocation for each wait.
 	slept     bool               // The latest wait found no event at first.
 	woke      time.Time          // When the loop last came out of the netpoller.
 }
 
 func newPoller() (*poller, error) {
 	p := &poller{epoll: -1, wakeFD: -1}
-	p.hasEvents = func(uintptr) bool {
-		found := len(p.poll(0)) > 0
-		p.slept = p.slept || !found
-		return found
-	}
+	p.hasEvents = p.pollOrSleep
 	if err := p.open(); err != nil {
 		p.close()
 		return nil, err
@@ -114,6 +110,20 @@ func (p *poller) waitQuiet(deadline time.Time) []unix.EpollEvent {
 	}
 	p.leaveIfLengthy()
 	return p.events
+}
+
+// pollOrSleep gets the events for a quiet wait, or returns false to make it sleep. That usually takes one system call before the sleep, and
+// one after it.
+func (p *poller) pollOrSleep(uintptr) (done bool) {
+	if p.slept && len(p.poll(0)) > 0 {
+		return true
+	}
+	if p.gate.hasEvent() {
+		p.poll(0)
+		return true
+	}
+	p.slept = true
+	return false
 }
 
 func (p *poller) leaveIfLengthy() {
