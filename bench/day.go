@@ -21,6 +21,9 @@ const (
 
 // ordinaryDay measures the CPU time per second and the memory of a proxy whose devices publish now and then, while a few reconnect.
 func ordinaryDay(ctx context.Context, b *bed, s settings) (m report.Measurement, err error) {
+	if err := b.calm(ctx); err != nil { // Workers that are still starting would count as memory for devices.
+		return m, err
+	}
 	before, err := process.PSS(b.proxy.PID())
 	if err != nil {
 		return m, err
