@@ -188,7 +188,7 @@ test-release: ## the workflows, and every way to install dist; needs root and Do
 	cd deploy/release && go test -count=1 -timeout 30m -tags dist -v .
 
 tools: ## what bench and the tests with real clients use, on Debian
-	apt-get install -y -q nginx libnginx-mod-stream haproxy mosquitto-clients openssl iproute2 chromium rsyslog jq man-db keepalived curl systemd
+	apt-get install -y -q nginx libnginx-mod-stream haproxy mosquitto-clients openssl iproute2 chromium rsyslog jq man-db keepalived curl systemd runsc
 	apt-get install -y -q --no-install-recommends prometheus docker-compose # promtool; the compose files
 
 release-tools: ## what test-release uses, on Debian
