@@ -18,6 +18,8 @@ import (
 
 // These tests imitate large hosts with GOMAXPROCS.
 
+const fewerLoops = "the memory limit reduces the number of event loops"
+
 func TestManyCoresDoNotUseUpASmallMemoryLimit(t *testing.T) {
 	t.Parallel()
 	e := newEdge(t, fmt.Sprintf(`
@@ -34,6 +36,11 @@ upstreams:
 	}
 	if _, exists := e.metrics()[`mqedge_relay_connections{loop="8"}`]; exists {
 		t.Error("there is more than one loop for each 8 MiB")
+	}
+	e.awaitLog("INFO", fewerLoops, "loops=8", "cores=128", "1024.0 MiB")
+	e.hup()
+	if n := strings.Count(e.stderr.String(), fewerLoops); n != 1 {
+		t.Errorf("after a reload, the log says %d times that there are fewer loops, want once", n)
 	}
 }
 
@@ -85,6 +92,9 @@ upstreams:
 	expectPingsWithoutTimers(t, quiet)
 	e.upgrade()
 	expectPingsWithoutTimers(t, quiet)
+	if strings.Contains(e.stderr.String(), fewerLoops) {
+		t.Error("the log reports fewer loops, although there is one for each core")
+	}
 }
 
 // floodWithMessages accepts a client and sends it tiny messages in large writes, which cost mqedge far more than the test.

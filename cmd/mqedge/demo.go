@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"os/signal"
+	"runtime"
 	"syscall"
 	"time"
 
@@ -30,7 +31,8 @@ Exit codes: 0 everything worked as expected, 1 a check failed.`,
 			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 			defer stop()
 			program, _ := os.Executable() // Without it, the demo has no upgrade scene.
-			err := demo.Run(ctx, demo.Options{Out: cmd.OutOrStdout(), Duration: lasts, Version: version(), Program: program, Loops: eventLoops()})
+			loops := eventLoops(runtime.GOMAXPROCS(0))
+			err := demo.Run(ctx, demo.Options{Out: cmd.OutOrStdout(), Duration: lasts, Version: version(), Program: program, Loops: loops})
 			if err != nil {
 				return &failure{code: exitFailed, err: err}
 			}

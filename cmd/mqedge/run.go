@@ -74,8 +74,9 @@ func run(file string, isDefault bool) error {
 		return startFailure(err)
 	}
 	upgrades := make(upgradeRequests)
+	cores := runtime.GOMAXPROCS(0)
 	options := edge.Options{
-		Version: version(), Program: program, Loops: eventLoops(), PaceGC: os.Getenv("GOGC") == "",
+		Version: version(), Program: program, Loops: eventLoops(cores), PaceGC: os.Getenv("GOGC") == "",
 		RecoverPanics: true, WatchMemory: true, LimitMemory: os.Getenv("GOMEMLIMIT") == "",
 		ConfigFile: file, InContainer: upgrade.CheckContainer(predecessor) != nil, Launched: time.Now(),
 		Predecessor: predecessor, Sockets: sockets, Holder: holder, Upgrade: upgrades.ask,
@@ -90,6 +91,10 @@ func run(file string, isDefault bool) error {
 	}
 	if noProgram != nil {
 		s.edge.Log().Warn("upgrades are not possible, because the path of the program is unknown", "error", noProgram)
+	}
+	if options.Loops < cores {
+		s.edge.Log().Info("the memory limit reduces the number of event loops", "loops", options.Loops, "cores", cores,
+			"remedy", limits.RemedyForCores(cores))
 	}
 	args := os.Args[1:]
 	if isDefault {
@@ -123,9 +128,9 @@ func startFailure(err error) *failure {
 	return &failure{code: code}
 }
 
-// eventLoops returns the number of event loops: one for each processor, as far as the memory limit allows. Call it once.
-func eventLoops() int {
-	loops := limits.AffordableCores(runtime.GOMAXPROCS(0))
+// eventLoops returns the number of event loops: one for each core, as far as the memory limit allows. It changes GOMAXPROCS.
+func eventLoops(cores int) int {
+	loops := limits.AffordableCores(cores)
 	// A busy loop does not yield its processor, and other goroutines need one. But the garbage collector uses every spare one, and two of
 	// its threads would leave a single loop only a third of its core.
 	runtime.GOMAXPROCS(loops + min(loops, 2))

@@ -13,6 +13,11 @@ func AffordableCores(available int) int {
 	return affordableCores(available, newMemoryLimits(false).read())
 }
 
+// RemedyForCores tells an operator how to make so many cores affordable.
+func RemedyForCores(cores int) string {
+	return "to use all cores, raise the memory limit to " + mebibytes(uint64(cores)*memoryPerCore) + " and start mqedge again"
+}
+
 func affordableCores(available int, limits []memory) int {
 	cores := uint64(available)
 	for _, m := range limits {
