@@ -152,9 +152,6 @@ func (l *loop) runCoroutines() {
 			l.runnable = l.runnable[1:]
 		}
 		co.queued = false
-		if beginsHandshake := co.turn != nil; beginsHandshake {
-			l.poller.leaveNetpoller()
-		}
 		co.next()
 		co.endTurn()
 		l.giveTurns()

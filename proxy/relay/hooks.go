@@ -2,6 +2,7 @@ package relay
 
 import (
 	"crypto"
+	"crypto/rsa"
 	"crypto/tls"
 	"io"
 	"slices"
@@ -37,7 +38,7 @@ func (h *hooks) on(config *tls.Config) *tls.Config {
 		if chosen != nil {
 			inForce = chosen
 		}
-		if h.full != nil && !mayResume(hello, inForce) {
+		if !mayResume(hello, inForce) {
 			if err := h.callFull(); err != nil {
 				return nil, err
 			}
@@ -73,9 +74,6 @@ func (h *hooks) in(config *tls.Config) *tls.Config {
 		h.secrets.inTickets(own)
 	}
 	h.ticket.watch(own)
-	if h.full == nil {
-		return own
-	}
 	if choose := config.GetCertificate; choose != nil {
 		own.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			c, err := choose(hello)
@@ -93,9 +91,9 @@ func (h *hooks) in(config *tls.Config) *tls.Config {
 	return own
 }
 
-// callFull calls full once.
+// callFull calls full once, if there is one.
 func (h *hooks) callFull() error {
-	if !h.called {
+	if h.full != nil && !h.called {
 		h.called, h.result = true, h.full()
 	}
 	return h.result
@@ -113,7 +111,7 @@ func mayResume(hello *tls.ClientHelloInfo, config *tls.Config) bool {
 	return !is13 && slices.Contains(hello.Extensions, sessionTicket)
 }
 
-// guard returns c with a key that calls full before it is used, which only full handshakes do.
+// guard returns c with a [guardedKey]. Only full handshakes use the key.
 func (h *hooks) guard(c tls.Certificate) tls.Certificate {
 	signer, ok := c.PrivateKey.(crypto.Signer)
 	if !ok {
@@ -127,14 +125,25 @@ func (h *hooks) guard(c tls.Certificate) tls.Certificate {
 	return c
 }
 
-// guardedKey calls full before the key signs.
+// guardedKey calls prepare before the key signs.
 type guardedKey struct {
 	crypto.Signer
 	hooks *hooks
 }
 
-func (k guardedKey) Sign(rand io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
+// prepare is called before each use of the key. RSA takes a millisecond or more, which is several times the rest of a handshake.
+func (k guardedKey) prepare() error {
 	if err := k.hooks.callFull(); err != nil {
+		return err
+	}
+	if _, isRSA := k.Public().(*rsa.PublicKey); isRSA {
+		k.hooks.conn.socket.beginLongWork()
+	}
+	return nil
+}
+
+func (k guardedKey) Sign(rand io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
+	if err := k.prepare(); err != nil {
 		return nil, err
 	}
 	return k.Signer.Sign(rand, digest, opts)
@@ -147,7 +156,7 @@ type guardedRSA struct {
 }
 
 func (k guardedRSA) Decrypt(rand io.Reader, msg []byte, opts crypto.DecrypterOpts) ([]byte, error) {
-	if err := k.hooks.callFull(); err != nil {
+	if err := k.prepare(); err != nil {
 		return nil, err
 	}
 	return k.decrypter.Decrypt(rand, msg, opts)

@@ -83,6 +83,7 @@ func (*socket) awaitTurn(bool) error                            { return errors.
 func (*socket) close() error                                    { return errors.ErrUnsupported }
 func (*socket) closeWrite() error                               { return errors.ErrUnsupported }
 func (*socket) deadline(time.Time) int64                        { return 0 }
+func (*socket) beginLongWork()                                  {}
 func (*socket) waits() Waits                                    { return Waits{} }
 func (*socket) local() netip.AddrPort                           { return netip.AddrPort{} }
 

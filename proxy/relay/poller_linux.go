@@ -26,9 +26,10 @@ const (
 	// shortWait limits the wait of a busy loop, because it keeps its processor meanwhile.
 	shortWait = 20 * time.Millisecond
 
-	// A loop leaves the netpoller if it has more than fewEvents at once, or has worked for longer than briefWork since it woke.
+	// A loop leaves the netpoller if it has more than fewEvents at once, or has worked for longer than briefWork since it woke. That
+	// allows for one handshake with an elliptic curve, to which waking another thread would add a third.
 	fewEvents = 16
-	briefWork = 500 * time.Microsecond
+	briefWork = time.Millisecond
 )
 
 // poller gets the events of a loop. Other goroutines may only call wake.

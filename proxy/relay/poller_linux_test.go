@@ -1,6 +1,9 @@
 package relay
 
 import (
+	"crypto"
+	cryptorand "crypto/rand"
+	"crypto/tls"
 	"math/rand/v2"
 	"runtime"
 	"sync"
@@ -10,7 +13,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 func openPoller(t *testing.T) *poller {
@@ -129,6 +134,21 @@ func TestALoopLeavesTheNetpollerOnlyForLongerWork(t *testing.T) {
 		})
 		if reached := rawReady(p.gate.fd, unix.POLLIN); reached == c.leaves {
 			t.Errorf("%s: its events reach the netpoller = %v, want %v", name, reached, !c.leaves)
+		}
+	}
+}
+
+func TestAHandshakeLeavesTheNetpollerOnlyForRSA(t *testing.T) {
+	t.Parallel()
+	for _, isRSA := range []bool{false, true} {
+		l := &loop{poller: openPoller(t)}
+		l.poller.gate.wait(time.Now(), l.poller.hasEvents) // This opens the gate.
+		h := hooks{conn: &Conn{socket: socket{loop: l, coroutine: new(coroutine)}}}
+		config := h.on(&tls.Config{Certificates: []tls.Certificate{testcert.TLS(t, testcert.NewCA(t), ca.Leaf{RSA: isRSA})}})
+		key := config.Certificates[0].PrivateKey.(crypto.Signer)
+		must.Value(key.Sign(cryptorand.Reader, make([]byte, crypto.SHA256.Size()), crypto.SHA256))(t)
+		if left := !l.poller.gate.isOpen; left != isRSA {
+			t.Errorf("with a %T, the loop has left the netpoller = %v, want %v", key.Public(), left, isRSA)
 		}
 	}
 }

@@ -213,7 +213,7 @@ func (s *socket) local() netip.AddrPort {
 // end.
 func peerClosed(fd int) bool {
 	const established = 1 // TCP_ESTABLISHED, see tcp_states.h
-	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+	info, err := rawTCPInfo(fd)
 	return err == nil && info.State != established
 }
 
@@ -309,6 +309,13 @@ func (s *socket) waitConnected(watch DialWatch) error {
 		}
 	}
 	return s.wait(toWrite, s.writeBy)
+}
+
+// beginLongWork is called before a computation that other loops must not wait for.
+func (s *socket) beginLongWork() {
+	if s.coroutine != nil {
+		s.loop.poller.leaveNetpoller()
+	}
 }
 
 // waits returns what [Conn.Waited] does.
