@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/budget"
@@ -26,6 +27,7 @@ type coroutine struct {
 
 	onWheel    timer[*coroutine]
 	due        int64 // tick at which the current wait times out; 0 for never
+	idleSince  int64 // tick at which its last setup ended
 	queued     bool  // in loop.runnable
 	aborted    bool
 	helperDone bool // the goroutine of runOutside has ended
@@ -109,6 +111,7 @@ func (co *coroutine) end() {
 	l.coroutines--
 	l.running.Add(-1)
 	l.relay.budget.AddStarting(-1)
+	co.idleSince = l.now
 	l.idle = append(l.idle, co)
 	l.relay.pairs.Done()
 }
@@ -162,13 +165,17 @@ func (l *loop) runCoroutines() {
 	}
 }
 
-// stopIdle ends an idle coroutine. It is called once a tick, so that unused ones disappear slowly.
-func (l *loop) stopIdle() {
-	if last := len(l.idle) - 1; last >= 0 {
-		l.idle[last].stop()
-		l.idle[last] = nil
-		l.idle = l.idle[:last]
+// stopUnused ends the coroutines that no connection has needed for a beat. It is called once a tick.
+func (l *loop) stopUnused() {
+	for len(l.idle) > 0 && l.now-l.idle[0].idleSince >= beatTicks {
+		l.stopIdle()
 	}
+}
+
+// stopIdle ends the coroutine that has been idle for longest.
+func (l *loop) stopIdle() {
+	l.idle[0].stop()
+	l.idle = slices.Delete(l.idle, 0, 1)
 }
 
 func (co *coroutine) timer() *timer[*coroutine] { return &co.onWheel }

@@ -28,7 +28,7 @@ type loop struct {
 	generations generations // Pairs and streams both count the reuse of their slots here.
 
 	coroutines int          // have a connection
-	idle       []*coroutine // have no connection
+	idle       []*coroutine // have no connection; the one that was used last is at the end
 	runnable   []*coroutine // to be resumed
 	handshakes handshakeQueues
 	deadlines  wheel[*coroutine]

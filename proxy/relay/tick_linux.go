@@ -29,7 +29,7 @@ func (l *loop) isEmpty() bool {
 
 // nextDue returns the next tick at which something must be done. The sweep can wait for the next beat.
 func (l *loop) nextDue() int64 {
-	setupsNeedTicks := len(l.idle) > 0 || len(l.handshakes) > 0
+	setupsNeedTicks := len(l.handshakes) > 0
 	if setupsNeedTicks || l.load.Load() >= spareLoad || l.backlogs.Scarce() || slices.ContainsFunc(l.streams.groups, (*loopGroup).needsTicks) {
 		return l.now + 1
 	}
@@ -45,7 +45,7 @@ func (l *loop) beginTick() {
 	l.deadlines.advance(l.now)
 	l.backlogs.Settle()
 	l.tickGroups(ticks)
-	l.stopIdle()
+	l.stopUnused()
 	// Setups do not count as load. They give way to the pairs and are soon over, but pairs that were spread because of them would stay so.
 	l.load.Store(int32(max(l.busy-l.settingUp, 0) * 1000 / (time.Duration(ticks) * tick)))
 	l.worked.Add(int64(l.busy))

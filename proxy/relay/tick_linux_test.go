@@ -115,3 +115,38 @@ func TestAnEmptyLoopSleepsForGoodOnlyAfterItHasSettled(t *testing.T) {
 		})
 	}
 }
+
+func TestAnIdleCoroutineIsKeptForABeatWithoutWakingItsLoop(t *testing.T) {
+	t.Parallel()
+	r := newRelay(t, 1)
+	defer r.Close()
+	l := r.loops[0]
+	pass := func(ticks int64) {
+		for range ticks {
+			l.now++
+			l.beginTick()
+		}
+	}
+	setUp := func() (used *coroutine) {
+		c := &Conn{socket: socket{fd: -1, slot: -1, loop: l}}
+		r.pairs.Add(1)
+		l.running.Add(1)
+		l.start(c, func() { used = c.socket.coroutine })
+		l.runCoroutines()
+		return used
+	}
+	first := setUp()
+	for range 4 {
+		pass(beatTicks / 2)
+		if setUp() != first {
+			t.Errorf("the setup at tick %d needed a new coroutine", l.now)
+		}
+		if due := l.nextDue(); due%beatTicks != 0 {
+			t.Errorf("the loop wakes at tick %d, which is no beat", due)
+		}
+	}
+	pass(beatTicks)
+	if len(l.idle) > 0 {
+		t.Errorf("%d coroutines are left after a beat without setups", len(l.idle))
+	}
+}
