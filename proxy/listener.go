@@ -79,7 +79,7 @@ type Listener struct {
 func NewListener(name string, r *relay.Relay, m *Metrics, log *slog.Logger, s *Settings) *Listener {
 	l := &Listener{name: name, began: time.Now(), relay: r, metrics: m, log: log.With("listener", name)}
 	l.perIP.by = make(map[netip.Addr]int)
-	l.awaited.budget, l.awaited.serving, l.awaited.queued = r.Budget(), &l.serving, &l.connLimit.waiting
+	l.awaited.budget, l.awaited.queued = r.Budget(), &l.connLimit.waiting
 	l.web = web.NewServer(l.log, r.Budget(), r.Guard())
 	l.use(s)
 	l.lastID.Store(uint64(l.began.UnixMicro())) // so that ids stay unique when connections of another process come

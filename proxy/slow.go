@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// slowInterval is the interval of checks while clients are awaited.
+	// slowInterval is the interval of checks while a client has been awaited for long enough to lose its place.
 	slowInterval = 100 * time.Millisecond
 	// orderLifetime is how long a [yieldOrder] is used.
 	orderLifetime = 250 * time.Millisecond
@@ -23,16 +23,15 @@ const (
 // Devices on mobile networks may need the whole timeout for that. But a flood of clients that send nothing must not lock them
 // out, so slow clients are closed early when their places are needed, at whichever limit.
 type awaitedList struct {
-	limit   atomic.Int64  // [Settings].SlowClients
-	queued  *atomic.Int64 // The connections that wait for a place within MaxConnections.
-	budget  *budget.Budget
-	serving *sync.WaitGroup // of the listener; it includes closeSlow
+	limit  atomic.Int64  // [Settings].SlowClients
+	queued *atomic.Int64 // The connections that wait for a place within MaxConnections.
+	budget *budget.Budget
 
 	mu             sync.Mutex
 	oldest, latest *awaitedClient
 	n              int64
 	order          yieldOrder
-	running        bool // closeSlow runs
+	check          *time.Timer // It calls closeSlow, and is nil once that has found the list empty.
 }
 
 // awaitedClient is an entry of the list. It is part of the setup, so that waiting allocates nothing.
@@ -65,9 +64,8 @@ func (c *awaitedClient) begin() {
 	}
 	a.latest = c
 	a.n++
-	if !a.running {
-		a.running = true
-		a.serving.Go(a.closeSlow) // c still counts in serving
+	if a.check == nil {
+		a.check = time.AfterFunc(silentAfter, a.closeSlow)
 	}
 }
 
@@ -120,27 +118,29 @@ func (a *awaitedList) displace(needed places, now time.Time) (freed places, ok b
 	return freed, true
 }
 
-// closeSlow frees places for the connections that wait in the listener's queue or in the kernel's, until no client is awaited.
+// closeSlow frees places for the connections that wait in the listener's queue or in the kernel's.
 func (a *awaitedList) closeSlow() {
-	t := time.NewTicker(slowInterval)
-	defer t.Stop()
-	for now := range t.C {
-		awaited := a.remaining()
-		if awaited == 0 {
-			return
-		}
-		a.free(places{limits: listenerLimit}, a.queued.Load(), now)
-		a.free(places{}, a.beyondBudget(awaited), now)
-	}
+	now, awaited := time.Now(), a.length()
+	a.free(places{limits: listenerLimit}, a.queued.Load(), now)
+	a.free(places{}, a.beyondBudget(awaited), now)
+	a.planCheck(now)
 }
 
-// remaining returns the number of awaited clients. If that is 0, closeSlow must end.
-func (a *awaitedList) remaining() int64 {
+// planCheck lets closeSlow rest until a client can lose its place. Nearly all setups end before that, and must not wake a thread each.
+func (a *awaitedList) planCheck(previous time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.n == 0 {
-		a.running, a.order = false, yieldOrder{}
+	if a.oldest == nil {
+		a.check, a.order = nil, yieldOrder{}
+		return
 	}
+	untilSilent := silentAfter - time.Since(a.oldest.since)
+	a.check.Reset(max(untilSilent, slowInterval-time.Since(previous)))
+}
+
+func (a *awaitedList) length() int64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	return a.n
 }
 

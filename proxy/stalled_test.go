@@ -38,6 +38,9 @@ func (r *rig) awaitedSince(since time.Time) {
 		c.since = since
 	}
 	r.awaited.order = yieldOrder{}
+	if check := r.awaited.check; check != nil && check.Stop() {
+		check.Reset(0)
+	}
 }
 
 func TestAStalledSetupYieldsItsPlaceAtEveryLimit(t *testing.T) {
