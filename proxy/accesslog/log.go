@@ -105,7 +105,9 @@ func (l *Log) Log(r *Record) {
 	}
 	halfFull := before <= l.bound/2 && len(l.waiting) > l.bound/2
 	l.mu.Unlock()
-	signal(l.lines)
+	if before == 0 { // The writer takes further lines together with the first.
+		signal(l.lines)
+	}
 	if halfFull {
 		signal(l.halfFull)
 	}

@@ -12,18 +12,22 @@ type writer struct {
 	batch []byte // taken from the log
 	rest  []byte // part of batch that was not written yet
 	half  bool   // rest begins within a line
+
+	wroteAt time.Time
 }
 
 // run writes lines until ctx ends, and then tries once more. After an error it keeps the lines and tries again later.
 func (w *writer) run(ctx context.Context) {
 	for {
-		wrote := w.flush()
+		if w.flush() {
+			w.wroteAt = time.Now()
+		}
 		if ctx.Err() != nil {
 			w.log.lost.Add(countLines(w.rest))
 			return
 		}
 		if len(w.rest) == 0 {
-			w.waitForLines(ctx, wrote)
+			w.waitForLines(ctx)
 			continue
 		}
 		// New lines do not cause another attempt, because the disk may be full.
@@ -37,26 +41,25 @@ func (w *writer) run(ctx context.Context) {
 	}
 }
 
-// waitForLines waits for lines. After a write it waits a little longer, so that more lines can join: waking this goroutine
+// waitForLines waits for lines. Soon after a write it waits a little longer, so that more lines can join: waking this goroutine
 // for each line costs up to a tenth of a short plain connection, in the Go scheduler and in futex calls. The first
-// line after a pause is written at once.
-func (w *writer) waitForLines(ctx context.Context, wrote bool) {
+// line after a pause is written at once, and needs no timer.
+func (w *writer) waitForLines(ctx context.Context) {
 	l := w.log
-	if wrote {
-		pause := time.NewTimer(l.gather)
-		defer pause.Stop()
-		select {
-		case <-pause.C:
-		case <-l.halfFull:
-			return
-		case <-l.rotated:
-			return
-		case <-ctx.Done():
-			return
-		}
-	}
 	select {
 	case <-l.lines:
+	case <-l.rotated:
+		return
+	case <-ctx.Done():
+		return
+	}
+	left := l.gather - time.Since(w.wroteAt)
+	if left <= 0 {
+		return
+	}
+	select {
+	case <-time.After(left):
+	case <-l.halfFull:
 	case <-l.rotated:
 	case <-ctx.Done():
 	}
