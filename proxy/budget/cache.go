@@ -34,3 +34,11 @@ func (b *Budget) DropCaches() {
 		c.Drop()
 	}
 }
+
+// CanSpare reports whether n more bytes may be kept only to save time. That must leave half of the limit free for clients, because such
+// memory takes seconds to release, and neither a reconnect storm nor an upgrade should have to wait for it.
+func (b *Budget) CanSpare(n int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.freeForClients().Memory-n >= b.measured.Limit.Memory/2
+}

@@ -156,8 +156,8 @@ func (l *loop) sweepStreams(ticks int64) {
 	}
 	for range sweepShare(len(all.bySlot), ticks) {
 		all.swept = (all.swept + 1) % len(all.bySlot)
-		if s := all.bySlot[all.swept]; s != nil && s.tls != nil && s.tls.own != nil && l.now-s.last >= int64(dropKeysAfter) {
-			s.tls.own.DropKeys()
+		if s := all.bySlot[all.swept]; s != nil && l.now-s.last >= keepCiphersShort {
+			s.tls.releaseCiphers()
 		}
 	}
 }

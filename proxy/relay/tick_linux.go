@@ -100,11 +100,15 @@ func (p *loopPair) endIfDue() {
 
 // sweep checks the next of the loop's pairs for idle ones, and for clients that accept no data.
 func (l *loop) sweep() {
+	if l.unswept == 0 {
+		return
+	}
+	cipherLifetime := l.relay.cipherLifetime()
 	for range min(l.unswept, perTurn) {
 		l.unswept--
 		l.swept = (l.swept + 1) % len(l.pairs)
 		if p := l.pairs[l.swept]; p != nil {
-			p.dropIdleKeys()
+			p.releaseCiphers(cipherLifetime)
 			p.watchWindow()
 			if !l.backlogs.Scarce() {
 				p.resumeThrottled()

@@ -1,10 +1,6 @@
 package relay
 
-import (
-	"time"
-
-	"github.com/mqedge/mqedge/proxy/relay/record"
-)
+import "github.com/mqedge/mqedge/proxy/relay/record"
 
 // tlsSide is the TLS state of a socket in a loop. Package record handles TLS 1.2 and 1.3, but not CBC. Otherwise it is crypto/tls,
 // which reads until there is no data and can resume, and whose writes are staged.
@@ -123,18 +119,4 @@ func (t *tlsSide) closeNotify(l *loop) {
 	}
 	t.under.handshake = nil // a record switch could send more
 	t.std.CloseWrite()
-}
-
-// dropKeysAfter is the idle time after which a pair's TLS frees the keys that it can derive again: 2 KiB for 6 µs of work.
-const dropKeysAfter = int32(4 * time.Second / tick)
-
-func (p *loopPair) dropIdleKeys() {
-	if int32(p.at().now)-p.lastActive() < dropKeysAfter {
-		return
-	}
-	for i := range p.sides {
-		if t := p.sides[i].tls; t != nil && t.own != nil {
-			t.own.DropKeys()
-		}
-	}
 }
