@@ -15,8 +15,7 @@ import (
 const (
 	idlePublish = 200 // size of the only message, in bytes
 
-	// silence precedes measurements of CPU time. By then mqedge has released the ciphers of its TLS connections, so a broadcast must
-	// create them again.
+	// silence precedes measurements of CPU time. It lets a proxy finish what it does after a burst of connections.
 	silence = 6 * time.Second
 )
 
