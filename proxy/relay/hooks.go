@@ -2,6 +2,7 @@ package relay
 
 import (
 	"crypto"
+	"crypto/ecdsa"
 	"crypto/rsa"
 	"crypto/tls"
 	"io"
@@ -131,12 +132,12 @@ type guardedKey struct {
 	hooks *hooks
 }
 
-// prepare is called before each use of the key. RSA takes a millisecond or more, which is several times the rest of a handshake.
+// prepare is called before each use of the key.
 func (k guardedKey) prepare() error {
 	if err := k.hooks.callFull(); err != nil {
 		return err
 	}
-	if _, isRSA := k.Public().(*rsa.PublicKey); isRSA {
+	if isSlow(k.Public()) {
 		k.hooks.conn.socket.beginLongWork()
 	}
 	return nil
@@ -147,6 +148,17 @@ func (k guardedKey) Sign(rand io.Reader, digest []byte, opts crypto.SignerOpts) 
 		return nil, err
 	}
 	return k.Signer.Sign(rand, digest, opts)
+}
+
+// isSlow reports whether a signature with a key takes longer than the rest of a handshake.
+func isSlow(key crypto.PublicKey) bool {
+	switch key := key.(type) {
+	case *rsa.PublicKey:
+		return true
+	case *ecdsa.PublicKey:
+		return key.Params().BitSize > 256
+	}
+	return false
 }
 
 // guardedRSA also supports the RSA key exchange, which exists before TLS 1.3.

@@ -27,7 +27,7 @@ const (
 	shortWait = 20 * time.Millisecond
 
 	// A loop leaves the netpoller if it has more than fewEvents at once, or has worked for longer than briefWork since it woke. That
-	// allows for one handshake with an elliptic curve, to which waking another thread would add a third.
+	// allows for one handshake with a P-256 certificate, to which waking another thread would add a third.
 	fewEvents = 16
 	briefWork = time.Millisecond
 )

@@ -2,6 +2,8 @@ package relay
 
 import (
 	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
 	cryptorand "crypto/rand"
 	"crypto/tls"
 	"math/rand/v2"
@@ -138,17 +140,24 @@ func TestALoopLeavesTheNetpollerOnlyForLongerWork(t *testing.T) {
 	}
 }
 
-func TestAHandshakeLeavesTheNetpollerOnlyForRSA(t *testing.T) {
+func TestAHandshakeLeavesTheNetpollerOnlyForASlowKey(t *testing.T) {
 	t.Parallel()
-	for _, isRSA := range []bool{false, true} {
+	for name, c := range map[string]struct {
+		key    crypto.PrivateKey
+		leaves bool
+	}{
+		"P-256": {must.Value(ecdsa.GenerateKey(elliptic.P256(), cryptorand.Reader))(t), false},
+		"P-384": {must.Value(ecdsa.GenerateKey(elliptic.P384(), cryptorand.Reader))(t), true},
+		"RSA":   {testcert.TLS(t, testcert.NewCA(t), ca.Leaf{RSA: true}).PrivateKey, true},
+	} {
 		l := &loop{poller: openPoller(t)}
 		l.poller.gate.wait(time.Now(), l.poller.hasEvents) // This opens the gate.
 		h := hooks{conn: &Conn{socket: socket{loop: l, coroutine: new(coroutine)}}}
-		config := h.on(&tls.Config{Certificates: []tls.Certificate{testcert.TLS(t, testcert.NewCA(t), ca.Leaf{RSA: isRSA})}})
+		config := h.on(&tls.Config{Certificates: []tls.Certificate{{PrivateKey: c.key}}})
 		key := config.Certificates[0].PrivateKey.(crypto.Signer)
 		must.Value(key.Sign(cryptorand.Reader, make([]byte, crypto.SHA256.Size()), crypto.SHA256))(t)
-		if left := !l.poller.gate.isOpen; left != isRSA {
-			t.Errorf("with a %T, the loop has left the netpoller = %v, want %v", key.Public(), left, isRSA)
+		if left := !l.poller.gate.isOpen; left != c.leaves {
+			t.Errorf("%s: the loop has left the netpoller = %v, want %v", name, left, c.leaves)
 		}
 	}
 }
