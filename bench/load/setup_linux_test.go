@@ -101,7 +101,10 @@ func relay(client net.Conn, upstream string) {
 		return
 	}
 	var wg sync.WaitGroup
-	wg.Go(func() { _, _ = io.Copy(client, server) })
+	wg.Go(func() {
+		_, _ = io.Copy(client, server)
+		_ = client.Close()
+	})
 	_, _ = io.Copy(server, client)
 	_ = server.Close()
 	wg.Wait()
