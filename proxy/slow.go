@@ -31,7 +31,9 @@ type awaitedList struct {
 	oldest, latest *awaitedClient
 	n              int64
 	order          yieldOrder
-	check          *time.Timer // It calls closeSlow, and is nil once that has found the list empty.
+
+	// check calls closeSlow, and is nil once that has found the list empty. That last call does nothing, so the listener need not wait for it.
+	check *time.Timer
 }
 
 // awaitedClient is an entry of the list. It is part of the setup, so that waiting allocates nothing.

@@ -17,7 +17,7 @@ const (
 	// It is over when the number has fallen to this share of its peak. A fleet never becomes quiet.
 	calmShare = 25 // percent
 	// idleAfter is when connections that came in a burst and became idle have
-	// released all buffers that they can do without.
+	// released their buffers, and also their ciphers unless memory is plentiful.
 	idleAfter = 10 * time.Second
 )
 
