@@ -255,7 +255,7 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	}
 	wrongVersion := o.FromProvider && d.loader.renegotiates(rpc.Now(), p, &c.requirements, sentAs, o.Code)
 	o.Unprocessed = o.Unprocessed || wrongVersion
-	v := d.judge(c, p, o)
+	v := d.judge(c, p, &o)
 	if c.hook != hook.None {
 		p.measure(rpc.Now(), sample{hook: c.hook, load: a.load, took: o.Took, allowed: d.allowedTime(c)}, v)
 	} else if v.ok {

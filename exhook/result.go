@@ -40,7 +40,7 @@ func (v result) redacted(r *rules, m hook.Method, request []byte) result {
 }
 
 // judge turns the outcome of an attempt into a result.
-func (d *dispatcher) judge(c *call, p *provider, o grpcrelay.Outcome) result {
+func (d *dispatcher) judge(c *call, p *provider, o *grpcrelay.Outcome) result {
 	v := result{code: o.Code, text: o.Text, fromProvider: o.FromProvider}
 	switch {
 	case o.Cancelled && c.won:
@@ -99,12 +99,12 @@ func isHandlerError(c codes.Code) bool { return c == codes.Unknown || c == codes
 const minBlameTime = 500 * time.Millisecond
 
 // hadTime reports whether an attempt had most of the call's time, so that its provider can be blamed for a timeout.
-func (c *call) hadTime(o grpcrelay.Outcome) bool {
+func (c *call) hadTime(o *grpcrelay.Outcome) bool {
 	return o.Took >= minBlameTime && o.Took >= c.rpc.Took()/2
 }
 
 // invalidResponse returns why EMQX must not get a response. EMQX takes a response without a value for IGNORE, so that is only logged.
-func (d *dispatcher) invalidResponse(c *call, p *provider, o grpcrelay.Outcome) string {
+func (d *dispatcher) invalidResponse(c *call, p *provider, o *grpcrelay.Outcome) string {
 	if o.Compressed {
 		return "the hook server's response is compressed, which EMQX cannot read"
 	}
