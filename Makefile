@@ -42,7 +42,7 @@ LONGEST_PACKAGES = ./e2e ./proxy/relay ./proxy/probe ./demo ./discovery/gossip .
 # The benchmark is a program beside the product, with many small packages to link. `make test-long` tests it.
 PRODUCT_PACKAGES = $$(go list ./... | grep -Ev '/bench(/|$$)')
 # What `make unit` leaves out: the long scenarios, and packages and tests that start other programs or wait for real timers.
-SLOW_PACKAGES    = /(proxy/probe|bench.*|certs|certs/acme|cmd/mqedge|demo.*|discovery/gossip|e2e.*)$$
+SLOW_PACKAGES    = /(proxy/probe|bench.*|certs|certs/acme|cmd/mqedge|demo.*|discovery/gossip|e2e.*|internal/standin/.*)$$
 SLOW_TESTS       = TestTheDashboard|TestEveryCommandOfTheDocsRuns|TestUnderLoad|$(LONG_TESTS)
 # The tests that run released versions. Building those takes a fifth of the time of all tests, so they are left to `make test-long`.
 COMPAT_TESTS     = TestCompat

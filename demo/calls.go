@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mqedge/mqedge/demo/hooks"
 	"github.com/mqedge/mqedge/internal/numtext"
+	"github.com/mqedge/mqedge/internal/standin/hooks"
 )
 
 // calls counts the hook calls of all brokers.

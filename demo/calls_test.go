@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/demo/hooks"
+	"github.com/mqedge/mqedge/internal/standin/hooks"
 )
 
 func TestACallIsLostUnlessItWasAnsweredWellOrItsBrokerWasKilled(t *testing.T) {

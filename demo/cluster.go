@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/mqedge/mqedge/demo/broker"
-	"github.com/mqedge/mqedge/demo/hooks"
+	"github.com/mqedge/mqedge/internal/standin/broker"
+	"github.com/mqedge/mqedge/internal/standin/hooks"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/edge/delivery"
+	"github.com/mqedge/mqedge/internal/standin/broker"
 )
 
 // avoidLoneNode shows the delivery check with a node that has not joined its cluster.

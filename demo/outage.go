@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/mqedge/mqedge/demo/hooks"
+	"github.com/mqedge/mqedge/internal/standin/hooks"
 )
 
 // The scenes with a hook server that is killed and returns.

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mqedge/mqedge/demo/hooks"
+	"github.com/mqedge/mqedge/internal/standin/hooks"
 )
 
 // providers is two hook servers.

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/mqedge/mqedge/demo/hooks"
+	"github.com/mqedge/mqedge/internal/standin/hooks"
 )
 
 // Options configure a demo.

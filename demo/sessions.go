@@ -8,7 +8,7 @@ import (
 	"net"
 
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/standin/broker"
 )
 
 // Some scenes have their own nodes and devices, so that they do not disturb the fleet.

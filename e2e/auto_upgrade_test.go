@@ -9,7 +9,7 @@ import (
 	paho3 "github.com/eclipse/paho.mqtt.golang"
 	"google.golang.org/grpc/credentials"
 
-	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/standin/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 

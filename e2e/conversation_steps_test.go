@@ -5,7 +5,7 @@ import (
 
 	"github.com/mochi-mqtt/server/v2/packets"
 
-	"github.com/mqedge/mqedge/demo/codec"
+	"github.com/mqedge/mqedge/internal/standin/codec"
 )
 
 // conversation is what some named clients do, one step after the other. Its methods add steps, which a playback plays later.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/standin/broker"
 )
 
 func TestLongClonedHostsAreAProblemUntilTheirNodesAreRenamed(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/standin/broker"
 )
 
 func TestAnImportNamesPassedThroughPortsAfterTheServersOfTheirNodes(t *testing.T) {

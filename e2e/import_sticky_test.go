@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/standin/broker"
 )
 
 func TestAnImportRelaxesAHashOnlyIfItHasSeenTheWholeCluster(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/standin/broker"
 )
 
 // startWithHostName starts an edge that lists node a as localhost, and connects a device to it. It also returns the configuration in which that

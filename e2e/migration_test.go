@@ -10,7 +10,7 @@ import (
 
 	paho3 "github.com/eclipse/paho.mqtt.golang"
 
-	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/standin/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 

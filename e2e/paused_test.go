@@ -10,8 +10,8 @@ import (
 
 	"github.com/mochi-mqtt/server/v2/packets"
 
-	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/internal/standin/broker"
 )
 
 // These tests run the commands that a paused move names, exactly as it names them.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/mochi-mqtt/server/v2/packets"
 
-	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/standin/broker"
 )
 
 const surveyPassword = "s3cret-${of}-the-check"

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/demo/hooks"
 	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/internal/standin/hooks"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testwait"

@@ -21,9 +21,9 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/demo/broker"
-	"github.com/mqedge/mqedge/demo/hooks"
 	"github.com/mqedge/mqedge/discovery/kubernetes/kubetest"
+	"github.com/mqedge/mqedge/internal/standin/broker"
+	"github.com/mqedge/mqedge/internal/standin/hooks"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testcert"
 	"github.com/mqedge/mqedge/internal/test/testmqtt"

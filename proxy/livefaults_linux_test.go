@@ -12,7 +12,7 @@ import (
 	"github.com/mochi-mqtt/server/v2/packets"
 
 	"github.com/mqedge/mqedge/balancer"
-	standin "github.com/mqedge/mqedge/demo/broker" // The tests of this package have their own broker.
+	standin "github.com/mqedge/mqedge/internal/standin/broker" // The tests of this package have their own broker.
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
 	"github.com/mqedge/mqedge/internal/test/testwait"

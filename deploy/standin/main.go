@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/standin/broker"
 )
 
 func main() {

@@ -12,9 +12,9 @@ import (
 	"github.com/mochi-mqtt/server/v2/packets"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/internal/problem"
+	"github.com/mqedge/mqedge/internal/standin/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testport"
 	"github.com/mqedge/mqedge/internal/test/testwait"

@@ -14,8 +14,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/edge/delivery"
+	"github.com/mqedge/mqedge/internal/standin/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testport"
 	"github.com/mqedge/mqedge/internal/test/testwait"

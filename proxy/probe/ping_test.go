@@ -6,7 +6,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/standin/broker"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/probe"
 )

@@ -12,7 +12,7 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/mqedge/mqedge/demo/hooks"
+	"github.com/mqedge/mqedge/internal/standin/hooks"
 )
 
 func main() {

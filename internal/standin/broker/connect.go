@@ -10,7 +10,7 @@ import (
 
 	"github.com/mochi-mqtt/server/v2/packets"
 
-	"github.com/mqedge/mqedge/demo/codec"
+	"github.com/mqedge/mqedge/internal/standin/codec"
 )
 
 // errMalformed is a complete CONNECT that EMQX's parser rejects (emqx_frame.erl).

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/mqedge/mqedge/demo/codec"
+	"github.com/mqedge/mqedge/internal/standin/codec"
 )
 
 // upgrade performs the WebSocket handshake for any path and origin, and returns the stream of MQTT packets. Whatever else arrives gets an

@@ -7,7 +7,7 @@ import (
 
 	"github.com/mochi-mqtt/server/v2/packets"
 
-	"github.com/mqedge/mqedge/demo/codec"
+	"github.com/mqedge/mqedge/internal/standin/codec"
 )
 
 // maxQueued is far above EMQX's mqtt.max_mqueue_len of 1,000. Tests publish as fast as they can, and a subscriber that falls behind on

@@ -3,7 +3,7 @@ package broker
 import (
 	"github.com/mochi-mqtt/server/v2/packets"
 
-	"github.com/mqedge/mqedge/demo/codec"
+	"github.com/mqedge/mqedge/internal/standin/codec"
 )
 
 // receive handles a packet after CONNECT. It returns the message that the packet has published, if any.
