@@ -38,11 +38,11 @@ TEST_JOBS ?= 5
 # Packages start in the order of the arguments, so those that take longest come first. The two that keep most threads busy, proxy/relay
 # and proxy, are far apart.
 LONGEST_UNITS    = ./edge ./exhook ./edge/delivery ./proxy/web ./proxy ./edge/upgrade/container ./proxy/dial ./edge/maintenance ./configs
-LONGEST_PACKAGES = ./e2e ./proxy/relay ./proxy/probe ./demo ./discovery/gossip ./certs/acme ./docs ./admin ./certs $(LONGEST_UNITS) ./cmd/mqedge
+LONGEST_PACKAGES = ./e2e ./proxy/relay ./proxy/probe ./cmd/mqedge/demo ./discovery/gossip ./certs/acme ./docs ./admin ./certs $(LONGEST_UNITS) ./cmd/mqedge
 # The benchmark is a program beside the product, with many small packages to link. `make test-long` tests it.
 PRODUCT_PACKAGES = $$(go list ./... | grep -Ev '/bench(/|$$)')
 # What `make unit` leaves out: the long scenarios, and packages and tests that start other programs or wait for real timers.
-SLOW_PACKAGES    = /(proxy/probe|bench.*|certs|certs/acme|cmd/mqedge|demo.*|discovery/gossip|e2e.*|internal/standin/.*)$$
+SLOW_PACKAGES    = /(proxy/probe|bench.*|certs|certs/acme|cmd/mqedge|cmd/mqedge/demo|discovery/gossip|e2e.*|internal/standin/.*)$$
 SLOW_TESTS       = TestTheDashboard|TestEveryCommandOfTheDocsRuns|TestUnderLoad|$(LONG_TESTS)
 # The tests that run released versions. Building those takes a fifth of the time of all tests, so they are left to `make test-long`.
 COMPAT_TESTS     = TestCompat

@@ -18,7 +18,6 @@ const module = "github.com/mqedge/mqedge/"
 var layers = [][]string{
 	{"e2e", "docs", "deploy"},
 	{"cmd"},
-	{"demo"},
 	{"edge", "admin"},
 	{"configs"},
 	{"exhook"},
@@ -32,8 +31,8 @@ var layers = [][]string{
 
 // onlyFor has the packages that only some others may import, whatever their layer.
 var onlyFor = map[string][]string{
-	"edge":    {"cmd/mqedge", "demo"}, // A component gets options, and never the whole edge.
-	"configs": {"cmd/mqedge", "demo", "edge", "edge/doctor", "edge/extend", "edge/survey", "configs/convert", "configs/haproxy", "configs/nginx", "configs/nodenames"},
+	"edge":    {"cmd/mqedge", "cmd/mqedge/demo"}, // A component gets options, and never the whole edge.
+	"configs": {"cmd/mqedge", "cmd/mqedge/demo", "edge", "edge/doctor", "edge/extend", "edge/survey", "configs/convert", "configs/haproxy", "configs/nginx", "configs/nodenames"},
 }
 
 // forTests has the folders that only tests and their tools use. Their own imports are free, like those of test files.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqedge/mqedge/demo"
+	"github.com/mqedge/mqedge/cmd/mqedge/demo"
 )
 
 func newDemo() *cobra.Command {
