@@ -60,7 +60,7 @@ func TestEveryPackageImportsOnlyWhatItsLayerMay(t *testing.T) {
 
 func TestEachRuleOfTheLayersForbidsSomething(t *testing.T) {
 	for _, pair := range [][2]string{
-		{"proxy/web", "exhook/hook"}, {"bench/load", "proxy/mqtt"}, {"proxy", "bench/mqtt"}, {"admin", "configs"}, {"admin/terminal", "edge"},
+		{"proxy/web", "exhook/hook"}, {"bench/load", "proxy/mqtt"}, {"proxy", "bench/mqtt"}, {"admin", "configs"}, {"cmd/mqedge/terminal", "edge"},
 		{"proxy", "internal/test/must"}, {"unlisted", "proxy"}, {"proxy", "unlisted"},
 	} {
 		if forbidden(pair[0], pair[1]) == "" {

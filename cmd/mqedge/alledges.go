@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/admin/terminal"
+	"github.com/mqedge/mqedge/cmd/mqedge/terminal"
 	"github.com/mqedge/mqedge/internal/numtext"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqedge/mqedge/admin/terminal"
+	"github.com/mqedge/mqedge/cmd/mqedge/terminal"
 )
 
 // takesClientID allows one argument, which stands for --client-id, and sets that flag.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/admin/terminal"
+	"github.com/mqedge/mqedge/cmd/mqedge/terminal"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/doctor"

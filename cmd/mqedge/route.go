@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/admin/terminal"
+	"github.com/mqedge/mqedge/cmd/mqedge/terminal"
 )
 
 func newRoute() *cobra.Command {

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/admin/terminal"
+	"github.com/mqedge/mqedge/cmd/mqedge/terminal"
 )
 
 // minInterval limits how often top contacts mqedge.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/mqedge/mqedge/admin/terminal"
+	"github.com/mqedge/mqedge/cmd/mqedge/terminal"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 	"syscall"
 
 	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/admin/terminal"
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/cmd/mqedge/terminal"
 )
 
 // childConfig is the configuration of the edge that is upgraded. Its argument is the address of a node.
