@@ -14,9 +14,9 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/cmd/mqedge/doctor"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge"
-	"github.com/mqedge/mqedge/edge/doctor"
 )
 
 func newDoctor() *cobra.Command {

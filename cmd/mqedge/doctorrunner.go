@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/mqedge/mqedge/edge/doctor"
+	"github.com/mqedge/mqedge/cmd/mqedge/doctor"
 	"github.com/mqedge/mqedge/edge/systemd"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/admin/admintest"
-	"github.com/mqedge/mqedge/edge/doctor"
+	"github.com/mqedge/mqedge/cmd/mqedge/doctor"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testport"
 )
