@@ -1,4 +1,4 @@
-// Package systemd takes sockets from systemd, reports the state of the service to it, and reads the settings of units.
+// Package systemd takes sockets from systemd, and reports the state of the service to it.
 // Without systemd it does nothing.
 //
 // The protocols are sd_notify(3) and sd_listen_fds(3), implemented by coreos/go-systemd.

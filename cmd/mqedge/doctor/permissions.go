@@ -10,8 +10,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/doctor/systemctl"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/edge/systemd"
 	"github.com/mqedge/mqedge/internal/permission"
 )
 
@@ -42,7 +42,7 @@ func (h *Host) readDenial(f configs.FileUse, next, running *permission.Account) 
 }
 
 // whyDenied returns what keeps an account from using a file in the sandbox of a unit, which may be nil.
-func whyDenied(f configs.FileUse, unit systemd.Unit, account permission.Account) (reasons, commands []string) {
+func whyDenied(f configs.FileUse, unit systemctl.Unit, account permission.Account) (reasons, commands []string) {
 	if unit.Substitutes(f.Path) || isLeftToSystemd(f.Path, unit, account) {
 		return nil, nil
 	}
@@ -71,7 +71,7 @@ func whyDenied(f configs.FileUse, unit systemd.Unit, account permission.Account)
 }
 
 // neededRight returns the file or directory whose permissions decide about a use.
-func neededRight(f configs.FileUse, unit systemd.Unit) (path string, right permission.Right) {
+func neededRight(f configs.FileUse, unit systemctl.Unit) (path string, right permission.Right) {
 	const create = permission.Write | permission.Search
 	startsAnew := f.Use == configs.Appends && unit.IsPrivateTmp(f.Path)
 	switch {
@@ -93,7 +93,7 @@ func neededRight(f configs.FileUse, unit systemd.Unit) (path string, right permi
 
 // isLeftToSystemd reports whether the path is in a directory that the next start gives to the account, with all its content. systemd does
 // that unless the account already owns the directory.
-func isLeftToSystemd(path string, unit systemd.Unit, account permission.Account) bool {
+func isLeftToSystemd(path string, unit systemctl.Unit, account permission.Account) bool {
 	dir := unit.OwnDirectory(path)
 	if dir == "" {
 		return false
@@ -102,7 +102,7 @@ func isLeftToSystemd(path string, unit systemd.Unit, account permission.Account)
 	return err != nil || int(info.Sys().(*syscall.Stat_t).Uid) != account.UID
 }
 
-func usualDirectory(f configs.FileUse, right permission.Right, unit systemd.Unit) string {
+func usualDirectory(f configs.FileUse, right permission.Right, unit systemctl.Unit) string {
 	switch {
 	case right == permission.Read:
 		return "/etc/mqedge"

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/doctor/systemctl"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/edge/systemd"
 	"github.com/mqedge/mqedge/internal/permission"
 )
 
@@ -19,7 +19,7 @@ const (
 
 // Runner is what runs the configuration file on this host, which may have both an edge and an agent.
 type Runner struct {
-	Unit   systemd.Unit   // It is nil if no service has the file.
+	Unit   systemctl.Unit // It is nil if no service has the file.
 	PID    int            // It is 0 if no process runs the file.
 	Others map[int]string // The services of mqedge that run other files, by their main process.
 	Err    error          // Why the service or its user is not known.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqedge/mqedge/edge/systemd"
+	"github.com/mqedge/mqedge/cmd/mqedge/doctor/systemctl"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
@@ -22,7 +22,7 @@ func TestAnAgentIsNotMistakenForTheEdgeBesideIt(t *testing.T) {
 		Sockets:   []Socket{{Local: netip.MustParseAddrPort(admin), Listen: true, PID: edgePID}},
 		Binds:     map[string]error{admin: syscall.EADDRINUSE},
 	}
-	agent := systemd.Unit{"Id": "mqedge-agent.service", "LimitNOFILE": "1024"}
+	agent := systemctl.Unit{"Id": "mqedge-agent.service", "LimitNOFILE": "1024"}
 	ReadRunner(h, Runner{Unit: agent, Others: map[int]string{edgePID: "mqedge"}}, file)
 	report := Examine(parse(t, text), h).Text(0)
 	for _, want := range []string{"in use by the service mqedge,", "only 1,024 open files", "mqedge-agent.service.d/doctor-files.conf"} {

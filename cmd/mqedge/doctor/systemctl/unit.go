@@ -1,4 +1,5 @@
-package systemd
+// Package systemctl reads the settings of systemd units, and says which files their sandbox lets a service read and write.
+package systemctl
 
 import (
 	"context"
