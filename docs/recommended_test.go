@@ -9,7 +9,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"github.com/mqedge/mqedge/configs/starter"
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
@@ -81,7 +81,7 @@ func TestTheREADMEShowsWhatItsCommandWrites(t *testing.T) {
 
 func TestEveryRecommendedStateFileIsInTheStateDirectory(t *testing.T) {
 	path := regexp.MustCompile(`state_file: "?(\S+)`)
-	for _, pattern := range []string{"../configs/examples/*.yaml", "../configs/starter/*.tmpl", "../deploy/packages/*.yaml", "*/*.md"} {
+	for _, pattern := range []string{"../configs/examples/*.yaml", "../cmd/mqedge/starter/*.tmpl", "../deploy/packages/*.yaml", "*/*.md"} {
 		for _, file := range glob(t, pattern) {
 			for _, found := range path.FindAllStringSubmatch(read(t, file), -1) {
 				if !strings.HasPrefix(found[1], "${STATE_DIRECTORY:-.}/") {

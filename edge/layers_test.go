@@ -32,7 +32,7 @@ var layers = [][]string{
 // onlyFor has the packages that only some others may import, whatever their layer.
 var onlyFor = map[string][]string{
 	"edge":    {"cmd/mqedge", "cmd/mqedge/demo"}, // A component gets options, and never the whole edge.
-	"configs": {"cmd/mqedge", "cmd/mqedge/demo", "edge", "cmd/mqedge/doctor", "edge/extend", "edge/survey", "configs/convert", "configs/haproxy", "configs/nginx", "configs/nodenames"},
+	"configs": {"cmd/mqedge", "cmd/mqedge/demo", "edge", "cmd/mqedge/doctor", "cmd/mqedge/extend", "cmd/mqedge/survey", "configs/convert", "configs/haproxy", "configs/nginx", "cmd/mqedge/nodenames"},
 }
 
 // forTests has the folders that only tests and their tools use. Their own imports are free, like those of test files.

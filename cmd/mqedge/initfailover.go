@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/mqedge/mqedge/configs/starter"
-	"github.com/mqedge/mqedge/edge/survey"
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
+	"github.com/mqedge/mqedge/cmd/mqedge/survey"
 )
 
 const needsDeliveryCheck = "it needs a working delivery check between several nodes"

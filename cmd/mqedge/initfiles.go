@@ -6,7 +6,7 @@ import (
 	"net"
 	"os"
 
-	"github.com/mqedge/mqedge/configs/starter"
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 )
 
 // The files that init creates.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqedge/mqedge/configs/nodenames"
-	"github.com/mqedge/mqedge/configs/starter"
-	"github.com/mqedge/mqedge/edge/extend"
-	"github.com/mqedge/mqedge/edge/survey"
+	"github.com/mqedge/mqedge/cmd/mqedge/extend"
+	"github.com/mqedge/mqedge/cmd/mqedge/nodenames"
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
+	"github.com/mqedge/mqedge/cmd/mqedge/survey"
 )
 
 // initFrom is a run of init --from.

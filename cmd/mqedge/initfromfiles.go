@@ -6,8 +6,8 @@ import (
 	"os"
 	"syscall"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/extend"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/edge/extend"
 )
 
 // additions is the result of init --from.

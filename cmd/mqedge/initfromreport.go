@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqedge/mqedge/edge/extend"
+	"github.com/mqedge/mqedge/cmd/mqedge/extend"
 )
 
 // installedAgentFile is the file that the unit mqedge-agent reads.

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/starter"
 )
 
 const startAgent = "  mqedge run " + agentFile + "    # or, with the files in /etc/mqedge: systemctl enable --now mqedge-agent"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqedge/mqedge/configs/starter"
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 )
 
 // adviseExHook says how to connect EMQX to the hooks that these files serve.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqedge/mqedge/edge/survey"
+	"github.com/mqedge/mqedge/cmd/mqedge/survey"
 )
 
 // loginFlags are the flags with which init and import log in at the brokers.

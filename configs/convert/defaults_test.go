@@ -18,8 +18,10 @@ import (
 func TestGeneratedSectionsStartFromTheirDefaults(t *testing.T) {
 	sections := map[string]bool{}
 	addSections(sections, reflect.TypeFor[configs.Config]())
-	files, err := filepath.Glob("../*/*.go")
-	must.Succeed(t, err)
+	var files []string
+	for _, dir := range []string{"../*", "../../cmd/mqedge/nodenames", "../../cmd/mqedge/starter"} {
+		files = append(files, must.Value(filepath.Glob(dir+"/*.go"))(t)...)
+	}
 	positions := token.NewFileSet()
 	for _, file := range files {
 		if strings.HasSuffix(file, "_test.go") {

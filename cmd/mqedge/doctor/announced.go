@@ -8,9 +8,9 @@ import (
 	"net/netip"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/cmd/mqedge/survey"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/discovery/announce"
-	"github.com/mqedge/mqedge/edge/survey"
 )
 
 // announcedPorts checks which programs listen at the announced endpoints: it may be another one than intended.

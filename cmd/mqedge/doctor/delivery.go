@@ -8,9 +8,9 @@ import (
 	"sync"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/cmd/mqedge/survey"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/delivery"
-	"github.com/mqedge/mqedge/edge/survey"
 	"github.com/mqedge/mqedge/internal/numtext"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/edge/survey"
+	"github.com/mqedge/mqedge/cmd/mqedge/survey"
 	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/proxy/probe"
 )

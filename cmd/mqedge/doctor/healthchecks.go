@@ -6,9 +6,9 @@ import (
 	"log/slog"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/cmd/mqedge/survey"
 	"github.com/mqedge/mqedge/configs"
 	health "github.com/mqedge/mqedge/edge/endpoints"
-	"github.com/mqedge/mqedge/edge/survey"
 	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/proxy/dial"
 )

@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
+	"github.com/mqedge/mqedge/cmd/mqedge/yamledit"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/starter"
-	"github.com/mqedge/mqedge/internal/yamledit"
 )
 
 // thisHost stands for the host of all loopback addresses.

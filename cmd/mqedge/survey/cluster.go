@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/starter"
 )
 
 // cluster is the brokers of one upstream, which may turn out to be independent. It decides on the delivery check and on live moves, for all

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/starter"
 )
 
 // AddDiscovery lets the upstreams also use the endpoints that agents or Docker labels announce, and plans the files of the agents.

@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
+	"github.com/mqedge/mqedge/cmd/mqedge/survey"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/starter"
-	"github.com/mqedge/mqedge/edge/survey"
 )
 
 // AddSettings adds the node names, the login, fast failover and the live moves that a survey recommends. Call it first, because the agents'

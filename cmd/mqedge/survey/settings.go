@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/starter"
 )
 
 // Settings are the recommended keys of an upstream.

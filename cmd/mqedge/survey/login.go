@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/starter"
 )
 
 // suggestedLogin is the login that comments and ACL rules show if the operator has given none.

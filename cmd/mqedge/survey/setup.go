@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/starter"
 )
 
 // CompleteSetup changes the setup of a new file to what works with its nodes, which have these addresses. The ports are from [AskNodes], and

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/starter"
 )
 
 // HookBind returns the address that EMQX is to call.

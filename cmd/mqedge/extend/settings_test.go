@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
+	"github.com/mqedge/mqedge/cmd/mqedge/survey"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/starter"
-	"github.com/mqedge/mqedge/edge/survey"
 )
 
 func TestDurableSessionsGetOnlyMoveLive(t *testing.T) {

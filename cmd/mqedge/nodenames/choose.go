@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/starter"
 )
 
 // nameNodes gives each node the first name that it can have: that in the configuration, EMQX's, that of a server, or a generated one.

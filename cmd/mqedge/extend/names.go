@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
+	"github.com/mqedge/mqedge/cmd/mqedge/survey"
+	"github.com/mqedge/mqedge/cmd/mqedge/yamledit"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/starter"
-	"github.com/mqedge/mqedge/edge/survey"
-	"github.com/mqedge/mqedge/internal/yamledit"
 )
 
 // LacksNames reports whether a listed broker has no node, or lacks the name under which EMQX calls its hooks.

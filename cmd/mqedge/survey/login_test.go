@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/configs/starter"
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 )
 
 func TestACLRulesHaveTheFormThatEveryEMQXAccepts(t *testing.T) {

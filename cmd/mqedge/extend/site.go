@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
+	"github.com/mqedge/mqedge/cmd/mqedge/survey"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/starter"
-	"github.com/mqedge/mqedge/edge/survey"
 )
 
 // Site is a configuration, together with the files that init has written beside it for agents and sidecars. Its methods only plan changes.

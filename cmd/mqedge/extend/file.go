@@ -8,10 +8,10 @@ import (
 
 	"github.com/rogpeppe/go-internal/diff"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
+	"github.com/mqedge/mqedge/cmd/mqedge/yamledit"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/starter"
 	"github.com/mqedge/mqedge/internal/textfile"
-	"github.com/mqedge/mqedge/internal/yamledit"
 )
 
 // CopySuffix follows the name of a file in that of its extended copy. The copy is beside it, so that relative paths keep their meaning.
