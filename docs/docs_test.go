@@ -11,9 +11,9 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/nginx"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/convert"
-	"github.com/mqedge/mqedge/configs/nginx"
 )
 
 // wholeConfig marks the next block as a complete configuration file.

@@ -18,7 +18,7 @@ import (
 
 const (
 	migrationGuide  = "../docs/start/migrate.md"
-	guideNginxFile  = "../configs/nginx/testdata/tcpstream.conf"
+	guideNginxFile  = "../cmd/mqedge/importer/nginx/testdata/tcpstream.conf"
 	journeyPassword = "open-sesame"
 )
 

@@ -32,12 +32,12 @@ var layers = [][]string{
 // onlyFor has the packages that only some others may import, whatever their layer.
 var onlyFor = map[string][]string{
 	"edge":    {"cmd/mqedge", "cmd/mqedge/demo"}, // A component gets options, and never the whole edge.
-	"configs": {"cmd/mqedge", "cmd/mqedge/demo", "edge", "cmd/mqedge/doctor", "cmd/mqedge/extend", "cmd/mqedge/survey", "configs/convert", "configs/haproxy", "configs/nginx", "cmd/mqedge/nodenames"},
+	"configs": {"cmd/mqedge", "cmd/mqedge/demo", "edge", "cmd/mqedge/doctor", "cmd/mqedge/extend", "cmd/mqedge/survey", "cmd/mqedge/importer/convert", "cmd/mqedge/importer/haproxy", "cmd/mqedge/importer/nginx", "cmd/mqedge/nodenames"},
 }
 
 // forTests has the folders that only tests and their tools use. Their own imports are free, like those of test files.
 var forTests = []string{
-	"admin/admintest", "certs/acme/pebble", "configs/golden", "discovery/kubernetes/kubetest", "e2e", "edge/upgrade/upgradetest", "internal/test",
+	"admin/admintest", "certs/acme/pebble", "cmd/mqedge/importer/golden", "discovery/kubernetes/kubetest", "e2e", "edge/upgrade/upgradetest", "internal/test",
 }
 
 func TestEveryPackageImportsOnlyWhatItsLayerMay(t *testing.T) {

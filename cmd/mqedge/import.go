@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/haproxy"
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/nginx"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/convert"
-	"github.com/mqedge/mqedge/configs/haproxy"
-	"github.com/mqedge/mqedge/configs/nginx"
 )
 
 const importNotes = `Each line that needs your decision gets a note on stderr:

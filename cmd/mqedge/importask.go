@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/cmd/mqedge/survey"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/convert"
 )
 
 const importAsking = `The import contacts nothing, unless you add --ask. Then it probes the endpoints of

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 	"github.com/mqedge/mqedge/cmd/mqedge/nodenames"
 	"github.com/mqedge/mqedge/cmd/mqedge/survey"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/convert"
 )
 
 var errNotAPort = errors.New("not a port")

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/convert"
 )
 
 // Brokers has what the endpoints of each asked upstream have shown, by [surveyKey].

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/configs/convert"
 )
 
 // SayFunc prints a line for the user.

@@ -1,0 +1,143 @@
+// Package golden has helpers for the tests of importers: a directory with the files that configurations name, expected results, and properties
+// of every result.
+package golden
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/test/must"
+)
+
+// Folder returns a directory with the files of testdata and, in certs, those that they name: ca.pem and crl.pem, cert.pem with key.pem for RSA,
+// ecdsa.pem with ecdsa.key. The length of its path is constant, because line breaks in results depend on it.
+func Folder(t testing.TB) string {
+	t.Helper()
+	dir := t.TempDir()
+	dir = filepath.Join(dir, strings.Repeat("d", max(1, 90-len(dir))))
+	must.Succeed(t, os.CopyFS(dir, os.DirFS("testdata")))
+	authority, err := ca.New()
+	must.Succeed(t, err)
+	crl, err := authority.CRL()
+	must.Succeed(t, err)
+	files := map[string][]byte{"ca.pem": authority.PEM(), "crl.pem": crl}
+	for name, leaf := range map[string]ca.Leaf{
+		"cert.pem key.pem":    {CommonName: "edge.example", DNSNames: []string{"edge.example"}, RSA: true, Client: true}, // Upstreams name it too.
+		"ecdsa.pem ecdsa.key": {CommonName: "edge.example", DNSNames: []string{"edge.example"}},
+	} {
+		cert, key, _ := strings.Cut(name, " ")
+		files[cert], files[key], err = authority.Issue(leaf)
+		must.Succeed(t, err)
+	}
+	must.Succeed(t, os.Mkdir(filepath.Join(dir, "certs"), 0o755))
+	for name, data := range files {
+		must.Succeed(t, os.WriteFile(filepath.Join(dir, "certs", name), data, 0o600))
+	}
+	return dir
+}
+
+// Compare compares a result with the files want.yaml and want.txt, in which DIR stands for dir, or writes them if update is true. The
+// printed result must be equal to the one that mqedge would use. elsewhere is where the certificates of dir are in the result, if not "".
+func Compare(t *testing.T, dir, want string, result *convert.Result, elsewhere string, update bool) {
+	t.Helper()
+	var lines strings.Builder
+	for _, line := range result.Messages(true) {
+		lines.WriteString(line + "\n")
+	}
+	for _, p := range result.Problems {
+		lines.WriteString("mqedge check: " + p.String() + "\n")
+	}
+	lines.WriteString(convert.PortTable(result.Ports))
+	for end, got := range map[string]string{".yaml": string(result.YAML), ".txt": lines.String()} {
+		got = strings.ReplaceAll(got, dir, "DIR")
+		if update {
+			must.Succeed(t, os.WriteFile(want+end, []byte(got), 0o644))
+		}
+		expected, err := os.ReadFile(want + end)
+		must.Succeed(t, err)
+		if got != string(expected) {
+			t.Errorf("%s: got\n%s\nwant\n%s", filepath.Base(want+end), got, expected)
+		}
+	}
+	if result.YAML == nil {
+		return
+	}
+	here := string(result.YAML)
+	if elsewhere != "" {
+		here = strings.ReplaceAll(here, elsewhere, filepath.Join(dir, "certs"))
+	}
+	cfg, problems := configs.Parse(filepath.Join(dir, "mqedge.yaml"), []byte(here))
+	must.Succeed(t, problems.Err())
+	uncomment := strings.NewReplacer("  #health:", "  health:", "  #active:", "  active:", "  #delivery:", "  delivery:", "  #move:", "  move:", "  #live_move:", "  live_move:")
+	_, problems = configs.Parse(filepath.Join(dir, "mqedge.yaml"), []byte(uncomment.Replace(here)))
+	must.Succeed(t, problems.Err())
+	if here == string(result.YAML) && !reflect.DeepEqual(*cfg, result.Config) {
+		t.Errorf("what is printed is\n%s\nand not\n%s", cfg.YAML(), result.Config.YAML())
+	}
+}
+
+// Sound checks properties of any result: an error and a note have their place on one line, and mqedge only refuses the result because of
+// missing files.
+func Sound(t *testing.T, file string, result *convert.Result, err error) {
+	t.Helper()
+	if err != nil {
+		if !strings.HasPrefix(err.Error(), file) || strings.ContainsAny(err.Error(), "\r\n") {
+			t.Errorf("an error without a place, or of several lines: %v", err)
+		}
+		return
+	}
+	for _, note := range result.Notes {
+		if note.Line < 1 || note.Text == "" || strings.ContainsAny(note.String(), "\r\n\x1b") {
+			t.Errorf("a bad note: %q", note)
+		}
+	}
+	for _, p := range result.Problems {
+		if !p.Warning && !strings.Contains(p.Path, "_file") {
+			t.Errorf("mqedge would refuse it: %s\n%s", p, result.YAML)
+		}
+	}
+}
+
+// Protocols compares the protocols of three listeners, on the ports 8083, 7777 and 8883, with the effect of --protocol.
+func Protocols(t *testing.T, importWith func(protocol string) (*convert.Result, error)) {
+	t.Helper()
+	for protocol, want := range map[string]string{"mqtt": "mqtt mqtt tcp", "tcp": "tcp tcp tcp", "": "mqtt_ws tcp tcp"} {
+		result, err := importWith(protocol)
+		must.Succeed(t, err)
+		byPort := map[string]string{}
+		for _, l := range result.Config.Listeners {
+			byPort[l.Bind[0]] = l.Protocol
+		}
+		if got := byPort["0.0.0.0:8083"] + " " + byPort["0.0.0.0:7777"] + " " + byPort["0.0.0.0:8883"]; got != want {
+			t.Errorf("with %q they are %s, want %s", protocol, got, want)
+		}
+	}
+}
+
+// Ports compares how the ports of a result are served, such as "1883 as before; 8883 differently without maxsslrate". A note that is
+// printed by default must contain the remedy.
+func Ports(t *testing.T, result *convert.Result, want, remedy string) {
+	t.Helper()
+	var rows []string
+	for _, port := range result.Ports {
+		row := []string{fmt.Sprint(port.Number, " ", port.Served)}
+		for _, note := range port.Notes {
+			_, topic, _ := strings.Cut(note, ": ")
+			row = append(row, topic)
+		}
+		rows = append(rows, strings.Join(row, " "))
+	}
+	if got := strings.Join(rows, "; "); got != want {
+		t.Errorf("the table says %q, want %q", got, want)
+	}
+	if notes := strings.Join(result.Messages(false), "\n"); !strings.Contains(notes, remedy) {
+		t.Errorf("no note names %s:\n%s", remedy, notes)
+	}
+}

@@ -1,0 +1,189 @@
+package haproxy
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+)
+
+// risk records why a line makes every listener looser in whose scope it is. [importer.audit] reports it for each of them.
+func (l *line) risk(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(l.risks, text) {
+		l.risks = append(l.risks, text)
+	}
+}
+
+// classify looks up each line of a section in the table, and records its risks and notes.
+func (im *importer) classify(s *section) {
+	scope := s.kind
+	switch s.kind {
+	case "defaults", "frontend", "backend", "listen":
+		scope = "proxy"
+	case "global", "resolvers":
+	default:
+		return
+	}
+	for _, l := range slices.Concat(s.lines, s.conditional) {
+		words := l.words
+		if (words[0] == "no" || words[0] == "default") && len(words) > 1 && !l.begins("no", "log") {
+			words = words[1:]
+		}
+		k, length := im.keywords.find(scope, words)
+		if len(words) == len(l.words) || k.class == risky && length == 0 { // A keyword that is turned off needs no note.
+			l.apply(k, "")
+		}
+		l.checkArguments(k, words[length:])
+		if kind, parameters := l.parameters(); kind != "" {
+			for _, p := range im.keywords.parameters(kind, parameters) {
+				l.applyParameter(p, "")
+			}
+		}
+		if l.conditional && k.class == guard {
+			l.risk("the importer cannot evaluate the .if around this line, so the line is skipped, and clients that it refuses are served")
+		}
+		for _, name := range l.unset {
+			const text = "the variable %s is not set, so it is empty: run the import with HAProxy's environment"
+			if k.class == guard || words[0] == "bind" {
+				l.risk(text, convert.Quote(name))
+			} else {
+				im.note(l, text, convert.Quote(name))
+			}
+		}
+	}
+}
+
+// apply records the risk or the note of a keyword.
+func (l *line) apply(k keyword, prefix string) {
+	switch {
+	case k.class == risky:
+		l.risk("%s%s", prefix, k.note)
+	case k.class == missed && l.arg(slices.Index(l.words, k.name)+1) == "0": // It turns the limit off.
+	case k.note != "":
+		k.note = prefix + k.note
+		l.remarks = append(l.remarks, k)
+	}
+}
+
+func (l *line) applyParameter(p parameter, prefix string) {
+	l.apply(p.keyword, prefix+p.String()+": ")
+	switch {
+	case p.incomplete:
+		l.risk("%s%s has no value: correct the line", prefix, p)
+	case p.name == "verify" && !slices.Contains([]string{"none", "optional", "required"}, p.value):
+		l.risk("%s%s is invalid, so certificates may not be verified: correct the line", prefix, p)
+	}
+}
+
+// checkArguments finds words that HAProxy would not accept, such as a condition without its if, or a rule that lost its line break.
+func (l *line) checkArguments(k keyword, args []string) {
+	if l.isRule() {
+		var condition []string
+		if args, condition = cutCondition(args); len(condition) == 1 {
+			l.risk("%s has no condition: correct the line", condition[0])
+		}
+	}
+	if len(args) > k.args {
+		l.risk("%s is not expected here and is skipped, so a rule may be lost: correct the line",
+			convert.Quote(strings.Join(args[k.args:], " ")))
+	}
+	if l.begins("acl") && len(args) < 2 {
+		l.risk("the ACL has no test: correct the line")
+	}
+}
+
+func (l *line) isRule() bool {
+	return slices.Contains([]string{"tcp-request", "tcp-response", "http-request", "http-response", "http-after-response", "use_backend", "redirect"}, l.words[0])
+}
+
+// cutCondition splits the words of a rule before if or unless.
+func cutCondition(words []string) (args, condition []string) {
+	if start := slices.IndexFunc(words, func(w string) bool { return w == "if" || w == "unless" }); start >= 0 {
+		return words[:start], words[start:]
+	}
+	return words, nil
+}
+
+// parameters returns the parameters of a line and their scope in the table, or "" if the keyword has none.
+func (l *line) parameters() (scope string, words []string) {
+	switch l.words[0] {
+	case "bind":
+		return "bind", l.from(2)
+	case "ssl-default-bind-options":
+		return "bind", l.from(1)
+	case "server":
+		return "server", l.from(3)
+	case "server-template":
+		return "server", l.from(4)
+	case "default-server":
+		return "server", l.from(1)
+	}
+	return "", nil
+}
+
+// scope returns the sections that affect the clients of a frontend, apart from global.
+func (im *importer) scope(f *section) []*section {
+	var all []*section
+	for _, s := range append([]*section{f}, im.backendsOf(f)...) {
+		for ; s != nil; s = s.defaults {
+			all = append(append(all, s), im.resolversOf(s)...)
+		}
+	}
+	return all
+}
+
+func (im *importer) resolversOf(s *section) []*section {
+	var all []*section
+	for _, l := range s.lines {
+		if i := slices.Index(l.words, "resolvers"); i > 0 && im.resolvers[l.arg(i+1)] != nil && !slices.Contains(all, im.resolvers[l.arg(i+1)]) {
+			all = append(all, im.resolvers[l.arg(i+1)])
+		}
+	}
+	return all
+}
+
+// audit reports the risks of all lines in the sections.
+func (im *importer) audit(sections ...*section) {
+	for _, s := range sections {
+		for _, l := range slices.Concat([]*line{s.head}, s.lines, s.conditional) {
+			for _, text := range l.risks {
+				im.looser(l, "%s", text)
+			}
+		}
+	}
+}
+
+// remarks adds the notes that the table has for the lines of a section, or one for the section if it is not imported.
+func (im *importer) remarks(s *section) {
+	switch {
+	case s.skipped:
+	case s.kind == "peers":
+		im.Detail(s.head.place(), peersDetail)
+	case sectionNotes()[s.kind] != "":
+		im.note(s.head, "%s", sectionNotes()[s.kind])
+	case s.kind == "backend" && !im.reached[s]:
+		im.Detail(s.head.place(), "left out, because no imported frontend uses %s", convert.Quote(s.name))
+	case s.kind == "resolvers" && !im.reached[s]:
+		im.note(s.head, "skipped, so the system's resolver looks up the endpoints' names; if it cannot resolve one, add dns: {name: "+
+			"…, port: …, resolver: …} to the upstream")
+	default:
+		for _, l := range s.lines {
+			for _, k := range l.remarks {
+				switch k.class {
+				case limiting:
+					im.stricter(l, "%s", k.note)
+				case missed:
+					im.lost(l, k.name, "%s", k.note)
+				case automatic:
+					im.Detail(l.place(), "%s", k.note)
+				default:
+					im.note(l, "%s", k.note)
+				}
+			}
+		}
+	}
+	if s.kind == "defaults" { // It may have no frontend, and its risks must not go unmentioned.
+		im.Server(func() { im.audit(s) })
+	}
+}

@@ -1,0 +1,81 @@
+package haproxy
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+	"github.com/mqedge/mqedge/configs"
+)
+
+// sharesWithCalls reports whether a frontend has backends both for gRPC and for other requests, and mqedge can serve both.
+func (im *importer) sharesWithCalls(f *section) bool {
+	if !im.readsHTTP(f) {
+		return false
+	}
+	all := im.reachable(f)
+	if !slices.ContainsFunc(all, im.http2) || slices.ContainsFunc(append(all, f), (*section).rewrites) {
+		return false
+	}
+	calls, web := im.firstBackends(f)
+	return calls != nil && web != nil
+}
+
+// firstBackends returns the first backend with servers for gRPC, and the first for other requests. Either may be nil.
+func (im *importer) firstBackends(f *section) (calls, web *section) {
+	for _, b := range slices.Backward(im.reachable(f)) {
+		switch {
+		case !im.hasServers(b):
+		case im.http2(b):
+			calls = b
+		default:
+			web = b
+		}
+	}
+	return calls, web
+}
+
+// fillShared is [importer.fill] for a frontend that shares its address with gRPC. It reads the rules once for calls and once for other
+// requests, and each reading refuses the backends of the other.
+func (im *importer) fillShared(d listenerDraft, l *configs.Listener) (why string) {
+	callBackend, webBackend := im.firstBackends(d.frontend)
+	calls, forCalls := *l, d
+	forCalls.comments = maps.Clone(d.comments)
+	if why := im.fill(forCalls, callBackend, anyCalls, &calls); why != "" {
+		return why
+	}
+	if why := im.fill(d, webBackend, requests, l); why != "" {
+		return why
+	}
+	sameLists := slices.Equal(l.Allow, calls.Allow) && slices.Equal(l.Deny, calls.Deny)
+	switch {
+	case !sameListenerRules(l, &calls), !sameLists && l.AllowFile != "":
+		im.looser(d.bind.from, "the limits, address files or trusted peers of gRPC calls differ from those of other requests, and a "+
+			"listener has only one set, so calls get those of the other requests: give gRPC its own address")
+	case !sameLists:
+		moveListsToRoute(l)
+		moveListsToRoute(&calls)
+	}
+	convert.AddCalls(l, &calls)
+	im.stricter(d.frontend.head, "%s", convert.SharedWithCalls)
+	return ""
+}
+
+// sameListenerRules reports whether two listeners agree on the rules that routes cannot have.
+func sameListenerRules(a, b *configs.Listener) bool {
+	sameFiles := a.AllowFile == b.AllowFile && a.DenyFile == b.DenyFile
+	sameLimits := a.MaxConnectionsPerIP == b.MaxConnectionsPerIP && slices.Equal(a.Unlimited, b.Unlimited)
+	sameTrust := reflect.DeepEqual(a.ProxyProtocol, b.ProxyProtocol) && slices.Equal(a.WebSocket.TrustForwarded, b.WebSocket.TrustForwarded)
+	return sameFiles && sameLimits && sameTrust
+}
+
+// moveListsToRoute replaces allow and deny with a first route that refuses the same clients.
+func moveListsToRoute(l *configs.Listener) {
+	if refused := allowedBy(l).Not(); !refused.Empty() {
+		first := refusal()[0].Route
+		first.Source = refused.Prefixes()
+		l.Routes = slices.Insert(l.Routes, 0, first)
+	}
+	l.Allow, l.Deny = nil, nil
+}

@@ -1,0 +1,153 @@
+package haproxy
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+	"github.com/mqedge/mqedge/configs"
+)
+
+// stream collects the properties from which the protocol of a frontend is guessed.
+func (im *importer) stream(f, b *section, l *configs.Listener) convert.Stream {
+	backends := []*section{b}
+	if !f.http() && f.head != nil {
+		backends = im.reachable(f)
+	}
+	st := rulesOf(f)
+	st.Said, st.Names, st.HTTP = im.protocol, []string{f.name}, f.http() || b.http()
+	for _, b := range backends {
+		of := im.evidenceOf(b)
+		st.Behind, st.Names, st.TLSBehind = append(st.Behind, of.Behind...), append(st.Names, of.Names...), st.TLSBehind || of.TLSBehind
+		st.Passed, st.WebSocket, st.MQTT = st.Passed || of.Passed, st.WebSocket || of.WebSocket, st.MQTT || of.MQTT
+		st.OnlyMQTT, st.MQTTPath = st.OnlyMQTT || of.OnlyMQTT, st.MQTTPath || of.MQTTPath
+	}
+	if l != nil {
+		st.TLS, st.Front = l.TLS != nil, convert.Ports(l.Bind)
+		return st
+	}
+	for _, line := range f.own("bind") {
+		addresses, _ := bindAddresses(line.arg(1))
+		st.Front, st.TLS = append(st.Front, convert.Ports(addresses)...), st.TLS || slices.Contains(line.from(2), "ssl")
+	}
+	return st
+}
+
+// evidenceOf returns what a backend says about the protocol.
+func (im *importer) evidenceOf(b *section) convert.Stream {
+	if known, is := im.evidence[b]; is {
+		return known
+	}
+	st := rulesOf(b)
+	st.MQTTPath = st.MQTTPath || im.mqttPath[b]
+	var addresses []string
+	for _, s := range b.own("server") {
+		if address, ok := serverAddress(s.arg(2), 0); ok {
+			addresses = append(addresses, address)
+			if host := address[:strings.LastIndexByte(address, ':')]; strings.Trim(host, "0123456789.") != "" {
+				st.Names = append(st.Names, host)
+			}
+		}
+		st.TLSBehind = st.TLSBehind || slices.Contains(s.from(3), "ssl")
+	}
+	for _, s := range b.own("server-template") {
+		st.Names, st.TLSBehind = append(st.Names, s.arg(3)), st.TLSBehind || slices.Contains(s.from(4), "ssl")
+		if address, ok := convert.Address(s.arg(3)); ok {
+			addresses = append(addresses, address)
+		}
+	}
+	for _, d := range b.under("default-server") {
+		st.TLSBehind = st.TLSBehind || slices.Contains(d.words, "ssl")
+	}
+	st.Behind, st.Names = convert.Ports(addresses), append(st.Names, b.name)
+	slices.Sort(st.Behind)
+	st.Behind = slices.Compact(st.Behind) // since every listener that leads here looks at them
+	im.evidence[b] = st
+	return st
+}
+
+// rulesOf returns what the rules of a section say about the protocol.
+func rulesOf(s *section) convert.Stream {
+	st := convert.Stream{
+		Passed: s.evaluates("req.ssl_sni", "req_ssl_sni", "req.ssl_hello_type", "req_ssl_hello_type", "req.ssl_ver", "req_ssl_ver", "req.ssl_alpn",
+			"req.ssl_ec_ext", "req.ssl_st_ext"),
+		MQTT: s.evaluates("mqtt_is_valid", "mqtt_field_value"),
+	}
+	for _, l := range s.lines {
+		st.OnlyMQTT = st.OnlyMQTT || st.MQTT && l.isRule() && l.decides() && s.dependsOn(l, "mqtt_is_valid", "mqtt_field_value")
+		for _, test := range l.tests() {
+			fetch, _, _ := strings.Cut(strings.TrimPrefix(strings.ToLower(test[0]), "req."), ",")
+			for i, pattern := range test[1:] {
+				switch {
+				case test[i] == "-f":
+				case strings.HasPrefix(fetch, "hdr") && strings.HasSuffix(fetch, "(upgrade)"):
+					st.WebSocket = st.WebSocket || strings.EqualFold(pattern, "websocket")
+				case strings.HasPrefix(fetch, "path") || strings.HasPrefix(fetch, "url") && !strings.HasPrefix(fetch, "url_param"):
+					st.MQTTPath = st.MQTTPath || convert.MQTTPath(pattern)
+				}
+			}
+		}
+	}
+	return st
+}
+
+// decides reports whether a rule accepts, refuses or routes clients.
+func (l *line) decides() bool {
+	return l.begins("use_backend") || slices.Contains([]string{"accept", "reject", "silent-drop"}, l.arg(2))
+}
+
+// dependsOn reports whether a rule uses one of these fetches or converters, itself or in an ACL of the section.
+func (s *section) dependsOn(rule *line, names ...string) bool {
+	lines := []*line{rule}
+	_, condition := cutCondition(rule.words)
+	for _, word := range condition {
+		lines = append(lines, s.own("acl", strings.TrimLeft(word, "!"))...)
+	}
+	return slices.ContainsFunc(lines, func(l *line) bool {
+		return slices.ContainsFunc(l.samples(), func(name string) bool { return slices.Contains(names, name) })
+	})
+}
+
+// unclear returns the backends of a frontend for HTTP that may be brokers, but are imported as web applications.
+func (im *importer) unclear(f *section) []*section {
+	return slices.DeleteFunc(im.reachable(f), func(b *section) bool { return im.webSocket(b) || !im.stream(&section{}, b, nil).Broker() })
+}
+
+// separatesMQTT reports whether a frontend has one backend for MQTT and another one for other clients.
+func (im *importer) separatesMQTT(f *section) bool {
+	return len(im.reachable(f)) > 1 && slices.ContainsFunc(f.own("use_backend"), func(l *line) bool { return f.dependsOn(l, "mqtt_is_valid") })
+}
+
+func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKind, comments map[string]string) {
+	switch calls {
+	case anyCalls:
+		l.Protocol = "grpc"
+		if l.TLS != nil {
+			l.TLS.ALPN = nil // mqedge always offers h2
+		}
+		return
+	case requests:
+		if l.Protocol = "http"; im.broker(f) != nil || im.sharesWithCalls(f) {
+			l.Protocol = "auto"
+			if l.TLS != nil {
+				l.TLS.ALPN = nil // mqedge chooses by what else a client offers
+			}
+		}
+		return
+	case websocket:
+		l.Protocol = "mqtt_ws"
+		im.stricter(f.head, "mode http is imported as MQTT over WebSocket, so other HTTP requests are refused")
+		return
+	}
+	var why string
+	st := im.stream(f, b, l)
+	l.Protocol, why = im.Protocol(st, l)
+	im.NoteProtocol(f.head.place(), why, comments)
+	if l.Protocol == "mqtt" && im.separatesMQTT(f) {
+		im.stricter(f.head, "the rules send clients that do not speak MQTT to another backend, but protocol mqtt refuses them: "+
+			"to serve WebSockets or HTTP too, write protocol: auto and add a route for them")
+	}
+	if why == convert.TLSPassed && im.protocol == "mqtt" {
+		im.note(f.head, "this frontend passes TLS through, so it keeps protocol tcp: mqedge cannot read MQTT inside the encrypted stream")
+	}
+}

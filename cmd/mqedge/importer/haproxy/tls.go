@@ -1,0 +1,289 @@
+package haproxy
+
+import (
+	"cmp"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+	"github.com/mqedge/mqedge/configs"
+)
+
+// tls imports the TLS settings of a bind line. If that is impossible, it returns nil and the reason.
+func (im *importer) tls(b bind, comments map[string]string) (*configs.TLS, string) {
+	t := configs.DefaultTLS()
+	words := append(im.defaultBindOptions(), b.tls...)
+	auth := "none"
+	for _, w := range words {
+		switch w.name {
+		case "default-crt": // for clients that name no known server, which get the first one here
+			others := t.Certificates
+			t.Certificates = append(im.certificates(b.from, w.value), others...)
+		case "crt":
+			t.Certificates = append(t.Certificates, im.certificates(b.from, w.value)...)
+		case "crt-list":
+			t.Certificates = append(t.Certificates, im.certificateList(b, w.value)...)
+		case "ca-file":
+			t.ClientCAFile = im.caFile(b.from, w.value)
+		case "crl-file":
+			t.ClientCRLFile = im.pem(w.value, "ca-base")
+		case "verify":
+			auth = w.value
+		case "alpn":
+			t.ALPN = protocols(w.value)
+		}
+	}
+	im.versions(b.from, words, &t)
+	if t.Certificates == nil {
+		return nil, "it has no certificate that mqedge can use: add the listener manually, with cert_file and key_file"
+	}
+	comments[".tls"] = im.Origin(b.from.place())
+	im.ApplyOpenSSL(im.openSSL(b.from, words), &t, comments)
+	switch auth {
+	case "required":
+		t.ClientAuth = "require"
+	case "optional":
+		t.ClientAuth = "request"
+	default:
+		t.ClientCAFile, t.ClientCRLFile = "", ""
+	}
+	if t.ClientAuth != "none" && t.ClientCAFile == "" {
+		return nil, "verify " + auth + " has no ca-file that mqedge can use"
+	}
+	return &t, ""
+}
+
+// defaultBindOptions returns the options in global for all bind lines.
+func (im *importer) defaultBindOptions() []parameter {
+	var all []parameter
+	for _, l := range im.global.own("ssl-default-bind-options") {
+		all = append(all, im.keywords.parameters("bind", l.from(1))...)
+	}
+	return all
+}
+
+func protocols(list string) []string {
+	var names []string
+	for name := range strings.SplitSeq(list, ",") {
+		if name != "" && len(name) <= 255 && !strings.ContainsFunc(name, func(c rune) bool { return c < ' ' || c > '~' }) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// pem returns the path of a file. A relative one starts from a directory in global.
+func (im *importer) pem(name, base string) string {
+	if l := im.global.last(base); l != nil && !filepath.IsAbs(name) {
+		name = filepath.Join(l.arg(1), name)
+	}
+	return im.File(name)
+}
+
+// caFile returns the path of a file of CAs; "" for a directory and other values.
+func (im *importer) caFile(from *line, name string) string {
+	if strings.HasPrefix(name, "@") || strings.ContainsFunc(name, convert.Control) {
+		im.stricter(from, "ca-file %s is not a file: mqedge needs the path of a PEM file with the CAs", convert.Quote(name))
+		return ""
+	}
+	file := im.pem(name, "ca-base")
+	if info, err := os.Stat(file); err == nil && info.IsDir() {
+		im.stricter(from, "ca-file %s is a directory: concatenate its certificates into one PEM file for mqedge", convert.Quote(name))
+		return ""
+	}
+	return file
+}
+
+// certificates returns the certificate of a file, or those of every file in a directory.
+func (im *importer) certificates(from *line, name string) []configs.Certificate {
+	if name == "" || strings.HasPrefix(name, "@") || strings.ContainsFunc(name, convert.Control) {
+		im.stricter(from, "crt %s is left out, because it is not a file", convert.Quote(name))
+		return nil
+	}
+	path := im.pem(name, "crt-base")
+	info, err := os.Stat(path)
+	if err != nil {
+		var found []configs.Certificate
+		for _, kind := range []string{".rsa", ".ecdsa", ".dsa"} { // HAProxy's bundles
+			if _, err := os.Stat(path + kind); err == nil {
+				found = append(found, pair(path+kind))
+			}
+		}
+		if found != nil {
+			return found
+		}
+		return []configs.Certificate{pair(path)}
+	}
+	if !info.IsDir() {
+		return []configs.Certificate{pair(path)}
+	}
+	return im.directory(from, path)
+}
+
+func (im *importer) directory(from *line, dir string) []configs.Certificate {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		im.stricter(from, "crt: cannot read the directory %s: list its certificates in tls.certificates", convert.Quote(dir))
+		return nil
+	}
+	var found []configs.Certificate
+	for _, e := range entries {
+		beside := slices.Contains([]string{".key", ".ocsp", ".issuer", ".sctl"}, filepath.Ext(e.Name()))
+		if e.IsDir() || strings.HasPrefix(e.Name(), ".") || beside || strings.ContainsFunc(e.Name(), convert.Control) {
+			continue
+		}
+		found = append(found, pair(filepath.Join(dir, e.Name())))
+	}
+	im.note(from, "crt %s is a directory, so its present files are listed in tls.certificates; mqedge loads renewed files automatically, "+
+		"but you must add new files to the list", convert.Quote(dir))
+	return found
+}
+
+// pair returns the certificate of a file, whose key is in the same file, or in one beside it.
+func pair(file string) configs.Certificate {
+	c := configs.DefaultCertificate()
+	c.CertFile = file
+	c.KeyFile = file
+	for _, beside := range []string{file + ".key", strings.TrimSuffix(file, filepath.Ext(file)) + ".key"} {
+		if data, err := os.ReadFile(file); err == nil && strings.Contains(string(data), "PRIVATE KEY") {
+			break
+		}
+		if _, err := os.Stat(beside); err == nil {
+			c.KeyFile = beside
+			break
+		}
+	}
+	return c
+}
+
+// certificateList reads a crt-list. Its lines have a file, options in brackets, and names.
+func (im *importer) certificateList(b bind, name string) []configs.Certificate {
+	file := im.pem(name, "crt-base")
+	data, err := contents(file)
+	if err != nil {
+		im.looser(b.from, "crt-list: cannot read %s, whose options may require client certificates: "+
+			"run the import on a host that has this file", convert.Quote(file))
+		return nil
+	}
+	var found []configs.Certificate
+	for text := range strings.Lines(string(data)) {
+		text, _, _ = strings.Cut(text, "#")
+		before, options, hasOptions := strings.Cut(text, "[")
+		options, _, _ = strings.Cut(options, "]")
+		words := strings.Fields(before)
+		if len(words) == 0 || strings.ContainsFunc(words[0], convert.Control) {
+			continue
+		}
+		found = append(found, pair(im.pem(words[0], "crt-base")))
+		if len(words) > 1 || hasOptions {
+			im.note(b.from, "crt-list: the SNI filters and options in %s are skipped; mqedge selects a certificate by the names that it "+
+				"contains", convert.Quote(name))
+		}
+		for _, p := range im.keywords.parameters("crt-list", strings.Fields(options)) {
+			same := slices.ContainsFunc(b.tls, func(own parameter) bool { return own.name == p.name && own.value == p.value })
+			switch {
+			case p.class != risky || same:
+			case p.name == "verify" && p.value == "none":
+				im.stricter(b.from, "crt-list %s: %s: %s", convert.Quote(name), p, p.note)
+			default:
+				im.looser(b.from, "crt-list %s: %s: %s", convert.Quote(name), p, p.note)
+			}
+		}
+	}
+	return found
+}
+
+// versions imports the enabled versions of TLS.
+func (im *importer) versions(from *line, words []parameter, t *configs.TLS) {
+	names, versions := []string{"TLSV10", "TLSV11", "TLSV12", "TLSV13"}, []string{"1.0", "1.1", "1.2", "1.3"}
+	oldest, newest := 2, 3 // HAProxy's default since 2.2
+	for _, w := range words {
+		word, value := w.name, strings.ToUpper(strings.ReplaceAll(w.value, ".", ""))
+		i := slices.Index(names, value)
+		off := slices.Index([]string{"no-tlsv10", "no-tlsv11", "no-tlsv12", "no-tlsv13"}, word)
+		forced := slices.Index([]string{"force-tlsv10", "force-tlsv11", "force-tlsv12", "force-tlsv13"}, word)
+		switch {
+		case word == "ssl-min-ver" && i >= 0:
+			oldest = i
+		case word == "ssl-min-ver": // SSLv3, which mqedge does not support
+			oldest = 0
+		case word == "ssl-max-ver" && i >= 0:
+			newest = i
+		case forced >= 0:
+			oldest, newest = forced, forced
+		case off >= 0 && off == oldest:
+			oldest++
+		case off >= 0 && off == newest:
+			newest--
+		}
+	}
+	if oldest > newest || oldest >= len(versions) {
+		im.looser(from, "these options disable every TLS version, so mqedge's default of TLS 1.2 and 1.3 is used")
+		return
+	}
+	t.MinVersion = versions[oldest]
+	if newest < len(versions)-1 {
+		t.MaxVersion = versions[newest]
+	}
+	if oldest < 2 {
+		im.note(from, "imported, but TLS %s is insecure: set tls.min_version to \"1.2\" as soon as no device needs an older version",
+			versions[oldest])
+	}
+}
+
+// openSSL collects the settings for algorithms, records and tickets. words are the parameters of a bind line, after their defaults.
+func (im *importer) openSSL(from *line, words []parameter) convert.OpenSSL {
+	o := convert.OpenSSL{Ciphers: convert.Setting{Text: convert.OpenSSLCiphers, At: from.place()}, DHE: true, Pairs: from.place()}
+	settings := map[string]*convert.Setting{
+		"ciphers": &o.Ciphers, "ciphersuites": &o.Suites, "curves": &o.Groups, "sigalgs": &o.Signatures, "client-sigalgs": &o.Signatures,
+	}
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		if l := im.global.last("ssl-default-bind-" + name); l != nil {
+			*settings[name] = convert.Setting{Text: l.arg(1), At: l.place()}
+		}
+	}
+	for _, w := range words {
+		switch value := (convert.Setting{Text: w.value, At: from.place()}); {
+		case settings[w.name] != nil:
+			*settings[w.name] = value
+		case w.name == "ecdhe": // curves takes precedence.
+			o.Groups = cmp.Or(o.Groups, value)
+		case w.name == "no-tls-tickets":
+			o.NoTickets = convert.Setting{Text: w.name, At: from.place()}
+		case w.name == "tls-tickets":
+			o.NoTickets = convert.Setting{}
+		}
+	}
+	for _, name := range []string{"tune.ssl.maxrecord", "tune.ssl.hard-maxrecord", "tune.bufsize"} {
+		if l := im.global.last(name); l != nil {
+			if n, _ := convert.Number(l.arg(1)); n > 0 {
+				o.MaxRecord = min(cmp.Or(o.MaxRecord, int64(n)), int64(n))
+			}
+		}
+	}
+	return o
+}
+
+// acceptAnyALPN makes a listener serve clients that offer only other names than its own, as HAProxy does.
+func acceptAnyALPN(l *configs.Listener) {
+	if l.TLS != nil && (l.TLS.ALPN != nil || l.Protocol == "http") {
+		l.TLS.ALPN = append(l.TLS.ALPN, configs.AnyALPN)
+	}
+}
+
+// noteCommonName adds a note if routes or endpoints use the common name of clients' certificates.
+func (im *importer) noteCommonName(f *section, b bind, l *configs.Listener) {
+	uses := func(s *section) bool {
+		return s.evaluates("ssl_c_s_dn") || slices.ContainsFunc(slices.Concat(s.own("server"), s.under("default-server")), func(l *line) bool {
+			return slices.ContainsFunc(l.words, func(w string) bool {
+				return w == "send-proxy-v2-ssl-cn" || slices.Contains(strings.Split(w, ","), "cert-cn")
+			})
+		})
+	}
+	if l.TLS != nil && l.TLS.ClientAuth != "none" && slices.ContainsFunc(append(im.reachable(f), f), uses) {
+		im.note(b.from, "if a client's certificate has two common names, HAProxy uses the first and mqedge the last: check that your CA issues none of these")
+	}
+}

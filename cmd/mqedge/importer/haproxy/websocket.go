@@ -1,0 +1,152 @@
+package haproxy
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+	"github.com/mqedge/mqedge/configs"
+)
+
+const (
+	believesAll = "trusts the forwarded address from every peer, so anybody could claim any address: " +
+		"list only your load balancers in websocket.trust_forwarded"
+	// onlyBalancers is a note because allow applies to the clients that load balancers name, and not to the load balancers.
+	onlyBalancers = "the rules refuse most peers but accept the load balancers %s, while mqedge's allow applies to their clients: " +
+		"list the load balancers in websocket.trust_forwarded, remove allow, and block other peers with a firewall"
+)
+
+// requests imports what a frontend in mode http has for load balancers in front of it. The access rules must have been read.
+func (im *importer) requests(f, b *section, r *ruleReader, l *configs.Listener) {
+	if !readsHeaders(l) {
+		return
+	}
+	if readsRequests(l) {
+		im.healthPath(f, l)
+	} else if uri := f.last("monitor-uri"); uri != nil && !r.shared {
+		im.stricter(uri, "skipped, because a listener with protocol grpc has no health check path: check /readyz at admin.bind")
+	}
+	trusted, served := r.forwarders, allowedBy(l)
+	for _, s := range []*section{f, b} {
+		line := s.last("option", "forwardfor")
+		if line == nil || !s.on("forwardfor") {
+			continue
+		}
+		switch except := im.except(line).And(served); {
+		case except.Empty():
+		case served.Not().Most():
+			im.stricter(line, onlyBalancers, except)
+		default:
+			trusted = trusted.Or(except)
+		}
+	}
+	l.WebSocket.TrustForwarded = trusted.Prefixes()
+}
+
+// allowedBy returns the clients that pass allow and deny of a listener.
+func allowedBy(l *configs.Listener) convert.Addresses {
+	served := convert.Everyone()
+	if l.Allow != nil {
+		served = convert.From(l.Allow...)
+	}
+	return served.Without(convert.From(l.Deny...))
+}
+
+// readsHeaders reports whether clients of a listener send HTTP requests or gRPC calls.
+func readsHeaders(l *configs.Listener) bool { return readsRequests(l) || l.Protocol == "grpc" }
+
+// readsRequests reports whether clients of a listener send HTTP requests.
+func readsRequests(l *configs.Listener) bool {
+	return l.Protocol == "mqtt_ws" || l.Protocol == "http" || l.Protocol == "auto"
+}
+
+// except returns the peers whose X-Forwarded-For HAProxy leaves as it is. For others it writes the field itself, as mqedge does.
+func (im *importer) except(l *line) (peers convert.Addresses) {
+	for i, word := range l.words {
+		switch value := l.arg(i + 1); word {
+		case "except":
+			p, ok := network(value)
+			if !ok {
+				im.stricter(l, "skipped, because %s is not an IP address or a range", convert.Quote(value))
+			}
+			peers = convert.From(p...)
+		case "if-none":
+			im.stricter(l, "if-none "+believesAll)
+		}
+	}
+	return peers
+}
+
+// healthPath imports monitor-uri.
+func (im *importer) healthPath(f *section, l *configs.Listener) {
+	uri := f.last("monitor-uri")
+	if uri == nil {
+		return
+	}
+	if !isPath(uri.arg(1)) {
+		im.stricter(uri, "skipped, because %s is not a path without a query string", convert.Quote(uri.arg(1)))
+		return
+	}
+	if other := l.WebSocket.HealthPath; other != "" && other != uri.arg(1) {
+		im.stricter(uri, "skipped, because a listener has only one health check path, here %s", other)
+		return
+	}
+	l.WebSocket.HealthPath = uri.arg(1)
+	for _, fail := range f.own("monitor", "fail") {
+		im.note(fail, "skipped, because mqedge decides itself: "+
+			"websocket.health_path returns 503 while mqedge drains, is short of memory or has no endpoint")
+	}
+}
+
+func isPath(text string) bool {
+	return strings.HasPrefix(text, "/") && !strings.ContainsFunc(text, func(c rune) bool { return c <= ' ' || c > '~' || c == '?' || c == '#' })
+}
+
+// answersHealth reports whether a rule answers the health checks of load balancers, and imports it.
+func (r *ruleReader) answersHealth(action string, args []string, c condition) bool {
+	status := slices.Index(args, "status")
+	if !readsRequests(r.listener) || action != "return" || status >= 0 && at(args, status+1) != "200" {
+		return false
+	}
+	path := c.path()
+	if !isPath(path) {
+		return false
+	}
+	r.listener.WebSocket.HealthPath = path
+	return true
+}
+
+// path returns the path for whose requests alone the condition is true, or "".
+func (c condition) path() string {
+	if c.unless || len(c.terms) != 1 || len(c.terms[0]) != 1 || c.terms[0][0].not || len(c.terms[0][0].tests) != 1 {
+		return ""
+	}
+	words := strings.Fields(c.terms[0][0].tests[0].unknown)
+	if len(words) != 2 || words[0] != "path" && words[0] != "path_beg" {
+		return ""
+	}
+	return words[1]
+}
+
+// forwards imports a rule by which X-Forwarded-For or Forwarded names the client. It returns false for other rules.
+func (r *ruleReader) forwards(before ruleList, l *line, args, words []string) bool {
+	if !readsHeaders(r.listener) || !strings.Contains(strings.ToLower(strings.Join(args, " ")), "forwarded") {
+		return false
+	}
+	if r.routed && r.section.kind == "backend" { // trust_forwarded would be for all routes
+		return false
+	}
+	peers := r.condition(l, words).holds(situation{}).surely
+	accepted := append(slices.Clone(r.peers), before).served(situation{}).surely
+	switch {
+	case peers.Most():
+		r.changed = true
+		r.importer.stricter(l, believesAll)
+	case accepted.Not().Most():
+		r.changed = true
+		r.importer.looser(l, onlyBalancers, peers)
+	default:
+		r.forwarders = r.forwarders.Or(peers.And(accepted))
+	}
+	return true
+}

@@ -1,0 +1,88 @@
+package nginx
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+)
+
+// balancing reads how an upstream chooses a server. If it has several methods, nginx warns and uses the last one.
+func (im *importer) balancing(u *directive) convert.Balancing {
+	b, method := convert.Balancing{Method: "round_robin"}, &directive{}
+	for _, d := range u.block {
+		switch d.name {
+		case "least_conn", "least_time", "random", "hash", "ip_hash":
+			b.Method, method = "least_conn", d
+		case "sticky":
+			b.Affinities = append(b.Affinities, convert.Affinity{At: d.place(), Value: "cookie or route", Table: true})
+		}
+	}
+	switch d := method; d.name {
+	case "least_time":
+		im.lost(d, "least_time",
+			"mqedge does not balance by response time, so least_conn is used instead")
+	case "random":
+		b.Method = "random_two"
+		if len(d.args) == 0 || d.args[0] != "two" {
+			im.Detail(d.place(), "imported as random_two, which picks the less loaded of two random endpoints and balances at least as evenly")
+		} else if len(d.args) > 1 && d.args[1] != "least_conn" {
+			im.note(d, "%s is skipped, because random_two always picks the endpoint with fewer connections", convert.Quote(d.args[1]))
+		}
+	case "ip_hash": // It ignores the last byte of an IPv4 address.
+		b.Affinities = append(b.Affinities, convert.Affinity{At: d.place(), Value: "network", Key: "source_net"})
+	case "hash":
+		if len(d.args) == 0 {
+			im.note(d, "skipped, because it has no key to hash on")
+			break
+		}
+		b.Affinities = append(b.Affinities, im.hash(d))
+	}
+	return b
+}
+
+// hash reads the key of a hash. Text and variables that do not depend on the client make no difference to which clients meet.
+func (im *importer) hash(d *directive) convert.Affinity {
+	a := convert.Affinity{At: d.place(), Value: d.args[0]}
+	varying := slices.DeleteFunc(anyVariable.FindAllString(a.Value, -1), func(v string) bool {
+		return slices.Contains([]string{"server_addr", "server_port", "server_name", "hostname", "protocol", "scheme"}, variable(v))
+	})
+	if len(varying) == 0 {
+		a.Key = convert.Constant
+		return a
+	}
+	switch name := variable(strings.Join(varying, "")); name {
+	case "remote_addr", "binary_remote_addr", "proxy_protocol_addr", "realip_remote_addr":
+		a.Key = "source_ip"
+	case "ssl_server_name", "ssl_preread_server_name", "proxy_protocol_tlv_authority":
+		a.Key = "sni"
+	case "mqtt_preread_clientid":
+		a.Key = "client_id"
+	case "mqtt_preread_username":
+		a.Key = "username"
+	default:
+		if header, ok := strings.CutPrefix(name, "http_"); ok && !strings.HasPrefix(header, "grpc_") {
+			a.Header = strings.ReplaceAll(strings.ToLower(header), "_", "-")
+		} else if a.Key = im.scripted(name); a.Key != "" {
+			a.Guessed = true
+			im.note(d, "the script seems to read the %s, which mqedge takes from CONNECT itself", a.Key)
+		}
+	}
+	return a
+}
+
+// scripted guesses the meaning of a js_set variable from its name and that of its function.
+func (im *importer) scripted(name string) string {
+	for _, d := range im.scripts {
+		if len(d.args) < 2 || variable(d.args[0]) != name || name == "" {
+			continue
+		}
+		switch said := strings.ToLower(d.args[0] + d.args[1]); {
+		case strings.Contains(said, "client"):
+			return "client_id"
+		case strings.Contains(said, "user"):
+			return "username"
+		}
+	}
+	return ""
+}

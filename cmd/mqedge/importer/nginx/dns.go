@@ -1,0 +1,124 @@
+package nginx
+
+import (
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+	"github.com/mqedge/mqedge/configs"
+)
+
+// discovered returns the name that a server of an upstream stands for, if nginx keeps asking for its addresses: with resolve or service=NAME.
+func (im *importer) discovered(s *directive) (*configs.DNS, configs.Passive) {
+	dns := configs.DefaultDNS()
+	var others []string
+	if len(s.args) == 0 {
+		return nil, nginxPassive()
+	}
+	for _, option := range s.args[1:] {
+		if option != "resolve" && !strings.HasPrefix(option, "service=") {
+			others = append(others, option)
+		}
+	}
+	address := s.args[0]
+	if name := serviceOf(s.args); name != "" {
+		dns.Name, dns.Type, address = name, "srv", net.JoinHostPort(name, "1")
+	} else {
+		host, port, _ := net.SplitHostPort(address)
+		if _, err := netip.ParseAddr(host); err == nil || !slices.Contains(s.args, "resolve") {
+			return nil, nginxPassive()
+		}
+		dns.Name = host
+		dns.Port, _ = strconv.Atoi(port)
+	}
+	like := *s
+	like.args = append([]string{address}, others...)
+	e, passive, ok := im.endpoint(&like)
+	s.risks = like.risks
+	if !ok {
+		return nil, passive
+	}
+	if e.Address = ""; e != configs.DefaultEndpoint() {
+		im.lost(s, "weight, max_conns and backup",
+			"weight, max_conns and backup are skipped: each resolved address gets the values from its SRV record, or the defaults")
+	}
+	im.resolver(s.parent, &dns)
+	return &dns, passive
+}
+
+// resolveLater replaces the endpoint of an address from a variable by discovery, because nginx keeps asking its resolver for such a name.
+func (im *importer) resolveLater(pass *directive, t *target) {
+	host, port, _ := net.SplitHostPort(t.endpoints[0].Address)
+	if _, err := netip.ParseAddr(host); err == nil {
+		return
+	}
+	if pass.parent.inherited("resolver") == nil {
+		const text = "there is no resolver here, without which nginx cannot look up %s and refuses all clients; mqedge uses the system's resolver"
+		if root := serverOf(pass).parent.parent; root != nil && has(root, "events") { // Otherwise it is only a part of the configuration.
+			pass.risk(text, host)
+		} else {
+			im.note(pass, text, host)
+		}
+		return
+	}
+	dns := configs.DefaultDNS()
+	dns.Name = host
+	dns.Port, _ = strconv.Atoi(port)
+	im.resolver(pass.parent, &dns)
+	t.dns, t.endpoints, t.places = &dns, nil, nil
+}
+
+// resolver reads which DNS server is asked, and how often.
+func (im *importer) resolver(upstream *directive, dns *configs.DNS) {
+	for _, d := range upstream.inherited("resolver") {
+		d.translated = true
+		for _, arg := range d.args {
+			if valid, ok := strings.CutPrefix(arg, "valid="); ok {
+				if t, ok := parseTime(valid); ok {
+					dns.Interval = max(t, time.Second)
+				}
+				continue
+			}
+			host, port, err := net.SplitHostPort(arg)
+			if err != nil {
+				host, port = strings.Trim(arg, "[]"), "53"
+			}
+			switch ip, err := netip.ParseAddr(host); {
+			case err != nil: // an option, or a name
+			case dns.Resolver == "":
+				dns.Resolver = net.JoinHostPort(ip.String(), port)
+			default:
+				im.note(d, "mqedge queries only one DNS server, so the first one is imported; remove dns.resolver to use the system's "+
+					"servers")
+			}
+		}
+	}
+}
+
+// noteName adds a note if the only endpoint is a name, which may stand for several.
+func (im *importer) noteName(t *target) {
+	if len(t.endpoints) != 1 || t.dns != nil {
+		return
+	}
+	host, port, _ := net.SplitHostPort(t.endpoints[0].Address)
+	if _, err := netip.ParseAddr(convert.SameHost(host)); err != nil {
+		im.note(t.places[0], "if %s has several addresses, nginx balances over all of them, but mqedge uses the first that accepts the "+
+			"connection: to balance, replace the endpoint with dns: {name: %s, port: %s}", host, host, port)
+	}
+}
+
+// addresses returns those of the endpoints, and the name with the port if they are discovered.
+func (t *target) addresses() []string {
+	var all []string
+	for _, e := range t.endpoints {
+		all = append(all, e.Address)
+	}
+	if t.dns != nil && t.dns.Type == "a" { // SRV records have the ports
+		all = append(all, net.JoinHostPort(t.dns.Name, strconv.Itoa(t.dns.Port)))
+	}
+	return all
+}

@@ -1,0 +1,100 @@
+package nginx
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+	"github.com/mqedge/mqedge/configs"
+)
+
+// requestHeaders returns the headers that nginx sets or clears in the requests of a location, except for those that mqedge treats alike by itself.
+func (im *importer) requestHeaders(r webRoute) map[string]string {
+	setter := "grpc_set_header"
+	if !r.calls {
+		setter = "proxy_set_header"
+		for _, name := range []string{"proxy_pass_request_headers", "proxy_pass_request_body"} {
+			if !im.on(r.location, name, true) {
+				im.looser(r.location.inherited(name)[0], "mqedge passes on the whole request, so endpoints get what nginx withholds")
+			}
+		}
+	}
+	headers := map[string]string{}
+	if !r.calls {
+		if host := im.hostHeader(r); host != "" {
+			headers["Host"] = host
+		}
+	}
+	for _, d := range r.location.inherited(setter) {
+		if len(d.args) != 2 || r.isAutomatic(d.args[0], d.args[1]) || strings.EqualFold(d.args[0], "Host") {
+			continue
+		}
+		name, value := d.args[0], r.expand(d.args[1])
+		lower := strings.ToLower(name)
+		maps.DeleteFunc(headers, func(other, _ string) bool { return strings.EqualFold(other, name) })
+		switch {
+		case configs.CheckRequestHeader(name, value) == nil:
+			headers[name] = value
+		case strings.HasPrefix(lower, "sec-websocket-") && value != "" || lower == "te":
+			im.note(d, "mqedge forwards the client's own %s header", convert.Quote(name))
+		case configs.CheckRequestHeader(name, "") != nil:
+			im.looser(d, "mqedge cannot set %s, so endpoints get what clients send", convert.Quote(name))
+		case r.calls && namesClient(lower) && !strings.Contains(value, "$ssl_"):
+			im.stricter(d, "mqedge cannot compute %s, so gRPC servers get %s only from the load balancers in websocket.trust_forwarded",
+				convert.Quote(value), convert.Quote(name))
+		case namesClient(lower) && !strings.Contains(value, "$ssl_"):
+			im.lost(d, "this header value",
+				"mqedge cannot compute %s: endpoints get mqedge's own X-Forwarded headers, and not those of clients", convert.Quote(value))
+		case variable(value) == "request_id":
+			headers[name] = ""
+			im.lost(d, "request ids",
+				"mqedge has no request ids: %s is removed from requests", convert.Quote(name))
+		default:
+			headers[name] = ""
+			im.looser(d, "mqedge cannot compute %s, so %s is removed from requests, and endpoints cannot use it to refuse clients",
+				convert.Quote(value), convert.Quote(name))
+		}
+	}
+	if len(headers) == 0 {
+		return nil
+	}
+	return headers
+}
+
+// isAutomatic reports whether mqedge sends a header with this meaning without being told.
+func (r webRoute) isAutomatic(name, value string) bool {
+	name = strings.ToLower(name)
+	if r.calls && namesClient(name) { // mqedge removes these from calls, and adds none.
+		return false
+	}
+	if variable(value) == "http_"+strings.ReplaceAll(name, "-", "_") { // It is passed on as it came.
+		return true
+	}
+	if name == "upgrade" || name == "connection" {
+		return true
+	}
+	own := map[string][]string{
+		"x-forwarded-for":   {"proxy_add_x_forwarded_for", "remote_addr", "proxy_protocol_addr"},
+		"x-forwarded-proto": {"scheme"},
+		"x-forwarded-host":  {"host", "http_host", "server_name"},
+	}
+	return slices.Contains(own[name], variable(value))
+}
+
+// namesClient reports whether a header, in lower case, is one by which proxies describe a client.
+func namesClient(name string) bool { return strings.HasPrefix(name, "x-forwarded-") }
+
+// readHeaders sets the request headers of the routes of a listener. If all routes have the same ones, the listener gets them instead.
+func (im *importer) readHeaders(routes []*webRoute, l *configs.Listener) {
+	for _, r := range routes {
+		r.headers = im.requestHeaders(*r)
+	}
+	if len(routes) == 0 || slices.ContainsFunc(routes, func(r *webRoute) bool { return !maps.Equal(r.headers, routes[0].headers) }) {
+		return
+	}
+	l.RequestHeaders = routes[0].headers
+	for _, r := range routes {
+		r.headers = nil
+	}
+}

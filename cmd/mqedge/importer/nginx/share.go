@@ -1,0 +1,177 @@
+package nginx
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+	"github.com/mqedge/mqedge/configs"
+)
+
+// webSettings returns a listener for the clients of a site, or why it cannot be imported.
+func (im *importer) webSettings(s *site, from listen) (l configs.Listener, comments map[string]string, why string) {
+	l, comments = configs.DefaultListener(), map[string]string{"": im.Origin(from.from.place())}
+	if from.ssl {
+		if l.TLS, why = im.tls(s.server, comments); l.TLS == nil {
+			return l, nil, why
+		}
+	}
+	if why := im.access(s.settings, from, &l, comments); why != "" {
+		return l, nil, why
+	}
+	if from.ssl || !s.forBroker || len(im.at[from.key()]) > 1 {
+		l.HandshakeTimeout = im.orDefault(s.server, "client_header_timeout", time.Minute, ".handshake_timeout", comments)
+	}
+	l.WebSocket.TrustForwarded = im.forwarders(s, from).Prefixes()
+	l.WebSocket.HealthPath = s.healthPath
+	l.TCP.SetKeepAlive(from.keepalive)
+	return l, comments, ""
+}
+
+// forwarders returns the peers whose requests name the client. Where mqedge cannot follow nginx, rules see the load balancer instead of the client.
+func (im *importer) forwarders(s *site, first listen) convert.Addresses {
+	header, from := im.word(s.settings, "real_ip_header")
+	trusted := im.balancers(s.settings)
+	switch {
+	case trusted.Empty() || strings.EqualFold(header, "proxy_protocol"):
+		return convert.Addresses{}
+	case from == nil:
+		header, from = "X-Real-IP", s.settings.inherited("set_real_ip_from")[0]
+	}
+	var why string
+	switch {
+	case !strings.EqualFold(header, "X-Forwarded-For"):
+		why = "mqedge reads X-Forwarded-For and Forwarded, not " + convert.Quote(header) + ": make the load balancers send one of these " +
+			"headers, and list them in websocket.trust_forwarded"
+	case first.proxy:
+		why = "with proxy_protocol, mqedge treats the address in the PROXY header as the peer: " +
+			"list the load balancers that appear in that header in websocket.trust_forwarded"
+	case trusted.Most():
+		why = "set_real_ip_from trusts every peer, so anybody could claim any address: " +
+			"list only your load balancers in websocket.trust_forwarded"
+	default:
+		return trusted
+	}
+	if slices.ContainsFunc(s.passing(), func(location *directive) bool { return !im.served(location).Not().Empty() }) {
+		im.looser(from, "%s. Until then, allow and deny see the load balancer's address, so clients that they should refuse are served",
+			why)
+	} else {
+		im.stricter(from, "%s. Until then, endpoints and limits see the load balancer's address instead of the client's", why)
+	}
+	return convert.Addresses{}
+}
+
+// differences returns the first key of two sites that would have to be the same for one listener, or "".
+func differences(a, b *configs.Listener) string {
+	switch {
+	case !reflect.DeepEqual(a.ProxyProtocol, b.ProxyProtocol):
+		return "proxy_protocol.trust (set_real_ip_from)"
+	case !slices.Equal(a.WebSocket.TrustForwarded, b.WebSocket.TrustForwarded):
+		return "websocket.trust_forwarded (set_real_ip_from)"
+	case a.TLS == nil || a.TLS.ClientAuth == "none" || b.TLS.ClientAuth == "none":
+	case a.TLS.ClientCAFile != b.TLS.ClientCAFile:
+		return "tls.client_ca_file (ssl_client_certificate)"
+	case a.TLS.ClientCRLFile != b.TLS.ClientCRLFile:
+		return "tls.client_crl_file (ssl_crl)"
+	}
+	return ""
+}
+
+// join adds to l what another site at the same address has of its own.
+func (im *importer) join(l, other *configs.Listener, from listen) {
+	switch path := other.WebSocket.HealthPath; {
+	case path != "" && l.WebSocket.HealthPath != "" && path != l.WebSocket.HealthPath:
+		im.stricter(from.from, "%s is left out, because a listener has only one health check path, here %s", path, l.WebSocket.HealthPath)
+	default:
+		l.WebSocket.HealthPath = cmp.Or(l.WebSocket.HealthPath, path)
+	}
+	if mine, theirs := l.MaxConnectionsPerIP, other.MaxConnectionsPerIP; mine != theirs || !slices.Equal(l.Unlimited, other.Unlimited) {
+		l.MaxConnectionsPerIP, l.Unlimited = 0, nil
+		im.looser(from.from, "limit_conn differs between the sites at this address and mqedge has one limit, so there is none until you write max_connections_per_ip")
+	}
+	if l.TLS == nil {
+		return
+	}
+	for _, c := range other.TLS.Certificates {
+		if !slices.Contains(l.TLS.Certificates, c) {
+			l.TLS.Certificates = append(l.TLS.Certificates, c)
+		}
+	}
+	im.joinAlgorithms(l.TLS, other.TLS, from)
+	if mine, theirs := l.TLS.ClientAuth, other.TLS.ClientAuth; mine != theirs {
+		if mine == "none" {
+			l.TLS.ClientCAFile, l.TLS.ClientCRLFile = other.TLS.ClientCAFile, other.TLS.ClientCRLFile
+		}
+		l.TLS.ClientAuth = "request"
+		im.stricter(from.from, "ssl_verify_client differs between the sites at this address, so mqedge requests a certificate from all "+
+			"clients, and some sites require one through client_cn in their routes; the certificate must have a common name, and an "+
+			"invalid one is refused on every site")
+	}
+}
+
+// divide moves the rules who may send requests from the listener to the routes of each site, as far as they are not the same for all.
+func (im *importer) divide(sites []*member, l *configs.Listener) {
+	var served []*member
+	for _, s := range sites {
+		if !s.refused {
+			served = append(served, s)
+		}
+	}
+	var all []access
+	for _, s := range served {
+		for _, r := range s.routes {
+			if !r.refuses {
+				all = append(all, s.accessOf(r))
+			}
+		}
+	}
+	if slices.ContainsFunc(all, func(a access) bool { return !slices.Equal(a.allow, all[0].allow) || !slices.Equal(a.deny, all[0].deny) }) {
+		l.Allow, l.Deny = nil, nil
+	} else if all != nil {
+		l.Allow, l.Deny = all[0].allow, all[0].deny
+		for _, s := range served {
+			s.allow, s.deny = nil, nil
+			for i := range s.routes {
+				s.routes[i].access = nil
+			}
+		}
+	}
+	if l.TLS == nil || l.TLS.ClientAuth != "request" {
+		for _, s := range served {
+			s.certificate = false
+		}
+	}
+}
+
+// accessOf returns who gets to a location. nginx redirects and refuses by return before it looks at that.
+func (m *member) accessOf(r webRoute) access {
+	switch {
+	case r.redirects || r.refuses:
+		return access{}
+	case r.access == nil:
+		return m.access
+	}
+	own := *r.access
+	own.certificate = m.certificate
+	return own
+}
+
+// leaveOut adds a note about a site that does more than mqedge can.
+func (im *importer) leaveOut(s *site) {
+	why := "left out, because " + cmp.Or(s.why, "it has no location that can be imported")
+	upgrade := slices.IndexFunc(locations(s.server), upgrades)
+	switch {
+	case s.refusedAt != "":
+		im.stricter(s.server, "%s; its clients at %s are refused with 404: move this server to another address in nginx, and replace "+
+			"refuse in its route with an upstream for that address", why, s.refusedAt)
+	case upgrade >= 0:
+		im.stricter(s.server, "%s; keep nginx for it, or move it to another address and give mqedge a listener with protocol auto and two "+
+			"routes: one for location %s to the servers that it proxies to (protocol: mqtt_ws, if they are brokers), and one to nginx for "+
+			"everything else (protocol: http)", why, convert.Quote(strings.Join(locations(s.server)[upgrade].args, " ")))
+	default:
+		im.stricter(s.server, "%s; keep nginx for it", why)
+	}
+}
