@@ -38,7 +38,7 @@ TEST_JOBS ?= 5
 # Packages start in the order of the arguments, so those that take longest come first. The two that keep most threads busy, proxy/relay
 # and proxy, are far apart.
 LONGEST_UNITS    = ./edge ./exhook ./edge/delivery ./proxy/web ./proxy ./edge/upgrade/container ./proxy/dial ./edge/maintenance ./configs
-LONGEST_PACKAGES = ./e2e ./proxy/relay ./proxy/probe ./cmd/mqedge/demo ./discovery/gossip ./certs/acme ./docs ./admin ./certs $(LONGEST_UNITS) ./cmd/mqedge
+LONGEST_PACKAGES = ./e2e ./proxy/relay ./proxy/probe ./cmd/mqedge/demo ./discovery/gossip ./certs/acme ./docs ./edge/admin ./certs $(LONGEST_UNITS) ./cmd/mqedge
 # The benchmark is a program beside the product, with many small packages to link. `make test-long` tests it.
 PRODUCT_PACKAGES = $$(go list ./... | grep -Ev '/bench(/|$$)')
 # What `make unit` leaves out: the long scenarios, and packages and tests that start other programs or wait for real timers.

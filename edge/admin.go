@@ -12,8 +12,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/edge/upgrade/handover"

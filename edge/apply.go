@@ -6,9 +6,9 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/proxy"
 )

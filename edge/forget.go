@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // Forget ends the problem of a dead gossip member on all edges and agents.

@@ -18,7 +18,7 @@ const module = "github.com/mqedge/mqedge/"
 var layers = [][]string{
 	{"e2e", "docs", "deploy"},
 	{"cmd"},
-	{"edge", "admin"},
+	{"edge"},
 	{"configs"},
 	{"exhook"},
 	{"discovery"},
@@ -37,7 +37,7 @@ var onlyFor = map[string][]string{
 
 // forTests has the folders that only tests and their tools use. Their own imports are free, like those of test files.
 var forTests = []string{
-	"admin/admintest", "certs/acme/pebble", "cmd/mqedge/importer/golden", "discovery/kubernetes/kubetest", "e2e", "edge/upgrade/upgradetest", "internal/test",
+	"edge/admin/admintest", "certs/acme/pebble", "cmd/mqedge/importer/golden", "discovery/kubernetes/kubetest", "e2e", "edge/upgrade/upgradetest", "internal/test",
 }
 
 func TestEveryPackageImportsOnlyWhatItsLayerMay(t *testing.T) {
@@ -60,7 +60,7 @@ func TestEveryPackageImportsOnlyWhatItsLayerMay(t *testing.T) {
 
 func TestEachRuleOfTheLayersForbidsSomething(t *testing.T) {
 	for _, pair := range [][2]string{
-		{"proxy/web", "exhook/hook"}, {"bench/load", "proxy/mqtt"}, {"proxy", "bench/mqtt"}, {"admin", "configs"}, {"cmd/mqedge/terminal", "edge"},
+		{"proxy/web", "exhook/hook"}, {"bench/load", "proxy/mqtt"}, {"proxy", "bench/mqtt"}, {"edge/admin", "configs"}, {"cmd/mqedge/terminal", "edge"},
 		{"proxy", "internal/test/must"}, {"unlisted", "proxy"}, {"proxy", "unlisted"},
 	} {
 		if forbidden(pair[0], pair[1]) == "" {

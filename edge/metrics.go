@@ -7,12 +7,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/edge/endpoints"
 	"github.com/mqedge/mqedge/edge/hookgate"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/problems"
 	"github.com/mqedge/mqedge/edge/upgrade/sockets"
 	"github.com/mqedge/mqedge/internal/problem"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // stateMetrics exports the states and the names of the endpoints. It reads the same snapshot as the other views.

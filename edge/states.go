@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/endpoints"
 	"github.com/mqedge/mqedge/exhook"
 )

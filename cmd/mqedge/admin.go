@@ -17,8 +17,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/internal/resolve"
 	"github.com/mqedge/mqedge/internal/textfile"
 )

@@ -8,9 +8,9 @@ import (
 	"os"
 	"slices"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/cmd/mqedge/terminal"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // errNoAddress is part of the error for a file that -c names, and that does not say where the edge is.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // errMistake means that the admin section of a file cannot be read. [adminOrigin.cause] finds the reason.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/admin/admintest"
+	"github.com/mqedge/mqedge/edge/admin/admintest"
 )
 
 // commandOutput returns all that a command line prints, followed by its error.

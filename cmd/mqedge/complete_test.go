@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqedge/mqedge/admin/admintest"
+	"github.com/mqedge/mqedge/edge/admin/admintest"
 )
 
 func TestNamesAreCompletedFromTheRunningProcess(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/admin/admintest"
+	"github.com/mqedge/mqedge/edge/admin/admintest"
 )
 
 func TestAMisspelledEndpointDoesNotLookEmpty(t *testing.T) {

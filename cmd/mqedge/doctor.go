@@ -12,11 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/cmd/mqedge/doctor"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 func newDoctor() *cobra.Command {

@@ -9,10 +9,10 @@ import (
 
 	"github.com/creack/pty"
 
-	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/admin/admintest"
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/edge/admin/admintest"
 	"github.com/mqedge/mqedge/edge/maintenance"
 )
 

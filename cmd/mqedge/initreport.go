@@ -12,12 +12,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/cmd/mqedge/survey"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 const enableProxy = "listeners.tcp.default.proxy_protocol = true    # EMQX 4: listener.tcp.external.proxy_protocol = on"

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/cmd/mqedge/doctor"
 	"github.com/mqedge/mqedge/cmd/mqedge/terminal"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/proxy/reconnect"

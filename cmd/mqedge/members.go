@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/cmd/mqedge/terminal"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 func newMembers() *cobra.Command {

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 func newRebalance() *cobra.Command {

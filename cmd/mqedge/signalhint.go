@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/cmd/mqedge/doctor"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // askOrSignal is ask for what a signal does as well. If the admin address does not answer or refuses all changes, the error says how to

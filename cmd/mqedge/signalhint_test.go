@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/admin/admintest"
 	"github.com/mqedge/mqedge/cmd/mqedge/doctor"
+	"github.com/mqedge/mqedge/edge/admin/admintest"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testport"
 )

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/cmd/mqedge/terminal"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // minInterval limits how often top contacts mqedge.

@@ -7,8 +7,8 @@ import (
 	"encoding/json"
 	"strings"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 

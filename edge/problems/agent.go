@@ -3,8 +3,8 @@ package problems
 import (
 	"slices"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/discovery/announce"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/internal/problem"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // adviseIfClosing replaces the remedy of the latest problem if a broker is down because it closes new connections. The usual remedies

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/internal/problem"

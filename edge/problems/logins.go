@@ -3,7 +3,7 @@ package problems
 import (
 	"fmt"
 
-	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy/logins"

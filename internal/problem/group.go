@@ -8,7 +8,7 @@ import (
 	"github.com/mqedge/mqedge/internal/numtext"
 )
 
-// Group is problems that people see together. There is at least one. admin/ui/attention.js groups in the same way.
+// Group is problems that people see together. There is at least one. edge/admin/ui/attention.js groups in the same way.
 type Group []Problem
 
 // ByRemedy joins the problems of one kind that have the same remedy. The groups are in the order of their first problems.

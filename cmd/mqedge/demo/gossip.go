@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // The scenes about gossip.

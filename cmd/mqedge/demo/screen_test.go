@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 func TestTheTableShowsEndpointsHookServersDevicesAndMessages(t *testing.T) {

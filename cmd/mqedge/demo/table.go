@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/internal/numtext"
 )
 

@@ -12,9 +12,9 @@ import (
 	"regexp"
 	"syscall"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/cmd/mqedge/terminal"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // childConfig is the configuration of the edge that is upgraded. Its argument is the address of a node.

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // Brokers has what the endpoints of each asked upstream have shown, by [surveyKey].

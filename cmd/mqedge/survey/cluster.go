@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // cluster is the brokers of one upstream, which may turn out to be independent. It decides on the delivery check and on live moves, for all

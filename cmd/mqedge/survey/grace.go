@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/proxy/probe"
 )
 

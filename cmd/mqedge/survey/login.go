@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // suggestedLogin is the login that comments and ACL rules show if the operator has given none.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/cmd/mqedge/nodenames"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // NameWithoutAsking writes the node names that follow from a configuration and the operator's groups. It does not even use the DNS.

@@ -3,9 +3,9 @@ package survey
 import (
 	"context"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // CompleteSetup changes the setup of a new file to what works with its nodes, which have these addresses. The ports are from [AskNodes], and

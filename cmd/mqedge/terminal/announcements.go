@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/discovery/announce"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 func (p *page) announcements(a announce.Status) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // RenderBlocked writes the blocked clients and groups as a table, as [RenderConnections] does.

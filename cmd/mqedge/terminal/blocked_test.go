@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 func TestBlockedClientsAreATable(t *testing.T) {

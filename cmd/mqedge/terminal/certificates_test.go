@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 func TestACertificateExpiresWithTheEarliestOfItsChain(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // portIndent sets the ports of a node off from its own row.

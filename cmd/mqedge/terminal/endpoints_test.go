@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/admin/admintest"
 	"github.com/mqedge/mqedge/discovery/announce"
+	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/edge/admin/admintest"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/proxy"
 )

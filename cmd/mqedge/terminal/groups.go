@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/proxy/group"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/internal/numtext"
 )

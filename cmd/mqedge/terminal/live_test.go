@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/proxy"
 )

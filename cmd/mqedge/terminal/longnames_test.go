@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 

@@ -3,7 +3,7 @@ package terminal
 import (
 	"testing"
 
-	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 func TestTheEffectOfAShareIsASentence(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // TopOptions configure Top and TopOnce.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/journal"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/internal/numtext"
 )

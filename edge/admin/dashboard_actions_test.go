@@ -9,8 +9,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/admin/admintest"
+	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/edge/admin/admintest"
 	"github.com/mqedge/mqedge/edge/maintenance"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/admin/admintest"
+	"github.com/mqedge/mqedge/edge/admin/admintest"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/edge/upgrade/container"
 )

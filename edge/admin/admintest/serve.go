@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/admin"
 )
 
 // Addresses for [Scene.Serve]. What a server allows depends on them.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/admin/admintest"
+	"github.com/mqedge/mqedge/edge/admin/admintest"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/proxy/device"
 	"github.com/mqedge/mqedge/proxy/mqtt"

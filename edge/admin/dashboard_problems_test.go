@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/admin/admintest"
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/edge/admin/admintest"
 	"github.com/mqedge/mqedge/internal/problem"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/admin/admintest"
+	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/edge/admin/admintest"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 

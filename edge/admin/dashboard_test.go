@@ -14,10 +14,10 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/admin/admintest"
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/edge/admin/admintest"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/test/testport"

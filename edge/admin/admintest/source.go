@@ -4,9 +4,9 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/upgrade"

@@ -6,8 +6,8 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/exhook"
 )
 
