@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/mqedge/mqedge/discovery"
 )
 
 const (
@@ -81,9 +83,9 @@ func (c *checker) discovery(u *Upstream, path string) {
 	if c.failed(path) {
 		return
 	}
-	if len(u.Endpoints) == 0 && u.Gossip == "" && u.DNS == nil && u.Kubernetes == nil &&
-		!c.failed(path+".endpoints") && !c.failed(path+".gossip") && !c.failed(path+".dns") &&
-		!c.failed(path+".kubernetes") && !c.failed(path+".kubernetes.service") {
+	hasBadSource := slices.ContainsFunc(u.Sources(), func(s discovery.SourceConfig) bool { return c.failed(path + "." + s.Name) })
+	isReported := hasBadSource || c.failed(path+".endpoints") || c.failed(path+".kubernetes.service")
+	if len(u.Endpoints) == 0 && !u.Discovers() && !isReported {
 		c.missing(path+".endpoints", "list at least one endpoint, such as - {address: 127.0.0.1:1883}")
 	}
 	if u.Gossip != "" && c.cfg.Gossip == nil && !c.failed("gossip") {

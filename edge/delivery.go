@@ -41,7 +41,7 @@ func (p *planner) useDeliveryOf(name string, followers []*balancer.Pool) (*deliv
 	o := delivery.Options{Upstream: name, ClientID: p.probeName + "-delivery", Changed: p.maintenance.Wake, Log: p.log}
 	config := delivery.Config{
 		Account: delivery.Account{Username: d.Username, Password: d.Password, Topic: d.Topic, WebSocket: p.g.served.With(name, string(proxy.MQTTOverWebSocket))},
-		Dialer:  up.dialer, Policy: delivery.Policy(d.OnSplit), Known: up.merger.Known, Pool: up.pool, Followers: followers,
+		Dialer:  up.dialer, Policy: delivery.Policy(d.OnSplit), Known: up.inventory.Known, Pool: up.pool, Followers: followers,
 	}
 	return component.Use(p.plan, component.Spec[*delivery.Check]{
 		Name:      "upstreams." + name + ".health.delivery",

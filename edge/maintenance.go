@@ -108,7 +108,7 @@ func pathConfig(g *generation, names *dial.Names) datapath.Config {
 		c.Upstreams[name] = datapath.Upstream{
 			OtherService:    servesRequests && !g.served.MQTT(name),
 			KeepsNoSessions: probe.MQTT{Dialer: up.dialer, ClientID: "mqedge-sessions-" + rand.Text()[:8]}.KeepsNoSessions,
-			Pool:            up.pool, Merger: up.merger, Calls: calls, Gossip: up.gossip, Sources: sourcesOf(u), CloseOnDown: u.Health.OnDown == "close" && up.check != nil,
+			Pool:            up.pool, Inventory: up.inventory, Calls: calls, Sources: sourcesOf(u), CloseOnDown: u.Health.OnDown == "close" && up.check != nil,
 			Delivery: up.judgedBy, MoveLive: u.MovesLive(), SharedSessions: u.SharedSessions, RebalanceRate: u.Rebalance.DisconnectsPerSecond, Threshold: u.Rebalance.ThresholdPercent,
 		}
 	}
@@ -124,14 +124,10 @@ func sourcesOf(u *configs.Upstream) (sources []string) {
 	for _, ep := range u.Endpoints {
 		sources = append(sources, ep.Address)
 	}
-	if u.DNS != nil {
-		sources = append(sources, "dns "+u.DNS.Name)
-	}
-	if k := u.Kubernetes; k != nil {
-		sources = append(sources, "kubernetes "+k.Namespace+"/"+k.Service+":"+k.Port)
-	}
-	if u.Gossip != "" {
-		sources = append(sources, "gossip "+u.Gossip)
+	for _, source := range u.Sources() {
+		if source.InUse() {
+			sources = append(sources, source.Name+" "+source.Query)
+		}
 	}
 	return sources
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/discovery/kubernetes/kubetest"
+	"github.com/mqedge/mqedge/edge/endpoints"
 	"github.com/mqedge/mqedge/internal/standin/broker"
 	"github.com/mqedge/mqedge/internal/standin/hooks"
 	"github.com/mqedge/mqedge/internal/test/must"
@@ -272,7 +273,7 @@ func (s *site) use(h *harness) net.Conn {
 	s.t.Helper()
 	s.callHooks(h)
 	testwait.For(s.t, func() string {
-		found := h.current.Load().upstreams["discovered"].merger.Handover()
+		found := endpoints.HandoverOf(h.current.Load().upstreams["discovered"].inventory)
 		if len(found.DNS) == 0 || len(found.Gossip) == 0 || len(found.Pods) == 0 {
 			return fmt.Sprintf("a source has no endpoints: %+v", found)
 		}

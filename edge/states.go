@@ -1,13 +1,12 @@
 package edge
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/edge/admin"
-	"github.com/mqedge/mqedge/edge/endpoints"
 	"github.com/mqedge/mqedge/exhook"
 )
 
@@ -44,17 +43,16 @@ func (up *upstream) announcementOf(address string) string {
 // absent returns the endpoints outside the pool that still have connections, or that their source reports as unready. It skips those of
 // members, which may have left the pool a moment ago.
 func (up *upstream) absent(members []admin.Endpoint) (all []admin.Endpoint) {
-	pods := up.merger.Pods()
-	for _, known := range up.merger.Absent() {
-		if !slices.ContainsFunc(members, func(m admin.Endpoint) bool { return m.Address == known.Address }) {
-			all = append(all, absentEndpoint(known, cmp.Or(pods.Absence(known.Address), up.gossip.Absence(known.Address))))
+	for _, a := range up.inventory.Absent() {
+		if !slices.ContainsFunc(members, func(m admin.Endpoint) bool { return m.Address == a.Endpoint.Address }) {
+			all = append(all, absentEndpoint(a.Endpoint, a.Status))
 		}
 	}
 	return all
 }
 
-func absentEndpoint(known balancer.EndpointStatus, why string) admin.Endpoint {
-	e := admin.Endpoint{EndpointStatus: known, Absent: why, Failing: endpoints.IsFailure(why)}
+func absentEndpoint(known balancer.EndpointStatus, why discovery.Status) admin.Endpoint {
+	e := admin.Endpoint{EndpointStatus: known, Absent: why.Absence, Failing: why.Failing}
 	e.Decide()
 	return e
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/admin"
@@ -87,7 +88,7 @@ func (s *status) Upstreams() []admin.Upstream {
 	for _, pool := range g.departedPools {
 		u := admin.Upstream{Name: pool.Name(), Removed: true}
 		for _, ep := range datapath.Connected(pool) {
-			u.Endpoints = append(u.Endpoints, absentEndpoint(ep, "its upstream was removed"))
+			u.Endpoints = append(u.Endpoints, absentEndpoint(ep, discovery.Status{Absence: "its upstream was removed"}))
 		}
 		if len(u.Endpoints) > 0 {
 			out = append(out, u)

@@ -13,7 +13,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/discovery/dns"
+	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/discovery/kubernetes"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/delivery"
@@ -28,7 +28,7 @@ import (
 // upstream is what an upstream consists of that others use.
 type upstream struct {
 	pool       *balancer.Pool
-	merger     *endpoints.Merger  // of the pool's endpoints
+	inventory  *discovery.Inventory
 	gossip     *endpoints.Gossip  // nil = no endpoints from gossip
 	kubernetes *kubernetes.Source // nil = no endpoints from Kubernetes
 	mismatches *endpoints.Mismatches
@@ -69,8 +69,8 @@ func (p *planner) useUpstreams() (err error) {
 func (p *planner) useUpstream(name string) (*upstream, error) {
 	up := &upstreamPlan{planner: p, upstream: &upstream{}, name: name, config: p.g.config.Upstreams[name]}
 	err := untilError(
-		up.usePool, up.useSourceAddresses, up.useTLS, up.useDialer, up.useMerger, up.useDNS, up.useKubernetes, up.useVerifier,
-		up.useAnnouncements, up.useCheck, up.useHostWatch, up.useCalls, up.useRequests,
+		up.usePool, up.useSourceAddresses, up.useTLS, up.useDialer, up.useInventory, up.useVerifier, up.useSources,
+		up.useCheck, up.useHostWatch, up.useCalls, up.useRequests,
 	)
 	if err != nil {
 		return nil, err
@@ -157,109 +157,6 @@ func (up *upstreamPlan) useDialer() error {
 		up.dialer.TLS = up.certs.ClientConfig
 	}
 	return nil
-}
-
-func (up *upstreamPlan) useMerger() (err error) {
-	var before endpoints.Handover
-	up.merger, err = component.Use(up.plan, component.Spec[*endpoints.Merger]{
-		Name:  up.component("endpoints"),
-		State: component.Carry(&before, (*endpoints.Merger).Handover, "upstreams", up.name),
-		Open: func(*endpoints.Merger) (*endpoints.Merger, error) {
-			return endpoints.NewMerger(up.pool, before), nil
-		},
-		Configure: func(m *endpoints.Merger) {
-			m.Configure(staticEndpoints(up.config.Endpoints), discoverySources(up.config)...)
-			up.pool.Adopt(up.inheritedHealth, up.check != nil)
-		},
-	})
-	return err
-}
-
-// discoverySources lists the sources that an upstream has besides the file.
-func discoverySources(u *configs.Upstream) (sources []endpoints.Source) {
-	if u.Kubernetes != nil {
-		sources = append(sources, endpoints.FromKubernetes)
-	}
-	if u.DNS != nil {
-		sources = append(sources, endpoints.FromDNS)
-	}
-	if u.Gossip != "" {
-		sources = append(sources, endpoints.FromGossip)
-	}
-	return sources
-}
-
-func (up *upstreamPlan) useDNS() error {
-	c, merger := up.config.DNS, up.merger
-	if c == nil {
-		return nil
-	}
-	_, err := component.Use(up.plan, component.Spec[*dns.Source]{
-		Name: up.component("dns"), Settings: *c,
-		Stateless: "the merger passes on the endpoints",
-		Open: func(*dns.Source) (*dns.Source, error) {
-			source, err := dns.New(dns.Options{
-				Name: c.Name, Port: uint16(c.Port), Type: dns.Type(c.Type), Interval: c.Interval, Resolver: c.Resolver,
-				Known: merger.FoundInDNS(c.Name), Pool: up.pool, Log: up.log.With("upstream", up.name),
-			})
-			if err != nil {
-				return nil, fmt.Errorf("upstreams.%s.dns: %w", up.name, err)
-			}
-			return source, nil
-		},
-		Run: func(ctx context.Context, source *dns.Source) {
-			source.Run(ctx, func(found []balancer.Endpoint) { merger.UpdateDNS(c.Name, found) })
-		},
-	})
-	return err
-}
-
-func (up *upstreamPlan) useKubernetes() (err error) {
-	c, merger, coordinator := up.config.Kubernetes, up.merger, up.maintenance
-	if c == nil {
-		return nil
-	}
-	log := up.log.With("upstream", up.name)
-	up.kubernetes, err = component.Use(up.plan, component.Spec[*kubernetes.Source]{
-		Name: up.component("kubernetes"), Settings: *c,
-		Stateless: "the merger passes on the pods",
-		Open: func(*kubernetes.Source) (*kubernetes.Source, error) {
-			source, err := kubernetes.New(kubernetes.Options{Getenv: os.Getenv, Service: c.Service, Namespace: c.Namespace, Port: c.Port, Log: log})
-			if err != nil {
-				return nil, fmt.Errorf("upstreams.%s.kubernetes: %w", up.name, err)
-			}
-			return source, nil
-		},
-		Run: func(ctx context.Context, source *kubernetes.Source) {
-			source.Run(ctx, func(pods []kubernetes.Pod) {
-				merger.UpdatePods(pods, log)
-				coordinator.Wake()
-			})
-		},
-	})
-	return err
-}
-
-func (up *upstreamPlan) useAnnouncements() (err error) {
-	if up.config.Gossip == "" {
-		return nil
-	}
-	node := up.g.gossip.node
-	settings := endpoints.GossipSettings{Member: node.Name(), Service: up.config.Gossip, SendProxy: up.config.SendProxy}
-	up.gossip, err = component.Use(up.plan, component.Spec[*endpoints.Gossip]{
-		Name: up.component("gossip"), Settings: settings,
-		Stateless: "the merger passes on the endpoints",
-		Open: func(replaced *endpoints.Gossip) (*endpoints.Gossip, error) {
-			followsOtherNode := replaced != nil && replaced.Settings().Member != settings.Member
-			newNode := followsOtherNode || up.plan.Inherited() != nil
-			return endpoints.NewGossip(endpoints.GossipOptions{
-				GossipSettings: settings, Node: node, Upstream: up.name, Merger: up.merger, Changed: up.maintenance.Wake,
-				Prober: up.verifier, KeepKnown: newNode, Log: up.log,
-			}), nil
-		},
-		Run: func(ctx context.Context, s *endpoints.Gossip) { s.Run(ctx) },
-	})
-	return err
 }
 
 func (up *upstreamPlan) useVerifier() (err error) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
@@ -33,9 +34,6 @@ type Options struct {
 	Resolver string        // IP:port of the DNS server; empty means those of the system
 	Log      *slog.Logger  // nil means none
 	Pool     Pool          // while it is failing, queries do not wait for Interval; may be nil
-
-	// Known are the endpoints that Name had before a reload or an upgrade. Those of an address family stay until it is answered.
-	Known []balancer.Endpoint
 }
 
 // Pool says whether the known endpoints work. See [balancer.Pool].
@@ -95,12 +93,15 @@ func New(o Options) (*Source, error) {
 	return s, nil
 }
 
-// Run queries the DNS until ctx ends and calls update with all endpoints whenever they change. It never calls update without
-// endpoints. The intervals vary a little, so that edges do not all query at once.
-func (s *Source) Run(ctx context.Context, update func([]balancer.Endpoint)) {
+// Run implements [discovery.Source]. It never reports an empty list. The previous endpoints of an address family stay until that family is
+// answered. The intervals vary a little, so that edges do not all query at once.
+func (s *Source) Run(ctx context.Context, previous discovery.Report, update func(discovery.Report)) {
+	if !previous.IsFor(s.o.Name) {
+		previous = discovery.Report{}
+	}
 	var current []balancer.Endpoint
 	var failure error // The error of the latest query.
-	targets := newHosts(s.resolver.LookupNetIP, s.o.Name, s.o.Known)
+	targets := newHosts(s.resolver.LookupNetIP, s.o.Name, previous.Ready)
 	defer targets.keepOnly(nil)
 	report := func(next []balancer.Endpoint, err error) {
 		changed := len(next) > 0 && !slices.Equal(next, current)
@@ -110,7 +111,7 @@ func (s *Source) Run(ctx context.Context, update func([]balancer.Endpoint)) {
 		s.log(len(current), failure, err)
 		failure = s.queried.Set(err)
 		if changed {
-			update(slices.Clone(current))
+			update(discovery.Report{Query: s.o.Name, Ready: slices.Clone(current)})
 		}
 	}
 	retry := min(firstRetry, s.o.Interval)

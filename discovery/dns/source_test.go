@@ -14,6 +14,7 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/discovery/dns"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
@@ -29,6 +30,11 @@ type running struct {
 
 func run(t *testing.T, o dns.Options) *running {
 	t.Helper()
+	return runAfter(t, discovery.Report{}, o)
+}
+
+func runAfter(t *testing.T, previous discovery.Report, o dns.Options) *running {
+	t.Helper()
 	r := &running{sets: make(chan []balancer.Endpoint, 100), log: make(chan string, 100)}
 	o.Interval, o.Timeout = cmp.Or(o.Interval, 20*time.Millisecond), 10*time.Second
 	o.Log = slog.New(slog.NewTextHandler(lines(r.log), nil))
@@ -41,7 +47,12 @@ func run(t *testing.T, o dns.Options) *running {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		s.Run(ctx, func(endpoints []balancer.Endpoint) { r.sets <- endpoints })
+		s.Run(ctx, previous, func(report discovery.Report) {
+			if report.Query != o.Name {
+				t.Errorf("the report is for %q, want %q", report.Query, o.Name)
+			}
+			r.sets <- report.Ready
+		})
 	}()
 	t.Cleanup(func() {
 		cancel()
@@ -211,9 +222,25 @@ func TestAFamilyThatIsNotAnsweredKeepsItsEndpointsUntilItIs(t *testing.T) {
 		s.set("emqx.test.", srv("emqx.test.", 1883, 0, 0), a("10.0.0.2"), a("fd00::2"))
 		release := s.holdAAAA(t)
 		known := []balancer.Endpoint{{Addr: "10.0.0.1:1883", Name: target}, {Addr: "[fd00::1]:1883", Name: target}}
-		r := run(t, dns.Options{Name: "emqx.test.", Type: kind, Port: 1883, Resolver: s.addr, Interval: time.Hour, Known: known})
+		o := dns.Options{Name: "emqx.test.", Type: kind, Port: 1883, Resolver: s.addr, Interval: time.Hour}
+		r := runAfter(t, discovery.Report{Ready: known}, o)
 		r.next(t, "10.0.0.2:1883 x1", "[fd00::1]:1883 x1")
 		release()
 		r.next(t, "10.0.0.2:1883 x1", "[fd00::2]:1883 x1")
+	}
+}
+
+func TestEndpointsAreOnlyInheritedForTheSameName(t *testing.T) {
+	for previousName, want := range map[string][]string{
+		"blue.test.":  {"10.0.0.2:1883 x1", "[fd00::1]:1883 x1"},
+		"":            {"10.0.0.2:1883 x1", "[fd00::1]:1883 x1"}, // Older versions do not hand over the name.
+		"green.test.": {"10.0.0.2:1883 x1"},
+	} {
+		s := serve(t)
+		s.set("blue.test.", a("10.0.0.2"))
+		release := s.holdAAAA(t)
+		previous := discovery.Report{Query: previousName, Ready: []balancer.Endpoint{{Addr: "[fd00::1]:1883"}}}
+		runAfter(t, previous, dns.Options{Name: "blue.test.", Port: 1883, Resolver: s.addr, Interval: time.Hour}).next(t, want...)
+		release()
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/mqedge/mqedge/balancer"
 )
 
 const (
@@ -27,11 +29,17 @@ type Options struct {
 	Namespace string       // Empty means that of the service account.
 	Port      string       // The name of a port of the Service, or the pods' port number. Empty means the Service's only port.
 	Log       *slog.Logger // Nil means none.
+
+	// [Source.Run] requires these, and [Source.Check] does not.
+	Pool       *balancer.Pool   // It has the numbers of connections for the log.
+	LastChange func() time.Time // [discovery.Inventory.Changed], which tells the first pods from those that return to an empty Service.
+	Reported   func()           // It is called after each report, and must not block.
 }
 
 // Source finds the pods of a Service.
 type Source struct {
 	o       Options
+	podLog  *slog.Logger // Unlike o.Log, it does not name the Service.
 	cluster cluster
 	foreign string // The namespace of the Service, unless it is that of the service account.
 	// preferIPv6 is set if the API server has an IPv6 address. That is the cluster's primary family, which this pod has for certain.
@@ -61,14 +69,15 @@ func New(o Options) (*Source, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
+	podLog := o.Log
 	o.Log = o.Log.With("service", o.Namespace+"/"+o.Service)
 	server, _ := netip.ParseAddrPort(cluster.address) // A host name means IPv4.
-	return &Source{o: o, cluster: cluster, foreign: foreign, preferIPv6: server.Addr().Is6()}, nil
+	return &Source{o: o, podLog: podLog, cluster: cluster, foreign: foreign, preferIPv6: server.Addr().Is6()}, nil
 }
 
-// Run watches the Service until ctx ends, and calls update with all pods whenever they change. It does not call update before the first
+// watch follows the Service until ctx ends, and calls update with all pods whenever they change. It does not call update before the first
 // answer, nor while the API server is away or the port cannot be chosen. update must not change the pods.
-func (s *Source) Run(ctx context.Context, update func([]Pod)) {
+func (s *Source) watch(ctx context.Context, update func([]Pod)) {
 	r := &run{Source: s, update: update}
 	var pause time.Duration
 	for {

@@ -66,7 +66,7 @@ func startWatcher(t *testing.T, api memoryAPI, port string) *watcher {
 	source.cluster.dial = func(ctx context.Context, _, _ string) (net.Conn, error) { return api.listener.DialContext(ctx) }
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { source.Run(ctx, func(pods []Pod) { w.events <- "[" + describe(pods) + "]" }) })
+	running.Go(func() { source.watch(ctx, func(pods []Pod) { w.events <- "[" + describe(pods) + "]" }) })
 	t.Cleanup(func() {
 		cancel()
 		running.Wait()

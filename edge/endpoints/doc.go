@@ -1,6 +1,6 @@
 // Package endpoints keeps the pool of an upstream up to date: which endpoints it has, and which of them work.
 //
-// [Merger] gives a pool the endpoints of all its sources. [Gossip] is one of them. [Check] and [Verifier] find out which endpoints
+// [Gossip] is a source of endpoints. [Check] and [Verifier] find out which endpoints
 // work, and [Mismatches] remembers those that disagree with send_proxy.
 //
 // Constructors start nothing. Configure sets what a reload may change while Run goes on; call it once before Run.

@@ -1,6 +1,7 @@
 package endpoints
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -21,27 +22,23 @@ const reportEvery = 2 * time.Second
 // learnTime is how long a new node may take to learn all endpoints that the one before knew.
 const learnTime = 10 * time.Second
 
-// Gossip gives a [Merger] the endpoints that members of gossip announce for an upstream, and reports to gossip which of the
-// suspected ones work.
+// Gossip is the source of the endpoints that members of gossip announce for an upstream. It also tells gossip which of the suspected
+// ones work.
 type Gossip struct {
 	options GossipOptions
 	clones  clones
+	report  func(discovery.Report)
 
 	mu        sync.Mutex
-	current   offered // by the latest update
-	kept      offered // known to the node before and not yet to this one
+	announced map[string]gossip.Endpoint // All endpoints of the latest update, by address.
+	current   discovery.Report           // Those of them that are not withdrawn.
+	kept      discovery.Report           // The endpoints that the previous node knew, and this one does not yet.
 	keptUntil time.Time
-
-	announced map[string]gossip.Endpoint // all of the latest update, by address
+	reported  discovery.Report // The latest report, which at first is that of the previous source.
 
 	// Of update alone, by address.
 	differ map[string]bool // endpoints that expect another PROXY header than they get
 }
-
-// offered are the endpoints that are announced: those for the pool, and the others.
-type offered struct{ usable, unready []balancer.Endpoint }
-
-func (o offered) len() int { return len(o.usable) + len(o.unready) }
 
 // GossipSettings say what a [Gossip] does. They are comparable: with other settings it is another one.
 type GossipSettings struct {
@@ -54,12 +51,12 @@ type GossipOptions struct {
 	GossipSettings
 	Node     *gossip.Node
 	Upstream string
-	Merger   *Merger
+	Pool     *balancer.Pool
 	// Prober finds out which of the hosts that announce the same node really have it.
 	Prober balancer.Prober
-	// Changed is called after each update. It must not block.
-	Changed func()
-	// KeepKnown is set when Node takes the place of another one. The endpoints that the Merger has for Service then stay until Node
+	// Reported is called after each update. It must not block.
+	Reported func()
+	// KeepKnown is set when Node takes the place of another one. The previous endpoints of Service then stay until Node
 	// has had the time to learn of them.
 	KeepKnown bool
 	Log       *slog.Logger
@@ -67,24 +64,29 @@ type GossipOptions struct {
 
 func NewGossip(o GossipOptions) *Gossip {
 	nodes := func() map[string][]host {
-		return hostsByNode(o.Merger.pool.Status().Endpoints, o.Node.Endpoints(o.Service), o.Node.Members())
+		return hostsByNode(o.Pool.Status().Endpoints, o.Node.Endpoints(o.Service), o.Node.Members())
 	}
 	return &Gossip{options: o, clones: clones{upstream: o.Upstream, nodes: nodes, prober: o.Prober}}
 }
 
 func (g *Gossip) Settings() GossipSettings { return g.options.GossipSettings }
 
-// Run follows gossip until ctx ends. A Gossip that this one replaces must have ended.
-func (g *Gossip) Run(ctx context.Context) {
-	if g.options.KeepKnown {
-		g.keepKnown()
-	}
+// Run implements [discovery.Source].
+func (g *Gossip) Run(ctx context.Context, previous discovery.Report, report func(discovery.Report)) {
+	g.begin(previous, report)
 	var all sync.WaitGroup
-	all.Go(func() { g.report(ctx) })
+	all.Go(func() { g.reportHealth(ctx) })
 	all.Go(func() { g.endKeeping(ctx) })
 	all.Go(func() { g.clones.run(ctx) })
 	g.options.Node.Watch(ctx, g.options.Service, g.update)
 	all.Wait()
+}
+
+func (g *Gossip) begin(previous discovery.Report, report func(discovery.Report)) {
+	g.reported, g.report = previous, report
+	if g.options.KeepKnown && previous.IsFor(g.options.Service) {
+		g.kept, g.keptUntil = previous, time.Now().Add(learnTime)
+	}
 }
 
 func (g *Gossip) update(endpoints []gossip.Endpoint) {
@@ -92,48 +94,68 @@ func (g *Gossip) update(endpoints []gossip.Endpoint) {
 	for i := range endpoints {
 		endpoints[i] = announce.Interpret(endpoints[i])
 	}
-	g.merge(endpoints)
-	g.noteWithdrawals(endpoints)
-	g.options.Changed()
+	before := g.apply(endpoints)
+	g.logWithdrawals(before, endpoints)
+	g.options.Reported()
 	g.compareProxy(endpoints)
 }
 
-// merge does nothing before the first endpoint is known: after a reload the pool keeps those it has.
-func (g *Gossip) merge(endpoints []gossip.Endpoint) {
+// apply reports the announced endpoints, and returns those that were announced before.
+func (g *Gossip) apply(endpoints []gossip.Endpoint) (before map[string]gossip.Endpoint) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	before := g.kept.len()
-	learnt := func(k balancer.Endpoint) bool {
-		return slices.ContainsFunc(endpoints, func(ep gossip.Endpoint) bool { return ep.Addr == k.Addr })
-	}
-	g.kept = offered{slices.DeleteFunc(g.kept.usable, learnt), slices.DeleteFunc(g.kept.unready, learnt)}
-	next := offered{usable: gossip.Usable(endpoints)}
+	current := discovery.Report{Ready: gossip.Usable(endpoints)}
+	announced := make(map[string]gossip.Endpoint, len(endpoints))
+	g.reported.Statuses = make(map[string]discovery.Status, len(endpoints))
 	for _, ep := range endpoints {
-		if ep.State != gossip.Left && !slices.Contains(next.usable, ep.Endpoint) {
-			next.unready = append(next.unready, ep.Endpoint)
+		announced[ep.Addr] = ep
+		g.reported.Statuses[ep.Addr] = statusOf(ep)
+		if ep.State != gossip.Left && !slices.Contains(current.Ready, ep.Endpoint) {
+			current.Unready = append(current.Unready, ep.Endpoint)
 			g.noteOutage(ep)
 		}
 	}
-	if !slices.Equal(next.usable, g.current.usable) || !slices.Equal(next.unready, g.current.unready) || g.kept.len() != before {
-		g.current = next
-		g.updateMerger()
+	kept := discovery.Report{Ready: without(g.kept.Ready, announced), Unready: without(g.kept.Unready, announced)}
+	// Nothing differs until the first endpoint is known, so after a reload the pool keeps the endpoints of the previous source until then.
+	if !current.HasSameEndpoints(g.current) || !kept.HasSameEndpoints(g.kept) {
+		g.current, g.kept = current, kept
+		g.replaceEndpoints()
 	}
+	g.report(g.reported)
+	before, g.announced = g.announced, announced
+	return before
+}
+
+// without returns the endpoints that are not announced, in a new slice.
+func without(endpoints []balancer.Endpoint, announced map[string]gossip.Endpoint) []balancer.Endpoint {
+	return slices.DeleteFunc(slices.Clone(endpoints), func(e balancer.Endpoint) bool {
+		_, isAnnounced := announced[e.Addr]
+		return isAnnounced
+	})
+}
+
+// statusOf says whether an endpoint is withdrawn, and what would keep it out of the pool.
+func statusOf(ep gossip.Endpoint) discovery.Status {
+	status := discovery.Status{Presence: discovery.Announced}
+	switch {
+	case ep.State == gossip.Left:
+		status.Presence, status.Absence = discovery.Withdrawn, "withdrawn"
+	case ep.Health == gossip.Draining:
+		status.Absence = cmp.Or(ep.Impaired, "its agent reports that it is draining")
+	case ep.Health == gossip.Down:
+		status.Absence, status.Failing = "its agent reports that it is down", true
+	default:
+		status.Absence, status.Failing = "held back, because it was announced and withdrawn too often", true
+	}
+	return status
 }
 
 // noteOutage tells the pool if an endpoint is about to leave it because it has just gone down. It needs g.mu.
 func (g *Gossip) noteOutage(ep gossip.Endpoint) {
 	wasDown := g.announced[ep.Addr].Health == gossip.Down
 	if ep.Health == gossip.Down && !wasDown {
-		g.options.Merger.pool.NoteOutage(ep.Endpoint)
+		g.options.Pool.NoteOutage(ep.Endpoint)
 	}
-}
-
-func (g *Gossip) keepKnown() {
-	known := g.options.Merger.Handover()
-	if known.Service != "" && known.Service != g.options.Service { // Older versions do not hand over the service.
-		return
-	}
-	g.kept, g.keptUntil = offered{slices.Clone(known.Gossip), slices.Clone(known.Unready)}, time.Now().Add(learnTime)
 }
 
 // endKeeping gives up endpoints that nobody announced in time.
@@ -145,30 +167,26 @@ func (g *Gossip) endKeeping(ctx context.Context) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.kept.len() > 0 && len(g.current.usable) > 0 {
-		g.updateMerger()
+	if len(g.current.Ready) > 0 {
+		g.replaceEndpoints()
+		g.report(g.reported)
 	}
 }
 
-// updateMerger needs g.mu.
-func (g *Gossip) updateMerger() {
-	if len(g.current.usable) > 0 && !time.Now().Before(g.keptUntil) {
-		g.kept = offered{}
+// replaceEndpoints puts the current and the kept endpoints into the next report. Kept endpoints outlast learnTime while no other one is
+// ready, because silence must not empty a pool. It needs g.mu.
+func (g *Gossip) replaceEndpoints() {
+	if len(g.current.Ready) > 0 && !time.Now().Before(g.keptUntil) {
+		g.kept = discovery.Report{}
 	}
-	g.options.Merger.updateAnnounced(g.options.Service, discovery.Merge(g.current.usable, g.kept.usable), discovery.Merge(g.current.unready, g.kept.unready))
+	g.reported.Query = g.options.Service
+	g.reported.Ready = discovery.Merge(g.current.Ready, g.kept.Ready)
+	g.reported.Unready = discovery.Merge(g.current.Unready, g.kept.Unready)
 }
 
-// noteWithdrawals keeps the announcements, and logs those that were withdrawn or are back.
-func (g *Gossip) noteWithdrawals(endpoints []gossip.Endpoint) {
-	o, pool := &g.options, g.options.Merger.pool
-	announced := make(map[string]gossip.Endpoint, len(endpoints))
-	for _, ep := range endpoints {
-		announced[ep.Addr] = ep
-	}
-	g.mu.Lock()
-	before := g.announced
-	g.announced = announced
-	g.mu.Unlock()
+// logWithdrawals logs the endpoints that were withdrawn or are back.
+func (g *Gossip) logWithdrawals(before map[string]gossip.Endpoint, endpoints []gossip.Endpoint) {
+	o, pool := &g.options, g.options.Pool
 	members := pool.Members()
 	for _, ep := range endpoints {
 		was, known := before[ep.Addr]
@@ -187,15 +205,11 @@ func (g *Gossip) noteWithdrawals(endpoints []gossip.Endpoint) {
 	}
 }
 
-// Withdrawn reports whether all members that announced an endpoint have withdrawn it. Gossip knows that for a minute. A nil Gossip knows no endpoint.
-func (g *Gossip) Withdrawn(addr string) (withdrawn, known bool) {
-	ep, known := g.announcement(addr)
-	return known && ep.State == gossip.Left, known
-}
-
 // AnnouncedAs returns the health with which a live member announces an address, if one does.
 func (g *Gossip) AnnouncedAs(addr string) (health gossip.Health, announced bool) {
-	ep, known := g.announcement(addr)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	ep, known := g.announced[addr]
 	return ep.Health, known && ep.State == gossip.Present
 }
 
@@ -205,33 +219,6 @@ func (g *Gossip) Problems() []problem.Problem {
 		return nil
 	}
 	return g.clones.problems()
-}
-
-// Absence says for people why an endpoint is not in the pool. It may be called on a nil Gossip.
-func (g *Gossip) Absence(addr string) string {
-	switch ep, known := g.announcement(addr); {
-	case !known:
-		return "removed"
-	case ep.State == gossip.Left:
-		return "withdrawn"
-	case ep.Health == gossip.Draining && ep.Impaired != "":
-		return ep.Impaired
-	case ep.Health == gossip.Draining:
-		return "its agent reports that it is draining"
-	case ep.Health == gossip.Down:
-		return reportedDown
-	}
-	return heldBack
-}
-
-func (g *Gossip) announcement(addr string) (gossip.Endpoint, bool) {
-	if g == nil {
-		return gossip.Endpoint{}, false
-	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	ep, known := g.announced[addr]
-	return ep, known
 }
 
 // compareProxy warns of endpoints that expect another PROXY header than they get.
@@ -251,21 +238,21 @@ func (g *Gossip) compareProxy(endpoints []gossip.Endpoint) {
 	}
 }
 
-// report tells gossip regularly which suspected endpoints work.
-func (g *Gossip) report(ctx context.Context) {
+// reportHealth tells gossip regularly which suspected endpoints work.
+func (g *Gossip) reportHealth(ctx context.Context) {
 	connects := make(map[string]uint64) // successful ones, to suspected endpoints
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-beat.After(reportEvery):
-			connects = g.reportOnce(connects)
+			connects = g.reportHealthOnce(connects)
 		}
 	}
 }
 
-// reportOnce gets the successful connects to suspected endpoints as they were the last time, and returns those of now.
-func (g *Gossip) reportOnce(before map[string]uint64) map[string]uint64 {
+// reportHealthOnce gets the successful connects to suspected endpoints as they were the last time, and returns those of now.
+func (g *Gossip) reportHealthOnce(before map[string]uint64) map[string]uint64 {
 	node, service := g.options.Node, g.options.Service
 	connects := make(map[string]uint64)
 	var status []balancer.EndpointStatus
@@ -274,7 +261,7 @@ func (g *Gossip) reportOnce(before map[string]uint64) map[string]uint64 {
 			continue
 		}
 		if status == nil {
-			status = g.options.Merger.pool.Status().Endpoints
+			status = g.options.Pool.Status().Endpoints
 		}
 		i := slices.IndexFunc(status, func(s balancer.EndpointStatus) bool { return s.Address == ep.Addr })
 		if i < 0 {

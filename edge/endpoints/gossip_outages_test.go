@@ -49,10 +49,8 @@ func TestOutagesThatAnAgentNoticesFirstLeadToProbation(t *testing.T) {
 		"the file keeps it in the pool": {health: gossip.Down, times: 2, inFile: []string{"a:1"}},
 	} {
 		t.Run(situation, func(t *testing.T) {
-			g, _ := newGossip(&testlog.Buffer{})
 			pool := balancer.New("emqx", balancer.Options{MaxFails: 1})
-			g.options.Merger = NewMerger(pool, Handover{})
-			g.options.Merger.Configure(set(c.inFile...), FromGossip)
+			g := newRig(&testlog.Buffer{}, pool, c.inFile...)
 			up, other := announced("a:1", gossip.Present), announced("b:1", gossip.Present)
 			up.Source = "gossip"
 			away := up

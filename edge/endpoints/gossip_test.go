@@ -9,20 +9,43 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/internal/test/testlog"
 )
 
+// rig is a source that reports to an inventory.
+type rig struct {
+	*Gossip
+	inventory *discovery.Inventory
+}
+
 // newGossip returns one with a pool that has these endpoints from the file.
-func newGossip(log *testlog.Buffer, addrs ...string) (*Gossip, *balancer.Pool) {
+func newGossip(log *testlog.Buffer, addrs ...string) (rig, *balancer.Pool) {
 	pool := balancer.New("emqx", balancer.Options{})
-	m := NewMerger(pool, Handover{})
-	m.Configure(set(addrs...), FromGossip)
-	g := NewGossip(GossipOptions{
-		GossipSettings: GossipSettings{SendProxy: "v1"}, Upstream: "emqx", Merger: m, Changed: func() {}, Log: log.Logger(),
+	return newRig(log, pool, addrs...), pool
+}
+
+func newRig(log *testlog.Buffer, pool *balancer.Pool, addrs ...string) rig {
+	inventory := discovery.NewInventory(pool, discovery.State{})
+	inventory.Configure(set(addrs...), []discovery.SourceConfig{{Name: "gossip", Query: "mqtt"}})
+	return begin(inventory, GossipOptions{
+		GossipSettings: GossipSettings{Service: "mqtt", SendProxy: "v1"}, Upstream: "emqx", Pool: pool, Reported: func() {}, Log: log.Logger(),
 	})
-	return g, pool
+}
+
+func begin(inventory *discovery.Inventory, o GossipOptions) rig {
+	g := rig{NewGossip(o), inventory}
+	g.begin(inventory.State().Reports["gossip"], func(r discovery.Report) { inventory.Apply("gossip", r) })
+	return g
+}
+
+// onNewNode returns the source that replaces g after an upgrade, or when the gossip node is replaced.
+func (g rig) onNewNode(service string) rig {
+	o := g.options
+	o.Service, o.KeepKnown = service, true
+	return begin(g.inventory, o)
 }
 
 func announced(addr string, state gossip.State) gossip.Endpoint {
@@ -32,8 +55,8 @@ func announced(addr string, state gossip.State) gossip.Endpoint {
 func TestANewNodeRemovesNoEndpointBeforeItHadTimeToLearnOfIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, pool := newGossip(&testlog.Buffer{})
-		g.options.Merger.Update(FromGossip, set("a:1", "b:1", "c:1"))
-		g.keepKnown()
+		g.inventory.Apply("gossip", discovery.Report{Ready: set("a:1", "b:1", "c:1")})
+		g = g.onNewNode("mqtt")
 		ctx, cancel := context.WithCancel(t.Context())
 		var keeping sync.WaitGroup
 		keeping.Go(func() { g.endKeeping(ctx) })
@@ -53,14 +76,14 @@ func TestANewNodeRemovesNoEndpointBeforeItHadTimeToLearnOfIt(t *testing.T) {
 }
 
 func TestTheNextProcessKeepsNoEndpointOfAnotherService(t *testing.T) {
-	previous, _ := newGossip(&testlog.Buffer{})
-	previous.options.Service = "blue"
-	previous.update([]gossip.Endpoint{announced("blue:1", gossip.Present)})
 	for service, want := range map[string][]string{"blue": {"new:1", "blue:1"}, "green": {"new:1"}} {
-		g, pool := newGossip(&testlog.Buffer{})
-		g.options.Service, g.options.Merger = service, NewMerger(pool, previous.options.Merger.Handover())
-		g.options.Merger.Configure(nil, FromGossip)
-		g.keepKnown()
+		previous, pool := newGossip(&testlog.Buffer{})
+		previous.options.Service = "blue"
+		previous.update([]gossip.Endpoint{announced("blue:1", gossip.Present)})
+		silent := previous.onNewNode(service)
+		silent.update(nil)
+		wantPool(t, pool, "nothing is announced yet as "+service, "blue:1")
+		g := silent.onNewNode(service)
 		g.update([]gossip.Endpoint{announced("new:1", gossip.Present)})
 		wantPool(t, pool, "the service is "+service, want...)
 	}
@@ -69,12 +92,13 @@ func TestTheNextProcessKeepsNoEndpointOfAnotherService(t *testing.T) {
 func TestAWithdrawalAndItsEndAreKnownAndLoggedOnce(t *testing.T) {
 	var log testlog.Buffer
 	g, pool := newGossip(&log, "a:1")
-	if _, known := g.Withdrawn("b:1"); known {
+	if g.inventory.Status("b:1").Presence != discovery.Unknown {
 		t.Error("an endpoint is known before it was announced")
 	}
 	for _, state := range []gossip.State{gossip.Present, gossip.Left, gossip.Left, gossip.Present, gossip.Present} {
 		g.update([]gossip.Endpoint{announced("b:1", state)})
-		if withdrawn, known := g.Withdrawn("b:1"); !known || withdrawn != (state == gossip.Left) {
+		presence := g.inventory.Status("b:1").Presence
+		if withdrawn, known := presence == discovery.Withdrawn, presence != discovery.Unknown; !known || withdrawn != (state == gossip.Left) {
 			t.Errorf("in state %v: withdrawn %v, known %v", state, withdrawn, known)
 		}
 		if state == gossip.Left {
@@ -130,9 +154,9 @@ func TestEndpointsFollowTheAnnouncementsOfANode(t *testing.T) {
 		t.Fatal(err)
 	}
 	g, pool := newGossip(&testlog.Buffer{})
-	g.options.Node, g.options.Service = node, "mqtt"
+	g.options.Node = node
 	arrived := make(chan struct{}, 1)
-	g.options.Changed = func() {
+	g.options.Reported = func() {
 		if len(pool.Members()) > 0 {
 			select {
 			case arrived <- struct{}{}:
@@ -154,7 +178,7 @@ func TestEndpointsFollowTheAnnouncementsOfANode(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	running.Go(func() { g.Run(ctx) })
+	running.Go(func() { g.inventory.Follow(ctx, "gossip", g) })
 	<-arrived
 	wantPool(t, pool, "two services are announced", "127.0.0.1:1883")
 	if name := g.Containers()["127.0.0.1:1883"]; name != "emqx-1" {
@@ -193,21 +217,40 @@ func TestContainersWithOneNameOnTwoHostsAreTwoNodes(t *testing.T) {
 	}
 }
 
-func TestUnreadyEndpointsAreKnownAlsoToTheNextProcessAndWithdrawnOnesAreNot(t *testing.T) {
-	log := &testlog.Buffer{}
-	g, pool := newGossip(log)
-	m := g.options.Merger
-	m.Configure(nil, FromKubernetes, FromGossip)
-	m.UpdatePods(Pods{{Address: "p:1", Name: "emqx-0", Namespace: "green"}, {Address: "q:1", Terminating: true}}, log.Logger())
+func TestUnreadyEndpointsAreKnownAndWithdrawnOnesAreNot(t *testing.T) {
+	g, pool := newGossip(&testlog.Buffer{})
 	down := announced("b:1", gossip.Present)
 	down.Health = gossip.Down
 	g.update([]gossip.Endpoint{announced("a:1", gossip.Present), down, announced("c:1", gossip.Left)})
 	wantPool(t, pool, "only one is ready", "a:1")
+	if got, want := g.inventory.Known(), set("a:1", "b:1"); !slices.Equal(got, want) {
+		t.Errorf("known are %+v, want %+v", got, want)
+	}
+}
 
-	want := []balancer.Endpoint{{Addr: "a:1"}, {Addr: "p:1", Name: "emqx-0", Node: "emqx-0.green", Source: "kubernetes"}, {Addr: "b:1"}}
-	for _, m := range []*Merger{m, NewMerger(pool, m.Handover())} {
-		if got := m.Known(); !slices.Equal(got, want) {
-			t.Errorf("known are %+v, want %+v", got, want)
+// The steps follow each other, so that the reason also changes while the lists of endpoints do not.
+func TestEachAbsenceHasItsReasonAndOnlyUnintendedOnesAreFailures(t *testing.T) {
+	g, pool := newGossip(&testlog.Buffer{})
+	other := announced("a:1", gossip.Present)
+	g.update([]gossip.Endpoint{other, announced("b:1", gossip.Present)})
+	pool.AdoptConnection("b:1", "", "")
+	for _, step := range []struct {
+		change  func(*gossip.Endpoint)
+		absence string
+		failing bool
+	}{
+		{func(e *gossip.Endpoint) { e.Health = gossip.Down }, "its agent reports that it is down", true},
+		{func(e *gossip.Endpoint) { e.Health = gossip.Draining }, "its agent reports that it is draining", false},
+		{func(e *gossip.Endpoint) { e.Held = true }, "held back, because it was announced and withdrawn too often", true},
+		{func(e *gossip.Endpoint) { e.Health, e.Impaired = gossip.Draining, "paused" }, "paused", false},
+		{func(e *gossip.Endpoint) { e.State = gossip.Left }, "withdrawn", false},
+		{func(e *gossip.Endpoint) { e.Addr = "c:1" }, "removed", false},
+	} {
+		e := announced("b:1", gossip.Present)
+		step.change(&e)
+		g.update([]gossip.Endpoint{other, e})
+		if got := g.inventory.Absent(); len(got) != 1 || got[0].Absence != step.absence || got[0].Failing != step.failing {
+			t.Errorf("absent are %+v, want one with the reason %q and failing = %v", got, step.absence, step.failing)
 		}
 	}
 }

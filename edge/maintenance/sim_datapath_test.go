@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/proxy/served"
 )
@@ -42,12 +43,12 @@ func (p *process) upstream(s side, renames int) intent.Upstream {
 		e.Down = w.onDown && e.Failing
 		switch {
 		case b.unready && !e.Absent:
-			e.Absent, e.Discovery = true, intent.Announced
+			e.Absent, e.Discovery = true, discovery.Announced
 		case b.index != announcedBroker:
 		case !e.Absent:
-			e.Discovery = intent.Announced
+			e.Discovery = discovery.Announced
 		case w.now.Sub(b.withdrawn) < withdrawalMemory:
-			e.Discovery = intent.Withdrawn
+			e.Discovery = discovery.Withdrawn
 		}
 		u.Endpoints = append(u.Endpoints, e)
 	}

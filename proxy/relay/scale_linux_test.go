@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/edge/endpoints"
+	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/maintenance/datapath"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
@@ -153,7 +153,7 @@ func newEdge(t testing.TB, loops int, cpu func() time.Duration) *edge {
 	})
 	e.coordinator.Configure(func() {
 		path.Configure(datapath.Config{
-			Upstreams: map[string]datapath.Upstream{"emqx": {Pool: e.pool, Merger: endpoints.NewMerger(e.pool, endpoints.Handover{})}},
+			Upstreams: map[string]datapath.Upstream{"emqx": {Pool: e.pool, Inventory: discovery.NewInventory(e.pool, discovery.State{})}},
 			Listeners: map[string]datapath.Listener{"mqtts": {Proxy: e.listener, Settings: settings}},
 		})
 	}, e.time())

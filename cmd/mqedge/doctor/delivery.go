@@ -16,9 +16,7 @@ import (
 
 // NeedsRunningEdge reports whether an edge that runs with a configuration knows nodes that the file does not list.
 func NeedsRunningEdge(c *configs.Config) bool {
-	return LearnsOfHooks(c) || slices.ContainsFunc(slices.Collect(maps.Values(c.Upstreams)), func(u *configs.Upstream) bool {
-		return u.DNS != nil || u.Kubernetes != nil
-	})
+	return LearnsOfHooks(c) || slices.ContainsFunc(slices.Collect(maps.Values(c.Upstreams)), (*configs.Upstream).UsesRegistry)
 }
 
 // CheckDelivery runs the delivery check once for each upstream of MQTT clients with several endpoints, and stores the results in h. It uses the

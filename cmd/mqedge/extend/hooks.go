@@ -54,7 +54,7 @@ func (s *Site) hasRemoteNodes(isRemote func(address string) bool) bool {
 	return slices.ContainsFunc(s.brokerUpstreams(), func(name string) bool {
 		u := s.Config().Upstreams[name]
 		listsRemote := slices.ContainsFunc(u.Endpoints, func(e configs.Endpoint) bool { return isRemote(e.Address) })
-		return listsRemote || u.DNS != nil || u.Kubernetes != nil
+		return listsRemote || u.UsesRegistry()
 	})
 }
 

@@ -90,7 +90,7 @@ func (p *Plan) Endpoints(clusters [][]string) (nodes map[string]map[string]strin
 			}
 		}
 		isWithin := func(cluster []string) bool { return p.isWithin(u, cluster) }
-		changesHash := u.config.HashStrict && hasNewName && (len(u.ports) > 1 || u.discovers())
+		changesHash := u.config.HashStrict && hasNewName && (len(u.ports) > 1 || u.config.Discovers())
 		switch {
 		case u.role == hookServer, len(names) == 0:
 		case changesHash && !slices.ContainsFunc(clusters, isWithin):
@@ -112,5 +112,5 @@ func (p *Plan) isWithin(u *upstream, addresses []string) bool {
 		}
 	}
 	isOutside := func(port *port) bool { return !nodes[port.node] || port.asked && !ports[port] }
-	return !u.discovers() && !slices.ContainsFunc(u.ports, isOutside)
+	return !u.config.Discovers() && !slices.ContainsFunc(u.ports, isOutside)
 }

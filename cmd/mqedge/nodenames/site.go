@@ -168,11 +168,6 @@ func (h *host) nodes(minimum role) (nodes []*node) {
 	return nodes
 }
 
-// discovers reports whether the upstream has endpoints besides the listed ones.
-func (u *upstream) discovers() bool {
-	return u.config.DNS != nil || u.config.Gossip != "" || u.config.Kubernetes != nil
-}
-
 func split(address string) (host string, port int) {
 	host, text, _ := net.SplitHostPort(address)
 	port, _ = strconv.Atoi(text)

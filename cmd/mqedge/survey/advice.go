@@ -27,7 +27,7 @@ func (u brokerUpstream) cluster(o Options) cluster {
 		asked:                len(u.ports) > 0,
 		nodes:                onePerNode(responding(u.ports)),
 		size:                 len(onePerNode(u.ports)),
-		discovered:           u.config.DNS != nil || u.config.Gossip != "" || u.config.Kubernetes != nil,
+		discovered:           u.config.Discovers(),
 		keepsClientsTogether: u.config.HashStrict || u.config.Balance == "first",
 	}
 	if !c.asked {

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/edge/delivery"
-	"github.com/mqedge/mqedge/edge/endpoints"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/edge/maintenance/locate"
 	"github.com/mqedge/mqedge/proxy"
@@ -39,8 +39,7 @@ type Config struct {
 // Upstream is an upstream of the configuration.
 type Upstream struct {
 	Pool           *balancer.Pool
-	Merger         *endpoints.Merger
-	Gossip         *endpoints.Gossip            // Nil if no endpoints come from gossip.
+	Inventory      *discovery.Inventory
 	Sources        []string                     // As in [intent.Upstream].
 	Calls          func() iter.Seq[served.Conn] // It lists the gRPC calls that may never end. It is nil for other protocols.
 	Delivery       []*delivery.Check            // The checks that judge its nodes.
@@ -135,42 +134,24 @@ func (u Upstream) endpoints() (all []intent.Endpoint) {
 	if u.CloseOnDown {
 		down = u.Pool.Down()
 	}
-	describe := func(status balancer.EndpointStatus) intent.Endpoint {
+	describe := func(status balancer.EndpointStatus, discovered discovery.Status) intent.Endpoint {
 		return u.withDelivery(status, intent.Endpoint{
 			Address: status.Address, Name: status.Name, Node: status.Node, Source: status.Source,
 			Connections: int(status.Connections), Down: slices.Contains(down, status.Address),
+			Pod: discovered.UID, Discovery: discovered.Presence,
 		})
 	}
 	for _, status := range u.Pool.Status().Endpoints {
-		e := describe(status)
+		e := describe(status, u.Inventory.MemberStatus(status.Address))
 		e.Failing = !status.Up && !status.Refusing
 		all = append(all, e)
 	}
-	for _, status := range u.Merger.Absent() {
-		announcement := u.announcementOfAbsent(status)
-		e := describe(status)
+	for _, absent := range u.Inventory.Absent() {
+		e := describe(absent.Endpoint, absent.Status)
 		e.Absent = true
-		e.Discovery = announcement
 		all = append(all, e)
 	}
-	pods := u.Merger.Pods()
-	for i := range all {
-		if pod, listed := pods.At(all[i].Address); listed {
-			all[i].Pod = pod.UID
-			all[i].Discovery = u.announcement(pod.Address)
-		}
-	}
 	return all
-}
-
-// announcementOfAbsent returns what discovery says of an endpoint that is not in the pool. An endpoint that has a source but is unknown counts as
-// announced: it was unready before a reload or an upgrade, and gossip has yet to learn of it again.
-func (u Upstream) announcementOfAbsent(status balancer.EndpointStatus) intent.Announcement {
-	announcement := u.announcement(status.Address)
-	if announcement == intent.Unknown && status.Source != "" {
-		return intent.Announced
-	}
-	return announcement
 }
 
 // withDelivery adds the results of the delivery checks to an endpoint. One check suffices to find it outside its cluster, or to evict its clients.
@@ -181,25 +162,6 @@ func (u Upstream) withDelivery(s balancer.EndpointStatus, e intent.Endpoint) int
 		e.Down = e.Down || evict
 	}
 	return e
-}
-
-// announcement returns what discovery says of an address. Kubernetes decides if it lists a pod there, and gossip otherwise.
-func (u Upstream) announcement(address string) intent.Announcement {
-	pod, listed := u.Merger.Pods().At(address)
-	switch {
-	case pod.Terminating:
-		return intent.Withdrawn
-	case listed:
-		return intent.Announced
-	}
-	withdrawn, known := u.Gossip.Withdrawn(address)
-	switch {
-	case !known:
-		return intent.Unknown
-	case withdrawn:
-		return intent.Withdrawn
-	}
-	return intent.Announced
 }
 
 // shareRoutes returns the routes of a listener that have a share.
@@ -343,7 +305,7 @@ func (p *Path) Surplus(upstream string, applyThreshold bool) (surplus map[string
 		return nil, ""
 	}
 	automatic := u.RebalanceRate > 0
-	if automatic && time.Since(u.Merger.Changed()) < settleTime {
+	if automatic && time.Since(u.Inventory.Changed()) < settleTime {
 		return nil, "the endpoints have changed within the last minute"
 	}
 	threshold := 0

@@ -3,6 +3,7 @@ package datapath
 import (
 	"slices"
 
+	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
@@ -46,17 +47,17 @@ func isDown(upstreams []intent.Upstream, address string) bool {
 
 // anyAnnouncement returns what the discovery of several upstreams says of an address. It is announced if it is for any of them, or if one has it
 // from the file or the DNS, even if it is withdrawn for another.
-func (p *Path) anyAnnouncement(upstreams []intent.Upstream, address string) (found intent.Announcement) {
+func (p *Path) anyAnnouncement(upstreams []intent.Upstream, address string) (found discovery.Presence) {
 	isInPool := func(e intent.Endpoint) bool {
-		return e.Address == address && !e.Absent && e.Discovery != intent.Withdrawn
+		return e.Address == address && !e.Absent && e.Discovery != discovery.Withdrawn
 	}
 	for _, u := range upstreams {
-		announcement := p.config.Upstreams[u.Name].announcement(address)
-		if announcement == intent.Announced || slices.ContainsFunc(u.Endpoints, isInPool) {
-			return intent.Announced
+		announcement := p.config.Upstreams[u.Name].Inventory.Status(address).Presence
+		if announcement == discovery.Announced || slices.ContainsFunc(u.Endpoints, isInPool) {
+			return discovery.Announced
 		}
-		if announcement == intent.Withdrawn {
-			found = intent.Withdrawn
+		if announcement == discovery.Withdrawn {
+			found = discovery.Withdrawn
 		}
 	}
 	return found

@@ -1,30 +1,29 @@
 package datapath
 
 import (
-	"log/slog"
 	"slices"
 	"testing"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/discovery/kubernetes"
-	"github.com/mqedge/mqedge/edge/endpoints"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
 func TestARemovedUpstreamFollowsOnlyTheWithdrawalsOfItsHeirs(t *testing.T) {
-	upstream := func(name string, file []balancer.Endpoint, others ...endpoints.Source) Upstream {
+	upstream := func(name string, file []balancer.Endpoint, others ...discovery.SourceConfig) Upstream {
 		pool := balancer.New(name, balancer.Options{})
-		merger := endpoints.NewMerger(pool, endpoints.Handover{})
-		merger.Configure(file, others...)
-		return Upstream{Pool: pool, Merger: merger}
+		inventory := discovery.NewInventory(pool, discovery.State{})
+		inventory.Configure(file, others)
+		return Upstream{Pool: pool, Inventory: inventory}
 	}
 	before := upstream("before", []balancer.Endpoint{{Addr: "kept:1"}, {Addr: "dropped:1"}})
 	before.Pool.AdoptConnection("kept:1", "", "")
 	before.Pool.AdoptConnection("dropped:1", "", "")
-	other := upstream("other", nil, endpoints.FromKubernetes)
-	other.Merger.UpdatePods([]kubernetes.Pod{
+	other := upstream("other", nil, fromKubernetes)
+	other.Inventory.Apply("kubernetes", kubernetes.ReportOf([]kubernetes.Pod{
 		{Address: "kept:1", Serving: true, Terminating: true}, {Address: "dropped:1", Serving: true, Terminating: true},
-	}, slog.New(slog.DiscardHandler))
+	}))
 
 	var p Path
 	p.Configure(Config{Upstreams: map[string]Upstream{"before": before}})
@@ -42,7 +41,7 @@ func TestARemovedUpstreamFollowsOnlyTheWithdrawalsOfItsHeirs(t *testing.T) {
 		view := p.View(func() intent.Successors { return test.successors })
 		var withdrawn []string
 		for _, e := range view.Upstream("before").Endpoints {
-			if e.Discovery == intent.Withdrawn {
+			if e.Discovery == discovery.Withdrawn {
 				withdrawn = append(withdrawn, e.Address)
 			}
 		}

@@ -3,6 +3,7 @@ package intent
 import (
 	"slices"
 
+	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/edge/maintenance/locate"
 )
 
@@ -45,7 +46,7 @@ func (d *Drains) representatives(isMember func(Subject) bool) []Subject {
 		case !isMember(subject):
 		case e.exists():
 			existing = append(existing, subject)
-		case e.Discovery != Withdrawn && !d.isRetiredName(p):
+		case e.Discovery != discovery.Withdrawn && !d.isRetiredName(p):
 			removed = append(removed, subject)
 		}
 	}

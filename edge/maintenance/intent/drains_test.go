@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/discovery"
 )
 
 func TestTheLastCommandWinsEvenOnAnEdgeThatMissedADrain(t *testing.T) {
@@ -158,9 +160,9 @@ func TestAWithdrawalOutlastsTheMemoryOfGossipAndEndsWithAnAnnouncement(t *testin
 	endpoint := &e.View.Upstreams[0].Endpoints[0]
 	endpoint.Absent, endpoint.Connections = true, 5
 	for i, step := range []struct {
-		gossip Announcement
+		gossip discovery.Presence
 		want   bool
-	}{{Unknown, false}, {Withdrawn, true}, {Unknown, true}, {Announced, false}, {Unknown, false}} {
+	}{{discovery.Unknown, false}, {discovery.Withdrawn, true}, {discovery.Unknown, true}, {discovery.Announced, false}, {discovery.Unknown, false}} {
 		if endpoint.Discovery = step.gossip; e.state().Endpoints[0].Withdrawn != step.want {
 			t.Errorf("step %d: want withdrawn to be %v", i, step.want)
 		}

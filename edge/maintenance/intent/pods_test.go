@@ -1,6 +1,10 @@
 package intent
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/mqedge/mqedge/discovery"
+)
 
 // withPods returns two edges on which the endpoints a and b of emqx are pods.
 func withPods(t *testing.T) (one, two *edge) {
@@ -45,18 +49,18 @@ func TestATerminatingPodStaysWithdrawnUntilAnotherHasItsAddress(t *testing.T) {
 	e, _ := withPods(t)
 	e.first().Connections = 3
 	for _, step := range []struct {
-		what      string
-		absent    bool
-		discovery Announcement
-		want      bool
+		what     string
+		absent   bool
+		presence discovery.Presence
+		want     bool
 	}{
-		{"not serving", true, Announced, false},
-		{"terminating", false, Withdrawn, true},
-		{"terminating and not serving", true, Withdrawn, true},
-		{"gone", true, Unknown, true},
-		{"replaced", false, Announced, false},
+		{"not serving", true, discovery.Announced, false},
+		{"terminating", false, discovery.Withdrawn, true},
+		{"terminating and not serving", true, discovery.Withdrawn, true},
+		{"gone", true, discovery.Unknown, true},
+		{"replaced", false, discovery.Announced, false},
 	} {
-		e.first().Absent, e.first().Discovery = step.absent, step.discovery
+		e.first().Absent, e.first().Discovery = step.absent, step.presence
 		if got := e.state().Endpoints[0].Withdrawn; got != step.want {
 			t.Errorf("%s: withdrawn is %v", step.what, got)
 		}

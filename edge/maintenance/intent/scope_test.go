@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -185,7 +186,7 @@ func TestADrainSparesAnotherUpstreamThatHasItsAddress(t *testing.T) {
 
 func TestAnUnreadyEndpointKeepsItsUpstreamFromBeingEmptied(t *testing.T) {
 	e := newEdge(t, "one")
-	e.first().Absent, e.first().Discovery = true, Announced
+	e.first().Absent, e.first().Discovery = true, discovery.Announced
 	last := Target{Upstream: "emqx", Endpoint: "b:1"}
 	e.drain(last, false)
 	if s := e.state(); s.Emptied != nil || s.EmptiedBy(last) != nil {

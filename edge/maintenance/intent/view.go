@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/edge/maintenance/locate"
 )
 
@@ -47,28 +48,18 @@ type Endpoint struct {
 	Down          bool // It fails a check, and the configuration says that its clients are to leave then.
 	Failing       bool // It fails an active or a passive check, whatever that means for its clients.
 	Outside       bool // Its node is outside its cluster.
-	Discovery     Announcement
+	Discovery     discovery.Presence
 	Pod           string // The UID of its pod, if Kubernetes lists one at its address.
 }
 
 // exists reports whether the endpoint is in the pool, or can return to it because it is only unready.
-func (e Endpoint) exists() bool { return !e.Absent || e.Discovery == Announced }
+func (e Endpoint) exists() bool { return !e.Absent || e.Discovery == discovery.Announced }
 
 func (e Endpoint) label() label { return label{e.Name, e.Node} }
 
 func (e Endpoint) subject(upstream string) Subject {
 	return Subject{Place{upstream, e.Address}, e.Name, e.Node}
 }
-
-// Announcement is what gossip or Kubernetes knows of an endpoint. A terminating pod counts as withdrawn.
-type Announcement uint8
-
-// Gossip remembers a withdrawal only for a minute, and Kubernetes until the pod is gone, so a withdrawn endpoint becomes unknown.
-const (
-	Unknown Announcement = iota
-	Announced
-	Withdrawn
-)
 
 // Listener is a listener with those of its routes that have a share.
 type Listener struct {
@@ -101,7 +92,7 @@ func (v *View) endpoints() map[Place]Endpoint {
 		for _, e := range u.Endpoints {
 			if u.Removed {
 				e.Absent = true
-				e.Discovery = Unknown
+				e.Discovery = discovery.Unknown
 			}
 			all[Place{u.Name, e.Address}] = e
 		}

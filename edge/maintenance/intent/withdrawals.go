@@ -3,6 +3,8 @@ package intent
 import (
 	"errors"
 	"slices"
+
+	"github.com/mqedge/mqedge/discovery"
 )
 
 // withdrawals returns the endpoints that discovery has withdrawn. They are local records, because their clients may need longer to leave than discovery remembers them.
@@ -21,7 +23,7 @@ func (b *Book) followWithdrawals(settled bool) (err error) {
 	for _, u := range b.View.Upstreams {
 		for _, e := range u.Endpoints {
 			p := Place{u.Name, e.Address}
-			clientsMustLeave := e.Discovery == Withdrawn && e.Connections > 0
+			clientsMustLeave := e.Discovery == discovery.Withdrawn && e.Connections > 0
 			if clientsMustLeave && !slices.Contains(known, p) {
 				err = errors.Join(err, b.writeNote(kindWithdrawal, p.Key(), struct{}{}))
 			}
@@ -41,9 +43,9 @@ func (b *Book) followWithdrawals(settled bool) (err error) {
 // offered reports whether a source offers the endpoint. A terminating pod is not offered, although it stays in the pool while it serves.
 func (e Endpoint) offered() bool {
 	switch e.Discovery {
-	case Announced:
+	case discovery.Announced:
 		return true
-	case Withdrawn:
+	case discovery.Withdrawn:
 		return false
 	}
 	return !e.Absent

@@ -1,0 +1,43 @@
+package configs
+
+import (
+	"slices"
+
+	"github.com/mqedge/mqedge/discovery"
+)
+
+// Sources lists every kind of source that an upstream can have besides its static endpoints, in the order of their precedence. Each says
+// whether this upstream uses it.
+//
+// State files identify a renamed upstream by hashes of the names and queries, so a released query must keep its form.
+func (u *Upstream) Sources() []discovery.SourceConfig {
+	return []discovery.SourceConfig{
+		{Name: "kubernetes", Query: u.Kubernetes.query(), Registry: true},
+		{Name: "dns", Query: u.DNS.query(), Registry: true},
+		{Name: "gossip", Query: u.Gossip},
+	}
+}
+
+// Discovers reports whether the upstream can have endpoints that the file does not list.
+func (u *Upstream) Discovers() bool {
+	return slices.ContainsFunc(u.Sources(), discovery.SourceConfig.InUse)
+}
+
+// UsesRegistry reports whether the upstream gets endpoints from a service registry, such as the DNS or Kubernetes.
+func (u *Upstream) UsesRegistry() bool {
+	return slices.ContainsFunc(u.Sources(), func(s discovery.SourceConfig) bool { return s.Registry && s.InUse() })
+}
+
+func (k *Kubernetes) query() string {
+	if k == nil {
+		return ""
+	}
+	return k.Namespace + "/" + k.Service + ":" + k.Port
+}
+
+func (d *DNS) query() string {
+	if d == nil {
+		return ""
+	}
+	return d.Name
+}

@@ -1,0 +1,94 @@
+package edge
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/mqedge/mqedge/discovery"
+	"github.com/mqedge/mqedge/discovery/dns"
+	"github.com/mqedge/mqedge/discovery/kubernetes"
+	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/edge/endpoints"
+)
+
+func (up *upstreamPlan) useInventory() (err error) {
+	var before endpoints.Handover
+	up.inventory, err = component.Use(up.plan, component.Spec[*discovery.Inventory]{
+		Name:  up.component("endpoints"),
+		State: component.Carry(&before, endpoints.HandoverOf, "upstreams", up.name),
+		Open: func(*discovery.Inventory) (*discovery.Inventory, error) {
+			return discovery.NewInventory(up.pool, before.State()), nil
+		},
+		Configure: func(v *discovery.Inventory) {
+			v.Configure(staticEndpoints(up.config.Endpoints), up.config.Sources())
+			up.pool.Adopt(up.inheritedHealth, up.check != nil)
+		},
+	})
+	return err
+}
+
+// useSources adds the sources of endpoints that the upstream uses.
+func (up *upstreamPlan) useSources() (err error) {
+	for _, source := range up.config.Sources() {
+		if !source.InUse() {
+			continue
+		}
+		switch name := source.Name; name {
+		case "kubernetes":
+			up.kubernetes, err = useSource(up, name, *up.config.Kubernetes, up.openKubernetes)
+		case "dns":
+			_, err = useSource(up, name, *up.config.DNS, up.openDNS)
+		case "gossip":
+			up.gossip, err = useSource(up, name, up.gossipSettings(), up.openGossip)
+		default:
+			err = errors.New("this source of endpoints is not implemented: add it to edge/sources.go")
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", up.component(source.Name), err)
+		}
+	}
+	return nil
+}
+
+// useSource adds a source that reports to the upstream's inventory. A reload that changes the settings replaces it.
+func useSource[S discovery.Source](up *upstreamPlan, name string, settings any, open func(replaced S) (S, error)) (S, error) {
+	inventory := up.inventory
+	return component.Use(up.plan, component.Spec[S]{
+		Name: up.component(name), Settings: settings,
+		Stateless: "the inventory passes on its report",
+		Open:      open,
+		Run:       func(ctx context.Context, source S) { inventory.Follow(ctx, name, source) },
+	})
+}
+
+func (up *upstreamPlan) openDNS(*dns.Source) (*dns.Source, error) {
+	c := up.config.DNS
+	return dns.New(dns.Options{
+		Name: c.Name, Port: uint16(c.Port), Type: dns.Type(c.Type), Interval: c.Interval, Resolver: c.Resolver,
+		Pool: up.pool, Log: up.log.With("upstream", up.name),
+	})
+}
+
+func (up *upstreamPlan) openKubernetes(*kubernetes.Source) (*kubernetes.Source, error) {
+	c := up.config.Kubernetes
+	return kubernetes.New(kubernetes.Options{
+		Getenv: os.Getenv, Service: c.Service, Namespace: c.Namespace, Port: c.Port, Log: up.log.With("upstream", up.name),
+		Pool: up.pool, LastChange: up.inventory.Changed, Reported: up.maintenance.Wake,
+	})
+}
+
+func (up *upstreamPlan) gossipSettings() endpoints.GossipSettings {
+	return endpoints.GossipSettings{Member: up.g.gossip.node.Name(), Service: up.config.Gossip, SendProxy: up.config.SendProxy}
+}
+
+func (up *upstreamPlan) openGossip(replaced *endpoints.Gossip) (*endpoints.Gossip, error) {
+	settings := up.gossipSettings()
+	followsOtherNode := replaced != nil && replaced.Settings().Member != settings.Member
+	newNode := followsOtherNode || up.plan.Inherited() != nil
+	return endpoints.NewGossip(endpoints.GossipOptions{
+		GossipSettings: settings, Node: up.g.gossip.node, Upstream: up.name, Pool: up.pool, Reported: up.maintenance.Wake,
+		Prober: up.verifier, KeepKnown: newNode, Log: up.log,
+	}), nil
+}
