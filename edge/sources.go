@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/discovery/dns"
+	"github.com/mqedge/mqedge/discovery/gossipsource"
 	"github.com/mqedge/mqedge/discovery/kubernetes"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/endpoints"
@@ -79,16 +80,16 @@ func (up *upstreamPlan) openKubernetes(*kubernetes.Source) (*kubernetes.Source, 
 	})
 }
 
-func (up *upstreamPlan) gossipSettings() endpoints.GossipSettings {
-	return endpoints.GossipSettings{Member: up.g.gossip.node.Name(), Service: up.config.Gossip, SendProxy: up.config.SendProxy}
+func (up *upstreamPlan) gossipSettings() gossipsource.Settings {
+	return gossipsource.Settings{Member: up.g.gossip.node.Name(), Service: up.config.Gossip, SendProxy: up.config.SendProxy}
 }
 
-func (up *upstreamPlan) openGossip(replaced *endpoints.Gossip) (*endpoints.Gossip, error) {
+func (up *upstreamPlan) openGossip(replaced *gossipsource.Source) (*gossipsource.Source, error) {
 	settings := up.gossipSettings()
 	followsOtherNode := replaced != nil && replaced.Settings().Member != settings.Member
 	newNode := followsOtherNode || up.plan.Inherited() != nil
-	return endpoints.NewGossip(endpoints.GossipOptions{
-		GossipSettings: settings, Node: up.g.gossip.node, Upstream: up.name, Pool: up.pool, Reported: up.maintenance.Wake,
+	return gossipsource.New(gossipsource.Options{
+		Settings: settings, Node: up.g.gossip.node, Upstream: up.name, Pool: up.pool, Reported: up.maintenance.Wake,
 		Prober: up.verifier, KeepKnown: newNode, Log: up.log,
 	}), nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/discovery"
+	"github.com/mqedge/mqedge/discovery/gossipsource"
 	"github.com/mqedge/mqedge/discovery/kubernetes"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/delivery"
@@ -29,8 +30,8 @@ import (
 type upstream struct {
 	pool       *balancer.Pool
 	inventory  *discovery.Inventory
-	gossip     *endpoints.Gossip  // nil = no endpoints from gossip
-	kubernetes *kubernetes.Source // nil = no endpoints from Kubernetes
+	gossip     *gossipsource.Source // nil = no endpoints from gossip
+	kubernetes *kubernetes.Source   // nil = no endpoints from Kubernetes
 	mismatches *endpoints.Mismatches
 	verifier   *endpoints.Verifier
 	check      *endpoints.Check   // nil = no active check

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/discovery/gossipsource"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/probe"
 )
@@ -21,7 +22,7 @@ type Check struct {
 
 	mu      sync.Mutex
 	probers map[int]balancer.Prober // by the port that they ask
-	gossip  *Gossip
+	gossip  *gossipsource.Source
 }
 
 // CheckSettings say what a [Check] does. They are comparable: with other settings it is another check.
@@ -62,7 +63,7 @@ func NewCheck(o CheckOptions) *Check {
 }
 
 // Configure sets the upstream's dialler, and who is told of probes that succeed. Gossip may be nil.
-func (c *Check) Configure(d dial.Dialer, g *Gossip) {
+func (c *Check) Configure(d dial.Dialer, g *gossipsource.Source) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	probers := map[int]balancer.Prober{c.options.Port: c.newProber(d, c.options.Port)}

@@ -1,7 +1,7 @@
-// Package endpoints keeps the pool of an upstream up to date: which endpoints it has, and which of them work.
+// Package endpoints finds out which endpoints of an upstream work. Package discovery knows which ones exist.
 //
-// [Gossip] is a source of endpoints. [Check] and [Verifier] find out which endpoints
-// work, and [Mismatches] remembers those that disagree with send_proxy.
+// [Check] and [Verifier] probe them, and [Mismatches] remembers those that disagree with send_proxy. [Handover] is the format in which an
+// upgrade passes on the discovered endpoints.
 //
 // Constructors start nothing. Configure sets what a reload may change while Run goes on; call it once before Run.
 package endpoints

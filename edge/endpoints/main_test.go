@@ -2,7 +2,6 @@ package endpoints
 
 import (
 	"context"
-	"slices"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -23,16 +22,4 @@ func set(addrs ...string) []balancer.Endpoint {
 		out = append(out, balancer.Endpoint{Addr: a})
 	}
 	return out
-}
-
-// wantPool compares the addresses of a pool's endpoints, in order.
-func wantPool(t *testing.T, p *balancer.Pool, when string, want ...string) {
-	t.Helper()
-	var got []string
-	for _, m := range p.Members() {
-		got = append(got, m.Addr)
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("%s: %v, want %v", when, got, want)
-	}
 }

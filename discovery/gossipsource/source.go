@@ -1,4 +1,4 @@
-package endpoints
+package gossipsource
 
 import (
 	"cmp"
@@ -12,20 +12,15 @@ import (
 	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
-	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/problem"
 )
-
-// reportEvery is how often gossip gets the health of suspected endpoints.
-const reportEvery = 2 * time.Second
 
 // learnTime is how long a new node may take to learn all endpoints that the one before knew.
 const learnTime = 10 * time.Second
 
-// Gossip is the source of the endpoints that members of gossip announce for an upstream. It also tells gossip which of the suspected
-// ones work.
-type Gossip struct {
-	options GossipOptions
+// Source finds the endpoints that are announced for a service.
+type Source struct {
+	options Options
 	clones  clones
 	report  func(discovery.Report)
 
@@ -40,15 +35,15 @@ type Gossip struct {
 	differ map[string]bool // endpoints that expect another PROXY header than they get
 }
 
-// GossipSettings say what a [Gossip] does. They are comparable: with other settings it is another one.
-type GossipSettings struct {
+// Settings say what a [Source] does. They are comparable: with other settings it is another one.
+type Settings struct {
 	Member    string // name of the node; no two nodes have the same
 	Service   string
 	SendProxy string // as in the configuration: off, v1 or v2
 }
 
-type GossipOptions struct {
-	GossipSettings
+type Options struct {
+	Settings
 	Node     *gossip.Node
 	Upstream string
 	Pool     *balancer.Pool
@@ -62,67 +57,67 @@ type GossipOptions struct {
 	Log       *slog.Logger
 }
 
-func NewGossip(o GossipOptions) *Gossip {
+func New(o Options) *Source {
 	nodes := func() map[string][]host {
 		return hostsByNode(o.Pool.Status().Endpoints, o.Node.Endpoints(o.Service), o.Node.Members())
 	}
-	return &Gossip{options: o, clones: clones{upstream: o.Upstream, nodes: nodes, prober: o.Prober}}
+	return &Source{options: o, clones: clones{upstream: o.Upstream, nodes: nodes, prober: o.Prober}}
 }
 
-func (g *Gossip) Settings() GossipSettings { return g.options.GossipSettings }
+func (s *Source) Settings() Settings { return s.options.Settings }
 
 // Run implements [discovery.Source].
-func (g *Gossip) Run(ctx context.Context, previous discovery.Report, report func(discovery.Report)) {
-	g.begin(previous, report)
+func (s *Source) Run(ctx context.Context, previous discovery.Report, report func(discovery.Report)) {
+	s.begin(previous, report)
 	var all sync.WaitGroup
-	all.Go(func() { g.reportHealth(ctx) })
-	all.Go(func() { g.endKeeping(ctx) })
-	all.Go(func() { g.clones.run(ctx) })
-	g.options.Node.Watch(ctx, g.options.Service, g.update)
+	all.Go(func() { s.reportHealth(ctx) })
+	all.Go(func() { s.endKeeping(ctx) })
+	all.Go(func() { s.clones.run(ctx) })
+	s.options.Node.Watch(ctx, s.options.Service, s.update)
 	all.Wait()
 }
 
-func (g *Gossip) begin(previous discovery.Report, report func(discovery.Report)) {
-	g.reported, g.report = previous, report
-	if g.options.KeepKnown && previous.IsFor(g.options.Service) {
-		g.kept, g.keptUntil = previous, time.Now().Add(learnTime)
+func (s *Source) begin(previous discovery.Report, report func(discovery.Report)) {
+	s.reported, s.report = previous, report
+	if s.options.KeepKnown && previous.IsFor(s.options.Service) {
+		s.kept, s.keptUntil = previous, time.Now().Add(learnTime)
 	}
 }
 
-func (g *Gossip) update(endpoints []gossip.Endpoint) {
+func (s *Source) update(endpoints []gossip.Endpoint) {
 	endpoints = slices.Clone(endpoints)
 	for i := range endpoints {
 		endpoints[i] = announce.Interpret(endpoints[i])
 	}
-	before := g.apply(endpoints)
-	g.logWithdrawals(before, endpoints)
-	g.options.Reported()
-	g.compareProxy(endpoints)
+	before := s.apply(endpoints)
+	s.logWithdrawals(before, endpoints)
+	s.options.Reported()
+	s.compareProxy(endpoints)
 }
 
 // apply reports the announced endpoints, and returns those that were announced before.
-func (g *Gossip) apply(endpoints []gossip.Endpoint) (before map[string]gossip.Endpoint) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+func (s *Source) apply(endpoints []gossip.Endpoint) (before map[string]gossip.Endpoint) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	current := discovery.Report{Ready: gossip.Usable(endpoints)}
 	announced := make(map[string]gossip.Endpoint, len(endpoints))
-	g.reported.Statuses = make(map[string]discovery.Status, len(endpoints))
+	s.reported.Statuses = make(map[string]discovery.Status, len(endpoints))
 	for _, ep := range endpoints {
 		announced[ep.Addr] = ep
-		g.reported.Statuses[ep.Addr] = statusOf(ep)
+		s.reported.Statuses[ep.Addr] = statusOf(ep)
 		if ep.State != gossip.Left && !slices.Contains(current.Ready, ep.Endpoint) {
 			current.Unready = append(current.Unready, ep.Endpoint)
-			g.noteOutage(ep)
+			s.noteOutage(ep)
 		}
 	}
-	kept := discovery.Report{Ready: without(g.kept.Ready, announced), Unready: without(g.kept.Unready, announced)}
+	kept := discovery.Report{Ready: without(s.kept.Ready, announced), Unready: without(s.kept.Unready, announced)}
 	// Nothing differs until the first endpoint is known, so after a reload the pool keeps the endpoints of the previous source until then.
-	if !current.HasSameEndpoints(g.current) || !kept.HasSameEndpoints(g.kept) {
-		g.current, g.kept = current, kept
-		g.replaceEndpoints()
+	if !current.HasSameEndpoints(s.current) || !kept.HasSameEndpoints(s.kept) {
+		s.current, s.kept = current, kept
+		s.replaceEndpoints()
 	}
-	g.report(g.reported)
-	before, g.announced = g.announced, announced
+	s.report(s.reported)
+	before, s.announced = s.announced, announced
 	return before
 }
 
@@ -150,43 +145,43 @@ func statusOf(ep gossip.Endpoint) discovery.Status {
 	return status
 }
 
-// noteOutage tells the pool if an endpoint is about to leave it because it has just gone down. It needs g.mu.
-func (g *Gossip) noteOutage(ep gossip.Endpoint) {
-	wasDown := g.announced[ep.Addr].Health == gossip.Down
+// noteOutage tells the pool if an endpoint is about to leave it because it has just gone down. It needs s.mu.
+func (s *Source) noteOutage(ep gossip.Endpoint) {
+	wasDown := s.announced[ep.Addr].Health == gossip.Down
 	if ep.Health == gossip.Down && !wasDown {
-		g.options.Pool.NoteOutage(ep.Endpoint)
+		s.options.Pool.NoteOutage(ep.Endpoint)
 	}
 }
 
 // endKeeping gives up endpoints that nobody announced in time.
-func (g *Gossip) endKeeping(ctx context.Context) {
+func (s *Source) endKeeping(ctx context.Context) {
 	select {
 	case <-ctx.Done():
 		return
-	case <-time.After(time.Until(g.keptUntil)):
+	case <-time.After(time.Until(s.keptUntil)):
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if len(g.current.Ready) > 0 {
-		g.replaceEndpoints()
-		g.report(g.reported)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.current.Ready) > 0 {
+		s.replaceEndpoints()
+		s.report(s.reported)
 	}
 }
 
 // replaceEndpoints puts the current and the kept endpoints into the next report. Kept endpoints outlast learnTime while no other one is
-// ready, because silence must not empty a pool. It needs g.mu.
-func (g *Gossip) replaceEndpoints() {
-	if len(g.current.Ready) > 0 && !time.Now().Before(g.keptUntil) {
-		g.kept = discovery.Report{}
+// ready, because silence must not empty a pool. It needs s.mu.
+func (s *Source) replaceEndpoints() {
+	if len(s.current.Ready) > 0 && !time.Now().Before(s.keptUntil) {
+		s.kept = discovery.Report{}
 	}
-	g.reported.Query = g.options.Service
-	g.reported.Ready = discovery.Merge(g.current.Ready, g.kept.Ready)
-	g.reported.Unready = discovery.Merge(g.current.Unready, g.kept.Unready)
+	s.reported.Query = s.options.Service
+	s.reported.Ready = discovery.Merge(s.current.Ready, s.kept.Ready)
+	s.reported.Unready = discovery.Merge(s.current.Unready, s.kept.Unready)
 }
 
 // logWithdrawals logs the endpoints that were withdrawn or are back.
-func (g *Gossip) logWithdrawals(before map[string]gossip.Endpoint, endpoints []gossip.Endpoint) {
-	o, pool := &g.options, g.options.Pool
+func (s *Source) logWithdrawals(before map[string]gossip.Endpoint, endpoints []gossip.Endpoint) {
+	o, pool := &s.options, s.options.Pool
 	members := pool.Members()
 	for _, ep := range endpoints {
 		was, known := before[ep.Addr]
@@ -206,31 +201,31 @@ func (g *Gossip) logWithdrawals(before map[string]gossip.Endpoint, endpoints []g
 }
 
 // AnnouncedAs returns the health with which a live member announces an address, if one does.
-func (g *Gossip) AnnouncedAs(addr string) (health gossip.Health, announced bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	ep, known := g.announced[addr]
+func (s *Source) AnnouncedAs(addr string) (health gossip.Health, announced bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ep, known := s.announced[addr]
 	return ep.Health, known && ep.State == gossip.Present
 }
 
-// Problems returns a problem for each node that runs on several hosts. A nil Gossip has none.
-func (g *Gossip) Problems() []problem.Problem {
-	if g == nil {
+// Problems returns a problem for each node that runs on several hosts. A nil Source has none.
+func (s *Source) Problems() []problem.Problem {
+	if s == nil {
 		return nil
 	}
-	return g.clones.problems()
+	return s.clones.problems()
 }
 
 // compareProxy warns of endpoints that expect another PROXY header than they get.
-func (g *Gossip) compareProxy(endpoints []gossip.Endpoint) {
-	o, before := &g.options, g.differ
-	g.differ = make(map[string]bool)
+func (s *Source) compareProxy(endpoints []gossip.Endpoint) {
+	o, before := &s.options, s.differ
+	s.differ = make(map[string]bool)
 	for _, ep := range endpoints {
 		expects := ep.Facts[announce.FactSendProxy]
 		if expects == "" || expects == o.SendProxy || expects == announce.AnyProxy && o.SendProxy != "off" {
 			continue
 		}
-		g.differ[ep.Addr] = true
+		s.differ[ep.Addr] = true
 		if !before[ep.Addr] {
 			o.Log.Warn("the endpoint's announced send_proxy differs from the upstream's send_proxy", "upstream", o.Upstream, "endpoint", ep.Addr, "name", balancer.LogName(ep.Name),
 				"node", balancer.LogName(ep.Node), "announced", expects, "send_proxy", o.SendProxy)
@@ -238,60 +233,14 @@ func (g *Gossip) compareProxy(endpoints []gossip.Endpoint) {
 	}
 }
 
-// reportHealth tells gossip regularly which suspected endpoints work.
-func (g *Gossip) reportHealth(ctx context.Context) {
-	connects := make(map[string]uint64) // successful ones, to suspected endpoints
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-beat.After(reportEvery):
-			connects = g.reportHealthOnce(connects)
-		}
-	}
-}
-
-// reportHealthOnce gets the successful connects to suspected endpoints as they were the last time, and returns those of now.
-func (g *Gossip) reportHealthOnce(before map[string]uint64) map[string]uint64 {
-	node, service := g.options.Node, g.options.Service
-	connects := make(map[string]uint64)
-	var status []balancer.EndpointStatus
-	for _, ep := range node.Endpoints(service) {
-		if !ep.Suspect() {
-			continue
-		}
-		if status == nil {
-			status = g.options.Pool.Status().Endpoints
-		}
-		i := slices.IndexFunc(status, func(s balancer.EndpointStatus) bool { return s.Address == ep.Addr })
-		if i < 0 {
-			continue
-		}
-		s := status[i]
-		succeeded := s.ConnectsTotal - min(s.FailuresTotal, s.ConnectsTotal)
-		connects[ep.Addr] = succeeded
-		earlier, seen := before[ep.Addr]
-		switch {
-		case !s.Up:
-			node.Failed(service, ep.Addr)
-		case seen && succeeded > earlier, s.Connections > 0: // the kernel closes connections to a dead host
-			node.Works(service, ep.Addr)
-		}
-	}
-	return connects
-}
-
-// ProbeSucceeded tells gossip that an endpoint works.
-func (g *Gossip) ProbeSucceeded(addr string) { g.options.Node.Works(g.options.Service, addr) }
-
 // Containers returns the names of the containers that endpoints run in, by address, as far as they are announced. A nil
-// Gossip knows none.
-func (g *Gossip) Containers() map[string]string {
-	if g == nil {
+// Source knows none.
+func (s *Source) Containers() map[string]string {
+	if s == nil {
 		return nil
 	}
 	var in map[string]string
-	for _, ep := range g.options.Node.Endpoints(g.options.Service) {
+	for _, ep := range s.options.Node.Endpoints(s.options.Service) {
 		if name := ep.Facts[announce.FactContainer]; name != "" {
 			if in == nil {
 				in = make(map[string]string)

@@ -1,4 +1,4 @@
-package endpoints
+package gossipsource
 
 import (
 	"context"
@@ -17,12 +17,12 @@ import (
 
 // rig is a source that reports to an inventory.
 type rig struct {
-	*Gossip
+	*Source
 	inventory *discovery.Inventory
 }
 
-// newGossip returns one with a pool that has these endpoints from the file.
-func newGossip(log *testlog.Buffer, addrs ...string) (rig, *balancer.Pool) {
+// newSource returns one with a pool that has these endpoints from the file.
+func newSource(log *testlog.Buffer, addrs ...string) (rig, *balancer.Pool) {
 	pool := balancer.New("emqx", balancer.Options{})
 	return newRig(log, pool, addrs...), pool
 }
@@ -30,13 +30,13 @@ func newGossip(log *testlog.Buffer, addrs ...string) (rig, *balancer.Pool) {
 func newRig(log *testlog.Buffer, pool *balancer.Pool, addrs ...string) rig {
 	inventory := discovery.NewInventory(pool, discovery.State{})
 	inventory.Configure(set(addrs...), []discovery.SourceConfig{{Name: "gossip", Query: "mqtt"}})
-	return begin(inventory, GossipOptions{
-		GossipSettings: GossipSettings{Service: "mqtt", SendProxy: "v1"}, Upstream: "emqx", Pool: pool, Reported: func() {}, Log: log.Logger(),
+	return begin(inventory, Options{
+		Settings: Settings{Service: "mqtt", SendProxy: "v1"}, Upstream: "emqx", Pool: pool, Reported: func() {}, Log: log.Logger(),
 	})
 }
 
-func begin(inventory *discovery.Inventory, o GossipOptions) rig {
-	g := rig{NewGossip(o), inventory}
+func begin(inventory *discovery.Inventory, o Options) rig {
+	g := rig{New(o), inventory}
 	g.begin(inventory.State().Reports["gossip"], func(r discovery.Report) { inventory.Apply("gossip", r) })
 	return g
 }
@@ -54,7 +54,7 @@ func announced(addr string, state gossip.State) gossip.Endpoint {
 
 func TestANewNodeRemovesNoEndpointBeforeItHadTimeToLearnOfIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g, pool := newGossip(&testlog.Buffer{})
+		g, pool := newSource(&testlog.Buffer{})
 		g.inventory.Apply("gossip", discovery.Report{Ready: set("a:1", "b:1", "c:1")})
 		g = g.onNewNode("mqtt")
 		ctx, cancel := context.WithCancel(t.Context())
@@ -77,7 +77,7 @@ func TestANewNodeRemovesNoEndpointBeforeItHadTimeToLearnOfIt(t *testing.T) {
 
 func TestTheNextProcessKeepsNoEndpointOfAnotherService(t *testing.T) {
 	for service, want := range map[string][]string{"blue": {"new:1", "blue:1"}, "green": {"new:1"}} {
-		previous, pool := newGossip(&testlog.Buffer{})
+		previous, pool := newSource(&testlog.Buffer{})
 		previous.options.Service = "blue"
 		previous.update([]gossip.Endpoint{announced("blue:1", gossip.Present)})
 		silent := previous.onNewNode(service)
@@ -91,7 +91,7 @@ func TestTheNextProcessKeepsNoEndpointOfAnotherService(t *testing.T) {
 
 func TestAWithdrawalAndItsEndAreKnownAndLoggedOnce(t *testing.T) {
 	var log testlog.Buffer
-	g, pool := newGossip(&log, "a:1")
+	g, pool := newSource(&log, "a:1")
 	if g.inventory.Status("b:1").Presence != discovery.Unknown {
 		t.Error("an endpoint is known before it was announced")
 	}
@@ -112,7 +112,7 @@ func TestAWithdrawalAndItsEndAreKnownAndLoggedOnce(t *testing.T) {
 
 func TestAWithdrawnEndpointThatAnotherSourceHasStays(t *testing.T) {
 	var log testlog.Buffer
-	g, pool := newGossip(&log, "a:1", "b:1")
+	g, pool := newSource(&log, "a:1", "b:1")
 	g.update([]gossip.Endpoint{announced("b:1", gossip.Present)})
 	g.update([]gossip.Endpoint{announced("b:1", gossip.Left)})
 	wantPool(t, pool, "the file has it", "a:1", "b:1")
@@ -123,7 +123,7 @@ func TestAWithdrawnEndpointThatAnotherSourceHasStays(t *testing.T) {
 
 func TestTheWithdrawalOfTheLastEndpointIsAWarning(t *testing.T) {
 	var log testlog.Buffer
-	g, _ := newGossip(&log)
+	g, _ := newSource(&log)
 	g.update([]gossip.Endpoint{announced("a:1", gossip.Present)})
 	for range 3 {
 		g.update([]gossip.Endpoint{announced("a:1", gossip.Left)})
@@ -136,7 +136,7 @@ func TestTheWithdrawalOfTheLastEndpointIsAWarning(t *testing.T) {
 func TestAnEndpointThatExpectsAnotherPROXYHeaderIsLoggedOnce(t *testing.T) {
 	for expects, want := range map[string]int{"": 0, "v1": 0, announce.AnyProxy: 0, "v2": 1, "off": 1} {
 		var log testlog.Buffer
-		g, _ := newGossip(&log)
+		g, _ := newSource(&log)
 		ep := announced("a:1", gossip.Present)
 		ep.Facts = map[string]string{announce.FactSendProxy: expects}
 		for range 3 {
@@ -153,7 +153,7 @@ func TestEndpointsFollowTheAnnouncementsOfANode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g, pool := newGossip(&testlog.Buffer{})
+	g, pool := newSource(&testlog.Buffer{})
 	g.options.Node = node
 	arrived := make(chan struct{}, 1)
 	g.options.Reported = func() {
@@ -187,7 +187,7 @@ func TestEndpointsFollowTheAnnouncementsOfANode(t *testing.T) {
 }
 
 func TestAnnouncedEndpointsHaveTheNameOfTheAnnouncementOrOfTheirContainer(t *testing.T) {
-	g, pool := newGossip(&testlog.Buffer{}, "a:1")
+	g, pool := newSource(&testlog.Buffer{}, "a:1")
 	a, b, c := announced("a:1", gossip.Present), announced("b:1", gossip.Present), announced("c:1", gossip.Present)
 	a.Facts = map[string]string{announce.FactContainer: "emqx-1"}
 	b.Facts = map[string]string{announce.FactContainer: "emqx-2", announce.FactName: "node2"}
@@ -202,7 +202,7 @@ func TestAnnouncedEndpointsHaveTheNameOfTheAnnouncementOrOfTheirContainer(t *tes
 }
 
 func TestContainersWithOneNameOnTwoHostsAreTwoNodes(t *testing.T) {
-	g, pool := newGossip(&testlog.Buffer{})
+	g, pool := newSource(&testlog.Buffer{})
 	a, b, c := announced("a:1", gossip.Present), announced("b:1", gossip.Present), announced("c:1", gossip.Present)
 	a.Host, a.Facts = "one", map[string]string{announce.FactContainer: "emqx"}
 	b.Host, b.Facts = "two", a.Facts
@@ -218,7 +218,7 @@ func TestContainersWithOneNameOnTwoHostsAreTwoNodes(t *testing.T) {
 }
 
 func TestUnreadyEndpointsAreKnownAndWithdrawnOnesAreNot(t *testing.T) {
-	g, pool := newGossip(&testlog.Buffer{})
+	g, pool := newSource(&testlog.Buffer{})
 	down := announced("b:1", gossip.Present)
 	down.Health = gossip.Down
 	g.update([]gossip.Endpoint{announced("a:1", gossip.Present), down, announced("c:1", gossip.Left)})
@@ -230,7 +230,7 @@ func TestUnreadyEndpointsAreKnownAndWithdrawnOnesAreNot(t *testing.T) {
 
 // The steps follow each other, so that the reason also changes while the lists of endpoints do not.
 func TestEachAbsenceHasItsReasonAndOnlyUnintendedOnesAreFailures(t *testing.T) {
-	g, pool := newGossip(&testlog.Buffer{})
+	g, pool := newSource(&testlog.Buffer{})
 	other := announced("a:1", gossip.Present)
 	g.update([]gossip.Endpoint{other, announced("b:1", gossip.Present)})
 	pool.AdoptConnection("b:1", "", "")

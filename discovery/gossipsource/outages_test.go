@@ -1,4 +1,4 @@
-package endpoints
+package gossipsource
 
 import (
 	"strings"
@@ -21,7 +21,7 @@ func serveAtFirst(t *testing.T, pool *balancer.Pool) {
 
 // While all nodes are reported as down, they are back in the pool. So one outage can remove a node twice.
 func TestOneRestartOfAllAnnouncedNodesLeadsToNoProbation(t *testing.T) {
-	g, pool := newGossip(&testlog.Buffer{})
+	g, pool := newSource(&testlog.Buffer{})
 	a, b := announced("a:1", gossip.Present), announced("b:1", gossip.Present)
 	const up, down = gossip.Up, gossip.Down
 	for _, health := range [][2]gossip.Health{{up, up}, {down, up}, {down, down}, {down, up}, {up, up}} {
