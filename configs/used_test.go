@@ -32,6 +32,7 @@ func TestEveryKeyIsUsed(t *testing.T) {
 		})
 		return nil
 	}))
+	selected["ConnectRate"] = selected["Rates"] // edge reads it through this method, which adds the default queue.
 	var check func(t reflect.Type)
 	check = func(section reflect.Type) {
 		for section.Kind() == reflect.Pointer || section.Kind() == reflect.Slice || section.Kind() == reflect.Map {
