@@ -1,7 +1,6 @@
 package certs
 
 import (
-	"bytes"
 	"crypto/hkdf"
 	"crypto/rand"
 	"crypto/sha256"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/atomicfile"
 	"github.com/mqedge/mqedge/internal/fileerror"
+	"github.com/mqedge/mqedge/internal/keyfile"
 )
 
 const (
@@ -74,31 +74,13 @@ func loadSecrets(name string) (secrets, error) {
 	return s, nil
 }
 
-// parseSecrets never includes the text of a line in an error, because errors are logged.
 func parseSecrets(data []byte) (secrets, error) {
-	var s secrets
-	number := 0
-	for line := range bytes.Lines(data) {
-		number++
-		line = bytes.TrimSpace(line)
-		if len(line) == 0 {
-			continue
-		}
-		secret, err := base64.StdEncoding.AppendDecode(nil, line)
-		switch {
-		case err != nil:
-			return nil, fmt.Errorf("line %d is not base64", number)
-		case len(secret) != secretSize:
-			return nil, fmt.Errorf("line %d decodes to %d bytes instead of %d", number, len(secret), secretSize)
-		case len(s) == maxSecrets:
-			return nil, fmt.Errorf("line %d exceeds the maximum number of secrets", number)
-		}
-		s = append(s, secret)
-	}
-	if len(s) == 0 {
-		return nil, errors.New("contains no secret")
-	}
-	return s, nil
+	return keyfile.Parse(data, keyfile.Limits{Sizes: []int{secretSize}, MaxKeys: maxSecrets}, keyfile.Messages{
+		NotBase64: "line %d is not base64",
+		WrongSize: "line %d decodes to %d bytes instead of 32",
+		TooMany:   "line %d exceeds the maximum number of secrets",
+		Empty:     "contains no secret",
+	})
 }
 
 // createSecrets creates the file with a new secret, readable only by its owner, unless it exists.

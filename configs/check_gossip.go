@@ -1,8 +1,6 @@
 package configs
 
 import (
-	"bytes"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"net"
@@ -13,12 +11,12 @@ import (
 	"unicode"
 
 	"github.com/mqedge/mqedge/discovery"
+	"github.com/mqedge/mqedge/internal/keyfile"
 )
 
 const (
-	maxGossipKeys = 8
-	keysRemedy    = "write at most 8 keys from mqedge keygen, one per line"
-	maxTags       = 16
+	keysRemedy = "write at most 8 keys from mqedge keygen, one per line"
+	maxTags    = 16
 )
 
 // removeEmpty removes sections that have no effect.
@@ -147,30 +145,14 @@ func (c *checker) gossipKeys(g *Gossip) {
 	}
 }
 
-// checkGossipKeys never includes the text of a line in an error.
 func checkGossipKeys(data []byte) error {
-	number, keys := 0, 0
-	for line := range bytes.Lines(data) {
-		number++
-		line = bytes.TrimSpace(line)
-		if len(line) == 0 {
-			continue
-		}
-		keys++
-		key, err := base64.StdEncoding.AppendDecode(nil, line)
-		switch {
-		case err != nil:
-			return fmt.Errorf("line %d is not base64", number)
-		case !slices.Contains([]int{16, 24, 32}, len(key)):
-			return fmt.Errorf("line %d has a key of %d bytes instead of 32", number, len(key))
-		case keys > maxGossipKeys:
-			return fmt.Errorf("line %d exceeds the maximum number of keys", number)
-		}
-	}
-	if keys == 0 {
-		return errors.New("contains no key")
-	}
-	return nil
+	_, err := keyfile.Parse(data, keyfile.GossipLimits(), keyfile.Messages{
+		NotBase64: "line %d is not base64",
+		WrongSize: "line %d has a key of %d bytes instead of 32",
+		TooMany:   "line %d exceeds the maximum number of keys",
+		Empty:     "contains no key",
+	})
+	return err
 }
 
 func (c *checker) tags(tags map[string]string, path string) {

@@ -2,21 +2,17 @@ package gossip
 
 import (
 	"bytes"
-	"encoding/base64"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/hashicorp/memberlist"
 
 	"github.com/mqedge/mqedge/internal/fileerror"
+	"github.com/mqedge/mqedge/internal/keyfile"
 	"github.com/mqedge/mqedge/internal/textfile"
 )
 
-const (
-	maxKeys    = 8
-	keysRemedy = "write one key per line, generate each with `mqedge keygen`, and use the same keys on every host"
-)
+const keysRemedy = "write one key per line, generate each with `mqedge keygen`, and use the same keys on every host"
 
 func loadKeys(file string) ([][]byte, error) {
 	data, err := textfile.Read(file)
@@ -30,31 +26,13 @@ func loadKeys(file string) ([][]byte, error) {
 	return keys, nil
 }
 
-// parseKeys never includes the text of a line in an error, because errors are logged.
 func parseKeys(data []byte) ([][]byte, error) {
-	var keys [][]byte
-	number := 0
-	for line := range bytes.Lines(data) {
-		number++
-		line = bytes.TrimSpace(line)
-		if len(line) == 0 {
-			continue
-		}
-		key, err := base64.StdEncoding.AppendDecode(nil, line)
-		switch {
-		case err != nil:
-			return nil, fmt.Errorf("line %d: not base64", number)
-		case memberlist.ValidateKey(key) != nil:
-			return nil, fmt.Errorf("line %d: the key has %d bytes instead of 32 (or 16 or 24)", number, len(key))
-		case len(keys) == maxKeys:
-			return nil, fmt.Errorf("line %d: more than %d keys", number, maxKeys)
-		}
-		keys = append(keys, key)
-	}
-	if len(keys) == 0 {
-		return nil, errors.New("the file contains no key")
-	}
-	return keys, nil
+	return keyfile.Parse(data, keyfile.GossipLimits(), keyfile.Messages{
+		NotBase64: "line %d: not base64",
+		WrongSize: "line %d: the key has %d bytes instead of 32 (or 16 or 24)",
+		TooMany:   "line %d: more than 8 keys",
+		Empty:     "the file contains no key",
+	})
 }
 
 // useKeys replaces the keys of the ring. The first key encrypts.

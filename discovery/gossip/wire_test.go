@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/keyfile"
 	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
@@ -116,7 +117,7 @@ func FuzzParseKeys(f *testing.F) {
 	f.Add([]byte(key('a') + "\n\n" + key('b')))
 	testfuzz.Fuzz(f, func(t *testing.T, b []byte) {
 		keys, err := parseKeys(b)
-		if (err == nil) != (len(keys) > 0) || len(keys) > maxKeys {
+		if (err == nil) != (len(keys) > 0) || len(keys) > keyfile.GossipLimits().MaxKeys {
 			t.Errorf("%d keys, %v", len(keys), err)
 		}
 	})

@@ -33,6 +33,7 @@ var scopes = map[string]scope{
 	"certs.(*reloader[...]).":  shared,
 	"certs.(*Tickets).":        shared,
 
+	"internal/keyfile.":  own,
 	"internal/safetext.": own,
 	"internal/tlserror.": own,
 
