@@ -2,8 +2,6 @@ package process
 
 import (
 	"bytes"
-	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -13,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/sockettable"
 )
 
 // forkNoExec is the flag of a child that has not started its own program yet (PF_FORKNOEXEC in linux/sched.h).
@@ -118,36 +118,18 @@ func Connections(pid int) (map[string]Connection, error) {
 		return nil, err
 	}
 	open := make(map[string]Connection)
-	for line := range strings.Lines(string(table)) {
-		fields := strings.Fields(line) // addresses are the second and third, the inode is the tenth
-		if len(fields) < 10 || !sockets[fields[9]] {
+	for row := range sockettable.Rows(bytes.NewReader(table)) {
+		if !sockets[row.Inode] {
 			continue
 		}
-		local, localErr := hexAddress(fields[1])
-		remote, remoteErr := hexAddress(fields[2])
+		local, localErr := row.Local.Parse()
+		remote, remoteErr := row.Remote.Parse()
 		if err := errors.Join(localErr, remoteErr); err != nil {
 			return nil, err
 		}
 		if remote.Port() != 0 { // a listening socket has none
-			open[fields[9]] = Connection{local, remote}
+			open[row.Inode] = Connection{local, remote}
 		}
 	}
 	return open, nil
-}
-
-// hexAddress parses an address of /proc/net/tcp, such as 0100007F:1F90 for 127.0.0.1:8080.
-func hexAddress(s string) (netip.AddrPort, error) {
-	addr, port, _ := strings.Cut(s, ":")
-	raw, err := hex.DecodeString(addr)
-	if err != nil || len(raw) != 4 {
-		return netip.AddrPort{}, fmt.Errorf("unexpected address %q in /proc/net/tcp", s)
-	}
-	n, err := strconv.ParseUint(port, 16, 16)
-	if err != nil {
-		return netip.AddrPort{}, fmt.Errorf("unexpected address %q in /proc/net/tcp", s)
-	}
-	// The kernel prints the address as a number in the byte order of the host.
-	var ip [4]byte
-	binary.NativeEndian.PutUint32(ip[:], binary.BigEndian.Uint32(raw))
-	return netip.AddrPortFrom(netip.AddrFrom4(ip), uint16(n)), nil
 }

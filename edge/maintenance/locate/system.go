@@ -1,18 +1,14 @@
 package locate
 
 import (
-	"bufio"
-	"encoding/binary"
-	"fmt"
 	"io"
 	"net"
 	"net/netip"
 	"os"
 	"slices"
-)
 
-// stateListen is TCP_LISTEN of Linux.
-const stateListen = 0x0A
+	"github.com/mqedge/mqedge/internal/sockettable"
+)
 
 // ownAddresses returns the addresses of this host. It leaves out interfaces that are down, because kube-proxy keeps the addresses of all
 // Services on such an interface.
@@ -58,21 +54,11 @@ func listeningSockets() map[uint16][]netip.Addr {
 
 // addListening reads the beginning of a table of sockets. Linux lists the listening ones first, and a million connections may follow.
 func addListening(found map[uint16][]netip.Addr, table io.Reader) {
-	lines := bufio.NewScanner(table)
-	lines.Scan() // The heading.
-	for lines.Scan() {
-		var slot, remote string
-		var local []byte
-		var port, state uint16
-		_, err := fmt.Sscanf(lines.Text(), "%s %x:%x %s %x", &slot, &local, &port, &remote, &state)
-		if err != nil || state != stateListen {
+	for row := range sockettable.Rows(table) {
+		local, err := row.Local.Parse()
+		if err != nil || row.State != sockettable.Listen {
 			return
 		}
-		for word := local; len(word) >= 4; word = word[4:] { // Each word is printed as a number of the host's byte order.
-			binary.NativeEndian.PutUint32(word, binary.BigEndian.Uint32(word))
-		}
-		if ip, ok := netip.AddrFromSlice(local); ok {
-			found[port] = append(found[port], ip.Unmap())
-		}
+		found[local.Port()] = append(found[local.Port()], local.Addr())
 	}
 }
