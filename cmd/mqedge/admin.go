@@ -19,6 +19,7 @@ import (
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/internal/hostaddr"
 	"github.com/mqedge/mqedge/internal/resolve"
 	"github.com/mqedge/mqedge/internal/textfile"
 )
@@ -156,10 +157,8 @@ func isLocal(host string) bool {
 
 // isRemote reports whether an address is not one of this host.
 func isRemote(ip netip.Addr) bool {
-	if ip = ip.Unmap(); ip.IsLoopback() || ip.IsUnspecified() {
-		return false
-	}
-	return !slices.Contains(resolve.OwnAddresses(), ip.WithZone(""))
+	ip = ip.Unmap()
+	return !ip.IsUnspecified() && !hostaddr.IsOwn(ip.WithZone(""), hostaddr.All())
 }
 
 // readConfiguredToken is readToken for a file that the user has not named.

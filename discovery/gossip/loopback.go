@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"slices"
 	"sync"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/hostaddr"
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
@@ -99,7 +99,7 @@ func (n *Node) ownLoopbackProblem() error {
 		return nil
 	}
 	for _, ip := range n.peerAddresses() {
-		if !ip.IsLoopback() && !slices.Contains(own, ip) {
+		if !hostaddr.IsOwn(ip, own) {
 			message := fmt.Sprintf("this host advertises the loopback address %s, which the gossip member at %s cannot reach", advertised, ip)
 			return problem.New(problem.MemberUnreachable, "gossip advertise", message).WithRemedy("on this host, " + LoopbackRemedy)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/mqedge/mqedge/internal/hostaddr"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/internal/resolve"
 )
@@ -83,7 +84,7 @@ func (o Options) withDefaults() Options {
 		o.resolve = resolve.Addresses
 	}
 	if o.ownAddresses == nil {
-		o.ownAddresses = resolve.OwnAddresses
+		o.ownAddresses = hostaddr.All
 	}
 	return o
 }

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/hostaddr"
 )
 
 // externalTargets are addresses reserved for documentation, which only a default route leads to.
@@ -105,13 +107,9 @@ func interfaceAddresses() ([]interfaceAddress, error) {
 		if i.Flags&net.FlagUp == 0 || i.Flags&net.FlagLoopback != 0 {
 			continue
 		}
-		addrs, err := i.Addrs()
-		if err != nil {
-			continue // it has just gone
-		}
-		for _, a := range addrs {
-			if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().IsGlobalUnicast() {
-				all = append(all, interfaceAddress{i.Name, p.Addr().Unmap()})
+		for _, ip := range hostaddr.OfInterface(i) {
+			if ip.IsGlobalUnicast() {
+				all = append(all, interfaceAddress{i.Name, ip})
 			}
 		}
 	}

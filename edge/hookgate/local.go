@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/hostaddr"
 )
 
 // findLocal finds a node of this host whose name and endpoint call the host differently, as emqx@10.0.0.1 and 127.0.0.1:1883 do. That is
@@ -60,7 +61,7 @@ func (m matcher) runsHere(r report) bool {
 
 func (m matcher) isOwn(host string) bool {
 	ip, _ := netip.ParseAddr(host)
-	return isLoopback(host) || slices.Contains(m.own, ip)
+	return host == "localhost" || hostaddr.IsOwn(ip, m.own)
 }
 
 // isLocalhost reports whether host is a usual way for a host to refer to itself. Debian gives the host's name the address 127.0.1.1.

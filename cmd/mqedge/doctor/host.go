@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/certs/rsasign"
 	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/internal/emqxenv"
+	"github.com/mqedge/mqedge/internal/hostaddr"
 )
 
 // Host contains facts about a host. Facts that could not be read have their zero value, and the checks that need them find nothing.
@@ -116,5 +117,5 @@ func (h *Host) process(pid int) (Process, bool) {
 // has reports whether an address belongs to this host.
 func (h *Host) has(a netip.Addr) bool {
 	a = a.Unmap().WithZone("")
-	return a.IsLoopback() || a.IsUnspecified() || slices.Contains(h.Addresses, a)
+	return a.IsUnspecified() || hostaddr.IsOwn(a, h.Addresses)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/certs/rsasign"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/cgroup"
+	"github.com/mqedge/mqedge/internal/hostaddr"
 	"github.com/mqedge/mqedge/internal/resolve"
 )
 
@@ -68,7 +69,7 @@ func Read(ctx context.Context, o Options) *Host {
 	if n, file, ok := cgroup.Processors(root); ok {
 		h.Processors = Processors{Quota: n, File: file}
 	}
-	h.Addresses = resolve.OwnAddresses()
+	h.Addresses = hostaddr.All()
 
 	n := newNeeds(o.Config)
 	if !o.Offline { // first, since the results decide which sockets are relevant

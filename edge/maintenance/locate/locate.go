@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/hostaddr"
 )
 
 // hostLifetime is how long the addresses and sockets of this host are used before they are read again.
@@ -93,7 +95,7 @@ func (m Map) socketAt(ip netip.Addr, port uint16) netip.AddrPort {
 	return netip.AddrPortFrom(ip, port)
 }
 
-func (m Map) isOwn(ip netip.Addr) bool { return ip.IsLoopback() || slices.Contains(m.Own, ip) }
+func (m Map) isOwn(ip netip.Addr) bool { return hostaddr.IsOwn(ip, m.Own) }
 
 func (m Map) resolve(host string) []netip.Addr {
 	if ip, err := netip.ParseAddr(host); err == nil {
@@ -126,7 +128,7 @@ func (h *Host) Map(names map[string][]netip.Addr, now time.Time) Map {
 	defer h.mu.Unlock()
 	if now.Sub(h.read) >= hostLifetime {
 		h.read = now
-		if own, err := ownAddresses(); err == nil {
+		if own, err := hostaddr.Up(); err == nil {
 			h.own = own
 		}
 		listening := make(map[uint16][]netip.Addr) // Earlier maps share the previous one.
