@@ -40,16 +40,6 @@ func (e *endpointState) setLabel(l label) {
 	}
 }
 
-// NameOf returns the name of the endpoint at addr, or "" if it has none or is unknown.
-func (p *Pool) NameOf(addr string) string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if e := p.known[addr]; e != nil {
-		return e.nameOrNone()
-	}
-	return ""
-}
-
 // NodeOf returns the node of the endpoint at addr, or "" if it is its own or is unknown.
 func (p *Pool) NodeOf(addr string) string {
 	p.mu.Lock()
