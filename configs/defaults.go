@@ -35,9 +35,6 @@ func DefaultUpstreamTLS() UpstreamTLS { return defaults[UpstreamTLS]() }
 // DefaultEndpoint returns an endpoint without its address.
 func DefaultEndpoint() Endpoint { return defaults[Endpoint]() }
 
-// DefaultDelivery returns a delivery section.
-func DefaultDelivery() Delivery { return defaults[Delivery]() }
-
 // DefaultExHook returns an exhook section.
 func DefaultExHook() ExHook { return defaults[ExHook]() }
 
