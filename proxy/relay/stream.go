@@ -26,7 +26,7 @@ type Group interface {
 
 // GroupOptions configure a group.
 type GroupOptions struct {
-	// Loop is the index of the loop that carries the group, modulo [Relay.Loops].
+	// Loop is the index of the loop that carries the group, modulo the number of loops.
 	Loop int
 	// Turn, if not nil, is called at the end of every turn of the loop in which the group had an event. What it
 	// writes is sent in the same turn.
@@ -74,6 +74,3 @@ func (r *Relay) NewGroup(o GroupOptions) Group {
 	}
 	return r.newPortableGroup(o)
 }
-
-// Loops returns the number of loops that can have groups; it is 1 in the portable implementation.
-func (r *Relay) Loops() int { return max(len(r.loops), 1) }
