@@ -6,39 +6,41 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// maxAdmitted is more than the number of EMQX's hooks, each of which has a header of its own.
-const maxAdmitted = 32
+// maxCachedHeaders bounds a [callCache]. It exceeds the number of EMQX's hooks, each of which has a header of its own.
+const maxCachedHeaders = 32
 
-// admitted remembers how the calls of one connection were admitted under one version of the settings. A decision for every call would be
-// a tenth of its cost, although EMQX repeats the same few headers.
-type admitted struct {
+// callCache caches the access decisions that have admitted gRPC calls on one connection. EMQX repeats the same few headers, and deciding
+// anew would be a tenth of each call's cost. All entries belong to one version of the settings, so a reload invalidates them.
+//
+// The zero value is empty. Only the connection's [callGate] uses the cache, so it has no lock.
+type callCache struct {
 	settings weak.Pointer[Settings] // An idle connection must not keep the settings from before a reload in memory.
 	byHeader map[*grpcrelay.Header]grpcrelay.Admission
 }
 
-// find returns the admission of an earlier call with the same header, if it still holds.
-func (m *admitted) find(s *Settings, from *sender, h *grpcrelay.Header) (grpcrelay.Admission, bool) {
-	a, found := m.byHeader[h]
-	if !found || m.settings.Value() != s || !s.upholdsDecisions(from) {
+// find returns the admission of an earlier call with the same header, if it is still valid.
+func (c *callCache) find(s *Settings, from *sender, h *grpcrelay.Header) (grpcrelay.Admission, bool) {
+	a, found := c.byHeader[h]
+	if !found || c.settings.Value() != s || !s.allowsCachedDecisions(from) {
 		return grpcrelay.Admission{}, false
 	}
 	return a, true
 }
 
-// add remembers the admission of a call, unless find could not use it.
-func (m *admitted) add(s *Settings, from *sender, h *grpcrelay.Header, a grpcrelay.Admission) {
-	if !h.Repeats() || !s.upholdsDecisions(from) {
+// add caches the admission of a call, unless find could never return it. If the cache is outdated or full, it is emptied first.
+func (c *callCache) add(s *Settings, from *sender, h *grpcrelay.Header, a grpcrelay.Admission) {
+	if !h.Repeats() || !s.allowsCachedDecisions(from) {
 		return
 	}
-	if m.settings.Value() != s || len(m.byHeader) >= maxAdmitted {
-		m.settings = weak.Make(s)
-		m.byHeader = make(map[*grpcrelay.Header]grpcrelay.Admission)
+	if c.settings.Value() != s || len(c.byHeader) >= maxCachedHeaders {
+		c.settings = weak.Make(s)
+		c.byHeader = make(map[*grpcrelay.Header]grpcrelay.Admission)
 	}
-	m.byHeader[h] = a
+	c.byHeader[h] = a
 }
 
-// upholdsDecisions reports whether these settings would admit a request of the sender again that they have admitted before. It applies the
-// rules that can change without a reload.
-func (s *Settings) upholdsDecisions(from *sender) bool {
+// allowsCachedDecisions reports whether an earlier admission of the sender under these settings is still valid. It is checked for every
+// call, because address lists, blocks and the validity of a certificate can change without a reload.
+func (s *Settings) allowsCachedDecisions(from *sender) bool {
 	return s.Upholds(&from.peer) && s.admitsHandshake(from.handshake) == nil
 }

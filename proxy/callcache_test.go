@@ -20,15 +20,15 @@ func TestAnAdmissionIsRememberedOnlyWhileItHolds(t *testing.T) {
 	s := new(Settings)
 	s.Deny = deny
 	s.Blocked = func(string, string, netip.Addr) bool { return blocked }
-	var m admitted
+	var cache callCache
 	want := func(when string, s *Settings, h *grpcrelay.Header, remembered bool) {
 		t.Helper()
-		if _, found := m.find(s, from, h); found != remembered {
+		if _, found := cache.find(s, from, h); found != remembered {
 			t.Errorf("%s: remembered is %t, want %t", when, found, remembered)
 		}
 	}
 
-	m.add(s, from, header, grpcrelay.Admission{})
+	cache.add(s, from, header, grpcrelay.Admission{})
 	want("the same call", s, header, true)
 	want("another method", s, grpcrelay.NewHeader("/a.B/D"), false)
 	want("after a reload", new(Settings), header, false)
@@ -42,7 +42,7 @@ func TestAnAdmissionIsRememberedOnlyWhileItHolds(t *testing.T) {
 	withRoutes.Routes = new(Routes)
 	behindBalancer.TrustForwarded = prefixes("192.0.2.0/24")
 	for when, s := range map[string]*Settings{"with routes": withRoutes, "behind a load balancer": behindBalancer} {
-		m.add(s, from, header, grpcrelay.Admission{})
+		cache.add(s, from, header, grpcrelay.Admission{})
 		want(when, s, header, false)
 	}
 }

@@ -19,7 +19,7 @@ type callGate struct {
 	home    Calls
 	counted bool // the connection has counted as a client of its route, so its calls do not
 
-	admitted admitted
+	cache callCache
 }
 
 // callsPair is the pair of a gRPC connection, with what its gate knows of the peer.
@@ -46,12 +46,12 @@ func (g *callGate) serve(add func(done func(relay.Result)) (relay.Pair, error)) 
 // Admit applies the current rules to each call, because reloads, changed files and blocks can change the result at any time.
 func (g *callGate) Admit(h *grpcrelay.Header) grpcrelay.Admission {
 	s := g.conn.listener.settings.Load()
-	if a, found := g.admitted.find(s, &g.sender, h); found {
+	if a, found := g.cache.find(s, &g.sender, h); found {
 		return a
 	}
 	a := g.decide(s, h)
 	if a.Code == codes.OK {
-		g.admitted.add(s, &g.sender, h, a)
+		g.cache.add(s, &g.sender, h, a)
 	}
 	return a
 }
