@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"math"
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/budget"
@@ -9,12 +8,17 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// admit applies what can be decided before TLS: the limits, and allow and deny unless requests will name the client.
+// Admission decides whether a new connection may proceed, before it costs a TLS handshake. The client must pass allow and deny, acquire a
+// slot in each limit on concurrent connections (limiter.go), and wait for ConnectRate (pace.go). If a limit is full, a slow client
+// (slow.go) is closed to reclaim its slot (reclaim.go).
+
+// admit runs the steps of admission. If the peer is a load balancer that names the client in a request, the steps that need the client's
+// address are left to [setup.admitForwarded]. After an error, [setup.refuse] releases the slots that were acquired.
 func (s *setup) admit() error {
-	if s.resumed {
-		return s.takeHalfOpen()
+	if s.resumed { // The connection was admitted for its earlier HTTP requests, and still has its other slots.
+		return s.admitHalfOpen()
 	}
-	if err := s.takePlace(); err != nil {
+	if err := s.admitToListener(); err != nil {
 		return err
 	}
 	if err := s.readProxyHeader(); err != nil {
@@ -25,16 +29,16 @@ func (s *setup) admit() error {
 			return err
 		}
 	}
-	if err := s.takeHalfOpen(); err != nil {
+	if err := s.admitHalfOpen(); err != nil {
 		return err
 	}
 	if err := s.refuseProxyHeader(); err != nil || s.forwards {
 		return err
 	}
-	return s.waitTurn()
+	return s.waitForConnectRate()
 }
 
-// admitForwarded catches up on what admit has left out for a load balancer, once the fields of its request have come.
+// admitForwarded runs the steps that admit has skipped for a load balancer, now that the fields of its request name the client.
 func (s *setup) admitForwarded(fields *forwarded.Fields) error {
 	if !s.forwards {
 		return nil
@@ -42,7 +46,7 @@ func (s *setup) admitForwarded(fields *forwarded.Fields) error {
 	if err := s.admitClient(fields); err != nil {
 		return err
 	}
-	return s.waitTurn()
+	return s.waitForConnectRate()
 }
 
 // isForwarder reports whether the peer, or the client in its PROXY header, is a load balancer whose requests name the client.
@@ -50,24 +54,82 @@ func (s *setup) isForwarder() bool {
 	return s.client.protocol().forwardable && s.settings.Forwards(&s.peer)
 }
 
-// takePlace counts the connection towards MaxConnections. If no place is free or can be inherited, it waits for one.
-func (s *setup) takePlace() error {
-	limit := &s.listener.connLimit
-	if limit.take() {
-		s.countedIn |= listenerLimit
+// admitToListener applies MaxConnections, which is the only limit with a queue for its slots.
+func (s *setup) admitToListener() error {
+	if s.acquireSlot(listenerLimit) {
 		return nil
 	}
-	if isNext := limit.waiting.Load() == 0; isNext && s.inherit(places{limits: listenerLimit}) {
-		limit.taken.Add(1)
-		s.countedIn |= listenerLimit
-		return nil
-	}
-	if s.settings.MaxWaiting > 0 && !s.settings.SendsHeader(s.client.peer().Addr()) && !s.isForwarder() {
-		if err := s.identify(nil); err != nil { // it would only keep others from waiting
+	// A client that will be denied must not fill the queue, so allow and deny apply early if its address is already known.
+	if s.settings.MaxWaiting > 0 && s.peerIsClient() {
+		if err := s.identify(nil); err != nil {
 			return err
 		}
 	}
-	if err := limit.await(s.stream.tcp, s.settings.MaxWaiting, s.settings.MaxWait, s.mayHalfClose()); err != nil {
+	return s.waitForSlot()
+}
+
+// peerIsClient reports whether neither a PROXY header nor a request will name another client than the TCP peer.
+func (s *setup) peerIsClient() bool {
+	return !s.settings.SendsHeader(s.client.peer().Addr()) && !s.isForwarder()
+}
+
+// admitClient applies the rules for the client's address: allow, deny and MaxConnectionsPerIP.
+func (s *setup) admitClient(fields *forwarded.Fields) error {
+	if err := s.identify(fields); err != nil {
+		return err
+	}
+	limited := s.settings.MaxConnectionsPerIP != 0 && s.settings.Limits(s.client.from().Addr())
+	needsSlot := limited && s.countedIn&perIPLimit == 0 // A resumed connection may have one already.
+	if needsSlot && !s.acquireSlot(perIPLimit) {
+		return &refusal{reason: reason.MaxPerIP, status: 503, limit: true}
+	}
+	return nil
+}
+
+// admitHalfOpen applies MaxHalfOpen.
+func (s *setup) admitHalfOpen() error {
+	if !s.acquireSlot(halfOpenLimit) {
+		return &refusal{reason: reason.MaxHalfOpen, status: 503}
+	}
+	return nil
+}
+
+// acquireSlot acquires a free slot in one limit, or else the slot of a slow client. It returns false if there is neither.
+func (s *setup) acquireSlot(limit limitSet) bool {
+	needed := slotsOf(&s.client, limit)
+	if !s.listener.limiter.tryAcquire(needed, s.settings) {
+		if !s.reclaimSlot(needed) {
+			return false
+		}
+		// The slow client releases its slot only when its setup has ended. Exceeding the limit until then keeps other connections
+		// from getting that slot.
+		s.listener.limiter.forceAcquire(needed)
+	}
+	s.countedIn |= limit
+	return true
+}
+
+// reclaimSlot closes a slow client that holds the needed slot, and reports whether this connection may use that slot.
+func (s *setup) reclaimSlot(needed slots) (ok bool) {
+	if needed.limits == listenerLimit && s.listener.limiter.total.queueLength() > 0 {
+		return false // A new connection must not overtake the queue, for which [reclaimer.sweep] reclaims slots.
+	}
+	if s.reclaimed.include(needed) {
+		return true // The client that was closed at an earlier limit frees this slot too, so no second one has to be closed.
+	}
+	s.reclaimed, ok = s.listener.reclaimer.reclaim(needed, time.Now())
+	return ok
+}
+
+// releaseSlots releases the slots that the setup holds in any of the given limits.
+func (s *setup) releaseSlots(limits limitSet) {
+	s.listener.limiter.release(slotsOf(&s.client, s.countedIn&limits))
+	s.countedIn &^= limits
+}
+
+// waitForSlot waits in the queue of MaxConnections until the connection has a slot.
+func (s *setup) waitForSlot() error {
+	if err := s.listener.limiter.total.await(s.stream.tcp, s.settings.MaxWaiting, s.settings.MaxWait, s.mayHalfClose()); err != nil {
 		r := notPassed(err, reason.MaxConnections)
 		r.limit = err == errTooMany
 		return r
@@ -77,85 +139,27 @@ func (s *setup) takePlace() error {
 	return nil
 }
 
-// admitClient identifies the client, and counts the connection towards the limit for its address.
-func (s *setup) admitClient(fields *forwarded.Fields) error {
-	if err := s.identify(fields); err != nil {
-		return err
-	}
-	limit, client := s.settings.MaxConnectionsPerIP, s.client.from().Addr()
-	if limit == 0 || !s.settings.Limits(client) || s.countedIn&perIPLimit != 0 {
-		return nil
-	}
-	if !s.listener.perIP.take(client, limit) {
-		if !s.inherit(places{perIPLimit, client}) {
-			return &refusal{reason: reason.MaxPerIP, status: 503, limit: true}
-		}
-		s.listener.perIP.take(client, math.MaxInt)
-	}
-	s.countedIn |= perIPLimit
-	return nil
-}
-
-// takeHalfOpen counts the connection towards MaxHalfOpen.
-func (s *setup) takeHalfOpen() error {
-	if !take(&s.listener.halfOpen, s.settings.MaxHalfOpen) {
-		if !s.inherit(places{limits: halfOpenLimit}) {
-			return &refusal{reason: reason.MaxHalfOpen, status: 503}
-		}
-		s.listener.halfOpen.Add(1)
-	}
-	s.halfOpen = true
-	return nil
-}
-
-// inherit reports whether a stalled setup yields its place in a full limit. The caller then exceeds the limit until that setup has ended, so
-// that nobody else takes the place. One setup is enough for all limits that it counts towards.
-func (s *setup) inherit(needed places) (ok bool) {
-	if s.inherited.include(needed) {
-		return true
-	}
-	s.inherited, ok = s.listener.awaited.displace(needed, time.Now())
-	return ok
-}
-
-// places returns the places that the connection holds.
-func (s *setup) places() places {
-	held := places{limits: s.countedIn}
-	if s.halfOpen {
-		held.limits |= halfOpenLimit
-	}
-	if s.countedIn&perIPLimit != 0 {
-		held.address = s.client.from().Addr()
-	}
-	return held
-}
-
-// releaseHalfOpen stops counting the connection as half open.
-func (s *setup) releaseHalfOpen() {
-	if s.halfOpen {
-		s.halfOpen = false
-		s.listener.halfOpen.Add(-1)
-	}
-}
-
-// waitTurn waits until connect_rate admits the connection.
-func (s *setup) waitTurn() error {
+// waitForConnectRate waits until ConnectRate admits the connection.
+func (s *setup) waitForConnectRate() error {
 	if s.settings.ConnectRate.PerSecond == 0 || !s.settings.Limits(s.client.from().Addr()) {
 		return nil
 	}
 	if err := s.listener.connectPacer.pass(s.stream.tcp, s.client.from().Addr(), s.mayHalfClose()); err != nil {
 		r := notPassed(err, reason.ConnectRate)
-		r.limit = err == errTooMany && s.settings.TLS == nil // the limit protects against handshakes, so do not make one only to say so
+		// A TLS client is not told why it is refused, because that would cost the handshake that the rate limit is meant to prevent.
+		r.limit = err == errTooMany && s.settings.TLS == nil
 		return r
 	}
 	s.renewSettings()
 	return nil
 }
 
-// mayHalfClose reports whether the client may have closed its side after its request, before anything was read.
+// mayHalfClose reports whether the client may have closed its side after its request, before anything was read. A queue must not
+// conclude from such a close that the client has left.
 func (s *setup) mayHalfClose() bool { return s.client.protocol().opaque && s.settings.TLS == nil }
 
-// checkReserve refuses a client that was accepted from the reserve for hooks and has turned out not to make calls.
+// checkReserve keeps the budget's reserve for hooks. A connection may be accepted from that reserve before its protocol is known. If its
+// first message shows that it makes no gRPC calls, and the budget is still full, it is refused.
 func (s *setup) checkReserve() error {
 	b := s.listener.relay.Budget()
 	if s.stream.tcp.Admission() != budget.OnlyIfHook || s.client.protocol().calls || !b.Full() {

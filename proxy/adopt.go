@@ -3,7 +3,6 @@ package proxy
 import (
 	"errors"
 	"fmt"
-	"math"
 	"syscall"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -42,10 +41,10 @@ func (l *Listener) Adopt(a Adoption) error {
 		saved.Pair.Idle = l.settings.Load().keepAliveTimeout(c.client.keepAlive)
 	}
 	l.adoptSockets(saved, a.Files)
-	l.connLimit.taken.Add(1)
+	l.limiter.total.forceAcquire()
 	c.countedIn = listenerLimit
 	if l.settings.Load().MaxConnectionsPerIP > 0 {
-		l.perIP.take(c.client.from().Addr(), math.MaxInt)
+		l.limiter.perIP.forceAcquire(c.client.from().Addr())
 		c.countedIn |= perIPLimit
 	}
 	c.count(1)

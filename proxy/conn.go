@@ -144,15 +144,5 @@ func (c *conn) leave() {
 	l := c.listener
 	c.closing.Store(true)
 	l.conns.remove(c)
-	l.release(c.countedIn, &c.client)
-}
-
-// release stops counting a client towards the given limits.
-func (l *Listener) release(countedIn limitSet, c *client) {
-	if countedIn&listenerLimit != 0 {
-		l.connLimit.release()
-	}
-	if countedIn&perIPLimit != 0 {
-		l.perIP.release(c.from().Addr())
-	}
+	l.limiter.release(slotsOf(&c.client, c.countedIn))
 }

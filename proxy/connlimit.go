@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"container/list"
+	"math"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -10,16 +11,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// limitSet is the set of limits that a connection counts towards.
-type limitSet byte
-
-const (
-	listenerLimit limitSet = 1 << iota // MaxConnections, counted in listener.connLimit
-	perIPLimit                         // MaxConnectionsPerIP, counted in listener.perIP
-	halfOpenLimit                      // MaxHalfOpen, counted in listener.halfOpen; only setups have it, in their [places]
-)
-
-// connectionLimit counts connections towards [Settings].MaxConnections. Each connection within the limit has a place. Those beyond it
+// connectionLimit counts connections towards [Settings].MaxConnections. Each connection within the limit has a slot. Those beyond it
 // wait for others to end, in the order of arrival.
 type connectionLimit struct {
 	limit   atomic.Int64 // 0 means none.
@@ -36,23 +28,29 @@ func (l *connectionLimit) configure(limit int) {
 	l.admitWaiting()
 }
 
-// take takes a place, if one is free and nobody waits for it.
-func (l *connectionLimit) take() bool {
-	return l.waiting.Load() == 0 && take(&l.taken, int(l.limit.Load()))
+// tryAcquire acquires a slot, if one is free and no connection waits for it.
+func (l *connectionLimit) tryAcquire() bool {
+	return l.waiting.Load() == 0 && incrementBelow(&l.taken, int(l.limit.Load()))
 }
 
+// forceAcquire acquires a slot even if that exceeds the limit.
+func (l *connectionLimit) forceAcquire() { l.taken.Add(1) }
+
+func (l *connectionLimit) queueLength() int64 { return l.waiting.Load() }
+
+// release frees a slot, which goes to the first connection in the queue.
 func (l *connectionLimit) release() {
 	l.taken.Add(-1)
 	l.admitWaiting()
 }
 
-// await returns nil when a connection in its setup has got a place. Its errors and halfClose are those of [pacer.pass].
+// await queues a connection, and returns nil when it has a slot. Its errors and halfClose are those of [pacer.pass].
 func (l *connectionLimit) await(stream *relay.Conn, maxWaiting int, maxWait time.Duration, halfClose bool) error {
 	e := l.enter(stream, maxWaiting)
 	if e == nil {
 		return errTooMany
 	}
-	l.admitWaiting() // a place may have become free just before
+	l.admitWaiting() // A slot that was released just before enter found nobody in the queue.
 	until := time.Now().Add(maxWait)
 	defer time.AfterFunc(maxWait, stream.Wake).Stop()
 	for l.has(e) {
@@ -71,21 +69,21 @@ func (l *connectionLimit) await(stream *relay.Conn, maxWaiting int, maxWait time
 	return nil
 }
 
-// admitWaiting gives free places to the connections that wait longest. It is called when there may be free ones.
+// admitWaiting gives free slots to the connections that wait longest. It is called when there may be free ones.
 func (l *connectionLimit) admitWaiting() {
 	if l.waiting.Load() == 0 {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for e := l.entries.Front(); e != nil && take(&l.taken, int(l.limit.Load())); e = l.entries.Front() {
+	for e := l.entries.Front(); e != nil && incrementBelow(&l.taken, int(l.limit.Load())); e = l.entries.Front() {
 		stream := e.Value.(*relay.Conn)
 		l.remove(e)
 		stream.Wake()
 	}
 }
 
-// enter adds a connection, unless limit are on the list. Then it returns nil.
+// enter adds a connection to the queue. It returns nil if the length of the queue has reached limit.
 func (l *connectionLimit) enter(stream *relay.Conn, limit int) *list.Element {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -103,7 +101,7 @@ func (l *connectionLimit) remove(e *list.Element) {
 	l.waiting.Add(-1)
 }
 
-// leave takes an entry off the list. It returns false if that has been done, because the connection has got its place.
+// leave takes an entry off the list. It returns false if that has been done, because the connection has got its slot.
 func (l *connectionLimit) leave(e *list.Element) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -120,9 +118,8 @@ func (l *connectionLimit) has(e *list.Element) bool {
 	return e.Value != nil
 }
 
-// take adds a connection to count. It returns false if limit is reached; a limit of 0 means none. Release the place
-// with Add(-1).
-func take(count *atomic.Int64, limit int) bool {
+// incrementBelow adds 1 to count, unless that has reached limit, and reports whether it did. A limit of 0 means none.
+func incrementBelow(count *atomic.Int64, limit int) bool {
 	for {
 		n := count.Load()
 		if limit > 0 && n >= int64(limit) {
@@ -140,8 +137,8 @@ type addressCounts struct {
 	by map[netip.Addr]int
 }
 
-// take counts a connection until release. It returns false if limit is reached.
-func (c *addressCounts) take(a netip.Addr, limit int) bool {
+// tryAcquire counts a connection until release. It returns false if limit is reached.
+func (c *addressCounts) tryAcquire(a netip.Addr, limit int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.by[a] >= limit {
@@ -150,6 +147,9 @@ func (c *addressCounts) take(a netip.Addr, limit int) bool {
 	c.by[a]++
 	return true
 }
+
+// forceAcquire counts a connection until release, whatever the limit is.
+func (c *addressCounts) forceAcquire(a netip.Addr) { c.tryAcquire(a, math.MaxInt) }
 
 func (c *addressCounts) release(a netip.Addr) {
 	c.mu.Lock()

@@ -3,7 +3,6 @@ package proxy
 import (
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 
 	"github.com/mqedge/mqedge/certs"
@@ -77,8 +76,8 @@ func (s *setup) setClient(client *access.Client) {
 	s.client.edit().reported = &reported{client: client.Named(), commonName: client.CommonName(), serverName: client.ServerName()}
 	s.publish()
 	if now := s.client.from().Addr(); s.countedIn&perIPLimit != 0 && now != before { // a reload has changed trust_forwarded
-		s.listener.perIP.release(before)
-		s.listener.perIP.take(now, math.MaxInt)
+		s.listener.limiter.perIP.release(before)
+		s.listener.limiter.perIP.forceAcquire(now)
 	}
 }
 
@@ -126,10 +125,10 @@ func (l *Listener) decideRequest(s *Settings, from *sender, r *access.Request) (
 	if !d.Client.Named().IsValid() || s.MaxConnectionsPerIP == 0 || !s.Limits(client) {
 		return d, nil, nil
 	}
-	if !l.perIP.take(client, s.MaxConnectionsPerIP) {
+	if !l.limiter.perIP.tryAcquire(client, s.MaxConnectionsPerIP) {
 		return d, nil, &refusal{reason: reason.MaxPerIP, status: 503}
 	}
-	return d, func() { l.perIP.release(client) }, nil
+	return d, func() { l.limiter.perIP.release(client) }, nil
 }
 
 // refusalOf translates an error of package access.

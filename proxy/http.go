@@ -49,7 +49,9 @@ func (h *httpHandler) serve(s *setup) error {
 		r.awaited = new(s.stream.awaited)
 		r.awaited.begin()
 	}
-	r.halfOpen, s.halfOpen = s.halfOpen, false // an HTTP/2 client may wait for the server's settings before its first request
+	// The half-open slot passes to r, because an HTTP/2 client may wait for the server's settings before its first request.
+	r.halfOpen = s.countedIn&halfOpenLimit != 0
+	s.countedIn &^= halfOpenLimit
 	err = s.serve(func() (relay.Pair, error) {
 		r.Conn = s.listener.web.Serve(web.Client{Conn: own, HTTP2: h.http2, Counters: &s.listener.bytes, Owner: r})
 		return r, nil

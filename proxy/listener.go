@@ -34,12 +34,10 @@ type Listener struct {
 	serving sync.WaitGroup // connections, from accept to the access log
 	lastID  atomic.Uint64
 
-	connLimit      connectionLimit // for MaxConnections
-	perIP          addressCounts   // for MaxConnectionsPerIP
-	halfOpen       atomic.Int64    // counts towards MaxHalfOpen
-	callers        atomic.Int64    // connections for gRPC calls that are served
-	onlyCalls      atomic.Bool     // the process is stopping, and accepts connections only for them
-	awaited        awaitedList
+	limiter        limiter
+	reclaimer      reclaimer
+	callers        atomic.Int64 // connections for gRPC calls that are served
+	onlyCalls      atomic.Bool  // the process is stopping, and accepts connections only for them
 	connectPacer   *pacer       // for ConnectRate
 	handshakePacer *pacer       // for FullHandshakes
 	refusing       atomic.Int32 // connections over a limit that are being refused; see maxRefusing
@@ -78,8 +76,8 @@ type Listener struct {
 // NewListener returns a listener with the settings s. The relay must run while it serves.
 func NewListener(name string, r *relay.Relay, m *Metrics, log *slog.Logger, s *Settings) *Listener {
 	l := &Listener{name: name, began: time.Now(), relay: r, metrics: m, log: log.With("listener", name)}
-	l.perIP.by = make(map[netip.Addr]int)
-	l.awaited.budget, l.awaited.queued = r.Budget(), &l.connLimit.waiting
+	l.limiter.perIP.by = make(map[netip.Addr]int)
+	l.reclaimer.budget, l.reclaimer.connLimit = r.Budget(), &l.limiter.total
 	l.web = web.NewServer(l.log, r.Budget(), r.Guard())
 	l.use(s)
 	l.lastID.Store(uint64(l.began.UnixMicro())) // so that ids stay unique when connections of another process come
@@ -122,8 +120,8 @@ func (l *Listener) use(s *Settings) {
 	l.web.Configure(web.Settings{
 		HeaderTimeout: s.HandshakeTimeout, IdleTimeout: s.IdleTimeout, HealthPath: s.HealthPath, Ready: s.Ready, Challenge: s.Challenge,
 	})
-	l.connLimit.configure(s.MaxConnections)
-	l.awaited.limit.Store(int64(s.SlowClients))
+	l.limiter.total.configure(s.MaxConnections)
+	l.reclaimer.maxAwaited.Store(int64(s.SlowClients))
 }
 
 // LogTo sets the access log for all connections that end from now on, also for those accepted before; nil means none.

@@ -156,9 +156,9 @@ func TestAPanicInASetupClosesOnlyThatConnection(t *testing.T) {
 				}
 				p.wantOnePanic(t, r)
 				testwait.Until(t, "the end of the endpoint's connection", func() bool { return closed.Load() == c.dials })
-				r.awaited.mu.Lock()
-				defer r.awaited.mu.Unlock()
-				if r.awaited.n != 0 {
+				r.reclaimer.mu.Lock()
+				defer r.reclaimer.mu.Unlock()
+				if r.reclaimer.awaited.n != 0 {
 					t.Error("the client is still awaited")
 				}
 			})

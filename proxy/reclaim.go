@@ -7,162 +7,116 @@ import (
 
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/reason"
-	"github.com/mqedge/mqedge/proxy/relay"
 )
 
 const (
-	// slowInterval is the interval of checks while a client has been awaited for long enough to lose its place.
-	slowInterval = 100 * time.Millisecond
-	// orderLifetime is how long a [yieldOrder] is used.
-	orderLifetime = 250 * time.Millisecond
-	// One check closes minClosed clients and a part of the others, so that the budget can find out whether that was enough.
+	// sweepInterval is the minimum time between two sweeps.
+	sweepInterval = 100 * time.Millisecond
+	// While the budget is exhausted, a sweep closes up to minClosed clients plus one in closedDivisor of the awaited ones. It does not
+	// close all slow clients at once, because the next sweep may find that this was enough.
 	minClosed, closedDivisor = 4, 8
 )
 
-// awaitedList has the connections that wait for their clients to continue a handshake or to send CONNECT, the oldest first.
-// Devices on mobile networks may need the whole timeout for that. But a flood of clients that send nothing must not lock them
-// out, so slow clients are closed early when their places are needed, at whichever limit.
-type awaitedList struct {
-	limit  atomic.Int64  // [Settings].SlowClients
-	queued *atomic.Int64 // The connections that wait for a place within MaxConnections.
-	budget *budget.Budget
+// reclaimer closes a listener's slow clients when other connections need their slots. Devices on mobile networks may need the whole timeout
+// for a handshake or for CONNECT, so a slow client is left alone while there is capacity. But a flood of clients that send nothing must not
+// lock those devices out.
+//
+// A new connection that finds a limit full calls [reclaimer.reclaim]. For connections that already wait, a timer calls [reclaimer.sweep].
+type reclaimer struct {
+	maxAwaited atomic.Int64 // [Settings].SlowClients
+	connLimit  *connectionLimit
+	budget     *budget.Budget
 
-	mu             sync.Mutex
-	oldest, latest *awaitedClient
-	n              int64
-	order          yieldOrder
-
-	// check calls closeSlow, and is nil once that has found the list empty. That last call does nothing, so the listener need not wait for it.
-	check *time.Timer
+	mu      sync.Mutex
+	awaited awaitedList
+	ranking slowRanking
+	// timer calls sweep, and is nil once that has found no awaited client. That last call does nothing, so the listener need not
+	// wait for it.
+	timer *time.Timer
 }
 
-// awaitedClient is an entry of the list. It is part of the setup, so that waiting allocates nothing.
-type awaitedClient struct {
-	list  *awaitedList
-	setup *setup // Only begin uses it.
-	conn  *conn
-	tcp   *relay.Conn
-
-	// These do not change while it is listed.
-	headerSize int // Bytes of the PROXY header, which a load balancer also sends for a silent client.
-	holds      places
-
-	// The lock of the list guards these.
-	older, newer *awaitedClient
-	since        time.Time  // zero unless it is listed
-	candidate    *candidate // nil unless it has been in a yieldOrder
-}
-
-// begin is called before the setup waits for its client.
-func (c *awaitedClient) begin() {
-	a := c.list
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	c.older, c.since, c.holds = a.latest, time.Now(), c.setup.places()
-	if a.latest == nil {
-		a.oldest = c
-	} else {
-		a.latest.newer = c
-	}
-	a.latest = c
-	a.n++
-	if a.check == nil {
-		a.check = time.AfterFunc(silentAfter, a.closeSlow)
+// watch begins the wait for a client that holds the given slots.
+func (r *reclaimer) watch(c *awaitedClient, holds slots) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c.holds = holds
+	r.awaited.push(c, time.Now())
+	if r.timer == nil {
+		r.timer = time.AfterFunc(silentAfter, r.sweep)
 	}
 }
 
-// end is called when the setup no longer waits for its client.
-func (c *awaitedClient) end() {
-	c.list.mu.Lock()
-	defer c.list.mu.Unlock()
-	c.list.remove(c)
+// unwatch ends the wait for a client, if there is one.
+func (r *reclaimer) unwatch(c *awaitedClient) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.awaited.remove(c)
 }
 
-// remove takes c off the list, if it is listed. a.mu is held.
-func (a *awaitedList) remove(c *awaitedClient) {
-	if c.since.IsZero() {
-		return
+// reclaim closes the first slow client in the ranking that holds the needed slot, if there is one. It returns all slots of that client,
+// which releases them itself when its setup has noticed the close.
+func (r *reclaimer) reclaim(needed slots, now time.Time) (freed slots, ok bool) {
+	r.mu.Lock()
+	if now.Sub(r.ranking.made) >= rankingLifetime {
+		r.ranking = rankSlowClients(r.awaited.oldest, now)
 	}
-	if c.older == nil {
-		a.oldest = c.newer
-	} else {
-		c.older.newer = c.newer
-	}
-	if c.newer == nil {
-		a.latest = c.older
-	} else {
-		c.newer.older = c.older
-	}
-	c.older, c.newer, c.since = nil, nil, time.Time{}
-	if c.candidate != nil {
-		c.candidate.client = nil
-		c.candidate = nil
-	}
-	a.n--
-}
-
-// displace closes the connection that is next to yield the needed place, if there is one. It returns all places of that connection, which
-// become free in a moment.
-func (a *awaitedList) displace(needed places, now time.Time) (freed places, ok bool) {
-	a.mu.Lock()
-	if now.Sub(a.order.made) >= orderLifetime {
-		a.order = newYieldOrder(a.oldest, now)
-	}
-	c := a.order.next(needed, now)
+	c := r.ranking.pop(needed, now)
 	if c == nil {
-		a.mu.Unlock()
-		return places{}, false
+		r.mu.Unlock()
+		return slots{}, false
 	}
-	conn, freed := c.conn, c.holds
-	a.remove(c)
-	a.mu.Unlock()
-	conn.closeNow(reason.MaxHalfOpen)
+	conn, freed := c.conn, c.holds // Once the lock is released, c may be reused for another connection.
+	r.awaited.remove(c)
+	r.mu.Unlock()
+	conn.closeNow(reason.MaxHalfOpen) // Slow clients get this reason at every limit.
 	return freed, true
 }
 
-// closeSlow frees places for the connections that wait in the listener's queue or in the kernel's.
-func (a *awaitedList) closeSlow() {
-	now, awaited := time.Now(), a.length()
-	a.free(places{limits: listenerLimit}, a.queued.Load(), now)
-	a.free(places{}, a.beyondBudget(awaited), now)
-	a.planCheck(now)
+// sweep closes slow clients for the connections that cannot call reclaim: those in the queue of MaxConnections, and those that stay in the
+// kernel's accept queue because memory or open files are short.
+func (r *reclaimer) sweep() {
+	now, awaited := time.Now(), r.countAwaited()
+	r.reclaimUpTo(r.connLimit.queueLength(), slots{limits: listenerLimit}, now)
+	r.reclaimUpTo(r.beyondBudget(awaited), slots{}, now)
+	r.scheduleSweep(now)
 }
 
-// planCheck lets closeSlow rest until a client can lose its place. Nearly all setups end before that, and must not wake a thread each.
-func (a *awaitedList) planCheck(previous time.Time) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.oldest == nil {
-		a.check, a.order = nil, yieldOrder{}
-		return
+func (r *reclaimer) countAwaited() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.awaited.n
+}
+
+// reclaimUpTo closes at most n slow clients that hold the needed slot.
+func (r *reclaimer) reclaimUpTo(n int64, needed slots, now time.Time) {
+	for range n {
+		if _, ok := r.reclaim(needed, now); !ok {
+			return
+		}
 	}
-	untilSilent := silentAfter - time.Since(a.oldest.since)
-	a.check.Reset(max(untilSilent, slowInterval-time.Since(previous)))
 }
 
-func (a *awaitedList) length() int64 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.n
-}
-
-// beyondBudget returns how many of the awaited clients are too many for the memory and the open files.
-func (a *awaitedList) beyondBudget(awaited int64) int64 {
-	switch limit := a.limit.Load(); {
+// beyondBudget returns how many of the awaited clients are too many for the memory and the open files. The result may be negative.
+func (r *reclaimer) beyondBudget(awaited int64) int64 {
+	switch limit := r.maxAwaited.Load(); {
 	case limit == 0:
 		return 0
-	case a.budget.Exhausted():
+	case r.budget.Exhausted():
 		return minClosed + awaited/closedDivisor
 	default:
 		return awaited - limit
 	}
 }
 
-// free displaces up to n clients.
-func (a *awaitedList) free(needed places, n int64, now time.Time) {
-	for range n {
-		if _, ok := a.displace(needed, now); !ok {
-			return
-		}
+// scheduleSweep sets the timer to the earliest time at which a client can be slow. Nearly all setups end before then, so they do not each
+// wake a thread.
+func (r *reclaimer) scheduleSweep(previous time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.awaited.oldest == nil {
+		r.timer, r.ranking = nil, slowRanking{}
+		return
 	}
+	untilSilent := silentAfter - time.Since(r.awaited.oldest.since)
+	r.timer.Reset(max(untilSilent, sweepInterval-time.Since(previous)))
 }

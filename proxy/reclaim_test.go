@@ -17,9 +17,9 @@ func (r *rig) stall(t *testing.T, sent string) *net.TCPConn {
 	c := r.dial(t)
 	send(t, c, []byte(sent))
 	testwait.Until(t, "the client is awaited", func() bool {
-		r.awaited.mu.Lock()
-		defer r.awaited.mu.Unlock()
-		latest := r.awaited.latest
+		r.reclaimer.mu.Lock()
+		defer r.reclaimer.mu.Unlock()
+		latest := r.reclaimer.awaited.latest
 		isNew := latest != nil && time.Since(latest.since) >= 0
 		if !isNew || latest.tcp.Received() != len(sent) || latest.holds.limits&halfOpenLimit == 0 {
 			return false
@@ -32,18 +32,18 @@ func (r *rig) stall(t *testing.T, sent string) *net.TCPConn {
 
 // awaitedSince sets when the waits for all clients have begun.
 func (r *rig) awaitedSince(since time.Time) {
-	r.awaited.mu.Lock()
-	defer r.awaited.mu.Unlock()
-	for c := r.awaited.oldest; c != nil; c = c.newer {
+	r.reclaimer.mu.Lock()
+	defer r.reclaimer.mu.Unlock()
+	for c := r.reclaimer.awaited.oldest; c != nil; c = c.newer {
 		c.since = since
 	}
-	r.awaited.order = yieldOrder{}
-	if check := r.awaited.check; check != nil && check.Stop() {
-		check.Reset(0)
+	r.reclaimer.ranking = slowRanking{}
+	if timer := r.reclaimer.timer; timer != nil && timer.Stop() {
+		timer.Reset(0)
 	}
 }
 
-func TestAStalledSetupYieldsItsPlaceAtEveryLimit(t *testing.T) {
+func TestASlowClientsSlotIsReclaimedAtEveryLimit(t *testing.T) {
 	t.Parallel()
 	for name, limit := range map[string]func(*Settings){
 		"max_connections":        func(s *Settings) { s.MaxConnections = 3 },
@@ -69,7 +69,7 @@ func TestAStalledSetupYieldsItsPlaceAtEveryLimit(t *testing.T) {
 				others = nil // On a busy host, the next check may come before the place is free.
 			} else {
 				if got := receiveEnd(t, device); len(got) > 0 {
-					t.Fatalf("the device got %x although no setup had stalled", got)
+					t.Fatalf("the device got %x although no client was slow", got)
 				}
 				r.awaitedSince(time.Now().Add(-silentAfter))
 				device = r.dial(t)
@@ -105,28 +105,28 @@ func TestASetupThatHasBegunKeepsItsPlaceThroughALongPause(t *testing.T) {
 		now := time.Now()
 		r.awaitedSince(now.Add(-c.waited))
 
-		if _, ok := r.awaited.displace(places{perIPLimit, netip.MustParseAddr("203.0.113.9")}, now); ok {
-			t.Fatalf("%+v: a client has yielded to the limit of another address", c)
+		if _, ok := r.reclaimer.reclaim(slots{perIPLimit, netip.MustParseAddr("203.0.113.9")}, now); ok {
+			t.Fatalf("%+v: a client was closed for the limit of another address", c)
 		}
 		for _, name := range c.order {
-			r.awaited.displace(places{}, now)
+			r.reclaimer.reclaim(slots{}, now)
 			receiveEnd(t, clients[name])
 		}
-		if _, ok := r.awaited.displace(places{}, now); ok {
-			t.Errorf("%+v: a further client has yielded", c)
+		if _, ok := r.reclaimer.reclaim(slots{}, now); ok {
+			t.Errorf("%+v: a further client was closed", c)
 		}
 	}
 }
 
-func TestASetupThatStallsAfterItsFirstMessageYields(t *testing.T) {
+func TestASlotIsReclaimedFromAClientThatIsSlowAfterItsFirstMessage(t *testing.T) {
 	t.Parallel()
 	for p, first := range map[Protocol][]byte{MQTT: connects("device")["5"], Auto: []byte(http2Preface)} {
 		r := newRig(t, settings(p), newEndpoint(t, answers(authPacket)).addr)
 		client := r.dial(t)
 		send(t, client, first)
 		receive(t, client, 1) // AUTH, or the server's settings
-		testwait.Until(t, "the client yields", func() bool {
-			_, ok := r.awaited.displace(places{limits: halfOpenLimit}, time.Now().Add(slowAfter))
+		testwait.Until(t, "the client is closed", func() bool {
+			_, ok := r.reclaimer.reclaim(slots{limits: halfOpenLimit}, time.Now().Add(slowAfter))
 			return ok
 		})
 		receiveEnd(t, client)

@@ -57,9 +57,7 @@ func (s *setup) sendRefusal(answer []byte) {
 		s.stream.sendFinal(answer)
 		return
 	}
-	s.releaseHalfOpen()
-	s.listener.release(s.countedIn, &s.client)
-	s.countedIn = 0
+	s.releaseSlots(s.countedIn)
 	if s.stream.send(answer) == nil {
 		relay.Linger(s.stream.conn)
 	}
@@ -88,7 +86,7 @@ func (s *setup) refuse(err error) {
 	if s.stream.tcp.Admission() == budget.OnlyToAnswer {
 		l.relay.Budget().Answered()
 	}
-	s.releaseHalfOpen()
+	s.releaseSlots(halfOpenLimit)
 	text := r.Error()
 	switch r.reason {
 	case reason.HealthCheck, reason.Challenge:

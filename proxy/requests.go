@@ -27,7 +27,7 @@ type requests struct {
 	conn     *conn
 	own      net.Conn
 	redirect bool           // the client sends HTTP where TLS is required
-	halfOpen bool           // counted in listener.halfOpen until Begun
+	halfOpen bool           // It holds a slot in halfOpenLimit until Begun.
 	awaited  *awaitedClient // It is set only for an HTTP/2 client, until Begun.
 }
 
@@ -37,7 +37,7 @@ func (c *requests) Begun() {
 		c.awaited = nil
 	}
 	if c.halfOpen {
-		c.conn.listener.halfOpen.Add(-1)
+		c.conn.listener.limiter.release(slots{limits: halfOpenLimit})
 	}
 }
 
@@ -122,8 +122,8 @@ func (c *requests) upstreamFor(s *Settings, r *http.Request) string {
 }
 
 // continueWithMQTT sets up a connection for MQTT over WebSocket on one that has carried requests, as load balancers keep them. The
-// listener has a new connection from then on, since much of what is known of one never changes. Its place in the limits, and in the
-// numbers of accepted connections, is that of the previous one.
+// listener has a new connection from then on, since much of what is known of one never changes. It keeps the previous one's slots, and
+// does not count as another accepted connection.
 func (c *requests) continueWithMQTT(unread []byte) (web.Successor, error) {
 	client, tcp, err := relay.Dependent(c.own, unread)
 	if err != nil {

@@ -156,7 +156,7 @@ func (c *conn) save(d *relay.Detached) SavedConn {
 	return s
 }
 
-// restore returns the connection without its pair and its places in l.
+// restore returns the connection without its pair and its slots in l.
 func (s *SavedConn) restore(l *Listener, lease balancer.Lease, source ports.Use) *conn {
 	c := &conn{
 		listener: l, id: s.ID, accepted: time.Since(l.began) - s.age(), pair: noPair, client: s.client(&l.tlsExtras),

@@ -39,12 +39,11 @@ type setup struct {
 	moveObstacle  takeover.Reason
 	routedByShare bool
 
-	inherited places // They come from the stalled setup that this one has displaced last.
+	reclaimed slots // The slots of the last slow client that was closed for this connection.
 
 	resumed    bool // it has carried requests, and was admitted before them
 	headerRead bool // the PROXY header was read, if there is one
 	forwards   bool // the peer forwards requests of clients, to whom the limits apply
-	halfOpen   bool // counted in listener.halfOpen
 	refusing   bool // it is over a limit, and is read only to be told so
 }
 
@@ -74,7 +73,7 @@ func newSetup(a *arrival) *setup {
 	s.listener, s.settings, s.peer = l, l.settings.Load(), access.NewPeer(tcp)
 	s.conn, s.pending = a.conn, &a.pending
 	s.stream.conn, s.stream.tcp, s.stream.counters = tcp, tcp, &l.bytes
-	s.stream.awaited = awaitedClient{list: &l.awaited, setup: s, conn: s.conn, tcp: tcp}
+	s.stream.awaited = awaitedClient{reclaimer: &l.reclaimer, setup: s, conn: s.conn, tcp: tcp}
 	s.client = newClient(s.peer.Addr())
 	s.setProtocol(s.settings.Protocol)
 	return s
@@ -144,7 +143,8 @@ func (s *setup) publish() {
 	c := s.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.client, c.endpoint, c.countedIn, c.moveObstacle, c.routedByShare = s.client, s.endpoint, s.countedIn, s.moveObstacle, s.routedByShare
+	c.client, c.endpoint, c.moveObstacle, c.routedByShare = s.client, s.endpoint, s.moveObstacle, s.routedByShare
+	c.countedIn = s.countedIn &^ halfOpenLimit // The conn releases these slots when it ends. The half-open slot is released earlier.
 	c.received, c.answered = s.stream.received, s.stream.answered
 }
 
@@ -175,7 +175,7 @@ func (s *setup) renewSettings() {
 
 // serve ends the setup with add, which takes ownership of the sockets.
 func (s *setup) serve(add func() (relay.Pair, error)) error {
-	s.releaseHalfOpen()
+	s.releaseSlots(halfOpenLimit)
 	s.publish()
 	s.noteRelayed() // First, because the connection may end at once.
 	err := s.conn.serve(s.pending, add)

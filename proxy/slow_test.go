@@ -43,9 +43,9 @@ func TestSilentClientsAreClosedWhileTooManyAreAwaited(t *testing.T) {
 func (r *rig) closedAsSlow() uint64 { return r.Stats().Refused["max_half_open"] }
 
 func (r *rig) awaitedClients() int {
-	r.awaited.mu.Lock()
-	defer r.awaited.mu.Unlock()
-	return int(r.awaited.n)
+	r.reclaimer.mu.Lock()
+	defer r.reclaimer.mu.Unlock()
+	return int(r.reclaimer.awaited.n)
 }
 
 func TestLongClientsThatWaitForTheirTurnAreNotSlow(t *testing.T) {

@@ -66,9 +66,9 @@ func (l *Listener) counters() Stats {
 	s := Stats{
 		Active:       l.conns.len(),
 		ActiveGRPC:   int(l.callers.Load()),
-		HalfOpen:     int(l.halfOpen.Load()),
+		HalfOpen:     int(l.limiter.halfOpen.Load()),
 		WaitingFull:  l.handshakePacer.waiting(),
-		WaitingPlace: int(l.connLimit.waiting.Load()),
+		WaitingPlace: int(l.limiter.total.queueLength()),
 		Accepted:     l.accepted.Load(),
 		Served:       l.served.Load(),
 		Adopted:      l.adopted.Load(),

@@ -45,6 +45,7 @@ var scopes = map[string]scope{
 	"proxy.(*connectionLimit).": shared,
 	"proxy.(*outdatedClients).": shared,
 	"proxy.(*pacer).":           shared,
+	"proxy.(*reclaimer).":       shared,
 	"proxy.(*shard).":           shared,
 	"proxy.(*table).":           shared,
 	"proxy.(*tally[...]).":      shared,

@@ -1,0 +1,82 @@
+package proxy
+
+import (
+	"net/netip"
+	"sync/atomic"
+)
+
+// limitSet is a set of a listener's limits on concurrent connections.
+type limitSet byte
+
+const (
+	listenerLimit limitSet = 1 << iota // MaxConnections applies until the connection ends.
+	perIPLimit                         // MaxConnectionsPerIP applies from when the client's address is known until the connection ends.
+	halfOpenLimit                      // MaxHalfOpen applies until the connection is served or refused.
+)
+
+// slots describes what a connection holds or needs: one slot in each of some limits. A limit of n connections has n slots.
+//
+// The zero value names no limit. As a need, it stands for memory and an open file, which closing any connection frees.
+type slots struct {
+	limits  limitSet
+	address netip.Addr // Each address has its own slots in perIPLimit. Without that limit, the address is zero.
+}
+
+// slotsOf returns a client's slots in the given limits.
+func slotsOf(c *client, limits limitSet) slots {
+	if limits&perIPLimit == 0 {
+		return slots{limits: limits}
+	}
+	return slots{limits, c.from().Addr()}
+}
+
+// include reports whether s has the needed slot, which names at most one limit.
+func (s slots) include(needed slots) bool {
+	sameAddress := needed.limits != perIPLimit || s.address == needed.address
+	return s.limits&needed.limits == needed.limits && sameAddress
+}
+
+// limiter counts the slots that are in use in each of a listener's limits. Whoever acquires a slot must remember it, and release it once.
+// Each counter synchronises itself, so the limiter has no lock.
+type limiter struct {
+	total    connectionLimit
+	perIP    addressCounts
+	halfOpen atomic.Int64
+}
+
+// tryAcquire acquires the needed slot, which names exactly one limit. It returns false if none is free.
+func (l *limiter) tryAcquire(needed slots, s *Settings) bool {
+	switch needed.limits {
+	case listenerLimit:
+		return l.total.tryAcquire()
+	case perIPLimit:
+		return l.perIP.tryAcquire(needed.address, s.MaxConnectionsPerIP)
+	default:
+		return incrementBelow(&l.halfOpen, s.MaxHalfOpen)
+	}
+}
+
+// forceAcquire is like tryAcquire, but exceeds the limit if no slot is free.
+func (l *limiter) forceAcquire(needed slots) {
+	switch needed.limits {
+	case listenerLimit:
+		l.total.forceAcquire()
+	case perIPLimit:
+		l.perIP.forceAcquire(needed.address)
+	default:
+		l.halfOpen.Add(1)
+	}
+}
+
+// release frees all the given slots.
+func (l *limiter) release(held slots) {
+	if held.limits&halfOpenLimit != 0 {
+		l.halfOpen.Add(-1)
+	}
+	if held.limits&listenerLimit != 0 {
+		l.total.release()
+	}
+	if held.limits&perIPLimit != 0 {
+		l.perIP.release(held.address)
+	}
+}
