@@ -59,6 +59,14 @@ func (p *provider) loadState(n *node) loadState {
 	return asked
 }
 
+// denies reports whether the provider has responded that it has no version for a node's calls.
+func (p *provider) denies(n *node) bool { return n.slot >= 0 && p.loads[n.slot].denied }
+
+// allDeny reports whether there are providers, and none has a version for a node's calls.
+func (s *providerSet) allDeny(n *node) bool {
+	return len(s.all) > 0 && !slices.ContainsFunc(s.all, func(p *provider) bool { return !p.denies(n) })
+}
+
 // loadedCalled handles OnProviderLoaded of EMQX: it goes to every provider.
 func (l *loader) loadedCalled(rpc *grpcrelay.Call, v hook.Version) {
 	request := slices.Clone(rpc.Message())

@@ -84,6 +84,9 @@ type provider struct {
 	valueless [hookSlots]bool // a response without a value was logged for this hook
 }
 
+// serves reports whether the provider has registered hooks for the calls of a version, on this connection or an earlier one.
+func (p *provider) serves(v hook.Version) bool { return p.interests[v] != nil }
+
 func (p *provider) begin(need *requirements) {
 	p.count(need, 1)
 	p.total++

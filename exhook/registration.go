@@ -69,6 +69,16 @@ func (t *hookTable) merge(providers []*provider) {
 	t.reportDrift()
 }
 
+// borrow takes the hooks of the alternative for a version of which none are known. Otherwise a node that is upgraded while the provider
+// that checks passwords is away would accept every client.
+func (t *hookTable) borrow(v hook.Version) {
+	other, negotiable := t.rules.alternative(v)
+	if m, from := &t.versions[v], &t.versions[other]; negotiable && from.known && !m.known {
+		m.known = true
+		m.merged, _ = hook.Merge(v, []hook.Answer{{Specs: from.merged}})
+	}
+}
+
 // assumeInterests prepares what a provider is assumed to want before it responds: the remembered hooks, or else all.
 // Assuming none would let EMQX skip a provider's decision.
 func (t *hookTable) assumeInterests() {
