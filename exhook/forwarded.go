@@ -16,38 +16,37 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	}
 	wrongVersion := o.FromProvider && d.loader.renegotiates(rpc.Now(), p, &c.requirements, sentAs, o.Code)
 	o.Unprocessed = o.Unprocessed || wrongVersion
-	v := d.judge(c, p, &o)
+	res := d.classify(c, p, &o)
 	if c.hook != hook.None {
-		p.measure(rpc.Now(), sample{hook: c.hook, load: a.load, took: o.Took, allowed: d.allowedTime(c)}, v)
-	} else if v.ok {
+		p.measure(rpc.Now(), sample{hook: c.hook, load: a.load, took: o.Took, allowed: d.allowedTime(c)}, res)
+	} else if res.kind == resultOK {
 		p.paces[hook.None].answeredAt = rpc.Now() // Its duration says nothing, because it may be a stream.
 	}
-	v.excused = v.failure && d.providers.merelyBusy(p, c.hook, v.code, o.Took)
-	shown := v.redacted(d.rules, c.method, rpc.Message())
+	shown := res.redacted(d.rules, c.method, rpc.Message())
 	p.record(c.hook, shown, o.Took, &a.lease)
-	if v.failure || v.fromProvider && !v.ok && c.hook != hook.None { // other services may use errors as normal responses
+	if res.failed() || res.fromProvider && res.kind != resultOK && c.hook != hook.None { // other services may use errors as normal responses
 		d.providers.recordFailure(p, rpc.Method(), shown)
 	}
 	*a = attempt{}
 	switch {
 	case rpc.Answered() || o.Cancelled || o.ResponseStarted:
 		return // nothing is left to decide
-	case v.ok:
+	case res.kind == resultOK:
 		c.won, c.winnerTook = true, o.Took
 		return // the relay sends the response
 	}
-	f := setback{cause: causeOf(c.hook, o, v), code: v.code, hook: c.hook, failedTrial: p.trial.active && v.failure, retries: d.rules.Retries}
+	f := setback{cause: causeOf(c.hook, o, res), code: res.code, hook: c.hook, failedTrial: p.trial.active && res.failed(), retries: d.rules.Retries}
 	if f.cause == causeUnimplemented {
 		f.replaceable = d.providers.markUnimplemented(p, c.path)
 	} else {
-		c.code, c.text = v.code, v.text
+		c.code, c.text = res.code, res.text
 		f.replaceable = f.cause == causeRefused && d.providers.replaceable(p)
 	}
 	var next retryDecision
 	if c.sends, next = retry(c.sends, f); next.avoid {
 		c.tried = append(c.tried, p.id)
 	}
-	blamesRequest := v.fromProvider && !v.failure && !v.inconclusive && !o.Unprocessed
+	blamesRequest := res.kind == resultRejected
 	switch {
 	case blamesRequest && d.rules.onFailure[c.hook] == hook.Deny:
 		// EMQX publishes a message after any status, so deny applies to all of them. The other fallbacks must not, or UNAUTHENTICATED would

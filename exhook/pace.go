@@ -32,15 +32,15 @@ func movingAverage(average, took time.Duration) time.Duration {
 
 // measure learns from the end of an attempt how fast the provider is. Errors say nothing about that, and neither does a call that has
 // expired because it was sent late.
-func (p *provider) measure(now time.Time, s sample, v result) {
-	s.expired = v.code == codes.DeadlineExceeded && s.took >= s.allowed/2
-	if !v.ok && !s.expired {
+func (p *provider) measure(now time.Time, s sample, res result) {
+	s.expired = res.code == codes.DeadlineExceeded && s.took >= s.allowed/2
+	if res.kind != resultOK && !s.expired {
 		return
 	}
 	pace := &p.paces[s.hook]
 	p.limit.add(now, s)
 	pace.average = movingAverage(pace.average, s.took)
-	if v.ok {
+	if res.kind == resultOK {
 		pace.answeredAt = now
 		p.progress = now.Add(-s.took)
 	}

@@ -21,17 +21,17 @@ func (ns *notificationQueue) answered(n *notification, r grpcrelay.Response) {
 	n.queue.inFlight = false
 	ns.providers.ended(p, &n.requirements)
 	r.Unprocessed = r.Unprocessed || ns.loader.renegotiates(now, p, &n.requirements, n.sentAs, r.Code)
-	v := ns.judge(now, n, r).redacted(ns.rules, hook.Method{Version: n.version, Hook: n.hook}, n.message)
-	p.measure(now, sample{hook: n.hook, load: n.load, took: r.Took, allowed: deliveryTimeout}, v)
-	p.record(n.hook, v, r.Took, &n.lease)
-	if v.ok {
+	res := ns.classify(now, n, r).redacted(ns.rules, hook.Method{Version: n.version, Hook: n.hook}, n.message)
+	p.measure(now, sample{hook: n.hook, load: n.load, took: r.Took, allowed: deliveryTimeout}, res)
+	p.record(n.hook, res, r.Took, &n.lease)
+	if res.kind == resultOK {
 		ns.progressed = now
 		ns.outages.delivered(now, n.hook)
 		ns.remove(n)
 		return
 	}
-	if !v.inconclusive {
-		ns.providers.recordFailure(p, n.header.Path(), v)
+	if res.kind != resultInconclusive {
+		ns.providers.recordFailure(p, n.header.Path(), res)
 	}
 	s, next := retry(sends{counted: n.attempts + 1}, setback{cause: ns.recordSetback(now, n, r), code: r.Code, early: true})
 	if n.attempts = s.counted; next.avoid {
@@ -46,26 +46,30 @@ func (ns *notificationQueue) answered(n *notification, r grpcrelay.Response) {
 	ns.paused = append(ns.paused, n.queue)
 }
 
-// judge turns a response into a result.
-func (ns *notificationQueue) judge(now time.Time, n *notification, r grpcrelay.Response) result {
+// classify turns a response into a result.
+func (ns *notificationQueue) classify(now time.Time, n *notification, r grpcrelay.Response) result {
 	p := n.provider
-	v := result{ok: r.Code == codes.OK, code: r.Code, text: r.Text}
+	res := result{kind: resultRejected, code: r.Code, text: r.Text}
 	closed := p.conn == nil || !p.conn.Ready()
 	switch {
-	case v.ok:
+	case r.Code == codes.OK:
+		res.kind = resultOK
 	case r.Unprocessed, closed && r.Code == codes.Unavailable:
-		v.inconclusive = true
+		res.kind = resultInconclusive
 	default:
-		v.failure = transient(r.Code)
-		v.fromProvider = isHandlerError(r.Code) || r.Code == codes.ResourceExhausted
+		res.fromProvider = isHandlerError(r.Code) || r.Code == codes.ResourceExhausted
 		// The retries of an outage have no end, and must not eject the provider for the hooks that work.
 		probesOutage := n.failed && ns.outages.affect(now, n.hook)
-		v.excused = probesOutage || p.responsive() || ns.providers.merelyBusy(p, n.hook, r.Code, r.Took)
+		if probesOutage || p.responsive() || ns.providers.merelyBusy(p, n.hook, r.Code, r.Took) {
+			res.kind = resultTolerated
+		} else if transient(r.Code) {
+			res.kind = resultFailed
+		}
 		if isHandlerError(r.Code) {
-			v.caller = n.key
+			res.caller = n.key
 		}
 	}
-	return v
+	return res
 }
 
 // recordSetback tells the limit and the outages of a failed attempt, and returns its cause.

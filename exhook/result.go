@@ -16,70 +16,96 @@ import (
 
 // result is what the end of an attempt tells about the provider.
 type result struct {
-	ok           bool // the client can have the response
-	fromProvider bool // the status came from the provider, not from the relay
-	failure      bool // counts against the provider
-	inconclusive bool // the connection was lost or the attempt cancelled, which tells nothing about the provider
-	excused      bool // The failure is shown, but does not affect the health.
+	kind         resultKind
+	fromProvider bool // The status came from the provider, not from the relay.
 	code         codes.Code
 	text         string
 	caller       balancer.Key // The client that may have caused the failure, or 0.
 }
 
+// resultKind says whether an attempt has succeeded, and who is at fault if it has not.
+type resultKind uint8
+
+const (
+	// resultInconclusive says nothing about the provider, for example because the attempt was cancelled or never processed.
+	resultInconclusive resultKind = iota
+	// resultOK is a response that the client can have.
+	resultOK
+	// resultRejected is an error status about the request, such as INVALID_ARGUMENT. It shows that the provider works.
+	resultRejected
+	// resultFailed is a failure of the provider. It counts towards an ejection.
+	resultFailed
+	// resultTolerated is a failure that operators see, but that does not count towards an ejection, which would make matters worse. For
+	// example, ejecting a provider that is merely busy would overload the others.
+	resultTolerated
+)
+
+// failed reports whether the provider has failed, even if that is tolerated.
+func (res result) failed() bool { return res.kind == resultFailed || res.kind == resultTolerated }
+
 // redacted returns the result without tokens and without what the request says about a client, for logs.
 // Texts of other services are removed.
-func (v result) redacted(r *rules, m hook.Method, request []byte) result {
+func (res result) redacted(r *rules, m hook.Method, request []byte) result {
 	switch {
-	case v.ok || v.text == "":
+	case res.kind == resultOK || res.text == "":
 	case m.Hook != hook.None:
-		v.text = hook.Redact(m, request, r.Calls.Redact(v.text))
-	case v.fromProvider:
-		v.text = ""
+		res.text = hook.Redact(m, request, r.Calls.Redact(res.text))
+	case res.fromProvider:
+		res.text = ""
 	}
-	return v
+	return res
 }
 
-// judge turns the outcome of an attempt into a result.
-func (d *dispatcher) judge(c *call, p *provider, o *grpcrelay.Outcome) result {
-	v := result{code: o.Code, text: o.Text, fromProvider: o.FromProvider}
+// classify turns the outcome of an attempt into a result.
+func (d *dispatcher) classify(c *call, p *provider, o *grpcrelay.Outcome) result {
+	res := result{kind: resultInconclusive, code: o.Code, text: o.Text, fromProvider: o.FromProvider}
 	switch {
 	case o.Cancelled && c.won:
 		// The other attempt was answered first. That is to be expected if it was also sent first.
 		overtaken := o.Took > c.winnerTook && o.Took >= c.hedgeAfter
-		v.failure = overtaken && !p.responsive()
-		v.inconclusive = !v.failure
-		v.code, v.text = codes.DeadlineExceeded, "a hedged call to another hook server was answered first"
+		if overtaken && !p.responsive() {
+			res.kind = resultFailed
+		}
+		res.code, res.text = codes.DeadlineExceeded, "a hedged call to another hook server was answered first"
 	case o.FromProvider && o.Code == codes.DeadlineExceeded && c.waited: // The provider's timer for the deadline may be ahead of the relay's.
-		v.failure = c.hadTime(o)
-		v.inconclusive = !v.failure
+		res.kind = c.classifyTimeout(o.Took)
 	case !o.FromProvider && (o.Code == codes.DeadlineExceeded || o.Cancelled && c.timedOut):
-		v.failure = c.hadTime(o)
-		v.inconclusive = !v.failure
-		v.code, v.text = codes.DeadlineExceeded, "the hook server did not answer in time"
+		res.kind = c.classifyTimeout(o.Took)
+		res.code, res.text = codes.DeadlineExceeded, "the hook server did not answer in time"
 	case o.Cancelled, o.OverBudget:
-		v.inconclusive = true
+		res.kind = resultInconclusive
 	case o.Code == codes.OK:
-		v.ok = true
+		res.kind = resultOK
 		if c.hook != hook.None {
 			if why := d.invalidResponse(c, p, o); why != "" {
-				v = result{failure: true, code: codes.Unavailable, text: why}
+				res = result{kind: resultFailed, code: codes.Unavailable, text: why}
 			}
 		}
 	case o.Provider.Closed() && !o.FromProvider, o.Unprocessed:
-		v.inconclusive = true // the connection is reported once for all its calls
-	case !o.FromProvider:
-		v.failure = true
+		res.kind = resultInconclusive // A lost connection is reported once, and not for each of its calls.
+	case !o.FromProvider, isProviderFailure(o.Code):
+		res.kind = resultFailed
+	case o.Code == codes.Canceled && c.hook != hook.None: // EMQX has not cancelled the call, so the provider is shutting down.
+		res.kind = resultFailed
 	default:
-		v.failure = isProviderFailure(o.Code) || o.Code == codes.Canceled && c.hook != hook.None // EMQX did not cancel it: the provider is shutting down
+		res.kind = resultRejected
 	}
+	if res.kind == resultFailed {
+		d.attributeFailure(c, p, &res, o.Took)
+	}
+	return res
+}
+
+// attributeFailure notes in a result whether the load or a single client may have caused the failure. Neither should eject a provider.
+func (d *dispatcher) attributeFailure(c *call, p *provider, res *result, took time.Duration) {
 	switch {
-	case !v.failure:
-	case c.mayBeLong:
-		v.caller = balancer.KeyOfAddr(c.rpc.Source())
-	case v.fromProvider && isHandlerError(v.code): // The handler may have failed on one device's data.
-		v.caller = c.key
+	case d.providers.merelyBusy(p, c.hook, res.code, took):
+		res.kind = resultTolerated
+	case c.mayBeLong: // The call is not a hook, so only the address identifies its client.
+		res.caller = balancer.KeyOfAddr(c.rpc.Source())
+	case res.fromProvider && isHandlerError(res.code): // The handler may have failed on one device's data.
+		res.caller = c.key
 	}
-	return v
 }
 
 // isProviderFailure reports whether a status tells of trouble at the provider, not of the request.
@@ -98,9 +124,13 @@ func isHandlerError(c codes.Code) bool { return c == codes.Unknown || c == codes
 // minBlameTime is how long a provider must have had to be blamed for not responding.
 const minBlameTime = 500 * time.Millisecond
 
-// hadTime reports whether an attempt had most of the call's time, so that its provider can be blamed for a timeout.
-func (c *call) hadTime(o *grpcrelay.Outcome) bool {
-	return o.Took >= minBlameTime && o.Took >= c.rpc.Took()/2
+// classifyTimeout blames the provider for a timeout only if its attempt had most of the call's time. Otherwise the deadline was too short,
+// or the time was spent in the queue or at another provider.
+func (c *call) classifyTimeout(took time.Duration) resultKind {
+	if took >= minBlameTime && took >= c.rpc.Took()/2 {
+		return resultFailed
+	}
+	return resultInconclusive
 }
 
 // invalidResponse returns why EMQX must not get a response. EMQX takes a response without a value for IGNORE, so that is only logged.
@@ -158,15 +188,15 @@ func (d *dispatcher) fail(c *call, code codes.Code, text string) {
 const maxScratch = 64 << 10
 
 // record reports the end of an attempt to the pool and to the status.
-func (p *provider) record(h hook.Hook, v result, took time.Duration, lease *balancer.Lease) {
+func (p *provider) record(h hook.Hook, res result, took time.Duration, lease *balancer.Lease) {
 	row := &p.consecutive[h]
-	switch {
-	case v.inconclusive:
+	switch res.kind {
+	case resultInconclusive:
 		lease.Done(balancer.Broken)
-	case v.excused:
+	case resultTolerated:
 		p.failures++
 		lease.Done(balancer.Broken)
-	case !v.failure:
+	case resultOK, resultRejected:
 		*row = 0
 		if h != hook.None { // other calls may be long streams
 			p.latency = movingAverage(p.latency, took)
@@ -174,27 +204,27 @@ func (p *provider) record(h hook.Hook, v result, took time.Duration, lease *bala
 			p.trial.callAnswered(took)
 		}
 		lease.Done(balancer.Served)
-	default:
+	case resultFailed:
 		p.failures++
 		if *row < maxConsecutive {
 			*row++
 		}
 		// Timeouts take so long that few fit into the pool's FailTimeout, and each of them may refuse a device.
-		hangs := *row == maxConsecutive && v.code == codes.DeadlineExceeded && took >= minBlameTime
+		hangs := *row == maxConsecutive && res.code == codes.DeadlineExceeded && took >= minBlameTime
 		if h != hook.None && (hangs || p.trial.includes(took)) {
 			p.trial.begin()
-			lease.Eject(failure{v.code, v.text})
+			lease.Eject(failure{res.code, res.text})
 			return
 		}
 		// A single kind of request that a provider cannot handle must not eject it, however often it comes.
-		if (v.fromProvider && v.code != codes.Unavailable || v.code == codes.DeadlineExceeded) && *row < maxConsecutive {
+		if (res.fromProvider && res.code != codes.Unavailable || res.code == codes.DeadlineExceeded) && *row < maxConsecutive {
 			lease.Done(balancer.Broken)
 			return
 		}
-		if v.caller != 0 {
-			lease.RefusedTo(v.caller, failure{v.code, v.text})
+		if res.caller != 0 {
+			lease.RefusedTo(res.caller, failure{res.code, res.text})
 		} else {
-			lease.DoneError(balancer.Refused, failure{v.code, v.text})
+			lease.DoneError(balancer.Refused, failure{res.code, res.text})
 		}
 		if h != hook.None && lease.Ejected() {
 			p.trial.begin()
@@ -242,9 +272,9 @@ type callFailure struct {
 }
 
 // recordFailure keeps the failure for the status and logs one a minute. EMQX's own log names neither the provider nor, for most hooks, the reason.
-func (s *providerSet) recordFailure(p *provider, method string, v result) {
+func (s *providerSet) recordFailure(p *provider, method string, res result) {
 	f := &p.lastFailure
-	f.method, f.failure = method, failure{v.code, v.text}
+	f.method, f.failure = method, failure{res.code, res.text}
 	f.count++
 	if now := time.Now(); now.Sub(f.logged) >= time.Minute {
 		s.log.add(slog.LevelWarn, "a call to a hook server failed", "endpoint", p.addr, "method", method, "reason", f.Error(), "failed", f.count)

@@ -39,11 +39,11 @@ const (
 	causeOutage                     // The providers are away; see recheck.go, and outage.go for acknowledged notifications.
 )
 
-func causeOf(h hook.Hook, o grpcrelay.Outcome, v result) cause {
+func causeOf(h hook.Hook, o grpcrelay.Outcome, res result) cause {
 	switch {
-	case h == hook.None && v.fromProvider && v.code == codes.Unimplemented:
+	case h == hook.None && res.fromProvider && res.code == codes.Unimplemented:
 		return causeUnimplemented
-	case o.Unprocessed && o.Provider.Ready() && v.code != codes.Unimplemented:
+	case o.Unprocessed && o.Provider.Ready() && res.code != codes.Unimplemented:
 		return causeRefused
 	case o.Unprocessed:
 		return causeUnsent
@@ -51,7 +51,7 @@ func causeOf(h hook.Hook, o grpcrelay.Outcome, v result) cause {
 		return causeOverBudget
 	case o.Provider.Closed() && !o.FromProvider:
 		return causeLost
-	case v.fromProvider:
+	case res.fromProvider:
 		return causeStatus
 	}
 	return causeFault
