@@ -44,13 +44,14 @@ type call struct {
 	hedgeAfter time.Duration // when a second provider is asked as well; 0: never
 	winnerTook time.Duration // The time of the attempt that succeeded.
 	rechecking bool          // it is queued until the result of a recheck is known
-	doubt      doubt         // what that recheck is about, if not an outage
 	exhausted  bool          // it fails unless the recheck finds an outage
 	hedged     bool
 	timedOut   bool       // by Hooks.Timeout, which is shorter than the client's
 	won        bool       // one attempt succeeded
 	code       codes.Code // of the latest failure; OK: none yet
 	text       string
+
+	versionCheck versionCheck // It is set while the call waits for a recheck of the version, rather than of an outage.
 
 	truncated []byte // the request, if it was too large to keep
 
@@ -196,7 +197,7 @@ func (d *dispatcher) forward(c *call, p *provider, lease balancer.Lease) bool {
 		a = &c.attempts[1]
 	}
 	p.begin(&c.requirements)
-	*a = attempt{call: c, provider: p, lease: lease, sentAs: p.calledAs(c.version), load: p.hookCalls}
+	*a = attempt{call: c, provider: p, lease: lease, sentAs: p.versions.calledAs(c.version), load: p.hookCalls}
 	o := grpcrelay.ForwardOptions{Data: a}
 	if c.hook != hook.None && a.sentAs != c.method.Version {
 		o.Path = hook.Method{Version: a.sentAs, Hook: c.hook}.Path()

@@ -101,7 +101,7 @@ func (s *providerSet) replaceable(p *provider) bool {
 			return false
 		}
 		for v := hook.V1; v <= hook.V3; v++ {
-			if p.serves(v) && !slices.EqualFunc(p.specs[v], other.specs[v], sameSpec) || p.implements(v) && other.substitutes[v] {
+			if p.serves(v) && !slices.EqualFunc(p.specs[v], other.specs[v], sameSpec) || p.implements(v) && other.versions.isSubstitute(v) {
 				return false
 			}
 		}

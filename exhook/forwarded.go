@@ -14,7 +14,7 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	if o.Abandoned && c.hook != hook.None && d.rules.Hooks.RetryCancelled {
 		o.Unprocessed = true
 	}
-	wrongVersion := o.FromProvider && d.loader.renegotiates(rpc.Now(), p, &c.requirements, sentAs, o.Code)
+	wrongVersion := o.FromProvider && d.loader.checkVersion(rpc.Now(), p, &c.requirements, sentAs, o.Code)
 	o.Unprocessed = o.Unprocessed || wrongVersion
 	res := d.classify(c, p, &o)
 	if c.hook != hook.None {
@@ -55,7 +55,7 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	case rpc.InFlight() > 0:
 		rpc.Hold() // the other provider may respond better
 	case next.again && wrongVersion:
-		d.awaitVersion(c, doubt{p, sentAs})
+		d.awaitVersionCheck(c, versionCheck{p, sentAs})
 	case next.again:
 		d.send(c)
 	case c.hook == hook.None:

@@ -138,7 +138,7 @@ func (l *loader) load(p *provider, n *node) {
 
 // call sends a provider the OnProviderLoaded or OnProviderUnloaded of a node.
 func (l *loader) call(p *provider, n *node, h hook.Hook, request []byte, done func(grpcrelay.Response)) error {
-	return l.callIn(p, hook.Method{Version: p.calledAs(l.rules.loadedAs(n.version)), Hook: h}, request, done)
+	return l.callIn(p, hook.Method{Version: p.versions.calledAs(l.rules.loadedAs(n.version)), Hook: h}, request, done)
 }
 
 // callIn is like call, but does not use the negotiated version.
@@ -165,7 +165,7 @@ func (l *loader) loadAnswered(p *provider, n *node, offered hook.Version, r grpc
 	}
 	if r.Code == codes.OK {
 		p.loads[n.slot] = load{state: answered}
-		l.agree(p, as, offered)
+		l.recordVersion(p, as, offered)
 		l.registered(p, as, n.broker.Complete(specs, p.specs[as]))
 	} else {
 		l.loadFailed(p, n, r)
@@ -204,8 +204,8 @@ func (l *loader) registered(p *provider, as hook.Version, specs []hook.Spec) {
 	if p.serves(as) && slices.EqualFunc(p.specs[as], specs, sameSpec) {
 		return
 	}
-	p.interests[as], p.specs[as] = hook.NewInterest(p.calledAs(as), specs), specs
-	_, warnings := hook.Merge(p.calledAs(as), []hook.Answer{{Provider: p.addr, Specs: specs}})
+	p.interests[as], p.specs[as] = hook.NewInterest(p.versions.calledAs(as), specs), specs
+	_, warnings := hook.Merge(p.versions.calledAs(as), []hook.Answer{{Provider: p.addr, Specs: specs}})
 	for _, r := range warnings {
 		l.log.add(slog.LevelWarn, "a hook server registered an invalid hook", "endpoint", r.Provider, "hook", r.Hook, "reason", r.Text)
 	}

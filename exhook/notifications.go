@@ -193,7 +193,7 @@ func (ns *notificationQueue) sendTo(q *clientQueue, p *provider, lease balancer.
 	n := q.first
 	n.provider, n.lease, q.inFlight = p, lease, true
 	p.begin(&n.requirements)
-	n.load, n.sentAs = p.hookCalls, p.calledAs(n.version)
+	n.load, n.sentAs = p.hookCalls, p.versions.calledAs(n.version)
 	err := p.conn.Call(grpcrelay.OwnCall{
 		Header: n.header, Path: hook.Method{Version: n.sentAs, Hook: n.hook}.Path(), Message: n.message, Timeout: deliveryTimeout, Done: n.done,
 	})

@@ -56,9 +56,7 @@ type provider struct {
 	interests [hook.V3 + 1]*hook.Interest
 	specs     [hook.V3 + 1][]hook.Spec
 
-	substitutes [hook.V3 + 1]bool      // It takes the calls of the version only in the compatible one; see versions.go.
-	doubted     [hookSlots]bool        // The hook has caused a new negotiation, and has not succeeded since.
-	succeededAt [hook.V3 + 1]time.Time // When a call that was sent in the version last succeeded.
+	versions versionState
 
 	unloads map[string]*unload // OnProviderUnloaded that it has not responded to, by the name of the node
 

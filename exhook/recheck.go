@@ -53,8 +53,8 @@ func (l *loader) recheck(p *provider) {
 
 // resumeRechecked sends or fails a call that waits for a recheck. It returns false if the result is not known yet.
 func (d *dispatcher) resumeRechecked(q *callQueue, c *call) bool {
-	if c.doubt.provider != nil {
-		return d.resumeDoubted(q, c)
+	if c.versionCheck.pending() {
+		return d.resumeAfterVersionCheck(q, c)
 	}
 	away := d.triedIs(c, failed)
 	if !away && d.triedIs(c, asked) {

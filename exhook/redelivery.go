@@ -20,7 +20,7 @@ func (ns *notificationQueue) answered(n *notification, r grpcrelay.Response) {
 	p, now := n.provider, time.Now()
 	n.queue.inFlight = false
 	ns.providers.ended(p, &n.requirements)
-	r.Unprocessed = r.Unprocessed || ns.loader.renegotiates(now, p, &n.requirements, n.sentAs, r.Code)
+	r.Unprocessed = r.Unprocessed || ns.loader.checkVersion(now, p, &n.requirements, n.sentAs, r.Code)
 	res := ns.classify(now, n, r).redacted(ns.rules, hook.Method{Version: n.version, Hook: n.hook}, n.message)
 	p.measure(now, sample{hook: n.hook, load: n.load, took: r.Took, allowed: deliveryTimeout}, res)
 	p.record(n.hook, res, r.Took, &n.lease)

@@ -8,65 +8,77 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// Behind a proxy, a provider can be replaced by one of another version while its connection stays. So a hook that is answered with
-// UNIMPLEMENTED causes a recheck, and is sent again unless that confirms the version.
+// Behind a proxy, a provider can be replaced by one of another version while its connection stays open. So UNIMPLEMENTED in response to a
+// hook has two possible meanings: the version has changed, or the provider has registered a hook that it does not implement. To tell them
+// apart, the provider is rechecked, which means that it gets OnProviderLoaded again. The call waits for the result. It fails if the version
+// is confirmed, and is sent again otherwise.
 
-// confirmationTime is how long a recheck or a successful call confirms the version. The provider may have registered a hook that it does
-// not implement, but the confirmation may also have come from one of the last old servers behind the proxy.
+// confirmationTime is how long a recheck or a successful call confirms the version. A confirmation must expire, because it may have come
+// from one of the last old servers behind the proxy.
 const confirmationTime = 10 * time.Second
 
-// doubt is a provider that may no longer have a version.
-type doubt struct {
+// versionCheck identifies the recheck that a call waits for after UNIMPLEMENTED. The zero value means that there is none.
+type versionCheck struct {
 	provider *provider
-	version  hook.Version
+	sentAs   hook.Version // The version in which the provider got the call.
 }
 
-// renegotiates takes the status of a call that was sent in a version, and reports whether that version is outdated or being rechecked.
-func (l *loader) renegotiates(now time.Time, p *provider, need *requirements, sentAs hook.Version, code codes.Code) bool {
+func (v versionCheck) pending() bool { return v.provider != nil }
+
+// needsRecheck reports whether UNIMPLEMENTED for a hook is a reason to recheck the version. The first one always is. Later ones are not
+// while the version is confirmed, because a hook that is really not implemented would otherwise cause one recheck after another.
+func (s *versionState) needsRecheck(now, recheckedAt time.Time, h hook.Hook, sentAs hook.Version) bool {
+	confirmedAgo := min(now.Sub(recheckedAt), now.Sub(s.succeededAt[sentAs]))
+	return !s.rechecked[h] || confirmedAgo >= confirmationTime
+}
+
+// checkVersion learns from a provider's status about its version, and starts a recheck if one is needed. It reports whether the call may
+// have been sent in the wrong version, in which case no handler has seen it.
+func (l *loader) checkVersion(now time.Time, p *provider, need *requirements, sentAs hook.Version, code codes.Code) (mayBeWrong bool) {
 	if code == codes.OK {
-		p.succeededAt[sentAs] = now
-		p.doubted[need.hook] = false
+		p.versions.succeededAt[sentAs] = now
+		p.versions.rechecked[need.hook] = false
 		return false
 	}
 	if _, negotiable := l.rules.alternative(need.version); !negotiable || code != codes.Unimplemented {
 		return false
 	}
-	if p.removed || sentAs != p.calledAs(need.version) {
-		return true
+	if p.removed || sentAs != p.versions.calledAs(need.version) {
+		return true // The provider cannot be rechecked, or another version was negotiated while the call was in flight.
 	}
-	confirmedAgo := min(now.Sub(p.recheckedAt), now.Sub(p.succeededAt[sentAs]))
-	if !p.doubted[need.hook] || confirmedAgo >= confirmationTime {
+	if p.versions.needsRecheck(now, p.recheckedAt, need.hook, sentAs) {
 		l.recheck(p)
 	}
+	// Rechecks are rate-limited, and another call may have started one. So what counts is whether OnProviderLoaded is in flight.
 	if p.loadState(need.node) != asked {
 		return false
 	}
-	p.doubted[need.hook] = true
+	p.versions.rechecked[need.hook] = true
 	return true
 }
 
-// awaitVersion queues a call until a doubt is resolved.
-func (d *dispatcher) awaitVersion(c *call, about doubt) {
-	c.doubt, c.rechecking = about, true
+// awaitVersionCheck queues a call until the provider's version is known. The call fails if the queue is full.
+func (d *dispatcher) awaitVersionCheck(c *call, check versionCheck) {
+	c.versionCheck, c.rechecking = check, true
 	if !d.enqueue(c) {
 		d.fail(c, c.code, c.text)
 	}
 }
 
-// resumeDoubted sends or fails a call of awaitVersion. It returns false if the version is not known yet.
-func (d *dispatcher) resumeDoubted(q *callQueue, c *call) bool {
-	p := c.doubt.provider
+// resumeAfterVersionCheck sends or fails a call that awaitVersionCheck has queued. It returns false if the version is not known yet.
+func (d *dispatcher) resumeAfterVersionCheck(q *callQueue, c *call) bool {
+	p := c.versionCheck.provider
 	connected := p.ready && !p.removed
 	if connected && p.loadState(c.node) == asked {
 		return false
 	}
-	confirmed := connected && p.loadState(c.node) == answered && p.calledAs(c.version) == c.doubt.version
+	confirmed := connected && p.loadState(c.node) == answered && p.versions.calledAs(c.version) == c.versionCheck.sentAs
 	q.remove(c)
-	c.doubt, c.rechecking = doubt{}, false
+	c.versionCheck, c.rechecking = versionCheck{}, false
 	switch {
 	case !confirmed:
 		d.send(c)
-	case d.rules.onFailure[c.hook] == hook.Deny: // As for any status that blames the request.
+	case d.rules.onFailure[c.hook] == hook.Deny: // The provider has rejected the request, and only this fallback applies to a rejection.
 		d.fail(c, c.code, c.text)
 	default:
 		c.rpc.Fail(c.code, c.text)

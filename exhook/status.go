@@ -148,7 +148,7 @@ func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 		if p.serves(v) {
 			s.specs[v] = p.specs[v]
 			for _, name := range described(p.specs[v]) {
-				if text := p.calledAs(v).String() + " " + name; !slices.Contains(s.Hooks, text) {
+				if text := p.versions.calledAs(v).String() + " " + name; !slices.Contains(s.Hooks, text) {
 					s.Hooks = append(s.Hooks, text)
 				}
 			}

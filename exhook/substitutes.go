@@ -8,12 +8,12 @@ import (
 )
 
 // implements reports whether the provider takes the calls of a version without conversion.
-func (p *provider) implements(v hook.Version) bool { return p.serves(v) && !p.substitutes[v] }
+func (p *provider) implements(v hook.Version) bool { return p.serves(v) && !p.versions.isSubstitute(v) }
 
 // standsBy reports whether a provider is a substitute that a call does not need.
 func (s *providerSet) standsBy(p *provider, need *requirements) bool {
 	v := need.version
-	if !p.substitutes[v] || !s.hooks.versions[v].implemented {
+	if !p.versions.isSubstitute(v) || !s.hooks.versions[v].implemented {
 		return false
 	}
 	return slices.ContainsFunc(s.all, func(other *provider) bool {
@@ -32,7 +32,7 @@ func (s *providerSet) worksFor(p *provider, n *node) bool {
 // versionInUse returns the version in which providers get the calls of a node. If both are in use, it is the node's own.
 func (s *providerSet) versionInUse(n *node) hook.Version {
 	v := s.rules.loadedAs(n.version)
-	substituted := slices.ContainsFunc(s.all, func(p *provider) bool { return p.substitutes[v] })
+	substituted := slices.ContainsFunc(s.all, func(p *provider) bool { return p.versions.isSubstitute(v) })
 	if !substituted || slices.ContainsFunc(s.all, func(p *provider) bool { return p.implements(v) && s.worksFor(p, n) }) {
 		return v
 	}
@@ -42,7 +42,7 @@ func (s *providerSet) versionInUse(n *node) hook.Version {
 // standbyReason tells the status why a substitute gets few calls or none. It is "" for other providers.
 func (s *providerSet) standbyReason(p *provider, nodes []*node) string {
 	for _, n := range nodes {
-		if p.ready && p.substitutes[n.version] && s.hooks.versions[n.version].implemented && s.versionInUse(n) == n.version {
+		if p.ready && p.versions.isSubstitute(n.version) && s.hooks.versions[n.version].implemented && s.versionInUse(n) == n.version {
 			return "it does not serve " + n.version.String() + ", so servers that do are preferred; see exhook.call_as"
 		}
 	}
@@ -52,10 +52,10 @@ func (s *providerSet) standbyReason(p *provider, nodes []*node) string {
 // contribution returns the hooks that a provider adds to those of a version. A substitute adds its hooks like any other provider, because it
 // may be the only one that checks passwords.
 func (p *provider) contribution(v hook.Version) []hook.Spec {
-	if !p.substitutes[v] {
+	if !p.versions.isSubstitute(v) {
 		return p.specs[v]
 	}
-	specs, _ := hook.Merge(p.calledAs(v), []hook.Answer{{Specs: p.specs[v]}})
+	specs, _ := hook.Merge(p.versions.calledAs(v), []hook.Answer{{Specs: p.specs[v]}})
 	return specs
 }
 
@@ -67,7 +67,7 @@ func (t *hookTable) reportConverted(v hook.Version, providers []*provider) {
 	}
 	var own, other []hook.Answer
 	for _, p := range providers {
-		if p.substitutes[v] {
+		if p.versions.isSubstitute(v) {
 			other = append(other, hook.Answer{Specs: p.contribution(v)})
 		} else {
 			own = append(own, hook.Answer{Specs: p.contribution(v)})

@@ -2,6 +2,7 @@ package exhook
 
 import (
 	"log/slog"
+	"time"
 
 	"google.golang.org/grpc/codes"
 
@@ -9,12 +10,31 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// Unless Hooks.CallAs is set, the version of the protocol is negotiated. A provider that answers a node's OnProviderLoaded with
-// UNIMPLEMENTED gets it again in the compatible version. If it has that one, it is a substitute: it gets those of the node's calls that
-// no provider of the node's own version can take. That is decided for each call, so there is no moment at which a pool switches.
+// Versions 2 and 3 of the ExHook protocol are compatible: a call is converted from one to the other by changing only its path. Unless
+// Hooks.CallAs sets the version, it is negotiated with each provider. The provider first gets a node's OnProviderLoaded in the node's own
+// version. If it responds with UNIMPLEMENTED, it gets the request again in the compatible version.
 //
-// A substitute's hooks are kept under the node's version, and only the path of a call is converted. Each OnProviderLoaded negotiates
-// again, so the result is neither saved nor handed over.
+// A provider that accepts only the compatible version is called a substitute for the node's version. See substitutes.go for the calls that
+// it gets, and renegotiate.go for how a change of version is noticed.
+
+// versionState is what is known about the protocol versions of one provider. Each OnProviderLoaded negotiates again, so this state is
+// neither saved nor handed over.
+type versionState struct {
+	substitute  [hook.V3 + 1]bool      // The provider takes the calls of this version only in the compatible one.
+	succeededAt [hook.V3 + 1]time.Time // When a call that was sent in this version last succeeded.
+	rechecked   [hookSlots]bool        // The version was rechecked after this hook got UNIMPLEMENTED, and the hook has not succeeded since.
+}
+
+// isSubstitute reports whether the calls of version v must be converted for the provider.
+func (s *versionState) isSubstitute(v hook.Version) bool { return s.substitute[v] }
+
+// calledAs returns the version in which the provider gets the calls of version v.
+func (s *versionState) calledAs(v hook.Version) hook.Version {
+	if s.substitute[v] {
+		return v.Compatible()
+	}
+	return v
+}
 
 // alternative returns the version to try at a provider that lacks v, and false if there is none.
 func (r *rules) alternative(v hook.Version) (hook.Version, bool) {
@@ -22,23 +42,19 @@ func (r *rules) alternative(v hook.Version) (hook.Version, bool) {
 	return other, r.callAs == 0 && other != v
 }
 
-// calledAs returns the version in which the provider gets the calls of version v.
-func (p *provider) calledAs(v hook.Version) hook.Version {
-	if p.substitutes[v] {
-		return v.Compatible()
-	}
-	return v
-}
-
-// negotiate sends a provider a node's OnProviderLoaded in the offered version, and then in the alternative if it lacks the first.
+// negotiate sends a node's OnProviderLoaded to a provider in the offered version. If the provider lacks the preferred version, negotiate
+// calls itself once more with the alternative. Only the final response is passed to loadAnswered.
 func (l *loader) negotiate(p *provider, n *node, offered hook.Version) error {
-	conn, wanted, callAs := p.conn, l.rules.loadedAs(n.version), l.rules.callAs
+	conn, preferred, callAs := p.conn, l.rules.loadedAs(n.version), l.rules.callAs
 	return l.callIn(p, hook.Method{Version: offered, Hook: hook.ProviderLoaded}, n.request, func(r grpcrelay.Response) {
+		// The response no longer applies if the connection was replaced, the node was forgotten, or a reload changed Hooks.CallAs.
 		if outdated := p.conn != conn || n.slot < 0 || callAs != l.rules.callAs; outdated {
 			p.releaseUnload(n)
 			return
 		}
-		if other, ok := l.rules.alternative(wanted); ok && offered == wanted && r.Code == codes.Unimplemented {
+		// Other errors, such as a timeout, say nothing about the versions that the provider has.
+		lacksPreferred := offered == preferred && r.Code == codes.Unimplemented
+		if other, negotiable := l.rules.alternative(preferred); negotiable && lacksPreferred {
 			err := l.negotiate(p, n, other)
 			if err == nil {
 				return
@@ -50,12 +66,14 @@ func (l *loader) negotiate(p *provider, n *node, offered hook.Version) error {
 	})
 }
 
-// agree records the version in which a provider has accepted an OnProviderLoaded of version v. Its hooks must be registered next.
-func (l *loader) agree(p *provider, v, accepted hook.Version) {
-	if p.calledAs(v) == accepted {
+// recordVersion records the version in which a provider has accepted an OnProviderLoaded of version v. The caller must register the
+// provider's hooks next.
+func (l *loader) recordVersion(p *provider, v, accepted hook.Version) {
+	if p.versions.calledAs(v) == accepted {
 		return
 	}
-	p.substitutes[v], p.interests[v] = accepted != v, nil
+	p.versions.substitute[v] = accepted != v
+	p.interests[v] = nil // The valid hooks depend on the version, so even an unchanged list must be registered again.
 	l.log.add(slog.LevelInfo, "negotiated the ExHook protocol version with a hook server",
 		"endpoint", p.addr, "protocol", v.String(), "called_as", accepted.String())
 }
