@@ -248,7 +248,7 @@ func (l *loader) timerExpired(rpc *grpcrelay.Call) {
 func (l *loader) answerLoading(rpc *grpcrelay.Call, last bool) {
 	o := l.loading[rpc]
 	if last || !slices.ContainsFunc(l.providers.all, func(p *provider) bool { return p.ready }) {
-		l.hooks.borrow(o.node.version)
+		l.hooks.assumeCompatibleHooks(o.node.version)
 	}
 	specs, ok := l.hooks.loadedResponse(o.node.version)
 	switch {

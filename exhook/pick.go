@@ -130,7 +130,7 @@ func (s *providerSet) availability(p *provider, need *requirements) availability
 		return notWanted
 	}
 	switch {
-	case len(need.tried) > 0 && slices.Contains(need.tried, p.id), s.standsBy(p, need):
+	case len(need.tried) > 0 && slices.Contains(need.tried, p.id), s.onStandby(p, need):
 		return unavailable
 	case p.conn == nil || !p.ready:
 		return p.reconnecting(need.patience())

@@ -21,8 +21,8 @@ type registration struct {
 	restored    bool           // from the state file
 	assumed     *hook.Interest // for providers that have not responded yet
 
-	loggedDrift     string
-	loggedConverted []hook.Spec
+	loggedDrift          string
+	loggedSubstituteOnly []hook.Spec
 }
 
 // hookTable merges the hooks that providers have registered, and compares them with those that EMQX was told. It belongs to the loop.
@@ -44,17 +44,17 @@ func (t *hookTable) merge(providers []*provider) {
 		var answers []hook.Answer
 		for _, p := range providers {
 			if p.serves(v) {
-				answers = append(answers, hook.Answer{Provider: p.addr, Specs: p.contribution(v)})
+				answers = append(answers, hook.Answer{Provider: p.addr, Specs: p.hooksFor(v)})
 			}
 		}
 		m.complete = len(providers) > 0 && len(answers) == len(providers)
 		if len(answers) == 0 {
 			continue
 		}
-		t.reportConverted(v, providers)
+		t.logSubstituteOnlyHooks(v, providers)
 		wasKnown := m.known
 		if !m.complete {
-			t.borrow(v)
+			t.assumeCompatibleHooks(v)
 			answers = append(answers, hook.Answer{Specs: m.merged})
 		}
 		merged, _ := hook.Merge(v, answers)
@@ -69,9 +69,9 @@ func (t *hookTable) merge(providers []*provider) {
 	t.reportDrift()
 }
 
-// borrow takes the hooks of the alternative for a version of which none are known. Otherwise a node that is upgraded while the provider
-// that checks passwords is away would accept every client.
-func (t *hookTable) borrow(v hook.Version) {
+// assumeCompatibleHooks uses the hooks of the compatible version if none are known for version v. Otherwise a node that is upgraded while
+// the provider that checks passwords is away would accept every client.
+func (t *hookTable) assumeCompatibleHooks(v hook.Version) {
 	other, negotiable := t.rules.alternative(v)
 	if m, from := &t.versions[v], &t.versions[other]; negotiable && from.known && !m.known {
 		m.known = true

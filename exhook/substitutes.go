@@ -7,23 +7,28 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
+// A substitute is a provider that has only the version that is compatible with a node's own; see versions.go. It works like a backup
+// server: it gets only the calls that no provider of the node's own version can take. That is decided for each call, so there is no moment
+// at which a whole pool switches. A substitute's hooks are kept under the node's version, where calls look them up.
+
 // implements reports whether the provider takes the calls of a version without conversion.
 func (p *provider) implements(v hook.Version) bool { return p.serves(v) && !p.versions.isSubstitute(v) }
 
-// standsBy reports whether a provider is a substitute that a call does not need.
-func (s *providerSet) standsBy(p *provider, need *requirements) bool {
+// onStandby reports whether p is a substitute that must not get a call, because a provider of the call's own version can take it.
+func (s *providerSet) onStandby(p *provider, need *requirements) bool {
 	v := need.version
 	if !p.versions.isSubstitute(v) || !s.hooks.versions[v].implemented {
 		return false
 	}
 	return slices.ContainsFunc(s.all, func(other *provider) bool {
-		suits := other.implements(v) && other.interests[v].Wants(need.hook, need.topic) && !slices.Contains(need.tried, other.id)
-		return suits && s.worksFor(other, need.node)
+		wantsCall := other.implements(v) && other.interests[v].Wants(need.hook, need.topic)
+		return wantsCall && !slices.Contains(need.tried, other.id) && s.inServiceFor(other, need.node)
 	})
 }
 
-// worksFor reports whether a provider takes the calls of a node, or is about to take them again.
-func (s *providerSet) worksFor(p *provider, n *node) bool {
+// inServiceFor reports whether a provider takes the calls of a node, or is about to take them again. A short pause, as for a recheck or for
+// a new connection after GOAWAY, is no reason to send calls to a substitute.
+func (s *providerSet) inServiceFor(p *provider, n *node) bool {
 	state := p.lastLoadState(n)
 	resuming := (p.ready || p.renewing) && state <= asked && p.reconnecting(waitTime) == busy
 	return (state == answered || resuming) && s.pool.InUse(p.id)
@@ -32,8 +37,8 @@ func (s *providerSet) worksFor(p *provider, n *node) bool {
 // versionInUse returns the version in which providers get the calls of a node. If both are in use, it is the node's own.
 func (s *providerSet) versionInUse(n *node) hook.Version {
 	v := s.rules.loadedAs(n.version)
-	substituted := slices.ContainsFunc(s.all, func(p *provider) bool { return p.versions.isSubstitute(v) })
-	if !substituted || slices.ContainsFunc(s.all, func(p *provider) bool { return p.implements(v) && s.worksFor(p, n) }) {
+	hasSubstitute := slices.ContainsFunc(s.all, func(p *provider) bool { return p.versions.isSubstitute(v) })
+	if !hasSubstitute || slices.ContainsFunc(s.all, func(p *provider) bool { return p.implements(v) && s.inServiceFor(p, n) }) {
 		return v
 	}
 	return v.Compatible()
@@ -42,16 +47,17 @@ func (s *providerSet) versionInUse(n *node) hook.Version {
 // standbyReason tells the status why a substitute gets few calls or none. It is "" for other providers.
 func (s *providerSet) standbyReason(p *provider, nodes []*node) string {
 	for _, n := range nodes {
-		if p.ready && p.versions.isSubstitute(n.version) && s.hooks.versions[n.version].implemented && s.versionInUse(n) == n.version {
+		isBackup := p.versions.isSubstitute(n.version) && s.hooks.versions[n.version].implemented
+		if p.ready && isBackup && s.versionInUse(n) == n.version {
 			return "it does not serve " + n.version.String() + ", so servers that do are preferred; see exhook.call_as"
 		}
 	}
 	return ""
 }
 
-// contribution returns the hooks that a provider adds to those of a version. A substitute adds its hooks like any other provider, because it
-// may be the only one that checks passwords.
-func (p *provider) contribution(v hook.Version) []hook.Spec {
+// hooksFor returns the hooks that a provider adds to those of version v. A substitute adds its hooks like any other provider, because it
+// may be the only one that checks passwords. Hooks that do not exist in the version in which it is called are skipped.
+func (p *provider) hooksFor(v hook.Version) []hook.Spec {
 	if !p.versions.isSubstitute(v) {
 		return p.specs[v]
 	}
@@ -59,31 +65,32 @@ func (p *provider) contribution(v hook.Version) []hook.Spec {
 	return specs
 }
 
-// reportConverted logs each hook that only substitutes have registered in a pool with both versions. They may be meant for another cluster.
-func (t *hookTable) reportConverted(v hook.Version, providers []*provider) {
+// logSubstituteOnlyHooks warns once about each hook that only substitutes have registered in a pool with both versions. Those providers may
+// be meant for another cluster, and yet they get every call of that hook.
+func (t *hookTable) logSubstituteOnlyHooks(v hook.Version, providers []*provider) {
 	m := &t.versions[v]
 	if !m.implemented {
 		return
 	}
-	var own, other []hook.Answer
+	var own, substitutes []hook.Answer
 	for _, p := range providers {
 		if p.versions.isSubstitute(v) {
-			other = append(other, hook.Answer{Specs: p.contribution(v)})
+			substitutes = append(substitutes, hook.Answer{Specs: p.hooksFor(v)})
 		} else {
-			own = append(own, hook.Answer{Specs: p.contribution(v)})
+			own = append(own, hook.Answer{Specs: p.hooksFor(v)})
 		}
 	}
-	if len(other) == 0 {
-		m.loggedConverted = nil
+	if len(substitutes) == 0 {
+		m.loggedSubstituteOnly = nil
 		return
 	}
 	ownHooks, _ := hook.Merge(v, own)
-	otherHooks, _ := hook.Merge(v, other)
-	converted := hook.Compare(ownHooks, otherHooks).Unknown
-	for _, name := range described(hook.Compare(m.loggedConverted, converted).Unknown) {
+	substituteHooks, _ := hook.Merge(v, substitutes)
+	substituteOnly := hook.Compare(ownHooks, substituteHooks).Unknown
+	for _, name := range described(hook.Compare(m.loggedSubstituteOnly, substituteOnly).Unknown) {
 		t.log.add(slog.LevelWarn, "EMQX nodes get a hook that only hook servers of another protocol version have registered",
 			"hook", name, "protocol", v.String(), "called_as", v.Compatible().String(),
 			"advice", "if those servers are for another cluster, give each cluster its own upstream")
 	}
-	m.loggedConverted = converted
+	m.loggedSubstituteOnly = substituteOnly
 }
