@@ -5,38 +5,65 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// Forwarded implements grpcrelay.Handler.
+// Forwarded implements grpcrelay.Handler. It ends an attempt in three steps: it classifies the outcome, records the result for the
+// provider, and decides what happens to the call. Unless the call is sent again, held or answered here, the relay passes the response or
+// the status on to the client.
+//
+// Every forwarded call comes through here. The outcome is passed on as a pointer, because copying it measurably slows calls down.
 func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	a := o.Data.(*attempt)
-	c, p, sentAs := a.call, a.provider, a.sentAs
+	c, p := a.call, a.provider
 	d.providers.ended(p, &c.requirements)
 	d.long.unlist(c)
+
+	// An unprocessed call is safe to repeat. The relay cannot recognise two such cases: the operator has declared that abandoned hooks
+	// reach no handler, or the provider may lack the version in which it got the call.
 	if o.Abandoned && c.hook != hook.None && d.rules.Hooks.RetryCancelled {
 		o.Unprocessed = true
 	}
-	wrongVersion := o.FromProvider && d.loader.checkVersion(rpc.Now(), p, &c.requirements, sentAs, o.Code)
-	o.Unprocessed = o.Unprocessed || wrongVersion
+	var check versionCheck
+	if o.FromProvider && d.loader.checkVersion(rpc.Now(), p, &c.requirements, a.sentAs, o.Code) {
+		o.Unprocessed, check = true, versionCheck{provider: p, sentAs: a.sentAs}
+	}
+
 	res := d.classify(c, p, &o)
-	if c.hook != hook.None {
-		p.measure(rpc.Now(), sample{hook: c.hook, load: a.load, took: o.Took, allowed: d.allowedTime(c)}, res)
-	} else if res.kind == resultOK {
-		p.paces[hook.None].answeredAt = rpc.Now() // Its duration says nothing, because it may be a stream.
-	}
-	shown := res.redacted(d.rules, c.method, rpc.Message())
-	p.record(c.hook, shown, o.Took, &a.lease)
-	if res.failed() || res.fromProvider && res.kind != resultOK && c.hook != hook.None { // other services may use errors as normal responses
-		d.providers.recordFailure(p, rpc.Method(), shown)
-	}
-	*a = attempt{}
+	d.recordAttempt(a, &o, &res)
+	*a = attempt{} // A retry may reuse it.
+
 	switch {
 	case rpc.Answered() || o.Cancelled || o.ResponseStarted:
-		return // nothing is left to decide
+	// It is too late for this attempt to change what the client gets.
 	case res.kind == resultOK:
 		c.won, c.winnerTook = true, o.Took
-		return // the relay sends the response
+	default:
+		again := d.prepareRetry(c, p, &o, &res)
+		d.retryOrFail(c, res.kind, again, check)
 	}
-	f := setback{cause: causeOf(c.hook, o, res), code: res.code, hook: c.hook, failedTrial: p.trial.active && res.failed(), retries: d.rules.Retries}
-	if f.cause == causeUnimplemented {
+}
+
+// recordAttempt updates the provider's response times, its health and its latest failure.
+func (d *dispatcher) recordAttempt(a *attempt, o *grpcrelay.Outcome, res *result) {
+	c, p := a.call, a.provider
+	if c.hook != hook.None {
+		p.measure(c.rpc.Now(), sample{hook: c.hook, load: a.load, took: o.Took, allowed: d.allowedTime(c)}, *res)
+	} else if res.kind == resultOK {
+		p.paces[hook.None].answeredAt = c.rpc.Now() // The duration of the call says nothing, because it may be a stream.
+	}
+	redacted := res.redacted(d.rules, c.method, c.rpc.Message())
+	p.record(c.hook, redacted, o.Took, &a.lease)
+	// Operators see every error status for a hook. Other services may use errors as normal responses.
+	hookError := res.kind != resultOK && res.fromProvider && c.hook != hook.None
+	if res.failed() || hookError {
+		d.providers.recordFailure(p, c.rpc.Method(), redacted)
+	}
+}
+
+// prepareRetry reports whether [retry] allows another attempt. It updates the call's counts, the providers that the call must avoid, and
+// the status with which it fails if no attempt succeeds.
+func (d *dispatcher) prepareRetry(c *call, p *provider, o *grpcrelay.Outcome, res *result) (again bool) {
+	f := failedSend{cause: causeOf(c.hook, o, res), code: res.code, hook: c.hook, retries: d.rules.Retries}
+	f.failedTrial = p.trial.active && res.failed()
+	if f.cause == causeUnimplemented { // Providers may offer different services, so this status does not become that of the call.
 		f.replaceable = d.providers.markUnimplemented(p, c.path)
 	} else {
 		c.code, c.text = res.code, res.text
@@ -46,22 +73,24 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	if c.sends, next = retry(c.sends, f); next.avoid {
 		c.tried = append(c.tried, p.id)
 	}
-	blamesRequest := res.kind == resultRejected
+	return next.again
+}
+
+// retryOrFail decides whether a call waits, is sent again or fails after an unsuccessful attempt.
+func (d *dispatcher) retryOrFail(c *call, kind resultKind, again bool, check versionCheck) {
 	switch {
-	case blamesRequest && d.rules.onFailure[c.hook] == hook.Deny:
-		// EMQX publishes a message after any status, so deny applies to all of them. The other fallbacks must not, or UNAUTHENTICATED would
-		// admit a client.
+	case kind == resultRejected && d.rules.onFailure[c.hook] == hook.Deny:
+		// EMQX publishes a message after any error status, so the fallback "deny" also replaces a rejection. The other fallbacks must not,
+		// because UNAUTHENTICATED would then admit a client.
 		d.fail(c, c.code, c.text)
-	case rpc.InFlight() > 0:
-		rpc.Hold() // the other provider may respond better
-	case next.again && wrongVersion:
-		d.awaitVersionCheck(c, versionCheck{p, sentAs})
-	case next.again:
+	case c.rpc.InFlight() > 0:
+		c.rpc.Hold() // The call was hedged, and its other attempt may still succeed.
+	case again && check.pending():
+		d.awaitVersionCheck(c, check)
+	case again:
 		d.send(c)
-	case c.hook == hook.None:
-		// The relay sends the status.
-	case blamesRequest:
-		// The same: it is the provider's decision.
+	case kind == resultRejected, c.hook == hook.None:
+	// The relay sends the status, because a rejection is the provider's decision, and only hooks have a fallback.
 	default:
 		d.giveUp(c)
 	}

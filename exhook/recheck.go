@@ -34,7 +34,7 @@ func (d *dispatcher) recheckTried(c *call) bool {
 			d.loader.recheck(p) // even if this call cannot be repeated, so that the next ones wait
 		}
 	}
-	_, ifAway := retry(c.sends, setback{cause: causeOutage, providers: len(d.providers.all)})
+	_, ifAway := retry(c.sends, failedSend{cause: causeOutage, providers: len(d.providers.all)})
 	return ifAway.again && d.triedIs(c, asked, failed)
 }
 
@@ -63,7 +63,7 @@ func (d *dispatcher) resumeRechecked(q *callQueue, c *call) bool {
 	q.remove(c)
 	c.rechecking = false
 	if away {
-		c.sends, _ = retry(c.sends, setback{cause: causeOutage}) // recheckTried has asked for the decision
+		c.sends, _ = retry(c.sends, failedSend{cause: causeOutage}) // recheckTried has asked for the decision
 		c.tried, c.exhausted = c.tried[:0], false
 	}
 	if c.exhausted {

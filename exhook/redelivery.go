@@ -33,7 +33,7 @@ func (ns *notificationQueue) answered(n *notification, r grpcrelay.Response) {
 	if res.kind != resultInconclusive {
 		ns.providers.recordFailure(p, n.header.Path(), res)
 	}
-	s, next := retry(sends{counted: n.attempts + 1}, setback{cause: ns.recordSetback(now, n, r), code: r.Code, early: true})
+	s, next := retry(sends{counted: n.attempts + 1}, failedSend{cause: ns.recordFailedSend(now, n, r), code: r.Code, early: true})
 	if n.attempts = s.counted; next.avoid {
 		n.tried = append(n.tried, p.id)
 	}
@@ -72,8 +72,8 @@ func (ns *notificationQueue) classify(now time.Time, n *notification, r grpcrela
 	return res
 }
 
-// recordSetback tells the limit and the outages of a failed attempt, and returns its cause.
-func (ns *notificationQueue) recordSetback(now time.Time, n *notification, r grpcrelay.Response) cause {
+// recordFailedSend tells the limit and the outages of a failed attempt, and returns its cause.
+func (ns *notificationQueue) recordFailedSend(now time.Time, n *notification, r grpcrelay.Response) cause {
 	switch {
 	case r.Unprocessed:
 		return causeUnsent

@@ -39,7 +39,7 @@ const (
 	causeOutage                     // The providers are away; see recheck.go, and outage.go for acknowledged notifications.
 )
 
-func causeOf(h hook.Hook, o grpcrelay.Outcome, res result) cause {
+func causeOf(h hook.Hook, o *grpcrelay.Outcome, res *result) cause {
 	switch {
 	case h == hook.None && res.fromProvider && res.code == codes.Unimplemented:
 		return causeUnimplemented
@@ -57,8 +57,8 @@ func causeOf(h hook.Hook, o grpcrelay.Outcome, res result) cause {
 	return causeFault
 }
 
-// setback is a failed send with its circumstances.
-type setback struct {
+// failedSend has what [retry] needs to know about a send that has failed.
+type failedSend struct {
 	cause       cause
 	code        codes.Code
 	hook        hook.Hook // It is None for the calls of other services.
@@ -69,7 +69,7 @@ type setback struct {
 	providers   int       // The number of providers. It matters for causeOutage.
 }
 
-// retryDecision is what happens to a call after a setback.
+// retryDecision is what happens to a call after a failed send.
 type retryDecision struct {
 	again bool // The call is sent again.
 	avoid bool // It does not go to the same provider, now or later.
@@ -78,7 +78,7 @@ type retryDecision struct {
 // retry decides whether a call is sent again, and returns its new counts. Nothing else repeats a call, except for one hedge of an
 // idempotent hook. The deadline of the call ends all retries. An acknowledged notification has no deadline, and is sent again without limit
 // for as long as no provider processes it or an outage lasts.
-func retry(s sends, f setback) (sends, retryDecision) {
+func retry(s sends, f failedSend) (sends, retryDecision) {
 	unprocessed := f.cause == causeRefused || f.cause == causeUnsent
 	switch {
 	case f.early: // Nobody waits for it, and a second delivery is better than none.
