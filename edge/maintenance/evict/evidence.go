@@ -29,7 +29,6 @@ const (
 	refusesLogins fault = iota // An upstream refuses the clients that reconnect.
 	lacksSessions              // An endpoint does not find the sessions of an eviction.
 	failsMoves                 // Live moves within an upstream fail, and their clients stay.
-	hangs                      // The node that clients leave does not respond to them.
 )
 
 // terms are all that differs between faults. They follow from what a failure costs.
@@ -45,7 +44,6 @@ func (f fault) terms() terms {
 		refusesLogins: {quorum: minFailures, wait: trialInterval, maxWait: 8 * time.Minute, goOn: time.Second},
 		lacksSessions: {quorum: minMisses, wait: trialInterval, maxWait: 8 * time.Minute, goOn: time.Second},
 		failsMoves:    {quorum: minFailures, patience: 5 * time.Second, wait: time.Second, maxWait: time.Second},
-		hangs:         {quorum: minMisses, wait: resultLifetime, maxWait: resultLifetime},
 	}[f]
 }
 
@@ -85,7 +83,6 @@ type trials struct {
 type verdict struct {
 	endpoints []string // Those that have the fault, if each is judged separately.
 	reason    string   // How clients fail. It is empty without a fault.
-	nextTrial time.Time
 }
 
 func (v verdict) isFault() bool { return v.reason != "" }
@@ -231,7 +228,7 @@ func (e *evidence) judge(now time.Time) verdict {
 	if terms.patience > 0 && now.Sub(e.since) < terms.patience {
 		return verdict{}
 	}
-	v := verdict{nextTrial: e.trials.Next}
+	var v verdict
 	if e.mostAreRefused() {
 		v.reason = served.Refused
 	}

@@ -146,13 +146,13 @@ func (r *Reconciler) moveLive(e *eviction, l *lane, c served.Conn, info *served.
 		return retriesLater
 	}
 	node := r.origins.of(from)
-	awaitsProbe := transient && node.awaitsProbe(e.Began, now)
+	awaitsTrial := transient && node.transient.awaitsTrial(e.Began, now)
 	awaitsGuard := !r.path.Takes(l.destination) // The guard is about to pause the lane.
-	if awaitsProbe || awaitsGuard || !r.admits(e, l) {
+	if awaitsTrial || awaitsGuard || !r.admits(e, l) {
 		return waitsToMove
 	}
 	if transient {
-		node.probed = now
+		node.transient.beginTrial(now)
 	}
 	r.beginMove(&attempt{conn: c, id: id, from: from, eviction: e, sample: e.sampleFor(l.destination), began: now, transient: transient}, info)
 	return moving
@@ -194,7 +194,7 @@ func (r *Reconciler) whyReconnect(e *eviction, l *lane, c served.Conn, info *ser
 	}
 	failed := r.live.failed[idOf(info).hash()]
 	untilRetry := max(failed.retry.Sub(now), 0)
-	wouldEndSession := transient && r.origins.of(from).endedSessionLately(now)
+	wouldEndSession := transient && r.origins.of(from).transient.endedLately(now)
 	// The guard lets an eviction go on without a usable endpoint only if the operator has knowingly drained them all.
 	drainsLastEndpoint := !r.path.Takes(l.destination) && r.permits(&e.goal, l.destination)
 	switch {
@@ -258,7 +258,7 @@ func ownObstacle(c served.Conn) string {
 func (r *Reconciler) collect(now time.Time) {
 	for _, a := range r.live.finished.take() {
 		delete(r.live.inFlight, a.id)
-		r.origins.learn(a, now)
+		r.origins.record(a, now)
 		if a.overdue {
 			a.result = served.MoveResult{Outcome: served.Ended, Reason: OutOfTime}
 		}

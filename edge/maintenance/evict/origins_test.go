@@ -94,7 +94,7 @@ func TestClientsOfAHungNodeReconnectAfterTheFirstAttempts(t *testing.T) {
 	if r.wantOpen("a:1", 0); r.attempts() != minMisses {
 		t.Errorf("%d attempts were made", r.attempts())
 	}
-	r.run(resultLifetime)
+	r.run(hungFor)
 	r.onMove = accepted
 	r.connect("a:1", 1)
 	r.run(time.Second)
