@@ -11,8 +11,8 @@
 // fails. Only a withdrawal has a deadline, because its node is about to stop.
 //
 // One guard pauses an eviction while its clients would have nowhere to go, and its time stands still meanwhile. Some faults show only in what
-// becomes of clients: they are refused, lose their sessions, or cannot move live. For all of them, the type evidence decides whether the fault
-// exists, and when one client is to test that.
+// becomes of clients: they are refused, lose their sessions, or cannot move live. For each of them, a circuit breaker decides whether the
+// fault exists, and when one client is to test that.
 //
 // A [Tracker] follows the evicted clients until they are back. The guard learns from it that they are being refused or lose their sessions, and
 // `mqedge drain --wait` whether their sessions have left the drained node.

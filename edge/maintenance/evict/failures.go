@@ -39,7 +39,7 @@ func isRejection(reason string) bool {
 
 // noteFailure notes an attempt after which the client has stayed. It is no failure of the client if this process has begun too many moves at
 // once, or if the client's previous attempt still had the connection. queued is how many other clients its lane has.
-func (m *liveMoves) noteFailure(a *attempt, moves *evidence, queued int, now time.Time) {
+func (m *liveMoves) noteFailure(a *attempt, moves *breaker, queued int, now time.Time) {
 	tooManyAtOnce := a.result.Reason == served.LocalLimit && len(m.inFlight) > 0
 	if tooManyAtOnce && !a.eviction.goal.hasDeadline() {
 		m.window.shrinkTo(len(m.inFlight))
@@ -54,22 +54,22 @@ func (m *liveMoves) noteFailure(a *attempt, moves *evidence, queued int, now tim
 	}
 	f := before.next(a, moves, now)
 	if !f.own {
-		moves.add(f.outcome, now)
+		moves.record(f.outcome, now)
 	}
 	rejectionsPass := now.Sub(m.relented[a.from.Upstream]) < maxFailing
 	persists := now.Sub(f.since) >= maxFailing || f.rejections >= maxRejections && !rejectionsPass
 	tooFewToShowFault := 1+queued+len(m.inFlight) < minFailures
-	f.mustReconnect = persists && (f.own || tooFewToShowFault) && !moves.verdict(now).isFault()
+	f.mustReconnect = persists && (f.own || tooFewToShowFault) && !moves.isOpen(now)
 	m.failed[a.id.hash()] = f
 }
 
 // next returns the state of a client after one more failure.
-func (f failure) next(a *attempt, moves *evidence, now time.Time) failure {
+func (f failure) next(a *attempt, moves *breaker, now time.Time) failure {
 	next := failure{outcome: a.outcome(), conn: a.conn, since: now, pause: firstRetry}
 	if !f.since.IsZero() {
 		next.since = f.since
 		next.pause = min(2*f.pause, lastRetry)
-		next.own = f.own || moves.takeExcuse(f.outcome)
+		next.own = f.own || moves.blameClient(f.outcome)
 	}
 	next.retry = now.Add(next.pause)
 	if isRejection(next.reason) {

@@ -43,8 +43,8 @@ type Conditions struct {
 }
 
 // guard returns why the clients of a goal must not be sent to an upstream now, or "" if they may. Without a destination, it checks only
-// whether this process could accept them again. If the reason is a fault, it also returns the evidence.
-func (r *Reconciler) guard(g *Goal, destination string) (why string, cause *evidence) {
+// whether this process could accept them again. If the reason is a fault, it also returns its breaker.
+func (r *Reconciler) guard(g *Goal, destination string) (why string, cause *breaker) {
 	emptiedOnPurpose := g.ByHand && slices.Contains(r.conditions.Emptied, destination)
 	switch {
 	case g.unconditional(), emptiedOnPurpose:
@@ -58,7 +58,7 @@ func (r *Reconciler) guard(g *Goal, destination string) (why string, cause *evid
 	case !r.path.Takes(destination):
 		return "no endpoint of " + destination + " can take the clients", nil
 	}
-	if logins := r.tracker.evidenceOf(refusesLogins, destination); logins.verdict(r.clock).isFault() {
+	if logins := r.tracker.breakerOf(refusesLogins, destination); logins.isOpen(r.clock) {
 		return destination + " refuses most of the moved clients", logins
 	}
 	return "", nil
@@ -70,22 +70,22 @@ func (r *Reconciler) permits(g *Goal, destination string) bool {
 	return why == ""
 }
 
-// guardLane returns why the lane of an eviction to an upstream has to pause, or "". If that is a fault, it also returns the evidence.
-func (r *Reconciler) guardLane(e *eviction, destination string) (why string, cause *evidence) {
+// guardLane returns why the lane of an eviction to an upstream has to pause, or "". If that is a fault, it also returns its breaker.
+func (r *Reconciler) guardLane(e *eviction, destination string) (why string, cause *breaker) {
 	if why, cause = r.guard(&e.goal, destination); why != "" {
 		return why, cause
 	}
 	if s := e.sampleFor(destination); s != nil && e.losing != "" {
-		return e.losing, s.evidence
+		return e.losing, s.breaker
 	}
 	// A node that is about to stop cannot keep its clients anyway.
 	couldMoveLater := r.movesLive(e, destination) && r.path.Takes(destination) && !e.goal.hasDeadline()
 	if !couldMoveLater {
 		return "", nil
 	}
-	moves := r.tracker.evidenceOf(failsMoves, destination)
-	if v := moves.verdict(r.clock); v.isFault() {
-		return "no client can move live, because " + explain(v.reason), moves
+	moves := r.tracker.breakerOf(failsMoves, destination)
+	if reason := moves.whyOpen(r.clock); reason != "" {
+		return "no client can move live, because " + explain(reason), moves
 	}
 	return "", nil
 }

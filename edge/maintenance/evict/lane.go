@@ -15,7 +15,7 @@ type lane struct {
 	interval    time.Duration // Between two turns.
 	wait        time.Duration // Until the next turn. It is negative if turns are overdue.
 	paused      string        // Why the lane is paused, or "".
-	cause       *evidence     // It is set if a fault has paused the lane.
+	cause       *breaker      // It is set if a fault has paused the lane.
 
 	// These connections have had their turn, but have not left yet.
 	waiting []served.Conn // They wait for other live moves to finish. The first has waited longest.

@@ -299,7 +299,7 @@ func (r *Reconciler) stayed(a *attempt, now time.Time) {
 		l.paused, l.cause = r.guardLane(e, upstream)
 		e.lanes = append(e.lanes, l)
 	}
-	r.live.noteFailure(a, r.tracker.evidenceOf(failsMoves, upstream), l.size(), now)
+	r.live.noteFailure(a, r.tracker.breakerOf(failsMoves, upstream), l.size(), now)
 	if l.paused != "" {
 		l.queue = append(l.queue, a.conn)
 	} else {
@@ -329,6 +329,6 @@ func (r *Reconciler) forgetMoves(now time.Time) {
 	if !stillEmptying {
 		r.live.window = window{}
 		clear(r.live.relented)
-		r.tracker.forgetEvidence(failsMoves, r.hasLaneTo)
+		r.tracker.forgetBreakers(failsMoves, r.hasLaneTo)
 	}
 }

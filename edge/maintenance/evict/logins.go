@@ -7,35 +7,35 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// suspicion is a fault that an upstream may have. All evictions to that upstream share the evidence.
-type suspicion struct {
+// breakerKey identifies the breaker for one fault of an upstream. All evictions to that upstream share the breaker.
+type breakerKey struct {
 	fault    fault
 	upstream string
 }
 
-func (t *Tracker) evidenceOf(f fault, upstream string) *evidence {
+func (t *Tracker) breakerOf(f fault, upstream string) *breaker {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.suspect(f, upstream)
+	return t.breakerOfLocked(f, upstream)
 }
 
-// suspect is evidenceOf for callers that hold t.mu.
-func (t *Tracker) suspect(f fault, upstream string) *evidence {
-	s := suspicion{f, upstream}
-	if t.evidence == nil {
-		t.evidence = make(map[suspicion]*evidence)
+// breakerOfLocked is breakerOf for callers that hold t.mu.
+func (t *Tracker) breakerOfLocked(f fault, upstream string) *breaker {
+	key := breakerKey{f, upstream}
+	if t.breakers == nil {
+		t.breakers = make(map[breakerKey]*breaker)
 	}
-	if t.evidence[s] == nil {
-		t.evidence[s] = &evidence{fault: f}
+	if t.breakers[key] == nil {
+		t.breakers[key] = &breaker{fault: f}
 	}
-	return t.evidence[s]
+	return t.breakers[key]
 }
 
-// forgetEvidence forgets a fault of the upstreams to which no client is to be sent any more. It must not pause a later eviction.
-func (t *Tracker) forgetEvidence(f fault, needed func(upstream string) bool) {
+// forgetBreakers forgets a fault of the upstreams to which no client is to be sent any more. It must not pause a later eviction.
+func (t *Tracker) forgetBreakers(f fault, needed func(upstream string) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	maps.DeleteFunc(t.evidence, func(s suspicion, _ *evidence) bool { return s.fault == f && !needed(s.upstream) })
+	maps.DeleteFunc(t.breakers, func(key breakerKey, _ *breaker) bool { return key.fault == f && !needed(key.upstream) })
 }
 
 // rejected notes that an evicted client reconnects because its live move was rejected.
@@ -52,33 +52,33 @@ func (t *Tracker) rejected(key uint64, excused bool) {
 // would hide that all of those are refused.
 func (t *Tracker) movedLive(a *attempt, now time.Time) {
 	success := outcome{client: a.id.hash(), began: a.began}
-	t.evidenceOf(failsMoves, a.from.Upstream).add(success, now)
-	logins := t.evidenceOf(refusesLogins, a.from.Upstream)
-	logins.addLogin(now)
-	if logins.verdict(now).isFault() {
-		logins.add(success, now)
+	t.breakerOf(failsMoves, a.from.Upstream).record(success, now)
+	logins := t.breakerOf(refusesLogins, a.from.Upstream)
+	logins.recordOtherLogin(now)
+	if logins.isOpen(now) {
+		logins.record(success, now)
 	}
 }
 
 // noteAccepted notes that an upstream has accepted an evicted client. t.mu is held.
 func (t *Tracker) noteAccepted(a absence, upstream string, success outcome) {
-	t.suspect(refusesLogins, upstream).add(success, success.began)
+	t.breakerOfLocked(refusesLogins, upstream).record(success, success.began)
 	if a.rejected {
-		t.suspect(failsMoves, upstream).addRenewal(success.began)
-	} else if moves := t.evidence[suspicion{failsMoves, upstream}]; moves != nil {
-		moves.addLogin(success.began)
+		t.breakerOfLocked(failsMoves, upstream).recordRenewal(success.began)
+	} else if moves := t.breakers[breakerKey{failsMoves, upstream}]; moves != nil {
+		moves.recordOtherLogin(success.began)
 	}
 }
 
 // noteRefused notes that an upstream has refused an evicted client. t.mu is held.
 func (t *Tracker) noteRefused(a absence, arrival served.Arrival) {
-	logins := t.suspect(refusesLogins, arrival.Upstream)
+	logins := t.breakerOfLocked(refusesLogins, arrival.Upstream)
 	switch {
 	case a.excused:
 	case a.refused:
-		logins.addInconclusive(true, arrival.At)
+		logins.recordInconclusive(true, arrival.At)
 	default:
-		logins.add(outcome{client: arrival.Key, began: arrival.At, reason: served.Refused}, arrival.At)
+		logins.record(outcome{client: arrival.Key, began: arrival.At, reason: served.Refused}, arrival.At)
 	}
 	a.refused = true
 	if !a.back { // The client keeps trying, so it is followed for longer.

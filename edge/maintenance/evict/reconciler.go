@@ -55,7 +55,7 @@ func (r *Reconciler) Reconcile(goals []Goal, c Conditions, now time.Time) {
 		r.applyGuard(s.eviction) // The scan has replaced its lanes.
 	}
 	if !c.Upgrading {
-		r.tracker.forgetEvidence(refusesLogins, r.hasLaneTo)
+		r.tracker.forgetBreakers(refusesLogins, r.hasLaneTo)
 		r.tracker.forgetSamples(r.hasGoal)
 		r.forgetMoves(now)
 	}

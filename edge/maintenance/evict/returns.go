@@ -137,15 +137,15 @@ func (t *Tracker) observe(s *sample, endpoint string, found served.Session, now 
 	}
 	switch found {
 	case served.Untold:
-		s.evidence.addInconclusive(false, now)
+		s.breaker.recordInconclusive(false, now)
 	case served.Missing:
-		s.evidence.add(outcome{endpoint: endpoint, began: now, reason: served.SessionMissing}, now)
+		s.breaker.record(outcome{endpoint: endpoint, began: now, reason: served.SessionMissing}, now)
 	case served.Resumed:
-		hasJoinedCluster := slices.Contains(s.evidence.verdict(now).endpoints, endpoint)
+		hasJoinedCluster := slices.Contains(s.breaker.failingEndpoints(), endpoint)
 		if hasJoinedCluster { // EMQX drops the sessions of a node when it joins its cluster.
 			maps.DeleteFunc(t.empty, func(_ uint64, e EmptySession) bool { return e.Endpoint == endpoint })
 		}
 		s.Back++
-		s.evidence.add(outcome{endpoint: endpoint, began: now}, now)
+		s.breaker.record(outcome{endpoint: endpoint, began: now}, now)
 	}
 }

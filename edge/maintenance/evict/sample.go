@@ -28,7 +28,7 @@ type sample struct {
 	Pending int          `json:"pending,omitempty"` // The sessions that are under way.
 	Back    int          `json:"back,omitempty"`    // The sessions that were found.
 
-	evidence *evidence
+	breaker *breaker
 }
 
 // sent counts a client with a session that is about to leave. s may be nil.
@@ -54,11 +54,11 @@ func (s *sample) arrived() {
 // sampleTime they also do while too many sessions are under way.
 func (s *sample) holdsBack(now time.Time) bool {
 	limit := firstSessions
-	if len(s.evidence.unexcused()) == 0 {
+	if len(s.breaker.consecutiveFailures()) == 0 {
 		limit += sessionsPerReturn * s.Back
 	}
 	justBegun := now.Sub(s.Began) < sampleTime
-	return justBegun && s.Pending >= limit || s.evidence.verdict(now).isFault()
+	return justBegun && s.Pending >= limit || s.breaker.isOpen(now)
 }
 
 // slowDown makes the eviction begin with few sessions again.
@@ -75,7 +75,7 @@ func (t *Tracker) sampleOf(goal string) *sample {
 		if t.samples == nil {
 			t.samples = make(map[string]*sample)
 		}
-		t.samples[goal] = &sample{evidence: &evidence{fault: lacksSessions}}
+		t.samples[goal] = &sample{breaker: &breaker{fault: lacksSessions}}
 	}
 	return t.samples[goal]
 }
@@ -101,20 +101,20 @@ func (r *Reconciler) judgeSample(e *eviction) string {
 		return ""
 	}
 	names := make(map[string]string)
-	s.evidence.dismiss(func(miss outcome) bool {
+	s.breaker.dropFailures(func(miss outcome) bool {
 		name, inService := r.path.Offers(intent.Place{Upstream: e.goal.Cluster, Address: miss.endpoint})
 		names[miss.endpoint] = name
 		return !inService // It does no more harm, and may have been repaired when it returns.
 	})
 	var lacking []string
-	for _, endpoint := range s.evidence.verdict(r.clock).endpoints {
+	for _, endpoint := range s.breaker.failingEndpoints() {
 		lacking = append(lacking, cmp.Or(names[endpoint], endpoint))
 	}
 	if len(lacking) == 0 {
 		return ""
 	}
 	if keeps, _ := r.path.KeepsSessions(s.From); !keeps { // Only the reconciler changes From.
-		s.evidence.clear()
+		s.breaker.reset()
 		return ""
 	}
 	r.tracker.withLock(s.slowDown)

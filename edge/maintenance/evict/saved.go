@@ -40,7 +40,7 @@ type savedOutcome struct {
 type savedSample struct {
 	sample
 	Misses map[string]int `json:"misses,omitempty"` // How many sessions each endpoint has lacked since it last found one.
-	trials
+	trialSchedule
 	Goal string `json:"goal"`
 	Keys []byte `json:"keys,omitempty"` // Up to maxOthers of its absences, encoded as savedTally.Absences.
 }
@@ -86,14 +86,14 @@ func (t *Tracker) Save() SavedTracker {
 	for _, counts := range t.watched {
 		s.Endpoints = append(s.Endpoints, savedTally{counts.snapshot(), absences[counts], back[counts]})
 	}
-	for about, e := range t.evidence {
+	for about, b := range t.breakers {
 		if about.fault == refusesLogins {
-			s.Refusals[about.upstream] = e.saveRefusals()
+			s.Refusals[about.upstream] = b.saveRefusals()
 		}
 	}
 	for goal, one := range t.samples {
 		saved := savedSample{sample: *one, Goal: goal, Keys: sampled[one]}
-		saved.Misses, saved.trials = one.evidence.saveMisses()
+		saved.Misses, saved.trialSchedule = one.breaker.saveMisses()
 		s.Samples = append(s.Samples, saved)
 	}
 	return s
@@ -107,7 +107,7 @@ func (t *Tracker) Restore(s SavedTracker, now time.Time) {
 	t.samples = make(map[string]*sample)
 	samples := make(map[uint64]*sample) // By the key of the client.
 	for _, saved := range s.Samples {
-		saved.evidence = saved.restoreEvidence(now)
+		saved.breaker = saved.restoreBreaker(now)
 		t.samples[saved.Goal] = &saved.sample
 		for key := range pairs(saved.Keys) {
 			samples[key] = &saved.sample
@@ -133,7 +133,7 @@ func (t *Tracker) Restore(s SavedTracker, now time.Time) {
 	}
 	restore(nil, s.Others, false)
 	for upstream, r := range s.Refusals {
-		r.restore(t.suspect(refusesLogins, upstream))
+		r.restore(t.breakerOfLocked(refusesLogins, upstream))
 	}
 }
 
@@ -154,48 +154,48 @@ func (t *Tracker) AddEmptySessions(sessions map[uint64]EmptySession) {
 	}
 }
 
-func (e *evidence) saveRefusals() (saved savedRefusals) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for _, o := range e.latest {
-		saved.Outcomes = append(saved.Outcomes, savedOutcome{o.client, o.began, o.reason != ""})
+func (b *breaker) saveRefusals() (saved savedRefusals) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, o := range b.history.recent {
+		saved.Outcomes = append(saved.Outcomes, savedOutcome{o.client, o.began, o.failed()})
 	}
-	if !e.trials.Next.IsZero() {
-		saved.Trial = e.trials.Next.Add(-trialInterval)
+	if !b.trials.Next.IsZero() {
+		saved.Trial = b.trials.Next.Add(-trialInterval)
 	}
 	return saved
 }
 
-// restore fills evidence that is not in use yet.
-func (s savedRefusals) restore(e *evidence) {
+// restore fills a breaker that is not in use yet.
+func (s savedRefusals) restore(b *breaker) {
 	for _, saved := range s.Outcomes {
 		o := outcome{client: saved.Key, began: saved.At}
 		if saved.Refused {
 			o.reason = served.Refused
 		}
-		e.add(o, saved.At)
+		b.record(o, saved.At)
 	}
-	e.trials.Next = later(e.trials.Next, s.Trial.Add(trialInterval))
+	b.trials.Next = later(b.trials.Next, s.Trial.Add(trialInterval))
 }
 
-func (e *evidence) saveMisses() (map[string]int, trials) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
+func (b *breaker) saveMisses() (map[string]int, trialSchedule) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	misses := make(map[string]int)
-	for _, miss := range e.failures {
+	for _, miss := range b.history.consecutive {
 		misses[miss.endpoint]++
 	}
-	return misses, e.trials
+	return misses, b.trials
 }
 
-func (s savedSample) restoreEvidence(now time.Time) *evidence {
-	e := &evidence{fault: lacksSessions, trials: s.trials}
+func (s savedSample) restoreBreaker(now time.Time) *breaker {
+	b := &breaker{fault: lacksSessions, trials: s.trialSchedule}
 	for endpoint, misses := range s.Misses {
 		for range min(misses, minMisses) {
-			e.failures = append(e.failures, outcome{endpoint: endpoint, began: now, reason: served.SessionMissing})
+			b.history.consecutive = append(b.history.consecutive, outcome{endpoint: endpoint, began: now, reason: served.SessionMissing})
 		}
 	}
-	return e
+	return b
 }
 
 func setOf(keys []uint64) map[uint64]bool {

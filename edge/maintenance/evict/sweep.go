@@ -47,7 +47,7 @@ func (t *Tracker) sweep(now time.Time) {
 	}
 	if len(t.away) == 0 {
 		t.away = nil // A map does not shrink.
-		t.following.Store(len(t.evidence) > 0)
+		t.following.Store(len(t.breakers) > 0)
 	}
 }
 

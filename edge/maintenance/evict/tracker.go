@@ -30,7 +30,7 @@ type Tracker struct {
 	away       map[uint64]absence // By the key of the client.
 	sessions   int                // How many of those belong to a watched endpoint.
 	watched    map[intent.Place]*tally
-	evidence   map[suspicion]*evidence
+	breakers   map[breakerKey]*breaker
 	samples    map[string]*sample      // By the ID of the goal.
 	empty      map[uint64]EmptySession // By the key of the client.
 	nextSweep  time.Time
@@ -51,7 +51,7 @@ type absence struct {
 	back bool
 	// excused is set if its refusals are known to be its own, so that they do not count for the guard.
 	excused  bool
-	refused  bool // Its refusal has been counted. A few clients that keep trying must not displace all others from the evidence.
+	refused  bool // Its refusal has been counted. A few clients that keep trying must not displace all others from the history.
 	rejected bool // It was closed because its live move was rejected.
 }
 

@@ -18,11 +18,11 @@ func (r *Reconciler) tryPaused(e *eviction, l *lane, now time.Time) {
 	concerned := l.cause.fault.concerns
 	savesNobody := !slices.ContainsFunc(l.queue, concerned) && !r.hasMovesInFlight(e)
 	if savesNobody {
-		l.cause.clear()
+		l.cause.reset()
 		return
 	}
 	if l.cause.fault == failsMoves {
-		l.cause.dismiss(r.live.hasLeft)
+		l.cause.dropFailures(r.live.hasLeft)
 		if r.tryReconnect(e, l, now) {
 			return
 		}
@@ -42,7 +42,7 @@ func (r *Reconciler) tryReconnect(e *eviction, l *lane, now time.Time) bool {
 		return false
 	}
 	at := slices.IndexFunc(l.queue, func(c served.Conn) bool { return r.live.failureOf(c).rejections > 0 && failsMoves.concerns(c) })
-	if at < 0 || !r.tracker.evidenceOf(refusesLogins, l.destination).takeTrial(now) {
+	if at < 0 || !r.tracker.breakerOf(refusesLogins, l.destination).takeTrial(now) {
 		return false
 	}
 	r.live.giveUp(l.queue[at])

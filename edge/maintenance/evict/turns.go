@@ -92,7 +92,7 @@ func (r *Reconciler) disconnect(e *eviction, l *lane, c served.Conn, info *serve
 		r.tracker.evicted(info, e.sampleFor(l.destination), now) // This comes before the close, because the client may be back at once.
 	}
 	if failed.rejections > 0 {
-		fewAreRejected := e.Results.Fallbacks[failed.reason] <= max(maxExcused, e.Results.Moved)
+		fewAreRejected := e.Results.Fallbacks[failed.reason] <= max(maxRefused, e.Results.Moved)
 		r.tracker.rejected(info.Key, failed.own && fewAreRejected)
 	}
 	c.Close(e.goal.Reason, within)
