@@ -10,6 +10,45 @@ import (
 // reconnectTrialAfter is how long live moves must have been rejected before a client reconnects as a trial. Short outages cost nobody.
 const reconnectTrialAfter = 15 * time.Second
 
+// trialSchedule decides when an open [breaker] allows a trial, in which one client is evicted to test whether the fault has gone. A trial
+// may harm its client, so failed ones cause an exponential backoff. Its JSON is part of the handover state.
+type trialSchedule struct {
+	Next    time.Time `json:"next_trial,omitzero"`
+	Running bool      `json:"on_trial,omitempty"` // A trial has begun. The next outcome of any client counts as its result.
+	Failed  int       `json:"failed_trials,omitempty"`
+}
+
+// take begins a trial if one is due, and reports whether it has. If the previous trial still has no result, it counts as failed, because
+// its client has not even tried to return.
+func (s *trialSchedule) take(policy breakerPolicy, now time.Time) bool {
+	if now.Before(s.Next) {
+		return false
+	}
+	s.backOff(policy, now)
+	s.Running = true
+	return true
+}
+
+// record schedules the next trial after an attempt. Every failure postpones it, even outside a trial, because it shows as well as a trial
+// would that the fault persists.
+func (s *trialSchedule) record(failed bool, policy breakerPolicy, now time.Time) {
+	if failed {
+		s.backOff(policy, now)
+	} else if s.Running {
+		s.Next = now.Add(policy.afterSuccess)
+	}
+	s.Running = false
+}
+
+// backOff counts a running trial as failed, and postpones the next one.
+func (s *trialSchedule) backOff(policy breakerPolicy, now time.Time) {
+	const maxDoublings = 8 // More could overflow.
+	if s.Running {
+		s.Failed++
+	}
+	s.Next = now.Add(min(policy.backoff<<min(s.Failed, maxDoublings), policy.maxBackoff))
+}
+
 // tryPaused evicts one client of a lane that a fault has paused, if a trial is due.
 func (r *Reconciler) tryPaused(e *eviction, l *lane, now time.Time) {
 	if l.cause == nil || r.saturated(e, l) || !l.cause.takeTrial(now) {
@@ -48,20 +87,6 @@ func (r *Reconciler) tryReconnect(e *eviction, l *lane, now time.Time) bool {
 	r.live.giveUp(l.queue[at])
 	l.promote(at)
 	r.evict(e, l, now)
-	return true
-}
-
-// concerns reports whether a fault would harm a client. A pause protects these clients, and only they can test it.
-func (f fault) concerns(c served.Conn) bool {
-	info := c.Info()
-	switch {
-	case info.State != served.Open:
-		return false
-	case f == lacksSessions:
-		return info.Persistent
-	case f == failsMoves:
-		return ownObstacle(c) == ""
-	}
 	return true
 }
 

@@ -1,0 +1,165 @@
+package evict
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/served"
+)
+
+// breaker is a circuit breaker for one [fault]. It records the outcomes of evicted clients, and is open while they show the fault. The
+// guard then pauses the eviction, and only an occasional client is evicted, as a trial. The state is not stored but derived from the
+// history, so any success can close the breaker, whether or not it was a trial. It is safe for concurrent use.
+type breaker struct {
+	fault fault
+
+	mu           sync.Mutex
+	history      history
+	failingSince time.Time // When the history began to show failures.
+	trials       trialSchedule
+
+	// These matter only for failsMoves, where they decide whether a client that cannot move live should reconnect instead.
+	refusals     refusalBudget
+	lastRecovery time.Time // When an attempt last succeeded while the breaker was open.
+	lastRenewal  time.Time // See [breaker.recordRenewal].
+}
+
+func (b *breaker) isOpen(now time.Time) bool { return b.whyOpen(now) != "" }
+
+// whyOpen returns the reason with which clients fail, or "" if the breaker is closed.
+func (b *breaker) whyOpen(now time.Time) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.whyOpenLocked(now)
+}
+
+func (b *breaker) whyOpenLocked(now time.Time) string {
+	policy := b.fault.policy()
+	if policy.openAfter > 0 && now.Sub(b.failingSince) < policy.openAfter {
+		return ""
+	}
+	return b.history.faultReason(policy.threshold)
+}
+
+// failingEndpoints returns the endpoints that keep a breaker for lacksSessions open.
+func (b *breaker) failingEndpoints() []string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.history.failingEndpoints(b.fault.policy().threshold)
+}
+
+// consecutiveFailures returns a copy of the failures that count towards the threshold.
+func (b *breaker) consecutiveFailures() []outcome {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Clone(b.history.consecutive)
+}
+
+// record adds the outcome of an attempt, and schedules the next trial. The backoff starts afresh once no sign of the fault is left.
+func (b *breaker) record(o outcome, now time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.history.isFailing() {
+		b.failingSince = now
+	}
+	if o.failed() {
+		b.history.addFailure(o)
+	} else {
+		b.recordSuccessLocked(o, now)
+	}
+	b.trials.record(o.failed(), b.fault.policy(), now)
+	if !b.history.isFailing() {
+		b.trials.Failed = 0
+	}
+}
+
+func (b *breaker) recordSuccessLocked(o outcome, now time.Time) {
+	if b.whyOpenLocked(now) != "" {
+		b.lastRecovery = now
+	}
+	b.creditLoginLocked(o.began)
+	b.history.addSuccess(o) // This comes last, because it may close the breaker.
+}
+
+// recordInconclusive notes an attempt that does not belong in the history, and only affects the time of the next trial. If it has failed,
+// a client has repeated a known failure, which spares another client a trial. Otherwise it has shown nothing about the fault.
+func (b *breaker) recordInconclusive(failed bool, now time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.history.isFailing() {
+		b.trials.record(failed, b.fault.policy(), now)
+	}
+}
+
+// recordOtherLogin notes a successful login of the kind that this breaker does not watch: a reconnect for failsMoves, or a live move for
+// refusesLogins. It shows that authentication works, so earlier refusals stop counting as consecutive. Other failures still count.
+func (b *breaker) recordOtherLogin(began time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.creditLoginLocked(began)
+	b.history.dropFailures(func(f outcome) bool { return f.reason == served.Refused && !f.began.After(began) })
+}
+
+// creditLoginLocked adds a successful login to the refusal budget. While the breaker is open, what earlier logins have added is discarded,
+// because they say nothing about the refusals during an outage.
+func (b *breaker) creditLoginLocked(began time.Time) {
+	if b.whyOpenLocked(began) != "" {
+		b.refusals.discard()
+	}
+	b.refusals.addLogin(began)
+}
+
+// recordRenewal notes a renewal: a client whose live move was rejected has reconnected and was accepted. A live move repeats the client's
+// old CONNECT, so the nodes only want fresh credentials, as when tokens have expired. A pause would save nobody, so the breaker closes.
+func (b *breaker) recordRenewal(began time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.history = history{lastSuccess: later(b.history.lastSuccess, began)}
+	b.refusals.addRenewal(began)
+	b.lastRenewal = began
+}
+
+// mayNeedRenewal reports whether expired credentials are a likelier cause of an open breaker than a short outage. Live moves must still be
+// rejected, and either that has lasted for some time, or a renewal has just helped another client.
+func (b *breaker) mayNeedRenewal(now time.Time) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	isRecovering := now.Sub(b.lastRecovery) < firstRetry
+	stillRejects := isRejection(b.whyOpenLocked(now)) && !isRecovering
+	renewedLately := now.Sub(b.lastRenewal) < trialInterval
+	return stillRejects && (renewedLately || now.Sub(b.failingSince) >= reconnectTrialAfter)
+}
+
+// blameClient reports whether a failed live move is the client's own problem, because another client has succeeded since. Blaming a
+// refusal spends part of the [refusalBudget]. Any other failure must have begun after the latest recovery, or else the fault explains it.
+func (b *breaker) blameClient(f outcome) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if f.reason == served.Refused {
+		return b.refusals.take(f.began)
+	}
+	return f.began.After(b.lastRecovery) && !f.began.After(b.history.lastSuccess)
+}
+
+// takeTrial reports whether a trial is due. If so, it counts as begun.
+func (b *breaker) takeTrial(now time.Time) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.trials.take(b.fault.policy(), now)
+}
+
+// dropFailures forgets the consecutive failures that no longer matter. obsolete is called without the lock, so it may use the data path.
+func (b *breaker) dropFailures(obsolete func(outcome) bool) {
+	dropped := slices.DeleteFunc(b.consecutiveFailures(), func(f outcome) bool { return !obsolete(f) })
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.history.dropFailures(func(f outcome) bool { return slices.Contains(dropped, f) })
+}
+
+// reset closes the breaker by forgetting all outcomes. The schedule of trials stays as it is.
+func (b *breaker) reset() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.history = history{lastSuccess: b.history.lastSuccess}
+}

@@ -1,0 +1,59 @@
+package evict
+
+import (
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/served"
+)
+
+const (
+	// minFailures is how many clients must fail in a row to show a fault. Fewer may each have a problem of their own.
+	minFailures = 5
+	// minMisses is the lower threshold for failures that may each cost a session or a connection.
+	minMisses = 3
+	// trialInterval is the time until the first trial that may harm its client.
+	trialInterval = 30 * time.Second
+)
+
+// fault is a problem of the destination that would make all evicted clients fail. Only clients that try can show that it exists, and that
+// it has gone. A [breaker] watches for one fault.
+type fault int
+
+const (
+	refusesLogins fault = iota // An upstream refuses the clients that reconnect.
+	lacksSessions              // An endpoint does not find the sessions of an eviction.
+	failsMoves                 // Live moves within an upstream fail, and their clients stay.
+)
+
+// breakerPolicy says when a breaker opens, and how often it then allows a trial.
+type breakerPolicy struct {
+	threshold           int           // The number of consecutive failures that opens the breaker.
+	openAfter           time.Duration // How long clients must have been failing before it opens.
+	backoff, maxBackoff time.Duration // The time from a failure to the next trial. Each failed trial doubles it, up to the maximum.
+	afterSuccess        time.Duration // The time to the next trial if one has not failed, but the breaker is still open.
+}
+
+// policy returns the settings for a fault, which follow from what a failure costs. A refused login leaves a device offline and a missing
+// session loses its messages, so those breakers open at once and allow few trials. After a failed live move the client is still connected,
+// so that breaker can wait out a short outage and allow a trial every second.
+func (f fault) policy() breakerPolicy {
+	return [...]breakerPolicy{
+		refusesLogins: {threshold: minFailures, backoff: trialInterval, maxBackoff: 8 * time.Minute, afterSuccess: time.Second},
+		lacksSessions: {threshold: minMisses, backoff: trialInterval, maxBackoff: 8 * time.Minute, afterSuccess: time.Second},
+		failsMoves:    {threshold: minFailures, openAfter: 5 * time.Second, backoff: time.Second, maxBackoff: time.Second},
+	}[f]
+}
+
+// concerns reports whether a fault would harm a client. A pause protects these clients, and only they can test it.
+func (f fault) concerns(c served.Conn) bool {
+	info := c.Info()
+	switch {
+	case info.State != served.Open:
+		return false
+	case f == lacksSessions:
+		return info.Persistent
+	case f == failsMoves:
+		return ownObstacle(c) == ""
+	}
+	return true
+}
