@@ -32,7 +32,7 @@ func (d delegate) NotifyMsg(b []byte) {
 		case []wireFact:
 			n.replica.receive(m, false, now)
 		case direct:
-			n.receiveDirect(m)
+			n.inbox.add(m)
 		case request:
 			n.answer(m)
 		default:
@@ -42,7 +42,7 @@ func (d delegate) NotifyMsg(b []byte) {
 }
 
 func (d delegate) GetBroadcasts(overhead, limit int) [][]byte {
-	return d.node.broadcasts.GetBroadcasts(overhead, limit)
+	return d.node.outbox.broadcasts.GetBroadcasts(overhead, limit)
 }
 
 func (d delegate) LocalState(join bool) []byte { return d.node.encodeOwnState(join, time.Now()) }

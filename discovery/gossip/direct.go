@@ -1,7 +1,6 @@
 package gossip
 
 import (
-	"context"
 	"fmt"
 	"time"
 
@@ -10,12 +9,6 @@ import (
 
 // MaxPayload is the maximum size of a direct message, in bytes.
 const MaxPayload = 1 << 20
-
-// Limits of the direct messages that wait for [Options].Receive.
-const (
-	maxInbox      = 1024
-	maxInboxBytes = 16 << 20
-)
 
 // Send sends a payload to one member over a stream, and may block for some seconds. A nil error means that the payload was written, not
 // that the member has processed it. Versions without direct messages count one as malformed, so send them only to members that are known
@@ -46,32 +39,4 @@ func (n *Node) sendTo(member string, message []byte) error {
 		return ErrNoMember
 	}
 	return list.SendReliable(to, message)
-}
-
-// receiveDirect queues a message for Options.Receive, which must not run in a callback of memberlist. n.mu is held.
-func (n *Node) receiveDirect(m direct) {
-	if n.o.Receive == nil {
-		return
-	}
-	if len(n.inbox) == cap(n.inbox) || n.inboxBytes+len(m.payload) > maxInboxBytes {
-		n.refusals.add(refusedTooMany, "a direct message from "+m.from)
-		return
-	}
-	n.inboxBytes += len(m.payload)
-	n.inbox <- m
-}
-
-// deliver passes queued messages to Options.Receive until ctx ends.
-func (n *Node) deliver(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case m := <-n.inbox:
-			n.mu.Lock()
-			n.inboxBytes -= len(m.payload)
-			n.mu.Unlock()
-			n.o.Receive(m.from, m.payload)
-		}
-	}
 }

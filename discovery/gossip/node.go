@@ -32,17 +32,15 @@ type Node struct {
 	contacts *contacts
 	replica  *replica
 	ring     *memberlist.Keyring // nil: not encrypted
+	inbox    *inbox
+	outbox   *outbox
 
 	keysLoaded, stateSaved, joinTried problem.Latest
 
-	broadcasts *memberlist.TransmitLimitedQueue
 	aliveCount atomic.Int64 // other members
-	sends      chan send
-	dropped    atomic.Uint64 // sends that did not fit into the queue
 	wake       chan struct{}
 	joined     chan struct{} // closed after the first attempt to join
 	watchers   watchers
-	inbox      chan direct // for Options.Receive
 	restoring  sync.Once
 
 	foreignJoined chan struct{} // wakes locate
@@ -54,7 +52,6 @@ type Node struct {
 	list        *memberlist.Memberlist
 	leaving     sync.WaitGroup // calls of Leave that use list
 	catalog     *catalog
-	inboxBytes  int
 	savedSets   []savedSet       // from Restore, until Run begins
 	running     time.Time        // when Run began
 	joinAddrs   []netip.AddrPort // Where Options.Join leads. It is nil unless all names were resolved.
@@ -86,13 +83,11 @@ func New(o Options) (*Node, error) {
 		log:      o.Log,
 		refusals: newRefusals(o.Log),
 		contacts: newContacts(),
-		sends:    make(chan send, sendQueue),
 		wake:     make(chan struct{}, 1),
 		joined:   make(chan struct{}),
 		views:    make(map[string]*view),
 		missing:  make(map[string]*missingSet),
 		relayed:  make(map[string]uint64),
-		inbox:    make(chan direct, maxInbox),
 
 		foreignJoined: make(chan struct{}, 1),
 	}
@@ -133,10 +128,8 @@ func New(o Options) (*Node, error) {
 		n.o.Records = records.New(n.name)
 	}
 	n.replica = newReplica(n.o, n.Encrypted(), n.refusals)
-	n.broadcasts = &memberlist.TransmitLimitedQueue{
-		NumNodes:       func() int { return int(n.aliveCount.Load()) + 1 },
-		RetransmitMult: memberlist.DefaultLANConfig().RetransmitMult,
-	}
+	n.inbox = &inbox{receive: o.Receive, refusals: n.refusals, queue: make(chan direct, maxInbox)}
+	n.outbox = newOutbox(n.aliveCount.Load)
 	return n, nil
 }
 

@@ -16,7 +16,7 @@ func (n *Node) reportObsoleteSets(now time.Time) {
 		}
 		empty := wireSet{origin: s.origin, seq: s.seq + 1, age: min(n.catalog.age(s, now), n.catalog.lifetime(false))}
 		message := encodeSets([]wireSet{empty})
-		n.enqueue(send{successor, func() [][]byte { return [][]byte{message} }})
+		n.outbox.enqueue(send{successor, func() [][]byte { return [][]byte{message} }})
 	}
 }
 

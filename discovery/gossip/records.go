@@ -19,7 +19,7 @@ func (n *Node) relayRecords(now time.Time) {
 	news, needsSaving := n.replica.takeChanges(now)
 	n.unsaved = n.unsaved || needsSaving
 	for _, r := range news {
-		n.queueBroadcast(&recordBroadcast{r})
+		n.outbox.broadcast(&recordBroadcast{r})
 	}
 }
 

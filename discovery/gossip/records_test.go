@@ -55,8 +55,8 @@ func TestEachVersionIsBroadcastOnce(t *testing.T) {
 		a, b := idle(t, "a"), idle(t, "b")
 		queued := func() int {
 			b.relayRecords(time.Now())
-			defer b.broadcasts.Reset()
-			return b.broadcasts.NumQueued()
+			defer b.outbox.broadcasts.Reset()
+			return b.outbox.broadcasts.NumQueued()
 		}
 		message := (&recordBroadcast{write(t, a, drain("x", ""), time.Second)}).Message()
 		delegate{b}.NotifyMsg(message)
@@ -77,7 +77,7 @@ func TestSecretsAreNeitherSentNorAcceptedWithoutEncryption(t *testing.T) {
 	secret := write(t, a, records.Record{Kind: "drain", Key: "x", Secret: true}, time.Hour)
 	a.relayRecords(time.Now())
 	sendState(a, b)
-	if a.broadcasts.NumQueued() > 0 || b.Stats().Refused[refusedPlain] > 0 {
+	if a.outbox.broadcasts.NumQueued() > 0 || b.Stats().Refused[refusedPlain] > 0 {
 		t.Error("a secret was sent")
 	}
 	delegate{b}.NotifyMsg((&recordBroadcast{secret}).Message())

@@ -51,7 +51,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	wg.Go(func() { n.rejoin(working) })
 	wg.Go(func() { n.locate(working) })
-	wg.Go(func() { n.deliver(working) })
+	wg.Go(func() { n.inbox.deliver(working) })
 	if n.o.StateFile != "" {
 		wg.Go(func() { n.keepState(working) })
 	}
@@ -168,7 +168,7 @@ func (n *Node) publish(now time.Time) {
 	}
 	n.published = now
 	n.catalog.markDirty(&own.set)
-	n.relay("set "+n.name, own.delta(), nil)
+	n.outbox.broadcastDelta(n.name, own.delta(), nil)
 	n.schedule(now, 0)
 }
 
@@ -267,7 +267,7 @@ func (n *Node) Leave(ctx context.Context) error {
 	own := &n.catalog.own
 	n.catalog.markDirty(&own.set)
 	own.update(nil, true)
-	n.relay("set "+n.name, own.delta(), sent)
+	n.outbox.broadcastDelta(n.name, own.delta(), sent)
 	n.schedule(time.Now(), 0)
 	n.mu.Unlock()
 

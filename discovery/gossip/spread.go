@@ -1,17 +1,12 @@
 package gossip
 
 import (
-	"context"
 	"errors"
 	"math/rand/v2"
 	"time"
-
-	"github.com/hashicorp/memberlist"
 )
 
 const (
-	sendQueue       = 1024
-	maxBroadcasts   = 4096
 	maxRegularState = 64 << 10 // bytes; all sets up to this size are part of every regular exchange
 	maxJoinState    = 8 << 20  // bytes; the same when a node joins
 	answerSize      = 256 << 10
@@ -25,34 +20,6 @@ const (
 )
 
 var errRefused = errors.New("refused")
-
-// broadcast is a message to all members. It replaces an older one of the same name.
-type broadcast struct {
-	name    string
-	message []byte
-	sent    chan struct{} // closed when it has been sent often enough; may be nil
-}
-
-func (b *broadcast) Invalidates(memberlist.Broadcast) bool { return false }
-func (b *broadcast) Name() string                          { return b.name }
-func (b *broadcast) Message() []byte                       { return b.message }
-func (b *broadcast) Finished() {
-	if b.sent != nil {
-		close(b.sent)
-	}
-}
-
-// relay sends a message to all members.
-func (n *Node) relay(name string, message []byte, sent chan struct{}) {
-	n.queueBroadcast(&broadcast{name, message, sent})
-}
-
-func (n *Node) queueBroadcast(b memberlist.NamedBroadcast) {
-	n.broadcasts.QueueBroadcast(b)
-	if n.broadcasts.NumQueued() > maxBroadcasts {
-		n.broadcasts.Prune(maxBroadcasts)
-	}
-}
 
 // missingSet is a set that exists but is not known here.
 type missingSet struct {
@@ -71,7 +38,7 @@ func (n *Node) receiveDelta(d delta, raw []byte, now time.Time) {
 		// Relay it even if it is known from an exchange of states: otherwise it would not reach everyone.
 		n.relayed[d.origin] = d.to
 		if len(raw) <= packetSize {
-			n.relay("set "+d.origin, append([]byte(nil), raw...), nil)
+			n.outbox.broadcastDelta(d.origin, append([]byte(nil), raw...), nil)
 		}
 	}
 	switch {
@@ -118,7 +85,7 @@ func (n *Node) receiveState(s state, now time.Time) {
 		if len(b) > packetSize {
 			b = encodeDelta(delta{origin: origin, from: s.seq, to: s.seq, left: s.left})
 		}
-		n.relay("set "+origin, b, nil)
+		n.outbox.broadcastDelta(origin, b, nil)
 	}
 }
 
@@ -190,23 +157,9 @@ func (n *Node) requestMissing(now time.Time) time.Time {
 	}
 	for to, sets := range requests {
 		message := encodeRequest(request{n.name, sets})
-		n.enqueue(send{to, func() [][]byte { return [][]byte{message} }})
+		n.outbox.enqueue(send{to, func() [][]byte { return [][]byte{message} }})
 	}
 	return next
-}
-
-// send is a message to one member, encoded when it is sent.
-type send struct {
-	to   string
-	make func() [][]byte
-}
-
-func (n *Node) enqueue(s send) {
-	select {
-	case n.sends <- s:
-	default:
-		n.dropped.Add(1)
-	}
 }
 
 // answer sends the requested sets that are known here. n.mu is held.
@@ -214,9 +167,7 @@ func (n *Node) answer(w request) {
 	if !n.catalog.alive(w.from) {
 		return
 	}
-	n.enqueue(send{w.from, func() [][]byte {
-		n.mu.Lock()
-		defer n.mu.Unlock()
+	n.outbox.enqueue(send{w.from, func() [][]byte {
 		now := time.Now()
 		var messages [][]byte
 		var sets []wireSet
@@ -251,22 +202,6 @@ func (n *Node) wire(s *set, now time.Time) wireSet {
 		return s.wire(0)
 	}
 	return s.wire(n.catalog.age(s, now))
-}
-
-// sendQueued sends the queued messages until ctx ends.
-func (n *Node) sendQueued(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case s := <-n.sends:
-			for _, message := range s.make() {
-				if err := n.sendTo(s.to, message); err != nil {
-					break // the member will send another request
-				}
-			}
-		}
-	}
 }
 
 // encodeOwnState returns this node's part of an exchange of states.

@@ -17,7 +17,7 @@ type Stats struct {
 // Stats returns the current values. Counters start at 0 when the process starts.
 func (n *Node) Stats() Stats {
 	s := Stats{Announcements: make(map[string]int), Suspected: make(map[string]int), Refused: n.refusals.snapshot()}
-	s.Dropped = n.dropped.Load()
+	s.Dropped = n.outbox.dropped.Load()
 	n.listening.Lock()
 	if n.transport != nil {
 		s.BytesIn, s.BytesOut = n.transport.in.Load(), n.transport.out.Load()
