@@ -118,7 +118,7 @@ func (n *Node) changed(member string, record func(now time.Time)) {
 	n.whileRunning(func(now time.Time) {
 		record(now)
 		n.aliveCount.Store(int64(n.catalog.aliveCount))
-		n.schedule(now, batchInterval)
+		n.schedule.noteChange(now, batchInterval)
 	})
 }
 

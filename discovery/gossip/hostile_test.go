@@ -164,7 +164,7 @@ func TestAnnouncementsThatCannotBeUsedAreNamed(t *testing.T) {
 	if err := n.Announce(make([]Announcement, maxAnnouncements+1)); err == nil {
 		t.Error("no bound")
 	}
-	if n.toAnnounce != nil {
+	if n.publisher.pending != nil {
 		t.Error("something was taken")
 	}
 }

@@ -34,10 +34,7 @@ func (n *Node) noteJoin(name string, addr netip.AddrPort, now time.Time) {
 	}
 	n.catalog.memberJoined(name, addr, now)
 	if n.catalog.members[name].Foreign {
-		select {
-		case n.foreignJoined <- struct{}{}:
-		default:
-		}
+		signal(n.foreignJoined)
 	}
 }
 

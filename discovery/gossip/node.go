@@ -37,10 +37,8 @@ type Node struct {
 
 	keysLoaded, stateSaved, joinTried problem.Latest
 
-	aliveCount atomic.Int64 // other members
-	wake       chan struct{}
+	aliveCount atomic.Int64  // other members
 	joined     chan struct{} // closed after the first attempt to join
-	watchers   watchers
 	restoring  sync.Once
 
 	foreignJoined chan struct{} // wakes locate
@@ -55,16 +53,13 @@ type Node struct {
 	savedSets   []savedSet       // from Restore, until Run begins
 	running     time.Time        // when Run began
 	joinAddrs   []netip.AddrPort // Where Options.Join leads. It is nil unless all names were resolved.
-	views       map[string]*view
 	missing     map[string]*missingSet
 	relayed     map[string]uint64 // by origin, the newest sequence number that was relayed
-	toAnnounce  []Announcement    // nil: nothing has changed
-	published   time.Time         // when the own set last changed
-	due         time.Time         // when to rebuild views; zero: not needed
-	maintained  time.Time         // when maintain last ran
-	unsaved     bool
+	schedule    *schedule
+	publisher   *publisher
+	views       *views
+	maintained  time.Time // when maintain last ran
 	unreachable unreachable
-	left        bool
 	ended       bool
 }
 
@@ -83,9 +78,8 @@ func New(o Options) (*Node, error) {
 		log:      o.Log,
 		refusals: newRefusals(o.Log),
 		contacts: newContacts(),
-		wake:     make(chan struct{}, 1),
+		schedule: &schedule{wake: make(chan struct{}, 1)},
 		joined:   make(chan struct{}),
-		views:    make(map[string]*view),
 		missing:  make(map[string]*missingSet),
 		relayed:  make(map[string]uint64),
 
@@ -130,6 +124,8 @@ func New(o Options) (*Node, error) {
 	n.replica = newReplica(n.o, n.Encrypted(), n.refusals)
 	n.inbox = &inbox{receive: o.Receive, refusals: n.refusals, queue: make(chan direct, maxInbox)}
 	n.outbox = newOutbox(n.aliveCount.Load)
+	n.publisher = &publisher{catalog: n.catalog, outbox: n.outbox, schedule: n.schedule}
+	n.views = &views{catalog: n.catalog, schedule: n.schedule, byService: make(map[string]*view)}
 	return n, nil
 }
 
@@ -224,8 +220,7 @@ func (n *Node) Announce(announcements []Announcement) error {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.toAnnounce = append([]Announcement{}, announcements...)
-	n.schedule(time.Now(), batchInterval)
+	n.publisher.announce(announcements, time.Now())
 	return nil
 }
 
@@ -279,20 +274,4 @@ func (n *Node) Problem() error {
 		n.keysLoaded.Err(problem.FileUnusable, "gossip key_file", "gossip.key_file could not be reloaded, so the previous keys stay in use"),
 		n.stateSaved.Err(problem.StateNotSaved, "gossip state_file", "gossip.state_file cannot be written, so endpoints will be unknown after a restart"),
 	)
-}
-
-// schedule makes turn rebuild the views that changed, within delay. n.mu is held.
-func (n *Node) schedule(now time.Time, delay time.Duration) {
-	if at := now.Add(delay); n.due.IsZero() || at.Before(n.due) {
-		n.due = at
-	}
-	n.unsaved = true
-	n.wakeUp()
-}
-
-func (n *Node) wakeUp() {
-	select {
-	case n.wake <- struct{}{}:
-	default:
-	}
 }

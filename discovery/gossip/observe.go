@@ -53,7 +53,7 @@ func (n *Node) fetchState(ctx context.Context, list *memberlist.Memberlist) {
 		if _, err := list.Join([]string{from.String()}); err != nil {
 			return joinError(from, err)
 		}
-		n.whileRunning(n.refresh) // Clients are about to be served, so the endpoints do not wait for a batch.
+		n.whileRunning(n.views.refresh) // Clients are about to be served, so the endpoints do not wait for a batch.
 		return nil
 	}
 	holder := n.bind

@@ -17,7 +17,7 @@ func (n *Node) relayRecords(now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	news, needsSaving := n.replica.takeChanges(now)
-	n.unsaved = n.unsaved || needsSaving
+	n.schedule.unsaved = n.schedule.unsaved || needsSaving
 	for _, r := range news {
 		n.outbox.broadcast(&recordBroadcast{r})
 	}

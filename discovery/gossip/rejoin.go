@@ -81,7 +81,7 @@ func (n *Node) rejoin(ctx context.Context) {
 // that of a configured address: that dead members do not answer is expected.
 func (n *Node) joinMissing(ctx context.Context, settling bool) (tried bool, err error) {
 	n.mu.Lock()
-	left := n.left
+	left := n.catalog.own.left
 	n.mu.Unlock()
 	if left {
 		return false, nil

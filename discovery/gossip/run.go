@@ -40,7 +40,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	n.mu.Lock()
 	n.list = list
-	n.schedule(time.Now(), 0)
+	n.schedule.noteChange(time.Now(), 0)
 	n.mu.Unlock()
 	n.log.Info("gossip started", "name", n.name, "bind", n.bind, "advertise", n.catalog.ownAddr, "encrypted", n.Encrypted())
 
@@ -106,7 +106,7 @@ func (n *Node) loop(ctx context.Context, recordsChanged <-chan struct{}) {
 			return
 		case <-recordsChanged:
 			n.relayRecords(time.Now())
-		case <-n.wake:
+		case <-n.schedule.wake:
 		case <-timer.C:
 		}
 		timer.Reset(n.turn(time.Now()))
@@ -118,58 +118,14 @@ func (n *Node) turn(now time.Time) time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	next := now.Add(maintainInterval)
-	notLater := func(t time.Time) {
-		if t.Before(next) {
-			next = t
-		}
-	}
-	if n.toAnnounce != nil {
-		if at := n.published.Add(batchInterval); now.Before(at) {
-			notLater(at)
-		} else {
-			n.publish(now)
-		}
-	}
+	next = earlier(next, n.publisher.publishIfDue(now))
 	if now.Sub(n.maintained) >= maintainInterval {
 		n.maintain(now)
 	}
-	if !n.due.IsZero() {
-		if now.Before(n.due) {
-			notLater(n.due)
-		} else {
-			n.refresh(now)
-		}
-	}
-	if at := n.unreachable.report(n.log, now); !at.IsZero() {
-		notLater(at)
-	}
-	if at := n.requestMissing(now); !at.IsZero() {
-		notLater(at)
-	}
+	next = earlier(next, n.views.refreshIfDue(now))
+	next = earlier(next, n.unreachable.report(n.log, now))
+	next = earlier(next, n.requestMissing(now))
 	return max(next.Sub(now), time.Millisecond)
-}
-
-// publish updates the own set to what Announce was given. n.mu is held.
-func (n *Node) publish(now time.Time) {
-	announcements := make(map[endpointKey]announcement, len(n.toAnnounce))
-	for _, a := range n.toAnnounce {
-		if o, err := a.resolve(n.catalog.ownAddr.Addr()); err == nil {
-			announcements[o.key()] = o
-		}
-	}
-	n.toAnnounce = nil
-	if n.left {
-		return
-	}
-	own := &n.catalog.own
-	n.catalog.markDirty(&own.set)
-	if !own.update(announcements, false) {
-		return
-	}
-	n.published = now
-	n.catalog.markDirty(&own.set)
-	n.outbox.broadcastDelta(n.name, own.delta(), nil)
-	n.schedule(now, 0)
 }
 
 // maintain removes what has expired. n.mu is held.
@@ -177,7 +133,7 @@ func (n *Node) maintain(now time.Time) {
 	n.maintained = now
 	n.watchAgain(n.name, n.catalog.ownAddr, now)
 	n.reportObsoleteSets(now)
-	n.catalog.expire(now, n.needed(now))
+	n.catalog.expire(now, func(s *set) bool { return n.views.need(s, now) })
 	n.contacts.prune(n.catalog.members)
 	for origin := range n.relayed {
 		if n.catalog.sets[origin] == nil && n.missing[origin] == nil {
@@ -186,64 +142,7 @@ func (n *Node) maintain(now time.Time) {
 	}
 	n.replica.expire(now)
 	n.refusals.summarize()
-	for service, v := range n.views {
-		if len(v.current)+len(v.histories) == 0 {
-			delete(n.views, service) // it is created again when needed
-		}
-		if !v.due.IsZero() && !now.Before(v.due) {
-			n.catalog.dirty[service] = true
-		}
-	}
-	if len(n.catalog.dirty) > 0 {
-		n.schedule(now, 0)
-	}
-}
-
-// needed returns a function that reports whether the set of a dead node must be kept: if one of its services has no live announcer, or one
-// of its endpoints is known to work.
-func (n *Node) needed(now time.Time) func(*set) bool {
-	return func(s *set) bool {
-		for _, o := range s.announcements {
-			v := n.view(o.service, now)
-			if !v.present {
-				return true
-			}
-			if seen := v.histories[o.addr]; seen != nil && now.Sub(seen.worked) < n.o.SuspectLimit {
-				return true
-			}
-		}
-		return false
-	}
-}
-
-// refresh rebuilds the views that may have changed, and notifies watchers. n.mu is held.
-func (n *Node) refresh(now time.Time) {
-	n.due = time.Time{}
-	for service := range n.catalog.dirty {
-		v := n.views[service]
-		if v == nil && n.watchers.any(service) {
-			n.view(service, now)
-			n.watchers.notify(service)
-		}
-		if v != nil && v.rebuild(n.catalog, now) {
-			n.watchers.notify(service)
-		}
-	}
-	clear(n.catalog.dirty)
-}
-
-// view returns the view of a service, and creates it when it is first needed. Then it also notifies watchers, since refresh will find no
-// difference. n.mu is held.
-func (n *Node) view(service string, now time.Time) *view {
-	v := n.views[service]
-	if v == nil {
-		v = newView(service)
-		n.views[service] = v
-		if v.rebuild(n.catalog, now) {
-			n.watchers.notify(service)
-		}
-	}
-	return v
+	n.views.expire(now)
 }
 
 // Leave announces the end of this node, so that others stop to use its endpoints at once. It returns when enough members have been notified,
@@ -262,13 +161,7 @@ func (n *Node) Leave(ctx context.Context) error {
 		return ErrNotRunning
 	}
 	n.leaving.Add(1)
-	sent := make(chan struct{})
-	n.left = true
-	own := &n.catalog.own
-	n.catalog.markDirty(&own.set)
-	own.update(nil, true)
-	n.outbox.broadcastDelta(n.name, own.delta(), sent)
-	n.schedule(time.Now(), 0)
+	sent := n.publisher.leave(time.Now())
 	n.mu.Unlock()
 
 	gone := make(chan error, 1)

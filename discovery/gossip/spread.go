@@ -98,7 +98,7 @@ func (n *Node) setChanged(origin string, left bool, now time.Time) {
 	if left {
 		delay = 0
 	}
-	n.schedule(now, delay)
+	n.schedule.noteChange(now, delay)
 }
 
 // receiveDigest records that a set exists. It will be requested if it is newer than the known one.
@@ -114,7 +114,7 @@ func (n *Node) receiveDigest(origin string, seq uint64, now time.Time) {
 		return
 	}
 	n.missing[origin] = &missingSet{seq: seq, since: now, next: now.Add(rand.N(fetchInterval))}
-	n.wakeUp()
+	signal(n.schedule.wake)
 }
 
 // requestMissing requests missing sets and returns when to call it again. At first only the origin has the newest set, so a few members

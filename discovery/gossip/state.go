@@ -195,17 +195,17 @@ func (n *Node) keepState(ctx context.Context) {
 func (n *Node) save() error {
 	now := time.Now()
 	n.mu.Lock()
-	if !n.unsaved {
+	if !n.schedule.unsaved {
 		n.mu.Unlock()
 		return nil
 	}
-	n.unsaved = false
+	n.schedule.unsaved = false
 	saved := n.stateToSave(now, false)
 	n.mu.Unlock()
 	err := writeState(n.o.StateFile, saved)
 	if err != nil {
 		n.mu.Lock()
-		n.unsaved = true
+		n.schedule.unsaved = true
 		n.mu.Unlock()
 	}
 	return err

@@ -37,7 +37,7 @@ func (n *Node) Stats() Stats {
 	for _, known := range n.catalog.sets {
 		count(known)
 	}
-	for service, v := range n.views {
+	for service, v := range n.views.byService {
 		for _, e := range v.current {
 			if e.State == Suspected {
 				s.Suspected[service]++

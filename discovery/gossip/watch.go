@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"context"
-	"net/netip"
 	"sync"
 	"time"
 )
@@ -12,13 +11,13 @@ import (
 func (n *Node) Endpoints(service string) []Endpoint {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.view(service, time.Now()).current
+	return n.views.of(service, time.Now()).current
 }
 
 // Watch calls update with the endpoints of a service, at once and after every change, until ctx ends. Calls do not overlap. It may be called
 // before Run.
 func (n *Node) Watch(ctx context.Context, service string, update func([]Endpoint)) {
-	changed, stop := n.watchers.add(service)
+	changed, stop := n.views.watchers.add(service)
 	defer stop()
 	for {
 		update(n.Endpoints(service))
@@ -33,30 +32,16 @@ func (n *Node) Watch(ctx context.Context, service string, update func([]Endpoint
 // Failed reports that the data path cannot use an endpoint. If it is suspected, it is removed as long as others are present. If it is
 // present, it stays, because the pool's own health decides.
 func (n *Node) Failed(service, addr string) {
-	n.report(service, addr, func(s *history) { s.failed, s.worked = true, time.Time{} })
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.views.report(service, addr, func(s *history) { s.failed, s.worked = true, time.Time{} })
 }
 
 // Works reports that the data path can use an endpoint. If it is suspected, it stays for another [Options].SuspectLimit.
 func (n *Node) Works(service, addr string) {
-	n.report(service, addr, func(s *history) { s.failed, s.worked = false, time.Now() })
-}
-
-func (n *Node) report(service, addr string, set func(*history)) {
-	parsed, err := netip.ParseAddrPort(addr)
-	if err != nil {
-		return // not from gossip: its addresses are all IP:port
-	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	v := n.views[service]
-	if v == nil {
-		return
-	}
-	if s := v.histories[parsed]; s != nil && s.in && s.last.State == Suspected {
-		set(s)
-		n.catalog.dirty[service] = true
-		n.schedule(time.Now(), 0)
-	}
+	n.views.report(service, addr, func(s *history) { s.failed, s.worked = false, time.Now() })
 }
 
 // watchers notifies goroutines that wait for a name to change.
@@ -97,9 +82,6 @@ func (w *watchers) notify(name string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for c := range w.waiting[name] {
-		select {
-		case c <- struct{}{}:
-		default:
-		}
+		signal(c)
 	}
 }

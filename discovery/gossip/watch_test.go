@@ -14,7 +14,7 @@ func TestReadingEndpointsDoesNotHideAChangeFromWatchers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	changed, stop := n.watchers.add("emqx")
+	changed, stop := n.views.watchers.add("emqx")
 	defer stop()
 	n.mu.Lock()
 	n.catalog.put(wireSet{origin: "other~1", seq: 1, announcements: []announcement{{service: "emqx", addr: netip.MustParseAddrPort("10.0.0.1:1883"), weight: 1}}}, time.Now())
@@ -23,7 +23,7 @@ func TestReadingEndpointsDoesNotHideAChangeFromWatchers(t *testing.T) {
 		t.Fatalf("it knows %v", known)
 	}
 	n.mu.Lock()
-	n.refresh(time.Now())
+	n.views.refresh(time.Now())
 	n.mu.Unlock()
 	select {
 	case <-changed:

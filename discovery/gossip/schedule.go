@@ -1,0 +1,34 @@
+package gossip
+
+import "time"
+
+// schedule remembers the work that follows from changes: refreshing the views and writing the state file. Both are deferred, so that a
+// burst of changes causes the work only once. Node.mu guards it.
+type schedule struct {
+	refreshAt time.Time     // It is zero if no refresh is needed.
+	unsaved   bool          // Something has changed since the state file was written.
+	wake      chan struct{} // It makes Node.loop call Node.turn, and needs no lock.
+}
+
+// noteChange has the views refreshed within delay, and the state file written at its next interval.
+func (s *schedule) noteChange(now time.Time, delay time.Duration) {
+	s.refreshAt = earlier(s.refreshAt, now.Add(delay))
+	s.unsaved = true
+	signal(s.wake)
+}
+
+// earlier returns the earlier of two deadlines. The zero time means that there is no deadline.
+func earlier(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}
+
+// signal wakes the goroutine that receives from c, without waiting for it. The channel must have a buffer.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
