@@ -1,12 +1,15 @@
 package gossip
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 )
+
+var errRefused = errors.New("refused")
 
 // delegate receives the callbacks of memberlist, which may hold its own locks. So nothing here calls memberlist or blocks.
 type delegate struct{ node *Node }
@@ -24,17 +27,15 @@ func (d delegate) NotifyMsg(b []byte) {
 	n.whileRunning(func(now time.Time) {
 		switch m := message.(type) {
 		case delta:
-			n.receiveDelta(m, b, now)
+			n.spreader.receiveDelta(m, b, now)
 		case []wireSet:
-			for _, s := range m {
-				n.receiveSet(s, now)
-			}
+			n.spreader.receiveSets(m, now)
 		case []wireFact:
 			n.replica.receive(m, false, now)
 		case direct:
 			n.inbox.add(m)
 		case request:
-			n.answer(m)
+			n.fetcher.answer(m)
 		default:
 			n.refusals.add(refusedMalformed, "a state message outside a state exchange")
 		}
@@ -45,7 +46,14 @@ func (d delegate) GetBroadcasts(overhead, limit int) [][]byte {
 	return d.node.outbox.broadcasts.GetBroadcasts(overhead, limit)
 }
 
-func (d delegate) LocalState(join bool) []byte { return d.node.encodeOwnState(join, time.Now()) }
+func (d delegate) LocalState(join bool) []byte {
+	n, now := d.node, time.Now()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	s := n.catalog.stateToSend(join, now)
+	s.facts = n.replica.facts(now, n.Encrypted())
+	return encodeState(s)
+}
 
 func (d delegate) MergeRemoteState(b []byte, _ bool) {
 	n := d.node
@@ -55,7 +63,15 @@ func (d delegate) MergeRemoteState(b []byte, _ bool) {
 		n.refusals.add(refusedMalformed, fmt.Sprintf("a state message of %d bytes", len(b)))
 		return
 	}
-	n.whileRunning(func(now time.Time) { n.receiveState(s, now) })
+	n.whileRunning(func(now time.Time) {
+		news := n.spreader.receiveSets(s.sets, now)
+		for _, g := range s.digests {
+			n.fetcher.receiveDigest(g.origin, g.seq, now)
+		}
+		starting := now.Sub(n.started) < startupTime
+		n.replica.receive(s.facts, starting, now)
+		n.spreader.relaySets(news, starting)
+	})
 }
 
 // NotifyAlive decides who may be a member.

@@ -53,11 +53,11 @@ type Node struct {
 	savedSets   []savedSet       // from Restore, until Run begins
 	running     time.Time        // when Run began
 	joinAddrs   []netip.AddrPort // Where Options.Join leads. It is nil unless all names were resolved.
-	missing     map[string]*missingSet
-	relayed     map[string]uint64 // by origin, the newest sequence number that was relayed
 	schedule    *schedule
 	publisher   *publisher
 	views       *views
+	spreader    *spreader
+	fetcher     *fetcher
 	maintained  time.Time // when maintain last ran
 	unreachable unreachable
 	ended       bool
@@ -80,8 +80,6 @@ func New(o Options) (*Node, error) {
 		contacts: newContacts(),
 		schedule: &schedule{wake: make(chan struct{}, 1)},
 		joined:   make(chan struct{}),
-		missing:  make(map[string]*missingSet),
-		relayed:  make(map[string]uint64),
 
 		foreignJoined: make(chan struct{}, 1),
 	}
@@ -126,6 +124,8 @@ func New(o Options) (*Node, error) {
 	n.outbox = newOutbox(n.aliveCount.Load)
 	n.publisher = &publisher{catalog: n.catalog, outbox: n.outbox, schedule: n.schedule}
 	n.views = &views{catalog: n.catalog, schedule: n.schedule, byService: make(map[string]*view)}
+	n.fetcher = &fetcher{catalog: n.catalog, outbox: n.outbox, wake: n.schedule.wake, missing: make(map[string]*missingSet)}
+	n.spreader = &spreader{catalog: n.catalog, outbox: n.outbox, schedule: n.schedule, fetcher: n.fetcher, relayed: make(map[string]uint64)}
 	return n, nil
 }
 

@@ -7,16 +7,16 @@ import "time"
 // are no longer in its file for as long as they work, although all other members have stopped using them.
 
 // reportObsoleteSets sends each such process an empty next version of its predecessor's set. Its regular exchanges take that to other
-// members that joined in between. It must be called before the catalog drops the set. n.mu is held.
-func (n *Node) reportObsoleteSets(now time.Time) {
-	for _, s := range n.catalog.sets {
-		successor := n.catalog.successorThatLacks(s)
+// members that joined in between. It must be called before the catalog drops the set.
+func (sp *spreader) reportObsoleteSets(now time.Time) {
+	for _, s := range sp.catalog.sets {
+		successor := sp.catalog.successorThatLacks(s)
 		if successor == "" {
 			continue
 		}
-		empty := wireSet{origin: s.origin, seq: s.seq + 1, age: min(n.catalog.age(s, now), n.catalog.lifetime(false))}
+		empty := wireSet{origin: s.origin, seq: s.seq + 1, age: min(sp.catalog.age(s, now), sp.catalog.lifetime(false))}
 		message := encodeSets([]wireSet{empty})
-		n.outbox.enqueue(send{successor, func() [][]byte { return [][]byte{message} }})
+		sp.outbox.enqueue(send{successor, func() [][]byte { return [][]byte{message} }})
 	}
 }
 

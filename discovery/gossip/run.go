@@ -124,7 +124,7 @@ func (n *Node) turn(now time.Time) time.Duration {
 	}
 	next = earlier(next, n.views.refreshIfDue(now))
 	next = earlier(next, n.unreachable.report(n.log, now))
-	next = earlier(next, n.requestMissing(now))
+	next = earlier(next, n.fetcher.requestMissing(now))
 	return max(next.Sub(now), time.Millisecond)
 }
 
@@ -132,14 +132,10 @@ func (n *Node) turn(now time.Time) time.Duration {
 func (n *Node) maintain(now time.Time) {
 	n.maintained = now
 	n.watchAgain(n.name, n.catalog.ownAddr, now)
-	n.reportObsoleteSets(now)
+	n.spreader.reportObsoleteSets(now)
 	n.catalog.expire(now, func(s *set) bool { return n.views.need(s, now) })
 	n.contacts.prune(n.catalog.members)
-	for origin := range n.relayed {
-		if n.catalog.sets[origin] == nil && n.missing[origin] == nil {
-			delete(n.relayed, origin)
-		}
-	}
+	n.spreader.prune()
 	n.replica.expire(now)
 	n.refusals.summarize()
 	n.views.expire(now)

@@ -45,7 +45,7 @@ func FuzzStateFile(f *testing.F) {
 		synctest.Test(t, func(t *testing.T) {
 			n := resumed(t, file)
 			must.Value(json.Marshal(n.Members()))(t)
-			if _, err := decode(n.encodeOwnState(true, time.Now())); err != nil {
+			if _, err := decode(delegate{n}.LocalState(true)); err != nil {
 				t.Errorf("other members refuse the state: %v", err)
 			}
 			next := resumed(t, must.Value(n.Known())(t))
