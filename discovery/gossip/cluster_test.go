@@ -76,8 +76,8 @@ func TestWhoseAddressHasAnotherProcessHasLeftAndWhoDiesHasNot(t *testing.T) {
 	if want := []string{"a~1 false true", "a~2 false true", "b~1 false true", "b~2 false true", "c~1 false false"}; !slices.Equal(got, want) {
 		t.Errorf("%q", got)
 	}
-	if !slices.Equal(n.unreachable.names, []string{"b~1"}) {
-		t.Errorf("silent are %q", n.unreachable.names)
+	if !slices.Equal(n.membership.unreachable.names, []string{"b~1"}) {
+		t.Errorf("silent are %q", n.membership.unreachable.names)
 	}
 }
 

@@ -96,15 +96,13 @@ func (n *Node) noteLostResponse(member string) {
 
 // ownAddressProblem returns a problem if a live member does not reach this node at the address that it advertises, or else nil. Once the
 // address has worked, lost responses are a fault of the network, and no reason to advertise another one.
-func (n *Node) ownAddressProblem() error {
-	if n.contacts.ownAddressWorks.Load() {
+func (ms *membership) ownAddressProblem() error {
+	if ms.contacts.ownAddressWorks.Load() {
 		return nil
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
 	var first string // By name, so that the message stays the same.
-	for name, m := range n.catalog.members {
-		isUnheard := m.Alive && n.contacts.with(m.Addr.Addr()).lostResponses >= minLostResponses
+	for name, m := range ms.catalog.members {
+		isUnheard := m.Alive && ms.contacts.with(m.Addr.Addr()).lostResponses >= minLostResponses
 		if isUnheard && (first == "" || name < first) {
 			first = name
 		}
@@ -113,8 +111,9 @@ func (n *Node) ownAddressProblem() error {
 		return nil
 	}
 	host, _, _ := cutName(first)
-	message := fmt.Sprintf("this host advertises the gossip address %s, but the responses of member %s do not arrive there", n.catalog.ownAddr, host)
-	if len(n.catalog.own.announcements) > 0 {
+	message := fmt.Sprintf("this host advertises the gossip address %s, but the responses of member %s do not arrive there",
+		ms.catalog.ownAddr, host)
+	if len(ms.catalog.own.announcements) > 0 {
 		message += ", so edges may not reach its endpoints either"
 	}
 	const remedy = "set gossip.advertise to the address at which the other members reach this host, such as that of its NAT, " +

@@ -103,39 +103,15 @@ func (d delegate) NotifyAlive(node *memberlist.Node) error {
 }
 
 func (d delegate) NotifyJoin(node *memberlist.Node) {
-	n := d.node
-	n.changed(node.Name, func(now time.Time) {
-		n.noteJoin(node.Name, addrOf(node), now)
-		n.contacts.watch(addrOf(node).Addr())
-		n.log.Debug("gossip member joined", "name", node.Name, "address", addrOf(node))
-	})
+	if n := d.node; node.Name != n.name {
+		n.whileRunning(func(now time.Time) { n.membership.noteJoin(node.Name, addrOf(node), now) })
+	}
 }
 
 func (d delegate) NotifyLeave(node *memberlist.Node) {
-	n := d.node
-	n.changed(node.Name, func(now time.Time) {
-		n.catalog.memberGone(node.Name, now)
-		switch m := n.catalog.members[node.Name]; {
-		case m != nil && n.catalog.replaced(m):
-			n.log.Info("gossip member was replaced by another process", "name", node.Name, "address", addrOf(node))
-		case m != nil && m.Left:
-			n.log.Info("gossip member left", "name", node.Name, "address", addrOf(node))
-		default:
-			n.unreachable.add(node.Name, addrOf(node), now)
-		}
-	})
-}
-
-// changed records an event about another member.
-func (n *Node) changed(member string, record func(now time.Time)) {
-	if member == n.name {
-		return
+	if n := d.node; node.Name != n.name {
+		n.whileRunning(func(now time.Time) { n.membership.noteGone(node.Name, addrOf(node), now) })
 	}
-	n.whileRunning(func(now time.Time) {
-		record(now)
-		n.aliveCount.Store(int64(n.catalog.aliveCount))
-		n.schedule.noteChange(now, batchInterval)
-	})
 }
 
 // whileRunning calls f with the lock held, unless the node has ended.
@@ -157,7 +133,7 @@ func (d delegate) AckPayload() []byte { return nil }
 func (d delegate) NotifyPingComplete(node *memberlist.Node, _ time.Duration, _ []byte) {
 	d.node.contacts.received(addrOf(node).Addr())
 	d.node.contacts.ownAddressWorks.Store(true)
-	d.node.watchAgain(node.Name, addrOf(node), time.Now())
+	d.node.forgotten.watchAgain(node.Name, addrOf(node), time.Now())
 }
 
 // addrOf copies the address, since memberlist goes on changing the node.

@@ -3,6 +3,7 @@ package gossip
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"slices"
 	"strings"
@@ -20,6 +21,12 @@ const forgottenFor = 2 * memberMemory
 
 // ErrUnknownMember means that no member, dead or alive, has the given name or address.
 var ErrUnknownMember = errors.New("unknown gossip member")
+
+// forgottenMembers reads and ends the records of [KindForgotten]. It is safe for concurrent use.
+type forgottenMembers struct {
+	store *records.Store
+	log   *slog.Logger
+}
 
 // Forget sets [Member].Forgotten on all nodes, and returns the members concerned. Which is a host, a full name, or an address with or without
 // its port. It may mean several members, such as the edge and the agent of one host; the live ones among them are left alone.
@@ -82,21 +89,21 @@ func forgottenKey(name string, addr netip.AddrPort) string {
 	return addr.String() + " " + host
 }
 
-// isForgotten reports whether a record covers a member.
-func (n *Node) isForgotten(name string, addr netip.AddrPort, now time.Time) bool {
-	r, found := n.o.Records.Get(KindForgotten, forgottenKey(name, addr), false, now)
+// covers reports whether a record covers a member.
+func (f *forgottenMembers) covers(name string, addr netip.AddrPort, now time.Time) bool {
+	r, found := f.store.Get(KindForgotten, forgottenKey(name, addr), false, now)
 	return found && r.Applies(now) && !startOf(name).After(startOf(string(r.Value)))
 }
 
 // watchAgain ends the record that covers a member which is certainly alive: it has responded to a probe, or it is this node. A report that
 // it has joined is not enough, because a node that was suspended spreads such reports about members that have died since.
-func (n *Node) watchAgain(name string, addr netip.AddrPort, now time.Time) {
-	if !n.isForgotten(name, addr, now) {
+func (f *forgottenMembers) watchAgain(name string, addr netip.AddrPort, now time.Time) {
+	if !f.covers(name, addr, now) {
 		return
 	}
 	// The store does not refuse the deletion of a record that it holds.
-	_, _ = n.o.Records.Write(records.Record{Kind: KindForgotten, Key: forgottenKey(name, addr), Deleted: true}, now)
-	n.log.Info("forgotten gossip member is back", "name", name, "address", addr)
+	_, _ = f.store.Write(records.Record{Kind: KindForgotten, Key: forgottenKey(name, addr), Deleted: true}, now)
+	f.log.Info("forgotten gossip member is back", "name", name, "address", addr)
 }
 
 // joinsOnlyForgotten reports whether all other addresses of gossip.join are those of forgotten members, so that it is no failure to be alone.

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/memberlist"
+
 	"github.com/mqedge/mqedge/internal/hostaddr"
 	"github.com/mqedge/mqedge/internal/problem"
 )
@@ -26,18 +28,6 @@ const (
 // LoopbackRemedy says what to do on a host whose members advertise a loopback address to other hosts.
 const LoopbackRemedy = "set gossip.advertise to the address at which other hosts reach it, in the file of each edge and agent, and reload them"
 
-// noteJoin records that a member is alive, and has it probed if it may be on another host's loopback. n.mu is held.
-func (n *Node) noteJoin(name string, addr netip.AddrPort, now time.Time) {
-	isNew := n.catalog.members[name] == nil
-	if isNew && addr.Addr().IsLoopback() && n.contacts.otherHosts.Load() {
-		n.catalog.addMember(name).Foreign = true
-	}
-	n.catalog.memberJoined(name, addr, now)
-	if n.catalog.members[name].Foreign {
-		signal(n.foreignJoined)
-	}
-}
-
 // locate probes the live foreign members on this host's loopback, until ctx ends.
 func (n *Node) locate(ctx context.Context) {
 	var again <-chan time.Time
@@ -45,12 +35,19 @@ func (n *Node) locate(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-n.foreignJoined:
+		case <-n.membership.foreignJoined:
 		case <-again:
 		}
+		n.mu.Lock()
+		foreign := n.membership.foreignMembers()
+		n.mu.Unlock()
 		var probes sync.WaitGroup
-		for name, addr := range n.foreignMembers() {
-			probes.Go(func() { n.probeForeign(name, addr) })
+		for name, addr := range foreign {
+			probes.Go(func() {
+				if respondsAt(n.list, name, addr) {
+					n.whileRunning(func(now time.Time) { n.membership.noteLocal(name, addr, now) })
+				}
+			})
 			again = time.After(locateInterval)
 		}
 		probes.Wait()
@@ -58,44 +55,33 @@ func (n *Node) locate(ctx context.Context) {
 }
 
 // foreignMembers returns the addresses of the live foreign members, by name.
-func (n *Node) foreignMembers() map[string]netip.AddrPort {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+func (ms *membership) foreignMembers() map[string]netip.AddrPort {
 	foreign := make(map[string]netip.AddrPort)
-	for name, m := range n.catalog.members {
-		if m.Alive && m.Foreign && m.Addr != n.catalog.ownAddr {
+	for name, m := range ms.catalog.members {
+		if m.Alive && m.Foreign && m.Addr != ms.catalog.ownAddr {
 			foreign[name] = m.Addr
 		}
 	}
 	return foreign
 }
 
-// probeForeign records that a member is on this host if it responds.
-func (n *Node) probeForeign(name string, addr netip.AddrPort) {
+// respondsAt reports whether a member responds to locateProbes probes in a row at an address.
+func respondsAt(list *memberlist.Memberlist, name string, addr netip.AddrPort) bool {
 	for range locateProbes {
-		if _, err := n.list.Ping(name, net.UDPAddrFromAddrPort(addr)); err != nil {
-			return
+		if _, err := list.Ping(name, net.UDPAddrFromAddrPort(addr)); err != nil {
+			return false
 		}
 	}
-	n.changed(name, func(now time.Time) {
-		if n.catalog.alive(name) {
-			n.catalog.members[name].Foreign = false
-			n.catalog.memberJoined(name, addr, now)
-		}
-	})
+	return true
 }
 
-// ownLoopbackProblem returns a problem if this node advertises a loopback address in a cluster with other hosts, or else nil.
-func (n *Node) ownLoopbackProblem() error {
-	advertised := n.Addr()
-	if !advertised.Addr().IsLoopback() || !n.contacts.otherHosts.Load() {
-		return nil
-	}
-	own := n.o.ownAddresses()
+// ownLoopbackProblem is for a node that advertises a loopback address. It returns a problem if a peer is on another host, or else nil.
+func (o Options) ownLoopbackProblem(advertised netip.AddrPort, members []Member) error {
+	own := o.ownAddresses()
 	if own == nil {
 		return nil
 	}
-	for _, ip := range n.peerAddresses() {
+	for _, ip := range o.peerAddresses(members) {
 		if !hostaddr.IsOwn(ip, own) {
 			message := fmt.Sprintf("this host advertises the loopback address %s, which the gossip member at %s cannot reach", advertised, ip)
 			return problem.New(problem.MemberUnreachable, "gossip advertise", message).WithRemedy("on this host, " + LoopbackRemedy)
@@ -105,13 +91,13 @@ func (n *Node) ownLoopbackProblem() error {
 }
 
 // peerAddresses returns the IP addresses in gossip.join, followed by those of the members that have not left.
-func (n *Node) peerAddresses() (ips []netip.Addr) {
-	for _, join := range n.o.Join {
+func (o Options) peerAddresses(members []Member) (ips []netip.Addr) {
+	for _, join := range o.Join {
 		if addr, err := netip.ParseAddrPort(join); err == nil && !addr.Addr().IsUnspecified() {
 			ips = append(ips, addr.Addr().Unmap())
 		}
 	}
-	for _, m := range n.Members() {
+	for _, m := range members {
 		if !m.Left {
 			ips = append(ips, m.Addr.Addr())
 		}

@@ -2,8 +2,6 @@ package gossip
 
 import (
 	"net/netip"
-	"slices"
-	"strings"
 	"time"
 )
 
@@ -46,36 +44,7 @@ func (n *Node) Members() []Member {
 	now := time.Now()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	c := n.catalog
-	members := make([]Member, 0, len(c.members)+1)
-	for _, m := range c.members {
-		one := *m
-		one.Unconfirmed = n.unconfirmed(m, now)
-		one.Replaced = c.wasReplaced(m)
-		if one.Replaced { // memberlist may need some seconds to find that out.
-			one.Alive, one.Left = false, true
-		}
-		one.Left = one.Left && !one.Alive
-		one.Forgotten = !one.Alive && n.isForgotten(m.Name, m.Addr, now)
-		one.NeverResponded = m.cameBack && !n.contacts.with(m.Addr.Addr()).works
-		if s := c.sets[m.Name]; s != nil {
-			one.Announces = len(s.announcements) > 0
-		}
-		members = append(members, one)
-	}
-	slices.SortFunc(members, func(a, b Member) int { return strings.Compare(a.Name, b.Name) })
-	self := Member{Name: n.name, Addr: c.ownAddr, Alive: true, Self: true, Since: n.started, Announces: len(c.own.announcements) > 0}
-	members = slices.Insert(members, 0, self)
-	for i := range members {
-		members[i].Host, _, _ = cutName(members[i].Name)
-	}
-	markMoved(members)
-	return members
-}
-
-// unconfirmed reports whether a restored member may still turn out to be alive. n.mu is held.
-func (n *Node) unconfirmed(m *Member, now time.Time) bool {
-	return m.Unconfirmed && !m.Left && !n.catalog.wasReplaced(m) && (n.running.IsZero() || now.Sub(n.running) < confirmTimeout)
+	return n.membership.list(now)
 }
 
 // Joined is closed when this node has exchanged its state with another node for the first time, or has tried all configured members.

@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -23,44 +22,41 @@ import (
 
 // Node is this process as a member of the cluster. Its methods may be called concurrently and, unless documented otherwise, before Run.
 type Node struct {
-	o        Options
-	name     string
-	started  time.Time
-	bind     netip.AddrPort
-	log      *slog.Logger
-	refusals *refusals
-	contacts *contacts
-	replica  *replica
-	ring     *memberlist.Keyring // nil: not encrypted
-	inbox    *inbox
-	outbox   *outbox
+	o         Options
+	name      string
+	started   time.Time
+	bind      netip.AddrPort
+	log       *slog.Logger
+	refusals  *refusals
+	contacts  *contacts
+	replica   *replica
+	ring      *memberlist.Keyring // nil: not encrypted
+	inbox     *inbox
+	outbox    *outbox
+	forgotten *forgottenMembers
 
 	keysLoaded, stateSaved, joinTried problem.Latest
 
-	aliveCount atomic.Int64  // other members
-	joined     chan struct{} // closed after the first attempt to join
-	restoring  sync.Once
-
-	foreignJoined chan struct{} // wakes locate
+	joined    chan struct{} // closed after the first attempt to join
+	restoring sync.Once
 
 	listening sync.Mutex // held by Listen
 	transport *transport // set by Listen
 
-	mu          sync.Mutex // guards the fields below; never held while memberlist is called, because its callbacks take it
-	list        *memberlist.Memberlist
-	leaving     sync.WaitGroup // calls of Leave that use list
-	catalog     *catalog
-	savedSets   []savedSet       // from Restore, until Run begins
-	running     time.Time        // when Run began
-	joinAddrs   []netip.AddrPort // Where Options.Join leads. It is nil unless all names were resolved.
-	schedule    *schedule
-	publisher   *publisher
-	views       *views
-	spreader    *spreader
-	fetcher     *fetcher
-	maintained  time.Time // when maintain last ran
-	unreachable unreachable
-	ended       bool
+	mu         sync.Mutex // guards the fields below; never held while memberlist is called, because its callbacks take it
+	list       *memberlist.Memberlist
+	leaving    sync.WaitGroup // calls of Leave that use list
+	catalog    *catalog
+	savedSets  []savedSet       // from Restore, until Run begins
+	joinAddrs  []netip.AddrPort // Where Options.Join leads. It is nil unless all names were resolved.
+	schedule   *schedule
+	publisher  *publisher
+	views      *views
+	spreader   *spreader
+	fetcher    *fetcher
+	membership *membership
+	maintained time.Time // when maintain last ran
+	ended      bool
 }
 
 // ErrNotRunning means that Run has not begun or has ended.
@@ -80,8 +76,6 @@ func New(o Options) (*Node, error) {
 		contacts: newContacts(),
 		schedule: &schedule{wake: make(chan struct{}, 1)},
 		joined:   make(chan struct{}),
-
-		foreignJoined: make(chan struct{}, 1),
 	}
 	var err error
 	if n.bind, err = parseBind(o.Bind); err != nil {
@@ -120,8 +114,13 @@ func New(o Options) (*Node, error) {
 		n.o.Records = records.New(n.name)
 	}
 	n.replica = newReplica(n.o, n.Encrypted(), n.refusals)
+	n.forgotten = &forgottenMembers{store: n.o.Records, log: n.log}
+	n.membership = &membership{
+		catalog: n.catalog, contacts: n.contacts, forgotten: n.forgotten, schedule: n.schedule, log: n.log,
+		started: n.started, foreignJoined: make(chan struct{}, 1),
+	}
 	n.inbox = &inbox{receive: o.Receive, refusals: n.refusals, queue: make(chan direct, maxInbox)}
-	n.outbox = newOutbox(n.aliveCount.Load)
+	n.outbox = newOutbox(n.membership.aliveCount.Load)
 	n.publisher = &publisher{catalog: n.catalog, outbox: n.outbox, schedule: n.schedule}
 	n.views = &views{catalog: n.catalog, schedule: n.schedule, byService: make(map[string]*view)}
 	n.fetcher = &fetcher{catalog: n.catalog, outbox: n.outbox, wake: n.schedule.wake, missing: make(map[string]*missingSet)}
@@ -265,12 +264,18 @@ func MeansAlone(p problem.Problem) bool {
 // Problem returns why the node cannot join, cannot be reached, cannot use its key file, or cannot write its state file, or nil.
 func (n *Node) Problem() error {
 	var alone error
-	if n.aliveCount.Load() == 0 && !n.joinsOnlyForgotten(time.Now()) { // Any one member is enough to learn of all others.
+	if n.membership.aliveCount.Load() == 0 && !n.joinsOnlyForgotten(time.Now()) { // Any one member is enough to learn of all others.
 		alone = n.joinTried.Err(problem.MemberUnreachable, AloneSubject, "no other gossip member can be reached, so endpoints and commands such as drain are not shared")
 	}
+	var loopback error
+	if advertised := n.Addr(); advertised.Addr().IsLoopback() && n.contacts.otherHosts.Load() {
+		loopback = n.o.ownLoopbackProblem(advertised, n.Members())
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	return errors.Join(
 		alone,
-		cmp.Or(n.ownLoopbackProblem(), n.ownAddressProblem()),
+		cmp.Or(loopback, n.membership.ownAddressProblem()),
 		n.keysLoaded.Err(problem.FileUnusable, "gossip key_file", "gossip.key_file could not be reloaded, so the previous keys stay in use"),
 		n.stateSaved.Err(problem.StateNotSaved, "gossip state_file", "gossip.state_file cannot be written, so endpoints will be unknown after a restart"),
 	)

@@ -56,7 +56,7 @@ func (n *Node) rejoin(ctx context.Context) {
 			n.log.Info("all configured gossip members are reachable")
 		}
 		wait := n.o.rejoin
-		if n.aliveCount.Load() == 0 {
+		if n.membership.aliveCount.Load() == 0 {
 			wait = retry
 			retry = min(2*retry, n.o.rejoin)
 			if time.Since(began) < startFor {

@@ -73,7 +73,7 @@ func (n *Node) Run(ctx context.Context) error {
 func (n *Node) begin(now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.running = now
+	n.membership.running = now
 	n.replica.skipChanges(now)
 	n.restoreSets(now)
 }
@@ -123,7 +123,7 @@ func (n *Node) turn(now time.Time) time.Duration {
 		n.maintain(now)
 	}
 	next = earlier(next, n.views.refreshIfDue(now))
-	next = earlier(next, n.unreachable.report(n.log, now))
+	next = earlier(next, n.membership.unreachable.report(n.log, now))
 	next = earlier(next, n.fetcher.requestMissing(now))
 	return max(next.Sub(now), time.Millisecond)
 }
@@ -131,7 +131,7 @@ func (n *Node) turn(now time.Time) time.Duration {
 // maintain removes what has expired. n.mu is held.
 func (n *Node) maintain(now time.Time) {
 	n.maintained = now
-	n.watchAgain(n.name, n.catalog.ownAddr, now)
+	n.forgotten.watchAgain(n.name, n.catalog.ownAddr, now)
 	n.spreader.reportObsoleteSets(now)
 	n.catalog.expire(now, func(s *set) bool { return n.views.need(s, now) })
 	n.contacts.prune(n.catalog.members)
@@ -165,7 +165,7 @@ func (n *Node) Leave(ctx context.Context) error {
 		defer n.leaving.Done()
 		gone <- list.Leave(leaveTimeout)
 	}()
-	if n.aliveCount.Load() == 0 {
+	if n.membership.aliveCount.Load() == 0 {
 		return <-gone
 	}
 	select {

@@ -219,7 +219,7 @@ func (n *Node) stateToSave(now time.Time, secrets bool) savedState {
 			continue
 		}
 		since := m.Since
-		if m.Alive || n.unconfirmed(m, now) {
+		if m.Alive || n.membership.unconfirmed(m, now) {
 			since = now
 		}
 		saved.Members = append(saved.Members, savedMember{m.Name, m.Addr, since, m.Foreign})
