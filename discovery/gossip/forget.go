@@ -108,36 +108,17 @@ func (f *forgottenMembers) watchAgain(name string, addr netip.AddrPort, now time
 
 // joinsOnlyForgotten reports whether all other addresses of gossip.join are those of forgotten members, so that it is no failure to be alone.
 // That requires that the node remembers its members, or is itself one of those to join. Otherwise it may have lost its only way to the others.
-func (n *Node) joinsOnlyForgotten(now time.Time) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	mayMissOthers := len(n.catalog.members) == 0 && !slices.Contains(n.joinAddrs, n.catalog.ownAddr)
-	if len(n.joinAddrs) == 0 || mayMissOthers {
+func (ms *membership) joinsOnlyForgotten(joinAddrs []netip.AddrPort, now time.Time) bool {
+	mayMissOthers := len(ms.catalog.members) == 0 && !slices.Contains(joinAddrs, ms.catalog.ownAddr)
+	if len(joinAddrs) == 0 || mayMissOthers {
 		return false
 	}
-	forgotten := n.o.Records.List(KindForgotten, now)
-	for _, addr := range n.joinAddrs {
+	forgotten := ms.forgotten.store.List(KindForgotten, now)
+	for _, addr := range joinAddrs {
 		covers := func(r records.Record) bool { return r.Applies(now) && strings.HasPrefix(r.Key, addr.String()+" ") }
-		if addr != n.catalog.ownAddr && !slices.ContainsFunc(forgotten, covers) {
+		if addr != ms.catalog.ownAddr && !slices.ContainsFunc(forgotten, covers) {
 			return false
 		}
 	}
 	return true
-}
-
-// noteJoinAddrs keeps the result of [Node.resolveJoin].
-func (n *Node) noteJoinAddrs(addrs []netip.AddrPort, err error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.joinAddrs = nil
-	if err == nil {
-		n.joinAddrs = slices.Clone(addrs)
-	}
-}
-
-// Joins reports whether gossip.join is known to lead to an address.
-func (n *Node) Joins(addr netip.AddrPort) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return slices.Contains(n.joinAddrs, addr)
 }

@@ -64,7 +64,7 @@ func TestForgettingCoversEarlierProcessesButNotLaterOnes(t *testing.T) {
 		second := m.startAt(t, "agent", "10.0.0.2", "", edge)
 		members(t, 2, edge)
 		killAndForget(t, second, edge)
-		if !slices.Contains(edge.deadMembers(), second.Addr()) {
+		if _, dead := edge.joinTargets(nil, false); !slices.Contains(dead, second.Addr()) {
 			t.Error("the node no longer tries to reach the forgotten member")
 		}
 

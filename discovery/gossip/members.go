@@ -46,6 +46,3 @@ func (n *Node) Members() []Member {
 	defer n.mu.Unlock()
 	return n.membership.list(now)
 }
-
-// Joined is closed when this node has exchanged its state with another node for the first time, or has tried all configured members.
-func (n *Node) Joined() <-chan struct{} { return n.joined }

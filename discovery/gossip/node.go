@@ -34,10 +34,10 @@ type Node struct {
 	inbox     *inbox
 	outbox    *outbox
 	forgotten *forgottenMembers
+	joiner    *joiner
 
-	keysLoaded, stateSaved, joinTried problem.Latest
+	keysLoaded, stateSaved problem.Latest
 
-	joined    chan struct{} // closed after the first attempt to join
 	restoring sync.Once
 
 	listening sync.Mutex // held by Listen
@@ -47,8 +47,7 @@ type Node struct {
 	list       *memberlist.Memberlist
 	leaving    sync.WaitGroup // calls of Leave that use list
 	catalog    *catalog
-	savedSets  []savedSet       // from Restore, until Run begins
-	joinAddrs  []netip.AddrPort // Where Options.Join leads. It is nil unless all names were resolved.
+	savedSets  []savedSet // from Restore, until Run begins
 	schedule   *schedule
 	publisher  *publisher
 	views      *views
@@ -75,7 +74,6 @@ func New(o Options) (*Node, error) {
 		refusals: newRefusals(o.Log),
 		contacts: newContacts(),
 		schedule: &schedule{wake: make(chan struct{}, 1)},
-		joined:   make(chan struct{}),
 	}
 	var err error
 	if n.bind, err = parseBind(o.Bind); err != nil {
@@ -125,6 +123,7 @@ func New(o Options) (*Node, error) {
 	n.views = &views{catalog: n.catalog, schedule: n.schedule, byService: make(map[string]*view)}
 	n.fetcher = &fetcher{catalog: n.catalog, outbox: n.outbox, wake: n.schedule.wake, missing: make(map[string]*missingSet)}
 	n.spreader = &spreader{catalog: n.catalog, outbox: n.outbox, schedule: n.schedule, fetcher: n.fetcher, relayed: make(map[string]uint64)}
+	n.joiner = &joiner{o: n.o, aliveCount: n.membership.aliveCount.Load, joined: make(chan struct{})}
 	return n, nil
 }
 
@@ -263,16 +262,18 @@ func MeansAlone(p problem.Problem) bool {
 
 // Problem returns why the node cannot join, cannot be reached, cannot use its key file, or cannot write its state file, or nil.
 func (n *Node) Problem() error {
-	var alone error
-	if n.membership.aliveCount.Load() == 0 && !n.joinsOnlyForgotten(time.Now()) { // Any one member is enough to learn of all others.
-		alone = n.joinTried.Err(problem.MemberUnreachable, AloneSubject, "no other gossip member can be reached, so endpoints and commands such as drain are not shared")
-	}
 	var loopback error
 	if advertised := n.Addr(); advertised.Addr().IsLoopback() && n.contacts.otherHosts.Load() {
 		loopback = n.o.ownLoopbackProblem(advertised, n.Members())
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	var alone error
+	// Any one member is enough to learn of all others.
+	if n.catalog.aliveCount == 0 && !n.membership.joinsOnlyForgotten(n.joiner.addresses(), time.Now()) {
+		alone = n.joiner.result.Err(problem.MemberUnreachable, AloneSubject,
+			"no other gossip member can be reached, so endpoints and commands such as drain are not shared")
+	}
 	return errors.Join(
 		alone,
 		cmp.Or(loopback, n.membership.ownAddressProblem()),

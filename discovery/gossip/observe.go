@@ -29,26 +29,10 @@ func (n *Node) observe(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("gossip: %w", err)
 	}
-	var fetching sync.WaitGroup
-	defer fetching.Wait()
-	fetching.Go(func() {
-		n.fetchState(ctx, list)
-		close(n.joined)
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(observeInterval):
-				n.fetchState(ctx, list)
-			}
-		}
-	})
-	n.loop(ctx, nil)
-	return list.Shutdown()
-}
-
-// fetchState gets the state of the process that has this node's address, or else that of the first configured member that responds.
-func (n *Node) fetchState(ctx context.Context, list *memberlist.Memberlist) {
+	holder := n.bind
+	if holder.Addr().IsUnspecified() {
+		holder = n.Addr()
+	}
 	fetch := func(from netip.AddrPort) error {
 		if _, err := list.Join([]string{from.String()}); err != nil {
 			return joinError(from, err)
@@ -56,21 +40,40 @@ func (n *Node) fetchState(ctx context.Context, list *memberlist.Memberlist) {
 		n.whileRunning(n.views.refresh) // Clients are about to be served, so the endpoints do not wait for a batch.
 		return nil
 	}
-	holder := n.bind
-	if holder.Addr().IsUnspecified() {
-		holder = n.Addr()
-	}
-	err := fetch(holder)
-	if err != nil {
-		others, _ := n.resolveJoin(ctx) // The error about the holder is more useful.
-		for _, other := range others {
-			if fetch(other) == nil {
-				err = nil
-				break
-			}
+	var fetching sync.WaitGroup
+	defer fetching.Wait()
+	fetching.Go(func() { n.joiner.poll(ctx, holder, fetch) })
+	n.loop(ctx, nil)
+	return list.Shutdown()
+}
+
+// poll is what an observer does instead of rejoin. It fetches the state of the cluster at once, and then regularly until ctx ends.
+func (j *joiner) poll(ctx context.Context, holder netip.AddrPort, fetch func(from netip.AddrPort) error) {
+	j.result.Set(j.fetchState(ctx, holder, fetch))
+	close(j.joined)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(observeInterval):
+			j.result.Set(j.fetchState(ctx, holder, fetch))
 		}
 	}
-	n.joinTried.Set(err)
+}
+
+// fetchState gets the state of holder, the process that has this node's address, or else that of the first configured member that responds.
+func (j *joiner) fetchState(ctx context.Context, holder netip.AddrPort, fetch func(from netip.AddrPort) error) error {
+	err := fetch(holder)
+	if err == nil {
+		return nil
+	}
+	others, _ := j.resolveJoin(ctx) // The error about the holder is more useful.
+	for _, other := range others {
+		if fetch(other) == nil {
+			return nil
+		}
+	}
+	return err
 }
 
 // observerDelegate takes the state of a member, and tells it nothing.
@@ -81,14 +84,14 @@ func (observerDelegate) LocalState(bool) []byte { return nil }
 // NotifyAlive adds a member to the catalog, but keeps memberlist's own list empty, even of this node. So memberlist probes nobody, and
 // nobody learns of the observer.
 func (d observerDelegate) NotifyAlive(node *memberlist.Node) error {
-	if d.delegate.NotifyAlive(node) == nil && !d.node.isAlive(node.Name) {
+	if d.delegate.NotifyAlive(node) != nil {
+		return errRefused
+	}
+	d.node.mu.Lock()
+	isAlive := d.node.catalog.alive(node.Name)
+	d.node.mu.Unlock()
+	if !isAlive {
 		d.NotifyJoin(node)
 	}
 	return errRefused
-}
-
-func (n *Node) isAlive(member string) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.catalog.alive(member)
 }

@@ -10,7 +10,12 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"github.com/mqedge/mqedge/internal/problem"
 )
 
 const (
@@ -31,39 +36,72 @@ const (
 	settleFor   = time.Minute
 )
 
-// rejoin tries to join those who should be members but are not, until ctx ends. memberlist never retries dead members, so the two sides of a
-// partitioned network would not find each other again.
-func (n *Node) rejoin(ctx context.Context) {
-	retry := min(firstRetry, n.o.rejoin)
+// joiner connects a node to the cluster, and keeps trying to join those who should be members but are not. memberlist never retries dead
+// members, so the two sides of a partitioned network would not find each other again. A joiner is safe for concurrent use.
+type joiner struct {
+	o          Options
+	aliveCount func() int64 // It returns the number of other live members.
+
+	joined  chan struct{}  // It is closed after the first attempt.
+	result  problem.Latest // The result of the latest attempt.
+	stopped atomic.Bool    // The node has left, so it must not join again.
+
+	mu    sync.Mutex
+	addrs []netip.AddrPort
+}
+
+// pickTargets returns the addresses to join in one attempt: the configured ones that have no live member, and others that are worth a try.
+type pickTargets func(configured []netip.AddrPort, settling bool) (missing, others []netip.AddrPort)
+
+// Joined is closed when this node has exchanged its state with another node for the first time, or has tried all configured members.
+func (n *Node) Joined() <-chan struct{} { return n.joiner.joined }
+
+// Joins reports whether gossip.join is known to lead to an address.
+func (n *Node) Joins(addr netip.AddrPort) bool { return slices.Contains(n.joiner.addresses(), addr) }
+
+// joinTargets is the node's [pickTargets]. The others are some dead members, and when settling also a random live one.
+func (n *Node) joinTargets(configured []netip.AddrPort, settling bool) (missing, others []netip.AddrPort) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	others = n.catalog.deadMembers()
+	if settling {
+		others = append(others, n.catalog.randomMember()...)
+	}
+	return slices.DeleteFunc(configured, n.catalog.isMember), others
+}
+
+// rejoin calls joinMissing until ctx ends. The pauses are shorter while the node is alone or has only just joined.
+func (j *joiner) rejoin(ctx context.Context, list *memberlist.Memberlist, pick pickTargets) {
+	retry := min(firstRetry, j.o.rejoin)
 	settle := settleFirst
 	var trouble string
 	joined, began := false, time.Now()
 	for {
-		tried, err := n.joinMissing(ctx, settle > settleFirst && settle < settleFor)
-		n.joinTried.Set(err)
+		tried, err := j.joinMissing(ctx, list, pick, settle > settleFirst && settle < settleFor)
+		j.result.Set(err)
 		if !joined {
 			joined = true
-			close(n.joined)
+			close(j.joined)
 		}
 		switch {
 		case ctx.Err() != nil:
 			return
 		case err != nil && err.Error() != trouble:
 			trouble = err.Error()
-			n.log.Warn("configured gossip member unreachable", "error", err)
+			j.o.Log.Warn("configured gossip member unreachable", "error", err)
 		case err == nil && tried && trouble != "":
 			trouble = ""
-			n.log.Info("all configured gossip members are reachable")
+			j.o.Log.Info("all configured gossip members are reachable")
 		}
-		wait := n.o.rejoin
-		if n.membership.aliveCount.Load() == 0 {
+		wait := j.o.rejoin
+		if j.aliveCount() == 0 {
 			wait = retry
-			retry = min(2*retry, n.o.rejoin)
+			retry = min(2*retry, j.o.rejoin)
 			if time.Since(began) < startFor {
 				retry = min(retry, startRetry)
 			}
 		} else {
-			retry = min(firstRetry, n.o.rejoin)
+			retry = min(firstRetry, j.o.rejoin)
 			if settle < settleFor {
 				wait = min(wait, settle)
 				settle *= 2
@@ -77,39 +115,32 @@ func (n *Node) rejoin(ctx context.Context) {
 	}
 }
 
-// joinMissing joins all configured addresses and dead members that are not members now, and when settling also a random member. The error is
-// that of a configured address: that dead members do not answer is expected.
-func (n *Node) joinMissing(ctx context.Context, settling bool) (tried bool, err error) {
-	n.mu.Lock()
-	left := n.catalog.own.left
-	n.mu.Unlock()
-	if left {
+// joinMissing makes one attempt to join each target. The error is that of a configured address, because dead members are not expected to
+// respond.
+func (j *joiner) joinMissing(ctx context.Context, list *memberlist.Memberlist, pick pickTargets, settling bool) (tried bool, err error) {
+	if j.stopped.Load() {
 		return false, nil
 	}
-	configured, err := n.resolveJoin(ctx)
-	n.noteJoinAddrs(configured, err)
-	configured = slices.DeleteFunc(configured, n.isMember)
-	targets := append(configured, n.deadMembers()...)
-	if settling {
-		targets = append(targets, n.randomMember()...)
-	}
+	configured, err := j.resolveJoin(ctx)
+	j.noteAddresses(configured, err)
+	missing, others := pick(configured, settling)
 	var (
 		mu    sync.Mutex
 		wg    sync.WaitGroup
 		limit = make(chan struct{}, maxJoins)
 	)
-	for i, target := range targets {
+	for i, target := range slices.Concat(missing, others) {
 		limit <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-limit }()
 			if ctx.Err() != nil {
 				return
 			}
-			_, failure := n.list.Join([]string{target.String()})
+			_, failure := list.Join([]string{target.String()})
 			mu.Lock()
 			defer mu.Unlock()
 			tried = true
-			if failure != nil && i < len(configured) && err == nil {
+			if failure != nil && i < len(missing) && err == nil {
 				err = joinError(target, failure)
 			}
 		})
@@ -119,12 +150,12 @@ func (n *Node) joinMissing(ctx context.Context, settling bool) (tried bool, err 
 }
 
 // resolveJoin returns the addresses of Join. The error is that of a name which is left out.
-func (n *Node) resolveJoin(ctx context.Context) (targets []netip.AddrPort, err error) {
-	for _, join := range n.o.Join {
+func (j *joiner) resolveJoin(ctx context.Context) (targets []netip.AddrPort, err error) {
+	for _, join := range j.o.Join {
 		host, text, _ := net.SplitHostPort(join)
 		port, _ := strconv.ParseUint(text, 10, 16)
 		resolving, cancel := context.WithTimeout(ctx, resolveLimit)
-		ips, failure := n.o.resolve(resolving, host)
+		ips, failure := j.o.resolve(resolving, host)
 		cancel()
 		if failure != nil {
 			err = fmt.Errorf("gossip.join %s: %w", join, failure)
@@ -137,22 +168,35 @@ func (n *Node) resolveJoin(ctx context.Context) (targets []netip.AddrPort, err e
 	return targets, err
 }
 
-func (n *Node) isMember(addr netip.AddrPort) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return addr == n.catalog.ownAddr || n.catalog.alive(n.catalog.at[addr])
+// noteAddresses keeps the result of resolveJoin.
+func (j *joiner) noteAddresses(addrs []netip.AddrPort, err error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.addrs = nil
+	if err == nil {
+		j.addrs = slices.Clone(addrs)
+	}
+}
+
+// addresses returns where Options.Join leads, or nil unless all names were resolved. The caller must not change the slice.
+func (j *joiner) addresses() []netip.AddrPort {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.addrs
+}
+
+func (c *catalog) isMember(addr netip.AddrPort) bool {
+	return addr == c.ownAddr || c.alive(c.at[addr])
 }
 
 // deadMembers returns some of the members that died without leaving.
-func (n *Node) deadMembers() []netip.AddrPort {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+func (c *catalog) deadMembers() []netip.AddrPort {
 	var dead []netip.AddrPort
-	for _, m := range n.catalog.members { // in random order
+	for _, m := range c.members { // in random order
 		if len(dead) == maxDeadJoins {
 			break
 		}
-		if m.Alive || m.Left || n.catalog.replaced(m) {
+		if m.Alive || m.Left || c.replaced(m) {
 			continue
 		}
 		dead = append(dead, m.Addr)
@@ -161,10 +205,8 @@ func (n *Node) deadMembers() []netip.AddrPort {
 }
 
 // randomMember returns the address of a live member, if there is one.
-func (n *Node) randomMember() []netip.AddrPort {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, m := range n.catalog.members { // in random order
+func (c *catalog) randomMember() []netip.AddrPort {
+	for _, m := range c.members { // in random order
 		if m.Alive {
 			return []netip.AddrPort{m.Addr}
 		}

@@ -49,7 +49,7 @@ func (n *Node) Run(ctx context.Context) error {
 	for range senders {
 		wg.Go(func() { n.sendQueued(working) })
 	}
-	wg.Go(func() { n.rejoin(working) })
+	wg.Go(func() { n.joiner.rejoin(working, list, n.joinTargets) })
 	wg.Go(func() { n.locate(working) })
 	wg.Go(func() { n.inbox.deliver(working) })
 	if n.o.StateFile != "" {
@@ -157,6 +157,7 @@ func (n *Node) Leave(ctx context.Context) error {
 		return ErrNotRunning
 	}
 	n.leaving.Add(1)
+	n.joiner.stopped.Store(true)
 	sent := n.publisher.leave(time.Now())
 	n.mu.Unlock()
 
