@@ -35,8 +35,9 @@ type Node struct {
 	outbox    *outbox
 	forgotten *forgottenMembers
 	joiner    *joiner
+	stateFile *stateFile
 
-	keysLoaded, stateSaved problem.Latest
+	keysLoaded problem.Latest
 
 	restoring sync.Once
 
@@ -47,13 +48,13 @@ type Node struct {
 	list       *memberlist.Memberlist
 	leaving    sync.WaitGroup // calls of Leave that use list
 	catalog    *catalog
-	savedSets  []savedSet // from Restore, until Run begins
 	schedule   *schedule
 	publisher  *publisher
 	views      *views
 	spreader   *spreader
 	fetcher    *fetcher
 	membership *membership
+	snapshots  *snapshots
 	maintained time.Time // when maintain last ran
 	ended      bool
 }
@@ -124,6 +125,8 @@ func New(o Options) (*Node, error) {
 	n.fetcher = &fetcher{catalog: n.catalog, outbox: n.outbox, wake: n.schedule.wake, missing: make(map[string]*missingSet)}
 	n.spreader = &spreader{catalog: n.catalog, outbox: n.outbox, schedule: n.schedule, fetcher: n.fetcher, relayed: make(map[string]uint64)}
 	n.joiner = &joiner{o: n.o, aliveCount: n.membership.aliveCount.Load, joined: make(chan struct{})}
+	n.snapshots = &snapshots{label: o.Label, catalog: n.catalog, membership: n.membership, replica: n.replica}
+	n.stateFile = &stateFile{path: o.StateFile, inherited: o.Predecessor.Known, log: n.log}
 	return n, nil
 }
 
@@ -278,6 +281,7 @@ func (n *Node) Problem() error {
 		alone,
 		cmp.Or(loopback, n.membership.ownAddressProblem()),
 		n.keysLoaded.Err(problem.FileUnusable, "gossip key_file", "gossip.key_file could not be reloaded, so the previous keys stay in use"),
-		n.stateSaved.Err(problem.StateNotSaved, "gossip state_file", "gossip.state_file cannot be written, so endpoints will be unknown after a restart"),
+		n.stateFile.written.Err(problem.StateNotSaved, "gossip state_file",
+			"gossip.state_file cannot be written, so endpoints will be unknown after a restart"),
 	)
 }

@@ -53,7 +53,7 @@ func (n *Node) Run(ctx context.Context) error {
 	wg.Go(func() { n.locate(working) })
 	wg.Go(func() { n.inbox.deliver(working) })
 	if n.o.StateFile != "" {
-		wg.Go(func() { n.keepState(working) })
+		wg.Go(func() { n.stateFile.keep(working, n.save) })
 	}
 	n.loop(ctx, changed)
 	n.relayRecords(time.Now()) // The last write of the state file must include the latest changes.
@@ -75,7 +75,7 @@ func (n *Node) begin(now time.Time) {
 	defer n.mu.Unlock()
 	n.membership.running = now
 	n.replica.skipChanges(now)
-	n.restoreSets(now)
+	n.snapshots.restoreSets(now)
 }
 
 func (n *Node) config() *memberlist.Config {

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"net/netip"
 	"os"
 	"time"
 
 	"github.com/mqedge/mqedge/internal/atomicfile"
+	"github.com/mqedge/mqedge/internal/problem"
 )
 
 const (
@@ -66,54 +68,60 @@ type savedFact struct {
 	Secret  bool      `json:"secret,omitempty"`
 }
 
+// snapshots converts between what a node knows and a savedState, for the state file and for the next process. Node.mu guards it.
+type snapshots struct {
+	label      string // See [Options].Label.
+	catalog    *catalog
+	membership *membership
+	replica    *replica
+
+	savedSets []savedSet // The restored sets wait here until Run begins, because restoredGrace counts from then.
+}
+
 // Restore loads the members and records of the predecessor, or else those of the state file. Run calls it if the caller has not; a second
 // call does nothing. If the file cannot be used, that is logged and the file is replaced, because its content can be received again.
 func (n *Node) Restore() {
-	if n.o.StateFile != "" || n.o.Predecessor.Known != nil {
-		n.restoring.Do(n.restore)
-	}
+	n.restoring.Do(func() {
+		if saved, found := n.stateFile.load(); found {
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			n.snapshots.restore(saved, time.Now())
+		}
+	})
 }
 
-func (n *Node) restore() {
-	saved, err := n.readSaved()
-	if errors.Is(err, fs.ErrNotExist) {
-		return
-	}
-	if err != nil {
-		n.log.Warn("gossip state file cannot be used and is ignored", "file", n.o.StateFile, "error", err)
-		return
-	}
-	now := time.Now()
-	n.mu.Lock()
-	defer n.mu.Unlock()
+// restore adds the saved members and records, and keeps the saved sets for restoreSets.
+func (sn *snapshots) restore(saved savedState, now time.Time) {
 	for _, m := range saved.Members {
-		if isName(m.Name) && m.Name != n.name && len(n.catalog.members) < maxMembers && now.Sub(m.Since) < memberMemory {
+		if isName(m.Name) && m.Name != sn.catalog.own.origin && len(sn.catalog.members) < maxMembers && now.Sub(m.Since) < memberMemory {
 			since := m.Since
 			if since.After(now) { // The clock has not been set yet.
 				since = now
 			}
-			n.catalog.members[m.Name] = &Member{Name: m.Name, Addr: m.Addr, Since: since, Unconfirmed: m.Since.Equal(saved.Saved), Foreign: m.Foreign}
+			wasAlive := m.Since.Equal(saved.Saved)
+			sn.catalog.members[m.Name] = &Member{Name: m.Name, Addr: m.Addr, Since: since, Unconfirmed: wasAlive, Foreign: m.Foreign}
 		}
 	}
-	n.savedSets = saved.Sets
-	if saved.Label != nil && *saved.Label != n.o.Label {
+	sn.savedSets = saved.Sets
+	if saved.Label != nil && *saved.Label != sn.label {
 		return // The records are those of another cluster.
 	}
 	facts := make([]wireFact, len(saved.Facts))
 	for i, f := range saved.Facts {
 		facts[i] = wireFact{f.Kind, f.Key, f.Value, f.Owner, f.Stamp, f.Until.Sub(now), f.Deleted, f.Secret}
 	}
-	n.replica.restore(facts, now)
+	sn.replica.restore(facts, now)
 }
 
-// restoreSets adds the saved sets as suspected, until gossip confirms them. n.mu is held.
-func (n *Node) restoreSets(now time.Time) {
-	for _, s := range n.savedSets {
-		if n.catalog.sets[s.Origin] != nil || s.Seq == 0 || len(s.Endpoints) > maxAnnouncements || !isName(s.Origin) || s.Origin == n.name {
+// restoreSets adds the saved sets as suspected, until gossip confirms them.
+func (sn *snapshots) restoreSets(now time.Time) {
+	for _, s := range sn.savedSets {
+		isInvalid := s.Seq == 0 || len(s.Endpoints) > maxAnnouncements || !isName(s.Origin)
+		if isInvalid || s.Origin == sn.catalog.own.origin || sn.catalog.sets[s.Origin] != nil {
 			continue
 		}
 		restored := &set{origin: s.Origin, seq: s.Seq, announcements: make(map[endpointKey]announcement)}
-		restored.lastAlive = later(s.Heard, now.Add(restoredGrace-n.o.SuspectLimit))
+		restored.lastAlive = later(s.Heard, now.Add(restoredGrace-sn.catalog.limit))
 		if restored.lastAlive.After(now) {
 			restored.lastAlive = now
 		}
@@ -124,21 +132,42 @@ func (n *Node) restoreSets(now time.Time) {
 				restored.announcements[p] = announcement{o.Service, o.Addr, max(o.Weight, 1), o.Health, o.Tags, o.Facts}
 			}
 		}
-		if n.catalog.hasRoom(nil, s.Origin, len(restored.announcements)) {
-			n.catalog.replace(nil, restored)
+		if sn.catalog.hasRoom(nil, s.Origin, len(restored.announcements)) {
+			sn.catalog.replace(nil, restored)
 		}
 	}
-	n.savedSets = nil
+	sn.savedSets = nil
 }
 
-// readSaved returns the state of the predecessor, or else the state file.
-func (n *Node) readSaved() (savedState, error) {
-	if n.o.Predecessor.Known != nil {
-		if saved, err := parseState(n.o.Predecessor.Known); err == nil || n.o.StateFile == "" {
+// stateFile finds the state with which a node starts, and has the file written while the node runs. Its methods wait for the disk, so they
+// are called without Node.mu.
+type stateFile struct {
+	path      string // It is empty if there is no file.
+	inherited []byte // See [Predecessor].Known.
+	log       *slog.Logger
+	written   problem.Latest
+}
+
+// load returns the state to restore, if there is one that can be used.
+func (f *stateFile) load() (saved savedState, found bool) {
+	if f.path == "" && f.inherited == nil {
+		return saved, false
+	}
+	saved, err := f.read()
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		f.log.Warn("gossip state file cannot be used and is ignored", "file", f.path, "error", err)
+	}
+	return saved, err == nil
+}
+
+// read returns the state of the predecessor, or else the state file.
+func (f *stateFile) read() (savedState, error) {
+	if f.inherited != nil {
+		if saved, err := parseState(f.inherited); err == nil || f.path == "" {
 			return saved, err
 		}
 	}
-	return readState(n.o.StateFile)
+	return readState(f.path)
 }
 
 func readState(file string) (savedState, error) {
@@ -168,8 +197,8 @@ func parseState(data []byte) (savedState, error) {
 	return saved, nil
 }
 
-// keepState writes the state file when something has changed, and once more after ctx has ended.
-func (n *Node) keepState(ctx context.Context) {
+// keep calls save regularly, and once more after ctx has ended. A failure that repeats itself is logged only once.
+func (f *stateFile) keep(ctx context.Context, save func() error) {
 	ticker := time.NewTicker(saveInterval)
 	defer ticker.Stop()
 	var failure string
@@ -178,9 +207,9 @@ func (n *Node) keepState(ctx context.Context) {
 		case <-ctx.Done():
 		case <-ticker.C:
 		}
-		err := n.stateSaved.Set(n.save())
+		err := f.written.Set(save())
 		if err != nil && err.Error() != failure {
-			n.log.Warn("gossip state file cannot be written; endpoints will be unknown after a restart", "file", n.o.StateFile, "error", err)
+			f.log.Warn("gossip state file cannot be written; endpoints will be unknown after a restart", "file", f.path, "error", err)
 		}
 		failure = ""
 		if err != nil {
@@ -192,6 +221,7 @@ func (n *Node) keepState(ctx context.Context) {
 	}
 }
 
+// save writes the state file if something has changed, or if the previous write has failed.
 func (n *Node) save() error {
 	now := time.Now()
 	n.mu.Lock()
@@ -200,9 +230,9 @@ func (n *Node) save() error {
 		return nil
 	}
 	n.schedule.unsaved = false
-	saved := n.stateToSave(now, false)
+	saved := n.snapshots.take(now, false)
 	n.mu.Unlock()
-	err := writeState(n.o.StateFile, saved)
+	err := n.stateFile.write(saved)
 	if err != nil {
 		n.mu.Lock()
 		n.schedule.unsaved = true
@@ -211,40 +241,40 @@ func (n *Node) save() error {
 	return err
 }
 
-// stateToSave omits the own set and sets that are obsolete. n.mu is held.
-func (n *Node) stateToSave(now time.Time, secrets bool) savedState {
-	saved := savedState{Format: format, Saved: now, Label: &n.o.Label}
-	for _, m := range n.catalog.members {
-		if s := n.catalog.sets[m.Name]; m.Left || s != nil && n.catalog.superseded(s) {
+// take returns the state to save. It omits the own set and sets that are obsolete.
+func (sn *snapshots) take(now time.Time, secrets bool) savedState {
+	saved := savedState{Format: format, Saved: now, Label: &sn.label}
+	for _, m := range sn.catalog.members {
+		if s := sn.catalog.sets[m.Name]; m.Left || s != nil && sn.catalog.superseded(s) {
 			continue
 		}
 		since := m.Since
-		if m.Alive || n.membership.unconfirmed(m, now) {
+		if m.Alive || sn.membership.unconfirmed(m, now) {
 			since = now
 		}
 		saved.Members = append(saved.Members, savedMember{m.Name, m.Addr, since, m.Foreign})
 	}
-	for _, s := range n.catalog.sets {
-		if s.left || n.catalog.superseded(s) {
+	for _, s := range sn.catalog.sets {
+		if s.left || sn.catalog.superseded(s) {
 			continue
 		}
-		out := savedSet{Origin: s.origin, Seq: s.seq, Heard: now.Add(-n.catalog.age(s, now))}
+		out := savedSet{Origin: s.origin, Seq: s.seq, Heard: now.Add(-sn.catalog.age(s, now))}
 		for _, o := range s.announcements { // the maps are shared, since they are immutable
 			out.Endpoints = append(out.Endpoints, savedEndpoint{o.service, o.addr, o.weight, o.health, o.tags, o.facts})
 		}
 		saved.Sets = append(saved.Sets, out)
 	}
-	for _, w := range n.replica.facts(now, secrets) {
+	for _, w := range sn.replica.facts(now, secrets) {
 		saved.Facts = append(saved.Facts, savedFact{w.kind, w.key, w.value, w.owner, w.stamp, now.Add(w.ttl), w.deleted, w.secret})
 	}
 	return saved
 }
 
-// writeState replaces the file atomically.
-func writeState(file string, saved savedState) error {
+// write replaces the file atomically.
+func (f *stateFile) write(saved savedState) error {
 	data, err := json.Marshal(saved)
 	if err != nil {
 		return err
 	}
-	return atomicfile.Write(file, data)
+	return atomicfile.Write(f.path, data)
 }

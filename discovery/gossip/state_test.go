@@ -145,7 +145,7 @@ func TestRestoredMembersAreUnconfirmedUntilSeenOrGivenUp(t *testing.T) {
 		n.catalog.memberGone("restarted~2", time.Now())
 		time.Sleep(time.Second)
 		expect(n, "restarted~1 replaced", "silent~1 unconfirmed")
-		expect(withState(t, n.stateToSave(time.Now(), true)), "silent~1 unconfirmed")
+		expect(withState(t, n.snapshots.take(time.Now(), true)), "silent~1 unconfirmed")
 
 		time.Sleep(confirmTimeout)
 		expect(n, "restarted~1 replaced")

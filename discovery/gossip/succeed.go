@@ -40,7 +40,7 @@ func (n *Node) Sockets() (streams *net.TCPListener, packets *net.UDPConn) {
 // Known returns the content of the state file and the shared secrets. It must only be given to the process that replaces this one.
 func (n *Node) Known() ([]byte, error) {
 	n.mu.Lock()
-	saved := n.stateToSave(time.Now(), true)
+	saved := n.snapshots.take(time.Now(), true)
 	n.mu.Unlock()
 	return json.Marshal(saved)
 }
