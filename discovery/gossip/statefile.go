@@ -1,0 +1,126 @@
+package gossip
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/mqedge/mqedge/internal/atomicfile"
+	"github.com/mqedge/mqedge/internal/problem"
+)
+
+// stateFile finds the state with which a node starts, and has the file written while the node runs. Its methods wait for the disk, so they
+// are called without Node.mu.
+type stateFile struct {
+	path      string // It is empty if there is no file.
+	inherited []byte // See [Predecessor].Known.
+	log       *slog.Logger
+	written   problem.Latest
+}
+
+// load returns the state to restore, if there is one that can be used.
+func (f *stateFile) load() (saved savedState, found bool) {
+	if f.path == "" && f.inherited == nil {
+		return saved, false
+	}
+	saved, err := f.read()
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		f.log.Warn("gossip state file cannot be used and is ignored", "file", f.path, "error", err)
+	}
+	return saved, err == nil
+}
+
+// read returns the state of the predecessor, or else the state file.
+func (f *stateFile) read() (savedState, error) {
+	if f.inherited != nil {
+		if saved, err := parseState(f.inherited); err == nil || f.path == "" {
+			return saved, err
+		}
+	}
+	return readState(f.path)
+}
+
+func readState(file string) (savedState, error) {
+	var saved savedState
+	info, err := os.Stat(file)
+	if err != nil {
+		return saved, err
+	}
+	if info.Size() > maxStateFile {
+		return saved, fmt.Errorf("the file has %d bytes, which is too large for a state file", info.Size())
+	}
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return saved, err
+	}
+	return parseState(data)
+}
+
+func parseState(data []byte) (savedState, error) {
+	var saved savedState
+	if err := json.Unmarshal(data, &saved); err != nil {
+		return saved, err
+	}
+	if saved.Format != format {
+		return saved, fmt.Errorf("the file has format %d, but this version reads format %d", saved.Format, format)
+	}
+	return saved, nil
+}
+
+// keep calls save regularly, and once more after ctx has ended. A failure that repeats itself is logged only once.
+func (f *stateFile) keep(ctx context.Context, save func() error) {
+	ticker := time.NewTicker(saveInterval)
+	defer ticker.Stop()
+	var failure string
+	for {
+		select {
+		case <-ctx.Done():
+		case <-ticker.C:
+		}
+		err := f.written.Set(save())
+		if err != nil && err.Error() != failure {
+			f.log.Warn("gossip state file cannot be written; endpoints will be unknown after a restart", "file", f.path, "error", err)
+		}
+		failure = ""
+		if err != nil {
+			failure = err.Error()
+		}
+		if ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+// save writes the state file if something has changed, or if the previous write has failed.
+func (n *Node) save() error {
+	now := time.Now()
+	n.mu.Lock()
+	if !n.schedule.unsaved {
+		n.mu.Unlock()
+		return nil
+	}
+	n.schedule.unsaved = false
+	saved := n.snapshots.take(now, false)
+	n.mu.Unlock()
+	err := n.stateFile.write(saved)
+	if err != nil {
+		n.mu.Lock()
+		n.schedule.unsaved = true
+		n.mu.Unlock()
+	}
+	return err
+}
+
+// write replaces the file atomically.
+func (f *stateFile) write(saved savedState) error {
+	data, err := json.Marshal(saved)
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(f.path, data)
+}
