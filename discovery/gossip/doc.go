@@ -34,6 +34,17 @@
 //
 // [Node.Send] passes a payload to one member, for data that is too large or too short-lived for a record, or that other members must not get.
 //
+// # Parts of a node
+//
+// The catalog holds the members and their sets. Node runs the goroutines, and passes calls and memberlist's callbacks to these parts:
+//
+//   - The publisher changes the node's own set. The spreader stores and relays those of others, and the fetcher requests missing ones.
+//   - The views turn the catalog into the endpoints of each service when the schedule says so, and notify the watchers.
+//   - The membership records who comes and goes, and the joiner contacts those who should be members.
+//   - The replica does for records what the spreader does for sets.
+//   - The outbox and the inbox queue messages, because memberlist's callbacks must not block.
+//   - The snapshots and the stateFile carry the catalog and the records over a restart.
+//
 // # Trust
 //
 // A member that has the key is trusted. But every message is limited in size and checked. Addresses that no endpoint can have, or that are

@@ -22,40 +22,43 @@ import (
 
 // Node is this process as a member of the cluster. Its methods may be called concurrently and, unless documented otherwise, before Run.
 type Node struct {
-	o         Options
-	name      string
-	started   time.Time
-	bind      netip.AddrPort
-	log       *slog.Logger
+	o       Options
+	name    string
+	started time.Time
+	bind    netip.AddrPort
+	log     *slog.Logger
+
+	ring       *memberlist.Keyring // nil: not encrypted
+	keysLoaded problem.Latest
+	restoring  sync.Once
+
+	// These parts are safe for concurrent use.
 	refusals  *refusals
 	contacts  *contacts
 	replica   *replica
-	ring      *memberlist.Keyring // nil: not encrypted
+	forgotten *forgottenMembers
 	inbox     *inbox
 	outbox    *outbox
-	forgotten *forgottenMembers
 	joiner    *joiner
 	stateFile *stateFile
-
-	keysLoaded problem.Latest
-
-	restoring sync.Once
 
 	listening sync.Mutex // held by Listen
 	transport *transport // set by Listen
 
-	mu         sync.Mutex // guards the fields below; never held while memberlist is called, because its callbacks take it
-	list       *memberlist.Memberlist
-	leaving    sync.WaitGroup // calls of Leave that use list
+	// mu guards the fields below. These parts share one lock, because a message or a turn of the loop changes several of them in one step.
+	// Only Node and its delegates take it. It is never held while memberlist is called, because memberlist's callbacks take it.
+	mu         sync.Mutex
 	catalog    *catalog
 	schedule   *schedule
+	membership *membership
 	publisher  *publisher
-	views      *views
 	spreader   *spreader
 	fetcher    *fetcher
-	membership *membership
+	views      *views
 	snapshots  *snapshots
-	maintained time.Time // when maintain last ran
+	list       *memberlist.Memberlist
+	leaving    sync.WaitGroup // calls of Leave that use list
+	maintained time.Time      // when maintain last ran
 	ended      bool
 }
 
@@ -159,7 +162,7 @@ func (n *Node) Listen(ctx context.Context) error {
 	if n.transport != nil {
 		return nil
 	}
-	s, bound, err := n.open()
+	s, bound, err := n.o.listen(n.bind)
 	if err != nil {
 		return bindError(n.bind, err)
 	}
@@ -178,18 +181,18 @@ func (n *Node) Listen(ctx context.Context) error {
 	return nil
 }
 
-// open returns the sockets and their address. An observer only dials.
-func (n *Node) open() (s sockets, bound netip.AddrPort, err error) {
-	if n.o.Observe {
-		return sockets{dial: dialTCP}, n.bind, nil
+// listen returns the sockets and their address. An observer only dials.
+func (o Options) listen(bind netip.AddrPort) (s sockets, bound netip.AddrPort, err error) {
+	if o.Observe {
+		return sockets{dial: dialTCP}, bind, nil
 	}
-	if s, err = n.o.open(n.bind); err != nil {
-		return s, n.bind, err
+	if s, err = o.open(bind); err != nil {
+		return s, bind, err
 	}
 	if local, err := netip.ParseAddrPort(s.streams.Addr().String()); err == nil {
-		return s, netip.AddrPortFrom(n.bind.Addr(), local.Port()), nil
+		return s, netip.AddrPortFrom(bind.Addr(), local.Port()), nil
 	}
-	return s, n.bind, nil
+	return s, bind, nil
 }
 
 // Close closes the sockets of a node that does not run.
