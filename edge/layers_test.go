@@ -29,15 +29,16 @@ var layers = [][]string{
 	{"internal"},
 }
 
-// onlyFor has the packages that only some others may import, whatever their layer.
+// onlyFor has the packages that only some others may import, whatever their layer. "cmd/" stands for all packages in that folder.
 var onlyFor = map[string][]string{
 	"edge":    {"cmd/mqedge", "cmd/mqedge/demo"}, // A component gets options, and never the whole edge.
-	"configs": {"cmd/mqedge", "cmd/mqedge/demo", "edge", "cmd/mqedge/doctor", "cmd/mqedge/extend", "cmd/mqedge/survey", "cmd/mqedge/importer/convert", "cmd/mqedge/importer/haproxy", "cmd/mqedge/importer/nginx", "cmd/mqedge/nodenames"},
+	"configs": {"cmd/", "edge"},
 }
 
 // forTests has the folders that only tests and their tools use. Their own imports are free, like those of test files.
 var forTests = []string{
-	"edge/admin/admintest", "certs/acme/pebble", "cmd/mqedge/importer/golden", "discovery/kubernetes/kubetest", "e2e", "edge/upgrade/upgradetest", "internal/test",
+	"certs/acme/pebble", "cmd/mqedge/importer/golden", "discovery/kubernetes/kubetest", "e2e", "edge/admin/admintest",
+	"edge/upgrade/upgradetest", "internal/test",
 }
 
 func TestEveryPackageImportsOnlyWhatItsLayerMay(t *testing.T) {
@@ -60,7 +61,8 @@ func TestEveryPackageImportsOnlyWhatItsLayerMay(t *testing.T) {
 
 func TestEachRuleOfTheLayersForbidsSomething(t *testing.T) {
 	for _, pair := range [][2]string{
-		{"proxy/web", "exhook/hook"}, {"bench/load", "proxy/mqtt"}, {"proxy", "bench/mqtt"}, {"edge/admin", "configs"}, {"cmd/mqedge/terminal", "edge"},
+		{"proxy/web", "exhook/hook"}, {"bench/load", "proxy/mqtt"}, {"proxy", "bench/mqtt"}, {"edge/admin", "configs"},
+		{"cmd/mqedge/terminal", "edge"}, {"edge", "cmd/mqedge/doctor"}, {"configs", "cmd/mqedge/importer/convert"},
 		{"proxy", "internal/test/must"}, {"unlisted", "proxy"}, {"proxy", "unlisted"},
 	} {
 		if forbidden(pair[0], pair[1]) == "" {
@@ -72,12 +74,14 @@ func TestEachRuleOfTheLayersForbidsSomething(t *testing.T) {
 // forbidden returns why a package must not import another one, or "".
 func forbidden(name, imported string) string {
 	importers, restricted := onlyFor[imported]
+	folder, _, _ := strings.Cut(name, "/")
+	isListed := slices.Contains(importers, name) || slices.Contains(importers, folder+"/")
 	switch {
 	case layerOf(name) < 0 || layerOf(imported) < 0:
 		return "one of their folders is not in the list of layers"
 	case layerOf(imported) < layerOf(name):
 		return "it is in a higher layer"
-	case restricted && !slices.Contains(importers, name):
+	case restricted && !isListed:
 		return "it is only for " + strings.Join(importers, ", ")
 	case isForTests(imported):
 		return "it is only for tests"
