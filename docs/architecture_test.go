@@ -11,22 +11,20 @@ import (
 	"testing"
 )
 
-// The table of packages must be complete, and the methods must exist.
+// The table of directories must be complete, and the packages and methods must exist.
 func TestTheArchitecturePageMatchesTheSource(t *testing.T) {
 	page := read(t, "internals/architecture.md")
 	packages, methods := source(t)
-	_, table, _ := strings.Cut(page, "\n## Packages")
-	table, _, _ = strings.Cut(table, "\n## The life of a connection")
+	_, table, _ := strings.Cut(page, "\n## Directories")
+	table, _, _ = strings.Cut(table, "\n## ")
 	for name := range packages {
-		if !strings.Contains(table, "`"+name+"`") {
-			t.Errorf("package %s has no row", name)
+		if directory, _, _ := strings.Cut(name, "/"); !strings.Contains(table, "`"+directory+"`") {
+			t.Errorf("the directory of package %s has no row", name)
 		}
 	}
-	for _, m := range regexp.MustCompile("(?m)^\\| (`[^|]*`) \\|").FindAllStringSubmatch(table, -1) {
-		for name := range strings.SplitSeq(m[1], ", ") {
-			if name = strings.Trim(name, "`"); !packages[name] {
-				t.Errorf("there is no package %s", name)
-			}
+	for _, m := range regexp.MustCompile("`(\\w+/[\\w/]+)`").FindAllStringSubmatch(table, -1) {
+		if !packages[m[1]] {
+			t.Errorf("there is no package %s", m[1])
 		}
 	}
 	named := regexp.MustCompile("`\\(\\*(\\w+)\\)\\.(\\w+)`").FindAllStringSubmatch(page, -1)
