@@ -12,10 +12,10 @@ import (
 // slot in each limit on concurrent connections (limiter.go), and wait for ConnectRate (pace.go). If a limit is full, a slow client
 // (slow.go) is closed to reclaim its slot (reclaim.go).
 
-// admit runs the steps of admission. If the peer is a load balancer that names the client in a request, the steps that need the client's
-// address are left to [setup.admitForwarded]. After an error, [setup.refuse] releases the slots that were acquired.
+// admit runs the steps of admission. If the peer is a load balancer that names the client in a request, it skips the steps that need the
+// client's address; see [setup.admitForwarded]. After an error, [setup.refuse] releases the slots that were acquired.
 func (s *setup) admit() error {
-	if s.resumed { // The connection was admitted for its earlier HTTP requests, and still has its other slots.
+	if s.resumed { // An HTTP connection is upgrading to MQTT over WebSocket. It was admitted before, and still has its other slots.
 		return s.admitHalfOpen()
 	}
 	if err := s.admitToListener(); err != nil {
@@ -38,7 +38,9 @@ func (s *setup) admit() error {
 	return s.waitForConnectRate()
 }
 
-// admitForwarded runs the steps that admit has skipped for a load balancer, now that the fields of its request name the client.
+// admitForwarded runs the steps that admit has skipped for a load balancer, now that its WebSocket upgrade names the MQTT client. HTTP and
+// gRPC do not use it, because each request may name another client. There, each request in progress counts towards MaxConnectionsPerIP
+// (decide.go), and ConnectRate does not apply.
 func (s *setup) admitForwarded(fields *forwarded.Fields) error {
 	if !s.forwards {
 		return nil
@@ -78,8 +80,8 @@ func (s *setup) admitClient(fields *forwarded.Fields) error {
 	if err := s.identify(fields); err != nil {
 		return err
 	}
-	limited := s.settings.MaxConnectionsPerIP != 0 && s.settings.Limits(s.client.from().Addr())
-	needsSlot := limited && s.countedIn&perIPLimit == 0 // A resumed connection may have one already.
+	limitApplies := s.settings.MaxConnectionsPerIP != 0 && s.settings.Limits(s.client.from().Addr())
+	needsSlot := limitApplies && s.countedIn&perIPLimit == 0 // A resumed connection may have one already.
 	if needsSlot && !s.acquireSlot(perIPLimit) {
 		return &refusal{reason: reason.MaxPerIP, status: 503, limit: true}
 	}
@@ -89,6 +91,7 @@ func (s *setup) admitClient(fields *forwarded.Fields) error {
 // admitHalfOpen applies MaxHalfOpen.
 func (s *setup) admitHalfOpen() error {
 	if !s.acquireSlot(halfOpenLimit) {
+		// The refusal does not set limit, so [setup.readBeforeRefusing] does not keep the connection half-open to tell the client why.
 		return &refusal{reason: reason.MaxHalfOpen, status: 503}
 	}
 	return nil
@@ -158,8 +161,9 @@ func (s *setup) waitForConnectRate() error {
 // conclude from such a close that the client has left.
 func (s *setup) mayHalfClose() bool { return s.client.protocol().opaque && s.settings.TLS == nil }
 
-// checkReserve keeps the budget's reserve for hooks. A connection may be accepted from that reserve before its protocol is known. If its
-// first message shows that it makes no gRPC calls, and the budget is still full, it is refused.
+// checkReserve protects the part of the budget that is reserved for EMQX's ExHook connections, on which all other clients depend. A
+// connection may be accepted from that reserve before its protocol is known, so this check runs after its first message. If that shows that
+// it makes no gRPC calls, and the budget is still full, it is refused.
 func (s *setup) checkReserve() error {
 	b := s.listener.relay.Budget()
 	if s.stream.tcp.Admission() != budget.OnlyIfHook || s.client.protocol().calls || !b.Full() {

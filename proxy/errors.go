@@ -15,7 +15,7 @@ type refusal struct {
 	reason string // of package reason, since it is a metric label
 	status int    // for the access log, as in nginx
 	err    error  // details for operators; may be nil
-	limit  bool   // a limit on connections was reached
+	limit  bool   // The client is over a limit, and should be told so; see [setup.readBeforeRefusing].
 
 	commonName string // of a client's certificate that was not accepted
 }

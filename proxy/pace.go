@@ -12,7 +12,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// paceStep is the minimum interval of checks for whose turn it is. A gate loses no tokens by it.
+// paceStep is the minimum time between two timed checks of the gate. The gate loses no tokens meanwhile, so the rate is unaffected.
 const paceStep = 5 * time.Millisecond
 
 var (
@@ -20,9 +20,9 @@ var (
 	errLeftQueue = errors.New("the client closed the connection while it waited")
 )
 
-// pacer makes connections wait for their turn at a gate. While any wait, a goroutine wakes them when it comes.
+// pacer makes connections wait for a rate limit, which its gate implements. While any wait, a goroutine wakes each one at its turn.
 type pacer struct {
-	serving *sync.WaitGroup // of the listener; it includes the goroutine
+	serving *sync.WaitGroup // The listener's wait group, to which the goroutine is added.
 
 	mu      sync.Mutex
 	gate    admit.Gate[*relay.Conn]
@@ -51,9 +51,9 @@ func (p *pacer) waiting() int {
 	return p.gate.Len()
 }
 
-// pass returns nil when stream, of a client at from, may go on. It may only be called in the setup of stream. It
-// returns errTooMany if the gate refuses the client, and net.ErrClosed if the stream is aborted. It gives up when the
-// client has closed the connection, unless halfClose says that a client may do so after its request.
+// pass blocks until the rate limit admits a connection. from is the client's address. Only the setup of stream may call it. It returns
+// errTooMany if the gate refuses the client, and net.ErrClosed if the stream is aborted. It returns errLeftQueue if the client closes the
+// connection, unless halfClose says that a client may close its side after its request.
 func (p *pacer) pass(stream *relay.Conn, from netip.Addr, halfClose bool) error {
 	p.mu.Lock()
 	if p.gate.Pass(time.Now()) {
@@ -109,8 +109,8 @@ func (p *pacer) notify() {
 	}
 }
 
-// run starts the goroutine if any connection waits and it does not run yet. The caller holds the lock, and counts in
-// serving.
+// run starts the goroutine if any connection waits and it does not run yet. The caller holds p.mu. It must itself be counted in p.serving,
+// so that the wait group cannot have reached zero.
 func (p *pacer) run() {
 	if p.running || p.gate.Len() == 0 {
 		return
@@ -146,7 +146,7 @@ func (p *pacer) admitWaiting() {
 	}
 }
 
-// notPassed returns the refusal for an error of pass.
+// notPassed returns the refusal for an error of [pacer.pass] or [connectionLimit.await]. why is the reason to give for errTooMany.
 func notPassed(err error, why string) *refusal {
 	switch {
 	case err == errTooMany:

@@ -23,7 +23,7 @@ const (
 //
 // A new connection that finds a limit full calls [reclaimer.reclaim]. For connections that already wait, a timer calls [reclaimer.sweep].
 type reclaimer struct {
-	maxAwaited atomic.Int64 // [Settings].SlowClients
+	maxAwaited atomic.Int64 // [Settings].SlowClients. Only beyondBudget uses it, so slots are reclaimed at a full limit even if it is 0.
 	connLimit  *connectionLimit
 	budget     *budget.Budget
 
