@@ -16,25 +16,27 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	d.providers.ended(p, &c.requirements)
 	d.long.unlist(c)
 
-	// An unprocessed call is safe to repeat. The relay cannot recognise two such cases: the operator has declared that abandoned hooks
-	// reach no handler, or the provider may lack the version in which it got the call.
+	// A call that no handler has processed is safe to repeat. The relay cannot recognise two such cases. In the first, a provider that is
+	// stopping has cancelled the call, as grpcio does before a handler sees it. gRPC does not guarantee that, so Hooks.RetryCancelled can
+	// be turned off. In the second, the provider may lack the protocol version in which it got the call.
 	if o.Abandoned && c.hook != hook.None && d.rules.Hooks.RetryCancelled {
 		o.Unprocessed = true
 	}
 	var check versionCheck
+	// checkVersion also needs to see successes, because they confirm the version.
 	if o.FromProvider && d.loader.checkVersion(rpc.Now(), p, &c.requirements, a.sentAs, o.Code) {
 		o.Unprocessed, check = true, versionCheck{provider: p, sentAs: a.sentAs}
 	}
 
 	res := d.classify(c, p, &o)
 	d.recordAttempt(a, &o, &res)
-	*a = attempt{} // A retry may reuse it.
+	*a = attempt{} // This frees its entry in c.attempts, which a retry may need.
 
 	switch {
 	case rpc.Answered() || o.Cancelled || o.ResponseStarted:
 	// It is too late for this attempt to change what the client gets.
 	case res.kind == resultOK:
-		c.won, c.winnerTook = true, o.Took
+		c.won, c.winnerTook = true, o.Took // If the call was hedged, classify needs these to judge the other attempt.
 	default:
 		again := d.prepareRetry(c, p, &o, &res)
 		d.retryOrFail(c, res.kind, again, check)
@@ -80,9 +82,9 @@ func (d *dispatcher) prepareRetry(c *call, p *provider, o *grpcrelay.Outcome, re
 func (d *dispatcher) retryOrFail(c *call, kind resultKind, again bool, check versionCheck) {
 	switch {
 	case kind == resultRejected && d.rules.onFailure[c.hook] == hook.Deny:
-		// EMQX publishes a message after any error status, so the fallback "deny" also replaces a rejection. The other fallbacks must not,
-		// because UNAUTHENTICATED would then admit a client.
-		d.fail(c, c.code, c.text)
+		// A rejection is an error status that blames the request. EMQX publishes a message after any error status, so the fallback "deny"
+		// replaces a rejection too, for any hook. The other fallbacks must not, because UNAUTHENTICATED could then admit a client.
+		d.fail(c, c.code, c.text) // This responds with the fallback.
 	case c.rpc.InFlight() > 0:
 		c.rpc.Hold() // The call was hedged, and its other attempt may still succeed.
 	case again && check.pending():

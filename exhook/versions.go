@@ -18,7 +18,7 @@ import (
 // it gets, and renegotiate.go for how a change of version is noticed.
 
 // versionState is what is known about the protocol versions of one provider. Each OnProviderLoaded negotiates again, so this state is
-// neither saved nor handed over.
+// neither saved nor handed over. The first two arrays are indexed by version, and the third by hook.
 type versionState struct {
 	substitute  [hook.V3 + 1]bool      // The provider takes the calls of this version only in the compatible one.
 	succeededAt [hook.V3 + 1]time.Time // When a call that was sent in this version last succeeded.
@@ -36,14 +36,16 @@ func (s *versionState) calledAs(v hook.Version) hook.Version {
 	return v
 }
 
-// alternative returns the version to try at a provider that lacks v, and false if there is none.
+// alternative returns the version to try at a provider that lacks v. It returns false if v has no compatible version, as with v1, or if
+// Hooks.CallAs has turned negotiation off.
 func (r *rules) alternative(v hook.Version) (hook.Version, bool) {
 	other := v.Compatible()
 	return other, r.callAs == 0 && other != v
 }
 
-// negotiate sends a node's OnProviderLoaded to a provider in the offered version. If the provider lacks the preferred version, negotiate
-// calls itself once more with the alternative. Only the final response is passed to loadAnswered.
+// negotiate sends a node's OnProviderLoaded to a provider in the offered version, and does not wait for the response. Callers offer the
+// preferred version, which is the node's own unless Hooks.CallAs replaces it. If the provider lacks that, negotiate calls itself once more
+// with the alternative. Only the final response is passed to loadAnswered, and releases an OnProviderUnloaded that waits for it.
 func (l *loader) negotiate(p *provider, n *node, offered hook.Version) error {
 	conn, preferred, callAs := p.conn, l.rules.loadedAs(n.version), l.rules.callAs
 	return l.callIn(p, hook.Method{Version: offered, Hook: hook.ProviderLoaded}, n.request, func(r grpcrelay.Response) {
