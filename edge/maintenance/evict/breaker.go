@@ -82,8 +82,9 @@ func (b *breaker) recordSuccessLocked(o outcome, now time.Time) {
 	b.history.addSuccess(o) // This comes last, because it may close the breaker.
 }
 
-// recordInconclusive notes an attempt that does not belong in the history, and only affects the time of the next trial. If it has failed,
-// a client has repeated a known failure, which spares another client a trial. Otherwise it has shown nothing about the fault.
+// recordInconclusive notes an attempt that does not belong in the history, and only affects the time of the next trial. failed is set if a
+// refused client was refused again. That shows as much as a failed trial, so it postpones the next one. Otherwise the attempt has shown
+// nothing about the fault, as when it is unknown whether a client has found its session.
 func (b *breaker) recordInconclusive(failed bool, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -101,8 +102,8 @@ func (b *breaker) recordOtherLogin(began time.Time) {
 	b.history.dropFailures(func(f outcome) bool { return f.reason == served.Refused && !f.began.After(began) })
 }
 
-// creditLoginLocked adds a successful login to the refusal budget. While the breaker is open, what earlier logins have added is discarded,
-// because they say nothing about the refusals during an outage.
+// creditLoginLocked adds a successful login to the refusal budget. If the breaker is open, what earlier logins have added is discarded
+// first. Otherwise a single login during an outage would let all of that be spent on blaming the clients that the outage has refused.
 func (b *breaker) creditLoginLocked(began time.Time) {
 	if b.whyOpenLocked(began) != "" {
 		b.refusals.discard()
@@ -111,7 +112,8 @@ func (b *breaker) creditLoginLocked(began time.Time) {
 }
 
 // recordRenewal notes a renewal: a client whose live move was rejected has reconnected and was accepted. A live move repeats the client's
-// old CONNECT, so the nodes only want fresh credentials, as when tokens have expired. A pause would save nobody, so the breaker closes.
+// old CONNECT, so this suggests that only its credentials were out of date, as when tokens have expired. A pause would not help such
+// clients, so the breaker closes.
 func (b *breaker) recordRenewal(began time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -125,14 +127,15 @@ func (b *breaker) recordRenewal(began time.Time) {
 func (b *breaker) mayNeedRenewal(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	isRecovering := now.Sub(b.lastRecovery) < firstRetry
-	stillRejects := isRejection(b.whyOpenLocked(now)) && !isRecovering
+	recoveredLately := now.Sub(b.lastRecovery) < firstRetry
+	stillRejects := isRejection(b.whyOpenLocked(now)) && !recoveredLately
 	renewedLately := now.Sub(b.lastRenewal) < trialInterval
 	return stillRejects && (renewedLately || now.Sub(b.failingSince) >= reconnectTrialAfter)
 }
 
-// blameClient reports whether a failed live move is the client's own problem, because another client has succeeded since. Blaming a
-// refusal spends part of the [refusalBudget]. Any other failure must have begun after the latest recovery, or else the fault explains it.
+// blameClient reports whether a failed live move is the client's own problem, because another client has succeeded since. A blamed client's
+// further failures do not count towards the fault, and it has to reconnect if they persist. Blaming a refusal spends part of the
+// [refusalBudget]. Any other failure must have begun after the latest recovery, or else the fault explains it.
 func (b *breaker) blameClient(f outcome) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

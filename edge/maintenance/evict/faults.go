@@ -34,8 +34,8 @@ type breakerPolicy struct {
 }
 
 // policy returns the settings for a fault, which follow from what a failure costs. A refused login leaves a device offline and a missing
-// session loses its messages, so those breakers open at once and allow few trials. After a failed live move the client is still connected,
-// so that breaker can wait out a short outage and allow a trial every second.
+// session loses its messages, so those breakers open as soon as the threshold is reached, and allow few trials. After a failed live move
+// the client is still connected, so that breaker can afford to open later and to allow a trial every second.
 func (f fault) policy() breakerPolicy {
 	return [...]breakerPolicy{
 		refusesLogins: {threshold: minFailures, backoff: trialInterval, maxBackoff: 8 * time.Minute, afterSuccess: time.Second},

@@ -38,9 +38,9 @@ func (h *history) addSuccess(o outcome) {
 	h.dropFailures(func(f outcome) bool { return f.endpoint == o.endpoint })
 }
 
-// addFailure extends the run of consecutive failures, unless an attempt that began no earlier has already succeeded. Failures often take
-// longer than successes, so a few dead clients would otherwise seem to fail in a row. A failure at a named endpoint always counts, because
-// the success may have been at another one.
+// addFailure extends the run of consecutive failures, unless an attempt that began no earlier has already succeeded. Attempts run
+// concurrently, so failures that merely finish after that success would otherwise seem to come in a row. A failure at a named endpoint
+// always counts, because the success may have been at another one.
 func (h *history) addFailure(o outcome) {
 	h.recent = appendOutcome(h.recent, o)
 	if o.endpoint != "" || o.began.After(h.lastSuccess) {

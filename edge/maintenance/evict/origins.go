@@ -10,7 +10,7 @@ import (
 )
 
 // origin is what live moves have shown about a node that clients leave. A live move needs the cooperation of that node: it must respond,
-// and it must let the new node take the session over.
+// and it must let the new node take the session over. EMQX 6 instead ends a transient session, which is one with expiry 0.
 type origin struct {
 	timeouts  takeoverTimeouts
 	transient transientSupport
@@ -24,8 +24,9 @@ type origins struct {
 	unreported []string           // The nodes that [Reconciler.NewEndingNodes] has yet to return.
 }
 
-// update replaces the endpoints, and forgets the nodes that no longer have any. A node that has lately ended a transient session is kept,
-// so that no further client has to show that if the node is listed again.
+// update replaces the endpoints, and forgets the nodes that no longer have any. A node that has ended a transient session is kept until
+// endingMemory has passed, so the finding still applies if the node is listed again. Any change in the health of an endpoint counts as a
+// possible restart of its node.
 func (o *origins) update(endpoints []intent.EndpointState, now time.Time) {
 	before := o.endpoints
 	o.endpoints = make(map[intent.Place]intent.EndpointState, len(endpoints))
@@ -54,8 +55,9 @@ func (o *origins) of(p intent.Place) *origin {
 	return o.nodes[name]
 }
 
-// obstacle returns why no client of an endpoint can move live, or "". Its clients then reconnect, because a pause would only keep them on
-// a hung node. The endpoint's health check does not matter, because a node that is full fails the check and still serves its clients.
+// obstacle returns why no client of an endpoint can move live, or "". The only such reason is a hung node. Its clients reconnect, because a
+// pause would only keep them there. The endpoint's health check does not matter, because a node that is full fails the check and still
+// serves its clients.
 func (o *origins) obstacle(p intent.Place, now time.Time) string {
 	if o.of(p).timeouts.isHung(now) {
 		return served.OldNodeSilent
