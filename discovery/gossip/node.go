@@ -21,6 +21,7 @@ import (
 )
 
 // Node is this process as a member of the cluster. Its methods may be called concurrently and, unless documented otherwise, before Run.
+// The package documentation describes its parts.
 type Node struct {
 	o       Options
 	name    string
@@ -28,7 +29,7 @@ type Node struct {
 	bind    netip.AddrPort
 	log     *slog.Logger
 
-	ring       *memberlist.Keyring // nil: not encrypted
+	ring       *memberlist.Keyring // It is nil if messages are not encrypted.
 	keysLoaded problem.Latest
 	restoring  sync.Once
 
@@ -42,8 +43,8 @@ type Node struct {
 	joiner    *joiner
 	stateFile *stateFile
 
-	listening sync.Mutex // held by Listen
-	transport *transport // set by Listen
+	listening sync.Mutex // It guards transport, and serialises the changes that Reload makes to ring. Take it before mu.
+	transport *transport // Listen sets it once, so Run reads it without the lock.
 
 	// mu guards the fields below. These parts share one lock, because a message or a turn of the loop changes several of them in one step.
 	// Only Node and its delegates take it. It is never held while memberlist is called, because memberlist's callbacks take it.
@@ -57,9 +58,9 @@ type Node struct {
 	views      *views
 	snapshots  *snapshots
 	list       *memberlist.Memberlist
-	leaving    sync.WaitGroup // calls of Leave that use list
-	maintained time.Time      // when maintain last ran
-	ended      bool
+	leaving    sync.WaitGroup // The calls of Leave that still use list. Run waits for them before it shuts list down.
+	maintained time.Time      // When maintain last ran.
+	ended      bool           // The loop of Run has ended.
 }
 
 // ErrNotRunning means that Run has not begun or has ended.
@@ -133,7 +134,7 @@ func New(o Options) (*Node, error) {
 	return n, nil
 }
 
-// uniqueName adds the time of start to the name of the host.
+// uniqueName appends the start time to the name of the host, so that a restarted process is a new member with its own sequence numbers.
 func uniqueName(host string, now time.Time) (string, error) {
 	if host == "" {
 		var err error
@@ -181,7 +182,7 @@ func (n *Node) Listen(ctx context.Context) error {
 	return nil
 }
 
-// listen returns the sockets and their address. An observer only dials.
+// listen returns the sockets and their address. With [Options].Observe it opens none, because another process has the port.
 func (o Options) listen(bind netip.AddrPort) (s sockets, bound netip.AddrPort, err error) {
 	if o.Observe {
 		return sockets{dial: dialTCP}, bind, nil
@@ -211,8 +212,8 @@ func (n *Node) Addr() netip.AddrPort {
 	return n.catalog.ownAddr
 }
 
-// Announce replaces what this node announces. It takes effect at once, or when Run begins; rapid calls are batched. The error names the
-// first invalid announcement, and then nothing has changed.
+// Announce replaces what this node announces. Run publishes the change, and combines calls that follow each other quickly. The error names
+// the first invalid announcement, and then nothing has changed.
 func (n *Node) Announce(announcements []Announcement) error {
 	if len(announcements) > maxAnnouncements {
 		return fmt.Errorf("gossip.announce: %d endpoints exceed the maximum of %d per host", len(announcements), maxAnnouncements)
@@ -233,11 +234,13 @@ func (n *Node) Accepts(a Announcement) error {
 	if err := a.check(); err != nil {
 		return err
 	}
-	o, err := a.resolve(netip.IPv6LinkLocalAllNodes())
+	// An empty host stands for this node's own address, which is unknown before Listen. A multicast address is its placeholder here, and so
+	// is exempt from the check below.
+	resolved, err := a.resolve(netip.IPv6LinkLocalAllNodes())
 	if err != nil {
 		return err
 	}
-	if !o.addr.Addr().IsMulticast() && allowList(n.o.Allow).endpoint(o.addr, true) != "" {
+	if !resolved.addr.Addr().IsMulticast() && allowList(n.o.Allow).endpoint(resolved.addr, true) != "" {
 		return fmt.Errorf("address %q: other members would refuse it (gossip.allow: %s)", a.Addr, allowList(n.o.Allow))
 	}
 	return nil
@@ -253,7 +256,7 @@ func (n *Node) Reload() error {
 	if err != nil {
 		return n.keysLoaded.Set(err)
 	}
-	n.listening.Lock() // one at a time
+	n.listening.Lock() // Concurrent reloads must not mix their keys.
 	defer n.listening.Unlock()
 	return n.keysLoaded.Set(useKeys(n.ring, keys))
 }

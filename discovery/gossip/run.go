@@ -14,7 +14,7 @@ import (
 const (
 	maintainInterval = time.Second     // between calls of maintain
 	saveInterval     = 5 * time.Second // how often the state file may be written
-	senders          = 4
+	senders          = 4               // The number of goroutines that send queued messages.
 	leaveTimeout     = 5 * time.Second
 )
 
@@ -128,7 +128,8 @@ func (n *Node) turn(now time.Time) time.Duration {
 	return max(next.Sub(now), time.Millisecond)
 }
 
-// maintain removes what has expired. n.mu is held.
+// maintain does the periodic work. It removes what has expired, reports obsolete sets and refusals, and deletes a record that declares this
+// node forgotten, because it is evidently alive. n.mu is held.
 func (n *Node) maintain(now time.Time) {
 	n.maintained = now
 	n.forgotten.watchAgain(n.name, n.catalog.ownAddr, now)
@@ -141,7 +142,7 @@ func (n *Node) maintain(now time.Time) {
 	n.views.expire(now)
 }
 
-// Leave announces the end of this node, so that others stop to use its endpoints at once. It returns when enough members have been notified,
+// Leave announces the end of this node, so that others stop using its endpoints at once. It returns when enough members have been notified,
 // or there are none; then Run may be ended. The error is ErrNotRunning, or that not all members may have been notified before ctx ended or 5
 // s had passed.
 func (n *Node) Leave(ctx context.Context) error {
