@@ -20,7 +20,7 @@ type Inventory struct {
 	sources  []SourceConfig
 	reports  map[string]Report // The latest report of each source, by name.
 	answered map[string]bool   // The sources that have reported to this process since they came into use.
-	changed  time.Time
+	changed  time.Time         // See [Inventory.Changed].
 }
 
 // State is what an [Inventory] passes on in an upgrade.
@@ -42,8 +42,8 @@ func NewInventory(pool *balancer.Pool, previous State) *Inventory {
 	return v
 }
 
-// Configure sets the endpoints of the file, and all kinds of sources, whether in use or not. If several have an address, the settings of
-// the file count, or else those of the first source.
+// Configure sets the endpoints of the configuration file, and the sources. sources must list every kind, even unused ones, so that their
+// old reports can be dropped. If an address occurs more than once, the file takes precedence, and then the sources in their order.
 func (v *Inventory) Configure(static []balancer.Endpoint, sources []SourceConfig) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -64,20 +64,21 @@ func (v *Inventory) Apply(name string, next Report) {
 	defer v.mu.Unlock()
 	before := v.reports[name]
 	isRegistry := slices.ContainsFunc(v.sources, func(s SourceConfig) bool { return s.Name == name && s.Registry })
-	isChange := len(before.Ready) > 0 && !slices.Equal(before.Ready, next.Ready) // The first endpoints are no rollout.
+	isChange := len(before.Ready) > 0 && !slices.Equal(before.Ready, next.Ready) // Finding the first endpoints is not a change.
 	if isRegistry && isChange {
 		v.changed = time.Now()
 	}
 	v.reports[name], v.answered[name] = next, true
-	// A registry's report may also end the use of another registry's. Gossip often reports only new statuses, which the pool does not need.
+	// Even an unchanged report of a registry may let forgetUnused drop the report of the registry that it replaces. Gossip often reports
+	// only new statuses, which the pool does not need.
 	if isRegistry || !next.HasSameEndpoints(before) {
 		v.forgetUnused()
 		v.pool.Update(v.ready())
 	}
 }
 
-// Known returns every endpoint that exists: those of the pool, followed by the unready ones. An endpoint that has left the pool for good
-// does not exist, even if it still has connections.
+// Known returns every endpoint that exists: those of the pool, followed by the unready ones that are not terminating. An endpoint that has
+// left the pool for good does not exist, even if it still has connections.
 func (v *Inventory) Known() []balancer.Endpoint {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -115,8 +116,8 @@ func (v *Inventory) MemberStatus(address string) Status {
 	return Status{}
 }
 
-// Changed returns when the ready endpoints of a registry last changed, or zero if they never have. Only registries report rollouts, in
-// which one change is soon followed by the next.
+// Changed returns when the ready endpoints of a registry last changed, or zero if they never have. Automatic rebalancing waits for some
+// time after that, because in a rollout one change is soon followed by the next. Only registries report rollouts.
 func (v *Inventory) Changed() time.Time {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -180,7 +181,7 @@ func (v *Inventory) outsidePool() []balancer.EndpointStatus {
 	return absent
 }
 
-// status needs v.mu.
+// status is [Inventory.Status] for callers that hold v.mu.
 func (v *Inventory) status(address string) Status {
 	for _, source := range v.sources {
 		if status, known := v.reports[source.Name].Statuses[address]; known {
@@ -197,7 +198,7 @@ func (v *Inventory) explainAbsence(e balancer.EndpointStatus) Status {
 	}
 	status := Status{Absence: "removed"}
 	// An endpoint that was unready before a reload or an upgrade has no status until gossip learns of it again, but it still exists.
-	if isUnready := e.Source != ""; isUnready {
+	if isUnready := e.Source != ""; isUnready { // outsidePool sets Source only for unready endpoints.
 		status.Presence = Announced
 	}
 	return status

@@ -6,11 +6,11 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 )
 
-// Merge is what sets of endpoints are together, in their order; of an address that is in several, the first one's endpoint
-// counts. If it has no name or no node, that of the next one is used. It is terminating if any set says so.
+// Merge concatenates sets of endpoints, and keeps only the first endpoint with each address. If its Name, Node or EMQXName is empty, a
+// later duplicate supplies it. It is terminating if any duplicate is.
 func Merge(sets ...[]balancer.Endpoint) []balancer.Endpoint {
 	var all []balancer.Endpoint
-	at := make(map[string]int) // in all, by address
+	at := make(map[string]int) // The index in all of each address.
 	for _, endpoints := range sets {
 		for _, e := range endpoints {
 			if i, seen := at[e.Addr]; seen {

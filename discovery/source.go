@@ -9,10 +9,11 @@ import (
 
 // Source finds the endpoints of an upstream.
 type Source interface {
-	// Run calls report with all endpoints whenever they change, until ctx ends. Calls must not overlap.
+	// Run calls report with all endpoints whenever they change, until ctx ends. Calls of report must not overlap.
 	//
 	// previous is the last report of this kind of source before a reload or an upgrade, if there was one. It stays in use until the first
-	// call, so a source that cannot reach its server should not report at all.
+	// call, so a source that cannot reach its server should not report at all. The query may have changed since, so a source
+	// must check [Report.IsFor] before it treats those endpoints as its own results.
 	Run(ctx context.Context, previous Report, report func(Report))
 }
 
@@ -40,7 +41,8 @@ type Report struct {
 	Statuses map[string]Status `json:"statuses,omitempty"`
 }
 
-// IsFor reports whether the endpoints may be the result of a query. Older versions do not hand over what they have looked up.
+// IsFor reports whether the endpoints may be the result of a query. A report without a query matches any, because older versions of mqedge
+// do not include it in the handover state.
 func (r Report) IsFor(query string) bool { return r.Query == "" || r.Query == query }
 
 // HasSameEndpoints reports whether two reports have the same ready and unready endpoints.
@@ -61,9 +63,9 @@ type Status struct {
 // Presence says whether the clients that an endpoint already has should stay.
 type Presence uint8
 
-// Gossip remembers a withdrawal only for a minute, and Kubernetes until the pod is gone, so a withdrawn endpoint becomes unknown.
+// Withdrawn does not last. It becomes Unknown after a minute with gossip, and when the pod is gone with Kubernetes.
 const (
-	Unknown   Presence = iota // No source says anything. The DNS never does.
+	Unknown   Presence = iota // No source reports a presence for the endpoint. The DNS never reports one.
 	Announced                 // The endpoint exists, even if it is unready.
 	Withdrawn                 // The endpoint is being removed, like a terminating pod, so its clients should leave.
 )
