@@ -163,11 +163,5 @@ func (f *fleet) close() {
 }
 
 func connected(states []state) int {
-	n := 0
-	for _, s := range states {
-		if s.connected {
-			n++
-		}
-	}
-	return n
+	return count(states, func(s state) bool { return s.connected })
 }

@@ -59,22 +59,12 @@ func (d *demo) find(ctx context.Context) {
 }
 
 func fromGossip(endpoints []admin.Endpoint) int {
-	n := 0
-	for _, e := range endpoints {
-		if e.Source == "gossip" {
-			n++
-		}
-	}
-	return n
+	return count(endpoints, func(e admin.Endpoint) bool { return e.Source == "gossip" })
 }
 
 // add starts another broker and announces it.
 func (d *demo) add(ctx context.Context) {
-	var err error
-	until(ctx, timeout, func() bool { // as in revive
-		err = d.cluster.revive(addedBroker)
-		return err == nil
-	})
+	err := retryStart(ctx, func() error { return d.cluster.revive(addedBroker) })
 	if ctx.Err() != nil {
 		return
 	}

@@ -55,12 +55,7 @@ func (d *demo) drainLive(ctx context.Context) (kept int, err error) {
 	if err := d.empty(ctx, nodes[0].Addr()); err != nil {
 		return 0, err
 	}
-	for id, c := range devices {
-		if c.echo(id) == nil {
-			kept++
-		}
-	}
-	return kept, nil
+	return countEchoes(devices), nil
 }
 
 // empty drains a node until it has no connections, and enables it again.

@@ -15,11 +15,7 @@ const (
 // migrate moves a share of the devices to a new cluster, for which the broker of the scenes before stands. In a demo without an end they come back, for the next
 // round.
 func (d *demo) migrate(ctx context.Context) {
-	var err error
-	until(ctx, timeout, func() bool { // as in revive
-		err = d.cluster.revive(addedBroker)
-		return err == nil
-	})
+	err := retryStart(ctx, func() error { return d.cluster.revive(addedBroker) })
 	if err == nil {
 		err = d.front.reloadWith(ctx, d.cluster.addr(addedBroker))
 	}

@@ -65,11 +65,7 @@ func (d *demo) killProvider(ctx context.Context) {
 
 func (d *demo) reviveProvider(ctx context.Context) {
 	v, its := d.outage.victim, d.outage.its
-	var err error
-	until(ctx, timeout, func() bool { // as in revive
-		err = d.providers.revive(v)
-		return err == nil
-	})
+	err := retryStart(ctx, func() error { return d.providers.revive(v) })
 	if ctx.Err() != nil {
 		return
 	}
@@ -91,12 +87,10 @@ func (d *demo) reviveProvider(ctx context.Context) {
 		return
 	}
 	last := time.Since(began)
-	strangers := 0
-	for _, id := range d.outage.others {
-		if _, ok := received.Clients[id]; ok {
-			strangers++
-		}
-	}
+	strangers := count(d.outage.others, func(id string) bool {
+		_, ok := received.Clients[id]
+		return ok
+	})
 	nodes := loadedBy(received)
 	first := nodes == initialBrokers && received.Early == 0
 	d.promises.rejoined.record(first && back == len(its),

@@ -89,11 +89,5 @@ func clientsOf(its, others hooks.Received) []string {
 
 // after counts the clients of which a hook server received a call after a time.
 func after(h hooks.Received, clients []string, since time.Time) int {
-	n := 0
-	for _, id := range clients {
-		if h.Clients[id].After(since) {
-			n++
-		}
-	}
-	return n
+	return count(clients, func(id string) bool { return h.Clients[id].After(since) })
 }

@@ -134,16 +134,9 @@ func program() string {
 	if err != nil {
 		return "mqedge"
 	}
-	if name := filepath.Base(path); found(name) == path {
+	name := filepath.Base(path)
+	if found, err := exec.LookPath(name); err == nil && found == path {
 		return name
-	}
-	return path
-}
-
-func found(name string) string {
-	path, err := exec.LookPath(name)
-	if err != nil {
-		return ""
 	}
 	return path
 }
@@ -219,6 +212,16 @@ func until(ctx context.Context, limit time.Duration, yes func() bool) bool {
 	return true
 }
 
+// retryStart tries to start a server until that succeeds or the timeout is over, and returns the last result. If loopback has only one
+// address, the server's port may be in use for a moment.
+func retryStart(ctx context.Context, start func() error) (err error) {
+	until(ctx, timeout, func() bool {
+		err = start()
+		return err == nil
+	})
+	return err
+}
+
 // pause returns false if ctx ended before the time was over.
 func pause(ctx context.Context, d time.Duration) bool {
 	select {
@@ -227,4 +230,14 @@ func pause(ctx context.Context, d time.Duration) bool {
 	case <-time.After(d):
 		return ctx.Err() == nil
 	}
+}
+
+// count returns the number of items that match.
+func count[T any](items []T, matches func(T) bool) (n int) {
+	for _, item := range items {
+		if matches(item) {
+			n++
+		}
+	}
+	return n
 }

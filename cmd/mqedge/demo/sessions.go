@@ -79,3 +79,13 @@ func connectDevices(ctx context.Context, address *net.TCPAddr, roots *x509.CertP
 	}
 	return devices, disconnect, nil
 }
+
+// countEchoes lets each device publish a message to itself, and returns how many of them receive it.
+func countEchoes(devices map[string]*client) (n int) {
+	for id, c := range devices {
+		if c.echo(id) == nil {
+			n++
+		}
+	}
+	return n
+}

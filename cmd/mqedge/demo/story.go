@@ -79,13 +79,9 @@ func (d *demo) connect(ctx context.Context) {
 		return
 	}
 	states := d.fleet.snapshot()
-	n, secure := connected(states), 0
+	n := connected(states)
 	clients := d.cluster.clients()
-	for _, s := range states {
-		if s.connected && s.tls >= tls.VersionTLS12 && clients[s.id].TLVs.SSL {
-			secure++
-		}
-	}
+	secure := count(states, func(s state) bool { return s.connected && s.tls >= tls.VersionTLS12 && clients[s.id].TLVs.SSL })
 	d.promises.tls.record(all && secure == fleetSize, "%d of %d, the last %s after the start: %s", secure, fleetSize, brief(took), kinds(states))
 	d.screen.logf("%d of %d devices are connected through TLS, %s.", n, fleetSize, d.spread(nil))
 	d.compareAddresses(ctx)
@@ -100,13 +96,11 @@ func (d *demo) connect(ctx context.Context) {
 func (d *demo) compareAddresses(ctx context.Context) {
 	equal := 0
 	same := until(ctx, timeout, func() bool {
-		equal = 0
 		clients := d.cluster.clients()
-		for _, s := range d.fleet.snapshot() {
-			if c := clients[s.id]; s.connected && c.ProxyVersion == 2 && c.ProxySource == s.addr {
-				equal++
-			}
-		}
+		equal = count(d.fleet.snapshot(), func(s state) bool {
+			c := clients[s.id]
+			return s.connected && c.ProxyVersion == 2 && c.ProxySource == s.addr
+		})
 		return equal == fleetSize
 	})
 	if ctx.Err() == nil {
@@ -146,12 +140,7 @@ func (d *demo) reload(ctx context.Context) {
 func (d *demo) kill(ctx context.Context) {
 	v := d.victim()
 	before, its := d.fleet.snapshot(), d.cluster.clientsOf(v)
-	victims := 0
-	for _, s := range before {
-		if its[s.id] {
-			victims++
-		}
-	}
+	victims := count(before, func(s state) bool { return its[s.id] })
 	d.screen.logf("Broker %d (%s) is killed, with %d devices on it.", v+1, d.cluster.addr(v), victims)
 	met := -d.attempts(ctx, v)
 	killed := time.Now()
@@ -193,11 +182,7 @@ func (d *demo) kill(ctx context.Context) {
 
 func (d *demo) revive(ctx context.Context) {
 	v := d.victim()
-	var err error
-	until(ctx, timeout, func() bool { // if loopback has only one address, the port may be in use for a moment
-		err = d.cluster.revive(v)
-		return err == nil
-	})
+	err := retryStart(ctx, func() error { return d.cluster.revive(v) })
 	if ctx.Err() != nil {
 		return
 	}

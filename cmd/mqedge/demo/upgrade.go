@@ -85,12 +85,7 @@ func (d *demo) upgradeChild(ctx context.Context) (kept int, err error) {
 	if !until(ctx, timeout, c.hasEnded) {
 		return 0, errors.New("the old process still runs")
 	}
-	for id, device := range devices {
-		if device.echo(id) == nil {
-			kept++
-		}
-	}
-	return kept, nil
+	return countEchoes(devices), nil
 }
 
 func writeChildFiles(dir, node string, pair certs.KeyPair) error {
