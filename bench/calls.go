@@ -89,14 +89,8 @@ func idleCallers(ctx context.Context, b *bed, s settings) (report.Measurement, e
 		return m, err
 	}
 	m.Value = float64(after-before) / 1024 / float64(m.Connections)
-	alive, err := b.ask(load.Request{Again: true})
-	if err != nil {
-		return m, err
-	}
-	if alive.Outcome.OK < m.Connections {
-		m.Remark("%d of %d idle connections were dead afterwards: %v", m.Connections-alive.Outcome.OK, m.Connections, alive.Outcome.Failed)
-	}
-	return m, nil
+	err = b.checkAlive(&m, load.Request{Again: true})
+	return m, err
 }
 
 // checkProviders adds problems that the hook servers found to m.

@@ -28,9 +28,9 @@ func (b *bed) connectIdle(ctx context.Context, s settings, silence time.Duration
 	return m, pause(ctx, silence)
 }
 
-// checkAlive adds connections that do not answer a PINGREQ to m.
-func (b *bed) checkAlive(m *report.Measurement) error {
-	alive, err := b.ask(load.Request{Ping: true})
+// checkAlive adds connections that do not answer the probe, a PINGREQ or another call, to m.
+func (b *bed) checkAlive(m *report.Measurement, probe load.Request) error {
+	alive, err := b.ask(probe)
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func idle(ctx context.Context, b *bed, s settings) (report.Measurement, error) {
 		return m, err
 	}
 	m.Value = float64(after-before) / 1024 / float64(m.Connections)
-	err = b.checkAlive(&m)
+	err = b.checkAlive(&m, load.Request{Ping: true})
 	return m, err
 }
 
@@ -70,7 +70,7 @@ func idleCPU(ctx context.Context, b *bed, s settings) (report.Measurement, error
 		return m, err
 	}
 	m.Value = cost.proxyMillisPerSecond()
-	err = b.checkAlive(&m)
+	err = b.checkAlive(&m, load.Request{Ping: true})
 	return m, err
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"sync/atomic"
 
 	"github.com/mqedge/mqedge/bench/hook"
 )
@@ -112,18 +111,7 @@ func (cs *Callers) settle() {
 
 // Again makes another call over each connection. It cannot be called after Run, because both read from the connections.
 func (cs *Callers) Again() Outcome {
-	var (
-		failed failures
-		ok     atomic.Int64
-	)
-	each(len(cs.conns), dialers, func(_, i int) {
-		if err := cs.conns[i].once(cs.conns[i].own[0]); err != nil {
-			failed.add(err)
-			return
-		}
-		ok.Add(1)
-	})
-	return Outcome{OK: int(ok.Load()), Failed: failed.byError()}
+	return tryEach(len(cs.conns), dialers, func(i int) error { return cs.conns[i].once(cs.conns[i].own[0]) })
 }
 
 // Close closes all connections and waits for their goroutines.

@@ -77,21 +77,13 @@ func ConnectFleet(ctx context.Context, opts FleetOptions) (*Fleet, Outcome, erro
 		return nil, Outcome{}, errors.New("load: a fleet needs TLS, devices and a period")
 	}
 	f := &Fleet{options: opts, devices: make([]*fleetDevice, opts.Conns)}
-	var (
-		failed failures
-		ok     atomic.Int64
-	)
-	each(opts.Conns, dialers, func(_, i int) {
+	outcome := tryEach(opts.Conns, dialers, func(i int) error {
 		d := &fleetDevice{id: fmt.Sprintf("fleet-%05d", i), config: config.Clone()}
 		f.devices[i] = d
-		if err := d.connect(ctx, opts.Options, false); err != nil {
-			failed.add(err)
-			return
-		}
-		ok.Add(1)
+		return d.connect(ctx, opts.Options, false)
 	})
 	f.planPeriod()
-	return f, Outcome{OK: int(ok.Load()), Failed: failed.byError()}, nil
+	return f, outcome, nil
 }
 
 // Run continues the schedule for d, and returns when everything that it has begun has ended.

@@ -72,24 +72,23 @@ func Connect(ctx context.Context, opts Options) (*Clients, Outcome, error) {
 		return nil, Outcome{}, err
 	}
 	var (
-		all    Clients
-		failed failures
-		mu     sync.Mutex
+		all Clients
+		mu  sync.Mutex
 	)
-	each(opts.Conns, dialers, func(_, i int) {
+	outcome := tryEach(opts.Conns, dialers, func(i int) error {
 		c, err := opts.open(ctx, config)
 		if err == nil && !opts.HTTP {
 			err = c.greet(fmt.Sprintf("bench-%05d", i), opts)
 		}
 		if err != nil {
-			failed.add(err)
-			return
+			return err
 		}
 		mu.Lock()
 		all.conns = append(all.conns, c)
 		mu.Unlock()
+		return nil
 	})
-	return &all, Outcome{OK: len(all.conns), Failed: failed.byError()}, nil
+	return &all, outcome, nil
 }
 
 // Ping exchanges PINGREQ and PINGRESP on each connection. It cannot be called after Run, because both read from the connections.
@@ -97,12 +96,17 @@ func (cs *Clients) Ping() Outcome { return cs.forAll(dialers, (*client).ping) }
 
 // forAll calls do for each client, with this many workers.
 func (cs *Clients) forAll(workers int, do func(*client) error) Outcome {
+	return tryEach(len(cs.conns), workers, func(i int) error { return do(cs.conns[i]) })
+}
+
+// tryEach calls do for 0 to n-1 with this many workers, and counts the successes and failures.
+func tryEach(n, workers int, do func(i int) error) Outcome {
 	var (
 		failed failures
 		ok     atomic.Int64
 	)
-	each(len(cs.conns), workers, func(_, i int) {
-		if err := do(cs.conns[i]); err != nil {
+	each(n, workers, func(_, i int) {
+		if err := do(i); err != nil {
 			failed.add(err)
 			return
 		}
