@@ -113,7 +113,7 @@ clients of a broker would no longer be served,
 			if err := checkProtocol(o.Protocol); err != nil {
 				return err
 			}
-			result, err := asking.run(cmd, args, o, func(o convert.Options) (*convert.Result, error) { return haproxy.ImportAll(args, o) })
+			result, err := asking.run(cmd, args, o, func(o convert.Options) (*convert.Result, error) { return haproxy.Import(args, o) })
 			return imported(cmd, result, verbose, err)
 		},
 	}

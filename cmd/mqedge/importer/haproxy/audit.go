@@ -37,7 +37,7 @@ func (im *importer) classify(s *section) {
 		l.checkArguments(k, words[length:])
 		if kind, parameters := l.parameters(); kind != "" {
 			for _, p := range im.keywords.parameters(kind, parameters) {
-				l.applyParameter(p, "")
+				l.applyParameter(p)
 			}
 		}
 		if l.conditional && k.class == guard {
@@ -66,13 +66,13 @@ func (l *line) apply(k keyword, prefix string) {
 	}
 }
 
-func (l *line) applyParameter(p parameter, prefix string) {
-	l.apply(p.keyword, prefix+p.String()+": ")
+func (l *line) applyParameter(p parameter) {
+	l.apply(p.keyword, p.String()+": ")
 	switch {
 	case p.incomplete:
-		l.risk("%s%s has no value: correct the line", prefix, p)
+		l.risk("%s has no value: correct the line", p)
 	case p.name == "verify" && !slices.Contains([]string{"none", "optional", "required"}, p.value):
-		l.risk("%s%s is invalid, so certificates may not be verified: correct the line", prefix, p)
+		l.risk("%s is invalid, so certificates may not be verified: correct the line", p)
 	}
 }
 

@@ -34,7 +34,7 @@ func TestOnlyTheWholeClientIDOfAClusterGetsTheOrdinaryHash(t *testing.T) {
 		o := convert.Options{Complete: func(*configs.Config, map[string]string) convert.Findings {
 			return convert.Findings{OneCluster: map[string]bool{"emqx": c.cluster}}
 		}}
-		result := must.Value(ImportAll([]string{file}, o))(t)
+		result := must.Value(Import([]string{file}, o))(t)
 		if result.Config.Upstreams["emqx"].HashStrict != c.strict || result.Config.Listeners["mqtt"].MQTT.Retry != c.retry {
 			t.Errorf("%s: want hash_strict: %t and retry: %t\n%s", name, c.strict, c.retry, result.YAML)
 		}

@@ -30,7 +30,7 @@ func TestFilesAndDirectoriesAreReadAsHAProxyReadsThem(t *testing.T) {
 		"conf.d/old.cfg.bak":   "broken",
 		"conf.d/sub.cfg/a.cfg": "broken",
 	})
-	result, err := ImportAll([]string{"haproxy.cfg", "conf.d"}, convert.Options{})
+	result, err := Import([]string{"haproxy.cfg", "conf.d"}, convert.Options{})
 	must.Succeed(t, err)
 	for _, want := range []string{"idle_timeout: 77s", "deny: [192.0.2.0/24]", "10.0.0.1:1883", "# conf.d/20-back.cfg:3"} {
 		if !strings.Contains(string(result.YAML), want) {
@@ -46,13 +46,13 @@ func TestSeveralFilesCannotHideARule(t *testing.T) {
 		"other/path.cfg": "global\n default-path config\n",
 		"none/notes.txt": "",
 	})
-	if _, err := ImportAll([]string{"main.cfg", "rule.cfg"}, convert.Options{}); err == nil || !strings.HasPrefix(err.Error(), "rule.cfg:1: ") {
+	if _, err := Import([]string{"main.cfg", "rule.cfg"}, convert.Options{}); err == nil || !strings.HasPrefix(err.Error(), "rule.cfg:1: ") {
 		t.Errorf("a line outside a section: %v", err)
 	}
-	if _, err := Import("none", convert.Options{}); !errors.Is(err, convert.ErrNothing) {
+	if _, err := Import([]string{"none"}, convert.Options{}); !errors.Is(err, convert.ErrNothing) {
 		t.Errorf("a directory without configurations: %v", err)
 	}
-	result, err := ImportAll([]string{"main.cfg", "other"}, convert.Options{})
+	result, err := Import([]string{"main.cfg", "other"}, convert.Options{})
 	must.Succeed(t, err)
 	if result.LeftOut == nil {
 		t.Errorf("default-path config with two directories is imported: %v", result.Notes)

@@ -9,14 +9,10 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 )
 
-// Import converts an HAProxy configuration to one of mqedge. It fails if the file cannot be read, if it is not an HAProxy configuration, or
-// if it contains nothing that mqedge can use.
-func Import(file string, o convert.Options) (*convert.Result, error) {
-	return ImportAll([]string{file}, o)
-}
-
-// ImportAll is [Import] for the files and directories that HAProxy gets with -f. Relative paths start from the directory of the first file.
-func ImportAll(paths []string, o convert.Options) (*convert.Result, error) {
+// Import converts an HAProxy configuration to one of mqedge. paths are the files and directories that HAProxy gets with -f. Relative paths
+// in the configuration start from the directory of the first file. Import fails if a file cannot be read, if it is not an HAProxy
+// configuration, or if the configuration contains nothing that mqedge can use.
+func Import(paths []string, o convert.Options) (*convert.Result, error) {
 	files, err := listFiles(paths)
 	if err != nil {
 		return nil, err

@@ -50,7 +50,7 @@ func TestEachConfigurationBecomesWhatIsWrittenBesideIt(t *testing.T) {
 	}
 	for _, file := range files {
 		t.Run(file, func(t *testing.T) {
-			result, err := Import(file, acceptingAll())
+			result, err := Import([]string{file}, acceptingAll())
 			must.Succeed(t, err)
 			golden.Compare(t, dir, filepath.Join(testdata, strings.TrimSuffix(file, ".cfg")), result, "", *update)
 		})
@@ -64,7 +64,7 @@ func importText(t testing.TB, text string, o convert.Options) (*convert.Result, 
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "haproxy.cfg")
 	must.Succeed(t, os.WriteFile(file, []byte(text), 0o600))
-	return Import(file, o)
+	return Import([]string{file}, o)
 }
 
 func TestTheProtocolCanBeSetForAll(t *testing.T) {
@@ -99,7 +99,7 @@ func TestOnlyTestsOfClientsAreEvidenceOfWebSocket(t *testing.T) {
 	} {
 		text := "frontend a\n bind :1883\n default_backend emqx\n " + c.frontend + "\nbackend emqx\n server a 10.0.0.1:7000\n " + c.backend
 		must.Succeed(t, os.WriteFile("haproxy.cfg", []byte(text), 0o600))
-		for _, l := range must.Value(Import("haproxy.cfg", acceptingAll()))(t).Config.Listeners {
+		for _, l := range must.Value(Import([]string{"haproxy.cfg"}, acceptingAll()))(t).Config.Listeners {
 			if l.Protocol != c.want {
 				t.Errorf("%s%s: the protocol is %s, want %s", c.frontend, c.backend, l.Protocol, c.want)
 			}
@@ -128,7 +128,8 @@ func TestAnInvalidConfigurationIsReportedWithItsPlace(t *testing.T) {
 			t.Errorf("%q: a result with %v", text, err)
 		}
 	}
-	if _, err := Import(t.TempDir(), convert.Options{}); err == nil || !strings.Contains(err.Error(), "whose names end in .cfg, and there are none") {
+	if _, err := Import([]string{t.TempDir()}, convert.Options{}); err == nil ||
+		!strings.Contains(err.Error(), "whose names end in .cfg, and there are none") {
 		t.Errorf("a folder: %v", err)
 	}
 }
@@ -231,7 +232,7 @@ func FuzzImport(f *testing.F) {
 		}
 		file := filepath.Join(dir, "fuzz.cfg")
 		must.Succeed(t, os.WriteFile(file, []byte(text), 0o600))
-		result, err := Import(file, convert.Options{Protocol: protocol})
+		result, err := Import([]string{file}, convert.Options{Protocol: protocol})
 		golden.Sound(t, file, result, err)
 	})
 }

@@ -54,7 +54,7 @@ func TestAnUnknownKeywordBlocksTheFrontendInEveryPosition(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "haproxy.cfg")
 			changed := strings.Join(slices.Concat(lines[:i], []string{text + inserted}, lines[i+1:]), "\n") + bystander
 			must.Succeed(t, os.WriteFile(file, []byte(changed), 0o600))
-			result, err := Import(file, convert.Options{})
+			result, err := Import([]string{file}, convert.Options{})
 			must.Succeed(t, err)
 			place := convert.Place{File: file, Line: i + 1 + distance}
 			named := slices.ContainsFunc(result.Notes, func(n convert.Note) bool { return n.Severity == convert.Looser && n.Line == place.Line })
@@ -62,7 +62,7 @@ func TestAnUnknownKeywordBlocksTheFrontendInEveryPosition(t *testing.T) {
 			if !named || !slices.Contains(result.LeftOut, "0.0.0.0:8443") || slices.Contains(result.LeftOut, "0.0.0.0:1883") != inGlobal {
 				t.Errorf("%q after %q: left out %v, notes %v", inserted, text, result.LeftOut, result.Notes)
 			}
-			if result, err = Import(file, convert.Options{Accept: []string{place.String()}}); err != nil || result.LeftOut != nil {
+			if result, err = Import([]string{file}, convert.Options{Accept: []string{place.String()}}); err != nil || result.LeftOut != nil {
 				t.Errorf("%q after %q cannot be accepted: %v, %v", inserted, text, result.Notes, err)
 			}
 		}

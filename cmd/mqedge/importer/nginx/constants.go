@@ -65,9 +65,9 @@ func (c constants) after(block *directive) constants {
 	return c
 }
 
-// run applies the set directives of a block. always means that all requests get to it. The result says whether they all get past it,
-// since break skips the remaining directives.
-func (c constants) run(block *directive, always bool) bool {
+// run applies the set directives of a block. always means that all requests get to it. That no longer holds after a break,
+// which skips the remaining directives.
+func (c constants) run(block *directive, always bool) {
 	for _, d := range block.block {
 		switch {
 		case d.name == "if":
@@ -83,7 +83,6 @@ func (c constants) run(block *directive, always bool) bool {
 			c[name] = value
 		}
 	}
-	return always
 }
 
 // unknownValue is a variable that no file defines. It stands for a value that depends on the request.
