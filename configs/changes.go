@@ -2,6 +2,7 @@ package configs
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -36,9 +37,7 @@ func (c *comparison) values(key string, before, after reflect.Value, tag reflect
 	case reflect.DeepEqual(before.Interface(), after.Interface()):
 	case before.Kind() == reflect.Map:
 		names := stringMap(before)
-		for name := range stringMap(after) {
-			names[name] = true
-		}
+		maps.Copy(names, stringMap(after))
 		for _, name := range sorted(names) {
 			c.values(key+"."+name, before.MapIndex(reflect.ValueOf(name)), after.MapIndex(reflect.ValueOf(name)), tag)
 		}

@@ -221,7 +221,7 @@ func (k Key) unknown(text string, at Key, rest string) error {
 			elsewhere = append(elsewhere, key.Path)
 		}
 	}
-	like := suggest(name, here)
+	like := Suggest(name, here)
 	switch {
 	case len(at.Keys) == 0:
 		return fmt.Errorf("there is no key %s: %s is not a section", quote(text), at.Path)

@@ -59,7 +59,7 @@ func (d *decoder) read(text string, v reflect.Value, tag reflect.StructTag, p pa
 // text checks a text by its kind and returns it in the form that Config has.
 func (d *decoder) text(text string, tag reflect.StructTag, p path) (string, error) {
 	if list := choices(tag); list != nil {
-		return text, checkChoice(text, list, p)
+		return text, checkChoice(text, list)
 	}
 	if text == "" {
 		return "", nil
@@ -164,7 +164,7 @@ func choices(tag reflect.StructTag) []string {
 	return list
 }
 
-func checkChoice(text string, list []string, p path) error {
+func checkChoice(text string, list []string) error {
 	if slices.Contains(list, text) {
 		return nil
 	}
@@ -270,15 +270,10 @@ func formatDuration(d time.Duration) string {
 	return d.String()
 }
 
-func sizeUnits() []struct {
+var sizeUnits = []struct {
 	name string
 	size int64
-} {
-	return []struct {
-		name string
-		size int64
-	}{{"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}, {"", 1}}
-}
+}{{"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}, {"", 1}}
 
 func parseSize(text string) (int64, error) {
 	m := sizeText.FindStringSubmatch(text)
@@ -286,7 +281,7 @@ func parseSize(text string) (int64, error) {
 		return 0, fmt.Errorf("%s is not a size: write a number of bytes, or one with KiB, MiB or GiB", quote(text))
 	}
 	n, err := strconv.ParseInt(m[1], 10, 64)
-	for _, unit := range sizeUnits() {
+	for _, unit := range sizeUnits {
 		if text != m[1]+unit.name {
 			continue
 		}
@@ -295,7 +290,7 @@ func parseSize(text string) (int64, error) {
 		}
 		return n * unit.size, nil
 	}
-	for _, unit := range sizeUnits() {
+	for _, unit := range sizeUnits {
 		if m[2] != "" && unit.name != "" && strings.EqualFold(m[2][:1], unit.name[:1]) {
 			return 0, fmt.Errorf("%s is not a size: write %s%s", quote(text), m[1], unit.name)
 		}
@@ -304,7 +299,7 @@ func parseSize(text string) (int64, error) {
 }
 
 func formatSize(n int64) string {
-	for _, unit := range sizeUnits() {
+	for _, unit := range sizeUnits {
 		if n >= unit.size && n%unit.size == 0 {
 			return strconv.FormatInt(n/unit.size, 10) + unit.name
 		}

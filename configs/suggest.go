@@ -11,10 +11,7 @@ import (
 )
 
 // Suggest returns the candidate that a misspelled word probably means, or "".
-func Suggest(word string, candidates []string) string { return suggest(word, candidates) }
-
-// suggest returns the candidate that is limit similar to word, or "" if none is.
-func suggest(word string, candidates []string) string {
+func Suggest(word string, candidates []string) string {
 	const maxWord, maxCandidates = 64, 1000 // limits the work for invalid input
 	if len(word) > maxWord {
 		return ""
@@ -42,7 +39,7 @@ func suggest(word string, candidates []string) string {
 
 // didYouMean returns `: did you mean "x"?`, or otherwise if no candidate is similar.
 func didYouMean(word string, candidates []string, otherwise string) string {
-	if s := suggest(word, candidates); s != "" {
+	if s := Suggest(word, candidates); s != "" {
 		return fmt.Sprintf(": did you mean %q?", s)
 	}
 	return otherwise

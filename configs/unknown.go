@@ -28,7 +28,7 @@ func (d *decoder) unknown(e entry, siblings []field, section path) {
 	otherwise := ": the keys here are " + strings.Join(here, ", ")
 	if places := sectionsOf(key, d.keys); len(places) > 0 {
 		otherwise = ": it belongs under " + words(places)
-		if suggestion := suggest(key, here); bare(suggestion) != bare(key) {
+		if suggestion := Suggest(key, here); bare(suggestion) != bare(key) {
 			here = nil
 		}
 	}
