@@ -40,7 +40,6 @@ type service struct {
 
 	draining context.Context // ends when drain is called
 	drain    context.CancelFunc
-	stop     context.CancelFunc
 
 	upgrading   bool        // used by run only
 	upgraded    chan error  // the result of an upgrade
@@ -83,7 +82,7 @@ func logOnce(log *slog.Logger) func(error) {
 func (s *service) run(signals <-chan os.Signal, upgrades upgradeRequests) {
 	draining, drain := context.WithCancel(context.Background())
 	stopping, stop := context.WithCancel(context.Background())
-	s.draining, s.drain, s.stop = draining, drain, stop
+	s.draining, s.drain = draining, drain
 	defer drain()
 	defer stop()
 	go func() {

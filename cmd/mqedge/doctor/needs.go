@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -156,9 +157,7 @@ func newUpstream(c *configs.Config, name string) upstream {
 // newAnnounced returns an announced endpoint. Without a host it is on this one.
 func newAnnounced(key, address string) endpoint {
 	host, port, _ := net.SplitHostPort(address) // it was checked
-	if host == "" {
-		host = "localhost"
-	}
+	host = cmp.Or(host, "localhost")
 	number, _ := strconv.Atoi(port)
 	return endpoint{key: key, address: address, host: host, port: number}
 }

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"net/netip"
@@ -44,10 +45,7 @@ const resolveTimeout = 5 * time.Second
 // Read collects the facts about this host, some of them from the Docker Engine. Files, addresses and binds are always those of this process,
 // whatever the root.
 func Read(ctx context.Context, o Options) *Host {
-	root := o.Root
-	if root == "" {
-		root = "/"
-	}
+	root := cmp.Or(o.Root, "/")
 	h := &Host{Sysctls: make(map[string]string), RSA: rsasign.InUse(), Now: time.Now()}
 	for _, key := range sysctls {
 		if text, err := os.ReadFile(filepath.Join(root, "proc/sys", strings.ReplaceAll(key, ".", "/"))); err == nil {

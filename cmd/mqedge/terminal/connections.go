@@ -166,10 +166,7 @@ func visible(s string) string {
 }
 
 func orDash(s string) string {
-	if s == "" {
-		return "-"
-	}
-	return s
+	return cmp.Or(s, "-")
 }
 
 // size prints bytes in the largest unit that leaves two digits.

@@ -1,6 +1,7 @@
 package terminal
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -37,10 +38,8 @@ func Unconfirmed(k admin.Kicking) (sentences []string) {
 		case maintenance.Upgrading:
 			why = "is being upgraded, so its count is incomplete; it follows a kick afterwards"
 		}
-		if e.Edge == "" {
-			e.Edge = "this edge"
-		}
-		sentences = append(sentences, admin.Printable(e.Edge+" "+why))
+		name := cmp.Or(e.Edge, "this edge")
+		sentences = append(sentences, admin.Printable(name+" "+why))
 	}
 	return sentences
 }
