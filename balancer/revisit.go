@@ -6,6 +6,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 const (
@@ -26,10 +28,8 @@ func (p *Pool) Revisit(ctx context.Context, prober Prober) {
 			return
 		case <-p.revisits:
 		}
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, revisitEvery) {
 			return
-		case <-time.After(revisitEvery):
 		}
 		p.revisitRound(ctx, prober)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
 	"github.com/mqedge/mqedge/edge/upgrade/sockets"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy"
 )
 
@@ -101,7 +102,7 @@ func (a *adminServer) serve(ctx context.Context, o admin.Options) {
 	go func() {
 		select {
 		case <-a.listener.muted:
-			wait(ctx, overlap)
+			beat.Sleep(ctx, overlap)
 			cancel()
 		case <-ctx.Done():
 		}

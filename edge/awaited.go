@@ -13,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/upgrade/sockets"
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 const (
@@ -158,7 +159,7 @@ func answersDraining(addr string) bool {
 
 // claim listens on the awaited addresses as they become free, until it has all of them or the process drains.
 func (w *addressWaiter) claim(ctx context.Context) {
-	for reminded := time.Now(); ; wait(ctx, claimEvery) {
+	for reminded := time.Now(); ; beat.Sleep(ctx, claimEvery) {
 		err := w.life.configure(w.claimFree)
 		awaited := w.current.Load().awaited
 		switch {
@@ -166,7 +167,7 @@ func (w *addressWaiter) claim(ctx context.Context) {
 			return
 		case err != nil && !errors.Is(err, errUpgrading):
 			w.log.Error("cannot listen yet on addresses that have become free; retrying", "error", err)
-			wait(ctx, listenAgain)
+			beat.Sleep(ctx, listenAgain)
 		case time.Since(reminded) > remindEvery:
 			reminded = time.Now()
 			w.log.Warn("configured addresses are still in use by other processes; find them with `ss -ltnp`", "addresses", addressesOf(awaited))

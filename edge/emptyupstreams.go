@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 const (
@@ -25,7 +27,7 @@ func (g *generation) awaitEndpoints(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, firstDiscovery)
 	defer cancel()
 	for ctx.Err() == nil && len(g.emptyUpstreams()) > 0 {
-		wait(ctx, discoveryPoll)
+		beat.Sleep(ctx, discoveryPoll)
 	}
 }
 

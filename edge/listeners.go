@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
 	"github.com/mqedge/mqedge/edge/upgrade/sockets"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/forwarded"
@@ -26,7 +27,7 @@ import (
 )
 
 // forOverlap lets a replaced component continue for a moment.
-func forOverlap[T any](ctx context.Context, _ T) { wait(ctx, overlap) }
+func forOverlap[T any](ctx context.Context, _ T) { beat.Sleep(ctx, overlap) }
 
 func (p *planner) useListeners() (err error) {
 	for _, name := range slices.Sorted(maps.Keys(p.g.config.Listeners)) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 const (
@@ -59,7 +61,7 @@ func (p patience) watch(ctx context.Context, stalled func() bool) (context.Conte
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		for wasStalled := false; ctx.Err() == nil; wait(ctx, progressInterval) {
+		for wasStalled := false; ctx.Err() == nil; beat.Sleep(ctx, progressInterval) {
 			isStalled := stalled()
 			if wasStalled && isStalled && time.Since(p.offlineSince) >= maxStopWait {
 				cancel(errDevicesOffline)

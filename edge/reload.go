@@ -15,6 +15,7 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/filecache"
 	"github.com/mqedge/mqedge/internal/watch"
 )
@@ -81,7 +82,7 @@ func (r *reloader) reload(by trigger) (result admin.Reload, err error) {
 
 // repeat repeats a postponed reload, unless another reload comes first, or the file is no longer the one that was to be applied.
 func (r *reloader) repeat(ctx context.Context, turn uint64, file os.FileInfo, delay time.Duration) {
-	for wait(ctx, delay); ctx.Err() == nil && r.turns.Load() == turn && watch.Unchanged(file, r.stat()); wait(ctx, delay) {
+	for beat.Sleep(ctx, delay); ctx.Err() == nil && r.turns.Load() == turn && watch.Unchanged(file, r.stat()); beat.Sleep(ctx, delay) {
 		if _, err := r.reload(repeated); !errors.Is(err, errUpgrading) {
 			return
 		}

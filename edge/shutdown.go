@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/edge/upgrade/handover/conns"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
@@ -72,7 +73,7 @@ func (s *shutdown) drain(components *component.Set) {
 		s.finishSetups()
 	} else {
 		drain = s.drainLast
-		wait(s.stop, d.Delay) // Load balancers must notice first, since no other process takes new connections.
+		beat.Sleep(s.stop, d.Delay) // Load balancers must notice first, since no other process takes new connections.
 	}
 	s.incoming.refuseLate()
 	ctx, cancel := context.WithTimeout(s.stop, d.Deadline)
@@ -104,12 +105,12 @@ func (s *shutdown) drainLast(ctx context.Context) {
 	s.leaveGossip()
 	if len(callers) > 0 && (hadClients || s.g.gossip != nil) {
 		// EMQX calls the hooks for the last closes, and the next process joins the cluster before it has to answer calls.
-		wait(s.stop, overlap)
+		beat.Sleep(s.stop, overlap)
 	}
 	s.deliverNotifications(ctx)
 	if len(callers) > 0 {
 		s.closeSockets(callers)
-		wait(s.stop, rebindWithin)
+		beat.Sleep(s.stop, rebindWithin)
 	}
 	deadline, _ := ctx.Deadline()
 	last, cancel := context.WithDeadline(s.stop, deadline.Add(lastCalls))

@@ -2,7 +2,6 @@ package edge
 
 import (
 	"context"
-	"time"
 )
 
 // start runs a function until stop is called, which waits for its end.
@@ -16,13 +15,5 @@ func start(run func(context.Context)) (stop func()) {
 	return func() {
 		cancel()
 		<-ended
-	}
-}
-
-// wait returns after d, or when ctx ends.
-func wait(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }

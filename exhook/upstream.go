@@ -172,10 +172,7 @@ func (u *Upstream) await(ctx context.Context, done func() bool) bool {
 		if yes, ok := query(ctx, u, done); yes || !ok {
 			return yes
 		}
-		select {
-		case <-time.After(interval):
-		case <-ctx.Done():
-		}
+		beat.Sleep(ctx, interval)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
@@ -195,10 +196,8 @@ func isEmpty(conns iter.Seq[*conn]) bool {
 // poll returns true as soon as done does, and false if ctx ends before that.
 func poll(ctx context.Context, done func() bool) bool {
 	for !done() {
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, pollInterval) {
 			return false
-		case <-time.After(pollInterval):
 		}
 	}
 	return true

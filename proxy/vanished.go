@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -97,10 +98,8 @@ func (w *HostWatch) selectTests(down []balancer.EndpointID) (tested, finished []
 func (w *HostWatch) inBatches(ctx context.Context, conns []*conn, visit func([]*conn)) {
 	for batch := range slices.Chunk(conns, min(len(conns)/hostBatches+1, maxHostBatch)) {
 		visit(batch)
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, w.round/hostBatches) {
 			return
-		case <-time.After(w.round / hostBatches):
 		}
 	}
 }

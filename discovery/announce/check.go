@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/probe"
 )
@@ -36,10 +37,8 @@ func (a *Announcer) check(ctx context.Context, e *entry) {
 			}
 			a.checked(e, err)
 		}
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, a.interval(e)) {
 			return
-		case <-time.After(a.interval(e)):
 		}
 	}
 }

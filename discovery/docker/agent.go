@@ -10,6 +10,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // Options are the settings of an agent. Only Socket is required.
@@ -113,10 +115,7 @@ func (a *Agent) Run(ctx context.Context, before []Container, notify func([]Conta
 			a.disconnected(err)
 		}
 		pause = min(max(2*pause, minPause), maxPause)
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		beat.Sleep(ctx, pause)
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 const (
@@ -156,12 +158,7 @@ func (t *transport) accept() {
 	}
 }
 
-func (t *transport) pause() {
-	select {
-	case <-time.After(100 * time.Millisecond):
-	case <-t.ctx.Done():
-	}
-}
+func (t *transport) pause() { beat.Sleep(t.ctx, 100*time.Millisecond) }
 
 // track returns nil if the stream is refused.
 func (t *transport) track(conn net.Conn) *stream {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // stopInterval is the time between two looks at a process that drains.
@@ -56,12 +58,7 @@ func (c *Client) Stop(ctx context.Context, progress func(connections int)) error
 		return err
 	}
 	latest := 0
-	for {
-		select {
-		case <-ctx.Done():
-			return errors.New("interrupted; the drain continues, and mqedge status shows its progress")
-		case <-time.After(stopInterval):
-		}
+	for beat.Sleep(ctx, stopInterval) {
 		s, err := c.Status(ctx)
 		if _, gone := errors.AsType[*UnansweredError](err); gone || err == nil && !s.Version.Started.Equal(before.Version.Started) {
 			return nil // another process may have the address already
@@ -75,4 +72,5 @@ func (c *Client) Stop(ctx context.Context, progress func(connections int)) error
 			progress(n)
 		}
 	}
+	return errors.New("interrupted; the drain continues, and mqedge status shows its progress")
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/probe"
 )
@@ -135,10 +136,8 @@ func (c *Check) runUntil(ctx context.Context, done func() bool) {
 	defer cancel()
 	for !done() {
 		c.beginRound(ctx, &links)
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, c.o.Interval) { // Unlike a ticker, this gives a round its whole time even if the process has been stalled.
 			return
-		case <-time.After(c.o.Interval): // Unlike a ticker, this gives a round its whole time even if the process has been stalled.
 		}
 		c.endRound()
 	}

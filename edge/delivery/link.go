@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/probe"
 )
@@ -111,10 +112,8 @@ func (l *link) run(ctx context.Context) {
 		if result == refused {
 			l.setExcused(!l.check.worksElsewhere(ctx, l))
 		}
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, timing.pause) {
 			return
-		case <-time.After(timing.pause):
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/syslog"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
@@ -87,9 +88,7 @@ func (f *forwarder) send(ctx context.Context, m syslog.Message, log *slog.Logger
 			failed = server
 			log.Warn("log.syslog: cannot send; lines wait, and are still written to stderr", "error", err)
 		}
-		select {
-		case <-time.After(retryAfter):
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, retryAfter) {
 			return false
 		}
 	}

@@ -69,10 +69,8 @@ func (a *admission) run(ctx context.Context) {
 			return
 		case <-beat.After(a.check()):
 		case <-a.budget.Wanted():
-			select {
-			case <-ctx.Done():
+			if !beat.Sleep(ctx, checkStarting-time.Since(began)) { // otherwise a busy budget would cause a check for every charge
 				return
-			case <-time.After(checkStarting - time.Since(began)): // otherwise a busy budget would cause a check for every charge
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -66,7 +67,7 @@ func (s *State) shareCertificates(ctx context.Context, node *gossip.Node) {
 			}
 			s.requestNewer(node, c)
 		}
-		wait(ctx, certificateGap)
+		beat.Sleep(ctx, certificateGap)
 	}
 }
 
@@ -119,7 +120,7 @@ func (s *State) awaitCertificate(ctx context.Context, node *gossip.Node, id stri
 	s.takeReleased(node)
 	for _, c := range s.servedAs(id) {
 		for ctx.Err() == nil && s.requestNewer(node, c) {
-			wait(ctx, fetchPoll)
+			beat.Sleep(ctx, fetchPoll)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -50,7 +51,7 @@ func (s *State) shareHealth(ctx context.Context, node *gossip.Node, upstreams ma
 	defer h.running.Wait()
 	for ctx.Err() == nil {
 		h.exchange(ctx, time.Now())
-		wait(ctx, healthInterval)
+		beat.Sleep(ctx, healthInterval)
 	}
 }
 

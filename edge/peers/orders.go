@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -48,7 +49,7 @@ func (s *State) Claim(ctx context.Context, id string) (release func(), ok bool) 
 		s.options.Log.Warn("cannot announce the certificate order; other edges may order the same certificate", "certificate", id, "error", err)
 		return release, true
 	}
-	wait(ctx, claimSettles)
+	beat.Sleep(ctx, claimSettles)
 	if claimedBefore(node, id, claim) {
 		release()
 		return nil, false

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -125,11 +124,4 @@ func (s *State) Run(ctx context.Context) {
 		all.Go(func() { s.shareCertificates(ctx, m.Node) })
 	}
 	all.Wait()
-}
-
-func wait(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -46,7 +47,7 @@ func (s *State) shareTickets(ctx context.Context, node *gossip.Node, needed bool
 				s.options.Log.Warn("cannot share the session ticket secret with other edges", "error", err)
 			}
 		}
-		wait(ctx, secretInterval/2+mathrand.N(secretInterval)) // edges that start together do not look at the same time
+		beat.Sleep(ctx, secretInterval/2+mathrand.N(secretInterval)) // edges that start together do not look at the same time
 	}
 }
 

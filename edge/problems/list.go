@@ -63,10 +63,8 @@ func New(o Options) *List { return &List{o: o, entries: make(map[identity]*entry
 func (l *List) Run(ctx context.Context) {
 	for {
 		l.Current()
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, beat.Until(interval)) {
 			return
-		case <-beat.After(interval):
 		}
 	}
 }

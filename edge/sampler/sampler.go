@@ -61,10 +61,8 @@ func New(j *journal.Journal, read func() Snapshot) *Sampler { return &Sampler{jo
 func (s *Sampler) Run(ctx context.Context) {
 	for {
 		s.take(time.Now())
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, beat.Until(journal.SampleEvery)) {
 			return
-		case <-beat.After(journal.SampleEvery):
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/atomicfile"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/internal/records"
 )
@@ -127,10 +128,7 @@ func (f *File) Run(ctx context.Context) {
 	var failure error
 	for ctx.Err() == nil {
 		failure = f.report(f.write(shortLived), failure)
-		select {
-		case <-time.After(writeInterval):
-		case <-ctx.Done():
-		}
+		beat.Sleep(ctx, writeInterval)
 		if failure == nil {
 			select {
 			case <-changed:

@@ -1,5 +1,5 @@
 // Package beat makes periodic work happen at the same moments. Waking an idle process costs more than most of that work does, so the CPU
-// time of an idle edge depends on how often it wakes.
+// time of an idle edge depends on how often it wakes. The package also has the helpers that background loops wait with.
 package beat
 
 import (

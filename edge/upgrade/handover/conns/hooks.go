@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy"
 )
 
@@ -111,10 +112,7 @@ func (s *Sender) Linger(ctx context.Context, r Remaining) {
 		case s.late != nil:
 			pause = retryInterval
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-		}
+		beat.Sleep(ctx, pause)
 	}
 	for _, p := range all {
 		p.KeepNotifications(exhook.PassedNotifications{})

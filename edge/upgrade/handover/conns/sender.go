@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
@@ -98,10 +99,7 @@ func (s *Sender) sendSettling(ctx context.Context, m *proxy.Handover, settle tim
 		if full, err = s.Send(m); full || err != nil || m.Staying()[proxy.StaysConnecting] == 0 || ctx.Err() != nil || time.Since(began) > limit {
 			return full, err
 		}
-		select {
-		case <-time.After(retryInterval):
-		case <-ctx.Done():
-		}
+		beat.Sleep(ctx, retryInterval)
 	}
 }
 
