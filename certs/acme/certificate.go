@@ -90,14 +90,12 @@ func (c *Certificate) Run(ctx context.Context) {
 	defer following.Wait()
 	following.Go(func() { c.followAnswers(ctx) })
 	for {
-		pause := time.NewTimer(max(c.turn(ctx), 0))
+		pause := max(c.turn(ctx), 0)
 		select {
 		case <-ctx.Done():
-			pause.Stop()
 			return
-		case <-pause.C:
+		case <-time.After(pause):
 		case <-c.look:
-			pause.Stop()
 		}
 	}
 }

@@ -37,11 +37,9 @@ func (l *Log) Run(ctx context.Context) {
 		}
 	}
 
-	timer := time.NewTimer(l.flushWithin)
-	defer timer.Stop()
 	select {
 	case <-ended:
-	case <-timer.C:
+	case <-time.After(l.flushWithin):
 	}
 	l.Close()
 	l.report(reported)

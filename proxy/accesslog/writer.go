@@ -31,13 +31,11 @@ func (w *writer) run(ctx context.Context) {
 			continue
 		}
 		// New lines do not cause another attempt, because the disk may be full.
-		retry := time.NewTimer(w.log.retryAfter)
 		select {
-		case <-retry.C:
+		case <-time.After(w.log.retryAfter):
 		case <-w.log.rotated:
 		case <-ctx.Done():
 		}
-		retry.Stop()
 	}
 }
 
