@@ -1,5 +1,7 @@
 package balancer
 
+import "github.com/mqedge/mqedge/internal/beat"
+
 // failuresInARow is how many endpoints of a larger pool must fail, without a success of any other in between, until the rest are doubted too.
 // It is the default number of tries of a client.
 const failuresInARow = 3
@@ -34,9 +36,4 @@ func (p *Pool) Failing() bool {
 // Failures receives a value when [Pool.Failing] may have become true. It is for one receiver.
 func (p *Pool) Failures() <-chan struct{} { return p.failures }
 
-func (p *Pool) signalFailure() {
-	select {
-	case p.failures <- struct{}{}:
-	default:
-	}
-}
+func (p *Pool) signalFailure() { beat.Wake(p.failures) }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // Pool is the endpoints of one upstream. Its methods may be called concurrently.
@@ -158,10 +160,7 @@ func (p *Pool) Update(endpoints []Endpoint) {
 	p.current.Load().startRecoveredSlowly(members)
 	changes := p.publish(p.current.Load().Options, members)
 	p.mu.Unlock()
-	select {
-	case p.updated <- struct{}{}:
-	default:
-	}
+	beat.Wake(p.updated)
 	p.notify(changes)
 }
 

@@ -36,12 +36,7 @@ func (p *Pool) Revisit(ctx context.Context, prober Prober) {
 }
 
 // requestRevisit makes Revisit look for endpoints that need a probe.
-func (p *Pool) requestRevisit() {
-	select {
-	case p.revisits <- struct{}{}:
-	default:
-	}
-}
+func (p *Pool) requestRevisit() { beat.Wake(p.revisits) }
 
 // revisitRound runs the probes that are due, and requests another round if any endpoint has a ConnectError.
 func (p *Pool) revisitRound(ctx context.Context, prober Prober) {

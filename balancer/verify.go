@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 const (
@@ -42,12 +44,7 @@ func (s *snapshot) verifyEvery() time.Duration {
 }
 
 // requestProbes makes Verify look for endpoints that need a probe.
-func (p *Pool) requestProbes() {
-	select {
-	case p.probeRequests <- struct{}{}:
-	default:
-	}
-}
+func (p *Pool) requestProbes() { beat.Wake(p.probeRequests) }
 
 // probeEjectedNow makes Verify probe every ejected endpoint at once.
 func (p *Pool) probeEjectedNow() {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
@@ -25,10 +26,7 @@ type unsavedState struct {
 // save replaces what is to be written. Without a file it ends the attempts to write one that is no longer configured.
 func (w *stateWriter) save(file string, state hook.State) {
 	w.unsaved.Store(&unsavedState{file, state})
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
+	beat.Wake(w.wake)
 }
 
 // run writes at most once a second, and a last time when finished is closed.

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/watch"
 )
 
@@ -77,12 +78,7 @@ func (c *Certificate) Retry() {
 	c.wake()
 }
 
-func (c *Certificate) wake() {
-	select {
-	case c.look <- struct{}{}:
-	default:
-	}
-}
+func (c *Certificate) wake() { beat.Wake(c.look) }
 
 // Run obtains and renews the certificate until ctx ends.
 func (c *Certificate) Run(ctx context.Context) {

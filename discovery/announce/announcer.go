@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/discovery/docker"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // Options are the settings that an [Announcer] keeps for its lifetime.
@@ -134,10 +135,7 @@ func (a *Announcer) update() {
 		a.entries[i].setContainerState(e.docker)
 	}
 	a.announce()
-	select {
-	case a.changed <- struct{}{}:
-	default:
-	}
+	beat.Wake(a.changed)
 }
 
 // announce gives the node all endpoints that no longer wait for their first check. a.mu is held.

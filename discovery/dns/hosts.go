@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/resolve"
 )
 
@@ -98,11 +99,6 @@ func (h *hosts) watchUntil(end <-chan bool, onLate func()) bool {
 	}
 }
 
-func (h *hosts) signalLate() {
-	select {
-	case h.late <- struct{}{}:
-	default:
-	}
-}
+func (h *hosts) signalLate() { beat.Wake(h.late) }
 
 func withoutDot(name string) string { return strings.TrimSuffix(name, ".") }

@@ -10,6 +10,8 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 const maxPending = 4096
@@ -73,10 +75,7 @@ func (p *pending) add(ev event) {
 		}
 		p.changes[id] = next
 	}
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
+	beat.Wake(p.wake)
 }
 
 // isStart reports whether the container starts, which makes earlier events irrelevant.

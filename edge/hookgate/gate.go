@@ -101,7 +101,7 @@ func (g *Gate) Configure(c Config) {
 }
 
 // Wake asks for a step, because an observation has changed. It does not block.
-func (g *Gate) Wake() { signal(g.wake) }
+func (g *Gate) Wake() { beat.Wake(g.wake) }
 
 // Unmatched returns the nodes whose endpoint in an upstream is not certain, ordered by name. The slice must not be changed.
 func (g *Gate) Unmatched(upstream string) []Unmatched {
@@ -361,12 +361,5 @@ func repeat(ctx context.Context, interval time.Duration, signal <-chan struct{},
 		case <-signal:
 		}
 		f(ctx)
-	}
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 const (
@@ -120,7 +121,7 @@ func (g *Gate) needNames(hosts []string) {
 		}
 		addresses, known := before[host]
 		if g.resolved[host] = addresses; !known {
-			signal(g.newNames)
+			beat.Wake(g.newNames)
 		}
 	}
 }

@@ -132,12 +132,7 @@ func (c *Coordinator) Step(now time.Time) {
 }
 
 // Wake makes [Coordinator.Run] take a step soon. It does not wait.
-func (c *Coordinator) Wake() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
-}
+func (c *Coordinator) Wake() { beat.Wake(c.wake) }
 
 // Run takes steps until ctx ends.
 func (c *Coordinator) Run(ctx context.Context) {

@@ -14,3 +14,12 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 		return true
 	}
 }
+
+// Wake signals the loop that receives from c, and never blocks. With a buffer of one, signals that arrive while the loop is busy wake
+// it once.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
