@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -97,11 +98,7 @@ func (p *replica) expire(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.store.Expire(now)
-	for id, r := range p.relayed {
-		if now.Sub(r.Remembered) > minRemembered {
-			delete(p.relayed, id)
-		}
-	}
+	maps.DeleteFunc(p.relayed, func(_ recordID, r records.Record) bool { return now.Sub(r.Remembered) > minRemembered })
 }
 
 // merge adds facts to the store and returns the records that changed it. p.mu is held.

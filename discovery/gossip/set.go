@@ -21,10 +21,7 @@ type set struct {
 // wire returns the set in a defined order.
 func (s *set) wire(age time.Duration) wireSet {
 	w := wireSet{origin: s.origin, seq: s.seq, left: s.left, age: age}
-	for _, o := range s.announcements {
-		w.announcements = append(w.announcements, o)
-	}
-	slices.SortFunc(w.announcements, func(a, b announcement) int { return a.key().compare(b.key()) })
+	w.announcements = slices.SortedFunc(maps.Values(s.announcements), func(a, b announcement) int { return a.key().compare(b.key()) })
 	return w
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"log/slog"
+	"maps"
 	"sync"
 	"time"
 
@@ -63,11 +64,7 @@ func (h *health) exchange(ctx context.Context, now time.Time) {
 			alive[m.Name] = m.Alive
 		}
 	}
-	for e, at := range h.probed {
-		if now.Sub(at) >= probeAgain {
-			delete(h.probed, e)
-		}
-	}
+	maps.DeleteFunc(h.probed, func(_ intent.Place, at time.Time) bool { return now.Sub(at) >= probeAgain })
 	for name, up := range h.upstreams {
 		others := reportsOn(name, h.node.Name(), reports, alive)
 		seen := up.Pool.HealthReports(seenWithin)
