@@ -30,9 +30,6 @@ func NewPeer(s Socket) Peer {
 // Addr returns the address in the PROXY header, or else that of the socket's peer.
 func (p *Peer) Addr() netip.AddrPort { return p.header.Source }
 
-// TLS describes the TLS connection of whoever is at Addr. It may end at a load balancer.
-func (p *Peer) TLS() proxyheader.TLS { return p.header.TLS }
-
 // Offloaded reports whether a load balancer has described the TLS connection in its PROXY header.
 func (p *Peer) Offloaded() bool { return p.offloaded }
 

@@ -104,7 +104,8 @@ func TestTheCertificateOfABalancerNeverStandsForAClient(t *testing.T) {
 		t.Errorf("a client with its own certificate: %s", got)
 	}
 	offloaded := NewPeer(socket("192.0.2.200"))
-	offloaded.UseHeader(proxyheader.Header{Source: socket(balancer).Peer(), Destination: socket("").Local(), TLS: peerAt(balancer, "balancer").TLS()}, false)
+	described := peerAt(balancer, "balancer").header.TLS
+	offloaded.UseHeader(proxyheader.Header{Source: socket(balancer).Peer(), Destination: socket("").Local(), TLS: described}, false)
 	for _, peer := range []*Peer{peerAt(balancer, "balancer"), &offloaded} {
 		for _, fields := range []*forwarded.Fields{forwardedFor(outsider), forwardedFor("unknown"), forwardedFor()} {
 			d, err := p.Decide(peer, &Request{Forwarded: fields})
