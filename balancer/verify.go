@@ -30,10 +30,8 @@ func (p *Pool) Verify(ctx context.Context, prober Prober) {
 		case <-p.probeRequests:
 		}
 		v.round(ctx)
-		select { // clients cannot cause more than one probe a second
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, p.current.Load().verifyEvery()) { // clients cannot cause more than one probe a second
 			return
-		case <-time.After(p.current.Load().verifyEvery()):
 		}
 	}
 }

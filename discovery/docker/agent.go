@@ -213,10 +213,8 @@ func (a *Agent) publish(f watchState) {
 
 // handleEvents processes pending events. A container that stops is removed before the Engine is asked for details.
 func (a *Agent) handleEvents(ctx context.Context, f watchState) error {
-	select { // more events may follow at once
-	case <-ctx.Done():
+	if !beat.Sleep(ctx, batchDelay) { // more events may follow at once
 		return ctx.Err()
-	case <-time.After(batchDelay):
 	}
 	changes, overflow := f.pending.takeAll()
 	for id, c := range changes {
