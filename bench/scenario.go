@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/bench/peers"
 	"github.com/mqedge/mqedge/bench/report"
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // measure runs the work of a scenario on a new test bed.
@@ -273,12 +274,8 @@ func (set settings) chosen() []scenario {
 
 // pause waits for d. If ctx ends first, it returns the error of ctx.
 func pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
+	if !beat.Sleep(ctx, d) {
 		return ctx.Err()
 	}
+	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy/admit"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -103,10 +104,7 @@ func (p *pacer) cancel(e *admit.Entry[*relay.Conn]) {
 
 // notify makes the goroutine, if it runs, check the gate now.
 func (p *pacer) notify() {
-	select {
-	case p.changed <- struct{}{}:
-	default:
-	}
+	beat.Wake(p.changed)
 }
 
 // run starts the goroutine if any connection waits and it does not run yet. The caller holds p.mu. It must itself be counted in p.serving,

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/bench/mqtt"
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // SoakOptions describe connections that stay open while some of them are replaced.
@@ -118,7 +119,7 @@ func (s *soak) hold(ctx context.Context, slot int) {
 		if err != nil && ctx.Err() == nil {
 			s.failed.add(err)
 			opened()
-			sleep(ctx, time.Second) // do not dial a stopped proxy continuously
+			beat.Sleep(ctx, time.Second) // do not dial a stopped proxy continuously
 		}
 	}
 }
@@ -190,10 +191,4 @@ func message(random *rand.Rand) []byte {
 		payload[i] = byte(random.Uint32())
 	}
 	return mqtt.AppendPublish(nil, topic, 0, 0, payload)
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, d)
-	defer cancel()
-	<-ctx.Done()
 }

@@ -5,6 +5,8 @@ import (
 	"iter"
 	"math/rand/v2"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // arrival is a login or a message.
@@ -25,9 +27,7 @@ func (opts Options) arrivals(ctx context.Context, phase int, d time.Duration) it
 		var due time.Duration
 		for device := phase * devicesPerPhase; ; device++ {
 			due += time.Duration(random.ExpFloat64() / rate * float64(time.Second))
-			select {
-			case <-time.After(min(due, d) - time.Since(began)):
-			case <-ctx.Done():
+			if !beat.Sleep(ctx, min(due, d)-time.Since(began)) {
 				return
 			}
 			if due >= d {

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // A device's backoff doubles after each failure. It waits for between half of that time and all of it.
@@ -46,9 +48,7 @@ func runFleet(ctx context.Context, n *node, opts Options) Result {
 // connect returns when the device is accepted, or ctx ends.
 func (f *fleet) connect(ctx context.Context, device int, random *rand.Rand) {
 	for backoff := firstBackoff; !f.attempt(ctx, device); backoff = min(2*backoff, maxBackoff) {
-		select {
-		case <-time.After(backoff/2 + time.Duration(random.Int64N(int64(backoff/2)))):
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, backoff/2+time.Duration(random.Int64N(int64(backoff/2)))) {
 			return
 		}
 	}

@@ -3,6 +3,8 @@ package gossip
 import (
 	"math/rand/v2"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 const (
@@ -43,7 +45,7 @@ func (f *fetcher) receiveDigest(origin string, seq uint64, now time.Time) {
 		return
 	}
 	f.missing[origin] = &missingSet{seq: seq, since: now, next: now.Add(rand.N(fetchInterval))}
-	signal(f.wake)
+	beat.Wake(f.wake)
 }
 
 // noteArrival ends the requests for a set, unless a still newer version is known to exist.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // membership records in the catalog that members come and go, logs that, and describes the members to callers. Node.mu guards it.
@@ -34,7 +36,7 @@ func (ms *membership) noteJoin(name string, addr netip.AddrPort, now time.Time) 
 	}
 	ms.catalog.memberJoined(name, addr, now)
 	if ms.catalog.members[name].Foreign {
-		signal(ms.foreignJoined)
+		beat.Wake(ms.foreignJoined)
 	}
 	ms.contacts.watch(addr.Addr())
 	ms.log.Debug("gossip member joined", "name", name, "address", addr)

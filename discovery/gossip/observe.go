@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // observeInterval is how often an observer fetches the state of the cluster.
@@ -51,13 +53,8 @@ func (n *Node) observe(ctx context.Context) error {
 func (j *joiner) poll(ctx context.Context, holder netip.AddrPort, fetch func(from netip.AddrPort) error) {
 	j.result.Set(j.fetchState(ctx, holder, fetch))
 	close(j.joined)
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(observeInterval):
-			j.result.Set(j.fetchState(ctx, holder, fetch))
-		}
+	for beat.Sleep(ctx, observeInterval) {
+		j.result.Set(j.fetchState(ctx, holder, fetch))
 	}
 }
 

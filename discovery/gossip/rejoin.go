@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
@@ -107,10 +108,8 @@ func (j *joiner) rejoin(ctx context.Context, list *memberlist.Memberlist, pick p
 				settle *= 2
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, wait*3/4+rand.N(wait/2+1)) { // nodes should not synchronise
 			return
-		case <-time.After(wait*3/4 + rand.N(wait/2+1)): // nodes should not synchronise
 		}
 	}
 }

@@ -1,6 +1,10 @@
 package gossip
 
-import "time"
+import (
+	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
+)
 
 // schedule remembers the work that follows from changes: refreshing the views and writing the state file. Both are deferred, so that a
 // burst of changes causes the work only once. Node.mu guards it.
@@ -14,7 +18,7 @@ type schedule struct {
 func (s *schedule) noteChange(now time.Time, delay time.Duration) {
 	s.refreshAt = earlier(s.refreshAt, now.Add(delay))
 	s.unsaved = true
-	signal(s.wake)
+	beat.Wake(s.wake)
 }
 
 // earlier returns the earlier of two deadlines. The zero time means that there is no deadline.
@@ -23,12 +27,4 @@ func earlier(a, b time.Time) time.Time {
 		return b
 	}
 	return a
-}
-
-// signal wakes the goroutine that receives from c, without waiting for it. The channel must have a buffer.
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

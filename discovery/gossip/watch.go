@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // Endpoints returns the current endpoints of a service, ordered by address, including those that left within the last minute. Do not change
@@ -82,6 +84,6 @@ func (w *watchers) notify(name string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for c := range w.waiting[name] {
-		signal(c)
+		beat.Wake(c)
 	}
 }

@@ -39,13 +39,8 @@ type clones struct {
 
 // run searches for clones until ctx ends.
 func (c *clones) run(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-beat.After(cloneInterval):
-			c.search(ctx)
-		}
+	for beat.Sleep(ctx, beat.Until(cloneInterval)) {
+		c.search(ctx)
 	}
 }
 

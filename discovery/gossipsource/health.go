@@ -15,13 +15,8 @@ const reportEvery = 2 * time.Second
 // reportHealth tells gossip regularly which suspected endpoints work.
 func (s *Source) reportHealth(ctx context.Context) {
 	connects := make(map[string]uint64) // successful ones, to suspected endpoints
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-beat.After(reportEvery):
-			connects = s.reportHealthOnce(connects)
-		}
+	for beat.Sleep(ctx, beat.Until(reportEvery)) {
+		connects = s.reportHealthOnce(connects)
 	}
 }
 

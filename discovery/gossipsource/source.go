@@ -12,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
@@ -155,10 +156,8 @@ func (s *Source) noteOutage(ep gossip.Endpoint) {
 
 // endKeeping gives up endpoints that nobody announced in time.
 func (s *Source) endKeeping(ctx context.Context) {
-	select {
-	case <-ctx.Done():
+	if !beat.Sleep(ctx, time.Until(s.keptUntil)) {
 		return
-	case <-time.After(time.Until(s.keptUntil)):
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

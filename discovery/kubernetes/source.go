@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 const (
@@ -90,10 +91,8 @@ func (s *Source) watch(ctx context.Context, update func([]Pod)) {
 			r.failed(err)
 		}
 		pause = nextPause(pause, time.Since(began))
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, max(pause/2, retryAfter(err))+rand.N(pause/2)) { // Varied, so that edges do not all return at once.
 			return
-		case <-time.After(max(pause/2, retryAfter(err)) + rand.N(pause/2)): // Varied, so that edges do not all return at once.
 		}
 	}
 }

@@ -42,10 +42,7 @@ func (p *Pacer) RequestTick() {
 	if p.tickRequested.Load() || p.tickRequested.Swap(true) {
 		return
 	}
-	select {
-	case p.woken <- struct{}{}:
-	default:
-	}
+	Wake(p.woken)
 }
 
 // Run calls tick until ctx ends.

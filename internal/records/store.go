@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // unknownDeletionMemory is how long a deletion is remembered if neither the caller nor a replaced record gives a time. The deleted record
@@ -233,10 +235,7 @@ func (s *Store) put(r Record, now time.Time) error {
 func (s *Store) notify(kind string) {
 	for _, sub := range s.subscribers {
 		if len(sub.kinds) == 0 || slices.Contains(sub.kinds, kind) {
-			select {
-			case sub.changed <- struct{}{}:
-			default:
-			}
+			beat.Wake(sub.changed)
 		}
 	}
 }

@@ -85,12 +85,7 @@ func (w *Watcher) Run(ctx context.Context, o Options) {
 	previous, stableAt, changedAt := w.tried, time.Now(), time.Now()
 	var retryAt time.Time
 	var reported string
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-beat.After(cmp.Or(o.Interval, PollInterval)):
-		}
+	for beat.Sleep(ctx, beat.Until(cmp.Or(o.Interval, PollInterval))) {
 		now, seen := time.Now(), stateOf(w.files)
 		quiet := seen.equal(previous)
 		if !quiet {

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
@@ -106,10 +107,10 @@ func (l *Log) Log(r *Record) {
 	halfFull := before <= l.bound/2 && len(l.waiting) > l.bound/2
 	l.mu.Unlock()
 	if before == 0 { // The writer takes further lines together with the first.
-		signal(l.lines)
+		beat.Wake(l.lines)
 	}
 	if halfFull {
-		signal(l.halfFull)
+		beat.Wake(l.halfFull)
 	}
 }
 
@@ -168,7 +169,7 @@ func (l *Log) Reopen() error {
 	if superseded != nil {
 		_ = superseded.Close() // it is empty
 	}
-	signal(l.rotated)
+	beat.Wake(l.rotated)
 	return nil
 }
 
@@ -190,13 +191,6 @@ func (l *Log) Close() {
 	_ = out.Close() // nothing more can be written
 	if next != nil {
 		_ = next.Close()
-	}
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }
 

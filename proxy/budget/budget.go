@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // Unlimited is the amount of a resource that has no limit. Sums of a few of them do not overflow.
@@ -207,8 +209,5 @@ func (b *Budget) wantIfStale() {
 }
 
 func (b *Budget) want() {
-	select {
-	case b.wanted <- struct{}{}:
-	default:
-	}
+	beat.Wake(b.wanted)
 }

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // Acceptor accepts the connections of a listening socket for its relay.
@@ -212,8 +214,5 @@ func (a *Acceptor) wake() {
 		a.listen.Wake()
 		return
 	}
-	select {
-	case a.woken <- struct{}{}:
-	default:
-	}
+	beat.Wake(a.woken)
 }

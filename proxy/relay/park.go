@@ -3,6 +3,8 @@ package relay
 import (
 	"net"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // parkInterval is how often a parked goroutine of the portable implementation continues, so that its caller can check
@@ -34,8 +36,5 @@ func (c *Conn) Wake() {
 		c.socket.loop.post(message{conn: c, woken: true})
 		return
 	}
-	select {
-	case c.woken <- struct{}{}:
-	default:
-	}
+	beat.Wake(c.woken)
 }

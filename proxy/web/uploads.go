@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
@@ -108,10 +109,7 @@ func (u *uploads) shrinkTo(buffered int64) {
 		u.budget.Release(budget.Backlog, budget.Amount{Memory: less})
 	}
 	u.buffered = buffered
-	select {
-	case u.changed <- struct{}{}:
-	default:
-	}
+	beat.Wake(u.changed)
 }
 
 func uploadCost(buffered int64) int64 { return max(buffered-freeUpload, 0) }

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 const fleetSize = 48
@@ -146,10 +148,7 @@ func (f *fleet) pending() int {
 func (f *fleet) reconnect(first, n int) []int {
 	var who []int
 	for i := first; i < fleetSize; i += n {
-		select {
-		case f.devices[i].leave <- struct{}{}:
-		default: // requested already
-		}
+		beat.Wake(f.devices[i].leave)
 		who = append(who, i)
 	}
 	return who

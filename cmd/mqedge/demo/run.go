@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/standin/hooks"
 )
 
@@ -205,7 +206,7 @@ func until(ctx context.Context, limit time.Duration, yes func() bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for !yes() {
-		if !pause(ctx, 10*time.Millisecond) {
+		if !beat.Sleep(ctx, 10*time.Millisecond) {
 			return false
 		}
 	}
@@ -220,16 +221,6 @@ func retryStart(ctx context.Context, start func() error) (err error) {
 		return err == nil
 	})
 	return err
-}
-
-// pause returns false if ctx ended before the time was over.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return ctx.Err() == nil
-	}
 }
 
 // count returns the number of items that match.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // A scene does something, waits for the effect, and reports and records it. If ctx ends meanwhile it records nothing.
@@ -29,16 +31,13 @@ func (d *demo) play(ctx context.Context) {
 	for begin := d.screen.started; ; begin = time.Now() {
 		d.rounds++
 		for _, scene := range scenes {
-			if !pause(ctx, time.Until(begin.Add(scene.at))) {
+			if !beat.Sleep(ctx, time.Until(begin.Add(scene.at))) {
 				return
 			}
 			if scene.play(ctx); !scene.faulty {
 				d.awaitCalm(ctx)
 			}
-			select {
-			case d.changed <- struct{}{}:
-			default: // requested already
-			}
+			beat.Wake(d.changed)
 		}
 		if !d.endless {
 			return
@@ -124,7 +123,7 @@ func (d *demo) reload(ctx context.Context) {
 		return
 	}
 	d.screen.logf("The configuration is reloaded while messages flow, with max_connections now %d.", limit)
-	if !pause(ctx, time.Second) {
+	if !beat.Sleep(ctx, time.Second) {
 		return
 	}
 	kept := undisturbed(before, d.fleet.snapshot(), nil)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // TopOptions configure Top and TopOnce.
@@ -158,10 +159,8 @@ func askTwice(ctx context.Context, o TopOptions) (*top, error) {
 	if err := t.ask(ctx, o.Client); err != nil {
 		return nil, err
 	}
-	select {
-	case <-ctx.Done():
+	if !beat.Sleep(ctx, o.Interval) {
 		return nil, ctx.Err()
-	case <-time.After(o.Interval):
 	}
 	return t, t.ask(ctx, o.Client)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/edge/upgrade/container"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/numtext"
 )
 
@@ -75,10 +76,8 @@ func statusInUpgrade(ctx context.Context, c, next *admin.Client, before admin.St
 func awaitUpgrade(ctx context.Context, c, next *admin.Client, before admin.Status, progress func(text string)) (Upgraded, error) {
 	latest, answered := "", time.Now()
 	for {
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, upgradeInterval) {
 			return Upgraded{}, errors.New("the upgrade continues, and mqedge status shows its result")
-		case <-time.After(upgradeInterval):
 		}
 		s, err := statusInUpgrade(ctx, c, next, before)
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/deploy/kubetest"
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 const (
@@ -38,11 +39,11 @@ func runClients(ctx context.Context, address, caFile string) error {
 	f := &fleet{dial: dial, out: json.NewEncoder(os.Stdout)}
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	for i := 0; i < kubetest.Clients && pause(ctx, startInterval); i++ {
+	for i := 0; i < kubetest.Clients && beat.Sleep(ctx, startInterval); i++ {
 		wg.Go(func() { f.stay(ctx, resident(i)) })
 	}
 	waiting := make(chan struct{}, maxVisitors)
-	for i := 0; pause(ctx, visitInterval); i++ {
+	for i := 0; beat.Sleep(ctx, visitInterval); i++ {
 		waiting <- struct{}{}
 		wg.Go(func() {
 			f.visit(ctx, client{id: fmt.Sprint("visitor-", i), version: mqtt5})
@@ -114,7 +115,7 @@ func (f *fleet) login(ctx context.Context, c client) (conn *connection, wait tim
 			return conn, time.Since(start), true
 		}
 		f.print(c, kubetest.Event{Kind: kubetest.Failed, Error: err.Error()})
-		if !pause(ctx, retryDelay) {
+		if !beat.Sleep(ctx, retryDelay) {
 			return nil, 0, false
 		}
 	}
@@ -125,14 +126,4 @@ func (f *fleet) print(c client, e kubetest.Event) {
 	defer f.mu.Unlock()
 	e.Time, e.Client, e.Movable = time.Now(), c.id, c.movable()
 	_ = f.out.Encode(e) // There is nowhere else to report that standard output has failed.
-}
-
-// pause waits, and returns false if ctx has ended first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mochi-mqtt/server/v2/packets"
 
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/standin/codec"
 )
 
@@ -86,7 +87,7 @@ func (c *connection) exchange(ctx context.Context) error {
 func (c *connection) publish(ctx context.Context) {
 	message := codec.New(packets.Publish, 0)
 	message.FixedHeader.Qos, message.TopicName, message.Payload = 1, c.id, []byte("reading")
-	for delay := rand.N(publishInterval); pause(ctx, delay); delay = publishInterval {
+	for delay := rand.N(publishInterval); beat.Sleep(ctx, delay); delay = publishInterval {
 		message.PacketID++
 		if c.write(message) != nil {
 			return
