@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // scrape returns the metrics of mqedge in Prometheus' text format.
@@ -64,10 +66,6 @@ func countLoops(ctx context.Context, admin string) (inUse, all int, err error) {
 		return 0, 0, err
 	}
 	loops, err := series(text, "mqedge_relay_connections")
-	for _, connections := range loops {
-		if connections > 0 {
-			inUse++
-		}
-	}
+	inUse = slicesx.Count(loops, func(connections int) bool { return connections > 0 })
 	return inUse, len(loops), err
 }

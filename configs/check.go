@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/filecache"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // checker finds mistakes that depend on several keys. It ignores values for which an error was already reported.
@@ -198,13 +199,9 @@ func (c *checker) slowStart(s SlowStart, path string) {
 
 // users returns the listeners that use an upstream with one of these protocols.
 func (c *checker) users(upstream string, protocols ...string) []string {
-	var names []string
-	for _, name := range c.leading[upstream] {
-		if slices.Contains(protocols, c.protocols[name][upstream]) {
-			names = append(names, name)
-		}
-	}
-	return names
+	return slicesx.Filter(c.leading[upstream], func(name string) bool {
+		return slices.Contains(protocols, c.protocols[name][upstream])
+	})
 }
 
 // liveMove warns about settings for live moves that have no effect.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/bench/stats"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // Result is what has happened to the connections and their messages.
@@ -46,13 +47,8 @@ const (
 )
 
 // Count returns the number of faults of a type.
-func (r Result) Count(w What) (n int) {
-	for _, f := range r.Faults {
-		if f.What == w {
-			n++
-		}
-	}
-	return n
+func (r Result) Count(w What) int {
+	return slicesx.Count(r.Faults, func(f Fault) bool { return f.What == w })
 }
 
 // Latency is the time from sending a message until it has returned.

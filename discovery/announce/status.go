@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // Status is the answer of /api/v1/announcements.
@@ -108,28 +109,20 @@ func (e *entry) state() (state, reason string) {
 // MarshalJSON implements json.Marshaler.
 func (s Status) MarshalJSON() ([]byte, error) {
 	type plain Status
-	s.Announcements = orEmpty(s.Announcements)
+	s.Announcements = slicesx.OrEmpty(s.Announcements)
 	return json.Marshal(plain(s))
 }
 
 // MarshalJSON implements json.Marshaler.
 func (e EngineStatus) MarshalJSON() ([]byte, error) {
 	type plain EngineStatus
-	e.Containers = orEmpty(e.Containers)
+	e.Containers = slicesx.OrEmpty(e.Containers)
 	return json.Marshal(plain(e))
 }
 
 // MarshalJSON implements json.Marshaler.
 func (c ContainerStatus) MarshalJSON() ([]byte, error) {
 	type plain ContainerStatus
-	c.Warnings = orEmpty(c.Warnings)
+	c.Warnings = slicesx.OrEmpty(c.Warnings)
 	return json.Marshal(plain(c))
-}
-
-// orEmpty makes JSON of a nil slice a list.
-func orEmpty[T any](list []T) []T {
-	if list == nil {
-		return []T{}
-	}
-	return list
 }

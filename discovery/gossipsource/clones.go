@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/problem"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 const (
@@ -70,12 +71,9 @@ func (c *clones) search(ctx context.Context) {
 // withoutRetired leaves out the hosts that were drained in favour of another one. If all are drained, it keeps them, because a drain of
 // the shared name has that effect.
 func withoutRetired(hosts []host) []host {
-	var serving []host
-	for _, h := range hosts {
-		if slices.ContainsFunc(h.endpoints, func(e balancer.EndpointStatus) bool { return !e.Drained }) {
-			serving = append(serving, h)
-		}
-	}
+	serving := slicesx.Filter(hosts, func(h host) bool {
+		return slices.ContainsFunc(h.endpoints, func(e balancer.EndpointStatus) bool { return !e.Drained })
+	})
 	if len(serving) == 0 {
 		return hosts
 	}

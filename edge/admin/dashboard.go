@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"path"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // ui are the files of the dashboard, as the browser gets them.
@@ -79,15 +81,15 @@ func (s *Server) access(g *guard) http.HandlerFunc {
 func (s *Server) status(w http.ResponseWriter, _ *http.Request) {
 	src := s.o.Source
 	st := StatusOf(src)
-	st.Version, st.Host, st.Problems, st.Attention = s.o.Version, s.o.Host, src.Failures(), orEmpty(src.Problems())
+	st.Version, st.Host, st.Problems, st.Attention = s.o.Version, s.o.Host, src.Failures(), slicesx.OrEmpty(src.Problems())
 	answer(w, http.StatusOK, st)
 }
 
 // StatusOf returns the status without the version, the host and the problems, which follow from it.
 func StatusOf(src Source) Status {
 	st := Status{
-		Time: time.Now(), Limits: src.Limits(), Listeners: orEmpty(src.Listeners()), Upstreams: orEmpty(src.Upstreams()),
-		Members: orEmpty(src.Members()), Announced: src.Announcements(), Certificates: orEmpty(src.Certificates()), Drains: src.Drains(),
+		Time: time.Now(), Limits: src.Limits(), Listeners: slicesx.OrEmpty(src.Listeners()), Upstreams: slicesx.OrEmpty(src.Upstreams()),
+		Members: slicesx.OrEmpty(src.Members()), Announced: src.Announcements(), Certificates: slicesx.OrEmpty(src.Certificates()), Drains: src.Drains(),
 		Upgrade: src.LatestUpgrade(), Successors: src.Successors(), FailedReload: src.FailedReload(), Reconnecting: src.Reconnecting(),
 	}
 	st.Ready, st.Reason = src.Ready()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // Change is the response to a drain, to its preview, and to its end. It has Host, or Node, or Upstream and Endpoint. A request for an endpoint that
@@ -69,7 +70,7 @@ func changeTarget(w http.ResponseWriter, r *http.Request, draining bool, do func
 		at := max(slices.IndexFunc(change.Endpoints, func(e maintenance.Endpoint) bool { return e.Upstream == t.Upstream }), 0)
 		t.Upstream, t.Endpoint = change.Endpoints[at].Upstream, change.Endpoints[at].Endpoint
 	}
-	change.Endpoints = orEmpty(change.Endpoints)
+	change.Endpoints = slicesx.OrEmpty(change.Endpoints)
 	answer(w, http.StatusOK, Change{t, draining, change})
 }
 

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strconv"
 
+	"github.com/mqedge/mqedge/internal/slicesx"
 	"github.com/mqedge/mqedge/proxy/reconnect"
 )
 
@@ -17,7 +18,7 @@ func (s *Server) reconnects(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	report := s.o.Source.Reconnects(q.Get("client_id"))
-	report.Clients = orEmpty(report.Clients[:min(len(report.Clients), limit)])
+	report.Clients = slicesx.OrEmpty(report.Clients[:min(len(report.Clients), limit)])
 	report.Addresses = report.Addresses[:min(len(report.Addresses), limit)]
 	answer(w, http.StatusOK, report)
 }

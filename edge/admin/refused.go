@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/slicesx"
 	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
@@ -44,7 +45,7 @@ func (s *Server) refused(w http.ResponseWriter, r *http.Request) {
 		fail(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	all := orEmpty(s.findRefused(query))
+	all := slicesx.OrEmpty(s.findRefused(query))
 	list := RefusedList{Total: len(all), Refused: all[:min(len(all), query.Limit)], TCPListeners: s.tcpListeners(query)}
 	list.Addresses = refused.CountAddresses(all)
 	w.Header().Set(filtersHeader, applied(query.parameters()))

@@ -13,6 +13,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"gopkg.in/yaml.v3"
+
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 const index = `mqedge admin address
@@ -126,13 +128,13 @@ func (s *Server) routes(g *guard) map[string]methods {
 		MaxRequestsInFlight: 4,
 	}).ServeHTTP})
 
-	list("/api/v1/problems", func() any { return orEmpty(src.Problems()) })
-	list("/api/v1/listeners", func() any { return orEmpty(src.Listeners()) })
-	list("/api/v1/upstreams", func() any { return orEmpty(src.Upstreams()) })
-	list("/api/v1/members", func() any { return orEmpty(src.Members()) })
+	list("/api/v1/problems", func() any { return slicesx.OrEmpty(src.Problems()) })
+	list("/api/v1/listeners", func() any { return slicesx.OrEmpty(src.Listeners()) })
+	list("/api/v1/upstreams", func() any { return slicesx.OrEmpty(src.Upstreams()) })
+	list("/api/v1/members", func() any { return slicesx.OrEmpty(src.Members()) })
 	route("/api/v1/members/{member}/forget", methods{http.MethodPost: s.forget})
 	list("/api/v1/announcements", func() any { return src.Announcements() })
-	list("/api/v1/certificates", func() any { return orEmpty(src.Certificates()) })
+	list("/api/v1/certificates", func() any { return slicesx.OrEmpty(src.Certificates()) })
 	list("/api/v1/version", func() any { return s.o.Version })
 	route("/api/v1/status", methods{http.MethodGet: s.status})
 	route("/api/v1/events", methods{http.MethodGet: s.events})
@@ -154,7 +156,7 @@ func (s *Server) routes(g *guard) map[string]methods {
 	route("/api/v1/listeners/{listener}/routes/{upstream}", methods{http.MethodPost: s.setShare})
 	list("/api/v1/drains", func() any { return src.Drains() })
 	route("/api/v1/blocked", methods{
-		http.MethodGet: func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, orEmpty(src.Blocked())) }, http.MethodPost: s.block, http.MethodDelete: s.unblock,
+		http.MethodGet: func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, slicesx.OrEmpty(src.Blocked())) }, http.MethodPost: s.block, http.MethodDelete: s.unblock,
 	})
 	route(kickPath, methods{http.MethodPost: s.kickGroup, http.MethodDelete: s.unblock})
 	route(kickPath+"/preview", methods{http.MethodGet: s.kickGroup})
@@ -327,11 +329,4 @@ func plain(w http.ResponseWriter, status int, text string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(status)
 	_, _ = w.Write([]byte(text))
-}
-
-func orEmpty[T any](list []T) []T {
-	if list == nil {
-		return []T{}
-	}
-	return list
 }

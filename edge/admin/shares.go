@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/internal/slicesx"
 	"github.com/mqedge/mqedge/proxy"
 )
 
@@ -64,5 +65,5 @@ type RouteList struct {
 
 // RoutesOf returns the routes of a listener.
 func RoutesOf(l Listener) RouteList {
-	return RouteList{Listener: l.Name, Upstream: l.Upstream, Routes: orEmpty(l.Routes), Shares: l.Shares}
+	return RouteList{Listener: l.Name, Upstream: l.Upstream, Routes: slicesx.OrEmpty(l.Routes), Shares: l.Shares}
 }

@@ -1,5 +1,7 @@
 package delivery
 
+import "github.com/mqedge/mqedge/internal/slicesx"
+
 // withhold decides which nodes get no clients. It marks the suspect nodes, and then releases those that the other nodes could not replace.
 func (r *Result) withhold(judgements map[string]*Judgement) {
 	passing := r.countPassing()
@@ -13,13 +15,8 @@ func (r *Result) withhold(judgements map[string]*Judgement) {
 	r.withholdsNew = canWithholdNewNode(service, passing, len(r.Nodes))
 }
 
-func (r *Result) countPassing() (passing int) {
-	for _, n := range r.Nodes {
-		if n.Verdict == Passes {
-			passing++
-		}
-	}
-	return passing
+func (r *Result) countPassing() int {
+	return slicesx.Count(r.Nodes, func(n Node) bool { return n.Verdict == Passes })
 }
 
 // withholdOneOfTwo withholds a node that has appeared or restarted and has not been heard since, if the other node is trusted. There is no

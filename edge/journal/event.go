@@ -3,6 +3,8 @@ package journal
 import (
 	"encoding/json"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // Event is a log line of level info or above, or something that is counted but not logged. Equal events are merged.
@@ -33,21 +35,13 @@ type EventList struct {
 // MarshalJSON implements json.Marshaler.
 func (l EventList) MarshalJSON() ([]byte, error) {
 	type plain EventList
-	l.Events = orEmpty(l.Events)
+	l.Events = slicesx.OrEmpty(l.Events)
 	return json.Marshal(plain(l))
 }
 
 // MarshalJSON implements json.Marshaler.
 func (e Event) MarshalJSON() ([]byte, error) {
 	type plain Event
-	e.Attributes = orEmpty(e.Attributes)
+	e.Attributes = slicesx.OrEmpty(e.Attributes)
 	return json.Marshal(plain(e))
-}
-
-// orEmpty makes JSON encode a nil slice as [] instead of null.
-func orEmpty[T any](list []T) []T {
-	if list == nil {
-		return []T{}
-	}
-	return list
 }

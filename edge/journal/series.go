@@ -6,6 +6,8 @@ import (
 	"math"
 	"strconv"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // History is the answer of /api/v1/history: samples at regular intervals, for plots.
@@ -97,6 +99,6 @@ func (s *Series) UnmarshalJSON(b []byte) error {
 // MarshalJSON implements json.Marshaler.
 func (h History) MarshalJSON() ([]byte, error) {
 	type plain History
-	h.Listeners, h.Upstreams = orEmpty(h.Listeners), orEmpty(h.Upstreams)
+	h.Listeners, h.Upstreams = slicesx.OrEmpty(h.Listeners), slicesx.OrEmpty(h.Upstreams)
 	return json.Marshal(plain(h))
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/mqedge/mqedge/edge/maintenance/evict"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 var (
@@ -32,12 +33,7 @@ func (c *Coordinator) Describe(out chan<- *prometheus.Desc) {
 // Collect implements [prometheus.Collector]. A listener without routes has series only while clients of its former shares are still to be evicted.
 func (c *Coordinator) Collect(out chan<- prometheus.Metric) {
 	s := c.latest.Load()
-	paused := 0
-	for _, e := range s.evictions {
-		if e.Paused != "" && e.Queued > 0 {
-			paused++
-		}
-	}
+	paused := slicesx.Count(s.evictions, func(e evict.Status) bool { return e.Paused != "" && e.Queued > 0 })
 	out <- prometheus.MustNewConstMetric(pausedDesc, prometheus.GaugeValue, float64(paused))
 	for _, l := range s.live {
 		collectLive(out, l.Upstream, l.stats)

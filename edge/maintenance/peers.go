@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // The kinds of records in which a member describes itself. Their key is its name.
@@ -196,12 +197,7 @@ func leftKey(p intent.Place) string {
 
 // leftOf returns the connections at drained endpoints. If there are too many endpoints for a record, those with the fewest connections are left out.
 func leftOf(s *intent.State) (v edgeValue) {
-	var drained []intent.EndpointState
-	for _, e := range s.Endpoints {
-		if e.Drain != nil {
-			drained = append(drained, e)
-		}
-	}
+	drained := slicesx.Filter(s.Endpoints, func(e intent.EndpointState) bool { return e.Drain != nil })
 	slices.SortStableFunc(drained, func(a, b intent.EndpointState) int { return cmp.Compare(b.Connections, a.Connections) })
 	for _, e := range drained[:min(len(drained), maxLeft)] {
 		if v.Left == nil {

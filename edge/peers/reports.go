@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 const (
@@ -21,13 +22,8 @@ type healthReport map[uint64]bool
 // endpointID identifies an endpoint in a report. The lowest bit is free for its health.
 func endpointID(addr string) uint64 { return xxhash.Sum64String(addr) &^ 1 }
 
-func (r healthReport) failing(addrs []string) (count int) {
-	for _, addr := range addrs {
-		if r[endpointID(addr)] {
-			count++
-		}
-	}
-	return count
+func (r healthReport) failing(addrs []string) int {
+	return slicesx.Count(addrs, func(addr string) bool { return r[endpointID(addr)] })
 }
 
 // suspects returns the endpoints that at least two edges, and more than half of those that report on them, have seen fail. If an edge

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/beat"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 const fleetSize = 48
@@ -162,5 +163,5 @@ func (f *fleet) close() {
 }
 
 func connected(states []state) int {
-	return count(states, func(s state) bool { return s.connected })
+	return slicesx.Count(states, func(s state) bool { return s.connected })
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // The scenes about gossip.
@@ -59,7 +60,7 @@ func (d *demo) find(ctx context.Context) {
 }
 
 func fromGossip(endpoints []admin.Endpoint) int {
-	return count(endpoints, func(e admin.Endpoint) bool { return e.Source == "gossip" })
+	return slicesx.Count(endpoints, func(e admin.Endpoint) bool { return e.Source == "gossip" })
 }
 
 // add starts another broker and announces it.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/slicesx"
 	"github.com/mqedge/mqedge/internal/standin/hooks"
 )
 
@@ -87,7 +88,7 @@ func (d *demo) reviveProvider(ctx context.Context) {
 		return
 	}
 	last := time.Since(began)
-	strangers := count(d.outage.others, func(id string) bool {
+	strangers := slicesx.Count(d.outage.others, func(id string) bool {
 		_, ok := received.Clients[id]
 		return ok
 	})

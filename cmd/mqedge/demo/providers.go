@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/slicesx"
 	"github.com/mqedge/mqedge/internal/standin/hooks"
 )
 
@@ -89,5 +90,5 @@ func clientsOf(its, others hooks.Received) []string {
 
 // after counts the clients of which a hook server received a call after a time.
 func after(h hooks.Received, clients []string, since time.Time) int {
-	return count(clients, func(id string) bool { return h.Clients[id].After(since) })
+	return slicesx.Count(clients, func(id string) bool { return h.Clients[id].After(since) })
 }

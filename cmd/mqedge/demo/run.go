@@ -222,13 +222,3 @@ func retryStart(ctx context.Context, start func() error) (err error) {
 	})
 	return err
 }
-
-// count returns the number of items that match.
-func count[T any](items []T, matches func(T) bool) (n int) {
-	for _, item := range items {
-		if matches(item) {
-			n++
-		}
-	}
-	return n
-}

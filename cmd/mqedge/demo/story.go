@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/beat"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // A scene does something, waits for the effect, and reports and records it. If ctx ends meanwhile it records nothing.
@@ -80,7 +81,7 @@ func (d *demo) connect(ctx context.Context) {
 	states := d.fleet.snapshot()
 	n := connected(states)
 	clients := d.cluster.clients()
-	secure := count(states, func(s state) bool { return s.connected && s.tls >= tls.VersionTLS12 && clients[s.id].TLVs.SSL })
+	secure := slicesx.Count(states, func(s state) bool { return s.connected && s.tls >= tls.VersionTLS12 && clients[s.id].TLVs.SSL })
 	d.promises.tls.record(all && secure == fleetSize, "%d of %d, the last %s after the start: %s", secure, fleetSize, brief(took), kinds(states))
 	d.screen.logf("%d of %d devices are connected through TLS, %s.", n, fleetSize, d.spread(nil))
 	d.compareAddresses(ctx)
@@ -96,7 +97,7 @@ func (d *demo) compareAddresses(ctx context.Context) {
 	equal := 0
 	same := until(ctx, timeout, func() bool {
 		clients := d.cluster.clients()
-		equal = count(d.fleet.snapshot(), func(s state) bool {
+		equal = slicesx.Count(d.fleet.snapshot(), func(s state) bool {
 			c := clients[s.id]
 			return s.connected && c.ProxyVersion == 2 && c.ProxySource == s.addr
 		})
@@ -139,7 +140,7 @@ func (d *demo) reload(ctx context.Context) {
 func (d *demo) kill(ctx context.Context) {
 	v := d.victim()
 	before, its := d.fleet.snapshot(), d.cluster.clientsOf(v)
-	victims := count(before, func(s state) bool { return its[s.id] })
+	victims := slicesx.Count(before, func(s state) bool { return its[s.id] })
 	d.screen.logf("Broker %d (%s) is killed, with %d devices on it.", v+1, d.cluster.addr(v), victims)
 	met := -d.attempts(ctx, v)
 	killed := time.Now()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // subject is the input of a check.
@@ -61,20 +62,13 @@ func Examine(c *configs.Config, h *Host) Report {
 		for _, f := range check.find(s) {
 			f.Check = check.name
 			// JSON should have empty lists instead of null.
-			f.Details, f.Commands, f.Sysctls = orEmpty(f.Details), orEmpty(f.Commands), orEmpty(f.Sysctls)
+			f.Details, f.Commands, f.Sysctls = slicesx.OrEmpty(f.Details), slicesx.OrEmpty(f.Commands), slicesx.OrEmpty(f.Sysctls)
 			r.Findings = append(r.Findings, f)
 		}
 	}
 	r.sort()
 	r.PublishedTo = publishedTo(s)
 	return r
-}
-
-func orEmpty[T any](list []T) []T {
-	if list == nil {
-		return []T{}
-	}
-	return list
 }
 
 // mebibytes writes a number of bytes in MiB or GiB.

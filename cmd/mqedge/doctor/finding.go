@@ -3,6 +3,8 @@ package doctor
 import (
 	"cmp"
 	"slices"
+
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // Severity is the importance of a finding.
@@ -47,13 +49,7 @@ func (r Report) Clean() bool {
 }
 
 func (r Report) count(s Severity) int {
-	n := 0
-	for _, f := range r.Findings {
-		if f.Severity == s {
-			n++
-		}
-	}
-	return n
+	return slicesx.Count(r.Findings, func(f Finding) bool { return f.Severity == s })
 }
 
 func (r Report) sort() {

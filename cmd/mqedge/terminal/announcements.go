@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 func (p *page) announcements(a announce.Status) {
@@ -53,12 +54,7 @@ func hasGossipAndOtherSource(u admin.Upstream) bool {
 
 // announcedCell says whether gossip alone would keep an endpoint, or the ports of a node, in service.
 func announcedCell(n admin.Node) string {
-	announced := 0
-	for _, e := range n {
-		if e.Announcement == string(admin.Up) {
-			announced++
-		}
-	}
+	announced := slicesx.Count(n, func(e admin.Endpoint) bool { return e.Announcement == string(admin.Up) })
 	switch state := n[0].Announcement; {
 	case announced == len(n):
 		return "yes"

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/slicesx"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
@@ -82,12 +83,7 @@ func (h *history) failingEndpoints(threshold int) (endpoints []string) {
 
 // mostAreRefused reports whether refusals fill more than half of a full window.
 func (h *history) mostAreRefused() bool {
-	refused := 0
-	for _, o := range h.recent {
-		if o.reason == served.Refused {
-			refused++
-		}
-	}
+	refused := slicesx.Count(h.recent, func(o outcome) bool { return o.reason == served.Refused })
 	return refused > maxRefused
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/edge/maintenance/locate"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // This file extends a drain to aliases: endpoints that reach a drained socket under another address, with another node name, or with none.
@@ -101,7 +102,7 @@ func (d *Drains) replacements(e Subject) []sourced {
 	if current, listed := d.listed[e.Place]; listed && current.exists() {
 		return nil
 	}
-	return filter(d.sockets().at(e.Address), func(other sourced) bool {
+	return slicesx.Filter(d.sockets().at(e.Address), func(other sourced) bool {
 		return other.Address != e.Address && d.namesUpstream(&drainRecord{place: other.Place}, e.Upstream)
 	})
 }
@@ -119,7 +120,7 @@ func (d *Drains) recorded(t Target, endpoints []EndpointState, local bool) []End
 			named[e.Address] = named[e.Address] || isMember(e.Subject())
 		}
 	}
-	return filter(endpoints, func(e EndpointState) bool {
+	return slicesx.Filter(endpoints, func(e EndpointState) bool {
 		hasOwnDrain := e.Drain != nil && e.Drain.record.place.Address == e.Address
 		return named[e.Address] || hasOwnDrain || !d.sockets().IsLoopback(e.Address)
 	})
@@ -128,7 +129,7 @@ func (d *Drains) recorded(t Target, endpoints []EndpointState, local bool) []End
 // Doubtful returns the broker endpoints whose clients a drain leaves alone, although they may be on the drained node.
 func (s *State) Doubtful(t Target) []EndpointState {
 	drained := s.Of(t)
-	return filter(s.Endpoints, func(e EndpointState) bool {
+	return slicesx.Filter(s.Endpoints, func(e EndpointState) bool {
 		clientsLeave := containsPlace(drained, e.Place) || e.Withdrawn || e.Drain != nil && !e.Drain.Keep
 		if e.otherService || clientsLeave {
 			return false
@@ -172,7 +173,7 @@ func (d *Drains) nodeExists(node string) bool {
 func (d *Drains) mayBelong(e EndpointState, t Target, drained []EndpointState) bool {
 	s := d.sockets()
 	own := d.listed[e.Place]
-	neighbours := filter(drained, func(other EndpointState) bool { return s.SameHost(e.Address, other.Address) })
+	neighbours := slicesx.Filter(drained, func(other EndpointState) bool { return s.SameHost(e.Address, other.Address) })
 	replacedByNone := !own.exists() && len(s.at(e.Address)) == 0
 	if e.Node == "" {
 		onDrainedHost := t.group() != "" && len(neighbours) > 0

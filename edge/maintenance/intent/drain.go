@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 const (
@@ -144,7 +145,7 @@ func containsPlace(endpoints []EndpointState, p Place) bool {
 // groupsOf returns the groups that a new drain of an endpoint is part of: that of its command, and those of the drain that it replaces.
 func (d *Drains) groupsOf(e Subject, group string, local bool) (groups []string) {
 	// The nodes of several hosts can have the same loopback address, and so share one record.
-	ofOtherMachines := filter(d.byAddress[e.Address], func(r *drainRecord) bool { return d.isForOtherMachine(r, e) })
+	ofOtherMachines := slicesx.Filter(d.byAddress[e.Address], func(r *drainRecord) bool { return d.isForOtherMachine(r, e) })
 	for _, r := range slices.Concat(d.about(e), ofOtherMachines) {
 		isReplaced := r.place == e.Place && r.Local == local
 		if r.live && isReplaced {

@@ -8,6 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 const (
@@ -93,7 +94,7 @@ func findRemoved(before []records.Record, current []named) removedNames {
 		isCurrent[n.name] = true
 	}
 	removed := removedNames{
-		notes:    filter(before, func(r records.Record) bool { return !isCurrent[r.Key] }),
+		notes:    slicesx.Filter(before, func(r records.Record) bool { return !isCurrent[r.Key] }),
 		bySource: make(map[uint32][]int),
 	}
 	for i, r := range removed.notes {

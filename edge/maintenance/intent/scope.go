@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // This file decides which endpoints a target or the record of a drain concerns.
@@ -68,7 +69,7 @@ func (d *Drains) about(e Subject) (found []*drainRecord) {
 
 // atAddressOf returns the records that concern an endpoint because of its address.
 func (d *Drains) atAddressOf(e Subject) []*drainRecord {
-	return filter(d.byAddress[e.Address], func(r *drainRecord) bool { return d.reaches(r, e.Upstream) && !d.isOtherEndpoint(r, e) })
+	return slicesx.Filter(d.byAddress[e.Address], func(r *drainRecord) bool { return d.reaches(r, e.Upstream) && !d.isOtherEndpoint(r, e) })
 }
 
 // withDeletions appends the deleted and expired records that have the key of one of the given records. A deletion has no value that could say more than

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/mqedge/mqedge/edge/maintenance/locate"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // sockets knows which endpoints of a view are aliases of each other, which means that they reach the same socket. It is immutable.
@@ -77,7 +78,7 @@ func (s *sockets) same(a, b string) bool {
 
 // at returns the existing endpoints that are known to reach the same server as an address.
 func (s *sockets) at(address string) []sourced {
-	return filter(s.existing[s.Socket(address)], func(e sourced) bool { return s.same(address, e.Address) })
+	return slicesx.Filter(s.existing[s.Socket(address)], func(e sourced) bool { return s.same(address, e.Address) })
 }
 
 // hasNode reports whether an existing endpoint says which node an address reaches.

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // Target is what a drain is about: a host, a node, or an endpoint of an upstream.
@@ -72,7 +74,7 @@ func (s *State) Find(t Target) (Target, error) {
 func (s *State) findEndpoint(t Target) (Target, error) {
 	candidates := s.Endpoints
 	if t.Upstream != "" {
-		candidates = filter(s.Endpoints, func(e EndpointState) bool { return e.Upstream == t.Upstream })
+		candidates = slicesx.Filter(s.Endpoints, func(e EndpointState) bool { return e.Upstream == t.Upstream })
 		upstreamKnown := len(candidates) > 0 || slices.Contains(s.upstreams, t.Upstream)
 		if !upstreamKnown {
 			return t, notFound("there is no upstream %.80q (upstreams: %s)", t.Upstream, listOf(s.upstreams))
@@ -124,21 +126,11 @@ func match(candidates []EndpointState, text string) []EndpointState {
 		func(e EndpointState) bool { return e.Node == text && e.isCurrent() },
 	}
 	for _, matches := range inOrderOfPreference {
-		if found := filter(candidates, matches); len(found) > 0 {
+		if found := slicesx.Filter(candidates, matches); len(found) > 0 {
 			return found
 		}
 	}
 	return nil
-}
-
-// filter returns a new slice with the elements that keep selects.
-func filter[T any](all []T, keep func(T) bool) (kept []T) {
-	for _, element := range all {
-		if keep(element) {
-			kept = append(kept, element)
-		}
-	}
-	return kept
 }
 
 // meansNode reports whether a single argument is to be read as the name of a node. It is not if it also names an endpoint of another node, or if it is
@@ -148,7 +140,7 @@ func (s *State) meansNode(text string) bool {
 	if err != nil {
 		return false
 	}
-	endpoints := filter(match(s.Endpoints, text), func(e EndpointState) bool { return !e.Gone })
+	endpoints := slicesx.Filter(match(s.Endpoints, text), func(e EndpointState) bool { return !e.Gone })
 	namesOtherNode := slices.ContainsFunc(endpoints, func(e EndpointState) bool { return !s.mayShareName(e, node) })
 	if namesOtherNode {
 		return false
@@ -178,7 +170,7 @@ func (s *State) findNode(name string) (Target, error) {
 	if slices.Contains(all, name) {
 		return Target{Node: name}, nil
 	}
-	found := filter(all, func(node string) bool { return shortNode(node) == name })
+	found := slicesx.Filter(all, func(node string) bool { return shortNode(node) == name })
 	switch len(found) {
 	case 0:
 		return Target{}, notFound("there is no node %.80q (nodes: %s)", name, listOf(all))
@@ -213,7 +205,7 @@ func (s *State) findHost(host string) (Target, error) {
 		return t, notFound("no endpoint is on host %.80q (hosts: %s)", host, listOf(hosts))
 	}
 	isMember := s.Drains.members(t)
-	exclusive := filter(s.Drains.hostsOf(host), func(address string) bool { return !s.Drains.hasOtherNamedEndpoint(address, isMember) })
+	exclusive := slicesx.Filter(s.Drains.hostsOf(host), func(address string) bool { return !s.Drains.hasOtherNamedEndpoint(address, isMember) })
 	t.Addresses = strings.Join(exclusive, " ")
 	return t, nil
 }

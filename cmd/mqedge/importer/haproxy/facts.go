@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // test is one test of an ACL: about addresses, about the number of connections from an address, or about something that mqedge cannot
@@ -190,13 +191,8 @@ func isRequest(name, text string) bool {
 
 // ofAll reports whether all ports of a listener are among the values, or none; otherwise ok is false.
 func ofAll(l *configs.Listener, values []string) (holds, ok bool) {
-	in := 0
 	ports := convert.Ports(l.Bind)
-	for _, port := range ports {
-		if slices.Contains(values, strconv.Itoa(port)) {
-			in++
-		}
-	}
+	in := slicesx.Count(ports, func(port int) bool { return slices.Contains(values, strconv.Itoa(port)) })
 	plain := !slices.ContainsFunc(values, func(v string) bool { _, ok := convert.Number(v); return !ok && v != "eq" })
 	return in > 0, plain && (in == 0 || in == len(ports))
 }

@@ -3,6 +3,8 @@ package haproxy
 import (
 	"slices"
 	"strings"
+
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // under returns the lines of a section that begin with words, followed by those of its defaults.
@@ -16,13 +18,7 @@ func (s *section) under(words ...string) []*line {
 
 // own is under without the defaults.
 func (s *section) own(words ...string) []*line {
-	var found []*line
-	for _, l := range s.lines {
-		if l.begins(words...) {
-			found = append(found, l)
-		}
-	}
-	return found
+	return slicesx.Filter(s.lines, func(l *line) bool { return l.begins(words...) })
 }
 
 // last returns the effective line of those that begin with words: the last one of the section, or else of its defaults.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // webSettings returns a listener for the clients of a site, or why it cannot be imported.
@@ -114,12 +115,7 @@ func (im *importer) join(l, other *configs.Listener, from listen) {
 
 // divide moves the rules who may send requests from the listener to the routes of each site, as far as they are not the same for all.
 func (im *importer) divide(sites []*member, l *configs.Listener) {
-	var served []*member
-	for _, s := range sites {
-		if !s.refused {
-			served = append(served, s)
-		}
-	}
+	served := slicesx.Filter(sites, func(s *member) bool { return !s.refused })
 	var all []access
 	for _, s := range served {
 		for _, r := range s.routes {
