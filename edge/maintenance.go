@@ -108,8 +108,9 @@ func pathConfig(g *generation, names *dial.Names) datapath.Config {
 		c.Upstreams[name] = datapath.Upstream{
 			OtherService:    servesRequests && !g.served.MQTT(name),
 			KeepsNoSessions: probe.MQTT{Dialer: up.dialer, ClientID: "mqedge-sessions-" + rand.Text()[:8]}.KeepsNoSessions,
-			Pool:            up.pool, Inventory: up.inventory, Calls: calls, Sources: sourcesOf(u), CloseOnDown: u.Health.OnDown == "close" && up.check != nil,
-			Delivery: up.judgedBy, MoveLive: u.MovesLive(), SharedSessions: u.SharedSessions, RebalanceRate: u.Rebalance.DisconnectsPerSecond, Threshold: u.Rebalance.ThresholdPercent,
+			Pool:            up.pool, Inventory: up.inventory, Calls: calls, Sources: sourcesOf(u),
+			CloseOnDown: u.Health.OnDown == "close" && up.check != nil,
+			Delivery:    up.judgedBy, MoveLive: u.MovesLive(), SharedSessions: u.SharedSessions, RebalanceRate: u.Rebalance.DisconnectsPerSecond, Threshold: u.Rebalance.ThresholdPercent,
 		}
 	}
 	for name, l := range g.listeners {

@@ -89,7 +89,8 @@ func (s *Server) status(w http.ResponseWriter, _ *http.Request) {
 func StatusOf(src Source) Status {
 	st := Status{
 		Time: time.Now(), Limits: src.Limits(), Listeners: slicesx.OrEmpty(src.Listeners()), Upstreams: slicesx.OrEmpty(src.Upstreams()),
-		Members: slicesx.OrEmpty(src.Members()), Announced: src.Announcements(), Certificates: slicesx.OrEmpty(src.Certificates()), Drains: src.Drains(),
+		Members: slicesx.OrEmpty(src.Members()), Announced: src.Announcements(),
+		Certificates: slicesx.OrEmpty(src.Certificates()), Drains: src.Drains(),
 		Upgrade: src.LatestUpgrade(), Successors: src.Successors(), FailedReload: src.FailedReload(), Reconnecting: src.Reconnecting(),
 	}
 	st.Ready, st.Reason = src.Ready()

@@ -162,7 +162,10 @@ func TestAWithdrawalOutlastsTheMemoryOfGossipAndEndsWithAnAnnouncement(t *testin
 	for i, step := range []struct {
 		gossip discovery.Presence
 		want   bool
-	}{{discovery.Unknown, false}, {discovery.Withdrawn, true}, {discovery.Unknown, true}, {discovery.Announced, false}, {discovery.Unknown, false}} {
+	}{
+		{discovery.Unknown, false}, {discovery.Withdrawn, true}, {discovery.Unknown, true},
+		{discovery.Announced, false}, {discovery.Unknown, false},
+	} {
 		if endpoint.Discovery = step.gossip; e.state().Endpoints[0].Withdrawn != step.want {
 			t.Errorf("step %d: want withdrawn to be %v", i, step.want)
 		}
