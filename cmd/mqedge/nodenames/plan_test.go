@@ -111,7 +111,7 @@ func TestAStrictHashWithDiscoveryGetsNoNodeNames(t *testing.T) {
 		want     string
 	}{
 		"none":       {configs.Upstream{}, "e@x"},
-		"dns":        {configs.Upstream{DNS: &configs.DNS{}}, "-"},
+		"dns":        {configs.Upstream{DNS: &configs.DNS{Name: "emqx.test"}}, "-"},
 		"gossip":     {configs.Upstream{Gossip: "emqx"}, "-"},
 		"kubernetes": {configs.Upstream{Kubernetes: &configs.Kubernetes{}}, "-"},
 	} {
