@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"net"
 	"net/netip"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -42,6 +43,8 @@ type Conn struct {
 	woken   chan struct{} // capacity 1
 	waits   *Waits        // of the function that sets it up; nil if nobody asks
 	dialled bool          // by that function
+
+	resetting sync.Mutex // held during a Reset of tcp
 
 	committed atomic.Bool   // see Commit
 	received  atomic.Uint32 // see Received

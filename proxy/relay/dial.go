@@ -64,11 +64,15 @@ func (c *Conn) DialWith(dial func(context.Context) (*Conn, error)) (*Conn, error
 func (c *Conn) Commit() { c.committed.Store(true) }
 
 // Reset closes the connection with RST. Bytes that were not sent yet are dropped, and the peer's socket fails at once,
-// also if the peer has not accepted it yet.
+// also if the peer has not accepted it yet. A connection of the netpoller may be reset by several goroutines at once, and each
+// call returns only when the socket is closed.
 func (c *Conn) Reset() error {
 	if c.tcp == nil {
 		return c.socket.reset()
 	}
+	// A second Close of a [net.TCPConn] returns at once, although the first may not have closed the descriptor yet.
+	c.resetting.Lock()
+	defer c.resetting.Unlock()
 	c.tcp.SetLinger(0)
 	return c.tcp.Close()
 }
