@@ -82,7 +82,7 @@ func (r *reloader) reload(by trigger) (result admin.Reload, err error) {
 
 // repeat repeats a postponed reload, unless another reload comes first, or the file is no longer the one that was to be applied.
 func (r *reloader) repeat(ctx context.Context, turn uint64, file os.FileInfo, delay time.Duration) {
-	for beat.Sleep(ctx, delay); ctx.Err() == nil && r.turns.Load() == turn && watch.Unchanged(file, r.stat()); beat.Sleep(ctx, delay) {
+	for beat.Sleep(ctx, delay) && r.turns.Load() == turn && watch.Unchanged(file, r.stat()) {
 		if _, err := r.reload(repeated); !errors.Is(err, errUpgrading) {
 			return
 		}

@@ -20,6 +20,8 @@ import (
 
 	"github.com/mholt/acmez/v3"
 	"github.com/mholt/acmez/v3/acme"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // spreadTime is how long the other edges need to learn an answer: they look at the file twice a second, and gossip takes less than a second.
@@ -204,12 +206,10 @@ func (s solver) Wait(ctx context.Context, _ acme.Challenge) error {
 	s.order.mu.Lock()
 	until := s.order.changed.Add(spreadTime)
 	s.order.mu.Unlock()
-	select {
-	case <-ctx.Done():
+	if !beat.Sleep(ctx, time.Until(until)) {
 		return ctx.Err()
-	case <-time.After(time.Until(until)):
-		return nil
 	}
+	return nil
 }
 
 func answered(c acme.Challenge) Challenge {

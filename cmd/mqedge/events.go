@@ -13,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/terminal"
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/journal"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/safetext"
 )
 
@@ -87,10 +88,7 @@ func (e *events) recent(list journal.EventList) journal.EventList {
 // printNew prints events as they occur, until ctx ends.
 func (e *events) printNew(ctx context.Context, follower *admin.EventFollower) error {
 	for responding := true; ; {
-		select {
-		case <-ctx.Done():
-		case <-time.After(followInterval):
-		}
+		beat.Sleep(ctx, followInterval)
 		list, err := follower.Next(ctx)
 		switch {
 		case ctx.Err() != nil:

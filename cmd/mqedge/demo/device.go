@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/mochi-mqtt/server/v2/packets"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 const (
@@ -50,10 +52,7 @@ func (d *device) run(ctx context.Context) {
 		if d.connection(ctx) {
 			backoff = firstBackoff
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(backoff/2 + rand.N(backoff)): // so that the devices do not reconnect all at once
-		}
+		beat.Sleep(ctx, backoff/2+rand.N(backoff)) // so that the devices do not reconnect all at once
 		backoff = min(2*backoff, maxBackoff)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery"
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // Source polls the file at this path. Each line has an address, and "ready", "broken" or "withdrawn".
@@ -22,10 +23,8 @@ func (s Source) Run(ctx context.Context, _ discovery.Report, report func(discove
 			previous = string(text)
 			report(parse(previous))
 		}
-		select {
-		case <-ctx.Done():
+		if !beat.Sleep(ctx, 20*time.Millisecond) {
 			return
-		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/heldport"
 )
 
@@ -137,12 +138,7 @@ func (n *Node) accept(l net.Listener, t transport) {
 }
 
 // sleep waits for a time, or until the node is killed.
-func (n *Node) sleep(d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-n.ctx.Done():
-	}
-}
+func (n *Node) sleep(d time.Duration) { beat.Sleep(n.ctx, d) }
 
 func (n *Node) emit(e Event) {
 	n.opts.Logger.Debug("client "+e.Kind.String(), "broker", n.opts.Name, "client", e.Client.ID, "addr", e.Client.Addr, "error", e.Err)
