@@ -157,8 +157,10 @@ func isLocal(host string) bool {
 
 // isRemote reports whether an address is not one of this host.
 func isRemote(ip netip.Addr) bool {
-	ip = ip.Unmap()
-	return !ip.IsUnspecified() && !hostaddr.IsOwn(ip.WithZone(""), hostaddr.All())
+	if ip = ip.Unmap(); ip.IsLoopback() || ip.IsUnspecified() { // The usual admin address needs no list of the interfaces.
+		return false
+	}
+	return !hostaddr.IsOwn(ip.WithZone(""), hostaddr.All())
 }
 
 // readConfiguredToken is readToken for a file that the user has not named.
