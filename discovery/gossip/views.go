@@ -29,7 +29,7 @@ func (vs *views) refresh(now time.Time) {
 	for service := range vs.catalog.dirty {
 		v := vs.byService[service]
 		if v == nil && vs.watchers.any(service) {
-			vs.of(service, now)
+			vs.forService(service, now)
 			vs.watchers.notify(service)
 		}
 		if v != nil && v.rebuild(vs.catalog, now) {
@@ -39,9 +39,9 @@ func (vs *views) refresh(now time.Time) {
 	clear(vs.catalog.dirty)
 }
 
-// of returns the view of a service, and creates it when it is first needed. Then it also notifies watchers, since refresh will find no
-// difference.
-func (vs *views) of(service string, now time.Time) *view {
+// forService returns the view of a service, and creates it when it is first needed. If a new view has endpoints, the watchers are notified
+// here, because a later refresh would find no difference.
+func (vs *views) forService(service string, now time.Time) *view {
 	v := vs.byService[service]
 	if v == nil {
 		v = newView(service)
@@ -89,7 +89,7 @@ func (vs *views) report(service, addr string, set func(*history)) {
 // not empty a pool, or if one of its endpoints is known to work.
 func (vs *views) need(s *set, now time.Time) bool {
 	for _, o := range s.announcements {
-		v := vs.of(o.service, now)
+		v := vs.forService(o.service, now)
 		if !v.present {
 			return true
 		}

@@ -13,7 +13,7 @@ import (
 func (n *Node) Endpoints(service string) []Endpoint {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.views.of(service, time.Now()).current
+	return n.views.forService(service, time.Now()).current
 }
 
 // Watch calls update with the endpoints of a service, at once and after every change, until ctx ends. Calls do not overlap. It may be called
