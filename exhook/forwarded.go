@@ -34,7 +34,7 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 
 	switch {
 	case rpc.Answered() || o.Cancelled || o.ResponseStarted:
-	// It is too late for this attempt to change what the client gets.
+		// It is too late for this attempt to change what the client gets.
 	case res.kind == resultOK:
 		c.won, c.winnerTook = true, o.Took // If the call was hedged, classify needs these to judge the other attempt.
 	default:
@@ -92,7 +92,7 @@ func (d *dispatcher) retryOrFail(c *call, kind resultKind, again bool, check ver
 	case again:
 		d.send(c)
 	case kind == resultRejected, c.hook == hook.None:
-	// The relay sends the status, because a rejection is the provider's decision, and only hooks have a fallback.
+		// The relay sends the status, because a rejection is the provider's decision, and only hooks have a fallback.
 	default:
 		d.giveUp(c)
 	}

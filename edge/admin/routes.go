@@ -158,7 +158,9 @@ func (s *Server) routes(g *guard) map[string]methods {
 	route("/api/v1/blocked", methods{
 		http.MethodGet: func(w http.ResponseWriter, _ *http.Request) {
 			answer(w, http.StatusOK, slicesx.OrEmpty(src.Blocked()))
-		}, http.MethodPost: s.block, http.MethodDelete: s.unblock,
+		},
+		http.MethodPost:   s.block,
+		http.MethodDelete: s.unblock,
 	})
 	route(kickPath, methods{http.MethodPost: s.kickGroup, http.MethodDelete: s.unblock})
 	route(kickPath+"/preview", methods{http.MethodGet: s.kickGroup})
