@@ -3,6 +3,7 @@ package demo
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -54,16 +55,20 @@ func (d *demo) compareAddresses(ctx context.Context) {
 }
 
 func (d *demo) reload(ctx context.Context) {
+	const limit = 10_000 // It leaves space for a visitor's clients.
 	before := d.fleet.snapshot()
-	refusedBefore, err := d.refused(ctx)
-	limit := 1000 + d.rounds // a value that differs in each round
-	if err == nil {
-		err = d.front.reload(ctx, limit)
-	}
-	if err != nil {
+	// The edge's count of refusals includes a visitor's clients, so the demo tries its own.
+	logins := make(chan error, 1)
+	go func() {
+		_, disconnect, err := connectDevices(ctx, d.front.addr(), d.front.roots)
+		disconnect()
+		logins <- err
+	}()
+	err := d.front.reload(ctx, limit)
+	if err = errors.Join(err, <-logins); err != nil {
 		if ctx.Err() == nil {
 			d.promises.reload.record(false, "%v", err)
-			d.screen.logf("The reload failed: %v", err)
+			d.screen.logf("The reload, or a login during it, failed: %v", err)
 		}
 		return
 	}
@@ -72,13 +77,8 @@ func (d *demo) reload(ctx context.Context) {
 		return
 	}
 	kept := undisturbed(before, d.fleet.snapshot(), nil)
-	refused, err := d.refused(ctx)
-	if ctx.Err() != nil {
-		return
-	}
-	refused -= refusedBefore
-	d.promises.reload.record(err == nil && kept == fleetSize && refused == 0, "%d of %d kept, %d refused", kept, fleetSize, refused)
-	d.screen.logf("%d of %d connections are the same as before; %d were refused.", kept, fleetSize, refused)
+	d.promises.reload.record(kept == fleetSize, "%d of %d kept, and %d new ones accepted", kept, fleetSize, clusterDevices)
+	d.screen.logf("%d of %d connections are the same as before, and %d new ones were accepted.", kept, fleetSize, clusterDevices)
 }
 
 func (d *demo) kill(ctx context.Context) {
@@ -191,18 +191,6 @@ func (d *demo) attempts(ctx context.Context, i int) int {
 		return 0
 	}
 	return int(e.ConnectsTotal)
-}
-
-// refused returns how many connections the edge has refused.
-func (d *demo) refused(ctx context.Context) (int, error) {
-	s, err := d.front.admin.Status(ctx)
-	n := 0
-	for _, l := range s.Listeners {
-		for _, each := range l.Refused {
-			n += int(each)
-		}
-	}
-	return n, err
 }
 
 // spread describes how many of these devices, or of all, each broker has.

@@ -10,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/internal/standin/hooks"
 )
 
-// calls counts the hook calls of all brokers.
+// calls counts the hook calls of all brokers, except those for a visitor's clients.
 type calls struct {
 	mu       sync.Mutex
 	underWay int
@@ -41,6 +41,9 @@ func (c *calls) ended(r hooks.Result) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.underWay--
+	if isForVisitor := r.Client != "" && !isDevice(r.Client); isForVisitor {
+		return
+	}
 	c.all.add(r)
 	c.window.add(r)
 	if !errors.Is(r.Err, hooks.ErrClosed) {

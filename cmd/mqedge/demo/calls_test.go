@@ -100,3 +100,14 @@ func TestAHookServerKeepsItsAddressAndItsCountThroughADeath(t *testing.T) {
 		t.Errorf("back it has heard %+v, in all %d", now, inAll)
 	}
 }
+
+func TestTheCallsForAVisitorsClientsAreNotCounted(t *testing.T) {
+	c := newCalls()
+	for _, id := range []string{"device-01", "device-48", "visitor", "07", "device-7", "device-00", "device-49", "device-007", "device-x"} {
+		c.began()
+		c.ended(hooks.Result{Client: id, Err: errors.New("too large")})
+	}
+	if all, _, _ := c.total(); all.lost != 2 || c.pending() != 0 {
+		t.Errorf("%d calls are lost and %d pending, want 2 and 0", all.lost, c.pending())
+	}
+}

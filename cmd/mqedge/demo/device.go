@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,6 +19,7 @@ import (
 )
 
 const (
+	devicePrefix = "device-"
 	publishEvery = 250 * time.Millisecond
 
 	firstBackoff = 150 * time.Millisecond // after the end of a connection
@@ -43,7 +46,16 @@ type reading struct {
 	Celsius float64 `json:"celsius"`
 }
 
-func topic(index int) string { return fmt.Sprintf("demo/device-%02d/temperature", index+1) }
+func deviceID(index int) string { return fmt.Sprintf("%s%02d", devicePrefix, index+1) }
+
+// isDevice reports whether a client id belongs to the fleet. A visitor's clients may have similar ids.
+func isDevice(id string) bool {
+	number, err := strconv.Atoi(strings.TrimPrefix(id, devicePrefix))
+	isInFleet := err == nil && number >= 1 && number <= fleetSize
+	return isInFleet && id == deviceID(number-1)
+}
+
+func topic(index int) string { return "demo/" + deviceID(index) + "/temperature" }
 
 // run connects until ctx ends or the fleet has retired.
 func (d *device) run(ctx context.Context) {

@@ -47,7 +47,7 @@ func (d *demo) drain() {
 		d.front.drain()
 		took = time.Since(began)
 		gone = until(context.Background(), timeout, func() bool {
-			left = connected(d.fleet.snapshot()) + d.cluster.connections()
+			left = connected(d.fleet.snapshot()) + len(d.cluster.clients())
 			return left == 0
 		})
 	})

@@ -49,7 +49,7 @@ func newFleet(edge *net.TCPAddr, roots *x509.CertPool) *fleet {
 	f := &fleet{edge: edge, cancel: func() {}, states: make([]state, fleetSize), ledger: newLedger()}
 	for i := range fleetSize {
 		d := &device{
-			fleet: f, index: i, id: fmt.Sprintf("device-%02d", i+1), version: 5, leave: make(chan struct{}, 1),
+			fleet: f, index: i, id: deviceID(i), version: 5, leave: make(chan struct{}, 1),
 			tls: &tls.Config{RootCAs: roots, ServerName: "localhost"},
 		}
 		if ip := fmt.Sprintf("127.0.1.%d", i+1); loopback(ip) == ip {

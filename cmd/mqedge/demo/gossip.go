@@ -129,9 +129,16 @@ func (d *demo) withdraw(ctx context.Context) {
 	others := fleetSize - len(its)
 	kept := undisturbed(before, now, its)
 	pace := newPace(disconnectTimes(before, now, its, began), d.plan.drainOver, pause)
-	_, err := d.front.endpoint(ctx, d.cluster.addr(addedBroker))
+	isUnlisted := until(ctx, d.plan.drainOver+timeout, func() bool { // The edge lists it until a visitor's clients have left too.
+		s, err := d.front.admin.Status(ctx)
+		return err == nil && len(endpoints(s, upstreamName, d.cluster.addr(addedBroker))) == 0
+	})
+	if ctx.Err() != nil {
+		return
+	}
 	d.cluster.kill(addedBroker)
-	d.promises.withdrawn.record(back > 0 && back == len(its) && left == 0 && kept == others && err != nil && pace.isGradual(),
+	allHaveMoved := back > 0 && back == len(its) && left == 0
+	d.promises.withdrawn.record(allHaveMoved && kept == others && isUnlisted && pace.isGradual(),
 		"%d of %d within %s, %v; %d of the %d others kept their connection",
 		back, len(its), brief(last), pace, kept, others)
 	d.screen.logf("%d of its %d devices are on other brokers after %s (%v); %d of the %d other devices kept their connection. "+

@@ -181,7 +181,7 @@ func TestClosingANodeEndsItsCalls(t *testing.T) {
 func TestAHookThatIsNotRegisteredIsNotServed(t *testing.T) {
 	p := startProvider(t, "127.0.0.1:0")
 	n, all := startNode(t, p.Addr())
-	n.call("OnSessionCreated", nil, func([]byte) (bool, error) { return false, nil })
+	n.call("OnSessionCreated", "", nil, func([]byte) (bool, error) { return false, nil })
 	if r := (*all)[0]; status.Code(r.Err) != codes.Unimplemented {
 		t.Errorf("%+v", r)
 	}

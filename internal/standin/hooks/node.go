@@ -36,6 +36,7 @@ type NodeOptions struct {
 // Result is the outcome of a call.
 type Result struct {
 	Method string
+	Client string // The id of the client that the call is about, if any.
 	Took   time.Duration
 	Err    error // the call failed, or the answer is wrong; ErrClosed if the node was closed meanwhile
 	// Ignored means that the answer to a message was IGNORE. A Provider never sends that, so the answer came from a
@@ -61,7 +62,7 @@ func NewNode(opts NodeOptions) (*Node, error) {
 // Load calls OnProviderLoaded, as a node does when it starts.
 func (n *Node) Load() {
 	request := text(nil, 1, text(text(nil, 1, "5.8.9"), 2, "mqedge demo")) // BrokerInfo: version, sysdescr
-	n.call(loaded, text(request, 2, n.meta()), func(answer []byte) (bool, error) {
+	n.call(loaded, "", text(request, 2, n.meta()), func(answer []byte) (bool, error) {
 		if !registers(answer) {
 			return false, errors.New("not the hooks that the providers registered")
 		}
@@ -72,13 +73,13 @@ func (n *Node) Load() {
 // Connected makes the calls for a client that connects.
 func (n *Node) Connected(client string) {
 	info := text(text(nil, 1, n.opts.Name), 2, client) // ClientInfo
-	n.call(authenticate, text(text(nil, 1, info), 3, n.meta()), func(answer []byte) (bool, error) {
+	n.call(authenticate, client, text(text(nil, 1, info), 3, n.meta()), func(answer []byte) (bool, error) {
 		if kind, yes, _ := valued(answer); kind != stopAndReturn || !yes {
 			return false, fmt.Errorf("client not accepted: %x", answer)
 		}
 		return false, nil
 	})
-	n.call(connected, text(text(nil, 1, info), 2, n.meta()), func(answer []byte) (bool, error) {
+	n.call(connected, client, text(text(nil, 1, info), 2, n.meta()), func(answer []byte) (bool, error) {
 		if len(answer) > 0 {
 			return false, fmt.Errorf("an answer of %d bytes, want an empty one", len(answer))
 		}
@@ -90,7 +91,7 @@ func (n *Node) Connected(client string) {
 func (n *Node) Published(client, topic string, payload []byte, qos byte) {
 	message := text(number(text(nil, 1, n.opts.Name), 3, uint64(qos)), 4, client)
 	message = text(text(message, 5, topic), 6, payload)
-	n.call(publish, text(text(nil, 1, message), 2, n.meta()), func(answer []byte) (bool, error) {
+	n.call(publish, client, text(text(nil, 1, message), 2, n.meta()), func(answer []byte) (bool, error) {
 		kind, _, back := valued(answer)
 		switch {
 		case kind == ignore:
@@ -111,14 +112,14 @@ func (n *Node) Close() {
 // meta returns the RequestMeta.
 func (n *Node) meta() []byte { return text(nil, 1, n.opts.Name) }
 
-func (n *Node) call(method string, request []byte, check func(answer []byte) (ignored bool, err error)) {
+func (n *Node) call(method, client string, request []byte, check func(answer []byte) (ignored bool, err error)) {
 	ctx, cancel := context.WithTimeout(n.ctx, RequestTimeout)
 	defer cancel()
 	n.opts.Began()
 	began := time.Now()
 	var answer []byte
 	err := n.conn.Invoke(ctx, service+method, &request, &answer)
-	r := Result{Method: method, Took: time.Since(began), Err: err}
+	r := Result{Method: method, Client: client, Took: time.Since(began), Err: err}
 	switch {
 	case n.ctx.Err() != nil:
 		r.Err = ErrClosed
