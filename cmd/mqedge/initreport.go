@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -18,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge"
 	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/internal/shellword"
 )
 
 const enableProxy = "listeners.tcp.default.proxy_protocol = true    # EMQX 4: listener.tcp.external.proxy_protocol = on"
@@ -164,11 +164,4 @@ func trustOption(chain []*x509.Certificate) string {
 	return "--cafile YOUR-CA.pem"
 }
 
-var safeInShell = regexp.MustCompile(`^[\w./:-]+$`)
-
-func shellWord(text string) string {
-	if safeInShell.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(admin.Printable(text), "'", `'\''`) + "'"
-}
+func shellWord(text string) string { return shellword.Quote(admin.Printable(text)) }

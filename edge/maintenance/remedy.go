@@ -3,12 +3,12 @@ package maintenance
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/edge/maintenance/evict"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
+	"github.com/mqedge/mqedge/internal/shellword"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
@@ -68,19 +68,19 @@ func (s *snapshot) endpointRemedy(e evict.Status) Remedy {
 }
 
 func (s *snapshot) drainRemedy(t intent.Target, how intent.How) Remedy {
-	target := shellWord(t.Upstream) + " " + shellWord(t.Endpoint)
+	target := shellword.Quote(t.Upstream) + " " + shellword.Quote(t.Endpoint)
 	switch {
 	case t.Node != "":
-		target = shellWord(t.Node)
+		target = shellword.Quote(t.Node)
 	case t.Host != "":
-		target = "--host " + shellWord(t.Host)
+		target = "--host " + shellword.Quote(t.Host)
 	}
 	target += s.localFlag(how.Local)
 	return Remedy{Force: "mqedge drain " + target + s.overFlag(how.OverOr(s.view.Over)) + " --force", Cancel: "mqedge enable " + target}
 }
 
 func (s *snapshot) rebalanceRemedy(r *intent.Rebalance, path evict.DataPath) Remedy {
-	command := "mqedge rebalance " + shellWord(r.Upstream) + s.localFlag(r.Local)
+	command := "mqedge rebalance " + shellword.Quote(r.Upstream) + s.localFlag(r.Local)
 	remedy := Remedy{Force: command + s.overFlag(r.Over) + " --force", Cancel: command + " --cancel"}
 	if automatic := r.Rate > 0; automatic {
 		remedy = Remedy{Force: command + " --force", Cancel: "remove upstreams." + r.Upstream + ".rebalance, and run mqedge reload"}
@@ -92,13 +92,13 @@ func (s *snapshot) rebalanceRemedy(r *intent.Rebalance, path evict.DataPath) Rem
 }
 
 func (s *snapshot) rerouteRemedy(r *intent.Reroute) Remedy {
-	command := "mqedge route " + shellWord(r.Listener)
+	command := "mqedge route " + shellword.Quote(r.Listener)
 	var undo []string
 	anyLocal := false
 	for _, share := range r.Undo {
 		local := s.state.Shares[intent.Route{Listener: r.Listener, Upstream: share.Upstream}].IsLocal()
 		anyLocal = anyLocal || local
-		undo = append(undo, fmt.Sprintf("%s %s %g%%%s", command, shellWord(share.Upstream), float64(share.Size)/1000, s.localFlag(local)))
+		undo = append(undo, fmt.Sprintf("%s %s %g%%%s", command, shellword.Quote(share.Upstream), float64(share.Size)/1000, s.localFlag(local)))
 	}
 	return Remedy{
 		Force:  command + s.localFlag(anyLocal) + " --force",
@@ -120,14 +120,4 @@ func (s *snapshot) overFlag(over time.Duration) string {
 		return ""
 	}
 	return " --over " + over.String()
-}
-
-var plainWord = regexp.MustCompile(`^[\w.:@/-]+$`)
-
-// shellWord quotes an argument that a shell would change, such as an IPv6 address in brackets.
-func shellWord(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

@@ -1,0 +1,17 @@
+// Package shellword quotes the arguments of the commands that mqedge suggests.
+package shellword
+
+import (
+	"regexp"
+	"strings"
+)
+
+var plain = regexp.MustCompile(`^[\w.:@/-]+$`)
+
+// Quote quotes an argument that a shell would change, such as a path with a space or an IPv6 address in brackets.
+func Quote(text string) string {
+	if plain.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
