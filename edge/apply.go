@@ -65,7 +65,7 @@ func (e *Edge) newPlanner(components *component.Set, g *generation) *planner {
 		residents: e.residents, plan: components.Plan(), g: g, old: e.current.Load(), options: e.options, reloader: e.reloader, incoming: e.incoming,
 		admin: admin.Options{
 			Source: e.status(), Control: e.control(), Gatherer: e.registry, TryEndpoints: e.readiness.await, Logger: e.log,
-			Version: e.version(),
+			Version: e.version(), WrapCommand: e.options.WrapCommand,
 		},
 	}
 }

@@ -230,6 +230,9 @@ func (s *Server) dispatch(g *guard, m methods) http.Handler {
 		}
 		if changes {
 			s.o.Logger.Info("admin: changing call", "method", r.Method, "path", r.URL.RequestURI(), "peer", r.RemoteAddr)
+			if s.o.WrapCommand != nil {
+				h = s.o.WrapCommand(h)
+			}
 		}
 		h(w, r)
 	})

@@ -142,6 +142,8 @@ type Options struct {
 
 	// TryEndpoints is called before /readyz asks the source. It may block for a moment, to find out whether an endpoint works. It may be nil.
 	TryEndpoints func(context.Context)
+	// WrapCommand wraps the handler of each authorized request that may change something. It may be nil.
+	WrapCommand func(http.HandlerFunc) http.HandlerFunc
 }
 
 // Server serves the admin address.
