@@ -25,6 +25,10 @@ and restart a broker and a hook server, add and remove a broker, and show what
 happens. On Linux, also upgrade an edge in a child process while its devices stay
 connected. The demo uses free ports on loopback and removes its files at the end.
 
+Without --duration, it prints its verdict after about 30 seconds, and then keeps
+serving as a playground. If you change the edge earlier, for example with a
+drain, it skips the remaining scenes and does not judge them.
+
 Exit codes: 0 everything worked as expected, 1 a check failed.`,
 		Args: takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -14,8 +14,7 @@ import (
 
 // The scenes in which the devices connect, the edge is reloaded, and a broker is killed and returns.
 
-// victim returns the broker that is killed in this round.
-func (d *demo) victim() int { return d.rounds % initialBrokers }
+const killedBroker = 1 // The index of the broker that is killed.
 
 func (d *demo) connect(ctx context.Context) {
 	all := until(ctx, timeout, func() bool { return connected(d.fleet.snapshot()) == fleetSize })
@@ -27,7 +26,7 @@ func (d *demo) connect(ctx context.Context) {
 	n := connected(states)
 	clients := d.cluster.clients()
 	secure := slicesx.Count(states, func(s state) bool { return s.connected && s.tls >= tls.VersionTLS12 && clients[s.id].TLVs.SSL })
-	d.promises.tls.record(all && secure == fleetSize, "%d of %d, the last %s after the start: %s", secure, fleetSize, brief(took), kinds(states))
+	d.judge(&d.promises.tls, all && secure == fleetSize, "%d of %d, the last %s after the start: %s", secure, fleetSize, brief(took), kinds(states))
 	d.screen.logf("%d of %d devices are connected through TLS, %s.", n, fleetSize, d.spread(nil))
 	d.compareAddresses(ctx)
 	if c, ok := d.cluster.clients()[states[0].id]; ok && ctx.Err() == nil {
@@ -50,7 +49,7 @@ func (d *demo) compareAddresses(ctx context.Context) {
 	})
 	if ctx.Err() == nil {
 		d.compared += fleetSize
-		d.promises.addresses.record(same, "%d of %d in the last check, %d comparisons in total", equal, fleetSize, d.compared)
+		d.judge(&d.promises.addresses, same, "%d of %d in the last check, %d comparisons in total", equal, fleetSize, d.compared)
 	}
 }
 
@@ -67,7 +66,7 @@ func (d *demo) reload(ctx context.Context) {
 	err := d.front.reload(ctx, limit)
 	if err = errors.Join(err, <-logins); err != nil {
 		if ctx.Err() == nil {
-			d.promises.reload.record(false, "%v", err)
+			d.judge(&d.promises.reload, false, "%v", err)
 			d.screen.logf("The reload, or a login during it, failed: %v", err)
 		}
 		return
@@ -77,12 +76,12 @@ func (d *demo) reload(ctx context.Context) {
 		return
 	}
 	kept := undisturbed(before, d.fleet.snapshot(), nil)
-	d.promises.reload.record(kept == fleetSize, "%d of %d kept, and %d new ones accepted", kept, fleetSize, clusterDevices)
+	d.judge(&d.promises.reload, kept == fleetSize, "%d of %d kept, and %d new ones accepted", kept, fleetSize, clusterDevices)
 	d.screen.logf("%d of %d connections are the same as before, and %d new ones were accepted.", kept, fleetSize, clusterDevices)
 }
 
 func (d *demo) kill(ctx context.Context) {
-	v := d.victim()
+	const v = killedBroker
 	before, its := d.fleet.snapshot(), d.cluster.clientsOf(v)
 	victims := slicesx.Count(before, func(s state) bool { return its[s.id] })
 	d.screen.logf("Broker %d (%s) is killed, with %d devices on it.", v+1, d.cluster.addr(v), victims)
@@ -107,17 +106,17 @@ func (d *demo) kill(ctx context.Context) {
 	}
 	others := fleetSize - victims
 	kept := undisturbed(before, d.fleet.snapshot(), its)
-	d.promises.kill.record(victims > 0 && back == victims && kept == others,
+	d.judge(&d.promises.kill, victims > 0 && back == victims && kept == others,
 		"%d of %d after %s; %d of the %d others kept their connection", back, victims, brief(lastBack), kept, others)
 	d.screen.logf("%d of its %d devices have reconnected after %s, %s; %d of the %d other devices kept their connection.",
 		back, victims, brief(lastBack), d.spread(its), kept, others)
 	if outAfter == 0 {
-		d.promises.ejection.record(false, "not within %v", timeout)
+		d.judge(&d.promises.ejection, false, "not within %v", timeout)
 		d.screen.logf("The edge does not show broker %d as down.", v+1)
 		return
 	}
 	why, _, _ = strings.Cut(why, ", next try")
-	d.promises.ejection.record(true, "after %s (%s)", brief(outAfter), why)
+	d.judge(&d.promises.ejection, true, "after %s (%s)", brief(outAfter), why)
 	met += d.attempts(ctx, v)
 	d.screen.logf("The edge found broker %d down after %s: %s. Until then %d connection attempts had failed there.",
 		v+1, brief(outAfter), why, met)
@@ -125,13 +124,13 @@ func (d *demo) kill(ctx context.Context) {
 }
 
 func (d *demo) revive(ctx context.Context) {
-	v := d.victim()
+	const v = killedBroker
 	err := retryStart(ctx, func() error { return d.cluster.revive(v) })
 	if ctx.Err() != nil {
 		return
 	}
 	if err != nil {
-		d.promises.comeback.record(false, "it did not start: %v", err)
+		d.judge(&d.promises.comeback, false, "it did not start: %v", err)
 		d.screen.logf("Broker %d did not start again: %v", v+1, err)
 		return
 	}
@@ -144,7 +143,7 @@ func (d *demo) revive(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
-	d.promises.comeback.record(up && m.onIt > 0, "%v", m)
+	d.judge(&d.promises.comeback, up && m.onIt > 0, "%v", m)
 	verdict := "uses it again"
 	if !up {
 		verdict = "does not use it yet"

@@ -23,9 +23,9 @@ func (d *demo) awaitCalm(ctx context.Context) {
 	case ctx.Err() != nil:
 	case calm:
 		d.calmScenes++
-		d.promises.calm.record(true, "%d scenes", d.calmScenes)
+		d.judge(&d.promises.calm, true, "%d scenes", d.calmScenes)
 	default:
-		d.promises.calm.record(false, "%s", left)
+		d.judge(&d.promises.calm, false, "%s", left)
 	}
 }
 

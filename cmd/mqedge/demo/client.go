@@ -47,6 +47,7 @@ func (c *client) connect(id, topic string) error {
 		FixedHeader: packets.FixedHeader{Type: packets.Connect},
 		Connect: packets.ConnectParams{
 			ProtocolName: []byte("MQTT"), ClientIdentifier: id, Clean: true, Keepalive: keepAlive,
+			UsernameFlag: true, Username: []byte(ownName),
 		},
 	}); err != nil {
 		return err

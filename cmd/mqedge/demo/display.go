@@ -9,9 +9,9 @@ import (
 	"github.com/mqedge/mqedge/internal/standin/hooks"
 )
 
-// display shows the table after every scene and at short intervals, until the returned function is called.
-func (d *demo) display() (stop func()) {
-	every := 2 * time.Second
+// display shows a table after every scene and at intervals, until the returned function is called. The given interval applies to output
+// that is not a terminal, where each table is printed anew.
+func (d *demo) display(table func(view) []string, every time.Duration) (stop func()) {
 	if d.screen.terminal {
 		every = 500 * time.Millisecond
 	}
@@ -26,18 +26,19 @@ func (d *demo) display() (stop func()) {
 			case <-time.After(tick):
 			}
 			if v := d.view(ctx); ctx.Err() == nil {
-				d.screen.show(v.lines())
+				d.screen.show(table(v))
 			}
 		}
 	})
 	return func() {
 		cancel()
 		showing.Wait()
+		d.screen.removeTable()
 	}
 }
 
 func (d *demo) view(ctx context.Context) view {
-	v := view{devices: d.fleet.snapshot(), log: d.front.log.String()}
+	v := view{devices: d.fleet.snapshot(), log: d.front.log.String(), dashboard: d.front.dashboard()}
 	if s, err := d.front.admin.Status(ctx); err == nil {
 		brokers := d.cluster.addresses()
 		v.endpoints, v.providers = endpoints(s, upstreamName, brokers[:]...), endpoints(s, hooksName, d.providers.addrs[:]...)

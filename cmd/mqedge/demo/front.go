@@ -6,9 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"net/http"
 	"net/netip"
 	"os"
 	"slices"
@@ -50,7 +48,7 @@ type front struct {
 	ended               chan struct{}
 }
 
-func startFront(p plan, version string, loops int) (*front, error) {
+func startFront(p plan, o Options, v *visitor) (*front, error) {
 	port, err := heldport.Hold(netip.MustParseAddrPort("127.0.0.1:0"))
 	if err != nil {
 		return nil, err
@@ -65,13 +63,14 @@ func startFront(p plan, version string, loops int) (*front, error) {
 	}
 	f.pair = pair
 	f.edge = edge.New(edge.Options{
-		Load: f.load, LogOutput: f.log, Version: version, Loops: loops,
+		Load: f.load, LogOutput: f.log, Version: o.Version, Loops: o.Loops, WrapCommand: v.wrapCommand,
 		Certificates: map[string][]certs.KeyPair{listenerName: {pair}, clusterName: {pair}},
 	})
 	if err := f.edge.Start(); err != nil {
 		return nil, errors.Join(err, f.release())
 	}
 	f.admin = admin.NewClient(f.edge.AdminAddress().String())
+	f.admin.Token = ownName
 	drain, beginDrain := context.WithCancel(context.Background())
 	stop, stopNow := context.WithCancel(context.Background())
 	f.beginDrain, f.stopNow = beginDrain, stopNow
@@ -185,6 +184,8 @@ func (f *front) addr() *net.TCPAddr { return f.edge.Addresses(listenerName)[0].(
 
 func (f *front) adminAddr() string { return f.edge.AdminAddress().String() }
 
+func (f *front) dashboard() string { return "http://" + f.adminAddr() + "/" }
+
 // reload changes the configuration and loads it through the admin address.
 func (f *front) reload(ctx context.Context, maxConnections int) error {
 	f.maxConnections.Store(int64(maxConnections))
@@ -203,22 +204,10 @@ func (f *front) reloadWithCluster(ctx context.Context, u *configs.Upstream) erro
 	return f.reloadNow(ctx)
 }
 
+// reloadNow finishes even if ctx ends, so that a scene that is cut short knows which configuration it leaves.
 func (f *front) reloadNow(ctx context.Context) error {
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+f.adminAddr()+"/api/v1/reload", nil)
-	if err != nil {
-		return err
-	}
-	r.Close = true
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return err
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		body, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10))
-		return fmt.Errorf("%s: %s", answer.Status, bytes.TrimSpace(body))
-	}
-	return nil
+	_, err := f.admin.Reload(context.WithoutCancel(ctx))
+	return err
 }
 
 // endpoint returns a broker's state from the admin address.

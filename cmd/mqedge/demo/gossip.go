@@ -17,7 +17,7 @@ func (d *demo) startAgent() error {
 	if err != nil {
 		return err
 	}
-	d.agent, err = startAgent(join, d.front.keys, d.version, d.announcements(initialBrokers))
+	d.agent, err = startAgent(join, d.front.keys, d.options.Version, d.announcements(initialBrokers))
 	return err
 }
 
@@ -53,7 +53,7 @@ func (d *demo) find(ctx context.Context) {
 		return
 	}
 	took := brief(time.Since(began))
-	d.promises.found.record(all, "%d of %d brokers and %d of %d hook servers after %s, encrypted",
+	d.judge(&d.promises.found, all, "%d of %d brokers and %d of %d hook servers after %s, encrypted",
 		known, initialBrokers, providers, len(d.providers.addrs), took)
 	d.screen.logf("The edge's configuration names no broker and no hook server. An agent announces them by gossip, encrypted with a new key: "+
 		"after %s the edge knows %d brokers and %d hook servers.", took, known, providers)
@@ -74,7 +74,7 @@ func (d *demo) add(ctx context.Context) {
 		err = d.agent.announce(d.announcements(allBrokers))
 	}
 	if err != nil {
-		d.promises.added.record(false, "%v", err)
+		d.judge(&d.promises.added, false, "%v", err)
 		d.screen.logf("Broker %d is not announced: %v", addedBroker+1, err)
 		return
 	}
@@ -89,7 +89,7 @@ func (d *demo) add(ctx context.Context) {
 		return
 	}
 	if !used {
-		d.promises.added.record(false, "not within %v", timeout)
+		d.judge(&d.promises.added, false, "not within %v", timeout)
 		d.screen.logf("Broker %d (%s) is announced, and the edge does not use it.", addedBroker+1, addr)
 		return
 	}
@@ -99,7 +99,7 @@ func (d *demo) add(ctx context.Context) {
 	if ctx.Err() != nil {
 		return
 	}
-	d.promises.added.record(e.Source == "gossip" && m.onIt > 0, "in use after %s (source: %s); it got %v", took, e.Source, m)
+	d.judge(&d.promises.added, e.Source == "gossip" && m.onIt > 0, "in use after %s (source: %s); it got %v", took, e.Source, m)
 	d.screen.logf("%v went to broker %d. All devices: %s.", m, addedBroker+1, d.spread(nil))
 	d.compareAddresses(ctx)
 }
@@ -109,7 +109,7 @@ func (d *demo) withdraw(ctx context.Context) {
 	before, its := d.fleet.snapshot(), d.cluster.clientsOf(addedBroker)
 	began := time.Now()
 	if err := d.agent.announce(d.announcements(initialBrokers)); err != nil {
-		d.promises.withdrawn.record(false, "%v", err)
+		d.judge(&d.promises.withdrawn, false, "%v", err)
 		d.screen.logf("Broker %d is still announced: %v", addedBroker+1, err)
 		return
 	}
@@ -138,7 +138,7 @@ func (d *demo) withdraw(ctx context.Context) {
 	}
 	d.cluster.kill(addedBroker)
 	allHaveMoved := back > 0 && back == len(its) && left == 0
-	d.promises.withdrawn.record(allHaveMoved && kept == others && isUnlisted && pace.isGradual(),
+	d.judge(&d.promises.withdrawn, allHaveMoved && kept == others && isUnlisted && pace.isGradual(),
 		"%d of %d within %s, %v; %d of the %d others kept their connection",
 		back, len(its), brief(last), pace, kept, others)
 	d.screen.logf("%d of its %d devices are on other brokers after %s (%v); %d of the %d other devices kept their connection. "+

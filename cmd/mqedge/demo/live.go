@@ -23,11 +23,11 @@ func (d *demo) moveLive(ctx context.Context) {
 		return
 	}
 	if err != nil {
-		d.promises.live.record(false, "%v", err)
+		d.judge(&d.promises.live, false, "%v", err)
 		d.screen.logf("The devices cannot move live: %v", err)
 		return
 	}
-	d.promises.live.record(kept == clusterDevices, "%d of %d kept their connection and their subscription", kept, clusterDevices)
+	d.judge(&d.promises.live, kept == clusterDevices, "%d of %d kept their connection and their subscription", kept, clusterDevices)
 	d.screen.logf("The node is empty. %d of %d devices still get their messages on the same connection.", kept, clusterDevices)
 }
 
@@ -42,7 +42,7 @@ func (d *demo) drainLive(ctx context.Context) (kept int, err error) {
 	if err := d.front.reloadWithCluster(ctx, clusterUpstream(nodes[:1])); err != nil {
 		return 0, err
 	}
-	defer func() { err = errors.Join(err, d.front.reloadWithCluster(context.WithoutCancel(ctx), nil)) }()
+	defer func() { err = errors.Join(err, d.front.reloadWithCluster(ctx, nil)) }()
 	devices, disconnect, err := d.connectToCluster(ctx)
 	defer disconnect()
 	if err != nil {
@@ -58,19 +58,22 @@ func (d *demo) drainLive(ctx context.Context) (kept int, err error) {
 	return countEchoes(devices), nil
 }
 
-// empty drains a node until it has no connections, and enables it again.
+// empty drains a node until it has no connections. It enables the node again even if ctx ends, so that the playground inherits no drain.
 func (d *demo) empty(ctx context.Context, node string) error {
 	target := intent.Target{Upstream: clusterName, Endpoint: node}
-	if _, err := d.front.admin.Drain(ctx, target, admin.Drain{Local: true}); err != nil {
+	if _, err := d.front.admin.Drain(context.WithoutCancel(ctx), target, admin.Drain{Local: true}); err != nil {
 		return err
 	}
-	if !until(ctx, d.plan.drainOver+timeout, func() bool {
+	isEmpty := until(ctx, d.plan.drainOver+timeout, func() bool {
 		s, err := d.front.admin.Status(ctx)
 		found := endpoints(s, clusterName, node)
 		return err == nil && len(found) == 1 && found[0].Connections == 0
-	}) {
+	})
+	if _, err := d.front.admin.Enable(context.WithoutCancel(ctx), target, true); err != nil {
+		return err
+	}
+	if !isEmpty {
 		return errors.New("the node still has connections")
 	}
-	_, err := d.front.admin.Enable(ctx, target, true)
-	return err
+	return nil
 }

@@ -16,11 +16,11 @@ func (d *demo) avoidLoneNode(ctx context.Context) {
 		return
 	}
 	if err != nil {
-		d.promises.lone.record(false, "%v", err)
+		d.judge(&d.promises.lone, false, "%v", err)
 		d.screen.logf("The lone node is not avoided: %v", err)
 		return
 	}
-	d.promises.lone.record(stray == 0, "it got %d of %d new devices", stray, clusterDevices)
+	d.judge(&d.promises.lone, stray == 0, "it got %d of %d new devices", stray, clusterDevices)
 	d.screen.logf("The delivery check has named the lone node. It is empty, but got %d of %d new devices.", stray, clusterDevices)
 }
 
@@ -38,7 +38,7 @@ func (d *demo) connectBesideLoneNode(ctx context.Context) (stray int64, err erro
 	if err := d.front.reloadWithCluster(ctx, u); err != nil {
 		return 0, err
 	}
-	defer func() { err = errors.Join(err, d.front.reloadWithCluster(context.WithoutCancel(ctx), nil)) }()
+	defer func() { err = errors.Join(err, d.front.reloadWithCluster(ctx, nil)) }()
 	d.screen.logf("In a cluster of three nodes, one has failed to join. It accepts every client, but their messages would reach nobody else.")
 	if !until(ctx, timeout, func() bool {
 		s, err := d.front.admin.Status(ctx)

@@ -10,10 +10,11 @@ import (
 
 // The scenes with a hook server that is killed and returns.
 
+const killedProvider = 1 // The index of the hook server that is killed.
+
 // outage is what the second of these scenes needs from the first.
 type outage struct {
-	victim int
-	its    []string // clients of the victim
+	its    []string // clients of the killed hook server
 	others []string // of the other hook server
 }
 
@@ -40,13 +41,16 @@ func (d *demo) awaitCalls(ctx context.Context) {
 }
 
 func (d *demo) killProvider(ctx context.Context) {
-	v := d.rounds % 2
+	const v = killedProvider
 	d.awaitCalls(ctx)
+	if ctx.Err() != nil {
+		return
+	}
 	d.calls.mark()
 	killed := time.Now()
 	other, _ := d.providers.received(1 - v) // before the kill, because the calls go there at once
 	was := d.providers.kill(v)
-	d.outage = outage{victim: v, its: clientsOf(was, other), others: clientsOf(other, was)}
+	d.outage = outage{its: clientsOf(was, other), others: clientsOf(other, was)}
 	its := d.outage.its
 	d.screen.logf("Hook server %d (%s) is killed while it handles the calls for %d devices.", v+1, d.providers.addrs[v], len(its))
 
@@ -61,17 +65,17 @@ func (d *demo) killProvider(ctx context.Context) {
 	}
 	last := time.Since(killed)
 	d.screen.logf("Hook server %d handles the calls for %d of these devices after %s: %v.", 2-v, moved, brief(last), d.calls.sinceMark())
-	d.promises.failover.record(len(its) > 0 && moved == len(its), "%d of %d after %s", moved, len(its), brief(last))
+	d.judge(&d.promises.failover, len(its) > 0 && moved == len(its), "%d of %d after %s", moved, len(its), brief(last))
 }
 
 func (d *demo) reviveProvider(ctx context.Context) {
-	v, its := d.outage.victim, d.outage.its
+	v, its := killedProvider, d.outage.its
 	err := retryStart(ctx, func() error { return d.providers.revive(v) })
 	if ctx.Err() != nil {
 		return
 	}
 	if err != nil {
-		d.promises.rejoined.record(false, "it did not start: %v", err)
+		d.judge(&d.promises.rejoined, false, "it did not start: %v", err)
 		d.screen.logf("Hook server %d did not start again: %v", v+1, err)
 		return
 	}
@@ -94,14 +98,14 @@ func (d *demo) reviveProvider(ctx context.Context) {
 	})
 	nodes := loadedBy(received)
 	first := nodes == initialBrokers && received.Early == 0
-	d.promises.rejoined.record(first && back == len(its),
+	d.judge(&d.promises.rejoined, first && back == len(its),
 		"OnProviderLoaded from %d brokers, %d calls before it; %d of %d devices after %s, %d of the %d others",
 		nodes, received.Early, back, len(its), brief(last), strangers, len(d.outage.others))
 	d.screen.logf("It got OnProviderLoaded from %d brokers, and %d hook calls before that. It handles %d of its %d devices again after %s, "+
 		"and %d of the %d other devices.", nodes, received.Early, back, len(its), brief(last), strangers, len(d.outage.others))
 
 	a := d.calls.sinceMark()
-	d.promises.outage.record(a.lost == 0, "%v", a)
+	d.judge(&d.promises.outage, a.lost == 0, "%v", a)
 	d.screen.logf("From the kill until now: %v.", a)
 }
 
@@ -114,16 +118,4 @@ func loadedBy(h hooks.Received) int {
 		}
 	}
 	return n
-}
-
-// countCalls ends and counts the hook calls, when no messages are published any more.
-func (d *demo) countCalls(limit time.Duration) {
-	// An unanswered call is lost after that time.
-	until(context.Background(), limit+time.Second, func() bool { return d.calls.pending() == 0 })
-	d.cluster.unhook()
-	a, p50, p99 := d.calls.total()
-	if a.answered+a.lost == 0 {
-		return // interrupted before any call
-	}
-	d.promises.calls.record(a.lost == 0, "%v; %d interrupted because their broker was killed; recent latency p50 %s, p99 %s", a, a.cutOff, brief(p50), brief(p99))
 }

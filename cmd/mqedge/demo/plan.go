@@ -4,7 +4,7 @@ import "time"
 
 const (
 	minDuration = 10 * time.Second // the scenes need that long
-	round       = 30 * time.Second // length of a round if the demo has no end
+	storyLength = 30 * time.Second // if a playground follows
 
 	// timeout is how long something may take before a promise counts as broken. On an idle machine everything takes a
 	// fraction of a second. This is long enough for a machine with ten times the load that it can handle.
@@ -19,7 +19,7 @@ const (
 	maxOutage = 3 * time.Second
 )
 
-// plan has the times of the scenes from the start of a round.
+// plan has the times of the scenes from the start.
 type plan struct {
 	reload, kill, revive, add, withdraw, killHooks, reviveHooks, end time.Duration
 
@@ -27,11 +27,11 @@ type plan struct {
 	drainOver   time.Duration // drain.over of the edge
 }
 
-// planFor scales the scenes to a duration. Zero means rounds without an end.
+// planFor scales the scenes to a duration. Zero means that a playground follows them.
 func planFor(d time.Duration) plan {
 	if d == 0 {
-		p := planFor(round)
-		p.end = round
+		p := planFor(storyLength)
+		p.end = 0                 // The playground opens right after the last scene.
 		p.drainOver = time.Second // so that Ctrl-C takes effect soon
 		return p
 	}

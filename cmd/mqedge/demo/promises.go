@@ -4,14 +4,27 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
+
+// outcome is what has become of a promise.
+type outcome int
+
+const (
+	promiseNotReached outcome = iota
+	promiseKept
+	promiseBroken  // It is final.
+	promiseSkipped // A visitor has intervened before it was judged.
+)
+
+func (o outcome) String() string { return [...]string{"not reached", "kept", "broken", "skipped"}[o] }
 
 // promise is something that mqedge promises, and what was measured.
 type promise struct {
-	text   string
-	seen   bool
-	broken bool // stays true
-	figure string
+	text    string
+	outcome outcome
+	figure  string
 }
 
 // promises are in the order of the scenes.
@@ -47,10 +60,24 @@ func newPromises() *promises {
 }
 
 func (p *promise) record(kept bool, format string, args ...any) {
-	if p.broken {
+	if p.outcome == promiseBroken {
 		return // keep the figure of the failure
 	}
-	p.seen, p.broken, p.figure = true, !kept, fmt.Sprintf(format, args...)
+	p.outcome, p.figure = promiseBroken, fmt.Sprintf(format, args...)
+	if kept {
+		p.outcome = promiseKept
+	}
+}
+
+// lines returns the promise's entry in the verdict.
+func (p *promise) lines() []string {
+	switch p.outcome {
+	case promiseKept:
+		return wrap("  ✓ ", p.text+": "+p.figure)
+	case promiseBroken:
+		return wrap("  ✗ ", p.text+": "+p.figure)
+	}
+	return wrap("  – ", p.text+": "+p.outcome.String())
 }
 
 // all leaves out the promises without a text, which this demo does not make.
@@ -62,20 +89,17 @@ func (p *promises) all() []*promise {
 	return slices.DeleteFunc(all, func(each *promise) bool { return each.text == "" })
 }
 
-// lines returns the summary.
-func (p *promises) lines() []string {
-	var lines []string
+func (p *promises) beforeShutdown() []*promise {
+	return slices.DeleteFunc(p.all(), func(each *promise) bool { return each == &p.drain })
+}
+
+// skipRest marks the promises that have not been judged as skipped.
+func (p *promises) skipRest() {
 	for _, each := range p.all() {
-		mark, figure := "✓", each.figure
-		switch {
-		case !each.seen:
-			mark, figure = "–", "not reached"
-		case each.broken:
-			mark = "✗"
+		if each.outcome == promiseNotReached {
+			each.outcome = promiseSkipped
 		}
-		lines = append(lines, wrap("  "+mark+" ", each.text+": "+figure)...)
 	}
-	return lines
 }
 
 // err returns an error with the broken promises, and with whole also those that were not reached.
@@ -83,9 +107,9 @@ func (p *promises) err(whole bool) error {
 	var failed []string
 	for _, each := range p.all() {
 		switch {
-		case each.broken:
+		case each.outcome == promiseBroken:
 			failed = append(failed, fmt.Sprintf("%s (%s)", each.text, each.figure))
-		case whole && !each.seen:
+		case whole && each.outcome == promiseNotReached:
 			failed = append(failed, each.text+" (not reached)")
 		}
 	}
@@ -93,4 +117,20 @@ func (p *promises) err(whole bool) error {
 		return nil
 	}
 	return fmt.Errorf("promises not kept: %s", strings.Join(failed, "; "))
+}
+
+// summaryOf counts the outcomes in one line, because the whole verdict does not fit on a small terminal.
+func summaryOf(promises []*promise) string {
+	var parts []string
+	for _, o := range []outcome{promiseKept, promiseBroken, promiseNotReached, promiseSkipped} {
+		n := slicesx.Count(promises, func(p *promise) bool { return p.outcome == o })
+		switch {
+		case n == 0:
+		case o == promiseSkipped:
+			parts = append(parts, fmt.Sprintf("%d %v because of your change", n, o))
+		default:
+			parts = append(parts, fmt.Sprintf("%d %v", n, o))
+		}
+	}
+	return fmt.Sprintf("%d promises: %s.", len(promises), strings.Join(parts, ", "))
 }

@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"github.com/mqedge/mqedge/internal/test/testlog"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
@@ -121,14 +119,7 @@ func TestItEndsWhenNobodyReadsAnyMore(t *testing.T) {
 
 func nothingIsLeft(t *testing.T, text, folder string) {
 	t.Helper()
-	// memberlist's own probe waits on for some seconds after it was shut down.
-	var leaked error
-	for range 50 {
-		if leaked = goleak.Find(); leaked == nil {
-			break
-		}
-	}
-	if leaked != nil {
+	if leaked := findLeaks(); leaked != nil {
 		t.Error(leaked)
 	}
 	if left, err := os.ReadDir(folder); err != nil || len(left) > 0 {

@@ -33,6 +33,7 @@ func TestTheTableShowsEndpointsHookServersDevicesAndMessages(t *testing.T) {
 		},
 		messages: tally{delivered: 12345, lost: 1}, perSecond: 191.7, p50: 340 * time.Microsecond, p99: 12 * time.Millisecond,
 		seen: []string{"127.0.1.1:35549", "127.0.1.3:58343"}, log: `level=WARN msg="endpoint is down"`,
+		dashboard: "http://127.0.0.1:40000/",
 	}
 	want := `
               ENDPOINT           STATE       SOURCE  ACTIVE  ATTEMPTS  FAILURES
@@ -49,7 +50,8 @@ func TestTheTableShowsEndpointsHookServersDevicesAndMessages(t *testing.T) {
   messages    192 per second, 12,345 delivered, 1 lost
   latency     p50 0.3ms, p99 12ms, device → edge → broker → edge → device
   PROXY       brokers see 127.0.1.1:35549, 127.0.1.3:58343
-  edge's log  level=WARN msg="endpoint is down"`
+  edge's log  level=WARN msg="endpoint is down"
+  dashboard   http://127.0.0.1:40000/`
 	if got := "\n" + strings.Join(v.lines(), "\n"); got != want {
 		t.Errorf("got:%s\nwant:%s", got, want)
 	}

@@ -26,7 +26,7 @@ func TestTheStoryFitsIntoItsTime(t *testing.T) {
 	if planFor(time.Second) != planFor(minDuration) {
 		t.Error("a shorter duration is not treated as the minimum")
 	}
-	if p := planFor(0); p.end != round || p.drainOver > time.Second {
+	if p := planFor(0); p.end != 0 || p.drainOver > time.Second {
 		t.Errorf("without an end: %+v", p)
 	}
 }
@@ -73,7 +73,7 @@ func TestTheErrorNamesBrokenPromises(t *testing.T) {
 		t.Error(err)
 	}
 	p.kill.record(false, "15 of 16")
-	p.kill.record(true, "16 of 16") // a later round does not change it
+	p.kill.record(true, "16 of 16") // a later check does not change it
 	p.drain = promise{text: "o"}
 	if err := p.err(false); err == nil || err.Error() != "promises not kept: e (15 of 16)" {
 		t.Error(err)

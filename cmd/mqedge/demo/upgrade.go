@@ -33,7 +33,7 @@ var loggedAdminAddress = regexp.MustCompile(`http://(127\.0\.0\.1:\d+)/`)
 
 // upgrade upgrades an edge in a child process, because an upgrade ends the process of the edge.
 func (d *demo) upgrade(ctx context.Context) {
-	if d.program == "" {
+	if !d.hasUpgrade() {
 		return
 	}
 	kept, err := d.upgradeChild(ctx)
@@ -41,11 +41,11 @@ func (d *demo) upgrade(ctx context.Context) {
 		return
 	}
 	if err != nil {
-		d.promises.upgrade.record(false, "%v", err)
+		d.judge(&d.promises.upgrade, false, "%v", err)
 		d.screen.logf("The upgrade failed: %v", err)
 		return
 	}
-	d.promises.upgrade.record(kept == clusterDevices, "%d of %d kept their TLS connection", kept, clusterDevices)
+	d.judge(&d.promises.upgrade, kept == clusterDevices, "%d of %d kept their TLS connection", kept, clusterDevices)
 	d.screen.logf("The old process has ended. %d of %d devices still get their messages on the same connection.", kept, clusterDevices)
 }
 
@@ -64,7 +64,7 @@ func (d *demo) upgradeChild(ctx context.Context) (kept int, err error) {
 	if err := writeChildFiles(dir, nodes[0].Addr(), d.front.pair); err != nil {
 		return 0, err
 	}
-	c, err := startChild(d.program, dir)
+	c, err := startChild(d.options.Program, dir)
 	if err != nil {
 		return 0, err
 	}
