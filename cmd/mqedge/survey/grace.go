@@ -28,7 +28,7 @@ type sessionKind int
 
 const (
 	keepsCleanSessions sessionKind = iota // EMQX 4 and 5 hand a clean session over. This is also assumed if nothing could be tested.
-	endsCleanSessions                     // EMQX 6 needs a grace for that.
+	endsCleanSessions                     // EMQX 6 needs a grace for that. Other brokers, such as Mosquitto, give the same result.
 	durableSessions                       // EMQX 5 with durable sessions publishes a will with any delay only at its next garbage collection.
 )
 
@@ -81,7 +81,7 @@ func (c cluster) testDurability(ctx context.Context) sessionKind {
 		}
 		return durableSessions
 	}
-	c.say("a test takeover has ended a clean session, as in EMQX 6, so live moves need grace: 1s")
+	c.say("a test takeover has ended a clean session, so live moves need grace: 1s")
 	if err != nil {
 		c.say("cannot test a shared subscription: %s", admin.Printable(err.Error()))
 		c.say("  %s", durableUntested)

@@ -55,3 +55,22 @@ func TestAnUpstreamIsAskedWithTheLoginAndTheTopicOfItsCheck(t *testing.T) {
 		t.Errorf("the settings are %+v, want a working check below site", s)
 	}
 }
+
+// Mosquitto ends a clean session in a takeover just as EMQX 6 does, so that test does not show which broker it is.
+func TestOnlyAnUntestedBrokerGetsAdviceAboutEMQX6(t *testing.T) {
+	node := must.Value(broker.NewCluster().Start(broker.Options{Version: broker.EMQX63}))(t)
+	defer node.Close()
+	nodes := askTargets(t.Context(), []target{{Address: node.Addr(), Upstream: parse(t, `send_proxy: "off", endpoints: ['127.0.0.1:1']`).Upstreams["emqx"]}})
+	advice := func(nodes []Port) string {
+		var said strings.Builder
+		say := func(format string, args ...any) { fmt.Fprintf(&said, format+"\n", args...) }
+		cluster{options: Options{Say: say}, nodes: nodes}.testSessions(t.Context())
+		return said.String()
+	}
+	if got := advice(nodes); !strings.Contains(got, "need grace: 1s") || strings.Contains(got, "EMQX 6") {
+		t.Errorf("the advice for a tested broker is %q, want the grace without a version", got)
+	}
+	if got := advice(nil); !strings.Contains(got, graceUntested) || !strings.Contains(got, durableUntested) {
+		t.Errorf("the advice for an untested broker is %q, want both conditional warnings", got)
+	}
+}
