@@ -55,9 +55,16 @@ func (f *configFlag) required(cmd *cobra.Command, args []string) (string, error)
 	case err != nil || file != "":
 		return file, err
 	case usesDefaultConfig(cmd, args):
-		return "", fmt.Errorf("%s needs the configuration FILE, because neither ./%s nor %s exists", cmd.Name(), localConfig, systemConfig)
+		// A plain usage error would end with the command's example, which names one of the missing files.
+		return "", &failure{code: exitUsage, err: fmt.Errorf("%s needs the configuration FILE, because neither ./%s nor %s exists\n%s",
+			cmd.Name(), localConfig, systemConfig, firstSteps(cmd.Name()))}
 	}
 	return "", errEmptyConfigName
+}
+
+// firstSteps says how to create a configuration, and to run a command with it.
+func firstSteps(command string) string {
+	return "To get started, create ./" + localConfig + " for the EMQX node at HOST, and " + command + " it:\n\n  mqedge init HOST\n  mqedge " + command
 }
 
 // usesDefaultConfig reports whether the command line names no configuration file.

@@ -78,6 +78,8 @@ func newRoot() *cobra.Command {
 		Long: `mqedge terminates TLS and balances MQTT connections over the nodes of an EMQX
 cluster. It passes the real client IP to them with the PROXY protocol.
 
+` + firstSteps("run") + `
+
 One running mqedge is called an edge. Most commands contact an edge at its admin
 address. For troubleshooting, start with mqedge status.`,
 		SilenceErrors: true,
