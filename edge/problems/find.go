@@ -50,6 +50,7 @@ func find(facts Facts, t *trends, j *logins.Judge, now time.Time) []problem.Prob
 	f.discovery()
 	f.idleAgent()
 	f.certificates()
+	f.advisePostponed()
 	f.clients()
 	f.logins()
 	f.upstreams()

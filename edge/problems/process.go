@@ -9,6 +9,7 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/internal/problem"
+	"github.com/mqedge/mqedge/internal/watch"
 )
 
 const (
@@ -75,6 +76,17 @@ func remedyByRestart(cause string) string {
 		return ""
 	}
 	return "a restart avoids this cause, but disconnects the clients"
+}
+
+// advisePostponed replaces the remedy of each reload and file that waits for memory. It searches the messages, because the status has the
+// errors only as text.
+func (f *finder) advisePostponed() {
+	for i, p := range f.found {
+		isChange := p.Kind == problem.ReloadFailed || p.Kind == problem.FileUnusable
+		if isChange && strings.Contains(p.Message, watch.ErrPostponed.Error()) {
+			f.found[i] = p.WithRemedy("provide more memory, and mqedge tries the postponed change again by itself")
+		}
+	}
 }
 
 // discovery has the rules for gossip and for what this process announces.

@@ -1,0 +1,32 @@
+package problems
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/internal/problem"
+	"github.com/mqedge/mqedge/internal/watch"
+	"github.com/mqedge/mqedge/proxy/logins"
+)
+
+func TestOnlyAPostponedChangeGetsAdviceAboutMemory(t *testing.T) {
+	for _, cause := range []error{errors.New("unknown key"), fmt.Errorf("big.txt: %w", watch.ErrPostponed)} {
+		facts := Facts{Status: admin.Status{Ready: true}}
+		facts.FailedReload = &admin.FailedReload{Problems: []string{cause.Error()}}
+		facts.Certificates = []admin.Certificate{{Error: cause.Error()}}
+		facts.Reported = []problem.Problem{problem.Caused(problem.FileUnusable, "edge deny_file", "the list cannot be used", cause)}
+		found := find(facts, new(trends), new(logins.Judge), time.Now())
+		if len(found) != 3 {
+			t.Fatalf("the problems are %v, want one each for the reload, the certificate and the list", found)
+		}
+		for _, p := range found {
+			if want := errors.Is(cause, watch.ErrPostponed); strings.Contains(p.Remedy, "memory") != want {
+				t.Errorf("the remedy for %q is %q, want advice about memory: %t", p.Message, p.Remedy, want)
+			}
+		}
+	}
+}
