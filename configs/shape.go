@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +14,9 @@ import (
 
 // unknownValue stands in a suggested line for what the operator has to fill in.
 const unknownValue = "…"
+
+// valueWord is text between commas and spaces. Those inside ${…} do not count.
+var valueWord = regexp.MustCompile(`(\$\{[^}]*\}|[^, ])+`)
 
 // hasShape reports whether n is a single value, a list or a section as the type requires. If not, it reports what to write.
 func (d *decoder) hasShape(n *yaml.Node, t reflect.Type, tag reflect.StructTag, p path) bool {
@@ -44,6 +48,9 @@ func (d *decoder) reshaped(n *yaml.Node, t reflect.Type, tag reflect.StructTag, 
 	if strings.HasSuffix(p.text, "]") {
 		write = "write "
 	}
+	if hasReference(n.Value) {
+		write = "each ${…} stands for one value, so every list item or key needs its own: " + write
+	}
 	values := singleValues(n)
 	if len(values) > 0 && n.Kind == yaml.ScalarNode {
 		if remedy := typingMistake(values[0], everyField(t)); remedy != "" && !isSecret(tag) {
@@ -72,9 +79,13 @@ func (d *decoder) reshaped(n *yaml.Node, t reflect.Type, tag reflect.StructTag, 
 	return write + d.example(t, tag, values)
 }
 
+// hasReference reports whether a value refers to a variable or a file.
+func hasReference(value string) bool { return strings.Contains(value, "${") }
+
 // singleValues returns the words of a single value, or the items of a list that are single values.
 func singleValues(n *yaml.Node) []string {
-	values := strings.FieldsFunc(n.Value, func(c rune) bool { return c == ',' || c == ' ' || unprintable(c) })
+	printable := strings.Join(strings.FieldsFunc(n.Value, unprintable), " ")
+	values := valueWord.FindAllString(printable, -1)
 	if n.Kind == yaml.SequenceNode {
 		for _, item := range n.Content {
 			values = append(values, singleValues(item)...)
@@ -139,6 +150,12 @@ func (d *decoder) fit(t reflect.Type, tag reflect.StructTag, value string) int {
 	case t.Kind() == reflect.Struct && !isScalar(t):
 		_, fit := d.bestField(t, value)
 		return fit
+	case isScalar(t) && hasReference(value) && tag.Get("kind") != "format":
+		// The reference does not show what kind of value it stands for, so it is suggested only for a key that must have one.
+		if tag.Get("required") == "" {
+			return 0
+		}
+		return 3
 	case !isScalar(t) || d.read(value, reflect.New(t).Elem(), tag, path{}) != nil:
 		return 0
 	case tag.Get("one_of") != "" || tag.Get("kind") == "format" && value != "":
