@@ -71,6 +71,7 @@ func explainsRefusals(t *testing.T, b *browser) {
 	p.enter("#refused [name=address]", "203.0.113.0/24")
 	p.until(`document.querySelectorAll("#refused li").length === 2`)
 	p.says("2 refused clients, from 2 addresses.")
+	p.says("A listener's Refused column counts connections since the latest start or upgrade. This list survives upgrades")
 	p.enter("#refused [name=client_id]", "nobody")
 	p.says("No refused client matches. 2 refused clients failed before sending a client id.")
 	p.clean()

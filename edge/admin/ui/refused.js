@@ -7,6 +7,9 @@ import { clock, count, plural } from "./format.js";
 
 const limit = 50;
 
+const differenceFromColumn = "A listener's Refused column counts connections since the latest start or upgrade. " +
+  "This list survives upgrades, and also includes refused requests and connections that an endpoint closed early.";
+
 export class RefusedClients {
   constructor() {
     this.query = "";
@@ -29,6 +32,7 @@ export class RefusedClients {
       if (!total) result = query ? "No refused client matches." : "No client was refused.";
       else if (total > refused.length) result = `Showing the latest ${refused.length} of ${count(total)} refused clients${from(addresses)}.`;
       else if (total > 1) result = `${count(total)} refused clients${from(addresses)}.`;
+      if (total) result += " " + differenceFromColumn;
       if (unidentified) result += ` ${plural(unidentified, "refused client")} failed before sending a client id. Search by address to find those.`;
       if (unseen) result += ` mqedge cannot see the logins that a broker refuses on listeners with protocol tcp: ${unseen.join(", ")}.`;
     } catch (err) {
