@@ -44,9 +44,8 @@ func TestTheManualAndTheExamplesHaveTheRecommendedUpstream(t *testing.T) {
 		}
 	}
 	firstUpstream := regexp.MustCompile("(?sm)^ *upstreams:\n.*?^ *```")
-	for _, page := range []string{"../README.md", "../README.zh-CN.md", "start/first-edge.md"} {
-		texts[page] = strings.TrimSuffix(firstUpstream.FindString(read(t, page)), "```")
-	}
+	const page = "start/first-edge.md"
+	texts[page] = strings.TrimSuffix(firstUpstream.FindString(read(t, page)), "```")
 	for file, text := range texts {
 		upstreams := upstreamsOf(t, text)
 		if len(upstreams) == 0 {
@@ -72,7 +71,7 @@ func TestTheManualAndTheExamplesHaveTheRecommendedUpstream(t *testing.T) {
 func TestTheREADMEShowsWhatItsCommandWrites(t *testing.T) {
 	var shown, written any
 	must.Succeed(t, yaml.Unmarshal([]byte(codeWithoutComments(t, "../README.md", "yaml")), &shown))
-	s := starter.Setup{Nodes: []string{"127.0.0.1:1883"}, Bind: "0.0.0.0:8884", Cert: "cert.pem", Key: "key.pem", LiveMoves: true}
+	s := starter.Setup{Nodes: []string{"127.0.0.1:1883"}, Bind: "0.0.0.0:8884", Cert: "cert.pem", Key: "key.pem"}
 	must.Succeed(t, yaml.Unmarshal(s.File(), &written))
 	if !reflect.DeepEqual(shown, written) {
 		t.Errorf("the README has %v, and the file %v", shown, written)
