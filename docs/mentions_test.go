@@ -62,7 +62,7 @@ func TestEveryPageNamedOutsideTheManualExists(t *testing.T) {
 
 func TestOnlyThePageOnEarlierBuildsNamesReleasedCommits(t *testing.T) {
 	const earlierBuilds = "reference/earlier-builds.md"
-	releases := regexp.MustCompile(`commit: "([0-9a-f]{7})`).FindAllStringSubmatch(read(t, "../e2e/released_test.go"), -1)
+	releases := regexp.MustCompile(`commit: "([0-9a-f]{7})`).FindAllStringSubmatch(read(t, "../e2e/rig_releases_test.go"), -1)
 	if len(releases) < 3 {
 		t.Errorf("found only the releases %q", releases)
 	}

@@ -4,10 +4,10 @@
 // connections, the admin address and the logs. At the end of each test mqedge must exit with code 0 after SIGTERM and
 // leave no processes or files behind.
 //
-// Helpers are in main_test.go (the program), edge_test.go (the process), api_test.go (the admin address),
-// device_test.go and paho_test.go (clients), endpoint_test.go (servers) and pki_test.go (certificates).
+// Helpers are in main_test.go (the program), rig_edge_test.go (the process), rig_admin_test.go (the admin address),
+// rig_device_test.go and rig_paho_test.go (clients), rig_endpoint_test.go (servers) and rig_tls_test.go (certificates).
 //
 // matrix_test.go checks the promises that hold for every protocol. A new protocol or promise must be added there.
 //
-// The files emqx_*_test.go need the build tag emqx and an image of EMQX. `make test-emqx` runs them.
+// The files emqx_test.go and rig_emqx*_test.go need the build tag emqx and an image of EMQX. `make test-emqx` runs them.
 package e2e
