@@ -13,28 +13,11 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
-// frequentChecks find a failure within a second. The long timeout prevents false alarms on a busy machine.
-const frequentChecks = "interval: 100ms, timeout: 20s, rise: 2, fall: 2"
-
 // checked starts an edge that checks two endpoints. more has further keys of the upstream.
 func checked(t testing.TB, check, more, one, two string) *edge {
 	t.Helper()
 	return balanced(t, fmt.Sprintf(`{balance: round_robin, health: {active: {%s, %s}}, endpoints: %s%s}`,
 		check, frequentChecks, endpoints(one, two), more))
-}
-
-// awaitState waits until an endpoint is up or down and its reason contains the words. Without words, the reason must be empty.
-func (e *edge) awaitState(address string, up bool, words ...string) endpointState {
-	e.t.Helper()
-	var got endpointState
-	eventually(e.t, func() string {
-		got = e.endpoint("emqx", address)
-		if got.Up != up || !containsAll(got.Reason, words) || len(words) == 0 && got.Reason != "" {
-			return fmt.Sprintf("%+v, want up %v and a reason with %q", got, up, words)
-		}
-		return ""
-	})
-	return got
 }
 
 func TestACheckEjectsAnEndpointBeforeAClientFailsAndRestoresIt(t *testing.T) {

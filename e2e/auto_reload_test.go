@@ -21,19 +21,6 @@ upstreams: {emqx: {endpoints: %s}}
 `, auto, listener, endpoints(node.address()))
 }
 
-// awaitStatus waits until `mqedge status` prints all words.
-func (e *edge) awaitStatus(words ...string) (status string) {
-	e.t.Helper()
-	eventually(e.t, func() string {
-		status, _, _ = run(e.t, "status", "--admin", e.admin)
-		if !containsAll(strings.Join(strings.Fields(status), " "), words) {
-			return fmt.Sprintf("the status lacks %q:\n%s", words, status)
-		}
-		return ""
-	})
-	return status
-}
-
 func (e *edge) awaitListener(name string) {
 	e.t.Helper()
 	e.awaitStatus(name + " 127.0.0.1:")

@@ -12,16 +12,6 @@ import (
 // outageLength is above one minute, which is a common timeout for unacknowledged data and unanswered keepalive probes.
 const outageLength = 70 * time.Second
 
-// badSituation is something that happens to devices in the field. Its function adds devices, causes the trouble, checks that it had an
-// effect, and ends it.
-type badSituation struct {
-	name       string
-	roundTrip  time.Duration // It applies to the devices' link.
-	quick      bool          // Whether it takes only seconds, so that it also runs without MQEDGE_TEST_LONG.
-	twoBrokers bool          // Whether the proxies have a backup, which the brokerLink also leads to.
-	happen     func(*badNetwork)
-}
-
 var badSituations = []badSituation{
 	{name: "tunnel", happen: driveThroughTunnel},
 	{name: "broker-outage", happen: loseNetworkToBroker},

@@ -5,19 +5,11 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/test/must"
 )
-
-const bulk = 64 << 20
-
-// stream returns bulk random bytes, so that a lost or moved byte changes their digest.
-func stream(seed byte) io.Reader {
-	return io.LimitReader(rand.NewChaCha8([32]byte{seed}), bulk)
-}
 
 func digest(t testing.TB, r io.Reader) []byte {
 	t.Helper()

@@ -12,13 +12,6 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-const oneCertificate = `
-listeners:
-  mqtts: {bind: 127.0.0.1:0, upstream: emqx, tls: {certificates: [%s]}}
-upstreams:
-  emqx: {endpoints: %s}
-`
-
 func TestAChangedKubernetesSecretReplacesTheCertificateAndKeepsConnections(t *testing.T) {
 	t.Parallel()
 	pki, node := newAuthority(t), startFake(t, acknowledge)

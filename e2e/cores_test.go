@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
@@ -113,16 +112,4 @@ func (e *edge) usedLoops() (n int) {
 		}
 	}
 	return n
-}
-
-// expectPingsWithoutTimers sends twice as many pings as a loop could relay in time if only its timer woke it.
-func expectPingsWithoutTimers(t *testing.T, d *device) {
-	t.Helper()
-	limit := time.Now().Add(patience())
-	for i := range int(2 * patience() / beat.IdleInterval) {
-		must.Succeed(t, d.ping())
-		if time.Now().After(limit) {
-			t.Fatalf("only %d pings were answered in %v", i+1, patience())
-		}
-	}
 }

@@ -1,72 +1,15 @@
 package e2e
 
 import (
-	"context"
 	"crypto/tls"
 	"fmt"
-	"net"
 	"strings"
-	"sync/atomic"
 	"testing"
-
-	"github.com/mochi-mqtt/server/v2/packets"
 
 	"github.com/mqedge/mqedge/internal/standin/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testport"
 )
-
-// checkedCluster is three nodes, which the configuration calls n1, n2 and n3.
-type checkedCluster struct {
-	nodes  [3]*broker.Node
-	logins atomic.Int64 // Of delivery checks, with the right password.
-}
-
-func startCheckedCluster(t testing.TB) *checkedCluster {
-	c, cluster := new(checkedCluster), broker.NewCluster()
-	for i := range c.nodes {
-		_, c.nodes[i] = startStandIn(t, cluster, broker.Options{Addr: "127.0.0.2:0", Authenticate: c.authenticate})
-	}
-	return c
-}
-
-func (c *checkedCluster) authenticate(_ context.Context, connect packets.Packet, _ net.Addr) byte {
-	switch {
-	case !strings.Contains(connect.Connect.ClientIdentifier, "-delivery-"):
-	case string(connect.Connect.Password) != livePassword:
-		return packets.ErrBadUsernameOrPassword.Code
-	default:
-		c.logins.Add(1)
-	}
-	return 0
-}
-
-// config has the upstreams emqx and ws. One of them has a delivery check with these keys.
-func (c *checkedCluster) config(checked, keys string) string {
-	var tcp, ws []string
-	for i, n := range c.nodes {
-		tcp = append(tcp, fmt.Sprintf("{address: %q, node: n%d}", n.Addr(), i+1))
-		ws = append(ws, fmt.Sprintf("{address: %q, node: n%d}", n.WebSocketAddr(), i+1))
-	}
-	health := map[string]string{checked: fmt.Sprintf("delivery: {username: edge, %s}", keys)}
-	return fmt.Sprintf(`
-admin: {bind: 127.0.0.1:0}
-drain: {over: 0s}
-listeners:
-  mqtt: {bind: 127.0.0.1:0, upstream: emqx, max_connections: 100}
-  ws:   {bind: 127.0.0.5:0, upstream: ws, protocol: mqtt_ws, max_connections: 100}
-upstreams:
-  emqx: {send_proxy: v2, balance: round_robin, move: live, endpoints: [%s], health: {%s}}
-  ws:   {send_proxy: v2, endpoints: [%s], health: {%s}}
-`, strings.Join(tcp, ", "), health["emqx"], strings.Join(ws, ", "), health["ws"])
-}
-
-const checkLogin = "password: " + livePassword
-
-func (e *edge) awaitVerdicts(upstream, verdict string, want int) {
-	e.t.Helper()
-	e.awaitMetric(fmt.Sprintf(`mqedge_upstream_delivery_nodes{upstream=%q,verdict=%q}`, upstream, verdict), float64(want))
-}
 
 // connectSix returns how many of six new clients have gone to a node.
 func (e *edge) connectSix(prefix string, n *broker.Node) int {

@@ -12,7 +12,6 @@ import (
 	paho5 "github.com/eclipse/paho.golang/paho"
 
 	"github.com/mqedge/mqedge/internal/test/must"
-	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // dockerService is the service that the containers announce.
@@ -27,30 +26,6 @@ func TestDocker(t *testing.T) {
 	t.Run("an Engine that is away changes nothing", h.engineAway)
 	t.Run("a reload begins and ends it", h.reloaded)
 	t.Run("doctor names who has the port of a container", h.taken)
-}
-
-// dockerSection returns the gossip section of a new member that announces containers.
-func (c *cluster) dockerSection(docker string) string {
-	return strings.Replace(c.section(""), "announce: []", "docker: "+docker, 1)
-}
-
-// freePort reserves a port on all addresses.
-func freePort(t testing.TB) int {
-	t.Helper()
-	return int(testport.ReserveAt(t, "::").Port())
-}
-
-// launchWithoutEndpoints starts an edge that is not ready yet because it has no endpoints.
-func (e *edge) launchWithoutEndpoints() {
-	e.t.Helper()
-	e.launch()
-	eventually(e.t, func() string {
-		if found := adminURL.FindStringSubmatch(e.stderr.String()); found != nil {
-			e.admin = found[1]
-			return ""
-		}
-		return "no admin address in the log"
-	})
 }
 
 // dockerPair starts an edge and an agent on the host of the Engine, at 127.N.N.2.

@@ -13,17 +13,6 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
-// draining returns a configuration whose listener has a reserved port, so that no other test gets it after it is closed.
-func draining(t testing.TB, drain, endpoints string) string {
-	return fmt.Sprintf(`
-drain: %s
-listeners:
-  mqtt: {bind: %s, upstream: emqx}
-upstreams:
-  emqx: {connect_timeout: 1h, tcp: {user_timeout: 1h}, endpoints: %s}
-`, drain, testport.Reserve(t), endpoints)
-}
-
 func TestDuringTheDelayOfAShutdownClientsAreServedButTheEdgeIsNotReady(t *testing.T) {
 	t.Parallel()
 	e := start(t, draining(t, "{delay: 1h, over: 1s, deadline: 2h}", endpoints(startFake(t, acknowledge).address())))

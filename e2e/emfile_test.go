@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -65,20 +63,4 @@ upstreams:
 	if n := e.metrics()[`mqedge_accept_errors_total{listener="mqtt"}`]; n != 0 {
 		t.Errorf("%v accept errors", n)
 	}
-}
-
-// cpuTime returns the CPU time that the process has used.
-func cpuTime(t testing.TB, e *edge) time.Duration {
-	t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", e.cmd.Process.Pid))
-	must.Succeed(t, err)
-	_, after, _ := strings.Cut(string(text), ") ") // proc(5): utime and stime are fields 14 and 15
-	fields := strings.Fields(after)
-	var ticks time.Duration
-	for _, field := range fields[11:13] {
-		n, err := strconv.Atoi(field)
-		must.Succeed(t, err)
-		ticks += time.Duration(n)
-	}
-	return ticks * time.Second / 100
 }

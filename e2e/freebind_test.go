@@ -1,37 +1,10 @@
 package e2e
 
 import (
-	"fmt"
 	"strings"
 	"syscall"
 	"testing"
 )
-
-// awaitServed waits until a client on the host is accepted at the address.
-func (h *host) awaitServed(address string) {
-	h.of.t.Helper()
-	eventually(h.of.t, func() string {
-		conn, err := h.dial(address)
-		if err == nil {
-			defer conn.Close()
-			_, err = introduce(conn, "c", 0)
-		}
-		if err != nil {
-			return err.Error()
-		}
-		return ""
-	})
-}
-
-// newStandby returns a host with a broker, and a function that makes a configuration for it.
-func newStandby(t *testing.T, name string) (*host, func(bind string, freebind bool) string) {
-	h := newInternet(t, name, 1).hosts[0]
-	node := serveFake(t, h.listen("127.0.0.1:0"), acknowledge)
-	return h, func(bind string, freebind bool) string {
-		return fmt.Sprintf("listeners: {mqtt: {bind: [%s], freebind: %t, upstream: emqx}}\nupstreams: {emqx: {endpoints: %s}}\n",
-			bind, freebind, endpoints(node.address()))
-	}
-}
 
 func TestFreebindServesAddressesThatArriveAfterAReloadAndAnUpgrade(t *testing.T) {
 	t.Parallel()

@@ -18,35 +18,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/internal/test/must"
 )
-
-// whoServes makes a call to a server of startService. It returns the name of the server or the status, and what the server was told
-// about the client.
-func whoServes(t testing.TB, c *grpc.ClientConn, method string, fields ...string) (who, told string) {
-	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(t.Context(), fields...), patience())
-	defer cancel()
-	var header metadata.MD
-	in, out := []byte{}, []byte(nil)
-	if err := c.Invoke(ctx, method, &in, &out, grpc.Header(&header)); err != nil {
-		return status.Code(err).String(), ""
-	}
-	return strings.TrimSpace(string(out)), header.Get("x-told")[0]
-}
-
-// awaitServedBy repeats a call until whoServes returns want. An upstream takes a moment to connect to its endpoint.
-func awaitServedBy(t *testing.T, c *grpc.ClientConn, method, want string) {
-	t.Helper()
-	eventually(t, func() string {
-		if got, _ := whoServes(t, c, method); got != want {
-			return fmt.Sprintf("%s: %s, want %s", method, got, want)
-		}
-		return ""
-	})
-}
 
 // eachCallListener runs a test with a listener for gRPC, and with one for all protocols, whose routes need to name gRPC.
 func eachCallListener(t *testing.T, test func(t *testing.T, protocol, inRoute string)) {

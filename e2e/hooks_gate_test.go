@@ -58,12 +58,6 @@ func (g *gated) loadedNode(e *edge, f *fake) *emqx {
 	return n
 }
 
-func (n *emqx) unloadHooks() {
-	n.t.Helper()
-	_, err := n.call("OnProviderUnloaded", field(1, field(1, n.node)))
-	must.Succeed(n.t, err)
-}
-
 func (e *edge) awaitExcluded(f *fake, want bool) {
 	e.t.Helper()
 	eventually(e.t, func() string {

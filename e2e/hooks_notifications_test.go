@@ -2,9 +2,7 @@ package e2e
 
 import (
 	"fmt"
-	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 
@@ -12,58 +10,6 @@ import (
 
 	"github.com/mqedge/mqedge/internal/test/must"
 )
-
-// notify calls a hook about a client or session.
-func (n *emqx) notify(method, client string) error {
-	_, err := n.call(method, field(1, field(1, n.node), field(2, client))+field(2, field(1, n.node)))
-	return err
-}
-
-// lifecycle has the notifications about a client that connects and disconnects, in order.
-var lifecycle = []string{"OnSessionCreated", "OnClientConnected", "OnClientDisconnected", "OnSessionTerminated"}
-
-const earlyHooks = "session.created, client.connected, client.disconnected, session.terminated"
-
-// notifyAll sends the notifications of clients that connect and disconnect several times. Like EMQX it keeps the order for each client.
-func (n *emqx) notifyAll(clients, times int) {
-	n.t.Helper()
-	var all sync.WaitGroup
-	for i := range clients {
-		all.Go(func() {
-			for _, method := range slices.Repeat(lifecycle, times) {
-				if err := n.notify(method, fmt.Sprint("device-", i)); err != nil {
-					n.t.Errorf("%s: %v", method, err)
-					return
-				}
-			}
-		})
-	}
-	all.Wait()
-}
-
-// deliveries returns the notifications about a client, one provider after the other.
-func deliveries(client string, from ...*provider) []string {
-	var all []string
-	for _, p := range from {
-		for _, call := range p.received() {
-			if method, of, _ := strings.Cut(call, " "); of == client && method != "" {
-				all = append(all, method)
-			}
-		}
-	}
-	return all
-}
-
-func checkOrder(t testing.TB, clients, times int, from ...*provider) {
-	t.Helper()
-	want := slices.Repeat(lifecycle, times)
-	for i := range clients {
-		client := fmt.Sprint("device-", i)
-		if got := deliveries(client, from...); !slices.Equal(got, want) {
-			t.Errorf("%s: the providers received %q", client, got)
-		}
-	}
-}
 
 func TestNotificationsStayInOrderWhenAProviderRestarts(t *testing.T) {
 	t.Parallel()

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"bufio"
 	"bytes"
 	"crypto/sha256"
 	"crypto/tls"
@@ -15,37 +14,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
-
-// startApplication runs a web application that answers with its name, and with the body of a request.
-func startApplication(t testing.TB, name string) (addr string) {
-	t.Helper()
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		// The first read sends 100 Continue, if the client expects it. From Go 1.27 on, a handler that writes before that gets no body.
-		body := bufio.NewReader(r.Body)
-		body.Peek(1)
-		io.WriteString(w, name+" ")
-		io.Copy(w, body)
-	}))
-	t.Cleanup(s.Close)
-	return s.Listener.Addr().String()
-}
-
-// browse sends a request, and returns the status and the body of the answer.
-func browse(t testing.TB, c *http.Client, method, url, host, body string) (int, string) {
-	t.Helper()
-	r, err := http.NewRequest(method, url, strings.NewReader(body))
-	must.Succeed(t, err)
-	r.Host = host
-	answer, err := c.Do(r)
-	must.Succeed(t, err)
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	must.Succeed(t, err)
-	return answer.StatusCode, string(text)
-}
 
 func TestRequestsGoWhereTheirHostAndPathSayAlsoAfterAReload(t *testing.T) {
 	t.Parallel()

@@ -16,47 +16,6 @@ import (
 	"github.com/mqedge/mqedge/internal/standin/broker"
 )
 
-// importAsking imports an nginx file that shows no protocol, and has these servers and further directives in its upstream.
-func importAsking(t *testing.T, listen string, servers []string, directives string, flags ...string) (config, said string) {
-	t.Helper()
-	file := filepath.Join(t.TempDir(), "nginx.conf")
-	mustWrite(t, file, fmt.Appendf(nil, "stream {\nupstream backend { %s server %s; }\nserver { listen %s; proxy_pass backend; proxy_protocol on; }\n}\n",
-		directives, strings.Join(servers, "; server "), listen))
-	config, said, code := run(t, append([]string{"import", "nginx", file}, flags...)...)
-	if code != 0 || strings.Contains(said, "mqedge check:") {
-		t.Fatalf("exit code %d\n%s\n%s", code, said, config)
-	}
-	return config, said
-}
-
-// startOnHosts starts a node of one cluster for each number, which is the end of its loopback address.
-func startOnHosts(t *testing.T, o broker.Options, hosts ...int) (addresses []string) {
-	cluster := broker.NewCluster()
-	for _, host := range hosts {
-		o.Addr = fmt.Sprintf("127.0.0.%d:0", host)
-		node, _ := startStandIn(t, cluster, o)
-		addresses = append(addresses, node.tcp)
-	}
-	return addresses
-}
-
-// reportLogins lets a stand-in publish its logins below $SYS under the name of an EMQX node, once it has started.
-func reportLogins(self *atomic.Pointer[broker.Node], name string) func(broker.Event) {
-	return func(e broker.Event) {
-		if node := self.Load(); node != nil && e.Kind == broker.Connected {
-			_ = node.Publish(broker.Message{Topic: "$SYS/brokers/" + name + "/clients/" + e.Client.ID + "/connected"})
-		}
-	}
-}
-
-// startNamedPort starts a stand-in for one port of an EMQX node, which reports logins below $SYS.
-func startNamedPort(t *testing.T, cluster *broker.Cluster, name string) string {
-	var self atomic.Pointer[broker.Node]
-	_, node := startStandIn(t, cluster, broker.Options{Addr: "127.0.0.2:0", OnEvent: reportLogins(&self, name)})
-	self.Store(node)
-	return node.Addr()
-}
-
 func TestAnImportWithLiveMovesKeepsAClientConnectedInDrainsByNodeName(t *testing.T) {
 	t.Parallel()
 	cluster, listen := broker.NewCluster(), deadAddress(t)

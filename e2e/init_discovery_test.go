@@ -1,11 +1,7 @@
 package e2e
 
 import (
-	"crypto/rand"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -18,59 +14,6 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
-
-// initDirectory is a directory in which init has run.
-type initDirectory struct {
-	t    *testing.T
-	path string
-}
-
-func newInitDirectory(t *testing.T, args ...string) initDirectory {
-	t.Helper()
-	d := initDirectory{t, t.TempDir()}
-	if out, file := runInit(t, d.path, args...); file == "" {
-		t.Fatal(out)
-	}
-	return d
-}
-
-func (d initDirectory) read(name string) []byte {
-	return must.Value(os.ReadFile(filepath.Join(d.path, name)))(d.t)
-}
-
-// start runs an unchanged copy of the first file on a host, with only the other files beside it.
-func (d initDirectory) start(h *host, files ...string) *edge {
-	d.t.Helper()
-	e := newEdge(d.t, "")
-	for _, name := range files {
-		must.Succeed(d.t, os.WriteFile(e.path(name), d.read(name), 0o600))
-	}
-	e.cmd.Args = []string{mqedge, "run", files[0]}
-	e.cmd.Env = append(e.cmd.Env, "STATE_DIRECTORY="+e.dir, fmt.Sprint("HOSTNAME=host", h.number))
-	h.adopt(e)
-	e.launchWithoutEndpoints()
-	return e
-}
-
-// trusting returns the TLS settings of a device that trusts the test certificate.
-func (d initDirectory) trusting() *tls.Config {
-	config := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "localhost"}
-	config.RootCAs.AppendCertsFromPEM(d.read("cert.pem"))
-	return config
-}
-
-// connect connects a device on a host to an edge.
-func (d initDirectory) connect(h *host, e *edge) *device {
-	d.t.Helper()
-	return d.connectAs(h, e, "device")
-}
-
-func (d initDirectory) connectAs(h *host, e *edge, id string) *device {
-	d.t.Helper()
-	conn := must.Value(h.dial(e.addr("mqtts")))(d.t)
-	d.t.Cleanup(func() { conn.Close() })
-	return must.Value(introduce(tls.Client(conn, d.trusting()), id, 0))(d.t)
-}
 
 // startNode starts a node of a stand-in cluster on the host.
 func (h *host) startNode(t *testing.T, cluster *broker.Cluster, port string) (address string) {
@@ -164,28 +107,6 @@ func TestLongStoppingEitherOfTwoEdgesLeavesTheOtherServingAllNodes(t *testing.T)
 		}
 		edges[i] = startEdgeOn(stoppedHost)
 	}
-}
-
-// connectToEach connects new devices to an edge until each of the nodes has got one.
-func (d initDirectory) connectToEach(h *host, e *edge, nodes []string) (devices []*device) {
-	d.t.Helper()
-	e.awaitEndpoints("emqx", nodes...)
-	e.awaitReadyz()
-	for _, node := range nodes {
-		served := func() int {
-			state := e.endpoint("emqx", node)
-			return state.Connects - state.Failures
-		}
-		before := served()
-		eventually(d.t, func() string {
-			devices = append(devices, d.connectAs(h, e, rand.Text()))
-			if served() == before {
-				return "no new device has reached " + node
-			}
-			return ""
-		})
-	}
-	return devices
 }
 
 func TestTheAgentOfInitServesHooks(t *testing.T) {

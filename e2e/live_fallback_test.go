@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"strings"
 	"testing"
@@ -11,17 +10,6 @@ import (
 
 	"github.com/mqedge/mqedge/internal/standin/broker"
 )
-
-// awaitObstacle waits until the list of connections has this many clients that cannot move for a reason.
-func (r *liveRig) awaitObstacle(reason string, want int) {
-	r.t.Helper()
-	eventually(r.t, func() string {
-		if list := r.call("GET", "/api/v1/connections"); strings.Count(list, `"`+reason+`"`) != want {
-			return fmt.Sprintf("want %d connections with %s: %s", want, reason, list)
-		}
-		return ""
-	})
-}
 
 func TestLiveMovesFallBackForClientsThatCannotMove(t *testing.T) {
 	t.Parallel()

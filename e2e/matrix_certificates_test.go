@@ -99,6 +99,15 @@ func stricterTLS(r *rig) {
 	}
 }
 
+// goRecordLayer is a row of the protocol matrix.
+func goRecordLayer(r *rig) {
+	r.start(setup{tls: goRecords})
+	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+		r.tls.MaxVersion = version
+		must.Succeed(r.t, r.mustServe(alice, reply).ask(reply))
+	}
+}
+
 func TestLongRevocationClosesConnectionsOfEveryProtocolAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, p := range protocols() {

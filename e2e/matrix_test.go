@@ -69,20 +69,6 @@ func promises() []promise {
 	}
 }
 
-// way is how clients reach mqedge.
-type way string
-
-const (
-	direct      way = "direct"   // a listener for their protocol
-	viaAuto     way = "auto"     // a listener with protocol auto
-	viaBalancer way = "balancer" // a listener for their protocol, behind a trusted load balancer
-)
-
-type column struct {
-	protocol
-	way way
-}
-
 // columnsOf returns the columns for the values of a listener's protocol key.
 func columnsOf(keys []string) []column {
 	var columns []column

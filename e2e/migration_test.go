@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -105,55 +104,6 @@ func (f *fleet) awaitMore(n int64) {
 		}
 		return ""
 	})
-}
-
-// setShare runs mqedge route and checks what it says.
-func (e *edge) setShare(upstream, share string, words ...string) {
-	e.t.Helper()
-	out, errs, code := run(e.t, "route", "--admin", e.admin, "mqtt", upstream, share)
-	if code != 0 || slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(out, w) }) {
-		e.t.Fatalf("mqedge route mqtt %s %s: %d %q %s, want %q", upstream, share, code, out, errs, words)
-	}
-}
-
-// awaitShare waits until a share of the clients is in force.
-func (e *edge) awaitShare(upstream string, percent float64) {
-	e.t.Helper()
-	eventually(e.t, func() string {
-		type listener struct {
-			Routes []struct {
-				Upstream string
-				Share    float64
-			}
-		}
-		for _, r := range fetch[[]listener](e, "/api/v1/listeners")[0].Routes {
-			if r.Upstream == upstream && r.Share != percent {
-				return fmt.Sprintf("%v%% of the clients go to %s, want %v%%", r.Share, upstream, percent)
-			}
-		}
-		return ""
-	})
-}
-
-// awaitClients waits until an upstream has n connections.
-func (e *edge) awaitClients(upstream string, n int) {
-	e.t.Helper()
-	eventually(e.t, func() string {
-		if got := e.upstream(upstream).Endpoints[0].Connections; got != n {
-			return fmt.Sprintf("%s has %d connections, want %d", upstream, got, n)
-		}
-		return ""
-	})
-}
-
-func migrating(old, latest *recorder, share string) string {
-	return fmt.Sprintf(`
-listeners:
-  mqtt: {bind: "127.0.0.1:0", upstream: emqx, routes: [{share: %s, upstream: emqx-new}]}
-upstreams:
-  emqx: {endpoints: %s}
-  emqx-new: {endpoints: %s}
-`, share, endpoints(old.Addr()), endpoints(latest.Addr()))
 }
 
 func TestLongAFleetMovesToAnotherClusterAndBackWithoutLosingAMessage(t *testing.T) {

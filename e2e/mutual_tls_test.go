@@ -10,21 +10,6 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-// mutualTLS is a listener that requests client certificates.
-const mutualTLS = `
-listeners:
-  mqtts:
-    bind: 127.0.0.1:0
-    upstream: emqx
-    tls:
-      certificates: [%s]
-      client_auth: %s
-      client_ca_file: %q
-      client_crl_file: %q
-upstreams:
-  emqx: {send_proxy: v2, endpoints: %s}
-`
-
 func TestOnlyClientsWithAValidCertificateAreAcceptedAndTheBrokerGetsTheirNames(t *testing.T) {
 	t.Parallel()
 	pki, node := newAuthority(t), startBroker(t)

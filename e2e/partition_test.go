@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
@@ -19,29 +18,6 @@ const (
 	// rejoinTime is the limit for members to find each other again: an interval of 30 s, a quarter of it for jitter, and time for the calls.
 	rejoinTime = 60 * time.Second
 )
-
-// serves connects clients to the edge and returns how many of them each endpoint got.
-func (h *host) serves(e *edge, clients int) (by map[string]int) {
-	h.of.t.Helper()
-	before := map[string]int{}
-	for _, ep := range e.upstream("emqx").Endpoints {
-		before[ep.Address] = ep.Connects - ep.Failures
-	}
-	for i := range clients {
-		conn, err := h.dial(e.addr("mqtt"))
-		must.Succeed(h.of.t, err)
-		d, err := introduce(conn, fmt.Sprint("client-", i), 0)
-		must.Succeed(h.of.t, err)
-		must.Succeed(h.of.t, d.leave())
-	}
-	by = map[string]int{}
-	for _, ep := range e.upstream("emqx").Endpoints {
-		if got := ep.Connects - ep.Failures - before[ep.Address]; got > 0 {
-			by[ep.Address] = got
-		}
-	}
-	return by
-}
 
 func TestLongInASimulatedPartitionOnlyUnreachableEndpointsAreEjected(t *testing.T) {
 	t.Parallel()

@@ -5,29 +5,12 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
-	"net"
 	"os/exec"
 	"testing"
-	"time"
 
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
-
-// startTLSEndpoint shows a certificate with this name, and sends it over the connection.
-func startTLSEndpoint(t testing.TB, pki *authority, name string) string {
-	t.Helper()
-	pair := pki.issue(name, issued(name))
-	cert, err := tls.LoadX509KeyPair(pair.cert, pair.key)
-	must.Succeed(t, err)
-	return startFake(t, func(c net.Conn) {
-		c.SetDeadline(time.Now().Add(patience()))
-		secure := tls.Server(c, &tls.Config{Certificates: []tls.Certificate{cert}})
-		if secure.Handshake() == nil {
-			swallow(secure)
-		}
-	}).address()
-}
 
 func TestTLSIsPassedThroughByServerName(t *testing.T) {
 	t.Parallel()

@@ -2,36 +2,12 @@ package e2e
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 const oneUpstream = "listeners:\n  front: {bind: 127.0.0.1:0, protocol: %s, upstream: %s}\nupstreams:\n  %[2]s: {endpoints: %s, %s}\n"
-
-// mustBeReady checks that the next answer of /readyz is 200.
-func (e *edge) mustBeReady(when string) {
-	e.t.Helper()
-	if status, body, err := e.request("GET", "/readyz", ""); status != 200 {
-		e.t.Fatalf("/readyz %s: %d %s %v", when, status, body, err)
-	}
-}
-
-// awaitUnreached waits until /readyz names the endpoint that has failed. It must not answer 200 meanwhile.
-func (e *edge) awaitUnreached(address string) {
-	e.t.Helper()
-	eventually(e.t, func() string {
-		status, body, err := e.request("GET", "/readyz", "")
-		if status == 200 {
-			e.t.Fatalf("/readyz answers 200 although no endpoint has worked: %s", body)
-		}
-		if !strings.Contains(body, "no endpoint that has worked yet ("+address) {
-			return fmt.Sprintf("/readyz: %d %s %v", status, body, err)
-		}
-		return ""
-	})
-}
 
 func TestTheActiveCheckDecidesAboutTheReadinessWithoutItsInterval(t *testing.T) {
 	t.Parallel()

@@ -16,17 +16,6 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
-const goRecords = "record_layer: go"
-
-// goRecordLayer is a row of the protocol matrix.
-func goRecordLayer(r *rig) {
-	r.start(setup{tls: goRecords})
-	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
-		r.tls.MaxVersion = version
-		must.Succeed(r.t, r.mustServe(alice, reply).ask(reply))
-	}
-}
-
 // withGoRecords returns a configuration of a liveRig whose TLS listeners use Go's record layer.
 func withGoRecords(config string) string {
 	return strings.ReplaceAll(config, "certificates:", goRecords+", certificates:")

@@ -10,14 +10,6 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-func TestCompatBusyHookConnectionsAreHandedOverBetweenReleasedAndCurrentVersions(t *testing.T) {
-	releases.with(hookHandover).inBothOrders(t, func(t *testing.T, first, second string) { busyHookConnectionsSurvive(t, first, second, first) })
-}
-
-func TestCompatNotificationsStayInOrderBetweenReleasedAndCurrentVersions(t *testing.T) {
-	releases.with(hookHandover).inBothOrders(t, func(t *testing.T, first, second string) { notificationsStayInOrder(t, first, second, first) })
-}
-
 func TestCompatConvertedHooksAreServedAfterAHandoverBesideAServerWithoutExHook(t *testing.T) {
 	releases.with(negotiatedHooks).inBothOrders(t, func(t *testing.T, first, second string) {
 		passwords := (&provider{hooks: []string{"client.authenticate"}, only: "emqx.exhook.v3."}).start(t, "127.0.0.1:0", nil)

@@ -11,18 +11,6 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-// restart stops an edge and starts a program with its configuration and its state files.
-func (e *edge) restart(program string) *edge {
-	e.t.Helper()
-	e.signal(syscall.SIGTERM)
-	e.exit()
-	next := newEdge(e.t, "").withProgram(program)
-	next.dir, next.cmd.Dir, next.cmd.Args = e.dir, e.dir, []string{program, "run", "-c", e.path("mqedge.yaml")}
-	next.launch()
-	next.awaitReady()
-	return next
-}
-
 func TestCompatSharedCommandsSurviveRestartsWithAnotherVersion(t *testing.T) {
 	releases.each(t, func(t *testing.T, r *release) {
 		const reason = "drained by hand on host-1"

@@ -9,19 +9,6 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-// upgradeTo upgrades to a program, and waits until the previous process has ended.
-func (l *upgradable) upgradeTo(program string) {
-	l.t.Helper()
-	previous := l.current()
-	l.install(program)
-	l.upgrade()
-	if previous == l.cmd.Process.Pid {
-		l.exit()
-	} else {
-		l.awaitEnd(previous)
-	}
-}
-
 func TestCompatAnUpgradeFromTheReleasedVersionAndBackLosesNothing(t *testing.T) {
 	releases.each(t, upgradeLosesNothing)
 }

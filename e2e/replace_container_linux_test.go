@@ -10,27 +10,8 @@ import (
 
 	"github.com/mqedge/mqedge/internal/standin/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
-	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testport"
 )
-
-const waitsToTakeOver = "another container serves; waiting to take over"
-
-// containerHost runs each mqedge as process 1 of a PID namespace, with a shared directory for the state.
-type containerHost struct {
-	t      *testing.T
-	volume string
-	admin  string
-	config string
-	keys   string // for gossip
-}
-
-func newContainerHost(t *testing.T, config string) *containerHost {
-	t.Helper()
-	testneed.Feature(t, "namespaces", tryPIDNamespace)
-	admin := testport.Reserve(t)
-	return &containerHost{t: t, volume: t.TempDir(), admin: admin, config: fmt.Sprintf("admin: {bind: %q}\n%s", admin, config)}
-}
 
 // newEdgeHost returns a host whose containers have the listener mqtt.
 func newEdgeHost(t *testing.T) *containerHost {
@@ -39,60 +20,7 @@ func newEdgeHost(t *testing.T) *containerHost {
 		testport.Reserve(t), endpoints(startFake(t, acknowledge).address())))
 }
 
-func (h *containerHost) launch(changes ...func(*edge)) *edge {
-	h.t.Helper()
-	e := newEdge(h.t, h.config)
-	mustWrite(h.t, e.path("keys"), []byte(h.keys))
-	e.cmd.Env = append(e.cmd.Env, "MQEDGE_IMAGE_STATE_DIRECTORY="+h.volume)
-	e.cmd.SysProcAttr.Cloneflags = syscall.CLONE_NEWPID
-	for _, change := range changes {
-		change(e)
-	}
-	e.launch()
-	return e
-}
-
-func (h *containerHost) serving(changes ...func(*edge)) *edge {
-	h.t.Helper()
-	e := h.launch(changes...)
-	e.awaitReady()
-	return e
-}
-
-func (h *containerHost) waiting(changes ...func(*edge)) *edge {
-	h.t.Helper()
-	e := h.launch(changes...)
-	e.awaitLog(waitsToTakeOver)
-	return e
-}
-
-// command runs a command against the serving container, and checks its exit code and its output.
-func (h *containerHost) command(name string, wantCode int, want ...string) {
-	h.t.Helper()
-	stdout, stderr, code := run(h.t, name, "--admin", h.admin)
-	if code != wantCode || !containsAll(stdout+stderr, want) {
-		h.t.Fatalf("mqedge %s: exit code %d, want %d and %q:\n%s%s", name, code, wantCode, want, stdout, stderr)
-	}
-}
-
-// replace starts another container, and returns it when the old one has exited.
-func (h *containerHost) replace(old *edge, changes ...func(*edge)) *edge {
-	h.t.Helper()
-	next := h.waiting(changes...)
-	h.command("upgrade", 0, "upgraded")
-	expectExit(old, 0)
-	next.awaitReady()
-	return next
-}
-
 func containerOf(program string) func(*edge) { return func(e *edge) { e.withProgram(program) } }
-
-func expectExit(e *edge, want int) {
-	e.t.Helper()
-	if code := e.exit(); code != want {
-		e.t.Fatalf("exit code %d, want %d", code, want)
-	}
-}
 
 func TestANewContainerTakesTheConnectionsOnUpgradeAndOnStop(t *testing.T) {
 	t.Parallel()

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,8 +11,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testbrowser"
 )
 
 // The fields of the API that tests read.
@@ -149,6 +157,15 @@ func (e *edge) endpoint(upstream, address string) endpointState {
 	return endpointState{}
 }
 
+// shares returns the number of connections of each endpoint, in the order of the configuration.
+func shares(e *edge) []int {
+	var all []int
+	for _, ep := range e.upstream("emqx").Endpoints {
+		all = append(all, ep.Connections)
+	}
+	return all
+}
+
 // metrics returns the values by series. The labels of a series are in alphabetical order.
 func (e *edge) metrics() map[string]float64 {
 	e.t.Helper()
@@ -210,6 +227,50 @@ func (e *edge) awaitActive(listener string, want int) {
 	e.awaitMetric(fmt.Sprintf(`mqedge_connections_active{listener=%q}`, listener), float64(want))
 }
 
+// awaitEndpoints waits until the pool of the upstream has exactly these endpoints.
+func (e *edge) awaitEndpoints(upstream string, want ...string) {
+	e.t.Helper()
+	eventually(e.t, func() string {
+		found := map[string]bool{}
+		for _, ep := range e.upstream(upstream).Endpoints {
+			if ep.Absent == "" {
+				found[ep.Address] = true
+			}
+		}
+		for _, w := range want {
+			if !found[w] {
+				return fmt.Sprintf("%v without %s", found, w)
+			}
+		}
+		if len(found) != len(want) {
+			return fmt.Sprintf("%v, want %v", found, want)
+		}
+		return ""
+	})
+}
+
+// awaitClients waits until an upstream has n connections.
+func (e *edge) awaitClients(upstream string, n int) {
+	e.t.Helper()
+	eventually(e.t, func() string {
+		if got := e.upstream(upstream).Endpoints[0].Connections; got != n {
+			return fmt.Sprintf("%s has %d connections, want %d", upstream, got, n)
+		}
+		return ""
+	})
+}
+
+// awaitConnections waits until an endpoint of the upstream emqx has n connections.
+func (e *edge) awaitConnections(address string, n int) {
+	e.t.Helper()
+	eventually(e.t, func() string {
+		if got := e.endpoint("emqx", address).Connections; got != n {
+			return fmt.Sprintf("%s has %d connections, want %d", address, got, n)
+		}
+		return ""
+	})
+}
+
 // record is a line of the JSON access log.
 type record map[string]any
 
@@ -244,4 +305,66 @@ func records(t testing.TB, text string) []record {
 		all = append(all, r)
 	}
 	return all
+}
+
+type listedProblem struct {
+	Kind, Severity, Subject, Message, Remedy string
+	Since                                    time.Time
+}
+
+// problems returns the list without the kinds that a busy host can cause. If a test takes 40 s, the devices of a [busyEdge] do reconnect
+// unusually often.
+func (e *edge) problems() (all []listedProblem) {
+	e.t.Helper()
+	must.Succeed(e.t, json.Unmarshal([]byte(e.call("GET", "/api/v1/problems")), &all))
+	return slices.DeleteFunc(all, func(p listedProblem) bool {
+		return p.Kind == "relay_stalled" || p.Kind == "clients_reconnecting" || p.Kind == "endpoint_slow" && !strings.Contains(e.t.Name(), "slow")
+	})
+}
+
+func (e *edge) awaitProblem(kind, text string) (found listedProblem) {
+	e.t.Helper()
+	eventually(e.t, func() string {
+		all := e.problems()
+		i := slices.IndexFunc(all, func(p listedProblem) bool { return p.Kind == kind && strings.Contains(p.Message, text) })
+		if i < 0 {
+			return fmt.Sprintf("no %s with %q in %+v", kind, text, all)
+		}
+		found = all[i]
+		return ""
+	})
+	return found
+}
+
+func (e *edge) awaitNoProblems() {
+	e.t.Helper()
+	within(e.t, 2*patience(), func() string { // Some kinds end only after a minute.
+		if all := e.problems(); len(all) > 0 {
+			return fmt.Sprintf("%+v", all)
+		}
+		return ""
+	})
+}
+
+// startPage returns a function that loads a dashboard in the one tab of a browser, and returns the text that an expression makes of it.
+func startPage(t *testing.T, expression string) func(admin string) (string, error) {
+	ctx := testbrowser.Start(t)
+	var tab sync.Mutex
+	return func(admin string) (string, error) {
+		tab.Lock()
+		defer tab.Unlock()
+		if url, _ := chromedp.Run(ctx, chromedp.Evaluate[string]("location.host")); url != admin {
+			if err := chromedp.Do(ctx, chromedp.Navigate("http://"+admin+"/")); err != nil {
+				return "", err
+			}
+		}
+		// The page hides its content until it has the status.
+		text := `new Promise(function shown(resolve) {
+			if (document.getElementById("main").hidden) setTimeout(shown, 50, resolve);
+			else resolve(` + expression + `);
+		})`
+		loading, cancel := context.WithTimeout(ctx, patience())
+		defer cancel()
+		return chromedp.Run(loading, chromedp.Evaluate[string](text, chromedp.EvalAwaitPromise))
+	}
 }

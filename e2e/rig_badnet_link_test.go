@@ -15,8 +15,6 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
-const tunDevice = "/dev/net/tun"
-
 // badLink carries TCP between a host with clients and a host with servers, delays it, and loses the segments that a rule selects. It
 // copies packets between two TUN devices, because many kernels lack netem, and netem cannot lose a particular segment. Neither host is
 // told about a loss, so their kernels retransmit and give up as they would on a real network.

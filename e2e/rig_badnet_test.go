@@ -12,11 +12,22 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/mqedge/mqedge/internal/standin/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
+
+// badSituation is something that happens to devices in the field. Its function adds devices, causes the trouble, checks that it had an
+// effect, and ends it.
+type badSituation struct {
+	name       string
+	roundTrip  time.Duration // It applies to the devices' link.
+	quick      bool          // Whether it takes only seconds, so that it also runs without MQEDGE_TEST_LONG.
+	twoBrokers bool          // Whether the proxies have a backup, which the brokerLink also leads to.
+	happen     func(*badNetwork)
+}
 
 // The addresses of a badNetwork. Both proxies run on one host, so that their devices share each outage and the broker.
 //

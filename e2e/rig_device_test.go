@@ -7,11 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"strconv"
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
@@ -97,6 +99,31 @@ func mustConnect(t testing.TB, addr string, config *tls.Config, id string) *devi
 	return d
 }
 
+// crowd connects n clients one after the other. They stay connected until the end of the test.
+func crowd(t testing.TB, e *edge, n int) []*device {
+	t.Helper()
+	addr := e.addr("mqtt")
+	var all []*device
+	for i := range n {
+		all = append(all, mustConnect(t, addr, nil, fmt.Sprintf("client-%d", i)))
+	}
+	return all
+}
+
+// connectWithSession connects an MQTT 3.1.1 client whose session outlives its connection.
+func connectWithSession(t *testing.T, e *edge, id string) net.Conn {
+	t.Helper()
+	const flags = 9 // The position of the connect flags.
+	c, packet := dial(t, e.addr("mqtt")), testmqtt.Connect(id, 0)
+	packet[flags] = 0
+	_, err := c.Write(packet)
+	must.Succeed(t, err)
+	if kind, body, err := readPacket(bufio.NewReader(c)); err != nil || kind != packetConnack || body[1] != 0 {
+		t.Fatalf("%s: not accepted: %#x % x %v", id, kind, body, err)
+	}
+	return c
+}
+
 // ping checks the connection to the broker and back.
 func (d *device) ping() error {
 	return d.exchange([]byte{packetPingreq, 0}, packetPingresp)
@@ -142,6 +169,17 @@ func awaitClosed(t testing.TB, c net.Conn) {
 	}
 }
 
+func expectBytes(r io.Reader, want string) error {
+	got := make([]byte, len(want))
+	if _, err := io.ReadFull(r, got); err != nil {
+		return err
+	}
+	if string(got) != want {
+		return fmt.Errorf("received %q, want %q", got, want)
+	}
+	return nil
+}
+
 func isTimeout(err error) bool {
 	var timeout net.Error
 	return errors.As(err, &timeout) && timeout.Timeout()
@@ -165,6 +203,11 @@ func dialTLS(t testing.TB, addr string, config *tls.Config) *tls.Conn {
 	return c
 }
 
+// dialer returns a dialer with this source address.
+func dialer(source string) *net.Dialer {
+	return &net.Dialer{Timeout: patience(), LocalAddr: &net.TCPAddr{IP: net.ParseIP(source)}}
+}
+
 func portOf(t testing.TB, address string) int {
 	t.Helper()
 	_, port, err := net.SplitHostPort(address)
@@ -172,4 +215,35 @@ func portOf(t testing.TB, address string) int {
 	n, err := strconv.Atoi(port)
 	must.Succeed(t, err)
 	return n
+}
+
+// knock sends bytes, waits for a response for a limited time, and disconnects.
+func knock(addr string, opening []byte) {
+	c, err := net.Dial("tcp", addr)
+	if err != nil {
+		return
+	}
+	defer c.Close()
+	c.SetDeadline(time.Now().Add(5 * time.Second))
+	c.Write(opening)
+	io.ReadFull(c, make([]byte, 4))
+}
+
+// expectPingsWithoutTimers sends twice as many pings as a loop could relay in time if only its timer woke it.
+func expectPingsWithoutTimers(t *testing.T, d *device) {
+	t.Helper()
+	limit := time.Now().Add(patience())
+	for i := range int(2 * patience() / beat.IdleInterval) {
+		must.Succeed(t, d.ping())
+		if time.Now().After(limit) {
+			t.Fatalf("only %d pings were answered in %v", i+1, patience())
+		}
+	}
+}
+
+const bulk = 64 << 20
+
+// stream returns bulk random bytes, so that a lost or moved byte changes their digest.
+func stream(seed byte) io.Reader {
+	return io.LimitReader(rand.NewChaCha8([32]byte{seed}), bulk)
 }

@@ -29,6 +29,8 @@ var runID = strings.ToLower(rand.Text()[:8])
 // dockerNames numbers the images and containers of this run.
 var dockerNames atomic.Int32
 
+func uniqueDockerName() string { return fmt.Sprintf("mqedge-test-%s-%d", runID, dockerNames.Add(1)) }
+
 // owner returns the value of ownerLabel for a test.
 func owner(t testing.TB) string { return runID + "/" + t.Name() }
 

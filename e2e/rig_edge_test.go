@@ -1,8 +1,6 @@
 package e2e
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -22,6 +21,9 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testport"
 )
+
+// mqedge is the path of the program. TestMain builds it.
+var mqedge string
 
 // edge is a running mqedge with its own configuration.
 type edge struct {
@@ -56,6 +58,32 @@ func start(t testing.TB, config string) *edge {
 	return e
 }
 
+// balanced starts an edge with a listener for this upstream.
+func balanced(t testing.TB, upstream string) *edge {
+	t.Helper()
+	return start(t, fmt.Sprintf(`
+listeners:
+  mqtt: {bind: 127.0.0.1:0, upstream: emqx}
+upstreams:
+  emqx: %s
+`, upstream))
+}
+
+// failedStart runs mqedge with a configuration it cannot start with.
+func failedStart(t testing.TB, config string, prepare ...func(*edge)) (stderr string, code int) {
+	t.Helper()
+	e := newEdge(t, config)
+	for _, p := range prepare {
+		p(e)
+	}
+	e.launch()
+	code = e.exit()
+	if out := e.stdout.String(); out != "" {
+		t.Errorf("on standard output: %s", out)
+	}
+	return e.stderr.String(), code
+}
+
 // newEdge prepares a process without starting it. A test can change e.cmd, then call launch and awaitReady.
 func newEdge(t testing.TB, config string) *edge {
 	t.Helper()
@@ -74,6 +102,12 @@ func (e *edge) in(t testing.TB) *edge {
 	same := *e
 	same.t = t
 	return &same
+}
+
+// withProgram replaces the program before launch.
+func (e *edge) withProgram(program string) *edge {
+	e.cmd.Path, e.cmd.Args[0] = program, program
+	return e
 }
 
 // path returns the path of a file beside the configuration.
@@ -111,6 +145,19 @@ func (e *edge) launch() {
 	}()
 	orphans.watch(e.t, e.cmd.Process)
 	e.t.Cleanup(e.end)
+}
+
+// launchWithoutEndpoints starts an edge that is not ready yet because it has no endpoints.
+func (e *edge) launchWithoutEndpoints() {
+	e.t.Helper()
+	e.launch()
+	eventually(e.t, func() string {
+		if found := adminURL.FindStringSubmatch(e.stderr.String()); found != nil {
+			e.admin = found[1]
+			return ""
+		}
+		return "no admin address in the log"
+	})
 }
 
 var adminURL = regexp.MustCompile(`http://([^/"\s]+)/`)
@@ -193,6 +240,18 @@ func (e *edge) reload(config string) {
 	}
 }
 
+// restart stops an edge and starts a program with its configuration and its state files.
+func (e *edge) restart(program string) *edge {
+	e.t.Helper()
+	e.signal(syscall.SIGTERM)
+	e.exit()
+	next := newEdge(e.t, "").withProgram(program)
+	next.dir, next.cmd.Dir, next.cmd.Args = e.dir, e.dir, []string{program, "run", "-c", e.path("mqedge.yaml")}
+	next.launch()
+	next.awaitReady()
+	return next
+}
+
 func (e *edge) hasEnded() bool {
 	select {
 	case <-e.ended:
@@ -211,6 +270,13 @@ func (e *edge) exit() int {
 		e.t.Fatalf("mqedge is still running after %v", patience())
 	}
 	return e.cmd.ProcessState.ExitCode()
+}
+
+func expectExit(e *edge, want int) {
+	e.t.Helper()
+	if code := e.exit(); code != want {
+		e.t.Fatalf("exit code %d, want %d", code, want)
+	}
 }
 
 // end stops mqedge at the end of each test and checks that it leaves nothing behind.
@@ -271,26 +337,18 @@ func containsAll(text string, words []string) bool {
 	return true
 }
 
-// run runs another command of mqedge.
-func run(t testing.TB, args ...string) (stdout, stderr string, code int) {
+// cpuTime returns the CPU time that the process has used.
+func cpuTime(t testing.TB, e *edge) time.Duration {
 	t.Helper()
-	return runVersion(t, mqedge, args...)
-}
-
-// runVersion is run with another build of mqedge.
-func runVersion(t testing.TB, program string, args ...string) (stdout, stderr string, code int) {
-	t.Helper()
-	var out, errs bytes.Buffer
-	ctx, cancel := context.WithTimeout(context.Background(), 4*patience()) // some commands wait for a drain
-	defer cancel()
-	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Stdout, cmd.Stderr = &out, &errs
-	var exit *exec.ExitError
-	if err := cmd.Run(); err != nil && !errors.As(err, &exit) {
-		t.Fatal(err)
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", e.cmd.Process.Pid))
+	must.Succeed(t, err)
+	_, after, _ := strings.Cut(string(text), ") ") // proc(5): utime and stime are fields 14 and 15
+	fields := strings.Fields(after)
+	var ticks time.Duration
+	for _, field := range fields[11:13] {
+		n, err := strconv.Atoi(field)
+		must.Succeed(t, err)
+		ticks += time.Duration(n)
 	}
-	if ctx.Err() != nil {
-		t.Fatalf("mqedge %q did not end:\n%s%s", args, &out, &errs)
-	}
-	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
+	return ticks * time.Second / 100
 }

@@ -2,15 +2,21 @@ package e2e
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
+
+	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/internal/standin/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
@@ -42,6 +48,15 @@ func startBrokerWith(t testing.TB, o broker.Options) *recorder {
 	r.Node = b
 	t.Cleanup(b.Close)
 	return r
+}
+
+// startWebSocketBroker returns the address of a broker's port for MQTT over WebSocket.
+func startWebSocketBroker(t testing.TB) string {
+	t.Helper()
+	b, err := broker.Start(broker.Options{WebSocketAddr: deadAddress(t)})
+	must.Succeed(t, err)
+	t.Cleanup(b.Close)
+	return b.WebSocketAddr()
 }
 
 func (r *recorder) note(ev broker.Event) {
@@ -198,6 +213,25 @@ func acknowledgeFrom(r *bufio.Reader, c net.Conn) {
 // swallow reads everything and answers nothing.
 func swallow(c net.Conn) { io.Copy(io.Discard, c) }
 
+// startSource starts a server that sends so many line ends to each client and closes.
+func startSource(t *testing.T, n int) (addr string) {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	must.Succeed(t, err)
+	t.Cleanup(func() { ln.Close() })
+	go func() {
+		for {
+			c, err := ln.Accept()
+			if err != nil {
+				return
+			}
+			c.Write(bytes.Repeat([]byte("\n"), n))
+			c.Close()
+		}
+	}()
+	return ln.Addr().String()
+}
+
 var deadAddresses atomic.Uint32
 
 // deadAddress returns an address on which nothing listens. Each has another IP address, because some tests need different hosts.
@@ -205,4 +239,70 @@ func deadAddress(t testing.TB) string {
 	t.Helper()
 	n := deadAddresses.Add(1)
 	return testport.ReserveAt(t, fmt.Sprintf("127.0.%d.%d", 9+n/250, 1+n%250)).String()
+}
+
+// freePort reserves a port on all addresses.
+func freePort(t testing.TB) int {
+	t.Helper()
+	return int(testport.ReserveAt(t, "::").Port())
+}
+
+func listen(t testing.TB, network, address string) net.Listener {
+	t.Helper()
+	var plain net.ListenConfig
+	plain.SetMultipathTCP(false) // the default of systemd
+	l, err := plain.Listen(t.Context(), network, address)
+	must.Succeed(t, err)
+	t.Cleanup(func() { l.Close() })
+	return l
+}
+
+// An edge probes its endpoints whenever it has doubts, for example because the host is busy. A test cannot foresee that. So the stand-ins tell
+// probes from clients here, and keep them out of what tests count and examine.
+
+// probeNames begin the client ids and user agents of the edge's own connections.
+var probeNames = []string{"mqedge-probe", "mqedge-sessions-"}
+
+// probeOpenings are all that a probe sends if it has no name: nothing, PINGREQ, or the mere beginning of MQTT, HTTP or TLS.
+var probeOpenings = []string{"", "\xc0\x00", "\x10\n", "GET / HTTP/1.1\r\n", "\x16\x03\x01\x00\n"}
+
+// namesProbe reports whether a client id, a user agent or the bytes that contain one belong to a probe.
+func namesProbe(text string) bool {
+	return slices.ContainsFunc(probeNames, func(name string) bool { return strings.Contains(text, name) })
+}
+
+// isProbe waits for the first bytes of a connection, and leaves them unread. It takes a probe inside TLS for a client, unless that has a PROXY header.
+func isProbe(c net.Conn) bool {
+	first := peek(c)
+	if header, err := proxyproto.Read(bufio.NewReader(bytes.NewReader(first))); err == nil {
+		return header.Command.IsLocal() || header.SourceAddr.String() == c.RemoteAddr().String()
+	}
+	return slices.Contains(probeOpenings, string(first)) || namesProbe(string(first))
+}
+
+// peek returns nothing if the connection ends before its first byte.
+func peek(c net.Conn) []byte {
+	raw, err := c.(syscall.Conn).SyscallConn()
+	if err != nil {
+		return nil
+	}
+	buffer, n := make([]byte, 1024), 0
+	raw.Read(func(fd uintptr) bool {
+		n, _, err = syscall.Recvfrom(int(fd), buffer, syscall.MSG_PEEK)
+		return err != syscall.EAGAIN && err != syscall.EINTR
+	})
+	return buffer[:max(n, 0)]
+}
+
+// answerProbe serves a probe as a healthy broker or web server would.
+func answerProbe(c net.Conn) {
+	r := bufio.NewReader(c)
+	proxyproto.Read(r) // It reads nothing if there is no header.
+	if first, err := r.Peek(1); err != nil || first[0] != 'G' {
+		acknowledgeFrom(r, c)
+		return
+	}
+	if _, err := http.ReadRequest(r); err == nil {
+		io.WriteString(c, "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
+	}
 }

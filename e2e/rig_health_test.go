@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -10,6 +11,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/mochi-mqtt/server/v2/packets"
+
+	"github.com/mqedge/mqedge/internal/standin/broker"
 	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
@@ -102,4 +106,98 @@ func twoNodes(t testing.TB) (nodes [2]*node, apis [2]*api, port int) {
 		port = portOf(t, apis[i].Addr)
 	}
 	return nodes, apis, port
+}
+
+// frequentChecks find a failure within a second. The long timeout prevents false alarms on a busy machine.
+const frequentChecks = "interval: 100ms, timeout: 20s, rise: 2, fall: 2"
+
+const mqttCheck = `{type: mqtt, interval: 200ms, timeout: 20s}`
+
+// awaitState waits until an endpoint is up or down and its reason contains the words. Without words, the reason must be empty.
+func (e *edge) awaitState(address string, up bool, words ...string) endpointState {
+	e.t.Helper()
+	var got endpointState
+	eventually(e.t, func() string {
+		got = e.endpoint("emqx", address)
+		if got.Up != up || !containsAll(got.Reason, words) || len(words) == 0 && got.Reason != "" {
+			return fmt.Sprintf("%+v, want up %v and a reason with %q", got, up, words)
+		}
+		return ""
+	})
+	return got
+}
+
+// mustBeReady checks that the next answer of /readyz is 200.
+func (e *edge) mustBeReady(when string) {
+	e.t.Helper()
+	if status, body, err := e.request("GET", "/readyz", ""); status != 200 {
+		e.t.Fatalf("/readyz %s: %d %s %v", when, status, body, err)
+	}
+}
+
+// awaitUnreached waits until /readyz names the endpoint that has failed. It must not answer 200 meanwhile.
+func (e *edge) awaitUnreached(address string) {
+	e.t.Helper()
+	eventually(e.t, func() string {
+		status, body, err := e.request("GET", "/readyz", "")
+		if status == 200 {
+			e.t.Fatalf("/readyz answers 200 although no endpoint has worked: %s", body)
+		}
+		if !strings.Contains(body, "no endpoint that has worked yet ("+address) {
+			return fmt.Sprintf("/readyz: %d %s %v", status, body, err)
+		}
+		return ""
+	})
+}
+
+const checkLogin = "password: " + livePassword
+
+// checkedCluster is three nodes, which the configuration calls n1, n2 and n3.
+type checkedCluster struct {
+	nodes  [3]*broker.Node
+	logins atomic.Int64 // Of delivery checks, with the right password.
+}
+
+func startCheckedCluster(t testing.TB) *checkedCluster {
+	c, cluster := new(checkedCluster), broker.NewCluster()
+	for i := range c.nodes {
+		_, c.nodes[i] = startStandIn(t, cluster, broker.Options{Addr: "127.0.0.2:0", Authenticate: c.authenticate})
+	}
+	return c
+}
+
+func (c *checkedCluster) authenticate(_ context.Context, connect packets.Packet, _ net.Addr) byte {
+	switch {
+	case !strings.Contains(connect.Connect.ClientIdentifier, "-delivery-"):
+	case string(connect.Connect.Password) != livePassword:
+		return packets.ErrBadUsernameOrPassword.Code
+	default:
+		c.logins.Add(1)
+	}
+	return 0
+}
+
+// config has the upstreams emqx and ws. One of them has a delivery check with these keys.
+func (c *checkedCluster) config(checked, keys string) string {
+	var tcp, ws []string
+	for i, n := range c.nodes {
+		tcp = append(tcp, fmt.Sprintf("{address: %q, node: n%d}", n.Addr(), i+1))
+		ws = append(ws, fmt.Sprintf("{address: %q, node: n%d}", n.WebSocketAddr(), i+1))
+	}
+	health := map[string]string{checked: fmt.Sprintf("delivery: {username: edge, %s}", keys)}
+	return fmt.Sprintf(`
+admin: {bind: 127.0.0.1:0}
+drain: {over: 0s}
+listeners:
+  mqtt: {bind: 127.0.0.1:0, upstream: emqx, max_connections: 100}
+  ws:   {bind: 127.0.0.5:0, upstream: ws, protocol: mqtt_ws, max_connections: 100}
+upstreams:
+  emqx: {send_proxy: v2, balance: round_robin, move: live, endpoints: [%s], health: {%s}}
+  ws:   {send_proxy: v2, endpoints: [%s], health: {%s}}
+`, strings.Join(tcp, ", "), health["emqx"], strings.Join(ws, ", "), health["ws"])
+}
+
+func (e *edge) awaitVerdicts(upstream, verdict string, want int) {
+	e.t.Helper()
+	e.awaitMetric(fmt.Sprintf(`mqedge_upstream_delivery_nodes{upstream=%q,verdict=%q}`, upstream, verdict), float64(want))
 }

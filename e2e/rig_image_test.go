@@ -58,8 +58,6 @@ func importImage(t *testing.T) string {
 	return image
 }
 
-func uniqueDockerName() string { return fmt.Sprintf("mqedge-test-%s-%d", runID, dockerNames.Add(1)) }
-
 // documentedCommands returns the commands in the first console block after a heading.
 func documentedCommands(t testing.TB, page, heading string) []string {
 	t.Helper()

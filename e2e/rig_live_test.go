@@ -32,6 +32,10 @@ const (
 // liveTransports are the names of the listeners of a liveRig.
 var liveTransports = []string{"tcp", "tls", "ws", "wss"}
 
+const translating = "move: live, live_move: {translate: true, session_expiry: 2h}"
+
+const graceOff = `move: live, live_move: {translate: true, grace: "off"}`
+
 // liveNode has the addresses of a node, which require the PROXY protocol.
 type liveNode struct{ host, tcp, ws string }
 
@@ -161,6 +165,17 @@ func (r *liveRig) awaitFallbacks(upstream, reason string, want int) {
 	r.awaitMetric(fmt.Sprintf(`mqedge_live_move_fallbacks_total{reason=%q,upstream=%q}`, reason, upstream), float64(want))
 }
 
+// awaitObstacle waits until the list of connections has this many clients that cannot move for a reason.
+func (r *liveRig) awaitObstacle(reason string, want int) {
+	r.t.Helper()
+	eventually(r.t, func() string {
+		if list := r.call("GET", "/api/v1/connections"); strings.Count(list, `"`+reason+`"`) != want {
+			return fmt.Sprintf("want %d connections with %s: %s", want, reason, list)
+		}
+		return ""
+	})
+}
+
 func (r *liveRig) dial(transport string) io.ReadWriteCloser {
 	r.t.Helper()
 	switch transport {
@@ -191,6 +206,8 @@ var (
 	willKind        = clientKind{name: "5-will", version: 5, will: true} // It cannot move over WebSocket.
 	delayedWillKind = clientKind{name: "5-delayed-will", version: 5, persistent: true, expiry: 60, will: true, willDelay: 1}
 )
+
+var cleanWillKind = clientKind{name: "311-clean-will", version: 4, will: true}
 
 func (k clientKind) connect(id, willTopic string) packets.Packet {
 	pk := codec.New(packets.Connect, 0)
@@ -268,6 +285,19 @@ func (r *liveRig) devicesWithWills() []*liveDevice {
 func (r *liveRig) movableDevices() []*liveDevice {
 	r.t.Helper()
 	return append(r.devicesWithWills(), r.devices(movableKinds()...)...)
+}
+
+// changedDevices connects every kind of device that can move only with live_move.
+func (r *liveRig) changedDevices() []*liveDevice {
+	r.t.Helper()
+	all := r.devices(willKind, clientKind{name: "5-persistent-will", version: 5, persistent: true, expiry: 60, will: true})
+	for _, kind := range []clientKind{
+		cleanWillKind, {name: "311-clean", version: 4}, {name: "311-anonymous", version: 4, anonymous: true},
+		{name: "311-persistent-will", version: 4, persistent: true, will: true}, {name: "31-clean-will", version: 3, will: true},
+	} {
+		all = append(all, r.device("tcp", kind), r.device("tls", kind))
+	}
+	return all
 }
 
 // movableKinds returns the kinds of clients that can move over every transport.

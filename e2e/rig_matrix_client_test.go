@@ -66,17 +66,6 @@ func talkMQTTOver(p *peer, c net.Conn) error {
 	return nil
 }
 
-func expectBytes(r io.Reader, want string) error {
-	got := make([]byte, len(want))
-	if _, err := io.ReadFull(r, got); err != nil {
-		return err
-	}
-	if string(got) != want {
-		return fmt.Errorf("received %q, want %q", got, want)
-	}
-	return nil
-}
-
 func (p *peer) dialed(context.Context, string, string) (net.Conn, error) { return p.Conn, nil }
 
 func talkWebSocket(p *peer) error {

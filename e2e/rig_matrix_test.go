@@ -20,6 +20,20 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
+// way is how clients reach mqedge.
+type way string
+
+const (
+	direct      way = "direct"   // a listener for their protocol
+	viaAuto     way = "auto"     // a listener with protocol auto
+	viaBalancer way = "balancer" // a listener for their protocol, behind a trusted load balancer
+)
+
+type column struct {
+	protocol
+	way way
+}
+
 // Addresses of clients, of the load balancer and of the listener. EMQX calls its hooks from 127.0.0.1.
 const (
 	alice      = "127.1.0.1"

@@ -26,6 +26,8 @@ const namespacePrefix = "mqedge-e2e-"
 // etcNetns keeps one test from removing the empty /etc/netns while another creates a directory in it.
 var etcNetns sync.Mutex
 
+const tunDevice = "/dev/net/tun"
+
 type internet struct {
 	t       testing.TB
 	name    string // prefix of its namespaces
@@ -189,6 +191,55 @@ func (h *host) do(open func() error) error {
 		result <- err
 	}()
 	return <-result
+}
+
+// awaitServed waits until a client on the host is accepted at the address.
+func (h *host) awaitServed(address string) {
+	h.of.t.Helper()
+	eventually(h.of.t, func() string {
+		conn, err := h.dial(address)
+		if err == nil {
+			defer conn.Close()
+			_, err = introduce(conn, "c", 0)
+		}
+		if err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+}
+
+// serves connects clients to the edge and returns how many of them each endpoint got.
+func (h *host) serves(e *edge, clients int) (by map[string]int) {
+	h.of.t.Helper()
+	before := map[string]int{}
+	for _, ep := range e.upstream("emqx").Endpoints {
+		before[ep.Address] = ep.Connects - ep.Failures
+	}
+	for i := range clients {
+		conn, err := h.dial(e.addr("mqtt"))
+		must.Succeed(h.of.t, err)
+		d, err := introduce(conn, fmt.Sprint("client-", i), 0)
+		must.Succeed(h.of.t, err)
+		must.Succeed(h.of.t, d.leave())
+	}
+	by = map[string]int{}
+	for _, ep := range e.upstream("emqx").Endpoints {
+		if got := ep.Connects - ep.Failures - before[ep.Address]; got > 0 {
+			by[ep.Address] = got
+		}
+	}
+	return by
+}
+
+// newStandby returns a host with a broker, and a function that makes a configuration for it.
+func newStandby(t *testing.T, name string) (*host, func(bind string, freebind bool) string) {
+	h := newInternet(t, name, 1).hosts[0]
+	node := serveFake(t, h.listen("127.0.0.1:0"), acknowledge)
+	return h, func(bind string, freebind bool) string {
+		return fmt.Sprintf("listeners: {mqtt: {bind: [%s], freebind: %t, upstream: emqx}}\nupstreams: {emqx: {endpoints: %s}}\n",
+			bind, freebind, endpoints(node.address()))
+	}
 }
 
 func deleteNamespace(name string) {

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/url"
 	"testing"
+	"time"
 
 	"github.com/eclipse/paho.golang/packets"
 	paho5 "github.com/eclipse/paho.golang/paho"
@@ -18,6 +19,17 @@ type client interface {
 	subscribe(topic string)
 	publish(topic, payload string)
 	received() <-chan string // payloads
+}
+
+func receive(t testing.TB, c client) string {
+	t.Helper()
+	select {
+	case payload := <-c.received():
+		return payload
+	case <-time.After(patience()):
+		t.Fatal("no message")
+		return ""
+	}
 }
 
 // connect311 runs paho's MQTT 3.1.1 client over conn.

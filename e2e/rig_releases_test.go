@@ -159,9 +159,3 @@ func (r *release) source(t testing.TB) string {
 }
 
 func (r *release) program(t testing.TB) string { return filepath.Join(r.source(t), "mqedge") }
-
-// withProgram replaces the program before launch.
-func (e *edge) withProgram(program string) *edge {
-	e.cmd.Path, e.cmd.Args[0] = program, program
-	return e
-}

@@ -1,15 +1,19 @@
 package e2e
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/base64"
 	"encoding/pem"
 	"fmt"
 	"math/big"
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
+	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/test/must"
@@ -101,3 +105,95 @@ func (a *authority) trusting(shown ...keyPair) *tls.Config {
 
 // issued describes a certificate for a server with this name.
 func issued(name string) ca.Leaf { return ca.Leaf{CommonName: name, DNSNames: []string{name}} }
+
+const oneCertificate = `
+listeners:
+  mqtts: {bind: 127.0.0.1:0, upstream: emqx, tls: {certificates: [%s]}}
+upstreams:
+  emqx: {endpoints: %s}
+`
+
+// mutualTLS is a listener that requests client certificates.
+const mutualTLS = `
+listeners:
+  mqtts:
+    bind: 127.0.0.1:0
+    upstream: emqx
+    tls:
+      certificates: [%s]
+      client_auth: %s
+      client_ca_file: %q
+      client_crl_file: %q
+upstreams:
+  emqx: {send_proxy: v2, endpoints: %s}
+`
+
+const goRecords = "record_layer: go"
+
+// startWithRSAAndECDSA starts an edge with an RSA and an ECDSA certificate for edge.example.
+func startWithRSAAndECDSA(t *testing.T) *edge {
+	t.Helper()
+	pki := newAuthority(t)
+	names := []string{"edge.example"}
+	old, new := pki.issue("rsa", ca.Leaf{DNSNames: names, RSA: true}), pki.issue("ecdsa", ca.Leaf{DNSNames: names})
+	return start(t, fmt.Sprintf(`
+listeners:
+  tls: {bind: 127.0.0.1:0, protocol: tcp, upstream: any, tls: {certificates: [%s, %s]}}
+upstreams:
+  any: {endpoints: %s}
+`, old.yaml(), new.yaml(), endpoints(startFake(t, swallow).address())))
+}
+
+// startTLSEndpoint shows a certificate with this name, and sends it over the connection.
+func startTLSEndpoint(t testing.TB, pki *authority, name string) string {
+	t.Helper()
+	pair := pki.issue(name, issued(name))
+	cert, err := tls.LoadX509KeyPair(pair.cert, pair.key)
+	must.Succeed(t, err)
+	return startFake(t, func(c net.Conn) {
+		c.SetDeadline(time.Now().Add(patience()))
+		secure := tls.Server(c, &tls.Config{Certificates: []tls.Certificate{cert}})
+		if secure.Handshake() == nil {
+			swallow(secure)
+		}
+	}).address()
+}
+
+// shownCertificate returns the certificate that a client gets, without verifying it.
+func shownCertificate(t testing.TB, addr string, config *tls.Config) *x509.Certificate {
+	t.Helper()
+	config.InsecureSkipVerify = true
+	conn := dialTLS(t, addr, config)
+	defer conn.Close()
+	return conn.ConnectionState().PeerCertificates[0]
+}
+
+// rememberingClients returns a client configuration with a session cache for each TLS version.
+func rememberingClients(pki *authority, shown ...keyPair) map[uint16]*tls.Config {
+	clients := map[uint16]*tls.Config{}
+	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+		config := pki.trusting(shown...)
+		config.MaxVersion = version
+		config.ClientSessionCache = tls.NewLRUClientSessionCache(1)
+		clients[version] = config
+	}
+	return clients
+}
+
+// resumes connects a client, waits for a ticket, and reports whether the session was resumed.
+func resumes(t testing.TB, e *edge, listener string, config *tls.Config) bool {
+	t.Helper()
+	conn := dialTLS(t, e.addr(listener), config)
+	defer conn.Close()
+	if _, err := introduce(conn, "c", 0); err != nil { // also reads the ticket
+		t.Fatal(err)
+	}
+	return conn.ConnectionState().DidResume
+}
+
+// ticketSecret returns a line of a ticket keys file.
+func ticketSecret(fill byte) string {
+	return base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{fill}, 32)) + "\n"
+}
+
+var recordHeader = regexp.MustCompile(`(?m)^<<< .*RecordHeader.*\n +(\w\w) \w\w \w\w (\w\w) (\w\w)`)

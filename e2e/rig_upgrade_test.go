@@ -117,6 +117,19 @@ func (l *upgradable) upgrade() {
 	l.upgraded()
 }
 
+// upgradeTo upgrades to a program, and waits until the previous process has ended.
+func (l *upgradable) upgradeTo(program string) {
+	l.t.Helper()
+	previous := l.current()
+	l.install(program)
+	l.upgrade()
+	if previous == l.cmd.Process.Pid {
+		l.exit()
+	} else {
+		l.awaitEnd(previous)
+	}
+}
+
 func (l *upgradable) kill(s syscall.Signal) {
 	l.t.Helper()
 	must.Succeed(l.t, syscall.Kill(l.current(), s))

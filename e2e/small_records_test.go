@@ -1,11 +1,8 @@
 package e2e
 
 import (
-	"bytes"
 	"fmt"
-	"net"
 	"os/exec"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,27 +10,6 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
-
-// startSource starts a server that sends so many line ends to each client and closes.
-func startSource(t *testing.T, n int) (addr string) {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	must.Succeed(t, err)
-	t.Cleanup(func() { ln.Close() })
-	go func() {
-		for {
-			c, err := ln.Accept()
-			if err != nil {
-				return
-			}
-			c.Write(bytes.Repeat([]byte("\n"), n))
-			c.Close()
-		}
-	}()
-	return ln.Addr().String()
-}
-
-var recordHeader = regexp.MustCompile(`(?m)^<<< .*RecordHeader.*\n +(\w\w) \w\w \w\w (\w\w) (\w\w)`)
 
 func TestOpenSSLGetsRecordsAsSmallAsItAsks(t *testing.T) {
 	t.Parallel()

@@ -13,25 +13,6 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
-// failedStart runs mqedge with a configuration it cannot start with.
-func failedStart(t testing.TB, config string, prepare ...func(*edge)) (stderr string, code int) {
-	t.Helper()
-	e := newEdge(t, config)
-	for _, p := range prepare {
-		p(e)
-	}
-	e.launch()
-	code = e.exit()
-	if out := e.stdout.String(); out != "" {
-		t.Errorf("on standard output: %s", out)
-	}
-	return e.stderr.String(), code
-}
-
-func simple(bind string) string {
-	return fmt.Sprintf("listeners:\n  mqtt: {bind: %q, upstream: emqx}\nupstreams:\n  emqx: {endpoints: [{address: 127.0.0.1:1}]}\n", bind)
-}
-
 func TestLongATakenPortIsReportedWithARemedy(t *testing.T) {
 	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")

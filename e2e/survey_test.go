@@ -18,15 +18,6 @@ import (
 	"github.com/mqedge/mqedge/internal/standin/broker"
 )
 
-const surveyPassword = "s3cret-${of}-the-check"
-
-// loginArgs returns the flags for the user edge with a password.
-func loginArgs(t *testing.T, password string) []string {
-	file := filepath.Join(t.TempDir(), "the password")
-	mustWrite(t, file, []byte(password+"\n"))
-	return []string{"--username", "edge", "--password-file", file}
-}
-
 // withPassword returns the options of a node that accepts only the user edge, and counts the failed logins.
 func withPassword(failed *atomic.Int32) broker.Options {
 	return broker.Options{Authenticate: func(_ context.Context, p packets.Packet, _ net.Addr) byte {

@@ -16,14 +16,6 @@ type halfCloser interface {
 	CloseWrite() error
 }
 
-const opaque = `
-listeners:
-  tcp: {bind: 127.0.0.1:0, protocol: tcp, upstream: any, idle_timeout: 30s}
-  tls: {bind: 127.0.0.2:0, protocol: tcp, upstream: any, idle_timeout: 30s, tls: {certificates: [%s]}}
-upstreams:
-  any: {endpoints: %s}
-`
-
 func TestAClientGetsTheAnswerAfterItHasClosedItsSide(t *testing.T) {
 	t.Parallel()
 	pki := newAuthority(t)

@@ -16,11 +16,6 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
-const (
-	unitFolder = "../deploy/systemd/"
-	installed  = "/usr/local/bin/mqedge" // path of the program in the units
-)
-
 // unit returns the values of a unit file, by key.
 func unit(t testing.TB, name string) map[string][]string {
 	t.Helper()

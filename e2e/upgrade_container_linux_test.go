@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"os/exec"
 	"syscall"
 	"testing"
 
@@ -12,16 +11,6 @@ import (
 
 // childOfInit is an init process such as tini: it passes signals to its child and ends with it.
 const childOfInit = `"$0" "$@" & trap 'kill -USR2 $!' USR2; trap 'kill $!' TERM; while ! wait $!; do kill -0 $! 2>/dev/null || exit 0; done`
-
-// tryPIDNamespace shows whether the host and the user can start a process in a PID namespace of its own.
-func tryPIDNamespace() error {
-	cmd := exec.Command("true")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID}
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("cannot create a PID namespace, which needs root: %w", err)
-	}
-	return nil
-}
 
 func TestAnUpgradeIsRefusedWhereItWouldEndTheContainer(t *testing.T) {
 	t.Parallel()

@@ -21,14 +21,6 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-const upgrading = `
-drain: {over: %s, deadline: 20s}
-listeners:
-  mqtt: {bind: 127.0.0.1:0, upstream: emqx}
-upstreams:
-  emqx: {endpoints: %s%s}
-`
-
 func TestLongAnUpgradeUnderTrafficRefusesNoConnectionAndLosesNoMessage(t *testing.T) {
 	t.Parallel()
 	const publishers, rounds = 4, 2

@@ -261,3 +261,13 @@ upstreams:
 	startFakeAt(t, address, acknowledge)
 	awaitState("up")
 }
+
+func TestCompatAnotherVersionShowsTheStateOfEachEndpoint(t *testing.T) {
+	releases.with(endpointStates).inBothOrders(t, func(t *testing.T, first, second string) {
+		e, addresses := startSituations(t, first)
+		eventually(t, func() string {
+			out, _, _ := runVersion(t, second, "status", "--admin", e.admin)
+			return compareOutput(out, addresses)
+		})
+	})
+}
