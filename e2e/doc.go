@@ -1,13 +1,26 @@
-// Package e2e tests the built program with real sockets. Each file tests one behaviour.
+// Package e2e tests the built program with real sockets.
 //
-// A test starts endpoints (a [broker] or a fake), starts mqedge in front of them with start, and checks both ends of the
+// A test starts endpoints with startBroker or startFake, starts mqedge in front of them with start, and checks both ends of the
 // connections, the admin address and the logs. At the end of each test mqedge must exit with code 0 after SIGTERM and
 // leave no processes or files behind.
 //
-// Helpers are in main_test.go (the program), rig_edge_test.go (the process), rig_admin_test.go (the admin address),
-// rig_device_test.go and rig_paho_test.go (clients), rig_endpoint_test.go (servers) and rig_tls_test.go (certificates).
+// Scenario files are named after their subject, such as drain_test.go or hooks_gate_test.go. A helper stays with its scenarios until
+// another subject needs it. Then it moves into one of the files rig_NAME_test.go:
+//
+//	to                          NAME
+//	run mqedge                  edge, configs, upgrade, gossip, releases
+//	control and observe it      admin, commands, init, maintenance, health
+//	connect MQTT clients        device, paho, logins
+//	start servers               endpoint, hooks, http (with gRPC), dns, nginx
+//	move clients live           live
+//	make certificates           tls
+//	imitate a host              namespace, container, systemd, process, system
+//	start Docker containers     docker, image
+//	wait, and work with files   wait, files
+//
+// The rigs badnet, conversation, differential, emqx, journey, keepalived and matrix serve only the scenarios with the same name.
 //
 // matrix_test.go checks the promises that hold for every protocol. A new protocol or promise must be added there.
 //
-// The files emqx_test.go and rig_emqx*_test.go need the build tag emqx and an image of EMQX. `make test-emqx` runs them.
+// emqx_test.go and its rig need the build tag emqx and an image of EMQX. `make test-emqx` runs them.
 package e2e

@@ -7,14 +7,17 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
+// simple returns a configuration with one listener, whose only endpoint refuses connections.
 func simple(bind string) string {
 	return fmt.Sprintf("listeners:\n  mqtt: {bind: %q, upstream: emqx}\nupstreams:\n  emqx: {endpoints: [{address: 127.0.0.1:1}]}\n", bind)
 }
 
+// mqttTo returns a configuration with the listener mqtt, and an upstream with this name and these settings.
 func mqttTo(upstream, settings string) string {
 	return fmt.Sprintf("listeners:\n  mqtt: {bind: \"127.0.0.1:0\", upstream: %s}\nupstreams:\n  %[1]s: {%s}\n", upstream, settings)
 }
 
+// opaque is the format of a configuration with the protocol tcp. It takes a certificate and the endpoints.
 const opaque = `
 listeners:
   tcp: {bind: 127.0.0.1:0, protocol: tcp, upstream: any, idle_timeout: 30s}
@@ -34,6 +37,7 @@ upstreams:
 `, drain, testport.Reserve(t), endpoints)
 }
 
+// upgrading is the format of a configuration that takes drain.over, the endpoints, and further keys of the upstream.
 const upgrading = `
 drain: {over: %s, deadline: 20s}
 listeners:
@@ -42,6 +46,7 @@ upstreams:
   emqx: {endpoints: %s%s}
 `
 
+// migrating returns a configuration that routes a share of the clients to the latest broker.
 func migrating(old, latest *recorder, share string) string {
 	return fmt.Sprintf(`
 listeners:
@@ -52,6 +57,7 @@ upstreams:
 `, share, endpoints(old.Addr()), endpoints(latest.Addr()))
 }
 
+// balancing returns a configuration that balances gRPC calls. more has further keys of the upstream.
 func balancing(more string, addresses ...string) string {
 	return fmt.Sprintf(`
 listeners:
