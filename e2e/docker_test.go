@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"os"
@@ -104,12 +105,15 @@ func (h *dockerHost) startToEnd(t *testing.T) {
 	// A container that stops slowly: its clients move before it ends.
 	stopped := make(chan struct{})
 	t.Cleanup(func() { // After a failure, docker stop may still be waiting.
-		onHost.docker("rm", "-f", onHost.name)
+		mustDocker(t, "rm", "-f", onHost.name)
 		<-stopped
 	})
 	go func() {
 		defer close(stopped)
-		onHost.docker("stop", "-t", "600", onHost.name) // The test ends it earlier.
+		stop := dockerCommand(context.Background(), "stop", "-t", "600", onHost.name) // The test ends it earlier.
+		if out, err := stop.CombinedOutput(); err != nil {
+			t.Errorf("docker stop: %v\n%s", err, out)
+		}
 	}()
 	e.awaitEndpoints("emqx", host+onBridge.published(1883))
 	if !onHost.runs() {
@@ -123,16 +127,16 @@ func (h *dockerHost) startToEnd(t *testing.T) {
 	case <-time.After(patience()):
 		t.Error("no client of the stopping container got a DISCONNECT")
 	}
-	onHost.docker("kill", onHost.name)
+	mustDocker(t, "kill", onHost.name)
 	<-stopped
-	onHost.docker("start", onHost.name)
+	mustDocker(t, "start", onHost.name)
 	e.awaitEndpoints("emqx", host+port, host+onBridge.published(1883))
 
-	onBridge.docker("kill", onBridge.name)
+	mustDocker(t, "kill", onBridge.name)
 	e.awaitEndpoints("emqx", host+port)
-	onBridge.docker("start", onBridge.name) // with another published port
+	mustDocker(t, "start", onBridge.name) // with another published port
 	e.awaitEndpoints("emqx", host+port, host+onBridge.published(1883))
-	onHost.docker("rm", "-f", onHost.name)
+	mustDocker(t, "rm", "-f", onHost.name)
 	e.awaitEndpoints("emqx", host+onBridge.published(1883))
 	h.run(t, "--network", "host", "--label", "mqedge.service="+dockerService, "-e", emqx+"BIND=0.0.0.0:"+port, "-e", emqx+"PROXY_PROTOCOL=true")
 	e.awaitEndpoints("emqx", host+port, host+onBridge.published(1883))
@@ -150,10 +154,9 @@ func (c container) runs() bool { return c.inspect("{{.State.Running}}") == "true
 func (h *dockerHost) unhealthy(t *testing.T) {
 	t.Parallel()
 	image := h.image + "-checked"
-	build := container{t, ""}
 	from := h.run(t)
-	build.docker("commit", "-c", `HEALTHCHECK --interval=300ms --timeout=30s --retries=1 CMD ["/broker", "health"]`, from.name, image)
-	t.Cleanup(func() { build.docker("rmi", "-f", image) })
+	mustDocker(t, "commit", "-c", `HEALTHCHECK --interval=300ms --timeout=30s --retries=1 CMD ["/broker", "health"]`, from.name, image)
+	t.Cleanup(func() { mustDocker(t, "rmi", "-f", image) })
 
 	e, agent, _ := dockerPair(t, "{host: 127.0.0.1, socket: "+ownEngine(t)+"}")
 	const host = "127.0.0.1:"
@@ -183,22 +186,22 @@ func (h *dockerHost) unhealthy(t *testing.T) {
 		})
 	}
 	connectFour()
-	c.docker("exec", c.name, "/broker", "sick")
+	mustDocker(t, "exec", c.name, "/broker", "sick")
 	awaitImpairment("unhealthy", true)
 	connectFour()
-	c.docker("exec", c.name, "/broker", "well")
+	mustDocker(t, "exec", c.name, "/broker", "well")
 	awaitImpairment("", false)
 
-	c.docker("pause", c.name)
+	mustDocker(t, "pause", c.name)
 	awaitImpairment("paused", true)
-	c.docker("unpause", c.name)
+	mustDocker(t, "unpause", c.name)
 	awaitImpairment("", false)
 	e.awaitActive("mqtt", 8)
 	if got := e.endpoint("emqx", all[1]).Connections; got != 2 {
 		t.Errorf("the container has %d clients, want the 2 from before it became unhealthy", got)
 	}
 
-	c.docker("kill", "-s", "HUP", steady.name) // does not end it
+	mustDocker(t, "kill", "-s", "HUP", steady.name) // does not end it
 	for label, remedy := range map[string]string{
 		"mqedge.port=eighteen":  "label mqedge.port: \\\"eighteen\\\" is not a port",
 		"mqedge.check=ping":     "is not one of none, tcp, mqtt",
@@ -239,7 +242,7 @@ func (h *dockerHost) engineAway(t *testing.T) {
 		t.Errorf("the status of an agent without its Engine:\n%s", out)
 	}
 	e.awaitEndpoints("emqx", host+first.published(1883), host+second.published(1883))
-	second.docker("rm", "-f", second.name)
+	mustDocker(t, "rm", "-f", second.name)
 	third := h.run(t, labels...)
 	w.start()
 	agent.awaitMetric("mqedge_docker_up", 1)
@@ -290,9 +293,8 @@ func (h *dockerHost) taken(t *testing.T) {
 	defer program.Close()
 	port, other := portOf(t, program.Addr().String()), freePort(t)
 	image := fmt.Sprintf("mqedge-test-%s/emqx", runID)
-	build := container{t, ""}
-	build.docker("tag", h.image, image)
-	t.Cleanup(func() { build.docker("rmi", "-f", image) })
+	mustDocker(t, "tag", h.image, image)
+	t.Cleanup(func() { mustDocker(t, "rmi", "-f", image) })
 
 	bind := func(port int) string { return fmt.Sprintf("EMQX_LISTENERS__TCP__DEFAULT__BIND=127.0.0.1:%d", port) }
 	holder := h.run(t, "--network", "host", "-e", bind(other))

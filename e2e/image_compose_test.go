@@ -3,7 +3,6 @@ package e2e
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -57,7 +56,7 @@ func TestDockerComposeReplacesEveryRoleWithoutADisconnect(t *testing.T) {
 func newComposeProject(t *testing.T, role string, c *cluster, local *strings.Replacer) composeProject {
 	t.Helper()
 	compose := "docker compose"
-	if exec.Command("docker", "compose", "version").Run() != nil {
+	if dockerCommand(t.Context(), "compose", "version").Run() != nil {
 		compose = "docker-compose"
 		testneed.Program(t, compose)
 	}

@@ -32,8 +32,8 @@ func inGroup(t *testing.T, docker *dockerHost, limit string, pki *authority, con
 	c = docker.run(t, options...)
 	program := e.path("mqedge")
 	install = func() {
-		c.docker("exec", c.name, "/bin/cp", mqedge, program+".new")
-		c.docker("exec", c.name, "/bin/mv", program+".new", program)
+		mustDocker(t, "exec", c.name, "/bin/cp", mqedge, program+".new")
+		mustDocker(t, "exec", c.name, "/bin/mv", program+".new", program)
 	}
 	install()
 	const parent = `"$0" "$@" & wait; exec sleep infinity` // it outlives the first process, and so its successor does
@@ -45,7 +45,7 @@ func inGroup(t *testing.T, docker *dockerHost, limit string, pki *authority, con
 		e.cmd.Wait()
 	}()
 	t.Cleanup(func() {
-		c.docker("kill", c.name)
+		mustDocker(t, "kill", c.name)
 		finishes(t, "docker exec", func() { <-e.ended })
 		if t.Failed() {
 			t.Logf("standard error of mqedge:\n%s", e.stderr.String())
@@ -107,7 +107,7 @@ upstreams:
 	// What is in use depends on the kernel and on the last garbage collection. The limit that mqedge asks for must be enough.
 	needed, _ := strconv.Atoi(remedy[1])
 	limit := fmt.Sprintf("%dm", needed+needed/10)
-	c.docker("update", "--memory="+limit, "--memory-swap="+limit, c.name)
+	mustDocker(t, "update", "--memory="+limit, "--memory-swap="+limit, c.name)
 	if _, complaint, code := run(t, "upgrade", "--admin", e.admin); code != 0 {
 		t.Fatalf("exit code %d with %s: %s", code, limit, complaint)
 	}

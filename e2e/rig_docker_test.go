@@ -35,8 +35,22 @@ func uniqueDockerName() string { return fmt.Sprintf("mqedge-test-%s-%d", runID, 
 func owner(t testing.TB) string { return runID + "/" + t.Name() }
 
 // dockerCommand prepares a docker command for the Engine at engineSocket, whatever DOCKER_HOST and the current context say.
+// Use [mustDocker] unless the command may fail, runs in the background, or needs more than arguments.
 func dockerCommand(ctx context.Context, args ...string) *exec.Cmd {
 	return exec.CommandContext(ctx, "docker", append([]string{"--host", "unix://" + engineSocket}, args...)...)
+}
+
+// mustDocker runs a docker command that must succeed, and returns its standard output. It also works in a cleanup.
+func mustDocker(t testing.TB, args ...string) string {
+	t.Helper()
+	cmd := dockerCommand(context.Background(), args...)
+	var errs strings.Builder
+	cmd.Stderr = &errs
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%v: %v\n%s%s", cmd, err, out, &errs)
+	}
+	return strings.TrimSpace(string(out))
 }
 
 // brokerArchive returns the file system of the image, so that no image has to be pulled.
@@ -97,29 +111,19 @@ func (h *dockerHost) runImage(t testing.TB, image string, options ...string) con
 	t.Helper()
 	c := container{t, uniqueDockerName()}
 	t.Cleanup(func() {
-		c.docker("rm", "-f", c.name)
+		mustDocker(t, "rm", "-f", c.name)
 		if t.Failed() {
 			t.Logf("that was container %s: %v", c.name, options)
 		}
 	})
-	c.docker(append(append([]string{"run", "-d", "--name", c.name, "--label", ownerLabel + "=" + owner(t)}, options...), image)...)
+	mustDocker(t, append(append([]string{"run", "-d", "--name", c.name, "--label", ownerLabel + "=" + owner(t)}, options...), image)...)
 	return c
-}
-
-// docker runs a docker command.
-func (c container) docker(args ...string) string {
-	c.t.Helper()
-	out, err := dockerCommand(context.Background(), args...).CombinedOutput()
-	if err != nil {
-		c.t.Errorf("docker %s: %v\n%s", strings.Join(args, " "), err, out)
-	}
-	return strings.TrimSpace(string(out))
 }
 
 // inspect evaluates a template of docker inspect.
 func (c container) inspect(template string) string {
 	c.t.Helper()
-	return c.docker("inspect", "-f", template, c.name)
+	return mustDocker(c.t, "inspect", "-f", template, c.name)
 }
 
 // published returns the port of the host for a port of the container.

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -71,7 +70,9 @@ func (n *privateNetwork) create(args ...string) {
 	cmd := dockerCommand(n.t.Context(), args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.ExtraFiles = []*os.File{n.lifeline}
-	outputOf(n.t, cmd)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		n.t.Fatalf("%v: %v\n%s", cmd, err, out)
+	}
 }
 
 // createContainer creates a container on the network without starting it.
@@ -120,21 +121,4 @@ func forwardTo(target string, client net.Conn) {
 	io.Copy(client, server)
 	client.Close()
 	copying.Wait()
-}
-
-// mustDocker runs a docker command that must succeed, and returns its output.
-func mustDocker(t testing.TB, args ...string) string {
-	t.Helper()
-	return outputOf(t, dockerCommand(t.Context(), args...))
-}
-
-func outputOf(t testing.TB, cmd *exec.Cmd) string {
-	t.Helper()
-	var errs strings.Builder
-	cmd.Stderr = &errs
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%v: %v\n%s%s", cmd, err, out, &errs)
-	}
-	return strings.TrimSpace(string(out))
 }
