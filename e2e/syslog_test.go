@@ -17,14 +17,16 @@ import (
 
 // rsyslog is a real server. It writes the fields that it has parsed into a file.
 type rsyslog struct {
-	dir, address string
+	program, dir, address string
 }
 
 func newRsyslog(t *testing.T) *rsyslog {
 	dir, err := os.MkdirTemp("", "syslog") // the path of a socket is short
 	must.Succeed(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	r := &rsyslog{dir, testport.ReserveWithUDP(t)}
+	r := &rsyslog{program: filepath.Join(t.TempDir(), "rsyslogd"), dir: dir, address: testport.ReserveWithUDP(t)}
+	// Ubuntu's AppArmor profile keeps the installed program out of temporary directories. It applies by path, so not to a copy.
+	writeProgram(t, r.program, mustRead(t, testneed.Program(t, "rsyslogd")))
 	host, port, _ := strings.Cut(r.address, ":")
 	mustWrite(t, r.path("conf"), fmt.Appendf(nil, `
 module(load="imudp")
@@ -43,7 +45,7 @@ action(type="omfile" file="%[1]s/lines" template="fields")
 func (r *rsyslog) path(name string) string { return filepath.Join(r.dir, name) }
 
 func (r *rsyslog) start(t *testing.T) (stop func()) {
-	cmd := exec.Command(testneed.Program(t, "rsyslogd"), "-n", "-f", r.path("conf"), "-i", "NONE")
+	cmd := exec.Command(r.program, "-n", "-f", r.path("conf"), "-i", "NONE")
 	must.Succeed(t, cmd.Start())
 	stop = sync.OnceFunc(func() { cmd.Process.Kill(); cmd.Wait() })
 	t.Cleanup(stop)
