@@ -105,7 +105,9 @@ func TestASourceArchiveInstallsAndKnowsItsVersion(t *testing.T) {
 	contains(t, strings.Join(pages.names(), " "), "mqedge.1", "mqedge-run.1", "mqedge-import-nginx.1")
 	oneLine := func(text string) string { return strings.Join(strings.Fields(text), " ") }
 	for name := range pages {
-		page := oneLine(shell(t, "MANWIDTH=2000 man --warnings -l share/man/man1/"+name+" 2>warnings; cat warnings; test ! -s warnings"))
+		// The warnings go through a pipe, because man's AppArmor profile does not let troff write to a file here.
+		man := "MANWIDTH=2000 man --warnings -l share/man/man1/" + name
+		page := oneLine(shell(t, `{ warnings=$(`+man+` 2>&1 >&3); } 3>&1; echo "$warnings"; test -z "$warnings"`))
 		help := shell(t, "bin/"+strings.ReplaceAll(strings.TrimSuffix(name, ".1"), "-", " ")+" --help")
 		description, _, _ := strings.Cut(help, "\nUsage:")
 		_, flags, _ := strings.Cut(help, "\nFlags:")
