@@ -58,6 +58,7 @@ func startEMQXContainer(t testing.TB, network *privateNetwork, image, hookAddres
 	n := &emqxContainer{container: network.createContainer(image,
 		"-e", licenceVariable,
 		"-e", "EMQX_NODE__COOKIE=cookie-"+runID,
+		"-e", "EMQX_TELEMETRY__ENABLE=false", // EMQX Enterprise 5.8 has no telemetry, and ignores the variable.
 		"-e", `EMQX_LISTENERS__TCP__DEFAULT__BIND="0.0.0.0:1883"`, // The hardened security profile would bind to loopback.
 		"-e", "EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true",
 		"-e", "EMQX_AUTHENTICATION=[{mechanism = password_based, backend = built_in_database}]",
