@@ -3,11 +3,13 @@ package e2e
 import (
 	"crypto/tls"
 	"fmt"
+	"strings"
 	"testing"
 
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/proxy/reconnect"
 )
 
 func TestCompatConvertedHooksAreServedAfterAHandoverBesideAServerWithoutExHook(t *testing.T) {
@@ -22,6 +24,52 @@ func TestCompatConvertedHooksAreServedAfterAHandoverBesideAServerWithoutExHook(t
 			t.Errorf("the login got %q, %v, want the hook server's response", got, err)
 		}
 		l.awaitProblem("endpoint_down", stranger.addr)
+	})
+}
+
+func TestCompatANodeThatLacksAHookStaysReportedAfterAHandover(t *testing.T) {
+	releases.with(hooksPerNode).inBothOrders(t, func(t *testing.T, first, second string) {
+		presence, passwords := startProvider(t, "127.0.0.1:0", "client.connected"), startProvider(t, "127.0.0.1:0", "client.authenticate")
+		l := startUpgradableWith(t, first, hooking("exhook: {}", presence))
+		earlier := startEMQX(t, l.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
+		must.Value(earlier.load())(t)
+		l.reload(hooking("exhook: {}", presence, passwords))
+		l.awaitProblem("hooks_differ", "client.authenticate")
+		later := startEMQX(t, l.addr("hooks"), "emqx@10.0.0.2", insecure.NewCredentials())
+		if hooks := must.Value(later.load())(t); !strings.Contains(hooks, "client.authenticate") {
+			t.Fatalf("the later node got the hooks %q, want client.authenticate among them", hooks)
+		}
+		l.upgradeTo(second)
+		must.Succeed(t, earlier.notify("OnClientConnected", "device")) // This shows that the node still runs.
+		// The list of problems would prove nothing here, because it is handed over too.
+		eventually(t, func() string {
+			if drift := l.upstream("hooks").ExHook.Drift; len(drift) != 1 || drift[0].Node != earlier.node {
+				return fmt.Sprintf("the nodes that lack hooks = %+v, want only %s", drift, earlier.node)
+			}
+			return ""
+		})
+	})
+}
+
+func TestCompatMissedKeepalivesStillExplainReconnectsAfterAHandover(t *testing.T) {
+	releases.with(lossEvidence).inBothOrders(t, func(t *testing.T, first, second string) {
+		l := startUpgradableWith(t, first, fmt.Sprintf(`
+listeners:
+  mqtt: {bind: 127.0.0.1:0, upstream: emqx, mqtt: {keepalive_multiplier: 1.5}}
+upstreams:
+  emqx: {endpoints: %s}
+`, endpoints(startFake(t, acknowledge).address())))
+		for range 2 * reconnect.Threshold {
+			must.Value(introduce(dial(t, l.addr("mqtt")), "silent", 1))(t)
+		}
+		l.awaitActive("mqtt", 0)
+		l.upgradeTo(second)
+		eventually(t, func() string {
+			if out := l.command("reconnects", "--json"); !strings.Contains(out, "keeps missing its keepalive") {
+				return "the report does not name the keepalive:\n" + out
+			}
+			return ""
+		})
 	})
 }
 

@@ -53,6 +53,7 @@ type (
 	upstreamState struct {
 		Name, Protocol string
 		Endpoints      []endpointState
+		ExHook         struct{ Drift []struct{ Node string } }
 	}
 	certificateState struct {
 		File      string

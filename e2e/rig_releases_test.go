@@ -26,6 +26,7 @@ var releases = releaseList{
 	{commit: "8d32f5b8", introduces: []capability{containerHandover, forcedMoves, optionalGrace}},
 	{commit: "f9750da9", introduces: []capability{awaitedAddresses, leavingUpgrades, serviceHandover, obsoleteSets, endpointStates, boundedQuickStop}},
 	{commit: "d9602108", introduces: []capability{negotiatedHooks, outageHistory}},
+	{commit: "6203b33b", introduces: []capability{deviceSearch, forgottenMembers, hooksPerNode, lossEvidence}},
 }
 
 // capability is something that only the versions from a certain release on can do. Tests select their versions by capabilities.
@@ -48,10 +49,12 @@ const (
 	groupBlocks       capability = "blocks groups of clients"
 	hookGate          capability = "withholds a node that lacks its hooks"
 	hookHandover      capability = "hands over hook connections and notifications"
+	hooksPerNode      capability = "saves which hooks each node has loaded"
 	lateHandover      capability = "hands over clients that were still connecting during the upgrade"
 	leavingUpgrades   capability = "leaves the cluster in an upgrade to a file without gossip"
 	liveMoves         capability = "moves clients live"
 	loginHistory      capability = "hands over the history of logins"
+	lossEvidence      capability = "hands over how a reconnecting client has lost its connections"
 	negotiatedHooks   capability = "negotiates the version of ExHook, and saves the hooks under the node's version"
 	nodeDrains        capability = "drains a node by its name"
 	obsoleteSets      capability = "tells a restarted member that its former announcements are obsolete"
