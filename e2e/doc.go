@@ -9,7 +9,7 @@
 //
 //	to                          NAME
 //	run mqedge                  edge, configs, upgrade, gossip, releases
-//	control and observe it      admin, commands, init, maintenance, health
+//	control and observe it      admin, commands, terminal, init, maintenance, health
 //	connect MQTT clients        device, paho, logins
 //	start servers               endpoint, hooks, http (with gRPC), dns, nginx
 //	move clients live           live

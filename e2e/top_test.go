@@ -2,8 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"io"
-	"os"
 	"os/exec"
 	"reflect"
 	"strings"
@@ -14,60 +12,12 @@ import (
 	"golang.org/x/term"
 
 	"github.com/mqedge/mqedge/internal/test/must"
-	"github.com/mqedge/mqedge/internal/test/testlog"
 )
-
-// screen is `mqedge top` in a pseudo terminal.
-type screen struct {
-	t      testing.TB
-	cmd    *exec.Cmd
-	pty    *os.File
-	tty    *os.File
-	before *term.State
-	out    *testlog.Buffer
-}
 
 func startTop(t testing.TB, e *edge, environment ...string) *screen {
 	t.Helper()
-	s := &screen{t: t, out: &testlog.Buffer{}}
-	var err error
-	s.pty, s.tty, err = pty.Open()
-	must.Succeed(t, err)
-	s.resize(100)
-	s.before, err = term.GetState(int(s.tty.Fd()))
-	must.Succeed(t, err)
-	s.cmd = exec.Command(mqedge, "top", "--admin", e.admin, "--interval", "100ms")
-	s.cmd.Stdin, s.cmd.Stdout, s.cmd.Stderr = s.tty, s.tty, s.tty
-	s.cmd.Env = append(append(os.Environ(), "TERM=xterm-256color", "NO_COLOR="), environment...)
-	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
-	must.Succeed(t, s.cmd.Start())
-	read := make(chan struct{})
-	go func() {
-		defer close(read)
-		io.Copy(s.out, s.pty) // until the other side is closed
-	}()
-	t.Cleanup(func() {
-		s.cmd.Process.Kill() // it may have ended
-		s.tty.Close()
-		finishes(t, "the output of mqedge top", func() { <-read })
-		s.pty.Close()
-	})
-	return s
-}
-
-func (s *screen) resize(columns uint16) {
-	s.t.Helper()
-	must.Succeed(s.t, pty.Setsize(s.pty, &pty.Winsize{Rows: 40, Cols: columns}))
-}
-
-func (s *screen) shows(text string) {
-	s.t.Helper()
-	eventually(s.t, func() string {
-		if got := s.out.String(); !strings.Contains(got, text) {
-			return fmt.Sprintf("%q is not in %q", text, got[max(0, len(got)-2000):])
-		}
-		return ""
-	})
+	cmd := exec.Command(mqedge, "top", "--admin", e.admin, "--interval", "100ms")
+	return startInTerminal(t, cmd, pty.Winsize{Rows: 40, Cols: 100}, environment...)
 }
 
 // ended checks that the terminal has its old state.
@@ -97,7 +47,7 @@ func TestTopShowsAnEdgeAndRestoresTheTerminal(t *testing.T) {
 	e.call("POST", "/api/v1/upstreams/emqx/endpoints/"+a.address()+"/drain?keep=true")
 	s.shows("drained by hand")
 	s.shows("endpoint drained by hand; its connections stay")
-	s.resize(59)
+	s.resize(pty.Winsize{Rows: 40, Cols: 59})
 	s.shows("↑↓ scro…")
 	s.pty.WriteString("p")
 	s.shows("1 without problems")
