@@ -48,8 +48,8 @@ func (d *decoder) reshaped(n *yaml.Node, t reflect.Type, tag reflect.StructTag, 
 	if strings.HasSuffix(p.text, "]") {
 		write = "write "
 	}
-	if hasReference(n.Value) {
-		write = "each ${…} stands for one value, so every list item or key needs its own: " + write
+	if t.Kind() == reflect.Slice && hasReference(n.Value) {
+		write = "a ${…} cannot hold a list, so use one for each item: " + write
 	}
 	values := singleValues(n)
 	if len(values) > 0 && n.Kind == yaml.ScalarNode {
@@ -151,11 +151,11 @@ func (d *decoder) fit(t reflect.Type, tag reflect.StructTag, value string) int {
 		_, fit := d.bestField(t, value)
 		return fit
 	case isScalar(t) && hasReference(value) && tag.Get("kind") != "format":
-		// The reference does not show what kind of value it stands for, so it is suggested only for a key that must have one.
-		if tag.Get("required") == "" {
-			return 0
+		// A reference could stand for any value, so it goes to a required key, or else to the section's first.
+		if tag.Get("required") != "" {
+			return 3
 		}
-		return 3
+		return 1
 	case !isScalar(t) || d.read(value, reflect.New(t).Elem(), tag, path{}) != nil:
 		return 0
 	case tag.Get("one_of") != "" || tag.Get("kind") == "format" && value != "":
