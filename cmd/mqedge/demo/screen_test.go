@@ -3,6 +3,7 @@ package demo
 import (
 	"bytes"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -44,7 +45,7 @@ func TestTheTableShowsEndpointsHookServersDevicesAndMessages(t *testing.T) {
   hooks 1     127.0.0.21:41413   ● up              1,209       147        48
   hooks 2     127.0.0.22:45955   ○ down              575         0         0
               not connected: connection refused
-  hook calls  1,784 answered, 2 lost; p50 0.5ms, p99 12ms, broker → edge → hook server and back
+  hook calls  1,784 answered, 2 lost; p50 0.5ms, p99 12ms per round trip
   gossip      edge at 127.0.0.1:35001; agent, silent
   devices     2 of 3 connected: TLS 1.3 1, 1.2 1; MQTT 5 1, 3.1.1 1
   messages    192 per second, 12,345 delivered, 1 lost
@@ -79,6 +80,13 @@ func TestOnATerminalTheTableStaysBelowWhatIsSaid(t *testing.T) {
 		"\r\x1b[3A\x1b[J\x1b[?7l\nshorter\n\x1b[?7h" + "\r\x1b[2A\x1b[J\x1b[?25h"
 	if got := out.String(); got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
+	}
+}
+
+func TestATableIsCutToTheTerminalAndKeepsItsLastLines(t *testing.T) {
+	got := fitted([]string{"first", "● too long", "● fit"}, 5, 3)
+	if want := []string{"● to…", "● fit"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
