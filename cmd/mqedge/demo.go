@@ -26,8 +26,8 @@ happens. On Linux, also upgrade an edge in a child process while its devices sta
 connected. The demo uses free ports on loopback and removes its files at the end.
 
 Without --duration, it prints its verdict after about 30 seconds, and then keeps
-serving as a playground. If you change the edge earlier, for example with a
-drain, it skips the remaining scenes and does not judge them.
+serving as a playground, whose traffic it does not judge. Once you change the
+edge, for example with a drain, it skips the remaining scenes and checks.
 
 Exit codes: 0 everything worked as expected, 1 a check failed.`,
 		Args: takes(0, 0),

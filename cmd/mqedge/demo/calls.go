@@ -3,6 +3,7 @@ package demo
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -41,7 +42,8 @@ func (c *calls) ended(r hooks.Result) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.underWay--
-	if isForVisitor := r.Client != "" && !isDevice(r.Client); isForVisitor {
+	isOwn := r.Client == "" || isDevice(r.Client) || slices.Contains(meterIDs(), r.Client)
+	if !isOwn {
 		return
 	}
 	c.all.add(r)

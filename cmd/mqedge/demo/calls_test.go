@@ -103,11 +103,11 @@ func TestAHookServerKeepsItsAddressAndItsCountThroughADeath(t *testing.T) {
 
 func TestTheCallsForAVisitorsClientsAreNotCounted(t *testing.T) {
 	c := newCalls()
-	for _, id := range []string{"device-01", "device-48", "visitor", "07", "device-7", "device-00", "device-49", "device-007", "device-x"} {
+	for _, id := range []string{"device-01", "device-48", "meter-8", "meter-9", "07", "device-7", "device-00", "device-49", "device-007", "device-x"} {
 		c.began()
 		c.ended(hooks.Result{Client: id, Err: errors.New("too large")})
 	}
-	if all, _, _ := c.total(); all.lost != 2 || c.pending() != 0 {
-		t.Errorf("%d calls are lost and %d pending, want 2 and 0", all.lost, c.pending())
+	if all, _, _ := c.total(); all.lost != 3 || c.pending() != 0 {
+		t.Errorf("%d calls are lost and %d pending, want 3 and 0", all.lost, c.pending())
 	}
 }

@@ -19,12 +19,7 @@ func (d *demo) awaitCalm(ctx context.Context) {
 		left = d.firstProblem(ctx)
 		return left == ""
 	})
-	switch {
-	case ctx.Err() != nil:
-	case calm:
-		d.calmScenes++
-		d.judge(&d.promises.calm, true, "%d scenes", d.calmScenes)
-	default:
+	if !calm && ctx.Err() == nil {
 		d.judge(&d.promises.calm, false, "%s", left)
 	}
 }

@@ -127,7 +127,7 @@ func summaryOf(promises []*promise) string {
 		switch {
 		case n == 0:
 		case o == promiseSkipped:
-			parts = append(parts, fmt.Sprintf("%d %v because of your change", n, o))
+			parts = append(parts, fmt.Sprintf("%d %v because of your command", n, o))
 		default:
 			parts = append(parts, fmt.Sprintf("%d %v", n, o))
 		}

@@ -17,6 +17,14 @@ const (
 	clusterDevices = 8
 )
 
+// meterIDs returns the client ids of a scene's own devices.
+func meterIDs() (ids []string) {
+	for i := range clusterDevices {
+		ids = append(ids, fmt.Sprintf("meter-%d", i+1))
+	}
+	return ids
+}
+
 // startNodes starts nodes that share their sessions.
 func startNodes(size int) (nodes []*broker.Node, stop func(), err error) {
 	stop = func() {
@@ -66,12 +74,11 @@ func connectDevices(ctx context.Context, address *net.TCPAddr, roots *x509.CertP
 			c.close()
 		}
 	}
-	for i := range clusterDevices {
+	for _, id := range meterIDs() {
 		c, err := dial(ctx, address, nil, &tls.Config{RootCAs: roots, ServerName: "localhost"}, 5)
 		if err != nil {
 			return devices, disconnect, err
 		}
-		id := fmt.Sprintf("meter-%d", i+1)
 		devices[id] = c
 		if err := c.connect(id, id); err != nil {
 			return devices, disconnect, err

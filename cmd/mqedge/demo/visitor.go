@@ -32,7 +32,7 @@ func (v *visitor) wrapCommand(command http.HandlerFunc) http.HandlerFunc {
 		response := &statusRecorder{ResponseWriter: w, status: http.StatusOK}
 		command(response, r)
 		if response.status < http.StatusBadRequest {
-			v.changed(fmt.Sprintf("The edge has accepted a change from you (%s %s).", r.Method, admin.Printable(r.URL.Path)))
+			v.changed(fmt.Sprintf("The edge has accepted a command from you (%s %s).", r.Method, admin.Printable(r.URL.Path)))
 		}
 	}
 }

@@ -82,7 +82,7 @@ func testDrainAt(t *testing.T, cue string) {
 	must.Succeed(t, v.wait())
 	p := v.promises
 	v.wantOutput("/broker-1@demo/drain). The demo skips the remaining scenes", "✓ "+p.kill.text,
-		p.lone.text+": skipped", p.messages.text+": skipped", p.drain.text+": skipped")
+		p.lone.text+": skipped", p.calm.text+": skipped", p.messages.text+": skipped", p.drain.text+": skipped")
 }
 
 func TestLongADemoWithADurationServesUntilItsEndAfterAVisitorsChange(t *testing.T) {
