@@ -7,14 +7,15 @@
 // Scenario files are named after their subject, such as drain_test.go or hooks_gate_test.go. A helper stays with its scenarios until
 // another subject needs it. Then it moves into one of the files rig_NAME_test.go:
 //
-//	to                          NAME
+//	purpose                     NAME
 //	run mqedge                  edge, configs, upgrade, gossip, releases
 //	control and observe it      admin, commands, terminal, init, maintenance, health
 //	connect MQTT clients        device, paho, logins
 //	start servers               endpoint, hooks, http (with gRPC), dns, nginx
 //	move clients live           live
 //	make certificates           tls
-//	imitate a host              namespace, container, systemd, process, system
+//	imitate a host              namespace, container, systemd, system
+//	run helper processes        process
 //	start Docker containers     docker, image
 //	wait, and work with files   wait, files
 //

@@ -64,7 +64,7 @@ func (f *configFlag) required(cmd *cobra.Command, args []string) (string, error)
 
 // firstSteps says how to create a configuration, and to run a command with it.
 func firstSteps(command string) string {
-	return "To get started, create ./" + localConfig + " for the EMQX node at HOST, and " + command + " it:\n\n  mqedge init HOST\n  mqedge " + command
+	return "To get started, create ./" + localConfig + " for the EMQX node at HOST:\n\n  mqedge init HOST\n  mqedge " + command
 }
 
 // usesDefaultConfig reports whether the command line names no configuration file.
