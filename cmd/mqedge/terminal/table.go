@@ -103,7 +103,7 @@ func (p *page) noted(line, note, style string) {
 		if p.paint == nil {
 			return s
 		}
-		return p.paint(style, keepStart(s, p.width))
+		return p.paint(style, KeepStart(s, p.width))
 	}
 	if note != "" && columns(line)+len(gap)+columns(note) <= p.width {
 		p.text.WriteString(paint(line+gap+note) + "\n")
