@@ -83,7 +83,7 @@ func (d *demo) reload(ctx context.Context) {
 func (d *demo) kill(ctx context.Context) {
 	const v = killedBroker
 	before, its := d.fleet.snapshot(), d.cluster.clientsOf(v)
-	victims := slicesx.Count(before, func(s state) bool { return its[s.id] })
+	victims := len(its)
 	d.screen.logf("Broker %d (%s) is killed, with %d devices on it.", v+1, d.cluster.addr(v), victims)
 	met := -d.attempts(ctx, v)
 	killed := time.Now()
@@ -195,9 +195,8 @@ func (d *demo) attempts(ctx context.Context, i int) int {
 // spread describes how many of these devices, or of all, each broker has.
 func (d *demo) spread(of map[string]bool) string {
 	var on [allBrokers]int
-	clients := d.cluster.clients()
-	for _, s := range d.fleet.snapshot() {
-		if c, ok := clients[s.id]; ok && (of == nil || of[s.id]) {
+	for id, c := range d.cluster.clients() {
+		if of == nil || of[id] {
 			on[c.broker]++
 		}
 	}
