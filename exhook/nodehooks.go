@@ -96,7 +96,7 @@ func (r *nodeRegistry) hooksAre(n *node, state NodeHooks, problem string) {
 	}
 }
 
-// tick checks the nodes whose hooks are uncertain.
+// tick checks the nodes whose hooks are uncertain, and forgets those that seem to be gone.
 func (r *nodeRegistry) tick(now time.Time) {
 	r.ticks++
 	for _, n := range slices.Clone(r.all) {
@@ -115,6 +115,8 @@ func (r *nodeRegistry) tick(now time.Time) {
 			r.drop(n)
 		}
 	}
+	r.saveLastCalls()
+	r.forgetSilent(now)
 }
 
 // restore applies what the state file or the previous process knew of a node, unless this process knows something newer. It returns

@@ -33,6 +33,9 @@ type node struct {
 	asking  *grpcrelay.Call   // its OnProviderLoaded in progress
 	client  *grpcrelay.Client // the connection of the latest response, while EMQX may not have received it
 
+	addedAt    time.Time // When this process learned of the node.
+	savedSince time.Time // The value of since that last caused the state file to be written.
+
 	calls        atomic.Uint64
 	countedCalls uint64 // The part of calls that nodeLabels has seen.
 }
@@ -119,7 +122,7 @@ func (r *nodeRegistry) shown() []*node {
 func (r *nodeRegistry) add(v hook.Version, b hook.Broker, request []byte) *node {
 	n := r.byName[v][b.Node]
 	if n == nil {
-		n = &node{version: v, slot: slices.Index(r.slots, false), lastCall: r.ticks, hooks: HooksUnconfirmed}
+		n = &node{version: v, slot: slices.Index(r.slots, false), lastCall: r.ticks, hooks: HooksUnconfirmed, addedAt: time.Now()}
 		if n.slot < 0 {
 			n.slot, r.slots = len(r.slots), append(r.slots, true)
 		}
