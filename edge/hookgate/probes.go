@@ -5,13 +5,10 @@ import (
 	"errors"
 	"maps"
 	"net"
-	"net/netip"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/internal/beat"
 )
 
 const (
@@ -20,9 +17,6 @@ const (
 	queryTimeout = 2 * time.Second // For one probe or DNS query.
 	maxQueries   = 16              // At a time.
 )
-
-// place is an endpoint of an upstream. Its node is "" if the endpoint is its own node.
-type place struct{ upstream, address, node string }
 
 // probeAll probes the endpoints of the nodes without hooks.
 func (g *Gate) probeAll(ctx context.Context) {
@@ -77,53 +71,6 @@ func (g *Gate) probed(before report, runs bool, now time.Time) {
 	}
 	r.Probed, r.Stopped = true, !runs
 	g.write(r, now)
-}
-
-// resolveAll looks up this host, and the host names of nodes and endpoints. A name that cannot be resolved keeps its addresses.
-func (g *Gate) resolveAll(ctx context.Context) {
-	own := g.o.OwnAddresses()
-	g.mu.Lock()
-	g.own = own
-	before := maps.Clone(g.resolved)
-	g.mu.Unlock()
-	forEach(slices.Collect(maps.Keys(before)), func(host string) {
-		ctx, cancel := context.WithTimeout(ctx, queryTimeout)
-		defer cancel()
-		var known []netip.Addr
-		for _, address := range before[host] {
-			if ip, err := netip.ParseAddr(address); err == nil {
-				known = append(known, ip)
-			}
-		}
-		ips, err := g.o.Resolve(ctx, host, known)
-		if err != nil {
-			return
-		}
-		var addresses []string
-		for _, ip := range ips {
-			addresses = append(addresses, ip.Unmap().String())
-		}
-		slices.Sort(addresses)
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		g.resolved[host] = slices.Compact(addresses)
-	})
-	g.Wake()
-}
-
-// needNames makes g.resolved hold the names among the hosts, and has new ones looked up. g.mu is held.
-func (g *Gate) needNames(hosts []string) {
-	before := g.resolved
-	g.resolved = make(map[string][]string)
-	for _, host := range hosts {
-		if _, err := netip.ParseAddr(host); err == nil || host == "" {
-			continue
-		}
-		addresses, known := before[host]
-		if g.resolved[host] = addresses; !known {
-			beat.Wake(g.newNames)
-		}
-	}
 }
 
 // forEach calls f for all items concurrently, and waits for the results.

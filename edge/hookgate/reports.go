@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/netip"
-	"strings"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -49,32 +47,6 @@ type report struct {
 	// Properties of the record.
 	until time.Time
 	local bool
-}
-
-// subject identifies a report. The hooks that check clients are reported separately, because a node can have several exhook entries, and
-// a call of message.publish says nothing about the entry that authenticates.
-type subject struct {
-	Node   string `json:"node"`
-	Checks bool   `json:"checks,omitempty"` // The report is about hooks that include client.authenticate or client.authorize.
-}
-
-func (s subject) key() string {
-	if s.Checks {
-		return "checks " + s.Node
-	}
-	return "other " + s.Node
-}
-
-// shortName returns the part of the node's name before the @.
-func (s subject) shortName() string {
-	name, _, _ := strings.Cut(s.Node, "@")
-	return name
-}
-
-// host returns the part of the node's name after the @.
-func (s subject) host() string {
-	_, host, _ := strings.Cut(s.Node, "@")
-	return canonical(host)
 }
 
 // excludes reports whether the node must get no new clients.
@@ -137,82 +109,5 @@ func (g *Gate) self() uint32 {
 
 // hash shortens a name, so that a report fits into a record. It is never 0.
 func hash(name string) uint32 { return uint32(xxhash.Sum64String(name)) | 1 }
-
-// exchange writes the observations that are newer than their reports, and tells the observers what the reports add to them.
-func (g *Gate) exchange(now time.Time) {
-	latest := make(map[subject]report)
-	for name, observer := range g.config.Observers {
-		for _, o := range observer.Observations() {
-			s := g.subjectOf(o)
-			switch r := g.reports[s]; {
-			case !o.Missing:
-			case !r.Missing && r.At.After(o.At):
-				observer.NodeLoadedElsewhere(o, r.At)
-				continue
-			case r.Missing && r.Probed && !o.At.After(r.At):
-				observer.NodeRuns(o, !r.Stopped)
-			}
-			// A node lacks its hooks as long as one of several upstreams says so.
-			if other, found := latest[s]; !found || o.Missing && !other.Missing || o.Missing == other.Missing && o.At.After(other.At) {
-				latest[s] = g.reportOf(s, o, name)
-			}
-		}
-	}
-	for s, r := range latest {
-		switch stored, found := g.reports[s]; {
-		case g.isNews(r, now):
-			g.write(r, now)
-		case found && stored.Member == 0 && r.Member != 0: // Without an owner, nobody could retire it.
-			stored.Member, stored.Observer = r.Member, r.Observer
-			g.write(stored, now)
-		}
-	}
-}
-
-// subjectOf returns what an observation is about. A sidecar that has never reached a provider does not know the hooks, but all nodes of
-// an EMQX cluster have the same.
-func (g *Gate) subjectOf(o exhook.Observation) subject {
-	s := subject{Node: o.Node, Checks: o.ChecksClients}
-	if !o.HooksKnown {
-		for _, other := range g.reports {
-			s.Checks = s.Checks || other.Checks && !other.ended() && other.Cluster == o.Cluster
-		}
-	}
-	return s
-}
-
-func (g *Gate) reportOf(s subject, o exhook.Observation, observer string) report {
-	// The times are compared with those of other processes, so they must not have a monotonic reading.
-	r := report{subject: s, Cluster: o.Cluster, Source: o.Source.Unmap(), At: o.At.Round(0), Missing: o.Missing, Unloaded: o.Unloaded}
-	r.Member, r.Observer = g.self(), hash(observer)
-	if stored, found := g.reports[s]; found {
-		r.FirstLoad = stored.FirstLoad
-	} else if !o.Missing && !s.Checks {
-		r.FirstLoad = o.LoadedAt.Round(0)
-	}
-	if member := g.member().Addr(); r.Source.IsLoopback() && member.IsValid() && !member.IsLoopback() {
-		r.Source = member // A sidecar has the address of its node.
-	}
-	if r.Missing && !r.Unloaded {
-		r.Lapses = r.At.Add(awaitLoad)
-	}
-	return r
-}
-
-// isNews reports whether r must replace the stored report. The calls of a node that is known to have its hooks only renew it.
-func (g *Gate) isNews(r report, now time.Time) bool {
-	stored, found := g.reports[r.subject]
-	switch {
-	case !found:
-		return now.Sub(r.At) < reportLifetime
-	case stored.Retired, stored.local && g.shares(r.subject): // The hooks are served again, or sharing has begun since.
-		return !r.At.Before(stored.At)
-	case !r.At.After(stored.At):
-		return false
-	}
-	// Members that see different sources must not overwrite each other's report at every call.
-	moved := r.Source != stored.Source && r.At.Sub(stored.At) > time.Minute
-	return r.Missing || stored.Missing || moved || stored.isOld(now)
-}
 
 func (r report) isOld(now time.Time) bool { return r.until.Sub(now) < reportLifetime-renewAfter }

@@ -1,0 +1,72 @@
+package hookgate
+
+import (
+	"time"
+
+	"github.com/mqedge/mqedge/exhook"
+)
+
+// exchange writes the observations that are newer than their reports, and tells the observers what the reports add to them.
+func (g *Gate) exchange(now time.Time) {
+	latest := make(map[subject]report)
+	for name, observer := range g.config.Observers {
+		for _, o := range observer.Observations() {
+			s := g.subjectOf(o)
+			switch r := g.reports[s]; {
+			case !o.Missing:
+			case !r.Missing && r.At.After(o.At):
+				observer.NodeLoadedElsewhere(o, r.At)
+				continue
+			case r.Missing && r.Probed && !o.At.After(r.At):
+				observer.NodeRuns(o, !r.Stopped)
+			}
+			// A node lacks its hooks as long as one of several upstreams says so.
+			if other, found := latest[s]; !found || o.Missing && !other.Missing || o.Missing == other.Missing && o.At.After(other.At) {
+				latest[s] = g.reportOf(s, o, name)
+			}
+		}
+	}
+	for s, r := range latest {
+		switch stored, found := g.reports[s]; {
+		case g.isNews(r, now):
+			g.write(r, now)
+		case found && stored.Member == 0 && r.Member != 0: // Without an owner, nobody could retire it.
+			stored.Member, stored.Observer = r.Member, r.Observer
+			g.write(stored, now)
+		}
+	}
+}
+
+func (g *Gate) reportOf(s subject, o exhook.Observation, observer string) report {
+	// The times are compared with those of other processes, so they must not have a monotonic reading.
+	r := report{subject: s, Cluster: o.Cluster, Source: o.Source.Unmap(), At: o.At.Round(0), Missing: o.Missing, Unloaded: o.Unloaded}
+	r.Member, r.Observer = g.self(), hash(observer)
+	if stored, found := g.reports[s]; found {
+		r.FirstLoad = stored.FirstLoad
+	} else if !o.Missing && !s.Checks {
+		r.FirstLoad = o.LoadedAt.Round(0)
+	}
+	if member := g.member().Addr(); r.Source.IsLoopback() && member.IsValid() && !member.IsLoopback() {
+		r.Source = member // A sidecar has the address of its node.
+	}
+	if r.Missing && !r.Unloaded {
+		r.Lapses = r.At.Add(awaitLoad)
+	}
+	return r
+}
+
+// isNews reports whether r must replace the stored report. The calls of a node that is known to have its hooks only renew it.
+func (g *Gate) isNews(r report, now time.Time) bool {
+	stored, found := g.reports[r.subject]
+	switch {
+	case !found:
+		return now.Sub(r.At) < reportLifetime
+	case stored.Retired, stored.local && g.shares(r.subject): // The hooks are served again, or sharing has begun since.
+		return !r.At.Before(stored.At)
+	case !r.At.After(stored.At):
+		return false
+	}
+	// Members that see different sources must not overwrite each other's report at every call.
+	moved := r.Source != stored.Source && r.At.Sub(stored.At) > time.Minute
+	return r.Missing || stored.Missing || moved || stored.isOld(now)
+}

@@ -1,0 +1,45 @@
+package hookgate
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+)
+
+// exclude gives each pool its exclusions, and logs the changes.
+func (g *Gate) exclude(places map[subject][]place, now time.Time) {
+	before := g.excluded
+	g.excluded = make(map[place]string)
+	for name, u := range g.config.Upstreams {
+		byAddress, byNode := make(map[string]string), make(map[string]string)
+		if u.Policy == Refuse || u.Policy == Avoid && !g.runsWithoutHooks(name, places, now) {
+			for s, all := range places {
+				for _, p := range all {
+					if r := g.reports[s]; p.upstream == name && r.excludes(now) {
+						g.excluded[p], byAddress[p.address], byNode[p.node] = r.reason(), r.reason(), r.reason()
+					}
+				}
+			}
+		}
+		delete(byNode, "")
+		// By its node, an endpoint that discovery adds later is excluded before its first client.
+		reason := func(e balancer.Endpoint) string { return cmp.Or(byAddress[e.Addr], byNode[e.Node]) }
+		e := balancer.Exclusion{Reason: reason, Holds: balancer.WhileOthersAreUp}
+		if u.Policy == Refuse {
+			e.Holds = balancer.Always
+		}
+		u.Pool.Exclude(Kind, e)
+	}
+	for p, reason := range g.excluded {
+		if before[p] == "" {
+			g.o.Log.Warn("endpoint is withheld until its EMQX node has loaded its hooks", "upstream", p.upstream, "endpoint", p.address,
+				"node", balancer.LogName(p.node), "reason", reason)
+		}
+	}
+	for p := range before {
+		if g.excluded[p] == "" {
+			g.o.Log.Info("endpoint is no longer withheld for missing hooks", "upstream", p.upstream, "endpoint", p.address, "node", balancer.LogName(p.node))
+		}
+	}
+}
