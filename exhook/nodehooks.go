@@ -149,14 +149,29 @@ func (r *nodeRegistry) restore(saved hook.Loaded) *node {
 	return n
 }
 
-// lacking returns the node of an observation in each version in which its hooks are still missing.
-func (r *nodeRegistry) lacking(o Observation) (nodes []*node) {
+// observed returns the node of an observation in each version.
+func (r *nodeRegistry) observed(o Observation) (nodes []*node) {
 	for _, byName := range r.byName {
-		if n := byName[o.Node]; n != nil && n.broker.Cluster == o.Cluster && n.hooks == HooksMissing {
+		if n := byName[o.Node]; n != nil && n.broker.Cluster == o.Cluster {
 			nodes = append(nodes, n)
 		}
 	}
 	return nodes
+}
+
+// lacking returns the node of an observation in each version in which its hooks are still missing.
+func (r *nodeRegistry) lacking(o Observation) []*node {
+	return slices.DeleteFunc(r.observed(o), func(n *node) bool { return n.hooks != HooksMissing })
+}
+
+// gone implements [Upstream.NodeGone].
+func (r *nodeRegistry) gone(o Observation, at time.Time) {
+	for _, n := range r.observed(o) {
+		if at.After(n.since) && n.asking == nil {
+			r.log.add(slog.LevelInfo, "forgetting an EMQX node that has stopped", "node", n.broker.Node)
+			r.drop(n)
+		}
+	}
 }
 
 // loadedElsewhere implements [Upstream.NodeLoadedElsewhere].
@@ -164,6 +179,7 @@ func (r *nodeRegistry) loadedElsewhere(o Observation, at time.Time) {
 	for _, n := range r.lacking(o) {
 		if at.After(n.since) && n.asking == nil {
 			r.log.add(slog.LevelInfo, "an EMQX node has loaded its hooks through another mqedge process", "node", n.broker.Node)
+			r.missedLoad(n.version)
 			r.drop(n)
 		}
 	}

@@ -46,6 +46,8 @@ type nodeRegistry struct {
 	stateChanged func() // is called when the state file is out of date
 	// resetSlot is called when a slot gets a new OnProviderLoaded, and when it is freed.
 	resetSlot func(slot int, freed bool)
+	// missedLoad is called when a node turns out to have loaded its hooks through another process.
+	missedLoad func(hook.Version)
 
 	all          []*node // oldest first
 	byName       [hook.V3 + 1]map[string]*node
@@ -69,6 +71,7 @@ func (r *nodeRegistry) caller(m hook.Method, name, request []byte) (n *node, add
 		n = r.addCaller(m, name, request)
 		return n, n != nil
 	case !n.unloadedAt.IsZero() && time.Since(n.unloadedAt) > lateCalls: // it has loaded its hooks at another process
+		r.missedLoad(n.version)
 		return r.add(n.version, n.broker, n.request), true
 	}
 	return n, false

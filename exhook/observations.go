@@ -3,6 +3,8 @@ package exhook
 import (
 	"net/netip"
 	"time"
+
+	"github.com/mqedge/mqedge/exhook/hook"
 )
 
 // Observation is what an upstream has seen of the hooks of an EMQX node. It has no guesses: a node that has only closed its connection
@@ -16,6 +18,15 @@ type Observation struct {
 	Unloaded      bool       // They are missing because it has unloaded them, and not because it failed to load them.
 	HooksKnown    bool       // The upstream knows which hooks the node should have.
 	ChecksClients bool       // They include client.authenticate or client.authorize.
+
+	Load        Load        // The hooks that the node is known to have, and when this process last sent it any.
+	CurrentList hook.ListID // The hooks that the node would get if it loaded them here now.
+}
+
+// Load is a response to a node's OnProviderLoaded. Processes share it by gossip, so its format must stay compatible.
+type Load struct {
+	At   time.Time   `json:"at"`
+	List hook.ListID `json:"list"`
 }
 
 // Observations returns one observation for each named node. The slice must not be changed.
@@ -27,6 +38,21 @@ func (u *Upstream) MayCheckClients() bool { return !u.status.Load().checksNobody
 // NodeLoadedElsewhere forgets that a node lacks its hooks, if another process saw it load or call them later.
 func (u *Upstream) NodeLoadedElsewhere(o Observation, at time.Time) {
 	u.do(func() { u.nodes.loadedElsewhere(o, at) })
+}
+
+// NodeGotList records that another process has responded to a node's OnProviderLoaded. It has no effect unless the node got the hooks that
+// it would get here, because any other list may belong to another of the node's exhook entries.
+func (u *Upstream) NodeGotList(o Observation, l Load) {
+	u.do(func() {
+		for _, n := range u.nodes.observed(o) {
+			u.hooks.answeredElsewhere(n, l)
+		}
+	})
+}
+
+// NodeGone forgets a node that has stopped at the given time, unless it has been seen since.
+func (u *Upstream) NodeGone(o Observation, at time.Time) {
+	u.do(func() { u.nodes.gone(o, at) })
 }
 
 // NodeRuns tells whether a node without hooks still runs. Its calls cannot show that, because EMQX sends the same OnProviderUnloaded

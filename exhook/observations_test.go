@@ -2,11 +2,13 @@ package exhook_test
 
 import (
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
@@ -118,4 +120,65 @@ func TestARestartDoesNotForgetWhenANodeUnloadedItsHooks(t *testing.T) {
 			t.Errorf("%+v became %+v", before, after)
 		}
 	})
+}
+
+func TestALoadThroughAnotherProcessEndsTheDriftOfOnlyThatNode(t *testing.T) {
+	for name, loadElsewhere := range map[string]func(*rig, exhook.Observation){
+		"a call follows the unload": func(r *rig, _ exhook.Observation) { r.mustCall(hook.ProviderUnloaded, "", "") },
+		"a member reports that it has hooks again": func(r *rig, o exhook.Observation) {
+			r.mustCall(hook.ProviderUnloaded, "", "")
+			r.u.NodeLoadedElsewhere(o, time.Now().Add(time.Second))
+		},
+		"a member reports its list": func(r *rig, o exhook.Observation) {
+			r.u.NodeGotList(o, exhook.Load{At: time.Now(), List: o.CurrentList + 1})
+			r.u.NodeGotList(o, exhook.Load{At: o.Load.At.Add(-time.Second), List: o.CurrentList})
+			r.wantDriftAfterCalls(node1, node2)
+			r.u.NodeGotList(o, exhook.Load{At: time.Now(), List: o.CurrentList})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, setup{}, func(t *testing.T, r *rig, p *provider) {
+				r.mustLoad(node1)
+				r.mustLoad(node2)
+				p.kill()
+				p.register("client.connected", "client.authenticate")
+				p.start()
+				r.wantDriftAfterCalls(node1, node2)
+				all := r.u.Observations()
+				loadElsewhere(r, all[slices.IndexFunc(all, func(o exhook.Observation) bool { return o.Node == node1 })])
+				r.wantDriftAfterCalls(node2)
+				aRig(t, setup{state: r.u.State(t.Context())}, p).wantDriftAfterCalls(node2)
+			}, "client.connected")
+		})
+	}
+}
+
+// wantDriftAfterCalls calls a hook from both nodes, and checks which of them are said to have other hooks than the providers register.
+func (r *rig) wantDriftAfterCalls(want ...string) {
+	r.t.Helper()
+	time.Sleep(5 * time.Second)
+	path := hook.Method{Version: hook.V2, Hook: hook.ClientConnected}.Path()
+	for _, node := range []string{node1, node2} {
+		must.Value(r.invoke(path, request(hook.ClientConnected, "device", "", node)))(r.t)
+	}
+	time.Sleep(time.Second)
+	var got []string
+	for _, d := range r.u.Status().Drift {
+		got = append(got, d.Node)
+	}
+	if !slices.Equal(got, want) {
+		r.t.Fatalf("nodes with other hooks = %v, want %v", got, want)
+	}
+}
+
+func TestAStoppedNodeIsForgottenUnlessItHasReturned(t *testing.T) {
+	bubble(t, setup{}, func(t *testing.T, r *rig, _ *provider) {
+		r.mustLoad(node1)
+		r.wantNodes(node1)
+		o := r.observation(false)
+		r.u.NodeGone(o, o.At.Add(-time.Second))
+		r.wantNodes(node1)
+		r.u.NodeGone(o, o.At.Add(time.Second))
+		r.wantNodes()
+	}, "client.authenticate")
 }

@@ -124,12 +124,30 @@ func (t *hookTable) nodeAnswered(n *node, specs []hook.Spec, providers []*provid
 		t.log.add(slog.LevelWarn, "an EMQX node is loading its hooks before all hook servers have registered theirs; it will not call the missing hooks",
 			"node", n.broker.Node, "endpoints", addresses(n.unregistered))
 	}
-	m := &t.versions[n.version]
-	if !m.answered || !slices.EqualFunc(m.sent, specs, sameSpec) {
-		m.answered, m.sent = true, specs
+	t.setLatestResponse(n.version, specs)
+}
+
+// answeredElsewhere implements [Upstream.NodeGotList].
+func (t *hookTable) answeredElsewhere(n *node, l Load) {
+	specs, _ := t.loadedResponse(n.version)
+	current := n.broker.Known(specs)
+	isLatest := n.hooks != HooksMissing && l.At.After(n.answeredAt)
+	if isLatest && l.List == hook.IDOf(current) {
+		n.sent = current
+		t.setLatestResponse(n.version, specs)
 	}
+}
+
+func (t *hookTable) setLatestResponse(v hook.Version, specs []hook.Spec) {
+	t.versions[v].answered, t.versions[v].sent = true, specs
 	t.stateChanged()
 	t.reportDrift()
+}
+
+// forgetLatestResponse stops assuming that the nodes whose hooks are unknown have those that this process sent last.
+func (t *hookTable) forgetLatestResponse(v hook.Version) {
+	t.versions[v].answered, t.versions[v].sent = false, nil
+	t.stateChanged()
 }
 
 // unregistered returns the providers whose hooks are unknown: from themselves, the state file and the configuration.
@@ -226,6 +244,7 @@ func (t *hookTable) observations() (all []Observation, checksNobody bool) {
 			o := Observation{
 				Node: name, Cluster: n.broker.Cluster, Source: n.source, At: n.since, HooksKnown: known, ChecksClients: checks,
 				Missing: n.hooks == HooksMissing && n.problem != answerLost, Unloaded: n.problem == unloadedHooks,
+				Load: Load{At: n.answeredAt.Round(0), List: hook.IDOf(n.sent)}, CurrentList: hook.IDOf(n.broker.Known(specs)),
 			}
 			if state, _ := t.hooksOf(n); state != HooksPartial {
 				o.LoadedAt = n.answeredAt

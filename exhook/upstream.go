@@ -63,6 +63,7 @@ func New(o Options, loop Loop) *Upstream {
 		dials: make(chan dialRequest, 64), emptySince: time.Now(), connections: make(map[*grpcrelay.Provider]struct{}),
 	}
 	u.nodes.resetSlot = u.providers.resetSlot
+	u.nodes.missedLoad = u.hooks.forgetLatestResponse
 	u.loader = &loader{
 		rules: r, log: log, nodes: u.nodes, hooks: u.hooks, providers: u.providers,
 		loading: make(map[*grpcrelay.Call]*loading),

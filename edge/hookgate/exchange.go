@@ -12,13 +12,8 @@ func (g *Gate) exchange(now time.Time) {
 	for name, observer := range g.config.Observers {
 		for _, o := range observer.Observations() {
 			s := g.subjectOf(o)
-			switch r := g.reports[s]; {
-			case !o.Missing:
-			case !r.Missing && r.At.After(o.At):
-				observer.NodeLoadedElsewhere(o, r.At)
+			if outdated := inform(observer, o, g.reports[s], now); outdated {
 				continue
-			case r.Missing && r.Probed && !o.At.After(r.At):
-				observer.NodeRuns(o, !r.Stopped)
 			}
 			// A node lacks its hooks as long as one of several upstreams says so.
 			if other, found := latest[s]; !found || o.Missing && !other.Missing || o.Missing == other.Missing && o.At.After(other.At) {
@@ -30,11 +25,39 @@ func (g *Gate) exchange(now time.Time) {
 		switch stored, found := g.reports[s]; {
 		case g.isNews(r, now):
 			g.write(r, now)
+		case found && stored.lacksLoadOf(r):
+			stored.Load = r.Load
+			g.write(stored, now)
 		case found && stored.Member == 0 && r.Member != 0: // Without an owner, nobody could retire it.
 			stored.Member, stored.Observer = r.Member, r.Observer
 			g.write(stored, now)
 		}
 	}
+}
+
+// inform tells an observer what a report adds to its observation, and reports whether that is out of date.
+func inform(observer Observer, o exhook.Observation, r report, now time.Time) (outdated bool) {
+	isNewer := r.At.After(o.At)
+	stoppedElsewhere := !o.Missing && r.Unloaded && r.Stopped
+	gotCurrentList := r.Load.At.After(o.Load.At) && r.Load.List == o.CurrentList
+	switch {
+	case isNewer && stoppedElsewhere:
+		observer.NodeGone(o, r.At)
+		return true
+	case isNewer && o.Missing && !r.Missing:
+		observer.NodeLoadedElsewhere(o, r.At)
+		return true
+	case o.Missing && r.Probed && !o.At.After(r.At):
+		observer.NodeRuns(o, !r.Stopped)
+	case !o.Missing && gotCurrentList && o.Load.List != o.CurrentList:
+		observer.NodeGotList(o, r.Load)
+	}
+	return false
+}
+
+// lacksLoadOf reports whether another report has a later load. The calls of a node reach several members, but its load reaches only one.
+func (r report) lacksLoadOf(other report) bool {
+	return !r.Missing && !r.Retired && other.Load.At.After(r.Load.At)
 }
 
 func (g *Gate) reportOf(s subject, o exhook.Observation, observer string) report {
@@ -45,6 +68,12 @@ func (g *Gate) reportOf(s subject, o exhook.Observation, observer string) report
 		r.FirstLoad = stored.FirstLoad
 	} else if !o.Missing && !s.Checks {
 		r.FirstLoad = o.LoadedAt.Round(0)
+	}
+	if !o.Missing {
+		r.Load = g.reports[s].Load
+		if o.Load.At.After(r.Load.At) {
+			r.Load = o.Load
+		}
 	}
 	if member := g.member().Addr(); r.Source.IsLoopback() && member.IsValid() && !member.IsLoopback() {
 		r.Source = member // A sidecar has the address of its node.
@@ -68,5 +97,5 @@ func (g *Gate) isNews(r report, now time.Time) bool {
 	}
 	// Members that see different sources must not overwrite each other's report at every call.
 	moved := r.Source != stored.Source && r.At.Sub(stored.At) > time.Minute
-	return r.Missing || stored.Missing || moved || stored.isOld(now)
+	return r.Missing || stored.Missing || moved || stored.lacksLoadOf(r) || stored.isOld(now)
 }

@@ -48,6 +48,8 @@ type Observer interface {
 	Observations() []exhook.Observation
 	MayCheckClients() bool
 	NodeLoadedElsewhere(o exhook.Observation, at time.Time)
+	NodeGotList(o exhook.Observation, l exhook.Load)
+	NodeGone(o exhook.Observation, at time.Time)
 	NodeRuns(o exhook.Observation, runs bool)
 }
 

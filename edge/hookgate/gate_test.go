@@ -84,6 +84,10 @@ func (m *member) Observations() []exhook.Observation {
 
 func (m *member) NodeLoadedElsewhere(exhook.Observation, time.Time) { m.tell("loaded") }
 
+func (m *member) NodeGotList(exhook.Observation, exhook.Load) { m.tell("current list") }
+
+func (m *member) NodeGone(exhook.Observation, time.Time) { m.tell("gone") }
+
 func (m *member) NodeRuns(_ exhook.Observation, runs bool) {
 	m.tell(map[bool]string{true: "runs", false: "stopped"}[runs])
 }

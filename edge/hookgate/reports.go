@@ -8,6 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -41,6 +42,8 @@ type report struct {
 	Observer uint32 `json:"observer,omitempty"`
 	// FirstLoad is when the node first loaded hooks that check nobody. It is zero if they were first noticed in another way.
 	FirstLoad time.Time `json:"first_load,omitzero"`
+	// Load is the node's latest load at any member. It is zero if that is unknown, and while the hooks are missing.
+	Load exhook.Load `json:"load,omitzero"`
 	// Retired means that the hooks are not served any more. Older versions ignore it, so Missing is cleared when the exclusion ends.
 	Retired bool `json:"retired,omitempty"`
 
