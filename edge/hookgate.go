@@ -19,6 +19,7 @@ func (p *planner) hookGateConfig() hookgate.Config {
 	c := hookgate.Config{Observers: make(map[string]hookgate.Observer), Upstreams: make(map[string]hookgate.Upstream)}
 	if m := p.g.gossip; m != nil && slices.Contains(m.config.Share, "health") {
 		c.Member = m.node.Addr
+		c.Announcers = m.node.Announcers
 		c.Host = records.Record{Owner: m.node.Name()}.Host()
 	}
 	for name, up := range p.g.upstreams {

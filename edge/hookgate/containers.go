@@ -22,7 +22,7 @@ func (m matcher) mayRunIn(r report, e balancer.EndpointStatus) bool {
 	switch {
 	case e.EMQXName != r.Node && e.EMQXName != r.shortName():
 		return false
-	case strings.Contains(e.EMQXName, "@") && !isLoopback(r.host()):
+	case strings.Contains(e.EMQXName, "@") && !isLoopback(r.hostInName()):
 		return true
 	}
 	// Every host can have a node of this name, so the host must fit too.
@@ -33,7 +33,7 @@ func (m matcher) mayRunIn(r report, e balancer.EndpointStatus) bool {
 	case isLoopback(host):
 		return false
 	}
-	return slices.Contains(m.aliases(r.host()), host)
+	return slices.Contains(m.aliases(r.hostInName()), host)
 }
 
 // mayRunOther reports whether a node other than that of r fits the container of an endpoint.

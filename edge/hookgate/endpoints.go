@@ -1,7 +1,6 @@
 package hookgate
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
@@ -46,52 +45,6 @@ func (g *Gate) findNodes() (places map[subject][]place, doubts map[subject]map[s
 	return places, doubts
 }
 
-// unmatchedIn returns the nodes that an upstream could not exclude if they lost their hooks, ordered by name. It must run before remember.
-func (g *Gate) unmatchedIn(upstream string, places map[subject][]place, doubts map[subject]map[string]string) []Unmatched {
-	var unmatched []Unmatched
-	allEndpointsMatched := g.allEndpointsMatched(upstream, places)
-	for s, r := range g.reports {
-		needsHooks := s.Checks && !r.Stopped && !r.ended()
-		if !needsHooks {
-			continue
-		}
-		if doubt := doubts[s][upstream]; doubt != "" {
-			unmatched = append(unmatched, Unmatched{Node: s.Node, Reason: doubt})
-			continue
-		}
-		foundInSomeUpstream := len(places[s]) > 0 || len(doubts[s]) > 0
-		if foundInSomeUpstream {
-			continue
-		}
-		// A node has been taken out of service if its endpoint has left the pool, or if all endpoints belong to other nodes.
-		hadEndpoint := len(g.places[s]) > 0
-		outOfService := hadEndpoint || allEndpointsMatched
-		if !outOfService {
-			unmatched = append(unmatched, Unmatched{Node: s.Node, Reason: "no endpoint matches the node's name or address"})
-		}
-	}
-	slices.SortFunc(unmatched, func(a, b Unmatched) int { return cmp.Compare(a.Node, b.Node) })
-	return unmatched
-}
-
-// allEndpointsMatched reports whether every endpoint of an upstream belongs to a known node.
-func (g *Gate) allEndpointsMatched(upstream string, places map[subject][]place) bool {
-	matched := make(map[string]bool)
-	for _, ofNode := range places {
-		for _, p := range ofNode {
-			if p.upstream == upstream {
-				matched[p.address] = true
-			}
-		}
-	}
-	for _, endpoint := range g.config.Upstreams[upstream].Pool.Members() {
-		if !matched[endpoint.Addr] {
-			return false
-		}
-	}
-	return true
-}
-
 // remember replaces the endpoints to probe. It keeps those that have left their pools, because discovery removes the endpoint of a node
 // that stops, and only a probe shows that the node is gone.
 func (g *Gate) remember(places map[subject][]place) {
@@ -113,9 +66,9 @@ func (g *Gate) isInPool(p place) bool {
 func (g *Gate) indexes() (map[string]index, matcher) {
 	var hosts []string
 	for s := range g.reports {
-		hosts = append(hosts, s.host())
+		hosts = append(hosts, s.hostInName())
 	}
-	m, indexes := newMatcher(g.reports, g.resolved, g.own), make(map[string]index)
+	m, indexes := newMatcher(g.reports, g.surroundings()), make(map[string]index)
 	for name, u := range g.config.Upstreams {
 		endpoints := u.Pool.Status().Endpoints
 		indexes[name] = m.index(endpoints)
@@ -125,4 +78,18 @@ func (g *Gate) indexes() (map[string]index, matcher) {
 	}
 	g.needNames(hosts)
 	return indexes, m
+}
+
+func (g *Gate) surroundings() surroundings {
+	s := surroundings{resolved: g.resolved, own: g.own, onlyByHost: make(map[subject]bool)}
+	if member := g.member(); member.IsValid() { // Behind NAT, no interface has this address.
+		s.own = append(slices.Clone(g.own), member.Addr())
+	}
+	for _, r := range g.reports {
+		s.onlyByHost[r.subject] = g.isKnownOnlyByHost(r)
+		if r.Host.IsValid() && s.announcers == nil && g.config.Announcers != nil {
+			s.announcers = g.config.Announcers()
+		}
+	}
+	return s
 }

@@ -9,9 +9,11 @@ import (
 // exchange writes the observations that are newer than their reports, and tells the observers what the reports add to them.
 func (g *Gate) exchange(now time.Time) {
 	latest := make(map[subject]report)
+	g.observed = make(map[nodeID]bool)
 	for name, observer := range g.config.Observers {
 		for _, o := range observer.Observations() {
 			s := g.subjectOf(o)
+			g.observed[s.id()] = true
 			if outdated := inform(observer, o, g.reports[s], now); outdated {
 				continue
 			}

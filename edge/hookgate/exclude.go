@@ -7,24 +7,36 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 )
 
+// poolNode is the node of an endpoint. It has the endpoint's host only with a loopback name, which other hosts may use too.
+type poolNode struct{ name, host string }
+
+func poolNodeOf(node, address string) poolNode {
+	if isLoopbackName(node) {
+		return poolNode{name: node, host: hostOf(address)}
+	}
+	return poolNode{name: node}
+}
+
 // exclude gives each pool its exclusions, and logs the changes.
 func (g *Gate) exclude(places map[subject][]place, now time.Time) {
 	before := g.excluded
 	g.excluded = make(map[place]string)
 	for name, u := range g.config.Upstreams {
-		byAddress, byNode := make(map[string]string), make(map[string]string)
+		byAddress, byNode := make(map[string]string), make(map[poolNode]string)
 		if u.Policy == Refuse || u.Policy == Avoid && !g.runsWithoutHooks(name, places, now) {
 			for s, all := range places {
 				for _, p := range all {
 					if r := g.reports[s]; p.upstream == name && r.excludes(now) {
-						g.excluded[p], byAddress[p.address], byNode[p.node] = r.reason(), r.reason(), r.reason()
+						g.excluded[p] = r.reason()
+						byAddress[p.address] = r.reason()
+						byNode[poolNodeOf(p.node, p.address)] = r.reason()
 					}
 				}
 			}
 		}
-		delete(byNode, "")
+		delete(byNode, poolNode{})
 		// By its node, an endpoint that discovery adds later is excluded before its first client.
-		reason := func(e balancer.Endpoint) string { return cmp.Or(byAddress[e.Addr], byNode[e.Node]) }
+		reason := func(e balancer.Endpoint) string { return cmp.Or(byAddress[e.Addr], byNode[poolNodeOf(e.Node, e.Addr)]) }
 		e := balancer.Exclusion{Reason: reason, Holds: balancer.WhileOthersAreUp}
 		if u.Policy == Refuse {
 			e.Holds = balancer.Always

@@ -41,6 +41,8 @@ type Config struct {
 	// Member returns the gossip address of this process. It is nil if the process shares no health reports.
 	Member func() netip.AddrPort
 	Host   string // Its gossip name without the time of its start.
+	// Announcers returns the addresses of the members that announce each endpoint, by its address. It may be nil.
+	Announcers func() map[string][]netip.Addr
 }
 
 // Observer is an upstream of hooks; see [exhook.Upstream].
@@ -60,12 +62,6 @@ type Upstream struct {
 	Prober balancer.Prober // If it connects as a client, a node with hooks calls them.
 }
 
-// Unmatched is an EMQX node that would get clients without its hooks, because its endpoint is not certain.
-type Unmatched struct {
-	Node   string `json:"node"`
-	Reason string `json:"reason"`
-}
-
 // Gate excludes the endpoints of EMQX nodes that lack their hooks. It is safe for concurrent use.
 type Gate struct {
 	o              Options
@@ -75,6 +71,7 @@ type Gate struct {
 	config     Config
 	reports    map[subject]report     // As of the latest step.
 	places     map[subject][]place    // The endpoints that each node was last matched to. They may have left their pools since.
+	observed   map[nodeID]bool        // The nodes that the observers of this process know.
 	resolved   map[string][]string    // The addresses of host names.
 	own        []netip.Addr           // The addresses of this host.
 	excluded   map[place]string       // With the reasons.
@@ -134,13 +131,18 @@ func (g *Gate) Reported() map[string]bool {
 		observer := hash(name)
 		for _, r := range g.reports {
 			applies := r.Member != self || r.Observer == observer
-			if applies && !r.ended() {
+			if applies && !r.ended() && !g.isPrivateToAnotherHost(r) {
 				reported[name] = true
 				break
 			}
 		}
 	}
 	return reported
+}
+
+// isPrivateToAnotherHost reports whether a node with a loopback name neither calls this process nor serves its clients.
+func (g *Gate) isPrivateToAnotherHost(r report) bool {
+	return g.isKnownOnlyByHost(r) && len(g.places[r.subject]) == 0
 }
 
 // Resolved returns the addresses of the host names that matches depend on, for the process that replaces this one.
@@ -159,7 +161,7 @@ func (g *Gate) Restore(resolved map[string][]string) {
 
 // Run keeps the exclusions up to date until ctx ends.
 func (g *Gate) Run(ctx context.Context) {
-	changed, stop := g.o.Store.Subscribe(Kind)
+	changed, stop := g.o.Store.Subscribe(Kinds()...)
 	defer stop()
 	var all sync.WaitGroup
 	defer all.Wait()

@@ -31,6 +31,7 @@ type member struct {
 	t       *testing.T
 	pool    *balancer.Pool
 	config  hookgate.Config
+	ip      netip.Addr  // Its only address, at which it gossips.
 	stopped atomic.Bool // The endpoints refuse connections.
 
 	mu   sync.Mutex
@@ -38,12 +39,14 @@ type member struct {
 	told string // The latest news of the gate.
 }
 
-func start(t *testing.T, store *records.Store) *member {
-	m := &member{t: t, pool: balancer.New("emqx", balancer.Options{})}
+func start(t *testing.T, store *records.Store) *member { return startOn(t, store, "10.0.0.9") }
+
+func startOn(t *testing.T, store *records.Store, ip string) *member {
+	m := &member{t: t, ip: netip.MustParseAddr(ip), pool: balancer.New("emqx", balancer.Options{})}
 	m.pool.Update([]balancer.Endpoint{{Addr: "10.0.0.1:1883"}, {Addr: endpoint}})
 	m.Gate = hookgate.New(hookgate.Options{
 		Store: store, Log: slog.New(slog.DiscardHandler),
-		OwnAddresses: func() []netip.Addr { return []netip.Addr{netip.MustParseAddr("10.0.0.9")} },
+		OwnAddresses: func() []netip.Addr { return []netip.Addr{m.ip} },
 		Resolve: func(_ context.Context, host string, _ []netip.Addr) ([]netip.Addr, error) {
 			if host != "node2.example" {
 				return nil, &net.DNSError{Name: host}
@@ -62,7 +65,7 @@ func (m *member) configure(policy hookgate.Policy, shares bool) {
 		Upstreams: map[string]hookgate.Upstream{"emqx": {Pool: m.pool, Policy: policy, Prober: m}},
 	}
 	if shares {
-		m.config.Member = func() netip.AddrPort { return netip.MustParseAddrPort("10.0.0.9:7946") }
+		m.config.Member = func() netip.AddrPort { return netip.AddrPortFrom(m.ip, 7946) }
 	}
 	m.Configure(m.config)
 }
@@ -290,17 +293,6 @@ func TestNodesAreResolvedAndTheRestIsListed(t *testing.T) {
 		time.Sleep(time.Minute)
 		if got := b.Unmatched("emqx"); len(got) > 0 {
 			t.Errorf("although the only endpoint belongs to another node: %v", got)
-		}
-	})
-}
-
-func TestANodeWithALoopbackNameIsNotShared(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		store := records.New("test")
-		start(t, store).sees(unloaded("emqx@127.0.0.1"))
-		synctest.Wait()
-		if list := store.List(hookgate.Kind, time.Now()); len(list) != 1 || !list[0].Local {
-			t.Errorf("records: %+v", list)
 		}
 	})
 }

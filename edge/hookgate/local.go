@@ -12,10 +12,10 @@ import (
 // findLocal finds a node of this host whose name and endpoint call the host differently, as emqx@10.0.0.1 and 127.0.0.1:1883 do. That is
 // weak evidence, so it returns nothing unless all other nodes are known to have other endpoints.
 func (m matcher) findLocal(r report, indexes map[string]index) []place {
-	if !m.runsHere(r) {
+	if !m.runsHere(r) || m.onlyByHost[r.subject] {
 		return nil
 	}
-	places, doubts := findAll(r, indexes, m.onThisHost)
+	places, doubts := m.findAll(r, indexes, m.onThisHost)
 	if len(places) == 0 || len(doubts) > 0 {
 		return nil
 	}
@@ -23,7 +23,7 @@ func (m matcher) findLocal(r report, indexes map[string]index) []place {
 		if other.Node == r.Node {
 			continue
 		}
-		theirs, _ := findAll(other, indexes, m.find)
+		theirs, _ := m.findAll(other, indexes, m.find)
 		overlaps := slices.ContainsFunc(theirs, func(p place) bool { return slices.Contains(places, p) })
 		if len(theirs) == 0 || overlaps {
 			return nil
@@ -35,7 +35,7 @@ func (m matcher) findLocal(r report, indexes map[string]index) []place {
 // onThisHost returns an endpoint of the only node on this host. Two specific addresses of a host may well belong to two nodes, so either
 // the node's name or the endpoint must refer to the host as a whole.
 func (m matcher) onThisHost(r report, x index) match {
-	nameIsLocalhost := slices.ContainsFunc(m.aliases(r.host()), isLocalhost)
+	nameIsLocalhost := slices.ContainsFunc(m.aliases(r.hostInName()), isLocalhost)
 	var here []balancer.EndpointStatus
 	for host, endpoints := range x.byHost {
 		if isLocalhost(host) || nameIsLocalhost && m.isOwn(host) {
@@ -56,7 +56,7 @@ func namesItsNode(e balancer.EndpointStatus) bool {
 
 // runsHere reports whether both the name of a node and the source of its calls belong to this host.
 func (m matcher) runsHere(r report) bool {
-	return m.isOwn(r.Source.String()) && slices.ContainsFunc(m.aliases(r.host()), m.isOwn)
+	return m.isOwn(r.Source.String()) && slices.ContainsFunc(m.aliases(r.hostInName()), m.isOwn)
 }
 
 func (m matcher) isOwn(host string) bool {

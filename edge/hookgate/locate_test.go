@@ -22,7 +22,7 @@ func (s site) check(t *testing.T) {
 		reports[subject{Node: node}] = report{subject: subject{Node: node}, Source: netip.MustParseAddr(source)}
 	}
 	own := []netip.Addr{netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.1.1")}
-	m := newMatcher(reports, map[string][]string{"self.example": {"10.0.0.1"}}, own)
+	m := newMatcher(reports, surroundings{resolved: map[string][]string{"self.example": {"10.0.0.1"}}, own: own})
 	indexes := make(map[string]index)
 	for upstream := range strings.SplitSeq(s.endpoints, "; ") {
 		var endpoints []balancer.Endpoint

@@ -13,11 +13,21 @@ import (
 
 // matcher finds the endpoints of EMQX nodes.
 type matcher struct {
-	resolved map[string][]string // The addresses of host names.
-	onHost   map[string][]string // The names of the nodes, by host name and by address.
-	callers  map[string][]string // The names of the nodes, by the address that they call from.
-	running  []report            // The reports of the nodes that have not stopped.
-	own      []netip.Addr        // The addresses of this host.
+	surroundings
+	known   []report            // The reports that have not ended.
+	running []report            // The reports of the nodes that have not stopped, except those that are known only by their host.
+	onHost  map[string][]string // The names of the running nodes, by host name and by address.
+	callers map[string][]string // The names of the running nodes, by the address that they call from.
+	// residents has the names of all nodes that have not stopped, by the hosts that their names or their calls point to.
+	residents map[hostID][]string
+}
+
+// surroundings is what a matcher needs to know besides the reports.
+type surroundings struct {
+	resolved   map[string][]string     // The addresses of host names.
+	own        []netip.Addr            // The addresses of this host.
+	announcers map[string][]netip.Addr // See [Config].
+	onlyByHost map[subject]bool        // See [Gate.isKnownOnlyByHost].
 }
 
 // match is the endpoint of an EMQX node in one upstream. It is the zero value if the upstream has nothing that may be the node.
@@ -27,23 +37,28 @@ type match struct {
 	doubt   string // Why the match is not certain.
 }
 
-func newMatcher(reports map[subject]report, resolved map[string][]string, own []netip.Addr) matcher {
-	m := matcher{resolved: resolved, own: own, onHost: make(map[string][]string), callers: make(map[string][]string)}
-	add := func(names map[string][]string, key, node string) {
-		if !slices.Contains(names[key], node) {
-			names[key] = append(names[key], node)
-		}
-	}
+func newMatcher(reports map[subject]report, s surroundings) matcher {
+	m := matcher{surroundings: s, onHost: make(map[string][]string), callers: make(map[string][]string), residents: make(map[hostID][]string)}
 	for _, r := range reports {
-		if r.Stopped || r.ended() {
+		if r.ended() {
+			continue
+		}
+		m.known = append(m.known, r)
+		if r.Stopped {
 			continue // Another node may have got its address.
 		}
+		for _, host := range m.hostsOfNode(r) {
+			m.residents[host] = append(m.residents[host], r.Node)
+		}
+		if m.onlyByHost[r.subject] {
+			continue
+		}
 		m.running = append(m.running, r)
-		for _, alias := range m.aliases(r.host()) {
-			add(m.onHost, alias, r.Node)
+		for _, alias := range m.aliases(r.hostInName()) {
+			m.onHost[alias] = append(m.onHost[alias], r.Node)
 		}
 		if r.Source.IsValid() {
-			add(m.callers, r.Source.String(), r.Node)
+			m.callers[r.Source.String()] = append(m.callers[r.Source.String()], r.Node)
 		}
 	}
 	return m
@@ -55,12 +70,18 @@ func (m matcher) aliases(host string) []string { return append([]string{host}, m
 // index holds the endpoints of an upstream by what an EMQX node can be found by.
 type index struct {
 	byName, byHost, byNode, byEMQXName map[string][]balancer.EndpointStatus
+
+	byHostID map[hostID][]balancer.EndpointStatus
 }
 
 func (m matcher) index(endpoints []balancer.EndpointStatus) index {
 	type table = map[string][]balancer.EndpointStatus
 	x := index{byName: make(table), byHost: make(table), byNode: make(table), byEMQXName: make(table)}
+	x.byHostID = make(map[hostID][]balancer.EndpointStatus)
 	for _, e := range endpoints {
+		for _, host := range m.hostsOfEndpoint(e.Address) {
+			x.byHostID[host] = append(x.byHostID[host], e)
+		}
 		add := func(t table, key string) {
 			if key != "" {
 				t[key] = append(t[key], e)
@@ -82,7 +103,7 @@ func (m matcher) index(endpoints []balancer.EndpointStatus) index {
 
 // locate returns the endpoints of an EMQX node in all upstreams, and why there is no certain one in the others that may have it.
 func (m matcher) locate(r report, indexes map[string]index) (places []place, doubts map[string]string) {
-	places, doubts = findAll(r, indexes, m.find)
+	places, doubts = m.findAll(r, indexes, m.find)
 	if len(places) == 0 && len(doubts) == 0 {
 		places = m.findLocal(r, indexes)
 	}
@@ -90,7 +111,7 @@ func (m matcher) locate(r report, indexes map[string]index) (places []place, dou
 }
 
 // findAll calls find for each upstream. A match in one of them covers all endpoints of the same node in every upstream.
-func findAll(r report, indexes map[string]index, find func(report, index) match) (places []place, doubts map[string]string) {
+func (m matcher) findAll(r report, indexes map[string]index, find func(report, index) match) (places []place, doubts map[string]string) {
 	doubts, nodes := make(map[string]string), make(map[string]bool)
 	for name, x := range indexes {
 		switch found := find(r, x); {
@@ -105,6 +126,9 @@ func findAll(r report, indexes map[string]index, find func(report, index) match)
 	for node := range nodes {
 		for name, x := range indexes {
 			for _, e := range x.byNode[node] {
+				if isLoopbackName(node) && m.isOnAnotherHost(r, e.Address, x) {
+					continue
+				}
 				places = append(places, place{name, e.Address, node})
 				delete(doubts, name)
 			}
@@ -113,8 +137,16 @@ func findAll(r report, indexes map[string]index, find func(report, index) match)
 	return places, doubts
 }
 
-// find returns an endpoint that has the name of the EMQX node or whose container has it, or else one on the node's host.
+// find returns the endpoint of an EMQX node in one upstream.
 func (m matcher) find(r report, x index) match {
+	if isLoopbackName(r.Node) && r.Source.IsValid() {
+		return m.findLoopbackName(r, x)
+	}
+	return m.findAnywhere(r, x)
+}
+
+// findAnywhere returns an endpoint that has the name of the EMQX node or whose container has it, or else one on the node's host.
+func (m matcher) findAnywhere(r report, x index) match {
 	if named := x.byName[r.Node]; len(named) > 0 {
 		return only(named, "have its name")
 	}
@@ -140,7 +172,7 @@ func contradicts(caller, candidates []balancer.EndpointStatus) bool {
 // findByHost returns an endpoint on the node's host that has its short name, or else one of the only node there.
 func (m matcher) findByHost(r report, x index) match {
 	caller := m.atSource(r, x)
-	for _, host := range m.aliases(r.host()) {
+	for _, host := range m.aliases(r.hostInName()) {
 		there := m.candidatesOn(host, r, x)
 		if len(there) == 0 {
 			continue
@@ -158,7 +190,7 @@ func (m matcher) findByHost(r report, x index) match {
 		return only(there, "are on "+host)
 	}
 	// The source alone is trusted only if the name has no address that contradicts it, and if no other node is on that host.
-	if _, err := netip.ParseAddr(r.host()); (err != nil || isLoopback(r.host())) && len(caller) > 0 && len(m.onHost[r.Source.String()]) == 0 {
+	if _, err := netip.ParseAddr(r.hostInName()); (err != nil || isLoopback(r.hostInName())) && len(caller) > 0 && len(m.onHost[r.Source.String()]) == 0 {
 		return only(caller, "are on "+r.Source.String())
 	}
 	return match{}

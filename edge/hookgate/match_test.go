@@ -51,7 +51,7 @@ func TestANodeIsMatchedOnlyWhereThatIsCertain(t *testing.T) {
 			name, node, _ := strings.Cut(name, " ")
 			endpoints = append(endpoints, balancer.EndpointStatus{Address: address, Name: name, Node: node})
 		}
-		m := newMatcher(reports, resolved, nil)
+		m := newMatcher(reports, surroundings{resolved: resolved})
 		got := m.find(first, m.index(endpoints))
 		if got.address != test.address || !strings.Contains(got.doubt, test.doubt) || (got.doubt == "") != (test.doubt == "") {
 			t.Errorf("%s: %+v, want the address %q and the doubt %q", name, got, test.address, test.doubt)

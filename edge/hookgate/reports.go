@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -12,8 +13,15 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// Kind is that of the records about EMQX nodes. Older versions pass them on without reading them.
-const Kind = "node_hooks"
+// The kinds of the records about EMQX nodes. Versions that do not know a kind pass its records on without reading them.
+const (
+	Kind = "node_hooks"
+	// HostKind is for subjects with a Host. Released versions would ignore that field, and match the name on any host.
+	HostKind = "host_node_hooks"
+)
+
+// Kinds returns the kinds of the records that the gate shares.
+func Kinds() []string { return []string{Kind, HostKind} }
 
 const (
 	// reportLifetime is how long a node is remembered without news of it. A report is renewed after renewAfter.
@@ -70,12 +78,15 @@ func (r report) reason() string {
 // read returns the reports that apply. A node has a local and a shared record if gossip.share has changed.
 func (g *Gate) read(now time.Time) map[subject]report {
 	reports := make(map[subject]report)
-	for _, record := range g.o.Store.List(Kind, now) {
+	for _, record := range slices.Concat(g.o.Store.List(Kind, now), g.o.Store.List(HostKind, now)) {
 		var r report
 		if !record.Applies(now) || json.Unmarshal(record.Value, &r) != nil || !record.Local && g.config.Member == nil {
 			continue
 		}
 		r.until, r.local = record.Until, record.Local
+		if record.Kind == Kind { // A loopback name was then reported on this host, by an older version or before gossip began.
+			r.Host = g.hostOfCaller(r.Node, r.Source)
+		}
 		if other, found := reports[r.subject]; !found || cmp.Or(r.At.Compare(other.At), r.until.Compare(other.until)) > 0 {
 			reports[r.subject] = r
 		}
@@ -89,7 +100,7 @@ func (g *Gate) write(r report, now time.Time) {
 	g.reports[r.subject] = r
 	value, err := json.Marshal(r)
 	if err == nil {
-		_, err = g.o.Store.Write(records.Record{Kind: Kind, Key: r.key(), Local: r.local, Value: value, Until: r.until}, now)
+		_, err = g.o.Store.Write(records.Record{Kind: r.kind(), Key: r.key(), Local: r.local, Value: value, Until: r.until}, now)
 	}
 	if err != nil && now.Sub(g.complained) >= time.Minute {
 		g.complained = now
@@ -97,10 +108,8 @@ func (g *Gate) write(r report, now time.Time) {
 	}
 }
 
-// shares reports whether other members get the reports about a node. A name such as emqx@127.0.0.1 means another node on each host.
-func (g *Gate) shares(s subject) bool {
-	return g.config.Member != nil && (!isLoopback(s.host()) || g.member().Addr().IsLoopback())
-}
+// owns reports whether this member has made the observation of a report.
+func (g *Gate) owns(r report) bool { return r.local || r.Member != 0 && r.Member == g.self() }
 
 // self identifies this member, also after a restart. It is 0 while the process has no gossip address.
 func (g *Gate) self() uint32 {

@@ -2,6 +2,7 @@ package hookgate
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -11,10 +12,9 @@ import (
 
 // retire ends the reports about hooks that are no longer expected of their nodes.
 func (g *Gate) retire(now time.Time) {
-	self := g.self()
 	for _, r := range g.reports {
-		switch own := r.local || self != 0 && r.Member == self; {
-		case !own || r.ended():
+		switch {
+		case !g.owns(r) || r.ended():
 		case r.Checks:
 			g.retireOwn(r, now)
 		case len(g.config.Observers) == 0:
@@ -23,11 +23,11 @@ func (g *Gate) retire(now time.Time) {
 	}
 	checking := g.checkingClusters()
 	for _, r := range g.reports {
-		if !r.Checks || !r.Missing || checking[r.Cluster] {
+		if !r.Checks || !r.Missing || checking[r.clusterID()] {
 			continue
 		}
 		// A load of other hooks may belong to a second exhook entry. It replaces the unloaded hooks only if the node never had it before.
-		if other := g.reports[subject{Node: r.Node}]; r.Unloaded && other.FirstLoad.After(r.At) {
+		if other := g.reports[subject{Node: r.Node, Host: r.Host}]; r.Unloaded && other.FirstLoad.After(r.At) {
 			g.end(r, other.FirstLoad, now)
 		} else if r.Retired {
 			g.end(r, r.At, now)
@@ -70,12 +70,20 @@ func (g *Gate) end(r report, at, now time.Time) {
 	g.write(report{subject: r.subject, Cluster: r.Cluster, Source: r.Source, At: at, Member: r.Member, Observer: r.Observer, Retired: true}, now)
 }
 
+// clusterID identifies an EMQX cluster. Nodes with loopback names cannot form one with those of another host.
+type clusterID struct {
+	name string
+	host netip.Addr
+}
+
+func (r report) clusterID() clusterID { return clusterID{r.Cluster, r.Host} }
+
 // checkingClusters returns the EMQX clusters in which a node has hooks that check clients.
-func (g *Gate) checkingClusters() map[string]bool {
-	clusters := make(map[string]bool)
+func (g *Gate) checkingClusters() map[clusterID]bool {
+	clusters := make(map[clusterID]bool)
 	for _, r := range g.reports {
 		if r.Checks && !r.Missing && !r.Retired {
-			clusters[r.Cluster] = true
+			clusters[r.clusterID()] = true
 		}
 	}
 	return clusters
@@ -86,7 +94,7 @@ func (g *Gate) checkingClusters() map[string]bool {
 func (g *Gate) runsWithoutHooks(upstream string, places map[subject][]place, now time.Time) bool {
 	checking, without := g.checkingClusters(), make(map[string]bool)
 	for s, all := range places {
-		if r := g.reports[s]; r.Checks && r.Missing && !checking[r.Cluster] && now.Sub(r.At) >= awaitLoad {
+		if r := g.reports[s]; r.Checks && r.Missing && !checking[r.clusterID()] && now.Sub(r.At) >= awaitLoad {
 			for _, p := range all {
 				without[p.address] = without[p.address] || p.upstream == upstream
 			}

@@ -1,23 +1,54 @@
 package hookgate
 
 import (
+	"net/netip"
 	"strings"
 
 	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/internal/hostaddr"
 )
+
+// This file decides what a report is about.
+//
+// A node is identified by its name. A loopback name such as emqx@127.0.0.1 means another node on each host, so in a cluster of several
+// hosts it is qualified by the host that the node's calls come from. An address never identifies a node: other nodes share it or inherit it.
+
+// nodeID identifies an EMQX node; see the fields of [subject].
+type nodeID struct {
+	name string
+	host netip.Addr
+}
+
+func (id nodeID) key() string {
+	if id.host.IsValid() {
+		return id.name + " on " + id.host.String()
+	}
+	return id.name
+}
 
 // subject identifies a report. The hooks that check clients are reported separately, because a node can have several exhook entries, and
 // a call of message.publish says nothing about the entry that authenticates.
 type subject struct {
-	Node   string `json:"node"`
-	Checks bool   `json:"checks,omitempty"` // The report is about hooks that include client.authenticate or client.authorize.
+	Node   string     `json:"node"`
+	Host   netip.Addr `json:"host,omitzero"`    // The host that a loopback name belongs to. It is zero if the name suffices.
+	Checks bool       `json:"checks,omitempty"` // The report is about hooks that include client.authenticate or client.authorize.
+}
+
+func (s subject) id() nodeID { return nodeID{s.Node, s.Host} }
+
+// kind returns the kind of the subject's record.
+func (s subject) kind() string {
+	if s.Host.IsValid() {
+		return HostKind
+	}
+	return Kind
 }
 
 func (s subject) key() string {
 	if s.Checks {
-		return "checks " + s.Node
+		return "checks " + s.id().key()
 	}
-	return "other " + s.Node
+	return "other " + s.id().key()
 }
 
 // shortName returns the part of the node's name before the @.
@@ -26,20 +57,64 @@ func (s subject) shortName() string {
 	return name
 }
 
-// host returns the part of the node's name after the @.
-func (s subject) host() string {
+// hostInName returns the part of the node's name after the @.
+func (s subject) hostInName() string {
 	_, host, _ := strings.Cut(s.Node, "@")
 	return canonical(host)
 }
 
+func isLoopbackName(node string) bool { return isLoopback(subject{Node: node}.hostInName()) }
+
 // subjectOf returns what an observation is about. A sidecar that has never reached a provider does not know the hooks, but all nodes of
 // an EMQX cluster have the same.
 func (g *Gate) subjectOf(o exhook.Observation) subject {
-	s := subject{Node: o.Node, Checks: o.ChecksClients}
+	s := subject{Node: o.Node, Host: g.hostOfObserved(o), Checks: o.ChecksClients}
 	if !o.HooksKnown {
 		for _, other := range g.reports {
 			s.Checks = s.Checks || other.Checks && !other.ended() && other.Cluster == o.Cluster
 		}
 	}
 	return s
+}
+
+// hostOfObserved returns the Host of an observation's subject. That is decided once, because a virtual IP address can leave this host
+// after a local node has called from it.
+func (g *Gate) hostOfObserved(o exhook.Observation) netip.Addr {
+	if !isLoopbackName(o.Node) {
+		return netip.Addr{}
+	}
+	asLocal := subject{Node: o.Node, Host: g.member().Addr(), Checks: o.ChecksClients}
+	if r, found := g.reports[asLocal]; found && r.At.Equal(o.At) {
+		return r.Host
+	}
+	return g.hostOfCaller(o.Node, o.Source.Unmap())
+}
+
+// hostOfCaller returns the Host for a node that calls this process from a source address. This host is known to others by its gossip
+// address. The result is zero if no other host gets the report, or if the source is unknown.
+func (g *Gate) hostOfCaller(node string, source netip.Addr) netip.Addr {
+	if !isLoopbackName(node) {
+		return netip.Addr{}
+	}
+	member := g.member().Addr()
+	switch {
+	case !member.IsValid() || member.IsLoopback():
+		return netip.Addr{}
+	case hostaddr.IsOwn(source, g.own):
+		return member
+	}
+	return source
+}
+
+// shares reports whether other members get the reports about a subject. They must be able to tell which node it is.
+func (g *Gate) shares(s subject) bool {
+	if g.config.Member == nil {
+		return false
+	}
+	return s.Host.IsValid() || !isLoopbackName(s.Node) || g.member().Addr().IsLoopback()
+}
+
+// isKnownOnlyByHost reports whether a node has a loopback name and calls only other members. Its name then means nothing beyond its host.
+func (g *Gate) isKnownOnlyByHost(r report) bool {
+	return r.Host.IsValid() && !g.observed[r.id()] && !g.owns(r)
 }

@@ -1,0 +1,130 @@
+package hookgate_test
+
+import (
+	"net/netip"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/hookgate"
+	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/internal/records"
+)
+
+const loopbackNode = "emq1@127.0.0.1"
+
+func from(source string, o exhook.Observation) exhook.Observation {
+	o.Source = netip.MustParseAddr(source)
+	return o
+}
+
+// hasEndpoints replaces the pool, and waits for the next step. Each endpoint is "address", "address node" or "address node EMQXName".
+func (m *member) hasEndpoints(list string) {
+	var endpoints []balancer.Endpoint
+	for text := range strings.SplitSeq(list, ", ") {
+		fields := append(strings.Fields(text), "", "")
+		endpoints = append(endpoints, balancer.Endpoint{Addr: fields[0], Node: fields[1], EMQXName: fields[2]})
+	}
+	synctest.Wait()
+	m.pool.Update(endpoints)
+	time.Sleep(time.Second)
+}
+
+// knowsAnnouncer makes the member believe that a member on a host announces an endpoint.
+func (m *member) knowsAnnouncer(endpoint, host string) {
+	m.config.Announcers = func() map[string][]netip.Addr { return map[string][]netip.Addr{endpoint: {netip.MustParseAddr(host)}} }
+	m.Configure(m.config)
+}
+
+func TestALoopbackNameThatAnAgentReportsMeansANodeOnItsHost(t *testing.T) {
+	// The agent runs on 10.0.0.1, and also announces 10.0.1.1:1.
+	for name, test := range map[string]struct {
+		edge, endpoints, excluded string
+		unmatched                 bool
+	}{
+		"named endpoint":              {"10.0.0.9", "10.0.0.1:1 emq1@127.0.0.1, 10.0.0.1:2 emq2@127.0.0.1", "10.0.0.1:1", false},
+		"short name":                  {"10.0.0.9", "10.0.0.1:1 emq1, 10.0.0.1:2 emq2, 10.0.0.2:1", "10.0.0.1:1", false},
+		"container":                   {"10.0.0.9", "10.0.0.1:1 a@h emq1@127.0.0.1, 10.0.0.1:2 b@h, 10.0.0.2:1 a@i emq1@127.0.0.1", "10.0.0.1:1", false},
+		"only endpoint of the host":   {"10.0.0.9", "10.0.0.1:1, 10.0.0.2:1", "10.0.0.1:1", false},
+		"same name on another host":   {"10.0.0.9", "10.0.0.2:1 emq1@127.0.0.1, 10.0.0.1:1 emq1@127.0.0.1", "10.0.0.1:1", false},
+		"announced second address":    {"10.0.0.9", "10.0.1.1:1 emq1@127.0.0.1, 10.0.0.2:1", "10.0.1.1:1", false},
+		"loopback of the same host":   {"10.0.0.1", "127.0.0.1:1 emq1@127.0.0.1, 127.0.0.1:2", "127.0.0.1:1", false},
+		"loopback of another host":    {"10.0.0.9", "127.0.0.1:1 emq1@127.0.0.1, 127.0.0.1:2", "", false},
+		"unknown second address":      {"10.0.0.9", "10.0.2.1:1 emq1@127.0.0.1, 10.0.0.2:1", "", true},
+		"endpoint of a sibling":       {"10.0.0.9", "10.0.0.1:2 emq2@127.0.0.1, 10.0.0.2:1", "", true},
+		"two endpoints without names": {"10.0.0.9", "10.0.0.1:1, 10.0.0.1:2", "", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				store := records.New("test")
+				agent, edge := startAgent(t, store, "10.0.0.1"), startOn(t, store, test.edge)
+				edge.hasEndpoints(test.endpoints)
+				edge.knowsAnnouncer("10.0.1.1:1", "10.0.0.1")
+				agent.sees(from("127.0.0.1", unloaded(loopbackNode)))
+				edge.wantExcluded(strings.Fields(test.excluded)...)
+				if got := edge.Unmatched("emqx"); (len(got) > 0) != test.unmatched {
+					t.Errorf("unmatched nodes = %v, want some: %v", got, test.unmatched)
+				}
+				if n := len(store.List(hookgate.Kind, time.Now())); n > 0 {
+					t.Errorf("%d records have the kind that released versions match on any host", n)
+				}
+				agent.sees(from("127.0.0.1", loaded(loopbackNode)))
+				edge.wantExcluded()
+			})
+		})
+	}
+}
+
+// startAgent starts a member that serves only hooks.
+func startAgent(t *testing.T, store *records.Store, ip string) *member {
+	m := startOn(t, store, ip)
+	m.config.Upstreams = nil
+	m.Configure(m.config)
+	return m
+}
+
+func TestEqualLoopbackNamesOnTwoHostsAreTwoNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := records.New("test")
+		a, b := startOn(t, store, "10.0.0.1"), startOn(t, store, "10.0.0.2")
+		for _, m := range []*member{a, b} {
+			m.hasEndpoints("10.0.0.1:1 emq1@127.0.0.1, 10.0.0.2:1 emq1@127.0.0.1")
+		}
+		b.sees(from("127.0.0.1", unloaded(loopbackNode)))
+		a.sees(from("127.0.0.1", loaded(loopbackNode)))
+		a.wantExcluded("10.0.0.2:1")
+		b.wantExcluded("10.0.0.2:1")
+		b.hasEndpoints("10.0.0.1:1 emq1@127.0.0.1, 10.0.0.3:1")
+		b.wantExcluded()
+	})
+}
+
+func TestALoopbackNameIsStillFoundByTheEdgeThatItCallsThroughAProxy(t *testing.T) {
+	for _, proxy := range []string{"127.0.0.1", "192.0.2.1"} {
+		synctest.Test(t, func(t *testing.T) {
+			m := start(t, records.New("test"))
+			m.hasEndpoints("10.0.0.1:1 emq1@127.0.0.1, 10.0.0.1:2 emq2@127.0.0.1")
+			m.sees(from(proxy, unloaded(loopbackNode)))
+			m.wantExcluded("10.0.0.1:1")
+		})
+	}
+}
+
+func TestALocalReportAboutALoopbackNameIsSharedOnceThatIsPossible(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := records.New("test")
+		m := startOn(t, store, "10.0.0.2")
+		m.configure(hookgate.Avoid, false) // It stores the same record as a released version.
+		m.sees(from("127.0.0.1", unloaded(loopbackNode)))
+		m.wantExcluded(endpoint)
+		time.Sleep(time.Second)
+		m.configure(hookgate.Avoid, true)
+		if n := store.CountShared(time.Now())[hookgate.HostKind]; n != 1 {
+			t.Errorf("%d shared records, want 1", n)
+		}
+		m.sees(from("127.0.0.1", loaded(loopbackNode)))
+		m.wantExcluded()
+	})
+}

@@ -1,0 +1,64 @@
+package hookgate
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Unmatched is an EMQX node that would get clients without its hooks, because its endpoint is not certain.
+type Unmatched struct {
+	Node   string `json:"node"`
+	Reason string `json:"reason"`
+}
+
+// unmatchedIn returns the nodes that an upstream could not exclude if they lost their hooks, ordered by name.
+func (g *Gate) unmatchedIn(upstream string, places map[subject][]place, doubts map[subject]map[string]string) []Unmatched {
+	var unmatched []Unmatched
+	unclaimed := g.unclaimedEndpoints(upstream, places)
+	for s, r := range g.reports {
+		needsHooks := s.Checks && !r.Stopped && !r.ended()
+		if !needsHooks {
+			continue
+		}
+		hasLeftPools := len(places[s]) == 0 && len(g.places[s]) > 0
+		foundInSomeUpstream := len(places[s]) > 0 || len(doubts[s]) > 0
+		var reason string
+		switch {
+		case doubts[s][upstream] != "":
+			reason = doubts[s][upstream]
+		case foundInSomeUpstream, hasLeftPools:
+		case g.isKnownOnlyByHost(r):
+			// Where each host has its own edge and node, the endpoint on loopback cannot be the node of another host.
+			if slices.ContainsFunc(unclaimed, func(address string) bool { return !isLoopback(hostOf(address)) }) {
+				reason = "its name is valid only on " + r.Host.String() + ", and no endpoint for it has that address or is announced from there"
+			}
+		case len(unclaimed) > 0:
+			reason = "no endpoint matches the node's name or address"
+		}
+		if reason != "" {
+			unmatched = append(unmatched, Unmatched{Node: s.Node, Reason: reason})
+		}
+	}
+	slices.SortFunc(unmatched, func(a, b Unmatched) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Reason, b.Reason)) })
+	// The name is the subject of a problem, so it is listed once even if several hosts have it.
+	return slices.CompactFunc(unmatched, func(a, b Unmatched) bool { return a.Node == b.Node })
+}
+
+// unclaimedEndpoints returns the addresses in an upstream that belong to no known node. Without any, a node that has no endpoint has been
+// taken out of service.
+func (g *Gate) unclaimedEndpoints(upstream string, places map[subject][]place) (unclaimed []string) {
+	matched := make(map[string]bool)
+	for _, ofNode := range places {
+		for _, p := range ofNode {
+			if p.upstream == upstream {
+				matched[p.address] = true
+			}
+		}
+	}
+	for _, endpoint := range g.config.Upstreams[upstream].Pool.Members() {
+		if !matched[endpoint.Addr] {
+			unclaimed = append(unclaimed, endpoint.Addr)
+		}
+	}
+	return unclaimed
+}
