@@ -1,95 +1,80 @@
 package hookgate
 
 import (
-	"maps"
+	"cmp"
 	"slices"
-
-	"github.com/mqedge/mqedge/balancer"
+	"time"
 )
 
-// place is an endpoint of an upstream. Its node is "" if the endpoint is its own node.
-type place struct{ upstream, address, node string }
+// place is an endpoint of an upstream. It is part of a [lastMatch], so its format must stay compatible.
+type place struct {
+	Upstream string `json:"upstream"`
+	Address  string `json:"address"`
+	Node     string `json:"node,omitempty"` // It is "" if the endpoint is its own node.
+}
 
-// matchAll returns the certain matches of all nodes, and records where there is none.
-func (g *Gate) matchAll() map[subject][]place {
-	g.unmatched = make(map[string][]Unmatched)
+func (p place) compare(other place) int {
+	return cmp.Or(cmp.Compare(p.Upstream, other.Upstream), cmp.Compare(p.Address, other.Address))
+}
+
+// matchAll matches the nodes to their endpoints, ends the reports of those that others have replaced, and records where there is no match.
+func (g *Gate) matchAll(now time.Time) {
+	g.places, g.former, g.unmatched = nil, nil, make(map[string][]Unmatched)
 	if len(g.reports) == 0 || len(g.config.Upstreams) == 0 {
-		g.places = nil
-		return nil
+		return
 	}
-	places, doubts := g.findNodes()
-	for name, u := range g.config.Upstreams {
-		if u.Policy != Use {
-			g.unmatched[name] = g.unmatchedIn(name, places, doubts)
+	around := g.surroundings()
+	indexes := g.indexes(around)
+	places, doubts := findNodes(g.reports, around, indexes)
+	lastMatches := g.updateLastMatches(places, indexes, now)
+	if g.endReplaced(lastMatches, around, indexes, now) {
+		places, doubts = findNodes(g.reports, around, indexes)
+	}
+	g.places, g.former = places, make(map[subject][]place)
+	for s, r := range g.reports {
+		if last := lastMatches[s.id()]; !r.ended() && len(places[s]) == 0 && last.hasLeft(indexes) {
+			g.former[s] = last.Places
 		}
 	}
-	g.remember(places)
-	return places
+	for name, u := range g.config.Upstreams {
+		if u.Policy != Use {
+			g.unmatched[name] = g.unmatchedIn(name, doubts)
+		}
+	}
 }
 
 // findNodes returns the certain endpoints of each node that has some, and by upstream why its other endpoints are not certain.
-func (g *Gate) findNodes() (places map[subject][]place, doubts map[subject]map[string]string) {
-	places = make(map[subject][]place)
-	doubts = make(map[subject]map[string]string)
-	indexes, m := g.indexes()
-	for s, r := range g.reports {
-		if r.ended() {
-			continue
-		}
+func findNodes(reports map[subject]report, around surroundings, indexes map[string]index) (map[subject][]place, map[subject]map[string]string) {
+	places := make(map[subject][]place)
+	doubts := make(map[subject]map[string]string)
+	m := newMatcher(reports, around)
+	for _, r := range m.known {
 		found, doubted := m.locate(r, indexes)
 		if len(found) > 0 {
-			places[s] = found
+			places[r.subject] = found
 		}
-		doubts[s] = doubted
+		doubts[r.subject] = doubted
 	}
 	return places, doubts
 }
 
-// remember replaces the endpoints to probe. It keeps those that have left their pools, because discovery removes the endpoint of a node
-// that stops, and only a probe shows that the node is gone.
-func (g *Gate) remember(places map[subject][]place) {
-	before := g.places
-	g.places = maps.Clone(places)
-	for s, last := range before {
-		if _, known := g.reports[s]; known && places[s] == nil && !slices.ContainsFunc(last, g.isInPool) {
-			g.places[s] = last
-		}
-	}
-}
-
-func (g *Gate) isInPool(p place) bool {
-	u, found := g.config.Upstreams[p.upstream]
-	return found && slices.ContainsFunc(u.Pool.Members(), func(m balancer.Member) bool { return m.Addr == p.address })
-}
-
-// indexes returns the endpoints of each upstream, and a matcher for the current reports.
-func (g *Gate) indexes() (map[string]index, matcher) {
+// indexes returns the endpoints of each upstream, and has the host names of nodes and endpoints resolved.
+func (g *Gate) indexes(around surroundings) map[string]index {
 	var hosts []string
 	for s := range g.reports {
 		hosts = append(hosts, s.hostInName())
 	}
-	m, indexes := newMatcher(g.reports, g.surroundings()), make(map[string]index)
+	indexes := make(map[string]index)
 	for name, u := range g.config.Upstreams {
 		endpoints := u.Pool.Status().Endpoints
-		indexes[name] = m.index(endpoints)
+		indexes[name] = around.index(endpoints)
 		for _, e := range endpoints {
 			hosts = append(hosts, hostOf(e.Address))
 		}
 	}
 	g.needNames(hosts)
-	return indexes, m
+	return indexes
 }
 
-func (g *Gate) surroundings() surroundings {
-	s := surroundings{resolved: g.resolved, own: g.own, onlyByHost: make(map[subject]bool)}
-	if member := g.member(); member.IsValid() { // Behind NAT, no interface has this address.
-		s.own = append(slices.Clone(g.own), member.Addr())
-	}
-	for _, r := range g.reports {
-		s.onlyByHost[r.subject] = g.isKnownOnlyByHost(r)
-		if r.Host.IsValid() && s.announcers == nil && g.config.Announcers != nil {
-			s.announcers = g.config.Announcers()
-		}
-	}
-	return s
-}
+// lastPlaces returns the endpoints of a node, even if they have left their pools.
+func (g *Gate) lastPlaces(s subject) []place { return slices.Concat(g.places[s], g.former[s]) }

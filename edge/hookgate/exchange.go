@@ -41,15 +41,17 @@ func (g *Gate) exchange(now time.Time) {
 func inform(observer Observer, o exhook.Observation, r report, now time.Time) (outdated bool) {
 	isNewer := r.At.After(o.At)
 	stoppedElsewhere := !o.Missing && r.Unloaded && r.Stopped
+	// Probes renew the report of a node that runs. An old one would keep the observer from forgetting a node that has left the pools.
+	hasProbeResult := r.Probed && !o.At.After(r.At) && (r.Stopped || !r.isOld(now))
 	gotCurrentList := r.Load.At.After(o.Load.At) && r.Load.List == o.CurrentList
 	switch {
-	case isNewer && stoppedElsewhere:
+	case isNewer && (stoppedElsewhere || r.Replaced):
 		observer.NodeGone(o, r.At)
 		return true
 	case isNewer && o.Missing && !r.Missing:
 		observer.NodeLoadedElsewhere(o, r.At)
 		return true
-	case o.Missing && r.Probed && !o.At.After(r.At):
+	case o.Missing && hasProbeResult:
 		observer.NodeRuns(o, !r.Stopped)
 	case !o.Missing && gotCurrentList && o.Load.List != o.CurrentList:
 		observer.NodeGotList(o, r.Load)

@@ -18,18 +18,18 @@ func poolNodeOf(node, address string) poolNode {
 }
 
 // exclude gives each pool its exclusions, and logs the changes.
-func (g *Gate) exclude(places map[subject][]place, now time.Time) {
+func (g *Gate) exclude(now time.Time) {
 	before := g.excluded
 	g.excluded = make(map[place]string)
 	for name, u := range g.config.Upstreams {
 		byAddress, byNode := make(map[string]string), make(map[poolNode]string)
-		if u.Policy == Refuse || u.Policy == Avoid && !g.runsWithoutHooks(name, places, now) {
-			for s, all := range places {
+		if u.Policy == Refuse || u.Policy == Avoid && !g.runsWithoutHooks(name, now) {
+			for s, all := range g.places {
 				for _, p := range all {
-					if r := g.reports[s]; p.upstream == name && r.excludes(now) {
+					if r := g.reports[s]; p.Upstream == name && r.excludes(now) {
 						g.excluded[p] = r.reason()
-						byAddress[p.address] = r.reason()
-						byNode[poolNodeOf(p.node, p.address)] = r.reason()
+						byAddress[p.Address] = r.reason()
+						byNode[poolNodeOf(p.Node, p.Address)] = r.reason()
 					}
 				}
 			}
@@ -45,13 +45,13 @@ func (g *Gate) exclude(places map[subject][]place, now time.Time) {
 	}
 	for p, reason := range g.excluded {
 		if before[p] == "" {
-			g.o.Log.Warn("endpoint is withheld until its EMQX node has loaded its hooks", "upstream", p.upstream, "endpoint", p.address,
-				"node", balancer.LogName(p.node), "reason", reason)
+			g.o.Log.Warn("endpoint is withheld until its EMQX node has loaded its hooks", "upstream", p.Upstream, "endpoint", p.Address,
+				"node", balancer.LogName(p.Node), "reason", reason)
 		}
 	}
 	for p := range before {
 		if g.excluded[p] == "" {
-			g.o.Log.Info("endpoint is no longer withheld for missing hooks", "upstream", p.upstream, "endpoint", p.address, "node", balancer.LogName(p.node))
+			g.o.Log.Info("endpoint is no longer withheld for missing hooks", "upstream", p.Upstream, "endpoint", p.Address, "node", balancer.LogName(p.Node))
 		}
 	}
 }

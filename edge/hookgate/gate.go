@@ -70,7 +70,8 @@ type Gate struct {
 	mu         sync.Mutex
 	config     Config
 	reports    map[subject]report     // As of the latest step.
-	places     map[subject][]place    // The endpoints that each node was last matched to. They may have left their pools since.
+	places     map[subject][]place    // The endpoints that each node is certainly matched to.
+	former     map[subject][]place    // The last endpoints of the nodes that have left the pools.
 	observed   map[nodeID]bool        // The nodes that the observers of this process know.
 	resolved   map[string][]string    // The addresses of host names.
 	own        []netip.Addr           // The addresses of this host.
@@ -112,9 +113,9 @@ func (g *Gate) Nodes() map[[2]string][]string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	nodes := make(map[[2]string][]string)
-	for s, places := range g.places {
-		for _, p := range places {
-			endpoint := [2]string{p.upstream, p.address}
+	for s := range g.reports {
+		for _, p := range g.lastPlaces(s) {
+			endpoint := [2]string{p.Upstream, p.Address}
 			nodes[endpoint] = append(nodes[endpoint], s.Node)
 		}
 	}
@@ -142,7 +143,7 @@ func (g *Gate) Reported() map[string]bool {
 
 // isPrivateToAnotherHost reports whether a node with a loopback name neither calls this process nor serves its clients.
 func (g *Gate) isPrivateToAnotherHost(r report) bool {
-	return g.isKnownOnlyByHost(r) && len(g.places[r.subject]) == 0
+	return g.isKnownOnlyByHost(r) && len(g.lastPlaces(r.subject)) == 0
 }
 
 // Resolved returns the addresses of the host names that matches depend on, for the process that replaces this one.
@@ -189,7 +190,8 @@ func (g *Gate) step(now time.Time) {
 	g.reports = g.read(now)
 	g.exchange(now)
 	g.retire(now)
-	g.exclude(g.matchAll(), now)
+	g.matchAll(now)
+	g.exclude(now)
 }
 
 // member returns the gossip address of this process, or zero if it shares no reports or does not listen yet.

@@ -238,23 +238,6 @@ func TestANodeWhoseEndpointLeavesThePoolIsSeenToStop(t *testing.T) {
 	})
 }
 
-func TestANewNodeAtTheAddressOfAStoppedOneTakesItsPlace(t *testing.T) {
-	twoMembers(t, func(t *testing.T, a, b *member) {
-		a.sees(unloaded("old@10.0.0.2"))
-		a.stopped.Store(true)
-		b.stopped.Store(true)
-		time.Sleep(time.Minute)
-		b.sees(loaded(node))
-		b.wantExcluded()
-		a.stopped.Store(false)
-		b.stopped.Store(false)
-		time.Sleep(time.Minute)
-		a.wantTold("stopped")
-		b.sees(unloaded(node))
-		b.wantExcluded(endpoint)
-	})
-}
-
 func TestThePolicyAndSharingCanChangeInAReload(t *testing.T) {
 	twoMembers(t, func(t *testing.T, a, b *member) {
 		a.sees(unloaded(node), unloaded("emqx@10.0.0.1"))

@@ -1,12 +1,10 @@
 package hookgate
 
 import (
-	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/internal/hostaddr"
 )
 
 // findLocal finds a node of this host whose name and endpoint call the host differently, as emqx@10.0.0.1 and 127.0.0.1:1883 do. That is
@@ -57,11 +55,6 @@ func namesItsNode(e balancer.EndpointStatus) bool {
 // runsHere reports whether both the name of a node and the source of its calls belong to this host.
 func (m matcher) runsHere(r report) bool {
 	return m.isOwn(r.Source.String()) && slices.ContainsFunc(m.aliases(r.hostInName()), m.isOwn)
-}
-
-func (m matcher) isOwn(host string) bool {
-	ip, _ := netip.ParseAddr(host)
-	return host == "localhost" || hostaddr.IsOwn(ip, m.own)
 }
 
 // isLocalhost reports whether host is a usual way for a host to refer to itself. Debian gives the host's name the address 127.0.1.1.

@@ -37,7 +37,7 @@ func (s site) check(t *testing.T) {
 	places, _ := m.locate(reports[subject{Node: strings.Fields(s.nodes)[0]}], indexes)
 	var addresses []string
 	for _, p := range places {
-		addresses = append(addresses, p.address)
+		addresses = append(addresses, p.Address)
 	}
 	if got := strings.Join(addresses, ", "); got != s.want {
 		t.Errorf("endpoints of the node = %q, want %q", got, s.want)

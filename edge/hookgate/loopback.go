@@ -9,49 +9,6 @@ import (
 
 // This file matches nodes with loopback names, which belong to the host that their calls come from.
 
-// hostID is an address or a name of another host, or thisHost.
-type hostID string
-
-// thisHost stands for all addresses of the host on which this process runs.
-const thisHost hostID = "this host"
-
-func (m matcher) hostID(host string) hostID {
-	if m.isOwn(host) {
-		return thisHost
-	}
-	return hostID(host)
-}
-
-func (m matcher) hostIDs(hosts []string) []hostID {
-	var ids []hostID
-	for _, host := range hosts {
-		ids = append(ids, m.hostID(host))
-	}
-	slices.Sort(ids)
-	return slices.Compact(ids)
-}
-
-// callingHost returns the host that a node's calls come from.
-func (m matcher) callingHost(r report) hostID { return m.hostID(cmp.Or(r.Host, r.Source).String()) }
-
-// hostsOfNode returns the hosts on which a node may run.
-func (m matcher) hostsOfNode(r report) []hostID {
-	hosts := []hostID{m.callingHost(r)}
-	if !isLoopbackName(r.Node) {
-		hosts = append(hosts, m.hostIDs(m.aliases(r.hostInName()))...)
-	}
-	return hosts
-}
-
-// hostsOfEndpoint returns the host of an endpoint's address, and those of the members that announce it.
-func (m matcher) hostsOfEndpoint(address string) []hostID {
-	hosts := m.aliases(hostOf(address))
-	for _, member := range m.announcers[address] {
-		hosts = append(hosts, member.String())
-	}
-	return m.hostIDs(hosts)
-}
-
 // findLoopbackName returns the endpoint of a node with a loopback name. A node that calls this process is also found beyond the host that
 // it seems to call from, because its calls may pass through NAT or a proxy.
 func (m matcher) findLoopbackName(r report, x index) match {
@@ -87,7 +44,7 @@ func (m matcher) findOnCallingHost(r report, x index) match {
 		return only(named, "are on "+string(host))
 	case len(there) == 0:
 		return match{}
-	case hasOther(m.residents[host], r.Node):
+	case hasOther(m.residents[host], r.Node), m.nameAnotherNode(there, r):
 		return match{doubt: "several EMQX nodes are on " + string(host)}
 	}
 	return only(there, "are on "+string(host))

@@ -1,12 +1,9 @@
 package hookgate
 
 import (
-	"cmp"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"github.com/mqedge/mqedge/balancer"
 )
@@ -15,19 +12,12 @@ import (
 type matcher struct {
 	surroundings
 	known   []report            // The reports that have not ended.
+	names   map[string]bool     // The names of their nodes.
 	running []report            // The reports of the nodes that have not stopped, except those that are known only by their host.
 	onHost  map[string][]string // The names of the running nodes, by host name and by address.
 	callers map[string][]string // The names of the running nodes, by the address that they call from.
 	// residents has the names of all nodes that have not stopped, by the hosts that their names or their calls point to.
 	residents map[hostID][]string
-}
-
-// surroundings is what a matcher needs to know besides the reports.
-type surroundings struct {
-	resolved   map[string][]string     // The addresses of host names.
-	own        []netip.Addr            // The addresses of this host.
-	announcers map[string][]netip.Addr // See [Config].
-	onlyByHost map[subject]bool        // See [Gate.isKnownOnlyByHost].
 }
 
 // match is the endpoint of an EMQX node in one upstream. It is the zero value if the upstream has nothing that may be the node.
@@ -38,12 +28,16 @@ type match struct {
 }
 
 func newMatcher(reports map[subject]report, s surroundings) matcher {
-	m := matcher{surroundings: s, onHost: make(map[string][]string), callers: make(map[string][]string), residents: make(map[hostID][]string)}
+	m := matcher{
+		surroundings: s, names: make(map[string]bool),
+		onHost: make(map[string][]string), callers: make(map[string][]string), residents: make(map[hostID][]string),
+	}
 	for _, r := range reports {
 		if r.ended() {
 			continue
 		}
 		m.known = append(m.known, r)
+		m.names[r.Node] = true
 		if r.Stopped {
 			continue // Another node may have got its address.
 		}
@@ -62,43 +56,6 @@ func newMatcher(reports map[subject]report, s surroundings) matcher {
 		}
 	}
 	return m
-}
-
-// aliases returns a host with its addresses.
-func (m matcher) aliases(host string) []string { return append([]string{host}, m.resolved[host]...) }
-
-// index holds the endpoints of an upstream by what an EMQX node can be found by.
-type index struct {
-	byName, byHost, byNode, byEMQXName map[string][]balancer.EndpointStatus
-
-	byHostID map[hostID][]balancer.EndpointStatus
-}
-
-func (m matcher) index(endpoints []balancer.EndpointStatus) index {
-	type table = map[string][]balancer.EndpointStatus
-	x := index{byName: make(table), byHost: make(table), byNode: make(table), byEMQXName: make(table)}
-	x.byHostID = make(map[hostID][]balancer.EndpointStatus)
-	for _, e := range endpoints {
-		for _, host := range m.hostsOfEndpoint(e.Address) {
-			x.byHostID[host] = append(x.byHostID[host], e)
-		}
-		add := func(t table, key string) {
-			if key != "" {
-				t[key] = append(t[key], e)
-			}
-		}
-		add(x.byName, e.Name)
-		add(x.byName, e.Node)
-		add(x.byNode, e.Node)
-		add(x.byEMQXName, e.EMQXName)
-		if strings.Contains(e.Name, "@") {
-			continue // The name says which node it is.
-		}
-		for _, alias := range m.aliases(hostOf(e.Address)) {
-			add(x.byHost, alias)
-		}
-	}
-	return x
 }
 
 // locate returns the endpoints of an EMQX node in all upstreams, and why there is no certain one in the others that may have it.
@@ -184,16 +141,35 @@ func (m matcher) findByHost(r report, x index) match {
 			return match{doubt: fmt.Sprintf("the node's name points to %s, but its calls come from the host of %s", there[0].Address, caller[0].Address)}
 		case len(named) > 0:
 			return only(named, "are on "+host)
-		case hasOther(m.onHost[host], r.Node):
+		case hasOther(m.onHost[host], r.Node), m.nameAnotherNode(there, r):
 			return match{doubt: "several EMQX nodes are on " + host}
 		}
 		return only(there, "are on "+host)
 	}
 	// The source alone is trusted only if the name has no address that contradicts it, and if no other node is on that host.
-	if _, err := netip.ParseAddr(r.hostInName()); (err != nil || isLoopback(r.hostInName())) && len(caller) > 0 && len(m.onHost[r.Source.String()]) == 0 {
-		return only(caller, "are on "+r.Source.String())
+	_, err := netip.ParseAddr(r.hostInName())
+	nameHasAddress := err == nil && !isLoopbackName(r.Node)
+	switch {
+	case nameHasAddress, len(caller) == 0, len(m.onHost[r.Source.String()]) > 0:
+		return match{}
+	case m.nameAnotherNode(caller, r):
+		return match{doubt: "several EMQX nodes are on " + r.Source.String()}
 	}
-	return match{}
+	return only(caller, "are on "+r.Source.String())
+}
+
+// nameAnotherNode reports whether one of the endpoints is named after another known node. It then stays with that node, even a stopped one.
+func (m matcher) nameAnotherNode(endpoints []balancer.EndpointStatus, r report) bool {
+	for _, e := range endpoints {
+		for _, name := range namesOf(e) {
+			sibling := name + "@" + r.hostInName()
+			isOwnName := name == r.Node || name == r.shortName()
+			if !isOwnName && (m.names[name] || m.names[sibling]) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // atSource returns the endpoints on the host that a node calls from. It returns none for an address that several nodes call from, which
@@ -225,22 +201,4 @@ func only(endpoints []balancer.EndpointStatus, predicate string) match {
 
 func sameNode(a, b balancer.EndpointStatus) bool {
 	return a.Address == b.Address || a.Node != "" && a.Node == b.Node
-}
-
-func hostOf(address string) string {
-	host, _, _ := net.SplitHostPort(address)
-	return canonical(cmp.Or(host, address))
-}
-
-// canonical returns the one spelling of a host name or an IP address.
-func canonical(host string) string {
-	if ip, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil {
-		return ip.Unmap().String()
-	}
-	return strings.TrimSuffix(strings.ToLower(host), ".")
-}
-
-func isLoopback(host string) bool {
-	ip, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && ip.IsLoopback()
 }

@@ -3,7 +3,6 @@ package hookgate
 import (
 	"context"
 	"errors"
-	"maps"
 	"net"
 	"sync"
 	"time"
@@ -18,20 +17,32 @@ const (
 	maxQueries   = 16              // At a time.
 )
 
-// probeAll probes the endpoints of the nodes without hooks.
+// probeTarget is a node without hooks.
+type probeTarget struct {
+	report  report
+	places  []place
+	hasLeft bool // The places are not in their pools any more.
+}
+
+// probeAll probes the endpoints of the nodes without hooks. Discovery removes the endpoints of a node that stops, so former ones are probed
+// too. They can only show that the node has stopped, because whatever responds there may be another node.
 func (g *Gate) probeAll(ctx context.Context) {
 	g.mu.Lock()
-	upstreams, places := g.config.Upstreams, maps.Clone(g.places)
-	var missing []report
-	for s := range places {
-		if r := g.reports[s]; r.Missing {
-			missing = append(missing, r)
+	upstreams := g.config.Upstreams
+	var targets []probeTarget
+	for s, r := range g.reports {
+		hasLeft := len(g.former[s]) > 0
+		isGone := hasLeft && r.Stopped
+		if r.Missing && !isGone {
+			targets = append(targets, probeTarget{r, g.lastPlaces(s), hasLeft})
 		}
 	}
 	g.mu.Unlock()
-	forEach(missing, func(r report) {
-		if runs, known := probeNode(ctx, places[r.subject], upstreams); known && ctx.Err() == nil {
-			g.probed(r, runs, time.Now())
+	forEach(targets, func(t probeTarget) {
+		responds, known := probeNode(ctx, t.places, upstreams)
+		mayBeAnother := responds && t.hasLeft
+		if known && !mayBeAnother && ctx.Err() == nil {
+			g.probed(t.report, responds, time.Now())
 		}
 	})
 }
@@ -39,12 +50,12 @@ func (g *Gate) probeAll(ctx context.Context) {
 // probeNode reports whether one of a node's endpoints accepts connections. It does not matter what the endpoint answers.
 func probeNode(ctx context.Context, places []place, upstreams map[string]Upstream) (runs, known bool) {
 	for _, p := range places {
-		u, found := upstreams[p.upstream]
+		u, found := upstreams[p.Upstream]
 		if !found {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, queryTimeout)
-		err := u.Prober.Probe(ctx, p.address)
+		err := u.Prober.Probe(ctx, p.Address)
 		cancel()
 		_, inconclusive := errors.AsType[balancer.Inconclusive](err)
 		switch op, failed := errors.AsType[*net.OpError](err); {

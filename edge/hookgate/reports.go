@@ -54,6 +54,8 @@ type report struct {
 	Load exhook.Load `json:"load,omitzero"`
 	// Retired means that the hooks are not served any more. Older versions ignore it, so Missing is cleared when the exclusion ends.
 	Retired bool `json:"retired,omitempty"`
+	// Replaced means that the report has ended because another node has got the endpoints.
+	Replaced bool `json:"replaced,omitempty"`
 
 	// Properties of the record.
 	until time.Time
@@ -64,6 +66,9 @@ type report struct {
 func (r report) excludes(now time.Time) bool {
 	return r.Checks && r.Missing && (r.Lapses.IsZero() || now.Before(r.Lapses))
 }
+
+// hasStoppedSince reports whether a probe has found the node stopped since the observation, even if something responds again by now.
+func (r report) hasStoppedSince() bool { return r.Stopped || r.Unloaded && !r.Lapses.IsZero() }
 
 // ended reports whether the node is neither known to have the hooks nor expected to.
 func (r report) ended() bool { return r.Retired && !r.Missing }
@@ -98,13 +103,18 @@ func (g *Gate) read(now time.Time) map[subject]report {
 func (g *Gate) write(r report, now time.Time) {
 	r.until, r.local = now.Add(reportLifetime), !g.shares(r.subject)
 	g.reports[r.subject] = r
-	value, err := json.Marshal(r)
-	if err == nil {
-		_, err = g.o.Store.Write(records.Record{Kind: r.kind(), Key: r.key(), Local: r.local, Value: value, Until: r.until}, now)
+	g.store(records.Record{Kind: r.kind(), Key: r.key(), Local: r.local, Until: r.until}, r.Node, r, now)
+}
+
+// store writes a record about a node with a value in JSON, and logs a failure.
+func (g *Gate) store(record records.Record, node string, value any, now time.Time) {
+	var err error
+	if record.Value, err = json.Marshal(value); err == nil {
+		_, err = g.o.Store.Write(record, now)
 	}
 	if err != nil && now.Sub(g.complained) >= time.Minute {
 		g.complained = now
-		g.o.Log.Warn("the state of an EMQX node's hooks cannot be stored or shared", "node", r.Node, "error", err)
+		g.o.Log.Warn("the state of an EMQX node's hooks cannot be stored or shared", "node", node, "error", err)
 	}
 }
 

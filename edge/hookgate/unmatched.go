@@ -12,18 +12,19 @@ type Unmatched struct {
 }
 
 // unmatchedIn returns the nodes that an upstream could not exclude if they lost their hooks, ordered by name.
-func (g *Gate) unmatchedIn(upstream string, places map[subject][]place, doubts map[subject]map[string]string) []Unmatched {
+func (g *Gate) unmatchedIn(upstream string, doubts map[subject]map[string]string) []Unmatched {
 	var unmatched []Unmatched
-	unclaimed := g.unclaimedEndpoints(upstream, places)
+	unclaimed := g.unclaimedEndpoints(upstream)
 	for s, r := range g.reports {
 		needsHooks := s.Checks && !r.Stopped && !r.ended()
 		if !needsHooks {
 			continue
 		}
-		hasLeftPools := len(places[s]) == 0 && len(g.places[s]) > 0
-		foundInSomeUpstream := len(places[s]) > 0 || len(doubts[s]) > 0
+		hasLeftPools := len(g.former[s]) > 0
+		foundInSomeUpstream := len(g.places[s]) > 0 || len(doubts[s]) > 0
 		var reason string
 		switch {
+		case hasLeftPools && len(unclaimed) == 0: // Any doubt is about the endpoints of other nodes on its host.
 		case doubts[s][upstream] != "":
 			reason = doubts[s][upstream]
 		case foundInSomeUpstream, hasLeftPools:
@@ -46,12 +47,12 @@ func (g *Gate) unmatchedIn(upstream string, places map[subject][]place, doubts m
 
 // unclaimedEndpoints returns the addresses in an upstream that belong to no known node. Without any, a node that has no endpoint has been
 // taken out of service.
-func (g *Gate) unclaimedEndpoints(upstream string, places map[subject][]place) (unclaimed []string) {
+func (g *Gate) unclaimedEndpoints(upstream string) (unclaimed []string) {
 	matched := make(map[string]bool)
-	for _, ofNode := range places {
+	for _, ofNode := range g.places {
 		for _, p := range ofNode {
-			if p.upstream == upstream {
-				matched[p.address] = true
+			if p.Upstream == upstream {
+				matched[p.Address] = true
 			}
 		}
 	}

@@ -1,0 +1,115 @@
+package hookgate_test
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/internal/records"
+)
+
+const oldNode = "old@10.0.0.2"
+
+// alone runs a test with one member.
+func alone(t *testing.T, test func(t *testing.T, m *member)) {
+	synctest.Test(t, func(t *testing.T) { test(t, start(t, records.New("test"))) })
+}
+
+// alsoSees adds an observation, or replaces that of the same node. The others keep their times.
+func (m *member) alsoSees(o exhook.Observation) {
+	time.Sleep(time.Second)
+	o.At = time.Now()
+	m.mu.Lock()
+	m.seen = append(slices.DeleteFunc(slices.Clone(m.seen), func(other exhook.Observation) bool { return other.Node == o.Node }), o)
+	m.mu.Unlock()
+	time.Sleep(3 * time.Second)
+}
+
+// endpointsRestart lets the probes see an outage and its end.
+func (m *member) endpointsRestart() {
+	m.stopped.Store(true)
+	time.Sleep(10 * time.Second)
+	m.stopped.Store(false)
+	time.Sleep(10 * time.Second)
+}
+
+func TestAnEndpointStaysWithheldUntilTheNodeThatReplacesItsOwnLoadsHooks(t *testing.T) {
+	alone(t, func(t *testing.T, m *member) {
+		m.sees(unloaded(oldNode))
+		m.endpointsRestart()
+		m.wantExcluded(endpoint)
+		m.alsoSees(failed(node))
+		m.wantExcluded(endpoint)
+		m.alsoSees(loaded(node))
+		m.wantExcluded()
+		m.wantTold("gone")
+		m.alsoSees(unloaded(node))
+		m.wantExcluded(endpoint)
+	})
+}
+
+func TestWhatRespondsAtAFormerAddressIsNotTheNode(t *testing.T) {
+	alone(t, func(t *testing.T, m *member) {
+		m.sees(unloaded(oldNode))
+		m.hasEndpoints("10.0.0.1:1883")
+		time.Sleep(10 * time.Second)
+		m.wantTold("")
+		m.endpointsRestart()
+		m.wantTold("stopped")
+	})
+}
+
+func TestANodeOnTheSameHostDoesNotTakeANamedEndpoint(t *testing.T) {
+	for _, name := range []string{oldNode, "old", "container@host " + oldNode} {
+		alone(t, func(t *testing.T, m *member) {
+			m.hasEndpoints("10.0.0.1:1883, " + endpoint + " " + name)
+			m.sees(unloaded(oldNode))
+			m.endpointsRestart()
+			m.alsoSees(loaded(node))
+			m.wantExcluded(endpoint)
+			m.wantTold("runs")
+		})
+	}
+}
+
+func TestWithoutAnOutageTwoNodesOnAHostStayUncertainUntilTheEndpointIsNamed(t *testing.T) {
+	alone(t, func(t *testing.T, m *member) {
+		m.sees(unloaded(oldNode))
+		time.Sleep(10 * time.Second)
+		m.alsoSees(loaded(node))
+		m.wantTold("runs")
+		if got := m.Unmatched("emqx"); len(got) != 2 {
+			t.Errorf("unmatched nodes = %v, want both", got)
+		}
+		m.hasEndpoints("10.0.0.1:1883, " + endpoint + " " + node)
+		time.Sleep(time.Second)
+		m.wantTold("gone")
+		if got := m.Unmatched("emqx"); len(got) > 0 {
+			t.Errorf("unmatched nodes = %v, want none", got)
+		}
+	})
+}
+
+func TestANodeThatWasTakenForReplacedReturnsWithItsNextCall(t *testing.T) {
+	alone(t, func(t *testing.T, m *member) {
+		m.sees(loaded(oldNode))
+		m.hasEndpoints("10.0.0.1:1883")
+		m.hasEndpoints("10.0.0.1:1883, " + endpoint)
+		m.alsoSees(unloaded(node))
+		m.wantExcluded(endpoint)
+		m.alsoSees(loaded(oldNode))
+		m.wantExcluded()
+	})
+}
+
+func TestALoopbackNameThatLoadsFromAnotherAddressReturnsToService(t *testing.T) {
+	alone(t, func(t *testing.T, m *member) {
+		m.hasEndpoints("10.0.0.1:1883, " + endpoint + " " + loopbackNode)
+		m.sees(from("192.0.2.1", unloaded(loopbackNode)))
+		m.wantExcluded(endpoint)
+		m.sees(from("192.0.2.2", loaded(loopbackNode)))
+		m.wantExcluded()
+	})
+}
