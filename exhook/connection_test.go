@@ -185,6 +185,26 @@ func TestAMessageGoesToAnotherProviderOnlyIfItWasNotProcessed(t *testing.T) {
 	}
 }
 
+// Only for hooks does retry_cancelled accept the risk that a handler has seen the call.
+func TestAnAbandonedCallThatIsNotAHookIsNotSentAgain(t *testing.T) {
+	simulate(t, func(t *testing.T, in *pipes) {
+		scripted(t, in, "first", func(w *wire, id uint32) {
+			w.fr.WriteGoAway(1<<31-1, http2.ErrCodeNo, nil)
+			w.headers(id, true, ":status", "200", "content-type", "application/grpc", "grpc-status", "1")
+		})
+		other := aProviderIn(t, in, "other", "message.publish")
+		r := aRigAt(t, setup{in: in, settings: exhook.Settings{Hooks: &exhook.Hooks{RetryCancelled: true}}})
+		r.pool.Update([]balancer.Endpoint{{Addr: "first"}, {Addr: other.addr, Backup: true}})
+		time.Sleep(time.Second)
+		r.mustLoad(node1)
+		_, err := r.invoke("/billing.Accounts/Charge", []byte("request"))
+		if got := other.got(); len(got) > 0 {
+			t.Errorf("calls at the other provider = %v, want none", got)
+		}
+		wantCode(t, err, codes.Canceled)
+	})
+}
+
 // When the grace period ends, grpc-go closes the connection without a status.
 func TestAMessageThatIsCutOffAtTheEndOfAGracePeriodIsNotSentAgain(t *testing.T) {
 	simulate(t, func(t *testing.T, in *pipes) {
