@@ -116,6 +116,12 @@ func (p *Pool) InUse(id EndpointID) bool {
 	return m != nil && m.serves()
 }
 
+// Drained reports whether an endpoint is in the pool, and is drained manually.
+func (p *Pool) Drained(id EndpointID) bool {
+	m := p.current.Load().member(id)
+	return m != nil && m.draining
+}
+
 // Full reports whether an endpoint is in use, and has its MaxConnections.
 func (p *Pool) Full(id EndpointID) bool {
 	m := p.current.Load().member(id)

@@ -29,7 +29,7 @@ type availability uint8
 
 const (
 	notWanted   availability = iota // it did not register the hook, or does not implement the method
-	unavailable                     // it did, but is not connected or has failed the call
+	unavailable                     // it did, but is drained, is not connected or has failed the call
 	busy                            // it is at a limit, or about to be connected
 	available
 )
@@ -37,6 +37,7 @@ const (
 // pick chooses a provider and takes a lease of its endpoint. If none is available, it returns the best availability
 // found. With lastResort it also takes a provider that the pool would not pick, if there is no other.
 func (s *providerSet) pick(need *requirements, lastResort bool) (*provider, balancer.Lease, availability) {
+	s.syncDrains()
 	best := notWanted
 	switch {
 	case len(s.all) == 0 && time.Since(s.emptySince) < need.patience():
@@ -130,7 +131,7 @@ func (s *providerSet) availability(p *provider, need *requirements) availability
 		return notWanted
 	}
 	switch {
-	case len(need.tried) > 0 && slices.Contains(need.tried, p.id), s.onStandby(p, need):
+	case p.drained, len(need.tried) > 0 && slices.Contains(need.tried, p.id), s.onStandby(p, need):
 		return unavailable
 	case p.conn == nil || !p.ready:
 		return p.reconnecting(need.patience())
@@ -179,7 +180,7 @@ func (s *providerSet) inOutage(need *requirements) bool {
 
 // reconnecting tells whether a provider that is not ready is worth waiting for.
 func (p *provider) reconnecting(patience time.Duration) availability {
-	if min(time.Since(p.since), time.Since(p.recheckedAt)) < patience {
+	if min(time.Since(p.since), time.Since(p.recheckedAt), time.Since(p.enabledAt)) < patience {
 		return busy
 	}
 	return unavailable

@@ -25,6 +25,7 @@ type providerSet struct {
 	connections map[*grpcrelay.Provider]struct{} // including those of removed providers that still have calls
 	unfit       []balancer.EndpointID            // scratch of pick
 	stalledAt   time.Time                        // See othersStalled.
+	poolChanged <-chan struct{}                  // It identifies the state of the pool that syncDrains has copied.
 	stopping    bool
 	woken       bool // see wake
 }
@@ -34,6 +35,9 @@ type provider struct {
 	id      balancer.EndpointID
 	addr    string
 	removed bool // from the pool
+
+	drained   bool      // It is drained manually, so calls neither go to it nor wait for it.
+	enabledAt time.Time // When its latest drain ended.
 
 	conn        *grpcrelay.Provider // nil: there is none that takes calls
 	ready       bool                // conn takes calls
@@ -129,6 +133,7 @@ func (s *providerSet) syncEndpoints(now time.Time, slots int) {
 		p := before[m.ID]
 		if p == nil {
 			p = &provider{id: m.ID, addr: m.Addr, since: now, dialAt: now, loads: make([]load, slots), limit: limit{size: firstLimit}}
+			p.drained = s.pool.Drained(m.ID)
 		}
 		p.maxCalls = m.MaxConnections
 		s.all, s.byID[m.ID] = append(s.all, p), p

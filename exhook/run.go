@@ -51,6 +51,7 @@ func (u *Upstream) tick() {
 	now := time.Now()
 	u.group.LimitMessages(u.rules.maxMessage)
 	u.providers.syncEndpoints(now, len(u.nodes.slots))
+	u.providers.syncDrains()
 	for _, p := range u.providers.all {
 		full := p.hookCalls >= p.limit.size // Calls then need not wait, if other providers take them.
 		p.limit.tick(now, full || u.dispatcher.hooksWait())
