@@ -44,14 +44,19 @@ func (cl *Client) drainStep() {
 			return // Tick tries again
 		}
 		delete(cl.group.draining, cl)
-		cl.drain, cl.drainBy = drainGoAwaySent, now+int64(2*time.Second)
-		cl.markDirty()
-		cl.out = appendGoAway(cl.out, maxStreamID, codeNoError, "")
-		cl.ping(func() {
-			cl.drain = drainClosing
-			cl.drainStep()
-		})
+		cl.announceClose(now)
 	case drainClosing:
 		cl.fail(connError{codeNoError, ""})
 	}
+}
+
+// announceClose sends GOAWAY, and a PING whose acknowledgement shows that the client has seen it. No call may be open.
+func (cl *Client) announceClose(now int64) {
+	cl.drain, cl.drainBy = drainGoAwaySent, now+int64(2*time.Second)
+	cl.markDirty()
+	cl.out = appendGoAway(cl.out, maxStreamID, codeNoError, "")
+	cl.ping(func() {
+		cl.drain = drainClosing
+		cl.drainStep()
+	})
 }

@@ -16,6 +16,7 @@ type Group struct {
 	clients   map[*Client]struct{}
 	draining  map[*Client]struct{} // those that wait for a pause before they close
 	handovers map[*Client]struct{} // those that prepare their handover to the next process
+	aged      agedClients
 	providers map[*Provider]struct{}
 
 	buffers      [][]byte
@@ -41,7 +42,7 @@ func NewGroup(o Options) *Group {
 	return &Group{
 		o: o, start: time.Now(), meters: newMeters(o.Budget),
 		known: make(intern), clients: make(map[*Client]struct{}), draining: make(map[*Client]struct{}), providers: make(map[*Provider]struct{}),
-		handovers: make(map[*Client]struct{}),
+		handovers: make(map[*Client]struct{}), aged: agedClients{since: make(map[*Client]int64)},
 	}
 }
 
@@ -90,6 +91,7 @@ func (g *Group) Tick(now time.Time) {
 	for c := range g.handovers {
 		c.handoverStep()
 	}
+	g.aged.retireOne(g.now())
 	const each = int64(time.Second)
 	if g.now()-g.lastSweep < each {
 		return
@@ -99,6 +101,7 @@ func (g *Group) Tick(now time.Time) {
 	for c := range g.clients {
 		c.sweep()
 		c.sweepMemory()
+		g.aged.check(c, g.now())
 	}
 	for p := range g.providers {
 		p.sweep()
@@ -106,7 +109,10 @@ func (g *Group) Tick(now time.Time) {
 }
 
 // Busy reports whether anything depends on precise ticks.
-func (g *Group) Busy() bool { return len(g.draining) > 0 || len(g.handovers) > 0 || g.Calls() > 0 }
+func (g *Group) Busy() bool {
+	awaitsIdleClient := len(g.draining) > 0 || len(g.handovers) > 0 || len(g.aged.since) > 0
+	return awaitsIdleClient || g.Calls() > 0
+}
 
 // Calls returns the number of calls in progress, including those of Provider.Call.
 func (g *Group) Calls() int {

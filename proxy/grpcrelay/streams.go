@@ -89,6 +89,7 @@ func (cl *Client) closeStreams() {
 	delete(cl.group.clients, cl)
 	delete(cl.group.draining, cl)
 	delete(cl.group.handovers, cl)
+	delete(cl.group.aged.since, cl)
 	cl.held = heldFrames{}
 	for _, c := range inOrder(cl.streams) {
 		cl.removeStream(c, closedByPeer)
