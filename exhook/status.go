@@ -25,6 +25,8 @@ type Status struct {
 	Relay grpcrelay.Stats `json:"-"` // what was wrong with connections and calls of clients
 	// Stalled is true if calls have waited for [StallTime], and none has begun or ended at a provider meanwhile.
 	Stalled bool `json:"-"`
+	// Unserved may be nil. The API shows these hooks as problems.
+	Unserved []UnservedHook `json:"-"`
 
 	expiredOthers uint64
 	backlog       backlog
@@ -114,6 +116,7 @@ func (u *Upstream) publish(now time.Time) {
 			s.Drift = append(s.Drift, DriftStatus{n.broker.Node, described(d.Unknown), described(d.Unserved)})
 		}
 	}
+	s.Unserved = u.hooks.unserved(nodes)
 	s.Stalled = u.stall.observe(now, s)
 	u.status.Store(s)
 }

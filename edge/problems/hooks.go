@@ -34,6 +34,7 @@ func (f *finder) hooks(u *admin.Upstream) {
 	}
 	f.unusedHooks(u)
 	f.hooksOfNodes(u)
+	f.unservedHooks(u)
 	f.waitingCalls(u)
 	for _, h := range u.ExHook.Hooks {
 		f.calls(u, &h)
@@ -109,7 +110,7 @@ func (f *finder) hooksOfNodes(u *admin.Upstream) {
 		}
 	}
 	for _, d := range u.ExHook.Drift {
-		if len(d.Unknown) > 0 { // The other drift, a hook that no server wants any more, only costs time.
+		if len(d.Unknown) > 0 { // For the hooks that no server registers, see unservedHooks.
 			hooks := "these hooks of upstream " + u.Name + ": " + strings.Join(d.Unknown, ", ")
 			f.add(problem.HooksDiffer, problem.NodeSubject(d.Node, u.Name), "EMQX node %s does not call %s", d.Node, hooks)
 			f.share(d.Node, "not calling "+hooks)

@@ -19,7 +19,7 @@ func CheckSpecs(specs []Spec) []Problem {
 	var seen [hookCount]bool
 	for i, s := range specs {
 		add := func(topic int, text string) { problems = append(problems, Problem{i, topic, text}) }
-		h, ok := nameOfAnyVersion(s.Name)
+		h, ok := NamedInAnyVersion(s.Name)
 		if !ok {
 			add(-1, unknownHook(s.Name))
 			continue
@@ -45,7 +45,7 @@ func CheckSpecs(specs []Spec) []Problem {
 func Configured(v Version, specs []Spec) []Spec {
 	translated := make([]Spec, 0, len(specs))
 	for _, s := range specs {
-		if h, ok := nameOfAnyVersion(s.Name); ok {
+		if h, ok := NamedInAnyVersion(s.Name); ok {
 			translated = append(translated, Spec{h.Name(v), s.Topics})
 		}
 	}
@@ -53,7 +53,8 @@ func Configured(v Version, specs []Spec) []Spec {
 	return merged
 }
 
-func nameOfAnyVersion(name string) (Hook, bool) {
+// NamedInAnyVersion is like [Named], but accepts the names of all versions.
+func NamedInAnyVersion(name string) (Hook, bool) {
 	if h, ok := Named(V3, name); ok {
 		return h, true
 	}
