@@ -52,6 +52,8 @@ upstreams:
     health:
       active: {type: grpc}          # grpc.health.v1, if the hook servers implement it
     exhook:
+      # Remove each hook that no server registers. A leftover client.authenticate can refuse every login on EMQX 5.0 to 5.8.
+      # While one server is away, any leftover can fail, and so deny logins, subscriptions or messages.
       hooks:
         - {name: client.authenticate}
         - {name: client.authorize}

@@ -29,6 +29,8 @@ upstreams:
       - {address: 10.0.0.22:9000}
       - {address: 10.0.0.23:9000}
     exhook:
+      # Remove each hook that no server registers. A leftover client.authenticate can refuse every login on EMQX 5.0 to 5.8.
+      # While one server is away, any leftover can fail, and so deny logins, subscriptions or messages.
       hooks:
         - {name: client.authenticate}
         - {name: client.authorize}

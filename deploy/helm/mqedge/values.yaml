@@ -120,6 +120,8 @@ sidecar:
         health: {active: {type: grpc}}
         exhook:
           # What your hook servers register. Without this list, an EMQX node that starts before them accepts every client.
+          # Remove each hook that no server registers. A leftover client.authenticate can refuse every login on EMQX 5.0 to 5.8.
+          # While one server is away, any leftover can fail, and so deny logins, subscriptions or messages.
           hooks: [{name: client.authenticate}, {name: client.authorize}, {name: message.publish}]
           state_file: /var/lib/mqedge/exhook.json
           hedge_after: 200ms

@@ -16,6 +16,8 @@ upstreams:
       active: {type: grpc}
     exhook:
       # What your hook servers register, so that EMQX has its hooks also when it starts before them.
+      # Remove each hook that no server registers. A leftover client.authenticate can refuse every login on EMQX 5.0 to 5.8.
+      # While one server is away, any leftover can fail, and so deny logins, subscriptions or messages.
       hooks:
         - {name: client.authenticate}
         - {name: client.authorize}

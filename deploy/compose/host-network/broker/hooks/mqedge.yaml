@@ -17,6 +17,8 @@ upstreams:
       - {address: 10.0.0.22:9000}
     exhook:
       # List what your hook servers register. A node that starts before them would otherwise get no hooks, and accept every client.
+      # Remove each hook that no server registers. A leftover client.authenticate can refuse every login on EMQX 5.0 to 5.8.
+      # While one server is away, any leftover can fail, and so deny logins, subscriptions or messages.
       hooks:
         - {name: client.authenticate}
         - {name: client.authorize}
