@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/extend"
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 )
 
 // installedAgentFile is the file that the unit mqedge-agent reads.
@@ -130,11 +131,23 @@ func (x *initFrom) adviseHooks(site *extend.Site, files []string) {
 	}
 	remote := slices.DeleteFunc(slices.Clone(files), func(file string) bool { return file == x.file })
 	r.adviseHookReach(x.setup, installedNames(remote))
+	x.adviseHookSafeTopic(site)
 	for _, u := range site.Config().Upstreams {
 		if u.Health.Delivery != nil {
 			r.advise("The hooks must allow the login and the topic of the delivery check, or a node that calls them gets no clients.",
 				"If the check has no login, add one first with --username and --password-file.")
 			return
 		}
+	}
+}
+
+// adviseHookSafeTopic leaves the change to the operator, because a node whose ACL refuses the new topic would fail the delivery check.
+func (x *initFrom) adviseHookSafeTopic(site *extend.Site) {
+	reachesHooks := func(topic string) bool { return !strings.HasPrefix(topic+"/", "$SYS/") }
+	topicsAreUnknown := !site.IsEdge() // The file of an agent does not show the checks of its edges.
+	if topicsAreUnknown || slices.ContainsFunc(site.DeliveryTopics(), reachesHooks) {
+		x.report.advise("A message.publish hook gets every test message of a delivery check, unless its topic is below $SYS/. For such a hook,",
+			fmt.Sprintf("first let EMQX's ACL allow the check to publish and subscribe to %s/#.", starter.HookSafeTopic),
+			fmt.Sprintf("Then set topic: %s under health.delivery on each edge that has the check, and reload it.", starter.HookSafeTopic))
 	}
 }

@@ -30,6 +30,17 @@ func (s *Site) AddSettings(recommended map[string]survey.Settings) {
 	}
 }
 
+// DeliveryTopics returns the topic of each delivery check, including the checks that [Site.AddSettings] has added.
+func (s *Site) DeliveryTopics() []string {
+	topics := slices.Clone(s.addedTopics)
+	for _, u := range s.Config().Upstreams {
+		if check := u.Health.Delivery; check != nil {
+			topics = append(topics, check.Topic)
+		}
+	}
+	return topics
+}
+
 // addDeliveryCheck adds a check for a new login or for fast failover. A present check keeps its login unless the new one works.
 func (s *Site) addDeliveryCheck(upstream string, settings survey.Settings) {
 	check := settings.Delivery
@@ -38,6 +49,7 @@ func (s *Site) addDeliveryCheck(upstream string, settings survey.Settings) {
 	switch {
 	case lacksCheck && (isNewLogin || settings.FastFailover):
 		s.edge.set(upstreamPath(upstream, "health", "delivery"), check.Value(), settings.DeliveryComment())
+		s.addedTopics = append(s.addedTopics, cmp.Or(check.Topic, configs.DeliveryTopic))
 	case isNewLogin:
 		s.edge.set(upstreamPath(upstream, "health", "delivery", "username"), starter.Value(check.Username), "")
 		s.edge.set(upstreamPath(upstream, "health", "delivery", "password"), check.PasswordValue(), "")

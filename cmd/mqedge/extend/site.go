@@ -20,7 +20,8 @@ type Site struct {
 	companions []*file
 	created    []Output
 
-	keepsLocalPort bool // A node on this host is not announced, because a listener has its port.
+	addedTopics    []string // The topics of the delivery checks that were added.
+	keepsLocalPort bool     // A node on this host is not announced, because a listener has its port.
 }
 
 // Open reads a configuration and its companions. The setup says what to add.
