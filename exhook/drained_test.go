@@ -80,7 +80,21 @@ func TestCallsStopWaitingForAnEnabledProviderThatDoesNotReturn(t *testing.T) {
 	})
 }
 
-func TestNoCallWaitsForADrainedProvider(t *testing.T) {
+func TestCallsWaitWhileTheOnlyProviderIsDrainedForAQuickRestart(t *testing.T) {
+	bubble(t, setup{}, func(t *testing.T, r *rig, p *provider) {
+		r.mustLoad(node1)
+		r.drainOnly(p)
+		p.kill()
+		time.Sleep(time.Second)
+		time.AfterFunc(2*time.Second, func() {
+			r.drainOnly()
+			p.start()
+		})
+		r.mustCall(hook.ClientAuthenticate, "c", "")
+	}, "client.authenticate")
+}
+
+func TestNoCallWaitsForDrainedProvidersThatAreNotRestarting(t *testing.T) {
 	duringMaintenance(t, hook.ClientAuthenticate, func(t *testing.T, r *rig, stopped, running *provider) {
 		r.drainOnly(stopped, running)
 		began := time.Now()

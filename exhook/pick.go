@@ -131,10 +131,12 @@ func (s *providerSet) availability(p *provider, need *requirements) availability
 		return notWanted
 	}
 	switch {
-	case p.drained, len(need.tried) > 0 && slices.Contains(need.tried, p.id), s.onStandby(p, need):
+	case len(need.tried) > 0 && slices.Contains(need.tried, p.id), s.onStandby(p, need):
 		return unavailable
 	case p.conn == nil || !p.ready:
 		return p.reconnecting(need.patience())
+	case p.drained: // One that is restarting is awaited like any other, because it is usually enabled as soon as it has started.
+		return unavailable
 	case need.hook == hook.None && !p.nodesLoaded:
 		return busy
 	case need.hook != hook.None && (p.loadState(need.node) != answered || !p.serves(need.version)):

@@ -36,7 +36,7 @@ type provider struct {
 	addr    string
 	removed bool // from the pool
 
-	drained   bool      // It is drained manually, so calls neither go to it nor wait for it.
+	drained   bool      // It is drained manually, so it gets no calls.
 	enabledAt time.Time // When its latest drain ended.
 
 	conn        *grpcrelay.Provider // nil: there is none that takes calls
