@@ -64,8 +64,8 @@ type Upstream struct {
 
 // Gate excludes the endpoints of EMQX nodes that lack their hooks. It is safe for concurrent use.
 type Gate struct {
-	o              Options
-	wake, newNames chan struct{}
+	o                         Options
+	wake, newNames, unloading chan struct{}
 
 	mu         sync.Mutex
 	config     Config
@@ -82,7 +82,7 @@ type Gate struct {
 
 // New returns a gate without upstreams.
 func New(o Options) *Gate {
-	return &Gate{o: o, wake: make(chan struct{}, 1), newNames: make(chan struct{}, 1)}
+	return &Gate{o: o, wake: make(chan struct{}, 1), newNames: make(chan struct{}, 1), unloading: make(chan struct{}, 1)}
 }
 
 // Configure replaces the configuration, and returns when the pools have their exclusions.
@@ -167,6 +167,7 @@ func (g *Gate) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	all.Go(func() { repeat(ctx, probeEvery, nil, g.probeAll) })
+	all.Go(func() { g.probeStopping(ctx) })
 	all.Go(func() { repeat(ctx, resolveEvery, g.newNames, g.resolveAll) })
 	for interval := stepEvery; ; {
 		select {
@@ -192,6 +193,9 @@ func (g *Gate) step(now time.Time) {
 	g.retire(now)
 	g.matchAll(now)
 	g.exclude(now)
+	if len(g.justUnloaded(now)) > 0 {
+		beat.Wake(g.unloading)
+	}
 }
 
 // member returns the gossip address of this process, or zero if it shares no reports or does not listen yet.

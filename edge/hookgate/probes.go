@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 const (
@@ -19,29 +20,63 @@ const (
 
 // probeTarget is a node without hooks.
 type probeTarget struct {
-	report  report
-	places  []place
-	hasLeft bool // The places are not in their pools any more.
+	report   report
+	places   []place
+	onlyStop bool // The probe can only show that the node has stopped. A response proves nothing.
 }
 
 // probeAll probes the endpoints of the nodes without hooks. Discovery removes the endpoints of a node that stops, so former ones are probed
-// too. They can only show that the node has stopped, because whatever responds there may be another node.
+// too, but whatever responds there may be another node.
 func (g *Gate) probeAll(ctx context.Context) {
 	g.mu.Lock()
-	upstreams := g.config.Upstreams
 	var targets []probeTarget
 	for s, r := range g.reports {
 		hasLeft := len(g.former[s]) > 0
 		isGone := hasLeft && r.Stopped
 		if r.Missing && !isGone {
-			targets = append(targets, probeTarget{r, g.lastPlaces(s), hasLeft})
+			targets = append(targets, probeTarget{report: r, places: g.lastPlaces(s), onlyStop: hasLeft})
 		}
 	}
 	g.mu.Unlock()
+	g.probe(ctx, targets)
+}
+
+// probeStopping probes the nodes that have just unloaded their hooks, after each step. Most of them are about to stop, and the regular
+// probes would report them as running without hooks for seconds, or miss a quick replacement.
+func (g *Gate) probeStopping(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-g.unloading:
+		}
+		g.mu.Lock()
+		targets := g.justUnloaded(time.Now())
+		g.mu.Unlock()
+		g.probe(ctx, targets)
+		beat.Sleep(ctx, stepEvery)
+	}
+}
+
+// justUnloaded needs g.mu.
+func (g *Gate) justUnloaded(now time.Time) (targets []probeTarget) {
+	for s, r := range g.reports {
+		isRecent := now.Sub(r.At).Abs() < probeEvery
+		if r.Unloaded && !r.Stopped && isRecent {
+			targets = append(targets, probeTarget{report: r, places: g.lastPlaces(s), onlyStop: true})
+		}
+	}
+	return targets
+}
+
+func (g *Gate) probe(ctx context.Context, targets []probeTarget) {
+	g.mu.Lock()
+	upstreams := g.config.Upstreams
+	g.mu.Unlock()
 	forEach(targets, func(t probeTarget) {
 		responds, known := probeNode(ctx, t.places, upstreams)
-		mayBeAnother := responds && t.hasLeft
-		if known && !mayBeAnother && ctx.Err() == nil {
+		provesNothing := !known || responds && t.onlyStop
+		if !provesNothing && ctx.Err() == nil {
 			g.probed(t.report, responds, time.Now())
 		}
 	})

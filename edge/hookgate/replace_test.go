@@ -113,3 +113,13 @@ func TestALoopbackNameThatLoadsFromAnotherAddressReturnsToService(t *testing.T) 
 		m.wantExcluded()
 	})
 }
+
+func TestANodeThatStopsAfterItsUnloadIsNoticedBetweenTheRegularProbes(t *testing.T) {
+	alone(t, func(t *testing.T, m *member) {
+		m.sees(unloaded(node))
+		time.Sleep(time.Second)
+		m.stopped.Store(true)
+		time.Sleep(2 * time.Second)
+		m.wantTold("stopped")
+	})
+}
