@@ -49,12 +49,7 @@ func (g *gated) loadedNode(e *edge, f *fake) *emqx {
 	g.t.Helper()
 	host, _, _ := net.SplitHostPort(f.address())
 	n := startEMQX(g.t, e.addr("hooks"), "emqx@"+host, insecure.NewCredentials())
-	eventually(g.t, func() string {
-		if _, err := n.load(); err != nil {
-			return err.Error()
-		}
-		return ""
-	})
+	n.awaitLoad()
 	return n
 }
 

@@ -1,0 +1,124 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+)
+
+// loopbackHost is the layout of the migration guide. An agent announces two nodes with loopback names, and serves their hooks. It gossips
+// at another address of the host than that of the endpoints.
+type loopbackHost struct {
+	*host
+	agent   *edge
+	brokers [2]*fake
+	nodes   [2]*emqx
+}
+
+func gossipOn(h *host, name string, port int, announce string) string {
+	return fmt.Sprintf("gossip: {name: %s-%d, bind: '%s:%d', join: ['10.77.0.1:7947'], key_file: keys, announce: [%s]}\n",
+		name, h.number, h.gossipAddr, port, announce)
+}
+
+func startLoopbackHost(t *testing.T, c *cluster, h *host, program string) *loopbackHost {
+	l := &loopbackHost{host: h}
+	var announce []string
+	for i := range l.brokers {
+		address := fmt.Sprintf("10.78.0.%d:%d", h.number, 1883+i)
+		l.brokers[i] = serveFake(t, h.listen(address), acknowledge)
+		announce = append(announce, fmt.Sprintf("{service: emqx, address: '%s', node: emq%d@127.0.0.1}", address, i+1))
+	}
+	server := (&provider{hooks: []string{"client.authenticate"}}).serve(t, h.listen("127.0.0.1:0"), nil)
+	l.agent = h.launch(c, program, gossipOn(h, "agent", 7947, strings.Join(announce, ", "))+hooking("exhook: {}", server))
+	fromHost := grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) { return h.dialContext(ctx, "tcp", address) })
+	for i := range l.nodes {
+		l.nodes[i] = startEMQX(t, l.agent.addr("hooks"), fmt.Sprintf("emq%d@127.0.0.1", i+1), insecure.NewCredentials(), fromHost)
+		l.nodes[i].awaitLoad()
+	}
+	return l
+}
+
+func (h *host) launch(c *cluster, program, config string) *edge {
+	e := c.prepare(config).withProgram(program)
+	h.adopt(e)
+	e.launch()
+	e.awaitReady()
+	return e
+}
+
+// startEdge returns when the edge knows the four endpoints of two hosts.
+func (l *loopbackHost) startEdge(c *cluster, program string) *edge {
+	const routing = "listeners: {mqtt: {bind: '127.0.0.1:0', upstream: emqx}}\nupstreams: {emqx: {gossip: emqx, balance: round_robin}}\n"
+	e := l.launch(c, program, routing+gossipOn(l.host, "edge", 7946, ""))
+	eventually(c.t, func() string {
+		if all := e.upstream("emqx").Endpoints; len(all) != 4 {
+			return fmt.Sprintf("endpoints = %+v, want 4", all)
+		}
+		return ""
+	})
+	return e
+}
+
+func TestLongBothEdgesWithholdALoopbackNameOnlyOnTheHostOfItsAgent(t *testing.T) {
+	t.Parallel()
+	hosts, c := newInternet(t, "loopback-names", 2).hosts, newCluster(t)
+	a, b := startLoopbackHost(t, c, hosts[0], mqedge), startLoopbackHost(t, c, hosts[1], mqedge)
+	edges := map[*loopbackHost]*edge{a: a.startEdge(c, mqedge), b: b.startEdge(c, mqedge)}
+	node, broker := a.nodes[1], a.brokers[1]
+
+	node.unloadHooks()
+	for h, e := range edges {
+		e.awaitExcluded(broker, true)
+		if by := h.serves(e, 12); len(by) != 3 || by[broker.address()] > 0 {
+			t.Errorf("clients by endpoint = %v, want some at each but %s", by, broker.address())
+		}
+	}
+	node.awaitLoad()
+	for _, e := range edges {
+		e.awaitExcluded(broker, false)
+	}
+
+	node.unloadHooks()
+	a.agent.awaitMetric(missingNodes, 1)
+	broker.stop()
+	a.agent.awaitMetric(missingNodes, 0)
+}
+
+func TestCompatALoopbackNameWithholdsNothingOnAHostWithReleasedMembers(t *testing.T) {
+	releases.with(nodeDrains).each(t, func(t *testing.T, r *release) {
+		hosts, c := newInternet(t, "loopback-"+r.commit, 2).hosts, newCluster(t)
+		old, current := startLoopbackHost(t, c, hosts[0], r.program(t)), startLoopbackHost(t, c, hosts[1], mqedge)
+		oldEdge, currentEdge := old.startEdge(c, r.program(t)), current.startEdge(c, mqedge)
+		current.nodes[0].unloadHooks()
+		currentEdge.awaitExcluded(current.brokers[0], true)
+		oldEdge.awaitMetric(`mqedge_gossip_facts{kind="other"}`, 2)
+		for h, e := range map[*loopbackHost]*edge{old: oldEdge, current: currentEdge} {
+			if by := h.serves(e, 12); by[old.brokers[0].address()] == 0 {
+				t.Errorf("clients by endpoint = %v, want some at %s", by, old.brokers[0].address())
+			}
+		}
+	})
+}
+
+func TestLongHooksDifferEndsWhenTheNodeLoadsThroughAnotherEdge(t *testing.T) {
+	t.Parallel()
+	g := newGated(t)
+	added := startProvider(t, "127.0.0.1:0", "client.authorize")
+	gossip := g.section("")
+	first := g.prepare(gossip + hooking("exhook: {}", g.provider))
+	second := g.prepare(g.section("") + hooking("exhook: {hooks: [{name: client.authenticate}, {name: client.authorize}]}", g.provider, added))
+	for _, e := range []*edge{first, second} {
+		e.launch()
+		e.awaitReady()
+	}
+	g.loadedNode(first, g.good)
+	first.reload(gossip + hooking("exhook: {}", g.provider, added))
+	first.awaitProblem("hooks_differ", "client.authorize")
+	g.loadedNode(second, g.good)
+	first.awaitNoProblems()
+}
