@@ -74,6 +74,7 @@ func TestLongBothEdgesWithholdALoopbackNameOnlyOnTheHostOfItsAgent(t *testing.T)
 	node.unloadHooks()
 	for h, e := range edges {
 		e.awaitExcluded(broker, true)
+		e.awaitProblem("hooks_missing", node.node)
 		if by := h.serves(e, 12); len(by) != 3 || by[broker.address()] > 0 {
 			t.Errorf("clients by endpoint = %v, want some at each but %s", by, broker.address())
 		}

@@ -75,7 +75,7 @@ type Gate struct {
 	observed   map[nodeID]bool        // The nodes that the observers of this process know.
 	resolved   map[string][]string    // The addresses of host names.
 	own        []netip.Addr           // The addresses of this host.
-	excluded   map[place]string       // With the reasons.
+	excluded   map[place]report       // With the reports that exclude them.
 	unmatched  map[string][]Unmatched // By upstream.
 	complained time.Time              // About the store.
 }

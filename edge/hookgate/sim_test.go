@@ -72,6 +72,11 @@ func (w *world) checkProblems() {
 		if unmatched := p.gate.Unmatched("emqx"); len(unmatched) > 0 {
 			w.fail(p, "cannot match %v", unmatched)
 		}
+		for _, n := range p.gate.Withheld()["emqx"] {
+			if !slices.ContainsFunc(w.slots, func(s *slot) bool { return s.node == n.Node && s.runsWithoutHooks() }) {
+				w.fail(p, "wrongly reports of a running node: %s", n.Reason)
+			}
+		}
 		for _, n := range p.hooks.Status().Nodes {
 			if n.Hooks != exhook.HooksMissing {
 				continue

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/internal/problem"
@@ -21,14 +22,15 @@ type Facts struct {
 	Reported []problem.Problem
 
 	Stopping     bool
-	Shortage     string                       // Why the process accepts no connections for lack of memory or files, or "".
-	Logins       map[string]logins.Report     // By listener.
-	EMQXNodes    map[[2]string][]string       // The names by which nodes call hooks, by upstream and address of their endpoints.
-	HooksInUse   map[string]bool              // By upstream, including what gossip reports.
-	OtherCalls   map[string]exhook.OtherCalls // By upstream.
-	StalledCalls map[string]bool              // By upstream; see [exhook.Status].Stalled.
-	Ports        map[string]*ports.Set        // By upstream.
-	Stalls       uint64                       // Of the event loops, in total.
+	Shortage     string                         // Why the process accepts no connections for lack of memory or files, or "".
+	Logins       map[string]logins.Report       // By listener.
+	EMQXNodes    map[[2]string][]string         // The names by which nodes call hooks, by upstream and address of their endpoints.
+	WithoutHooks map[string][]hookgate.Withheld // By upstream, including what gossip reports.
+	HooksInUse   map[string]bool                // By upstream, including what gossip reports.
+	OtherCalls   map[string]exhook.OtherCalls   // By upstream.
+	StalledCalls map[string]bool                // By upstream; see [exhook.Status].Stalled.
+	Ports        map[string]*ports.Set          // By upstream.
+	Stalls       uint64                         // Of the event loops, in total.
 	Panics       panics.History
 	LostLogLines uint64 // Of the program's log, in total.
 }

@@ -207,3 +207,26 @@ func TestOnlyADrainSilencesTheProblemsOfANode(t *testing.T) {
 		})
 	}
 }
+
+func TestAWithheldNodeIsReportedOnceUnlessItIsDrained(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProcess()
+		u := &p.facts.Upstreams[0]
+		p.facts.WithoutHooks = map[string][]hookgate.Withheld{"emqx": {{Node: "emqx@a"}}}
+		p.facts.EMQXNodes = map[[2]string][]string{{"emqx", u.Endpoints[0].Address}: {"emqx@a"}}
+		if got := p.after(time.Minute); got != "hooks_missing" {
+			t.Errorf("problems after another member's report = %q, want hooks_missing", got)
+		}
+		hooks := admin.Upstream{Name: "hooks", Protocol: "grpc", Endpoints: u.Endpoints[1:], ExHook: &exhook.Status{}}
+		hooks.ExHook.Nodes = []exhook.NodeStatus{{Node: "emqx@a", Hooks: exhook.HooksMissing}}
+		p.facts.Upstreams = append(p.facts.Upstreams, hooks)
+		if got := p.after(time.Minute); got != "hooks_missing" {
+			t.Errorf("problems if this process sees it too = %q, want hooks_missing once", got)
+		}
+		p.facts.Upstreams = p.facts.Upstreams[:1]
+		u.Endpoints[0].Draining, u.Endpoints[0].Drained = true, true
+		if got := p.after(time.Minute); got != "" {
+			t.Errorf("problems of the drained node = %q, want none", got)
+		}
+	})
+}

@@ -29,6 +29,7 @@ func (f *finder) hooks(u *admin.Upstream) {
 			"EMQX node %s cannot be matched to an endpoint of upstream %s, so it would get clients even while its hooks are missing: %s", n.Node, u.Name, n.Reason)
 		f.share(n.Node, "not matched to an endpoint of upstream "+u.Name+", so they would get clients even while their hooks are missing: "+n.Reason)
 	}
+	f.withheldNodes(u)
 	if u.ExHook == nil {
 		return
 	}
@@ -39,6 +40,23 @@ func (f *finder) hooks(u *admin.Upstream) {
 	for _, h := range u.ExHook.Hooks {
 		f.calls(u, &h)
 	}
+}
+
+// withheldNodes reports the nodes whose missing hooks another member has seen. Operators watch their edges more closely than their agents.
+func (f *finder) withheldNodes(u *admin.Upstream) {
+	for _, n := range f.WithoutHooks[u.Name] {
+		if f.seesMissingHooks(n.Node) {
+			continue // hooksOfNodes reports it, with more detail.
+		}
+		f.add(problem.HooksMissing, problem.NodeSubject(n.Node, u.Name), "%s, and may accept every client that reaches it in upstream %s", n.Reason, u.Name)
+		f.share(n.Node, "running without their hooks, so they may accept every client that reaches them in upstream "+u.Name)
+	}
+}
+
+// seesMissingHooks reports whether an upstream of this process lists a node as lacking its hooks.
+func (f *finder) seesMissingHooks(node string) bool {
+	isMissing := func(n exhook.NodeStatus) bool { return n.Node == node && n.Hooks == exhook.HooksMissing }
+	return slices.ContainsFunc(f.Upstreams, func(u admin.Upstream) bool { return u.ExHook != nil && slices.ContainsFunc(u.ExHook.Nodes, isMissing) })
 }
 
 // waitingCalls reports the queues in which calls wait long. More hook servers help only if the present ones work.
