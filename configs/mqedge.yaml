@@ -413,7 +413,7 @@ upstreams:
     # Treats the gRPC calls as EMQX's hooks (ExHook). An empty section, exhook: {}, is enough.
     #exhook:
       # The hooks that EMQX is told to call even if no hook server is up. If no hook server registers one of them, mqedge answers its calls
-      # with IGNORE, which can refuse logins, or fails them while a server is away.
+      # with IGNORE, which can refuse logins. While a server is away, these calls can fail.
       #hooks:
         #- name: client.authenticate # The name of the hook, as hook servers for EMQX 5 register it.
           #topics: []               # Topic filters for message hooks. An empty list matches every topic.

@@ -133,9 +133,9 @@ func (s *providerSet) availability(p *provider, need *requirements) availability
 	switch {
 	case len(need.tried) > 0 && slices.Contains(need.tried, p.id), s.onStandby(p, need):
 		return unavailable
-	case p.conn == nil || !p.ready:
+	case p.conn == nil || !p.ready: // Even a drained one is awaited, because it is usually enabled as soon as it has restarted.
 		return p.reconnecting(need.patience())
-	case p.drained: // One that is restarting is awaited like any other, because it is usually enabled as soon as it has started.
+	case p.drained:
 		return unavailable
 	case need.hook == hook.None && !p.nodesLoaded:
 		return busy

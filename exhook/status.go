@@ -25,8 +25,8 @@ type Status struct {
 	Relay grpcrelay.Stats `json:"-"` // what was wrong with connections and calls of clients
 	// Stalled is true if calls have waited for [StallTime], and none has begun or ended at a provider meanwhile.
 	Stalled bool `json:"-"`
-	// Unserved may be nil. The API shows these hooks as problems.
-	Unserved []UnservedHook `json:"-"`
+	// Unserved has the configured deciding hooks that no provider registers. It may be nil.
+	Unserved []hook.Hook `json:"-"`
 
 	expiredOthers uint64
 	backlog       backlog

@@ -23,10 +23,10 @@ func TestOnlyDecidingHooksThatNoProviderRegistersAreUnserved(t *testing.T) {
 		protocol                       hook.Version
 		emqx, listed, registered, want string
 	}{
-		{hook.V2, "5.8.9", "client.authenticate", "client.connected", "[{client.authenticate true [n]}]"},
-		{hook.V2, "5.8.9", "message.publish a/#", "client.connected", "[{message.publish true [n]}]"},
-		{hook.V1, "4.4.19", "client.authorize", "client.connected", "[{client.authorize true [n]}]"},
-		{hook.V3, "6.3.0", "message.ingress", "client.connected", "[{message.ingress true [n]}]"},
+		{hook.V2, "5.8.9", "client.authenticate", "client.connected", "[client.authenticate]"},
+		{hook.V2, "5.8.9", "message.publish a/#", "client.connected", "[message.publish]"},
+		{hook.V1, "4.4.19", "client.authorize", "client.connected", "[client.authorize]"},
+		{hook.V3, "6.3.0", "message.ingress", "client.connected", "[message.ingress]"},
 		{hook.V3, "6.2.0", "message.ingress", "client.connected", "[]"},
 		{hook.V1, "4.4.19", "client.authorize", "client.check_acl", "[]"},
 		{hook.V2, "5.8.9", "message.publish", "message.publish a/#", "[]"},
@@ -49,7 +49,7 @@ func TestAHookIsUnservedOnlyOnceAllProvidersHaveRegistered(t *testing.T) {
 		r.mustLoad(node1)
 		r.wantUnserved("before the second provider has registered", "[]")
 		b.start()
-		const unserved = "[{client.authorize true [" + node1 + "]}]"
+		const unserved = "[client.authorize]"
 		r.wantUnserved("after both have registered", unserved)
 		b.kill()
 		r.wantUnserved("while one is away", unserved)
@@ -61,16 +61,14 @@ func TestAHookIsUnservedOnlyOnceAllProvidersHaveRegistered(t *testing.T) {
 	})
 }
 
-func TestAnUnlistedHookStaysUnservedUntilEachNodeHasLoadedItsHooksAgain(t *testing.T) {
+func TestAHookIsNoLongerUnservedOnceItIsRemovedFromTheList(t *testing.T) {
 	bubble(t, setup{settings: withHooks("client.authenticate")}, func(_ *testing.T, r *rig, _ *provider) {
 		r.mustLoad(node1)
 		r.mustLoad(node2)
+		r.wantUnserved("with two nodes", "[client.authenticate]")
 		corrected := withHooks("message.publish")
 		corrected.Dial = r.dialProvider
 		r.configure(corrected)
-		r.mustLoad(node1)
-		r.wantUnserved("after the first node", "[{client.authenticate false ["+node2+"]}]")
-		r.mustLoad(node2)
-		r.wantUnserved("after both nodes", "[]")
+		r.wantUnserved("after the reload", "[]")
 	}, "message.publish")
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy"
@@ -92,7 +93,7 @@ func TestEachStateHasItsKindOrNone(t *testing.T) {
 		"a failed renewal":                    {func(p parts) { p.Certificates = automatic(time.Now()) }, "certificate_not_renewed", false},
 		"a node without hooks":                {func(p parts) { p.hooks.Nodes = []exhook.NodeStatus{{Hooks: exhook.HooksMissing}} }, "hooks_missing", false},
 		"a hook that is not called":           {func(p parts) { p.hooks.Drift = []exhook.DriftStatus{{Unknown: []string{"a"}}} }, "hooks_differ", false},
-		"a listed hook without a server":      {func(p parts) { p.hooks.Unserved = []exhook.UnservedHook{{Listed: true}} }, "hooks_unserved", false},
+		"a listed hook without a server":      {func(p parts) { p.hooks.Unserved = []hook.Hook{hook.ClientAuthorize} }, "hooks_unserved", false},
 		"an unmatched node":                   {func(p parts) { p.Upstreams[0].UnmatchedNodes = []hookgate.Unmatched{{}} }, "node_unmatched", false},
 		"one failed call":                     {func(p parts) { p.hooks.Hooks[0].Calls, p.hooks.Hooks[0].Errors = 100, 1 }, "", false},
 		"some failed calls":                   {func(p parts) { p.hooks.Hooks[0].Calls, p.hooks.Hooks[0].Fallbacks = 100, 5 }, "hook_calls_lost", true},

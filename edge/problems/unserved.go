@@ -1,36 +1,16 @@
 package problems
 
 import (
-	"cmp"
-	"fmt"
-	"maps"
-	"slices"
-	"strings"
-
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
-// unservedHooks reports the deciding hooks that no hook server registers. Correcting the list does not end the harm, because a node keeps
-// the hooks that it has loaded. So those nodes are reported next.
+// unservedHooks reports the listed deciding hooks that no hook server registers.
 func (f *finder) unservedHooks(u *admin.Upstream) {
-	byNode := make(map[string][]string)
 	for _, h := range u.ExHook.Unserved {
-		description := fmt.Sprintf("%s, which no hook server of upstream %s registers: %s", h.Hook, u.Name, harmOfUnserved(h.Hook))
-		if h.Listed {
-			f.add(problem.HooksUnserved, problem.UpstreamSubject(u.Name)+" "+h.Hook.String(), "exhook.hooks lists %s", description)
-			continue
-		}
-		for _, node := range h.Nodes {
-			byNode[node] = append(byNode[node], description)
-		}
-	}
-	for _, node := range slices.Sorted(maps.Keys(byNode)) {
-		name, hooks := cmp.Or(node, "(unnamed)"), strings.Join(byNode[node], "; and ")
-		f.add(problem.HooksUnserved, problem.NodeSubject(name, u.Name), "EMQX node %s still calls %s", name, hooks)
-		f.share(name, "still calling "+hooks)
-		f.advise(problem.ServeHookAdvice + "; otherwise " + problem.DropHookAdvice)
+		f.add(problem.HooksUnserved, problem.UpstreamSubject(u.Name)+" "+h.String(),
+			"exhook.hooks lists %s, which no hook server of upstream %s registers: %s", h, u.Name, harmOfUnserved(h))
 	}
 }
 
