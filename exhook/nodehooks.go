@@ -168,7 +168,7 @@ func (r *nodeRegistry) lacking(o Observation) []*node {
 func (r *nodeRegistry) gone(o Observation, at time.Time) {
 	for _, n := range r.observed(o) {
 		if at.After(n.since) && n.asking == nil {
-			r.log.add(slog.LevelInfo, "forgetting an EMQX node that has stopped", "node", n.broker.Node)
+			r.log.add(slog.LevelInfo, "forgetting an EMQX node that has stopped or been replaced", "node", n.broker.Node)
 			r.drop(n)
 		}
 	}

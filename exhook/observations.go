@@ -50,7 +50,7 @@ func (u *Upstream) NodeGotList(o Observation, l Load) {
 	})
 }
 
-// NodeGone forgets a node that has stopped at the given time, unless it has been seen since.
+// NodeGone forgets a node that has stopped or been replaced at the given time, unless it has been seen since.
 func (u *Upstream) NodeGone(o Observation, at time.Time) {
 	u.do(func() { u.nodes.gone(o, at) })
 }

@@ -123,3 +123,28 @@ func TestANodeThatStopsAfterItsUnloadIsNoticedBetweenTheRegularProbes(t *testing
 		m.wantTold("stopped")
 	})
 }
+
+func TestAStoppedNodeIsStillWithheldIfItReturnsAfterAnotherHasGotItsAddress(t *testing.T) {
+	alone(t, func(t *testing.T, m *member) {
+		m.hasEndpoints(endpoint + " a@pod")
+		m.stopped.Store(true)
+		m.alsoSees(unloaded("a@pod"))
+		m.hasEndpoints(endpoint + " b@pod")
+		m.stopped.Store(false)
+		m.alsoSees(loaded("b@pod"))
+		m.hasEndpoints(endpoint + " b@pod, 10.0.0.3:1883 a@pod")
+		m.wantExcluded("10.0.0.3:1883")
+	})
+}
+
+func TestACallAloneDoesNotReplaceANodeThatHasItsHooks(t *testing.T) {
+	alone(t, func(t *testing.T, m *member) {
+		m.sees(loaded(oldNode))
+		m.hasEndpoints("10.0.0.1:1883")
+		m.hasEndpoints("10.0.0.1:1883, " + endpoint)
+		m.alsoSees(loaded(node))
+		m.wantTold("")
+		m.alsoSees(got(currentList))
+		m.wantTold("gone")
+	})
+}

@@ -85,6 +85,9 @@ func (g *Gate) endReplaced(lastMatches map[nodeID]lastMatch, around surroundings
 	}
 	places, _ := findNodes(assumed, around, indexes)
 	for _, old := range candidates {
+		if old.Stopped && len(places[old.subject]) == 0 {
+			continue // Its report is in nobody's way, and still applies if the node returns at another address.
+		}
 		last := lastMatches[old.id()]
 		for s, taken := range places {
 			at, follows := g.reports[s].follows(old, last)
@@ -109,7 +112,8 @@ func (r report) follows(old report, last lastMatch) (at time.Time, follows bool)
 		return r.At, old.Missing && r.Checks == old.Checks && r.At.After(old.At)
 	}
 	at = r.Load.At
-	if at.IsZero() { // The node lacks its hooks, or an older version reports it.
+	// Without a known load, calls count only if a node lacks its hooks. Two nodes that both call would replace each other in turn.
+	if at.IsZero() && (r.Missing || old.Missing) {
 		at = r.At
 	}
 	return at, last.Interrupted && at.After(last.Seen)
