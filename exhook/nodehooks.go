@@ -134,7 +134,7 @@ func (r *nodeRegistry) restore(saved hook.Loaded) *node {
 	switch {
 	case saved.Unloaded:
 		r.hooksUnloaded(n, saved.Source)
-		n.unloadedAt = saved.Since
+		n.unloadedAt, n.stopped = saved.Since, saved.Stopped
 	case saved.Problem != "":
 		r.hooksMissing(n, saved.Problem)
 	default:
@@ -188,7 +188,11 @@ func (r *nodeRegistry) loadedElsewhere(o Observation, at time.Time) {
 // running implements [Upstream.NodeRuns].
 func (r *nodeRegistry) running(o Observation, runs bool) {
 	for _, n := range r.lacking(o) {
-		if n.stopped = !runs && o.Unloaded; runs {
+		if stopped := !runs && o.Unloaded; stopped != n.stopped {
+			n.stopped = stopped
+			r.stateChanged()
+		}
+		if runs {
 			n.ranAt = time.Now()
 		}
 	}

@@ -149,6 +149,6 @@ func (r *nodeRegistry) drop(n *node) {
 func (n *node) saved() hook.Loaded {
 	return hook.Loaded{
 		Version: n.version, Broker: n.broker, Request: n.request, Problem: n.problem,
-		Since: n.since, Source: n.source, Unloaded: !n.unloadedAt.IsZero(),
+		Since: n.since, Source: n.source, Unloaded: !n.unloadedAt.IsZero(), Stopped: n.stopped,
 	}
 }

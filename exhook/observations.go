@@ -16,6 +16,7 @@ type Observation struct {
 	LoadedAt      time.Time  // When this process last sent it the hooks of all providers. It is zero if the latest list was partial.
 	Missing       bool       // The node has no hooks.
 	Unloaded      bool       // They are missing because it has unloaded them, and not because it failed to load them.
+	Stopped       bool       // It has stopped since it unloaded them; see [Upstream.NodeRuns].
 	HooksKnown    bool       // The upstream knows which hooks the node should have.
 	ChecksClients bool       // They include client.authenticate or client.authorize.
 

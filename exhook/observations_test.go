@@ -182,3 +182,20 @@ func TestAStoppedNodeIsForgottenUnlessItHasReturned(t *testing.T) {
 		r.wantNodes()
 	}, "client.authenticate")
 }
+
+func TestARestartDoesNotForgetThatANodeHasStopped(t *testing.T) {
+	simulate(t, func(t *testing.T, in *pipes) {
+		s := setup{settings: exhook.Settings{Hooks: &exhook.Hooks{StateFile: filepath.Join(t.TempDir(), "exhook.json")}}}
+		p := in.provider(t, "client.authorize")
+		r := aRig(t, s, p)
+		o := r.unloadHooks()
+		r.wantNodes(node1)
+		r.u.NodeRuns(o, false)
+		r.stop()
+		r = aRig(t, s, p)
+		r.wantNodes()
+		if after := r.observation(true); !after.Stopped {
+			t.Errorf("observation after the restart = %+v, want a stopped node", after)
+		}
+	})
+}

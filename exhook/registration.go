@@ -243,7 +243,7 @@ func (t *hookTable) observations() (all []Observation, checksNobody bool) {
 			}
 			o := Observation{
 				Node: name, Cluster: n.broker.Cluster, Source: n.source, At: n.since, HooksKnown: known, ChecksClients: checks,
-				Missing: n.hooks == HooksMissing && n.problem != answerLost, Unloaded: n.problem == unloadedHooks,
+				Missing: n.hooks == HooksMissing && n.problem != answerLost, Unloaded: n.problem == unloadedHooks, Stopped: n.stopped,
 				Load: Load{At: n.answeredAt.Round(0), List: hook.IDOf(n.sent)}, CurrentList: hook.IDOf(n.broker.Known(specs)),
 			}
 			if state, _ := t.hooksOf(n); state != HooksPartial {

@@ -148,3 +148,12 @@ func TestACallAloneDoesNotReplaceANodeThatHasItsHooks(t *testing.T) {
 		m.wantTold("gone")
 	})
 }
+
+func TestANodeThatIsRememberedAsStoppedDoesNotHideItsSuccessor(t *testing.T) {
+	alone(t, func(t *testing.T, m *member) {
+		remembered := unloaded(oldNode)
+		remembered.Stopped = true
+		m.sees(remembered, unloaded(node))
+		m.wantExcluded(endpoint)
+	})
+}

@@ -36,6 +36,7 @@ type Loaded struct {
 	Since    time.Time  // when that was last seen; zero if it is unknown
 	Source   netip.Addr // that the node calls from; zero if it is unknown
 	Unloaded bool       // the node has sent OnProviderUnloaded since
+	Stopped  bool       `json:",omitempty"` // A probe has found it stopped after that.
 
 	// Hooks are those that the node was told, if they differ from [Answers].Known because another node has loaded its hooks later.
 	Hooks []Spec `json:",omitempty"`

@@ -67,6 +67,7 @@ type stateNode struct {
 	Since   time.Time  `json:"since,omitzero"`
 	Source  netip.Addr `json:"source,omitzero"`
 	Hooks   []Spec     `json:"hooks,omitempty"`
+	Stopped bool       `json:"stopped,omitempty"`
 }
 
 // LoadState reads a state file. A missing file is an empty state. Other errors are *StateError and also return an empty
@@ -116,7 +117,7 @@ func (s State) Encode() ([]byte, error) {
 		if n.Unloaded {
 			list = &f.Unloaded
 		}
-		*list = append(*list, stateNode{n.Version.String(), n.Broker.Node, n.Request, n.Problem, n.Since, n.Source, n.Hooks})
+		*list = append(*list, stateNode{n.Version.String(), n.Broker.Node, n.Request, n.Problem, n.Since, n.Source, n.Hooks, n.Stopped})
 	}
 	return json.MarshalIndent(f, "", " ")
 }
@@ -171,7 +172,8 @@ func ParseState(data []byte) (State, error) {
 		}
 		hooks, _ := Merge(v, []Answer{{Specs: n.Hooks}}) // This skips the names that only a later version of mqedge knows.
 		s.Nodes.Put(Loaded{
-			Version: v, Broker: b, Request: n.Request, Problem: n.Problem, Since: n.Since, Source: n.Source, Unloaded: i >= len(f.Nodes), Hooks: hooks,
+			Version: v, Broker: b, Request: n.Request, Problem: n.Problem, Since: n.Since, Source: n.Source, Hooks: hooks,
+			Unloaded: i >= len(f.Nodes), Stopped: n.Stopped,
 		})
 	}
 	return s, nil
