@@ -28,10 +28,10 @@ const (
 
 // Options do not change while the process runs.
 type Options struct {
-	Store        *records.Store
-	Resolve      func(ctx context.Context, host string, known []netip.Addr) ([]netip.Addr, error)
-	OwnAddresses func() []netip.Addr
-	Log          *slog.Logger
+	Store       *records.Store
+	Resolve     func(ctx context.Context, host string, known []netip.Addr) ([]netip.Addr, error)
+	OwnNetworks func() []netip.Prefix // The addresses of this host, with the lengths of their prefixes.
+	Log         *slog.Logger
 }
 
 // Config is what a reload can change.
@@ -74,7 +74,7 @@ type Gate struct {
 	former     map[subject][]place    // The last endpoints of the nodes that have left the pools.
 	observed   map[nodeID]bool        // The nodes that the observers of this process know.
 	resolved   map[string][]string    // The addresses of host names.
-	own        []netip.Addr           // The addresses of this host.
+	networks   []netip.Prefix         // The latest result of Options.OwnNetworks.
 	excluded   map[place]report       // With the reports that exclude them.
 	unmatched  map[string][]Unmatched // By upstream.
 	complained time.Time              // About the store.
@@ -94,7 +94,7 @@ func (g *Gate) Configure(c Config) {
 			u.Pool.Exclude(Kind, balancer.Exclusion{})
 		}
 	}
-	g.config, g.own = c, g.o.OwnAddresses()
+	g.config, g.networks = c, g.o.OwnNetworks()
 	g.step(time.Now())
 }
 

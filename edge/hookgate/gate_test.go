@@ -31,7 +31,7 @@ type member struct {
 	t       *testing.T
 	pool    *balancer.Pool
 	config  hookgate.Config
-	ip      netip.Addr  // Its only address, at which it gossips.
+	ip      netip.Addr  // The address at which it gossips. Its host also has Docker's bridge.
 	stopped atomic.Bool // The endpoints refuse connections.
 
 	mu   sync.Mutex
@@ -46,7 +46,9 @@ func startOn(t *testing.T, store *records.Store, ip string) *member {
 	m.pool.Update([]balancer.Endpoint{{Addr: "10.0.0.1:1883"}, {Addr: endpoint}})
 	m.Gate = hookgate.New(hookgate.Options{
 		Store: store, Log: slog.New(slog.DiscardHandler),
-		OwnAddresses: func() []netip.Addr { return []netip.Addr{m.ip} },
+		OwnNetworks: func() []netip.Prefix {
+			return []netip.Prefix{netip.PrefixFrom(m.ip, 24), netip.MustParsePrefix("172.17.0.1/16")}
+		},
 		Resolve: func(_ context.Context, host string, _ []netip.Addr) ([]netip.Addr, error) {
 			if host != "node2.example" {
 				return nil, &net.DNSError{Name: host}

@@ -19,10 +19,7 @@ type surroundings struct {
 }
 
 func (g *Gate) surroundings() surroundings {
-	s := surroundings{resolved: g.resolved, own: g.own, onlyByHost: make(map[subject]bool)}
-	if member := g.member(); member.IsValid() { // Behind NAT, no interface has this address.
-		s.own = append(slices.Clone(g.own), member.Addr())
-	}
+	s := surroundings{resolved: g.resolved, own: g.ownAddresses(), onlyByHost: make(map[subject]bool)}
 	for _, r := range g.reports {
 		s.onlyByHost[r.subject] = g.isKnownOnlyByHost(r)
 		if r.Host.IsValid() && s.announcers == nil && g.config.Announcers != nil {
@@ -30,6 +27,16 @@ func (g *Gate) surroundings() surroundings {
 		}
 	}
 	return s
+}
+
+func (g *Gate) ownAddresses() (own []netip.Addr) {
+	for _, network := range g.networks {
+		own = append(own, network.Addr())
+	}
+	if member := g.member(); member.IsValid() { // Behind NAT, no interface has this address.
+		own = append(own, member.Addr())
+	}
+	return own
 }
 
 // aliases returns a host with its addresses.

@@ -128,3 +128,18 @@ func TestALocalReportAboutALoopbackNameIsSharedOnceThatIsPossible(t *testing.T) 
 		m.wantExcluded()
 	})
 }
+
+func TestALoopbackNameIsSharedOnlyIfItsSourceMeansTheSameOnEveryHost(t *testing.T) {
+	for source, want := range map[string]int{"10.0.0.2": 1, "10.5.0.2": 1, "172.17.0.2": 0} {
+		synctest.Test(t, func(t *testing.T) {
+			store := records.New("test")
+			m := start(t, store)
+			m.hasEndpoints("10.0.0.1:1, " + source + ":1")
+			m.sees(from(source, unloaded(loopbackNode)))
+			m.wantExcluded(source + ":1")
+			if got := len(store.CountShared(time.Now())); got != want {
+				t.Errorf("kinds of shared records for calls from %s = %d, want %d", source, got, want)
+			}
+		})
+	}
+}

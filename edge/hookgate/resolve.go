@@ -11,9 +11,9 @@ import (
 
 // resolveAll looks up this host, and the host names of nodes and endpoints. A name that cannot be resolved keeps its addresses.
 func (g *Gate) resolveAll(ctx context.Context) {
-	own := g.o.OwnAddresses()
+	networks := g.o.OwnNetworks()
 	g.mu.Lock()
-	g.own = own
+	g.networks = networks
 	before := maps.Clone(g.resolved)
 	g.mu.Unlock()
 	forEach(slices.Collect(maps.Keys(before)), func(host string) {

@@ -53,8 +53,8 @@ func (p *process) start(w *world) {
 	p.store, p.loop = store, &hookLoop{}
 	p.gate = hookgate.New(hookgate.Options{
 		Store: store, Log: slog.New(slog.DiscardHandler),
-		OwnAddresses: func() []netip.Addr { return []netip.Addr{p.ip} },
-		Resolve:      func(context.Context, string, []netip.Addr) ([]netip.Addr, error) { return nil, &net.DNSError{} },
+		OwnNetworks: func() []netip.Prefix { return []netip.Prefix{netip.PrefixFrom(p.ip, 24)} },
+		Resolve:     func(context.Context, string, []netip.Addr) ([]netip.Addr, error) { return nil, &net.DNSError{} },
 	})
 	p.hooks = exhook.New(exhook.Options{
 		Name: "hooks", Pool: balancer.New("hooks", balancer.Options{}), State: hookState, Observed: p.gate.Wake,

@@ -2,6 +2,7 @@ package hookgate
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/exhook"
@@ -11,7 +12,7 @@ import (
 // This file decides what a report is about.
 //
 // A node is identified by its name. A loopback name such as emqx@127.0.0.1 means another node on each host, so in a cluster of several
-// hosts it is qualified by the host that the node's calls come from. An address never identifies a node: other nodes share it or inherit it.
+// hosts it is qualified by the host that the node's calls come from. An address alone identifies no node, because others share or inherit it.
 
 // nodeID identifies an EMQX node; see the fields of [subject].
 type nodeID struct {
@@ -91,17 +92,21 @@ func (g *Gate) hostOfObserved(o exhook.Observation) netip.Addr {
 }
 
 // hostOfCaller returns the Host for a node that calls this process from a source address. This host is known to others by its gossip
-// address. The result is zero if no other host gets the report, or if the source is unknown.
+// address. The result is zero if no other host gets the report, or could tell which host the source is.
 func (g *Gate) hostOfCaller(node string, source netip.Addr) netip.Addr {
 	if !isLoopbackName(node) {
 		return netip.Addr{}
 	}
 	member := g.member().Addr()
+	// Other members may not be in such a network. With Docker's bridge, every host even has a 172.17.0.2 of its own.
+	hasSourceButNoGossip := func(network netip.Prefix) bool { return network.Contains(source) && !network.Contains(member) }
 	switch {
 	case !member.IsValid() || member.IsLoopback():
 		return netip.Addr{}
-	case hostaddr.IsOwn(source, g.own):
+	case hostaddr.IsOwn(source, g.ownAddresses()):
 		return member
+	case slices.ContainsFunc(g.networks, hasSourceButNoGossip):
+		return netip.Addr{}
 	}
 	return source
 }

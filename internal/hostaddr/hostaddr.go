@@ -16,6 +16,12 @@ func All() []netip.Addr {
 	return ipsOf(all)
 }
 
+// Networks is like [All], but returns each address with the length of its network's prefix.
+func Networks() []netip.Prefix {
+	all, _ := net.InterfaceAddrs()
+	return prefixesOf(all)
+}
+
 // Up is like [All], but leaves out every address of an interface that is down. kube-proxy keeps the addresses of all Services on such an
 // interface, although they lead to other hosts.
 func Up() ([]netip.Addr, error) {
@@ -47,10 +53,17 @@ func OfInterface(i net.Interface) []netip.Addr {
 func IsOwn(ip netip.Addr, own []netip.Addr) bool { return ip.IsLoopback() || slices.Contains(own, ip) }
 
 func ipsOf(addresses []net.Addr) (ips []netip.Addr) {
-	for _, a := range addresses {
-		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
-			ips = append(ips, prefix.Addr().Unmap())
-		}
+	for _, prefix := range prefixesOf(addresses) {
+		ips = append(ips, prefix.Addr().Unmap())
 	}
 	return ips
+}
+
+func prefixesOf(addresses []net.Addr) (prefixes []netip.Prefix) {
+	for _, a := range addresses {
+		if prefix, err := netip.ParsePrefix(a.String()); err == nil {
+			prefixes = append(prefixes, prefix)
+		}
+	}
+	return prefixes
 }
