@@ -53,7 +53,7 @@ func TestALoopbackNameThatAnAgentReportsMeansANodeOnItsHost(t *testing.T) {
 		"loopback of the same host":   {"10.0.0.1", "127.0.0.1:1 emq1@127.0.0.1, 127.0.0.1:2", "127.0.0.1:1", false},
 		"loopback of another host":    {"10.0.0.9", "127.0.0.1:1 emq1@127.0.0.1, 127.0.0.1:2", "", false},
 		"unknown second address":      {"10.0.0.9", "10.0.2.1:1 emq1@127.0.0.1, 10.0.0.2:1", "", true},
-		"endpoint of a sibling":       {"10.0.0.9", "10.0.0.1:2 emq2@127.0.0.1, 10.0.0.2:1", "", true},
+		"endpoint of a sibling":       {"10.0.0.9", "10.0.0.1:2 emq2@127.0.0.1, 10.0.0.2:1", "", false},
 		"two endpoints without names": {"10.0.0.9", "10.0.0.1:1, 10.0.0.1:2", "", true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -28,6 +28,7 @@ func (f *finder) hooks(u *admin.Upstream) {
 		f.add(problem.NodeUnmatched, problem.NodeSubject(n.Node, u.Name),
 			"EMQX node %s cannot be matched to an endpoint of upstream %s, so it would get clients even while its hooks are missing: %s", n.Node, u.Name, n.Reason)
 		f.share(n.Node, "not matched to an endpoint of upstream "+u.Name+", so they would get clients even while their hooks are missing: "+n.Reason)
+		f.advise(n.Remedy)
 	}
 	f.withheldNodes(u)
 	if u.ExHook == nil {
