@@ -56,7 +56,8 @@ func (e *Edge) registerMetrics() {
 		e.proxyMetrics, accesslog.NewCollector(now.accessLog), ports.NewCollector(now.ports), certs.NewCollector(now.certificates), acme.NewCollector(now.automatic),
 		newStateMetrics(func() []admin.Upstream { return e.status().Upstreams() }),
 		balancer.NewCollector(now.pools), exhook.NewCollector(now.calls), endpoints.NewCollector(now.checks), delivery.NewCollector(now.deliveryChecks),
-		gossip.NewCollector(now.node, slices.Concat(maintenance.Kinds(), peers.Kinds(), hookgate.Kinds(), []string{gossip.KindForgotten})...), announce.NewCollector(now.announcer), e.peers, e.maintenance,
+		gossip.NewCollector(now.node, slices.Concat(maintenance.Kinds(), peers.Kinds(), hookgate.Kinds(), []string{gossip.KindForgotten})...),
+		announce.NewCollector(now.announcer), e.peers, e.maintenance,
 	)
 }
 

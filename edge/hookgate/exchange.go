@@ -41,11 +41,12 @@ func (g *Gate) exchange(now time.Time) {
 func inform(observer Observer, o exhook.Observation, r report, now time.Time) (outdated bool) {
 	isNewer := r.At.After(o.At)
 	stoppedElsewhere := !o.Missing && r.Unloaded && r.Stopped
+	isGone := stoppedElsewhere || r.Replaced
 	// Probes renew the report of a node that runs. An old one would keep the observer from forgetting a node that has left the pools.
 	hasProbeResult := r.Probed && !o.At.After(r.At) && (r.Stopped || !r.isOld(now))
 	gotCurrentList := r.Load.At.After(o.Load.At) && r.Load.List == o.CurrentList
 	switch {
-	case isNewer && (stoppedElsewhere || r.Replaced):
+	case isNewer && isGone:
 		observer.NodeGone(o, r.At)
 		return true
 	case isNewer && o.Missing && !r.Missing:

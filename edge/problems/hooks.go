@@ -49,7 +49,8 @@ func (f *finder) withheldNodes(u *admin.Upstream) {
 		if f.seesMissingHooks(n.Node) {
 			continue // hooksOfNodes reports it, with more detail.
 		}
-		f.add(problem.HooksMissing, problem.NodeSubject(n.Node, u.Name), "%s, and may accept every client that reaches it in upstream %s", n.Reason, u.Name)
+		f.add(problem.HooksMissing, problem.NodeSubject(n.Node, u.Name),
+			"%s, and may accept every client that reaches it in upstream %s", n.Reason, u.Name)
 		f.share(n.Node, "running without their hooks, so they may accept every client that reaches them in upstream "+u.Name)
 	}
 }
