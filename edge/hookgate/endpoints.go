@@ -38,7 +38,7 @@ func (g *Gate) matchAll(now time.Time) {
 	}
 	for name, u := range g.config.Upstreams {
 		if u.Policy != Use {
-			g.unmatched[name] = g.unmatchedIn(name, doubts)
+			g.unmatched[name] = g.unmatchedIn(name, indexes[name], doubts)
 		}
 	}
 }

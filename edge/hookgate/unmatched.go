@@ -15,9 +15,9 @@ type Unmatched struct {
 }
 
 // unmatchedIn returns the nodes that an upstream could not exclude if they lost their hooks, ordered by name.
-func (g *Gate) unmatchedIn(upstream string, doubts map[subject]map[string]string) []Unmatched {
+func (g *Gate) unmatchedIn(upstream string, x index, doubts map[subject]map[string]string) []Unmatched {
 	var unmatched []Unmatched
-	unclaimed := g.unclaimedEndpoints(upstream)
+	unclaimed := g.unclaimedEndpoints(upstream, x)
 	for s, r := range g.reports {
 		needsHooks := s.Checks && !r.Stopped && !r.ended()
 		if !needsHooks {
@@ -52,7 +52,7 @@ func (g *Gate) unmatchedIn(upstream string, doubts map[subject]map[string]string
 
 // unclaimedEndpoints returns the endpoints in an upstream that belong to no known node. Without any, a node that has no endpoint has been
 // taken out of service.
-func (g *Gate) unclaimedEndpoints(upstream string) []balancer.EndpointStatus {
+func (g *Gate) unclaimedEndpoints(upstream string, x index) (unclaimed []balancer.EndpointStatus) {
 	matched := make(map[string]bool)
 	for _, ofNode := range g.places {
 		for _, p := range ofNode {
@@ -61,6 +61,10 @@ func (g *Gate) unclaimedEndpoints(upstream string) []balancer.EndpointStatus {
 			}
 		}
 	}
-	endpoints := g.config.Upstreams[upstream].Pool.Status().Endpoints
-	return slices.DeleteFunc(endpoints, func(e balancer.EndpointStatus) bool { return matched[e.Address] })
+	for address, endpoints := range x.byAddress {
+		if !matched[address] {
+			unclaimed = append(unclaimed, endpoints...)
+		}
+	}
+	return unclaimed
 }
