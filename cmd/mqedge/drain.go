@@ -209,40 +209,6 @@ func (d *drain) confirm(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	return errors.New("nothing was drained")
 }
 
-func newEnable() *cobra.Command {
-	var f adminFlags
-	var covered coverage
-	var local bool
-	var host string
-	cmd := &cobra.Command{
-		Use:               "enable NODE | [UPSTREAM] ENDPOINT | --host HOST",
-		SuggestFor:        []string{"undrain", "resume", "restore"},
-		Short:             "Stop draining a node, an endpoint or a host",
-		Example:           "  mqedge enable emqx node2\n  mqedge enable --host 10.0.0.12",
-		Args:              endpointOrHost(&host),
-		ValidArgsFunction: f.complete(upstreamsAndNodes, endpointNames),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.askEdges(&covered, func(ctx context.Context, c *admin.Client) error {
-				t := targetOf(host, args)
-				change, err := c.Enable(ctx, t, local)
-				if err != nil {
-					return err
-				}
-				change.On = covered.narrow(ctx, c, change.On)
-				printChange(cmd.OutOrStdout(), t, change, "enabled")
-				warnUnsaved(cmd.ErrOrStderr(), change.Unsaved)
-				explainReturn(ctx, c, change, cmd.ErrOrStderr())
-				return nil
-			})
-		},
-	}
-	f.add(cmd)
-	cmd.Flags().StringVar(&host, "host", "", "enable all endpoints of this `HOST`, in all upstreams")
-	cmd.Flags().BoolVar(&local, "local", false, "enable it on this edge only, even if other edges still drain it")
-	f.completeFlag(cmd, "host", hostNames)
-	return cmd
-}
-
 // endpointOrHost requires either an endpoint, with or without its upstream, or the flag --host.
 func endpointOrHost(host *string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {

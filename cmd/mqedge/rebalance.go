@@ -4,14 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/admin"
 )
 
@@ -66,54 +62,4 @@ too old for --cancel or --force.`,
 		return cmp.Or(exclusive("cancel", "force")(cmd, args), exclusive("cancel", "over")(cmd, args))
 	}
 	return cmd
-}
-
-// explainReturn says which of the enabled endpoints are gone or not up, and how clients return to the others unless they do by themselves.
-func explainReturn(ctx context.Context, c *admin.Client, enabled admin.Change, errs io.Writer) {
-	s, err := c.Status(ctx)
-	if err != nil {
-		return // the command has succeeded all the same
-	}
-	var returning []string
-	for _, one := range enabled.Endpoints {
-		e, found := s.Endpoint(one.Upstream, one.Endpoint)
-		addressReused := one.Name != "" && e.Name != one.Name || one.Node != "" && e.Node != one.Node
-		switch {
-		case !found || addressReused:
-			fmt.Fprintln(errs, admin.Printable(fmt.Sprintf(
-				"note: %s %s is gone from this edge or unknown to it, and gets no clients here until it is listed or discovered",
-				one.Upstream, strings.TrimSpace(cmp.Or(one.Node, one.Name)+" "+one.Endpoint))))
-		case !e.State.InService():
-			state := "is still " + string(e.State)
-			if e.State == admin.Withheld {
-				state = "is withheld until it passes its checks"
-			}
-			fmt.Fprintln(errs, admin.Printable(fmt.Sprintf("note: %s %s %s: %s", one.Upstream, e.Label(), state, e.Reason)))
-		case isOnSilentHost(e.Address, s.Members):
-			fmt.Fprintln(errs, admin.Printable(fmt.Sprintf("note: %s %s gets clients only if it still runs; gossip cannot reach its host", one.Upstream, e.Label())))
-		default:
-			returning = append(returning, one.Upstream)
-		}
-	}
-	for i, name := range admin.Staying(s, returning...) {
-		if i == 0 {
-			fmt.Fprintln(errs, "The endpoint gets clients as they reconnect.")
-		}
-		fmt.Fprintf(errs, "To move connected clients now: mqedge rebalance %s\n", name)
-	}
-}
-
-// isOnSilentHost reports whether the host of an endpoint has a dead gossip member, and no live one. Without active checks, the state of a
-// drained endpoint does not show that its host is gone.
-func isOnSilentHost(address string, members []gossip.Member) (silent bool) {
-	for _, m := range members {
-		if m.Left || !balancer.IsOnHost(address, m.Addr.Addr().String()) {
-			continue
-		}
-		if m.Alive {
-			return false
-		}
-		silent = true
-	}
-	return silent
 }
