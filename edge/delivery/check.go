@@ -51,9 +51,11 @@ type Check struct {
 	o      Options
 	name   string // The level of the topics that keeps the messages of different checks apart.
 	result atomic.Pointer[Result]
+	logins atomic.Uint64 // It gives each [Connection] its number.
 
 	mu     sync.Mutex
 	config Config
+	series string // See [Connection].
 	nodes  []node
 	links  map[string]*link
 	slots  []*link // The same links. A slot is nil if it is free.
@@ -64,7 +66,7 @@ type Check struct {
 // New returns a check that needs [Check.Configure] before it can run.
 func New(o Options) *Check {
 	o.Interval = cmp.Or(o.Interval, time.Second)
-	c := &Check{o: o, name: randomName(), links: make(map[string]*link), judge: judge{nodes: make(map[string]*Judgement)}}
+	c := &Check{o: o, name: randomName(), series: randomName(), links: make(map[string]*link), judge: judge{nodes: make(map[string]*Judgement)}}
 	for name, j := range o.Before {
 		c.judge.nodes[name] = &j
 	}
@@ -83,6 +85,7 @@ func (c *Check) Configure(config Config) {
 	}
 	if config.Account != c.config.Account {
 		c.dropLinks(func(*link) bool { return true })
+		c.series = randomName()
 	}
 	c.config = config
 	c.findNodes()

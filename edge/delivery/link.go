@@ -76,6 +76,7 @@ type link struct {
 	mu         sync.Mutex
 	current    int           // The index of the address that is in use, or is tried next.
 	client     *probe.Client // Nil between connections.
+	number     uint64        // That of the client; see [Connection].
 	subscribed []string      // The topics of the client.
 	seen       observation   // Its field heard is not used.
 	heard      map[int]bool  // The slots whose messages have arrived in this round.
@@ -178,12 +179,22 @@ func (l *link) setClient(c *probe.Client, subscribed []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.client = c
+	l.number = 0
+	if c != nil {
+		l.number = l.check.logins.Add(1)
+	}
 	l.subscribed = subscribed
 	// EMQX can be set to accept the login, and to disconnect for the first message. So a refusal stands until the node has heard itself.
 	wasRefused := l.seen.contact == refused
 	if c != nil && !wasRefused {
 		l.seen.setOpen()
 	}
+}
+
+func (l *link) connectionNumber() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.number
 }
 
 // hear notes a message from the link with a slot.

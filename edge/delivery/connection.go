@@ -1,0 +1,40 @@
+package delivery
+
+// Connection identifies a connection of a check to a node. A node that restarts ends it, so a new one is evidence of a restart.
+type Connection struct {
+	// Series changes when the check reconnects for a reason of its own: in a new process, or with another account.
+	Series string `json:"series"`
+	// Number is unique within the series. It is 0 while there is no connection.
+	Number uint64 `json:"number"`
+}
+
+// NodeState is what a check knows about one node at one moment. Edges send it to each other, so its JSON must stay compatible.
+type NodeState struct {
+	Verdict Verdict `json:"verdict"`
+	Reason  string  `json:"reason,omitempty"`
+	// Unconfirmed is set if the check has other nodes, but none of them passes. The verdict then says nothing about the cluster.
+	Unconfirmed bool       `json:"unconfirmed,omitempty"`
+	Connection  Connection `json:"connection"`
+}
+
+// StateOf returns the state of an endpoint's node, and whether the check knows that node. An unknown node is waiting.
+func (c *Check) StateOf(node, address string) (state NodeState, known bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	state = NodeState{Verdict: Waiting, Connection: Connection{Series: c.series}}
+	result := c.Result()
+	n, known := result.node(nameOf(node, address))
+	if !known {
+		return state, false
+	}
+	if l := c.links[n.Name]; l != nil {
+		state.Connection.Number = l.connectionNumber()
+	}
+	// The verdict may be that of the previous process, or of a connection that has just ended.
+	isOutdated := n.Verdict == Passes && state.Connection.Number == 0
+	if !isOutdated {
+		state.Verdict, state.Reason = n.Verdict, n.Reason
+	}
+	state.Unconfirmed = state.Verdict == Passes && len(result.Nodes) > 1 && result.countPassing() == 1
+	return state, true
+}
