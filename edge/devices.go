@@ -14,7 +14,7 @@ import (
 func (s *status) FindDevice(ctx context.Context, clientID string, o maintenance.FindOptions) maintenance.DeviceSearch {
 	found := s.maintenance.FindDevice(ctx, clientID, o)
 	if node := s.current.node(); node != nil && hasFailedToJoin(node) {
-		found.Add(maintenance.SearchedEdge{Edge: "gossip.join", State: maintenance.Unreachable}, nil)
+		found.Add(maintenance.SearchedEdge{Edge: maintenance.UnknownEdges, State: maintenance.Unreachable}, nil)
 	}
 	return found
 }

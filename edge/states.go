@@ -10,6 +10,12 @@ import (
 	"github.com/mqedge/mqedge/exhook"
 )
 
+// allEndpoints returns the endpoints in the pool, and then the absent ones. The result is not nil.
+func (up *upstream) allEndpoints() []admin.Endpoint {
+	members := up.members()
+	return append(members, up.absent(members)...)
+}
+
 // members collects what is known of the endpoints in the pool, and decides their states. The result is not nil.
 func (up *upstream) members() []admin.Endpoint {
 	var providers []exhook.ProviderStatus

@@ -81,8 +81,7 @@ func (s *status) Upstreams() []admin.Upstream {
 		if up.calls != nil && up.calls.aware {
 			u.ExHook = up.calls.carrier.Status()
 		}
-		members := up.members()
-		u.Endpoints = append(members, up.absent(members)...)
+		u.Endpoints = up.allEndpoints()
 		out = append(out, u)
 	}
 	for _, pool := range g.departedPools {

@@ -33,17 +33,22 @@ func (s *Server) previewDrain(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) forecastDrain(w http.ResponseWriter, r *http.Request) {
+	describeTarget(w, r, s.o.Control.ForecastDrain)
+}
+
+// describeTarget responds with what the edges report about the target that the request names.
+func describeTarget[T any](w http.ResponseWriter, r *http.Request, report func(ctx context.Context, t intent.Target, local bool) (T, error)) {
 	local, err := parseFlag(r.URL.Query(), "local")
 	if err != nil {
 		fail(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	f, err := s.o.Control.ForecastDrain(r.Context(), targetOf(r), local)
+	result, err := report(r.Context(), targetOf(r), local)
 	if err != nil {
 		failTarget(w, err)
 		return
 	}
-	answer(w, http.StatusOK, f)
+	answer(w, http.StatusOK, result)
 }
 
 func (s *Server) enable(w http.ResponseWriter, r *http.Request) {

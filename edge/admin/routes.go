@@ -79,6 +79,10 @@ GET  /api/v1/upstreams/NAME/endpoints/ADDR/drain/forecast  how many clients of a
 GET  /api/v1/hosts/HOST/drain/forecast
 GET  /api/v1/nodes/NODE/drain/forecast
 GET  /api/v1/endpoints/ADDR/drain/forecast
+GET  /api/v1/upstreams/NAME/endpoints/ADDR/fitness   what the checks of all edges say about it and the other endpoints: ?local=true
+GET  /api/v1/hosts/HOST/fitness
+GET  /api/v1/nodes/NODE/fitness
+GET  /api/v1/endpoints/ADDR/fitness
 GET  /api/v1/drains                manual drains, the edges that they affect, and the clients that are being moved
 GET  /api/v1/drains/COMMAND        the progress of a drain on all edges; COMMAND is in the response to the drain
 GET  /debug/pprof/                 on loopback only
@@ -172,6 +176,7 @@ func (s *Server) routes(g *guard) map[string]methods {
 		route(target+"/drain", methods{http.MethodPost: s.drain})
 		route(target+"/drain/preview", methods{http.MethodGet: s.previewDrain})
 		route(target+"/drain/forecast", methods{http.MethodGet: s.forecastDrain})
+		route(target+"/fitness", methods{http.MethodGet: s.fitness})
 		route(target+"/enable", methods{http.MethodPost: s.enable})
 	}
 

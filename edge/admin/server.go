@@ -79,6 +79,8 @@ type Control interface {
 	PreviewDrain(t intent.Target, local bool) (maintenance.Change, error)
 	// ForecastDrain returns how the clients of all edges would leave in such a drain, and changes nothing.
 	ForecastDrain(ctx context.Context, t intent.Target, local bool) (maintenance.Forecast, error)
+	// Fitness returns what the checks of all edges say about the target and the other endpoints.
+	Fitness(ctx context.Context, t intent.Target, local bool) (maintenance.Fitness, error)
 	// Enable puts an endpoint or a host back into use, with local on this edge alone. Clients that were not evicted yet stay.
 	Enable(t intent.Target, local bool) (maintenance.Change, error)
 	// DrainProgress returns how far all edges are with the command that Drain has returned.

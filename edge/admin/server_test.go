@@ -227,6 +227,11 @@ func (p *process) ForecastDrain(_ context.Context, t intent.Target, local bool) 
 	return maintenance.Forecast{Change: change, Clients: maintenance.Clients{Live: 7}}, err
 }
 
+func (p *process) Fitness(_ context.Context, t intent.Target, local bool) (maintenance.Fitness, error) {
+	_, err := p.PreviewDrain(t, local)
+	return maintenance.Fitness{Edges: []maintenance.EdgeFitness{{State: maintenance.Complete}}}, err
+}
+
 func (p *process) Drain(t intent.Target, how Drain) (maintenance.Change, error) {
 	action := "drain"
 	if how.Over != nil {

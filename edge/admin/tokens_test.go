@@ -22,6 +22,8 @@ const readableRoutes = `/metrics /api/v1/{$} /api/v1/access /api/v1/announcement
 	/api/v1/connections /api/v1/connections/groups /api/v1/connections/history /api/v1/drains /api/v1/drains/{command} /api/v1/events /api/v1/history
 	/api/v1/history/day /api/v1/kick/preview /api/v1/listeners /api/v1/members /api/v1/problems /api/v1/reconnects /api/v1/refused
 	/api/v1/refused/groups /api/v1/status /api/v1/upstreams /api/v1/version /api/v1/connections/all-edges
+	/api/v1/hosts/{host}/fitness /api/v1/nodes/{node}/fitness /api/v1/endpoints/{endpoint}/fitness
+	/api/v1/upstreams/{upstream}/endpoints/{endpoint}/fitness
 	/api/v1/hosts/{host}/drain/preview /api/v1/hosts/{host}/drain/forecast
 	/api/v1/nodes/{node}/drain/preview /api/v1/nodes/{node}/drain/forecast
 	/api/v1/endpoints/{endpoint}/drain/preview /api/v1/endpoints/{endpoint}/drain/forecast

@@ -54,6 +54,9 @@ type Options struct {
 	Peers   Peers
 	Devices Devices
 	Process func() Process
+	// AddChecks completes endpoints with the results of their checks, and drops those that the edge no longer uses. Known is false while the
+	// edge is starting. It is called concurrently.
+	AddChecks func([]EndpointFitness) (checked []EndpointFitness, known bool)
 	// Save writes the store to the state file. The text of an error tells the operator why a restart will end the effect of a command.
 	Save   func() error
 	Random *rand.Rand
@@ -78,7 +81,7 @@ type Coordinator struct {
 	reporter   *reporter
 	elsewhere  *arrivalReader
 	followed   map[string]uint64                  // The stamps of the shares that this edge has reported on, by key.
-	forecasts  map[uint64]chan<- forecastResponse // The dry runs, kicks and searches that wait for other edges, by the ID of their request.
+	forecasts  map[uint64]chan<- forecastResponse // The commands that wait for other edges, by the ID of their request.
 
 	configured bool
 	frozen     bool           // The next process has got the state.

@@ -10,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/device"
 )
 
-// Only a search for a device has these states.
+// A search for a device has these further states. A [Fitness] can have the first too.
 const (
 	Unreachable ReportState = "unreachable" // Gossip has declared the edge dead, but it may still have clients.
 	Unencrypted ReportState = "unencrypted" // Gossip has no key.

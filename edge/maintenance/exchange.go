@@ -28,7 +28,8 @@ type message struct {
 	Count    *forecastRequest  `json:"count,omitempty"`
 	Kick     *kickRequest      `json:"kick,omitempty"`
 	Find     *findRequest      `json:"find,omitempty"`
-	Forecast *forecastResponse `json:"forecast,omitempty"` // The response to Count, Kick and Find.
+	Fitness  *forecastRequest  `json:"fitness,omitempty"`
+	Forecast *forecastResponse `json:"forecast,omitempty"` // The response to Count, Kick, Find and Fitness.
 }
 
 // query asks an edge for its report on a command.
@@ -61,6 +62,8 @@ func (c *Coordinator) Receive(from string, data []byte, now time.Time) {
 		c.roster.send(from, message{Forecast: c.serveKick(m.Kick, now)})
 	case m.Find != nil:
 		c.roster.send(from, message{Forecast: c.serveFind(m.Find)})
+	case m.Fitness != nil:
+		c.roster.send(from, message{Forecast: c.serveFitness(m.Fitness, now)})
 	default:
 		c.receiveWithLock(from, m, now)
 	}

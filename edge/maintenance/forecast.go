@@ -78,7 +78,7 @@ func (c *Clients) addAll(live int, byObstacle map[string]int) {
 	}
 }
 
-// forecastRequest asks an edge to count the clients of a target.
+// forecastRequest asks an edge to count the clients of a target, or for its part of a [Fitness].
 type forecastRequest struct {
 	ID     uint64        `json:"id"`
 	Target intent.Target `json:"target"`
@@ -89,6 +89,8 @@ type forecastResponse struct {
 	EdgeForecast
 	Matching int     `json:"matching,omitempty"` // For a [kickRequest].
 	Device   *Device `json:"device,omitempty"`   // For a [findRequest].
+
+	Fitness []EndpointFitness `json:"fitness,omitempty"`
 }
 
 // Forecast returns what [Coordinator.Drain] would do to the clients, and changes nothing. It waits for the other edges, but not for long.

@@ -45,6 +45,7 @@ func FuzzMessagesOfOtherEdges(f *testing.F) {
 	f.Add([]byte(`{"kick":{"id":1,"filter":"client_id=client1"}}`))
 	f.Add([]byte(`{"kick":{"id":1,"record":{"Kind":"kick","Key":"k","Owner":"edge1~1","Stamp":1,"Until":"2030-01-01T00:01:00Z"}}}`))
 	f.Add([]byte(`{"find":{"id":1,"client_id":"ZGV2"}}`))
+	f.Add([]byte(`{"fitness":{"id":1,"target":{"node":"node1"}}}`))
 	f.Add([]byte(`{"forecast":{"id":1,"matching":2}}`))
 	testfuzz.Fuzz(f, func(t *testing.T, message []byte) {
 		w, command := waitingDrain(t)

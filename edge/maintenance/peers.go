@@ -59,13 +59,14 @@ type Member struct {
 }
 
 type roleValue struct {
-	Edge   bool `json:"edge"`   // It has upstreams.
-	Shares bool `json:"shares"` // It obeys the commands of other edges.
-	Nodes  bool `json:"nodes"`  // Its version knows nodes.
-	Groups bool `json:"groups"` // Its version knows kicks and bans of groups.
-	Force  bool `json:"force"`  // Its version can force a move, and cancel a rebalance.
-	Forget bool `json:"forget"` // Its version stops reporting a forgotten member.
-	Find   bool `json:"find"`   // Its version responds to a search for a device.
+	Edge    bool `json:"edge"`    // It has upstreams.
+	Shares  bool `json:"shares"`  // It obeys the commands of other edges.
+	Nodes   bool `json:"nodes"`   // Its version knows nodes.
+	Groups  bool `json:"groups"`  // Its version knows kicks and bans of groups.
+	Force   bool `json:"force"`   // Its version can force a move, and cancel a rebalance.
+	Forget  bool `json:"forget"`  // Its version stops reporting a forgotten member.
+	Find    bool `json:"find"`    // Its version responds to a search for a device.
+	Fitness bool `json:"fitness"` // Its version reports its part of a [Fitness].
 
 	NoDevices bool `json:"no_devices,omitempty"` // See [intent.View].
 }
@@ -96,7 +97,7 @@ type peer struct {
 	role role
 	left map[string]int // From its record of kind edge. It is nil without one.
 
-	knowsNodes, knowsGroups, knowsForce, knowsFind bool
+	knowsNodes, knowsGroups, knowsForce, knowsFind, knowsFitness bool
 
 	noDevices bool // It has upstreams only for hooks.
 }
@@ -135,7 +136,7 @@ func (c *Coordinator) publish(s *snapshot, now time.Time) {
 	isEdge := len(s.view.Upstreams) > 0
 	stated := roleValue{
 		Edge: isEdge, Shares: s.view.Shared, NoDevices: s.view.NoDevices,
-		Nodes: true, Groups: true, Force: true, Forget: true, Find: true,
+		Nodes: true, Groups: true, Force: true, Forget: true, Find: true, Fitness: true,
 	}
 	c.publishRecord(kindRole, self, stated, 0, now)
 	followsCommands := isEdge && s.view.Shared

@@ -55,6 +55,7 @@ func (r roster) peerOf(m Member, now time.Time) (p peer, mayBeEdge bool) {
 		p.knowsNodes = stated.Nodes
 		p.knowsGroups = stated.Groups
 		p.knowsForce = stated.Force
+		p.knowsFitness = stated.Fitness
 	default:
 		p.role = independent
 	}

@@ -73,6 +73,8 @@ func (e *modelEdge) start(snapshot []byte, knows knowledge) *process {
 		e.w.must(p.store.Restore(snapshot, e.now()))
 	}
 	p.coordinator = maintenance.New(maintenance.Options{
+		AddChecks: func(all []maintenance.EndpointFitness) ([]maintenance.EndpointFitness, bool) { return all, true },
+
 		Store: p.store, Path: p, Peers: p, Process: p.condition, Save: p.save, Devices: new(searchMember).devices(),
 		Random: rand.New(rand.NewPCG(e.w.seed, uint64(e.starts))), Log: slog.New(errorHandler{slog.DiscardHandler, e.w}),
 	})

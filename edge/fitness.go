@@ -1,0 +1,71 @@
+package edge
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/edge/delivery"
+	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
+)
+
+func (c *control) Fitness(ctx context.Context, t intent.Target, local bool) (maintenance.Fitness, error) {
+	f, err := c.maintenance.Fitness(ctx, t, local, time.Now())
+	if node := c.current.node(); node != nil && !local && hasFailedToJoin(node) {
+		f.Edges = append(f.Edges, maintenance.EdgeFitness{Edge: maintenance.UnknownEdges, State: maintenance.Unreachable})
+	}
+	return f, err
+}
+
+// addChecks implements [maintenance.Options].AddChecks.
+func (e *Edge) addChecks(endpoints []maintenance.EndpointFitness) (checked []maintenance.EndpointFitness, known bool) {
+	g := e.current.Load()
+	if g.config == nil { // Gossip can deliver a request just before the first configuration is in force.
+		return nil, false
+	}
+	states := g.endpointStates()
+	lackingHooks := e.hookGate.Lacking()
+	for _, f := range endpoints {
+		up := g.upstreams[f.Upstream]
+		key := [2]string{f.Upstream, f.Endpoint.Endpoint}
+		state, listed := states[key]
+		f.Gone = f.Gone || !listed || state.State == admin.Absent
+		if up == nil || f.Gone && !f.Drained {
+			continue
+		}
+		f.Devices = g.served.MQTT(f.Upstream)
+		f.Delivery = up.deliveryStateOf(f.Endpoint)
+		if !f.Gone {
+			f.Backup = state.Backup
+			f.Down = state.Health == admin.Down
+			f.Unchecked = state.Contact.Unchecked && state.Provider == nil && f.Delivery == nil
+			f.Fault = cmp.Or(lackingHooks[key], state.Fault(f.Drained))
+		}
+		checked = append(checked, f)
+	}
+	return checked, true
+}
+
+// endpointStates returns the endpoints of the status, by upstream and address.
+func (g *generation) endpointStates() map[[2]string]admin.Endpoint {
+	states := make(map[[2]string]admin.Endpoint)
+	for name, up := range g.upstreams {
+		for _, e := range up.allEndpoints() {
+			states[[2]string{name, e.Address}] = e
+		}
+	}
+	return states
+}
+
+// deliveryStateOf returns what the delivery check says about the node of an endpoint, or nil. An upstream without a check of its own
+// relies on the first one that knows the node.
+func (up *upstream) deliveryStateOf(e maintenance.Endpoint) *delivery.NodeState {
+	for _, check := range up.judgedBy {
+		if state, known := check.StateOf(e.Node, e.Endpoint); known || check == up.delivery {
+			return &state
+		}
+	}
+	return nil
+}

@@ -1,0 +1,142 @@
+package maintenance
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/delivery"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
+	"github.com/mqedge/mqedge/internal/slicesx"
+)
+
+// Independent is the state of an edge that a drain on this edge would not reach, because one of the two does not share drains.
+const Independent ReportState = "independent"
+
+// UnknownEdges stands for the other edges in a report of an edge that has failed to join them.
+const UnknownEdges = "gossip.join"
+
+// Fitness is what the checks of all edges say about a target and about the other endpoints. It has only facts: commands decide from them
+// whether to drain or enable, and no edge acts on them.
+type Fitness struct {
+	Node string `json:"node,omitempty"` // The full name, if the target is a node.
+	// Edges has this edge first, and then the others that a drain of the target concerns.
+	Edges []EdgeFitness `json:"edges"`
+	Alone bool          `json:"alone"` // As in [Progress].
+}
+
+// EdgeFitness is the part of one edge. It has endpoints only if its state is [Complete].
+type EdgeFitness struct {
+	Edge      string            `json:"edge"` // Its host. It is empty without gossip.
+	State     ReportState       `json:"state"`
+	Endpoints []EndpointFitness `json:"endpoints,omitempty"`
+}
+
+// EndpointFitness is what one edge knows about an endpoint. Edges send it to each other, so its JSON must stay compatible.
+type EndpointFitness struct {
+	Endpoint
+	Targeted bool `json:"targeted,omitempty"` // It belongs to the target of the request.
+	Devices  bool `json:"devices,omitempty"`  // Its upstream may have MQTT clients.
+	Backup   bool `json:"backup,omitempty"`
+	Drained  bool `json:"drained,omitempty"` // By a command.
+	Gone     bool `json:"gone,omitempty"`    // It has left its upstream, and only its drain remembers it.
+	Down     bool `json:"down,omitempty"`
+	// Unchecked is set if no check would notice that it has stopped.
+	Unchecked bool `json:"unchecked,omitempty"`
+	// Fault says what is wrong with it or with the hooks of its node, or is empty. A drain by a command is no fault.
+	Fault string `json:"fault,omitempty"`
+	// Delivery is nil unless a delivery check covers its node.
+	Delivery *delivery.NodeState `json:"delivery,omitempty"`
+}
+
+// Fitness asks all edges about their endpoints, and changes nothing. It waits for them, but not for long. Unlike a forecast, it visits no
+// connections, so it can be called twice a second.
+func (c *Coordinator) Fitness(ctx context.Context, t intent.Target, local bool, now time.Time) (Fitness, error) {
+	c.mu.Lock()
+	b := c.book(now)
+	t, _, err := find(b, t)
+	c.mu.Unlock()
+	if err != nil {
+		return Fitness{}, err
+	}
+	own := c.ownFitness(t, now)
+	own.Edge = c.roster.ownHost()
+	f := Fitness{Node: t.Node, Edges: []EdgeFitness{own}, Alone: !b.View.Member}
+	if local || own.State != Complete {
+		return f, nil
+	}
+	servesDevices := slices.ContainsFunc(own.Endpoints, func(e EndpointFitness) bool { return e.Targeted && e.Devices })
+	others := slicesx.Filter(c.roster.peers(now), func(p peer) bool { return p.hasSay(&b.View, servesDevices) })
+	f.Edges = append(f.Edges, c.askFitness(ctx, t, others, b.View.Shared)...)
+	return f, nil
+}
+
+// hasSay reports whether the checks of a member count for a target. Those of an agent count only for hook servers. As in [missedEdges], an
+// edge with devices does not miss the agents that its commands do not reach.
+func (p peer) hasSay(own *intent.View, targetServesDevices bool) bool {
+	switch {
+	case p.Forgotten, p.role == presumedAgent:
+		return false
+	case !p.noDevices, own.NoDevices:
+		return true
+	}
+	return !targetServesDevices && own.Shared && p.followsCommands()
+}
+
+// askFitness returns a part for each of the peers, also for those that cannot be asked or do not respond.
+func (c *Coordinator) askFitness(ctx context.Context, t intent.Target, peers []peer, sharesDrains bool) []EdgeFitness {
+	parts := make([]EdgeFitness, len(peers))
+	var members []string
+	var asked []*EdgeFitness
+	self := c.roster.ownHost()
+	for i, p := range peers {
+		parts[i].Edge = distinctName(p, self, peers)
+		switch {
+		case p.Dead:
+			parts[i].State = Unreachable
+		case p.role == undecided: // It may yet turn out to be an agent.
+			parts[i].State = Silent
+		case !sharesDrains, p.role == independent:
+			parts[i].State = Independent
+		case !p.knowsFitness:
+			parts[i].State = TooOld
+		default:
+			members, asked = append(members, p.Name), append(asked, &parts[i])
+		}
+	}
+	request := func(_ int, id uint64) message { return message{Fitness: &forecastRequest{id, t}} }
+	for i, r := range c.askAll(ctx, members, request) {
+		asked[i].State, asked[i].Endpoints = cmp.Or(r.State, Silent), r.Fitness
+	}
+	return parts
+}
+
+func (c *Coordinator) serveFitness(r *forecastRequest, now time.Time) *forecastResponse {
+	own := c.ownFitness(r.Target, now)
+	return &forecastResponse{ID: r.ID, EdgeForecast: EdgeForecast{State: own.State}, Fitness: own.Endpoints}
+}
+
+// ownFitness returns the part of this edge.
+func (c *Coordinator) ownFitness(t intent.Target, now time.Time) EdgeFitness {
+	c.mu.Lock()
+	inCharge := c.configured && !c.frozen
+	state := c.book(now).Desired()
+	c.mu.Unlock()
+	if !inCharge {
+		return EdgeFitness{State: Upgrading}
+	}
+	means := state.Drains.Means(t)
+	var endpoints []EndpointFitness
+	for _, e := range state.Endpoints {
+		endpoints = append(endpoints, EndpointFitness{
+			Endpoint: Endpoint{e.Upstream, e.Address, e.Name, e.Node},
+			Targeted: means(e.Subject()), Drained: e.Drain != nil, Gone: e.Gone,
+		})
+	}
+	endpoints, known := c.o.AddChecks(endpoints)
+	if !known {
+		return EdgeFitness{State: Upgrading}
+	}
+	return EdgeFitness{State: Complete, Endpoints: endpoints}
+}
