@@ -1,0 +1,49 @@
+// Package rolling has the arguments of `mqedge rolling-restart`, and runs the operator's command. Only the command line uses it: an edge
+// never runs a command.
+package rolling
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// validValue keeps a value from being read as an option, or by the remote shell of ssh.
+var validValue = regexp.MustCompile(`^[A-Za-z0-9@._:][A-Za-z0-9@._:-]*$`)
+
+// Node is an argument NODE[=VALUE].
+type Node struct {
+	Name  string // As the operator has typed it.
+	Value string // It replaces {} in the command.
+}
+
+// String returns the argument.
+func (n Node) String() string {
+	if n.Value == n.Name {
+		return n.Name
+	}
+	return n.Name + "=" + n.Value
+}
+
+// Parse divides the arguments into nodes and a command. Dash is the number of arguments before "--", or -1 without one.
+func Parse(args []string, dash int) ([]Node, Command, error) {
+	if dash == 0 || len(args) == 0 {
+		return nil, nil, errors.New("rolling-restart needs at least one NODE; mqedge status lists the nodes")
+	}
+	if dash < 0 || dash == len(args) {
+		return nil, nil, errors.New("rolling-restart needs -- after the nodes, and then the command that restarts one")
+	}
+	var nodes []Node
+	for _, arg := range args[:dash] {
+		name, value, hasValue := strings.Cut(arg, "=")
+		if !hasValue {
+			value = name
+		}
+		if name == "" || !validValue.MatchString(value) {
+			return nil, nil, fmt.Errorf("%q is not valid: write NODE=VALUE, where VALUE has only letters, digits and @._:-, and does not begin with -", arg)
+		}
+		nodes = append(nodes, Node{name, value})
+	}
+	return nodes, args[dash:], nil
+}
