@@ -123,6 +123,26 @@ func upstreamNames(ctx context.Context, c *admin.Client, _ []string, _ string) (
 	return names, err
 }
 
+// completeNodesAndCommand offers the nodes that are not listed yet. After "--" it leaves the command to the shell.
+func (f *adminFlags) completeNodesAndCommand(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+	if dash := cmd.ArgsLenAtDash(); dash >= 0 && dash < len(args) { // Cobra appends a dash of its own.
+		return nil, cobra.ShellCompDirectiveDefault
+	}
+	return f.words(nodeNames, args, typed), cobra.ShellCompDirectiveNoFileComp
+}
+
+func nodeNames(ctx context.Context, c *admin.Client, listed []string, _ string) (names []candidate, _ error) {
+	s, err := c.Status(ctx)
+	for _, u := range s.Upstreams {
+		for _, e := range u.Endpoints {
+			if !slices.Contains(listed, e.Node) {
+				names = append(names, candidate{e.Node, "node"})
+			}
+		}
+	}
+	return names, err
+}
+
 // upstreamsAndNodes returns what the first argument of drain and enable may be, except for endpoints.
 func upstreamsAndNodes(ctx context.Context, c *admin.Client, _ []string, _ string) ([]candidate, error) {
 	s, err := c.Status(ctx)

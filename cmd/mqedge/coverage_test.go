@@ -28,8 +28,8 @@ func TestAMissedEdgeIsNamedLastAndKeepsTheExitCode(t *testing.T) {
 		var text strings.Builder
 		cmd := new(cobra.Command)
 		cmd.SetErr(&text)
-		code := exitCode(covered.conclude(cmd, &text, test.err))
-		if code != exitCode(test.err) || !strings.HasPrefix(text.String(), test.want+"warning: edge edge-3 ") {
+		code := exitCodeOf(covered.conclude(cmd, &text, test.err))
+		if code != exitCodeOf(test.err) || !strings.HasPrefix(text.String(), test.want+"warning: edge edge-3 ") {
 			t.Errorf("after the error %v, the exit code is %d, and the text is %q", test.err, code, &text)
 		}
 	}

@@ -12,11 +12,22 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/fitness"
 	"github.com/mqedge/mqedge/cmd/mqedge/terminal"
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
+
+// Other commands have these flags too.
+const (
+	overUsage          = "move the drained clients over this `TIME`, such as 30s, instead of drain.over; live moves may take longer"
+	timeoutUsage       = "wait no longer than this `TIME`"
+	returnTimeoutUsage = "once the endpoint is empty, wait this `TIME` for moved clients to reconnect; with 0, only a lost session fails the command"
+	dryRunUsage        = "change nothing, and say how many clients would move live or reconnect"
+)
+
+var errTimeoutWithoutWait = errors.New("--timeout is how long --wait waits: write --wait --timeout 10m")
 
 func newDrain() *cobra.Command {
 	var f adminFlags
@@ -32,16 +43,17 @@ endpoints of a node in all upstreams; mqedge status shows the nodes. ENDPOINT is
 address or a name. You can omit UPSTREAM if only one upstream has that endpoint. HOST
 is an IP address, a host name from the endpoints' addresses, or the name of an
 endpoint or a node. A name also covers the unnamed endpoints at its address, unless
-another named node is there. On a terminal, the command asks for confirmation before
-it leaves an upstream without any endpoint.
+another named node is there.
 
 If the upstream has move: live, MQTT clients stay connected while they move, where
 that is safe. --dry-run says how many clients of the reachable edges can move live and
 why the others must reconnect. Without move: live, it says how many could stay
 connected with that setting.
 
-A drain pauses while its clients have nowhere to go. Repeat it with --force to
-disconnect them anyway, or cancel it with mqedge enable.
+A drain pauses while the other endpoints fail. Repeat it with --force to disconnect
+its clients anyway, or cancel it with mqedge enable. Draining the last undrained
+endpoint does not pause, but disconnects everybody. Only a terminal is asked to
+confirm that, so use --unless-last in scripts.
 
 With --wait, the command succeeds when each reachable edge has reported that no client
 is left on the endpoint, and the moved clients with persistent sessions are back.
@@ -53,13 +65,14 @@ mqedge members first.
 
 Exit codes:
   0  success
-  1  mqedge did not respond, the endpoint does not exist, or the drain was cancelled
+  1  mqedge did not respond, the endpoint does not exist, or the drain was refused
+     or cancelled
   3  the drain was not finished after --timeout
   4  an edge stops responding, or is too old to report or to force
   5  some clients have not reconnected within --return-timeout, or have lost
      their sessions; after a loss, the node may still have clients
 
-The drain continues after exit codes 3, 4 and 5.`,
+A drain that has begun continues after exit codes 3, 4 and 5.`,
 		SuggestFor:        []string{"disable", "evacuate"},
 		Example:           "  mqedge drain emqx node2\n  mqedge drain node2 --wait\n  mqedge drain --host node2 --dry-run\n  mqedge drain --host 10.0.0.12 --over 5m --wait\n  mqedge enable --host 10.0.0.12",
 		Args:              endpointOrHost(&host),
@@ -69,7 +82,7 @@ The drain continues after exit codes 3, 4 and 5.`,
 				d.how.Over = &over
 			}
 			if d.wait.timeout > 0 && !d.wait.on {
-				return errors.New("--timeout is how long --wait waits: write --wait --timeout 10m")
+				return errTimeoutWithoutWait
 			}
 			if cmd.Flags().Changed("return-timeout") && !d.wait.on {
 				return errors.New("--return-timeout is how long --wait waits for moved clients: write --wait --return-timeout 2m")
@@ -81,20 +94,27 @@ The drain continues after exit codes 3, 4 and 5.`,
 			if d.dryRun {
 				run = d.forecast
 			}
-			return f.askEdges(&d.covered, func(ctx context.Context, c *admin.Client) error { return run(ctx, cmd, c, targetOf(host, args)) })
+			return f.askEdges(&d.covered, func(ctx context.Context, c *admin.Client) error {
+				t := targetOf(host, args)
+				if err := d.refuseLast(ctx, c, t); err != nil {
+					return withConsequence(err, "nothing was drained")
+				}
+				return run(ctx, cmd, c, t)
+			})
 		},
 	}
 	f.add(cmd)
 	cmd.Flags().StringVar(&host, "host", "", "drain all endpoints of this `HOST`, in all upstreams")
-	cmd.Flags().Var(seconds{&over}, "over", "move its clients over this `TIME`, such as 30s, instead of drain.over; live moves may take longer")
+	cmd.Flags().Var(seconds{&over}, "over", overUsage)
 	cmd.Flags().BoolVar(&d.how.Keep, "keep", false, "stop new connections only, and do not disconnect its clients")
 	cmd.Flags().BoolVar(&d.how.Force, "force", false, forceUsage)
 	cmd.Flags().BoolVar(&d.how.Local, "local", false, "drain it on this edge only, not on all edges of the gossip cluster")
 	cmd.Flags().BoolVar(&d.yes, "yes", false, "do not ask before leaving an upstream without any endpoint")
+	cmd.Flags().BoolVar(&d.unlessLast, "unless-last", false, "refuse to leave an upstream without a fit endpoint on any edge")
 	cmd.Flags().BoolVar(&d.wait.on, "wait", false, "wait until no reachable edge has a client on the endpoint, and the moved clients have reconnected")
-	cmd.Flags().Var(seconds{&d.wait.timeout}, "timeout", "wait no longer than this `TIME`")
-	cmd.Flags().Var(seconds{&d.wait.returnTime}, "return-timeout", "once the endpoint is empty, wait this `TIME` for moved clients to reconnect; with 0, only a lost session fails the command")
-	cmd.Flags().BoolVar(&d.dryRun, "dry-run", false, "change nothing, and say how many clients would move live or reconnect")
+	cmd.Flags().Var(seconds{&d.wait.timeout}, "timeout", timeoutUsage)
+	cmd.Flags().Var(seconds{&d.wait.returnTime}, "return-timeout", returnTimeoutUsage)
+	cmd.Flags().BoolVar(&d.dryRun, "dry-run", false, dryRunUsage)
 	jsonFlag(cmd, &d.asJSON)
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		return cmp.Or(exclusive("over", "keep")(cmd, args), exclusive("force", "keep")(cmd, args), exclusive("force", "dry-run")(cmd, args))
@@ -104,13 +124,29 @@ The drain continues after exit codes 3, 4 and 5.`,
 }
 
 type drain struct {
-	how  admin.Drain
-	yes  bool
-	wait wait
+	how             admin.Drain
+	yes, unlessLast bool
+	wait            wait
 
 	dryRun, asJSON bool
 
-	covered coverage
+	covered  coverage
+	mayApply bool // The drain was requested, and the edge has not refused it.
+}
+
+// refuseLast is the flag --unless-last.
+func (d *drain) refuseLast(ctx context.Context, c *admin.Client, t intent.Target) error {
+	if !d.unlessLast {
+		return nil
+	}
+	report, err := watchFitness(c, t, d.how.Local).current(ctx)
+	if err != nil {
+		return err
+	}
+	if found := fitness.Emptied(report); len(found) > 0 {
+		return fmt.Errorf("%s (see mqedge status)", found)
+	}
+	return nil
 }
 
 // forecast is the dry run.
@@ -152,6 +188,8 @@ func (d *drain) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t 
 	forecast := d.quickForecast(ctx, c, t)
 	d.wait.missing = forecast.Gains
 	change, err := c.Drain(ctx, t, d.how)
+	_, unanswered := errors.AsType[*admin.UnansweredError](err)
+	d.mayApply = err == nil || unanswered || ctx.Err() != nil
 	if err != nil {
 		return err
 	}
@@ -161,6 +199,7 @@ func (d *drain) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t 
 	warnDoubtful(out, change.Change, forecast.Edges)
 	warnUnsaved(errs, change.Unsaved)
 	fmt.Fprint(errs, terminal.MissingKeys(forecast))
+	d.warnEmptied(errs, change.Emptied)
 	if d.how.Force {
 		err = checkOverride("--force", change.Override)
 	}
@@ -177,6 +216,17 @@ func (d *drain) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t 
 		fmt.Fprintf(out, "warning: no endpoint is left in %s; clients will be refused\n", admin.Printable(upstream))
 	}
 	return err
+}
+
+// warnEmptied warns while the operator can still cancel the drain. The released warning on stdout comes only after the wait.
+func (d *drain) warnEmptied(errs io.Writer, upstreams []string) {
+	effect := "this drain does not pause, and its clients cannot return"
+	if d.how.Keep {
+		effect = "no client can connect"
+	}
+	for _, name := range upstreams {
+		fmt.Fprintf(errs, "warning: this was the last endpoint of %s, so %s; mqedge enable cancels the drain\n", admin.Printable(name), effect)
+	}
 }
 
 // quickForecast returns what the drain will do to the clients, or zero if that takes too long to find out. It only adds a note.
@@ -251,7 +301,7 @@ func printChange(w io.Writer, typed intent.Target, c admin.Change, done string) 
 	line := func(where, endpoint string) {
 		fmt.Fprintln(w, admin.Printable(fmt.Sprintf("%s %s: %s%s", where, endpoint, done, scope(c.On))))
 	}
-	if typed.Host == "" && (c.Node == "" || len(c.Endpoints) == 1) {
+	if typed.Endpoint != "" && (c.Node == "" || len(c.Endpoints) == 1) {
 		line(c.Upstream, typed.Endpoint)
 		return
 	}

@@ -23,7 +23,7 @@ func command(t *testing.T, s *admintest.Scene, line string, in io.Reader, out, e
 	root.SetOut(out)
 	root.SetErr(errs)
 	root.SetArgs(append(strings.Fields(line), "--admin", s.Serve(t, admintest.Loopback, "")))
-	return exitCode(root.Execute())
+	return exitCodeOf(root.Execute())
 }
 
 func TestAUniqueEndpointNeedsNoUpstream(t *testing.T) {

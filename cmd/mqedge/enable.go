@@ -6,46 +6,90 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/cmd/mqedge/fitness"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
 func newEnable() *cobra.Command {
 	var f adminFlags
-	var covered coverage
-	var local bool
+	var e enable
 	var host string
 	cmd := &cobra.Command{
-		Use:               "enable NODE | [UPSTREAM] ENDPOINT | --host HOST",
-		SuggestFor:        []string{"undrain", "resume", "restore"},
-		Short:             "Stop draining a node, an endpoint or a host",
-		Example:           "  mqedge enable emqx node2\n  mqedge enable --host 10.0.0.12",
+		Use:        "enable NODE | [UPSTREAM] ENDPOINT | --host HOST",
+		SuggestFor: []string{"undrain", "resume", "restore"},
+		Short:      "Stop draining a node, an endpoint or a host",
+		Long: `Stop draining a node, an endpoint or a host.
+
+With --wait, it stays drained until it is fit on every edge. A node is fit if it
+passes its health checks, it and another node pass the delivery check, and it is not
+known to lack its hooks. Only configured checks count. A hook server is fit if it is
+connected and loaded. Exit codes are those of mqedge drain.`,
+		Example:           "  mqedge enable emqx node2\n  mqedge enable node2 --wait --timeout 5m\n  mqedge enable --host 10.0.0.12",
 		Args:              endpointOrHost(&host),
 		ValidArgsFunction: f.complete(upstreamsAndNodes, endpointNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.askEdges(&covered, func(ctx context.Context, c *admin.Client) error {
-				t := targetOf(host, args)
-				change, err := c.Enable(ctx, t, local)
-				if err != nil {
-					return err
-				}
-				change.On = covered.narrow(ctx, c, change.On)
-				printChange(cmd.OutOrStdout(), t, change, "enabled")
-				warnUnsaved(cmd.ErrOrStderr(), change.Unsaved)
-				explainReturn(ctx, c, change, cmd.ErrOrStderr())
-				return nil
-			})
+			if e.timeout > 0 && !e.waits {
+				return errTimeoutWithoutWait
+			}
+			return f.askEdges(&e.covered, func(ctx context.Context, c *admin.Client) error { return e.run(ctx, cmd, c, targetOf(host, args)) })
 		},
 	}
 	f.add(cmd)
 	cmd.Flags().StringVar(&host, "host", "", "enable all endpoints of this `HOST`, in all upstreams")
-	cmd.Flags().BoolVar(&local, "local", false, "enable it on this edge only, even if other edges still drain it")
+	cmd.Flags().BoolVar(&e.local, "local", false, "enable it on this edge only, even if other edges still drain it")
+	cmd.Flags().BoolVar(&e.waits, "wait", false, "enable it only once it is fit")
+	cmd.Flags().Var(seconds{&e.timeout}, "timeout", timeoutUsage)
 	f.completeFlag(cmd, "host", hostNames)
 	return cmd
+}
+
+type enable struct {
+	local, waits bool
+	timeout      time.Duration // Zero means no limit.
+
+	covered coverage
+}
+
+func (e *enable) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t intent.Target) error {
+	errs := cmd.ErrOrStderr()
+	watch := watchFitness(c, t, e.local)
+	if e.waits {
+		if err := e.awaitFit(ctx, watch, errs); err != nil {
+			return withConsequence(err, "nothing was enabled")
+		}
+	}
+	change, err := c.Enable(ctx, t, e.local)
+	if err != nil {
+		return err
+	}
+	change.On = e.covered.narrow(ctx, c, change.On)
+	printChange(cmd.OutOrStdout(), t, change, "enabled")
+	warnUnsaved(errs, change.Unsaved)
+	if e.waits { // A script drains the next node at once, so the other edges must know by then.
+		if err := watch.until(ctx, fitness.Drained, waitSilence, io.Discard); err != nil {
+			return withConsequence(err, "this edge has enabled it, but a drain with --local ends only on its own edge")
+		}
+	}
+	explainReturn(ctx, c, change, errs)
+	return nil
+}
+
+func (e *enable) awaitFit(ctx context.Context, watch fitnessWatch, errs io.Writer) error {
+	report, _, err := watch.complete(ctx)
+	if exitCodeOf(err) == exitFailed { // A wrong name or address is not worth waiting for.
+		return err
+	}
+	if found := fitness.Unchecked(report); len(found) > 0 {
+		fmt.Fprintf(errs, "warning: %s, so --wait cannot tell whether that works\n", found)
+	}
+	return watch.until(ctx, fitness.Unfit, e.timeout, errs)
 }
 
 // explainReturn says which of the enabled endpoints are gone or not up, and how clients return to the others unless they do by themselves.

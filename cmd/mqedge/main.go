@@ -40,12 +40,30 @@ func (f *failure) Error() string {
 
 func (f *failure) Unwrap() error { return f.err }
 
+// exitCodeOf returns the exit code that the error of a request leads to.
+func exitCodeOf(err error) int {
+	if f, ok := errors.AsType[*failure](err); ok {
+		return f.code
+	}
+	if err != nil {
+		return exitFailed
+	}
+	return 0
+}
+
+// withConsequence adds to an error what the command has left undone, and keeps its exit code.
+func withConsequence(err error, consequence string) error {
+	longer := fmt.Errorf("%w; %s", err, consequence)
+	if f, ok := errors.AsType[*failure](err); ok {
+		return &failure{f.code, longer}
+	}
+	return longer
+}
+
 // reportNow prints the error of a command that has more to write, and returns a failure with its exit code that is not printed again.
 func reportNow(w io.Writer, err error) error {
-	f := &failure{code: exitFailed}
-	errors.As(err, &f)
 	fmt.Fprintf(w, "mqedge: %v\n", err)
-	return &failure{code: f.code}
+	return &failure{code: exitCodeOf(err)}
 }
 
 func main() {
@@ -98,7 +116,7 @@ address. For troubleshooting, start with mqedge status.`,
 	addGroup(root, "Set up and run:", newInit(), newRun(), newDemo(), newCheck(), newDoctor(), newExplain(), newImport(), newKeygen())
 	addGroup(root, "Monitor an edge:", newStatus(), newTop(), newEvents(), newMembers(), newForget(), newHealth())
 	addGroup(root, "Troubleshoot and disconnect clients:", newConnections(), newRefused(), newReconnects(), newKick())
-	addGroup(root, "Move clients between nodes:", newDrain(), newEnable(), newRebalance(), newRoute())
+	addGroup(root, "Move clients between nodes:", newRollingRestart(), newDrain(), newEnable(), newRebalance(), newRoute())
 	addGroup(root, "Control the process:", newReload(), newReopen(), newUpgrade(), newStop())
 	root.AddCommand(newSchema(), newVersion(), newCompletion(), newMan())
 	root.SetFlagErrorFunc(flagError)

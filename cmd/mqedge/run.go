@@ -83,7 +83,7 @@ func run(file string, isDefault bool) error {
 		Stop: sync.OnceFunc(func() { signals <- syscall.SIGTERM }), // a second signal would end it at once
 	}
 	s, err := startUnlessInterrupted(options, signals)
-	if errors.Is(err, errInterrupted) {
+	if errors.Is(err, errStartInterrupted) {
 		return nil
 	}
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 )
 
 var (
-	errInterrupted = errors.New("a signal arrived before the edge served")
-	errAbandoned   = errors.New("the previous container has given up the upgrade, and continues to serve: see its log")
+	errStartInterrupted = errors.New("a signal arrived before the edge served")
+	errAbandoned        = errors.New("the previous container has given up the upgrade, and continues to serve: see its log")
 )
 
 // started is an edge that has opened everything.
@@ -23,7 +23,7 @@ type started struct {
 	pending     []os.Signal          // These arrived during the start.
 }
 
-// startUnlessInterrupted returns errInterrupted on SIGTERM or SIGINT. A start may have to wait for another process for any length of time.
+// startUnlessInterrupted returns errStartInterrupted on SIGTERM or SIGINT. A start may have to wait for another process for any length of time.
 func startUnlessInterrupted(o edge.Options, signals <-chan os.Signal) (started, error) {
 	var s started
 	result := make(chan error, 1)
@@ -40,7 +40,7 @@ func startUnlessInterrupted(o edge.Options, signals <-chan os.Signal) (started, 
 			return s, err
 		case sig := <-signals:
 			if sig == syscall.SIGTERM || sig == syscall.SIGINT {
-				return started{}, errInterrupted
+				return started{}, errStartInterrupted
 			}
 			handsBack := o.InContainer && sig == syscall.SIGUSR2 // It was sent to the waiting container instead of the serving one.
 			if !handsBack && !slices.Contains(pending, sig) {

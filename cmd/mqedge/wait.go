@@ -20,18 +20,22 @@ const (
 	waitSilence = 30 * time.Second
 )
 
+var errDrainEnded = errors.New("the drain was ended by another command, or by a restart")
+
 // wait is the flag --wait with its limits.
 type wait struct {
 	on         bool
 	timeout    time.Duration // Zero means no limit.
 	returnTime time.Duration // How long moved clients may take to come back.
+	logs       bool          // The progress is also shown without a terminal.
 
-	missing maintenance.Gains // The clients that reconnect for lack of a key.
+	missing maintenance.Gains   // The clients that reconnect for lack of a key.
+	latest  maintenance.Summary // What the wait has seen last.
 }
 
-// until polls the progress of a drain until the wait has a result, and writes what is known to out. It shows the progress if errs is a terminal.
-func (w wait) until(ctx context.Context, progress func(context.Context) (maintenance.Progress, error), out, errs io.Writer) error {
-	line := statusLine{errs}
+// until polls the progress of a drain until the wait has a result, and writes what is known to out. It shows the progress on errs.
+func (w *wait) until(ctx context.Context, progress func(context.Context) (maintenance.Progress, error), out, errs io.Writer) error {
+	line := newStatusLine(errs, w.logs)
 	defer line.show("")
 	var timeout <-chan time.Time
 	if w.timeout > 0 {
@@ -46,6 +50,7 @@ func (w wait) until(ctx context.Context, progress func(context.Context) (mainten
 		case err == nil:
 			responded, p = time.Now(), judge.Complete(p)
 			s := p.Sum()
+			w.latest = s
 			if s.Remedy != explained { // The status line would cut off the commands, and a script's log would lack them.
 				explained = s.Remedy
 				line.show("")
@@ -77,9 +82,9 @@ func (w wait) until(ctx context.Context, progress func(context.Context) (mainten
 }
 
 // conclude writes the result of a wait, and returns an error with the exit code unless the drain is finished.
-func (w wait) conclude(result maintenance.WaitResult, p maintenance.Progress, out io.Writer) error {
+func (w *wait) conclude(result maintenance.WaitResult, p maintenance.Progress, out io.Writer) error {
 	if result == maintenance.Ended {
-		return errors.New("the drain was ended by another command, or by a restart")
+		return errDrainEnded
 	}
 	s := p.Sum()
 	if s.Connections > 0 {
@@ -105,14 +110,5 @@ func (w wait) conclude(result maintenance.WaitResult, p maintenance.Progress, ou
 func nameCriticalProblem(ctx context.Context, c *admin.Client, errs io.Writer) {
 	if s, err := c.Status(ctx); err == nil && len(s.Attention) > 0 && s.Attention[0].Severity == problem.Critical {
 		fmt.Fprintf(errs, "the edge has a critical problem (see mqedge status): %s\n", admin.Printable(s.Attention[0].Message))
-	}
-}
-
-// statusLine is a line of a terminal that each text replaces. Other writers get nothing.
-type statusLine struct{ w io.Writer }
-
-func (l statusLine) show(text string) {
-	if isTerminal(l.w) {
-		fmt.Fprintf(l.w, "\r\x1b[K\x1b[?7l%s\x1b[?7h", text) // Wrapping is off, because only one row can be replaced.
 	}
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -13,17 +12,6 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/maintenance"
 )
-
-// exitCode returns the exit code that the error of a request leads to.
-func exitCode(err error) int {
-	if f, ok := errors.AsType[*failure](err); ok {
-		return f.code
-	}
-	if err != nil {
-		return exitFailed
-	}
-	return 0
-}
 
 func TestTheExitCodeOfAWaitSaysWhatWasSeen(t *testing.T) {
 	type report = maintenance.Report
@@ -76,8 +64,8 @@ func TestTheExitCodeOfAWaitSaysWhatWasSeen(t *testing.T) {
 					}
 					return maintenance.Progress{Edges: []maintenance.EdgeProgress{{Edge: "edge-1", Report: report{State: complete}}, {Edge: "edge-2", Report: r}}}, err
 				}, &out, &errs)
-				if said := fmt.Sprint(&out, err); exitCode(err) != test.code || time.Since(began) != test.took || !strings.Contains(said, test.says) {
-					t.Errorf("exit code %d after %v: %s", exitCode(err), time.Since(began), said)
+				if said := fmt.Sprint(&out, err); exitCodeOf(err) != test.code || time.Since(began) != test.took || !strings.Contains(said, test.says) {
+					t.Errorf("exit code %d after %v: %s", exitCodeOf(err), time.Since(began), said)
 				}
 				if errs.Len() > 0 {
 					t.Errorf("progress was shown without a terminal: %q", &errs)

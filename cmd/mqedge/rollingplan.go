@@ -1,0 +1,145 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/fitness"
+	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
+)
+
+// plan checks all nodes before the first is drained, so that a mistake in the last argument does not leave a cluster half upgraded.
+func (r *rollingRestart) plan(ctx context.Context, cmd *cobra.Command, c *admin.Client) (restarts []*nodeRestart, err error) {
+	var earlier, warnings []string
+	for i, node := range r.nodes {
+		n := &nodeRestart{
+			cmd: cmd, client: c, drain: r.drain, command: r.command.For(node),
+			position: fmt.Sprintf("[%d/%d]", i+1, len(r.nodes)), resumes: r.resume && i == 0,
+		}
+		if err := n.command.LookUp(); err != nil {
+			return nil, fmt.Errorf("the command cannot be run: %w", err)
+		}
+		if n.target, n.name, err = findNode(ctx, c, node.Name); err != nil {
+			return nil, err
+		}
+		if slices.Contains(earlier, n.name) {
+			return nil, &failure{exitUsage, fmt.Errorf("node %s is listed twice", admin.Printable(n.name))}
+		}
+		report, err := watchFitness(c, n.target, false).current(ctx)
+		if err != nil {
+			return nil, err
+		}
+		deciding, _ := fitness.Split(report)
+		n.cluster = fitness.Cluster{Start: deciding, Ignored: r.ignored}
+		if err := n.checkBeforeDrain(deciding, earlier); err != nil {
+			return nil, err
+		}
+		restarts, earlier = append(restarts, n), append(earlier, n.name)
+		warnings = append(warnings, r.warningsAbout(n.name, report)...)
+	}
+	warnings = append(warnings, hookWarnings(ctx, c, restarts)...)
+	for i, text := range warnings {
+		if !slices.Contains(warnings[:i], text) {
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", admin.Printable(text))
+		}
+	}
+	return restarts, nil
+}
+
+// findNode returns the node that an operator has named, and its full name. An endpoint stands for its whole node, because a restart
+// closes all ports.
+func findNode(ctx context.Context, c *admin.Client, typed string) (t intent.Target, name string, err error) {
+	report, err := watchFitness(c, intent.Target{Node: typed}, true).current(ctx)
+	if err != nil {
+		var endpointErr error
+		if report, endpointErr = watchFitness(c, intent.Target{Endpoint: typed}, true).current(ctx); endpointErr != nil {
+			return t, "", err
+		}
+	}
+	deciding, _ := fitness.Split(report)
+	endpoints := fitness.Targeted(deciding.Edges[0])
+	if len(endpoints) == 0 {
+		return t, "", errors.New(typed + " is in no upstream for MQTT clients; restart other servers between `mqedge drain --unless-last --wait` " +
+			"and `mqedge enable --wait`")
+	}
+	if report.Node != "" {
+		return intent.Target{Node: report.Node}, report.Node, nil
+	}
+	e := endpoints[0]
+	if e.Node != "" {
+		return intent.Target{Node: e.Node}, e.Node, nil
+	}
+	return intent.Target{Upstream: e.Upstream, Endpoint: e.Endpoint.Endpoint}, fitness.NameOf(e), nil
+}
+
+// warningsAbout returns what the operator should know about the restart of a node, although it does not prevent that.
+func (r *rollingRestart) warningsAbout(node string, report maintenance.Fitness) (warnings []string) {
+	if report.Alone {
+		warnings = append(warnings, "only this edge is covered, because it does not use gossip; the restarts disconnect the clients of any other edge")
+	}
+	if len(r.nodes) > 1 && !r.command.HasPlaceholder() {
+		warnings = append(warnings, "the command has no {}, so it is the same for every node")
+	}
+	deciding, others := fitness.Split(report)
+	for _, e := range deciding.Edges {
+		if len(e.Endpoints) == 0 {
+			warnings = append(warnings, fmt.Sprintf("edge %s has no node %s; if it has another name there, its clients may be disconnected", e.Edge, node))
+		}
+	}
+	for _, finding := range fitness.Emptied(others) {
+		warnings = append(warnings, "while "+node+" restarts, "+finding)
+	}
+	if found := (fitness.Cluster{Ignored: r.ignored}).UnfitOthers(others); len(found) > 0 {
+		warnings = append(warnings, "in other upstreams, which do not stop the restart: "+found.String())
+	}
+	return warnings
+}
+
+// hookWarnings returns a warning for each EMQX node whose reports about hooks are not tied to its endpoints.
+func hookWarnings(ctx context.Context, c *admin.Client, restarts []*nodeRestart) (warnings []string) {
+	s, err := c.Status(ctx)
+	if err != nil {
+		return nil // The next request reports that.
+	}
+	affected, _ := affectedUpstreams(restarts)
+	for _, u := range s.Upstreams {
+		if !slices.Contains(affected, u.Name) {
+			continue
+		}
+		for _, n := range u.UnmatchedNodes {
+			warnings = append(warnings, "EMQX node "+n.Node+" could return without its hooks unnoticed, because its endpoint is unknown; see mqedge status")
+		}
+	}
+	return warnings
+}
+
+// remoteUpstream is an upstream that only other edges have, with one of them.
+type remoteUpstream struct{ name, edge string }
+
+// affectedUpstreams returns the device upstreams that contain one of the nodes.
+func affectedUpstreams(restarts []*nodeRestart) (here []string, elsewhere []remoteUpstream) {
+	for _, n := range restarts {
+		for _, e := range n.cluster.Start.Edges[0].Endpoints {
+			here = append(here, e.Upstream)
+		}
+	}
+	slices.Sort(here)
+	here = slices.Compact(here)
+	listed := slices.Clone(here)
+	for _, n := range restarts {
+		for _, edge := range n.cluster.Start.Edges[1:] {
+			for _, e := range edge.Endpoints {
+				if !slices.Contains(listed, e.Upstream) {
+					listed, elsewhere = append(listed, e.Upstream), append(elsewhere, remoteUpstream{e.Upstream, edge.Edge})
+				}
+			}
+		}
+	}
+	return here, elsewhere
+}

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/rolling"
+	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/internal/numtext"
+)
+
+// summaryOf says how far a rolling restart has got, and what it has cost the clients. Only upstreams with live moves count them.
+func summaryOf(restarts []*nodeRestart, took time.Duration) string {
+	var restarted, live, reconnects int
+	for _, n := range restarts {
+		if n.stage == stageServing {
+			restarted++
+		}
+		live += n.drain.wait.latest.Evicted.Live
+		reconnects += n.drain.wait.latest.Evicted.Reconnect
+	}
+	text := fmt.Sprintf("Restarted %d of %s in %s", restarted, numtext.Count(len(restarts), "node"), numtext.Duration(took.Round(time.Second)))
+	if live+reconnects > 0 {
+		text += fmt.Sprintf(", with %s and %s", numtext.Count(live, "live move"), numtext.Count(reconnects, "reconnect"))
+	}
+	return text + "."
+}
+
+// printRecovery says in which state a failure has left a node, and how to continue or to give up. Remaining begins with that node.
+func (r *rollingRestart) printRecovery(cmd *cobra.Command, n *nodeRestart, remaining []rolling.Node, cause error) {
+	w := cmd.ErrOrStderr()
+	again := r.commandLine(cmd, remaining)
+	switch {
+	case errors.Is(cause, errDrainEnded):
+		printCommands(w, "Somebody else may be working on the node. To continue anyway:", r.commandLine(cmd, remaining, "--resume"))
+		return
+	case n.stage == stageUntouched:
+		printCommands(w, n.name+" was not drained, so there is nothing to undo. To continue:", again)
+		return
+	case n.stage == stageEnabled:
+		printCommands(w, n.name+" is enabled, but was not seen to serve. To restart it again and continue:", r.commandLine(cmd, remaining, "--resume"))
+		return
+	case n.drain.wait.latest.Lost > 0: // Every wait fails until the node is enabled.
+		printCommands(w, n.name+" stays drained. To continue once all nodes are in the cluster:",
+			followUp(cmd, "enable", n.name, "--wait")+" && "+again)
+	default:
+		printCommands(w, n.name+" stays drained. To restart it and continue:", r.commandLine(cmd, remaining, "--resume"))
+	}
+	if n.stage == stageDrained { // Only a node that was never restarted is known to be as good as before.
+		printCommands(w, "To give up, and put it back into service:", followUp(cmd, "enable", n.name))
+	} else {
+		printCommands(w, "To give up, and put it back into service once it is fit:", followUp(cmd, "enable", n.name, "--wait"))
+	}
+}
+
+// commandLine returns this command for some nodes, with further flags.
+func (r *rollingRestart) commandLine(cmd *cobra.Command, nodes []rolling.Node, flags ...string) string {
+	words := append([]string{cmd.Name()}, flags...)
+	for _, n := range nodes {
+		words = append(words, n.String())
+	}
+	words = append(words, givenFlags(cmd, "over", "timeout", "return-timeout", "ignore", "rebalance")...)
+	return followUp(cmd, words...) + " -- " + r.command.String()
+}
+
+// followUp returns an mqedge command that reaches the same edge as the running one.
+func followUp(cmd *cobra.Command, words ...string) string {
+	return rolling.Command(slices.Concat([]string{"mqedge"}, words, givenFlags(cmd, "admin", "token-file", "config"))).String()
+}
+
+// givenFlags returns those of some flags that the command line has, with their values.
+func givenFlags(cmd *cobra.Command, names ...string) (words []string) {
+	for _, name := range names {
+		flag := cmd.Flags().Lookup(name)
+		if !flag.Changed {
+			continue
+		}
+		switch value := flag.Value.(type) {
+		case pflag.SliceValue:
+			words = append(words, "--"+name, strings.Join(value.GetSlice(), ","))
+		case seconds: // Its own text is empty for zero.
+			words = append(words, "--"+name, numtext.Duration(*value.Duration))
+		default:
+			if value.Type() != "bool" {
+				words = append(words, "--"+name, value.String())
+			} else if value.String() == "true" {
+				words = append(words, "--"+name)
+			}
+		}
+	}
+	return words
+}
+
+// printCommands writes commands below their introduction, if there are any.
+func printCommands(w io.Writer, introduction string, commands ...string) {
+	if len(commands) > 0 {
+		fmt.Fprintln(w, admin.Printable(introduction))
+	}
+	for _, command := range commands {
+		fmt.Fprintln(w, "  "+command)
+	}
+}

@@ -1,0 +1,142 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/signal"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/rolling"
+	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/internal/numtext"
+)
+
+func newRollingRestart() *cobra.Command {
+	var f adminFlags
+	var over time.Duration
+	r := rollingRestart{drain: drain{yes: true, wait: wait{on: true, logs: true, returnTime: maintenance.DefaultReturnTime}}}
+	cmd := &cobra.Command{
+		Use:   "rolling-restart [flags] NODE[=VALUE]... -- COMMAND...",
+		Short: "Restart or upgrade EMQX nodes one at a time",
+		Long: `For each node in turn: check the others, drain the node, check again, run COMMAND,
+wait until the node has restarted and is fit, and enable it. This requires the
+delivery check. COMMAND runs here, without a shell. {} in it becomes VALUE, by default
+the node's name.
+
+After a failure or Ctrl-C, the current node stays drained, and the last lines say how
+to continue. Exit codes are those of mqedge drain. 1 also means that a check or
+COMMAND failed, and 3 that a node was not fit in time.`,
+		SuggestFor: []string{"restart", "rollout"},
+		Example: "  mqedge rolling-restart node1 node2 node3 -- ssh {} systemctl restart emqx\n" +
+			"  mqedge rolling-restart emq1=instance_1 emq2=instance_2 -- docker restart {}",
+		ValidArgsFunction: f.completeNodesAndCommand,
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if r.nodes, r.command, err = rolling.Parse(args, cmd.ArgsLenAtDash()); err != nil {
+				return err
+			}
+			if cmd.Flags().Changed("over") {
+				r.drain.how.Over = &over
+			}
+			return f.ask(func(ctx context.Context, c *admin.Client) error {
+				ctx, stop := untilHangup(ctx)
+				defer stop()
+				return r.run(ctx, cmd, c)
+			})
+		},
+	}
+	f.add(cmd)
+	cmd.Flags().Var(seconds{&over}, "over", overUsage)
+	cmd.Flags().Var(seconds{&r.drain.wait.timeout}, "timeout",
+		"limit each drain, COMMAND and wait for a node to this `TIME` (default: "+numtext.Duration(defaultNodeTimeout)+" for a node, otherwise none)")
+	cmd.Flags().Var(seconds{&r.drain.wait.returnTime}, "return-timeout", returnTimeoutUsage)
+	cmd.Flags().StringSliceVar(&r.ignored, "ignore", nil, "continue although these other `NODES` are unfit or drained")
+	cmd.Flags().BoolVar(&r.resume, "resume", false, "accept that the first node is drained, and run COMMAND for it again")
+	cmd.Flags().BoolVar(&r.rebalance, "rebalance", false, "rebalance the affected upstreams at the end")
+	cmd.Flags().BoolVar(&r.drain.dryRun, "dry-run", false, dryRunUsage)
+	f.completeFlag(cmd, "ignore", nodeNames)
+	return cmd
+}
+
+// rollingRestart is the command line of rolling-restart. The only state that outlives the command is the drain of the current node.
+type rollingRestart struct {
+	nodes   []rolling.Node
+	command rolling.Command
+	drain   drain // How each node is drained.
+	ignored []string
+
+	resume, rebalance bool
+}
+
+func (r *rollingRestart) run(ctx context.Context, cmd *cobra.Command, c *admin.Client) error {
+	out, errs := cmd.OutOrStdout(), cmd.ErrOrStderr()
+	restarts, err := r.plan(ctx, cmd, c)
+	if err != nil {
+		return withConsequence(err, "nothing was drained or restarted")
+	}
+	if r.drain.dryRun {
+		return forecastRestarts(ctx, restarts, out)
+	}
+	began := time.Now()
+	for i, n := range restarts {
+		if err := n.run(ctx); err != nil {
+			if ctx.Err() != nil && !errors.Is(err, errInterrupted) { // Whatever failed was canceled.
+				err = errInterrupted
+			}
+			fmt.Fprintln(out, summaryOf(restarts, time.Since(began)))
+			fmt.Fprintf(errs, "mqedge: stopped at %s: %v\n", admin.Printable(n.name), err)
+			r.printRecovery(cmd, n, r.nodes[i:], err)
+			return &failure{code: exitCodeOf(err)}
+		}
+	}
+	fmt.Fprintln(out, summaryOf(restarts, time.Since(began)))
+	return r.rebalanceUpstreams(ctx, cmd, c, restarts)
+}
+
+func forecastRestarts(ctx context.Context, restarts []*nodeRestart, out io.Writer) error {
+	for _, n := range restarts {
+		if err := n.forecast(ctx); err != nil {
+			return err
+		}
+	}
+	_, err := fmt.Fprintln(out, "The checks pass. This was a dry run, so nothing was drained or restarted.")
+	return err
+}
+
+// rebalanceUpstreams starts or suggests the rebalances that bring clients back to the last node.
+func (r *rollingRestart) rebalanceUpstreams(ctx context.Context, cmd *cobra.Command, c *admin.Client, restarts []*nodeRestart) error {
+	out := cmd.OutOrStdout()
+	here, elsewhere := affectedUpstreams(restarts)
+	var suggested []string
+	var failed error
+	for _, upstream := range here {
+		if r.rebalance {
+			result, err := c.Rebalance(ctx, upstream, r.drain.how)
+			if err == nil {
+				fmt.Fprintln(out, result)
+				continue
+			}
+			failed = fmt.Errorf("all nodes were restarted, but upstream %s cannot be rebalanced: %w", admin.Printable(upstream), err)
+		}
+		suggested = append(suggested, followUp(cmd, slices.Concat([]string{"rebalance", upstream}, givenFlags(cmd, "over"))...))
+	}
+	for _, u := range elsewhere {
+		suggested = append(suggested, fmt.Sprintf("%s    # on %s", rolling.Command{"mqedge", "rebalance", u.name}, u.edge))
+	}
+	printCommands(out, "The last node gets clients as they reconnect. To move connected clients now:", suggested...)
+	return failed
+}
+
+// untilHangup returns a context that also ends when the terminal is closed, unless nohup has asked to ignore that.
+func untilHangup(ctx context.Context) (context.Context, context.CancelFunc) {
+	if signal.Ignored(syscall.SIGHUP) {
+		return context.WithCancel(ctx)
+	}
+	return signal.NotifyContext(ctx, syscall.SIGHUP)
+}
