@@ -129,7 +129,7 @@ func (h Handover) Restore(s *records.Store, now time.Time) (err error) {
 	}
 	for _, sh := range h.Shares {
 		v := shareValue{&sh.Size, sh.InFile, sh.Since.Unix(), pin{!sh.Shared}}
-		r := records.Record{Kind: KindShare, Key: sh.Key(), Value: encode(v), Until: now.Add(ttlOfShare(!sh.Shared))}
+		r := records.Record{Kind: KindShare, Key: sh.Key(), Value: encode(v), Until: now.Add(shareTTL)}
 		restore(r, sh.Stamp, sh.Shared, strings.TrimPrefix(sh.By, "by hand on "))
 	}
 	for _, ended := range h.EndedShares {

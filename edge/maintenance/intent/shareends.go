@@ -2,7 +2,6 @@ package intent
 
 import (
 	"errors"
-	"time"
 
 	"github.com/mqedge/mqedge/internal/records"
 )
@@ -154,7 +153,7 @@ func (b *Book) noteShareEnded(share records.Record) error {
 
 // markAbandoned tells the other edges that this one has stopped using a share. The mark outlasts the share's record if no edge prolongs that any more.
 func (b *Book) markAbandoned(share records.Record) error {
-	mark := records.Record{Kind: kindAbandonedShare, Key: share.Key, Value: encode(unusedShare{Stamp: share.Stamp}), Until: b.Now.Add(shareTTL + time.Hour)}
+	mark := records.Record{Kind: kindAbandonedShare, Key: share.Key, Value: encode(unusedShare{Stamp: share.Stamp}), Until: b.Now.Add(shareTTL + shareEndMargin)}
 	_, err := b.Store.Write(mark, b.Now)
 	return err
 }

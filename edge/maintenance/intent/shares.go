@@ -13,8 +13,10 @@ import (
 const (
 	// AllClients is the share of all clients, in thousandths of a percent.
 	AllClients = 100_000
-	// shareTTL is how long a shared share lasts after the last edge that used it has stopped. It is short, because an edge that starts with the old file would use it again.
-	shareTTL = 24 * time.Hour
+	// shareTTL is how long a share lasts unless an edge that uses it prolongs it. At least half of it is left when that edge stops.
+	shareTTL = noteTTL
+	// shareEndMargin is how long a record which says that a share has ended outlasts the share's own record.
+	shareEndMargin = time.Hour
 )
 
 // Route is a route whose share can be set manually. It leads from a listener to an upstream.
@@ -68,7 +70,7 @@ func (b *Book) SetShare(route Route, size, inFile int, local bool) error {
 	returnsToFile := size == inFile && !overridesOtherEdges
 	value := shareValue{Share: &size, File: inFile, Since: b.Now.Unix(), pin: pin{local}}
 	for _, key := range b.shareKeys(route) {
-		r := records.Record{Kind: KindShare, Key: key, Local: local, Value: encode(value), Until: b.Now.Add(ttlOfShare(local))}
+		r := records.Record{Kind: KindShare, Key: key, Local: local, Value: encode(value), Until: b.Now.Add(shareTTL)}
 		if returnsToFile {
 			r = deletion(KindShare, key, local, b.Now.Add(shareTTL))
 		}
@@ -90,13 +92,6 @@ func (b *Book) shareKeys(route Route) []string {
 		}
 	}
 	return keys
-}
-
-func ttlOfShare(local bool) time.Duration {
-	if local {
-		return noteTTL
-	}
-	return shareTTL
 }
 
 // shares returns the manually set shares that are in force.
@@ -190,14 +185,22 @@ func recordsOfRoute(all []records.Record, route Route, listeners, upstreams name
 	return about
 }
 
-// prolongShares prolongs the shares that are in force here, and the notes about those that this edge does not use while others do.
+// prolongShares prolongs the shares that are in force here, and the notes and marks that keep the others from coming into force again.
 func (b *Book) prolongShares() {
 	for _, s := range b.shares(b.names(kindUpstream)) {
-		b.prolong(s.record, ttlOfShare(s.record.Local))
+		b.prolong(s.record, shareTTL)
 	}
-	for _, r := range b.notes(kindEndedShare) {
-		if share, found := b.Store.Get(KindShare, r.Key, false, b.Now); found && share.Applies(b.Now) {
+	for _, r := range slices.Concat(b.notes(kindEndedShare), b.list(kindAbandonedShare)) {
+		share, _ := b.Store.Get(KindShare, r.Key, false, b.Now)
+		if !r.Applies(b.Now) || !share.Applies(b.Now) {
+			continue
+		}
+		if r.Local {
 			b.prolong(r, noteTTL) // Other edges may use the share for months.
+		}
+		// The share must end first, but another edge may have prolonged it, and the marks of released versions last only 25 hours.
+		if r.Until.Before(share.Until) {
+			b.Store.Prolong(r.Kind, r.Key, r.Local, share.Until.Add(shareEndMargin))
 		}
 	}
 }
