@@ -3,6 +3,7 @@ package gossipsource
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -25,12 +26,12 @@ type Source struct {
 	clones  clones
 	report  func(discovery.Report)
 
-	mu        sync.Mutex
-	announced map[string]gossip.Endpoint // All endpoints of the latest update, by address.
-	current   discovery.Report           // Those of them that are not withdrawn.
-	kept      discovery.Report           // The endpoints that the previous node knew, and this one does not yet.
-	keptUntil time.Time
-	reported  discovery.Report // The latest report, which at first is that of the previous source.
+	mu         sync.Mutex
+	announced  map[string]gossip.Endpoint // All endpoints of the latest update, by address. It is nil before the first.
+	current    discovery.Report           // Those of them that are not withdrawn.
+	kept       discovery.Report           // The endpoints that the previous node knew, and this one does not yet.
+	learnUntil time.Time                  // Until then, a new node may not know all announcements.
+	reported   discovery.Report           // The latest report, which at first is that of the previous source.
 
 	// Of update alone, by address.
 	differ map[string]bool // endpoints that expect another PROXY header than they get
@@ -79,9 +80,15 @@ func (s *Source) Run(ctx context.Context, previous discovery.Report, report func
 }
 
 func (s *Source) begin(previous discovery.Report, report func(discovery.Report)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.reported, s.report = previous, report
-	if s.options.KeepKnown && previous.IsFor(s.options.Service) {
-		s.kept, s.keptUntil = previous, time.Now().Add(learnTime)
+	if !s.options.KeepKnown {
+		return
+	}
+	s.learnUntil = time.Now().Add(learnTime)
+	if previous.IsFor(s.options.Service) {
+		s.kept = previous
 	}
 }
 
@@ -156,7 +163,7 @@ func (s *Source) noteOutage(ep gossip.Endpoint) {
 
 // endKeeping gives up endpoints that nobody announced in time.
 func (s *Source) endKeeping(ctx context.Context) {
-	if !beat.Sleep(ctx, time.Until(s.keptUntil)) {
+	if !beat.Sleep(ctx, time.Until(s.learnUntil)) {
 		return
 	}
 	s.mu.Lock()
@@ -170,7 +177,7 @@ func (s *Source) endKeeping(ctx context.Context) {
 // replaceEndpoints puts the current and the kept endpoints into the next report. Kept endpoints outlast learnTime while no other one is
 // ready, because silence must not empty a pool. It needs s.mu.
 func (s *Source) replaceEndpoints() {
-	if len(s.current.Ready) > 0 && !time.Now().Before(s.keptUntil) {
+	if len(s.current.Ready) > 0 && !time.Now().Before(s.learnUntil) {
 		s.kept = discovery.Report{}
 	}
 	s.reported.Query = s.options.Service
@@ -207,12 +214,29 @@ func (s *Source) AnnouncedAs(addr string) (health gossip.Health, announced bool)
 	return ep.Health, known && ep.State == gossip.Present
 }
 
-// Problems returns a problem for each node that runs on several hosts. A nil Source has none.
+// Problems returns a problem for each node that runs on several hosts, and one if the endpoints are left from another service.
+// A nil Source has none.
 func (s *Source) Problems() []problem.Problem {
 	if s == nil {
 		return nil
 	}
-	return s.clones.problems()
+	return slices.Concat(s.clones.problems(), s.staleEndpoints())
+}
+
+// staleEndpoints returns a problem while the pool keeps the endpoints of the previous service, which no longer follow their agents.
+func (s *Source) staleEndpoints() []problem.Problem {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	o := &s.options
+	isLearning := s.announced == nil || time.Now().Before(s.learnUntil)
+	isStale := !s.reported.IsFor(o.Service) && len(s.reported.Ready) > 0
+	if isLearning || !isStale {
+		return nil
+	}
+	text := fmt.Sprintf("upstream %s finds no announcement of the gossip service %s, so the last known endpoints of the service %s stay in use "+
+		"until a restart", o.Upstream, o.Service, s.reported.Query)
+	p := problem.New(problem.DiscoveryFailing, problem.UpstreamSubject(o.Upstream)+" gossip", text)
+	return []problem.Problem{p.WithRemedy("correct upstreams." + o.Upstream + ".gossip, or announce the service")}
 }
 
 // compareProxy warns of endpoints that expect another PROXY header than they get.
