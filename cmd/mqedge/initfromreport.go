@@ -102,7 +102,7 @@ func (x *initFrom) adviseDiscovery(site *extend.Site, services, agents []string)
 		r.advise("Keep the files of other hosts here, so that init can extend them later. If one is for this host, rename it to " + agentFile + ".")
 	}
 	if all := slices.Concat(site.PresentServices(), services); x.setup.Docker && len(all) > 0 {
-		r.advise(labelsAdvice(all)...)
+		r.advise(labelsAdvice(site, all)...)
 	}
 	if len(services) > 0 {
 		r.advise("The listed endpoints stay in use. Remove a node's entries only when `mqedge status` on each edge shows it as ANNOUNCED",
@@ -110,16 +110,22 @@ func (x *initFrom) adviseDiscovery(site *extend.Site, services, agents []string)
 	}
 }
 
-func labelsAdvice(services []string) []string {
-	lines := []string{"mqedge's user needs access to Docker's socket, and each EMQX container needs these labels:"}
-	if len(services) == 1 {
-		return append(lines, "  --label mqedge.service="+shellWord(services[0]),
-			"Unless the upstream uses EMQX's default TCP listener, add --label mqedge.port=PORT, with the port inside the container.")
+// labelsAdvice shows labels for each port of a node, because draining a container covers only the ports that it announces.
+func labelsAdvice(site *extend.Site, services []string) []string {
+	var perPort []string
+	for _, service := range services {
+		perPort = append(perPort, slices.Repeat([]string{service}, site.MaxPorts(service))...)
 	}
-	for i, service := range services {
+	lines := []string{"mqedge's user needs access to Docker's socket, and each EMQX container needs these labels:"}
+	if len(perPort) == 1 {
+		return append(lines, "  --label mqedge.service="+shellWord(services[0]),
+			"Unless the upstream uses EMQX's default TCP listener, add --label mqedge.port=PORT, with the port inside the container.",
+			"If a node has several ports, number the labels of each: mqedge.0.service, mqedge.0.port, mqedge.1.service and so on.")
+	}
+	for i, service := range perPort {
 		lines = append(lines, fmt.Sprintf("  --label mqedge.%d.service=%s --label mqedge.%[1]d.port=PORT", i, shellWord(service)))
 	}
-	return lines
+	return append(lines, "Use one line for each port of the node, and replace PORT with the port inside the container.")
 }
 
 func (x *initFrom) adviseHooks(site *extend.Site, files []string) {

@@ -41,7 +41,7 @@ func IsAgentOfOneHost(path string) bool {
 func (s *Site) announce(all agents, upstream, service string, isRemote func(address string) bool) {
 	u := s.Config().Upstreams[upstream]
 	common := starter.Announcement{Service: service, SendProxy: u.SendProxy, Check: "tcp"}
-	if isPlainMQTT := s.serves(upstream, "mqtt") && u.TLS == nil; isPlainMQTT {
+	if s.isPlainMQTT(upstream) {
 		common.Check = "mqtt"
 		if len(u.Endpoints) == 0 { // The DNS knows the hosts, so they share one file with the operator's ports.
 			all[thisHost] = append(all[thisHost], s.setup.PortAnnouncements(common)...)

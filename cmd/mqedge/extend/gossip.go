@@ -30,10 +30,7 @@ func (s *Site) AddDiscovery(isRemote func(address string) bool) (services []stri
 			s.say("upstream %s uses only its list of endpoints, because %s", name, reason)
 			continue
 		}
-		service := name
-		if len(upstreams) == 1 {
-			service = starter.Service
-		}
+		service := s.serviceOf(name)
 		services = append(services, service)
 		s.edge.set(upstreamPath(name, "gossip"), starter.Value(service), "also uses the endpoints that are announced as this service")
 		s.announce(agents, name, service, isRemote)
@@ -52,6 +49,17 @@ func (s *Site) PresentServices() (services []string) {
 		}
 	}
 	return services
+}
+
+// serviceOf returns the gossip service of a brokers' upstream. If the edge has none yet, that is the name that [Site.AddDiscovery] uses.
+func (s *Site) serviceOf(upstream string) string {
+	switch {
+	case s.usesGossip():
+		return s.Config().Upstreams[upstream].Gossip
+	case len(s.brokerUpstreams()) == 1:
+		return starter.Service
+	}
+	return upstream
 }
 
 // needsItsList returns why announced endpoints could harm the clients of an upstream, or "".

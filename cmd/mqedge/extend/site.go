@@ -111,6 +111,11 @@ func (s *Site) brokerUpstreams() (names []string) {
 	return names
 }
 
+// isPlainMQTT reports whether the endpoints of an upstream get MQTT without TLS or WebSocket.
+func (s *Site) isPlainMQTT(upstream string) bool {
+	return s.serves(upstream, "mqtt") && s.Config().Upstreams[upstream].TLS == nil
+}
+
 // serves reports whether a listener uses the upstream with this protocol.
 func (s *Site) serves(upstream, protocol string) bool {
 	for _, l := range s.Config().Listeners {
