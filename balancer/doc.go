@@ -61,8 +61,8 @@
 // # Probation
 //
 // An endpoint that goes down again within five minutes of its return is on probation until it has stayed up for that long. [LeastConn] and
-// [RandomTwo] then give it less than its round-robin share of new connections, instead of refilling it. The probation ends early if
-// any endpoint is drained, or if another node fails or leaves.
+// [RandomTwo] then use it last, but before backups, instead of refilling it. That holds only for primary endpoints, and only while those on
+// probation are a minority of the ones in service. Draining the endpoint ends its probation.
 //
 // # Silence
 //

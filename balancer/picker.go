@@ -45,11 +45,11 @@ type query struct {
 	pool            *Pool
 	snapshot        *snapshot
 	own             *endpointState // It has the connection that the query is about, so it has capacity for it.
-	drawn           *endpointState // If it is set, all other endpoints on probation are skipped.
 	ignoreSlowStart bool
 	ignoreBackoff   bool // Silence is then ignored as well.
 	ignoreHealth    bool
 	avoidRefusing   bool          // Endpoints that lose their turn for refused logins are skipped.
+	avoidProbation  bool          // Endpoints on probation are skipped.
 	at              time.Duration // the time of this query, read when first needed
 }
 
@@ -65,7 +65,7 @@ func (q *query) now() time.Duration {
 func (q *query) isRetry() bool { return len(q.Avoid) > 0 }
 
 // available reports whether the endpoint, with that many connections, may be picked: it has capacity, none of its restrictions applies to
-// this query, it does not lose its turn for refused logins or a probation, and the caller has not ruled it out. It reserves nothing.
+// this query, it is not skipped for refused logins or a probation, and the caller has not ruled it out. It reserves nothing.
 func (q *query) available(e *endpointState, active int64) bool {
 	if e.full(active) && e != q.own {
 		return false
@@ -76,8 +76,7 @@ func (q *query) available(e *endpointState, active int64) bool {
 	if q.avoidRefusing && e.refusals.losesTurn(q.Key) {
 		return false
 	}
-	lostDraw := q.drawn != nil && q.drawn != e
-	if lostDraw && e.outages.onProbation(q.now()) {
+	if q.avoidProbation && e.outages.onProbation(q.now()) {
 		return false
 	}
 	ruledOut := slices.Contains(q.Avoid, e.id) || slices.Contains(q.Unfit, e.id)

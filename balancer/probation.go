@@ -1,23 +1,17 @@
 package balancer
 
 import (
-	"math/rand/v2"
 	"sync/atomic"
 	"time"
 )
 
-const (
-	// stableAfter is how long an endpoint must stay up until its outages are forgotten.
-	stableAfter = 5 * time.Minute
-	// probationDivisor divides the weight of an endpoint on probation. Its full share would never make up for the first refill, which it has
-	// already lost.
-	probationDivisor = 4
-)
+// stableAfter is how long an endpoint must stay up until its outages are forgotten.
+const stableAfter = 5 * time.Minute
 
 // outages is the recent history of an endpoint's unplanned outages. One that has failed again soon after its return is on probation: it is
 // the emptiest after each crash, so a policy that counts connections would refill it for the next one.
 //
-// Changes need endpointState.mu, except that another endpoint may clear repeated.
+// Changes need endpointState.mu.
 type outages struct {
 	ongoing  bool         // The endpoint has not returned from the latest one.
 	repeated atomic.Bool  // The latest one began before the endpoint was stable.
@@ -61,19 +55,6 @@ func (e *endpointState) beginOutage() {
 	}
 	e.outages.ongoing = true
 	e.becomeStableAt(now + stableAfter)
-	e.endOtherProbations()
-}
-
-// endOtherProbations is called when the endpoint fails. Its clients need the other nodes, including those on probation.
-// Otherwise a single stable node could end up with most of the fleet.
-func (e *endpointState) endOtherProbations() {
-	node := e.labelOrNone().node
-	for _, m := range e.pool.current.Load().members {
-		sameNode := m.state == e || node != "" && m.Node == node
-		if !sameNode {
-			m.state.outages.repeated.Store(false)
-		}
-	}
 }
 
 // endOutage records that the endpoint is up. e.mu is held.
@@ -111,9 +92,33 @@ func (e *endpointState) adoptOutages(h HealthState) {
 // prefersEmpty reports whether the policy refills an empty endpoint. The others need no probation.
 func (s *snapshot) prefersEmpty() bool { return s.Policy == LeastConn || s.Policy == RandomTwo }
 
-// holdsBack reports whether a probation limits the endpoint's new connections.
+// holdsBack reports whether the endpoint is in service, but is used last because of its probation.
 func (s *snapshot) holdsBack(e *endpointState, now time.Duration) bool {
-	return s.prefersEmpty() && !s.single && e.outages.onProbation(now)
+	if !s.prefersEmpty() || !e.outages.onProbation(now) {
+		return false
+	}
+	s = s.inUse()
+	m := s.member(e.id)
+	return !m.Backup && m.hasShare() && s.tiers[0].appliesProbation(now)
+}
+
+// appliesProbation reports whether these are the primary endpoints, and those on probation are a minority of the ones in service.
+// Otherwise a single stable node could end up with most of the fleet.
+func (t *tier) appliesProbation(now time.Duration) bool {
+	if !t.primary {
+		return false
+	}
+	var onProbation, others int
+	for _, c := range t.candidates {
+		switch {
+		case c.endpoint.unhealthy():
+		case c.endpoint.outages.onProbation(now):
+			onProbation++
+		default:
+			others++
+		}
+	}
+	return onProbation < others
 }
 
 // mayMeetProbation reports whether any endpoint may be on probation. It notes when all are over, so that later picks need no clock.
@@ -129,40 +134,14 @@ func (q *query) mayMeetProbation() bool {
 	return false
 }
 
-// choose applies the policy. An endpoint on probation takes part only if it wins a draw, or if the tier has no stable one to offer.
+// choose applies the policy. An endpoint that a probation holds back takes part only if the tier has no other one to offer.
 func (t *tier) choose(q query) *endpointState {
-	if q.mayMeetProbation() {
+	if q.mayMeetProbation() && t.appliesProbation(q.now()) {
 		limited := q
-		limited.drawn = t.draw(&q)
+		limited.avoidProbation = true
 		if e := t.picker.pick(limited); e != nil {
 			return e
 		}
 	}
 	return t.picker.pick(q)
-}
-
-// draw returns a random available endpoint, by weights that are reduced for a probation. It returns nil if all have had recent
-// outages, as in a rolling restart.
-func (t *tier) draw(q *query) *endpointState {
-	var drawn *endpointState
-	var total uint64
-	anyStable := false
-	for _, c := range t.candidates {
-		if !q.available(c.endpoint, c.endpoint.active.Load()) {
-			continue
-		}
-		weight := uint64(c.weight)
-		if !c.endpoint.outages.onProbation(q.now()) {
-			weight *= probationDivisor
-		}
-		anyStable = anyStable || !c.endpoint.outages.areRecent(q.now())
-		total += weight
-		if rand.Uint64N(total) < weight {
-			drawn = c.endpoint
-		}
-	}
-	if !anyStable {
-		return nil
-	}
-	return drawn
 }

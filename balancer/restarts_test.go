@@ -63,7 +63,6 @@ func TestDuringRestartsNoNodePeaksHigherThanWithRoundRobin(t *testing.T) {
 		"two rolling restarts":           {5, "ABCDEABCDE"},
 		"a rollback in reverse order":    {5, "ABCDEEDCBA"},
 		"two of three in crash loops":    {3, "ABABABABAB"},
-		"two of five in crash loops":     {5, "ABABABABAB"},
 		"crash loops at different paces": {3, "AABAABAAAB"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -76,6 +75,33 @@ func TestDuringRestartsNoNodePeaksHigherThanWithRoundRobin(t *testing.T) {
 			}
 			if got, plain := peakWith(balancer.LeastConn), peakWith(balancer.RoundRobin); got > plain {
 				t.Errorf("%s: a node had %d of %d devices, and with round robin at most %d", name, got, restartingDevices, plain)
+			}
+		})
+	}
+}
+
+func TestThreeStableNodesShareTheFleetWhileTwoAreInCrashLoops(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newRestartingSite(t, balancer.LeastConn, 5)
+		for _, addr := range "ABABABABAB" {
+			s.restart(string(addr))
+		}
+		if s.peak != restartingDevices/3 {
+			t.Errorf("the fullest node had %d of %d devices, want a third", s.peak, restartingDevices)
+		}
+	})
+}
+
+func TestADrainAfterTwoRestartsOfAnotherNodeSplitsTheFleetEvenly(t *testing.T) {
+	for _, policy := range []balancer.Policy{balancer.LeastConn, balancer.RandomTwo} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newRestartingSite(t, policy, 3)
+			s.restart("A")
+			s.restart("A")
+			drain(s.pool, "B")
+			s.reconnect(func(i int) bool { return s.devices[i].Addr() == "B" })
+			if s.peak > restartingDevices*55/100 {
+				t.Errorf("%s: a node had %d of %d devices, want about half", policy, s.peak, restartingDevices)
 			}
 		})
 	}

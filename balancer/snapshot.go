@@ -32,6 +32,7 @@ type member struct {
 type tier struct {
 	candidates []candidate
 	picker     picker
+	primary    bool // The candidates are neither backups nor impaired.
 }
 
 // newSnapshot reads the drains and exclusions of p. p.mu is held, or p is not shared yet.
@@ -88,15 +89,16 @@ func (s *snapshot) buildTiers(p *Pool) {
 			primary = append(primary, c)
 		}
 	}
-	s.addTier(primary, &p.turns[0])
-	s.addTier(backup, &p.turns[1])
+	s.addTier(tier{candidates: primary, primary: true}, &p.turns[0])
+	s.addTier(tier{candidates: backup}, &p.turns[1])
 	s.unimpaired = len(s.tiers)
-	s.addTier(impaired, &p.turns[2])
+	s.addTier(tier{candidates: impaired}, &p.turns[2])
 }
 
-func (s *snapshot) addTier(candidates []candidate, turns *atomic.Uint64) {
-	if len(candidates) > 0 {
-		s.tiers = append(s.tiers, tier{candidates, s.Policy.constructor()(candidates, turns)})
+func (s *snapshot) addTier(t tier, turns *atomic.Uint64) {
+	if len(t.candidates) > 0 {
+		t.picker = s.Policy.constructor()(t.candidates, turns)
+		s.tiers = append(s.tiers, t)
 	}
 }
 

@@ -172,7 +172,7 @@ func (s *snapshot) reasons(m member, o observation) []string {
 		slowFor = max(slowFor.Round(time.Second), time.Second)
 		reasons = append(reasons, fmt.Sprintf("slow start: %d connections/s for %v", s.SlowStart.ConnectsPerSecond, slowFor))
 	}
-	if s.holdsBack(e, o.now) && o.downSince.IsZero() {
+	if s.holdsBack(e, o.now) {
 		reasons = append(reasons, "on probation: it has failed repeatedly, so stable endpoints are preferred")
 	}
 	if e.full(o.active) {

@@ -29,6 +29,7 @@ func TestOneRestartOfAllAnnouncedNodesLeadsToNoProbation(t *testing.T) {
 		g.update([]gossip.Endpoint{a, b})
 		serveAtFirst(t, pool)
 	}
+	g.update([]gossip.Endpoint{a, b, announced("c:1", gossip.Present)}) // A probation would not apply to one of two.
 	if reason := pool.Status().Endpoints[0].Reason; reason != "" {
 		t.Errorf("the reason is %q", reason)
 	}
@@ -51,20 +52,20 @@ func TestOutagesThatAnAgentNoticesFirstLeadToProbation(t *testing.T) {
 		t.Run(situation, func(t *testing.T) {
 			pool := balancer.New("emqx", balancer.Options{MaxFails: 1})
 			g := newRig(&testlog.Buffer{}, pool, c.inFile...)
-			up, other := announced("a:1", gossip.Present), announced("b:1", gossip.Present)
+			up, second, third := announced("a:1", gossip.Present), announced("b:1", gossip.Present), announced("c:1", gossip.Present)
 			up.Source = "gossip"
 			away := up
 			away.Health = c.health
-			g.update([]gossip.Endpoint{up, other})
+			g.update([]gossip.Endpoint{up, second, third})
 			for range c.times {
 				serveAtFirst(t, pool)
 				if c.ejected {
 					lease := must.Value(pool.Take(pool.Members()[0].ID))(t)
 					lease.Done(balancer.ConnectFailed)
 				}
-				g.update([]gossip.Endpoint{away, other})
-				g.update([]gossip.Endpoint{away, other})
-				g.update([]gossip.Endpoint{up, other})
+				g.update([]gossip.Endpoint{away, second, third})
+				g.update([]gossip.Endpoint{away, second, third})
+				g.update([]gossip.Endpoint{up, second, third})
 			}
 			if reason := pool.Status().Endpoints[0].Reason; strings.Contains(reason, "probation") != c.probation {
 				t.Errorf("the reason is %q; want a probation: %v", reason, c.probation)
