@@ -218,6 +218,9 @@ func (e *endpointState) recordCheck(err error, began time.Duration, rise, fall i
 	before := e.check.status
 	e.check = e.check.After(err, rise, fall)
 	e.check.began = began
+	if recovered := before == failing && e.check.status != failing; recovered {
+		e.forgetFailedLogins()
+	}
 	retryAt := e.retryAt.Load()
 	ejectedAsUnreachable := retryAt != 0 && e.wasUnreachable()
 	if ejectedAsUnreachable && e.check.rises == rise {

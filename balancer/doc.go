@@ -56,7 +56,7 @@
 // An endpoint that refuses every login gains no connections, so a policy that counts them would give it all clients. A refusal
 // ([Lease.LoginRefused]) therefore makes it lose a turn. While others accept clients and it does not, each costs twice as many turns as the
 // one before, up to a limit. This is not a failure, because the passwords may be wrong. A login that hangs ([Lease.LoginOverdue]) costs
-// turns in the same way.
+// turns in the same way. An outage clears the lost turns, unless it was only an ejection for logins, during which no probe failed.
 //
 // # Probation
 //

@@ -38,7 +38,7 @@ type endpointState struct {
 
 	outages        outages
 	refusals       refusals
-	loginOverdueAt atomic.Int64 // the pool time at which a login was last overdue; 0 after a timely response
+	loginOverdueAt atomic.Int64 // the pool time at which a login was last overdue; 0 after a timely response or an outage
 
 	ownPort, otherPort portState
 	reachAt            atomic.Int64 // the pool time from which Reach may probe the endpoint

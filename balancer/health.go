@@ -40,6 +40,10 @@ func (p *passive) threshold(maxFails int) int {
 // connection and did not serve it, or failed its probes.
 func (p *passive) wasUnreachable() bool { return p.why == ConnectFailed }
 
+// ejectedForRefusals reports whether an ejection is for clients that the endpoint did not serve. An ejection by probes or by a trial
+// leaves no recent failures.
+func (p *passive) ejectedForRefusals() bool { return p.why == Refused && len(p.recent) > 0 }
+
 // add counts a failure. Only the latest one of each client counts.
 func (p *passive) add(f failure, s *snapshot) {
 	kept := p.recent[:0]
@@ -153,6 +157,11 @@ func (e *endpointState) endEjection(ejection uint32, p proof) bool {
 	if refusedClients && p == connects {
 		return false
 	}
+	// Probes can pass while logins hang. But if one has failed since the ejection, the endpoint was away as well.
+	onlyLoginsFailed := e.ejectedForRefusals() && e.probeError == ""
+	if !onlyLoginsFailed {
+		e.forgetFailedLogins()
+	}
 	e.startSlowly() // first, so that no pick comes between
 	e.retryAt.Store(0)
 	e.noteUpOrDown()
@@ -199,11 +208,10 @@ func (e *endpointState) forget() {
 	e.backoff.Store(0)
 	e.silentUntil.Store(0)
 	e.suspected.Store(false)
-	e.refusals.forget()
+	e.forgetFailedLogins()
 	e.answer.Store(0)
 	e.loggedInAt.Store(0)
 	e.restoredAt.Store(0)
-	e.loginOverdueAt.Store(0)
 	e.workedAt.Store(0)
 	e.failedAt.Store(0)
 	e.workedBefore.Store(false)

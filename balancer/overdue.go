@@ -14,8 +14,8 @@ const (
 	hangShownFor = 5 * time.Minute
 )
 
-// overdueLogins are those since an endpoint's last timely response. They are only for views. They are kept apart from its answers, because
-// an endpoint that is avoided gets too few clients to move the median.
+// overdueLogins are those since an endpoint's last timely response or outage. They are only for views. They are kept apart from its
+// answers, because an endpoint that is avoided gets too few clients to move the median.
 type overdueLogins struct {
 	clients []Key         // Up to minSamples different ones, because a single client may hang for its own reasons.
 	waited  time.Duration // How long the one that was reported last had waited.

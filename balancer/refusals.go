@@ -10,7 +10,7 @@ const (
 	maxTurnsLost = 256
 )
 
-// refusals make an endpoint lose turns for the logins that it has refused or kept waiting since it last accepted one.
+// refusals make an endpoint lose turns for the logins that it has refused or kept waiting since it last accepted one or was away.
 //
 // They are counted in turns and not in time, because a device may try again after a second or after some minutes. They are not added to the
 // connections, because a restarted node can be 100,000 connections behind the others.
@@ -54,6 +54,14 @@ func (l *Lease) LoginAccepted() {
 	if !l.otherPort {
 		l.endpoint.noteLogin()
 	}
+}
+
+// forgetFailedLogins clears the lost turns and the overdue logins of an endpoint that may have been restarted. An outage does so at its
+// end, because the logins that still wait keep costing turns. e.mu is held.
+func (e *endpointState) forgetFailedLogins() {
+	e.refusals.forget()
+	e.overdue = overdueLogins{}
+	e.loginOverdueAt.Store(0)
 }
 
 func (r *refusals) forget() {

@@ -120,8 +120,7 @@ func (s *snapshot) observe(m member, now time.Duration) observation {
 	case o.ejected:
 		o.cause = e.cause
 	}
-	ejectedForRefusals := o.ejected && e.why == Refused && len(e.recent) > 0 // An ejection by probes or by a trial leaves no recent failures.
-	o.refusing = ejectedForRefusals && o.check.status != failing
+	o.refusing = o.ejected && e.ejectedForRefusals() && o.check.status != failing
 	o.hangTime = e.hangTime(now)
 	if e.inBusySpell(now) {
 		o.busyFor = e.busy.latest - e.busy.first
