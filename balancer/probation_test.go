@@ -241,9 +241,14 @@ func TestAProbationLeavesClientAffinityAlone(t *testing.T) {
 
 func TestAnEndpointOnProbationGetsTheClientsThatTheOthersRefuse(t *testing.T) {
 	for _, policy := range []balancer.Policy{balancer.LeastConn, balancer.RandomTwo} {
-		for _, nodes := range []int{3, 4, 5} {
+		for _, nodes := range []int{3, 4, 5, 9} {
 			p := newPool(balancer.Options{Policy: policy, MaxFails: 1}, endpoints(make([]uint32, nodes)...))
 			crashTwice(t, p, "C")
+			for i, m := range p.Members() { // Unequal loads give the others a fixed order.
+				for m.Addr != "C" && p.Connections(m.Addr) < int64(3000+i) {
+					takeAt(t, p, m.Addr)
+				}
+			}
 			for range 3000 {
 				if l := pick(t, p); l.Addr() == "C" {
 					l.LoginAccepted()
@@ -256,6 +261,23 @@ func TestAnEndpointOnProbationGetsTheClientsThatTheOthersRefuse(t *testing.T) {
 				t.Errorf("%s, %d nodes: %d of 3000 logins were accepted, want most", policy, nodes, n)
 			}
 		}
+	}
+}
+
+func TestSomeWrongPasswordsDoNotRefillAnEndpointOnProbation(t *testing.T) {
+	p, random := poolWithEmptyC(t, balancer.LeastConn), rand.New(rand.NewPCG(1, 0))
+	crashTwice(t, p, "C")
+	for range 3000 {
+		for random.IntN(10) == 0 {
+			l := pick(t, p)
+			l.LoginRefused(0)
+			l.Done(balancer.Broken)
+		}
+		l := pick(t, p)
+		l.LoginAccepted()
+	}
+	if n := p.Connections("C"); n > 500 {
+		t.Errorf("C got %d of 3000 clients, want at most half of its share", n)
 	}
 }
 

@@ -104,10 +104,12 @@ func (t *tier) pick(q query) *endpointState {
 
 // pickInstead picks among the endpoints that lose no turn. If all do, it picks at random, or returns nil if the policy's first choice is
 // only slow. Each endpoint that had a turn to lose has one fewer afterwards.
+//
+// It ignores probations. Endpoints that refuse everybody would otherwise pass their turns to each other, and never to one that works.
 func (t *tier) pickInstead(q query, first *endpointState) *endpointState {
 	notRefusing := q
 	notRefusing.avoidRefusing = true
-	e := t.choose(notRefusing)
+	e := t.picker.pick(notRefusing)
 	for _, c := range t.candidates {
 		if c.endpoint.refusals.losesTurn(q.Key) {
 			c.endpoint.refusals.turnsLost.Add(-1)
