@@ -307,3 +307,24 @@ func TestAProbationIsShownDelaysARebalanceAndRefusesNobody(t *testing.T) {
 	failAt(t, p, "B", 1, errProbe)
 	mustRefillC(t, p, true)
 }
+
+func TestAnEndpointOnProbationIsReachedIfMoreEndpointsCloseConnectionsThanAClientTries(t *testing.T) {
+	verified(t, func(t *testing.T, p *balancer.Pool, asked *prober) {
+		p.Update(endpoints(1, 1, 1, 1, 1))
+		for range 2 {
+			workAt(t, p, "E")
+			failAt(t, p, "E", 3, errProbe)
+		}
+		workAt(t, p, "E")
+		for _, addr := range "ABCD" {
+			asked.answer(string(addr), errProbe)
+		}
+		for _, addr := range "ABC" { // One client uses up its tries.
+			unserved(t, p, string(addr))
+		}
+		probes(asked, "A", 2)
+		if got := serve(t, p, 100); got["E"] == 0 {
+			t.Errorf("the next clients went to %v, want some at E", got)
+		}
+	})
+}
