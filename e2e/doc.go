@@ -9,10 +9,11 @@
 //
 //	purpose                     NAME
 //	run mqedge                  edge, configs, upgrade, gossip, releases
-//	control and observe it      admin, commands, terminal, init, maintenance, health
+//	control and observe it      admin, commands, background, terminal, init, maintenance, health
 //	connect MQTT clients        device, paho, logins
 //	start servers               endpoint, hooks, http (with gRPC), dns, nginx
 //	move clients live           live
+//	restart nodes               rolling
 //	make certificates           tls
 //	imitate a host              namespace, container, systemd, system
 //	run helper processes        process

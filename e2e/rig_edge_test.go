@@ -252,14 +252,7 @@ func (e *edge) restart(program string) *edge {
 	return next
 }
 
-func (e *edge) hasEnded() bool {
-	select {
-	case <-e.ended:
-		return true
-	default:
-		return false
-	}
-}
+func (e *edge) hasEnded() bool { return isClosed(e.ended) }
 
 // exit waits for the end of the process and returns its exit code.
 func (e *edge) exit() int {

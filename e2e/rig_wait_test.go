@@ -50,6 +50,15 @@ func awaitValue[T any](t testing.TB, what string, c <-chan T) (v T) {
 	return v
 }
 
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
 // finishes reports whether wait returns in time, and fails the test if it does not. Cleanups use it for whatever may not end after a
 // failure, because a test prints its errors only after its cleanups.
 func finishes(t testing.TB, what string, wait func()) bool {
