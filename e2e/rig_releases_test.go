@@ -44,6 +44,7 @@ const (
 	deviceSearch      capability = "responds to a search for a device on all edges"
 	edgeReports       capability = "reports its clients for the waits and dry runs of other edges"
 	endpointStates    capability = "reports the state of an endpoint, and hands over its connect errors"
+	fitnessReports    capability = "reports the results of its checks for a rolling restart"
 	forcedMoves       capability = "forces and cancels moves"
 	forgottenMembers  capability = "forgets a dead member"
 	groupBlocks       capability = "blocks groups of clients"
