@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"net"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -32,8 +33,9 @@ func TestRealEMQX(t *testing.T) {
 		hookFails = emqxCheck{"failing hook server", "logins work with one of two, and are refused with none"}
 		liveDrain = emqxCheck{"live drain", "devices change nodes; no reconnect, no lost message"}
 		upgrades  = emqxCheck{"upgrade of mqedge", "TLS devices stay connected; no lost message"}
+		restarts  = emqxCheck{"rolling restart", "both nodes restart; no reconnect, no lost message"}
 	)
-	table := newEMQXTable(t, *emqxImage, starts, initWorks, delivery, overTLS, clientIP, password, hookFails, liveDrain, upgrades)
+	table := newEMQXTable(t, *emqxImage, starts, initWorks, delivery, overTLS, clientIP, password, hookFails, liveDrain, upgrades, restarts)
 
 	var r *emqxRig
 	table.require(starts, func() { r = startEMQXRig(t, *emqxImage) })
@@ -52,6 +54,7 @@ func TestRealEMQX(t *testing.T) {
 	table.run(hookFails, r.as(loginsSurviveAFailingHookServer))
 	runOnCluster(liveDrain, r.as(aDrainMovesDevicesLive))
 	table.run(upgrades, r.as(anUpgradeKeepsDevicesConnected))
+	runOnCluster(restarts, r.as(aRollingRestartKeepsDevicesConnected))
 }
 
 func theFileOfInitRuns(t *testing.T, r *emqxRig) {
@@ -169,5 +172,36 @@ func anUpgradeKeepsDevicesConnected(t *testing.T, r *emqxRig) {
 	underTraffic(r.devices(), func() { r.upgradeTo(mqedge) })
 	if err := r.logInDevice(uniqueName("device"), livePassword); err != nil {
 		t.Errorf("the first login after the upgrade failed: %v", err)
+	}
+}
+
+func aRollingRestartKeepsDevicesConnected(t *testing.T, r *emqxRig) {
+	// A backend that is connected directly to a node would not survive, so both ends of the traffic use the edge.
+	connect := func(kind clientKind, tlsVersion uint16) *strictClient {
+		name := uniqueName(kind.name)
+		c := connectStrictly(t, r.dialEdge(tlsVersion), name, kind.connect(name, ""))
+		c.locked(func() { c.allowsRepeats = true })
+		return c
+	}
+	persistent := clientKind{name: "311-persistent", version: 4, persistent: true}
+	device := &liveDevice{connect(persistent, tls.VersionTLS12), persistent, connect(plainKind, tls.VersionTLS13)}
+
+	args := []string{"rolling-restart", "--admin", r.admin, "--timeout", bootLimit.String()}
+	for _, n := range r.nodes {
+		args = append(args, "emqx@"+n.host+"="+n.container)
+	}
+	args = append(append(args, "--"), dockerCommand(t.Context(), "restart", "{}").Args...)
+	underTraffic([]*liveDevice{device}, func() {
+		if out, err := exec.CommandContext(t.Context(), mqedge, args...).CombinedOutput(); err != nil {
+			t.Fatalf("the rolling restart ended with %v:\n%s", err, out)
+		}
+	})
+	for _, n := range r.nodes {
+		if starts := len(emqxStarted.FindAllString(mustDocker(t, "logs", n.container), -1)); starts < 2 {
+			t.Errorf("the EMQX node %s has logged %d starts, want a second one", n.host, starts)
+		}
+	}
+	if err := r.logInDevice(uniqueName("device"), livePassword); err != nil {
+		t.Errorf("the first login after the rolling restart failed: %v", err)
 	}
 }
