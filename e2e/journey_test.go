@@ -184,18 +184,27 @@ func (j *journey) addEdge() {
 	j.connect(j.second, 15)
 }
 
+// restartNodes lists all nodes in the guide's command, and replaces Docker.
 func (j *journey) restartNodes() {
-	commands := j.commands("9. Restart the nodes")
-	drain, _, _ := strings.Cut(commands[0], " && docker restart")
-	for _, node := range j.nodes {
-		j.awaitNodes()
-		forNode := strings.NewReplacer("emq1@127.0.0.1", node.name).Replace
-		j.shell.run(forNode(drain) + " --over 0s")
+	script := newRestartScript(j.t)
+	var arguments []string
+	for i, node := range j.nodes {
+		arguments = append(arguments, fmt.Sprintf("%s=instance_%d", node.name, i+1))
+	}
+	command := replaceAll(j.t, j.commands("9. Restart the nodes")[0], map[string]string{
+		"emq1@127.0.0.1=instance_1 emq2@127.0.0.1=instance_2": strings.Join(arguments, " ") + " --over 0s",
+		"docker restart": script.command(),
+	})
+	j.awaitNodes()
+	restart := startJob(j.t, j.shell.prepare(command))
+	for i, node := range j.nodes {
+		script.awaitCall(restart, fmt.Sprint("instance_", i+1))
 		node.stop()
 		node.start()
 		j.loadHooks(node.on, node.name)
-		j.shell.run(forNode(commands[1]))
+		script.exit(0)
 	}
+	restart.wantExit(0)
 }
 
 // awaitNodes waits until each edge uses exactly the running nodes.

@@ -77,11 +77,15 @@ type console struct {
 	adapt   func(string) string // It replaces the names and paths that tests cannot share.
 }
 
-func (c *console) try(command string) (output string, err error) {
+func (c *console) prepare(command string) *exec.Cmd {
 	cmd := exec.Command("sh", "-c", c.adapt(c.prelude+"\n"+command))
 	cmd.Dir = c.dir
 	cmd.Env = append(os.Environ(), "DOCKER_HOST=unix://"+engineSocket, "DOCKER_CONTEXT=")
-	out, err := cmd.CombinedOutput()
+	return cmd
+}
+
+func (c *console) try(command string) (output string, err error) {
+	out, err := c.prepare(command).CombinedOutput()
 	return strings.TrimSpace(string(out)), err
 }
 
