@@ -11,6 +11,9 @@ type Contact struct {
 	NeverReached bool // It has not accepted a connection or passed a probe yet.
 	Unchecked    bool // It has no active check, so nothing notices a change while it gets no clients.
 
+	// PassedAgo is the time since the latest probe of its active check began. It is 0 unless that probe has passed.
+	PassedAgo time.Duration
+
 	// ConnectError says why the latest attempts to connect have failed. It is empty if the endpoint has worked since, or if it has worked
 	// before and only few have failed.
 	ConnectError string
@@ -62,6 +65,9 @@ func (e *endpointState) currentFailures() connectFailures {
 func (e *endpointState) contact(now time.Duration) Contact {
 	reached := e.reached || e.hasWorked() || e.otherPort.acceptedAt.Load() != 0
 	c := Contact{NeverReached: !reached, Unchecked: !e.pool.checked.Load()}
+	if passed := e.check.began != 0 && e.check.rises > 0; passed {
+		c.PassedAgo = now - e.check.began
+	}
 	failures := e.currentFailures()
 	mayBeChance := reached && failures.count < failuresThatShow
 	if failures.count == 0 || mayBeChance {
