@@ -99,3 +99,18 @@ func TestLongADrainOfTheLastEndpointWarnsBeforeItWaits(t *testing.T) {
 		t.Errorf("standard output is %q, want only the released warning %q", out, released)
 	}
 }
+
+func TestLongEnableWaitDoesNotTrustAProbeFromBeforeTheStop(t *testing.T) {
+	t.Parallel()
+	s := newRollingSite(t)
+	const slowToFail = "active: {type: mqtt, interval: 1s, timeout: 1s, fall: 100}"
+	s.startEdges(s.member("delivery: {}", slowToFail), s.member("delivery: {}", slowToFail))
+	s.first.command("enable", "n1", "--wait")
+	s.first.command("drain", "n1", "--wait")
+	s.n1.Close()
+	j := s.first.begin("enable n1 --wait")
+	j.awaitLine("waiting", "n1")
+	s.awaitDrained(s.n1)
+	s.n1.restartIn(s.brokers)
+	j.wantExit(0, "enabled", "cannot tell") // The upstream ws has no check.
+}

@@ -40,7 +40,8 @@ func (e *Edge) addChecks(endpoints []maintenance.EndpointFitness) (checked []mai
 		if !f.Gone {
 			f.Backup = state.Backup
 			f.Down = state.Health == admin.Down
-			f.Unchecked = state.Contact.Unchecked && state.Provider == nil && f.Delivery == nil
+			f.Unobserved = state.Provider == nil && f.Delivery == nil
+			f.Probed, f.PassedAgo = !state.Contact.Unchecked, state.Contact.PassedAgo.Seconds()
 			f.Fault = cmp.Or(lackingHooks[key], state.Fault(f.Drained))
 		}
 		checked = append(checked, f)

@@ -14,6 +14,7 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/fitness"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
@@ -89,7 +90,14 @@ func (e *enable) awaitFit(ctx context.Context, watch fitnessWatch, errs io.Write
 	if found := fitness.Unchecked(report); len(found) > 0 {
 		fmt.Fprintf(errs, "warning: %s, so --wait cannot tell whether that works\n", found)
 	}
-	return watch.until(ctx, fitness.Unfit, e.timeout, errs)
+	began := time.Now()
+	unfitOrUnproven := func(f maintenance.Fitness) fitness.Findings {
+		if found := fitness.Unfit(f); len(found) > 0 {
+			return found
+		}
+		return fitness.Unproven(f, time.Since(began))
+	}
+	return watch.until(ctx, unfitOrUnproven, e.timeout, errs)
 }
 
 // explainReturn says which of the enabled endpoints are gone or not up, and how clients return to the others unless they do by themselves.

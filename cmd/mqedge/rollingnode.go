@@ -15,11 +15,16 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/numtext"
 )
 
-// defaultNodeTimeout is how long a node may take to return. That is enough for the reboot of a server.
-const defaultNodeTimeout = 10 * time.Minute
+const (
+	// defaultNodeTimeout is how long a node may take to return. That is enough for the reboot of a server.
+	defaultNodeTimeout = 10 * time.Minute
+	// opaqueReturnTime is how long the clients of protocol tcp get to reconnect. The slowest common library pauses for 10 s.
+	opaqueReturnTime = 15 * time.Second
+)
 
 // restartStage is how far the restart of a node has got.
 type restartStage uint8
@@ -28,7 +33,7 @@ const (
 	stageUntouched restartStage = iota
 	stageDrained                // The node has not been restarted.
 	stageCommanded              // It is drained, and the operator's command has been started, perhaps in an earlier run.
-	stageEnabled
+	stageUndrained              // Its drain has ended, but it was not seen to serve.
 	stageServing
 )
 
@@ -52,6 +57,7 @@ func (n *nodeRestart) run(ctx context.Context) error {
 	if err := n.checkAndDrain(ctx); err != nil {
 		return err
 	}
+	n.awaitOpaqueClients(ctx)
 	before, err := n.checkAgain(ctx)
 	if err != nil {
 		return err
@@ -84,12 +90,21 @@ func (n *nodeRestart) checkAndDrain(ctx context.Context) error {
 	if err := n.checkBeforeDrain(report, nil); err != nil {
 		return err
 	}
-	n.say("draining")
+	n.say("draining, which leaves " + numtext.Count(fitness.Remaining(report), "fit node"))
 	err = n.drain.run(ctx, n.cmd, n.client, n.target)
 	if n.drain.mayApply {
 		n.stage = max(n.stage, stageDrained)
 	}
 	return err
+}
+
+// awaitOpaqueClients gives the clients of protocol tcp time to take their sessions to another node, because no edge can see them return.
+func (n *nodeRestart) awaitOpaqueClients(ctx context.Context) {
+	pause := min(opaqueReturnTime, n.drain.wait.returnTime)
+	if n.drain.wait.latest.Opaque > 0 && pause > 0 {
+		n.say("giving the clients of protocol tcp " + numtext.Duration(pause) + " to reconnect")
+		beat.Sleep(ctx, pause)
+	}
 }
 
 // checkBeforeDrain returns why the node must not be drained. The earlier nodes are assumed to be fit.
@@ -107,7 +122,7 @@ func (n *nodeRestart) checkAgain(ctx context.Context) (maintenance.Fitness, erro
 		return report, err
 	}
 	if found := fitness.Undrained(report); len(found) > 0 {
-		return report, fmt.Errorf("%w: %s", errDrainEnded, found)
+		return report, errors.New(found.String())
 	}
 	return report, n.checkCluster(report, nil)
 }
@@ -158,7 +173,7 @@ func (n *nodeRestart) enable(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.stage = stageEnabled
+	n.stage = stageUndrained
 	warnUnsaved(n.cmd.ErrOrStderr(), change.Unsaved)
 	if err := n.await(ctx, fitness.NotServing); err != nil {
 		return err
@@ -166,6 +181,21 @@ func (n *nodeRestart) enable(ctx context.Context) error {
 	n.stage = stageServing
 	n.say("enabled, and serving again")
 	return nil
+}
+
+// verifyDrain corrects the stage after a failure. Another command may have ended the drain, or the restart of an edge without a state file.
+func (n *nodeRestart) verifyDrain(ctx context.Context) {
+	if n.stage == stageUntouched {
+		return
+	}
+	report, err := n.report(context.WithoutCancel(ctx))
+	if err != nil {
+		return
+	}
+	report.Edges = report.Edges[:1] // Gossip may not have told the others yet.
+	if len(fitness.Undrained(report)) > 0 {
+		n.stage = stageUndrained
+	}
 }
 
 func (n *nodeRestart) await(ctx context.Context, rule fitnessRule) error {

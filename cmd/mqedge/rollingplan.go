@@ -40,6 +40,10 @@ func (r *rollingRestart) plan(ctx context.Context, cmd *cobra.Command, c *admin.
 		if err := n.checkBeforeDrain(deciding, earlier); err != nil {
 			return nil, err
 		}
+		if found := n.cluster.Doubtful(report); len(found) > 0 {
+			return nil, fmt.Errorf("the restart of %s may disconnect the clients of %s; set the key node on each such endpoint and reload, "+
+				"or add --ignore ADDRESS if it is another server", admin.Printable(n.name), found)
+		}
 		restarts, earlier = append(restarts, n), append(earlier, n.name)
 		warnings = append(warnings, r.warningsAbout(n.name, report)...)
 	}
@@ -56,11 +60,14 @@ func (r *rollingRestart) plan(ctx context.Context, cmd *cobra.Command, c *admin.
 // closes all ports.
 func findNode(ctx context.Context, c *admin.Client, typed string) (t intent.Target, name string, err error) {
 	report, err := watchFitness(c, intent.Target{Node: typed}, true).current(ctx)
-	if err != nil {
-		var endpointErr error
-		if report, endpointErr = watchFitness(c, intent.Target{Endpoint: typed}, true).current(ctx); endpointErr != nil {
-			return t, "", err
+	if mayBeEndpoint := exitCodeOf(err) == exitFailed; mayBeEndpoint {
+		nodeErr := err
+		if report, err = watchFitness(c, intent.Target{Endpoint: typed}, true).current(ctx); err != nil {
+			return t, "", nodeErr
 		}
+	}
+	if err != nil {
+		return t, "", err
 	}
 	deciding, _ := fitness.Split(report)
 	endpoints := fitness.Targeted(deciding.Edges[0])
@@ -81,7 +88,11 @@ func findNode(ctx context.Context, c *admin.Client, typed string) (t intent.Targ
 // warningsAbout returns what the operator should know about the restart of a node, although it does not prevent that.
 func (r *rollingRestart) warningsAbout(node string, report maintenance.Fitness) (warnings []string) {
 	if report.Alone {
-		warnings = append(warnings, "only this edge is covered, because it does not use gossip; the restarts disconnect the clients of any other edge")
+		warnings = append(warnings, "only this edge is covered, because it does not use gossip: the clients of other edges are disconnected, "+
+			"and hooks that another process serves are not checked")
+	}
+	if report.Node == "" {
+		warnings = append(warnings, node+" has no key node, so the clients of any other port of its node are disconnected")
 	}
 	if len(r.nodes) > 1 && !r.command.HasPlaceholder() {
 		warnings = append(warnings, "the command has no {}, so it is the same for every node")

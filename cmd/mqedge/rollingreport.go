@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -34,29 +33,27 @@ func summaryOf(restarts []*nodeRestart, took time.Duration) string {
 }
 
 // printRecovery says in which state a failure has left a node, and how to continue or to give up. Remaining begins with that node.
-func (r *rollingRestart) printRecovery(cmd *cobra.Command, n *nodeRestart, remaining []rolling.Node, cause error) {
+func (r *rollingRestart) printRecovery(cmd *cobra.Command, n *nodeRestart, remaining []rolling.Node) {
 	w := cmd.ErrOrStderr()
-	again := r.commandLine(cmd, remaining)
+	again, resume := r.commandLine(cmd, remaining), r.commandLine(cmd, remaining, "--resume")
+	enableWhenFit := followUp(cmd, append([]string{"enable", n.name, "--wait"}, givenFlags(cmd, "timeout")...)...)
 	switch {
-	case errors.Is(cause, errDrainEnded):
-		printCommands(w, "Somebody else may be working on the node. To continue anyway:", r.commandLine(cmd, remaining, "--resume"))
-		return
 	case n.stage == stageUntouched:
 		printCommands(w, n.name+" was not drained, so there is nothing to undo. To continue:", again)
 		return
-	case n.stage == stageEnabled:
-		printCommands(w, n.name+" is enabled, but was not seen to serve. To restart it again and continue:", r.commandLine(cmd, remaining, "--resume"))
+	case n.stage == stageUndrained:
+		printCommands(w, n.name+" is not drained now, and may get clients. To take it out of service:", followUp(cmd, "drain", n.name))
+		printCommands(w, "Then, to restart it and continue:", resume)
 		return
 	case n.drain.wait.latest.Lost > 0: // Every wait fails until the node is enabled.
-		printCommands(w, n.name+" stays drained. To continue once all nodes are in the cluster:",
-			followUp(cmd, "enable", n.name, "--wait")+" && "+again)
+		printCommands(w, n.name+" stays drained. To continue once all nodes are in the cluster:", enableWhenFit+" && "+again)
 	default:
-		printCommands(w, n.name+" stays drained. To restart it and continue:", r.commandLine(cmd, remaining, "--resume"))
+		printCommands(w, n.name+" stays drained. To restart it and continue:", resume)
 	}
 	if n.stage == stageDrained { // Only a node that was never restarted is known to be as good as before.
 		printCommands(w, "To give up, and put it back into service:", followUp(cmd, "enable", n.name))
 	} else {
-		printCommands(w, "To give up, and put it back into service once it is fit:", followUp(cmd, "enable", n.name, "--wait"))
+		printCommands(w, "To give up, and put it back into service once it is fit:", enableWhenFit)
 	}
 }
 

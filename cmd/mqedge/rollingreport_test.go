@@ -23,6 +23,7 @@ func TestTheCommandsAfterAFailureFitTheStateOfTheNode(t *testing.T) {
 		"not drained":   {stageUntouched, 0, again},
 		"not restarted": {stageDrained, 0, resume + "mqedge enable n2 --admin edge:1\n"},
 		"restarted":     {stageCommanded, 0, resume + "mqedge enable n2 --wait --admin edge:1\n"},
+		"drain ended":   {stageUndrained, 0, "mqedge drain n2 --admin edge:1\n" + resume},
 		"sessions lost": {stageDrained, 1, "mqedge enable n2 --wait --admin edge:1 && " + again + "mqedge enable n2 --admin edge:1\n"},
 	} {
 		var errs, got strings.Builder
@@ -32,7 +33,7 @@ func TestTheCommandsAfterAFailureFitTheStateOfTheNode(t *testing.T) {
 		n := &nodeRestart{name: "n2", stage: test.stage}
 		n.drain.wait.latest.Lost = test.lost
 		r := rollingRestart{command: rolling.Command{"ssh", "{}", "a && b"}}
-		r.printRecovery(cmd, n, []rolling.Node{{Name: "n2", Value: "n2"}, {Name: "n3", Value: "host3"}}, errInterrupted)
+		r.printRecovery(cmd, n, []rolling.Node{{Name: "n2", Value: "n2"}, {Name: "n3", Value: "host3"}})
 		for line := range strings.Lines(errs.String()) {
 			if command, isCommand := strings.CutPrefix(line, "  "); isCommand {
 				got.WriteString(command)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/signal"
 	"slices"
 	"syscall"
@@ -27,8 +28,8 @@ func newRollingRestart() *cobra.Command {
 		Short: "Restart or upgrade EMQX nodes one at a time",
 		Long: `For each node in turn: check the others, drain the node, check again, run COMMAND,
 wait until the node has restarted and is fit, and enable it. This requires the
-delivery check. COMMAND runs here, without a shell. {} in it becomes VALUE, by default
-the node's name.
+delivery check. COMMAND runs here, without a shell, and must exit with 0. {} in it
+becomes VALUE, by default the node's name. Flags go before --.
 
 After a failure or Ctrl-C, the current node stays drained, and the last lines say how
 to continue. Exit codes are those of mqedge drain. 1 also means that a check or
@@ -45,6 +46,8 @@ COMMAND failed, and 3 that a node was not fit in time.`,
 				r.drain.how.Over = &over
 			}
 			return f.ask(func(ctx context.Context, c *admin.Client) error {
+				// Ctrl-C also ends a program that reads the output, such as tee. Standard error must still say how to continue.
+				signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 				ctx, stop := untilHangup(ctx)
 				defer stop()
 				return r.run(ctx, cmd, c)
@@ -54,7 +57,7 @@ COMMAND failed, and 3 that a node was not fit in time.`,
 	f.add(cmd)
 	cmd.Flags().Var(seconds{&over}, "over", overUsage)
 	cmd.Flags().Var(seconds{&r.drain.wait.timeout}, "timeout",
-		"limit each drain, COMMAND and wait for a node to this `TIME` (default: "+numtext.Duration(defaultNodeTimeout)+" for a node, otherwise none)")
+		"limit each step, including COMMAND, to this `TIME`; by default, only a node's return is limited, to "+numtext.Duration(defaultNodeTimeout))
 	cmd.Flags().Var(seconds{&r.drain.wait.returnTime}, "return-timeout", returnTimeoutUsage)
 	cmd.Flags().StringSliceVar(&r.ignored, "ignore", nil, "continue although these other `NODES` are unfit or drained")
 	cmd.Flags().BoolVar(&r.resume, "resume", false, "accept that the first node is drained, and run COMMAND for it again")
@@ -91,7 +94,8 @@ func (r *rollingRestart) run(ctx context.Context, cmd *cobra.Command, c *admin.C
 			}
 			fmt.Fprintln(out, summaryOf(restarts, time.Since(began)))
 			fmt.Fprintf(errs, "mqedge: stopped at %s: %v\n", admin.Printable(n.name), err)
-			r.printRecovery(cmd, n, r.nodes[i:], err)
+			n.verifyDrain(ctx)
+			r.printRecovery(cmd, n, r.nodes[i:])
 			return &failure{code: exitCodeOf(err)}
 		}
 	}

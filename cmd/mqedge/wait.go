@@ -20,8 +20,6 @@ const (
 	waitSilence = 30 * time.Second
 )
 
-var errDrainEnded = errors.New("the drain was ended by another command, or by a restart")
-
 // wait is the flag --wait with its limits.
 type wait struct {
 	on         bool
@@ -84,7 +82,7 @@ func (w *wait) until(ctx context.Context, progress func(context.Context) (mainte
 // conclude writes the result of a wait, and returns an error with the exit code unless the drain is finished.
 func (w *wait) conclude(result maintenance.WaitResult, p maintenance.Progress, out io.Writer) error {
 	if result == maintenance.Ended {
-		return errDrainEnded
+		return errors.New("the drain was ended by another command, or by a restart")
 	}
 	s := p.Sum()
 	if s.Connections > 0 {

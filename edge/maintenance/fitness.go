@@ -37,13 +37,17 @@ type EdgeFitness struct {
 type EndpointFitness struct {
 	Endpoint
 	Targeted bool `json:"targeted,omitempty"` // It belongs to the target of the request.
+	Doubtful bool `json:"doubtful,omitempty"` // As in [Change].
 	Devices  bool `json:"devices,omitempty"`  // Its upstream may have MQTT clients.
 	Backup   bool `json:"backup,omitempty"`
 	Drained  bool `json:"drained,omitempty"` // By a command.
 	Gone     bool `json:"gone,omitempty"`    // It has left its upstream, and only its drain remembers it.
 	Down     bool `json:"down,omitempty"`
-	// Unchecked is set if no check would notice that it has stopped.
-	Unchecked bool `json:"unchecked,omitempty"`
+	// Unobserved is set unless the edge keeps a connection to it or to its node, and so would notice at once that it has stopped.
+	Unobserved bool `json:"unobserved,omitempty"`
+	Probed     bool `json:"probed,omitempty"` // It has an active check.
+	// PassedAgo is the time since the latest probe began. It is 0 unless that probe has passed.
+	PassedAgo float64 `json:"passed_ago_seconds,omitempty"`
 	// Fault says what is wrong with it or with the hooks of its node, or is empty. A drain by a command is no fault.
 	Fault string `json:"fault,omitempty"`
 	// Delivery is nil unless a delivery check covers its node.
@@ -127,11 +131,12 @@ func (c *Coordinator) ownFitness(t intent.Target, now time.Time) EdgeFitness {
 		return EdgeFitness{State: Upgrading}
 	}
 	means := state.Drains.Means(t)
+	doubtful := endpointsOf(state.Doubtful(t))
 	var endpoints []EndpointFitness
 	for _, e := range state.Endpoints {
+		one := Endpoint{e.Upstream, e.Address, e.Name, e.Node}
 		endpoints = append(endpoints, EndpointFitness{
-			Endpoint: Endpoint{e.Upstream, e.Address, e.Name, e.Node},
-			Targeted: means(e.Subject()), Drained: e.Drain != nil, Gone: e.Gone,
+			Endpoint: one, Targeted: means(e.Subject()), Doubtful: slices.Contains(doubtful, one), Drained: e.Drain != nil, Gone: e.Gone,
 		})
 	}
 	endpoints, known := c.o.AddChecks(endpoints)

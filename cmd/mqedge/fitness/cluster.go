@@ -28,7 +28,7 @@ func Split(f maintenance.Fitness) (deciding, others maintenance.Fitness) {
 func LacksDeliveryCheck(f maintenance.Fitness) Findings {
 	return onEachEdge(f, func(e edge) []string {
 		targeted := Targeted(e)
-		if len(targeted) == 0 || connectionOf(e).Series != "" {
+		if len(targeted) == 0 || deliveryOf(e).Verdict != "" {
 			return nil
 		}
 		return []string{"add `delivery: {}` to upstreams." + targeted[0].Upstream + ".health"}
@@ -59,6 +59,30 @@ func (c Cluster) UnfitOthers(f maintenance.Fitness) Findings {
 	})
 }
 
+// Doubtful names the endpoints whose clients a drain would leave, although they may be on the target. It needs a report that is not split.
+func (c Cluster) Doubtful(f maintenance.Fitness) Findings {
+	return onEachEdge(f, func(e edge) (found []string) {
+		for _, one := range e.Endpoints {
+			if one.Doubtful && !c.ignores(one) {
+				found = append(found, one.Upstream+" "+one.Endpoint.Endpoint)
+			}
+		}
+		return found
+	})
+}
+
+// Remaining returns the number of other nodes that can take the target's clients on this edge.
+func Remaining(f maintenance.Fitness) int {
+	own := f.Edges[0]
+	nodes := make(map[string]bool)
+	for _, one := range own.Endpoints {
+		if !one.Targeted && obstacleOf(one, own) == "" {
+			nodes[NameOf(one)] = true
+		}
+	}
+	return len(nodes)
+}
+
 // WithoutPrimary names the upstreams in which no fit primary endpoint would be left. Nothing is exempt from that.
 func (c Cluster) WithoutPrimary(f maintenance.Fitness) Findings {
 	return emptied(f, "fit primary", func(one endpoint, e edge) bool { return !one.Backup && c.obstacleOf(one, e) == "" })
@@ -68,26 +92,13 @@ func (c Cluster) obstacleOf(one endpoint, e edge) string {
 	if slices.Contains(c.Earlier, NameOf(one)) {
 		return ""
 	}
-	if isSplitFromDrainedTarget(one, e) {
-		one.Delivery = nil
-	}
-	return obstacleOf(one)
+	return obstacleOf(one, e)
 }
 
 func (c Cluster) ignores(e endpoint) bool {
 	container, _, _ := strings.Cut(e.Node, "@")
 	names := []string{e.Node, container, e.Name, e.Endpoint.Endpoint}
 	return slices.ContainsFunc(c.Ignored, func(name string) bool { return name != "" && slices.Contains(names, name) })
-}
-
-// isSplitFromDrainedTarget reports whether an endpoint fails the delivery check only together with a target that is drained. The check
-// blames both of two nodes, which would make it impossible to resume with the one that has returned alone.
-func isSplitFromDrainedTarget(one endpoint, e edge) bool {
-	counterparts := slicesx.Filter(e.Endpoints, func(other endpoint) bool {
-		return hasVerdict(other, delivery.Split) && NameOf(other) != NameOf(one)
-	})
-	inService := func(other endpoint) bool { return !other.Targeted || !other.Drained }
-	return hasVerdict(one, delivery.Split) && len(counterparts) > 0 && !slices.ContainsFunc(counterparts, inService)
 }
 
 func wasDownBackup(one endpoint, atStart edge) bool {

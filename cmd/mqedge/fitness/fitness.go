@@ -7,6 +7,7 @@ package fitness
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/edge/maintenance"
@@ -34,7 +35,7 @@ func Unreported(f maintenance.Fitness) (found Findings, lasting bool) {
 		case e.State == maintenance.Upgrading:
 			found = append(found, name+" is being upgraded")
 		case e.Edge == maintenance.UnknownEdges:
-			found = append(found, "the members in gossip.join are unreachable, and may be edges")
+			found = append(found, "the members in gossip.join are unreachable, and may be edges (if they are gone for good, remove them)")
 		case e.State == maintenance.Unreachable:
 			found = append(found, name+" is unreachable (if it is gone for good, run `mqedge forget "+e.Edge+"`)")
 		default:
@@ -78,12 +79,22 @@ func Undrained(f maintenance.Fitness) Findings {
 
 // Unchecked names the parts of the target that count as fit only because nothing checks them.
 func Unchecked(f maintenance.Fitness) Findings {
-	return aboutTarget(f, "has an endpoint without an active health check or the delivery check", func(e endpoint) bool { return e.Unchecked })
+	isUnchecked := func(e endpoint) bool { return e.Unobserved && !e.Probed }
+	return aboutTarget(f, "has an endpoint without an active health check or the delivery check", isUnchecked)
+}
+
+// Unproven names the parts of the target that only an active check watches, and that have not passed a probe within some time. Such a
+// check needs several probes to notice that a server has stopped.
+func Unproven(f maintenance.Fitness, within time.Duration) Findings {
+	return aboutTarget(f, "has not passed a new health check yet", func(e endpoint) bool {
+		passedLately := e.PassedAgo > 0 && e.PassedAgo < within.Seconds()
+		return e.Unobserved && e.Probed && !passedLately
+	})
 }
 
 // Emptied names the upstreams that a drain of the target would leave without a fit endpoint.
 func Emptied(f maintenance.Fitness) Findings {
-	return emptied(f, "fit", func(one endpoint, _ edge) bool { return obstacleOf(one) == "" })
+	return emptied(f, "fit", func(one endpoint, e edge) bool { return obstacleOf(one, e) == "" })
 }
 
 // IsPending reports whether a delivery check has no result yet for some node, as in the first seconds of an edge.
@@ -123,11 +134,24 @@ func faultOf(e endpoint) string {
 
 // obstacleOf says why an endpoint cannot take the clients of the target, or returns "". Its verdict need not be confirmed by another node,
 // because the target may be the only other one, and may be drained precisely because it fails.
-func obstacleOf(e endpoint) string {
-	if e.Drained {
-		return NameOf(e) + " is drained"
+func obstacleOf(one endpoint, e edge) string {
+	if one.Drained {
+		return NameOf(one) + " is drained"
 	}
-	return faultOf(e)
+	if isSplitFromDrainedTarget(one, e) {
+		one.Delivery = nil
+	}
+	return faultOf(one)
+}
+
+// isSplitFromDrainedTarget reports whether an endpoint fails the delivery check only together with a target that is drained. The check
+// blames both of two nodes, which would make it impossible to resume with the one that has returned alone.
+func isSplitFromDrainedTarget(one endpoint, e edge) bool {
+	counterparts := slicesx.Filter(e.Endpoints, func(other endpoint) bool {
+		return hasVerdict(other, delivery.Split) && NameOf(other) != NameOf(one)
+	})
+	inService := func(other endpoint) bool { return !other.Targeted || !other.Drained }
+	return hasVerdict(one, delivery.Split) && len(counterparts) > 0 && !slices.ContainsFunc(counterparts, inService)
 }
 
 // hasMoved reports whether a gone endpoint is only a former address of a node that its upstream still has.

@@ -21,7 +21,7 @@ type Restart struct {
 func WatchRestart(node string, before maintenance.Fitness) *Restart {
 	r := &Restart{node: node, before: before, first: make(map[string]uint64)}
 	for _, e := range before.Edges {
-		c := connectionOf(e)
+		c := deliveryOf(e).Connection
 		r.first[c.Series] = c.Number
 	}
 	return r
@@ -30,7 +30,7 @@ func WatchRestart(node string, before maintenance.Fitness) *Restart {
 // Pending says why the node has not restarted and returned yet. Call it with each later report.
 func (r *Restart) Pending(f maintenance.Fitness) Findings {
 	for _, e := range f.Edges {
-		r.observe(connectionOf(e))
+		r.observe(deliveryOf(e))
 	}
 	if found := onEachEdge(f, r.stillConnected); len(found) > 0 {
 		return found
@@ -47,10 +47,11 @@ func (r *Restart) Pending(f maintenance.Fitness) Findings {
 	return nil
 }
 
-// observe notes a connection. The first one of a new process is no evidence, but that process can still see the node restart later.
-func (r *Restart) observe(c delivery.Connection) {
+// observe notes a connection. The first one of a new process is evidence only if that process has found the node down before.
+func (r *Restart) observe(state delivery.NodeState) {
+	c := state.Connection
 	switch first, known := r.first[c.Series]; {
-	case c.Number == 0:
+	case c.Number == 0 && state.Verdict != delivery.Down:
 	case !known:
 		r.first[c.Series] = c.Number
 	case c.Number != first:
@@ -60,8 +61,8 @@ func (r *Restart) observe(c delivery.Connection) {
 
 // stillConnected objects while an edge has its connection from before the command. A renewal elsewhere was then a fault of the network.
 func (r *Restart) stillConnected(e edge) []string {
-	c := connectionOf(e)
-	if c.Number != 0 && c == connectionOf(edgeNamed(r.before, e.Edge)) {
+	c := deliveryOf(e).Connection
+	if c.Number != 0 && c == deliveryOf(edgeNamed(r.before, e.Edge)).Connection {
 		return []string{r.node + " has not restarted: the delivery check still has its old connection"}
 	}
 	return nil
@@ -77,12 +78,12 @@ func (r *Restart) missingEndpoints(e edge) []string {
 	return nil
 }
 
-// connectionOf returns the connection of an edge's delivery check to the target. It is zero if there is no such check.
-func connectionOf(e edge) delivery.Connection {
+// deliveryOf returns what an edge's delivery check knows about the target. It is zero if there is no such check.
+func deliveryOf(e edge) delivery.NodeState {
 	for _, one := range Targeted(e) {
 		if one.Delivery != nil {
-			return one.Delivery.Connection
+			return *one.Delivery
 		}
 	}
-	return delivery.Connection{}
+	return delivery.NodeState{}
 }
