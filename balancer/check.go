@@ -8,6 +8,7 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -218,7 +219,9 @@ func (e *endpointState) recordCheck(err error, began time.Duration, rise, fall i
 	before := e.check.status
 	e.check = e.check.After(err, rise, fall)
 	e.check.began = began
-	if recovered := before == failing && e.check.status != failing; recovered {
+	recovered := before == failing && e.check.status != failing
+	portIsClosed := errors.Is(err, syscall.ECONNREFUSED) // A quick restart is over before the check fails.
+	if recovered || portIsClosed {
 		e.forgetFailedLogins()
 	}
 	retryAt := e.retryAt.Load()

@@ -52,8 +52,10 @@ func (s hangingSite) ejectForLogins() {
 	mustBeEjected(s.t, s.pool, "B", true)
 }
 
-func (s hangingSite) failChecks(n int) {
-	s.check.answer("B", errRefused)
+func (s hangingSite) failChecks(n int) { s.failChecksWith(context.DeadlineExceeded, n) }
+
+func (s hangingSite) failChecksWith(err error, n int) {
+	s.check.answer("B", err)
 	probes(s.check, "B", n)
 	s.check.answer("B", nil)
 }
@@ -101,6 +103,7 @@ func TestAnOutageClearsLostTurnsUnlessOnlyLoginsFailed(t *testing.T) {
 		"ejected for logins, and the check fails": {func(s hangingSite) { s.failChecks(2); s.ejectForLogins(); s.failChecks(1) }, true},
 		"ejected for logins, and probes fail":     {func(s hangingSite) { s.ejectForLogins(); s.failProbes() }, true},
 		"ejected for logins":                      {hangingSite.ejectForLogins, false},
+		"one check finds its port closed":         {func(s hangingSite) { s.failChecksWith(errRefused, 1) }, true},
 		"one check is lost":                       {func(s hangingSite) { s.failChecks(1) }, false},
 		"another node restarts": {func(s hangingSite) {
 			failAt(s.t, s.pool, "A", 3, errRefused)
