@@ -1,6 +1,7 @@
 package balancer
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 )
@@ -103,12 +104,14 @@ func (s *snapshot) holdsBack(e *endpointState, now time.Duration) bool {
 }
 
 // appliesProbation reports whether these are the primary endpoints, and those on probation are a minority of the ones in service.
-// Otherwise a single stable node could end up with most of the fleet.
+// Otherwise a single stable node could end up with most of the fleet. For the same reason, the ports of one node are no majority.
 func (t *tier) appliesProbation(now time.Duration) bool {
 	if !t.primary {
 		return false
 	}
 	var onProbation, others int
+	var firstOther *endpointState
+	severalNodes := false
 	for _, c := range t.candidates {
 		switch {
 		case c.endpoint.unhealthy():
@@ -116,9 +119,17 @@ func (t *tier) appliesProbation(now time.Duration) bool {
 			onProbation++
 		default:
 			others++
+			firstOther = cmp.Or(firstOther, c.endpoint)
+			severalNodes = severalNodes || !c.endpoint.isOnNodeOf(firstOther)
 		}
 	}
-	return onProbation < others
+	return severalNodes && onProbation < others
+}
+
+// isOnNodeOf reports whether two endpoints belong to one node. An endpoint without a node is its own.
+func (e *endpointState) isOnNodeOf(other *endpointState) bool {
+	node := e.labelOrNone().node
+	return e == other || node != "" && node == other.labelOrNone().node
 }
 
 // mayMeetProbation reports whether any endpoint may be on probation. It notes when all are over, so that later picks need no clock.

@@ -142,6 +142,8 @@ func TestAProbationAppliesOnlyToAMinorityOfThePrimariesInService(t *testing.T) {
 		"crashed up up up crashed":           true,
 		"crashed up up crashed,down":         true,
 		"crashed up up crashed,backup":       true,
+		"crashed node2 node2 node2":          false,
+		"crashed node2 node2 up":             true,
 		"crashed up down":                    false,
 		"crashed up drained":                 false,
 		"crashed up up drained":              true,
@@ -187,6 +189,7 @@ func poolInStates(t *testing.T, policy balancer.Policy, states []string) *balanc
 				"withheld":    func() { withheld[e.Addr] = "it lacks its hooks" },
 				"impaired":    func() { e.Impaired = "it is not ready" },
 				"terminating": func() { e.Terminating = true },
+				"node2":       func() { e.Node = "node2" },
 				"backup":      func() { e.Backup = true },
 			}[state]()
 		}
