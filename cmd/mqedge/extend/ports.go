@@ -1,6 +1,10 @@
 package extend
 
-import "github.com/mqedge/mqedge/configs"
+import (
+	"strings"
+
+	"github.com/mqedge/mqedge/configs"
+)
 
 // MaxPorts returns the highest number of ports that one node is known to have for a gossip service, and at least 1. Call it after
 // [Site.AddSettings], which names the nodes.
@@ -11,7 +15,7 @@ func (s *Site) MaxPorts(service string) int {
 			continue
 		}
 		listed := s.Config().Upstreams[name].Endpoints
-		ports = max(ports, maxOccurrences(listedNodes(listed)))
+		ports = max(ports, listedPorts(listed).maxPerNode())
 		if len(listed) == 0 && s.isPlainMQTT(name) { // Only the operator knows the ports.
 			for _, ofNode := range s.setup.NodePorts {
 				ports = max(ports, len(ofNode))
@@ -19,40 +23,52 @@ func (s *Site) MaxPorts(service string) int {
 		}
 	}
 	for _, f := range s.files() {
-		ports = max(ports, maxOccurrences(f.announcedNodes(service)))
+		ports = max(ports, f.announcedPorts(service).maxPerNode())
 	}
 	return ports
 }
 
-// listedNodes returns the node of each endpoint that has one, and may be announced.
-func listedNodes(endpoints []configs.Endpoint) (nodes []string) {
+// listedPorts returns the ports of the endpoints that may be announced.
+func listedPorts(endpoints []configs.Endpoint) nodePorts {
+	ports := make(nodePorts)
 	for _, e := range endpoints {
-		if e.Node != "" && unannounceable(e) == "" {
-			nodes = append(nodes, e.Node)
+		if unannounceable(e) == "" {
+			ports.add(e.Node, e.Address)
 		}
 	}
-	return nodes
+	return ports
 }
 
-// announcedNodes returns the node of each announcement of a service that has one.
-func (f *file) announcedNodes(service string) (nodes []string) {
+func (f *file) announcedPorts(service string) nodePorts {
 	if f.config.Gossip == nil {
 		return nil
 	}
+	ports := make(nodePorts)
 	for _, a := range f.config.Gossip.Announce {
-		if a.Node != "" && a.Service == service {
-			nodes = append(nodes, a.Node)
+		if a.Service == service {
+			ports.add(a.Node, a.Address)
 		}
 	}
-	return nodes
+	return ports
 }
 
-// maxOccurrences returns how often the most frequent name occurs.
-func maxOccurrences(names []string) (n int) {
-	counts := make(map[string]int)
-	for _, name := range names {
-		counts[name]++
-		n = max(n, counts[name])
+// nodePorts is the set of ports of each named node. A port counts once, even if it is listed at several addresses.
+type nodePorts map[string]map[string]bool
+
+func (p nodePorts) add(node, address string) {
+	if node == "" {
+		return
+	}
+	if p[node] == nil {
+		p[node] = make(map[string]bool)
+	}
+	port := address[strings.LastIndexByte(address, ':')+1:]
+	p[node][port] = true
+}
+
+func (p nodePorts) maxPerNode() (n int) {
+	for _, ports := range p {
+		n = max(n, len(ports))
 	}
 	return n
 }
