@@ -22,7 +22,8 @@ func TestLongARollingRestartRefusesToLeaveClientsOnAnUnnamedPortOfItsNode(t *tes
 func TestLongARollingRestartGivesClientsOfProtocolTCPTimeToReconnect(t *testing.T) {
 	t.Parallel()
 	s := newRollingSite(t)
-	s.startEdges(s.member(), s.member("protocol: mqtt_ws", "protocol: tcp", `move: live, endpoints: [{address: "`+s.n1.ws, `endpoints: [{address: "`+s.n1.ws))
+	wsEndpoints := `endpoints: [{address: "` + s.n1.ws
+	s.startEdges(s.member(), s.member("protocol: mqtt_ws", "protocol: tcp", "move: live, "+wsEndpoints, wsEndpoints))
 	s.awaitVerdicts("passes", 3)
 	s.connect("ws")
 	j := s.roll("n1 --over 0 --return-timeout 1s")
