@@ -153,7 +153,8 @@ func (b *Book) noteShareEnded(share records.Record) error {
 
 // markAbandoned tells the other edges that this one has stopped using a share. The mark outlasts the share's record if no edge prolongs that any more.
 func (b *Book) markAbandoned(share records.Record) error {
-	mark := records.Record{Kind: kindAbandonedShare, Key: share.Key, Value: encode(unusedShare{Stamp: share.Stamp}), Until: b.Now.Add(shareTTL + shareEndMargin)}
+	until := b.Now.Add(shareTTL + shareEndMargin)
+	mark := records.Record{Kind: kindAbandonedShare, Key: share.Key, Value: encode(unusedShare{Stamp: share.Stamp}), Until: until}
 	_, err := b.Store.Write(mark, b.Now)
 	return err
 }
