@@ -108,7 +108,10 @@ func TestASourceArchiveInstallsAndKnowsItsVersion(t *testing.T) {
 		// The warnings go through a pipe, because man's AppArmor profile does not let troff write to a file here.
 		man := "MANWIDTH=2000 man --warnings -l share/man/man1/" + name
 		page := oneLine(shell(t, `{ warnings=$(`+man+` 2>&1 >&3); } 3>&1; echo "$warnings"; test -z "$warnings"`))
-		help := shell(t, "bin/"+strings.ReplaceAll(strings.TrimSuffix(name, ".1"), "-", " ")+" --help")
+		// A hyphen in the page's name may stand for a space, so the command comes from the synopsis.
+		_, synopsis, _ := strings.Cut(page, "SYNOPSIS ")
+		command := synopsis[:len(strings.TrimSuffix(name, ".1"))]
+		help := shell(t, "bin/"+command+" --help")
 		description, _, _ := strings.Cut(help, "\nUsage:")
 		_, flags, _ := strings.Cut(help, "\nFlags:")
 		flags, _, _ = strings.Cut(flags, "\n\n")
