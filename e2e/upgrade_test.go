@@ -214,7 +214,13 @@ func TestAnUpgradeIsRefusedWhileDrainingAndWhileAnotherIsUnderWay(t *testing.T) 
 	l.kill(syscall.SIGTERM) // kills the new process, and drains
 	l.awaitLog("upgrade failed", "gave up waiting for the new process")
 	l.awaitLog("msg=draining")
-	l.kill(syscall.SIGUSR2)
+	eventually(t, func() string { // An upgrade logs its failure just before it ends, so a signal can still find it in progress.
+		if containsAll(l.stderr.String(), []string{"shutting down"}) {
+			return ""
+		}
+		l.kill(syscall.SIGUSR2)
+		return "no upgrade was refused for the shutdown"
+	})
 	l.awaitLog("upgrade failed", "shutting down")
 	l.kill(syscall.SIGTERM)
 	if code := l.exit(); code != 0 {
