@@ -93,10 +93,10 @@ func (r *rollingRestart) run(ctx context.Context, cmd *cobra.Command, c *admin.C
 				err = errInterrupted
 			}
 			fmt.Fprintln(out, summaryOf(restarts, time.Since(began)))
-			fmt.Fprintf(errs, "mqedge: stopped at %s: %v\n", admin.Printable(n.name), err)
+			err = reportNow(errs, fmt.Errorf("stopped at %s: %w", admin.Printable(n.name), err))
 			n.verifyDrain(ctx)
 			r.printRecovery(cmd, n, r.nodes[i:])
-			return &failure{code: exitCodeOf(err)}
+			return err
 		}
 	}
 	fmt.Fprintln(out, summaryOf(restarts, time.Since(began)))
