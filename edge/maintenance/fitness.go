@@ -59,7 +59,8 @@ type EndpointFitness struct {
 func (c *Coordinator) Fitness(ctx context.Context, t intent.Target, local bool, now time.Time) (Fitness, error) {
 	c.mu.Lock()
 	b := c.book(now)
-	t, _, err := find(b, t)
+	state := b.Desired()
+	t, err := state.Find(t)
 	c.mu.Unlock()
 	if err != nil {
 		return Fitness{}, err
