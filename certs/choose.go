@@ -108,3 +108,9 @@ func (c *chooser) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	}
 	return best, nil // the client supports none, and crypto/tls sends the proper alert
 }
+
+// Covers reports whether a certificate has a server name itself, and whether it has a wildcard for it.
+func Covers(leaf *x509.Certificate, serverName string) (exactly, byWildcard bool) {
+	groups := newChooser([]*tls.Certificate{{Leaf: leaf}}).candidates(serverName)
+	return len(groups[0]) > 0, len(groups[1]) > 0
+}

@@ -27,6 +27,7 @@ func (c *checker) tls(t *TLS, path string) {
 	switch at := path + ".certificates"; {
 	case t.ACME != nil:
 		c.acme(t.ACME, path+".acme")
+		c.hiddenACMENames(t, path)
 	case len(t.Certificates) == 0 && !c.failed(at) && !c.failed(path+".acme"):
 		c.missing(at, "write at least one {cert_file: …, key_file: …}, or an acme section")
 	}

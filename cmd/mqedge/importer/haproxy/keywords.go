@@ -303,6 +303,7 @@ func sectionNotes() map[string]string {
 		"crt-store":   "skipped: list these files in tls.certificates",
 		"traces":      "skipped; log.level: debug gives the most detailed log",
 		"log-profile": "skipped; access_log.format accepts a template with $variables",
-		"acme":        "skipped: configure tls.acme instead",
+		"acme": "skipped, so nothing renews these certificates: set tls.acme with a CA and a key type that all devices trust, " +
+			"and remove the files from tls.certificates only after the new certificate is issued",
 	}
 }
