@@ -40,6 +40,9 @@ func (im *importer) tls(b bind, comments map[string]string) (*configs.TLS, strin
 	if t.Certificates == nil {
 		return nil, "it has no certificate that mqedge can use: add the listener manually, with cert_file and key_file"
 	}
+	for _, certificate := range t.Certificates {
+		im.NoteRenewal(b.from.place(), certificate.CertFile)
+	}
 	comments[".tls"] = im.Origin(b.from.place())
 	im.ApplyOpenSSL(im.openSSL(b.from, words), &t, comments)
 	switch auth {

@@ -30,6 +30,7 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 		im.readSockets(block)
 	}
 	im.errorLog(root, streams)
+	im.noteRenewals(root)
 	for _, stream := range streams {
 		im.stream(stream)
 		im.account(stream)
