@@ -4,32 +4,15 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/gorilla/websocket"
-
-	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
 
-// namedWebSocket starts an endpoint that answers the first message of a WebSocket with a CONNACK, and then sends its name.
+// namedWebSocket starts an endpoint that greets its clients with its name.
 func namedWebSocket(t *testing.T, name string) string {
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		upgrader := websocket.Upgrader{Subprotocols: []string{"mqtt", "chat"}}
-		c, err := upgrader.Upgrade(w, r, nil)
-		if err != nil {
-			return
-		}
-		defer c.Close()
-		c.ReadMessage()
-		c.WriteMessage(websocket.BinaryMessage, []byte{packetConnack, 2, 0, 0})
-		c.WriteMessage(websocket.BinaryMessage, append([]byte{packetPublish, byte(2 + len(name)), 0, byte(len(name))}, name...))
-		c.ReadMessage()
-	}))
-	t.Cleanup(s.Close)
-	return s.Listener.Addr().String()
+	return greetingWebSocket(t, func(*http.Request) string { return name })
 }
 
 // webSocketPeer returns the name of the endpoint that a WebSocket reaches, or "refused".
@@ -43,13 +26,7 @@ func webSocketPeer(front, path, offer, clientID string) string {
 		return "refused"
 	}
 	defer c.Close()
-	c.SetReadDeadline(time.Now().Add(patience()))
-	c.WriteMessage(websocket.BinaryMessage, testmqtt.Connect(clientID, 0))
-	c.ReadMessage()
-	if _, message, err := c.ReadMessage(); err == nil {
-		return string(message[4:])
-	}
-	return "refused"
+	return greetingOf(c, clientID)
 }
 
 func TestRoutesOnOnePortTellMQTTFromOtherWebSockets(t *testing.T) {

@@ -11,7 +11,7 @@
 //	run mqedge                  edge, configs, upgrade, gossip, releases
 //	control and observe it      admin, commands, background, terminal, init, maintenance, health
 //	connect MQTT clients        device, paho, logins
-//	start servers               endpoint, hooks, http (with gRPC), dns, nginx
+//	start servers               endpoint, hooks, http (with gRPC), websocket, dns, nginx
 //	move clients live           live
 //	restart nodes               rolling
 //	make certificates           tls

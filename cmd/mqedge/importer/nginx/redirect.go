@@ -65,7 +65,7 @@ func (im *importer) noteRedirect(server *directive) {
 	for _, location := range locations(server) {
 		if !slices.Contains(location.block, d) {
 			im.stricter(location, "mqedge serves no files, so requests for this location are redirected too; if it serves ACME "+
-				"challenges, certificate renewal will fail: set tls.acme, or let certbot use the DNS challenge")
+				"challenges, certificate renewal will fail: keep nginx for this port, and remove mqedge's listener for it")
 		}
 	}
 }

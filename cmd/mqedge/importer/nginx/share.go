@@ -155,18 +155,20 @@ func (m *member) accessOf(r webRoute) access {
 	return own
 }
 
+// behindNginx is the advice for brokers at the address of a site that stays in nginx. nginx must stay in front, because behind mqedge it
+// would see every request come from 127.0.0.1, and could not protect the brokers' location.
+const behindNginx = `nginx can pass MQTT clients on to mqedge: see "MQTT next to a web site" in docs/reference/nginx.md`
+
 // leaveOut adds a note about a site that does more than mqedge can.
 func (im *importer) leaveOut(s *site) {
 	why := "left out, because " + cmp.Or(s.why, "it has no location that can be imported")
-	upgrade := slices.IndexFunc(locations(s.server), upgrades)
+	hasWebSocket := slices.ContainsFunc(locations(s.server), upgrades)
 	switch {
 	case s.refusedAt != "":
-		im.stricter(s.server, "%s; its clients at %s are refused with 404: move this server to another address in nginx, and replace "+
-			"refuse in its route with an upstream for that address", why, s.refusedAt)
-	case upgrade >= 0:
-		im.stricter(s.server, "%s; keep nginx for it, or move it to another address and give mqedge a listener with protocol auto and two "+
-			"routes: one for location %s to the servers that it proxies to (protocol: mqtt_ws, if they are brokers), and one to nginx for "+
-			"everything else (protocol: http)", why, convert.Quote(strings.Join(locations(s.server)[upgrade].args, " ")))
+		im.stricter(s.server, "%s; its clients at %s are refused with 404: keep nginx for all servers at that address, and remove mqedge's "+
+			"listener for it; %s", why, s.refusedAt, behindNginx)
+	case hasWebSocket:
+		im.stricter(s.server, "%s; keep nginx for it; %s", why, behindNginx)
 	default:
 		im.stricter(s.server, "%s; keep nginx for it", why)
 	}

@@ -1,0 +1,43 @@
+package e2e
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/gorilla/websocket"
+
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
+)
+
+// greetingWebSocket starts an endpoint that responds to the first message of a WebSocket with a CONNACK, and then sends a short greeting as
+// the topic of a message.
+func greetingWebSocket(t *testing.T, greeting func(*http.Request) string) string {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		upgrader := websocket.Upgrader{Subprotocols: []string{"mqtt", "chat"}}
+		c, err := upgrader.Upgrade(w, r, nil)
+		if err != nil {
+			return
+		}
+		defer c.Close()
+		topic := greeting(r)
+		c.ReadMessage()
+		c.WriteMessage(websocket.BinaryMessage, []byte{packetConnack, 2, 0, 0})
+		c.WriteMessage(websocket.BinaryMessage, append([]byte{packetPublish, byte(2 + len(topic)), 0, byte(len(topic))}, topic...))
+		c.ReadMessage()
+	}))
+	t.Cleanup(s.Close)
+	return s.Listener.Addr().String()
+}
+
+// greetingOf logs in, and returns the greeting of a [greetingWebSocket], or "refused".
+func greetingOf(c *websocket.Conn, clientID string) string {
+	c.SetReadDeadline(time.Now().Add(patience()))
+	c.WriteMessage(websocket.BinaryMessage, testmqtt.Connect(clientID, 0))
+	c.ReadMessage()
+	if _, message, err := c.ReadMessage(); err == nil {
+		return string(message[4:])
+	}
+	return "refused"
+}
