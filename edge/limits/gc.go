@@ -15,12 +15,14 @@ const (
 	// A share of the memory in use. Relaying allocates almost nothing, so half is enough.
 	garbageShare = 50 // percent
 
-	// What the process allocates in a second, up to maxBusyGarbage. A small heap would otherwise be collected all the time.
+	// What the process allocates in a second, up to maxBusyGarbage. A small heap would otherwise be collected all the time,
+	// and on a single core each collection delays messages by 5 to 18 ms.
 	maxBusyGarbage = 12 << 20
 
 	// What the connections that are being set up will leave, up to maxStormGarbage and a share of the free memory. Each collection delays the
 	// messages of connected clients by milliseconds, and a storm would otherwise cause ten a second. But new memory costs page faults, which
-	// prolong the storm. docs/internals/measurements.md compares several values.
+	// prolong the storm. When 6,000 TLS devices joined 24,000, limits of 32, 64 and 128 MiB gave the connected ones a p99 of 140, 32 and
+	// 29 ms, at a peak of 71, 103 and 165 MiB (one run each, on the emulated host of docs/internals/measurements.md).
 	garbagePerSetup = 48 << 10
 	maxStormGarbage = 64 << 20
 	stormShare      = 25 // percent

@@ -22,5 +22,10 @@
 // crypto/tls performs the handshakes. In an event loop, package record replaces it afterwards (the record switch), except
 // with CBC and before TLS 1.2. Otherwise crypto/tls reads from the bytes at hand, and stops within a record when they are used up.
 //
+// The loops avoid what costs most in Go. net.TCPConn and tls.Conn would be most of an idle connection's memory, and a
+// goroutine for each setup would need a second descriptor, a growing stack and wake-ups by the netpoller. On a quiet
+// edge, every goroutine, timer and ordinary system call also wakes further threads, so a setup uses none of them.
+// poller_linux.go explains how loops wait, and ciphers_linux.go when idle connections release their ciphers.
+//
 // The package knows TCP and TLS. It knows nothing of MQTT, pools or configuration.
 package relay
