@@ -90,16 +90,6 @@ func (j *journey) commands(heading string) []string {
 	return documentedCommands(j.t, migrationGuide, heading)
 }
 
-// edit is one of the three manual edits that the guide asks for.
-func (j *journey) edit(pattern, replacement string) {
-	const file = "/etc/mqedge/mqedge.yaml"
-	text, old := j.first.read(file), regexp.MustCompile(pattern)
-	if !old.MatchString(text) {
-		j.t.Fatalf("the file lacks %q:\n%s", pattern, text)
-	}
-	j.first.write(file, old.ReplaceAllString(text, replacement))
-}
-
 func (j *journey) startNginx(config string) {
 	h := j.first
 	cert, key, err := starter.TestCertificate(nil)
@@ -109,10 +99,7 @@ func (j *journey) startNginx(config string) {
 	h.write("/etc/nginx/certs/cert.pem", string(cert))
 	h.write("/etc/nginx/certs/key.pem", string(key))
 	h.write("/etc/mqedge/ca.pem", string(cert))
-
-	const main = "daemon off;\npid /var/log/nginx/pid;\nerror_log stderr;\nevents {}\n"
-	h.write("/etc/nginx/nginx.conf", loadStream()+h.localize(main+config))
-	runOther(j.t, h.command("nginx", "-e", "stderr", "-c", h.localize("/etc/nginx/nginx.conf")), h.localize("/var/log/nginx/pid"))
+	h.startNginx(config)
 }
 
 func (j *journey) switchPorts() {
@@ -131,8 +118,8 @@ func (j *journey) switchPorts() {
 			j.t.Errorf("the guide lacks the ACL rule %s", rule)
 		}
 	}
-	j.edit("log/nginx/access", "log/mqedge/access")
-	j.edit(`0\.0\.0\.0:8884`, "[0.0.0.0:8884, 127.0.0.1:18883]")
+	j.first.edit("log/nginx/access", "log/mqedge/access")
+	j.first.edit(`0\.0\.0\.0:8884`, "[0.0.0.0:8884, 127.0.0.1:18883]")
 	j.shell.run(j.commands("2. Start it beside the old proxy")...)
 	j.edges = append(j.edges, j.first.startService("mqedge.yaml"))
 	for _, command := range j.commands("3. Test it") {
@@ -159,7 +146,7 @@ func (j *journey) removeList() {
 	for _, address := range j.endpoints() {
 		j.shell.await("COLUMNS=200 mqedge status | grep '" + address + " .* yes$'")
 	}
-	j.edit(` +endpoints:\n( +- .*\n)+`, "")
+	j.first.edit(` +endpoints:\n( +- .*\n)+`, "")
 	j.shell.run("mqedge reload")
 }
 

@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -52,6 +53,68 @@ func (g guideHost) read(path string) string {
 
 func (g guideHost) write(path, text string) { mustWrite(g.t, g.localize(path), []byte(text)) }
 
+// openToAllUsers lets programs that do not run as root reach the host's files, whose own permissions then decide.
+func (g guideHost) openToAllUsers() {
+	must.Succeed(g.t, os.Chmod(filepath.Join(g.root, "../.."), 0o755))
+}
+
+// edit makes one of the manual edits of mqedge.yaml that the guide asks for.
+func (g guideHost) edit(pattern, replacement string) {
+	const file = "/etc/mqedge/mqedge.yaml"
+	text, old := g.read(file), regexp.MustCompile(pattern)
+	if !old.MatchString(text) {
+		g.t.Fatalf("the file lacks %q:\n%s", pattern, text)
+	}
+	g.write(file, old.ReplaceAllString(text, replacement))
+}
+
+func (g guideHost) configureNginx(config string) {
+	const main = "daemon off;\npid /var/log/nginx/pid;\nerror_log stderr;\nevents {}\n"
+	g.write("/etc/nginx/nginx.conf", loadStream()+g.localize(main+config))
+}
+
+func (g guideHost) startNginx(config string) {
+	g.configureNginx(config)
+	runOther(g.t, g.command("nginx", "-e", "stderr", "-c", g.localize("/etc/nginx/nginx.conf")), g.localize("/var/log/nginx/pid"))
+}
+
+// importNginx converts a site on port 8883 without probing its brokers, and adds the test address of step 2.
+func (g guideHost) importNginx() {
+	g.console().run("mqedge import nginx /etc/nginx/nginx.conf > mqedge.yaml || test -s mqedge.yaml") // It may leave out a web root.
+	g.edit(`0\.0\.0\.0:8883`, "[0.0.0.0:8883, 127.0.0.1:18883]")
+}
+
+// retireNginx takes step 4, and waits until nginx has exited and mqedge has its port.
+func (g guideHost) retireNginx() {
+	shell := g.console()
+	shell.run(documentedCommands(g.t, migrationGuide, "4. Let the old proxy release its ports")...)
+	shell.await("test ! -e /var/log/nginx/pid")
+	g.awaitSwitch()
+}
+
+func (g guideHost) awaitSwitch() { g.console().await("on_host ss -Hltp sport 8883", "mqedge") }
+
+// returnToNginx takes the first two steps of the rollback.
+func (g guideHost) returnToNginx(config string) {
+	g.edit(`0\.0\.0\.0:8883, `, "")
+	g.console().run("mqedge reload")
+	g.startNginx(config)
+}
+
+// quotedInGuide returns the first inline code that contains a word, in one section of the migration guide.
+func quotedInGuide(t *testing.T, heading, word string) string {
+	t.Helper()
+	_, section, _ := strings.Cut(string(mustRead(t, migrationGuide)), "# "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	for _, code := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(section, -1) {
+		if strings.Contains(code[1], word) {
+			return code[1]
+		}
+	}
+	t.Fatalf("the guide quotes nothing with %q under %q", word, heading)
+	return ""
+}
+
 // console returns a shell in /etc/mqedge. Its ssh runs a command in the other host's namespace and root directory. Its systemctl and emqx
 // do nothing, because [guideHost.startService] and [guideNode] stand for the units, which have their own tests.
 func (g guideHost) console() *console {
@@ -78,11 +141,15 @@ emqx() { :; }
 }
 
 // startService runs a file of /etc/mqedge as its unit does.
-func (g guideHost) startService(file string) *edge {
+func (g guideHost) startService(file string) *edge { return g.startServiceWith(file, mqedge) }
+
+// startServiceWith is startService with a command that stands for the program.
+func (g guideHost) startServiceWith(file string, program ...string) *edge {
 	e := newEdge(g.t, "")
 	const withHostName = `hostname "$HOSTNAME" && exec "$@"`
 	e.cmd.Path = "unshare"
-	e.cmd.Args = []string{"unshare", "--uts", "sh", "-c", withHostName, "sh", mqedge, "run", "-c", g.localize("/etc/mqedge/" + file)}
+	e.cmd.Args = append([]string{"unshare", "--uts", "sh", "-c", withHostName, "sh"}, program...)
+	e.cmd.Args = append(e.cmd.Args, "run", "-c", g.localize("/etc/mqedge/"+file))
 	e.cmd.Env = append(e.cmd.Env, "STATE_DIRECTORY="+e.dir, fmt.Sprint("HOSTNAME=host", g.number))
 	g.adopt(e)
 	e.launchWithoutEndpoints()

@@ -100,11 +100,25 @@ func checkEnvironment(dir string) []string {
 
 // startKeepalived installs the shipped files in the host's /etc/keepalived, and runs keepalived until the end of the test.
 func (p *edgePair) startKeepalived(h *host, conf string) {
+	p.t.Helper()
+	p.startKeepalivedWith(h, string(mustRead(p.t, filepath.Join(keepalivedFiles, conf))))
+}
+
+// keepalived is a running keepalived.
+type keepalived struct {
+	file string // Its configuration.
+	pid  int
+	log  *testlog.Buffer
+}
+
+// startKeepalivedWith is startKeepalived with the text of another configuration.
+func (p *edgePair) startKeepalivedWith(h *host, config string) keepalived {
 	t := p.t
 	t.Helper()
 	etc, dir := filepath.Join(h.etc(), "keepalived"), t.TempDir()
 	must.Succeed(t, os.Mkdir(etc, 0o755))
-	mustWrite(t, filepath.Join(etc, "keepalived.conf"), mustRead(t, filepath.Join(keepalivedFiles, conf)))
+	file := filepath.Join(etc, "keepalived.conf")
+	mustWrite(t, file, []byte(config))
 	writeProgram(t, filepath.Join(etc, "mqedge-check"), mustRead(t, filepath.Join(keepalivedFiles, "mqedge-check")))
 	writeProgram(t, filepath.Join(etc, "mqedge"), mustRead(t, mqedge)) // The check runs as nobody, who cannot read the test's directories.
 	cmd := h.command(testneed.Program(t, "keepalived"), "--dont-fork", "--vrrp", "--log-console", "--no-syslog",
@@ -118,15 +132,16 @@ func (p *edgePair) startKeepalived(h *host, conf string) {
 			cmd.Process.Kill()
 		}
 		if t.Failed() {
-			t.Logf("keepalived with %s:\n%s", conf, log.String())
+			t.Logf("keepalived on host %d:\n%s", h.number, log.String())
 		}
 	})
 	eventually(t, func() string {
 		if !strings.Contains(log.String(), "Entering BACKUP STATE") {
-			return "keepalived has not found mqedge in order"
+			return "keepalived has not seen its check pass"
 		}
 		return ""
 	})
+	return keepalived{file: file, pid: cmd.Process.Pid, log: log}
 }
 
 // hasSharedIP reports whether the host has the address that keepalived moves.
