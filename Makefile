@@ -198,6 +198,7 @@ test-release: ## the workflows, and every way to install dist; needs root and Do
 tools: ## what bench and the tests with real clients use, on Debian
 	apt-get install -y -q nginx libnginx-mod-stream haproxy mosquitto-clients openssl iproute2 chromium rsyslog jq man-db keepalived curl systemd runsc
 	apt-get install -y -q --no-install-recommends prometheus docker-compose # promtool; the compose files
+	apt-get install -y -q --no-install-recommends certbot python3-certbot-nginx pebble # renewals in the migration guide
 
 release-tools: ## what test-release uses, on Debian
 	apt-get install -y -q --no-install-recommends debootstrap debian-archive-keyring skopeo qemu-user shellcheck mosquitto-clients openssl jq man-db

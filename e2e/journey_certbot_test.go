@@ -1,0 +1,62 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+)
+
+const (
+	renewalHeading = "Test certbot's renewal"
+	nginxPlugin    = "-a nginx -i nginx"
+	webroot        = "--webroot -w /etc/nginx/html"
+)
+
+func TestLongCertbotRenewsAfterTheMigrationIfNginxKeepsPort80(t *testing.T) {
+	t.Parallel()
+	for name, method := range map[string]string{"plugin": nginxPlugin, "webroot": webroot} {
+		t.Run(name, func(t *testing.T) {
+			s := newCertbotSite(t, "keep-"+name, method)
+			s.configureNginx(challengeServer)
+			s.shell.run("nginx -s reload")
+			s.awaitSwitch()
+			s.shell.run(documentedCommands(t, migrationGuide, renewalHeading)[1])
+			s.renew("certbot renew --force-renewal")
+		})
+	}
+}
+
+func TestLongCertbotRenewsStandaloneAfterTheMigrationAndThroughNginxAfterTheRollback(t *testing.T) {
+	t.Parallel()
+	s := newCertbotSite(t, "standalone", nginxPlugin)
+	commands := documentedCommands(t, migrationGuide, renewalHeading)
+	toStandalone, dryRun := strings.ReplaceAll(commands[0], "NAME", certbotName), commands[1]
+	settings := quotedInGuide(t, "Rollback", "/etc/letsencrypt")
+	s.shell.run("cp -a " + settings + " backup")
+
+	s.retireNginx()
+	s.shell.refused(dryRun, "nginx restart failed")
+	s.renew(toStandalone)
+	s.shell.run(dryRun)
+
+	s.returnToNginx(challengeServer + certbotMQTTServer)
+	s.shell.refused(dryRun, "port 80")
+	s.shell.run("cp -a backup/. "+settings, quotedInGuide(t, "Rollback", "certbot"))
+	s.renew("certbot renew --force-renewal")
+}
+
+func TestLongTheSecondEdgeOfTheMigrationGuideServesRenewedCertificates(t *testing.T) {
+	t.Parallel()
+	s := newCertbotSite(t, "second-edge", webroot)
+	copyCertificate := replaceAll(t, documentedCommands(t, migrationGuide, "8. Add a second edge")[1], map[string]string{
+		"/etc/nginx/certs/cert.pem": certbotChain,
+		"/etc/nginx/certs/key.pem":  certbotKey,
+		"--group=mqedge":            "--group=" + serviceID,
+	})
+	s.shell.run(copyCertificate)
+	s.second.write("/etc/mqedge/mqedge.yaml", strings.ReplaceAll(s.read("/etc/mqedge/mqedge.yaml"), s.root, s.second.root))
+	s.second.startUnprivileged("--clear-groups")
+	s.awaitCertificate(s.second)
+
+	s.shell.run("certbot renew --force-renewal", copyCertificate)
+	s.awaitCertificate(s.second)
+}
