@@ -16,6 +16,7 @@ var (
 	ruleNetworks   = []string{"127.1.0.1", "127.1.0.0/24", "127.1.0.0/16", "127.2.0.0/16", "127.0.0.0/15", "127.0.0.0/8"}
 	frontendIPs    = []string{"127.8.0.1", "127.8.0.2"}
 	probeHosts     = []string{"a.example.com", "b.example.com", "x.a.example.com", "a.example.org", "other.test"}
+	probeClientIDs = []string{"gw-", "gw-", "dev-", "dev-", "GW-", "Dev-"} // The id of the probe follows.
 	webPaths       = []string{"/api", "/api/", "/api/v5", "/admin", "/admin/", "/mqtt", "/app/"}
 	grpcPaths      = []string{"/shop.Orders", "/shop.Orders/", "/shop.Orders/Delete", "/shop.Admin/", "/shop."}
 	grpcMethods    = []string{"/shop.Orders/Get", "/shop.Orders/Delete", "/shop.Orders/DeleteAll", "/shop.OrdersV2/Get", "/shop.Admin/Get", "/other.Service/Get"}
@@ -114,7 +115,7 @@ func (g *generator) probes() []probe {
 	probes := make([]probe, count)
 	for i := range probes {
 		p := probe{
-			protocol: g.pick(g.protocols...), source: g.pick(probeSources...), host: g.pick(probeHosts...), clientID: g.pick("gw-", "dev-"),
+			protocol: g.pick(g.protocols...), source: g.pick(probeSources...), host: g.pick(probeHosts...), clientID: g.pick(probeClientIDs...),
 			to: netip.AddrPortFrom(netip.MustParseAddr(g.pick(g.ips...)), g.port), tls: g.tls, needsProxyHeader: g.proxyProtocol,
 		}
 		if p.needsProxyHeader && g.chance(85) {
@@ -145,6 +146,9 @@ func (g *generator) addRequest(p *probe) {
 		p.target = g.pick(g.paths...)
 		p.target = g.pick(p.target, p.target, strings.TrimSuffix(p.target, "/")) + g.pick("", "", "", "/", "x", "/x", "/x.php", "?q=1")
 		p.target = strings.ReplaceAll(p.target, "//", "/")
+	}
+	if len(p.target) > 1 && g.chance(10) { // /Admin is another path than /admin, and not an odd spelling of it.
+		p.target = strings.ToUpper(p.target[:2]) + p.target[2:]
 	}
 	switch p.protocol {
 	case overHTTP:
