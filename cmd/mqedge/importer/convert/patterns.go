@@ -4,6 +4,7 @@ import (
 	"regexp/syntax"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // maxPatterns limits the patterns for one expression.
@@ -17,12 +18,15 @@ const (
 
 // Patterns returns patterns of mqedge for a regular expression, in which * stands for any characters. exact is false if they also match
 // other texts. There are none if the expression needs more than that.
-func Patterns(expression string) (patterns []string, exact bool) {
+//
+// Where the expression accepts a letter in either case, as with [Aa] or (?i), each spelling gets a pattern. With lowerOnly, only the lower
+// case does. That is enough for host names, whose case mqedge ignores. For other texts the caller must report the lost spellings.
+func Patterns(expression string, lowerOnly bool) (patterns []string, exact bool) {
 	parsed, err := syntax.Parse(expression, syntax.Perl)
 	if err != nil {
 		return nil, false
 	}
-	e := expander{exact: true}
+	e := expander{exact: true, lowerOnly: lowerOnly}
 	for _, text := range e.texts(parsed) {
 		text, begins := strings.CutPrefix(text, begin)
 		text, ends := strings.CutSuffix(text, end)
@@ -56,17 +60,20 @@ func Patterns(expression string) (patterns []string, exact bool) {
 }
 
 // expander lists the texts that an expression matches.
-type expander struct{ exact, failed bool }
+type expander struct{ exact, failed, lowerOnly bool }
 
 func (e *expander) texts(re *syntax.Regexp) []string {
 	switch re.Op {
 	case syntax.OpLiteral:
 		text := string(re.Rune)
-		if re.Flags&syntax.FoldCase != 0 {
-			text = strings.ToLower(text)
-		}
-		if !strings.ContainsAny(text, "*"+begin+end+some) {
+		switch {
+		case strings.ContainsAny(text, "*"+begin+end+some):
+		case re.Flags&syntax.FoldCase == 0: // The parser also sets this flag for a class such as [Aa].
 			return []string{text}
+		case e.lowerOnly:
+			return []string{strings.ToLower(text)}
+		default:
+			return e.spellings(text)
 		}
 	case syntax.OpEmptyMatch:
 		return []string{""}
@@ -87,13 +94,7 @@ func (e *expander) texts(re *syntax.Regexp) []string {
 	case syntax.OpConcat:
 		all := []string{""}
 		for _, sub := range re.Sub {
-			var longer []string
-			for _, next := range e.texts(sub) {
-				for _, text := range all {
-					longer = append(longer, text+next)
-				}
-			}
-			all = e.limited(longer)
+			all = e.joined(all, e.texts(sub))
 		}
 		return all
 	case syntax.OpCharClass:
@@ -110,6 +111,30 @@ func (e *expander) texts(re *syntax.Regexp) []string {
 	}
 	e.failed = true
 	return nil
+}
+
+// joined returns each beginning with each ending.
+func (e *expander) joined(beginnings, endings []string) []string {
+	var all []string
+	for _, ending := range endings {
+		for _, beginning := range beginnings {
+			all = append(all, beginning+ending)
+		}
+	}
+	return e.limited(all)
+}
+
+// spellings returns a text in every combination of lower and upper case.
+func (e *expander) spellings(text string) []string {
+	all := []string{""}
+	for _, c := range text {
+		cases := slices.Compact([]string{string(unicode.ToLower(c)), string(unicode.ToUpper(c))})
+		if c > unicode.MaxASCII && len(cases) > 1 { // nginx and HAProxy match only the written case, which the parser has dropped.
+			e.failed = true
+		}
+		all = e.joined(all, cases)
+	}
+	return all
 }
 
 // repeated returns the text for any number of characters.
@@ -140,11 +165,20 @@ func (e *expander) limited(texts []string) []string {
 	return texts
 }
 
+// Go's parser takes these for other cases of k and s, but nginx and HAProxy do not.
+const (
+	kelvinSign = '\u212a'
+	longS      = '\u017f'
+)
+
 // characters returns those of a small class, which is a list of ranges.
 func characters(ranges []rune) []string {
 	var all []string
 	for i := 0; i < len(ranges); i += 2 {
 		for c := ranges[i]; c <= ranges[i+1]; c++ {
+			if c == kelvinSign || c == longS {
+				continue
+			}
 			if len(all) == 10 || c == '*' || c < ' ' {
 				return nil
 			}

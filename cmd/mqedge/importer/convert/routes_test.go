@@ -31,7 +31,7 @@ func TestSimpleExpressionsBecomePatterns(t *testing.T) {
 		`a$b`:                           "",
 		`^[ab][ab][ab][ab][ab][ab][ab]`: "",
 	} {
-		patterns, exact := Patterns(expression)
+		patterns, exact := Patterns(expression, false)
 		got := strings.Join(patterns, " ")
 		if !exact && got != "" {
 			got += " and others"

@@ -149,7 +149,7 @@ func patternsFor(method, value string, ignoresCase bool) (patterns []string, exa
 		if ignoresCase {
 			value = "(?i)" + value
 		}
-		return convert.Patterns(value)
+		return convert.Patterns(value, ignoresCase)
 	}
 	if ignoresCase {
 		value = strings.ToLower(value)

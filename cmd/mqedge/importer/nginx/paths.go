@@ -61,7 +61,7 @@ func (im *importer) readExpression(r *webRoute, alone bool) bool {
 	if r.calls && !r.refuses { // The dots in the name of a service are rarely escaped, and are meant literally.
 		expression = serviceDot.ReplaceAllString(expression, `$1\.$2`)
 	}
-	patterns, exact := convert.Patterns(expression)
+	patterns, exact := convert.Patterns(expression, ignoresCase)
 	var paths []string
 	for _, p := range patterns {
 		if rest, anywhere := strings.CutPrefix(p, "*"); anywhere { // Each path begins with a slash.

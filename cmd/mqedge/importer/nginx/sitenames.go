@@ -53,7 +53,7 @@ func (im *importer) hostExpression(d *directive, name string, open bool) []strin
 	if strings.ToLower(expression) != expression { // then nginx ignores case
 		expression = "(?i)" + expression
 	}
-	patterns, exact := convert.Patterns(expression)
+	patterns, exact := convert.Patterns(expression, true)
 	switch {
 	case patterns == nil || slices.ContainsFunc(patterns, func(p string) bool { return strings.ContainsAny(p, "/: ") }):
 		d.risk("mqedge supports only * wildcards, which cannot express %s, so clients with such names get the default server",

@@ -281,7 +281,7 @@ func (t *table) expression(e *directive, name, to string) {
 	if ignoresCase || t.key == "sni" {
 		expression = "(?i)" + expression
 	}
-	patterns, exact := convert.Patterns(expression)
+	patterns, exact := convert.Patterns(expression, t.key == "sni")
 	switch {
 	case patterns == nil || slices.ContainsFunc(patterns, t.impossible):
 		t.skip(e, "mqedge supports only * wildcards, which cannot express this regular expression")
