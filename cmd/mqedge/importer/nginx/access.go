@@ -18,7 +18,7 @@ func (im *importer) access(s *directive, first listen, l *configs.Listener, comm
 	if !first.proxy {
 		im.direct++
 		l.Allow, l.Deny = served.Lists()
-		im.perIP(s, l, false)
+		im.perIP(s, first, l, false)
 		return ""
 	}
 	balancers := im.balancers(s)
@@ -46,7 +46,7 @@ func (im *importer) access(s *directive, first listen, l *configs.Listener, comm
 			"refuses them in both cases", refused)
 	}
 	l.Allow, l.Deny = served.Lists()
-	im.perIP(s, l, !replaced)
+	im.perIP(s, first, l, !replaced)
 	if trust.Empty() {
 		return ""
 	}
@@ -103,26 +103,33 @@ func (im *importer) balancers(s *directive) convert.Addresses {
 
 // served returns who may connect by allow and deny, of which the first match decides, and by if blocks about the address.
 func (im *importer) served(s *directive) convert.Addresses {
-	served := convert.Everyone()
-	for _, d := range slices.Backward(im.ruleList(s)) {
-		var from convert.Addresses
-		text := strings.Join(d.args, " ")
-		switch p, ok := convert.Prefix(text); {
-		case ok:
-			from = convert.From(p)
-		case text == "all":
-			from = convert.Everyone()
-		case text == "unix:": // mqedge does not listen on these
-		default:
-			d.risk("%s is not an address or a range, so this rule is lost", convert.Quote(text))
-		}
+	if forms := im.formsIn(s); forms != plainIPv4|mappedIPv4 {
+		return im.servedAs(s, forms)
+	}
+	plain, mapped := im.servedAs(s, plainIPv4), im.servedAs(s, mappedIPv4)
+	both := plain.And(mapped)
+	if partly := plain.Or(mapped).Without(both); !partly.Empty() {
+		im.stricter(serverOf(s), "nginx applies its rules differently to IPv4 clients that connect directly to the address with "+
+			"ipv6only=off, and so refuses some connections from %s; mqedge refuses all of them", partly)
+	}
+	return both
+}
+
+// servedAs is served for IPv4 clients of one form.
+func (im *importer) servedAs(s *directive, form ipv4Form) convert.Addresses {
+	served, rules := convert.Everyone(), im.ruleList(s)
+	hasIPv4Rules := slices.ContainsFunc(rules, func(d *directive) bool {
+		return d.is("all") || formOf(strings.Join(d.args, " ")) == plainIPv4
+	})
+	for _, d := range slices.Backward(rules) {
+		from := ruleClients(d, form == mappedIPv4 && !hasIPv4Rules, isForwarded(s))
 		if d.name == "allow" {
 			served = served.Or(from)
 		} else {
 			served = served.Without(from)
 		}
 	}
-	return served.Without(im.guardOf(s).refused)
+	return served.Without(im.guardOf(s, form).refused)
 }
 
 // ruleList returns the effective rules in their order: those of a server replace those of the blocks around it.
@@ -137,7 +144,7 @@ func (im *importer) ruleList(s *directive) []*directive {
 }
 
 // perIP imports the lowest limit of connections from one address, and who has none.
-func (im *importer) perIP(s *directive, l *configs.Listener, ofPeers bool) {
+func (im *importer) perIP(s *directive, from listen, l *configs.Listener, ofPeers bool) {
 	var imported []zoneLimit
 	for _, d := range s.inherited("limit_conn") {
 		if len(d.args) != 2 {
@@ -145,11 +152,14 @@ func (im *importer) perIP(s *directive, l *configs.Listener, ofPeers bool) {
 		}
 		n, ok := convert.Count(d.args[1])
 		key, unlimited := counted(s, im.zoneKey(s, d.args[0]))
+		key, whyEmpty := im.inputsOf(s, from).withoutEmpty(key)
 		switch {
 		case im.on(s, "limit_conn_dry_run", false):
 			im.note(d, "skipped, because limit_conn_dry_run is on")
 		case !ok || n == 0:
 			im.looser(d, "%s is not a valid limit, so connections are not limited", convert.Quote(d.args[1]))
+		case key == "" && whyEmpty != "":
+			im.note(d, "%s, so nginx never applies this limit there, and it is skipped", whyEmpty)
 		case key == "":
 			im.looser(d, "there is no limit_conn_zone named %s, so connections are not limited", convert.Quote(d.args[0]))
 		case slices.Contains([]string{"server_port", "server_addr"}, variable(key)) && s.section() == inStream:

@@ -34,6 +34,20 @@ func (d *directive) risk(format string, args ...any) {
 	}
 }
 
+// remark leaves information that becomes a note if an imported server has the directive in its scope.
+func (d *directive) remark(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(d.remarks, text) {
+		d.remarks = append(d.remarks, text)
+	}
+}
+
+// noteRemarks adds the remarks of a directive as notes.
+func (im *importer) noteRemarks(d *directive) {
+	for _, text := range d.remarks {
+		im.note(d, "%s", text)
+	}
+}
+
 // audit compares the whole scope of a server with the table of directives: the blocks around it, all that is in it, and the upstreams and
 // variables that it uses. It does not depend on what the translation has looked at, so a directive cannot be lost by being overlooked.
 type audit struct {
@@ -86,6 +100,7 @@ func (a audit) check(d *directive) {
 	if !a.judge(d) {
 		return
 	}
+	a.noteRemarks(d)
 	for _, text := range d.risks {
 		a.looser(d, "%s", text)
 	}

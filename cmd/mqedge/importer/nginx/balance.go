@@ -7,8 +7,19 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 )
 
+// balancingFor returns how a target balances the clients of a listener. Thousands of servers may share it, so the result is kept.
+func (im *importer) balancingFor(t *target, in inputs) convert.Balancing {
+	if !t.known {
+		return convert.Balancing{Method: "round_robin"}
+	}
+	if _, read := t.balancing[in]; !read {
+		t.balancing[in] = im.balancing(t.from, in)
+	}
+	return t.balancing[in]
+}
+
 // balancing reads how an upstream chooses a server. If it has several methods, nginx warns and uses the last one.
-func (im *importer) balancing(u *directive) convert.Balancing {
+func (im *importer) balancing(u *directive, in inputs) convert.Balancing {
 	b, method := convert.Balancing{Method: "round_robin"}, &directive{}
 	for _, d := range u.block {
 		switch d.name {
@@ -36,14 +47,23 @@ func (im *importer) balancing(u *directive) convert.Balancing {
 			im.note(d, "skipped, because it has no key to hash on")
 			break
 		}
-		b.Affinities = append(b.Affinities, im.hash(d))
+		key, whyEmpty := in.withoutEmpty(d.args[0])
+		if key == "" && whyEmpty != "" {
+			b.Method = "round_robin"
+			im.note(d, "%s, so nginx never hashes the clients of such a server, but uses round robin; the import does the same", whyEmpty)
+			break
+		}
+		if whyEmpty != "" {
+			im.note(d, "%s, so it is never part of the key for such a server", whyEmpty)
+		}
+		b.Affinities = append(b.Affinities, im.hash(d, key))
 	}
 	return b
 }
 
 // hash reads the key of a hash. Text and variables that do not depend on the client make no difference to which clients meet.
-func (im *importer) hash(d *directive) convert.Affinity {
-	a := convert.Affinity{At: d.place(), Value: d.args[0]}
+func (im *importer) hash(d *directive, key string) convert.Affinity {
+	a := convert.Affinity{At: d.place(), Value: key}
 	varying := slices.DeleteFunc(anyVariable.FindAllString(a.Value, -1), func(v string) bool {
 		return slices.Contains([]string{"server_addr", "server_port", "server_name", "hostname", "protocol", "scheme"}, variable(v))
 	})

@@ -7,12 +7,13 @@ func TestAHashIsTranslatedOrNoted(t *testing.T) {
 	for method, want := range map[string][]string{
 		"hash $mqtt_preread_username;":   {"hash_key: username hash_strict: true", "retry: false", "stricter than before: mqedge has its own hash", "!" + split},
 		"hash $remote_addr; least_conn;": {"!hash", "!retry", "!stricter"},
-		"hash $ssl_server_name;":         {"hash_key: source_ip", split, "does not know the sni", "!own hash"},
 		"hash $remote_addr$remote_port;": {"!balance: hash", split},
 		"hash fixed;":                    {"balance: first", "retry: false", "!" + split},
 	} {
-		wantImport(t, "stream { upstream u { server a:1883; server b:1883; "+method+" } server { listen 1883; proxy_pass u; } }", want...)
+		wantImport(t, "stream { upstream u { server a:1883; server b:1883; "+method+" } server { listen 1883; mqtt_preread on; proxy_pass u; } }", want...)
 	}
+	wantImport(t, "stream { upstream u { server a:1; server b:1; hash $ssl_preread_server_name; } "+
+		"server { listen 1; ssl_preread on; proxy_pass u; } }", "hash_key: source_ip", split, "does not know the sni", "!own hash")
 	wantImport(t, "http { upstream u { server a; server b; sticky cookie id; } server { listen 80; location / { proxy_pass http://u; } } }", split)
 }
 

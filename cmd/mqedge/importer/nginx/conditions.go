@@ -16,11 +16,11 @@ type guard struct {
 }
 
 // guardOf translates the if blocks of a server, or those of a location and its server. Any other if remains a risk by the table.
-func (im *importer) guardOf(block *directive) guard {
+func (im *importer) guardOf(block *directive, forms ipv4Form) guard {
 	server := serverOf(block)
 	var g guard
 	for _, d := range slices.Concat(server.named("if"), block.named("if")) { // A location does not inherit them from an outer location.
-		if len(d.block) == 1 && d.block[0].name == "return" && isRefusal(statusOf(d)) && im.addCondition(&g, d, server) {
+		if len(d.block) == 1 && d.block[0].name == "return" && isRefusal(statusOf(d)) && im.addCondition(&g, d, server, forms) {
 			d.translated = true
 		}
 	}
@@ -28,7 +28,7 @@ func (im *importer) guardOf(block *directive) guard {
 }
 
 // addCondition adds the condition of an if to g, and reports whether that was possible.
-func (im *importer) addCondition(g *guard, d, server *directive) bool {
+func (im *importer) addCondition(g *guard, d, server *directive, forms ipv4Form) bool {
 	args := d.args
 	if len(args) == 1 {
 		args = []string{args[0], "", ""}
@@ -43,7 +43,11 @@ func (im *importer) addCondition(g *guard, d, server *directive) bool {
 		}
 		return (actual == value) == (operator == "=")
 	}
-	if clients := im.clientsBy(name, value, server); clients != nil {
+	clients := geoClients(name, server)
+	if name == "remote_addr" && operator != "" {
+		clients = im.comparedClients(d, value, forms)
+	}
+	if clients != nil {
 		for actual, from := range clients {
 			if holds(actual) {
 				g.refused = g.refused.Or(from)
@@ -65,11 +69,23 @@ func (im *importer) addCondition(g *guard, d, server *directive) bool {
 	return true
 }
 
-// clientsBy returns the clients for each value of a variable that depends only on their address, or nil. value is what it is compared with.
-func (im *importer) clientsBy(name, value string, server *directive) map[string]convert.Addresses {
-	if p, ok := convert.Prefix(value); name == "remote_addr" && ok && p.Addr().String() == value {
-		return map[string]convert.Addresses{value: convert.From(p), "another": convert.From(p).Not()}
+// comparedClients returns the clients whose $remote_addr is the text in an if, and all others under another key.
+func (im *importer) comparedClients(d *directive, text string, forms ipv4Form) map[string]convert.Addresses {
+	if formOf(text) == mappedIPv4 && isForwarded(d) { // The file does not show in which form a load balancer names its clients.
+		return nil
 	}
+	if _, ok := addressText(text, im.formsIn(d)); !ok {
+		d.remark("%s never matches, because %s; the import does the same", convert.Quote(text), whyNoAddress(text))
+	}
+	var equal convert.Addresses
+	if client, ok := addressText(text, forms); ok {
+		equal = convert.From(client)
+	}
+	return map[string]convert.Addresses{text: equal, "not " + text: equal.Not()}
+}
+
+// geoClients returns the clients for each value of a variable that depends only on their address, or nil.
+func geoClients(name string, server *directive) map[string]convert.Addresses {
 	if server.sets(name) {
 		return nil
 	}

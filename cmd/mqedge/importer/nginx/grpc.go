@@ -104,7 +104,7 @@ func (im *importer) useCalls(c webRoute, l *configs.Listener) string {
 		}
 		u.Tries = tries
 	}
-	return im.upstreamFor(t, &u, comments, l)
+	return im.upstreamFor(s, t, &u, comments, l)
 }
 
 // useHooks sets what is specific to an upstream for EMQX's hooks.

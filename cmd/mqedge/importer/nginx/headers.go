@@ -10,7 +10,7 @@ import (
 )
 
 // requestHeaders returns the headers that nginx sets or clears in the requests of a location, except for those that mqedge treats alike by itself.
-func (im *importer) requestHeaders(r webRoute) map[string]string {
+func (im *importer) requestHeaders(r webRoute, in inputs) map[string]string {
 	setter := "grpc_set_header"
 	if !r.calls {
 		setter = "proxy_set_header"
@@ -27,10 +27,14 @@ func (im *importer) requestHeaders(r webRoute) map[string]string {
 		}
 	}
 	for _, d := range r.location.inherited(setter) {
-		if len(d.args) != 2 || r.isAutomatic(d.args[0], d.args[1]) || strings.EqualFold(d.args[0], "Host") {
+		if len(d.args) != 2 || strings.EqualFold(d.args[0], "Host") {
 			continue
 		}
-		name, value := d.args[0], r.expand(d.args[1])
+		name, value := d.args[0], im.headerValue(d, r.location, in)
+		if r.isAutomatic(name, value) {
+			continue
+		}
+		value = r.expand(value)
 		lower := strings.ToLower(name)
 		maps.DeleteFunc(headers, func(other, _ string) bool { return strings.EqualFold(other, name) })
 		switch {
@@ -62,6 +66,20 @@ func (im *importer) requestHeaders(r webRoute) map[string]string {
 	return headers
 }
 
+// headerValue returns the value of a header without the variables that are empty. Many servers listen with and without TLS, so that gets
+// a note only if it holds at all their addresses.
+func (im *importer) headerValue(d, location *directive, in inputs) string {
+	value, whyEmpty := in.withoutEmpty(d.args[1])
+	isComplete := func(l listen) bool {
+		_, why := im.inputsOf(location, l).withoutEmpty(d.args[1])
+		return why == ""
+	}
+	if whyEmpty != "" && !slices.ContainsFunc(im.addresses(serverOf(location)), isComplete) {
+		im.note(d, "%s, so nginx never sends it in %s", whyEmpty, convert.Quote(d.args[0]))
+	}
+	return value
+}
+
 // isAutomatic reports whether mqedge sends a header with this meaning without being told.
 func (r webRoute) isAutomatic(name, value string) bool {
 	name = strings.ToLower(name)
@@ -88,7 +106,7 @@ func namesClient(name string) bool { return strings.HasPrefix(name, "x-forwarded
 // readHeaders sets the request headers of the routes of a listener. If all routes have the same ones, the listener gets them instead.
 func (im *importer) readHeaders(routes []*webRoute, l *configs.Listener) {
 	for _, r := range routes {
-		r.headers = im.requestHeaders(*r)
+		r.headers = im.requestHeaders(*r, im.inputsAt(r.location, l))
 	}
 	if len(routes) == 0 || slices.ContainsFunc(routes, func(r *webRoute) bool { return !maps.Equal(r.headers, routes[0].headers) }) {
 		return

@@ -91,7 +91,7 @@ func (im *importer) useWeb(r webRoute, l *configs.Listener) string {
 	if r.secure {
 		u.TLS = im.upstreamTLS(s, r.pass, "proxy_ssl", t)
 	}
-	return im.upstreamFor(t, &u, comments, l)
+	return im.upstreamFor(s, t, &u, comments, l)
 }
 
 // isRoot reports whether a location is for all paths without their own location.

@@ -22,7 +22,7 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 	im := importer{
 		Draft: draft, protocol: o.Protocol, forImage: o.ForImage,
 		blocks: map[string]*directive{}, targets: map[*directive]*target{}, made: map[string]string{}, variables: map[string]*definition{}, redirecting: map[string]bool{},
-		outer: map[*directive][]*directive{}, audited: map[*directive]bool{}, sockets: map[string][]socket{},
+		outer: map[*directive][]*directive{}, audited: map[*directive]bool{}, sockets: map[string][]socket{}, dualStack: map[string]bool{},
 		members: map[*directive]convert.Stream{}, zoneLimits: map[*directive][]zoneLimit{}, limitsOf: map[*configs.Listener][]zoneLimit{},
 	}
 	streams, https := root.named("stream"), root.named("http")
@@ -77,10 +77,11 @@ type importer struct {
 
 	behind, direct int // listeners for which nginx takes $remote_addr from PROXY headers, and others
 
-	outer   map[*directive][]*directive   // See inheritable.
-	audited map[*directive]bool           // What is in the scope of an imported server.
-	sockets map[string][]socket           // The addresses of all servers, by port.
-	members map[*directive]convert.Stream // The names and ports of upstreams.
+	outer     map[*directive][]*directive   // See inheritable.
+	audited   map[*directive]bool           // What is in the scope of an imported server.
+	sockets   map[string][]socket           // The addresses of all servers, by port.
+	dualStack map[string]bool               // The addresses with ipv6only=off.
+	members   map[*directive]convert.Stream // The names and ports of upstreams.
 
 	zoneLimits map[*directive][]zoneLimit        // The imported limits of each server or location.
 	limitsOf   map[*configs.Listener][]zoneLimit // The imported limits of each listener that proxies clients.

@@ -14,7 +14,8 @@ type listen struct {
 	ssl, proxy bool
 	keepalive  time.Duration // 0: none
 
-	port int // if the destination depends on it, else 0
+	port int      // if the destination depends on it, else 0
+	ipv4 ipv4Form // likewise
 
 	first bool   // for clients that ask for an unknown name
 	with  string // the servers of http that share the address
@@ -63,7 +64,7 @@ func (im *importer) listen(d *directive) (l listen, ok bool) {
 		im.stricter(d, "left out, because %s is not an address with a port, or has more than 256 ports", convert.Quote(d.args[0]))
 		return listen{}, false
 	}
-	l.only6 = strings.HasPrefix(l.binds[0], "[::]:")
+	l.only6 = strings.HasPrefix(l.binds[0], "[::]:") && !im.isDualStack(l)
 	for _, option := range d.args[1:] {
 		im.listenOption(&l, option)
 	}
@@ -77,8 +78,7 @@ func (im *importer) listenOption(l *listen, option string) {
 		l.ssl = true
 	case "proxy_protocol":
 		l.proxy = true
-	case "ipv6only":
-		l.only6 = l.only6 && value != "off"
+	case "ipv6only": // See isDualStack.
 	case "so_keepalive":
 		l.keepalive = im.soKeepalive(l.from, value)
 	case "reuseport", "backlog", "bind", "deferred":
@@ -156,7 +156,7 @@ func byPort(all []listen) []listen {
 
 // sameKind reports whether two listens differ only in their address.
 func sameKind(a, b listen) bool {
-	return a.ssl == b.ssl && a.proxy == b.proxy && a.keepalive == b.keepalive && a.port == b.port && a.with == b.with
+	return a.ssl == b.ssl && a.proxy == b.proxy && a.keepalive == b.keepalive && a.port == b.port && a.ipv4 == b.ipv4 && a.with == b.with
 }
 
 // claim returns the addresses that no other listener uses.

@@ -143,7 +143,7 @@ func (im *importer) readLocation(s *site, location *directive, secure bool) webR
 		if r.target, r.secure, r.why = im.webTarget(pass); r.target == nil {
 			break
 		}
-		r.pass, r.guard = pass, im.guardOf(location)
+		r.pass, r.guard = pass, im.guardOf(location, im.formsIn(location))
 		if !r.calls {
 			r.rewrite = ownRewrite(location)
 		}

@@ -23,6 +23,9 @@ func (im *importer) readSockets(block *directive) {
 			for _, bind := range l.binds {
 				host, port, _ := net.SplitHostPort(bind)
 				im.sockets[port] = append(im.sockets[port], socket{convert.SameHost(host), l.from, server})
+				if host == "::" && slices.Contains(l.from.args, "ipv6only=off") {
+					im.dualStack[bind] = true
+				}
 			}
 		}
 	}

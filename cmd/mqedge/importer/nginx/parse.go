@@ -13,6 +13,7 @@ import (
 
 	crossplane "github.com/nginxinc/nginx-go-crossplane"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 	"github.com/mqedge/mqedge/internal/fileerror"
 	"github.com/mqedge/mqedge/internal/textfile"
 )
@@ -37,9 +38,12 @@ type directive struct {
 	unread   string   // why an include could not be read
 	computed bool     // Its value had variables, so nginx evaluates it for each request. See replaceConstants.
 
+	clients map[string]convert.Addresses // The result of values is kept, because a geo block can be long.
+
 	// The translation leaves these for the audit.
 	translated bool         // The note in the table does not apply, because this form of the directive was translated.
 	risks      []string     // See risk.
+	remarks    []string     // See remark.
 	upstreams  []*directive // The upstreams that it passes clients to.
 }
 

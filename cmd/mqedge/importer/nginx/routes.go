@@ -18,7 +18,7 @@ type destination struct {
 
 // destinations returns where a server leads, in the order of routes. The last one is for all clients that take no other. If there is none, why
 // says why the server cannot be imported.
-func (im *importer) destinations(server *directive) (all []destination, why string) {
+func (im *importer) destinations(server *directive, in inputs) (all []destination, why string) {
 	if !has(server, "proxy_pass") {
 		return nil, "it has no proxy_pass"
 	}
@@ -27,7 +27,7 @@ func (im *importer) destinations(server *directive) (all []destination, why stri
 		return nil, "its proxy_pass has no address"
 	}
 	left := maxChoices
-	choices, why := im.choices(pass.args[0], pass, &left)
+	choices, why := im.choices(pass.args[0], pass, in, &left)
 	if why != "" {
 		return nil, why
 	}
@@ -57,6 +57,7 @@ func (im *importer) destinations(server *directive) (all []destination, why stri
 	if !found {
 		return nil, append(reasons, refusedByNginx)[0]
 	}
+	im.noteInexact(choices)
 	for i, d := range failed {
 		switch {
 		case !convert.Unconditional(d.conditions):

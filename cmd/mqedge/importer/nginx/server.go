@@ -16,13 +16,24 @@ const nginxDefault = "nginx's default"
 // server adds a listener for each kind of listen directive of a server.
 func (im *importer) server(s *directive) {
 	kinds := im.listens(s)
-	to, why := im.destinations(s)
-	if to == nil {
-		im.stricter(s, "left out, because %s", why)
-		return
+	to, reasons := map[inputs][]destination{}, map[inputs]string{}
+	found, byAddressText := false, im.comparesAddressText(s)
+	for i, l := range kinds {
+		if byAddressText {
+			kinds[i].ipv4 = im.formAt(l)
+		}
+		in := im.inputsOf(s, kinds[i])
+		if _, known := to[in]; !known {
+			to[in], reasons[in] = im.destinations(s, in)
+		}
+		found = found || to[in] != nil
 	}
 	if len(kinds) == 0 {
 		im.stricter(s, "left out, because it has no listen directive that mqedge supports")
+		return
+	}
+	if !found {
+		im.stricter(s, "left out, because %s", reasons[im.inputsOf(s, kinds[0])])
 		return
 	}
 	if !slices.ContainsFunc(kinds, func(l listen) bool { return l.ssl }) {
@@ -31,11 +42,17 @@ func (im *importer) server(s *directive) {
 				"tls.certificates")
 		}
 	}
-	if slices.ContainsFunc(to, func(d destination) bool { return d.port != 0 }) {
-		kinds = byPort(kinds)
-	}
 	for _, kind := range convert.Kinds(kinds, sameKind) {
-		im.listener(s, to, kind)
+		switch in := im.inputsOf(s, kind[0]); {
+		case to[in] == nil:
+			im.stricter(kind[0].from, "left out, because %s", reasons[in])
+		case slices.ContainsFunc(to[in], func(d destination) bool { return d.port != 0 }):
+			for _, onePort := range convert.Kinds(byPort(kind), sameKind) {
+				im.listener(s, to[in], onePort)
+			}
+		default:
+			im.listener(s, to[in], kind)
+		}
 	}
 	im.audit(s, []*directive{s})
 }
@@ -104,7 +121,7 @@ func (im *importer) use(s *directive, t *target, l *configs.Listener) string {
 	if im.on(s, "proxy_ssl", false) {
 		u.TLS = im.upstreamTLS(s, s.inherited("proxy_ssl")[0], "proxy_ssl", t)
 	}
-	return im.upstreamFor(t, &u, comments, l)
+	return im.upstreamFor(s, t, &u, comments, l)
 }
 
 // sendProxy reads which PROXY header endpoints get. Version 2 is available in newer versions, and by patches as proxy_protocol v2.
@@ -129,10 +146,10 @@ func (im *importer) probes(s *directive, name string, normal time.Duration) time
 	return normal
 }
 
-// upstreamFor returns the name of an upstream for a target. An existing one is used if it is the same.
-func (im *importer) upstreamFor(t *target, u *configs.Upstream, comments map[string]string, l *configs.Listener) string {
+// upstreamFor returns the name of an upstream for the target of a block. An existing one is used if it is the same.
+func (im *importer) upstreamFor(s *directive, t *target, u *configs.Upstream, comments map[string]string, l *configs.Listener) string {
 	im.noteName(t)
-	im.Balance(t.balancing, l, u)
+	im.Balance(im.balancingFor(t, im.inputsAt(s, l)), l, u)
 	plain := *u
 	plain.TLS, plain.ExHook, plain.DNS = nil, nil, nil // pointers cannot be compared by content
 	shape := fmt.Sprintf("%+v %+v %+v %+v %v %v", plain, u.TLS, u.ExHook, u.DNS, l.Protocol == "grpc", l.Protocol == "http")

@@ -25,6 +25,9 @@ func (im *importer) readHostNames(server *directive, open bool) hostNames {
 	var n hostNames
 	for _, d := range server.named("server_name") {
 		for _, name := range d.args {
+			if !strings.HasPrefix(name, "~") {
+				name = strings.ToLower(name)
+			}
 			rest, both := strings.CutPrefix(name, ".")
 			beginning, begins := strings.CutSuffix(name, ".*")
 			switch {

@@ -1,7 +1,6 @@
 package nginx
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
@@ -19,17 +18,14 @@ func counted(s *directive, key string) (by string, unlimited convert.Addresses) 
 	if clients == nil {
 		return key, unlimited
 	}
-	results := map[string]string{}
-	for _, d := range choice.block {
-		if len(d.args) != 1 {
+	for value, from := range clients {
+		entry, ok := choice.lookup(value)
+		if !ok {
 			return key, convert.Addresses{}
 		}
-		results[d.name] = d.args[0]
-	}
-	for value, from := range clients {
-		result, ok := results[value]
-		if !ok {
-			result = results["default"]
+		result := ""
+		if entry != nil {
+			result = entry.args[0]
 		}
 		switch {
 		case result == "":
@@ -46,45 +42,10 @@ func counted(s *directive, key string) (by string, unlimited convert.Addresses) 
 	return by, unlimited
 }
 
-// values returns the clients for each value of a geo block, or nil if there is no block or it has more than networks.
-func (d *directive) values() map[string]convert.Addresses {
-	if d == nil {
-		return nil
-	}
-	type network struct {
-		bits  int
-		from  convert.Addresses
-		value string
-	}
-	list := []network{{bits: -1, from: convert.Everyone()}}
-	for _, entry := range d.block {
-		p, ok := convert.Prefix(entry.name)
-		switch {
-		case len(entry.args) != 1:
-			return nil
-		case entry.name == "default":
-			list[0].value = entry.args[0]
-		case ok:
-			list = append(list, network{p.Bits(), convert.From(p), entry.args[0]})
-		default:
-			return nil // ranges, proxies and other files
-		}
-	}
-	slices.SortStableFunc(list, func(a, b network) int { return cmp.Compare(a.bits, b.bits) }) // the narrowest counts
-	clients := map[string]convert.Addresses{}
-	for _, n := range list {
-		for value, from := range clients {
-			clients[value] = from.Without(n.from)
-		}
-		clients[n.value] = clients[n.value].Or(n.from)
-	}
-	return clients
-}
-
 // block returns the block that sets a variable, which is its argument at a position and its last one.
 func block(s *directive, kind string, position int, name string) *directive {
 	for at := s; at != nil && name != ""; at = at.parent {
-		for _, d := range at.named(kind) {
+		for _, d := range slices.Backward(at.named(kind)) { // A later definition replaces an earlier one.
 			if len(d.args) == position+1 && variable(d.args[position]) == name {
 				return d
 			}

@@ -19,9 +19,9 @@ type target struct {
 	known     bool   // an upstream, not an address in proxy_pass
 	label     string // a name for an address, or ""
 	endpoints []configs.Endpoint
-	dns       *configs.DNS // nil: none
-	places    []*directive // of the endpoints
-	balancing convert.Balancing
+	dns       *configs.DNS                 // nil: none
+	places    []*directive                 // of the endpoints
+	balancing map[inputs]convert.Balancing // See balancingFor.
 	passive   configs.Passive
 }
 
@@ -54,7 +54,7 @@ func (im *importer) targetOf(pass *directive, to string) (*target, string) {
 	endpoint.Address = address
 	t := &target{
 		name: to, from: pass, endpoints: []configs.Endpoint{endpoint}, places: []*directive{pass},
-		balancing: convert.Balancing{Method: "round_robin"}, passive: nginxPassive(),
+		passive: nginxPassive(),
 	}
 	if pass.computed {
 		im.resolveLater(pass, t)
@@ -72,7 +72,7 @@ var nginxPassive = sync.OnceValue(func() configs.Passive {
 
 // upstream reads an upstream block.
 func (im *importer) upstream(u *directive) *target {
-	t := &target{name: u.args[0], from: u, known: true, balancing: im.balancing(u)}
+	t := &target{name: u.args[0], from: u, known: true, balancing: map[inputs]convert.Balancing{}}
 	var judged []configs.Passive
 	known := map[string]int{} // indices of endpoints, by address
 	ofName := nginxPassive()

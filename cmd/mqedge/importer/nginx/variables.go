@@ -2,7 +2,6 @@ package nginx
 
 import (
 	"cmp"
-	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,12 +16,25 @@ type choice struct {
 	port       int           // of the listener, or 0 for all
 	to         string        // "": nginx refuses them
 	from       *directive
+	inexact    []inexactKey // The keys of maps that conditions do not express exactly.
+}
+
+// leadingTo returns the choice with the value of an entry in a block. Without an entry, the value is empty.
+func (c choice) leadingTo(entry, block *directive) choice {
+	if c.to, c.from = "", block; entry != nil {
+		c.to, c.from = entry.args[0], entry
+	}
+	return c
 }
 
 // definition is a map, geo or split_clients that sets a variable.
 type definition struct {
 	*directive
-	read   bool
+	results map[inputs]evaluation
+}
+
+// evaluation is what a definition gives for some inputs.
+type evaluation struct {
 	values []choice
 	why    string // there are none
 }
@@ -41,7 +53,7 @@ func (im *importer) readVariables(block *directive) {
 	for _, name := range []string{"map", "geo", "split_clients"} {
 		for _, d := range block.named(name) {
 			if len(d.args) > 0 && d.block != nil {
-				im.variables[variable(d.args[len(d.args)-1])] = &definition{directive: d}
+				im.variables[variable(d.args[len(d.args)-1])] = &definition{directive: d, results: map[inputs]evaluation{}}
 			}
 		}
 	}
@@ -49,7 +61,7 @@ func (im *importer) readVariables(block *directive) {
 
 // choices returns the values of a text, in the order of routes. The last one is for all clients that take no other. left is how many may be
 // looked at.
-func (im *importer) choices(text string, from *directive, left *int) (all []choice, why string) {
+func (im *importer) choices(text string, from *directive, in inputs, left *int) (all []choice, why string) {
 	at, d := anyVariable.FindStringIndex(text), (*definition)(nil)
 	if at != nil {
 		d = im.variables[variable(text[at[0]:at[1]])]
@@ -57,15 +69,12 @@ func (im *importer) choices(text string, from *directive, left *int) (all []choi
 	if d == nil { // a variable that is left has no target
 		return []choice{{conditions: convert.AnyClient(), to: text, from: from}}, ""
 	}
-	if !d.read {
-		d.read = true
-		d.values, d.why = im.values(d.directive)
-	}
-	if d.why != "" {
-		return nil, convert.Quote(from.name) + " depends on " + convert.Quote(text[at[0]:at[1]]) + ", and " + d.why + ": use a separate " +
+	values, why := im.evaluate(d, in)
+	if why != "" {
+		return nil, convert.Quote(from.name) + " depends on " + convert.Quote(text[at[0]:at[1]]) + ", and " + why + ": use a separate " +
 			"listener for each destination"
 	}
-	for _, v := range d.values {
+	for _, v := range values {
 		if *left--; *left < 0 || len(text) > maxValue {
 			return nil, convert.Quote(from.name) + " has too many possible values"
 		}
@@ -75,7 +84,7 @@ func (im *importer) choices(text string, from *directive, left *int) (all []choi
 		}
 		inner := []choice{{conditions: convert.AnyClient(), to: whole, from: v.from}}
 		if d.name != "geo" || !strings.Contains(v.to, "$") { // whose values are no variables
-			if inner, why = im.choices(whole, v.from, left); why != "" {
+			if inner, why = im.choices(whole, v.from, in, left); why != "" {
 				return nil, why
 			}
 		}
@@ -88,27 +97,45 @@ func (im *importer) choices(text string, from *directive, left *int) (all []choi
 			if !ok || v.port != 0 && c.port != 0 && v.port != c.port {
 				continue
 			}
-			all = append(all, choice{both, cmp.Or(v.port, c.port), c.to, c.from})
+			all = append(all, choice{both, cmp.Or(v.port, c.port), c.to, c.from, slices.Concat(v.inexact, c.inexact)})
 		}
 	}
 	return all, ""
 }
 
+// evaluate is values, computed only once for the same inputs.
+func (im *importer) evaluate(d *definition, in inputs) (all []choice, why string) {
+	result, known := d.results[in]
+	if !known {
+		d.results[in] = evaluation{why: "that variable is defined in terms of itself"} // Only a recursive call sees this.
+		result.values, result.why = im.values(d.directive, in)
+		d.results[in] = result
+	}
+	return result.values, result.why
+}
+
 // values returns the values that a map, geo or split_clients sets.
-func (im *importer) values(d *directive) (all []choice, why string) {
+func (im *importer) values(d *directive, in inputs) (all []choice, why string) {
 	source := ""
 	if len(d.args) > 1 {
 		source = variable(d.args[0])
 	}
 	if inner := im.variables[source]; d.name == "map" && inner != nil {
-		return im.mapped(d, inner)
+		return im.mapped(d, inner, in)
 	}
-	t := table{importer: im, rest: choice{conditions: convert.AnyClient(), from: d}}
-	switch {
+	t := table{importer: im, ipv4: plainIPv4 | mappedIPv4, rest: choice{conditions: convert.AnyClient(), from: d}}
+	t.from = map[string]*directive{}
+	if source == "remote_addr" && !in.proxy { // A PROXY header can have either form.
+		t.ipv4 = in.ipv4
+	}
+	switch rest, whyEmpty := in.withoutEmpty(d.args[0]); {
+	case rest == "" && whyEmpty != "":
+		return im.valueForEmpty(d, whyEmpty)
 	case d.name == "split_clients":
 		return t.shares(d)
 	case d.name == "geo" && (len(d.args) == 1 || isAddress(source)):
-		t.key = "source"
+		t.readGeo(d)
+		return t.choices(), ""
 	case d.name == "geo":
 		return nil, "mqedge cannot route by " + convert.Quote(d.args[0])
 	case source == "server_port":
@@ -123,39 +150,25 @@ func (im *importer) values(d *directive) (all []choice, why string) {
 			return nil, "mqedge cannot route by " + convert.Quote(d.args[0])
 		}
 	}
-	t.read(d)
+	t.readMap(d)
 	return t.choices(), ""
 }
 
 // mapped returns the values of a map of a variable that another block sets.
-func (im *importer) mapped(d *directive, inner *definition) (all []choice, why string) {
-	if inner.read && inner.values == nil && inner.why == "" {
-		return nil, "that variable is defined in terms of itself"
+func (im *importer) mapped(d *directive, inner *definition, in inputs) (all []choice, why string) {
+	values, why := im.evaluate(inner, in)
+	if why != "" {
+		return nil, why
 	}
-	if !inner.read {
-		inner.read = true
-		inner.values, inner.why = im.values(inner.directive)
-	}
-	if inner.why != "" {
-		return nil, inner.why
-	}
-	results := map[string]*directive{}
-	for _, e := range d.block {
-		name := unescape(e.name)
-		if len(e.args) != 1 || strings.HasPrefix(name, "~") {
-			return nil, "mqedge cannot route by regular expressions on " + convert.Quote(d.args[0])
-		}
-		results[strings.TrimPrefix(name, `\`)] = e
-	}
-	for _, c := range inner.values {
+	for _, c := range values {
 		if strings.Contains(c.to, "$") {
 			return nil, "mqedge cannot route by " + convert.Quote(c.to)
 		}
-		e := cmp.Or(results[c.to], results["default"])
-		if c.to, c.from = "", d; e != nil {
-			c.to, c.from = e.args[0], e
+		entry, ok := d.lookup(c.to)
+		if !ok {
+			return nil, "mqedge cannot route by these patterns on " + convert.Quote(d.args[0])
 		}
-		all = append(all, c)
+		all = append(all, c.leadingTo(entry, d))
 	}
 	return all, ""
 }
@@ -173,170 +186,6 @@ func nameKey(name string) string {
 		return "username"
 	}
 	return ""
-}
-
-// table collects the entries of a map or geo.
-type table struct {
-	*importer
-	key     string // what they are compared with
-	refuses bool   // Some clients get no value.
-
-	ports       []choice
-	networks    []convert.Entry[netip.Prefix]
-	names       []convert.Entry[string]
-	beginnings  []convert.Entry[string] // such as mail.*
-	expressions []choice
-	without     *choice // for clients that send no text
-	rest        choice
-	from        map[string]*directive // the first entry for each value
-}
-
-func (t *table) read(d *directive) {
-	hostnames := slices.ContainsFunc(d.block, func(e *directive) bool { return e.name == "hostnames" && len(e.args) == 0 })
-	t.refuses = !has(d, "default") || slices.ContainsFunc(d.block, func(e *directive) bool { return e.is("") })
-	t.from = map[string]*directive{}
-	for _, e := range d.block {
-		if e.name == "include" {
-			continue // The audit reports it.
-		}
-		if len(e.args) != 1 {
-			continue // It is a parameter, or the audit reports it.
-		}
-		to, name := e.args[0], unescape(e.name)
-		if t.from[to] == nil {
-			t.from[to] = e
-		}
-		switch {
-		case name == "default":
-			t.rest = choice{conditions: convert.AnyClient(), to: to, from: e}
-		case t.key == "source":
-			if p, ok := convert.Prefix(name); ok {
-				t.networks = append(t.networks, convert.Entry[netip.Prefix]{Key: p, To: to})
-			} else {
-				t.skip(e, "%s is not an address or a range", convert.Quote(name))
-			}
-		case t.key == "port":
-			if n, ok := convert.Number(name); ok && n > 0 {
-				t.ports = append(t.ports, choice{convert.AnyClient(), n, to, e})
-			} else {
-				t.skip(e, "%s is not a port", convert.Quote(name))
-			}
-		case name == "":
-			t.without = &choice{conditions: convert.AnyClient(), to: to, from: e}
-		case name[0] == '~':
-			t.expression(e, name, to)
-			t.noteCase(d, name, to)
-		default:
-			t.name(e, strings.TrimPrefix(name, `\`), to, hostnames)
-			t.noteCase(d, name, to)
-		}
-	}
-}
-
-func (t *table) skip(e *directive, format string, args ...any) {
-	e.risk(format+", so its clients get the next matching entry, or the default", args...)
-}
-
-// impossible reports whether no client sends such a text. Client ids and user names can have any characters.
-func (t *table) impossible(text string) bool {
-	return t.key == "sni" && strings.ContainsAny(text, "/: ")
-}
-
-// noteCase adds a note if nginx takes more spellings of a key than mqedge. It has one for the whole map.
-func (t *table) noteCase(d *directive, name, to string) {
-	ignored := !strings.HasPrefix(name, "~") || strings.HasPrefix(name, "~*")
-	switch {
-	case t.key == "sni" || !ignored || strings.ToLower(name) == strings.ToUpper(name):
-	case to == "":
-		d.risk("nginx ignores case here, but mqedge does not, so a refused %s is served if its case differs", t.key)
-	default:
-		t.note(d, "nginx ignores case here, but mqedge does not: list each spelling that clients use in the routes' %s", t.key)
-	}
-}
-
-func (t *table) name(e *directive, name, to string, hostnames bool) {
-	if t.key == "sni" {
-		name = strings.ToLower(name)
-	}
-	rest, below := strings.CutPrefix(name, ".")
-	beginning, begins := strings.CutSuffix(name, ".*")
-	plain := strings.TrimPrefix(name, "*.")
-	switch {
-	case hostnames && below:
-		t.names = append(t.names, convert.Entry[string]{Key: rest, To: to}, convert.Entry[string]{Key: "*." + rest, To: to})
-	case hostnames && begins && !strings.Contains(beginning, "*"):
-		t.beginnings = append(t.beginnings, convert.Entry[string]{Key: name, To: to})
-	case strings.Contains(plain, "*") || plain != name && !hostnames:
-		t.note(e, "skipped, because nginx compares this entry literally, so no client matches it; `hostnames;` in the map would make * a "+
-			"wildcard")
-	case strings.ContainsFunc(name, convert.Control) || t.impossible(name):
-		t.note(e, "skipped, because no client can send this name")
-	default:
-		t.names = append(t.names, convert.Entry[string]{Key: name, To: to})
-	}
-}
-
-func (t *table) expression(e *directive, name, to string) {
-	expression, ignoresCase := strings.CutPrefix(name[1:], "*")
-	if ignoresCase || t.key == "sni" {
-		expression = "(?i)" + expression
-	}
-	patterns, exact := convert.Patterns(expression, t.key == "sni")
-	switch {
-	case patterns == nil || slices.ContainsFunc(patterns, t.impossible):
-		t.skip(e, "mqedge supports only * wildcards, which cannot express this regular expression")
-		return
-	case !exact && t.refuses && to != "":
-		e.risk("mqedge supports only * wildcards, and %s also matches clients that nginx refuses",
-			convert.Quote(strings.Join(patterns, ", ")))
-	case !exact:
-		t.note(e, "mqedge supports only * wildcards, so this becomes %s, which matches more than the regular expression",
-			convert.Quote(strings.Join(patterns, ", ")))
-	}
-	if last := len(t.expressions) - 1; last >= 0 && t.expressions[last].to == to {
-		patterns = append(patternsOf(t.key, t.expressions[last].conditions), patterns...)
-		t.expressions = t.expressions[:last]
-	}
-	t.expressions = append(t.expressions, choice{conditions: convert.TextRoute(t.key, patterns), to: to, from: e})
-}
-
-func patternsOf(key string, r configs.Route) []string {
-	return map[string][]string{"sni": r.SNI, "client_id": r.ClientID, "username": r.Username}[key]
-}
-
-// choices returns the entries in the order in which nginx looks for them.
-func (t *table) choices() []choice {
-	all := t.ports
-	for _, group := range convert.NetworkGroups(t.networks) {
-		r := convert.AnyClient()
-		for _, e := range group {
-			r.Source = append(r.Source, e.Key)
-		}
-		all = append(all, choice{conditions: r, to: group[0].To, from: t.from[group[0].To]})
-	}
-	slices.SortStableFunc(t.beginnings, func(a, b convert.Entry[string]) int { return len(b.Key) - len(a.Key) })
-	groups := convert.NameGroups(t.names)
-	for _, e := range t.beginnings {
-		groups = append(groups, []convert.Entry[string]{e})
-	}
-	for _, group := range groups {
-		var names []string
-		for _, e := range group {
-			names = append(names, e.Key)
-		}
-		all = append(all, choice{conditions: convert.TextRoute(t.key, names), to: group[0].To, from: t.from[group[0].To]})
-	}
-	all = append(all, t.expressions...)
-	if t.without != nil && t.without.to != t.rest.to {
-		if t.rest.to != "" {
-			t.rest.conditions = convert.TextRoute(t.key, []string{"*"})
-			all = append(all, t.rest)
-		} else {
-			t.without.from.risk("nginx serves only the clients that send no name, but mqedge also sends those with an unknown name to %s", convert.Quote(t.without.to))
-		}
-		return append(all, *t.without)
-	}
-	return append(all, t.rest)
 }
 
 // shares returns the parts of split_clients. mqedge chooses them by client id, so that they are the same on every edge.

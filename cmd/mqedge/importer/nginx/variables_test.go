@@ -29,7 +29,7 @@ func TestVariablesLeadWhereTheyDoInNginx(t *testing.T) {
 		"geo $n { default 1; 10.0.0.0/8 2; } map $server_port $v { default emqx$n; }": "{source: 10.0.0.0/8, upstream: emqx2}",
 		users + "~^tenant-b/ emqx2; }": "{username: tenant-b/*, upstream: emqx2}",
 		users + "00:1b:44 emqx2; }":    "00:1b:44, upstream: emqx2}",
-		users + "~*^GW- emqx2; }":      "nginx ignores case",
+		users + "~*^GW- emqx2; }":      "[gw-*, Gw-*, gW-*, GW-*]",
 		users + "Meter emqx2; }":       "nginx ignores case",
 		users + `guest ""; }`:          "{username: guest, refuse: true}",
 	} {

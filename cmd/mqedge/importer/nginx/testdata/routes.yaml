@@ -60,13 +60,6 @@ listeners:
     bind: 0.0.0.0:8887
     protocol: tcp # TLS is passed through unchanged
     upstream: web
-    routes:
-      - {sni: [old.b.example.com, a.example.com, '*.a.example.com'], upstream: tenant_a}
-      - {sni: '*.b.example.com', upstream: b.example.com}
-      - {sni: nowhere.example.com, refuse: true}
-      - {sni: mail.*, upstream: tenant_a}
-      - {sni: www.*, upstream: web}
-      - {sni: gw-*.example.com, upstream: tenant_a}
 
   tls_8883: # routes.conf:31
     bind: 0.0.0.0:8883

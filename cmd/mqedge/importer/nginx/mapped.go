@@ -1,0 +1,106 @@
+package nginx
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+)
+
+// ipv4Form is a set of the ways in which nginx represents an IPv4 client. They matter where it compares addresses as text or by family,
+// whereas mqedge treats both alike.
+type ipv4Form int
+
+const (
+	plainIPv4  ipv4Form = 1 << iota // An example is 10.0.0.1.
+	mappedIPv4                      // An example is ::ffff:10.0.0.1, as a socket with ipv6only=off reports it.
+)
+
+// formOf returns the form in which an IPv4 address or network is written, or 0 for any other text.
+func formOf(text string) ipv4Form {
+	switch p, ok := convert.Prefix(text); {
+	case !ok || !p.Addr().Is4():
+		return 0
+	case strings.Contains(text, ":"):
+		return mappedIPv4
+	}
+	return plainIPv4
+}
+
+// isDualStack reports whether a listen directive is for [::] with IPv4. Only one server of an address can say so, and it holds for all.
+func (im *importer) isDualStack(l listen) bool { return im.dualStack[l.binds[0]] }
+
+// formAt returns the form in which the socket of a listen directive reports its IPv4 peers.
+func (im *importer) formAt(l listen) ipv4Form {
+	if im.isDualStack(l) {
+		return mappedIPv4
+	}
+	return plainIPv4
+}
+
+// formsIn returns the forms that the IPv4 clients of a server or a location have.
+func (im *importer) formsIn(block *directive) (forms ipv4Form) {
+	for _, l := range im.addresses(serverOf(block)) {
+		forms |= im.formAt(l)
+	}
+	if forms == 0 || isForwarded(block) {
+		forms |= plainIPv4
+	}
+	return forms
+}
+
+// isForwarded reports whether load balancers can name the clients of a block.
+func isForwarded(block *directive) bool { return block.inherited("set_real_ip_from") != nil }
+
+// addressText returns the client whose address nginx writes as a text. ok is false if there is none, as for a network.
+func addressText(text string, forms ipv4Form) (client netip.Prefix, ok bool) {
+	address, err := netip.ParseAddr(text)
+	inOtherForm := formOf(text)&^forms != 0
+	if err != nil || address.String() != text || inOtherForm {
+		return netip.Prefix{}, false
+	}
+	return convert.Prefix(text)
+}
+
+// whyNoAddress explains why addressText finds no client.
+func whyNoAddress(text string) string {
+	const compares = "nginx compares the address as text here"
+	if formOf(text) == plainIPv4 && !strings.Contains(text, "/") {
+		return compares + ", and with ipv6only=off that of an IPv4 client begins with ::ffff:"
+	}
+	return compares + ", and no client's address is written like this"
+}
+
+// comparesAddressText reports whether the destination of a stream server depends on a map of $remote_addr.
+func (im *importer) comparesAddressText(server *directive) bool {
+	return slices.ContainsFunc(server.named("proxy_pass"), func(pass *directive) bool {
+		return slices.ContainsFunc(im.referred(pass), func(d *directive) bool {
+			return d.name == "map" && variable(d.args[0]) == "remote_addr"
+		})
+	})
+}
+
+// ruleClients returns the clients that an allow or a deny matches. asIPv6 means that nginx compares IPv4 clients with the IPv6 rules.
+func ruleClients(d *directive, asIPv6, forwarded bool) convert.Addresses {
+	text := strings.Join(d.args, " ")
+	switch p, ok := convert.Prefix(text); {
+	case text == "all":
+		return convert.Everyone()
+	case text == "unix:": // mqedge does not listen on these.
+	case !ok:
+		d.risk("%s is not an address or a range, so this rule is lost", convert.Quote(text))
+	case asIPv6 && p.Contains(netip.MustParseAddr("::ffff:0.0.0.0")):
+		return convert.From(p).Or(allIPv4())
+	case formOf(text) != mappedIPv4 || asIPv6:
+		return convert.From(p)
+	case forwarded && d.name == "deny": // A load balancer may name its clients in this form.
+		return convert.From(p)
+	default:
+		d.remark("this rule never matches where nginx compares IPv4 clients only with IPv4 rules, so it is skipped there")
+	}
+	return convert.Addresses{}
+}
+
+func allIPv4() convert.Addresses { return convert.From(convert.Everybody()[0]) }
+func allIPv6() convert.Addresses { return allIPv4().Not() }
