@@ -45,6 +45,7 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 	im.noteSharedZones()
 	im.accessLog(streams)
 	im.noteUnread(root)
+	im.noteLists(root)
 	result := im.Finish(file, "nginx", "nginx.conf:12")
 	if im.Empty() && result.LostBrokers == nil {
 		return result, nothing(file, streams, result.Notes)
@@ -110,6 +111,9 @@ func (d *directive) wrapFragment() {
 	}
 	for _, child := range block.block {
 		child.parent = block
+	}
+	for _, in := range d.inclusions {
+		in.by.parent = block
 	}
 	d.block, d.index = []*directive{block}, nil
 }

@@ -76,7 +76,7 @@ func (im *importer) noteUnread(block *directive) {
 	for _, d := range block.block {
 		im.noteUnread(d)
 		// A single file within a server that is left out is usually a snippet for a web site.
-		mayServe := d.includesPattern() || block.name == "http"
+		mayServe := d.includesPattern() && !block.setsVariable() || block.name == "http"
 		if d.unread != "" && mayServe && !d.isUsual() && !im.isNotedAsLooser(d) {
 			im.stricter(d, "%s, so whatever it serves is left out: %s", d.unread, copyRemedy)
 		}

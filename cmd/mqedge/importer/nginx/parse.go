@@ -38,7 +38,8 @@ type directive struct {
 	unread   string   // why an include could not be read
 	computed bool     // Its value had variables, so nginx evaluates it for each request. See replaceConstants.
 
-	clients map[string]convert.Addresses // The result of values is kept, because a geo block can be long.
+	inclusions []inclusion                  // The files whose content is in block.
+	clients    map[string]convert.Addresses // The result of values is kept, because a geo block can be long.
 
 	// The translation leaves these for the audit.
 	translated bool         // The note in the table does not apply, because this form of the directive was translated.
@@ -62,7 +63,6 @@ func parse(file string) (*directive, error) {
 	}
 	r.size = 0
 	payload, err := crossplane.Parse(file, &crossplane.ParseOptions{
-		CombineConfigs: true,
 		// Other versions and modules have other directives. This package checks those that it uses.
 		SkipDirectiveContextCheck: true, SkipDirectiveArgsCheck: true,
 		Open:          r.open,
@@ -75,10 +75,8 @@ func parse(file string) (*directive, error) {
 	}
 	root := &directive{file: file, line: 1, block: []*directive{}}
 	if payload != nil {
-		next := 0
-		for _, config := range payload.Config {
-			root.add(config.Parsed, &next)
-		}
+		a := assembler{reader: &r, files: payload.Config, glob: glob}
+		a.add(root, payload.Config[0].Parsed, file)
 		root.keepRejected(payload.Errors)
 	}
 	root.wrapFragment()
@@ -116,27 +114,6 @@ func (d *directive) lastBlock(name, file string, line int) (found *directive) {
 		found = cmp.Or(child.lastBlock(name, file, line), found)
 	}
 	return found
-}
-
-func (d *directive) add(parsed crossplane.Directives, next *int) {
-	var above []string
-	for _, p := range parsed {
-		if p.Comment != nil {
-			above, d.comments = append(above, *p.Comment), append(d.comments, *p.Comment)
-			continue
-		}
-		*next++
-		child := &directive{name: p.Directive, file: p.File, line: p.Line, order: *next, parent: d}
-		for _, arg := range p.Args {
-			child.args = append(child.args, unescape(arg))
-		}
-		if p.Block != nil {
-			child.block = []*directive{}
-			child.comments, above = above, nil
-			child.add(p.Block, next)
-		}
-		d.block = append(d.block, child)
-	}
 }
 
 // unescape processes backslashes like nginx, which the parser does not do.

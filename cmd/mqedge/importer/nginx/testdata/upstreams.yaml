@@ -25,6 +25,7 @@ listeners:
   mqtt_1887: # upstreams.conf:49
     bind: 0.0.0.0:1887
     upstream: mqtt_e
+    mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   mqtt_1888: # upstreams.conf:50
     bind: 0.0.0.0:1888
@@ -140,7 +141,8 @@ upstreams:
       passive: {max_fails: 1}
 
   mqtt_e: # upstreams.conf:31
-    balance: round_robin
+    balance: hash
+    hash_strict: true
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.4.1:1883}

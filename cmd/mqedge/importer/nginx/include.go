@@ -1,0 +1,120 @@
+package nginx
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+
+	crossplane "github.com/nginxinc/nginx-go-crossplane"
+)
+
+// inclusion is what one file has added to a block. The include itself is no longer in that block.
+type inclusion struct {
+	by      *directive
+	file    string
+	content []*directive
+}
+
+// assembler builds one tree of directives from parsed files. The parser can do that too, but it forgets the includes, and does not read
+// those in map and geo.
+type assembler struct {
+	*reader
+	files []crossplane.Config // The first is the main file.
+	glob  func(pattern string) ([]string, error)
+
+	order     int      // The order of the last directive.
+	including []string // The files that are being added.
+	above     []string // The comments since the last block.
+}
+
+// add appends the directives of a file to a block.
+func (a *assembler) add(block *directive, parsed crossplane.Directives, file string) {
+	for _, p := range parsed {
+		if p.Comment != nil {
+			a.above, block.comments = append(a.above, *p.Comment), append(block.comments, *p.Comment)
+			continue
+		}
+		a.order++
+		d := &directive{name: p.Directive, file: file, line: p.Line, order: a.order, parent: block}
+		for _, arg := range p.Args {
+			d.args = append(d.args, unescape(arg))
+		}
+		if files := a.filesOf(d, p.Includes); files != nil {
+			a.include(d, files)
+			continue
+		}
+		if p.Block != nil {
+			d.block = []*directive{}
+			d.comments, a.above = a.above, nil
+			a.add(d, p.Block, file)
+			a.above = nil
+		}
+		block.block = append(block.block, d)
+	}
+}
+
+func (a *assembler) include(d *directive, files []crossplane.Config) {
+	block := d.parent
+	for _, f := range files {
+		first := len(block.block)
+		a.including = append(a.including, f.File)
+		a.add(block, f.Parsed, f.File)
+		a.including = a.including[:len(a.including)-1]
+		block.inclusions = append(block.inclusions, inclusion{d, f.File, slices.Clone(block.block[first:])})
+	}
+}
+
+// filesOf returns the files that a directive includes. indices has those that the parser has read.
+func (a *assembler) filesOf(d *directive, indices []int) (files []crossplane.Config) {
+	for _, i := range indices {
+		files = append(files, a.files[i])
+	}
+	if d.name != "include" || len(d.args) != 1 || !d.parent.setsVariable() {
+		return files
+	}
+	files, err := a.readTables(d.args[0])
+	if err != nil {
+		d.unread = err.Error()
+	}
+	return files
+}
+
+// readTables parses the files of an include in a map or geo.
+func (a *assembler) readTables(path string) (files []crossplane.Config, err error) {
+	if !filepath.IsAbs(path) {
+		path = filepath.Join(filepath.Dir(a.files[0].File), path)
+	}
+	names := []string{path}
+	if isPattern(path) {
+		if names, err = a.glob(path); err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+	}
+	for _, name := range names {
+		payload, err := a.readTable(name)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, payload.Config...)
+	}
+	return files, nil
+}
+
+func (a *assembler) readTable(file string) (*crossplane.Payload, error) {
+	if slices.Contains(a.including, file) {
+		return nil, fmt.Errorf("%s: the file includes itself", file)
+	}
+	data, err := a.read(file)
+	if err != nil {
+		return nil, err
+	}
+	if err := wellFormed(file, data); err != nil {
+		return nil, err
+	}
+	return crossplane.Parse(file, &crossplane.ParseOptions{
+		SingleFile: true, StopParsingOnError: true, SkipDirectiveContextCheck: true, SkipDirectiveArgsCheck: true,
+		Open: func(string) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(data)), nil },
+	})
+}
