@@ -51,10 +51,10 @@ func (s *site) hookLocations() (found []*directive) {
 }
 
 // leadCalls adds the calls of some sites to a listener that already has the routes for their other requests.
-func (im *importer) leadCalls(sites []*member, l *configs.Listener) {
+func (im *importer) leadCalls(sites []*member, apart families, l *configs.Listener) {
 	calls := *l
 	calls.Protocol, calls.Routes, calls.RequestHeaders = "grpc", nil, nil
-	im.writeRoutes(refusingAllBut(sites, func(r webRoute) bool { return r.calls }), &calls)
+	im.writeRoutes(refusingAllBut(sites, func(r webRoute) bool { return r.calls }), apart, &calls)
 	convert.AddCalls(l, &calls)
 	for _, s := range sites {
 		if s.calls && !s.refused {

@@ -64,7 +64,7 @@ func (im *importer) listen(d *directive) (l listen, ok bool) {
 		im.stricter(d, "left out, because %s is not an address with a port, or has more than 256 ports", convert.Quote(d.args[0]))
 		return listen{}, false
 	}
-	l.only6 = strings.HasPrefix(l.binds[0], "[::]:") && !im.isDualStack(l)
+	l.only6 = l.isAnyIPv6() && !im.isDualStack(l)
 	for _, option := range d.args[1:] {
 		im.listenOption(&l, option)
 	}

@@ -66,12 +66,13 @@ func sameDirective(a, b *directive) bool {
 
 // refuseIPv4 keeps IPv4 clients away from a listener for [::] that nginx opens for IPv6 only. In mqedge that address includes IPv4.
 func (im *importer) refuseIPv4(kind []listen, l *configs.Listener) {
+	takesIPv4 := func(k listen) bool { return !strings.HasPrefix(k.binds[0], "[") || im.isDualStack(k) }
 	for _, k := range kind {
 		port := strings.TrimPrefix(k.binds[0], "[::]")
 		withIPv4 := slices.ContainsFunc(kind, func(other listen) bool { return slices.Contains(other.binds, "0.0.0.0"+port) })
 		switch {
 		case !k.only6 || withIPv4 || !slices.Contains(l.Bind, k.binds[0]):
-		case l.ProxyProtocol != nil || l.WebSocket.TrustForwarded != nil || slices.ContainsFunc(kind, func(other listen) bool { return !strings.HasPrefix(other.binds[0], "[") }):
+		case l.ProxyProtocol != nil || l.WebSocket.TrustForwarded != nil || slices.ContainsFunc(kind, takesIPv4):
 			im.looser(k.from, "in mqedge, %s also accepts IPv4 clients, unless you bind to the host's own IPv6 address", k.binds[0])
 		default:
 			ipv4, _ := convert.Prefix("0.0.0.0/0")

@@ -54,15 +54,38 @@ func (im *importer) forwarders(s *site, first listen) convert.Addresses {
 		why = "set_real_ip_from trusts every peer, so anybody could claim any address: " +
 			"list only your load balancers in websocket.trust_forwarded"
 	default:
+		im.noteRecursion(s, from, trusted)
 		return trusted
 	}
-	if slices.ContainsFunc(s.passing(), func(location *directive) bool { return !im.served(location).Not().Empty() }) {
+	if im.hasAddressRules(s) {
 		im.looser(from, "%s. Until then, allow and deny see the load balancer's address, so clients that they should refuse are served",
 			why)
 	} else {
 		im.stricter(from, "%s. Until then, endpoints and limits see the load balancer's address instead of the client's", why)
 	}
 	return convert.Addresses{}
+}
+
+// noteRecursion reports that mqedge always skips trusted addresses in X-Forwarded-For. The two programs differ only if the last address
+// is trusted, so mqedge is looser only where the rules refuse such an address.
+func (im *importer) noteRecursion(s *site, header *directive, trusted convert.Addresses) {
+	const (
+		difference = "with real_ip_recursive off, nginx uses the last address in X-Forwarded-For, but mqedge uses the last one that is " +
+			"not in set_real_ip_from"
+		remedy = "if only load balancers have those addresses, set real_ip_recursive on, and import again"
+	)
+	for _, location := range s.passing() {
+		at := cmp.Or(im.one(location, "real_ip_recursive"), header)
+		switch served := im.served(location); {
+		case im.on(location, "real_ip_recursive", false) || served.Empty():
+		case served.Not().Empty():
+			im.Detail(at.place(), "%s, so endpoints, limits and logs may see an earlier address", difference)
+		case trusted.Without(served).Empty():
+			im.stricter(at, "%s, so the access rules may refuse a request for an earlier address", difference)
+		default:
+			im.looser(at, "%s, so a refused client with a trusted address could claim an allowed one: %s", difference, remedy)
+		}
+	}
 }
 
 // differences returns the first key of two sites that would have to be the same for one listener, or "".

@@ -132,23 +132,12 @@ func (im *importer) forwards(server *directive) {
 		if im.done[l.key()] { // it was imported with another site
 			continue
 		}
-		for _, other := range inOrder(im.at[l.key()], l.key()) {
-			l.with += fmt.Sprintf(" %p", other)
-		}
+		l.with = im.familiesAt(l.key()).layout()
 		kinds = append(kinds, l)
 	}
 	for _, kind := range convert.Kinds(kinds, sameKind) {
 		im.Server(func() { im.webListener(kind) })
 	}
-}
-
-// inOrder returns sites with the one first that gets clients with an unknown name.
-func inOrder(sites []*site, key string) []*site {
-	i := slices.IndexFunc(sites, func(s *site) bool { return s.listen(key).first })
-	if i <= 0 {
-		return sites
-	}
-	return slices.Concat(sites[i:i+1], sites[:i], sites[i+1:])
 }
 
 // listen returns the directive of a site for an address.
@@ -164,7 +153,8 @@ func (s *site) listen(key string) listen {
 // webListener adds a listener for all sites at some addresses.
 func (im *importer) webListener(kind []listen) {
 	key := kind[0].key()
-	l, comments, together := im.share(inOrder(im.at[key], key), key)
+	f := im.familiesAt(key)
+	l, comments, together := im.share(f, key)
 	var claimed []listen
 	for _, k := range kind {
 		im.done[k.key()] = true
@@ -183,7 +173,10 @@ func (im *importer) webListener(kind []listen) {
 		return
 	}
 	im.divide(together, l)
-	im.leadRequests(together, l, comments)
+	for _, k := range kind {
+		im.noteFamilyOptions(k.key(), claimed, l)
+	}
+	im.leadRequests(together, im.separateFamilies(f, l), l, comments)
 	im.refuseIPv4(claimed, l)
 	im.AddListener(l, comments)
 	im.carriedHTTP = true
@@ -206,11 +199,13 @@ func (im *importer) webListener(kind []listen) {
 }
 
 // share returns one listener for the sites of an address, or nil if none of them can be imported.
-func (im *importer) share(sites []*site, key string) (l *configs.Listener, comments map[string]string, together []*member) {
+func (im *importer) share(f families, key string) (l *configs.Listener, comments map[string]string, together []*member) {
 	var first *site // that was imported
-	for i, s := range sites {
+	sites, defaults := f.all(), f.defaults()
+	open := !slices.ContainsFunc(defaults, func(s *site) bool { return !im.isOpen(s) })
+	for _, s := range sites {
 		if len(sites) > 1 {
-			s.names = im.readHostNames(s.server, im.isOpen(sites[0]))
+			s.names = im.readHostNames(s.server, open && !im.precedesRestricted(s, sites))
 		}
 		m := &member{site: s, routes: slices.Clone(s.routes)}
 		together = append(together, m)
@@ -219,7 +214,7 @@ func (im *importer) share(sites []*site, key string) (l *configs.Listener, comme
 		case s.left || s.routes == nil:
 			m.refused = true
 			continue
-		case i > 0 && s.names.none():
+		case !slices.Contains(defaults, s) && s.names.none():
 			im.note(from.from, "left out, because nginx sends no requests to this server: "+
 				"it has no server_name, and the default server is the one at %s", im.Origin(sites[0].server.place()))
 			s.shadowed = true

@@ -19,8 +19,10 @@ type hostNames struct {
 
 func (n hostNames) none() bool { return n.plain == nil && n.beginnings == nil && n.expressions == nil }
 
-// readHostNames converts server_name. It adds a note about each name that mqedge cannot compare as nginx does. open means that the site
-// for unknown names serves everybody.
+func (n hostNames) all() []string { return slices.Concat(n.plain, n.beginnings, n.expressions) }
+
+// readHostNames converts server_name. It adds a note about each name that mqedge cannot compare as nginx does. open means that the sites
+// from which a wider pattern could take names serve everybody.
 func (im *importer) readHostNames(server *directive, open bool) hostNames {
 	var n hostNames
 	for _, d := range server.named("server_name") {
@@ -50,6 +52,19 @@ func (im *importer) readHostNames(server *directive, open bool) hostNames {
 	return n
 }
 
+// precedesRestricted reports whether a later site with a regular expression as its name refuses some requests.
+func (im *importer) precedesRestricted(s *site, sites []*site) bool {
+	return s.hasExpression() && slices.ContainsFunc(sites, func(other *site) bool {
+		return other.server.order > s.server.order && other.hasExpression() && !im.isOpen(other)
+	})
+}
+
+func (s *site) hasExpression() bool {
+	return slices.ContainsFunc(s.server.named("server_name"), func(d *directive) bool {
+		return slices.ContainsFunc(d.args, func(name string) bool { return strings.HasPrefix(name, "~") })
+	})
+}
+
 // hostExpression returns patterns for a regular expression.
 func (im *importer) hostExpression(d *directive, name string, open bool) []string {
 	expression := name[1:]
@@ -63,7 +78,7 @@ func (im *importer) hostExpression(d *directive, name string, open bool) []strin
 			convert.Quote(name))
 		return nil
 	case !exact && open:
-		im.note(d, "%s becomes %s, because mqedge supports only * wildcards, so this site also gets some names that went to the default "+
+		im.stricter(d, "%s becomes %s, because mqedge supports only * wildcards, so this site also gets some names that went to another "+
 			"server", convert.Quote(name), convert.Quote(strings.Join(patterns, ", ")))
 	case !exact:
 		d.risk("%s becomes %s, because mqedge supports only * wildcards, so this site also gets names that nginx sends elsewhere",

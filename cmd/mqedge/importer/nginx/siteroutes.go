@@ -35,7 +35,8 @@ func (m *member) key() string {
 }
 
 // leadRequests writes the protocol, the routes and the upstream of a listener for sites, the first of which gets clients with an unknown name.
-func (im *importer) leadRequests(sites []*member, l *configs.Listener, comments map[string]string) {
+// apart is the result of separateFamilies.
+func (im *importer) leadRequests(sites []*member, apart families, l *configs.Listener, comments map[string]string) {
 	l.Protocol = "http"
 	var mqtt, calls, others int
 	for _, s := range sites {
@@ -69,8 +70,8 @@ func (im *importer) leadRequests(sites []*member, l *configs.Listener, comments 
 	switch {
 	case calls > 0 && mqtt+others > 0:
 		l.Protocol = "auto"
-		im.writeRoutes(refusingAllBut(sites, func(r webRoute) bool { return !r.calls }), l)
-		im.leadCalls(sites, l)
+		im.writeRoutes(refusingAllBut(sites, func(r webRoute) bool { return !r.calls }), apart, l)
+		im.leadCalls(sites, apart, l)
 		return
 	case calls > 0:
 		l.Protocol = "grpc"
@@ -79,7 +80,7 @@ func (im *importer) leadRequests(sites []*member, l *configs.Listener, comments 
 	case mqtt > 0:
 		l.Protocol = "auto"
 	}
-	im.writeRoutes(sites, l)
+	im.writeRoutes(sites, apart, l)
 }
 
 // passingRoutes returns the routes of sites that lead to endpoints.
@@ -95,18 +96,28 @@ func passingRoutes(sites []*member) (passing []*webRoute) {
 }
 
 // writeRoutes writes the request headers, the routes and the upstream of a listener whose protocol is known.
-func (im *importer) writeRoutes(sites []*member, l *configs.Listener) {
+func (im *importer) writeRoutes(sites []*member, apart families, l *configs.Listener) {
 	im.readHeaders(passingRoutes(sites), l)
-	for _, group := range hostGroups(sites) {
-		im.siteRoutes(group.site, group.hosts, l)
+	if apart.differ() {
+		im.hostRoutes(membersFor(apart.ipv6, sites), l)
+		limitToIPv6(l)
+		sites = membersFor(apart.ipv4, sites)
 	}
-	im.siteRoutes(sites[0], nil, l)
+	im.hostRoutes(sites, l)
 	if last := len(l.Routes) - 1; last > 0 && l.Routes[last].Refuse && l.Routes[last].Paths() == nil && l.Upstream == "" { // The last route refuses all clients that are left.
 		for last--; last >= 0 && l.Routes[last].Refuse; last-- {
 			l.Routes = slices.Delete(l.Routes, last, last+1)
 		}
 	}
 	convert.KeepWebSockets(l)
+}
+
+// hostRoutes adds the routes of sites by their names. The first site gets all other requests.
+func (im *importer) hostRoutes(sites []*member, l *configs.Listener) {
+	for _, group := range hostGroups(sites) {
+		im.siteRoutes(group.site, group.hosts, l)
+	}
+	im.siteRoutes(sites[0], nil, l)
 }
 
 // siteRoutes adds the routes of a site for some hosts, or with none for all. No request of these hosts takes a later route.

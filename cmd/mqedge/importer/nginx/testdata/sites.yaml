@@ -33,6 +33,12 @@ listeners:
     bind: '[::]:443'
     protocol: auto
     routes:
+      - {protocol: mqtt_ws, source: '::/0', path: /ws, upstream: emqx, strip_path: true, add_path: /mqtt, request_headers: {Host: emqx}}
+      - {source: '::/0', path: /ws, refuse: true}
+      - {source: '::/0', path: /ws*, refuse: true}
+      - {protocol: http, source: '::/0', upstream: https_18083, request_headers: {Host: 10.0.0.1:18083}}
+      - {protocol: mqtt_ws, source: '::/0', refuse: true}
+      - {source: '::/0', refuse: true}
       - {protocol: mqtt_ws, host: dash.example.com, path: /ws, upstream: emqx, strip_path: true, add_path: /mqtt, request_headers: {Host: emqx}}
       - {host: dash.example.com, path: /ws, refuse: true}
       - {host: dash.example.com, path: /ws*, refuse: true}
