@@ -15,7 +15,7 @@ type constants map[string]string
 func (im *importer) replaceConstants(section *directive) {
 	global := constants{}
 	for name, d := range im.variables {
-		if value, ok := d.onlyValue(); ok {
+		if value, ok := d.onlyValue(); ok && d.captured == nil {
 			global[name] = value
 		}
 	}

@@ -107,32 +107,48 @@ const cannotSeparate = "behind a load balancer, mqedge cannot tell over which of
 // noteDisplaced reports a site whose IPv6 clients are routed like IPv4 clients, although nginx treats them differently.
 func (im *importer) noteDisplaced(s *site, f families) {
 	const others = "some IPv6 clients of this server get the server that nginx chooses for IPv4"
+	losesNames, replacement := f.namesOfIPv4().hasAny(s), f.ipv4[0]
+	// The default server for IPv4 then only gains IPv6, which has its own note.
+	replacementGains := !slices.Contains(f.ipv6, replacement) && s.routes != nil && !im.hasAddressRules(s)
 	switch {
 	case s.routes != nil && !slices.Contains(f.ipv4, s):
 		im.looser(s.server, "this server listens only on IPv6, but would share its routes with IPv4; %s", cannotSeparate)
-	case !im.isOpen(s):
-		im.looser(s.server, "%s, and so avoid its rules; %s", others, cannotSeparate)
-	case slices.Contains(f.ipv6, f.ipv4[0]) || !im.isOpen(f.ipv4[0]):
+	case !losesNames && (replacement.routes == nil || s != f.ipv6[0]):
+		im.stricter(s.server, "some clients that nginx refuses over only one of IPv4 and IPv6 are refused over both; %s", cannotSeparate)
+	case !losesNames && replacementGains:
+		im.note(s.server, "%s; %s", others, cannotSeparate)
+	case im.isOpen(s):
 		im.stricter(s.server, "%s; %s", others, cannotSeparate)
 	default:
-		im.note(s.server, "%s; %s", others, cannotSeparate)
+		im.looser(s.server, "%s, and so avoid its rules; %s", others, cannotSeparate)
 	}
 }
 
-// displaced returns the IPv6 sites that do not have the same role for IPv4: they are absent, are not its default server, or have the name
-// of a site that only IPv4 has.
+// displaced returns the IPv6 sites that do not have the same role for IPv4: they are absent, are not its default server, or share a name
+// with a site that only IPv4 has.
 func (f families) displaced() []*site {
-	taken := map[string]bool{}
-	for _, s := range without(f.ipv4, f.ipv6) {
-		for _, name := range s.names.all() {
-			taken[name] = true
-		}
-	}
+	taken := f.namesOfIPv4()
 	return slicesx.Filter(f.ipv6, func(s *site) bool {
 		onlyDefaultHere := s == f.ipv6[0] && s != f.ipv4[0]
-		sharesName := slices.ContainsFunc(s.names.all(), func(name string) bool { return taken[name] })
-		return !s.shadowed && (onlyDefaultHere || sharesName || !slices.Contains(f.ipv4, s))
+		return !s.shadowed && (onlyDefaultHere || taken.hasAny(s) || !slices.Contains(f.ipv4, s))
 	})
+}
+
+type nameSet map[string]bool
+
+func (set nameSet) hasAny(s *site) bool {
+	return slices.ContainsFunc(s.names.all(), func(name string) bool { return set[name] })
+}
+
+// namesOfIPv4 returns the names of the sites that listen only on IPv4.
+func (f families) namesOfIPv4() nameSet {
+	names := nameSet{}
+	for _, s := range without(f.ipv4, f.ipv6) {
+		for _, name := range s.names.all() {
+			names[name] = true
+		}
+	}
+	return names
 }
 
 // hasAddressRules reports whether a site passes on some requests only from certain addresses.

@@ -202,10 +202,9 @@ func (im *importer) webListener(kind []listen) {
 func (im *importer) share(f families, key string) (l *configs.Listener, comments map[string]string, together []*member) {
 	var first *site // that was imported
 	sites, defaults := f.all(), f.defaults()
-	open := !slices.ContainsFunc(defaults, func(s *site) bool { return !im.isOpen(s) })
 	for _, s := range sites {
 		if len(sites) > 1 {
-			s.names = im.readHostNames(s.server, open && !im.precedesRestricted(s, sites))
+			s.names = im.readHostNames(s.server, f.rivalsOf(s))
 		}
 		m := &member{site: s, routes: slices.Clone(s.routes)}
 		together = append(together, m)

@@ -21,9 +21,8 @@ func (n hostNames) none() bool { return n.plain == nil && n.beginnings == nil &&
 
 func (n hostNames) all() []string { return slices.Concat(n.plain, n.beginnings, n.expressions) }
 
-// readHostNames converts server_name. It adds a note about each name that mqedge cannot compare as nginx does. open means that the sites
-// from which a wider pattern could take names serve everybody.
-func (im *importer) readHostNames(server *directive, open bool) hostNames {
+// readHostNames converts server_name. It adds a note about each name that mqedge cannot compare as nginx does. See rivalsOf.
+func (im *importer) readHostNames(server *directive, rivals []*site) hostNames {
 	var n hostNames
 	for _, d := range server.named("server_name") {
 		for _, name := range d.args {
@@ -35,7 +34,7 @@ func (im *importer) readHostNames(server *directive, open bool) hostNames {
 			switch {
 			case name == "_" || name == "":
 			case name[0] == '~':
-				n.expressions = append(n.expressions, im.hostExpression(d, name, open)...)
+				n.expressions = append(n.expressions, im.hostExpression(d, name, rivals)...)
 			case strings.Contains(name, "$"):
 				d.risk("mqedge cannot resolve the variable in %s, so clients of that name get the default server", convert.Quote(name))
 			case begins && convert.IsHost(beginning):
@@ -52,11 +51,20 @@ func (im *importer) readHostNames(server *directive, open bool) hostNames {
 	return n
 }
 
-// precedesRestricted reports whether a later site with a regular expression as its name refuses some requests.
-func (im *importer) precedesRestricted(s *site, sites []*site) bool {
-	return s.hasExpression() && slices.ContainsFunc(sites, func(other *site) bool {
-		return other.server.order > s.server.order && other.hasExpression() && !im.isOpen(other)
-	})
+// rivalsOf returns the sites from which a widened regular expression of s could take names: the default servers of its addresses, and
+// later sites with an expression.
+func (f families) rivalsOf(s *site) (rivals []*site) {
+	for _, sites := range [][]*site{f.ipv4, f.ipv6} {
+		if !s.hasExpression() || !slices.Contains(sites, s) {
+			continue
+		}
+		for i, other := range sites {
+			if other != s && (i == 0 || other.server.order > s.server.order && other.hasExpression()) {
+				rivals = append(rivals, other)
+			}
+		}
+	}
+	return rivals
 }
 
 func (s *site) hasExpression() bool {
@@ -66,7 +74,7 @@ func (s *site) hasExpression() bool {
 }
 
 // hostExpression returns patterns for a regular expression.
-func (im *importer) hostExpression(d *directive, name string, open bool) []string {
+func (im *importer) hostExpression(d *directive, name string, rivals []*site) []string {
 	expression := name[1:]
 	if strings.ToLower(expression) != expression { // then nginx ignores case
 		expression = "(?i)" + expression
@@ -77,10 +85,11 @@ func (im *importer) hostExpression(d *directive, name string, open bool) []strin
 		d.risk("mqedge supports only * wildcards, which cannot express %s, so clients with such names get the default server",
 			convert.Quote(name))
 		return nil
-	case !exact && open:
+	case exact || rivals == nil:
+	case !slices.ContainsFunc(rivals, func(s *site) bool { return !im.isOpen(s) }):
 		im.stricter(d, "%s becomes %s, because mqedge supports only * wildcards, so this site also gets some names that went to another "+
 			"server", convert.Quote(name), convert.Quote(strings.Join(patterns, ", ")))
-	case !exact:
+	default:
 		d.risk("%s becomes %s, because mqedge supports only * wildcards, so this site also gets names that nginx sends elsewhere",
 			convert.Quote(name), convert.Quote(strings.Join(patterns, ", ")))
 	}

@@ -111,8 +111,9 @@ func (t *table) name(e *directive, name, to string, hostnames bool) {
 		t.beginnings = append(t.beginnings, convert.Entry[string]{Key: name, To: to})
 	case strings.Contains(name, "*") && !hostnames && t.key != "sni":
 		t.literalStar(e, to)
-	case below && !hostnames && t.key == "sni":
-		t.note(e, "this entry never matches, so it is skipped: a leading dot stands for subdomains only with `hostnames;` in the map")
+	case below && !hostnames && t.key == "sni" && convert.IsHost(rest):
+		t.note(e, "this entry never matches a host name: a leading dot stands for subdomains only with `hostnames;` in the map")
+		t.names = append(t.names, convert.Entry[string]{Key: name, To: to})
 	case strings.Contains(plain, "*") || plain != name && !hostnames:
 		t.note(e, "skipped, because nginx compares this entry literally, so no client matches it; `hostnames;` in the map would make * a "+
 			"wildcard")

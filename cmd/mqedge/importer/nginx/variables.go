@@ -30,7 +30,8 @@ func (c choice) leadingTo(entry, block *directive) choice {
 // definition is a map, geo or split_clients that sets a variable.
 type definition struct {
 	*directive
-	results map[inputs]evaluation
+	captured *directive // An entry whose regular expression takes over the variable, or nil.
+	results  map[inputs]evaluation
 }
 
 // evaluation is what a definition gives for some inputs.
@@ -45,6 +46,8 @@ const (
 	maxValue   = 1000 // bytes
 )
 
+const useListeners = ": use a separate listener for each destination"
+
 var anyVariable = regexp.MustCompile(`\$(?:\{\w+\}|\w+)`)
 
 // readVariables records which variables are set by other values.
@@ -55,6 +58,22 @@ func (im *importer) readVariables(block *directive) {
 			if len(d.args) > 0 && d.block != nil {
 				im.variables[variable(d.args[len(d.args)-1])] = &definition{directive: d, results: map[inputs]evaluation{}}
 			}
+		}
+	}
+	for _, d := range block.named("map") {
+		for _, e := range d.entries() {
+			im.readCaptures(e)
+		}
+	}
+}
+
+var namedGroup = regexp.MustCompile(`\(\?P?[<'](\w+)[>']`)
+
+// readCaptures finds the variables that are named like a group in the key of an entry. nginx then forgets their earlier definition.
+func (im *importer) readCaptures(entry *directive) {
+	for _, group := range namedGroup.FindAllStringSubmatch(entry.name, -1) {
+		if d := im.variables[group[1]]; d != nil && d.order < entry.order && strings.HasPrefix(entry.name, "~") {
+			d.captured = entry
 		}
 	}
 }
@@ -71,8 +90,7 @@ func (im *importer) choices(text string, from *directive, in inputs, left *int) 
 	}
 	values, why := im.evaluate(d, in)
 	if why != "" {
-		return nil, convert.Quote(from.name) + " depends on " + convert.Quote(text[at[0]:at[1]]) + ", and " + why + ": use a separate " +
-			"listener for each destination"
+		return nil, convert.Quote(from.name) + " depends on " + convert.Quote(text[at[0]:at[1]]) + ", and " + why
 	}
 	for _, v := range values {
 		if *left--; *left < 0 || len(text) > maxValue {
@@ -90,8 +108,7 @@ func (im *importer) choices(text string, from *directive, in inputs, left *int) 
 		}
 		for _, c := range inner {
 			if v.conditions.Share != convert.AllClients && c.conditions.Share != convert.AllClients {
-				return nil, convert.Quote(from.name) + " depends on nested split_clients, which mqedge does not support: " +
-					"use a separate listener for each destination"
+				return nil, convert.Quote(from.name) + " depends on nested split_clients, which mqedge does not support" + useListeners
 			}
 			both, ok := convert.Both(v.conditions, c.conditions)
 			if !ok || v.port != 0 && c.port != 0 && v.port != c.port {
@@ -105,9 +122,13 @@ func (im *importer) choices(text string, from *directive, in inputs, left *int) 
 
 // evaluate is values, computed only once for the same inputs.
 func (im *importer) evaluate(d *definition, in inputs) (all []choice, why string) {
+	if d.captured != nil {
+		return nil, "its " + d.name + " never matches in nginx, because a capture group at " + im.Origin(d.captured.place()) +
+			" has the name of its variable: if it should, rename the group"
+	}
 	result, known := d.results[in]
 	if !known {
-		d.results[in] = evaluation{why: "that variable is defined in terms of itself"} // Only a recursive call sees this.
+		d.results[in] = evaluation{why: "that variable is defined in terms of itself" + useListeners} // Only a recursive call sees this.
 		result.values, result.why = im.values(d.directive, in)
 		d.results[in] = result
 	}
@@ -137,7 +158,7 @@ func (im *importer) values(d *directive, in inputs) (all []choice, why string) {
 		t.readGeo(d)
 		return t.choices(), ""
 	case d.name == "geo":
-		return nil, "mqedge cannot route by " + convert.Quote(d.args[0])
+		return nil, "mqedge cannot route by " + convert.Quote(d.args[0]) + useListeners
 	case source == "server_port":
 		t.key = "port"
 	case isAddress(source):
@@ -147,7 +168,7 @@ func (im *importer) values(d *directive, in inputs) (all []choice, why string) {
 			t.key = im.scripted(source)
 		}
 		if t.key == "" {
-			return nil, "mqedge cannot route by " + convert.Quote(d.args[0])
+			return nil, "mqedge cannot route by " + convert.Quote(d.args[0]) + useListeners
 		}
 	}
 	t.readMap(d)
@@ -162,11 +183,11 @@ func (im *importer) mapped(d *directive, inner *definition, in inputs) (all []ch
 	}
 	for _, c := range values {
 		if strings.Contains(c.to, "$") {
-			return nil, "mqedge cannot route by " + convert.Quote(c.to)
+			return nil, "mqedge cannot route by " + convert.Quote(c.to) + useListeners
 		}
 		entry, ok := d.lookup(c.to)
 		if !ok {
-			return nil, "mqedge cannot route by these patterns on " + convert.Quote(d.args[0])
+			return nil, "mqedge cannot route by these patterns on " + convert.Quote(d.args[0]) + useListeners
 		}
 		all = append(all, c.leadingTo(entry, d))
 	}
@@ -199,7 +220,7 @@ func (t *table) shares(d *directive) (all []choice, why string) {
 		if e.name != "*" {
 			var ok bool
 			if share, ok = percent(e.name); !ok || share > left {
-				return nil, convert.Quote(e.name) + " is not a valid percentage"
+				return nil, convert.Quote(e.name) + " is not a valid percentage" + useListeners
 			}
 		}
 		c := choice{conditions: convert.AnyClient(), to: e.args[0], from: e}
