@@ -3,9 +3,11 @@ package e2e
 import (
 	"flag"
 	"fmt"
+	"net/netip"
 	"net/url"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -62,6 +64,22 @@ func TestLongAnImportAdmitsOnlySimulatedClientsThatTheOriginalAdmits(t *testing.
 	}
 }
 
+func TestLongAnImportAdmitsOnlySimulatedClientsDespiteThePitfallsOfNginx(t *testing.T) {
+	t.Parallel()
+	testneed.IPv6(t)
+	c := newComparison(t, originals()[0], "pitfalls")
+	seeds := max(1, *seedCount/4) // These files vary much less.
+	for kind, write := range nginxPitfalls() {
+		c.generate = func(g *generator) { write(beginNginx(g)) }
+		for seed := *firstSeed; seed < *firstSeed+seeds; seed++ {
+			t.Run(fmt.Sprint(kind, "/", seed), func(t *testing.T) { c.run(t, seed) })
+		}
+	}
+	if *seedCount >= fullSeedCount && c.equivalent < c.seeds/4 {
+		t.Errorf("only %d of %d configurations were imported as equivalent", c.equivalent, c.seeds)
+	}
+}
+
 // comparison runs the seeds for one program, one after the other.
 type comparison struct {
 	original
@@ -105,14 +123,17 @@ func (c *comparison) run(t *testing.T, seed uint64) {
 	dir := t.TempDir()
 	conf, pidFile := filepath.Join(dir, c.name+".conf"), filepath.Join(dir, "pid")
 	mustWrite(t, conf, []byte(g.text.String()))
+	for name, content := range g.included {
+		mustWrite(t, filepath.Join(dir, name), []byte(content))
+	}
 
 	config, notes, status := run(t, "import", c.name, conf)
 	expectedNotes := strings.Count(notes, convert.OwnAuthority) + strings.Count(notes, convert.SharedWithCalls)
 	equivalent := status == 0 && strings.Count(notes, "stricter than before") == expectedNotes
 	t.Cleanup(func() {
 		if t.Failed() || *seedCount == 1 {
-			t.Logf("To repeat: go test ./e2e -run AnImportAdmitsOnly/%s -differential.seed %d -differential.seeds 1\n%s\nimport exits with %d:\n%s\n%s",
-				c.name, seed, &g.text, status, notes, config)
+			t.Logf("To repeat: go test ./e2e -run %s -differential.seed %d -differential.seeds 1\n%s\nimport exits with %d:\n%s\n%s",
+				t.Name(), seed, &g.text, status, notes, config)
 		}
 	})
 	if status != 0 && !strings.Contains(config, "bind:") {
@@ -142,6 +163,7 @@ func (c *comparison) run(t *testing.T, seed uint64) {
 			fault = "the backend gets another Host"
 		}
 		switch {
+		case fault != "" && c.gainsIPv6(t, p, got, notes):
 		case fault != "":
 			if faults++; faults <= 3 {
 				t.Errorf("%s\n%v\nmqedge: %v\n%s: %v", fault, p, got, c.name, want)
@@ -155,6 +177,23 @@ func (c *comparison) run(t *testing.T, seed uint64) {
 	if equivalent {
 		c.equivalent++
 	}
+}
+
+// gainsIPv6 reports whether a note says that IPv6 clients get the servers for IPv4. That excuses a newly admitted probe only if the
+// original admits it from every IPv4 source.
+func (c *comparison) gainsIPv6(t *testing.T, p probe, got *delivery, notes string) bool {
+	noted := strings.Contains(notes, "also gets IPv6 clients") || strings.Contains(notes, "the server that nginx chooses for IPv4")
+	if !noted || !p.to.Addr().Is6() {
+		return false
+	}
+	if got == nil || c.deliver(t, p) != nil {
+		return true
+	}
+	p.to = netip.AddrPortFrom(netip.MustParseAddr(frontendIPs[0]), p.to.Port())
+	return !slices.ContainsFunc(probeSources, func(source string) bool {
+		p.source = source
+		return c.deliver(t, p) == nil && c.deliver(t, c.correct(p, got, nil)) == nil
+	})
 }
 
 // deliver sends one more probe to the program that is running.
@@ -207,7 +246,8 @@ func (c *comparison) stricter(t *testing.T, p probe, got, want *delivery) string
 			return "mqedge does not set " + name + " as the original does"
 		}
 	}
-	if added := want.lastForwardedFor(); added != "" && added != p.headerValue("X-Forwarded-For") && !got.has("X-Forwarded-For", added) {
+	sent := p.headerValue("X-Forwarded-For")
+	if added := want.lastForwardedFor(); added != "" && !strings.HasSuffix(sent, added) && !got.has("X-Forwarded-For", added) {
 		return "the backend does not get the client's address in X-Forwarded-For"
 	}
 	return ""

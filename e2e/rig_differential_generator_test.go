@@ -38,6 +38,7 @@ type generator struct {
 	files    protectionFiles
 	text     strings.Builder
 	features map[string]bool
+	included map[string]string // The files beside the configuration, by name.
 
 	// The listeners of a configuration share these properties.
 	protocols     []string
@@ -47,10 +48,13 @@ type generator struct {
 
 	ips   []string // The addresses at which something listens.
 	paths []string // The paths that rules mention.
+
+	ipv6    bool   // Some probes use IPv6.
+	lastHop string // An address that some probes append to X-Forwarded-For, or "".
 }
 
 func newGenerator(seed uint64, files protectionFiles) *generator {
-	return &generator{Rand: rand.New(rand.NewPCG(seed, 0)), files: files, features: map[string]bool{}}
+	return &generator{Rand: rand.New(rand.NewPCG(seed, 0)), files: files, features: map[string]bool{}, included: map[string]string{}}
 }
 
 func (g *generator) line(format string, args ...any) { fmt.Fprintf(&g.text, format+"\n", args...) }
@@ -76,7 +80,9 @@ func (g *generator) sometimes(feature string, percent int) bool {
 // listenAddresses returns between one and three different addresses with the configuration's port.
 func (g *generator) listenAddresses() []string {
 	ips := append([]string{"0.0.0.0"}, frontendIPs...)
-	g.Shuffle(len(ips), func(i, j int) { ips[i], ips[j] = ips[j], ips[i] })
+	if !g.ipv6 { // Only the wildcard address shares a listener with IPv6.
+		g.Shuffle(len(ips), func(i, j int) { ips[i], ips[j] = ips[j], ips[i] })
+	}
 	if g.uses("several addresses", 20) {
 		ips = ips[:2+g.IntN(2)]
 	} else {
@@ -117,6 +123,9 @@ func (g *generator) probes() []probe {
 		p := probe{
 			protocol: g.pick(g.protocols...), source: g.pick(probeSources...), host: g.pick(probeHosts...), clientID: g.pick(probeClientIDs...),
 			to: netip.AddrPortFrom(netip.MustParseAddr(g.pick(g.ips...)), g.port), tls: g.tls, needsProxyHeader: g.proxyProtocol,
+		}
+		if g.ipv6 && g.chance(35) {
+			p.source, p.to = "::1", netip.AddrPortFrom(netip.IPv6Loopback(), g.port)
 		}
 		if p.needsProxyHeader && g.chance(85) {
 			p.proxyFor = g.pick(claimedSources...)
@@ -167,7 +176,7 @@ func (g *generator) addRequest(p *probe) {
 	}
 	for _, h := range []headerField{
 		{"X-User", "forged"},
-		{"X-Real-IP", g.pick(claimedSources...)}, {"X-Forwarded-For", g.pick(claimedSources...)},
+		{"X-Real-IP", g.pick(claimedSources...)}, {"X-Forwarded-For", g.forwardedChain()},
 		{"Authorization", "Basic " + base64.StdEncoding.EncodeToString([]byte(basicUser+":"+g.pick(basicPassword, "wrong")))},
 	} {
 		if g.chance(50) {
@@ -177,6 +186,13 @@ func (g *generator) addRequest(p *probe) {
 	if p.headerValue("X-User") != "" && g.chance(30) {
 		p.header = append(p.header, headerField{"X_User", "forged"})
 	}
+}
+
+func (g *generator) forwardedChain() string {
+	if g.lastHop != "" && g.chance(70) {
+		return g.pick(claimedSources...) + ", " + g.lastHop
+	}
+	return g.pick(claimedSources...)
 }
 
 // oddPath returns a spelling that some servers take for the same path.

@@ -10,9 +10,14 @@ import (
 // nginxGenerator writes a configuration with either a stream block or an http block.
 type nginxGenerator struct{ *generator }
 
+// beginNginx writes what every configuration has.
+func beginNginx(base *generator) nginxGenerator {
+	base.line("%s\nerror_log stderr crit;\nevents {}", loadStream())
+	return nginxGenerator{base}
+}
+
 func generateNginx(base *generator) {
-	g := nginxGenerator{base}
-	g.line("%s\nerror_log stderr crit;\nevents {}", loadStream())
+	g := beginNginx(base)
 	g.tls, g.proxyProtocol = g.chance(30), g.chance(10)
 	switch n := g.IntN(12); {
 	case n < 2:
@@ -138,6 +143,9 @@ func (g nginxGenerator) server(address, name string, isDefault bool) {
 		options += " default_server"
 	}
 	g.listen(address, g.tls, options)
+	if g.ipv6 && strings.HasPrefix(address, "0.0.0.0:") && g.chance(60) {
+		g.listen(fmt.Sprint("[::]:", g.port), g.tls, strings.TrimSuffix(options, " default_server"))
+	}
 	g.line("  server_name %s;", name)
 	if g.tls {
 		g.certificates()
