@@ -72,7 +72,7 @@ func (im *importer) noteRecursion(s *site, header *directive, trusted convert.Ad
 	const (
 		difference = "with real_ip_recursive off, nginx uses the last address in X-Forwarded-For, but mqedge uses the last one that is " +
 			"not in set_real_ip_from"
-		remedy = "if only load balancers have those addresses, set real_ip_recursive on, and import again"
+		remedy = "if only load balancers have those addresses, turn real_ip_recursive on in nginx, and import again"
 	)
 	for _, location := range s.passing() {
 		at := cmp.Or(im.one(location, "real_ip_recursive"), header)
