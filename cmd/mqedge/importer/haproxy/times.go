@@ -128,9 +128,8 @@ func (im *importer) rate(f *section, l *configs.Listener) {
 		return
 	}
 	l.ConnectRate.PerSecond = n
-	l.ConnectRate.SetQueue(min(10*n, 1_000_000))
 	im.stricter(limit, "HAProxy leaves clients over this rate in the socket's backlog, but mqedge queues them, fairly between networks, "+
-		"and refuses them if the queue is full; connect_rate.queue %d is a guess that holds ten seconds' worth", l.ConnectRate.Queue)
+		"and refuses them if the queue is full")
 	if l.Unlimited != nil {
 		im.lost(limit, "rate-limit for some clients",
 			"HAProxy applies this rate to all clients, but mqedge exempts %s, because unlimited covers both "+

@@ -15,7 +15,7 @@ listeners:
     allow: [10.0.0.0/8, 192.168.0.0/16]
     deny: [10.6.6.6/32, 10.7.0.0/16, 10.8.8.8/32]
     max_connections_per_ip: 20
-    connect_rate: {per_second: 200, queue: 2000}
+    connect_rate: {per_second: 200}
 
   mqtt_1884: # rules.cfg:29
     bind: 0.0.0.0:1884
