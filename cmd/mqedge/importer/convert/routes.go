@@ -49,6 +49,7 @@ func texts(r *configs.Route) map[string]text {
 	return map[string]text{
 		"sni": {&r.SNI, &r.SNIFile}, "client_id": {&r.ClientID, &r.ClientIDFile}, "username": {&r.Username, &r.UsernameFile},
 		"client_cn": {&r.ClientCN, &r.ClientCNFile}, "host": {&r.Host, &r.HostFile}, "path": {&r.Path, new(string)},
+		"source": {new([]string), &r.SourceFile}, // Only the file is handled like a text.
 	}
 }
 
@@ -128,7 +129,7 @@ func Lacking(r configs.Route, l *configs.Listener) string {
 	certificates := l.TLS != nil && l.TLS.ClientAuth != "none" || l.ProxyProtocol != nil
 	has := map[string]bool{
 		"sni": l.TLS != nil || l.ProxyProtocol != nil || l.Protocol == "tcp", "client_id": connect, "username": connect, "client_cn": certificates,
-		"host": requests || l.Protocol == "grpc", "path": requests || l.Protocol == "grpc",
+		"host": requests || l.Protocol == "grpc", "path": requests || l.Protocol == "grpc", "source": true,
 	}
 	all := texts(&r)
 	for _, key := range slices.Sorted(maps.Keys(all)) {

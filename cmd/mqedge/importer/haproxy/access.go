@@ -18,9 +18,9 @@ func (im *importer) access(f, b *section, first bind, r *ruleReader, comments ma
 	peers, clients := r.lists(f, b)
 	clients = r.byAddress(clients)
 	if !first.like.proxy && r.senders.Empty() {
-		im.serve(slices.Concat(peers, clients), l)
+		r.serve(slices.Concat(peers, clients))
 	} else {
-		why = im.behindProxy(peers, clients, r.senders, first, l, comments)
+		why = r.behindProxy(peers, clients, first, comments)
 	}
 	im.requests(f, b, r, l)
 	if len(r.headers) > 0 {
@@ -66,6 +66,9 @@ func (r *ruleReader) backends(f *section) ruleList {
 	lastRefusal := 0
 	r.section = f
 	for _, l := range f.own("use_backend") {
+		if _, isMap := r.importer.readMap(l); isMap {
+			break // No client gets to the later rules.
+		}
 		if strings.Contains(l.arg(1), "%[") {
 			continue
 		}
@@ -79,9 +82,10 @@ func (r *ruleReader) backends(f *section) ruleList {
 }
 
 // serve writes the result of rules about the client.
-func (im *importer) serve(lists ruleLists, l *configs.Listener) {
+func (r *ruleReader) serve(lists ruleLists) {
+	im, l := r.importer, r.listener
 	served, s := im.decide(lists)
-	im.writeAccess(served, lists, l)
+	r.writeAccess(served, nil, lists)
 	im.writePerIP(lists, s, l)
 }
 
@@ -202,7 +206,8 @@ func (im *importer) noteDifference(l *line, unknown []string, served, in, out co
 }
 
 // behindProxy writes the result of rules if peers send a PROXY header.
-func (im *importer) behindProxy(peers, clients ruleLists, senders convert.Addresses, first bind, l *configs.Listener, comments map[string]string) (why string) {
+func (r *ruleReader) behindProxy(peers, clients ruleLists, first bind, comments map[string]string) (why string) {
+	im, l, senders := r.importer, r.listener, r.senders
 	accepted, _ := im.decide(peers)
 	served, asked := im.decide(clients)
 	if first.like.proxy && !senders.Empty() && !senders.Not().Empty() {
@@ -222,7 +227,7 @@ func (im *importer) behindProxy(peers, clients ruleLists, senders convert.Addres
 		im.stricter(first.from, "HAProxy refuses direct connections from %s, but serves these addresses through a load balancer; mqedge "+
 			"refuses them in both cases", refused)
 	}
-	im.writeAccess(served, slices.Concat(peers, clients), l)
+	r.writeAccess(served, peers, clients)
 	im.writePerIP(clients, asked, l)
 	if n, exempt := im.perIP(peers, situation{}); n > 0 && (l.MaxConnectionsPerIP == 0 || n < l.MaxConnectionsPerIP) {
 		l.MaxConnectionsPerIP = n

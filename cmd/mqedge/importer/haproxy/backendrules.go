@@ -60,7 +60,7 @@ func (r *ruleReader) rulesOf(b *section) backendRules {
 	served, _ := im.decide(lists)
 	for _, each := range slices.Concat(lists...) {
 		im.noteCopied(each, "the source conditions of the routes")
-		if slices.ContainsFunc(each.condition.tests(), func(t test) bool { return t.limit > 0 }) {
+		if each.limits() {
 			im.looser(each.line, "skipped, so these clients have no connection limit: "+
 				"set max_connections_per_ip, which applies to all clients of a listener")
 		}

@@ -84,7 +84,7 @@ func bindAddresses(text string) (addresses []string, why string) {
 	if strings.HasPrefix(text, "/") {
 		return nil, "left out, because mqedge does not listen on Unix sockets"
 	}
-	six := strings.HasPrefix(text, "ipv6@")
+	six := strings.HasPrefix(text, "ipv6@") || strings.HasPrefix(text, "tcp6@")
 	text = strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(text, "ipv4@"), "ipv6@"), "tcp4@"), "tcp6@")
 	colon := strings.LastIndexByte(text, ':')
 	if colon < 0 {
@@ -158,17 +158,22 @@ func freebind(kind []bind) bool {
 	})
 }
 
-// bindPort is a port on which a bind line has a specific address.
+// bindPort is a port of a bind line.
 type bindPort struct {
 	from *line
 	port int
+	ipv6 bool
+}
+
+func hasAddress(binds []bind, address string) bool {
+	return slices.ContainsFunc(binds, func(b bind) bool { return slices.Contains(b.binds, address) })
 }
 
 func isWildcard(address string) bool {
 	return strings.HasPrefix(address, "0.0.0.0:") || strings.HasPrefix(address, "[::]:")
 }
 
-// findSpecific collects the ports on which a section listens at a specific address.
+// findSpecific collects the ports on which a section listens at a specific address, or only with IPv4.
 func (im *importer) findSpecific(s *section) {
 	for _, l := range slices.Concat(s.lines, s.conditional) {
 		if !l.begins("bind") || s.disabled() {
@@ -176,8 +181,15 @@ func (im *importer) findSpecific(s *section) {
 		}
 		for text := range strings.SplitSeq(l.arg(1), ",") {
 			addresses, _ := bindAddresses(text)
+			if strings.HasPrefix(at(addresses, 0), "0.0.0.0:") {
+				for _, port := range convert.Ports(addresses) {
+					im.allIPv4 = append(im.allIPv4, bindPort{from: l, port: port})
+				}
+			}
+			first, _ := netip.ParseAddrPort(at(addresses, 0))
+			ipv6 := first.Addr().Unmap().Is6()
 			for _, port := range convert.Ports(slices.DeleteFunc(addresses, isWildcard)) {
-				im.specific = append(im.specific, bindPort{l, port})
+				im.specific = append(im.specific, bindPort{from: l, port: port, ipv6: ipv6})
 			}
 		}
 	}
@@ -189,12 +201,21 @@ func (im *importer) checkWildcards(kind []bind, addresses []string) {
 	ports := convert.Ports(slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return !isWildcard(a) }))
 	for _, b := range kind {
 		for _, address := range b.binds {
-			if port, six := strings.CutPrefix(address, "[::]:"); six && b.only6 && !slices.ContainsFunc(kind, func(b bind) bool { return slices.Contains(b.binds, "0.0.0.0:"+port) }) {
+			if port, six := strings.CutPrefix(address, "[::]:"); six && b.only6 && !hasAddress(kind, "0.0.0.0:"+port) {
 				im.looser(b.from, "mqedge does not support v6only, so it would also serve IPv4 clients")
 			}
 		}
 	}
+	for _, other := range im.allIPv4 {
+		if slices.Contains(addresses, fmt.Sprint("[::]:", other.port)) && !hasAddress(kind, fmt.Sprint("0.0.0.0:", other.port)) {
+			im.looser(kind[0].from, "this listener would also get the IPv4 clients of the bind at %s, without applying their rules: "+
+				"bind it to a specific address", im.Origin(other.from.at))
+		}
+	}
 	for _, other := range im.specific {
+		if other.ipv6 && !slices.Contains(addresses, fmt.Sprint("[::]:", other.port)) {
+			continue
+		}
 		if slices.Contains(ports, other.port) && !slices.ContainsFunc(kind, func(b bind) bool { return b.from == other.from }) {
 			im.looser(kind[0].from, "this listener would also get the clients of the bind at %s, without applying their rules: "+
 				"bind it to a specific address", im.Origin(other.from.at))
@@ -231,7 +252,7 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 		im.stricter(limit, "clients over this limit wait for at most max_connections_wait, which is 30s by default; HAProxy lets them "+
 			"wait until they give up")
 	}
-	draft := listenerDraft{frontend: f, bind: first, port: port, comments: comments}
+	draft := listenerDraft{frontend: f, binds: kind, port: port, comments: comments}
 	var why string
 	if calls == callsAndRequests {
 		why = im.fillShared(draft, &l)
@@ -253,8 +274,8 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 // listenerDraft is what a listener is made from.
 type listenerDraft struct {
 	frontend *section
-	bind     bind // It stands for all binds of its kind.
-	port     int  // The port of endpoints that have none.
+	binds    []bind // They are of one kind, so the first stands for all.
+	port     int    // The port of endpoints that have none.
 	comments map[string]string
 }
 
@@ -268,8 +289,8 @@ func (im *importer) fill(d listenerDraft, b *section, calls callKind, l *configs
 		}
 	}
 	acceptAnyALPN(l)
-	rules := im.newRuleReader(f, l, calls)
-	if why := im.access(f, b, d.bind, rules, d.comments); why != "" {
+	rules := im.newRuleReader(f, d.binds, l, calls)
+	if why := im.access(f, b, d.binds[0], rules, d.comments); why != "" {
 		return why
 	}
 	timed := b // Requests have response_timeout, so the timeouts for a broker's WebSockets come first.
@@ -278,7 +299,7 @@ func (im *importer) fill(d listenerDraft, b *section, calls callKind, l *configs
 	} else if l.Protocol == "http" {
 		timed = append(im.unclear(f), b)[0]
 	}
-	im.listenerTimes(f, timed, d.bind, l, d.comments)
+	im.listenerTimes(f, timed, d.binds[0], l, d.comments)
 	im.rate(f, l)
 	im.lead(f, rules, d.port)
 	return ""

@@ -91,8 +91,11 @@ type textCondition struct {
 
 func (t textCondition) empty() bool { return t.patterns == nil && t.file == "" }
 
-func textConditions(r configs.Route) [6]textCondition {
-	return [...]textCondition{{r.SNI, r.SNIFile}, {r.ClientID, r.ClientIDFile}, {r.Username, r.UsernameFile}, {r.ClientCN, r.ClientCNFile}, {r.Host, r.HostFile}, {r.Path, ""}}
+func textConditions(r configs.Route) [7]textCondition {
+	return [...]textCondition{
+		{r.SNI, r.SNIFile}, {r.ClientID, r.ClientIDFile}, {r.Username, r.UsernameFile}, {r.ClientCN, r.ClientCNFile},
+		{r.Host, r.HostFile}, {r.Path, ""}, {nil, r.SourceFile},
+	}
 }
 
 // covers reports whether every client of narrow surely meets the conditions of wide.
@@ -118,6 +121,9 @@ func includes(patterns []string, others ...string) bool {
 // intersect returns a for the clients that also meet the conditions of b, and whether there are some. exact is false if patterns overlap in
 // a way that other patterns cannot express.
 func intersect(a, b configs.Route) (both configs.Route, some, exact bool) {
+	if a.SourceFile != "" && b.Source != nil || a.Source != nil && b.SourceFile != "" { // In one route, either would be enough.
+		return a, false, false
+	}
 	theirs := textConditions(b)
 	for i, mine := range textConditions(a) {
 		if mine.empty() || theirs[i].empty() {

@@ -36,6 +36,7 @@ type situation struct {
 	connections int             // from this address
 	open        map[string]bool // unknown tests that may be true or false; others have their usual result
 	asked       []string        // tests about the request that are true
+	listedIn    string          // The client is assumed to be in this file of addresses.
 }
 
 func (t test) holds(s situation) answer {
@@ -44,6 +45,8 @@ func (t test) holds(s situation) answer {
 		return exactly(when(s.connections < t.limit).Or(t.from.Not()))
 	case t.limit > 0:
 		return exactly(when(s.connections >= t.limit).And(t.from))
+	case slices.ContainsFunc(t.files, func(f addressFile) bool { return f.name == s.listedIn }):
+		return exactly(convert.Everyone())
 	case t.unknown == "":
 		return exactly(t.from)
 	case s.open[t.unknown]:
@@ -72,7 +75,14 @@ func (r *ruleReader) test(l *line, words []string) []test {
 	words = joinSample(words)
 	t, text, listener := unknown(words), strings.ToLower(strings.Join(words, " ")), r.listener
 	name, _, _ := strings.Cut(strings.ToLower(words[0]), "(")
+	if r.lacksSample(l, words) {
+		return []test{{text: textTest{key: hashKey(words[0])}}} // The key lets [ruleReader.condition] recognise a server name.
+	}
 	t.text = r.textOf(words)
+	r.importer.noteValues(l, t.text)
+	if t.text.matchesNobody() {
+		return []test{{text: t.text}}
+	}
 	mqtt, required := listener.Protocol == "mqtt", listener.TLS != nil && listener.TLS.ClientAuth == "require"
 	values := words[1:]
 	switch {
@@ -210,7 +220,7 @@ func (r *ruleReader) sources(l *line, values []string) []test {
 			from, err := r.addressesIn(at(values, i))
 			known = append(known, from...)
 			if err == nil {
-				files = append(files, addressFile{l, at(values, i)})
+				files = append(files, addressFile{l, at(values, i), len(from) == 0})
 			} else {
 				if l != nil {
 					r.importer.note(l, "%v: run the import on a host that has this file, so that its addresses are imported", err)

@@ -33,6 +33,7 @@ func Import(paths []string, o convert.Options) (*convert.Result, error) {
 		Draft: draft, protocol: o.Protocol, keywords: keywords(), global: &section{kind: "global", head: &line{}},
 		backends: map[string]*section{}, resolvers: map[string]*section{}, reached: map[*section]bool{}, made: map[string]string{},
 		used: map[use]string{}, known: map[*section][]server{}, evidence: map[*section]convert.Stream{}, mqttPath: map[*section]bool{},
+		nameFiles: map[nameFile]textTest{},
 	}
 	im.collect(sections)
 	im.checkDefaultPath(files)
@@ -85,12 +86,14 @@ type importer struct {
 	global   *section // The lines of all global sections.
 	globals  []convert.Span
 	specific []bindPort // See [importer.checkWildcards].
+	allIPv4  []bindPort // The binds of 0.0.0.0.
 
 	backends  map[string]*section // including listen sections
 	resolvers map[string]*section
 	reached   map[*section]bool
 	made      map[string]string // names of upstreams, by their content
 	used      map[use]string    // names of upstreams, by what they are made from
+	nameFiles map[nameFile]textTest
 	known     map[*section][]server
 	evidence  map[*section]convert.Stream // of backends
 	mqttPath  map[*section]bool           // backends for requests with the usual path of MQTT over WebSocket

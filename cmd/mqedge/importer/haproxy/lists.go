@@ -9,31 +9,51 @@ import (
 
 // addressFile is a file of addresses that a test names.
 type addressFile struct {
-	from *line
-	name string
+	from  *line
+	name  string
+	empty bool
 }
 
-// writeAccess writes who is served. If that is everybody in a file, or everybody else, mqedge reads the file itself, so that it can be changed as before.
-func (im *importer) writeAccess(served convert.Addresses, lists ruleLists, l *configs.Listener) {
-	if name := lists.file(); name != "" {
-		path := im.File(name)
-		if list, err := configs.ReadAllowed(path); err == nil {
-			switch from := convert.From(list...); {
-			case same(served, from):
-				l.AllowFile = path
-				return
-			case same(served, from.Not()):
-				l.DenyFile = path
-				return
+// writeAccess writes who is served. Where it can, mqedge reads a file of addresses itself, so that the file can be changed as before.
+// peers are the rules about the senders of a PROXY header.
+func (r *ruleReader) writeAccess(served convert.Addresses, peers, clients ruleLists) {
+	im, l, lists := r.importer, r.listener, slices.Concat(peers, clients)
+	var kept []string
+	if name := im.keepDecidingFile(served, lists, l); name != "" {
+		kept = []string{name}
+	} else {
+		l.Allow, l.Deny = served.Lists()
+		kept = r.keepEmptyBlocklists(clients)
+	}
+	for _, each := range slices.Concat(lists...) {
+		for _, f := range each.files() {
+			if each.limits() {
+				im.noteCopiedFile(f, "the limits of the listener")
+			} else if !slices.Contains(kept, f.name) {
+				im.noteCopiedFile(f, "allow and deny")
 			}
 		}
 	}
-	l.Allow, l.Deny = served.Lists()
-	for _, list := range lists {
-		for _, r := range list {
-			im.noteCopied(r, "allow and deny")
-		}
+}
+
+// keepDecidingFile refers to a file if everybody in it is served, or everybody else. It returns its name, or "".
+func (im *importer) keepDecidingFile(served convert.Addresses, lists ruleLists, l *configs.Listener) string {
+	name := lists.file()
+	if name == "" {
+		return ""
 	}
+	list, err := configs.ReadAllowed(im.File(name))
+	switch from := convert.From(list...); {
+	case err != nil:
+		return ""
+	case same(served, from):
+		l.AllowFile = im.File(name)
+	case same(served, from.Not()):
+		l.DenyFile = im.File(name)
+	default:
+		return ""
+	}
+	return name
 }
 
 func same(a, b convert.Addresses) bool { return a.Without(b).Empty() && b.Without(a).Empty() }
@@ -43,12 +63,11 @@ func (all ruleLists) file() string {
 	var files []addressFile
 	for _, list := range all {
 		for _, r := range list {
-			tests := r.condition.tests()
-			if slices.ContainsFunc(tests, func(t test) bool { return t.limit > 0 }) {
+			if r.limits() {
 				continue
 			}
-			for _, t := range tests {
-				if t.files == nil && !t.from.Empty() && !t.from.Not().Empty() {
+			for _, t := range r.condition.tests() {
+				if t.files == nil && t.ofAddresses() {
 					return ""
 				}
 				files = append(files, t.files...)
@@ -63,11 +82,29 @@ func (all ruleLists) file() string {
 
 // noteCopied adds notes about the files whose addresses are in the configuration now.
 func (im *importer) noteCopied(r rule, into string) {
-	for _, t := range r.condition.tests() {
-		for _, f := range t.files {
-			if f.from != nil {
-				im.note(f.from, "the addresses in %s are copied into %s: change them there from now on", convert.Quote(f.name), into)
-			}
-		}
+	for _, f := range r.files() {
+		im.noteCopiedFile(f, into)
 	}
+}
+
+func (im *importer) noteCopiedFile(f addressFile, into string) {
+	if f.empty {
+		im.note(f.from, "%s is empty, and the import cannot keep a file for this rule, so addresses that are added to it have no "+
+			"effect: import again when it changes", convert.Quote(f.name))
+		return
+	}
+	im.note(f.from, "the addresses in %s are copied into %s: change them there from now on", convert.Quote(f.name), into)
+}
+
+// files returns the files of addresses that a rule tests.
+func (r rule) files() (all []addressFile) {
+	for _, t := range r.condition.tests() {
+		all = append(all, t.files...)
+	}
+	return all
+}
+
+// limits reports whether a rule tests a number of connections.
+func (r rule) limits() bool {
+	return slices.ContainsFunc(r.condition.tests(), func(t test) bool { return t.limit > 0 })
 }

@@ -60,14 +60,19 @@ func read(files []string) (sections []*section, macros []*line, err error) {
 }
 
 func contents(file string) ([]byte, error) {
+	data, err := rawContents(file, maxSize)
+	return textfile.Decode(data), err
+}
+
+func rawContents(file string, limit int) ([]byte, error) {
 	f, err := os.Open(file)
 	if err == nil {
 		defer f.Close()
 		var data []byte
-		if data, err = io.ReadAll(io.LimitReader(f, maxSize+1)); err == nil && len(data) > maxSize {
-			return nil, fmt.Errorf("%s: the file exceeds the maximum of %d MiB", file, maxSize>>20)
+		if data, err = io.ReadAll(io.LimitReader(f, int64(limit)+1)); err == nil && len(data) > limit {
+			return nil, fmt.Errorf("%s: the file exceeds the maximum of %d MiB", file, limit>>20)
 		} else if err == nil {
-			return textfile.Decode(data), nil
+			return data, nil
 		}
 	}
 	return nil, fmt.Errorf("%s: cannot read the file: %w", file, fileerror.Cause(err))

@@ -16,11 +16,14 @@ func (r *ruleReader) split(list ruleList) (byAddress, byRoutes ruleList) {
 		return list, nil
 	}
 	excepted := false // An earlier rule accepts some requests, so later ones do not apply to all of an address.
+	last := slices.IndexFunc(list, rule.decidesForAll)
 	for i, each := range list {
 		switch {
 		case r.needsRoutes(each):
 			byRoutes = append(byRoutes, each)
-			im.noteInexact(each)
+			if reached := last < 0 || i <= last; reached {
+				im.noteInexact(each)
+			}
 			if each.accept {
 				excepted = true
 				byAddress = append(byAddress, rule{line: each.line, accept: true, condition: each.condition.possible()})
@@ -59,6 +62,11 @@ func (r *ruleReader) needsRoutes(each rule) bool {
 	return each.condition.routable(r.listener) && slices.ContainsFunc(each.condition.tests(), func(t test) bool { return t.unknown != "" })
 }
 
+// decidesForAll reports whether no client gets past a rule.
+func (r rule) decidesForAll() bool {
+	return !r.rewrites && !r.limits() && r.condition.undecided().surely.Not().Empty()
+}
+
 // subject returns the condition of a rule as it is written.
 func (r rule) subject() string {
 	_, condition := cutCondition(r.line.words)
@@ -80,6 +88,12 @@ func (im *importer) noteInexact(r rule) {
 				if t.text.cased {
 					im.differs(!admits, r.line, casedPatterns, t.text)
 				}
+				if t.text.skipped != nil {
+					im.differs(!admits, r.line, skippedValues, firstOf(t.text.skipped))
+				}
+				if t.text.oddHost != "" && !admits {
+					im.stricter(r.line, oddHosts, convert.Quote(t.text.oddHost))
+				}
 			}
 		}
 	}
@@ -88,6 +102,9 @@ func (im *importer) noteInexact(r rule) {
 const (
 	widerPatterns = "mqedge supports only * wildcards, and %s matches more than the original expression"
 	casedPatterns = "mqedge matches paths case-sensitively, so this applies only to %s"
+	skippedValues = "HAProxy compares %s literally and never matched it as a pattern; routes cannot express that text, so a client " +
+		"that sends it is treated as if it were not listed"
+	oddHosts = "HAProxy matches %s only in this spelling and never matched the usual one, but mqedge matches both"
 )
 
 // routable reports whether routes of the listener can express all tests of a condition.
@@ -105,6 +122,9 @@ func (r *ruleReader) guarded(routes decision, lists ruleLists) decision {
 	for _, list := range slices.Backward(lists) {
 		accepted := routes
 		for _, each := range slices.Backward(list) {
+			if !each.accept && r.needsRoutes(each) { // The other rules also decide about allow and deny.
+				each.condition = r.withSourceFiles(each.condition)
+			}
 			then, possible := accepted, true
 			switch {
 			case each.rewrites:

@@ -60,6 +60,7 @@ func (im *importer) fallback(f *section) *section {
 // lead writes the routes and the upstream of a listener.
 func (im *importer) lead(f *section, rules *ruleReader, port int) {
 	l := rules.listener
+	rules.sourceFiles = rules.allowsSourceFiles()
 	to := im.leading(f, *rules)
 	routes := to.decision()
 	for _, r := range routes {
@@ -72,7 +73,8 @@ func (im *importer) lead(f *section, rules *ruleReader, port int) {
 		routes = rules.withBackendRules(f, routes)
 	}
 	routes = im.changePaths(rules.guarded(routes, rules.refusals))
-	if last := routes[len(routes)-1]; last.Refuse && !last.redirects && last.rewrites == nil && (to.rest == nil || l.Protocol == "auto") && len(routes) > 1 {
+	implied := to.rest == nil && !to.requiresValue() || l.Protocol == "auto"
+	if last := routes[len(routes)-1]; last.Refuse && !last.redirects && last.rewrites == nil && implied && len(routes) > 1 {
 		routes = routes[:len(routes)-1] // Clients without a route are refused anyway.
 	}
 	if slices.ContainsFunc(routes, func(r routed) bool { return r.redirects }) {
@@ -104,6 +106,7 @@ func (im *importer) lead(f *section, rules *ruleReader, port int) {
 		}
 		l.Routes[i].Upstream = im.use(r.to, &as, calls, port)
 	}
+	l.Routes = rules.withBlocklists(l.Routes)
 	useUpstream(l)
 	convert.KeepWebSockets(l)
 }
@@ -193,7 +196,7 @@ func (im *importer) leading(f *section, r ruleReader) leading {
 		r.noteRefused(l, l.arg(1))
 	}
 	now := fallback
-	for _, l := range slices.Backward(f.own("use_backend")) {
+	for _, l := range slices.Backward(r.reachedBackendRules()) {
 		switch to := im.backends[l.arg(1)]; {
 		case strings.Contains(l.arg(1), "%["):
 			now = r.mapped(l, now, fallback)
@@ -206,7 +209,7 @@ func (im *importer) leading(f *section, r ruleReader) leading {
 
 // useBackend returns where clients go if a use_backend rule precedes the later ones.
 func (r *ruleReader) useBackend(l *line, to *section, later leading) leading {
-	im, c := r.importer, r.condition(l, l.from(2))
+	im, c := r.importer, r.withSourceFiles(r.condition(l, l.from(2)))
 	who, excludes, unclear := im.clientsOf(c, to, r.listener)
 	now := later
 	if unclear == "" {
@@ -222,6 +225,7 @@ func (r *ruleReader) useBackend(l *line, to *section, later leading) leading {
 	}
 	if unclear == "" {
 		im.noteAssumed(l, c, to)
+		im.noteNarrower(l, c, to, later)
 		im.noteCopied(rule{condition: c}, "the source conditions of the routes")
 		return now
 	}
@@ -229,9 +233,9 @@ func (r *ruleReader) useBackend(l *line, to *section, later leading) leading {
 	if isShare(unclear) {
 		remedy = "add an upstream for them, and a route with share, such as {share: 10%, upstream: NAME}"
 	}
-	elsewhere := later.rest != nil && later.rest != to || slices.ContainsFunc(later.routes, func(r routed) bool { return !r.Refuse && r.to != to })
-	im.differs(elsewhere && !countsServers(unclear), l, "this rule depends on %s, which routes cannot express, so clients that HAProxy "+
-		"sends to %s %s; %s",
+	im.differs(later.leadsElsewhere(to) && !countsServers(unclear), l,
+		"this rule depends on %s, which routes cannot express, so clients that HAProxy "+
+			"sends to %s %s; %s",
 		convert.Quote(unclear), convert.Quote(l.arg(1)), later.name(), remedy)
 	return later
 }
@@ -266,8 +270,6 @@ func (im *importer) noteAssumed(l *line, c condition, to *section) {
 		switch {
 		case t.text.wider:
 			im.looser(l, widerPatterns, t.text)
-		case t.text.cased: // With another spelling, a client could get around the rules of the backend.
-			im.differs(to.under("http-request") != nil || to.under("tcp-request") != nil, l, casedPatterns, t.text)
 		case t.usual && countsServers(t.unknown):
 			im.stricter(l, "mqedge cannot route by %s and assumes that it is true; put servers that take over when others fail into the "+
 				"same upstream, with backup: true", convert.Quote(t.unknown))
@@ -276,6 +278,43 @@ func (im *importer) noteAssumed(l *line, c condition, to *section) {
 				convert.Quote(t.unknown), convert.Quote(to.name))
 		}
 	}
+}
+
+// noteNarrower adds notes about the tests of a route that miss some texts or spellings. If such a test is negated, the backend gets clients
+// that HAProxy keeps from it.
+func (im *importer) noteNarrower(l *line, c condition, to *section, later leading) {
+	if sameEitherWay := !slices.ContainsFunc(later.decision(), func(r routed) bool { return r.to != to }); sameEitherWay {
+		return
+	}
+	for _, each := range slices.Concat(c.terms...) {
+		negated := each.not != c.unless
+		for _, t := range each.tests {
+			if t.text.cased && !t.text.wider { // With another spelling, a client could get around the rules of the backend.
+				hasRules := to.under("http-request") != nil || to.under("tcp-request") != nil
+				im.differs(negated || hasRules, l, casedPatterns, t.text)
+			}
+			if t.text.skipped != nil {
+				im.differs(negated || later.leadsElsewhere(to), l, skippedValues, firstOf(t.text.skipped))
+			}
+			if t.text.oddHost != "" {
+				im.note(l, oddHosts, convert.Quote(t.text.oddHost))
+			}
+		}
+	}
+}
+
+// requiresValue reports whether the last route takes any value of a text. Refusing the other clients is then no oversight to warn about.
+func (to leading) requiresValue() bool {
+	if len(to.routes) == 0 {
+		return false
+	}
+	texts := textConditions(to.routes[0].Route)
+	return slices.ContainsFunc(texts[:], func(t textCondition) bool { return slices.Equal(t.patterns, []string{"*"}) })
+}
+
+// leadsElsewhere reports whether some clients get another backend than b.
+func (to leading) leadsElsewhere(b *section) bool {
+	return to.rest != nil && to.rest != b || slices.ContainsFunc(to.routes, func(r routed) bool { return !r.Refuse && r.to != b })
 }
 
 // name returns where clients go for whom there is no route.

@@ -47,6 +47,8 @@ func (all ruleLists) served(s situation) answer {
 type ruleReader struct {
 	importer *importer
 	listener *configs.Listener
+	frontend *section
+	binds    []bind   // Those of the listener.
 	section  *section // the section whose ACLs apply
 	calls    callKind
 	routed   bool // routes choose between backends, or see another path than a backend does, so the rules of a backend are not for all clients
@@ -61,17 +63,19 @@ type ruleReader struct {
 	forwarders convert.Addresses            // peers whose requests name the client
 
 	refusals    ruleLists         // The rules that need routes.
+	blocklists  []string          // Files of addresses that routes refuse, because a listener has only one deny_file.
+	sourceFiles bool              // See [ruleReader.allowsSourceFiles].
 	headers     map[string]string // The request headers that the rules set or remove.
 	hostChanged bool              // Later rules see another Host header than routes do.
 
 	hostChangedInFrontend bool // That was so before use_backend.
 }
 
-func (im *importer) newRuleReader(f *section, l *configs.Listener, calls callKind) *ruleReader {
+func (im *importer) newRuleReader(f *section, binds []bind, l *configs.Listener, calls callKind) *ruleReader {
 	backends := im.reachable(f)
 	rewrites := slices.ContainsFunc(backends, func(b *section) bool { return b != f && slices.ContainsFunc(b.lines, changesRequests) })
 	return &ruleReader{
-		importer: im, listener: l, tracked: map[string]convert.Addresses{}, other: map[string]bool{},
+		importer: im, listener: l, frontend: f, binds: binds, tracked: map[string]convert.Addresses{}, other: map[string]bool{},
 		calls: calls, routed: len(backends) > 1 || rewrites, headers: map[string]string{}, shared: im.sharesWithCalls(f),
 	}
 }
@@ -128,7 +132,9 @@ func (r *ruleReader) sideRule(before ruleList, l *line, action string, args, con
 	counter, tracks := strings.CutPrefix(action, "track-")
 	switch {
 	case tracks && at(args, 0) == "src":
-		r.tracked[counter] = r.tracked[counter].Or(reached.And(r.condition(l, condition).holds(situation{}).surely))
+		counts := rule{line: l, condition: r.condition(l, condition)}
+		r.importer.noteCopied(counts, "the limits of the listener")
+		r.tracked[counter] = r.tracked[counter].Or(reached.And(counts.condition.holds(situation{}).surely))
 	case tracks:
 		r.other[counter] = true
 	case action == "expect-proxy":

@@ -74,7 +74,7 @@ func TestWhatIsTranslatedOnlyInPartBlocksTheFrontend(t *testing.T) {
 	must.Succeed(t, os.WriteFile(dir+"/strict.list", []byte(dir+"/both.pem [ca-file ca.pem verify required] a.example\n"), 0o600))
 	for _, rule := range []string{
 		"use_backend other if { hdr(x-key) secret }",
-		"http-request deny if { path_beg -i /admin }",
+		"http-request deny if { path_beg -i /dashboard }",
 		"http-request deny if { path_beg /admin } { method POST }",
 		"http-request auth unless { http_auth(users) }",
 		"http-request allow if { path /a }\n http-request deny if { hdr(x-key) bad }",

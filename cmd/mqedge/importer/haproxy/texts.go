@@ -1,7 +1,7 @@
 package haproxy
 
 import (
-	"net/netip"
+	"cmp"
 	"path"
 	"regexp"
 	"slices"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // textTest is a test of a text that clients send, for which mqedge has a condition.
@@ -18,10 +19,25 @@ type textTest struct {
 	files    []string
 	wider    bool // the patterns are for more texts than the test
 	cased    bool // the test ignores case, unlike the patterns
+
+	skipped   []string // Routes cannot express these values, so the patterns are for fewer texts than the test.
+	oddHost   string   // See [comparison.oddSpelling].
+	unmatched []unmatched
+	copied    []copiedFile
 }
 
 func (t textTest) and(other textTest) textTest {
-	return textTest{other.key, slices.Concat(t.patterns, other.patterns), slices.Concat(t.files, other.files), t.wider || other.wider, t.cased || other.cased}
+	return textTest{
+		key: other.key, patterns: slices.Concat(t.patterns, other.patterns), files: slices.Concat(t.files, other.files),
+		wider: t.wider || other.wider, cased: t.cased || other.cased, skipped: slices.Concat(t.skipped, other.skipped),
+		oddHost: cmp.Or(t.oddHost, other.oddHost), unmatched: slices.Concat(t.unmatched, other.unmatched),
+		copied: slices.Concat(t.copied, other.copied),
+	}
+}
+
+// matchesNobody reports whether none of the values of the test can match in HAProxy.
+func (t textTest) matchesNobody() bool {
+	return t.key != "" && t.patterns == nil && t.files == nil && t.skipped == nil
 }
 
 func (t textTest) String() string { return convert.Quote(strings.Join(t.patterns, ", ")) }
@@ -49,49 +65,57 @@ func (r *ruleReader) textOf(words []string) (t textTest) {
 	if subject == "url" && method == "beg" && r.listener.TLS == nil && readsRequests(r.listener) {
 		subject = "path"
 	}
-	key := r.textKey(subject)
-	ignoresCase := key == "sni" || key == "host"
-	values := words[1:]
-	var files []string
-	cased := false
-	for len(values) > 0 && strings.HasPrefix(values[0], "-") {
-		flag := values[0]
-		values = values[1:]
-		switch {
-		case flag == "-i" && ignoresCase || flag == "--":
-		case flag == "-i" && key == "path": // most applications distinguish case themselves
-			cased = true
-		case flag == "-m" && len(values) > 0:
-			method, values = values[0], values[1:]
-		case flag == "-f" && len(values) > 0 && key != "path":
-			files, values = append(files, r.importer.File(values[0])), values[1:]
-		default:
-			return textTest{}
-		}
-	}
-	t = textTest{key: key, files: files, cased: cased}
+	c := r.comparisonOf(subject)
+	c.method = method
+	files, values, ok := c.readFlags(words[1:])
 	switch {
-	case key == "" || files != nil && method != "str":
+	case !ok || c.key == "" || files != nil && !c.supportsFiles():
 		return textTest{}
-	case method == "found" && len(values) == 0:
-		t.patterns = []string{"*"}
+	case c.method == "found" && len(values) == 0:
+		return textTest{key: c.key, patterns: []string{"*"}}
 	case len(values) == 0 && files == nil:
 		return textTest{}
 	}
-	for _, value := range values {
-		if host, _, hasPort := strings.Cut(value, ":"); key == "host" && hasPort && slices.Contains(values, host) {
-			continue // mqedge compares hosts without their port
-		}
-		patterns, exact := patternsFor(method, value, ignoresCase)
-		if key == "path" {
-			patterns = rooted(patterns)
-		}
-		if patterns == nil || slices.ContainsFunc(patterns, func(p string) bool { return !isPattern(key, p) }) {
-			return textTest{}
-		}
-		t.patterns, t.wider = append(t.patterns, patterns...), t.wider || !exact
+	t = c.testOf(values)
+	if tooManySpellings := c.key == "path" && c.ignoresCase && t.skipped != nil; tooManySpellings && c.converter == "" {
+		c.ignoresCase = false // Most applications distinguish case themselves.
+		t = c.testOf(values)
+		t.cased = true
+	}
+	literalStar := func(value string) bool { return c.method != "reg" && strings.Contains(value, "*") }
+	if slicesx.Count(t.skipped, literalStar) < len(t.skipped) {
+		return textTest{}
+	}
+	for _, f := range files {
+		t = t.and(r.importer.testOfFile(f))
 	}
 	return t
+}
+
+// readFlags applies the flags of a test, and returns its files and values. A flag has no effect on the files before it.
+func (c *comparison) readFlags(words []string) (files []nameFile, values []string, ok bool) {
+	for len(words) > 0 && strings.HasPrefix(words[0], "-") {
+		flag := words[0]
+		words = words[1:]
+		switch {
+		case flag == "--":
+			return files, words, true
+		case flag == "-i":
+			c.ignoresCase = true
+		case flag == "-m" && len(words) > 0:
+			c.method, words = words[0], words[1:]
+		case flag == "-f" && len(words) > 0:
+			files, words = append(files, nameFile{words[0], *c}), words[1:]
+		default:
+			return nil, nil, false
+		}
+	}
+	return files, words, true
+}
+
+// supportsFiles reports whether a route can compare the lines of a file in this way.
+func (c comparison) supportsFiles() bool {
+	return c.method == "str" && c.key != "path" && (c.ofHosts() || !c.anyCase())
 }
 
 // rooted returns patterns for the same paths that begin with a slash.
@@ -109,21 +133,46 @@ func rooted(patterns []string) (all []string) {
 }
 
 var (
-	hostSample = regexp.MustCompile(`^(req\.)?hdr\(host\)(,(lower|host_only|(field|word)\(1,:\)|regsub\(:\[0-9\]\+\$,\)))*$`)
-	mqttSample = regexp.MustCompile(`^(req\.)?payload\(0,0\),mqtt_field_value\(connect,\w+\)$`)
+	hostSample    = regexp.MustCompile(`^(req\.)?hdr\(host\)(,(host_only|(field|word)\(1,:\)|regsub\(:\[0-9\]\+\$,\)))*$`)
+	caseConverter = regexp.MustCompile(`,(lower|upper)\b`)
+	mqttSample    = regexp.MustCompile(`^(req\.)?payload\(0,0\),mqtt_field_value\(connect,\w+\)$`)
 )
+
+// comparisonOf returns the comparison of whole texts for a sample.
+func (r *ruleReader) comparisonOf(sample string) comparison {
+	c := comparison{method: "str"}
+	converters := strings.Split(sample, ",")[1:]
+	for _, name := range converters {
+		switch name {
+		case "lower", "upper":
+			c.converter = name
+		case "host_only":
+			c.converter = "lower"
+		}
+	}
+	if strings.HasPrefix(sample, "path,") || strings.Contains(sample, "payload(") { // Their other converters need the original case.
+		sample = strings.TrimSuffix(sample, ","+c.converter)
+	} else {
+		sample = caseConverter.ReplaceAllString(sample, "")
+	}
+	c.key = r.textKey(sample)
+	c.withPort = c.key == "host" && !strings.Contains(sample, ",")
+	return c
+}
 
 // textKey returns the condition for a sample, or "". A converter that changes the text leaves none.
 func (r *ruleReader) textKey(subject string) string {
-	name, terminated := strings.TrimSuffix(subject, ",lower"), r.listener.TLS != nil
+	terminated := r.listener.TLS != nil
 	switch {
-	case subject == "ssl_c_s_dn(cn)" && terminated:
+	case subject == "ssl_c_s_dn(cn)" && terminated && r.listener.TLS.ClientAuth != "none":
 		return "client_cn"
 	case subject == "path" || subject == "path,url_dec":
 		return "path"
 	case hostSample.MatchString(subject) && !r.hostChanged:
 		return "host"
-	case name == "ssl_fc_sni" && terminated, (name == "req.ssl_sni" || name == "req_ssl_sni") && !terminated, name == "fc_pp_authority":
+	case subject == "ssl_fc_sni" && terminated, (subject == "req.ssl_sni" || subject == "req_ssl_sni") && !terminated:
+		return "sni"
+	case subject == "fc_pp_authority" && !terminated: // With TLS, mqedge would use the client's own name if the header has none.
 		return "sni"
 	case mqttSample.MatchString(subject):
 		return hashKey(subject)
@@ -141,123 +190,4 @@ func isPattern(key, pattern string) bool {
 		return isPath(pattern) && !strings.Contains(pattern, "%") && path.Clean(pattern+"x") == pattern+"x" // Routes see the decoded and cleaned path.
 	}
 	return true
-}
-
-// patternsFor returns the patterns for a value and the way in which HAProxy compares it. exact is false if they are for more texts.
-func patternsFor(method, value string, ignoresCase bool) (patterns []string, exact bool) {
-	if method == "reg" {
-		if ignoresCase {
-			value = "(?i)" + value
-		}
-		return convert.Patterns(value, ignoresCase)
-	}
-	if ignoresCase {
-		value = strings.ToLower(value)
-	}
-	if strings.Contains(value, "*") {
-		return nil, false
-	}
-	switch method {
-	case "str":
-		return []string{value}, true
-	case "beg":
-		return []string{value + "*"}, true
-	case "end":
-		return []string{"*" + value}, true
-	case "sub":
-		return []string{"*" + value + "*"}, true
-	case "dir":
-		value = strings.Trim(value, "/")
-		return []string{"*/" + value, "*/" + value + "/*"}, true
-	case "dom":
-		value = strings.Trim(value, ".")
-		return []string{value, "*." + value, value + ".*", "*." + value + ".*"}, true
-	}
-	return nil, false
-}
-
-var mapUse = regexp.MustCompile(`^%\[([^\]]+?)(?:,lower)?,map(?:_(str|ip))?\(([^,()]+)(?:,([^,()]*))?\)\]$`)
-
-// mapEntries reads the map of a use_backend line: its lines, and the backend for all others.
-func (im *importer) mapEntries(l *line) (subject string, entries [][]string, otherwise string, ok bool) {
-	m := mapUse.FindStringSubmatch(l.arg(1))
-	if m == nil || len(l.words) != 2 {
-		return "", nil, "", false
-	}
-	data, err := contents(im.File(m[3]))
-	if err != nil {
-		return "", nil, "", false
-	}
-	for text := range strings.Lines(string(data)) {
-		if words := strings.Fields(text); len(words) > 1 && words[0][0] != '#' {
-			entries = append(entries, words)
-		}
-	}
-	return strings.ToLower(m[1]), entries, m[4], true
-}
-
-// namesOf returns the backends that a use_backend line can lead to.
-func (im *importer) namesOf(l *line) []string {
-	if !strings.Contains(l.arg(1), "%[") {
-		return []string{l.arg(1)}
-	}
-	_, entries, otherwise, _ := im.mapEntries(l)
-	names := []string{otherwise}
-	for _, e := range entries {
-		names = append(names, e[1])
-	}
-	return names
-}
-
-// mapped returns where clients go if a map chooses for them. HAProxy skips the later rules then, and uses fallback if the map names no backend.
-func (r *ruleReader) mapped(l *line, later, fallback leading) leading {
-	im := r.importer
-	subject, entries, otherwise, ok := im.mapEntries(l)
-	key := r.textKey(subject)
-	if !ok || subject != "src" && !(textTest{key: key}).fits(r.listener) {
-		im.differs(later.rest != nil || later.routes != nil, l,
-			"this backend name is computed for each connection, which the importer supports only for readable maps of names or "+
-				"addresses, so these clients %s", later.name())
-		return later
-	}
-	im.note(l, "the entries of the map are copied into the routes: change them there from now on")
-	var names []convert.Entry[string]
-	var networks []convert.Entry[netip.Prefix]
-	for _, e := range entries {
-		switch p, isNetwork := network(e[0]); {
-		case subject == "src" && isNetwork:
-			networks = append(networks, convert.Entry[netip.Prefix]{Key: p[0], To: e[1]})
-		case subject != "src" && isPattern(key, e[0]) && !strings.Contains(e[0], "*"):
-			names = append(names, convert.Entry[string]{Key: e[0], To: e[1]})
-		default:
-			im.looser(l, "routes cannot express the entry %s, so its clients are routed like all others", convert.Quote(e[0]))
-		}
-	}
-	lead := func(route configs.Route, name string) routed {
-		b := im.backends[name]
-		if b == nil {
-			b = fallback.rest
-		}
-		if !r.serves(b) {
-			r.noteRefused(l, name)
-			route.Refuse, b = true, nil
-		}
-		return routed{Route: route, to: b}
-	}
-	var d decision
-	for _, group := range convert.NetworkGroups(networks) {
-		route := convert.AnyClient()
-		for _, e := range group {
-			route.Source = append(route.Source, e.Key)
-		}
-		d = append(d, lead(route, group[0].To))
-	}
-	for _, group := range convert.NameGroups(names) {
-		var patterns []string
-		for _, e := range group {
-			patterns = append(patterns, e.Key)
-		}
-		d = append(d, lead(convert.TextRoute(key, patterns), group[0].To))
-	}
-	return append(d, lead(convert.AnyClient(), otherwise)).leading()
 }

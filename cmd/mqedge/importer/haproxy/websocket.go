@@ -136,7 +136,8 @@ func (r *ruleReader) forwards(before ruleList, l *line, args, words []string) bo
 	if r.routed && r.section.kind == "backend" { // trust_forwarded would be for all routes
 		return false
 	}
-	peers := r.condition(l, words).holds(situation{}).surely
+	trusts := rule{line: l, condition: r.condition(l, words)}
+	peers := trusts.condition.holds(situation{}).surely
 	accepted := append(slices.Clone(r.peers), before).served(situation{}).surely
 	switch {
 	case peers.Most():
@@ -146,6 +147,7 @@ func (r *ruleReader) forwards(before ruleList, l *line, args, words []string) bo
 		r.changed = true
 		r.importer.looser(l, onlyBalancers, peers)
 	default:
+		r.importer.noteCopied(trusts, "websocket.trust_forwarded")
 		r.forwarders = r.forwarders.Or(peers.And(accepted))
 	}
 	return true

@@ -50,11 +50,12 @@ listeners:
   tcp_8443: # routes.cfg:41
     bind: 0.0.0.0:8443
     protocol: tcp # TLS is passed through unchanged
-    upstream: web
     routes:
       - {sni: [old.example.com, c.example.com], upstream: brokers}
       - {sni: b.example.com, upstream: tenant}
       - {sni: d.example.com, refuse: true}
+      - {sni: '*', upstream: web}
+      - {refuse: true}
     idle_timeout: 60s # routes.cfg:5
 
   tcp_8444: # routes.cfg:46

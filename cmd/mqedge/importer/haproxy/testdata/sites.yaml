@@ -56,8 +56,8 @@ listeners:
     bind: 0.0.0.0:8082
     protocol: auto
     routes:
-      - {protocol: mqtt_ws, path: /mqtt*, upstream: mosquitto}
-      - {path: /mqtt*, refuse: true}
+      - {protocol: mqtt_ws, path: [/mqtt*, /Mqtt*, /mQtt*, /MQtt*, /mqTt*, /MqTt*, /mQTt*, /MQTt*, /mqtT*, /MqtT*, /mQtT*, /MQtT*, /mqTT*, /MqTT*, /mQTT*, /MQTT*], upstream: mosquitto}
+      - {path: [/mqtt*, /Mqtt*, /mQtt*, /MQtt*, /mqTt*, /MqTt*, /mQTt*, /MQTt*, /mqtT*, /MqtT*, /mQtT*, /MQtT*, /mqTT*, /MqTT*, /mQTT*, /MQTT*], refuse: true}
       - {protocol: http, upstream: dashboard}
     tls: # sites.cfg:40
       certificates:

@@ -1,0 +1,84 @@
+package haproxy
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+)
+
+const byteOrderMark = "\ufeff"
+
+// maxListSize is the size of the largest list that mqedge reads.
+const maxListSize = 256 << 20
+
+// nameFile is a file of names, with the way in which a test compares them.
+type nameFile struct {
+	name string
+	comparison
+}
+
+// patternLines returns the lines of a pattern or map file as HAProxy reads them: it skips blanks and comments only at the start of a line.
+func patternLines(file string) ([]string, error) {
+	data, err := rawContents(file, maxListSize)
+	var lines []string
+	for text := range strings.Lines(string(data)) {
+		if end := strings.IndexAny(text, "\r\n"); end >= 0 {
+			text = text[:end]
+		}
+		if text = strings.TrimLeft(text, " \t"); text != "" && text[0] != '#' {
+			lines = append(lines, text)
+		}
+	}
+	return lines, err
+}
+
+// testOfFile returns the test for a file of names. It remembers the result, because each rule that uses an ACL parses it again.
+func (im *importer) testOfFile(f nameFile) textTest {
+	t, known := im.nameFiles[f]
+	if !known {
+		t = f.test(im.File(f.name))
+		im.nameFiles[f] = t
+	}
+	return t
+}
+
+// strayText matches a line whose comment or invisible characters were hardly meant as part of the name.
+var strayText = regexp.MustCompile(`\s#|\s$|^` + byteOrderMark)
+
+// test refers to the file if mqedge reads it as HAProxy does, and otherwise has a copy of its names.
+func (f nameFile) test(path string) textTest {
+	values, _ := patternLines(path) // The check of the imported configuration reports a file that cannot be read.
+	values = slices.DeleteFunc(values, func(value string) bool { return strings.HasPrefix(value, byteOrderMark+"#") })
+	t := f.testOf(values)
+	for _, value := range values {
+		if !f.ofHosts() && strayText.MatchString(value) {
+			t.unmatched = append(t.unmatched, unmatched{value, "comments and invisible characters count as part of the name"})
+		}
+	}
+	if i := slices.IndexFunc(values, f.readsDifferently); i >= 0 {
+		t.copied = []copiedFile{{f.name, values[i]}}
+		return t
+	}
+	t.patterns, t.files = nil, []string{path}
+	return t
+}
+
+// readsDifferently reports whether mqedge would reject a line, or match other clients with it than HAProxy does.
+func (f nameFile) readsDifferently(value string) bool {
+	trimmed := strings.TrimSpace(strings.TrimPrefix(value, byteOrderMark))
+	return trimmed != value || strings.Contains(value, "*") || strings.ContainsFunc(value, convert.Control) || f.excludesCase(value)
+}
+
+// copiedFile is a file of names that routes cannot refer to, with the first line that prevents it.
+type copiedFile struct{ name, line string }
+
+// noteValues adds the notes about the values of a test that do not depend on the rule that uses it.
+func (im *importer) noteValues(l *line, t textTest) {
+	im.noteUnmatched(l, t.unmatched)
+	for _, f := range t.copied {
+		im.note(l, "the names in %s are copied into the routes, because mqedge would read the line %s differently: change them there "+
+			"from now on", convert.Quote(f.name), firstOf([]string{f.line}))
+	}
+}

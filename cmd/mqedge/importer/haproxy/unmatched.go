@@ -1,0 +1,99 @@
+package haproxy
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+)
+
+// unmatched is a value of an ACL or an entry of a map that never matches the clients for whom it was written.
+type unmatched struct{ value, why string }
+
+// noteUnmatched adds one note for each reason, because a file may have thousands of such values.
+func (im *importer) noteUnmatched(l *line, all []unmatched) {
+	var reasons []string
+	values := map[string][]string{}
+	for _, u := range all {
+		if values[u.why] == nil {
+			reasons = append(reasons, u.why)
+		}
+		values[u.why] = append(values[u.why], u.value)
+	}
+	for _, why := range reasons {
+		im.note(l, "%s never matched in HAProxy, because %s; the import keeps that behaviour", firstOf(values[why]), why)
+	}
+}
+
+// firstOf names the first value and counts the others.
+func firstOf(values []string) string {
+	first := convert.Quote(values[0])
+	if first == values[0] && strings.Contains(first, " ") {
+		first = `"` + first + `"`
+	}
+	if len(values) > 1 {
+		return fmt.Sprintf("%s (and %d more)", first, len(values)-1)
+	}
+	return first
+}
+
+// emptyOn returns why a fetch has no value for the clients of a bind line, or "".
+func (r *ruleReader) emptyOn(bind *line, fetch string) (why string) {
+	options := bind.from(2)
+	has := func(words ...string) bool {
+		return slices.ContainsFunc(options, func(option string) bool { return slices.Contains(words, option) })
+	}
+	switch fetch {
+	case "ssl_fc_sni", "ssl_fc_sni_end", "ssl_fc_sni_reg", "ssl_fc_has_sni", "ssl_c_verify":
+		if !has("ssl") {
+			return "does not terminate TLS"
+		}
+	case "ssl_c_used", "ssl_fc_has_crt", "ssl_c_s_dn", "ssl_c_i_dn", "ssl_c_serial", "ssl_c_sha1", "ssl_c_der":
+		if !has("ssl") || !has("required", "optional", "crt-list") { // A crt-list can have its own verify.
+			return "does not ask for client certificates"
+		}
+	case "req.ssl_sni", "req_ssl_sni":
+		if has("ssl") || r.frontend.http() {
+			return "does not pass TLS through"
+		}
+	case "fc_pp_authority", "fc_pp_unique_id", "fc_pp_tlv":
+		if !has("accept-proxy") && !r.frontend.expectsProxy() {
+			return "does not accept a PROXY header"
+		}
+	}
+	return ""
+}
+
+// isEmpty reports whether a sample has no value for any client of the listener. It adds a note if that holds for the whole frontend.
+func (r *ruleReader) isEmpty(l *line, sample string) bool {
+	if r.binds == nil {
+		return false
+	}
+	fetch := sample[:strings.IndexAny(sample+",", ",(")]
+	why := r.emptyOn(r.binds[0].from, fetch)
+	if why == "" {
+		return false
+	}
+	if !slices.ContainsFunc(r.frontend.own("bind"), func(bind *line) bool { return r.emptyOn(bind, fetch) == "" }) {
+		why = fmt.Sprintf("%s %s %s", r.frontend.kind, convert.Quote(r.frontend.name), why)
+		r.importer.noteUnmatched(l, []unmatched{{fetch, why}})
+	}
+	return true
+}
+
+// lacksSample reports whether a test is false because its sample has no value. A boolean may have the value 0 instead, which can match.
+func (r *ruleReader) lacksSample(l *line, words []string) bool {
+	booleans := []string{"ssl_fc_has_sni", "ssl_fc_has_crt", "ssl_c_used"}
+	fetch, _, converted := strings.Cut(words[0], ",")
+	if slices.Contains(booleans, fetch) && (converted || len(words) > 1) {
+		return false
+	}
+	return r.isEmpty(l, words[0])
+}
+
+// expectsProxy reports whether a rule of the section or its defaults reads a PROXY header.
+func (s *section) expectsProxy() bool {
+	expects := func(l *line) bool { return l.arg(2) == "expect-proxy" }
+	return slices.ContainsFunc(s.own("tcp-request"), expects) || s.defaults != nil && s.defaults.expectsProxy()
+}
