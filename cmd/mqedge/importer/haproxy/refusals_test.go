@@ -53,3 +53,11 @@ func TestTwoCommonNamesAreMentionedIfTheNameIsUsed(t *testing.T) {
 	wantImport(t, text+" send-proxy-v2-ssl-cn\n", "two common names")
 	wantImport(t, text+"\n", "!two common names")
 }
+
+func TestARefusedPeerIsNotTrustedToNameAnotherClient(t *testing.T) {
+	const trust = "\n http-request set-src hdr(x-forwarded-for) if { src 10.0.0.0/8 }"
+	for _, stage := range []string{"connection", "session", "content"} {
+		wantImport(t, webWith("tcp-request "+stage+" reject if { src 10.128.0.0/9 }"+trust, ""), "trust_forwarded: [10.0.0.0/9]", "!looser")
+	}
+	wantImport(t, webWith("tcp-request content reject unless { path /a }"+trust, ""), "trust_forwarded: [10.0.0.0/8]")
+}

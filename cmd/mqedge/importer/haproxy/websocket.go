@@ -148,7 +148,7 @@ func (r *ruleReader) forwards(before ruleList, l *line, args, words []string) bo
 		r.importer.looser(l, onlyBalancers, peers)
 	default:
 		r.importer.noteCopied(trusts, "websocket.trust_forwarded")
-		r.forwarders = r.forwarders.Or(peers.And(accepted))
+		r.forwarders = r.forwarders.Or(peers.And(accepted).Without(r.refusedEarly))
 	}
 	return true
 }
