@@ -72,6 +72,7 @@ func (r *ruleReader) test(l *line, words []string) []test {
 	if len(words) == 0 {
 		return []test{{unknown: "{ }"}}
 	}
+	written := words
 	words = joinSample(words)
 	t, text, listener := unknown(words), strings.ToLower(strings.Join(words, " ")), r.listener
 	name, _, _ := strings.Cut(strings.ToLower(words[0]), "(")
@@ -79,6 +80,7 @@ func (r *ruleReader) test(l *line, words []string) []test {
 		return []test{{text: textTest{key: hashKey(words[0])}}} // The key lets [ruleReader.condition] recognise a server name.
 	}
 	t.text = r.textOf(words)
+	t.text.spaced = changedBySpace(written, t.text.key)
 	r.importer.noteValues(l, t.text)
 	if t.text.matchesNobody() {
 		return []test{{text: t.text}}

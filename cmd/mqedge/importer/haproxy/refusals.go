@@ -85,6 +85,9 @@ func (im *importer) noteInexact(r rule) {
 				if t.text.wider {
 					im.differs(admits, r.line, widerPatterns, t.text)
 				}
+				if t.text.spaced {
+					im.differs(admits, r.line, spacedSample)
+				}
 				if t.text.cased {
 					im.differs(!admits, r.line, casedPatterns, t.text)
 				}
@@ -104,6 +107,8 @@ const (
 	casedPatterns = "mqedge matches paths case-sensitively, so this applies only to %s"
 	skippedValues = "HAProxy compares %s literally and never matched it as a pattern; routes cannot express that text, so a client " +
 		"that sends it is treated as if it were not listed"
+	spacedSample = "this test never matched as intended, because HAProxy reads the words after the space in its sample as values, " +
+		"but mqedge applies it: if you want that, remove the space and import again"
 	oddHosts = "HAProxy matches %s only in this spelling and never matched the usual one, but mqedge matches both"
 )
 

@@ -268,6 +268,8 @@ func (im *importer) clientsOf(c condition, to *section, l *configs.Listener) (wh
 func (im *importer) noteAssumed(l *line, c condition, to *section) {
 	for _, t := range c.tests() {
 		switch {
+		case t.text.spaced:
+			im.looser(l, spacedSample)
 		case t.text.wider:
 			im.looser(l, widerPatterns, t.text)
 		case t.usual && countsServers(t.unknown):

@@ -21,6 +21,7 @@ type textTest struct {
 	cased    bool // the test ignores case, unlike the patterns
 
 	skipped   []string // Routes cannot express these values, so the patterns are for fewer texts than the test.
+	spaced    bool     // See [changedBySpace].
 	oddHost   string   // See [comparison.oddSpelling].
 	unmatched []unmatched
 	copied    []copiedFile
@@ -31,7 +32,7 @@ func (t textTest) and(other textTest) textTest {
 		key: other.key, patterns: slices.Concat(t.patterns, other.patterns), files: slices.Concat(t.files, other.files),
 		wider: t.wider || other.wider, cased: t.cased || other.cased, skipped: slices.Concat(t.skipped, other.skipped),
 		oddHost: cmp.Or(t.oddHost, other.oddHost), unmatched: slices.Concat(t.unmatched, other.unmatched),
-		copied: slices.Concat(t.copied, other.copied),
+		copied: slices.Concat(t.copied, other.copied), spaced: t.spaced || other.spaced,
 	}
 }
 

@@ -97,3 +97,16 @@ func (s *section) expectsProxy() bool {
 	expects := func(l *line) bool { return l.arg(2) == "expect-proxy" }
 	return slices.ContainsFunc(s.own("tcp-request"), expects) || s.defaults != nil && s.defaults.expectsProxy()
 }
+
+// changedBySpace reports whether a space in the sample of a test changes its meaning. HAProxy 2.6 takes the flags after it for values,
+// and does not convert a path. Other versions may differ, so the import does not copy that behaviour.
+func changedBySpace(written []string, key string) bool {
+	words := joinSample(written)
+	if key == "" || len(words) == len(written) {
+		return false
+	}
+	c := comparison{key: key, method: "str"}
+	files, _, _ := c.readFlags(words[1:])
+	needsFlags := files != nil || c.method != "str" || c.ignoresCase && !c.ofHosts()
+	return needsFlags || key == "path"
+}

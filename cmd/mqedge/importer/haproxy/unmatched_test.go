@@ -26,3 +26,10 @@ func TestTheClientsServerNameDoesNotStandForThatOfAProxyHeader(t *testing.T) {
 	bind := ":8883 accept-proxy ssl crt " + folder(t) + "/certs/both.pem"
 	wantImport(t, boundTo(bind, withBackends("use_backend other if { fc_pp_authority a }", "", "")), "looser than before")
 }
+
+func TestFlagsAfterASpaceInASampleGetANote(t *testing.T) {
+	wantImport(t, webWith("http-request deny if { hdr(host), lower -m beg a }", ""), "stricter than before: this test never", "!looser")
+	const rule = "use_backend other if { req.payload(0,0), mqtt_field_value(connect,username) "
+	wantImport(t, withBackends(rule+"-m beg a }", "", ""), "looser than before: this test never matched")
+	wantImport(t, withBackends(rule+"-m str a }", "", ""), "{username: a, upstream: other}", "!looser")
+}
