@@ -26,8 +26,8 @@ const OwnAuthority = "gRPC calls get the endpoint's address as :authority, and n
 const NoCallTimeout = "skipped, because a call only times out at the deadline that its caller sends (grpc-timeout)"
 
 // ProtectedPage is the note about a statistics or status page with a password or access rules.
-const ProtectedPage = "this page is protected, so mqedge's dashboard stays on loopback: admin.token_file with admin.protect_reads: true " +
-	"makes it safe to open admin.bind to the network"
+const ProtectedPage = "this page is protected, so mqedge's dashboard stays on loopback: before you open admin.bind to the network, " +
+	"set admin.token_file and admin.protect_reads: true, and restrict it with a firewall, because it has neither TLS nor an allowlist"
 
 // Place is a position in the imported configuration.
 type Place struct {

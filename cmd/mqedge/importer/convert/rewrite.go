@@ -207,6 +207,8 @@ func (d *Draft) NoteRefusedPaths(at Place, w *Rewrite, r configs.Route) {
 		sample = strings.ReplaceAll(r.Path[0], "*", "x")
 	}
 	d.Stricter(at.About("paths such as "+Quote(sample)), "paths such as %s, which the original turns into %s, are refused, because "+
-		"no single route changes all of them in that way: for each one that clients use, add a route with exact_path, strip_path and add_path",
+		"no single route changes all of them in that way: for each one that clients use, add a route with exact_path, strip_path and add_path "+
+		"directly above the one that refuses it, and repeat the access rules for it (source, host, client_cn and routes with refuse), "+
+		"or it bypasses them",
 		Quote(sample), Quote(w.apply(sample)))
 }

@@ -64,7 +64,8 @@ func (d *Draft) ApplyOpenSSL(o OpenSSL, t *configs.TLS, comments map[string]stri
 	}
 	if mayMixKeyTypes(t.Certificates) {
 		d.Stricter(o.Pairs.About("ECDSA certificate preferred"), "if a name has an RSA and an ECDSA certificate, mqedge sends the ECDSA one to every client that supports it, "+
-			"so devices that have pinned the RSA one or trust only its CA may fail: for them, remove the ECDSA one from tls.certificates")
+			"so devices that have pinned the RSA one or trust only its CA may fail: for them, remove the ECDSA one from tls.certificates, "+
+			"unless other devices accept only that one")
 	}
 }
 
@@ -96,8 +97,9 @@ func (d *Draft) applyCiphers(o OpenSSL, t *configs.TLS) {
 		return item != certs.LegacySuites && !slices.ContainsFunc(legacy, func(id uint16) bool { return tls.CipherSuiteName(id) == item })
 	})
 	if len(weak) > 0 {
-		d.Note(at, "the weak cipher suites of the original stay enabled: `mqedge connections --tls-cipher TLS_RSA` and `--tls-cipher CBC_SHA256` "+
-			"list the devices that need them, and if there are none, remove %s from cipher_suites", strings.Join(weak, ", "))
+		d.Note(at, "the weak cipher suites of the original stay enabled: remove %s from cipher_suites only if no device uses TLS_RSA or "+
+			"CBC_SHA256, either in `mqedge connections --tls-cipher` or in an access log long enough to include sleeping devices; "+
+			"that log needs access_log.path, and the format json or one with $ssl_cipher", strings.Join(weak, ", "))
 	}
 }
 
