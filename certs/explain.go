@@ -77,7 +77,8 @@ func remedyForSuites(offered []string) string {
 	switch {
 	case among(tls.CipherSuites()):
 		return "the client needs another type of certificate (RSA or ECDSA), supports only SHA-1 signatures, or supports none of Go's elliptic curves: " +
-			"tls.legacy adds cipher suites that need neither signatures nor curves, but they require an RSA certificate"
+			"tls.legacy adds cipher suites that need neither signatures nor curves, but they require an RSA certificate; " +
+			"add an ECDSA certificate only if no device has pinned the RSA one and all trust the new CA"
 	case among(tls.InsecureCipherSuites()):
 		return "the client offers only outdated cipher suites: enable tls.legacy, or list one of them in tls.cipher_suites; most of them need an RSA certificate"
 	case within(pskSuites):
