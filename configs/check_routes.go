@@ -118,14 +118,14 @@ func (c *checker) unreachable(l *Listener, path string) {
 		earlier := byProtocol[key]
 		if earlier.haveAll(r, conditions) {
 			c.warnf(fmt.Sprintf("%s.routes[%d]", path, i), "this route is unreachable, because earlier routes match all of its clients: "+
-				"move it up, or remove it")
+				"remove it, or move it up if its clients should bypass those routes")
 		}
 		earlier.add(r, conditions)
 		everybody = everybody || earlier.everybody
 	}
 	if l.Upstream == "" && len(l.Routes) > 0 && !everybody {
 		c.warnf(path+".routes", "clients that match no route are refused: "+
-			"set the listener's upstream for them, or add a last route {refuse: true} if that is intended")
+			"add a last route {refuse: true} if that is intended, or set the listener's upstream to admit all of them")
 	}
 }
 
