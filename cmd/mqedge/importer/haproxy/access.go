@@ -222,7 +222,7 @@ func (r *ruleReader) behindProxy(peers, clients ruleLists, first bind, comments 
 	if !ok {
 		return fmt.Sprintf("HAProxy accepts connections only from %s, whichever client the PROXY header names, but mqedge would also "+
 			"serve other peers that send no header: block those with a firewall, replace the rule with expect-proxy layer4 if { src … } "+
-			"for the load balancers, and import again", accepted)
+			"for the load balancers, remove accept-proxy, and import again", accepted)
 	}
 	if !refused.Empty() {
 		im.stricter(first.from, "HAProxy refuses direct connections from %s, but serves these addresses through a load balancer; mqedge "+
@@ -247,7 +247,7 @@ func (r *ruleReader) behindProxy(peers, clients ruleLists, first bind, comments 
 	if trust.Most() {
 		comments[".proxy_protocol.trust"] = "dangerous: list only your load balancers"
 		im.note(first.from, "accept-proxy trusts the PROXY header of every peer, so anybody could claim any address: "+
-			"list only your load balancers in proxy_protocol.trust")
+			"list only your load balancers in proxy_protocol.trust; other peers are then served without a header")
 	}
 	l.ProxyProtocol = &p
 	return ""

@@ -218,7 +218,7 @@ func (im *importer) checkWildcards(kind []bind, addresses []string) {
 		}
 		if slices.Contains(ports, other.port) && !slices.ContainsFunc(kind, func(b bind) bool { return b.from == other.from }) {
 			im.looser(kind[0].from, "this listener would also get the clients of the bind at %s, without applying their rules: "+
-				"bind it to a specific address", im.Origin(other.from.at))
+				"give this bind line a specific address, and import again", im.Origin(other.from.at))
 		}
 	}
 }

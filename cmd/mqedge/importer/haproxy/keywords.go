@@ -205,13 +205,14 @@ func (t table) addParameters() {
 	t.add("bind", harmless, 0, "skipped, because mqedge does not accept TLS early data", "allow-0rtt")
 	t.add("bind", harmless, 1, "mqedge cannot use HAProxy's key files; set tls.ticket_keys_file to keep ticket keys across restarts and "+
 		"share them between edges", "tls-ticket-keys")
-	t.add("bind", limiting, 1, "mqedge has a single CA file: add these CAs to client_ca_file", "ca-verify-file")
+	t.add("bind", limiting, 1, "mqedge has a single CA file: name a new file with the CAs of both in ca-file of this line, and import again",
+		"ca-verify-file")
 	t.add("bind", limiting, 1, "mqedge does not ignore certificate errors; tls.client_expiry_grace accepts expired certificates for a "+
 		"limited time", "crt-ignore-err, ca-ignore-err")
 	t.add("bind", limiting, 0, "skipped, because mqedge does not generate certificates", "generate-certificates")
 	t.add("bind", limiting, 1, "skipped, because mqedge does not generate certificates", "ca-sign-file")
 	t.add("bind", risky, 0, "clients that send no known server name get the first certificate and are served: "+
-		"to refuse them, use routes with sni", "strict-sni")
+		"to refuse them, turn the listener's upstream into a last route, and require an sni in every route to an upstream", "strict-sni")
 	t.add("bind", risky, 1, "mqedge accepts connections to this address on every interface of its own network namespace",
 		"interface, namespace")
 

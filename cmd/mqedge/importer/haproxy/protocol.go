@@ -145,7 +145,7 @@ func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKin
 	im.NoteProtocol(f.head.place(), why, comments)
 	if l.Protocol == "mqtt" && im.separatesMQTT(f) {
 		im.stricter(f.head, "the rules send clients that do not speak MQTT to another backend, but protocol mqtt refuses them: "+
-			"to serve WebSockets or HTTP too, write protocol: auto and add a route for them")
+			"to serve WebSockets or HTTP too, write protocol: auto and add a route for them that repeats the access rules of that backend")
 	}
 	if why == convert.TLSPassed && im.protocol == "mqtt" {
 		im.note(f.head, "this frontend passes TLS through, so it keeps protocol tcp: mqedge cannot read MQTT inside the encrypted stream")

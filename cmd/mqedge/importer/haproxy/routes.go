@@ -229,9 +229,10 @@ func (r *ruleReader) useBackend(l *line, to *section, later leading) leading {
 		im.noteCopied(rule{condition: c}, "the source conditions of the routes")
 		return now
 	}
-	remedy := "give these clients their own listener on another address"
+	remedy := "if the rule does not protect that backend, give it a copy of this frontend on another address, and import again"
 	if isShare(unclear) {
-		remedy = "add an upstream for them, and a route with share, such as {share: 10%, upstream: NAME}"
+		remedy = "add an upstream for them, and a route with share, such as {share: 10%, upstream: NAME}, that repeats the " +
+			"other conditions of this rule and the access rules of that backend"
 	}
 	im.differs(later.leadsElsewhere(to) && !countsServers(unclear), l,
 		"this rule depends on %s, which routes cannot express, so clients that HAProxy "+
@@ -274,7 +275,7 @@ func (im *importer) noteAssumed(l *line, c condition, to *section) {
 			im.looser(l, widerPatterns, t.text)
 		case t.usual && countsServers(t.unknown):
 			im.stricter(l, "mqedge cannot route by %s and assumes that it is true; put servers that take over when others fail into the "+
-				"same upstream, with backup: true", convert.Quote(t.unknown))
+				"same upstream, with backup: true, but only if both backends have the same access rules", convert.Quote(t.unknown))
 		case t.usual && t.text.key == "":
 			im.looser(l, "mqedge cannot route by %s and assumes that it is true, so other clients reach %s too",
 				convert.Quote(t.unknown), convert.Quote(to.name))

@@ -38,7 +38,7 @@ func (im *importer) tls(b bind, comments map[string]string) (*configs.TLS, strin
 	}
 	im.versions(b.from, words, &t)
 	if t.Certificates == nil {
-		return nil, "it has no certificate that mqedge can use: add the listener manually, with cert_file and key_file"
+		return nil, "it has no certificate that mqedge can use: name a PEM file in crt, and import again"
 	}
 	for _, certificate := range t.Certificates {
 		im.NoteRenewal(b.from.place(), certificate.CertFile)
@@ -94,7 +94,8 @@ func (im *importer) caFile(from *line, name string) string {
 	}
 	file := im.pem(name, "ca-base")
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
-		im.stricter(from, "ca-file %s is a directory: concatenate its certificates into one PEM file for mqedge", convert.Quote(name))
+		im.stricter(from, "ca-file %s is a directory: concatenate only the files that HAProxy loads (*.pem, *.crt, *.cer), "+
+			"name the result in ca-file, and import again", convert.Quote(name))
 		return ""
 	}
 	return file
@@ -232,7 +233,8 @@ func (im *importer) versions(from *line, words []parameter, t *configs.TLS) {
 		t.MaxVersion = versions[newest]
 	}
 	if oldest < 2 {
-		im.note(from, "imported, but TLS %s is insecure: set tls.min_version to \"1.2\" as soon as no device needs an older version",
+		im.note(from, "imported, but TLS %s is insecure: set tls.min_version to \"1.2\" only if neither `mqedge connections` nor "+
+			"$ssl_protocol in a long enough access log shows an older version",
 			versions[oldest])
 	}
 }

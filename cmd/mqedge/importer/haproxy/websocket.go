@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	believesAll = "trusts the forwarded address from every peer, so anybody could claim any address: " +
-		"list only your load balancers in websocket.trust_forwarded"
+	believesAll = "trusts the forwarded address from every peer, so anybody could claim any address: "
 	// onlyBalancers is a note because allow applies to the clients that load balancers name, and not to the load balancers.
 	onlyBalancers = "the rules refuse most peers but accept the load balancers %s, while mqedge's allow applies to their clients: " +
-		"list the load balancers in websocket.trust_forwarded, remove allow, and block other peers with a firewall"
+		"if no other rule tests src, block the refused peers with a firewall, then list the load balancers in " +
+		"websocket.trust_forwarded and remove allow"
 )
 
 // requests imports what a frontend in mode http has for load balancers in front of it. The access rules must have been read.
@@ -71,7 +71,8 @@ func (im *importer) except(l *line) (peers convert.Addresses) {
 			}
 			peers = convert.From(p...)
 		case "if-none":
-			im.stricter(l, "if-none "+believesAll)
+			im.stricter(l, "if-none "+believesAll+"list only your load balancers in websocket.trust_forwarded, and only if access "+
+				"rules should test their clients' addresses instead of theirs")
 		}
 	}
 	return peers
@@ -142,7 +143,7 @@ func (r *ruleReader) forwards(before ruleList, l *line, args, words []string) bo
 	switch {
 	case peers.Most():
 		r.changed = true
-		r.importer.stricter(l, believesAll)
+		r.importer.stricter(l, believesAll+"limit this rule to your load balancers with if { src … }, and import again")
 	case accepted.Not().Most():
 		r.changed = true
 		r.importer.looser(l, onlyBalancers, peers)

@@ -40,7 +40,8 @@ func (im *importer) access(s *directive, first listen, l *configs.Listener, comm
 	case !ok:
 		return fmt.Sprintf("nginx accepts connections only from %s, whichever client the PROXY header names, but mqedge would also serve "+
 			"other peers that send no header: "+
-			"block those with a firewall, list the load balancers in set_real_ip_from instead of allow, and import again", a.Peers)
+			"if these addresses are your load balancers, block all other peers with a firewall, replace both allow and deny with "+
+			"set_real_ip_from for them (in http, together with real_ip_header proxy_protocol), and import again", a.Peers)
 	case !refused.Empty():
 		im.stricter(first.from, "nginx refuses direct connections from %s, but serves these addresses through a load balancer; mqedge "+
 			"refuses them in both cases", refused)
@@ -59,10 +60,11 @@ func (im *importer) access(s *directive, first listen, l *configs.Listener, comm
 			report = im.looser
 		}
 		report(first.from, "proxy_protocol without set_real_ip_from trusts the PROXY header of every peer, so anybody could claim any "+
-			"address: list only your load balancers in proxy_protocol.trust")
+			"address: list only your load balancers in proxy_protocol.trust; other peers are then served without a header")
 	} else if !balancers.Not().Empty() {
 		im.stricter(first.from, "nginx requires a PROXY header from every peer and trusts it from %s; mqedge refuses other peers if they "+
-			"send a header, and serves them if they do not: list all load balancers in proxy_protocol.trust", balancers)
+			"send a header, and serves them if they do not: add a load balancer to proxy_protocol.trust only if it may claim any "+
+			"client address", balancers)
 	}
 	p.Timeout = im.orDefault(s, "proxy_protocol_timeout", 30*time.Second, ".proxy_protocol.timeout", comments)
 	l.ProxyProtocol = &p

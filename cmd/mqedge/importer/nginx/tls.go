@@ -32,7 +32,7 @@ func (im *importer) tls(s *directive, comments map[string]string) (*configs.TLS,
 		}
 	}
 	if t.Certificates == nil {
-		return nil, "it has no certificate that mqedge can use: add the listener manually, with cert_file and key_file"
+		return nil, "it has no certificate that mqedge can use: name PEM files in ssl_certificate and ssl_certificate_key, and import again"
 	}
 	im.versions(s, &t)
 	im.ApplyOpenSSL(im.openSSL(s), &t, comments)
@@ -101,7 +101,8 @@ func (im *importer) versions(s *directive, t *configs.TLS) {
 		im.looser(d, "mqedge only has a minimum and a maximum TLS version, so the versions between the listed ones are accepted too")
 	}
 	if first < 2 {
-		im.note(d, "imported, but TLS %s is insecure: set tls.min_version to \"1.2\" as soon as no device needs an older version",
+		im.note(d, "imported, but TLS %s is insecure: set tls.min_version to \"1.2\" only if neither `mqedge connections` nor "+
+			"$ssl_protocol in a long enough access log shows an older version",
 			versions[first])
 	}
 }
@@ -191,7 +192,7 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 	switch {
 	case file != "" && more != "" && file != more:
 		im.stricter(trusted, "mqedge has a single CA file, client_ca_file, which is imported from ssl_client_certificate: "+
-			"add these CAs to that file, or their clients are refused")
+			"give only this listener a new file with the CAs of both, or their clients are refused")
 	case file == "":
 		file, from = more, trusted
 	}

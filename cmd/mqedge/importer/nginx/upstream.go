@@ -30,10 +30,9 @@ func (im *importer) targetOf(pass *directive, to string) (*target, string) {
 	name := convert.Quote(pass.name)
 	switch {
 	case strings.Contains(to, "$"):
-		return nil, name + " depends on the variable in " + convert.Quote(to) + ", which mqedge does not support: " +
-			"use a separate listener for each destination"
+		return nil, name + " depends on the variable in " + convert.Quote(to) + ", which mqedge does not support"
 	case strings.HasPrefix(to, "unix:"):
-		return nil, name + " points to a Unix socket, which mqedge does not support: make that server listen on TCP"
+		return nil, name + " points to a Unix socket, which mqedge does not support: make that server listen on a loopback address"
 	}
 	if u := im.blocks[to]; u != nil {
 		if im.targets[u] == nil {
@@ -143,7 +142,7 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 	}
 	text := s.args[0]
 	if strings.HasPrefix(text, "unix:") {
-		im.stricter(s, "left out, because mqedge does not connect to Unix sockets: make the server listen on TCP")
+		im.stricter(s, "left out, because mqedge does not connect to Unix sockets: make the server listen on a loopback address")
 		return e, p, false
 	}
 	e, p = configs.DefaultEndpoint(), nginxPassive()

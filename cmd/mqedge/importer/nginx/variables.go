@@ -46,8 +46,6 @@ const (
 	maxValue   = 1000 // bytes
 )
 
-const useListeners = ": use a separate listener for each destination"
-
 var anyVariable = regexp.MustCompile(`\$(?:\{\w+\}|\w+)`)
 
 // readVariables records which variables are set by other values.
@@ -108,7 +106,7 @@ func (im *importer) choices(text string, from *directive, in inputs, left *int) 
 		}
 		for _, c := range inner {
 			if v.conditions.Share != convert.AllClients && c.conditions.Share != convert.AllClients {
-				return nil, convert.Quote(from.name) + " depends on nested split_clients, which mqedge does not support" + useListeners
+				return nil, convert.Quote(from.name) + " depends on nested split_clients, which mqedge does not support"
 			}
 			both, ok := convert.Both(v.conditions, c.conditions)
 			if !ok || v.port != 0 && c.port != 0 && v.port != c.port {
@@ -128,7 +126,7 @@ func (im *importer) evaluate(d *definition, in inputs) (all []choice, why string
 	}
 	result, known := d.results[in]
 	if !known {
-		d.results[in] = evaluation{why: "that variable is defined in terms of itself" + useListeners} // Only a recursive call sees this.
+		d.results[in] = evaluation{why: "that variable is defined in terms of itself"} // Only a recursive call sees this.
 		result.values, result.why = im.values(d.directive, in)
 		d.results[in] = result
 	}
@@ -158,7 +156,7 @@ func (im *importer) values(d *directive, in inputs) (all []choice, why string) {
 		t.readGeo(d)
 		return t.choices(), ""
 	case d.name == "geo":
-		return nil, "mqedge cannot route by " + convert.Quote(d.args[0]) + useListeners
+		return nil, "mqedge cannot route by " + convert.Quote(d.args[0])
 	case source == "server_port":
 		t.key = "port"
 	case isAddress(source):
@@ -168,7 +166,7 @@ func (im *importer) values(d *directive, in inputs) (all []choice, why string) {
 			t.key = im.scripted(source)
 		}
 		if t.key == "" {
-			return nil, "mqedge cannot route by " + convert.Quote(d.args[0]) + useListeners
+			return nil, "mqedge cannot route by " + convert.Quote(d.args[0])
 		}
 	}
 	t.readMap(d)
@@ -183,11 +181,11 @@ func (im *importer) mapped(d *directive, inner *definition, in inputs) (all []ch
 	}
 	for _, c := range values {
 		if strings.Contains(c.to, "$") {
-			return nil, "mqedge cannot route by " + convert.Quote(c.to) + useListeners
+			return nil, "mqedge cannot route by " + convert.Quote(c.to)
 		}
 		entry, ok := d.lookup(c.to)
 		if !ok {
-			return nil, "mqedge cannot route by these patterns on " + convert.Quote(d.args[0]) + useListeners
+			return nil, "mqedge cannot route by these patterns on " + convert.Quote(d.args[0])
 		}
 		all = append(all, c.leadingTo(entry, d))
 	}
@@ -220,7 +218,7 @@ func (t *table) shares(d *directive) (all []choice, why string) {
 		if e.name != "*" {
 			var ok bool
 			if share, ok = percent(e.name); !ok || share > left {
-				return nil, convert.Quote(e.name) + " is not a valid percentage" + useListeners
+				return nil, convert.Quote(e.name) + " is not a valid percentage"
 			}
 		}
 		c := choice{conditions: convert.AnyClient(), to: e.args[0], from: e}
