@@ -62,8 +62,12 @@ var basicLine = regexp.MustCompile(`^(\S+) - (\S+) \[(\d\d/[A-Z][a-z]{2}/\d{4}:\
 func importAsking(t *testing.T, listen string, servers []string, directives string, flags ...string) (config, said string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "nginx.conf")
-	mustWrite(t, file, fmt.Appendf(nil, "stream {\nupstream backend { %s server %s; }\nserver { listen %s; proxy_pass backend; proxy_protocol on; }\n}\n",
-		directives, strings.Join(servers, "; server "), listen))
+	preread := ""
+	if strings.Contains(directives, "$mqtt_preread_") { // Otherwise these variables are empty.
+		preread = " mqtt_preread on;"
+	}
+	mustWrite(t, file, fmt.Appendf(nil, "stream {%s\nupstream backend { %s server %s; }\nserver { listen %s; proxy_pass backend; proxy_protocol on; }\n}\n",
+		preread, directives, strings.Join(servers, "; server "), listen))
 	config, said, code := run(t, append([]string{"import", "nginx", file}, flags...)...)
 	if code != 0 || strings.Contains(said, "mqedge check:") {
 		t.Fatalf("exit code %d\n%s\n%s", code, said, config)
