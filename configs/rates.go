@@ -8,9 +8,6 @@ const (
 	maxQueue = 1_000_000
 )
 
-// SetQueue has the effect of writing the key.
-func (r *Rate) SetQueue(n int) { r.Queue, r.QueueWritten = n, true }
-
 func (r Rate) hasDefaultQueue() bool { return r.PerSecond > 0 && !r.QueueWritten }
 
 // Rates returns connect_rate and tls.full_handshakes with the queues that are in force. A rate has a queue by default, because without

@@ -33,7 +33,7 @@ func TestDefaultQueuesShareWhatWrittenOnesLeave(t *testing.T) {
 		t.Errorf("got %+v and %+v", connects, handshakes)
 	}
 	for written, want := range map[int]int{0: 49, 40: 9, 99: 0} {
-		l.ConnectRate.SetQueue(written)
+		l.ConnectRate.Queue, l.ConnectRate.QueueWritten = written, true
 		if _, handshakes := l.Rates(); handshakes.Queue != want {
 			t.Errorf("beside a queue of %d: got %d, want %d", written, handshakes.Queue, want)
 		}
