@@ -18,9 +18,10 @@ type inputs struct {
 
 // inputsOf returns the inputs of a server or a location at a listen directive.
 func (im *importer) inputsOf(block *directive, l listen) inputs {
+	mayInherit := serverOf(block).parent.implied // The file that includes a fragment can turn these on.
 	return inputs{
 		ssl: l.ssl, proxy: l.proxy, ipv4: l.ipv4,
-		sslPreread: im.on(block, "ssl_preread", false), mqttPreread: im.on(block, "mqtt_preread", false),
+		sslPreread: im.on(block, "ssl_preread", mayInherit), mqttPreread: im.on(block, "mqtt_preread", mayInherit),
 	}
 }
 

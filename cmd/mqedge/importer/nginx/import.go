@@ -100,7 +100,7 @@ type importer struct {
 
 // wrapFragment puts the content of a file that is meant to be included in stream or http into such a block.
 func (d *directive) wrapFragment() {
-	block := &directive{name: "http", file: d.file, line: 1, parent: d, block: d.block}
+	block := &directive{name: "http", file: d.file, line: 1, parent: d, block: d.block, implied: true}
 	switch servers := d.named("server"); {
 	case has(d, "stream") || has(d, "http"):
 		return

@@ -37,6 +37,7 @@ type directive struct {
 	comments []string // in a block, and above it
 	unread   string   // why an include could not be read
 	computed bool     // Its value had variables, so nginx evaluates it for each request. See replaceConstants.
+	implied  bool     // The block is in a file that was not read, so it may have more directives. See wrapFragment.
 
 	inclusions []inclusion                  // The files whose content is in block.
 	clients    map[string]convert.Addresses // The result of values is kept, because a geo block can be long.

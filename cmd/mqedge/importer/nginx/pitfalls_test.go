@@ -148,3 +148,15 @@ func TestIncludedListsAreReadAndNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestAFragmentMayInheritPrereadFromTheMainFile(t *testing.T) {
+	const (
+		hashed = "upstream u { hash $mqtt_preread_clientid; server a:1883; server b:1883; } server { listen 1883; proxy_pass u; }"
+		byID   = `map $mqtt_preread_clientid $to { default a:1883; 7 ""; } server { listen 1883; proxy_pass $to; }`
+		byName = `map $ssl_preread_server_name $to { default a:443; x ""; } server { listen 443; proxy_pass $to; }`
+	)
+	wantImport(t, hashed, "balance: hash", "!is always empty")
+	wantImport(t, "mqtt_preread off; "+hashed, "balance: round_robin", "is always empty")
+	wantImport(t, byID, "refuse: true", "!is always empty")
+	wantImport(t, byName, isLooser, "import that file", "!is always empty")
+}

@@ -115,7 +115,7 @@ func (im *importer) lead(s *directive, to []destination, l *configs.Listener) {
 	}
 	if l.ReadsServerNames() && !im.on(s, "ssl_preread", false) {
 		im.looser(s.named("proxy_pass")[0], "without ssl_preread, nginx sends all clients to the default, but mqedge reads server names, "+
-			"so clients can reach the other upstreams")
+			"so clients can reach the other upstreams; if the main file turns ssl_preread on, import that file")
 	}
 	for i, d := range routes { // when it is known whether they depend on server names
 		if d.target != nil {
