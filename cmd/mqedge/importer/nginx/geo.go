@@ -66,16 +66,15 @@ func (d *directive) values() map[string]convert.Addresses {
 	if !ok {
 		return nil
 	}
-	d.clients = map[string]convert.Addresses{"": convert.Everyone()}
-	for _, n := range networks { // The narrowest network decides.
+	d.clients = map[string]convert.Addresses{}
+	rest := convert.Everyone()
+	for _, n := range slices.Backward(networks) { // The narrowest network decides.
 		addresses, value := convert.From(n.prefix), n.entry.args[0]
-		for other, from := range d.clients {
-			d.clients[other] = from.Without(addresses)
-		}
-		d.clients[value] = d.clients[value].Or(addresses)
+		d.clients[value] = d.clients[value].Or(addresses.And(rest))
+		rest = rest.Without(addresses)
 	}
-	if d.clients[""].Empty() {
-		delete(d.clients, "")
+	if !rest.Empty() {
+		d.clients[""] = d.clients[""].Or(rest)
 	}
 	return d.clients
 }

@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -159,4 +160,18 @@ func TestAFragmentMayInheritPrereadFromTheMainFile(t *testing.T) {
 	wantImport(t, "mqtt_preread off; "+hashed, "balance: round_robin", "is always empty")
 	wantImport(t, byID, "refuse: true", "!is always empty")
 	wantImport(t, byName, isLooser, "import that file", "!is always empty")
+}
+
+func TestAGeoListWithManyValuesCostsNoMoreThanOneWithFew(t *testing.T) {
+	allocations := func(values int) float64 {
+		var entries strings.Builder
+		for i := range 200 {
+			fmt.Fprintf(&entries, "10.%d.0.0/24 c%d;", i, i%values)
+		}
+		text := "geo $country {" + entries.String() + "}" + proxyingSite("if ($country = c1) { return 403; }")
+		return testing.AllocsPerRun(1, func() { wantImport(t, text, "10.1.0.0/24") })
+	}
+	if few, many := allocations(2), allocations(200); many > 2*few {
+		t.Errorf("got %.0f allocations with many values, and %.0f with few", many, few)
+	}
 }
