@@ -153,7 +153,7 @@ func (im *importer) perIP(s *directive, from listen, l *configs.Listener, ofPeer
 			continue // The audit reports it.
 		}
 		n, ok := convert.Count(d.args[1])
-		key, unlimited := counted(s, im.zoneKey(s, d.args[0]))
+		key, unlimited := im.counted(im.zoneKey(s, d.args[0]))
 		key, whyEmpty := im.inputsOf(s, from).withoutEmpty(key)
 		switch {
 		case im.on(s, "limit_conn_dry_run", false):

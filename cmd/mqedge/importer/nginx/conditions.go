@@ -43,7 +43,7 @@ func (im *importer) addCondition(g *guard, d, server *directive, forms ipv4Form)
 		}
 		return (actual == value) == (operator == "=")
 	}
-	clients := geoClients(name, server)
+	clients := im.geoClients(name, server)
 	if name == "remote_addr" && operator != "" {
 		clients = im.comparedClients(d, value, forms)
 	}
@@ -85,11 +85,11 @@ func (im *importer) comparedClients(d *directive, text string, forms ipv4Form) m
 }
 
 // geoClients returns the clients for each value of a variable that depends only on their address, or nil.
-func geoClients(name string, server *directive) map[string]convert.Addresses {
+func (im *importer) geoClients(name string, server *directive) map[string]convert.Addresses {
 	if server.sets(name) {
 		return nil
 	}
-	return block(server, "geo", 0, name).values()
+	return im.definedBy("geo", 1, name).values()
 }
 
 // sets reports whether a set directive in a block assigns to a variable.

@@ -175,3 +175,9 @@ func TestAGeoListWithManyValuesCostsNoMoreThanOneWithFew(t *testing.T) {
 		t.Errorf("got %.0f allocations with many values, and %.0f with few", many, few)
 	}
 }
+
+func TestTheLastDefinitionOfAVariableWins(t *testing.T) {
+	const earlier = "geo $to { default a; 192.0.2.1 b; } "
+	wantImport(t, routedStream(earlier+"map $remote_addr $to { 192.0.2.2 b; }", "listen 1883;"), "192.0.2.2", "!192.0.2.1")
+	wantImport(t, earlier+"map $uri $to { /x b; }"+proxyingSite("if ($to = b) { return 403; }"), "left out, because of if")
+}

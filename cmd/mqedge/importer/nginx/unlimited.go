@@ -1,19 +1,17 @@
 package nginx
 
 import (
-	"slices"
-
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 )
 
 // counted returns the variable by which a zone counts, and the clients that it does not count. nginx does not count an empty key, so networks are exempt from a limit
 // by a map that has "" for them, of a variable that geo sets by the client's address. A key that is something else is returned as it is.
-func counted(s *directive, key string) (by string, unlimited convert.Addresses) {
-	choice := block(s, "map", 1, variable(key))
+func (im *importer) counted(key string) (by string, unlimited convert.Addresses) {
+	choice := im.definedBy("map", 2, variable(key))
 	if choice == nil {
 		return key, unlimited
 	}
-	networks := block(s, "geo", 0, variable(choice.args[0]))
+	networks := im.definedBy("geo", 1, variable(choice.args[0]))
 	clients := networks.values()
 	if clients == nil {
 		return key, unlimited
@@ -42,14 +40,10 @@ func counted(s *directive, key string) (by string, unlimited convert.Addresses) 
 	return by, unlimited
 }
 
-// block returns the block that sets a variable, which is its argument at a position and its last one.
-func block(s *directive, kind string, position int, name string) *directive {
-	for at := s; at != nil && name != ""; at = at.parent {
-		for _, d := range slices.Backward(at.named(kind)) { // A later definition replaces an earlier one.
-			if len(d.args) == position+1 && variable(d.args[position]) == name {
-				return d
-			}
-		}
+// definedBy returns the block that sets a variable if it is of this kind and has this many arguments, or else nil.
+func (im *importer) definedBy(kind string, arguments int, name string) *directive {
+	if d := im.variables[name]; d != nil && d.name == kind && len(d.args) == arguments {
+		return d.directive
 	}
 	return nil
 }

@@ -51,11 +51,9 @@ var anyVariable = regexp.MustCompile(`\$(?:\{\w+\}|\w+)`)
 // readVariables records which variables are set by other values.
 func (im *importer) readVariables(block *directive) {
 	clear(im.variables)
-	for _, name := range []string{"map", "geo", "split_clients"} {
-		for _, d := range block.named(name) {
-			if len(d.args) > 0 && d.block != nil {
-				im.variables[variable(d.args[len(d.args)-1])] = &definition{directive: d, results: map[inputs]evaluation{}}
-			}
+	for _, d := range block.block { // A later definition replaces an earlier one.
+		if d.setsVariable() && len(d.args) > 0 && d.block != nil {
+			im.variables[variable(d.args[len(d.args)-1])] = &definition{directive: d, results: map[inputs]evaluation{}}
 		}
 	}
 	for _, d := range block.named("map") {
