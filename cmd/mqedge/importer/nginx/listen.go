@@ -130,9 +130,11 @@ func binds(text string) []string {
 	}
 	if inner, ok := strings.CutPrefix(host, "["); ok {
 		host, ok = strings.CutSuffix(inner, "]")
-		if ip, err := netip.ParseAddr(host); !ok || err != nil || !ip.Is6() || ip.Zone() != "" {
+		ip, err := netip.ParseAddr(host)
+		if !ok || err != nil || !ip.Is6() || ip.Zone() != "" {
 			return nil
 		}
+		host = ip.String() // The wildcard address is recognised by its text.
 	} else if host == "*" {
 		host = "0.0.0.0"
 	} else if !convert.IsHost(host) {

@@ -181,3 +181,7 @@ func TestTheLastDefinitionOfAVariableWins(t *testing.T) {
 	wantImport(t, routedStream(earlier+"map $remote_addr $to { 192.0.2.2 b; }", "listen 1883;"), "192.0.2.2", "!192.0.2.1")
 	wantImport(t, earlier+"map $uri $to { /x b; }"+proxyingSite("if ($to = b) { return 403; }"), "left out, because of if")
 }
+
+func TestEverySpellingOfTheIPv6WildcardRefusesIPv4(t *testing.T) {
+	wantImport(t, proxyingSite("listen [::0]:80;"), "deny: [0.0.0.0/0]")
+}
