@@ -185,3 +185,8 @@ func TestTheLastDefinitionOfAVariableWins(t *testing.T) {
 func TestEverySpellingOfTheIPv6WildcardRefusesIPv4(t *testing.T) {
 	wantImport(t, proxyingSite("listen [::0]:80;"), "deny: [0.0.0.0/0]")
 }
+
+func TestALocationCannotTurnOnRecursionForItsServer(t *testing.T) {
+	wantImport(t, "server { set_real_ip_from 10.0.0.0/8; real_ip_header X-Forwarded-For; allow 192.0.2.1; deny all; "+
+		"location / { real_ip_recursive on; proxy_pass http://10.0.0.1; } }", isLooser)
+}

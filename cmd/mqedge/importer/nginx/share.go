@@ -75,9 +75,13 @@ func (im *importer) noteRecursion(s *site, header *directive, trusted convert.Ad
 		remedy = "if only load balancers have those addresses, turn real_ip_recursive on in nginx, and import again"
 	)
 	for _, location := range s.passing() {
-		at := cmp.Or(im.one(location, "real_ip_recursive"), header)
+		deciding := location
+		if isForwarded(s.server) && !im.on(s.server, "real_ip_recursive", false) {
+			deciding = s.server // nginx has replaced the address before it chooses a location.
+		}
+		at := cmp.Or(im.one(deciding, "real_ip_recursive"), header)
 		switch served := im.served(location); {
-		case im.on(location, "real_ip_recursive", false) || served.Empty():
+		case im.on(deciding, "real_ip_recursive", false) || served.Empty():
 		case served.Not().Empty():
 			im.Detail(at.place(), "%s, so endpoints, limits and logs may see an earlier address", difference)
 		case trusted.Without(served).Empty():
