@@ -83,7 +83,7 @@ func (im *importer) separateFamilies(f families, l *configs.Listener) families {
 	forwarded := l.ProxyProtocol != nil || l.WebSocket.TrustForwarded != nil
 	onlyIPv4, displaced := without(f.ipv4, f.ipv6), f.displaced()
 	if !forwarded && (len(displaced) > 0 || slices.ContainsFunc(onlyIPv4, im.hasAddressRules)) {
-		im.note(f.ipv6[0].server, "nginx has other servers or another default server for IPv6 than for IPv4 at this port, so IPv6 "+
+		im.note(f.ipv6[0].server, "the servers or the default server at this port differ between IPv4 and IPv6, so IPv6 "+
 			"clients get their own routes, which come first")
 		return f
 	}
@@ -102,14 +102,15 @@ func (im *importer) separateFamilies(f families, l *configs.Listener) families {
 	return families{}
 }
 
-const cannotSeparate = "behind a load balancer, mqedge cannot tell over which of the two a request arrives"
+const cannotSeparate = "behind a load balancer, mqedge cannot tell whether a request arrives over IPv4 or IPv6"
 
 // noteDisplaced reports a site whose IPv6 clients are routed like IPv4 clients, although nginx treats them differently.
 func (im *importer) noteDisplaced(s *site, f families) {
 	const others = "some IPv6 clients of this server get the server that nginx chooses for IPv4"
 	losesNames, replacement := f.namesOfIPv4().hasAny(s), f.ipv4[0]
+	servedByName := s.routes != nil && !s.names.none() && !im.hasAddressRules(s)
 	// The default server for IPv4 then only gains IPv6, which has its own note.
-	replacementGains := !slices.Contains(f.ipv6, replacement) && s.routes != nil && !im.hasAddressRules(s)
+	replacementGains := !slices.Contains(f.ipv6, replacement) && (s.left || servedByName)
 	switch {
 	case s.routes != nil && !slices.Contains(f.ipv4, s):
 		im.looser(s.server, "this server listens only on IPv6, but would share its routes with IPv4; %s", cannotSeparate)

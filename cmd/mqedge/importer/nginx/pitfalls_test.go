@@ -108,6 +108,9 @@ func TestIPv4AndIPv6KeepTheirOwnSites(t *testing.T) {
 	for _, text := range []string{both + open, forwarded + both + open, forwarded + open + both} {
 		wantImport(t, text, "also gets IPv6 clients", "!"+ownRoutes, sameClients)
 	}
+	const files = "server { listen 80; listen [::]:80; server_name c; root /srv; }"
+	wantImport(t, forwarded+open+files+both, "also gets IPv6 clients", "!"+isLooser)
+	wantImport(t, forwarded+open+proxyingSite("listen 80; listen [::]:80;"), isStricter)
 	wantImport(t, proxyingSite("listen [::]:80 ipv6only=off;")+proxyingSite("listen [::]:80; server_name b;"), "!deny")
 	wantImport(t, proxyingSite("listen 80 proxy_protocol; listen [::]:80;"), isLooser)
 	wantImport(t, proxyingSite("listen 443 ssl; listen [::]:443; "+withTLS), "need TLS too")
@@ -189,4 +192,14 @@ func TestEverySpellingOfTheIPv6WildcardRefusesIPv4(t *testing.T) {
 func TestALocationCannotTurnOnRecursionForItsServer(t *testing.T) {
 	wantImport(t, "server { set_real_ip_from 10.0.0.0/8; real_ip_header X-Forwarded-For; allow 192.0.2.1; deny all; "+
 		"location / { real_ip_recursive on; proxy_pass http://10.0.0.1; } }", isLooser)
+}
+
+func TestADifferentDefaultCertificateForIPv6IsNoted(t *testing.T) {
+	const (
+		noted = "get the same certificate over IPv6"
+		both  = "listen 443 ssl; listen [::]:443 ssl; server_name b; "
+	)
+	first := proxyingSite("listen 443 ssl; server_name a; " + withTLS)
+	wantImport(t, first+proxyingSite(both+"ssl_certificate /b.pem; ssl_certificate_key /b.key;"), noted, sameClients)
+	wantImport(t, first+proxyingSite(both+withTLS), "!"+noted, sameClients)
 }
