@@ -203,3 +203,15 @@ func TestADifferentDefaultCertificateForIPv6IsNoted(t *testing.T) {
 	wantImport(t, first+proxyingSite(both+"ssl_certificate /b.pem; ssl_certificate_key /b.key;"), noted, sameClients)
 	wantImport(t, first+proxyingSite(both+withTLS), "!"+noted, sameClients)
 }
+
+func TestALiteralStarInAClientIDIsNoWildcard(t *testing.T) {
+	for definitions, severity := range map[string]string{
+		`$to { default a; dev-* b; }`:                       isStricter,
+		`$to { default a; dev-* ""; }`:                      isLooser,
+		`$to { default a; dev-* blocked; }`:                 isLooser,
+		`$no { dev-* 1; } map $no $to { default a; 1 ""; }`: isLooser,
+	} {
+		text := routedStream("map $mqtt_preread_clientid "+definitions, "listen 1883; mqtt_preread on;")
+		wantImport(t, text, severity, "never matches as a wildcard", "!client_id:")
+	}
+}

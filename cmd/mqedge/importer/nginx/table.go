@@ -49,9 +49,7 @@ func (t *table) readMap(d *directive) {
 	hostnames := slices.ContainsFunc(d.block, func(e *directive) bool { return e.name == "hostnames" && len(e.args) == 0 })
 	for _, e := range d.entries() {
 		to, name := e.args[0], unescape(e.name)
-		if t.from[to] == nil {
-			t.from[to] = e
-		}
+		t.from[to] = cmp.Or(t.from[to], e)
 		switch {
 		case name == "default":
 			t.rest = choice{conditions: convert.AnyClient(), to: to, from: e}
@@ -126,9 +124,9 @@ func (t *table) name(e *directive, name, to string, hostnames bool) {
 
 // literalStar reports a client id or a user name with a *, which a route cannot match literally.
 func (t *table) literalStar(e *directive, to string) {
-	const text = "nginx compares the * literally, so it never matches as a wildcard; mqedge cannot do that, so this entry is skipped, " +
+	const text = "in nginx this * never matches as a wildcard, but in a route it would, so this entry is skipped, " +
 		"and a client with exactly this %s gets the next matching entry, or the default"
-	if to == "" {
+	if t.leadsNowhere(to) {
 		e.risk(text, t.key)
 	} else {
 		t.stricter(e, text, t.key)
