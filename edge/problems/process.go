@@ -141,7 +141,8 @@ func (f *finder) certificates() {
 		case wasIssued:
 			f.add(problem.CertificateNotRenewed, subject, "the certificate for %s was %s", strings.Join(c.Names, ", "), c.Error)
 		case c.ACME.Error != "": // The first order has failed. While it only takes its time, there is no problem.
-			f.add(problem.CertificateUrgent, subject, "clients cannot connect to %s: %s", strings.Join(c.Names, ", "), c.Error)
+			f.add(problem.CertificateUrgent, subject, "clients cannot connect to %s, unless tls.certificates has a file for them: %s",
+				strings.Join(c.Names, ", "), c.Error)
 			f.advise("remove the cause, then run mqedge reload to try again sooner")
 		}
 	}
