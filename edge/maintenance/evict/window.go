@@ -16,6 +16,10 @@ const (
 // window limits the live moves in flight, as TCP's congestion window limits segments. It grows while the pace needs more moves and they stay
 // as quick as they have been. If they get slower, logins are waiting for each other, and more of them would only delay those of devices that
 // have no connection to fall back on. The zero value is ready.
+//
+// A fixed limit would be too small for a distant authentication service, and too large for a weak one. A round is judged by its median,
+// which a few slow devices cannot change. Moves from a terminating pod have no window, because the clients that had to wait would reconnect
+// and log in all the same.
 type window struct {
 	size   int             // 0 means minWindow.
 	filled bool            // A move has had to wait in this round.

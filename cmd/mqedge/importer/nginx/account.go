@@ -29,7 +29,7 @@ func (im *importer) account(block *directive) {
 		case block.name == "stream":
 			o.Broker = im.streamToBroker(server, o.Sockets)
 		case block.name == "http":
-			// Any WebSocket may carry MQTT, whatever its path and port.
+			// Any WebSocket may carry MQTT, whatever its path and port. A wrong guess costs the operator only a flag.
 			brokers := slices.DeleteFunc(locations(server), func(l *directive) bool {
 				return has(l, "return") || !im.toBroker(l) && (!upgrades(l) || refusesAll(l))
 			})

@@ -6,5 +6,5 @@
 // section, and checked as by `mqedge check`.
 //
 // Where mqedge has another default than nginx, the value of nginx is written, so that the edge behaves in the same way. The package opens
-// the nginx files. Files named in them are only opened by the check.
+// the nginx files. Files named in them are only opened by the check, and to find the issuer of a certificate.
 package nginx
