@@ -11,8 +11,8 @@ import (
 )
 
 // access imports who may connect, and with how many connections. It returns why the listener cannot be imported, if that is so.
-func (im *importer) access(f, b *section, first bind, r *ruleReader, comments map[string]string) (why string) {
-	l := r.listener
+func (im *importer) access(d listenerDraft, b *section, r *ruleReader) (why string) {
+	f, first, l := d.frontend, d.binds[0], r.listener
 	r.lists(f, b) // first pass: a rule with a limit may precede the one that counts connections
 	r.secondPass = true
 	peers, clients := r.lists(f, b)
@@ -20,9 +20,9 @@ func (im *importer) access(f, b *section, first bind, r *ruleReader, comments ma
 	if !first.like.proxy && r.senders.Empty() {
 		r.serve(slices.Concat(peers, clients))
 	} else {
-		why = r.behindProxy(peers, clients, first, comments)
+		why = r.behindProxy(peers, clients, first, d.comments)
 	}
-	im.requests(f, b, r, l)
+	im.requests(d, b, r)
 	if len(r.headers) > 0 {
 		l.RequestHeaders = r.headers
 	}

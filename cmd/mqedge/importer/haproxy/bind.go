@@ -252,7 +252,7 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 		im.stricter(limit, "clients over this limit wait for at most max_connections_wait, which is 30s by default; HAProxy lets them "+
 			"wait until they give up")
 	}
-	draft := listenerDraft{frontend: f, binds: kind, port: port, comments: comments}
+	draft := listenerDraft{frontend: f, binds: kind, port: port, comments: comments, excepted: &convert.Addresses{}}
 	var why string
 	if calls == callsAndRequests {
 		why = im.fillShared(draft, &l)
@@ -266,6 +266,7 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 		im.stricter(first.from, "left out, because %s", why)
 		return
 	}
+	im.distrustExcepted(draft, &l)
 	im.checkWildcards(kind, l.Bind)
 	im.noteCommonName(f, first, &l)
 	im.AddListener(&l, comments)
@@ -277,6 +278,8 @@ type listenerDraft struct {
 	binds    []bind // They are of one kind, so the first stands for all.
 	port     int    // The port of endpoints that have none.
 	comments map[string]string
+
+	excepted *convert.Addresses // The peers that only an option forwardfor puts into trust_forwarded.
 }
 
 // fill sets the protocol, the rules, the timeouts and the routes of a listener. It returns why the listener cannot be imported, if that is so.
@@ -290,7 +293,7 @@ func (im *importer) fill(d listenerDraft, b *section, calls callKind, l *configs
 	}
 	acceptAnyALPN(l)
 	rules := im.newRuleReader(f, d.binds, l, calls)
-	if why := im.access(f, b, d.binds[0], rules, d.comments); why != "" {
+	if why := im.access(d, b, rules); why != "" {
 		return why
 	}
 	timed := b // Requests have response_timeout, so the timeouts for a broker's WebSockets come first.

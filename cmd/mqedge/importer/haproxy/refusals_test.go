@@ -61,3 +61,16 @@ func TestARefusedPeerIsNotTrustedToNameAnotherClient(t *testing.T) {
 	}
 	wantImport(t, webWith("tcp-request content reject unless { path /a }"+trust, ""), "trust_forwarded: [10.0.0.0/8]")
 }
+
+func TestAnExceptedPeerCannotChooseItsRouteWithAHeader(t *testing.T) {
+	const except, trust = "option forwardfor except 127.0.0.1\n ", "trust_forwarded: [127.0.0.1/32]"
+	const deny, toOther = "http-request deny if { path_beg /int } { src 127.0.0.1 }", "use_backend other if { path_beg /int }"
+	for _, text := range []string{
+		webWith(except+deny, ""), webWith(except+toOther, deny), webWith(except+"use_backend other if { src 10.0.0.0/8 }", ""),
+	} {
+		wantImport(t, text, "except is skipped", "!trust_forwarded", "!looser")
+	}
+	wantImport(t, webWith(except+toOther, ""), trust, "!except is skipped")
+	const setSource = "http-request set-src hdr(x-forwarded-for) if { src 127.0.0.1 }\n "
+	wantImport(t, webWith(except+setSource+deny, ""), trust, "!except is skipped", "!looser")
+}

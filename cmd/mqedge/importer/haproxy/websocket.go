@@ -17,7 +17,8 @@ const (
 )
 
 // requests imports what a frontend in mode http has for load balancers in front of it. The access rules must have been read.
-func (im *importer) requests(f, b *section, r *ruleReader, l *configs.Listener) {
+func (im *importer) requests(d listenerDraft, b *section, r *ruleReader) {
+	f, l := d.frontend, r.listener
 	if !readsHeaders(l) {
 		return
 	}
@@ -38,9 +39,23 @@ func (im *importer) requests(f, b *section, r *ruleReader, l *configs.Listener) 
 			im.stricter(line, onlyBalancers, except)
 		default:
 			trusted = trusted.Or(except)
+			*d.excepted = d.excepted.Or(except.Without(r.forwarders))
 		}
 	}
 	l.WebSocket.TrustForwarded = trusted.Prefixes()
+}
+
+// distrustExcepted removes the peers of option forwardfor except from trust_forwarded if routes test addresses. HAProxy tests such a peer
+// itself, whereas its X-Forwarded-For would choose the route in mqedge.
+func (im *importer) distrustExcepted(d listenerDraft, l *configs.Listener) {
+	bySource := func(r configs.Route) bool { return r.Source != nil || r.SourceFile != "" }
+	if d.excepted.Empty() || !slices.ContainsFunc(l.Routes, bySource) {
+		return
+	}
+	l.WebSocket.TrustForwarded = convert.From(l.WebSocket.TrustForwarded...).Without(*d.excepted).Prefixes()
+	im.lost(d.binds[0].from, "forwardfor except", "forwardfor except is skipped, because peers in %s could use X-Forwarded-For to get "+
+		"past the routes that test src; if one of them is a proxy, the endpoints now see its address instead of its clients', so "+
+		"check their access rules", *d.excepted)
 }
 
 // allowedBy returns the clients that pass allow and deny of a listener.

@@ -50,7 +50,7 @@ listeners:
       cipher_suites: [default, legacy] # sites.cfg:11
     idle_timeout: 3600s # sites.cfg:7, for clients without keepalive
     mqtt: {retry: false} # a client that its broker refuses does not get another one
-    websocket: {trust_forwarded: [10.9.0.0/16], health_path: /health}
+    websocket: {health_path: /health}
 
   https_8082: # sites.cfg:40
     bind: 0.0.0.0:8082
