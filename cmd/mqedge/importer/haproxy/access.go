@@ -48,7 +48,7 @@ func (r *ruleReader) lists(f, b *section) (peers, clients ruleLists) {
 	peers = ruleLists{r.list(f, "tcp-request", "connection")}
 	r.peers = peers
 	clients = ruleLists{r.list(f, "tcp-request", "session"), r.list(f, "tcp-request", "content")}
-	r.refusedEarly = clients.alwaysRefused()
+	r.earlyRules = clients
 	if f.http() {
 		clients = append(clients, r.list(f, "http-request"), r.list(f, "redirect"))
 	}

@@ -74,3 +74,10 @@ func TestAnExceptedPeerCannotChooseItsRouteWithAHeader(t *testing.T) {
 	const setSource = "http-request set-src hdr(x-forwarded-for) if { src 127.0.0.1 }\n "
 	wantImport(t, webWith(except+setSource+deny, ""), trust, "!except is skipped", "!looser")
 }
+
+func TestARouteThatRefusesAPeerBeforeItNamesAClientIsLooser(t *testing.T) {
+	const trust = "\n http-request set-src hdr(x-forwarded-for) if { src 10.0.0.1 }"
+	wantImport(t, webWith("http-request deny if { path /a } { src 10.0.0.1 }"+trust, ""), "looser than before: earlier rules")
+	wantImport(t, webWith("http-request deny if { path /a } { src 10.0.0.2 }"+trust, ""), "!looser")
+	wantImport(t, webWith("http-request deny if { path /a }\n http-request deny if { src 10.0.0.2 }"+trust, ""), "!looser")
+}

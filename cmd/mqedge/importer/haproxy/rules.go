@@ -43,15 +43,15 @@ func (all ruleLists) served(s situation) answer {
 	return served
 }
 
-// alwaysRefused returns the addresses that are refused whatever they send.
-func (all ruleLists) alwaysRefused() convert.Addresses {
+// undecided returns who is served if the tests that are not about addresses may have any result.
+func (all ruleLists) undecided() answer {
 	s := situation{open: map[string]bool{}}
 	for _, r := range slices.Concat(all...) {
 		for _, text := range r.unknown() {
 			s.open[text] = true
 		}
 	}
-	return all.served(s).perhaps.Not()
+	return all.served(s)
 }
 
 // ruleReader parses the rules for a listener.
@@ -65,14 +65,14 @@ type ruleReader struct {
 	routed   bool // routes choose between backends, or see another path than a backend does, so the rules of a backend are not for all clients
 	shared   bool // The frontend has both gRPC and other requests, and this reader is for one of them.
 
-	senders      convert.Addresses            // peers that must send a PROXY header
-	tracked      map[string]convert.Addresses // clients whose connections are counted by address, by counter
-	other        map[string]bool              // counters with another key
-	secondPass   bool                         // all rules were read once, so tracked is complete
-	changed      bool                         // src is not the address of the client any more
-	peers        ruleLists                    // the rules about connections
-	refusedEarly convert.Addresses            // The session and content rules refuse these peers before a header can name another client.
-	forwarders   convert.Addresses            // peers whose requests name the client
+	senders    convert.Addresses            // peers that must send a PROXY header
+	tracked    map[string]convert.Addresses // clients whose connections are counted by address, by counter
+	other      map[string]bool              // counters with another key
+	secondPass bool                         // all rules were read once, so tracked is complete
+	changed    bool                         // src is not the address of the client any more
+	peers      ruleLists                    // the rules about connections
+	earlyRules ruleLists                    // The session and content rules, which see the peer before a header can name another client.
+	forwarders convert.Addresses            // peers whose requests name the client
 
 	refusals    ruleLists         // The rules that need routes.
 	blocklists  []string          // Files of addresses that routes refuse, because a listener has only one deny_file.

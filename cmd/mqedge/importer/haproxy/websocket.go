@@ -164,7 +164,19 @@ func (r *ruleReader) forwards(before ruleList, l *line, args, words []string) bo
 		r.importer.looser(l, onlyBalancers, peers)
 	default:
 		r.importer.noteCopied(trusts, "websocket.trust_forwarded")
-		r.forwarders = r.forwarders.Or(peers.And(accepted).Without(r.refusedEarly))
+		r.forwarders = r.forwarders.Or(peers.And(accepted).And(r.earlyRules.undecided().perhaps))
+		if r.routesRestrict(r.forwarders.And(peers), append(slices.Clone(r.earlyRules), before)) {
+			r.importer.looser(l, "earlier rules refuse some requests from %s by the peer's own address, but mqedge would test the "+
+				"forwarded one: if you want that, test src only in http-request rules after this one, and import again", peers)
+		}
 	}
 	return true
+}
+
+// routesRestrict reports whether rules that become routes by source refuse some requests of the peers.
+func (r *ruleReader) routesRestrict(peers convert.Addresses, lists ruleLists) bool {
+	bySource := func(each rule) bool {
+		return (each.accept || r.needsRoutes(each)) && slices.ContainsFunc(each.condition.tests(), test.ofAddresses)
+	}
+	return slices.ContainsFunc(slices.Concat(lists...), bySource) && !peers.Without(lists.undecided().surely).Empty()
 }
