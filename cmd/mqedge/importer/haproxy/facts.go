@@ -76,7 +76,7 @@ func (r *ruleReader) test(l *line, words []string) []test {
 	words = joinSample(words)
 	t, text, listener := unknown(words), strings.ToLower(strings.Join(words, " ")), r.listener
 	name, _, _ := strings.Cut(strings.ToLower(words[0]), "(")
-	if r.lacksSample(l, words) {
+	if r.lacksSample(l, words[0], len(words) > 1) {
 		return []test{{text: textTest{key: hashKey(words[0])}}} // The key lets [ruleReader.condition] recognise a server name.
 	}
 	t.text = r.textOf(words)

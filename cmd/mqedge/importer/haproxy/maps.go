@@ -63,7 +63,7 @@ func (im *importer) namesOf(l *line) []string {
 func (r *ruleReader) mapped(l *line, later, fallback leading) leading {
 	im := r.importer
 	m, ok := im.readMap(l)
-	if ok && r.isEmpty(l, m.sample) {
+	if ok && r.lacksSample(l, m.sample, true) {
 		return fallback
 	}
 	if !ok || !r.supports(m) {
@@ -114,7 +114,7 @@ func (r *ruleReader) leadTo(l *line, m mapRoute, fallback leading) routed {
 func (r *ruleReader) reachedBackendRules() []*line {
 	rules := r.frontend.own("use_backend")
 	for i, l := range rules {
-		if m, ok := r.importer.readMap(l); ok && (r.supports(m) || r.isEmpty(l, m.sample)) {
+		if m, ok := r.importer.readMap(l); ok && (r.supports(m) || r.lacksSample(l, m.sample, true)) {
 			for _, later := range rules[i+1:] {
 				r.importer.note(later, "this rule never matched in HAProxy, because a map before it decides for all clients")
 			}

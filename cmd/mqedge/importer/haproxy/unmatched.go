@@ -65,12 +65,14 @@ func (r *ruleReader) emptyOn(bind *line, fetch string) (why string) {
 	return ""
 }
 
-// isEmpty reports whether a sample has no value for any client of the listener. It adds a note if that holds for the whole frontend.
-func (r *ruleReader) isEmpty(l *line, sample string) bool {
-	if r.binds == nil {
+// lacksSample reports whether a sample has no value for any client of the listener. It adds a note if that holds for the whole frontend.
+// compared is false for a test without values. A boolean may be 0 instead of empty, which a value or the key of a map can match.
+func (r *ruleReader) lacksSample(l *line, sample string, compared bool) bool {
+	fetch := sample[:strings.IndexAny(sample+",", ",(")]
+	boolean := slices.Contains([]string{"ssl_fc_has_sni", "ssl_fc_has_crt", "ssl_c_used"}, fetch)
+	if r.binds == nil || boolean && (compared || fetch != sample) {
 		return false
 	}
-	fetch := sample[:strings.IndexAny(sample+",", ",(")]
 	why := r.emptyOn(r.binds[0].from, fetch)
 	if why == "" {
 		return false
@@ -80,16 +82,6 @@ func (r *ruleReader) isEmpty(l *line, sample string) bool {
 		r.importer.noteUnmatched(l, []unmatched{{fetch, why}})
 	}
 	return true
-}
-
-// lacksSample reports whether a test is false because its sample has no value. A boolean may have the value 0 instead, which can match.
-func (r *ruleReader) lacksSample(l *line, words []string) bool {
-	booleans := []string{"ssl_fc_has_sni", "ssl_fc_has_crt", "ssl_c_used"}
-	fetch, _, converted := strings.Cut(words[0], ",")
-	if slices.Contains(booleans, fetch) && (converted || len(words) > 1) {
-		return false
-	}
-	return r.isEmpty(l, words[0])
 }
 
 // expectsProxy reports whether a rule of the section or its defaults reads a PROXY header.

@@ -33,3 +33,8 @@ func TestFlagsAfterASpaceInASampleGetANote(t *testing.T) {
 	wantImport(t, withBackends(rule+"-m beg a }", "", ""), "looser than before: this test never matched")
 	wantImport(t, withBackends(rule+"-m str a }", "", ""), "{username: a, upstream: other}", "!looser")
 }
+
+func TestAMapCanMatchAFalseBoolean(t *testing.T) {
+	tls := ":8883 ssl crt " + folder(t) + "/certs/both.pem"
+	wantImport(t, boundTo(tls, withMap(t, "ssl_c_used,map(FILE)", "0 other\n")), "looser than before", "!never matched")
+}
