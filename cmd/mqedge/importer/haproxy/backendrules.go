@@ -75,3 +75,8 @@ func (r *ruleReader) rulesOf(b *section) backendRules {
 	}
 	return backendRules{d, own.headers}
 }
+
+// hasRules reports whether a backend may refuse or change requests.
+func (s *section) hasRules() bool {
+	return s.under("http-request") != nil || s.under("tcp-request") != nil
+}

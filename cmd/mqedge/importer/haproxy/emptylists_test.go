@@ -31,3 +31,8 @@ func TestCopiedListsOfLimitsAndTrustedPeersGetInformation(t *testing.T) {
 	limit := "tcp-request connection track-sc0 src unless " + listed + "\n tcp-request connection reject if { sc0_conn_cur gt 9 }"
 	wantImport(t, listenWith(limit), "copied into the limits")
 }
+
+func TestTheRulesOfABackendForAnEmptyListDoNotFailTheImport(t *testing.T) {
+	rule := "use_backend other if { src -f " + fileWith(t, "") + " }"
+	wantImport(t, webWith(rule, "http-request deny if { method POST }"), "is empty", "!looser")
+}

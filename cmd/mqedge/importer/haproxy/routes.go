@@ -209,7 +209,10 @@ func (im *importer) leading(f *section, r ruleReader) leading {
 
 // useBackend returns where clients go if a use_backend rule precedes the later ones.
 func (r *ruleReader) useBackend(l *line, to *section, later leading) leading {
-	im, c := r.importer, r.withSourceFiles(r.condition(l, l.from(2)))
+	im, c := r.importer, r.condition(l, l.from(2))
+	if !to.hasRules() { // Rules that no client reaches today must not fail the import.
+		c = r.withSourceFiles(c)
+	}
 	who, excludes, unclear := im.clientsOf(c, to, r.listener)
 	now := later
 	if unclear == "" {
@@ -293,8 +296,7 @@ func (im *importer) noteNarrower(l *line, c condition, to *section, later leadin
 		negated := each.not != c.unless
 		for _, t := range each.tests {
 			if t.text.cased && !t.text.wider { // With another spelling, a client could get around the rules of the backend.
-				hasRules := to.under("http-request") != nil || to.under("tcp-request") != nil
-				im.differs(negated || hasRules, l, casedPatterns, t.text)
+				im.differs(negated || to.hasRules(), l, casedPatterns, t.text)
 			}
 			if t.text.skipped != nil {
 				im.differs(negated || later.leadsElsewhere(to), l, skippedValues, firstOf(t.text.skipped))
