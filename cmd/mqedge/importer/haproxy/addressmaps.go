@@ -17,7 +17,7 @@ func (r *ruleReader) addressRoutes(m backendMap) []mapRoute {
 		read = m.networks
 		for _, e := range m.entries {
 			if _, ok := network(e.Key); !ok {
-				im.looser(m.from, skippedValues, convert.Quote(e.Key))
+				im.looser(m.from, "%s", skippedNote(e.Key))
 			}
 		}
 	}

@@ -195,6 +195,9 @@ func (im *importer) findSpecific(s *section) {
 	}
 }
 
+const takesClients = "this listener would also get the %s of the bind at %s, without applying their rules: " +
+	"give this bind line a specific address, and import again"
+
 // checkWildcards reports a risk if a listener on all addresses gets more clients than in HAProxy: those with IPv4, or those of a bind line
 // with a specific address, which the kernel prefers.
 func (im *importer) checkWildcards(kind []bind, addresses []string) {
@@ -208,8 +211,7 @@ func (im *importer) checkWildcards(kind []bind, addresses []string) {
 	}
 	for _, other := range im.allIPv4 {
 		if slices.Contains(addresses, fmt.Sprint("[::]:", other.port)) && !hasAddress(kind, fmt.Sprint("0.0.0.0:", other.port)) {
-			im.looser(kind[0].from, "this listener would also get the IPv4 clients of the bind at %s, without applying their rules: "+
-				"bind it to a specific address", im.Origin(other.from.at))
+			im.looser(kind[0].from, takesClients, "IPv4 clients", im.Origin(other.from.at))
 		}
 	}
 	for _, other := range im.specific {
@@ -217,8 +219,7 @@ func (im *importer) checkWildcards(kind []bind, addresses []string) {
 			continue
 		}
 		if slices.Contains(ports, other.port) && !slices.ContainsFunc(kind, func(b bind) bool { return b.from == other.from }) {
-			im.looser(kind[0].from, "this listener would also get the clients of the bind at %s, without applying their rules: "+
-				"give this bind line a specific address, and import again", im.Origin(other.from.at))
+			im.looser(kind[0].from, takesClients, "clients", im.Origin(other.from.at))
 		}
 	}
 }

@@ -172,7 +172,7 @@ func (im *importer) nameRoutes(m backendMap, c comparison, others *section) []ma
 			continue
 		}
 		if !isPattern(c.key, e.Key) || strings.Contains(e.Key, "*") {
-			im.looser(m.from, skippedValues, convert.Quote(e.Key))
+			im.looser(m.from, "%s", skippedNote(e.Key))
 			continue
 		}
 		spellings, _ := c.patterns(e.Key)

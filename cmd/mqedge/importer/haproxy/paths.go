@@ -89,6 +89,7 @@ func origins(c convert.Change, patterns []string) (all []string) {
 
 // changePaths replaces each route whose requests get another path by routes with strip_path and add_path.
 func (im *importer) changePaths(routes decision) (all decision) {
+	noted := map[string]bool{} // One note is enough for all spellings of a path.
 	for i, r := range routes {
 		if r.rewrites == nil {
 			all = append(all, r)
@@ -105,7 +106,10 @@ func (im *importer) changePaths(routes decision) (all decision) {
 		for _, r.Route = range changed {
 			if r.Refuse {
 				r.RequestHeaders = nil
-				im.NoteRefusedPaths(l.place(), rewriteOf(l), r.Route)
+				if key := im.Origin(l.place()) + strings.ToLower(at(r.Path, 0)); !noted[key] {
+					noted[key] = true
+					im.NoteRefusedPaths(l.place(), rewriteOf(l), r.Route)
+				}
 			}
 			if r.StripPath && r.Path != nil && original.Path != nil && !includes(original.Path, r.Path...) {
 				all = append(all, im.changePaths(routes[i+1:].withoutSlash(r.Route))...)

@@ -92,7 +92,7 @@ func (im *importer) noteInexact(r rule) {
 					im.differs(!admits, r.line, casedPatterns, t.text)
 				}
 				if t.text.skipped != nil {
-					im.differs(!admits, r.line, skippedValues, firstOf(t.text.skipped))
+					im.differs(!admits, r.line, "%s", skippedNote(t.text.skipped...))
 				}
 				if t.text.oddHost != "" && !admits {
 					im.stricter(r.line, oddHosts, convert.Quote(t.text.oddHost))
@@ -105,9 +105,7 @@ func (im *importer) noteInexact(r rule) {
 const (
 	widerPatterns = "mqedge supports only * wildcards, and %s matches more than the original expression"
 	casedPatterns = "mqedge matches paths case-sensitively, so this applies only to %s"
-	skippedValues = "HAProxy compares %s literally and never matched it as a pattern; routes cannot express that text, so a client " +
-		"that sends it is treated as if it were not listed"
-	spacedSample = "this test never matched as intended, because HAProxy reads the words after the space in its sample as values, " +
+	spacedSample  = "this test never matched as intended, because HAProxy reads the words after the space in its sample as values, " +
 		"but mqedge applies it: if you want that, remove the space and import again"
 	oddHosts = "HAProxy matches %s only in this spelling and never matched the usual one, but mqedge matches both"
 )

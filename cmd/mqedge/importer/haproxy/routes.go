@@ -299,7 +299,7 @@ func (im *importer) noteNarrower(l *line, c condition, to *section, later leadin
 				im.differs(negated || to.hasRules(), l, casedPatterns, t.text)
 			}
 			if t.text.skipped != nil {
-				im.differs(negated || later.leadsElsewhere(to), l, skippedValues, firstOf(t.text.skipped))
+				im.differs(negated || later.leadsElsewhere(to), l, "%s", skippedNote(t.text.skipped...))
 			}
 			if t.text.oddHost != "" {
 				im.note(l, oddHosts, convert.Quote(t.text.oddHost))

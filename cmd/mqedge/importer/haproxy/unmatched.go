@@ -26,6 +26,15 @@ func (im *importer) noteUnmatched(l *line, all []unmatched) {
 	}
 }
 
+// skippedNote returns the note about values that routes cannot express.
+func skippedNote(values ...string) string {
+	note := "routes cannot express " + firstOf(values) + ", so a client that sends exactly that is treated as if it were not listed"
+	if slices.ContainsFunc(values, func(value string) bool { return strings.Contains(value, "*") }) {
+		note += "; * never matched as a wildcard in HAProxy"
+	}
+	return note
+}
+
 // firstOf names the first value and counts the others.
 func firstOf(values []string) string {
 	first := convert.Quote(values[0])

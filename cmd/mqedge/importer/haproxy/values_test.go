@@ -82,3 +82,13 @@ func TestAWordMatchesBetweenAllDelimitersOfHAProxy(t *testing.T) {
 	wantImport(t, listenWith("tcp-request content reject if { "+userName+" -m dir dev }"), "[dev, ", " dev/*")
 	wantImport(t, listenWith("tcp-request content reject if { "+userName+" -m dom dev }"), "*/dev/*", "*:dev.*")
 }
+
+func TestOnlyAStarIsSaidNeverToHaveMatched(t *testing.T) {
+	wantImport(t, webWith("http-request deny if { hdr(host) -f "+fileWith(t, "a.example:80\n")+" }", ""), "!never matched")
+	wantImport(t, listenWith("tcp-request content reject if { "+userName+" dev-* }"), "* never matched")
+}
+
+func TestTheSpellingsOfARefusedPathShareANote(t *testing.T) {
+	text := webWith("use_backend other if { path_beg -i /emqx/ }", `http-request replace-path /emqx/(.*) /\1`)
+	wantImport(t, text, "paths such as /Emqx/", "!paths such as /EMQX/")
+}
