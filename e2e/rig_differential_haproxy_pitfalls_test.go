@@ -24,6 +24,7 @@ func haproxyPitfalls() map[string]func(haproxyPitfall) {
 		"empty-sample":     haproxyPitfall.emptySample,
 		"map-order":        haproxyPitfall.mapOrder,
 		"empty-list":       haproxyPitfall.emptyList,
+		"excepted-peer":    haproxyPitfall.exceptedPeer,
 	}
 }
 
@@ -108,4 +109,11 @@ func (g haproxyPitfall) emptyList() {
 	}
 	g.line(" http-request deny %s", g.condition(test))
 	g.line(" use_backend two %s", g.condition(test))
+}
+
+func (g haproxyPitfall) exceptedPeer() {
+	g.bind(":8080")
+	g.paths = []string{"/admin"}
+	g.line(" option forwardfor except 127.1.0.0/16")
+	g.line(" http-request deny if { path_beg /admin } %s", g.pick("{ src 127.1.0.0/16 }", "!{ src 127.2.0.0/16 }"))
 }
