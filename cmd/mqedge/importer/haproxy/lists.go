@@ -18,6 +18,7 @@ type addressFile struct {
 // peers are the rules about the senders of a PROXY header.
 func (r *ruleReader) writeAccess(served convert.Addresses, peers, clients ruleLists) {
 	im, l, lists := r.importer, r.listener, slices.Concat(peers, clients)
+	r.admitted = served
 	var kept []string
 	if name := im.keepDecidingFile(served, lists, l); name != "" {
 		kept = []string{name}

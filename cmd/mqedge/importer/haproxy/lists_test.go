@@ -54,3 +54,10 @@ func TestNetworksWithoutALimitStayWithoutIt(t *testing.T) {
 		}
 	}
 }
+
+func TestAnExceptedPeerThatAFileRefusesIsNotTrusted(t *testing.T) {
+	const rules = "option forwardfor except 10.0.0.0/31\n http-request deny "
+	listed := " { src -f " + fileWith(t, "10.0.0.1\n") + " }"
+	wantImport(t, webWith(rules+"if"+listed, ""), "deny_file", "trust_forwarded: [10.0.0.0/32]")
+	wantImport(t, webWith(rules+"unless"+listed, ""), "allow_file", "trust_forwarded: [10.0.0.1/32]")
+}

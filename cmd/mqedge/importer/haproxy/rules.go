@@ -72,6 +72,7 @@ type ruleReader struct {
 	changed    bool                         // src is not the address of the client any more
 	peers      ruleLists                    // the rules about connections
 	earlyRules ruleLists                    // The session and content rules, which see the peer before a header can name another client.
+	admitted   convert.Addresses            // These clients pass allow, deny and their files.
 	forwarders convert.Addresses            // peers whose requests name the client
 
 	refusals    ruleLists         // The rules that need routes.

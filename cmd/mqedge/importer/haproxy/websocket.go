@@ -33,7 +33,7 @@ func (im *importer) requests(d listenerDraft, b *section, r *ruleReader) {
 		if line == nil || !s.on("forwardfor") {
 			continue
 		}
-		switch except := im.except(line).And(served); {
+		switch except := im.except(line).And(r.admitted); {
 		case except.Empty():
 		case served.Not().Most():
 			im.stricter(line, onlyBalancers, except)
