@@ -238,8 +238,7 @@ func (r *ruleReader) useBackend(l *line, to *section, later leading) leading {
 			"other conditions of this rule and the access rules of that backend"
 	}
 	im.differs(later.leadsElsewhere(to) && !countsServers(unclear), l,
-		"this rule depends on %s, which routes cannot express, so clients that HAProxy "+
-			"sends to %s %s; %s",
+		"this rule depends on %s, which routes cannot express, so clients that HAProxy sends to %s %s; %s",
 		convert.Quote(unclear), convert.Quote(l.arg(1)), later.name(), remedy)
 	return later
 }
@@ -296,7 +295,8 @@ func (im *importer) noteNarrower(l *line, c condition, to *section, later leadin
 		negated := each.not != c.unless
 		for _, t := range each.tests {
 			if t.text.cased && !t.text.wider { // With another spelling, a client could get around the rules of the backend.
-				im.differs(negated || to.hasRules(), l, casedPatterns, t.text)
+				im.differs(negated || to.hasRules(), l,
+					casedPatterns+": if other spellings need no protection, remove -i and import again", t.text)
 			}
 			if t.text.skipped != nil {
 				im.differs(negated || later.leadsElsewhere(to), l, "%s", skippedNote(t.text.skipped...))

@@ -92,3 +92,9 @@ func TestTheSpellingsOfARefusedPathShareANote(t *testing.T) {
 	text := webWith("use_backend other if { path_beg -i /emqx/ }", `http-request replace-path /emqx/(.*) /\1`)
 	wantImport(t, text, "paths such as /Emqx/", "!paths such as /EMQX/")
 }
+
+func TestARuleThatExcludesALongPathInAnyCaseSaysHowToImportIt(t *testing.T) {
+	const rule, path = "use_backend other if { hdr(host) a.example } !{ path_beg ", "/.well-known/acme-challenge/ }"
+	wantImport(t, webWith(rule+"-i "+path, ""), "looser", "remove -i")
+	wantImport(t, webWith(rule+path, ""), "!looser")
+}
