@@ -155,7 +155,7 @@ func (im *importer) format(log *directive, name string, streams []*directive) st
 	}
 	known, some, unknown := configs.AccessLogVariables(), false, []string{}
 	text = logVariable.ReplaceAllStringFunc(text, func(v string) string {
-		v = im.ownVariable(d, v)
+		v = im.ownVariable(d, strings.ToLower(v))
 		if slices.Contains(known, variable(v)) {
 			some = true
 			return v

@@ -182,6 +182,7 @@ func TestAGeoListWithManyValuesCostsNoMoreThanOneWithFew(t *testing.T) {
 func TestTheLastDefinitionOfAVariableWins(t *testing.T) {
 	const earlier = "geo $to { default a; 192.0.2.1 b; } "
 	wantImport(t, routedStream(earlier+"map $remote_addr $to { 192.0.2.2 b; }", "listen 1883;"), "192.0.2.2", "!192.0.2.1")
+	wantImport(t, routedStream(earlier+"map $remote_addr $TO { 192.0.2.2 b; }", "listen 1883;"), "192.0.2.2", "!192.0.2.1")
 	wantImport(t, earlier+"map $uri $to { /x b; }"+proxyingSite("if ($to = b) { return 403; }"), "left out, because of if")
 }
 

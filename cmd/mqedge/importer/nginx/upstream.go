@@ -215,11 +215,11 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 
 var oneVariable = regexp.MustCompile(`^\$(?:\{(\w+)\}|(\w+))$`)
 
-// variable returns the name if a text consists of one variable, or else "".
+// variable returns the name if a text consists of one variable, or else "". The name is in lower case, because nginx ignores its case.
 func variable(text string) string {
 	m := oneVariable.FindStringSubmatch(text)
 	if m == nil {
 		return ""
 	}
-	return m[1] + m[2]
+	return strings.ToLower(m[1] + m[2])
 }

@@ -68,7 +68,7 @@ var namedGroup = regexp.MustCompile(`\(\?P?[<'](\w+)[>']`)
 // readCaptures finds the variables that are named like a group in the key of an entry. nginx then forgets their earlier definition.
 func (im *importer) readCaptures(entry *directive) {
 	for _, group := range namedGroup.FindAllStringSubmatch(entry.name, -1) {
-		if d := im.variables[group[1]]; d != nil && d.order < entry.order && strings.HasPrefix(entry.name, "~") {
+		if d := im.variables[strings.ToLower(group[1])]; d != nil && d.order < entry.order && strings.HasPrefix(entry.name, "~") {
 			d.captured = entry
 		}
 	}
