@@ -49,6 +49,7 @@ type Draft struct {
 	dir                  string
 	notes                []Note
 	noted                map[Note]bool
+	missingCRLs          map[crlFiles]string
 	listeners, upstreams numbers
 	taken                map[string]map[string]claim // what listeners use, by port and by the normal form of the host
 	granted              map[claim]string            // For each address of the original that a listener was to take over, the address that includes it.
@@ -95,7 +96,7 @@ func NewDraft(file string, o Options) (*Draft, error) {
 	d := &Draft{
 		Config: configs.Default(), Comments: map[string]string{}, dir: dir, accept: o.Accept, unit: &unit{},
 		noted: map[Note]bool{}, listeners: numbers{}, upstreams: numbers{}, taken: map[string]map[string]claim{},
-		granted: map[claim]string{}, upstreamAt: map[string]Place{}, acceptLeftOut: o.AcceptLeftOut,
+		granted: map[claim]string{}, upstreamAt: map[string]Place{}, acceptLeftOut: o.AcceptLeftOut, missingCRLs: map[crlFiles]string{},
 		speakMQTT: o.SpeakMQTT, speakOther: o.SpeakOther, complete: o.Complete, byClientID: map[*configs.Upstream]Place{},
 	}
 	d.Config.Listeners, d.Config.Upstreams = map[string]*configs.Listener{}, map[string]*configs.Upstream{}

@@ -56,6 +56,9 @@ func (im *importer) tls(b bind, comments map[string]string) (*configs.TLS, strin
 	if t.ClientAuth != "none" && t.ClientCAFile == "" {
 		return nil, "verify " + auth + " has no ca-file that mqedge can use"
 	}
+	if missing := im.MissingCRL(&t); missing != "" {
+		im.looser(b.from, "%s", missing)
+	}
 	return &t, ""
 }
 
@@ -183,8 +186,8 @@ func (im *importer) certificateList(b bind, name string) []configs.Certificate {
 		}
 		found = append(found, pair(im.pem(words[0], "crt-base")))
 		if len(words) > 1 || hasOptions {
-			im.note(b.from, "crt-list: the SNI filters and options in %s are skipped; mqedge selects a certificate by the names that it "+
-				"contains", convert.Quote(name))
+			im.lost(b.from, "crt-list filters", "crt-list: the SNI filters and options in %s are skipped; mqedge selects a certificate "+
+				"by the names that it contains, so a client may get a different one than before", convert.Quote(name))
 		}
 		for _, p := range im.keywords.parameters("crt-list", strings.Fields(options)) {
 			same := slices.ContainsFunc(b.tls, func(own parameter) bool { return own.name == p.name && own.value == p.value })

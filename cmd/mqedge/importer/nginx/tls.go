@@ -200,8 +200,11 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 		return "ssl_verify_client has no ssl_client_certificate to verify with"
 	}
 	t.ClientCAFile = im.File(file)
-	if crl, _ := im.word(s, "ssl_crl"); crl != "" {
+	if crl, at := im.word(s, "ssl_crl"); crl != "" {
 		t.ClientCRLFile = im.File(crl)
+		if missing := im.MissingCRL(t); missing != "" {
+			im.looser(at, "%s", missing)
+		}
 	}
 	if depth := im.one(s, "ssl_verify_depth"); depth != nil {
 		im.lost(depth, "ssl_verify_depth",
