@@ -258,7 +258,8 @@ func parseCRL(der []byte) (list *crl, rest []byte, err error) {
 
 // signer returns the CA that signed the list, among the CAs that have the name of its issuer.
 func (l *crl) signer(cas []*x509.Certificate) (*x509.Certificate, error) {
-	err := errors.New("the CRL's issuer is not in the client CA file: add that CA, or remove the CRL")
+	err := errors.New("the CRL's issuer is not in the client CA file: " +
+		"add that CA if its clients may connect, as with an intermediate of a listed CA; otherwise remove the CRL")
 	for _, ca := range cas {
 		if err = l.CheckSignatureFrom(ca); err == nil {
 			return ca, nil

@@ -94,7 +94,7 @@ func (c *checker) revocationList(file, caFile, path string, cas []*x509.Certific
 	}
 	if ca := certs.UncoveredNamesake(lists, cas); ca != nil {
 		c.warnf(path, "several CAs are named %s, and the one with the serial number %x has signed no CRL, so none of its certificates is revoked: "+
-			"add a CRL that is signed with its key, which may be empty", ca.Subject, ca.SerialNumber)
+			"add a CRL that is signed with its key and lists its revoked certificates, if any", ca.Subject, ca.SerialNumber)
 	}
 	c.expiries(path, certs.CRLExpiries(file, lists, cas, grace))
 }

@@ -9,7 +9,11 @@ import (
 
 // NotTransparent is the note about a proxy that connects to endpoints from the address of the client.
 const NotTransparent = "mqedge has no transparent proxying, so endpoints see its address instead of the client's: " +
-	"to pass on the client's address, set send_proxy: v2 in the upstream and proxy_protocol = true in EMQX's listener"
+	"to pass on the client's address, set send_proxy: v2 in the upstream and proxy_protocol = true in EMQX's listener; " +
+	"its access_rules still see only mqedge, so move them to allow and deny; " + LoopbackACL
+
+// LoopbackACL is the warning for notes about endpoints that no longer see the address of the client.
+const LoopbackACL = "before 6.3, EMQX's default ACL lets any client that appears as 127.0.0.1 use every topic"
 
 // NoUploadLimit is the note about a limit for the bandwidth from clients.
 const NoUploadLimit = "mqedge does not limit bandwidth, so clients can send faster than before: set bytes_rate in EMQX's listener instead"

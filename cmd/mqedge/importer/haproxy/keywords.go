@@ -301,7 +301,7 @@ func sectionNotes() map[string]string {
 		"log-forward": "skipped, because mqedge does not forward logs",
 		"http-errors": "skipped, because mqedge has its own error pages",
 		"fcgi-app":    "skipped, because mqedge does not support FastCGI",
-		"crt-store":   "skipped: list these files in tls.certificates",
+		"crt-store":   "skipped: list these files in tls.certificates, in the order of the bind line, because the first is the default",
 		"traces":      "skipped; log.level: debug gives the most detailed log",
 		"log-profile": "skipped; access_log.format accepts a template with $variables",
 		"acme": "skipped, so nothing renews these certificates: set tls.acme with a CA and a key type that all devices trust, " +

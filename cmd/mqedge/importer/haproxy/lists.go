@@ -94,7 +94,8 @@ func (im *importer) noteCopiedFile(f addressFile, into string) {
 			"effect: import again when it changes", convert.Quote(f.name))
 		return
 	}
-	im.note(f.from, "the addresses in %s are copied into %s: change them there from now on", convert.Quote(f.name), into)
+	im.note(f.from, "the addresses in %s are copied into %s: import again after a change, because overlapping lists are merged",
+		convert.Quote(f.name), into)
 }
 
 // files returns the files of addresses that a rule tests.

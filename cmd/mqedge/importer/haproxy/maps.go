@@ -72,7 +72,8 @@ func (r *ruleReader) mapped(l *line, later, fallback leading) leading {
 				"addresses, so these clients %s", later.name())
 		return later
 	}
-	im.note(l, "the entries of the map are copied into the routes: change them there from now on")
+	im.note(l, "the entries of the map are copied into the routes: import again after a change, because a route that you add "+
+		"lacks the access rules of its backend")
 	im.noteUnmatched(l, m.removeDuplicates())
 	im.noteUnmatched(l, m.commented())
 

@@ -78,7 +78,7 @@ type copiedFile struct{ name, line string }
 func (im *importer) noteValues(l *line, t textTest) {
 	im.noteUnmatched(l, t.unmatched)
 	for _, f := range t.copied {
-		im.note(l, "the names in %s are copied into the routes, because mqedge would read the line %s differently: change them there "+
-			"from now on", convert.Quote(f.name), firstOf([]string{f.line}))
+		im.note(l, "the names in %s are copied into the routes, because mqedge would read the line %s differently: import again "+
+			"after a change", convert.Quote(f.name), firstOf([]string{f.line}))
 	}
 }

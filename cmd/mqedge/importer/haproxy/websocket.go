@@ -55,7 +55,7 @@ func (im *importer) distrustExcepted(d listenerDraft, l *configs.Listener) {
 	l.WebSocket.TrustForwarded = convert.From(l.WebSocket.TrustForwarded...).Without(*d.excepted).Prefixes()
 	im.lost(d.binds[0].from, "forwardfor except", "forwardfor except is skipped, because peers in %s could use X-Forwarded-For to get "+
 		"past the routes that test src; if one of them is a proxy, the endpoints now see its address instead of its clients', so "+
-		"check their access rules", *d.excepted)
+		"check their access rules; %s", *d.excepted, convert.LoopbackACL)
 }
 
 // allowedBy returns the clients that pass allow and deny of a listener.

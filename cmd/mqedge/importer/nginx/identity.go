@@ -19,7 +19,8 @@ func (im *importer) identity(server *directive, l *configs.Listener) {
 		default:
 			l.TLS.Identity = field
 			im.note(d, "imported as tls.identity: %s, which is sent in a PROXY v2 header: "+
-				"set mqtt.peer_cert_as_%s = cn in EMQX, and proxy_protocol = true in its listener",
+				"set mqtt.peer_cert_as_%s = cn in EMQX, and proxy_protocol = true in its listener; "+
+				"if other EMQX listeners get client certificates, put the mqtt setting into a zone for this one",
 				field, d.args[0])
 			if l.TLS.ClientAuth == "request" {
 				im.stricter(d, "with tls.identity, clients without a certificate are refused")

@@ -12,6 +12,9 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
+// useLoopback is the remedy for a Unix socket. If its server is an nginx site, that site must go on seeing the addresses of the clients.
+const useLoopback = "make that server listen on a loopback address, and replace unix: with that address in any set_real_ip_from that it has"
+
 // target is the target of a server, before the server's own settings are applied.
 type target struct {
 	name      string
@@ -32,7 +35,7 @@ func (im *importer) targetOf(pass *directive, to string) (*target, string) {
 	case strings.Contains(to, "$"):
 		return nil, name + " depends on the variable in " + convert.Quote(to) + ", which mqedge does not support"
 	case strings.HasPrefix(to, "unix:"):
-		return nil, name + " points to a Unix socket, which mqedge does not support: make that server listen on a loopback address"
+		return nil, name + " points to a Unix socket, which mqedge does not support: " + useLoopback
 	}
 	if u := im.blocks[to]; u != nil {
 		if im.targets[u] == nil {
@@ -142,7 +145,7 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 	}
 	text := s.args[0]
 	if strings.HasPrefix(text, "unix:") {
-		im.stricter(s, "left out, because mqedge does not connect to Unix sockets: make the server listen on a loopback address")
+		im.stricter(s, "left out, because mqedge does not connect to Unix sockets: %s", useLoopback)
 		return e, p, false
 	}
 	e, p = configs.DefaultEndpoint(), nginxPassive()
