@@ -114,7 +114,7 @@ func (j *journey) switchPorts() {
 		return ""
 	})
 	for _, rule := range regexp.MustCompile(`\{allow, .*`).FindAllString(said, -1) {
-		if !strings.Contains(string(mustRead(j.t, migrationGuide)), rule) {
+		if !strings.Contains(string(mustRead(j.t, loginGuide)), rule) {
 			j.t.Errorf("the guide lacks the ACL rule %s", rule)
 		}
 	}

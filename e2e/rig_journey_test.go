@@ -19,6 +19,7 @@ import (
 
 const (
 	migrationGuide  = "../docs/start/migrate.md"
+	loginGuide      = "../docs/guides/emqx-nodes.md" // Step 1 of the migration links to its ACL rules.
 	guideNginxFile  = "../cmd/mqedge/importer/nginx/testdata/tcpstream.conf"
 	journeyPassword = "open-sesame"
 )
