@@ -85,6 +85,17 @@ func TestANodeWhoseConnectionIsLostBeforeTheAnswerIsReported(t *testing.T) {
 	}, "client.connected")
 }
 
+// Run has a goroutine of its own, which a busy host may start after the first call has arrived.
+func TestANodeThatUnloadsItsHooksBeforeTheUpstreamRunsIsReported(t *testing.T) {
+	bubble(t, setup{runDelay: time.Second}, func(t *testing.T, r *rig, _ *provider) {
+		r.mustCall(hook.ProviderUnloaded, "", "")
+		r.awaitHooks(node1, exhook.HooksMissing, "")
+		r.mustLoad(node1)
+		r.mustCall(hook.ClientConnected, "c", "")
+		r.awaitHooks(node1, exhook.HooksLoaded, "")
+	}, "client.connected")
+}
+
 // EMQX closes its connections if the response came too late.
 func TestANodeThatClosesItsConnectionRightAfterTheAnswerIsReported(t *testing.T) {
 	bubble(t, setup{}, func(t *testing.T, r *rig, p *provider) {

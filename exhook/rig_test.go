@@ -207,6 +207,7 @@ type setup struct {
 	general  bool // not hook-aware
 	state    []byte
 	budget   *budget.Budget // needs pipes
+	runDelay time.Duration  // Clients are served for this long before Run begins. It needs a bubble.
 }
 
 func aRig(t testing.TB, s setup, providers ...*provider) *rig {
@@ -248,7 +249,10 @@ func aRigAt(t testing.TB, s setup, addrs ...string) *rig {
 		r.addr = front.Addr().String()
 	}
 	running, stopRunning := context.WithCancel(context.Background())
-	upstream.Go(func() { r.run(running) })
+	upstream.Go(func() {
+		time.Sleep(s.runDelay)
+		r.run(running)
+	})
 	upstream.Go(func() { r.pool.Verify(running, answering{}) })
 	all.Go(func() {
 		for {

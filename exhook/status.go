@@ -94,7 +94,10 @@ func newStatus(name string) *Status {
 // publish replaces the status.
 func (u *Upstream) publish(now time.Time) {
 	s, nodes := newStatus(u.name), u.nodes.shown()
-	s.EarlyWaiting, s.Relay = u.notifications.length, u.group.Stats()
+	if u.group != nil { // A call can arrive, and change a node's hooks, before the first event of Run.
+		s.Relay = u.group.Stats()
+	}
+	s.EarlyWaiting = u.notifications.length
 	s.Waiting = u.dispatcher.waitingCalls()
 	s.backlog = u.notifications.backlog(now, u.status.Load().backlog)
 	s.Queues = u.dispatcher.queues(s.backlog.QueueStatus)
