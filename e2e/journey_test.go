@@ -194,11 +194,12 @@ func (j *journey) restartNodes() {
 	restart.wantExit(0)
 }
 
-// awaitNodes waits until each edge uses exactly the running nodes.
+// awaitNodes waits until each edge uses exactly the running nodes, and has checked them.
 func (j *journey) awaitNodes() {
 	for _, e := range j.edges {
 		e.awaitEndpoints("mqtt_broker", j.endpoints()...)
 		e.awaitVerdicts("mqtt_broker", "passes", len(j.nodes))
+		e.awaitHealthy("mqtt_broker", j.endpoints()...)
 	}
 }
 

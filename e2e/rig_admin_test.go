@@ -43,6 +43,7 @@ type (
 		Weight      int
 		Source      string
 		Up          bool
+		Health      string
 		Draining    bool
 		Ejected     bool
 		Reason      string

@@ -201,3 +201,17 @@ func (e *edge) awaitVerdicts(upstream, verdict string, want int) {
 	e.t.Helper()
 	e.awaitMetric(fmt.Sprintf(`mqedge_upstream_delivery_nodes{upstream=%q,verdict=%q}`, upstream, verdict), float64(want))
 }
+
+// awaitHealthy waits until each of these endpoints is known to work. A passed delivery check shows that for only one port of a node, and
+// the first health check of the others comes at a random time within its interval.
+func (e *edge) awaitHealthy(upstream string, addresses ...string) {
+	e.t.Helper()
+	for _, address := range addresses {
+		eventually(e.t, func() string {
+			if got := e.endpoint(upstream, address); got.Health != "up" {
+				return fmt.Sprintf("%+v, want the health up", got)
+			}
+			return ""
+		})
+	}
+}
