@@ -49,6 +49,7 @@ func (tcpHandler) serve(s *setup) error {
 	if err := s.decide(&access.Request{}); err != nil {
 		return err
 	}
+	s.stream.tcp.ExpectMore() // Nothing else answers the end of a TLS handshake.
 	if _, err := s.reach(); err != nil {
 		return err
 	}

@@ -90,6 +90,14 @@ func (c *Conn) Unread(b []byte) {
 	c.unread = b
 }
 
+// ExpectMore acknowledges what has been read, unless more has come already. A read does that by itself before it waits, so this is for a
+// setup that leaves the next read to the relay. It has no effect in the portable implementation.
+func (c *Conn) ExpectMore() {
+	if c.tcp == nil && len(c.unread) == 0 {
+		c.socket.acknowledge()
+	}
+}
+
 // PeerClosed reports whether the peer has closed or reset the connection, even if there are unread bytes before the
 // end. It is always false on systems that cannot tell without reading.
 func (c *Conn) PeerClosed() bool {

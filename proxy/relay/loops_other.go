@@ -81,6 +81,7 @@ func (*socket) reset() error                                    { return errors.
 func (*socket) park() error                                     { return errors.ErrUnsupported }
 func (*socket) awaitTurn(bool) error                            { return errors.ErrUnsupported }
 func (*socket) close() error                                    { return errors.ErrUnsupported }
+func (*socket) acknowledge()                                    {}
 func (*socket) closeWrite() error                               { return errors.ErrUnsupported }
 func (*socket) deadline(time.Time) int64                        { return 0 }
 func (*socket) beginLongWork()                                  {}

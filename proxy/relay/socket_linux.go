@@ -24,6 +24,7 @@ type socket struct {
 	awaits      uint32     // events that the coroutine waits for; 0 if none
 	watchWrites bool       // the loop also gets an event when the socket becomes writable
 	drained     bool       // a read would find nothing, unless an event is on its way
+	owesAck     bool       // bytes were read, and nothing has been sent since
 	readFully   bool       // there may be more after a short read
 	failed      bool       // the kernel reported an error
 	ended       bool       // the kernel reported that the peer has closed or reset the connection
@@ -109,6 +110,7 @@ func (s *socket) read(p []byte) (int, error) {
 			return 0, net.ErrClosed
 		}
 		if s.drained && s.coroutine.over(s.readBy) == nil { // After the deadline, a read still returns what has just arrived.
+			s.acknowledge()
 			if err := s.wait(toRead, s.readBy); err != nil {
 				return 0, err
 			}
@@ -130,8 +132,19 @@ func (s *socket) read(p []byte) (int, error) {
 		case s == &s.coroutine.conn.socket && !s.coroutine.discarding && !s.coroutine.chargeReceived(n):
 			return 0, budget.ErrUsedUp
 		default:
+			s.owesAck = true
 			return n, nil
 		}
+	}
+}
+
+// acknowledge sends the ACK that the kernel would hold back for 40 ms or more, in the hope of a response to carry it. A peer with Nagle's
+// algorithm sends nothing more until then.
+func (s *socket) acknowledge() {
+	const onlyThisAck = 2 // After an even value, later ACKs travel with the responses again (__tcp_sock_set_quickack in Linux).
+	if s.owesAck {
+		s.owesAck = false
+		rawSetInt(s.fd, unix.IPPROTO_TCP, unix.TCP_QUICKACK, onlyThisAck)
 	}
 }
 
@@ -167,6 +180,7 @@ func (s *socket) write(p []byte) (n int, err error) {
 			return n, os.NewSyscallError("write", err)
 		default:
 			n += m
+			s.owesAck = false
 		}
 	}
 	return n, nil
