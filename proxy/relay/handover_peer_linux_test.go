@@ -78,7 +78,7 @@ func (p *modelPeer) flush(n int) (progress bool) {
 	if p.gone || p.shut {
 		return false
 	}
-	sent, err := writeSome(p.fd, p.out[:min(n, len(p.out))])
+	sent, err := writeSome(p.fd, p.out[:min(n, len(p.out))], 0)
 	if p.out = p.out[sent:]; err != nil {
 		p.out = nil
 	}

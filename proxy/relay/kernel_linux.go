@@ -7,7 +7,7 @@ import "golang.org/x/sys/unix"
 type kernel interface {
 	control(epoll, op, fd int, ev unix.EpollEvent) error
 	read(fd int, b []byte) (int, error)
-	writeSome(fd int, b []byte) (int, error)
+	writeSome(fd int, b []byte, flags uintptr) (int, error)
 	tcpInfo(fd int) (unix.TCPInfo, error)
 	shutdown(fd int)
 	close(fd int)
@@ -20,8 +20,11 @@ func (hostKernel) control(epoll, op, fd int, ev unix.EpollEvent) error {
 	return unix.EpollCtl(epoll, op, fd, &ev)
 }
 
-func (hostKernel) read(fd int, b []byte) (int, error)      { return rawRead(fd, b) }
-func (hostKernel) writeSome(fd int, b []byte) (int, error) { return writeSome(fd, b) }
-func (hostKernel) tcpInfo(fd int) (unix.TCPInfo, error)    { return rawTCPInfo(fd) }
-func (hostKernel) shutdown(fd int)                         { rawShutdown(fd) }
-func (hostKernel) close(fd int)                            { rawClose(fd) }
+func (hostKernel) writeSome(fd int, b []byte, flags uintptr) (int, error) {
+	return writeSome(fd, b, flags)
+}
+
+func (hostKernel) read(fd int, b []byte) (int, error)   { return rawRead(fd, b) }
+func (hostKernel) tcpInfo(fd int) (unix.TCPInfo, error) { return rawTCPInfo(fd) }
+func (hostKernel) shutdown(fd int)                      { rawShutdown(fd) }
+func (hostKernel) close(fd int)                         { rawClose(fd) }

@@ -303,16 +303,16 @@ func (p *loopPair) settle() {
 }
 
 // closeWrite sends close_notify if there is TLS (RFC 8446 section 6.1), and FIN once everything else is sent. If last
-// is set, closing the socket sends the FIN.
+// is set, closing the socket sends the FIN. An alert that is held back cannot wait for that, because the close would
+// discard it if there were unread bytes.
 func (p *loopPair) closeWrite(s *side, last bool) {
+	alertHeldBack := false
 	if s.tls != nil && !s.notified {
-		s.notified = true
-		s.tls.closeNotify(p.at())
-		p.send(s, 0)
+		alertHeldBack = p.sendCloseNotify(s)
 	}
 	if !s.blocked() && !s.shut {
 		s.shut = true
-		if !last {
+		if !last || alertHeldBack {
 			p.at().kernel.shutdown(int(s.fd))
 		}
 	}

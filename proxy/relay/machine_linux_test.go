@@ -262,7 +262,7 @@ func (c *core) read(fd int, b []byte) (int, error) {
 	return 0, unix.EAGAIN
 }
 
-func (c *core) writeSome(fd int, b []byte) (int, error) {
+func (c *core) writeSome(fd int, b []byte, _ uintptr) (int, error) {
 	c.calls += writeCost
 	if c.socket(fd).side == client {
 		c.Delivered++

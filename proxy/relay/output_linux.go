@@ -60,13 +60,31 @@ func (p *loopPair) send(s *side, payload uint64) {
 	l.staged = l.staged[:0]
 }
 
+// sendCloseNotify ends the TLS stream to s. It reports whether the kernel may be holding the alert back, so that it shares a packet with
+// the FIN: a device that has closed its socket answers each packet with a reset. An abort holds nothing back.
+func (p *loopPair) sendCloseNotify(s *side) (heldBack bool) {
+	l := p.at()
+	s.notified = true
+	s.tls.closeNotify(l)
+	if aborted := p.ended && s.over; aborted {
+		p.send(s, 0)
+		return false
+	}
+	p.writeWithFlags(s, l.staged, 0, unix.MSG_MORE)
+	l.staged = l.staged[:0]
+	return true
+}
+
 // write sends b, and keeps what the socket does not accept.
-func (p *loopPair) write(s *side, b []byte, payload uint64) {
+func (p *loopPair) write(s *side, b []byte, payload uint64) { p.writeWithFlags(s, b, payload, 0) }
+
+// writeWithFlags is write with flags of send(2). They do not apply to what has to wait in the backlog.
+func (p *loopPair) writeWithFlags(s *side, b []byte, payload uint64, flags uintptr) {
 	if s.broken || s.shut {
 		return
 	}
 	if !s.blocked() {
-		n, err := p.at().kernel.writeSome(int(s.fd), b)
+		n, err := p.at().kernel.writeSome(int(s.fd), b, flags)
 		if err != nil {
 			p.writeFailed(s, err)
 			return
@@ -117,7 +135,7 @@ func (p *loopPair) flush(s *side) {
 		p.drainPipe(s)
 		return
 	}
-	n, err := p.at().kernel.writeSome(int(s.fd), b.pending)
+	n, err := p.at().kernel.writeSome(int(s.fd), b.pending, 0)
 	if err != nil {
 		p.writeFailed(s, err)
 		return
@@ -130,9 +148,9 @@ func (p *loopPair) flush(s *side) {
 }
 
 // writeSome writes as much as the socket accepts.
-func writeSome(fd int, b []byte) (n int, err error) {
+func writeSome(fd int, b []byte, flags uintptr) (n int, err error) {
 	for n < len(b) {
-		m, err := rawWrite(fd, b[n:])
+		m, err := rawSend(fd, b[n:], flags)
 		switch {
 		case err == unix.EINTR:
 			continue

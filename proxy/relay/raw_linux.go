@@ -16,8 +16,11 @@ import (
 // rawRead reads from a socket. Unlike read and write, recvfrom and sendto skip the kernel's permission checks and notifications for files.
 func rawRead(fd int, b []byte) (int, error) { return rawTransfer(unix.SYS_RECVFROM, fd, b, 0) }
 
-func rawWrite(fd int, b []byte) (int, error) {
-	return rawTransfer(unix.SYS_SENDTO, fd, b, unix.MSG_NOSIGNAL)
+func rawWrite(fd int, b []byte) (int, error) { return rawSend(fd, b, 0) }
+
+// rawSend is rawWrite with flags of send(2).
+func rawSend(fd int, b []byte, flags uintptr) (int, error) {
+	return rawTransfer(unix.SYS_SENDTO, fd, b, flags|unix.MSG_NOSIGNAL)
 }
 
 // rawPeek is like rawRead, but leaves the bytes in the socket.

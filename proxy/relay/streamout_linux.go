@@ -143,7 +143,7 @@ func (s *loopStream) sendText() {
 }
 
 func (s *loopStream) send(b []byte) (n int) {
-	n, err := writeSome(int(s.fd), b)
+	n, err := writeSome(int(s.fd), b, 0)
 	if err != nil {
 		s.writeFailed(err)
 		return 0
