@@ -17,7 +17,11 @@ import (
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
-const defaultBuffer = 1 << 20
+const (
+	defaultBuffer = 1 << 20
+	// fullBatch is how many bytes are written without waiting for more, unless half the buffer is less.
+	fullBatch = 64 << 10
+)
 
 // Options configure a Log. Only Format is required.
 type Options struct {
@@ -41,13 +45,12 @@ type Log struct {
 	flushWithin time.Duration // how long Run may take to write the rest
 	retryAfter  time.Duration // pause after a failed write
 	reportEvery time.Duration
-	gather      time.Duration // pause after a write, to collect more lines
 
 	reopened, keptUp problem.Latest
 
 	written, lost atomic.Uint64
 	lines         chan struct{} // signals that lines are waiting; capacity 1
-	halfFull      chan struct{} // signals that the buffer is half full
+	batchFull     chan struct{} // signals that a full batch is waiting
 	rotated       chan struct{} // signals that next is set
 
 	mu        sync.Mutex // never held during a system call
@@ -85,8 +88,8 @@ func New(name string, out io.WriteCloser, o Options) *Log {
 	}
 	return &Log{
 		path: name, format: o.Format, logger: o.Logger, bound: o.Buffer, maxLine: o.MaxLine, out: out,
-		flushWithin: 2 * time.Second, retryAfter: time.Second, reportEvery: 10 * time.Second, gather: 50 * time.Millisecond,
-		lines: make(chan struct{}, 1), halfFull: make(chan struct{}, 1), rotated: make(chan struct{}, 1),
+		flushWithin: 2 * time.Second, retryAfter: time.Second, reportEvery: 10 * time.Second,
+		lines: make(chan struct{}, 1), batchFull: make(chan struct{}, 1), rotated: make(chan struct{}, 1),
 	}
 }
 
@@ -104,13 +107,14 @@ func (l *Log) Log(r *Record) {
 		l.lost.Add(1)
 		return
 	}
-	halfFull := before <= l.bound/2 && len(l.waiting) > l.bound/2
+	batch := min(fullBatch, l.bound/2)
+	batchFull := before <= batch && len(l.waiting) > batch
 	l.mu.Unlock()
 	if before == 0 { // The writer takes further lines together with the first.
 		beat.Wake(l.lines)
 	}
-	if halfFull {
-		beat.Wake(l.halfFull)
+	if batchFull {
+		beat.Wake(l.batchFull)
 	}
 }
 

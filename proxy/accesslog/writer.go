@@ -6,6 +6,14 @@ import (
 	"time"
 )
 
+// After a write, lines gather for briefGather. Once steadyAfter writes have followed each other without a pause of steadyGather, the lines
+// of a file gather for that long. So somebody who tries a few connections sees each line promptly.
+const (
+	briefGather  = 50 * time.Millisecond
+	steadyGather = time.Second
+	steadyAfter  = 20
+)
+
 // writer writes the lines, in one goroutine. Its batch and Log.waiting are a double buffer.
 type writer struct {
 	log   *Log
@@ -14,15 +22,18 @@ type writer struct {
 	half  bool   // rest begins within a line
 
 	wroteAt time.Time
+	inARow  int // The number of writes since the last pause.
 }
 
 // run writes lines until ctx ends, and then tries once more. After an error it keeps the lines and tries again later.
 func (w *writer) run(ctx context.Context) {
 	for {
+		isLast := ctx.Err() != nil // This comes first, so that the last flush has every line from before the end.
 		if w.flush() {
 			w.wroteAt = time.Now()
+			w.inARow++
 		}
-		if ctx.Err() != nil {
+		if isLast {
 			w.log.lost.Add(countLines(w.rest))
 			return
 		}
@@ -51,16 +62,28 @@ func (w *writer) waitForLines(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	left := l.gather - time.Since(w.wroteAt)
+	pause := time.Since(w.wroteAt)
+	if pause >= steadyGather {
+		w.inARow = 0
+	}
+	left := w.gatherTime() - pause
 	if left <= 0 {
 		return
 	}
 	select {
 	case <-time.After(left):
-	case <-l.halfFull:
+	case <-l.batchFull:
 	case <-l.rotated:
 	case <-ctx.Done():
 	}
+}
+
+// gatherTime is brief for standard output and syslog, where a line gets the timestamp of its write.
+func (w *writer) gatherTime() time.Duration {
+	if w.log.isFile && w.inARow >= steadyAfter {
+		return steadyGather
+	}
+	return briefGather
 }
 
 // flush writes until nothing is waiting or a write fails. It reports whether anything was written.

@@ -133,10 +133,11 @@ func TestADiskThatRefusesIsLeftAloneForASecond(t *testing.T) {
 	})
 }
 
-func TestLinesThatComeInARowAreWrittenTogether(t *testing.T) {
+func TestLinesForStandardOutputOrSyslogGatherOnlyBriefly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &writes{}
 		l := openOn(t, d, Options{})
+		l.isFile = false
 		stop := run(t, l)
 		l.Log(&Record{Status: 200})
 		synctest.Wait()
@@ -161,6 +162,61 @@ func TestLinesThatComeInARowAreWrittenTogether(t *testing.T) {
 			t.Errorf("at the end: %d writes, %d of 1002 lines", n, l.Written())
 		}
 	})
+}
+
+// trickle logs lines at ten a second.
+func trickle(l *Log, lines int) {
+	for range lines {
+		<-time.After(100 * time.Millisecond)
+		synctest.Wait()
+		l.Log(&Record{Status: 200})
+		synctest.Wait()
+	}
+}
+
+func TestOnlySteadyLinesAreWrittenToAFileOnceASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := &writes{}
+		l := openOn(t, d, Options{})
+		run(t, l)
+		for range 2 {
+			before := d.count()
+			trickle(l, steadyAfter)
+			if n := d.count() - before; n != steadyAfter {
+				t.Errorf("writes for %d lines after a quiet time = %d, want one for each", steadyAfter, n)
+			}
+			before = d.count()
+			trickle(l, 100)
+			if n := d.count() - before; n != 10 {
+				t.Errorf("writes in ten seconds of steady lines = %d, want 10", n)
+			}
+			<-time.After(2 * time.Second)
+		}
+	})
+}
+
+func TestGatheredLinesAreWrittenAtOnceInAStopOrARotation(t *testing.T) {
+	for _, event := range []string{"stop", "rotation"} {
+		synctest.Test(t, func(t *testing.T) {
+			const lines = steadyAfter + 5
+			d := &disk{room: 1 << 20}
+			l := openOn(t, d, Options{})
+			stop := run(t, l)
+			trickle(l, lines)
+			if l.Written() == lines {
+				t.Fatal("no line is waiting")
+			}
+			if event == "stop" {
+				stop()
+			} else if err := l.Reopen(); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			if n := countLines([]byte(d.content())); n != lines {
+				t.Errorf("lines in the file after a %s = %d, want %d", event, n, lines)
+			}
+		})
+	}
 }
 
 func TestLinesDoNotWaitForOthersWhileTheBufferFills(t *testing.T) {
