@@ -55,7 +55,10 @@ func (s *secrets) switchRecords(state tls.ConnectionState, t *transcript, client
 		if err != nil {
 			return nil
 		}
-		rec.SkipWritten(t.written)
+		sequenceKnown := rec.SkipWritten(t.written) > 0 || record.EndsInHandshake(state.CipherSuite, s.handshake, t.written)
+		if !sequenceKnown {
+			return nil // A guess could repeat a nonce.
+		}
 		return rec
 	}
 	if state.Version != tls.VersionTLS12 {

@@ -84,8 +84,8 @@ func (s *State) LimitPayload(n int) {
 // after them, and returns their number. It needs the bytes that were written last: any number of complete records,
 // which may include those of the handshake.
 //
-// It tries the last record as one of the first nine. If more may have been written under the write secret, do not use
-// this package, because AES-GCM nonces would repeat.
+// It tries the last record as one of the first nine, and returns 0 if it is none of them or is incomplete. That does not
+// prove that nothing was written. Without other proof s must not be used then, because nonces could repeat.
 func (s *State) SkipWritten(last []byte) int {
 	var record []byte
 	for len(last) >= headerLen {
@@ -95,7 +95,7 @@ func (s *State) SkipWritten(last []byte) int {
 		}
 		record, last = last[:n], last[n:]
 	}
-	if len(record) == 0 {
+	if len(record) == 0 || len(last) > 0 {
 		return 0
 	}
 	p, scratch := s.writing(), make([]byte, 0, len(record))
@@ -107,6 +107,19 @@ func (s *State) SkipWritten(last []byte) int {
 	}
 	s.write.seq = 0
 	return 0
+}
+
+// EndsInHandshake reports whether the last record of written, as [State.SkipWritten] finds it, is encrypted with the
+// handshake secret. TLS 1.3 never returns to that secret, so this proves that no record, such as a ticket, has been
+// written under the traffic secret.
+func EndsInHandshake(suiteID uint16, handshakeSecret, written []byte) bool {
+	suite, ok := suite13(suiteID)
+	if !ok || fips140.Enforced() {
+		return false
+	}
+	s := State{suite: suite} // New would also derive the keys for reading.
+	s.write.use(suite, handshakeSecret)
+	return s.SkipWritten(written) > 0
 }
 
 // ContinueClient continues a TLS 1.3 client's connection after the handshake implementation has received and sent that
