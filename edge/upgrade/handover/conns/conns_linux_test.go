@@ -282,25 +282,51 @@ func TestTheNewProcessAdoptsABatchIfTheOldOneEndsAfterSendingIt(t *testing.T) {
 	expectEcho(t, clients)
 }
 
-func TestAProcessThatCannotBeKilledLeavesAnUnconfirmedBatchToTheOldOne(t *testing.T) {
+func TestTheNewProcessAdoptsABatchIfTheOldOneEndsBeforeTheReceipt(t *testing.T) {
 	echo := startEcho(t)
 	before, after := newProcess(t, echo), newProcess(t, echo)
-	clients := before.connect(t, 3)
+	clients := before.connect(t, 1)
 	old, next := channels(t)
 	r, _ := after.receiver(next)
-	r.options.Unkillable = true
-	run(t, r)
-	_, err := expect(old, hello)
-	must.Succeed(t, err)
-	all := proxy.NewHandover([]*proxy.Listener{before.listener}, r.options.Receiver()).Next(batchSize)
-	must.Succeed(t, (&Sender{options: SenderOptions{Channel: old}}).offer(all))
-	resume(all)
-	old.Close()
-	<-r.Ended()
-	if n := after.listener.Stats().Active; n > 0 {
-		t.Fatalf("both processes serve %d connections", n)
-	}
+	r.options.Draining = func(int, int) { old.Close() } // The first message ends the old process, with the batch still in the channel.
+	must.Succeed(t, old.Send(message{Kind: draining}, nil))
+	c := proxy.NewHandover([]*proxy.Listener{before.listener}, r.options.Receiver()).Next(batchSize)[0]
+	must.Succeed(t, old.Send(message{Kind: batch, Count: 1}, nil))
+	must.Succeed(t, old.Send(&c.Saved, c.Files))
+	c.Release()
+	r.Run(t.Context())
 	expectEcho(t, clients)
+}
+
+func TestAnUnconfirmedBatchIsLeftToAnOldProcessThatMayStillRun(t *testing.T) {
+	for name, test := range map[string]struct {
+		unkillable bool
+		fail       func(old, next *upgrade.Channel) error
+	}{
+		"closed from another container": {true, func(old, _ *upgrade.Channel) error { return old.Close() }},
+		"malformed message":             {false, func(old, _ *upgrade.Channel) error { return old.Send("no message", nil) }},
+		"failed read":                   {false, func(_, next *upgrade.Channel) error { return next.SetDeadline(time.Unix(1, 0)) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			echo := startEcho(t)
+			before, after := newProcess(t, echo), newProcess(t, echo)
+			clients := before.connect(t, 3)
+			old, next := channels(t)
+			r, _ := after.receiver(next)
+			r.options.Unkillable = test.unkillable
+			run(t, r)
+			must.Value(expect(old, hello))(t)
+			all := proxy.NewHandover([]*proxy.Listener{before.listener}, r.options.Receiver()).Next(batchSize)
+			must.Succeed(t, (&Sender{options: SenderOptions{Channel: old}}).offer(all))
+			resume(all)
+			must.Succeed(t, test.fail(old, next))
+			<-r.Ended()
+			if n := after.listener.Stats().Active; n > 0 {
+				t.Fatalf("both processes serve %d connections", n)
+			}
+			expectEcho(t, clients)
+		})
+	}
 }
 
 func TestAVersionThatCannotAdoptConnectionsIsRecognised(t *testing.T) {

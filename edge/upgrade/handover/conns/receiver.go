@@ -81,15 +81,21 @@ func (r *Receiver) Run(ctx context.Context) {
 		discard(held) // the old process serves them again
 		return
 	}
-	if r.options.Unkillable {
-		discard(held)
-	} else {
+	if closedByPeer(err) && !r.options.Unkillable {
 		r.adopt(held)
+	} else {
+		discard(held) // The old process may resume them, and two processes with the same TLS keys would repeat nonces.
 	}
 	if !errors.Is(err, io.EOF) {
 		r.options.Logger.Error("cannot take over any more connections from the previous process", "error", err)
 	}
 	r.options.Draining(0, 0)
+}
+
+// closedByPeer reports whether err proves that the other process has closed or reset the channel. io.ErrUnexpectedEOF does not, because
+// encoding/gob also returns it for a malformed message.
+func closedByPeer(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, unix.EPIPE) || errors.Is(err, unix.ECONNRESET)
 }
 
 // arrival is a connection that was received and is not served yet.
