@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -248,8 +249,8 @@ func TestConnectionsEndIfTheNewProcessEndsWhileItAdoptsThem(t *testing.T) {
 	_, err := expect(next, adopt)
 	must.Succeed(t, err)
 	next.Close()
-	if err := <-sent; err == nil {
-		t.Error("no error")
+	if err := <-sent; err == nil || !strings.Contains(err.Error(), "the 3 connections") {
+		t.Errorf("error = %v, want one that reports 3 lost connections", err)
 	}
 	for _, c := range clients {
 		if n, err := c.Read(make([]byte, 1)); err == nil || isTimeout(err) {

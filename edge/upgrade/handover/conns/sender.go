@@ -139,6 +139,7 @@ func (s *Sender) sendBatch(b []*proxy.Detached) error {
 		for _, c := range b { // it may have received or sent a part of a packet
 			c.Close(reason.Shutdown)
 		}
+		s.sent += len(b) // They are lost like those of the earlier batches.
 		return err
 	}
 	for _, c := range b {
