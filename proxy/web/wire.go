@@ -54,15 +54,22 @@ func (w *wire) read(p []byte) (int, error) {
 func (w *wire) write(p []byte) (int, error) {
 	c := w.of
 	c.watchOutput(p)
-	w.Conn.SetWriteDeadline(time.Now().Add(c.idleTimeout))
+	w.limitWrite()
 	n, err := w.Conn.Write(p)
 	if err != nil || n < len(p) {
 		c.frames.stop()
+	} else {
+		w.Conn.SetWriteDeadline(time.Time{}) // TLS may have to respond to a KeyUpdate long after this write.
 	}
 	c.toClient.Add(uint64(n))
 	c.client.Counters.ToClient.Add(uint64(n))
 	c.touch()
 	return n, err
+}
+
+// limitWrite bounds the wait for a client that does not read. Ending the output needs it too, because TLS sends an alert then.
+func (w *wire) limitWrite() {
+	w.Conn.SetWriteDeadline(time.Now().Add(w.of.idleTimeout))
 }
 
 // CloseWrite ends what the client receives.
@@ -71,14 +78,20 @@ func (w *wire) CloseWrite() error {
 	if !ok {
 		return errors.ErrUnsupported
 	}
-	_, err := w.of.guardedIO(func() (int, error) { return 0, half.CloseWrite() })
+	_, err := w.of.guardedIO(func() (int, error) {
+		w.limitWrite()
+		return 0, half.CloseWrite()
+	})
 	return err
 }
 
 // Close is called by net/http when it has sent all responses. Others call hangUp, which also ends the lingering.
 func (w *wire) Close() error {
 	if w.of.unread.Load() {
-		w.of.guarded(func() { relay.Linger(w.Conn) })
+		w.of.guarded(func() {
+			w.limitWrite()
+			relay.Linger(w.Conn)
+		})
 	}
 	return w.of.hangUp()
 }
