@@ -15,6 +15,8 @@ type secrets struct {
 	handshake      []byte // secret of TLS 1.3 with which the server encrypts its handshake
 	client, server []byte // traffic secrets of TLS 1.3
 	master         []byte // of TLS 1.2
+
+	offered *tls.SessionState // The session that may be resumed, if any.
 }
 
 // Write receives one line of the key log: a label, the client's random, the secret.

@@ -188,13 +188,52 @@ func TestSessionsResumeAcrossVersions(t *testing.T) {
 	}{
 		{r, false, true},
 		{earlier, true, false},
-		{r, true, false}, // the ticket is from an earlier version
-		{r, true, false}, // and nobody can add the secret to the session
+		{r, true, true}, // The ticket lacks our entry.
+		{r, true, true},
 	} {
 		a := meet(t, step.relay, server, client, false, asItIs)
 		if _, ours := a.conn.(*TLS); ours != step.ours || a.state.DidResume != step.resumed {
 			t.Errorf("step %d: resumed: %v, the connection is a %T", i, a.state.DidResume, a.conn)
 		}
+		cached, _ := client.ClientSessionCache.Get(client.ServerName)
+		ticket, _, _ := cached.ResumptionState()
+		var released secrets // Released versions read only the entry.
+		released.takeFrom(must.Value(server.DecryptTicket(ticket, a.state))(t))
+		if hasEntry := released.master != nil; hasEntry != step.ours {
+			t.Errorf("step %d: the new ticket has our entry = %v, want %v", i, hasEntry, step.ours)
+		}
+	}
+}
+
+// An upstream keeps its sessions when a reload removes record_layer: go.
+func TestAnEndpointsSessionFromGosRecordLayerIsSwitched(t *testing.T) {
+	t.Parallel()
+	r, std := newRelay(t, 1), newRelay(t, 0)
+	defer r.Close()
+	defer std.Close()
+	server, client := configs12(t)
+	meet(t, std, server, client, true, asItIs)
+	for round := range 2 {
+		a := meet(t, r, server, client, true, asItIs)
+		if _, ours := a.conn.(*TLS); !ours || !a.state.DidResume {
+			t.Errorf("round %d: resumed = %v with a %T, want true with a *TLS", round, a.state.DidResume, a.conn)
+		}
+	}
+}
+
+func TestAWrongMasterSecretLeavesTheRecordsToCryptoTLS(t *testing.T) {
+	t.Parallel()
+	r := newRelay(t, 1)
+	defer r.Close()
+	server, client := configs12(t)
+	server.WrapSession = func(state tls.ConnectionState, session *tls.SessionState) ([]byte, error) {
+		session.Extra = [][]byte{append([]byte(masterEntry), make([]byte, 48)...)}
+		return server.EncryptTicket(state, session)
+	}
+	meet(t, r, server, client, false, asItIs)
+	a := meet(t, r, server, client, false, asItIs)
+	if _, std := a.conn.(*StdTLS); !std || !a.state.DidResume {
+		t.Errorf("resumed = %v with a %T, want true with a *StdTLS", a.state.DidResume, a.conn)
 	}
 }
 

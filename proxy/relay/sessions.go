@@ -3,11 +3,14 @@ package relay
 import (
 	"bytes"
 	"crypto/tls"
+
+	"golang.org/x/crypto/cryptobyte"
 )
 
 // A resumed TLS 1.2 session keeps its master secret, but crypto/tls logs the secret only in full handshakes. So it is also
-// stored in SessionState.Extra: in the ticket of a client, and in the cache for endpoints. Sessions without it, such as
-// those of earlier versions of mqedge, can be resumed too. Then crypto/tls handles the records.
+// stored in SessionState.Extra: in the ticket of a client, and in the cache for endpoints. Sessions from earlier builds
+// and from connections with Go's record layer lack that entry, so their secret is read from the encoded session. The entry
+// still comes first and is always written, because Go may change its encoding, and released versions read only the entry.
 
 // masterEntry is the prefix of the entry in SessionState.Extra, which may have other entries.
 const masterEntry = "mqedge tls12 "
@@ -21,11 +24,35 @@ func (s *secrets) addTo(session *tls.SessionState) {
 
 // takeFrom gets the master secret from a session that may be resumed. If it is not resumed, another one is logged.
 func (s *secrets) takeFrom(session *tls.SessionState) {
+	s.offered = session
 	for _, entry := range session.Extra {
 		if master, ok := bytes.CutPrefix(entry, []byte(masterEntry)); ok {
 			s.master = master
 		}
 	}
+}
+
+// recoverMaster reads the master secret from the offered session, if neither its entry nor the key log had one. Encoding a
+// session takes time, so it is not called for TLS 1.3.
+func (s *secrets) recoverMaster() {
+	if s.master == nil && s.offered != nil {
+		s.master = encodedMaster(s.offered)
+	}
+}
+
+// encodedMaster returns the master secret in the encoding of a TLS 1.2 session, or nil. If Go changes the encoding, the
+// result may be wrong. It then fails to decrypt Finished in [secrets.switchRecords], and crypto/tls keeps the records.
+func encodedMaster(session *tls.SessionState) []byte {
+	const secretAt = 2 + 1 + 2 + 8 // The version, type, cipher suite and time come first; see ticket.go in crypto/tls.
+	encoded, err := session.Bytes()
+	if err != nil {
+		return nil
+	}
+	var master cryptobyte.String
+	if s := cryptobyte.String(encoded); !s.Skip(secretAt) || !s.ReadUint8LengthPrefixed(&master) {
+		return nil
+	}
+	return master
 }
 
 // inTickets makes config, which is for one connection, store the master secret in tickets.
@@ -45,8 +72,9 @@ func (s *secrets) inTickets(config *tls.Config) {
 	}
 	config.UnwrapSession = func(ticket []byte, state tls.ConnectionState) (*tls.SessionState, error) {
 		session, err := unwrap(ticket, state)
-		if session != nil {
+		if session != nil && state.Version == tls.VersionTLS12 {
 			s.takeFrom(session)
+			s.recoverMaster()
 		}
 		return session, err
 	}

@@ -93,6 +93,7 @@ func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 		c.handshake = s.switchLater(state)
 		return std, nil
 	}
+	s.recoverMaster()
 	if rec := s.switchRecords(state, t, true); rec != nil {
 		return &TLS{Conn: c, rec: rec}, nil
 	}
