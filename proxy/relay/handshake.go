@@ -12,9 +12,10 @@ import (
 // secrets collects the secrets of a connection during its handshake. crypto/tls gives them only to Config.KeyLogWriter.
 // They leave this process only in an upgrade, except for the master secret, which every encrypted session ticket contains.
 type secrets struct {
-	handshake      []byte // secret of TLS 1.3 with which the server encrypts its handshake
+	handshake      []byte // secret of TLS 1.3 with which this side encrypts its handshake
 	client, server []byte // traffic secrets of TLS 1.3
 	master         []byte // of TLS 1.2
+	toEndpoint     bool   // This side is the client.
 
 	offered *tls.SessionState // The session that may be resumed, if any.
 }
@@ -25,8 +26,12 @@ func (s *secrets) Write(line []byte) (int, error) {
 	if len(fields) != 3 {
 		return len(line), nil
 	}
+	ownHandshake := "SERVER_HANDSHAKE_TRAFFIC_SECRET"
+	if s.toEndpoint {
+		ownHandshake = "CLIENT_HANDSHAKE_TRAFFIC_SECRET"
+	}
 	switch string(fields[0]) {
-	case "SERVER_HANDSHAKE_TRAFFIC_SECRET":
+	case ownHandshake:
 		s.handshake, _ = hex.AppendDecode(nil, fields[2])
 	case "CLIENT_TRAFFIC_SECRET_0":
 		s.client, _ = hex.AppendDecode(nil, fields[2])
@@ -38,7 +43,7 @@ func (s *secrets) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// ofHandshake returns the record layer of the server's encrypted messages, or nil if there is none.
+// ofHandshake returns the record layer of this side's encrypted messages, or nil if there is none.
 func (s *secrets) ofHandshake(suite uint16) *record.State {
 	if s == nil {
 		return nil

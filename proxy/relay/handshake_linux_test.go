@@ -44,6 +44,16 @@ func TestTLS13RecordsAreSwitchedOnlyWithAProvenSequenceNumber(t *testing.T) {
 	}
 }
 
+func TestAnEndpointsRecordsAreSwitchedOnlyIfFinishedWasWrittenLast(t *testing.T) {
+	s, state := finished13()
+	for more, want := range []bool{true, false} {
+		written := slices.Concat(sealedRecords(t, s.handshake, 1), sealedRecords(t, s.client, more))
+		if switches := s.switchLater(state, &transcript{written: written}) != nil; switches != want {
+			t.Errorf("%d records after Finished: switches = %v, want %v", more, switches, want)
+		}
+	}
+}
+
 func TestEveryKindOfTLS13HandshakeIsSwitched(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t, 1)
@@ -71,6 +81,10 @@ func TestEveryKindOfTLS13HandshakeIsSwitched(t *testing.T) {
 				a := meet(t, r, server, client, false, asItIs)
 				if _, ours := a.conn.(*TLS); !ours {
 					t.Errorf("%s, tickets: %v, round %d: the connection is a %T, want a *TLS", name, tickets, round, a.conn)
+				}
+				toEndpoint, _ := newEnd(meet(t, r, server, client, true, asItIs).conn)
+				if toEndpoint.switchRecords().ours == nil {
+					t.Errorf("%s, tickets: %v, round %d: crypto/tls keeps the records to an endpoint", name, tickets, round)
 				}
 			}
 		}

@@ -19,8 +19,11 @@ type laterSwitch struct {
 // maxTries limits the attempts to switch. None can succeed if the endpoint has changed its keys.
 const maxTries = 8
 
-// switchLater returns what the connection needs for a later switch.
-func (s *secrets) switchLater(state tls.ConnectionState) *transcript {
+// switchLater returns what the connection needs for a later switch, or nil if crypto/tls has to keep the records.
+func (s *secrets) switchLater(state tls.ConnectionState, t *transcript) *transcript {
+	if !record.EndsInHandshake(state.CipherSuite, s.handshake, t.written) {
+		return nil // Counting the sent records from zero could repeat a nonce.
+	}
 	return &transcript{later: &laterSwitch{
 		secrets: record.Secrets{Suite: state.CipherSuite, Read: s.server, Write: s.client},
 	}}

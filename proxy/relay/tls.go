@@ -77,7 +77,7 @@ func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 		_, err := c.shake(std, nil)
 		return std, err
 	}
-	s := new(secrets)
+	s := &secrets{toEndpoint: true}
 	config = config.Clone()
 	config.KeyLogWriter = s
 	if config.ClientSessionCache != nil {
@@ -90,7 +90,7 @@ func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 	}
 	state := std.ConnectionState()
 	if state.Version == tls.VersionTLS13 {
-		c.handshake = s.switchLater(state)
+		c.handshake = s.switchLater(state, t)
 		return std, nil
 	}
 	s.recoverMaster()
