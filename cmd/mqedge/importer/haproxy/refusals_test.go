@@ -63,15 +63,15 @@ func TestARefusedPeerIsNotTrustedToNameAnotherClient(t *testing.T) {
 }
 
 func TestAnExceptedPeerCannotChooseItsRouteWithAHeader(t *testing.T) {
-	const except, trust = "option forwardfor except 127.0.0.1\n ", "trust_forwarded: [127.0.0.1/32]"
-	const deny, toOther = "http-request deny if { path_beg /int } { src 127.0.0.1 }", "use_backend other if { path_beg /int }"
+	const except, trust = "option forwardfor except 192.0.2.1\n ", "trust_forwarded: [192.0.2.1/32]"
+	const deny, toOther = "http-request deny if { path_beg /int } { src 192.0.2.1 }", "use_backend other if { path_beg /int }"
 	for _, text := range []string{
 		webWith(except+deny, ""), webWith(except+toOther, deny), webWith(except+"use_backend other if { src 10.0.0.0/8 }", ""),
 	} {
 		wantImport(t, text, "except is skipped", "!trust_forwarded", "!looser")
 	}
 	wantImport(t, webWith(except+toOther, ""), trust, "!except is skipped")
-	const setSource = "http-request set-src hdr(x-forwarded-for) if { src 127.0.0.1 }\n "
+	const setSource = "http-request set-src hdr(x-forwarded-for) if { src 192.0.2.1 }\n "
 	wantImport(t, webWith(except+setSource+deny, ""), trust, "!except is skipped", "!looser")
 }
 
@@ -80,4 +80,13 @@ func TestARouteThatRefusesAPeerBeforeItNamesAClientIsLooser(t *testing.T) {
 	wantImport(t, webWith("http-request deny if { path /a } { src 10.0.0.1 }"+trust, ""), "looser than before: earlier rules")
 	wantImport(t, webWith("http-request deny if { path /a } { src 10.0.0.2 }"+trust, ""), "!looser")
 	wantImport(t, webWith("http-request deny if { path /a }\n http-request deny if { src 10.0.0.2 }"+trust, ""), "!looser")
+}
+
+func TestAnImportIsLooserIfEndpointsWouldSeeALocalProxyInsteadOfItsClients(t *testing.T) {
+	const route = "\n use_backend other if { path_beg /api } { src 10.0.0.0/8 }"
+	const except, remedy = "option forwardfor except 127.0.0.0/8\n ", "http-request set-src hdr(x-forwarded-for) if { src 127.0.0.1 }"
+	wantImport(t, webWith(except+route, ""), "looser", remedy)
+	wantImport(t, webWith(except+remedy+route, ""), "trust_forwarded: [127.0.0.1/32]", "!looser")
+	wantImport(t, webWith("option forwardfor"+route, ""), "!looser")
+	wantImport(t, webWith(except, ""), "trust_forwarded: [127.0.0.0/8]", "!looser")
 }

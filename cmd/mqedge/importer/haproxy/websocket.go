@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -14,6 +15,10 @@ const (
 	onlyBalancers = "the rules refuse most peers but accept the load balancers %s, while mqedge's allow applies to their clients: " +
 		"if no other rule tests src, block the refused peers with a firewall, then list the load balancers in " +
 		"websocket.trust_forwarded and remove allow"
+	hidesLocalClients = "routes test src, so forwardfor except is skipped, and the clients of a proxy on this host would appear as " +
+		"127.0.0.1; " + convert.LoopbackACL + ". If there is no such proxy, remove except and its address. If it writes X-Forwarded-For, " +
+		"and the rules should test its clients' addresses, make `http-request set-src hdr(x-forwarded-for) if { src 127.0.0.1 }` " +
+		"the first http-request rule. Then import again"
 )
 
 // requests imports what a frontend in mode http has for load balancers in front of it. The access rules must have been read.
@@ -53,6 +58,11 @@ func (im *importer) distrustExcepted(d listenerDraft, l *configs.Listener) {
 		return
 	}
 	l.WebSocket.TrustForwarded = convert.From(l.WebSocket.TrustForwarded...).Without(*d.excepted).Prefixes()
+	exceptsLocalhost := !d.excepted.And(convert.From(netip.MustParsePrefix("127.0.0.1/32"))).Empty()
+	if exceptsLocalhost { // The protocol does not matter, because an http listener can also lead to brokers.
+		im.looser(d.binds[0].from, hidesLocalClients)
+		return
+	}
 	im.lost(d.binds[0].from, "forwardfor except", "forwardfor except is skipped, because peers in %s could use X-Forwarded-For to get "+
 		"past the routes that test src; if one of them is a proxy, the endpoints now see its address instead of its clients', so "+
 		"check their access rules; %s", *d.excepted, convert.LoopbackACL)
