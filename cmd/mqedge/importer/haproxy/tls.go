@@ -56,10 +56,19 @@ func (im *importer) tls(b bind, comments map[string]string) (*configs.TLS, strin
 	if t.ClientAuth != "none" && t.ClientCAFile == "" {
 		return nil, "verify " + auth + " has no ca-file that mqedge can use"
 	}
-	if missing := im.MissingCRL(&t); missing != "" {
+	needsCRLs := !b.ignoresMissingCRL("crt-ignore-err") || !b.ignoresMissingCRL("ca-ignore-err")
+	if missing := im.MissingCRL(&t); missing != "" && needsCRLs {
 		im.looser(b.from, "%s", missing)
 	}
 	return &t, ""
+}
+
+// ignoresMissingCRL reports whether an option of a bind line lists OpenSSL's error for a CA without a CRL.
+func (b bind) ignoresMissingCRL(option string) bool {
+	i := slices.Index(b.from.words, option)
+	return i >= 0 && slices.ContainsFunc(strings.Split(b.from.arg(i+1), ","), func(id string) bool {
+		return id == "all" || id == "3" || id == "X509_V_ERR_UNABLE_TO_GET_CRL"
+	})
 }
 
 // defaultBindOptions returns the options in global for all bind lines.
