@@ -55,6 +55,11 @@ type CRLStatus struct {
 	signer keyID
 }
 
+// Covers reports whether the list applies to what a CA has issued. A name is not enough, because a CA with a new key often keeps its name.
+func (c CRLStatus) Covers(ca *x509.Certificate) bool {
+	return c.Issuer == ca.Subject.String() && c.signer == keyOf(ca)
+}
+
 func (c CRLStatus) expired(now time.Time) bool {
 	return !c.NextUpdate.IsZero() && now.After(c.NextUpdate)
 }

@@ -2,6 +2,7 @@ package convert
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/configs"
@@ -31,14 +32,11 @@ func (f crlFiles) missing() string {
 	if err != nil {
 		return ""
 	}
-	hasList := map[string]bool{}
-	for _, list := range lists {
-		hasList[list.Issuer] = true
-	}
 	for _, ca := range cas {
-		if name := ca.Subject.String(); !hasList[name] {
+		if !slices.ContainsFunc(lists, func(list certs.CRLStatus) bool { return list.Covers(ca) }) {
+			name := fmt.Sprintf("%s with the serial number %X", Quote(ca.Subject.String()), ca.SerialNumber)
 			return fmt.Sprintf("the CA %s has no CRL, so the original refuses its clients, but mqedge would admit them: add its CRL if "+
-				"they may connect; otherwise remove the CA from %s, and revoke it if it is an intermediate", Quote(name), Quote(f.cas))
+				"they may connect; otherwise remove the CA from %s, and revoke it if it is an intermediate", name, Quote(f.cas))
 		}
 	}
 	return ""

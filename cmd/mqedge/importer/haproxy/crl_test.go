@@ -1,7 +1,13 @@
 package haproxy
 
 import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
 	"fmt"
+	"math/big"
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/test/must"
@@ -20,4 +26,17 @@ func TestAMissingCRLIsNotLooserIfHAProxyIgnoresIt(t *testing.T) {
 	} {
 		wantImport(t, fmt.Sprintf(text, cas, crl, options), want)
 	}
+}
+
+func TestTheCRLOfACADoesNotCoverAnotherKeyWithItsName(t *testing.T) {
+	listed := testcert.NewCA(t)
+	key := must.Value(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))(t)
+	template := &x509.Certificate{
+		SerialNumber: big.NewInt(0xAB), Subject: listed.Cert.Subject, NotAfter: listed.Cert.NotAfter, IsCA: true, BasicConstraintsValid: true,
+	}
+	der := must.Value(x509.CreateCertificate(rand.Reader, template, template, key.Public(), key))(t)
+	namesake := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+	cas, crl := fileWith(t, string(listed.PEM())+string(namesake)), fileWith(t, string(must.Value(listed.CRL())(t)))
+	const text = "listen mqtts\n bind :8883 ssl crt a.pem verify required ca-file %s crl-file %s\n server a 10.0.0.1:1883\n"
+	wantImport(t, fmt.Sprintf(text, cas, crl), "with the serial number AB has no CRL")
 }
