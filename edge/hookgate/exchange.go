@@ -72,6 +72,9 @@ func (g *Gate) reportOf(s subject, o exhook.Observation, observer string) report
 	r.Probed, r.Stopped = o.Stopped, o.Stopped // After a restart, the observer may remember more than the store.
 	if stored, found := g.reports[s]; found {
 		r.FirstLoad = stored.FirstLoad
+		if stored.Probed && stored.At.Equal(r.At) { // The node may have no endpoint left at which to repeat the probe.
+			r.Probed, r.Stopped, r.Lapses = true, stored.Stopped, stored.Lapses
+		}
 	} else if !o.Missing && !s.Checks {
 		r.FirstLoad = o.LoadedAt.Round(0)
 	}

@@ -5,8 +5,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/records"
 )
 
 const oldList, currentList, otherList hook.ListID = 1, 2, 3
@@ -42,5 +44,20 @@ func TestAMemberLearnsThatANodeHasUnloadedElsewhereAndStopped(t *testing.T) {
 		b.stopped.Store(true)
 		time.Sleep(time.Minute)
 		a.wantTold("gone")
+	})
+}
+
+func TestALocalReportKeepsItsProbeResultWhenItIsShared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := start(t, records.New("test"))
+		m.configure(hookgate.Avoid, false) // It stores the same record as a released version.
+		m.stopped.Store(true)
+		m.sees(from("10.0.0.2", unloaded(loopbackNode)))
+		time.Sleep(time.Minute)
+		m.hasEndpoints("10.0.0.2:1, 10.0.0.2:2") // Neither is certainly the stopped node's.
+		m.configure(hookgate.Avoid, true)
+		if got := m.Unmatched("emqx"); len(got) > 0 {
+			t.Errorf("unmatched nodes = %v, but the node has stopped", got)
+		}
 	})
 }
