@@ -14,6 +14,7 @@ func (g *Gate) exchange(now time.Time) {
 		for _, o := range observer.Observations() {
 			s := g.subjectOf(o)
 			g.observed[s.id()] = true
+			g.endAtFormerSources(s, o, name, now)
 			if outdated := inform(observer, o, g.reports[s], now); outdated {
 				continue
 			}

@@ -143,3 +143,14 @@ func TestALoopbackNameIsSharedOnlyIfItsSourceMeansTheSameOnEveryHost(t *testing.
 		})
 	}
 }
+
+func TestALoopbackNodeThatLoadsItsHooksFromAnotherAddressReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := start(t, records.New("test"))
+		m.sees(from("10.0.0.2", unloaded(loopbackNode)))
+		m.sees(from("10.5.0.2", failed(loopbackNode)))
+		m.wantExcluded(endpoint)
+		m.sees(from("10.5.0.2", loaded(loopbackNode)))
+		m.wantExcluded()
+	})
+}

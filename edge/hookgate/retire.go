@@ -67,6 +67,20 @@ func (g *Gate) retireOwn(r report, now time.Time) {
 	}
 }
 
+// endAtFormerSources ends an observer's reports of missing hooks once the node has them, and calls it from another address. For a loopback
+// name that makes another subject, so no observation would replace these reports.
+func (g *Gate) endAtFormerSources(s subject, o exhook.Observation, observer string, now time.Time) {
+	if o.Missing || !isLoopbackName(s.Node) {
+		return
+	}
+	for _, r := range g.reports {
+		hasMoved := r.Node == s.Node && r.Host != s.Host && o.At.After(r.At)
+		if hasMoved && r.Missing && g.owns(r) && r.Observer == hash(observer) {
+			g.end(r, o.At.Round(0), now)
+		}
+	}
+}
+
 // endReplaced ends the reports of the nodes whose endpoints now belong to other nodes, and reports whether there were any.
 func (g *Gate) endReplaced(lastMatches map[nodeID]lastMatch, around surroundings, indexes map[string]index, now time.Time) (ended bool) {
 	// A node that may be gone must not keep its successor from being matched.
