@@ -7,7 +7,7 @@ import (
 )
 
 // A node sends no OnProviderUnloaded when it crashes, and may send it to another process when it stops. Only its silence then shows that
-// it is gone. Forgetting a node that still runs is harmless, because its next call adds it again.
+// it is gone. If it still runs, its next call adds it again, but does not tell which hooks it has.
 
 const (
 	// maxSilence is how long a node is remembered without a call.
