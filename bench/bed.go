@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/mqedge/mqedge/bench/link"
 	"github.com/mqedge/mqedge/bench/load"
 	"github.com/mqedge/mqedge/bench/peers"
 	"github.com/mqedge/mqedge/bench/process"
@@ -20,17 +21,19 @@ type bed struct {
 	load  *child
 	crowd *child // a second generator; usually nil
 	sink  *child
-	ca    []byte // nil is plain TCP
-	tls12 bool   // instead of TLS 1.3
-	http  bool   // the clients do not speak MQTT
-	ws    bool   // MQTT over WebSocket
-	clean bool   // the clients have clean sessions, which mqedge translates
+	link  *link.Link // It is nil if the clients use loopback.
+	ca    []byte     // nil is plain TCP
+	tls12 bool       // instead of TLS 1.3
+	http  bool       // the clients do not speak MQTT
+	ws    bool       // MQTT over WebSocket
+	clean bool       // the clients have clean sessions, which mqedge translates
 	seed  uint64
 }
 
 type bedOptions struct {
 	dir   string
 	peer  peers.Peer
+	link  *link.Link   // It is nil if the clients use loopback.
 	cert  *certificate // nil is plain TCP
 	tls12 bool         // instead of TLS 1.3
 	grpc  bool         // hook servers in place of the sink, and plain TCP
@@ -45,7 +48,7 @@ type bedOptions struct {
 // newBed starts the three processes. Call close even after an error.
 func newBed(ctx context.Context, opts bedOptions) (*bed, error) {
 	translates := opts.peer.Tuned == "translate" && !opts.ws // Over WebSocket, only a persistent session can move live.
-	b := &bed{clean: translates, tls12: opts.tls12, http: opts.http, ws: opts.ws, seed: opts.seed}
+	b := &bed{link: opts.link, clean: translates, tls12: opts.tls12, http: opts.http, ws: opts.ws, seed: opts.seed}
 	proxied := peers.Options{
 		Dir: opts.dir, TLS12: opts.tls12, Calls: opts.grpc, Overload: opts.busy, HTTP: opts.http, OverWebSocket: opts.ws, Cores: opts.cores,
 	}
@@ -60,6 +63,9 @@ func newBed(ctx context.Context, opts bedOptions) (*bed, error) {
 	}
 	if opts.cert != nil {
 		proxied.Cert, proxied.Key, b.ca = opts.cert.certFile, opts.cert.keyFile, opts.cert.pem
+	}
+	if opts.link != nil {
+		proxied.IP = link.Near
 	}
 	own, others := process.AnyCore, process.AnyCore
 	if opts.apart {

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqedge/mqedge/bench/link"
 	"github.com/mqedge/mqedge/bench/peers"
 	"github.com/mqedge/mqedge/bench/report"
 )
@@ -54,6 +55,9 @@ func benchmark(ctx context.Context, s settings, out, progress io.Writer) error {
 		result.Scenarios = append(result.Scenarios, measured)
 		if sc.memoryTitle != "" {
 			result.Scenarios = append(result.Scenarios, measured.Memory(sc.memoryTitle))
+		}
+		if sc.overLink {
+			result.Scenarios = append(result.Scenarios, measured.Traffic(sc.bytesTarget)...)
 		}
 	}
 	return write(result, s.out, out, progress)
@@ -168,10 +172,21 @@ func (r *runner) measureUndisturbed(ctx context.Context, sc scenario, p peers.Pe
 	return m, err
 }
 
-func (r *runner) measure(ctx context.Context, sc scenario, p peers.Peer, seed uint64) (report.Measurement, error) {
+func (r *runner) measure(ctx context.Context, sc scenario, p peers.Peer, seed uint64) (m report.Measurement, err error) {
+	if !sc.overLink {
+		return r.measureOnBed(ctx, sc, p, seed, nil)
+	}
+	err = link.Run(func(l *link.Link) (err error) {
+		m, err = r.measureOnBed(ctx, sc, p, seed, l)
+		return err
+	})
+	return m, err
+}
+
+func (r *runner) measureOnBed(ctx context.Context, sc scenario, p peers.Peer, seed uint64, l *link.Link) (report.Measurement, error) {
 	r.beds++
 	opts := bedOptions{
-		dir: filepath.Join(r.dir, fmt.Sprint(r.beds)), peer: p, cert: r.certs[sc.key], seed: seed,
+		dir: filepath.Join(r.dir, fmt.Sprint(r.beds)), peer: p, cert: r.certs[sc.key], seed: seed, link: l,
 		tls12: sc.tls12, grpc: sc.grpc, busy: sc.busy, http: sc.http, ws: sc.ws, apart: sc.apart, cores: sc.cores,
 	}
 	if err := os.Mkdir(opts.dir, 0o755); err != nil {

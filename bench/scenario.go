@@ -29,6 +29,7 @@ type scenario struct {
 	busy              bool     // the hook servers have few workers and take time
 	http              bool     // requests to a site
 	ws                bool     // MQTT over WebSocket
+	overLink          bool     // The client has a link with a delay, whose bytes and packets are further figures.
 	apart             bool     // the proxy has one core, and everything else the others
 	cores             int      // The proxy runs as if the host had so many cores, unless this is 0.
 	more              bool     // more is better
@@ -40,11 +41,12 @@ type scenario struct {
 	extra             bool     // only if it is named
 	measure           measure
 	target            *report.Target
+	bytesTarget       *report.Target
 }
 
 func scenarios() []scenario {
 	return slices.Concat(
-		idleScenarios(), messageScenarios(), quietScenarios(), dayScenarios(), setupScenarios(), limitScenarios(),
+		idleScenarios(), messageScenarios(), quietScenarios(), dayScenarios(), setupScenarios(), deviceScenarios(), limitScenarios(),
 		bulkScenarios(), callScenarios(), overloadScenarios(),
 	)
 }
@@ -54,6 +56,7 @@ var (
 	leanest     = []string{"4k-w1"}
 	forSmall    = []string{"", "4k-w1"}
 	forQuiet    = []string{""}
+	forDevice   = []string{""}
 	forBulk     = []string{"64k", "64k-w1"}
 	forCalls    = []string{"grpc", "grpc-w1"}
 	forBusy     = []string{"grpc-w1", "limit-w1"}
@@ -136,6 +139,23 @@ func setupScenarios() []scenario {
 		{name: "setup-wss", title: "CPU per WebSocket with TLS, ECDSA P-256", key: ecdsaKey, ws: true, slow: true, measure: setup(full)},
 		{name: "setup-plain", title: "CPU per plain connection", measure: setup(full)},
 	})
+}
+
+// deviceScenarios measure what a device pays, and not the proxy.
+func deviceScenarios() []scenario {
+	fewerBytes := &report.Target{BestPeer: true, Strict: true}
+	all := []scenario{
+		{name: "device-tls13", title: "TLS 1.3", bytesTarget: fewerBytes, measure: wake(full)},
+		{name: "device-tls13-resumed", title: "TLS 1.3, resumed", bytesTarget: fewerBytes, measure: wake(resumed)},
+		{name: "device-tls12", title: "TLS 1.2", tls12: true, measure: wake(full)},
+		{name: "device-tls12-resumed", title: "TLS 1.2, resumed", tls12: true, measure: wake(resumed)},
+	}
+	for i := range all {
+		all[i].title = "time to CONNACK with Nagle's algorithm, " + all[i].title
+		all[i].unit, all[i].against, all[i].target = "ms", forDevice, &report.Target{Value: float64(promptLogin.Milliseconds())}
+		all[i].key, all[i].overLink, all[i].slow = ecdsaKey, true, true
+	}
+	return all
 }
 
 // limitScenarios measure what a proxy can do with one core.

@@ -23,6 +23,7 @@ func TestVariantsTakePartWhereTheyCanBeTheBest(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"idle-tls":        "nginx-4k-w1 haproxy-4k-w1 mqedge",
+		"device-tls13":    "nginx haproxy mqedge",
 		"quiet-100":       "nginx haproxy mqedge",
 		"ordinary-day":    "nginx nginx-4k-w1 haproxy haproxy-4k-w1 mqedge mqedge-translate",
 		"ordinary-day-32": "nginx-4k haproxy-4k mqedge mqedge-translate",

@@ -17,6 +17,7 @@ type Request struct {
 	Run     *RunOptions    `json:"run,omitempty"`
 	Bulk    *BulkOptions   `json:"bulk,omitempty"`
 	Setup   *SetupOptions  `json:"setup,omitempty"`
+	Wake    *WakeOptions   `json:"wake,omitempty"`
 	Storm   *StormOptions  `json:"storm,omitempty"`
 	Soak    *SoakOptions   `json:"soak,omitempty"`
 	Dial    *CallerOptions `json:"dial,omitempty"`
@@ -39,6 +40,7 @@ type Reply struct {
 	Outcome  *Outcome         `json:"outcome,omitempty"` // to Connect, Fleet, Bulk, Ping, Broadcast, Dial and Again
 	Result   *RunResult       `json:"result,omitempty"`  // to Run
 	Setup    *SetupResult     `json:"setup,omitempty"`
+	Wake     *WakeResult      `json:"wake,omitempty"`
 	Storm    *StormResult     `json:"storm,omitempty"`
 	Soak     *SoakResult      `json:"soak,omitempty"`
 	Calls    *CallResult      `json:"calls,omitempty"`
@@ -83,6 +85,7 @@ type state struct {
 	callers *Callers
 	fleet   *Fleet
 	setups  Setups
+	sleeper Sleeper
 }
 
 func (s *state) answer(ctx context.Context, r Request) (Reply, error) {
@@ -107,6 +110,9 @@ func (s *state) answer(ctx context.Context, r Request) (Reply, error) {
 	case r.Setup != nil:
 		result, err := s.setups.Run(ctx, *r.Setup)
 		return Reply{Setup: &result}, err
+	case r.Wake != nil:
+		result, err := s.sleeper.Wake(ctx, *r.Wake)
+		return Reply{Wake: &result}, err
 	case r.Storm != nil:
 		connected, result, err := Storm(ctx, *r.Storm)
 		if err != nil {

@@ -2,6 +2,7 @@
 //
 // Clients are MQTT clients over TLS or plain TCP. They are idle, publish at a given rate (Run) or transfer large amounts of data (Bulk).
 // Setups opens and closes connections, Storm opens all at once, and Soak replaces connections for a while.
+// A Sleeper connects for one message at a time.
 //
 // Callers are HTTP/2 connections that make gRPC calls as an EMQX node does. They check every answer.
 //

@@ -37,6 +37,7 @@ type Options struct {
 	FirstPublish int    `json:"first_publish"`           // payload of a QoS 1 PUBLISH after CONNACK; 0 is none
 	CleanSession bool   `json:"clean_session,omitempty"` // instead of a persistent one
 	Keepalive    uint16 `json:"keepalive,omitempty"`     // in seconds; 0 is longer than any measurement
+	Nagle        bool   `json:"nagle,omitempty"`         // Nagle's algorithm is the default of a socket, but Go turns it off.
 }
 
 // Outcome has the number of successful clients, and the errors of the others.
@@ -152,7 +153,7 @@ func (o Options) tls() (*tls.Config, error) {
 
 // open returns a connection that is ready for CONNECT.
 func (o Options) open(ctx context.Context, config *tls.Config) (*client, error) {
-	c, err := dial(ctx, o.Addr, config)
+	c, err := o.dial(ctx, config)
 	if err != nil || !o.WebSocket {
 		return c, err
 	}
@@ -166,14 +167,19 @@ func (o Options) open(ctx context.Context, config *tls.Config) (*client, error) 
 	return c, nil
 }
 
-func dial(ctx context.Context, addr string, config *tls.Config) (*client, error) {
+func (o Options) dial(ctx context.Context, config *tls.Config) (*client, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", o.Addr)
 	if err != nil {
 		return nil, err
 	}
 	tcp := conn.(*net.TCPConn)
+	if o.Nagle {
+		if err := tcp.SetNoDelay(false); err != nil {
+			return nil, errors.Join(err, tcp.Close())
+		}
+	}
 	if config == nil {
 		return newClient(tcp, tcp), nil
 	}

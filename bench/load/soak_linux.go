@@ -62,7 +62,7 @@ func Soak(ctx context.Context, opts SoakOptions) (SoakResult, error) {
 		return SoakResult{}, err
 	}
 	s := &soak{SoakOptions: opts, dialing: make(chan struct{}, dialers), end: make(chan ending)}
-	s.dial = func(ctx context.Context) (*client, error) { return dial(ctx, opts.Addr, config) }
+	s.dial = func(ctx context.Context) (*client, error) { return opts.dial(ctx, config) }
 
 	holding, release := context.WithCancel(ctx)
 	defer release()

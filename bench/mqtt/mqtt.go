@@ -10,17 +10,18 @@ import (
 
 // Packet types: the upper half of a packet's first byte (MQTT 3.1.1, section 2.2.1).
 const (
-	Connect   = 1
-	Connack   = 2
-	Publish   = 3
-	Puback    = 4
-	Pubrec    = 5
-	Pubrel    = 6
-	Pubcomp   = 7
-	Subscribe = 8
-	Suback    = 9
-	Pingreq   = 12
-	Pingresp  = 13
+	Connect    = 1
+	Connack    = 2
+	Publish    = 3
+	Puback     = 4
+	Pubrec     = 5
+	Pubrel     = 6
+	Pubcomp    = 7
+	Subscribe  = 8
+	Suback     = 9
+	Pingreq    = 12
+	Pingresp   = 13
+	Disconnect = 14
 )
 
 // MaxPacket is the maximum packet size that Reader accepts.
@@ -97,6 +98,9 @@ func AppendPingreq(dst []byte) []byte { return append(dst, Pingreq<<4, 0) }
 
 // AppendPingresp appends a PINGRESP.
 func AppendPingresp(dst []byte) []byte { return append(dst, Pingresp<<4, 0) }
+
+// AppendDisconnect appends a DISCONNECT.
+func AppendDisconnect(dst []byte) []byte { return append(dst, Disconnect<<4, 0) }
 
 func appendString(dst []byte, s string) []byte {
 	return append(binary.BigEndian.AppendUint16(dst, uint16(len(s))), s...)

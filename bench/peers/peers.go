@@ -150,6 +150,8 @@ type Options struct {
 	Calls     bool     // plain gRPC to hook servers instead of connections
 	Overload  bool     // with Calls: the hook servers have ten workers each, and too much work
 	HTTP      bool     // plain HTTP/1.1 requests instead of connections
+	// IP is the address of the listeners, unless it is "". They are then on loopback.
+	IP string
 	// Cores imitates a host with so many cores, unless it is 0. It is the number of mqedge's loops, nginx's workers or HAProxy's threads.
 	Cores int
 	// OverWebSocket says that the clients speak MQTT over WebSocket, which nginx and HAProxy pass on as bytes.

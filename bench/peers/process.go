@@ -3,6 +3,7 @@
 package peers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -20,6 +22,8 @@ import (
 )
 
 const (
+	loopback = "127.0.0.99"
+
 	startTimeout = 10 * time.Second
 	stopTimeout  = 3 * time.Second
 	pollInterval = 10 * time.Millisecond
@@ -39,13 +43,14 @@ type Process struct {
 	releasePorts func()
 }
 
-// Start runs the peer on a free loopback port and waits until it accepts connections. Call Stop to end it.
+// Start runs the peer on a free port and waits until it accepts connections. Call Stop to end it.
 func (p Peer) Start(ctx context.Context, opts Options) (_ *Process, err error) {
 	listeners := 1
 	if len(opts.WebSockets) > 0 {
 		listeners = 4
 	}
-	addrs, release, err := holdAddrs(listeners + 1)
+	ips := slices.Repeat([]string{cmp.Or(opts.IP, loopback)}, listeners)
+	addrs, release, err := holdAddrs(append([]string{loopback}, ips...))
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +131,14 @@ func isLive(ctx context.Context, admin string) error {
 	if err != nil {
 		return err
 	}
-	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
+	// A transport dials on another goroutine, which would not be in the caller's network namespace.
+	c, err := new(net.Dialer).DialContext(ctx, "tcp", admin)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	dialed := func(context.Context, string, string) (net.Conn, error) { return c, nil }
+	response, err := (&http.Transport{DisableKeepAlives: true, DialContext: dialed}).RoundTrip(request)
 	if err != nil {
 		return err
 	}
@@ -162,16 +174,16 @@ func (p *Process) lastOutput() string {
 	return string(said[max(0, len(said)-shownOfLog):])
 }
 
-// holdAddrs returns n addresses on which nothing listens. No other socket gets their ports until release is called.
-func holdAddrs(n int) (addrs []string, release func(), err error) {
+// holdAddrs returns an address for each IP on which nothing listens. No other socket gets their ports until release is called.
+func holdAddrs(ips []string) (addrs []string, release func(), err error) {
 	var ports []heldport.Port
 	release = func() {
 		for _, p := range ports {
 			p.Release()
 		}
 	}
-	for range n {
-		p, err := heldport.Hold(netip.MustParseAddrPort("127.0.0.99:0"))
+	for _, ip := range ips {
+		p, err := heldport.Hold(netip.MustParseAddrPort(ip + ":0"))
 		if err != nil {
 			release()
 			return nil, nil, err

@@ -85,6 +85,9 @@ type Measurement struct {
 	WakeUps    float64 `json:"wake_ups,omitempty"`     // How often a thread of the proxy woke up, per message.
 	LoopsInUse int     `json:"loops_in_use,omitempty"` // The event loops of mqedge that had connections.
 
+	Packets float64 `json:"packets,omitempty"` // What one connection sends and receives on the link of a device.
+	Bytes   float64 `json:"ip_bytes,omitempty"`
+
 	ProxyCPU float64 `json:"proxy_cpu,omitempty"` // share of one core
 	LoadCPU  float64 `json:"load_cpu,omitempty"`
 	SinkCPU  float64 `json:"sink_cpu,omitempty"`

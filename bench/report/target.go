@@ -14,6 +14,7 @@ type Target struct {
 	Value      float64 `json:"value,omitempty"`
 	BestPeer   bool    `json:"best_peer,omitempty"`   // The best median of nginx and HAProxy replaces Value.
 	TimesNginx float64 `json:"times_nginx,omitempty"` // This multiple of the best median of nginx replaces Value.
+	Strict     bool    `json:"strict,omitempty"`      // An equal figure misses the target.
 }
 
 // verdicts writes whether each build of mqedge meets the target.
@@ -46,7 +47,7 @@ func (s Scenario) verdict(median, target float64) string {
 	switch {
 	case math.IsNaN(target):
 		return "has no target, because there is no figure to compare with"
-	case s.better(target, median):
+	case s.better(target, median), s.Target.Strict && median == target:
 		return fmt.Sprintf("**misses** the target of %.2f %s", target, s.Unit)
 	default:
 		return fmt.Sprintf("meets the target of %.2f %s", target, s.Unit)

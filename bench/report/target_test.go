@@ -27,6 +27,9 @@ func TestTheReportSaysWhetherATargetIsMet(t *testing.T) {
 	noMoreThanPeers := func(rows ...report.Row) report.Scenario {
 		return report.Scenario{Target: &report.Target{BestPeer: true}, Rows: rows}
 	}
+	lessThanPeers := func(rows ...report.Row) report.Scenario {
+		return report.Scenario{Target: &report.Target{BestPeer: true, Strict: true}, Rows: rows}
+	}
 	nearNginx := func(rows ...report.Row) report.Scenario {
 		return report.Scenario{Target: &report.Target{TimesNginx: 1.4}, Rows: rows}
 	}
@@ -38,6 +41,8 @@ func TestTheReportSaysWhetherATargetIsMet(t *testing.T) {
 	wantInMarkdown(t, noMoreThanPeers(row("nginx", 3), row("haproxy", 1), row("mqedge", 2)), "mqedge **misses** the target of 1.00")
 	wantInMarkdown(t, noMoreThanPeers(row("nginx", 3), failed), "mqedge **misses**")
 	wantInMarkdown(t, noMoreThanPeers(row("mqedge", 0)), "mqedge has no target")
+	wantInMarkdown(t, lessThanPeers(row("nginx", 3), row("mqedge", 2)), "mqedge meets")
+	wantInMarkdown(t, lessThanPeers(row("nginx", 3), row("mqedge", 3)), "mqedge **misses**")
 	wantInMarkdown(t, nearNginx(row("nginx", 10), row("haproxy", 1), row("mqedge", 13)), "mqedge meets the target of 14.00")
 	wantInMarkdown(t, nearNginx(row("nginx", 10), row("mqedge", 15)), "mqedge **misses**")
 	wantInMarkdown(t, nearNginx(row("haproxy", 1), row("mqedge", 1)), "mqedge has no target")

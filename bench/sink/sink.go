@@ -139,6 +139,8 @@ func (s *Sink) answer(c net.Conn, r *bufio.Reader, tcp *lazyConn) error {
 			}
 		case mqtt.Pingreq:
 			out = mqtt.AppendPingresp(out)
+		case mqtt.Disconnect: // A broker closes without waiting for the client to do so.
+			return io.EOF
 		}
 	}
 }

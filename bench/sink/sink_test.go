@@ -3,6 +3,8 @@ package sink_test
 import (
 	"bufio"
 	"bytes"
+	"errors"
+	"io"
 	"net"
 	"testing"
 	"time"
@@ -37,6 +39,13 @@ func TestTheSinkAnswersEachPacketOfABatch(t *testing.T) {
 	}
 	if got, want := s.Stats(), (sink.Stats{Open: 1, Connections: 1, Publishes: 2}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
+	}
+}
+
+func TestTheSinkClosesAfterDISCONNECT(t *testing.T) {
+	s, r := open(t, mqtt.AppendDisconnect(mqtt.AppendConnect(nil, "id", 60)))
+	if _, err := r.Next(); !errors.Is(err, io.EOF) || s.Stats().Malformed != 0 {
+		t.Errorf("%v, %+v; want an ordinary end", err, s.Stats())
 	}
 }
 

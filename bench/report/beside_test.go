@@ -21,3 +21,17 @@ func TestMemoryBesideAValueGetsItsOwnRowAndRatio(t *testing.T) {
 		}
 	}
 }
+
+func TestBytesAndPacketsGetTheirOwnRowsAndOnlyBytesATarget(t *testing.T) {
+	device := report.Scenario{Target: &report.Target{Value: 220}, Rows: []report.Row{
+		{Peer: "nginx", Family: "nginx", Rounds: []report.Measurement{{Value: 204, Bytes: 3000, Packets: 20}}},
+		{Peer: "mqedge", Family: "mqedge", Rounds: []report.Measurement{{Value: 244, Bytes: 2700, Packets: 22}}},
+	}}
+	traffic := device.Traffic(&report.Target{BestPeer: true})
+	wantInMarkdown(t, traffic[0], "| 2700 B | 3000 B | – | 0.90 |")
+	wantInMarkdown(t, traffic[0], "mqedge meets the target of 3000.00 B")
+	wantInMarkdown(t, traffic[1], "| 22.0 packets | 20.0 packets | – | 1.10 |")
+	if traffic[1].Target != nil {
+		t.Errorf("the packets have the target %+v", traffic[1].Target)
+	}
+}
