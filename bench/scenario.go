@@ -60,7 +60,7 @@ var (
 	forBulk     = []string{"64k", "64k-w1"}
 	forCalls    = []string{"grpc", "grpc-w1"}
 	forBusy     = []string{"grpc-w1", "limit-w1"}
-	forDay      = []string{"", "4k-w1", "translate"}
+	forDay      = []string{"", "4k-w1", "buffered-w1", "translate"}
 	forLargeDay = []string{"4k", "translate"}
 	forRequest  = []string{"", "w1"}
 )

@@ -25,7 +25,7 @@ func TestVariantsTakePartWhereTheyCanBeTheBest(t *testing.T) {
 		"idle-tls":        "nginx-4k-w1 haproxy-4k-w1 mqedge",
 		"device-tls13":    "nginx haproxy mqedge",
 		"quiet-100":       "nginx haproxy mqedge",
-		"ordinary-day":    "nginx nginx-4k-w1 haproxy haproxy-4k-w1 mqedge mqedge-translate",
+		"ordinary-day":    "nginx nginx-4k-w1 haproxy haproxy-4k-w1 nginx-buffered-w1 mqedge mqedge-translate",
 		"ordinary-day-32": "nginx-4k haproxy-4k mqedge mqedge-translate",
 		"setup-plain":     "nginx nginx-4k-w1 haproxy haproxy-4k-w1 mqedge",
 		"bulk-plain-up-8": "nginx-64k nginx-64k-w1 haproxy-64k haproxy-64k-w1 mqedge",

@@ -19,6 +19,7 @@ func TestOptionsReachTheConfigurations(t *testing.T) {
 		{"nginx", Options{}, "backlog=4096;"},
 		{"nginx", Options{Cores: 32}, " reuseport;"},
 		{"nginx", Options{Cores: 32}, "worker_processes 32;"},
+		{"nginx-buffered-w1", Options{}, " flush=1s;"},
 		{"haproxy", Options{}, "nbthread 2\n"},
 		{"haproxy", Options{Cores: 32}, "nbthread 32\n"},
 		{"haproxy-w1", Options{Cores: 32}, "nbthread 1\n"},

@@ -21,7 +21,8 @@ type Peer struct {
 	Family string // the name of the peer that this is a variant of
 	// Tuned names the purpose of a tuned variant; "" is the default configuration. "4k" and "64k" are sizes of buffers. With 64k,
 	// HAProxy can also splice plain TCP. "grpc" is for calls. "live" is mqedge with move: live, and "translate" adds live_move.translate.
-	// "limit" bounds the calls at each overloaded hook server. "go" is mqedge with tls.record_layer: go.
+	// "limit" bounds the calls at each overloaded hook server. "go" is mqedge with tls.record_layer: go. "buffered" is like "4k", and
+	// nginx also gathers the lines of its access log as mqedge does.
 	Tuned string
 	// OneWorker replaces the two workers of nginx, or the two threads of HAProxy, with one. That often costs less CPU time.
 	OneWorker bool
@@ -33,6 +34,7 @@ type Peer struct {
 	version    []string
 	remedy     string // for a missing binary
 	bufferSize int
+	buffersLog bool
 }
 
 // All returns the peers in the order of tables. mqedge is the path of its binary; "" omits it. The other programs are those of root.
@@ -55,6 +57,7 @@ func All(mqedge string, root Root) []Peer {
 			all = append(all, p, p.withOneWorker())
 		}
 	}
+	all = append(all, nginx.withBufferedLog().withOneWorker())
 	if mqedge != "" {
 		plain := Mqedge(mqedge)
 		all = append(all, plain, plain.tuned("limit"), plain.tuned("live"), plain.tuned("translate"), plain.tuned("go"))
@@ -97,6 +100,11 @@ func (p Peer) tuned(what string) Peer {
 	p.Tuned = what
 	p.Name += "-" + what
 	return p
+}
+
+func (p Peer) withBufferedLog() Peer {
+	p.bufferSize, p.buffersLog = 4<<10, true
+	return p.tuned("buffered")
 }
 
 func (p Peer) withOneWorker() Peer {
@@ -170,6 +178,7 @@ type settings struct {
 	Tuned           bool // for calls, or with move: live
 	Translate       bool
 	Limit           bool
+	BuffersLog      bool
 	GoRecords       bool
 	Module          string // nginx's stream module, unless it is built in
 }
@@ -185,6 +194,7 @@ func (p Peer) writeConfig(ctx context.Context, s settings) (path string, err err
 	}
 	s.BufferSize, s.Tuned, s.Translate = p.bufferSize, p.Tuned != "", p.Tuned == "translate"
 	s.Limit, s.GoRecords = p.Tuned == "limit", p.Tuned == "go"
+	s.BuffersLog = p.buffersLog
 	if s.Workers = cmp.Or(s.Cores, 2); p.OneWorker {
 		s.Workers = 1
 	}
