@@ -23,6 +23,8 @@ const (
 	upgradeTimeout = time.Minute
 	// lateContainer is how long a stop waits for a successor, because `docker run -d` returns before that has read its configuration.
 	lateContainer = time.Second
+	// lastFlushTimeout is how long a blocked access log may delay the exit after a second signal.
+	lastFlushTimeout = 250 * time.Millisecond
 	// statusInterval is the time between two status lines for systemd.
 	statusInterval = 10 * time.Second
 	// maxWatchdogInterval is the maximum time between two signs of life for systemd.
@@ -114,11 +116,18 @@ func (s *service) run(signals <-chan os.Signal, upgrades upgradeRequests) {
 			answer <- s.upgrade()
 		case sig := <-signals:
 			if exitNow := s.handle(sig); exitNow {
+				s.flushAccessLog()
 				stop()
 				return // the end of the process closes the connections
 			}
 		}
 	}
+}
+
+func (s *service) flushAccessLog() {
+	ctx, cancel := context.WithTimeout(context.Background(), lastFlushTimeout)
+	defer cancel()
+	s.edge.FlushAccessLog(ctx)
 }
 
 // handle reports whether the process must exit at once.

@@ -2,6 +2,7 @@ package accesslog
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -37,6 +38,7 @@ type Options struct {
 type Log struct {
 	path    string
 	isFile  bool // path can be opened again
+	onDisk  bool // path was a regular file at first, unlike a pipe or a terminal
 	format  *Format
 	logger  *slog.Logger
 	bound   int
@@ -49,9 +51,10 @@ type Log struct {
 	reopened, keptUp problem.Latest
 
 	written, lost atomic.Uint64
-	lines         chan struct{} // signals that lines are waiting; capacity 1
-	batchFull     chan struct{} // signals that a full batch is waiting
-	rotated       chan struct{} // signals that next is set
+	lines         chan struct{}      // signals that lines are waiting; capacity 1
+	batchFull     chan struct{}      // signals that a full batch is waiting
+	urgent        chan struct{}      // signals that next is set, or that Flush waits
+	flushes       chan chan struct{} // The writer closes each of these after its next attempt to write.
 
 	mu        sync.Mutex // never held during a system call
 	waiting   []byte     // complete lines that the writer has not taken yet
@@ -75,6 +78,9 @@ func Open(path string, o Options) (*Log, error) {
 	}
 	l := New(path, out, o)
 	l.isFile = path != "-"
+	if info, err := out.Stat(); err == nil {
+		l.onDisk = l.isFile && info.Mode().IsRegular()
+	}
 	return l, nil
 }
 
@@ -89,7 +95,8 @@ func New(name string, out io.WriteCloser, o Options) *Log {
 	return &Log{
 		path: name, format: o.Format, logger: o.Logger, bound: o.Buffer, maxLine: o.MaxLine, out: out,
 		flushWithin: 2 * time.Second, retryAfter: time.Second, reportEvery: 10 * time.Second,
-		lines: make(chan struct{}, 1), batchFull: make(chan struct{}, 1), rotated: make(chan struct{}, 1),
+		lines: make(chan struct{}, 1), batchFull: make(chan struct{}, 1), urgent: make(chan struct{}, 1),
+		flushes: make(chan chan struct{}, 1),
 	}
 }
 
@@ -115,6 +122,23 @@ func (l *Log) Log(r *Record) {
 	}
 	if batchFull {
 		beat.Wake(l.batchFull)
+	}
+}
+
+// Flush has the buffered lines written now, and waits for that until ctx ends. It is for a process that exits without ending Run.
+func (l *Log) Flush(ctx context.Context) {
+	if l == nil {
+		return
+	}
+	flushed := make(chan struct{})
+	select {
+	case l.flushes <- flushed:
+		beat.Wake(l.urgent)
+	case <-ctx.Done():
+	}
+	select {
+	case <-flushed:
+	case <-ctx.Done():
 	}
 }
 
@@ -173,7 +197,7 @@ func (l *Log) Reopen() error {
 	if superseded != nil {
 		_ = superseded.Close() // it is empty
 	}
-	beat.Wake(l.rotated)
+	beat.Wake(l.urgent)
 	return nil
 }
 

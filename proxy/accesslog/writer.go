@@ -33,6 +33,7 @@ func (w *writer) run(ctx context.Context) {
 			w.wroteAt = time.Now()
 			w.inARow++
 		}
+		w.answerFlush()
 		if isLast {
 			w.log.lost.Add(countLines(w.rest))
 			return
@@ -44,9 +45,19 @@ func (w *writer) run(ctx context.Context) {
 		// New lines do not cause another attempt, because the disk may be full.
 		select {
 		case <-time.After(w.log.retryAfter):
-		case <-w.log.rotated:
+		case <-w.log.urgent:
 		case <-ctx.Done():
 		}
+	}
+}
+
+// answerFlush serves a call of [Log.Flush], if one waits. Its lines may have come after the previous write.
+func (w *writer) answerFlush() {
+	select {
+	case flushed := <-w.log.flushes:
+		w.flush()
+		close(flushed)
+	default:
 	}
 }
 
@@ -57,7 +68,7 @@ func (w *writer) waitForLines(ctx context.Context) {
 	l := w.log
 	select {
 	case <-l.lines:
-	case <-l.rotated:
+	case <-l.urgent:
 		return
 	case <-ctx.Done():
 		return
@@ -73,14 +84,14 @@ func (w *writer) waitForLines(ctx context.Context) {
 	select {
 	case <-time.After(left):
 	case <-l.batchFull:
-	case <-l.rotated:
+	case <-l.urgent:
 	case <-ctx.Done():
 	}
 }
 
-// gatherTime is brief for standard output and syslog, where a line gets the timestamp of its write.
+// gatherTime is brief for standard output, pipes and syslog, where a line gets the timestamp of its write.
 func (w *writer) gatherTime() time.Duration {
-	if w.log.isFile && w.inARow >= steadyAfter {
+	if w.log.onDisk && w.inARow >= steadyAfter {
 		return steadyGather
 	}
 	return briefGather

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // disk is a file on a disk with little room.
@@ -52,7 +54,13 @@ func (d *disk) content() string {
 // openOn gives a Log that writes to d instead of a file.
 func openOn(t *testing.T, d io.WriteCloser, o Options) *Log {
 	t.Helper()
-	l := open(t, os.DevNull, o)
+	return openAs(t, os.DevNull, d, o)
+}
+
+// openAs is like openOn, but the Log believes that it writes to path.
+func openAs(t *testing.T, path string, d io.WriteCloser, o Options) *Log {
+	t.Helper()
+	l := open(t, path, o)
 	_ = l.out.Close()
 	l.out = d
 	return l
@@ -133,11 +141,10 @@ func TestADiskThatRefusesIsLeftAloneForASecond(t *testing.T) {
 	})
 }
 
-func TestLinesForStandardOutputOrSyslogGatherOnlyBriefly(t *testing.T) {
+func TestLinesThatComeInARowAreWrittenTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &writes{}
 		l := openOn(t, d, Options{})
-		l.isFile = false
 		stop := run(t, l)
 		l.Log(&Record{Status: 200})
 		synctest.Wait()
@@ -177,7 +184,7 @@ func trickle(l *Log, lines int) {
 func TestOnlySteadyLinesAreWrittenToAFileOnceASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &writes{}
-		l := openOn(t, d, Options{})
+		l := openAs(t, t.TempDir()+"/access.log", d, Options{})
 		run(t, l)
 		for range 2 {
 			before := d.count()
@@ -195,23 +202,42 @@ func TestOnlySteadyLinesAreWrittenToAFileOnceASecond(t *testing.T) {
 	})
 }
 
+func TestSteadyLinesDoNotWaitForADevice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := &writes{}
+		l := openOn(t, d, Options{})
+		run(t, l)
+		trickle(l, 100)
+		if n := d.count(); n != 100 {
+			t.Errorf("writes for 100 lines in ten seconds = %d, want one for each", n)
+		}
+	})
+}
+
 func TestGatheredLinesAreWrittenAtOnceInAStopOrARotation(t *testing.T) {
-	for _, event := range []string{"stop", "rotation"} {
+	for _, event := range []string{"stop", "forced stop", "rotation"} {
 		synctest.Test(t, func(t *testing.T) {
 			const lines = steadyAfter + 5
 			d := &disk{room: 1 << 20}
-			l := openOn(t, d, Options{})
+			l := openAs(t, t.TempDir()+"/access.log", d, Options{})
 			stop := run(t, l)
 			trickle(l, lines)
 			if l.Written() == lines {
 				t.Fatal("no line is waiting")
 			}
-			if event == "stop" {
+			began := time.Now()
+			switch event {
+			case "stop":
 				stop()
-			} else if err := l.Reopen(); err != nil {
-				t.Fatal(err)
+			case "forced stop":
+				l.Flush(t.Context())
+			case "rotation":
+				must.Succeed(t, l.Reopen())
+				synctest.Wait()
 			}
-			synctest.Wait()
+			if took := time.Since(began); took > 0 {
+				t.Errorf("the %s waited for %s", event, took)
+			}
 			if n := countLines([]byte(d.content())); n != lines {
 				t.Errorf("lines in the file after a %s = %d, want %d", event, n, lines)
 			}
