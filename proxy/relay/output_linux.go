@@ -61,7 +61,7 @@ func (p *loopPair) send(s *side, payload uint64) {
 }
 
 // sendCloseNotify ends the TLS stream to s. It reports whether the kernel may be holding the alert back, so that it shares a packet with
-// the FIN: a device that has closed its socket answers each packet with a reset. An abort holds nothing back.
+// the FIN: a device that has closed its socket answers each packet with a reset. An abort holds nothing back, because it may end in a reset.
 func (p *loopPair) sendCloseNotify(s *side) (heldBack bool) {
 	l := p.at()
 	s.notified = true
