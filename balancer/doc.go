@@ -62,7 +62,8 @@
 //
 // An endpoint that goes down again within five minutes of its return is on probation until it has stayed up for that long. [LeastConn] and
 // [RandomTwo] then use it last, but before backups, instead of refilling it. That holds only for primary endpoints, and only while those on
-// probation are a minority of the ones in service. It can still get the turns that others lose. Draining it ends its probation.
+// probation are a minority of the ones in service. It can still get the turns that others lose, and a few of the clients that cannot be
+// retried. Draining it ends its probation.
 //
 // # Silence
 //

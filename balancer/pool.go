@@ -53,6 +53,8 @@ type PickInfo struct {
 	Unfit []EndpointID
 	// Harmless means that a refusal would cost the client nothing, so endpoints lose no turn for earlier ones.
 	Harmless bool
+	// NoRetry means that the client gets no other endpoint if this one accepts the connection and then closes it.
+	NoRetry bool
 }
 
 // EndpointID identifies an endpoint within its pool. It is never 0, and never reused.

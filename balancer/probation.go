@@ -2,6 +2,7 @@ package balancer
 
 import (
 	"cmp"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 )
@@ -145,9 +146,16 @@ func (q *query) mayMeetProbation() bool {
 	return false
 }
 
+// waivesProbation reports whether this pick ignores probations. The stable nodes may be at EMQX's max_connections without failing any
+// probe, and a client that is not retried would then never reach the only node with capacity.
+func (t *tier) waivesProbation(q *query) bool {
+	const shareDivisor = 3 // The waived picks are a third of one endpoint's equal share.
+	return q.NoRetry && rand.N(shareDivisor*len(t.candidates)) == 0
+}
+
 // choose applies the policy. An endpoint that a probation holds back takes part only if the tier has no other one to offer.
 func (t *tier) choose(q query) *endpointState {
-	if q.mayMeetProbation() && t.appliesProbation(q.now()) {
+	if q.mayMeetProbation() && t.appliesProbation(q.now()) && !t.waivesProbation(&q) {
 		limited := q
 		limited.avoidProbation = true
 		if e := t.picker.pick(limited); e != nil {

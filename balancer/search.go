@@ -21,6 +21,7 @@ type Search struct {
 	Key      Key          // as in [PickInfo]
 	Unfit    []EndpointID // as in [PickInfo]
 	Harmless bool         // as in [PickInfo]
+	NoRetry  bool         // as in [PickInfo]
 	Tries    int          // how many endpoints may fail, and how many may be skipped; 0 means all
 
 	picked   []EndpointID
@@ -34,7 +35,7 @@ type Search struct {
 func (s *Search) Next(p Picker) (Lease, error) {
 	mayPickAnother := !s.returned && s.withinTries(s.failures)
 	if mayPickAnother {
-		if lease, err := p.Pick(PickInfo{Key: s.Key, Avoid: s.picked, Unfit: s.Unfit, Harmless: s.Harmless}); err == nil {
+		if lease, err := p.Pick(PickInfo{Key: s.Key, Avoid: s.picked, Unfit: s.Unfit, Harmless: s.Harmless, NoRetry: s.NoRetry}); err == nil {
 			return lease, nil
 		}
 	}

@@ -102,6 +102,7 @@ func (e *Endpoint) Release() {
 // tried have failed. Otherwise it is [balancer.ErrNoEndpoint], [ErrCanceled], [ErrClientLeft] or [ErrClientSilent].
 func (l *Login) Run() (Endpoint, Response, error) {
 	l.Search.Harmless = l.Takeover != nil // A live move continues with the next endpoint.
+	l.Search.NoRetry = len(l.Connect) == 0 || l.OneEndpoint || l.Search.Tries == 1
 	e, r, err := l.tryEach()
 	accepted := err == nil && r.Complete && r.ReasonCode == 0
 	for i := range l.suspects {
