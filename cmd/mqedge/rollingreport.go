@@ -37,6 +37,10 @@ func (r *rollingRestart) printRecovery(cmd *cobra.Command, n *nodeRestart, remai
 	w := cmd.ErrOrStderr()
 	again, resume := r.commandLine(cmd, remaining), r.commandLine(cmd, remaining, "--resume")
 	enableWhenFit := followUp(cmd, append([]string{"enable", n.name, "--wait"}, givenFlags(cmd, "timeout")...)...)
+	if n.drain.wait.latest.Absent > 0 && len(remaining) > 1 { // The error about absent clients suggests that flag.
+		fmt.Fprintf(w, "If you add --return-timeout 0, list only %s, or later nodes stop before their clients have resumed their sessions.\n",
+			admin.Printable(n.name))
+	}
 	switch {
 	case n.stage == stageUntouched:
 		printCommands(w, n.name+" was not drained, so there is nothing to undo. To continue:", again)
