@@ -38,8 +38,8 @@ func (r *rollingRestart) printRecovery(cmd *cobra.Command, n *nodeRestart, remai
 	again, resume := r.commandLine(cmd, remaining), r.commandLine(cmd, remaining, "--resume")
 	enableWhenFit := followUp(cmd, append([]string{"enable", n.name, "--wait"}, givenFlags(cmd, "timeout")...)...)
 	if n.drain.wait.latest.Absent > 0 && len(remaining) > 1 { // The error about absent clients suggests that flag.
-		fmt.Fprintf(w, "If you add --return-timeout 0, list only %s, or later nodes stop before their clients have resumed their sessions.\n",
-			admin.Printable(n.name))
+		fmt.Fprintf(w, "If you add --return-timeout 0, list only %s, and then restart the other nodes without that flag.\n"+
+			"Otherwise they stop before their clients have resumed their sessions.\n", admin.Printable(remaining[0].String()))
 	}
 	switch {
 	case n.stage == stageUntouched:

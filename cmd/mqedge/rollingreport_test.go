@@ -52,8 +52,8 @@ func TestTheRemedyForAbsentClientsIsLimitedToTheCurrentNode(t *testing.T) {
 		cmd.SetErr(&errs)
 		n := &nodeRestart{name: "n2", stage: stageDrained}
 		n.drain.wait.latest.Absent = absent
-		new(rollingRestart).printRecovery(cmd, n, []rolling.Node{{Name: "n2"}, {Name: "n3"}})
-		if strings.Contains(errs.String(), "--return-timeout 0, list only n2") != want {
+		new(rollingRestart).printRecovery(cmd, n, []rolling.Node{{Name: "n2", Value: "host2"}, {Name: "n3"}})
+		if strings.Contains(errs.String(), "--return-timeout 0, list only n2=host2,") != want {
 			t.Errorf("with %d absent clients, the advice is\n%swant the limit: %v", absent, &errs, want)
 		}
 	}
