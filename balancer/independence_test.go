@@ -139,8 +139,8 @@ func (f *fleet) fail(endpoint int) {
 	}
 }
 
-// TestEveryEdgeCountingForItselfIsAsEvenAsCountingForAll is why edges do not tell each other how many connections they have: see
-// docs/internals/design.md.
+// TestEveryEdgeCountingForItselfIsAsEvenAsCountingForAll is why edges do not tell each other how many connections they have. Of 8
+// endpoints, the fullest exceeds its share by 0.3 % with local counts, and by up to 2.8 % with shared ones. The flag -v prints the figures.
 func TestEveryEdgeCountingForItselfIsAsEvenAsCountingForAll(t *testing.T) {
 	for name, edges := range map[string][]float64{
 		"three edges, evenly":    {1. / 3, 1. / 3, 1. / 3},
