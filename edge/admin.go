@@ -31,7 +31,7 @@ type adminServer struct {
 }
 
 func (p *planner) useAdmin() (err error) {
-	c, o, upgrades := p.g.config.Admin, p.admin, p.upgrades
+	c, o, upgrades, inForce := p.g.config.Admin, p.admin, p.upgrades, p.g.inForce
 	if c.Bind == "" || p.g.awaits(sockets.Admin, "") {
 		return nil
 	}
@@ -46,6 +46,9 @@ func (p *planner) useAdmin() (err error) {
 			}
 		},
 		Run: func(ctx context.Context, a *adminServer) {
+			// Components start during the commit, which cannot fail. Until the first commit has ended there is no configuration to report on,
+			// so requests wait in the socket's queue. With a socket from systemd, some are usually there already.
+			<-inForce
 			upgrades.AwaitRelease(ctx) // During an upgrade the old process responds until it has released the address.
 			a.serve(ctx, o)
 		},

@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"bufio"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
@@ -47,6 +49,34 @@ gossip: {bind: "127.0.0.1:0"}
 		}
 		if strings.Contains(strings.Replace(string(body), `"docker":null`, "", 1), "null") {
 			t.Errorf("%s: %s", path, body)
+		}
+	}
+}
+
+// systemd accepts connections before mqedge starts, so a request can be waiting when the admin server begins to run.
+func TestARequestThatWaitsAtTheStartGetsAResponseAboutTheConfiguration(t *testing.T) {
+	// The admin server starts before the last part of the commit, which many upstreams make slow.
+	upstreams := make([]string, 200)
+	for i := range upstreams {
+		upstreams[i] = fmt.Sprintf("emqx%d: {endpoints: ['ECHO']}", i)
+	}
+	for range 5 {
+		l := must.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
+		socket := must.Value(l.(*net.TCPListener).File())(t)
+		l.Close()
+		c := must.Value(net.Dial("tcp", l.Addr().String()))(t)
+		defer c.Close()
+		fmt.Fprintf(c, "GET /api/v1/listeners HTTP/1.0\r\nHost: %s\r\n\r\n", l.Addr())
+
+		startEdge(t, fmt.Sprintf(`
+access_log: {path: ""}
+admin: {bind: %q}
+listeners: {devices: {bind: "127.0.0.1:0", upstream: emqx0}}
+upstreams: {%s}
+`, l.Addr(), strings.Join(upstreams, ", ")), Options{Sockets: []*os.File{socket}})
+		response := must.Value(http.ReadResponse(bufio.NewReader(c), nil))(t)
+		if body := must.Value(io.ReadAll(response.Body))(t); !strings.Contains(string(body), `"devices"`) {
+			t.Fatalf("the response does not list the listener: %s %s", response.Status, body)
 		}
 	}
 }
