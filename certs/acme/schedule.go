@@ -10,17 +10,31 @@ import (
 // window is when a CA wants a certificate to be renewed (RFC 9773). The zero value means that it does not say.
 type window struct{ start, end time.Time }
 
-// renewal returns when to renew a certificate: within the window, or else when a third of its life is left. The fraction spreads the
-// certificates of a CA. It depends on the serial number, so that it does not change when the process restarts.
+// minPercentLeft is how much of its lifetime a certificate has left, at least, when it is renewed. Package certs warns of the expiry when at most
+// 25 % are left, so a failed order can be repeated before anybody is alerted. The windows of Let's Encrypt end when about 32 % are left, or 49 % of a
+// six-day certificate, so this limit does not change them.
+const minPercentLeft = 30
+
+// renewal returns when to renew a certificate: within the CA's window, or else when a third of its life is left.
+//
+// A window is only a suggestion. Some CAs suggest the last days of the certificate, or even a time after its expiry, and then the window is ignored.
 func renewal(leaf *x509.Certificate, w window) time.Time {
+	life := leaf.NotAfter.Sub(leaf.NotBefore)
+	latest := leaf.NotAfter.Add(-life / 100 * minPercentLeft)
+	suggested := w.start.Add(spread(leaf, w.end.Sub(w.start)))
+	if w.end.After(w.start) && suggested.Before(latest) {
+		return suggested
+	}
+	return leaf.NotAfter.Add(-life/3 - spread(leaf, life/20))
+}
+
+// spread returns a part of a period, so that the certificates of a CA are not all renewed at once. The part depends on the serial number, so that it
+// does not change when the process restarts.
+func spread(leaf *x509.Certificate, period time.Duration) time.Duration {
 	hash := fnv.New64a()
 	hash.Write(leaf.SerialNumber.Bytes())
 	fraction := float64(binary.BigEndian.Uint16(hash.Sum(nil)[6:])) / (1 << 16)
-	if w.end.After(w.start) {
-		return w.start.Add(time.Duration(fraction * float64(w.end.Sub(w.start))))
-	}
-	life := leaf.NotAfter.Sub(leaf.NotBefore)
-	return leaf.NotAfter.Add(-life/3 - time.Duration(fraction*float64(life)/20))
+	return time.Duration(fraction * float64(period))
 }
 
 // retryDelays stay within the limit of Let's Encrypt, which allows five failed attempts an hour for each name.
