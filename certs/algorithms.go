@@ -37,7 +37,8 @@ var brokenSuites = []uint16{
 // Curves returns the groups for key exchange with these IANA names. It ignores other names.
 func Curves(names ...string) []tls.CurveID {
 	known := map[string]tls.CurveID{
-		"x25519": tls.X25519, "secp256r1": tls.CurveP256, "secp384r1": tls.CurveP384, "secp521r1": tls.CurveP521, "X25519MLKEM768": tls.X25519MLKEM768,
+		"x25519": tls.X25519, "secp256r1": tls.CurveP256, "secp384r1": tls.CurveP384, "secp521r1": tls.CurveP521,
+		"X25519MLKEM768": tls.X25519MLKEM768, "SecP256r1MLKEM768": tls.SecP256r1MLKEM768, "SecP384r1MLKEM1024": tls.SecP384r1MLKEM1024,
 	}
 	var ids []tls.CurveID
 	for _, name := range names {

@@ -161,7 +161,7 @@ type TLS struct {
 	MinVersion        string        `yaml:"min_version" default:"1.2" one_of:"1.0 1.1 1.2 1.3"`
 	MaxVersion        string        `yaml:"max_version" one_of:"- 1.0 1.1 1.2 1.3"` // "": the newest there is
 	CipherSuites      []string      `yaml:"cipher_suites" kind:"suite"`             // Also the words "default" and "legacy".
-	Curves            []string      `yaml:"curves" one_of:"x25519 secp256r1 secp384r1 secp521r1 X25519MLKEM768"`
+	Curves            []string      `yaml:"curves" one_of:"x25519 secp256r1 secp384r1 secp521r1 X25519MLKEM768 SecP256r1MLKEM768 SecP384r1MLKEM1024"`
 	ClientAuth        string        `yaml:"client_auth" default:"none" one_of:"none request require"`
 	ClientCAFile      string        `yaml:"client_ca_file" kind:"file"`
 	ClientCRLFile     string        `yaml:"client_crl_file" kind:"file"`

@@ -153,7 +153,9 @@ listeners:
       # The cipher suites for TLS 1.2 and older. TLS 1.3 suites are always enabled. An empty list, or the item default, stands for the
       # secure suites. The item legacy stands for the insecure suites with RSA key exchange or with CBC and SHA-256.
       cipher_suites: []
-      curves: []                    # The key exchange groups. An empty list allows all that mqedge supports.
+      # The key exchange groups. An empty list allows all that mqedge supports. The post-quantum groups, which have MLKEM in their names, work
+      # only in TLS 1.3, so also list a classical group for devices with TLS 1.2 or an older library.
+      curves: []
       # Client certificate authentication (mTLS): none, request or require. request verifies a certificate only if the client sends one.
       client_auth: none
       client_ca_file: ""            # A PEM file with the CAs that sign client certificates.
@@ -438,7 +440,8 @@ upstreams:
         #client.authenticate: error # Whether the client may connect.
         #client.authorize: error    # Whether the client may publish or subscribe.
         #message.ingress: error     # Whether EMQX 6.3 or later accepts the message.
-        #message.publish: error     # Whether the message is published. Only deny stops it.
+        # Whether the message is published. deny stops it. With error, only EMQX 6.3's profile hardened stops it, if failed_action is deny.
+        #message.publish: error
       # Hooks that mqedge acknowledges to EMQX at once, and then delivers to a hook server from a queue, in order for each client.
       #early_ack: []
       # How many early_ack notifications can wait. Together they can use 64 MiB or twice max_message_size, whichever is more. Further

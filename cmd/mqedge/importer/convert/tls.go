@@ -166,8 +166,9 @@ func (d *Draft) compareSuites(s Setting) {
 
 func (d *Draft) applyGroups(s Setting, t *configs.TLS) {
 	known := map[string]string{
-		"x25519": "x25519", "x25519mlkem768": "X25519MLKEM768", "prime256v1": "secp256r1", "secp256r1": "secp256r1", "p-256": "secp256r1",
+		"x25519": "x25519", "prime256v1": "secp256r1", "secp256r1": "secp256r1", "p-256": "secp256r1",
 		"secp384r1": "secp384r1", "p-384": "secp384r1", "secp521r1": "secp521r1", "p-521": "secp521r1",
+		"x25519mlkem768": "X25519MLKEM768", "secp256r1mlkem768": "SecP256r1MLKEM768", "secp384r1mlkem1024": "SecP384r1MLKEM1024",
 	}
 	var lacking []string
 	for name := range strings.FieldsFuncSeq(s.Text, func(r rune) bool { return r == ':' || r == '/' }) {
