@@ -1,13 +1,24 @@
 package convert
 
-import "slices"
+import (
+	"maps"
+	"slices"
+
+	"github.com/mqedge/mqedge/configs"
+)
 
 // TLSLimits says what holds for every listener that terminates TLS.
 const TLSLimits = "TLS: mqedge has no cipher suites with DHE, CCM, CAMELLIA, ARIA, or AES-256 with CBC and SHA-2, and it refuses " +
 	"TLS 1.0 and 1.1 unless tls.min_version allows them. Devices that support nothing else cannot connect."
 
-// Messages returns the lines for the operator: the notes that need a decision, and [TLSLimits] if it applies. Information that
-// several places share is given once. With verbose, there is a line for every note.
+// forwardedAddress says what holds for every listener that passes on WebSockets. By default, nginx and HAProxy keep the X-Forwarded-For of a
+// proxy in front, and EMQX takes its first address. A file does not show whether there is such a proxy, so only the operator can decide.
+const forwardedAddress = "WebSocket: EMQX will see the address that connects to mqedge, because mqedge replaces an X-Forwarded-For that it does " +
+	"not trust. If a tunnel, CDN or load balancer in front writes that header, list it in websocket.trust_forwarded. Otherwise all its clients " +
+	"share its address, and " + LoopbackACL + "."
+
+// Messages returns the lines for the operator: the notes that need a decision, and what holds for all WebSocket listeners and for all
+// TLS listeners, if there are any. Information that several places share is given once. With verbose, there is a line for every note.
 func (r *Result) Messages(verbose bool) (lines []string) {
 	given := map[string]bool{}
 	for _, n := range r.Notes {
@@ -16,10 +27,33 @@ func (r *Result) Messages(verbose bool) (lines []string) {
 			lines, given[n.Text] = append(lines, n.String()), true
 		}
 	}
-	for _, l := range r.Config.Listeners {
-		if l.TLS != nil {
-			return slices.Concat(lines, []string{TLSLimits})
-		}
+	listeners := slices.Collect(maps.Values(r.Config.Listeners))
+	if slices.ContainsFunc(listeners, r.mayPassWebSocketsToBrokers) {
+		lines = append(lines, forwardedAddress)
+	}
+	if slices.ContainsFunc(listeners, func(l *configs.Listener) bool { return l.TLS != nil }) {
+		lines = append(lines, TLSLimits)
 	}
 	return lines
+}
+
+// mayPassWebSocketsToBrokers also counts listeners with protocol http, which the import chooses whenever the file does not prove MQTT, as for
+// nginx's "location /" in front of EMQX's port 8083.
+func (r *Result) mayPassWebSocketsToBrokers(l *configs.Listener) bool {
+	for upstream, protocol := range l.Protocols() {
+		getsRequests := protocol == "mqtt_ws" || protocol == "http" || l.Protocol == "auto" && protocol != "grpc"
+		if getsRequests && !isDashboard(r.Config.Upstreams[upstream]) {
+			return true
+		}
+	}
+	return false
+}
+
+// isDashboard reports whether all endpoints of an upstream have the port of a broker's dashboard.
+func isDashboard(u *configs.Upstream) bool {
+	var s Stream
+	for _, endpoint := range u.Endpoints {
+		s.Add(endpoint.Address)
+	}
+	return all(s.Behind, DashboardPort)
 }
