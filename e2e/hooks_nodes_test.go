@@ -66,9 +66,18 @@ func (l *loopbackHost) startEdge(c *cluster, program string) *edge {
 
 func TestLongBothEdgesWithholdALoopbackNameOnlyOnTheHostOfItsAgent(t *testing.T) {
 	t.Parallel()
-	hosts, c := newInternet(t, "loopback-names", 2).hosts, newCluster(t)
-	a, b := startLoopbackHost(t, c, hosts[0], mqedge), startLoopbackHost(t, c, hosts[1], mqedge)
-	edges := map[*loopbackHost]*edge{a: a.startEdge(c, mqedge), b: b.startEdge(c, mqedge)}
+	loopbackNameIsWithheldOnItsHost(t, mqedge, mqedge)
+}
+
+func TestCompatBothVersionsWithholdALoopbackNameOnlyOnTheHostOfItsAgent(t *testing.T) {
+	releases.with(hookReportsByHost).inBothOrders(t, loopbackNameIsWithheldOnItsHost)
+}
+
+// loopbackNameIsWithheldOnItsHost runs the agent and the edge of each host with one program. A node of the first host loses its hooks.
+func loopbackNameIsWithheldOnItsHost(t *testing.T, first, second string) {
+	hosts, c := newInternet(t, uniqueName("loopback-names"), 2).hosts, newCluster(t)
+	a, b := startLoopbackHost(t, c, hosts[0], first), startLoopbackHost(t, c, hosts[1], second)
+	edges := map[*loopbackHost]*edge{a: a.startEdge(c, first), b: b.startEdge(c, second)}
 	node, broker := a.nodes[1], a.brokers[1]
 
 	node.unloadHooks()
@@ -91,7 +100,7 @@ func TestLongBothEdgesWithholdALoopbackNameOnlyOnTheHostOfItsAgent(t *testing.T)
 }
 
 func TestCompatALoopbackNameWithholdsNothingOnAHostWithReleasedMembers(t *testing.T) {
-	releases.with(nodeDrains).each(t, func(t *testing.T, r *release) {
+	releases.with(nodeDrains).without(hookReportsByHost).each(t, func(t *testing.T, r *release) {
 		hosts, c := newInternet(t, "loopback-"+r.commit, 2).hosts, newCluster(t)
 		old, current := startLoopbackHost(t, c, hosts[0], r.program(t)), startLoopbackHost(t, c, hosts[1], mqedge)
 		oldEdge, currentEdge := old.startEdge(c, r.program(t)), current.startEdge(c, mqedge)

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"crypto/tls"
 	"fmt"
 	"testing"
 
@@ -61,6 +62,34 @@ upstreams:
 	if again, err := startEMQX(t, l.addr("hooks"), "emqx@10.0.0.2", insecure.NewCredentials()).load(); err != nil || again != loaded {
 		t.Errorf("without a provider EMQX gets %q, %v, want %q", again, err, loaded)
 	}
+}
+
+// In CI the released program is built with an older Go than the current program; see [program.Released].
+func TestCompatTLSConnectionsStayOpenThroughAnUpgradeAndARollback(t *testing.T) {
+	releases.with(clientHandover).each(t, func(t *testing.T, r *release) {
+		pki, node := newAuthority(t), startFake(t, acknowledge)
+		l := startUpgradableWith(t, r.program(t), fmt.Sprintf(`
+listeners:
+  mqtts: {bind: 127.0.0.1:0, upstream: emqx, tls: {certificates: [%s]}}
+upstreams:
+  emqx: {endpoints: %s}
+`, pki.server().yaml(), endpoints(node.address())))
+		var devices []*device
+		for _, next := range []string{mqedge, r.program(t), mqedge} {
+			for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+				client := pki.trusting()
+				client.MaxVersion = version
+				d := mustConnect(t, l.addr("mqtts"), client, fmt.Sprint("device-", len(devices)))
+				must.Succeed(t, d.ping())
+				devices = append(devices, d)
+			}
+			l.upgradeTo(next)
+			l.awaitActive("mqtts", len(devices))
+			for _, d := range devices {
+				must.Succeed(t, d.ping())
+			}
+		}
+	})
 }
 
 func TestCompatCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {

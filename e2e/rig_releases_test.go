@@ -27,6 +27,7 @@ var releases = releaseList{
 	{commit: "f9750da9", introduces: []capability{awaitedAddresses, leavingUpgrades, serviceHandover, obsoleteSets, endpointStates, boundedQuickStop}},
 	{commit: "d9602108", introduces: []capability{negotiatedHooks, outageHistory}},
 	{commit: "6203b33b", introduces: []capability{deviceSearch, forgottenMembers, hooksPerNode, lossEvidence}},
+	{commit: "9ce369f4", introduces: []capability{fitnessReports, hookReportsByHost, lastingShares}},
 }
 
 // capability is something that only the versions from a certain release on can do. Tests select their versions by capabilities.
@@ -50,7 +51,9 @@ const (
 	groupBlocks       capability = "blocks groups of clients"
 	hookGate          capability = "withholds a node that lacks its hooks"
 	hookHandover      capability = "hands over hook connections and notifications"
+	hookReportsByHost capability = "reports the hooks of nodes with loopback names by their host"
 	hooksPerNode      capability = "saves which hooks each node has loaded"
+	lastingShares     capability = "keeps a share for weeks, also with gossip"
 	lateHandover      capability = "hands over clients that were still connecting during the upgrade"
 	leavingUpgrades   capability = "leaves the cluster in an upgrade to a file without gossip"
 	liveMoves         capability = "moves clients live"
@@ -145,8 +148,7 @@ func buildCommit(commit string) (dir string, err error) {
 	if out, err := unpack.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w: %s", err, out)
 	}
-	// The standard library and the dependencies come from the build cache. Without optimisation the rest compiles much faster.
-	return dir, program.BuildIn(dir, "mqedge", "./cmd/mqedge", "-gcflags=github.com/mqedge/mqedge/...=-N -l -dwarf=false")
+	return dir, program.Released(dir)
 }
 
 // source returns the directory with the source and the program. It skips the test if they are not available.

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"strings"
 	"syscall"
 	"testing"
@@ -152,5 +153,31 @@ func TestCompatARollingRestartDrainsNothingIfAnEdgeIsTooOld(t *testing.T) {
 		old.begin("rolling-restart "+s.n1.tcp+" -- true").wantExit(4, "too old", nothingDrained)
 		current.awaitCommandedDrain(s.n1.tcp, false)
 		old.awaitDrain("emqx", s.n1.tcp, "")
+	})
+}
+
+func TestCompatARollingRestartReadsTheChecksOfAnEdgeOfTheOtherVersion(t *testing.T) {
+	releases.with(fitnessReports).inBothOrders(t, func(t *testing.T, first, second string) {
+		s := newRollingSite(t)
+		asking := s.prepare(s.member()).withProgram(first)
+		asked := s.prepare(s.member(s.n3.tcp, deadAddress(t))).withProgram(second) // Only this edge finds n3 down.
+		formCluster(asking, asked)
+		wantPlan := func(wantCode int, parts ...string) {
+			t.Helper()
+			eventually(t, func() string {
+				out, errs, code := runVersion(t, first, "rolling-restart", "n1", "--dry-run", "--admin", asking.admin, "--", "true")
+				if code != wantCode || !containsAll(out+errs, parts) {
+					return fmt.Sprintf("exit code %d, want %d and %q:\n%s%s", code, wantCode, parts, out, errs)
+				}
+				return ""
+			})
+		}
+		wantPlan(1, "n3", "host-2")
+		asked.signal(syscall.SIGTERM)
+		asked.exit()
+		repaired := s.prepare(s.member()).withProgram(second)
+		repaired.launch()
+		asking.awaitMember("host-3", "alive")
+		wantPlan(0)
 	})
 }
