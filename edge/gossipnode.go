@@ -66,6 +66,7 @@ func (p *planner) openNode(c *configs.Gossip, replaced *gossip.Node, known []byt
 		Predecessor: before, Observe: p.g.awaitsGossip(),
 		Name: c.Name, Bind: c.Bind, Advertise: c.Advertise, Join: c.Join, KeyFile: c.KeyFile, Label: c.Label,
 		Allow: c.Allow, StateFile: c.StateFile, Records: p.records, Admit: p.peers.Admit, Receive: p.receive, Log: p.log,
+		MemberGone: p.maintenance.Wake, // The member may have been the last edge that used a share.
 	})
 	if err != nil {
 		before.Close()

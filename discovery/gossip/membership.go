@@ -18,6 +18,7 @@ type membership struct {
 	forgotten *forgottenMembers
 	schedule  *schedule
 	log       *slog.Logger
+	onGone    func() // See [Options].MemberGone.
 
 	started     time.Time // When this node was created.
 	running     time.Time // When Run began, or zero.
@@ -64,6 +65,7 @@ func (ms *membership) noteGone(name string, addr netip.AddrPort, now time.Time) 
 		ms.unreachable.add(name, addr, now)
 	}
 	ms.changed(now)
+	ms.onGone()
 }
 
 // changed follows each event. The views need a refresh, because the state of an endpoint depends on the members that announce it.

@@ -119,7 +119,7 @@ func New(o Options) (*Node, error) {
 	n.replica = newReplica(n.o, n.Encrypted(), n.refusals)
 	n.forgotten = &forgottenMembers{store: n.o.Records, log: n.log}
 	n.membership = &membership{
-		catalog: n.catalog, contacts: n.contacts, forgotten: n.forgotten, schedule: n.schedule, log: n.log,
+		catalog: n.catalog, contacts: n.contacts, forgotten: n.forgotten, schedule: n.schedule, log: n.log, onGone: n.o.MemberGone,
 		started: n.started, foreignJoined: make(chan struct{}, 1),
 	}
 	n.inbox = &inbox{receive: o.Receive, refusals: n.refusals, queue: make(chan direct, maxInbox)}

@@ -35,6 +35,9 @@ type Options struct {
 	// Receive is called with the payloads that other members pass to [Node.Send], one call at a time and with no lock held. It owns the
 	// payload. While it blocks, a limited number of messages wait, and further ones are dropped and counted. Nil ignores all of them.
 	Receive func(from string, payload []byte)
+	// MemberGone is called when another member has left or has been declared dead. It is called with a lock held, so it must neither wait nor call
+	// the node. It may be nil.
+	MemberGone func()
 
 	Predecessor Predecessor // the node that this one replaces; zero means none
 
@@ -70,6 +73,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Admit == nil {
 		o.Admit = func(r records.Record) (records.Record, bool) { return r, true }
+	}
+	if o.MemberGone == nil {
+		o.MemberGone = func() {}
 	}
 	if o.rejoin <= 0 {
 		o.rejoin = rejoinInterval

@@ -208,7 +208,7 @@ func (c *Coordinator) BannedUntil(clientID, username string, address netip.Addr)
 }
 
 func (c *Coordinator) book(now time.Time) *intent.Book {
-	b := &intent.Book{Store: c.o.Store, Now: now}
+	b := &intent.Book{Store: c.o.Store, Now: now, IsRunning: c.roster.isRunning}
 	b.View = c.o.Path.View(b.Successors)
 	return b
 }

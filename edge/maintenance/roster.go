@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/mqedge/mqedge/internal/records"
@@ -19,6 +20,11 @@ func (r roster) ownHost() string {
 		return members[0].Host
 	}
 	return ""
+}
+
+// isRunning reports whether a member, which may be this process, has neither left nor been declared dead.
+func (r roster) isRunning(name string) bool {
+	return slices.ContainsFunc(r.gossip.Members(), func(m Member) bool { return m.Name == name && !m.Dead })
 }
 
 // peers returns the other members that are edges, or may be.

@@ -47,6 +47,9 @@ func (r Record) SameVersion(other Record) bool {
 	return r.Stamp == other.Stamp && r.Owner == other.Owner
 }
 
+// Written returns about when the record was written, by the fastest clock that its writer had heard of.
+func (r Record) Written() time.Time { return timeOf(r.Stamp) }
+
 // Host returns the owner's host name, which is its member name without the time of its start.
 func (r Record) Host() string {
 	if i := strings.LastIndexByte(r.Owner, '~'); i >= 0 {

@@ -47,6 +47,9 @@ type Book struct {
 	Store *records.Store
 	View  View
 	Now   time.Time
+	// IsRunning reports whether a member of gossip, named as in [records.Record].Owner, has neither left nor died. Only [Book.Configured] and
+	// [Book.Follow] need it.
+	IsRunning func(member string) bool
 }
 
 // Configured notes what a new configuration has changed. Call it before the configuration serves clients.

@@ -11,7 +11,8 @@ import (
 // edge is a book whose clock advances with each command.
 type edge struct {
 	Book
-	t testing.TB
+	t    testing.TB
+	gone []string // The members that have left or died, as far as this edge knows.
 }
 
 // newEdge returns an edge that shares drains. Its upstream emqx has a and b, and its listener front has a share of 0 % for the upstream new.
@@ -21,6 +22,7 @@ func newEdge(t testing.TB, name string) *edge {
 		Upstreams: []Upstream{upstream("emqx", "a:1", "b:1"), upstream("new", "n:1")},
 		Listeners: []Listener{{Name: "front", Addresses: []string{":1883"}, Routes: []ShareRoute{{Upstream: "new", Settable: true}}}},
 	}}}
+	e.IsRunning = func(member string) bool { return !slices.Contains(e.gone, member) }
 	e.reload()
 	return e
 }

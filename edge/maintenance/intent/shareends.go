@@ -2,20 +2,30 @@ package intent
 
 import (
 	"errors"
+	"slices"
+	"time"
 
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// kindAbandonedShare is the kind of the mark, a shared record which says that no edge uses a share any more. An edge writes the mark when the share ends
-// there, and every edge that still uses the share deletes the mark. Deleting the share itself would also end it on edges that are stopped or cut off.
+// kindAbandonedShare is the kind of the mark, a shared record which says that no running edge uses a share any more. The mark keeps edges that join
+// later from adopting the share. Deleting the share itself would also end it on edges that are stopped or cut off.
+//
+// An edge on which the share has ended writes the mark, and an edge that still uses the share objects by deleting the mark. An objection counts only
+// while the edge that made it runs. For example, when containers are replaced one by one, the last old edge objects and then stops, and the new edges
+// write the mark again. The old edge has nothing to do for that, so it may also crash, or run a released version.
 //
 // Gossip sends records in the order of their kinds, so a new member gets the mark before the share.
 const kindAbandonedShare = "abandoned_share"
 
+// objectionTime is how long the other edges may need to object to a mark: their next step, and gossip in both directions.
+const objectionTime = 10 * time.Second
+
 // unusedShare is the value of the records of kindEndedShare and kindAbandonedShare. They have the key of the share.
 type unusedShare struct {
 	Stamp uint64 `json:"stamp"`
-	// Pending means that the share has not ended here, because the file that differs is older than the command. The next file may match.
+	// Pending means that this edge has not used the share, but may still take it up. Either its file differs and is older than the command, so that the
+	// next file may match, or another edge may still object to the mark.
 	Pending bool `json:"pending,omitempty"`
 }
 
@@ -23,12 +33,15 @@ type unusedShare struct {
 type shareSituation struct {
 	fileMatches bool // The edge's file has the route, with the same share as the file on which the command was based.
 	justLoaded  bool // The edge has just loaded that file.
+	hasListener bool // The file has the share's listener. An agent, for example, has not, and so knows nothing about the share's future.
 
 	ended   bool // The share has ended on this edge for good.
-	pending bool // The edge has not used the share yet, because its file differed when the command arrived.
+	pending bool // The edge has not used the share yet, but may still take it up.
 
 	abandoned          bool // A mark says that no edge uses the share any more.
-	joinedAfterMark    bool // The edge joined the others after that mark was written. It matters only if abandoned is set.
+	markIsNew          bool // The mark is younger than objectionTime. It matters only if abandoned is set.
+	objected           bool // An edge has deleted the mark, and that edge is still running.
+	joinedAfterMark    bool // The edge joined the others after the mark was written. It matters only if abandoned is set.
 	joinedAfterCommand bool // The edge joined the others after the share was set.
 }
 
@@ -37,11 +50,12 @@ type shareAction uint8
 
 const (
 	shareUnchanged  shareAction = iota
-	shareEndHere                // The share ends on this edge, where it was never in force. The other edges are not told.
+	shareEndHere                // The share ends on this edge, where it was never in force.
 	shareAbandon                // The share ends on this edge, which has used it, and the edge writes the mark.
-	shareAwaitFile              // The share becomes pending until the edge loads its next file.
+	shareAwait                  // The share becomes pending.
 	shareTakeUp                 // The pending share comes into force.
 	shareDeleteMark             // The edge still uses the share, so it deletes the mark of another edge.
+	shareMark                   // The share has ended on this edge, and no running edge has objected, so the edge writes the mark.
 )
 
 // action decides what the edge does about the share. The edge uses the share while its file matches, but it never starts to use a share that the other
@@ -50,9 +64,9 @@ func (s shareSituation) action() shareAction {
 	neverUsedHere := s.pending || s.joinedAfterMark
 	switch {
 	case s.ended:
-		return shareUnchanged
+		return s.actionAfterEnd()
 	case s.abandoned && neverUsedHere:
-		return shareEndHere
+		return s.actionForAbandoned()
 	case !s.fileMatches:
 		return s.actionForDifferentFile()
 	case s.pending:
@@ -61,6 +75,28 @@ func (s shareSituation) action() shareAction {
 		return shareDeleteMark
 	}
 	return shareUnchanged
+}
+
+// actionAfterEnd keeps the mark in place for a share that has ended on this edge.
+func (s shareSituation) actionAfterEnd() shareAction {
+	markIsMissing := !s.abandoned && !s.objected
+	if s.hasListener && markIsMissing {
+		return shareMark
+	}
+	return shareUnchanged
+}
+
+// actionForAbandoned decides about a share that has a mark, and that this edge has never used. An edge that joins just after the mark was written must
+// not drop the share for good, because an edge that still uses the share may be about to object.
+func (s shareSituation) actionForAbandoned() shareAction {
+	mayTakeUp := s.fileMatches && s.markIsNew
+	switch {
+	case !mayTakeUp:
+		return shareEndHere
+	case s.pending:
+		return shareUnchanged
+	}
+	return shareAwait
 }
 
 // actionForDifferentFile decides about a share that does not match the edge's file. A file that is newer than the command ends the share on this edge.
@@ -76,7 +112,7 @@ func (s shareSituation) actionForDifferentFile() shareAction {
 	case s.pending:
 		return shareUnchanged
 	}
-	return shareAwaitFile
+	return shareAwait
 }
 
 // endShares ends each share on this edge whose route is not in the file, or has another share there. justLoaded says that the file has just been loaded.
@@ -111,7 +147,9 @@ func (b *Book) followSharedShare(share records.Record, fileMatches, justLoaded b
 		return b.noteShareEnded(share)
 	case shareAbandon:
 		return errors.Join(b.markAbandoned(share), b.noteShareEnded(share))
-	case shareAwaitFile:
+	case shareMark:
+		return b.markAbandoned(share)
+	case shareAwait:
 		return b.writeNote(kindEndedShare, share.Key, unusedShare{Stamp: share.Stamp, Pending: true})
 	case shareTakeUp:
 		return b.dropNote(kindEndedShare, share.Key)
@@ -130,12 +168,22 @@ func (b *Book) situationOf(share records.Record, fileMatches, justLoaded bool) s
 	return shareSituation{
 		fileMatches:        fileMatches,
 		justLoaded:         justLoaded,
+		hasListener:        b.hasListenerOf(share),
 		ended:              unusedHere && !unused.Pending,
 		pending:            unusedHere && unused.Pending,
 		abandoned:          mark.Applies(b.Now) && decode[unusedShare](mark).Stamp == share.Stamp,
+		markIsNew:          b.Now.Sub(mark.Written()) < objectionTime,
+		objected:           mark.Deleted && mark.Stamp > share.Stamp && b.IsRunning(mark.Owner),
 		joinedAfterMark:    b.joinedAfter(mark.Stamp, share),
 		joinedAfterCommand: b.joinedAfter(share.Stamp, share),
 	}
+}
+
+// hasListenerOf reports whether the file has the listener of a share, under its current or a former name.
+func (b *Book) hasListenerOf(share records.Record) bool {
+	route, _ := parseRoute(share.Key)
+	listeners := b.names(kindListener)
+	return slices.ContainsFunc(b.View.Listeners, func(l Listener) bool { return listeners.continues(l.Name, route.Listener) })
 }
 
 // joinedAfter reports whether this edge began to share commands after a stamp. An edge that has brought a local copy of the share along, for example

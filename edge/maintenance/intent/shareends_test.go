@@ -12,7 +12,7 @@ func TestWhatAnEdgeDoesAboutASharedShare(t *testing.T) {
 		"a reload changes the share":            {shareSituation{justLoaded: true}, shareAbandon},
 		"the old file returns after the end":    {shareSituation{fileMatches: true, justLoaded: true, ended: true}, shareUnchanged},
 		"a mark arrives after the end":          {shareSituation{fileMatches: true, ended: true, abandoned: true}, shareUnchanged},
-		"the command finds another file":        {shareSituation{}, shareAwaitFile},
+		"the command finds another file":        {shareSituation{}, shareAwait},
 		"the next file has not come yet":        {shareSituation{pending: true}, shareUnchanged},
 		"the next file matches":                 {shareSituation{fileMatches: true, justLoaded: true, pending: true}, shareTakeUp},
 		"the next file differs too":             {shareSituation{justLoaded: true, pending: true}, shareEndHere},
@@ -22,6 +22,13 @@ func TestWhatAnEdgeDoesAboutASharedShare(t *testing.T) {
 		"a new edge has another file":           {shareSituation{joinedAfterCommand: true}, shareEndHere},
 		"a new edge finds the share abandoned":  {shareSituation{fileMatches: true, abandoned: true, joinedAfterMark: true, joinedAfterCommand: true}, shareEndHere},
 		"a new edge later loads a changed file": {shareSituation{justLoaded: true, joinedAfterCommand: true}, shareAbandon},
+		"a new edge finds a new mark":           {shareSituation{fileMatches: true, abandoned: true, markIsNew: true, joinedAfterMark: true}, shareAwait},
+		"an objection may still come":           {shareSituation{fileMatches: true, pending: true, abandoned: true, markIsNew: true}, shareUnchanged},
+		"no objection has come":                 {shareSituation{fileMatches: true, pending: true, abandoned: true}, shareEndHere},
+		"the mark is missing after the end":     {shareSituation{ended: true, hasListener: true}, shareMark},
+		"the mark is in place after the end":    {shareSituation{ended: true, hasListener: true, abandoned: true}, shareUnchanged},
+		"a running edge has objected":           {shareSituation{ended: true, hasListener: true, objected: true}, shareUnchanged},
+		"an agent finds the mark missing":       {shareSituation{ended: true}, shareUnchanged},
 	} {
 		if got := c.situation.action(); got != c.want {
 			t.Errorf("%s: the action is %d, want %d", name, got, c.want)

@@ -1,6 +1,7 @@
 package intent
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -31,9 +32,12 @@ func (e *edge) load(change func(*View)) {
 }
 
 // join returns an edge that starts without a state file, and learns what this one knows.
-func (e *edge) join(change func(*View)) *edge {
+func (e *edge) join(change func(*View)) *edge { return e.joinAs("further~1", change) }
+
+// joinAs is join for an edge whose name matters.
+func (e *edge) joinAs(member string, change func(*View)) *edge {
 	other := newEdge(e.t, "further")
-	other.Store, other.Now = records.New("further~1"), e.Now
+	other.Store, other.Now, other.gone = records.New(member), e.Now, slices.Clone(e.gone)
 	other.load(change)
 	other.learn(e)
 	other.state()
@@ -98,9 +102,10 @@ func TestAFurtherEdgeWithAnotherFileEndsAShareOnlyForItself(t *testing.T) {
 		further := one.join(change)
 		further.load(nil)
 		further.wantShare(-1)
-		further.join(nil).wantShare(20_000)
 		one.learn(further)
 		one.wantShare(20_000)
+		further.learn(one)
+		further.join(nil).wantShare(20_000)
 	})
 }
 
