@@ -4,8 +4,8 @@
 # `make image-libcrypto` builds the variant with faster RSA: TAGS is libcrypto, and BASE is an image with glibc and libcrypto.
 ARG BASE=scratch
 
-FROM golang:1.26 AS build
-# A cached copy of this image may be older than the patch release that go.mod requires.
+FROM golang:1.27 AS build
+# A cached copy of this image may be older than the patch release in go.mod's toolchain line.
 ENV GOTOOLCHAIN=auto
 RUN mkdir -p -m 770 /state/mqedge
 WORKDIR /src

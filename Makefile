@@ -23,6 +23,8 @@ BUILD_STATIC    = $(GO_BUILD) -o mqedge ./cmd/mqedge
 BUILD_LIBCRYPTO = $(GO_BUILD) -tags libcrypto -o mqedge-libcrypto ./cmd/mqedge
 # This script chooses between the two builds. With STATIC=1, for build or for install, it chooses the static one.
 FROM_SOURCE     = deploy/packages/from-source
+# This script knows the versions of Go with which a client could crash mqedge.
+CHECK_GO        = deploy/packages/check-go
 
 DOCKER_BUILD = docker build --build-arg VERSION=$(or $(VERSION),$(shell test -e .git && git describe --tags --always --dirty))
 # The base of the image with libcrypto. It has glibc, libcrypto and no shell.
@@ -32,7 +34,7 @@ LIBCRYPTO_BASE ?= gcr.io/distroless/base-debian13
 # Tests wait much of the time, so more packages and tests run at once than the host has cores. Package e2e chooses its own -parallel.
 # The compiler and the linker have a lower priority, because only tests have timers that fire if they wait too long for a core.
 # Several of them run at once, so more than one thread each would only add to the load.
-GO_TEST    = $(GO) run ./e2e/gotest $(GOTEST_FLAGS) -- -vet=off -toolexec 'env GOMAXPROCS=1 nice -n 5' -timeout 30m -p $(TEST_JOBS)
+GO_TEST    = $(GO) run ./e2e/gotest -vet=off -toolexec 'env GOMAXPROCS=1 nice -n 5' -timeout 30m -p $(TEST_JOBS)
 TEST_JOBS ?= 5
 
 # Packages start in the order of the arguments, so those that take longest come first. The two that keep most threads busy, proxy/relay
@@ -60,13 +62,14 @@ LONG_PACKAGES    = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func (
 comma  := ,
 wanted  = test -z '$(filter all $(1),$(subst $(comma), ,$(MQEDGE_TEST_WITHOUT)))'
 
-.PHONY: build mqedge build-libcrypto install demo unit test test-skipped test-long test-libcrypto race race-loops lint check vulncheck check-deploy test-docker test-emqx test-kubernetes kubetest-image fuzz bench image image-libcrypto release-base release check-release test-release tools release-tools clean
+.PHONY: build mqedge build-libcrypto install demo unit test test-long test-libcrypto race race-loops lint check vulncheck check-deploy test-docker test-emqx test-kubernetes kubetest-image fuzz bench image image-libcrypto release-base release check-release test-release tools release-tools clean
 
 build: ## what install installs: the static ./mqedge, and on Linux with glibc also ./mqedge-libcrypto
 	@$(FROM_SOURCE) begin
 	$(BUILD_STATIC)
 	if $(FROM_SOURCE) wants-libcrypto; then $(BUILD_LIBCRYPTO); fi
 	@$(FROM_SOURCE) finish
+	@$(CHECK_GO) build "$$(go env GOVERSION)"
 
 mqedge: ## only ./mqedge, which spares the demo and the tests a second compilation
 	$(BUILD_STATIC)
@@ -87,15 +90,10 @@ unit: ## the quick tests, for use while working: about a minute once they are co
 	$(GO_TEST) -skip '$(SLOW_TESTS)' ./proxy ./proxy/relay $(LONGEST_UNITS) $$(go list ./... | grep -Ev '$(SLOW_PACKAGES)')
 
 # Most tests and the programs that they start have small heaps, which Go would collect all the time.
-unit test test-skipped: export GOGC ?= 400
+unit test: export GOGC ?= 400
 
-test: GOTEST_FLAGS = -save-skipped '$(SKIPPED_TESTS)'
 test: mqedge ## tests of every feature, end to end too, without containers; ends with what it could not test, and its verdict
 	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -skip '^($(LONG_TESTS)|$(COMPAT_TESTS)|$(DOCKER_TESTS)|$(LIBCRYPTO_TESTS))' $(LONGEST_PACKAGES) $(PRODUCT_PACKAGES)
-
-test-skipped: GOTEST_FLAGS = -only '$(or $(SKIPPED_TESTS),$(error set SKIPPED_TESTS to the same file as for make test))'
-test-skipped: mqedge ## the tests that `make test SKIPPED_TESTS=FILE` has skipped
-	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1
 
 test-long: mqedge ## the long scenarios, the soaks and simulations at their full size, the tests with released versions, and those of the benchmark
 	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" MQEDGE_TEST_LONG=1 $(GO_TEST) -count=1 -run '$(SAMPLED_TESTS)|^($(LONG_TESTS)|$(COMPAT_TESTS))' ./e2e $(LONG_PACKAGES)
@@ -131,8 +129,10 @@ check: lint ## lint, that go.mod is tidy, and that the program and its tests com
 	GOOS=darwin GOARCH=arm64 $(GO) vet $(CHECK_ONLY) ./...
 	GOOS=darwin GOARCH=arm64 $(GO) build $(CHECK_ONLY) -o /dev/null ./cmd/mqedge
 
-# deploy/validate has only tests, and the module for Pebble has only a tool.
-vulncheck: ## known vulnerabilities in all modules; needs access to vuln.go.dev
+# deploy/validate has only tests, and the module for Pebble has only a tool. The standard library is checked in the version of go.mod's
+# toolchain line, even if a newer Go is installed, because that is the version with which most users build.
+vulncheck: export GOTOOLCHAIN = $(shell sed -n 's/^toolchain //p' go.mod)
+vulncheck: ## known vulnerabilities in all modules and in go.mod's toolchain; needs access to vuln.go.dev
 	$(GOVULNCHECK) ./...
 	$(GOVULNCHECK) -tags libcrypto ./cmd/mqedge
 	cd deploy/release && $(GOVULNCHECK) ./...
@@ -184,6 +184,7 @@ release-base: ## downloads LIBCRYPTO_BASE into BASE_DIR, for release
 	skopeo copy --all docker://$(LIBCRYPTO_BASE) oci:$(or $(BASE_DIR),$(error set BASE_DIR to a new directory))
 
 release: ## all files of the release VERSION, in dist; with BASE_DIR also the image with libcrypto
+	@$(CHECK_GO) release "$$(go env GOVERSION)" "$(VERSION)" "$(BASE_DIR)"
 	rm -rf dist
 	cd deploy/release && SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) go run . -version "$(VERSION)" -base "$(abspath $(BASE_DIR))"
 
@@ -192,7 +193,7 @@ check-release: ## the quick tests of install and release, for this host's platfo
 
 test-release: ## the workflows, and every way to install dist; needs root and Docker, see CONTRIBUTING.md
 	$(ACTIONLINT)
-	shellcheck deploy/packages/*install deploy/packages/*remove $(FROM_SOURCE)
+	shellcheck deploy/packages/*install deploy/packages/*remove $(FROM_SOURCE) $(CHECK_GO)
 	cd deploy/release && go test -count=1 -timeout 30m -tags dist -v .
 
 tools: ## what bench and the tests with real clients use, on Debian

@@ -3,6 +3,10 @@ module github.com/mqedge/mqedge
 // The patch release matters: Go 1.26.6 would end HTTP/2 connections at handshake_timeout (https://go.dev/issue/80876).
 go 1.26.8
 
+// An older go command downloads this version, unless GOTOOLCHAIN is local. Go 1.26.8 still builds mqedge, but with a fault that
+// internal/goversion describes.
+toolchain go1.27.3
+
 require (
 	github.com/cespare/xxhash/v2 v2.3.0
 	github.com/chromedp/cdproto v0.161.4

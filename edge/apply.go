@@ -45,6 +45,7 @@ func (e *Edge) apply(components *component.Set, c *configs.Config, problems conf
 	for _, p := range problems {
 		e.log.Warn("configuration: " + p.String())
 	}
+	e.warnOfHTTP2Crash(c)
 	return nil
 }
 

@@ -21,6 +21,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
-          check-latest: true # The standard library is checked too, and releases are built with the latest patch.
-      - run: make vulncheck
+          go-version: "1.27"
+          check-latest: true
+      - run: make vulncheck # It checks the standard library of go.mod's toolchain, so raise that line if this reports a fault in Go.

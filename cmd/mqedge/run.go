@@ -76,7 +76,7 @@ func run(file string, isDefault bool) error {
 	upgrades := make(upgradeRequests)
 	cores := runtime.GOMAXPROCS(0)
 	options := edge.Options{
-		Version: version(), Program: program, Loops: eventLoops(cores), PaceGC: os.Getenv("GOGC") == "",
+		Version: version(), GoVersion: runtime.Version(), Program: program, Loops: eventLoops(cores), PaceGC: os.Getenv("GOGC") == "",
 		RecoverPanics: true, WatchMemory: true, LimitMemory: os.Getenv("GOMEMLIMIT") == "",
 		ConfigFile: file, InContainer: upgrade.CheckContainer(predecessor) != nil, Launched: time.Now(),
 		Predecessor: predecessor, Sockets: sockets, Holder: holder, Upgrade: upgrades.ask,

@@ -2,6 +2,8 @@ module github.com/mqedge/mqedge/deploy/validate
 
 go 1.26.8
 
+toolchain go1.27.3
+
 require (
 	github.com/Masterminds/sprig/v3 v3.3.0
 	github.com/compose-spec/compose-go/v2 v2.9.0

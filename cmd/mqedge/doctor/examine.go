@@ -41,6 +41,7 @@ func checks() []check {
 		{"memory", configured, memory},
 		{"processors", nil, processors},
 		{"libcrypto", lacksLibcrypto, libcrypto},
+		{"Go version", exposesHTTP2Crash, http2Crash},
 		{"files", configured, files},
 		{"permissions", checksPermissions, permissions},
 		{"automatic certificates", hasAutomatic, automatic},

@@ -33,6 +33,7 @@ type Host struct {
 	Resolved   map[string][]netip.Addr // by name
 	Engine     *Engine                 // nil: not read
 	RSA        rsasign.Status          // The signer that this program uses.
+	GoVersion  string                  // The version of Go that has built this program.
 	Now        time.Time
 
 	Runner         Runner

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,7 +47,7 @@ const resolveTimeout = 5 * time.Second
 // whatever the root.
 func Read(ctx context.Context, o Options) *Host {
 	root := cmp.Or(o.Root, "/")
-	h := &Host{Sysctls: make(map[string]string), RSA: rsasign.InUse(), Now: time.Now()}
+	h := &Host{Sysctls: make(map[string]string), RSA: rsasign.InUse(), GoVersion: runtime.Version(), Now: time.Now()}
 	for _, key := range sysctls {
 		if text, err := os.ReadFile(filepath.Join(root, "proc/sys", strings.ReplaceAll(key, ".", "/"))); err == nil {
 			h.Sysctls[key] = strings.TrimSpace(string(text))

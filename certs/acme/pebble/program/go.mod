@@ -2,6 +2,8 @@ module github.com/mqedge/mqedge/certs/acme/pebble/program
 
 go 1.26.8
 
+toolchain go1.27.3
+
 tool github.com/letsencrypt/pebble/v2/cmd/pebble
 
 require (

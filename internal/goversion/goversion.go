@@ -1,0 +1,32 @@
+// Package goversion knows which versions of Go build an mqedge that a client can crash.
+//
+// Go's standard library is part of the program, so updating Go on a host corrects nothing until mqedge is built again. go.mod recommends a safe
+// version in its toolchain line, but GOTOOLCHAIN=local, the default of many distributions, ignores that line.
+//
+// The script deploy/packages/check-go applies the same rule for `make build` and `make release`.
+package goversion
+
+import (
+	"go/version"
+	"strings"
+)
+
+// Advisory describes a race in net/http's HTTP/2 server, by which one client can crash the process. The panic happens in a goroutine of net/http,
+// where mqedge cannot recover from it, so the connections of all listeners would end.
+const Advisory = "GO-2026-6617"
+
+// Rebuild is a command that builds mqedge with go.mod's toolchain, whichever Go is installed.
+const Rebuild = "GOTOOLCHAIN=go1.27.3 make build"
+
+// HasHTTP2Crash reports whether a version of Go, written as by [runtime.Version], has the fault of [Advisory]. It returns false for a development
+// build that names no version.
+func HasHTTP2Crash(goVersion string) bool {
+	name, _, _ := strings.Cut(goVersion, " ") // Experiments may follow, as in "go1.26.8 X:boringcrypto".
+	if !version.IsValid(name) {
+		return false
+	}
+	if version.Lang(name) == "go1.27" {
+		return version.Compare(name, "go1.27.2") < 0
+	}
+	return version.Compare(name, "go1.26.9") < 0
+}
