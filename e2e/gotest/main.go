@@ -1,4 +1,4 @@
-// Command gotest runs go test with the arguments after --, and prints each package when it ends and each test when it fails. By itself,
+// Command gotest runs go test with its arguments, and prints each package when it ends and each test when it fails. By itself,
 // go test prints packages in the order of its arguments, so a slow one hides all others. The lines and the exit code are those of go test.
 //
 // It ends with a line for each reason why tests were skipped, which go test shows only with -v, and then with the verdict, and the name
@@ -7,28 +7,23 @@ package main
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
-	"slices"
 
 	"github.com/mqedge/mqedge/internal/test/testlog"
 )
 
 func main() {
-	save := flag.String("save-skipped", "", "write the list of the skipped tests to this `file`")
-	only := flag.String("only", "", "run only the tests in this `file` from -save-skipped, and fail if one of them does not run")
-	flag.Parse()
-	os.Exit(runAndKeep(os.Stdout, flag.Args(), *save, *only))
+	os.Exit(runAndKeep(os.Stdout, os.Args[1:]))
 }
 
 // runAndKeep runs the tests, and keeps the output of a failed run, because a rare failure may not come again.
-func runAndKeep(out io.Writer, args []string, saveFile, onlyFile string) (exitCode int) {
+func runAndKeep(out io.Writer, args []string) (exitCode int) {
 	var whole testlog.Buffer
 	both := io.MultiWriter(&whole, out)
-	exitCode, err := run(both, args, saveFile, onlyFile)
+	exitCode, err := run(both, args)
 	if err != nil {
 		fmt.Fprintln(both, "gotest:", err)
 		exitCode = 1
@@ -54,31 +49,16 @@ func keep(output string) (name string, err error) {
 	return file.Name(), errors.Join(err, file.Close())
 }
 
-func run(out io.Writer, args []string, saveFile, onlyFile string) (exitCode int, err error) {
-	var wanted []testID
-	if onlyFile != "" {
-		if wanted, err = readList(onlyFile); err != nil {
-			return 0, err
-		}
-		if len(wanted) == 0 {
-			fmt.Fprintln(out, "PASSED: no test was skipped, so there is nothing to run")
-			return 0, nil
-		}
-		args = slices.Concat(args, selecting(wanted))
-	}
+func run(out io.Writer, args []string) (exitCode int, err error) {
 	results, exitCode, err := goTest(out, args)
 	if err != nil {
 		return 0, err
 	}
-	results.require(wanted)
 	if exitCode == 0 && len(results.failures()) > 0 {
 		exitCode = 1
 	}
 	results.print(out, exitCode)
-	if saveFile != "" {
-		err = writeList(saveFile, results.with("skip"))
-	}
-	return exitCode, err
+	return exitCode, nil
 }
 
 // goTest runs go test and prints its output. A test that fails is no error.

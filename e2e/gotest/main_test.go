@@ -18,7 +18,7 @@ func outputOf(t *testing.T, script, temporary string, wantCode int) string {
 	t.Setenv("PATH", bin)
 	t.Setenv("TMPDIR", temporary)
 	var out testlog.Buffer
-	if code := runAndKeep(&out, nil, "", ""); code != wantCode {
+	if code := runAndKeep(&out, nil); code != wantCode {
 		t.Errorf("the exit code is %d, want %d", code, wantCode)
 	}
 	return out.String()

@@ -21,7 +21,6 @@ type summary struct {
 	actions map[testID]string     // How each test has ended: pass, skip or fail.
 	causes  map[testID][]string   // The first lines of each test that has failed.
 	lacks   map[string]*shortfall // By the name of the need.
-	notRun  []testID              // The tests that were required and have no result.
 }
 
 // shortfall is a reason why tests were skipped.
@@ -77,15 +76,6 @@ func skipMessage(output []string) string {
 	return message
 }
 
-// require makes it a failure if one of these tests has no result. go test itself passes if a pattern matches nothing.
-func (s *summary) require(tests []testID) {
-	for _, id := range tests {
-		if s.actions[id] == "" {
-			s.notRun = append(s.notRun, id)
-		}
-	}
-}
-
 // with returns the tests that have ended with an action, in order.
 func (s *summary) with(action string) []testID {
 	var found []testID
@@ -110,9 +100,6 @@ func (s *summary) failures() []string {
 		default:
 			lines = append(lines, strings.Join(append([]string{id.String()}, s.causes[id]...), "\n      "))
 		}
-	}
-	for _, id := range s.notRun {
-		lines = append(lines, id.String()+" (did not run)")
 	}
 	return lines
 }

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
-	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -50,13 +48,11 @@ func TestTheVerdictNamesWhatHasFailed(t *testing.T) {
 		event{"start", "a", "", ""},
 		event{"fail", "a", "TestOne/x", ""}, event{"fail", "a", "TestOne", ""}, event{"fail", "a", "TestOn", ""}, event{"fail", "a", "", ""},
 		event{"start", "crashes", "", ""}, event{"pass", "crashes", "TestGood", ""}, event{"fail", "crashes", "", ""})
-	s.require([]testID{{"a", "TestOn"}, {"a", "TestGone"}})
 	wantLastLines(t, s, 1, `
-FAILED: 1 tests and subtests passed, 0 skipped, 4 failed:
+FAILED: 1 tests and subtests passed, 0 skipped, 3 failed:
   a TestOn
   a TestOne/x
   crashes (a compiler error, a crash, a timeout or a leak: see above)
-  a TestGone (did not run)
 `)
 }
 
@@ -84,14 +80,4 @@ FAILED: 0 tests and subtests passed, 0 skipped, 2 failed:
 
 func TestAFailureOfGoTestItselfIsNoPass(t *testing.T) {
 	wantLastLines(t, summaryOf(t), 2, "\nFAILED: 0 tests and subtests passed, 0 skipped, and go test ended with the exit code 2\n")
-}
-
-func TestASavedListSelectsExactlyItsTests(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "skipped")
-	must.Succeed(t, writeList(file, []testID{{"a", "TestOne"}, {"a", "TestTwo/x|y/1.2"}, {"b", "TestThree"}}))
-	got := selecting(must.Value(readList(file))(t))
-	want := []string{"-run", `^TestOne$|^TestTwo$/^x\|y$/^1\.2$|^TestThree$`, "a", "b"}
-	if !slices.Equal(got, want) {
-		t.Errorf("the arguments are %q, want %q", got, want)
-	}
 }
