@@ -64,7 +64,7 @@ upstreams:
       on_failure:
         client.authenticate: deny   # regardless of EMQX's failed_action
         client.authorize: deny
-        message.publish: deny       # otherwise EMQX publishes the message unchecked, even with failed_action = deny
+        message.publish: deny       # otherwise EMQX publishes it unchecked despite failed_action = deny, except 6.3 with the profile hardened
 
   bridge:
     balance: hash                   # sends each client's notifications to one hook server, in order
