@@ -109,6 +109,7 @@ const (
 	remedyHardwareName = "the critical subject alternative name has only a hardware name or another uncommon kind of name: tls.legacy accepts it"
 	remedySHA1         = "tls.legacy accepts SHA-1 if the CA is in the configured file"
 	remedySignature    = "the client may only support SHA-1: tls.legacy serves such clients with RSA key exchange, which needs an RSA certificate"
+	remedyKeyType      = "the client needs another type of certificate (RSA, or ECDSA on another curve), or " + remedySignature
 )
 
 var remedies = []struct {
@@ -134,6 +135,6 @@ var remedies = []struct {
 	{tlserror.NegativeSerial, "tls.legacy accepts it"},
 	{tlserror.OnlyCommonName, "set tls.server_name to the certificate's common name to accept it"},
 	{tlserror.NoSignatureAlgorithms, remedySignature},
-	{tlserror.NoCommonSignatureSchemes, remedySignature},
+	{tlserror.NoCommonSignatureSchemes, remedyKeyType},
 	{tlserror.NoClientCertificate, RemedyNoCertificate},
 }

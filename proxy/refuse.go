@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/reach"
@@ -157,6 +158,9 @@ func (s *setup) facts(r *refusal) refused.Facts {
 		mayHaveRejected := !t.complete() || f.Progress == refused.AfterHandshake
 		if store := s.settings.Certificates; store != nil && mayHaveRejected {
 			f.Invalid, f.LacksName = store.Invalid(t.serverName, time.Now()), store.LacksName(t.serverName)
+		}
+		if failed, ok := errors.AsType[*relay.HandshakeError](r.err); ok {
+			f.Curve = certs.FindUnlistedCurve(failed.Hello, t.version, failed.Chain)
 		}
 	}
 	return f

@@ -12,9 +12,11 @@ type Phrase string
 
 // Alerts that the peer has sent.
 const (
-	PeerUnknownCertificate Phrase = peerAlert + "unknown certificate" // It also matches "unknown certificate authority".
-	PeerBadCertificate     Phrase = peerAlert + "bad certificate"
-	PeerExpiredCertificate Phrase = peerAlert + "expired certificate"
+	PeerUnknownCertificate     Phrase = peerAlert + "unknown certificate" // It also matches "unknown certificate authority".
+	PeerBadCertificate         Phrase = peerAlert + "bad certificate"
+	PeerExpiredCertificate     Phrase = peerAlert + "expired certificate"
+	PeerUnsupportedCertificate Phrase = peerAlert + "unsupported certificate"
+	PeerIllegalParameter       Phrase = peerAlert + "illegal parameter"
 
 	peerAlert = "remote error: tls: "
 )

@@ -33,8 +33,9 @@ type Facts struct {
 	Progress                            Progress
 
 	// These are known only for a client that may have rejected the server's certificate.
-	Invalid   *certs.Expiry // A certificate in its chain that is not valid now, or nil.
-	LacksName bool          // No certificate has the name that the client asked for.
+	Invalid   *certs.Expiry        // A certificate in its chain that is not valid now, or nil.
+	LacksName bool                 // No certificate has the name that the client asked for.
+	Curve     *certs.UnlistedCurve // A curve in its chain that the client has not listed, or nil.
 }
 
 // Progress is how far a client had come.

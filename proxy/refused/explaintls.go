@@ -28,6 +28,9 @@ func explainTLS(err error, f Facts) Explanation {
 		}
 		return Explanation{tls.VersionName(offered) + " is not accepted", remedy}
 	}
+	if failedOverCurve(text, f) {
+		return explainCurve(f.Curve)
+	}
 	for _, e := range handshakeErrors {
 		if !text.Has(e.phrase) {
 			continue
@@ -36,13 +39,15 @@ func explainTLS(err error, f Facts) Explanation {
 		switch {
 		case rejectsCertificate && f.Invalid != nil:
 			return explainInvalid("the client rejected the server's certificate", f.Invalid)
+		case e.Explanation == untrusted && f.Curve != nil: // Distrust is then only one of the possible causes.
+			return explainRejection(Explanation{"the client rejected the server's certificate", remedyUntrusted}, f)
 		case e.Explanation == untrusted:
 			return explainRejection(untrusted, f)
 		}
 		return e.Explanation
 	}
 	if alert, sent := text.PeerAlert(); sent {
-		return Explanation{"the client ended the TLS handshake: " + alert, "see the client's log"}
+		return withPossibleCurve(Explanation{"the client ended the TLS handshake: " + alert, "see the client's log"}, f.Curve)
 	}
 	remedy := certs.Remedy(err)
 	cause := strings.TrimSuffix(string(text), " ("+remedy+")") // certs.Explain has added the remedy.
@@ -58,7 +63,7 @@ func explainRejection(x Explanation, f Facts) Explanation {
 	case f.LacksName:
 		x.What += ", and no certificate has the server name that it asked for"
 	}
-	return x
+	return withPossibleCurve(x, f.Curve)
 }
 
 // explainInvalid explains what a client did with a chain that is known not to be valid.

@@ -20,6 +20,28 @@ type hooks struct {
 
 	called bool  // full was called
 	result error // what it returned
+
+	// The arguments and the result of GetCertificate, once it has chosen a certificate.
+	hello *tls.ClientHelloInfo
+	chain [][]byte
+}
+
+// HandshakeError is the error of a [Relay.Handshake] that failed after GetCertificate had chosen a certificate. It has the text of Err.
+type HandshakeError struct {
+	Err   error
+	Hello *tls.ClientHelloInfo // What the client has offered.
+	Chain [][]byte             // The chosen certificates, in DER. They must not be changed.
+}
+
+func (e *HandshakeError) Error() string { return e.Err.Error() }
+func (e *HandshakeError) Unwrap() error { return e.Err }
+
+// withChoice returns the error of a handshake as a [*HandshakeError] if a certificate was chosen.
+func (h *hooks) withChoice(err error) error {
+	if h.hello == nil {
+		return err
+	}
+	return &HandshakeError{Err: err, Hello: h.hello, Chain: h.chain}
 }
 
 // on returns a copy of config with the hooks, for one handshake.
@@ -81,6 +103,7 @@ func (h *hooks) in(config *tls.Config) *tls.Config {
 			if err != nil || c == nil {
 				return c, err
 			}
+			h.hello, h.chain = hello, c.Certificate
 			guarded := h.guard(*c)
 			return &guarded, nil
 		}

@@ -34,7 +34,7 @@ func (c *Conn) ExpectHandshake() { c.socket.expectsHandshake = true }
 // Handshake performs the server's part of a TLS handshake over c, within the deadline of c. The returned connection
 // replaces c: a [*TLS] if the relay has loops and package record supports the cipher suite. Otherwise, and after
 // [Conn.UseStdRecords], it is a [*StdTLS]. Its records are as small as the client needs them. After an error, the state has
-// the server name that the client asked for, and its newest version if none was agreed on.
+// the server name that the client asked for, and its newest version if none was agreed on. The error may be a [*HandshakeError].
 //
 // Sessions can be resumed only with ticket keys that were set explicitly in the configuration in use, config or what its
 // GetConfigForClient returns, because the keys that crypto/tls generates last for one handshake.
@@ -52,7 +52,7 @@ func (r *Relay) Handshake(c *Conn, config *tls.Config, full func() error) (net.C
 	if err != nil {
 		state.Version = cmp.Or(state.Version, t.received.newestVersion())
 		state.ServerName = cmp.Or(state.ServerName, ServerName(t.received))
-		return std, state, err
+		return std, state, h.withChoice(err)
 	}
 	limit := t.received.maxPayload(state.Version, c.maxPayload)
 	if h.secrets != nil {
