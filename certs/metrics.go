@@ -10,6 +10,8 @@ import (
 var (
 	expiryDesc = prometheus.NewDesc("mqedge_certificate_expiry_seconds",
 		"Time until a certificate in use expires. Negative once it has expired.", []string{"certificate"}, nil)
+	urgencyDesc = prometheus.NewDesc("mqedge_certificate_urgency",
+		"0 while a certificate in use and its chain need no attention, 1 while their expiry is a warning, and 2 while it is critical.", []string{"certificate"}, nil)
 	earliestDesc = prometheus.NewDesc("mqedge_tls_expiry_seconds",
 		"Time until the first certificate, intermediate, CA or CRL of a file expires. Negative once it has expired.", []string{"kind", "file"}, nil)
 	staleDesc = prometheus.NewDesc("mqedge_certificate_reload_failed",
@@ -28,6 +30,7 @@ func NewCollector(inUse func() (listeners, upstreams []Status)) prometheus.Colle
 
 func (c collector) Describe(out chan<- *prometheus.Desc) {
 	out <- expiryDesc
+	out <- urgencyDesc
 	out <- earliestDesc
 	out <- staleDesc
 }
@@ -55,6 +58,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 			if !seen[name] {
 				seen[name] = true
 				out <- prometheus.MustNewConstMetric(expiryDesc, prometheus.GaugeValue, cert.NotAfter.Sub(now).Seconds(), name)
+				out <- prometheus.MustNewConstMetric(urgencyDesc, prometheus.GaugeValue, cert.Urgency.level(), name)
 			}
 		}
 	}
@@ -67,4 +71,15 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	for at, end := range earliest {
 		out <- prometheus.MustNewConstMetric(earliestDesc, prometheus.GaugeValue, end.Sub(now).Seconds(), at.kind, at.file)
 	}
+}
+
+// level returns the value of mqedge_certificate_urgency.
+func (u Urgency) level() float64 {
+	switch u {
+	case Urgent:
+		return 2
+	case Soon:
+		return 1
+	}
+	return 0
 }

@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -56,4 +57,29 @@ mqedge_tls_expiry_seconds{file="crl.pem",kind="crl"} -60
 			t.Error(err)
 		}
 	})
+}
+
+func TestTheExportedUrgencyGoesByTheLifetime(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, c := range []struct {
+		life, left time.Duration
+		want       int
+	}{
+		{6 * day, 3 * day, 0}, {6 * day, day, 1}, {6 * day, time.Hour, 2},
+		{90 * day, 30 * day, 0}, {90 * day, 3 * day, 1}, {90 * day, day, 2},
+	} {
+		now := time.Now()
+		expiry := Expiry{What: Certificate, NotBefore: now.Add(c.left - c.life), NotAfter: now.Add(c.left)}
+		status := Status{Name: "a"}
+		status.addChain(presented{expiries: Expiries{expiry}}, now)
+		want := fmt.Sprintf(`
+# HELP mqedge_certificate_urgency 0 while a certificate in use and its chain need no attention, 1 while their expiry is a warning, and 2 while it is critical.
+# TYPE mqedge_certificate_urgency gauge
+mqedge_certificate_urgency{certificate="a"} %d
+`, c.want)
+		collector := NewCollector(func() (listeners, upstreams []Status) { return []Status{status}, nil })
+		if err := testutil.CollectAndCompare(collector, strings.NewReader(want), "mqedge_certificate_urgency"); err != nil {
+			t.Errorf("%v of %v left: %v", c.left, c.life, err)
+		}
+	}
 }

@@ -48,4 +48,6 @@ upstreams:
 	if left := e.metrics()[fmt.Sprintf(`mqedge_tls_expiry_seconds{file=%q,kind="intermediate"}`, chain)]; left > -3600 {
 		t.Errorf("the intermediate expires in %v s", left)
 	}
+	e.awaitMetric(`mqedge_problems{kind="certificate_urgent",severity="critical"}`, 1)
+	e.awaitMetric(fmt.Sprintf(`mqedge_certificate_urgency{certificate=%q}`, chain), 2)
 }

@@ -30,6 +30,7 @@ mqedge_mqtt_connacks_total             code listener
 mqedge_mqtt_messages_total             direction listener
 mqedge_reloads_total                   result
 mqedge_certificate_expiry_seconds      certificate
+mqedge_certificate_urgency             certificate
 mqedge_certificate_reload_failed       kind name
 mqedge_access_log_lines_total          result
 `
