@@ -23,6 +23,7 @@ type bed struct {
 	sink  *child
 	link  *link.Link // It is nil if the clients use loopback.
 	ca    []byte     // nil is plain TCP
+	leaf  []byte     // The clients' certificate and key, or nil without mTLS.
 	tls12 bool       // instead of TLS 1.3
 	http  bool       // the clients do not speak MQTT
 	ws    bool       // MQTT over WebSocket
@@ -35,6 +36,7 @@ type bedOptions struct {
 	peer  peers.Peer
 	link  *link.Link   // It is nil if the clients use loopback.
 	cert  *certificate // nil is plain TCP
+	mtls  keyType      // The key of the clients' CA, or noKey without mTLS.
 	tls12 bool         // instead of TLS 1.3
 	grpc  bool         // hook servers in place of the sink, and plain TCP
 	busy  bool         // the hook servers have few workers and take time
@@ -63,6 +65,13 @@ func newBed(ctx context.Context, opts bedOptions) (*bed, error) {
 	}
 	if opts.cert != nil {
 		proxied.Cert, proxied.Key, b.ca = opts.cert.certFile, opts.cert.keyFile, opts.cert.pem
+	}
+	if opts.mtls != noKey {
+		client, err := newClientCertificate(opts.dir, opts.mtls)
+		if err != nil {
+			return b, err
+		}
+		proxied.ClientCA, b.leaf = client.caFile, client.pem
 	}
 	if opts.link != nil {
 		proxied.IP = link.Near
@@ -110,7 +119,7 @@ func (b *bed) ask(request load.Request) (load.Reply, error) { return b.load.gene
 func (b *bed) client(n, firstPublish int) load.Options {
 	return load.Options{
 		Addr: b.proxy.Addr, Conns: n, CA: b.ca, ServerName: serverName, TLS12: b.tls12, HTTP: b.http, WebSocket: b.ws,
-		FirstPublish: firstPublish, CleanSession: b.clean,
+		FirstPublish: firstPublish, CleanSession: b.clean, Certificate: b.leaf,
 	}
 }
 

@@ -47,12 +47,17 @@ func benchmark(ctx context.Context, s settings, out, progress io.Writer) error {
 	if err != nil {
 		return err
 	}
-	for _, sc := range s.chosen() {
-		measured, err := r.scenario(ctx, sc, present)
-		if err != nil { // interrupted: keep the scenarios that are complete
+	chosen := s.chosen()
+	tables := make([]report.Scenario, len(chosen))
+	for _, next := range s.steps(chosen) {
+		sc, measured := chosen[next.scenario], &tables[next.scenario]
+		if err := r.round(ctx, sc, next.round, present, measured); err != nil { // interrupted: keep the scenarios that are complete
 			return errors.Join(err, write(result, s.out, out, progress))
 		}
-		result.Scenarios = append(result.Scenarios, measured)
+		if next.round < sc.rounds(s)-1 {
+			continue
+		}
+		result.Scenarios = append(result.Scenarios, *measured)
 		if sc.memoryTitle != "" {
 			result.Scenarios = append(result.Scenarios, measured.Memory(sc.memoryTitle))
 		}
@@ -123,32 +128,29 @@ func build(ctx context.Context, dir string, tags ...string) (string, error) {
 	return binary, nil
 }
 
-// scenario measures all peers in each round. The order rotates, so that slow changes of the host affect all peers equally.
-func (r *runner) scenario(ctx context.Context, sc scenario, present []peers.Peer) (report.Scenario, error) {
-	measured := report.Scenario{Name: sc.name, Title: sc.title, Unit: sc.unit, MoreIsBetter: sc.more, ShowsLatency: sc.latency, Target: sc.target}
-	var taking []peers.Peer
-	for _, p := range present {
-		if !sc.takes(p, r.settings) {
-			continue
-		}
-		taking = append(taking, p)
-		measured.Rows = append(measured.Rows, report.Row{Peer: p.Name, Family: p.Family})
-	}
-	for round := range sc.rounds(r.settings) {
-		for i := range taking {
-			which := (i + round) % len(taking)
-			m, err := r.measureUndisturbed(ctx, sc, taking[which], uint64(round+1)<<8)
-			if ctx.Err() != nil {
-				return measured, ctx.Err()
-			}
-			if err != nil {
-				m.Failed = strings.Join(strings.Fields(err.Error()), " ") // one line of a table
-			}
-			measured.Rows[which].Rounds = append(measured.Rows[which].Rounds, m)
-			fmt.Fprintf(r.progress, "%s, round %d, %s: %.2f %s %s%s\n", sc.name, round+1, taking[which].Name, m.Value, sc.unit, strings.Join(m.Remarks, "; "), m.Failed)
+// round measures all peers once, and adds the results to measured. The order rotates from round to round, so that slow changes of the host
+// affect all peers equally.
+func (r *runner) round(ctx context.Context, sc scenario, round int, present []peers.Peer, measured *report.Scenario) error {
+	taking := slices.DeleteFunc(slices.Clone(present), func(p peers.Peer) bool { return !sc.takes(p, r.settings) })
+	if round == 0 {
+		*measured = report.Scenario{Name: sc.name, Title: sc.title, Unit: sc.unit, MoreIsBetter: sc.more, ShowsLatency: sc.latency, Target: sc.target}
+		for _, p := range taking {
+			measured.Rows = append(measured.Rows, report.Row{Peer: p.Name, Family: p.Family})
 		}
 	}
-	return measured, nil
+	for i := range taking {
+		which := (i + round) % len(taking)
+		m, err := r.measureUndisturbed(ctx, sc, taking[which], uint64(round+1)<<8)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err != nil {
+			m.Failed = strings.Join(strings.Fields(err.Error()), " ") // one line of a table
+		}
+		measured.Rows[which].Rounds = append(measured.Rows[which].Rounds, m)
+		fmt.Fprintf(r.progress, "%s, round %d, %s: %.2f %s %s%s\n", sc.name, round+1, taking[which].Name, m.Value, sc.unit, strings.Join(m.Remarks, "; "), m.Failed)
+	}
+	return nil
 }
 
 const (
@@ -186,7 +188,7 @@ func (r *runner) measure(ctx context.Context, sc scenario, p peers.Peer, seed ui
 func (r *runner) measureOnBed(ctx context.Context, sc scenario, p peers.Peer, seed uint64, l *link.Link) (report.Measurement, error) {
 	r.beds++
 	opts := bedOptions{
-		dir: filepath.Join(r.dir, fmt.Sprint(r.beds)), peer: p, cert: r.certs[sc.key], seed: seed, link: l,
+		dir: filepath.Join(r.dir, fmt.Sprint(r.beds)), peer: p, cert: r.certs[sc.key], mtls: sc.clientCA, seed: seed, link: l,
 		tls12: sc.tls12, grpc: sc.grpc, busy: sc.busy, http: sc.http, ws: sc.ws, apart: sc.apart, cores: sc.cores,
 	}
 	if err := os.Mkdir(opts.dir, 0o755); err != nil {

@@ -24,6 +24,7 @@ type scenario struct {
 	name, title, unit string
 	memoryTitle       string // The title of a second figure, if the scenario also measures memory.
 	key               keyType
+	clientCA          keyType  // The key of the CA of the clients' certificates, or noKey without mTLS.
 	tls12             bool     // instead of TLS 1.3
 	grpc              bool     // calls to hook servers
 	busy              bool     // the hook servers have few workers and take time
@@ -136,6 +137,10 @@ func setupScenarios() []scenario {
 		{name: "setup-resumed", title: "CPU per TLS connection, resumed", key: ecdsaKey, measure: setup(resumed)},
 		{name: "setup-tls12", title: "CPU per TLS 1.2 connection, ECDSA P-256", key: ecdsaKey, tls12: true, extra: true, measure: setup(full)},
 		{name: "setup-tls12-resumed", title: "CPU per TLS 1.2 connection, resumed", key: ecdsaKey, tls12: true, extra: true, measure: setup(resumed)},
+		{name: "setup-p384", title: "CPU per TLS connection, ECDSA P-384, X25519", key: p384Key, extra: true, measure: setup(full)},
+		{name: "setup-p384-group", title: "CPU per TLS connection, ECDSA P-384, key exchange on P-384", key: p384Key, extra: true, measure: setup(onP384)},
+		{name: "setup-mtls-p256", title: "CPU per mTLS connection, P-256 CA, X25519", key: ecdsaKey, clientCA: ecdsaKey, extra: true, measure: setup(full)},
+		{name: "setup-mtls-p384", title: "CPU per mTLS connection, P-384 CA, X25519", key: ecdsaKey, clientCA: p384Key, extra: true, measure: setup(full)},
 		{name: "setup-wss", title: "CPU per WebSocket with TLS, ECDSA P-256", key: ecdsaKey, ws: true, slow: true, measure: setup(full)},
 		{name: "setup-plain", title: "CPU per plain connection", measure: setup(full)},
 	})
@@ -290,6 +295,22 @@ func (set settings) chosen() []scenario {
 		}
 		return s.extra || s.slow && set.quick
 	})
+}
+
+// step is one round of a scenario. Both are counted from 0.
+type step struct{ scenario, round int }
+
+// steps returns the order in which the rounds of the chosen scenarios run.
+func (set settings) steps(chosen []scenario) (all []step) {
+	for i, sc := range chosen {
+		for round := range sc.rounds(set) {
+			all = append(all, step{i, round})
+		}
+	}
+	if set.alternate {
+		slices.SortStableFunc(all, func(a, b step) int { return cmp.Compare(a.round, b.round) })
+	}
+	return all
 }
 
 // pause waits for d. If ctx ends first, it returns the error of ctx.

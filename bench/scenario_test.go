@@ -97,3 +97,15 @@ func TestScenarioNamesAreUnique(t *testing.T) {
 		t.Errorf("%v", all)
 	}
 }
+
+func TestAlternatingRoundsGoThroughAllScenarios(t *testing.T) {
+	two := []scenario{{name: "first"}, {name: "second"}}
+	for alternate, want := range map[bool][]step{
+		false: {{0, 0}, {0, 1}, {1, 0}, {1, 1}},
+		true:  {{0, 0}, {1, 0}, {0, 1}, {1, 1}},
+	} {
+		if got := (settings{rounds: 2, alternate: alternate}).steps(two); !slices.Equal(got, want) {
+			t.Errorf("alternate %t: steps = %v, want %v", alternate, got, want)
+		}
+	}
+}

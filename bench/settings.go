@@ -14,12 +14,13 @@ import (
 
 // settings select what is measured, and for how long.
 type settings struct {
-	only   []string // scenarios; empty is all
-	peers  []string // names; empty is all
-	quick  bool
-	rounds int
-	out    string // folder for the files; "" for a temporary folder
-	mqedge string // path of the binary; "" to build it
+	only      []string // scenarios; empty is all
+	peers     []string // names; empty is all
+	quick     bool
+	rounds    int
+	alternate bool   // Each round measures all scenarios, instead of each scenario having all its rounds in a row.
+	out       string // folder for the files; "" for a temporary folder
+	mqedge    string // path of the binary; "" to build it
 
 	libcrypto string   // path of the binary with the tag libcrypto; "" to build it
 	compare   []string // paths of other builds of mqedge
@@ -56,6 +57,7 @@ func parse(args []string) (settings, error) {
 	only := flags.String("only", "", "scenarios, separated by commas: "+strings.Join(names(), ", "))
 	chosen := flags.String("peers", "", "proxies, separated by commas: nginx, nginx-4k, nginx-64k, nginx-grpc, nginx-limit, haproxy, haproxy-4k, haproxy-64k, haproxy-grpc, haproxy-limit, each also with -w1, nginx-buffered-w1, mqedge, mqedge-limit, mqedge-live, mqedge-translate, mqedge-go, mqedge-libcrypto")
 	rounds := flags.Int("rounds", 0, "rounds of each scenario; 0 is 3 (15 for storm-ecdsa, 45 for storm-latency), or 2 with --quick")
+	alternate := flags.Bool("alternate", false, "measure every scenario in each round, to compare scenarios with each other")
 	conns := flags.Int("conns", 0, "clients in idle-* and broadcast; 0 is 4,000, or 2,000 with --quick")
 	out := flags.String("out", "", "directory for bench.json and bench.svg")
 	binary := flags.String("mqedge", "", "mqedge binary; built from ./cmd/mqedge when empty")
@@ -79,7 +81,7 @@ func parse(args []string) (settings, error) {
 		s.idleConns = *conns
 	}
 	s.only, s.peers, s.out, s.mqedge, s.libcrypto = list(*only), list(*chosen), *out, *binary, *libcrypto
-	s.compare = list(*compare)
+	s.compare, s.alternate = list(*compare), *alternate
 	s.root = peers.Root(*root)
 	if err := s.root.Check(); err != nil {
 		return settings{}, fmt.Errorf("--peers-root: %w", err)

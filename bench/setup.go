@@ -23,13 +23,14 @@ const (
 	full handshake = iota
 	resumed
 	postQuantum // full, and X25519MLKEM768 is offered
+	onP384      // full, and P-384 is the only group for the key exchange
 )
 
 // setup measures the CPU time of the proxy for a connection that is closed after CONNACK.
 func setup(kind handshake) measure {
 	return func(ctx context.Context, b *bed, s settings) (m report.Measurement, err error) {
 		opts := load.SetupOptions{Options: b.client(setupWarmUp, 0), Workers: setupWorkers, Resume: kind == resumed}
-		opts.MLKEM = kind == postQuantum
+		opts.MLKEM, opts.P384 = kind == postQuantum, kind == onP384
 		if _, err := b.ask(load.Request{Setup: &opts}); err != nil {
 			return m, err
 		}

@@ -32,6 +32,8 @@ type Options struct {
 	ServerName   string `json:"server_name"`             // in the certificate
 	TLS12        bool   `json:"tls12"`                   // instead of TLS 1.3
 	MLKEM        bool   `json:"mlkem"`                   // offer X25519MLKEM768 before X25519
+	P384         bool   `json:"p384,omitempty"`          // offer only P-384 for the key exchange
+	Certificate  []byte `json:"certificate,omitempty"`   // PEM, with its key; empty without mTLS
 	HTTP         bool   `json:"http"`                    // send no CONNECT
 	WebSocket    bool   `json:"websocket"`               // beneath MQTT; only for Connect and Setups
 	FirstPublish int    `json:"first_publish"`           // payload of a QoS 1 PUBLISH after CONNACK; 0 is none
@@ -143,6 +145,16 @@ func (o Options) tls() (*tls.Config, error) {
 	if o.MLKEM {
 		config.CurvePreferences = []tls.CurveID{tls.X25519MLKEM768, tls.X25519}
 	}
+	if o.P384 {
+		config.CurvePreferences = []tls.CurveID{tls.CurveP384}
+	}
+	if len(o.Certificate) > 0 {
+		own, err := tls.X509KeyPair(o.Certificate, o.Certificate)
+		if err != nil {
+			return nil, fmt.Errorf("load: client certificate: %w", err)
+		}
+		config.Certificates = []tls.Certificate{own}
+	}
 	if o.TLS12 {
 		config.MinVersion, config.MaxVersion = tls.VersionTLS12, tls.VersionTLS12
 		config.CipherSuites = []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256}
@@ -186,7 +198,7 @@ func (o Options) dial(ctx context.Context, config *tls.Config) (*client, error) 
 	secure := tls.Client(tcp, config)
 	err = secure.HandshakeContext(ctx)
 	if err == nil {
-		err = sameCryptography(secure.ConnectionState())
+		err = o.sameCryptography(secure.ConnectionState())
 	}
 	if err != nil {
 		_ = tcp.Close()
@@ -199,13 +211,17 @@ func (o Options) dial(ctx context.Context, config *tls.Config) (*client, error) 
 }
 
 // sameCryptography refuses a proxy that does other work than its peers. It can choose X25519MLKEM768 only if the client offers it.
-func sameCryptography(s tls.ConnectionState) error {
+func (o Options) sameCryptography(s tls.ConnectionState) error {
 	want := tls.TLS_AES_128_GCM_SHA256
 	if s.Version == tls.VersionTLS12 {
 		want = tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256
 	}
-	if s.CipherSuite != want || s.CurveID != tls.X25519 && s.CurveID != tls.X25519MLKEM768 {
-		return fmt.Errorf("the proxy chose %s with %s, want %s with X25519", tls.CipherSuiteName(s.CipherSuite), s.CurveID, tls.CipherSuiteName(want))
+	group := tls.X25519
+	if o.P384 {
+		group = tls.CurveP384
+	}
+	if s.CipherSuite != want || s.CurveID != group && s.CurveID != tls.X25519MLKEM768 {
+		return fmt.Errorf("the proxy chose %s with %s, want %s with %s", tls.CipherSuiteName(s.CipherSuite), s.CurveID, tls.CipherSuiteName(want), group)
 	}
 	return nil
 }

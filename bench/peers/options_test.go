@@ -24,6 +24,9 @@ func TestOptionsReachTheConfigurations(t *testing.T) {
 		{"haproxy", Options{Cores: 32}, "nbthread 32\n"},
 		{"haproxy-w1", Options{Cores: 32}, "nbthread 1\n"},
 		{"mqedge", Options{OverWebSocket: true}, "protocol: mqtt_ws\n"},
+		{"nginx", Options{Cert: "cert.pem", ClientCA: "ca.pem"}, "ssl_verify_client on;"},
+		{"haproxy", Options{Cert: "cert.pem", ClientCA: "ca.pem"}, " verify required ca-file ca.pem "},
+		{"mqedge", Options{Cert: "cert.pem", ClientCA: "ca.pem"}, "client_auth: require\n"},
 	} {
 		t.Run(c.peer, func(t *testing.T) {
 			p := named(t, c.peer)

@@ -154,6 +154,7 @@ type Options struct {
 	Dir       string   // for its files; must exist
 	Endpoints []string // host:port
 	Cert, Key string   // PEM files; Cert has the key too, as HAProxy requires; "" for plain TCP
+	ClientCA  string   // A PEM file with the CA from which every client needs a certificate, or "" without mTLS.
 	TLS12     bool     // the clients use TLS 1.2, for which HAProxy would prefer P-256 to X25519
 	Calls     bool     // plain gRPC to hook servers instead of connections
 	Overload  bool     // with Calls: the hook servers have ten workers each, and too much work

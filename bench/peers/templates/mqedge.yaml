@@ -10,6 +10,10 @@ listeners:
 {{- if .Cert}}
     tls:
       certificates: [{cert_file: {{.Cert}}, key_file: {{.Key}}}]
+{{- with .ClientCA}}
+      client_auth: require
+      client_ca_file: {{.}}
+{{- end}}
 {{- if .GoRecords}}
       record_layer: go
 {{- end}}
