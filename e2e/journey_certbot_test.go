@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"crypto/ecdsa"
 	"strings"
 	"testing"
 )
@@ -42,6 +43,27 @@ func TestLongCertbotRenewsStandaloneAfterTheMigrationAndThroughNginxAfterTheRoll
 	s.shell.refused(dryRun, "port 80")
 	s.shell.run("cp -a backup/. "+settings, quotedInGuide(t, "Rollback", "certbot"))
 	s.renew("certbot renew --force-renewal")
+}
+
+func TestLongCertbotReturnsToP256AndKeepsIt(t *testing.T) {
+	t.Parallel()
+	s := newCertbotSite(t, "p256", webroot)
+	s.configureNginx(challengeServer)
+	s.shell.run("nginx -s reload")
+	s.awaitSwitch()
+	renewsWith := func(want, command string) {
+		t.Helper()
+		s.renew(command)
+		leaf := keyPair{cert: s.localize(certbotChain)}.leaf(t)
+		if got := leaf.PublicKey.(*ecdsa.PublicKey).Params().Name; got != want {
+			t.Fatalf("curve after %s = %s, want %s", command, got, want)
+		}
+	}
+	renewsWith("P-384", "certbot renew --force-renewal --elliptic-curve secp384r1") // It is the default from certbot 5.11 on.
+	renewsWith("P-256", strings.ReplaceAll(documentedCommands(t, "../docs/guides/certificates.md", "Keep P-256")[0], "NAME", certbotName))
+	if saved := s.read("/etc/letsencrypt/renewal/" + certbotName + ".conf"); !strings.Contains(saved, "elliptic_curve = secp256r1") {
+		t.Errorf("certbot has not saved the curve for later renewals:\n%s", saved)
+	}
 }
 
 func TestLongTheSecondEdgeOfTheMigrationGuideServesRenewedCertificates(t *testing.T) {
