@@ -54,6 +54,7 @@ func (r *Relay) Handshake(c *Conn, config *tls.Config, full func() error) (net.C
 		state.ServerName = cmp.Or(state.ServerName, ServerName(t.received))
 		return std, state, h.withChoice(err)
 	}
+	h.hello = nil // A StdTLS keeps the hooks through its configuration, and would keep the whole ClientHello for as long as it lives.
 	limit := t.received.maxPayload(state.Version, c.maxPayload)
 	if h.secrets != nil {
 		if rec := h.secrets.switchRecords(state, t, false); rec != nil {
