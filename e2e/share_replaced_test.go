@@ -51,6 +51,6 @@ func droppedShareStaysDropped(t *testing.T, firstProgram string, signal syscall.
 	first.exit()
 	agent.awaitMetric(marks, 1)
 	third := withShare(mqedge, "0%")
-	third.awaitMetric(`mqedge_gossip_facts{kind="share"}`, 1)
+	third.awaitLog("using the share in the file", "listener=mqtt")
 	third.awaitShare("next", 0)
 }

@@ -139,7 +139,8 @@ func (c *Coordinator) Wake() { beat.Wake(c.wake) }
 
 // Run takes steps until ctx ends.
 func (c *Coordinator) Run(ctx context.Context) {
-	changed, stop := c.o.Store.Subscribe(intent.Kinds()...)
+	// An edge that has just joined routes by its file until another edge objects to the mark of a share, so the mark must not wait for an idle step.
+	changed, stop := c.o.Store.Subscribe(append(intent.Kinds(), intent.KindAbandonedShare)...)
 	defer stop()
 	timer := time.NewTimer(0)
 	defer timer.Stop()

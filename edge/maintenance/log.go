@@ -23,6 +23,7 @@ func (l changeLog) logChanges(before, next *snapshot) {
 	if !inherited { // The previous process has logged the drains and bans that it hands over.
 		l.logDrains(&before.state, &next.state)
 		l.logBans(&before.state.Bans, &next.state.Bans)
+		l.logDroppedShares(before.state.DroppedShares, next.state.DroppedShares)
 	}
 	for _, e := range next.evictions {
 		was := before.eviction(e.ID)
@@ -74,6 +75,17 @@ func sameDrain(a, b *intent.Drain) bool {
 		return a == b
 	}
 	return a.Stamp == b.Stamp
+}
+
+// logDroppedShares logs that the edge follows its file instead of an earlier command. After a rollback the operator intends that. But a rollback
+// looks the same as a restart without a state file while the other edges have another file, and then this line is the only explanation.
+func (l changeLog) logDroppedShares(before, next []intent.Route) {
+	for _, route := range next {
+		if !slices.Contains(before, route) {
+			l.log.Info("using the share in the file, because a different file has ended the share from `mqedge route`; repeat that command if you still want its share",
+				"listener", route.Listener, "upstream", route.Upstream)
+		}
+	}
 }
 
 // logBans logs the bans that have begun or ended.

@@ -55,7 +55,7 @@ func (e *edge) learn(from *edge) {
 	if from.Now.After(e.Now) {
 		e.Now = from.Now
 	}
-	for _, kind := range append(Kinds(), kindAbandonedShare) {
+	for _, kind := range append(Kinds(), KindAbandonedShare) {
 		for _, r := range from.Store.List(kind, from.Now) {
 			if !r.Local {
 				e.Store.Merge(r, e.Now)

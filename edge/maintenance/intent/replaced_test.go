@@ -131,10 +131,28 @@ func TestEdgesDoNotKeepRewritingTheMark(t *testing.T) {
 	c, first, _ := startContainers(t)
 	c.start(otherFiles["another share"])
 	user := c.running[first]
-	before, _ := user.Store.Get(kindAbandonedShare, "front new", false, user.Now)
+	before, _ := user.Store.Get(KindAbandonedShare, "front new", false, user.Now)
 	c.settle()
-	after, _ := user.Store.Get(kindAbandonedShare, "front new", false, user.Now)
+	after, _ := user.Store.Get(KindAbandonedShare, "front new", false, user.Now)
 	if !before.Deleted || !after.SameVersion(before) {
 		t.Errorf("the mark has changed from %+v to %+v, want one lasting objection", before, after)
 	}
+}
+
+func TestOnlyAShareThatHasEndedDespiteAMatchingFileCountsAsDropped(t *testing.T) {
+	e, _ := pair(t)
+	wantDropped := func(situation string, want int) {
+		t.Helper()
+		if got := e.state().DroppedShares; len(got) != want {
+			t.Errorf("%s: the dropped shares are %v, want %d", situation, got, want)
+		}
+	}
+	e.setShare(20_000, false)
+	wantDropped("in use", 0)
+	e.load(otherFiles["another share"])
+	wantDropped("with a newer file", 0)
+	e.load(nil)
+	wantDropped("with the old file again", 1)
+	e.setShare(20_000, false)
+	wantDropped("after the command was repeated", 0)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// kindAbandonedShare is the kind of the mark, a shared record which says that no running edge uses a share any more. The mark keeps edges that join
+// KindAbandonedShare is the kind of the mark, a shared record which says that no running edge uses a share any more. The mark keeps edges that join
 // later from adopting the share. Deleting the share itself would also end it on edges that are stopped or cut off.
 //
 // An edge on which the share has ended writes the mark, and an edge that still uses the share objects by deleting the mark. An objection counts only
@@ -16,12 +16,12 @@ import (
 // write the mark again. The old edge has nothing to do for that, so it may also crash, or run a released version.
 //
 // Gossip sends records in the order of their kinds, so a new member gets the mark before the share.
-const kindAbandonedShare = "abandoned_share"
+const KindAbandonedShare = "abandoned_share"
 
-// objectionTime is how long the other edges may need to object to a mark: their next step, and gossip in both directions.
+// objectionTime is how long the other edges may need to object to a mark. Released versions do so only in their next idle step.
 const objectionTime = 10 * time.Second
 
-// unusedShare is the value of the records of kindEndedShare and kindAbandonedShare. They have the key of the share.
+// unusedShare is the value of the records of kindEndedShare and KindAbandonedShare. They have the key of the share.
 type unusedShare struct {
 	Stamp uint64 `json:"stamp"`
 	// Pending means that this edge has not used the share, but may still take it up. Either its file differs and is older than the command, so that the
@@ -140,6 +140,20 @@ func (b *Book) endShares(upstreams names, justLoaded bool) (err error) {
 	return err
 }
 
+// droppedShares returns [State].DroppedShares.
+func (b *Book) droppedShares(upstreams names) (dropped []Route) {
+	b.eachRoute(upstreams, func(route Route, inFile int, about []records.Record) {
+		share, found := b.decidingShare(about, inFile)
+		if !found || !share.Applies(b.Now) || decode[shareValue](share).File != inFile {
+			return
+		}
+		if unused, _ := note[unusedShare](b, kindEndedShare, share.Key); unused.Stamp == share.Stamp && !unused.Pending {
+			dropped = append(dropped, route)
+		}
+	})
+	return dropped
+}
+
 // followSharedShare notes whether this edge uses a shared share. It never changes the share's own record, which other edges may still need.
 func (b *Book) followSharedShare(share records.Record, fileMatches, justLoaded bool) error {
 	switch b.situationOf(share, fileMatches, justLoaded).action() {
@@ -154,7 +168,7 @@ func (b *Book) followSharedShare(share records.Record, fileMatches, justLoaded b
 	case shareTakeUp:
 		return b.dropNote(kindEndedShare, share.Key)
 	case shareDeleteMark:
-		_, err := b.Store.Write(deletion(kindAbandonedShare, share.Key, false, b.Now), b.Now)
+		_, err := b.Store.Write(deletion(KindAbandonedShare, share.Key, false, b.Now), b.Now)
 		return err
 	}
 	return nil
@@ -164,7 +178,7 @@ func (b *Book) followSharedShare(share records.Record, fileMatches, justLoaded b
 func (b *Book) situationOf(share records.Record, fileMatches, justLoaded bool) shareSituation {
 	unused, _ := note[unusedShare](b, kindEndedShare, share.Key)
 	unusedHere := unused.Stamp == share.Stamp
-	mark, _ := b.Store.Get(kindAbandonedShare, share.Key, false, b.Now)
+	mark, _ := b.Store.Get(KindAbandonedShare, share.Key, false, b.Now)
 	return shareSituation{
 		fileMatches:        fileMatches,
 		justLoaded:         justLoaded,
@@ -202,7 +216,7 @@ func (b *Book) noteShareEnded(share records.Record) error {
 // markAbandoned tells the other edges that this one has stopped using a share. The mark outlasts the share's record if no edge prolongs that any more.
 func (b *Book) markAbandoned(share records.Record) error {
 	until := b.Now.Add(shareTTL + shareEndMargin)
-	mark := records.Record{Kind: kindAbandonedShare, Key: share.Key, Value: encode(unusedShare{Stamp: share.Stamp}), Until: until}
+	mark := records.Record{Kind: KindAbandonedShare, Key: share.Key, Value: encode(unusedShare{Stamp: share.Stamp}), Until: until}
 	_, err := b.Store.Write(mark, b.Now)
 	return err
 }

@@ -83,7 +83,7 @@ func TestAFurtherEdgeNeverTakesUpAShareThatAReleasedEdgeAbandonedLast(t *testing
 	one.setShare(20_000, false)
 	one.load(otherFiles["another share"])
 	released.learn(one)
-	mark, _ := released.Store.Get(kindAbandonedShare, "front new", false, released.Now)
+	mark, _ := released.Store.Get(KindAbandonedShare, "front new", false, released.Now)
 	mark.Until = released.Now.Add(25 * time.Hour)
 	_, err := released.Store.Write(mark, released.Now)
 	released.must(err)

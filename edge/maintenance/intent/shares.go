@@ -190,7 +190,7 @@ func (b *Book) prolongShares() {
 	for _, s := range b.shares(b.names(kindUpstream)) {
 		b.prolong(s.record, shareTTL)
 	}
-	for _, r := range slices.Concat(b.notes(kindEndedShare), b.list(kindAbandonedShare)) {
+	for _, r := range slices.Concat(b.notes(kindEndedShare), b.list(KindAbandonedShare)) {
 		share, _ := b.Store.Get(KindShare, r.Key, false, b.Now)
 		if !r.Applies(b.Now) || !share.Applies(b.Now) {
 			continue

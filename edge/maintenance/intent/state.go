@@ -14,11 +14,13 @@ type State struct {
 	// Emptied are the upstreams in which the operator has knowingly drained every endpoint that exists.
 	Emptied []string
 
-	Shares     map[Route]Share // The shares set by hand that replace those in the file.
-	Reroutes   []Reroute
-	Rebalances []Rebalance
-	Bans       Bans
-	Kicks      []Kick
+	Shares map[Route]Share // The shares set by hand that replace those in the file.
+	// DroppedShares are the routes whose shared share has ended on this edge, although the file is the one on which the command was based.
+	DroppedShares []Route
+	Reroutes      []Reroute
+	Rebalances    []Rebalance
+	Bans          Bans
+	Kicks         []Kick
 	// RenamedListeners has the current names of listeners, by their former ones.
 	RenamedListeners map[string]string
 
@@ -66,6 +68,7 @@ func (b *Book) Desired() State {
 	s.Endpoints = append(s.Endpoints, s.Drains.gone(&b.View)...)
 	s.Emptied = s.emptied(EndpointState.drainedAsLast)
 	s.Shares = b.shares(s.Drains.former)
+	s.DroppedShares = b.droppedShares(s.Drains.former)
 	s.RenamedListeners = b.names(kindListener).current()
 	s.Reroutes = b.reroutes(s.Drains.former, s.RenamedListeners)
 	s.Rebalances = b.rebalances()
