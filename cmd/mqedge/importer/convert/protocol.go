@@ -95,7 +95,8 @@ func (s Stream) Protocol() (protocol, why string) {
 	case slices.ContainsFunc(s.Behind, otherPort), slices.ContainsFunc(s.Front, otherPort):
 		return "tcp", ""
 	case doubtful:
-		return "tcp", "if this is MQTT over WebSocket, write mqtt_ws to enable the MQTT features"
+		return "tcp", "if this is MQTT over WebSocket, write mqtt_ws to enable the MQTT features, and list any tunnel, CDN or load " +
+			"balancer in front in websocket.trust_forwarded, or EMQX sees all its clients at one address"
 	}
 	return "tcp", mayBeMQTT
 }

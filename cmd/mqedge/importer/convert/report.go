@@ -13,8 +13,8 @@ const TLSLimits = "TLS: mqedge has no cipher suites with DHE, CCM, CAMELLIA, ARI
 
 // forwardedAddress says what holds for every listener that passes on WebSockets. By default, nginx and HAProxy keep the X-Forwarded-For of a
 // proxy in front, and EMQX takes its first address. A file does not show whether there is such a proxy, so only the operator can decide.
-const forwardedAddress = "WebSocket: EMQX will see the address that connects to mqedge, because mqedge replaces an X-Forwarded-For that it does " +
-	"not trust. If a tunnel, CDN or load balancer in front writes that header, list it in websocket.trust_forwarded. Otherwise all its clients " +
+const forwardedAddress = "WebSocket: unless mqedge trusts the sender, it replaces X-Forwarded-For, and EMQX will see the address that connects " +
+	"to mqedge. If a tunnel, CDN or load balancer in front writes that header, list it in websocket.trust_forwarded. Otherwise all its clients " +
 	"share its address, and " + LoopbackACL + "."
 
 // Messages returns the lines for the operator: the notes that need a decision, and what holds for all WebSocket listeners and for all
