@@ -49,7 +49,7 @@ func TestLongRefusedNamesAP384CertificateThatOpenSSLCannotUse(t *testing.T) {
 		"only RSA":                    {p384, "-tls1_3 -groups P-256 -sigalgs RSA-PSS+SHA256", pki, "needs another type of certificate"},
 		"TLS 1.3 with only one group": {p384, "-tls1_3 -groups P-256", pki, ""},
 		"another CA":                  {p384, "-tls1_2 -groups P-256:P-384", newAuthority(t), "the client does not trust the server's certificate"},
-		"another CA and no P-384":     {p384, noGroup, newAuthority(t), "Otherwise, give the client the CA"},
+		"another CA and no P-384":     {p384, noGroup, newAuthority(t), "that curve; give the client the CA"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := start(t, fmt.Sprintf(oneCertificate, c.certificates, endpoints(startBroker(t).Addr())))

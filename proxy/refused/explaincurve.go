@@ -11,7 +11,7 @@ import (
 const (
 	remedyP256 = "give the listener a P-256 certificate (with certbot: --elliptic-curve secp256r1; with tls.acme: key_type: ecdsa_p256), " +
 		"or enable the curve in the client"
-	remedyOtherCA = "give the listener a certificate from a CA that does not use the curve (with Let's Encrypt: an RSA certificate), " +
+	remedyOtherCA = "give the listener a certificate from a CA that does not use the curve (with Let's Encrypt: only an RSA certificate), " +
 		"or enable the curve in the client"
 )
 
@@ -45,6 +45,6 @@ func withPossibleCurve(x Explanation, curve *certs.UnlistedCurve) Explanation {
 	}
 	return Explanation{
 		fmt.Sprintf("%s; %s has an ECDSA %s key, and the client did not list that curve", x.What, whose, curve.Name),
-		"if the client lacks that curve, " + remedy + ". Otherwise, " + x.Remedy,
+		x.Remedy + ". If the client lacks that curve, " + remedy, // The usual cause comes first, because many clients use curves that they do not list.
 	}
 }
