@@ -147,7 +147,7 @@ func (b *Book) droppedShares(upstreams names) (dropped []Route) {
 		if !found || !share.Applies(b.Now) || decode[shareValue](share).File != inFile {
 			return
 		}
-		if unused, _ := note[unusedShare](b, kindEndedShare, share.Key); unused.Stamp == share.Stamp && !unused.Pending {
+		if ended, _ := b.endedOrPending(share); ended {
 			dropped = append(dropped, route)
 		}
 	})
@@ -174,23 +174,31 @@ func (b *Book) followSharedShare(share records.Record, fileMatches, justLoaded b
 	return nil
 }
 
-// situationOf reads what the store says about a shared share. A note or a mark with another stamp is about another command, and does not count.
+// situationOf reads what the store says about a shared share. A mark with another stamp is about another command, and does not count.
 func (b *Book) situationOf(share records.Record, fileMatches, justLoaded bool) shareSituation {
-	unused, _ := note[unusedShare](b, kindEndedShare, share.Key)
-	unusedHere := unused.Stamp == share.Stamp
+	ended, pending := b.endedOrPending(share)
 	mark, _ := b.Store.Get(KindAbandonedShare, share.Key, false, b.Now)
 	return shareSituation{
 		fileMatches:        fileMatches,
 		justLoaded:         justLoaded,
 		hasListener:        b.hasListenerOf(share),
-		ended:              unusedHere && !unused.Pending,
-		pending:            unusedHere && unused.Pending,
+		ended:              ended,
+		pending:            pending,
 		abandoned:          mark.Applies(b.Now) && decode[unusedShare](mark).Stamp == share.Stamp,
 		markIsNew:          b.Now.Sub(mark.Written()) < objectionTime,
 		objected:           mark.Deleted && mark.Stamp > share.Stamp && b.IsRunning(mark.Owner),
 		joinedAfterMark:    b.joinedAfter(mark.Stamp, share),
 		joinedAfterCommand: b.joinedAfter(share.Stamp, share),
 	}
+}
+
+// endedOrPending reads this edge's note about a share. A note with another stamp is about another command, and does not count.
+func (b *Book) endedOrPending(share records.Record) (ended, pending bool) {
+	unused, _ := note[unusedShare](b, kindEndedShare, share.Key)
+	if unused.Stamp != share.Stamp {
+		return false, false
+	}
+	return !unused.Pending, unused.Pending
 }
 
 // hasListenerOf reports whether the file has the listener of a share, under its current or a former name.

@@ -147,9 +147,8 @@ func (b *Book) isShareInForce(r records.Record, inFile int) bool {
 	if v.File != inFile {
 		return false
 	}
-	unused, _ := note[unusedShare](b, kindEndedShare, r.Key)
-	endedOrPending := unused.Stamp == r.Stamp
-	return !endedOrPending
+	ended, pending := b.endedOrPending(r)
+	return !ended && !pending
 }
 
 // eachRoute calls f for each route whose share can be set, with the records about it. It calls f for none if no route has records.

@@ -14,7 +14,7 @@ type State struct {
 	// Emptied are the upstreams in which the operator has knowingly drained every endpoint that exists.
 	Emptied []string
 
-	Shares map[Route]Share // The shares set by hand that replace those in the file.
+	Shares map[Route]Share // The manually set shares that replace those in the file.
 	// DroppedShares are the routes whose shared share has ended on this edge, although the file is the one on which the command was based.
 	DroppedShares []Route
 	Reroutes      []Reroute
