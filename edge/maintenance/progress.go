@@ -38,6 +38,9 @@ type Report struct {
 	NoticesLosses bool `json:"notices_losses,omitempty"`
 	// Stranded are the evicted clients with a persistent session whose upstream has no endpoint left. They are not part of Away.
 	Stranded int `json:"stranded"`
+	// Closed is the number of connections that the drain has closed so far, with or without a persistent session. Older versions do not
+	// report it.
+	Closed int `json:"closed,omitempty"`
 	// Opaque are the closed connections of protocol tcp. It is unknown whether they had a session.
 	Opaque int    `json:"opaque"`
 	Paused string `json:"paused,omitempty"` // Why the eviction is paused.

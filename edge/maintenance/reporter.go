@@ -109,6 +109,7 @@ func (rp *reporter) addEvictedClients(r *Report, s *snapshot, means func(intent.
 			r.Evicted.addAll(count.Results.Moved, count.Results.Fallbacks)
 		}
 		r.Opaque += count.Opaque
+		r.Closed += count.Closed
 		stranded := slices.Contains(s.state.Emptied, count.Upstream)
 		if stranded {
 			r.Stranded += count.Away

@@ -42,6 +42,7 @@ type Wait struct {
 // Summary adds up the reports of all edges.
 type Summary struct {
 	Connections, Stranded, Opaque int
+	Closed                        int            // As [Report].Closed.
 	Absent, Lost                  int            // The two parts of [Report].Away.
 	LostAt                        map[string]int // As [Report].Lost.
 	Losing                        bool
@@ -59,6 +60,7 @@ func (p Progress) Sum() Summary {
 		s.Connections += e.Connections
 		s.Stranded += e.Stranded
 		s.Opaque += e.Opaque
+		s.Closed += e.Closed
 		lost := total(e.Lost)
 		s.Absent += e.Away - lost
 		s.Lost += lost
@@ -80,6 +82,12 @@ func (p Progress) Sum() Summary {
 	}
 	return s
 }
+
+// Departed returns how many clients the drain has taken from its endpoints so far, by a live move or by closing their connections. The
+// edges keep these counts for as long as the drain lasts, so a command that is repeated gets the same number as the first one.
+//
+// An older edge does not report Closed. It counts its reconnecting clients only in an upstream with `move: live`.
+func (s Summary) Departed() int { return s.Evicted.Live + max(s.Closed, s.Evicted.Reconnect) }
 
 // Complete returns the progress with what the wait has seen earlier. Call it for each progress, and pass its result to [Wait.Judge].
 func (w *Wait) Complete(p Progress) Progress {
@@ -132,6 +140,7 @@ func (w *Wait) addForgottenClients(p *Progress) {
 		stillReports := slices.ContainsFunc(p.Edges, func(e EdgeProgress) bool { return e.Run == run })
 		if !stillReports {
 			own.Away += last.Away
+			own.Closed += last.Closed
 			own.Lost = addCounts(own.Lost, last.Lost)
 			own.Evicted.Reasons = maps.Clone(own.Evicted.Reasons) // The remembered report shares the map.
 			own.Evicted.addAll(last.Evicted.Live, last.Evicted.Reasons)

@@ -87,6 +87,9 @@ type Count struct {
 	Returned time.Time `json:"returned,omitzero"`
 	// Opaque is the number of closed connections of which it is unknown whether they had a session.
 	Opaque int `json:"opaque,omitempty"`
+	// Closed is the number of connections that evictions have closed, with or without a persistent session. It tells a command whether Away
+	// is a small or a large share of the endpoint's clients.
+	Closed int `json:"closed,omitempty"`
 	// Results are the results of the live moves from the endpoint. It is nil if none was considered.
 	Results *LiveStats `json:"live,omitempty"`
 }
@@ -172,7 +175,7 @@ func (t *Tracker) Counts() (counts []Count) {
 
 // isEmpty reports whether nothing has been counted for an endpoint.
 func (c *tally) isEmpty() bool {
-	hasClients := c.Away+c.Opaque+len(c.Lost) > 0
+	hasClients := c.Away+c.Opaque+c.Closed+len(c.Lost) > 0
 	hasReturns := !c.Returned.IsZero()
 	return !hasClients && !hasReturns && c.Results == nil
 }
@@ -270,6 +273,9 @@ func (t *Tracker) follow(info *served.Info, s *sample, live bool, now time.Time)
 	from := t.watched[placeOf(info)]
 	if from != nil && info.Opaque {
 		from.Opaque++
+	}
+	if from != nil && !live {
+		from.Closed++
 	}
 	a := absence{accepted: info.Since.UnixNano(), seen: now.UnixNano(), live: live}
 	if info.Persistent {

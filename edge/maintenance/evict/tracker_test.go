@@ -105,7 +105,7 @@ func TestTheNextProcessKeepsTheCountsOfADrain(t *testing.T) {
 	before.count(from.Place, served.MoveResult{Reason: "suspended"})
 
 	results := LiveStats{Moved: 1, Fallbacks: map[string]int{"suspended": 1}, Pauses: [pauseBuckets]int{1}, PauseSum: time.Millisecond, PauseMax: time.Millisecond}
-	want := []Count{{Watched: from, Away: 2, Opaque: 1, Results: &results}}
+	want := []Count{{Watched: from, Away: 2, Opaque: 1, Closed: 3, Results: &results}}
 	if got := handOver(t, &before, now).Counts(); !reflect.DeepEqual(got, want) {
 		t.Errorf("the counts are %+v, want %+v", got, want)
 	}
