@@ -59,6 +59,10 @@ With --wait, the command succeeds when each reachable edge has reported that no 
 is left on the endpoint, and the moved clients with persistent sessions are back.
 Sessions of offline devices stay on the node; only EMQX's own evacuation moves them.
 
+A device that has just lost its power or its coverage still looks connected, and does
+not come back. A large fleet always has such a device, so add --max-absent-percent 2
+in scripts. By default, a single absent client causes exit code 5.
+
 An edge that gossip has already lost is not drained or counted, although it may still
 serve clients. The command then ends with a warning, but can exit with 0. Check
 mqedge members first.
@@ -69,8 +73,9 @@ Exit codes:
      or cancelled
   3  the drain was not finished after --timeout
   4  an edge stops responding, or is too old to report or to force
-  5  some clients have not reconnected within --return-timeout, or have lost
-     their sessions; after a loss, the node may still have clients
+  5  more clients than --max-absent-percent allows have not reconnected within
+     --return-timeout, or some have lost their sessions; after a loss, the node
+     may still have clients
 
 A drain that has begun continues after exit codes 3, 4 and 5.`,
 		SuggestFor:        []string{"disable", "evacuate"},
@@ -86,6 +91,9 @@ A drain that has begun continues after exit codes 3, 4 and 5.`,
 			}
 			if cmd.Flags().Changed("return-timeout") && !d.wait.on {
 				return errors.New("--return-timeout is how long --wait waits for moved clients: write --wait --return-timeout 2m")
+			}
+			if cmd.Flags().Changed(maxAbsentFlag) && !d.wait.on {
+				return errors.New("--max-absent-percent is how many absent clients --wait accepts: write --wait --max-absent-percent 2")
 			}
 			if d.asJSON && !d.dryRun {
 				return &failure{exitUsage, errors.New("--json prints the result of a dry run: write --dry-run --json")}
@@ -114,6 +122,7 @@ A drain that has begun continues after exit codes 3, 4 and 5.`,
 	cmd.Flags().BoolVar(&d.wait.on, "wait", false, "wait until no reachable edge has a client on the endpoint, and the moved clients have reconnected")
 	cmd.Flags().Var(seconds{&d.wait.timeout}, "timeout", timeoutUsage)
 	cmd.Flags().Var(seconds{&d.wait.returnTime}, "return-timeout", returnTimeoutUsage)
+	cmd.Flags().Var(&d.wait.maxAbsent, maxAbsentFlag, maxAbsentUsage)
 	cmd.Flags().BoolVar(&d.dryRun, "dry-run", false, dryRunUsage)
 	jsonFlag(cmd, &d.asJSON)
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {

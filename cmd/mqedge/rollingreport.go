@@ -15,19 +15,26 @@ import (
 	"github.com/mqedge/mqedge/internal/numtext"
 )
 
-// summaryOf says how far a rolling restart has got, and what it has cost the clients. Only upstreams with live moves count them.
+// summaryOf says how far a rolling restart has got, and what it has cost the clients. Only upstreams with live moves count the
+// moves and the reconnects.
 func summaryOf(restarts []*nodeRestart, took time.Duration) string {
-	var restarted, live, reconnects int
+	var restarted, live, reconnects, offline int
 	for _, n := range restarts {
 		if n.stage == stageServing {
 			restarted++
 		}
 		live += n.drain.wait.latest.Evicted.Live
 		reconnects += n.drain.wait.latest.Evicted.Reconnect
+		if overdue := n.drain.wait.overdue; overdue.isTolerable() {
+			offline += overdue.absent
+		}
 	}
 	text := fmt.Sprintf("Restarted %d of %s in %s", restarted, numtext.Count(len(restarts), "node"), numtext.Duration(took.Round(time.Second)))
 	if live+reconnects > 0 {
 		text += fmt.Sprintf(", with %s and %s", numtext.Count(live, "live move"), numtext.Count(reconnects, "reconnect"))
+	}
+	if offline > 0 {
+		text += fmt.Sprintf(". %s did not come back in time, and counted as offline", numtext.Count(offline, "client"))
 	}
 	return text + "."
 }
@@ -37,10 +44,6 @@ func (r *rollingRestart) printRecovery(cmd *cobra.Command, n *nodeRestart, remai
 	w := cmd.ErrOrStderr()
 	again, resume := r.commandLine(cmd, remaining), r.commandLine(cmd, remaining, "--resume")
 	enableWhenFit := followUp(cmd, append([]string{"enable", n.name, "--wait"}, givenFlags(cmd, "timeout")...)...)
-	if n.drain.wait.latest.Absent > 0 && len(remaining) > 1 { // The error about absent clients suggests that flag.
-		fmt.Fprintf(w, "If you add --return-timeout 0, list only %s, and then restart the other nodes without that flag.\n"+
-			"Otherwise they stop before their clients have resumed their sessions.\n", admin.Printable(remaining[0].String()))
-	}
 	switch {
 	case n.stage == stageUntouched:
 		printCommands(w, n.name+" was not drained, so there is nothing to undo. To continue:", again)
@@ -67,7 +70,7 @@ func (r *rollingRestart) commandLine(cmd *cobra.Command, nodes []rolling.Node, f
 	for _, n := range nodes {
 		words = append(words, n.String())
 	}
-	words = append(words, givenFlags(cmd, "over", "timeout", "return-timeout", "ignore", "rebalance")...)
+	words = append(words, givenFlags(cmd, "over", "timeout", "return-timeout", maxAbsentFlag, "ignore", "rebalance")...)
 	return followUp(cmd, words...) + " -- " + r.command.String()
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/rolling"
 	"github.com/mqedge/mqedge/internal/test/must"
@@ -10,7 +11,7 @@ import (
 
 func TestTheCommandsAfterAFailureFitTheStateOfTheNode(t *testing.T) {
 	const (
-		flags  = "--return-timeout 0s --ignore n9 --rebalance --admin edge:1"
+		flags  = "--return-timeout 0s --max-absent-percent 0.5 --ignore n9 --rebalance --admin edge:1"
 		rest   = "n2 'n3=host3' " + flags + " -- ssh '{}' 'a && b'\n"
 		again  = "mqedge rolling-restart " + rest
 		resume = "mqedge rolling-restart --resume " + rest
@@ -45,16 +46,17 @@ func TestTheCommandsAfterAFailureFitTheStateOfTheNode(t *testing.T) {
 	}
 }
 
-func TestTheRemedyForAbsentClientsIsLimitedToTheCurrentNode(t *testing.T) {
-	for absent, want := range []bool{false, true} {
-		var errs strings.Builder
-		cmd := newRollingRestart()
-		cmd.SetErr(&errs)
-		n := &nodeRestart{name: "n2", stage: stageDrained}
-		n.drain.wait.latest.Absent = absent
-		new(rollingRestart).printRecovery(cmd, n, []rolling.Node{{Name: "n2", Value: "host2"}, {Name: "n3"}})
-		if strings.Contains(errs.String(), "--return-timeout 0, list only n2=host2,") != want {
-			t.Errorf("with %d absent clients, the advice is\n%swant the limit: %v", absent, &errs, want)
-		}
+func TestTheSummaryCountsOnlyTheAbsentClientsThatWereGivenUp(t *testing.T) {
+	var restarts []*nodeRestart
+	for _, absent := range []int{1, 0, 2, 40} { // The last node has stopped the command, so its clients still have their sessions.
+		n := new(nodeRestart)
+		n.drain.wait.overdue = absence{absent: absent, clients: 100, limit: defaultMaxAbsent}
+		restarts = append(restarts, n)
+	}
+	if got, want := summaryOf(restarts, time.Minute), ". 3 clients did not come back"; !strings.Contains(got, want) {
+		t.Errorf("the summary is %q, want %q in it", got, want)
+	}
+	if got := summaryOf(restarts[1:2], time.Minute); strings.Contains(got, "come back") {
+		t.Errorf("without absent clients, the summary is %q", got)
 	}
 }

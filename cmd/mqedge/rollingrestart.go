@@ -22,7 +22,8 @@ import (
 func newRollingRestart() *cobra.Command {
 	var f adminFlags
 	var over time.Duration
-	r := rollingRestart{drain: drain{yes: true, wait: wait{on: true, logs: true, returnTime: maintenance.DefaultReturnTime}}}
+	forEachNode := wait{on: true, logs: true, returnTime: maintenance.DefaultReturnTime, maxAbsent: defaultMaxAbsent}
+	r := rollingRestart{drain: drain{yes: true, wait: forEachNode}}
 	cmd := &cobra.Command{
 		Use:   "rolling-restart [flags] NODE[=VALUE]... -- COMMAND...",
 		Short: "Restart or upgrade EMQX nodes one at a time",
@@ -30,6 +31,12 @@ func newRollingRestart() *cobra.Command {
 wait until the node has restarted and is fit, and enable it. This requires the
 delivery check. COMMAND runs here, without a shell, and must exit with 0. {} in it
 becomes VALUE, by default the node's name. Flags go before --.
+
+Before it restarts a node, the command waits up to --return-timeout for the drained
+clients with persistent sessions to reconnect. Some never do, because they have just
+lost their power or their coverage. So the command then continues if at most 2 % of
+the node's clients are absent, rounded up. Like all offline devices, these clients
+lose their sessions. With --max-absent-percent 0, one absent client stops the command.
 
 After a failure or Ctrl-C, the current node stays drained, and the last lines say how
 to continue. Exit codes are those of mqedge drain. 1 also means that a check or
@@ -59,6 +66,7 @@ COMMAND failed, and 3 that a node was not fit in time.`,
 	cmd.Flags().Var(seconds{&r.drain.wait.timeout}, "timeout",
 		"limit each step, including COMMAND, to this `TIME`; by default, only a node's return is limited, to "+numtext.Duration(defaultNodeTimeout))
 	cmd.Flags().Var(seconds{&r.drain.wait.returnTime}, "return-timeout", returnTimeoutUsage)
+	cmd.Flags().Var(&r.drain.wait.maxAbsent, maxAbsentFlag, maxAbsentUsage)
 	cmd.Flags().StringSliceVar(&r.ignored, "ignore", nil, "continue although these other `NODES` are unfit or drained")
 	cmd.Flags().BoolVar(&r.resume, "resume", false, "accept that the first node is drained, and run COMMAND for it again")
 	cmd.Flags().BoolVar(&r.rebalance, "rebalance", false, "rebalance the affected upstreams at the end")

@@ -25,10 +25,13 @@ type wait struct {
 	on         bool
 	timeout    time.Duration // Zero means no limit.
 	returnTime time.Duration // How long moved clients may take to come back.
+	maxAbsent  percentage    // The share of the clients that may still be absent after returnTime.
 	logs       bool          // The progress is also shown without a terminal.
 
 	missing maintenance.Gains   // The clients that reconnect for lack of a key.
 	latest  maintenance.Summary // What the wait has seen last.
+	clients int                 // How many clients the drained endpoints had, as far as the wait has seen.
+	overdue absence             // The clients that were still absent after returnTime. It is zero unless the wait has ended for that reason.
 }
 
 // until polls the progress of a drain until the wait has a result, and writes what is known to out. It shows the progress on errs.
@@ -49,6 +52,7 @@ func (w *wait) until(ctx context.Context, progress func(context.Context) (mainte
 			responded, p = time.Now(), judge.Complete(p)
 			s := p.Sum()
 			w.latest = s
+			w.clients = max(w.clients, s.Connections, s.Departed(), s.Absent)
 			if s.Remedy != explained { // The status line would cut off the commands, and a script's log would lack them.
 				explained = s.Remedy
 				line.show("")
@@ -93,9 +97,12 @@ func (w *wait) conclude(result maintenance.WaitResult, p maintenance.Progress, o
 	case maintenance.Done:
 		return err
 	case maintenance.NotBack:
-		return &failure{exitNotBack, fmt.Errorf("%s did not come back in time: stopping the node now loses persistent sessions; "+
-			"--return-timeout sets that time, and with 0 absent clients do not fail the command; mqedge refused lists those that were turned away",
-			count(s.Absent, "moved client"))}
+		w.overdue = absence{absent: s.Absent, clients: w.clients, limit: w.maxAbsent}
+		if !w.overdue.isTolerable() {
+			return &failure{exitNotBack, w.overdue.err()}
+		}
+		fmt.Fprint(out, w.overdue.note())
+		return err
 	case maintenance.Lost:
 		return &failure{exitNotBack, fmt.Errorf("%s; check that all nodes, including the drained one, are in the cluster; "+
 			"--wait fails until the node is enabled again, whatever --return-timeout says", terminal.Lost(s))}

@@ -17,6 +17,8 @@ func TestTheExitCodeOfAWaitSaysWhatWasSeen(t *testing.T) {
 	type report = maintenance.Report
 	const complete, minute = maintenance.Complete, time.Minute
 	lost := map[string]int{"node2": 2}
+	lenient := wait{returnTime: minute, maxAbsent: defaultMaxAbsent}
+	moved := maintenance.Clients{Live: 98, Reconnect: 2, Reasons: map[string]int{"will": 2}}
 	for _, test := range []struct {
 		name   string
 		wait   wait
@@ -31,6 +33,15 @@ func TestTheExitCodeOfAWaitSaysWhatWasSeen(t *testing.T) {
 		{name: "clients return", wait: wait{returnTime: minute}, report: report{State: complete, Away: 2}, lasts: 10 * time.Second, took: 10 * time.Second, says: "are back"},
 		{name: "clients stay away", wait: wait{returnTime: minute}, report: report{State: complete, Away: 2}, code: 5, took: minute, says: "2 moved clients did not come back"},
 		{name: "the flag is named", wait: wait{returnTime: minute}, report: report{State: complete, Away: 2}, code: 5, took: minute, says: "--return-timeout"},
+		{name: "one absent client fails by default", wait: wait{returnTime: minute}, report: report{State: complete, Away: 1, Closed: 1000}, code: 5, took: minute, says: "(1 of 1,000)"},
+		{name: "a few absent clients", wait: lenient, report: report{State: complete, Away: 2, Closed: 51}, took: minute, says: "2 of 51 is within"},
+		{name: "the access log is named", wait: lenient, report: report{State: complete, Away: 2, Closed: 51}, took: minute, says: "endpoint_drained"},
+		{name: "one absent client too many", wait: lenient, report: report{State: complete, Away: 2, Closed: 50}, code: 5, took: minute, says: "--max-absent-percent 4"},
+		{name: "live moves count as clients", wait: lenient, report: report{State: complete, Away: 2, Closed: 2, Evicted: moved}, took: minute, says: "2 of 100 is within"},
+		{name: "an older edge counts no closes", wait: lenient, report: report{State: complete, Away: 2, Evicted: moved}, took: minute, says: "2 of 100 is within"},
+		{name: "a few clients are still awaited", wait: lenient, report: report{State: complete, Away: 1, Closed: 1000}, lasts: 50 * time.Second, took: 50 * time.Second, says: "are back"},
+		{name: "a few lost sessions", wait: lenient, report: report{State: complete, Away: 2, Lost: lost, Closed: 1000}, code: 5, says: "2 persistent sessions lost"},
+		{name: "a few absent clients and a silent edge", wait: lenient, report: report{State: maintenance.Silent, Away: 1, Closed: 1000}, code: 4, took: minute + 5*time.Second, says: "is silent"},
 		{name: "no time to return", report: report{State: complete, Away: 2}, says: "2 clients with persistent sessions are not back"},
 		{name: "lost without time to return", report: report{State: complete, Away: 3, Lost: lost}, code: 5, says: "2 persistent sessions lost, because moved clients found none on node2"},
 		{name: "lost and paused", report: report{State: complete, Connections: 9, Away: 2, Lost: lost, Losing: true}, code: 5, says: "do not stop the node: 9 connections left"},
@@ -73,4 +84,19 @@ func TestTheExitCodeOfAWaitSaysWhatWasSeen(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAWaitCountsTheConnectionsOfAnEdgeThatReportsNoCloses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		report := maintenance.Report{State: maintenance.Complete, Connections: 200}
+		progress := func(context.Context) (maintenance.Progress, error) {
+			p := maintenance.Progress{Edges: []maintenance.EdgeProgress{{Report: report}}}
+			report.Connections, report.Away = 0, 4
+			return p, nil
+		}
+		w := wait{returnTime: time.Minute, maxAbsent: defaultMaxAbsent}
+		if err := w.until(t.Context(), progress, io.Discard, io.Discard); err != nil {
+			t.Errorf("with 4 of 200 clients absent, the wait fails: %v", err)
+		}
+	})
 }
