@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -141,4 +142,22 @@ func TestLongARollingRestartWithoutGossipCoversOneEdgeAndCanTimeOut(t *testing.T
 		s.first.awaitCommandedDrain(s.n3.tcp, false)
 		s.first.command("enable", "n2")
 	}
+}
+
+func TestLongARollingRestartWithoutArgumentsPrintsALineForAllNodes(t *testing.T) {
+	t.Parallel()
+	s := startRollingSite(t)
+	j := s.first.begin("rolling-restart")
+	j.wantExit(2, "at least one NODE")
+
+	// The script takes the place of ssh, and must get the host of each node.
+	line := regexp.MustCompile(`(?m)^  (mqedge rolling-restart .* --) ssh ('\{\}') systemctl restart emqx$`).FindStringSubmatch(j.output())
+	if line == nil {
+		t.Fatalf("the error has no line with ssh:\n%s", j.output())
+	}
+	j = startLine(t, line[1]+" "+s.script.command()+" "+line[2])
+	for _, n := range s.nodes() {
+		s.restart(j, n.host, n)
+	}
+	j.wantExit(0, "3 of 3")
 }

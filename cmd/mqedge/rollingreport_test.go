@@ -12,7 +12,7 @@ import (
 func TestTheCommandsAfterAFailureFitTheStateOfTheNode(t *testing.T) {
 	const (
 		flags  = "--return-timeout 0s --max-absent-percent 0.5 --ignore n9 --rebalance --admin edge:1"
-		rest   = "n2 'n3=host3' " + flags + " -- ssh '{}' 'a && b'\n"
+		rest   = "n2 n3=host3 " + flags + " -- ssh '{}' 'a && b'\n"
 		again  = "mqedge rolling-restart " + rest
 		resume = "mqedge rolling-restart --resume " + rest
 	)

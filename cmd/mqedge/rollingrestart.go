@@ -29,8 +29,12 @@ func newRollingRestart() *cobra.Command {
 		Short: "Restart or upgrade EMQX nodes one at a time",
 		Long: `For each node in turn: check the others, drain the node, check again, run COMMAND,
 wait until the node has restarted and is fit, and enable it. This requires the
-delivery check. COMMAND runs here, without a shell, and must exit with 0. {} in it
-becomes VALUE, by default the node's name. Flags go before --.
+delivery check. COMMAND runs here, without a shell, and must exit with 0. Flags go
+before --.
+
+{} in COMMAND becomes VALUE, by default the node's name. A name such as node1 or
+emqx@10.0.0.11 is not a host that ssh can log in to, so write NODE=HOST for ssh.
+Without arguments, rolling-restart prints such a line for the nodes of your edge.
 
 Before it restarts a node, the command waits up to --return-timeout for the drained
 clients with persistent sessions to reconnect. Some never do, because they have just
@@ -42,11 +46,15 @@ After a failure or Ctrl-C, the current node stays drained, and the last lines sa
 to continue. Exit codes are those of mqedge drain. 1 also means that a check or
 COMMAND failed, and 3 that a node was not fit in time.`,
 		SuggestFor: []string{"restart", "rollout"},
-		Example: "  mqedge rolling-restart node1 node2 node3 -- ssh {} systemctl restart emqx\n" +
+		Example: "  mqedge rolling-restart node1=10.0.0.11 node2=10.0.0.12 -- ssh {} systemctl restart emqx\n" +
 			"  mqedge rolling-restart emq1=instance_1 emq2=instance_2 -- docker restart {}",
 		ValidArgsFunction: f.completeNodesAndCommand,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if r.nodes, r.command, err = rolling.Parse(args, cmd.ArgsLenAtDash()); err != nil {
+			r.nodes, r.command, err = rolling.Parse(args, cmd.ArgsLenAtDash())
+			if errors.Is(err, rolling.ErrNoNodes) {
+				return explainMissingNodes(cmd, &f)
+			}
+			if err != nil {
 				return err
 			}
 			if cmd.Flags().Changed("over") {

@@ -12,6 +12,9 @@ import (
 // validValue keeps a value from being read as an option, or by the remote shell of ssh.
 var validValue = regexp.MustCompile(`^[A-Za-z0-9@._:][A-Za-z0-9@._:-]*$`)
 
+// ErrNoNodes is the error of [Parse] for a command line without a node.
+var ErrNoNodes = errors.New("rolling-restart needs at least one NODE")
+
 // Node is an argument NODE[=VALUE].
 type Node struct {
 	Name  string // As the operator has typed it.
@@ -29,7 +32,7 @@ func (n Node) String() string {
 // Parse divides the arguments into nodes and a command. Dash is the number of arguments before "--", or -1 without one.
 func Parse(args []string, dash int) ([]Node, Command, error) {
 	if dash == 0 || len(args) == 0 {
-		return nil, nil, errors.New("rolling-restart needs at least one NODE; mqedge status lists the nodes")
+		return nil, nil, ErrNoNodes
 	}
 	if dash < 0 || dash == len(args) {
 		return nil, nil, errors.New("rolling-restart needs -- after the nodes, and then the command that restarts one")

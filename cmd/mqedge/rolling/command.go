@@ -56,8 +56,14 @@ func (c Command) Run(ctx context.Context, in io.Reader, out, errs io.Writer) err
 // String returns the command as it is typed into a shell.
 func (c Command) String() string {
 	var words []string
-	for _, word := range c {
-		words = append(words, shellword.Quote(word))
+	for i, word := range c {
+		// An argument such as node1=10.0.0.11 is easier to read without quotes. As the first word, it would set a variable.
+		name, value, _ := strings.Cut(word, "=")
+		if isPair := i > 0 && name != "" && value != ""; isPair {
+			words = append(words, shellword.Quote(name)+"="+shellword.Quote(value))
+		} else {
+			words = append(words, shellword.Quote(word))
+		}
 	}
 	return strings.Join(words, " ")
 }
