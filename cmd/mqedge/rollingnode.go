@@ -162,7 +162,9 @@ func (n *nodeRestart) runCommand(ctx context.Context) error {
 	case err == nil:
 		return nil
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return &failure{exitTimeout, fmt.Errorf("the command was not finished after %s, and was terminated", numtext.Duration(timeout))}
+		// The signal reaches only the local process. If that is ssh or docker, the work continues elsewhere.
+		return &failure{exitTimeout, fmt.Errorf("the command was not finished after %s; mqedge has terminated the local process, "+
+			"but what that has started, such as the remote command of ssh, may still be running", numtext.Duration(timeout))}
 	}
 	return fmt.Errorf("the command failed: %w", err)
 }

@@ -44,6 +44,9 @@ func (r *rollingRestart) printRecovery(cmd *cobra.Command, n *nodeRestart, remai
 	w := cmd.ErrOrStderr()
 	again, resume := r.commandLine(cmd, remaining), r.commandLine(cmd, remaining, "--resume")
 	enableWhenFit := followUp(cmd, append([]string{"enable", n.name, "--wait"}, givenFlags(cmd, "timeout")...)...)
+	if n.stage == stageCommanded {
+		warnAboutPendingRestart(w, n.name)
+	}
 	switch {
 	case n.stage == stageUntouched:
 		printCommands(w, n.name+" was not drained, so there is nothing to undo. To continue:", again)
@@ -62,6 +65,15 @@ func (r *rollingRestart) printRecovery(cmd *cobra.Command, n *nodeRestart, remai
 	} else {
 		printCommands(w, "To give up, and put it back into service once it is fit:", enableWhenFit)
 	}
+}
+
+// warnAboutPendingRestart comes before the commands that continue or give up, once the operator's command has been started. That command
+// may have failed here and still restart the node: `ssh HOST reboot` exits with 255 when the host closes the connection, seconds before
+// EMQX stops. `enable --wait` would find the node fit during those seconds, and send clients to it.
+func warnAboutPendingRestart(w io.Writer, node string) {
+	const warning = "Your command may still be running on the host of %[1]s, or may have begun a reboot, even if it has failed here.\n" +
+		"If so, first wait until %[1]s has stopped and started again. Until it stops, it looks fit, and would get clients if you enabled it.\n"
+	fmt.Fprintf(w, warning, admin.Printable(node))
 }
 
 // commandLine returns this command for some nodes, with further flags.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -58,5 +59,28 @@ func TestTheSummaryCountsOnlyTheAbsentClientsThatWereGivenUp(t *testing.T) {
 	}
 	if got := summaryOf(restarts[1:2], time.Minute); strings.Contains(got, "come back") {
 		t.Errorf("without absent clients, the summary is %q", got)
+	}
+}
+
+func TestTheRecoverySaysToWaitForARebootOnceTheCommandHasRun(t *testing.T) {
+	for stage, want := range map[restartStage]bool{stageUntouched: false, stageDrained: false, stageCommanded: true} {
+		var errs strings.Builder
+		cmd := newRollingRestart()
+		cmd.SetErr(&errs)
+		new(rollingRestart).printRecovery(cmd, &nodeRestart{name: "n2", stage: stage}, []rolling.Node{{Name: "n2", Value: "host2"}})
+		beforeCommands, _, _ := strings.Cut(errs.String(), "  mqedge ")
+		if strings.Contains(beforeCommands, "reboot") != want {
+			t.Errorf("at stage %d, the advice is\n%swant a warning about a reboot before the commands: %v", stage, &errs, want)
+		}
+	}
+}
+
+func TestATimeoutSaysThatTheCommandMayStillBeRunning(t *testing.T) {
+	cmd := newRollingRestart()
+	cmd.SetOut(io.Discard)
+	n := &nodeRestart{cmd: cmd, command: rolling.Command{"sleep", "3600"}}
+	n.drain.wait.timeout = time.Nanosecond
+	if err := n.runCommand(t.Context()); exitCodeOf(err) != exitTimeout || !strings.Contains(err.Error(), "may still be running") {
+		t.Errorf("the error is %v, with the exit code %d", err, exitCodeOf(err))
 	}
 }
