@@ -71,6 +71,7 @@ func (f *askFlags) run(cmd *cobra.Command, files []string, o convert.Options, co
 		return first, err
 	}
 	choices := survey.Options{Say: say, Login: login, LiveMoves: f.liveMoves, SessionExpiry: f.sessionExpiry, NodePorts: f.nodePorts.groups}
+	choices.AdviseRetry = func(retry survey.Login) { adviseImportAgain(say, login, retry) }
 	brokers := survey.AskBrokers(cmd.Context(), choices, first)
 	o.SpeakMQTT, o.SpeakOther = brokers.Confirm(first), brokers.Refute(first)
 	o.Complete = func(c *configs.Config, comments map[string]string) convert.Findings {

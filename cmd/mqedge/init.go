@@ -77,7 +77,7 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 				}
 			}
 			if cmd.Flags().Changed("from") {
-				extension := initFrom{file: from, setup: s, offline: offline, report: initReport{out: cmd.OutOrStdout()}}
+				extension := initFrom{file: from, setup: s, offline: offline, report: newInitReport(cmd)}
 				return extension.run(cmd, args, credentials)
 			}
 			if err := completeSetup(&s, args); err != nil {
@@ -89,7 +89,8 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 			}
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
 			defer stop()
-			r := initReport{out: cmd.OutOrStdout(), login: login}
+			r := newInitReport(cmd)
+			r.login = login
 			addresses := r.locate(&s, survey.LookUpHosts(ctx, s.Nodes))
 			if err := checkAbsent(s); err != nil {
 				return &failure{exitFailed, err}

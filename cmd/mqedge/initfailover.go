@@ -12,12 +12,15 @@ const needsDeliveryCheck = "it needs a working delivery check between several no
 
 // adviseFastFailover says what has become of --fast-failover in a new file.
 func (r *initReport) adviseFastFailover(s starter.Setup) {
-	if !s.FastFailover {
-		r.advise("--fast-failover has no effect: "+needsDeliveryCheck+". Once the file has one, run:",
-			"  mqedge init --from "+initFile+" --fast-failover")
-		return
+	const noEffect = "--fast-failover has no effect: " + needsDeliveryCheck
+	switch {
+	case s.FastFailover:
+		r.adviseTickTime()
+	case r.retry != nil:
+		r.advise(noEffect + ". The last command below adds it.")
+	default:
+		r.advise(noEffect+". Once the file has one, run:", "  mqedge init --from "+initFile+" --fast-failover")
 	}
-	r.adviseTickTime()
 }
 
 // adviseFastFailover says what has become of --fast-failover in the upstreams of an existing file.

@@ -98,6 +98,7 @@ func (x *initFrom) extend(ctx context.Context) error {
 		return err
 	}
 	x.conclude(site, added)
+	x.adviseRetry(added)
 	return nil
 }
 
@@ -111,7 +112,7 @@ func (x *initFrom) ask(ctx context.Context, site *extend.Site) (map[string]surve
 		return nil, nil
 	}
 	recommended := survey.Recommend(ctx, site.Config(), survey.Options{
-		Say: x.report.say, Login: x.report.login, Offline: x.offline, NodePorts: s.NodePorts, FastFailover: s.FastFailover,
+		Say: x.report.say, AdviseRetry: x.report.noteRetry, Login: x.report.login, Offline: x.offline, NodePorts: s.NodePorts, FastFailover: s.FastFailover,
 		LiveMoves: s.LiveMoves, SessionExpiry: s.SessionExpiry, Hooks: len(s.Hooks) > 0,
 	})
 	if ctx.Err() != nil {

@@ -65,7 +65,8 @@ func (x *initFrom) adviseReloads(copies []extend.Output) {
 	}
 	if len(reloads) > 0 {
 		x.report.advise("Apply the changes on each host that uses the file, in the place where it is installed. No client is disconnected:",
-			strings.Join(reloads, "\n"))
+			strings.Join(reloads, "\n"),
+			"If mqedge is not running yet, run only the mv, and then start it.")
 	}
 	if len(installs) > 0 {
 		x.report.advise("Copy each agent's new file to its host, and run its command there. If a host's "+agentFile+" was edited there, or has",

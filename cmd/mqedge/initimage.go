@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// initInImage is a command line with which init works in the container image.
-const initInImage = `docker run --rm --network host --user "$(id -u)" -v "$PWD:/etc/mqedge" IMAGE init NODE...`
+// initInImage is the beginning of a command line with which init works in the container image. Its arguments follow.
+const initInImage = `docker run --rm --network host --user "$(id -u)" -v "$PWD:/etc/mqedge" IMAGE init`
 
 // enterMountedDirectory prepares init for the container image, where files in the root directory would vanish with the container. Unless
 // the user has chosen a directory, it enters the one from which the image reads its configuration, which exists only if it is mounted.
@@ -23,7 +23,7 @@ func enterMountedDirectory() error {
 		dir = filepath.Dir(systemConfig)
 	}
 	if err := unix.Access(dir, unix.W_OK|unix.X_OK); err != nil {
-		return fmt.Errorf("user %d cannot write to %s in the container: %w\nmount a writable directory of the host, and run init as its owner:\n  %s",
+		return fmt.Errorf("user %d cannot write to %s in the container: %w\nmount a writable directory of the host, and run init as its owner:\n  %s NODE...",
 			os.Geteuid(), dir, err, initInImage)
 	}
 	return os.Chdir(dir)

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/cmd/mqedge/survey"
@@ -29,6 +31,14 @@ type initReport struct {
 
 	login      survey.Login
 	needsLogin bool // The nodes are not known to accept a client without one.
+
+	retry      *survey.Login // The login with which the nodes should be asked again, or nil.
+	retryFlags []string      // The flags of this run that the next one needs too, because their result depends on the nodes.
+}
+
+// newInitReport must be called before the survey, which overwrites the values of some flags with what works.
+func newInitReport(cmd *cobra.Command) initReport {
+	return initReport{out: cmd.OutOrStdout(), retryFlags: givenFlags(cmd, "offline", "live-moves", "session-expiry", "fast-failover")}
 }
 
 func (r *initReport) say(format string, args ...any) { fmt.Fprintf(r.out, format+"\n", args...) }
@@ -39,7 +49,7 @@ func (r *initReport) advise(lines ...string) { r.advice = append(r.advice, strin
 // surveyOptions returns the choices of the command line that the survey needs.
 func (r *initReport) surveyOptions(s starter.Setup) survey.Options {
 	return survey.Options{
-		Say: r.say, Login: r.login, FastFailover: s.FastFailover,
+		Say: r.say, AdviseRetry: r.noteRetry, Login: r.login, FastFailover: s.FastFailover,
 		LiveMoves: s.LiveMoves, SessionExpiry: s.SessionExpiry, Hooks: len(s.Hooks) > 0,
 	}
 }
@@ -126,6 +136,7 @@ func (r *initReport) conclude(s starter.Setup, written []string) {
 		start = runInImage("mqedge", s.Docker && !s.HasAgents())
 	}
 	r.advise("Start the edge, and send a first message from another terminal:", "  "+start, "  "+r.firstMessage(s))
+	r.adviseRetryOfNewFile()
 	r.say("\n%s", strings.Join(r.advice, "\n\n"))
 }
 

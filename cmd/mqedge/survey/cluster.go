@@ -35,7 +35,7 @@ func (c cluster) settings(ctx context.Context) Settings {
 		c.sayRefusedLogin(c.nodes[i])
 	}
 	check, trial := c.deliveryCheck(ctx)
-	s := Settings{Delivery: check, OneCluster: trial.works()}
+	s := Settings{Delivery: check, OneCluster: trial.works(), retry: c.retryAfter(trial, check)}
 	s.FastFailover = c.options.FastFailover && c.suitsFastFailover(check)
 	s.Delivery.CloseOnSplit = s.FastFailover
 	if c.options.LiveMoves && !trial.apart && c.suitsLiveMoves(ctx) {
@@ -98,11 +98,11 @@ func (c cluster) checkAfter(trial deliveryTrial) starter.DeliveryCheck {
 		return login.check(trial.topic)
 	case trial.apart:
 		c.say("the brokers do not form one cluster, so they get neither the delivery check nor live moves")
-		c.say("  If they should, check `emqx ctl cluster status`, and repeat this command. If they are not one cluster, set shared_sessions: false.")
+		c.say("  If they should, check `emqx ctl cluster status`. If they are not one cluster, set shared_sessions: false.")
 	case login.IsAnonymous():
 		return c.suggestLogin()
 	default:
-		c.say("  No check uses this login. Correct the login or EMQX's ACL, and repeat this command.")
+		c.say("  No check uses this login. Correct the login or EMQX's ACL.")
 	}
 	return login.suggestedCheck()
 }
@@ -110,8 +110,19 @@ func (c cluster) checkAfter(trial deliveryTrial) starter.DeliveryCheck {
 func (c cluster) suggestLogin() starter.DeliveryCheck {
 	user, file := suggestedLogin.Username, suggestedLogin.PasswordFile
 	c.say("  To avoid a node outside its cluster, create a user %s in EMQX, and put its password into the file %s.", user, file)
-	c.say("  Then repeat this command with --username %s --password-file %s, or give health.delivery that login.", user, file)
 	return suggestedLogin.suggestedCheck()
+}
+
+// retryAfter returns the login for another survey, if the operator was told to correct something first. Otherwise it returns nil.
+func (c cluster) retryAfter(trial deliveryTrial, check starter.DeliveryCheck) *Login {
+	wasTried := len(c.nodes) > 1 && c.size <= starter.MaxCheckedNodes
+	switch {
+	case c.options.Login.IsAnonymous() && check.Username == suggestedLogin.Username:
+		return &suggestedLogin
+	case wasTried && !trial.works():
+		return &c.options.Login
+	}
+	return nil
 }
 
 // suitsFastFailover reports whether the upstream will have a delivery check. One that it already has counts unless it was tried in vain.

@@ -39,6 +39,14 @@ func ReadLogin(username, passwordFile string) (Login, error) {
 // IsAnonymous reports whether there is no login.
 func (l Login) IsAnonymous() bool { return l == Login{} }
 
+// Flags returns the flags that pass this login to init or import. There are none for an anonymous login, or for that of an existing check.
+func (l Login) Flags() []string {
+	if l.PasswordFile == "" {
+		return nil
+	}
+	return []string{"--username", l.Username, "--password-file", l.PasswordFile}
+}
+
 // orThatOf returns the login, or else that of the upstream's delivery check.
 func (l Login) orThatOf(u *configs.Upstream) Login {
 	if check := u.Health.Delivery; l.IsAnonymous() && check != nil {

@@ -25,6 +25,8 @@ type Settings struct {
 	OnlyNodes  bool              // The upstream has ports of these nodes, but none was seen to speak MQTT, so nothing else is recommended.
 	EMQXNames  map[string]string // What EMQX calls the nodes at these addresses. The file may have other names for them.
 	OneCluster bool              // The brokers were seen to deliver each other's messages.
+
+	retry *Login // The login for another survey, once the operator has removed what prevents the delivery check; or nil.
 }
 
 // DeliveryComment returns the comment for health.delivery.

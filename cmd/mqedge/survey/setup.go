@@ -25,7 +25,7 @@ func CompleteSetup(ctx context.Context, o Options, s *starter.Setup, addresses [
 	s.LiveMoves = settings.LiveMove != nil
 	s.DurableSessions = settings.DurableSessions
 	s.NeedsGrace = settings.translates() && settings.LiveMove.Grace != configs.Off
-	sayRules(o.Say, o.Login, []Settings{settings})
+	sayNextSteps(o, []Settings{settings})
 }
 
 // nameByEMQX sets the node of each port for which EMQX tells it, and returns these names by address.

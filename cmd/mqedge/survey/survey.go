@@ -23,6 +23,11 @@ type Options struct {
 	Offline       bool   // [Recommend] contacts nothing.
 
 	NodePorts [][]int // The ports of each node of a host, for those that EMQX does not name.
+
+	// AdviseRetry tells the operator how to ask the brokers again, after a survey has found something that prevents the delivery check,
+	// such as a missing login. The advice differs by command: import can be repeated, but init refuses to overwrite the files that it has
+	// written. It is called at most once, after everything else was said. The login has no password file if the command needs no flags for it.
+	AdviseRetry func(Login)
 }
 
 // Recommend asks the endpoints of the MQTT upstreams of a configuration, which it does not change, and returns their settings by name. An
@@ -97,7 +102,19 @@ func conclude(o Options, all map[string]Settings) {
 	case o.LiveMoves:
 		o.Say("--live-moves has no effect: no upstream has got them")
 	}
-	sayRules(o.Say, o.Login, slices.Collect(maps.Values(all)))
+	var inOrder []Settings
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		inOrder = append(inOrder, all[name])
+	}
+	sayNextSteps(o, inOrder)
+}
+
+// sayNextSteps says what the delivery check needs from the operator. The ACL rules come first, because a retry would fail without them.
+func sayNextSteps(o Options, all []Settings) {
+	sayRules(o.Say, o.Login, all)
+	if i := slices.IndexFunc(all, func(s Settings) bool { return s.retry != nil }); i >= 0 {
+		o.AdviseRetry(*all[i].retry)
+	}
 }
 
 func haveLiveMoves(all map[string]Settings) bool {

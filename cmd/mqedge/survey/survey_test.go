@@ -32,7 +32,7 @@ func TestAnUntriedCheckNeedsALoginAndNoSignOfIndependentBrokers(t *testing.T) {
 		"a standby":          {two + ", balance: first", suggestedLogin, false, false},
 		"no shared sessions": {two + ", shared_sessions: false", suggestedLogin, false, false},
 	} {
-		s := Recommend(t.Context(), parse(t, c.upstream), Options{Say: t.Logf, Login: c.login, LiveMoves: true, Offline: true})["emqx"]
+		s := Recommend(t.Context(), parse(t, c.upstream), Options{Say: t.Logf, AdviseRetry: func(Login) {}, Login: c.login, LiveMoves: true, Offline: true})["emqx"]
 		if s.Delivery.On != c.check || (s.LiveMove != nil) != c.live {
 			t.Errorf("%s: the settings are %+v, want the check: %t, live moves: %t", name, s, c.check, c.live)
 		}
@@ -51,7 +51,7 @@ func TestAnUpstreamIsAskedWithTheLoginAndTheTopicOfItsCheck(t *testing.T) {
 	defer a.Close()
 	defer b.Close()
 	c := parse(t, fmt.Sprintf(`send_proxy: "off", endpoints: [%q, %q], health: {delivery: {username: edge, password: x, topic: site}}`, a.Addr(), b.Addr()))
-	if s := Recommend(t.Context(), c, Options{Say: t.Logf, Hooks: true})["emqx"]; !s.OneCluster || s.Delivery.Topic != "site" {
+	if s := Recommend(t.Context(), c, Options{Say: t.Logf, AdviseRetry: func(Login) {}, Hooks: true})["emqx"]; !s.OneCluster || s.Delivery.Topic != "site" {
 		t.Errorf("the settings are %+v, want a working check below site", s)
 	}
 }

@@ -1,0 +1,57 @@
+package main
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/survey"
+	"github.com/mqedge/mqedge/configs"
+)
+
+// If something prevents the delivery check, such as a missing login, init still writes its files and says what to correct. The operator
+// cannot simply repeat init afterwards, because it never overwrites a file. So the advice is an init --from, which extends the file.
+
+// noteRetry is a [survey.Options.AdviseRetry]. The advice itself comes last in the report, because it needs the files.
+func (r *initReport) noteRetry(login survey.Login) { r.retry = &login }
+
+// adviseRetryOfNewFile says how to get the delivery check into the file that init has just written.
+func (r *initReport) adviseRetryOfNewFile() {
+	if r.retry == nil {
+		return
+	}
+	const lack = initFile + " has no delivery check yet, which rolling-restart needs. "
+	if !r.retry.IsAnonymous() {
+		r.advise(lack+"Prepare EMQX and the password file as described above, and then run:", r.retryCommand(initFile))
+		return
+	}
+	// init --from adds a delivery check only together with a login, or for fast failover.
+	r.advise(lack + "Once the nodes form one cluster, remove the # before delivery in that file.")
+	if len(r.retryFlags) > 0 {
+		r.advise("Then add the remaining settings:", r.retryCommand(initFile))
+	}
+}
+
+// adviseRetry says how to ask the nodes again. A copy that has not replaced its original yet would be in the way.
+func (x *initFrom) adviseRetry(added additions) {
+	r := &x.report
+	if r.retry == nil {
+		return
+	}
+	first := "Correct what is described above"
+	if len(added.outputs) > 0 {
+		first = "Apply these changes, correct what is described above"
+	}
+	r.say("\nThe delivery check does not work yet. %s, and then run:\n%s", first, r.retryCommand(x.file))
+}
+
+// retryCommand returns an indented init --from that asks the nodes of a file again.
+func (r *initReport) retryCommand(file string) string {
+	words := []string{"mqedge init"}
+	if configs.InImage() {
+		words = []string{initInImage}
+	}
+	for _, argument := range slices.Concat([]string{"--from", file}, r.retryFlags, r.retry.Flags()) {
+		words = append(words, shellWord(argument))
+	}
+	return "  " + strings.Join(words, " ")
+}
