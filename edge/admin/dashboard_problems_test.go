@@ -64,9 +64,15 @@ func showsProblems(t *testing.T, b *browser) {
 	p.until(`[...document.querySelectorAll("#problems a")].map((a) => a.hash).join() === "#upstreams,#upstreams,#upstreams,#upstreams,#certificates,#members"`)
 	p.until(`[...document.querySelectorAll("#problems .glyph")].slice(0, 2).map((g) => g.ariaLabel).join() === "critical,warning"`)
 
+	const header = `[...document.querySelectorAll("#ready")].map((e) => e.className + ": " + e.textContent).join()`
+	p.until(header + ` === "state bad: ✕ 1 critical problem"`)
+	s.Locked(func() { s.Now.Attention = s.Now.Attention[1:] })
+	p.until(header + ` === "state warn: ▲ 5 warnings"`)
+
 	// The endpoints are still down and the certificate still expires, but the page does not judge that.
 	s.Locked(func() { s.Now.Attention, s.Now.Problems = nil, []string{"a released text"} })
 	p.says("Nothing needs attention")
+	p.until(header + ` === "state ok: ● ready"`)
 	p.until(`document.title === "edge-1 · mqedge" && document.querySelector("#attention").innerText.trim() === "Nothing needs attention"`)
 	p.clean()
 }

@@ -2,7 +2,7 @@
 
 import { access, get, token } from "./api.js";
 import * as actions from "./actions.js";
-import { Attention } from "./attention.js";
+import { Attention, overallState } from "./attention.js";
 import { Clients } from "./clients.js";
 import { $, className, text } from "./dom.js";
 import { clock, dateTime, plural, span, zone } from "./format.js";
@@ -94,8 +94,9 @@ function show(s, h, e, blocked, reconnecting) {
   Object.assign(page, { polled: true, now, drains: s.drains });
   text($("host"), s.host);
   text($("about"), `${s.version.version}${s.version.commit ? ` (${s.version.commit.slice(0, 12)})` : ""} · up ${span((now - Date.parse(s.version.started)) / 1000)}`);
-  text($("ready"), s.ready ? "● ready" : `✕ not ready: ${s.reason}`);
-  className($("ready"), s.ready ? "state ok" : "state bad");
+  const { label, level } = overallState(s);
+  text($("ready"), label);
+  className($("ready"), `state ${level}`);
   listeners.update(s.listeners);
   routes.update(s.listeners);
   reconnects.update(reconnecting);

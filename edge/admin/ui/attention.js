@@ -1,7 +1,7 @@
 // The edge's list of problems. The edge decides what is a problem, and in which order they come.
 
 import { $, className, el, text } from "./dom.js";
-import { count, dateTime, span } from "./format.js";
+import { count, dateTime, plural, span } from "./format.js";
 import { compare, groupBy } from "./table.js";
 
 const firstFew = 3, maxNames = 30;
@@ -56,6 +56,17 @@ export class Attention {
       else $("problems").insertBefore(element, at);
     }
   }
+}
+
+// overallState returns the text and the level for the page's header. Readiness alone would mislead there: an edge stays ready while all
+// its nodes are down, because a load balancer in front would gain nothing by avoiding it. So the header shows the worst problem.
+export function overallState({ ready, reason, attention }) {
+  if (!ready) return { label: `✕ not ready: ${reason}`, level: "bad" };
+  if (!attention?.length) return { label: "● ready", level: "ok" };
+  const critical = attention.filter((p) => p.severity === "critical");
+  const [worst, noun] = critical.length ? [critical, "critical problem"] : [attention, "warning"];
+  const { level, glyph } = severityOf(worst[0]);
+  return { label: `${glyph} ${plural(worst.length, noun)}`, level };
 }
 
 // byCause joins the problems of one kind that have the same remedy and cause, as package problem does for the commands.
