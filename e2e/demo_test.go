@@ -44,14 +44,14 @@ func TestLongTheDemosPlaygroundFitsASmallTerminalAndItsCommandsWork(t *testing.T
 	for _, c := range []struct{ name, more, want string }{
 		{"mosquitto_sub", " -C 1 -W 60", "/temperature"},
 		{"status", "", "broker-3@demo"},
-		{"drain", "", "no connection is left"},
+		{"drain", "", "moved live; 0 had to reconnect"},
 		{"enable", "", "enabled"},
 		{"rebalance", "", "move to the others"},
 	} {
 		command := strings.TrimSpace(regexp.MustCompile(`.* ` + c.name + ` .*`).FindString(playground))
 		out, err := exec.Command("sh", "-c", command+c.more).CombinedOutput()
-		if err != nil || !strings.Contains(string(out), c.want) {
-			t.Errorf("the suggested %s, %q: %v; want %q in:\n%s", c.name, command, err, c.want, out)
+		if err != nil || !strings.Contains(string(out), c.want) || strings.Contains(string(out), "note:") {
+			t.Errorf("the suggested %s, %q: %v; want %q and no note in:\n%s", c.name, command, err, c.want, out)
 		}
 	}
 

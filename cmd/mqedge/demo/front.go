@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -30,14 +31,15 @@ const (
 
 // front is the edge, which runs in this process, but otherwise as usual.
 type front struct {
-	edge   *edge.Edge
-	admin  *admin.Client
-	log    *lastLine
-	roots  *x509.CertPool
-	pair   certs.KeyPair
-	caFile string        // for mosquitto_sub
-	keys   string        // the gossip key file
-	port   heldport.Port // The listener's port is held, because the demo checks that it is closed after the drain.
+	edge     *edge.Edge
+	admin    *admin.Client
+	log      *lastLine
+	roots    *x509.CertPool
+	pair     certs.KeyPair
+	caFile   string        // for mosquitto_sub
+	keys     string        // the gossip key file
+	stateDir string        // The directory of the edge's state_file. Without that file, each of a visitor's commands would print a note.
+	port     heldport.Port // The listener's port is held, because the demo checks that it is closed after the drain.
 
 	maxConnections atomic.Int64                     // in the configuration at the next reload
 	newCluster     atomic.Pointer[string]           // likewise: the address of its broker
@@ -57,6 +59,9 @@ func startFront(p plan, o Options, v *visitor) (*front, error) {
 	pair, err := f.certificate()
 	if err == nil {
 		f.keys, err = writeTemp("mqedge-demo-*.keys", newGossipKey())
+	}
+	if err == nil {
+		f.stateDir, err = os.MkdirTemp("", "mqedge-demo-*")
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.release())
@@ -119,6 +124,12 @@ func (f *front) load() (*configs.Config, configs.Problems) {
 	l.MaxConnections = int(f.maxConnections.Load())
 	u := f.upstream(emqxService)
 	u.SendProxy = "v2"
+	if hasLiveMoves {
+		// These are the keys of `init --live-moves`. They apply only to devices that connect while they are set, so they are set from the
+		// start. The drain that the playground suggests then keeps all devices connected, including a visitor's subscriber.
+		u.Move = "live"
+		u.LiveMove = configs.LiveMove{Translate: true, Grace: configs.Off}
+	}
 
 	hooks := configs.DefaultListener()
 	hooks.Bind, hooks.Upstream, hooks.Protocol = []string{"127.0.0.1:0"}, hooksName, "grpc"
@@ -133,6 +144,7 @@ func (f *front) load() (*configs.Config, configs.Problems) {
 	c := configs.Default()
 	c.Admin.Bind = "127.0.0.1:0"
 	c.AccessLog.Path = ""
+	c.StateFile = filepath.Join(f.stateDir, "state.json")
 	c.Drain = configs.Drain{Over: f.plan.drainOver, OverWritten: true, Deadline: f.plan.drainOver + timeout}
 	c.Listeners = map[string]*configs.Listener{listenerName: &l, hooksName: &hooks}
 	c.Gossip = gossipSection("edge", f.keys)
@@ -259,7 +271,7 @@ func (f *front) release() (err error) {
 			err = errors.Join(err, os.Remove(name))
 		}
 	}
-	return err
+	return errors.Join(err, os.RemoveAll(f.stateDir))
 }
 
 // lastLine keeps the latest line of the edge's log, which is shown in the table.

@@ -114,21 +114,17 @@ func (d *demo) withdraw(ctx context.Context) {
 		return
 	}
 	d.screen.logf("The agent withdraws broker %d, with %d devices on it.", addedBroker+1, len(its))
-	back, left := 0, 0
-	pause := longestPause(func() {
-		until(ctx, d.plan.drainOver+timeout, func() bool {
-			back, _ = returned(before, d.fleet.snapshot(), its, began)
-			left = len(d.cluster.clientsOf(addedBroker))
-			return back == len(its) && left == 0
-		})
-	})
+	var departures []time.Duration
+	pause := longestPause(func() { departures = d.awaitDepartures(ctx, addedBroker, its, began) })
 	if ctx.Err() != nil {
 		return
 	}
 	last, now := time.Since(began), d.fleet.snapshot()
+	back, left := d.countElsewhere(addedBroker, its), len(d.cluster.clientsOf(addedBroker))
 	others := fleetSize - len(its)
 	kept := undisturbed(before, now, its)
-	pace := newPace(disconnectTimes(before, now, its, began), d.plan.drainOver, pause)
+	movedLive := undisturbed(before, now, nil) - kept
+	pace := newPace(departures, d.plan.drainOver, pause)
 	isUnlisted := until(ctx, d.plan.drainOver+timeout, func() bool { // The edge lists it until a visitor's clients have left too.
 		s, err := d.front.admin.Status(ctx)
 		return err == nil && len(endpoints(s, upstreamName, d.cluster.addr(addedBroker))) == 0
@@ -141,18 +137,29 @@ func (d *demo) withdraw(ctx context.Context) {
 	d.judge(&d.promises.withdrawn, allHaveMoved && kept == others && isUnlisted && pace.isGradual(),
 		"%d of %d within %s, %v; %d of the %d others kept their connection",
 		back, len(its), brief(last), pace, kept, others)
-	d.screen.logf("%d of its %d devices are on other brokers after %s (%v); %d of the %d other devices kept their connection. "+
-		"Broker %d has %d clients left and stops.",
-		back, len(its), brief(last), pace, kept, others, addedBroker+1, left)
+	d.screen.logf("%d of its %d devices are on other brokers after %s (%v), and %d of them have moved without a disconnect; "+
+		"%d of the %d other devices kept their connection. Broker %d has %d clients left and stops.",
+		back, len(its), brief(last), pace, movedLive, kept, others, addedBroker+1, left)
 }
 
-// disconnectTimes returns how long after began the connections of these devices ended.
-func disconnectTimes(before, now []state, whose map[string]bool, began time.Time) []time.Duration {
-	var ends []time.Duration
-	for i, s := range now {
-		if whose[s.id] && s.until.After(before[i].since) {
-			ends = append(ends, s.until.Sub(began))
+// awaitDepartures waits until some devices have left a broker for the others, and returns how long after began each of them left. It asks
+// the brokers, because a device notices nothing of a live move.
+func (d *demo) awaitDepartures(ctx context.Context, from int, devices map[string]bool, began time.Time) (departures []time.Duration) {
+	until(ctx, d.plan.drainOver+timeout, func() bool {
+		left := len(d.cluster.clientsOf(from))
+		for len(departures) < len(devices)-left {
+			departures = append(departures, time.Since(began))
 		}
-	}
-	return ends
+		return left == 0 && d.countElsewhere(from, devices) == len(devices)
+	})
+	return departures
+}
+
+// countElsewhere returns how many of these devices are connected to another broker than the given one.
+func (d *demo) countElsewhere(broker int, devices map[string]bool) int {
+	clients := d.cluster.clients()
+	return slicesx.Count(d.fleet.snapshot(), func(s state) bool {
+		c, hasBroker := clients[s.id]
+		return devices[s.id] && s.connected && hasBroker && c.broker != broker
+	})
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// pace describes how the disconnects of a drain were spread over time.
+// pace describes how the departures of a drain were spread over time. A device departs by a disconnect or by a live move.
 type pace struct {
 	over     time.Duration // The time over which the edge should spread them.
 	quarters [4]int        // How many came in each quarter of that time.
@@ -15,7 +15,7 @@ type pace struct {
 	pause    time.Duration // The longest time for which the host did not run the demo meanwhile.
 }
 
-// newPace counts the quarters from the first disconnect, because gossip delays the beginning. Later ones count in the last quarter.
+// newPace counts the quarters from the first departure, because gossip delays the beginning. Later ones count in the last quarter.
 func newPace(sinceBeginning []time.Duration, over, pause time.Duration) pace {
 	p := pace{over: over, pause: pause}
 	if len(sinceBeginning) == 0 {
@@ -38,7 +38,7 @@ func (p pace) String() string {
 	return text
 }
 
-// isGradual returns false if nearly all disconnects came at once. But the edge rightly catches up after a pause, so then it is only
+// isGradual returns false if nearly all departures came at once. But the edge rightly catches up after a pause, so then it is only
 // required not to have finished early.
 func (p pace) isGradual() bool {
 	n := p.quarters

@@ -1,7 +1,6 @@
 package demo
 
 import (
-	"slices"
 	"testing"
 	"time"
 )
@@ -47,19 +46,6 @@ func TestWhoReturnedHasANewConnection(t *testing.T) {
 	}
 	if n := undisturbed(before, now, map[string]bool{"c": true}); n != 0 {
 		t.Errorf("%d undisturbed besides c, want none", n)
-	}
-}
-
-func TestDisconnectTimesAreMeasuredFromTheBeginningOfTheDrain(t *testing.T) {
-	before := []state{{id: "a", since: start}, {id: "b", since: start}, {id: "c", since: start}, {id: "d", since: start}}
-	now := []state{
-		{id: "a", until: start.Add(5 * time.Second)}, {id: "b", until: start.Add(3 * time.Second)},
-		{id: "c", until: start.Add(-time.Second)}, // before all this
-		{id: "d", until: start.Add(4 * time.Second)},
-	}
-	got := disconnectTimes(before, now, map[string]bool{"a": true, "b": true, "c": true}, start.Add(time.Second))
-	if !slices.Equal(got, []time.Duration{4 * time.Second, 2 * time.Second}) {
-		t.Errorf("%v", got)
 	}
 }
 
