@@ -179,7 +179,7 @@ func (r *report) document(data []byte) *yaml.Node {
 		return nil
 	}
 	if err != nil {
-		r.syntax(data, err)
+		r.syntax(data)
 		return nil
 	}
 	second, err := nextDocument(decoder)
@@ -189,19 +189,16 @@ func (r *report) document(data []byte) *yaml.Node {
 		return nil
 	}
 	if err != io.EOF {
-		r.syntax(data, err)
+		r.syntax(data)
 		return nil
 	}
 	return first.Content[0]
 }
 
-func (r *report) syntax(data []byte, err error) {
-	at := locate(data, err)
-	if at, remedy := mistypedLine(data, at.line); remedy != "" {
-		r.add(at, "", remedy, false)
-		return
-	}
-	r.add(at, "", syntaxMessage(data, at.line, err), false)
+// syntax reports the mistake in a file that the parser has refused.
+func (r *report) syntax(data []byte) {
+	at, message := newSyntaxSearch(data).explain()
+	r.add(at, "", message, false)
 }
 
 // nextDocument returns io.EOF after the last one.

@@ -48,13 +48,13 @@ func straightQuotes(text string) string {
 }
 
 // mistypedLine looks for the cause of a syntax error. The parser may notice it only in the next line that has content.
-func mistypedLine(data []byte, errorLine int) (position, string) {
-	keys, lines := everyField(reflect.TypeFor[Config]()), strings.Split(string(data), "\n")
-	for n, left := min(errorLine, len(lines)), 2; n > 0 && left > 0; n-- {
-		line, _, _ := strings.Cut(" "+lines[n-1], " #")
-		text := strings.Trim(line, " \t\r")
+func mistypedLine(lines []string, errorLine int) (position, string) {
+	keys := everyField(reflect.TypeFor[Config]())
+	for n, left := errorLine, 2; n > 0 && left > 0; n-- {
+		line := withoutYAMLComment(lines[n-1])
+		text := strings.TrimLeft(line, " \t")
 		if remedy := typingMistake(text, keys); remedy != "" {
-			return position{n, strings.Index(line, text)}, remedy
+			return position{n, 1 + len(line) - len(text)}, remedy
 		}
 		if text != "" {
 			left--
