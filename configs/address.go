@@ -109,7 +109,7 @@ func checkAuthority(text string) error {
 // checkHostPattern checks a host name in which * stands for any characters.
 func checkHostPattern(text string) error {
 	if _, err := netip.ParseAddr(text); err != nil && strings.ContainsAny(text, "/: ") {
-		return fmt.Errorf("%s is not a host name: write only the name, such as *.example.com, without scheme, port and path", quote(text))
+		return fmt.Errorf(`%s is not a host name: write only the name, such as "*.example.com", without scheme, port and path`, quote(text))
 	}
 	return nil
 }
@@ -117,8 +117,7 @@ func checkHostPattern(text string) error {
 // checkBind allows port 0, which means any free port, and an empty host, which means every address of the host.
 func checkBind(text string) error {
 	if strings.HasPrefix(text, "*:") {
-		return fmt.Errorf("%s has * as its host, which is not supported: write 0.0.0.0%s, or [::]%s for IPv6 as well",
-			quote(text), text[1:], text[1:])
+		return fmt.Errorf("%s has * as its host, which is not supported: %s", quote(text), anyHostRemedy(text[1:]))
 	}
 	_, err := splitAddress(text)
 	return err
