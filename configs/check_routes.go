@@ -51,6 +51,8 @@ func (l *Listener) lacking(key, protocol string) string {
 	return ""
 }
 
+func isHost(key string) bool { return key == "sni" || key == "host" }
+
 func isPath(key string) bool { return key == "path" || key == "exact_path" }
 
 // routes checks the routes of a listener.
@@ -133,7 +135,7 @@ func (c *checker) unreachable(l *Listener, path string) {
 func (c *checker) condition(cond condition, at string) {
 	key, file := at+"."+cond.key, at+"."+cond.key+"_file"
 	format := NameList()
-	if cond.key == "sni" || cond.key == "host" {
+	if isHost(cond.key) {
 		format = HostList()
 	}
 	defer checkList(c, file, cond.file, format) // It does nothing if the key turns out to be an error.
@@ -151,6 +153,9 @@ func (c *checker) condition(cond condition, at string) {
 		return
 	}
 	for i, pattern := range cond.patterns {
+		if mistake := patternMistake(cond.key, pattern); mistake != "" {
+			c.warnf(fmt.Sprintf("%s[%d]", key, i), "%s %s", quote(pattern), mistake)
+		}
 		if isPath(cond.key) && strings.Contains(pattern, "?") {
 			c.errorf(fmt.Sprintf("%s[%d]", key, i), "paths are matched without the query string: remove the ? and what follows it")
 		}
@@ -158,6 +163,22 @@ func (c *checker) condition(cond condition, at string) {
 			c.warnf(fmt.Sprintf("%s[%d]", key, i), "paths are matched after percent-decoding: write %q", decoded)
 		}
 	}
+}
+
+// patternMistake returns the warning that a value of a condition would get in a list file, with the remedy for a route, or "".
+func patternMistake(key, pattern string) string {
+	// Punctuation is ordinary in a common name such as "Acme, Inc.", and in a path such as /~user.
+	hasOrdinaryPunctuation := key == "client_cn" || isPath(key)
+	// The decoder has reported curly quotes, and a value that it has refused is empty here.
+	isReported := pattern == "" || curlyQuoted.MatchString(pattern)
+	if hasOrdinaryPunctuation || isReported {
+		return ""
+	}
+	mistake := cmp.Or(encodingMistake(pattern, nil), mistakeInName(pattern).forRoute())
+	if mistake == "" && isHost(key) {
+		return mistakeInHost(pattern).forRoute()
+	}
+	return mistake
 }
 
 // takenClients are those that routes have taken. To keep the check fast for thousands of routes, they are only known for routes with one condition, and for
