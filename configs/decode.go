@@ -95,6 +95,10 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, p path) {
 		at := p.key(e.key.Value)
 		d.mark(e, at)
 		f, known := named[e.key.Value]
+		if message := knownKeyWithFullWidthColon(e.key, fields); message != "" {
+			d.mistyped(e.key, p, message)
+			continue
+		}
 		if !known && afterSecret && mayFollowComma(e, n) {
 			d.splitSecret(e, p)
 			continue
@@ -196,7 +200,7 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p p
 		element := reflect.New(item).Elem()
 		element.Set(d.defaults.of(item))
 		before := len(d.problems)
-		d.value(spelledOut(child, tag), element, tag, at)
+		d.value(spelledOut(child, item, tag), element, tag, at)
 		if isScalar(item) && element.IsZero() && len(d.problems) == before {
 			d.errorf(at.text, "is empty: write a value, or remove the item")
 		}
@@ -204,11 +208,14 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p p
 	}
 }
 
-// spelledOut turns an item that is only the value of its main key into a section with that key.
-func spelledOut(item *yaml.Node, tag reflect.StructTag) *yaml.Node {
+// spelledOut turns an item of this type that is only the value of its main key into a section with that key.
+func spelledOut(item *yaml.Node, t reflect.Type, tag reflect.StructTag) *yaml.Node {
 	mainKey := tag.Get("short")
 	if mainKey == "" || item.Kind != yaml.ScalarNode || isNull(item) {
 		return item
+	}
+	if knownKeyWithFullWidthColon(item, fieldsOf(t)) != "" {
+		return item // The item is a mistyped section, such as "- address：10.0.0.1:1883", which the check of its shape reports.
 	}
 	key := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: mainKey, Line: item.Line, Column: item.Column}
 	return &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Content: []*yaml.Node{key, item}, Line: item.Line, Column: item.Column}
@@ -218,6 +225,10 @@ func spelledOut(item *yaml.Node, tag reflect.StructTag) *yaml.Node {
 func (d *decoder) names(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p path) {
 	v.SetZero() // {} means the same as no key
 	for i, e := range d.entries(n, p) {
+		if isNameJoinedToValue(e) {
+			d.mistyped(e.key, p, colonMessage)
+			continue
+		}
 		if afterSecret := i > 0 && isSecret(tag); afterSecret && mayFollowComma(e, n) {
 			d.splitSecret(e, p)
 			continue
@@ -264,6 +275,8 @@ func (d *decoder) scalar(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p
 		d.errorf(p.text, "%s", straightQuotes(unlessSecret(n.Value, tag)))
 	case curly: // they may be meant as a part of the value
 		d.warnf(p.text, "%s", straightQuotes(unlessSecret(n.Value, tag)))
+	case err != nil && strings.Contains(n.Value, fullWidthColon) && d.colonCauses(err, text, v.Type(), tag, p):
+		d.errorf(p.text, "%s", colonInValue(n.Value, tag))
 	case err != nil && text != n.Value:
 		d.errorf(p.text, "%v (expanded from %s)", err, quote(unlessSecret(n.Value, tag)))
 	case err != nil:

@@ -61,6 +61,9 @@ func (d *decoder) lookUp(inner string) (string, error) {
 		return d.valueFile(file)
 	}
 	name, fallback, hasDefault := strings.Cut(inner, ":-")
+	if strings.Contains(name, fullWidthColon) {
+		return "", errors.New("a full-width colon ： (U+FF1A) does not count as a colon in ${…}: " + expandForms)
+	}
 	if !variableName.MatchString(name) || strings.Contains(fallback, "${") {
 		return "", fmt.Errorf("%s cannot be expanded: %s", quote("${"+inner+"}"), expandForms)
 	}

@@ -142,6 +142,8 @@ func mistakeInHost(name string) nameMistake {
 	case name[0] == '.': // For nginx, .example.com stands for example.com and all names below it.
 		return nameMistake{"begins with a dot", "write *" + name + " for all names in that domain",
 			fmt.Sprintf("write %q for all names in that domain, or [%s, %[1]q] to include the domain itself", "*"+name, name[1:])}
+	case strings.Contains(name, fullWidthColon):
+		return anywhere("contains a full-width colon ： (U+FF1A), which no host name has", "write only the name, without scheme and port")
 	case !isASCII(name):
 		return anywhere("is not how clients send an international name", "write its ASCII form, which begins with xn--")
 	case strings.HasSuffix(name, "."): // The name matches nevertheless, so a route needs no warning.

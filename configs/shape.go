@@ -33,6 +33,8 @@ func (d *decoder) hasShape(n *yaml.Node, t reflect.Type, tag reflect.StructTag, 
 		d.errorf(p.text, "a value that begins with ! is a YAML tag, which is not supported: quote the value")
 	case !knownTag:
 		d.errorf(p.text, "the YAML tag %s is not supported: remove it", n.ShortTag())
+	case n.Kind != want && strings.Contains(n.Value, fullWidthColon): // The colon has turned a section such as level：debug into a text.
+		d.errorf(p.text, "%s", cmp.Or(knownKeyWithFullWidthColon(n, everyField(t)), colonMessage))
 	case n.Kind != want:
 		d.errorf(p.text, "expected %s, found %s: %s", kindName(want), kindName(n.Kind), d.reshaped(n, t, tag, p))
 	default:

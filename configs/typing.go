@@ -14,10 +14,9 @@ const curlyQuotes = "“”„‘’‚«»"
 const noBreakSpace = "\u00a0"
 
 var (
-	curlyQuote  = regexp.MustCompile("[" + curlyQuotes + "]")
-	curlyQuoted = regexp.MustCompile("^[" + curlyQuotes + `].*[` + curlyQuotes + `"']$`)
-	// The second colon is that of Chinese and Japanese keyboards.
-	keyWithoutSpace  = regexp.MustCompile(`^(- +)?([a-z0-9_]+)(?::([^ \t].*)|： *(.*))$`)
+	curlyQuote       = regexp.MustCompile("[" + curlyQuotes + "]")
+	curlyQuoted      = regexp.MustCompile("^[" + curlyQuotes + `].*[` + curlyQuotes + `"']$`)
+	keyWithoutSpace  = regexp.MustCompile(`^(- +)?([a-z0-9_]+):([^ \t].*)$`)
 	dashWithoutSpace = regexp.MustCompile(`^-[^- \t]`)
 )
 
@@ -26,9 +25,12 @@ func typingMistake(text string, keys []field) string {
 	if strings.HasPrefix(text, noBreakSpace) || strings.Contains(text, ":"+noBreakSpace) {
 		return "a no-break space (U+00A0) is not a space in YAML: type the spaces of this line again"
 	}
+	if message := keyWithFullWidthColon(text, keys); message != "" {
+		return message
+	}
 	if m := keyWithoutSpace.FindStringSubmatch(text); m != nil {
 		if i := slices.IndexFunc(keys, func(f field) bool { return f.key == m[2] }); i >= 0 {
-			return "a key needs a colon and a space after it: write " + strings.TrimSpace(m[1]+m[2]+": "+unlessSecret(strings.TrimSpace(m[3]+m[4]), keys[i].tag))
+			return "a key needs a colon and a space after it: write " + strings.TrimSpace(m[1]+m[2]+": "+unlessSecret(strings.TrimSpace(m[3]), keys[i].tag))
 		}
 	}
 	if slices.ContainsFunc(keys, func(f field) bool { return isSecret(f.tag) && strings.Contains(text, f.key) }) {

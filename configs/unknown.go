@@ -11,8 +11,7 @@ import (
 func (d *decoder) unknown(e entry, siblings []field, section path) {
 	key := e.key.Value
 	if remedy := typingMistake(key, siblings); remedy != "" {
-		d.add(position{e.key.Line, e.key.Column}, section.text, remedy, false)
-		d.unread[section.text] = true
+		d.mistyped(e.key, section, remedy)
 		return
 	}
 	if section.schema == "upstreams.*" && key == "proxy_protocol" { // As in nginx and EMQX. Here it is a key of listeners.
