@@ -148,6 +148,11 @@ type Options struct {
 	WrapCommand func(http.HandlerFunc) http.HandlerFunc
 }
 
+// writeTimeout limits the time from a request to the end of its response, so it includes the work of the handler. It must outlast the longest
+// wait of a [Client]. Otherwise the server would finish a slow reload, but close the connection instead of responding, and the command would
+// report "no answer: EOF" for a reload that has succeeded.
+const writeTimeout = max(reloadTimeout, groupTimeout) + 30*time.Second
+
 // Server serves the admin address.
 type Server struct {
 	o     Options
@@ -169,7 +174,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		Handler:           s.handler(boundToLoopback(l.Addr())),
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       10 * time.Second,
-		WriteTimeout:      30 * time.Second, // pprof extends it by the seconds of the profile
+		WriteTimeout:      writeTimeout, // pprof extends it by the seconds of the profile
 		IdleTimeout:       2 * time.Minute,
 		MaxHeaderBytes:    16 << 10,
 		ErrorLog:          slog.NewLogLogger(s.o.Logger.Handler(), slog.LevelWarn),
