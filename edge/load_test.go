@@ -1,10 +1,14 @@
 package edge
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func TestHooksThatNoMessageCanBeForAreTold(t *testing.T) {
@@ -49,5 +53,25 @@ upstreams:
 	}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+}
+
+func TestLoadRefusesMoreAnnouncementsThanGossipCarries(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "agent.yaml")
+	var text strings.Builder
+	text.WriteString("gossip:\n  bind: 127.0.0.1:7946\n  announce:\n")
+	for i := range gossip.MaxAnnouncements {
+		fmt.Fprintf(&text, "    - {service: emqx, address: \":%d\"}\n", 10000+i)
+	}
+	must.Succeed(t, os.WriteFile(file, []byte(text.String()), 0o600))
+	if _, problems := Load(file); problems.Err() != nil {
+		t.Errorf("the maximum number of announcements is refused: %v", problems.Err())
+	}
+
+	text.WriteString("    - {service: emqx, address: \":1883\"}\n")
+	must.Succeed(t, os.WriteFile(file, []byte(text.String()), 0o600))
+	const want = "agent.yaml:3:3: gossip.announce: 4097 endpoints exceed the maximum of 4096 per host"
+	if _, problems := Load(file); problems.Err() == nil || !strings.Contains(problems.Err().Error(), want) {
+		t.Errorf("error for one more = %v, want %q", problems.Err(), want)
 	}
 }

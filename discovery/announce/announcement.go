@@ -61,8 +61,8 @@ type Config struct {
 
 // Validate returns an error for the first endpoint that the node would refuse, with its configuration key.
 func (c Config) Validate() error {
-	if n := len(c.Endpoints); n > gossip.MaxAnnouncements {
-		return fmt.Errorf("gossip.announce: %d endpoints exceed the maximum of %d per host", n, gossip.MaxAnnouncements)
+	if err := gossip.CheckAnnouncementCount(len(c.Endpoints)); err != nil {
+		return fmt.Errorf("gossip.announce: %w", err)
 	}
 	for i, a := range c.Endpoints {
 		if err := c.Node.Accepts(a.Announcement); err != nil {

@@ -52,6 +52,15 @@ const (
 // MaxAnnouncements is the maximum number of endpoints that a node may announce.
 const MaxAnnouncements = maxAnnouncements
 
+// CheckAnnouncementCount returns an error if one node cannot announce that many endpoints. It needs no node, so that a configuration can be
+// checked by the same rule before it runs.
+func CheckAnnouncementCount(count int) error {
+	if count > maxAnnouncements {
+		return fmt.Errorf("%d endpoints exceed the maximum of %d per host", count, maxAnnouncements)
+	}
+	return nil
+}
+
 // announcement is an Announcement with its address resolved. It is immutable, because sets share it.
 type announcement struct {
 	service string

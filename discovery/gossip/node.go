@@ -215,8 +215,8 @@ func (n *Node) Addr() netip.AddrPort {
 // Announce replaces what this node announces. Run publishes the change, and combines calls that follow each other quickly. The error names
 // the first invalid announcement, and then nothing has changed.
 func (n *Node) Announce(announcements []Announcement) error {
-	if len(announcements) > maxAnnouncements {
-		return fmt.Errorf("gossip.announce: %d endpoints exceed the maximum of %d per host", len(announcements), maxAnnouncements)
+	if err := CheckAnnouncementCount(len(announcements)); err != nil {
+		return fmt.Errorf("gossip.announce: %w", err)
 	}
 	for i, a := range announcements {
 		if err := n.Accepts(a); err != nil {
