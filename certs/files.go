@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/certs/rsasign"
+	"github.com/mqedge/mqedge/internal/shellword"
 	"github.com/mqedge/mqedge/internal/tlserror"
 )
 
@@ -44,7 +45,8 @@ func (f file) certificates() ([]*x509.Certificate, error) {
 			}
 			certs, places = append(certs, cert), append(places, b.at)
 		case "TRUSTED CERTIFICATE":
-			return nil, fmt.Errorf("%s %v is in a format that only OpenSSL reads: convert it to a CERTIFICATE block with openssl x509 -in %s", f.name, b.at, f.name)
+			return nil, fmt.Errorf("%s %v is in a format that only OpenSSL reads: convert it to a CERTIFICATE block with openssl x509 -in %s",
+				f.name, b.at, shellword.Path(f.name))
 		}
 	}
 	if len(certs) == 0 {
@@ -78,8 +80,7 @@ func (f file) privateKey() (*pem.Block, error) {
 	for _, b := range blocks {
 		switch {
 		case b.Type == "ENCRYPTED PRIVATE KEY" || b.Headers["DEK-Info"] != "":
-			return nil, fmt.Errorf("%s is encrypted, and mqedge cannot ask for a passphrase: decrypt it with openssl pkey -in %s -out %s.new",
-				f.name, f.name, f.name)
+			return nil, fmt.Errorf("%s is encrypted, and mqedge cannot ask for a passphrase: decrypt it with openssl pkey %s", f.name, inAndOut(f.name, ".new"))
 		case strings.HasSuffix(b.Type, "PRIVATE KEY"):
 			return b.Block, f.checkKeyForm(b.Bytes)
 		}

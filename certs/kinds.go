@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/mqedge/mqedge/internal/shellword"
 	"github.com/mqedge/mqedge/internal/textfile"
 )
 
@@ -70,7 +71,7 @@ func (f file) without(want kind, others []block) error {
 	case label == "CERTIFICATE REQUEST":
 		is, remedy = "a certificate request", "send it to the CA, and configure the certificate that the CA returns"
 	case (label == "PKCS7" || label == "CMS") && want != privateKey:
-		is, remedy = "PKCS#7", fmt.Sprintf("convert it with openssl pkcs7 -print_certs -in %s -out %s.pem", f.name, f.name)
+		is, remedy = "PKCS#7", "convert it with openssl pkcs7 -print_certs "+inAndOut(f.name, ".pem")
 	}
 	return fmt.Errorf("%s contains %s but no %v: %s", f.name, is, want, remedy)
 }
@@ -98,7 +99,13 @@ func (f file) binary(want kind) error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("%s is %s, but must be PEM: convert it with openssl %s -in %s -out %s%s", f.name, is, command, f.name, f.name, suffix)
+	return fmt.Errorf("%s is %s, but must be PEM: convert it with openssl %s %s", f.name, is, command, inAndOut(f.name, suffix))
+}
+
+// inAndOut returns the options with which openssl reads a file, and writes the result beside it under a name with the suffix. The names are
+// quoted, because operators paste the command, and a browser gives a second download a name such as "mqtt (1).cer".
+func inAndOut(name, suffix string) string {
+	return "-in " + shellword.Path(name) + " -out " + shellword.Path(name+suffix)
 }
 
 func kindOfDER(der []byte) (k kind, known bool) {

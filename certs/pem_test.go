@@ -219,6 +219,30 @@ func TestAFileOfAnotherKindIsNamedWithTheCommandThatConvertsIt(t *testing.T) {
 	}
 }
 
+func TestConversionCommandsQuoteTheNameOfTheFile(t *testing.T) {
+	const name, in = "-mqtt (1).cer", "-in './-mqtt (1).cer'"
+	block := func(label, content string) file {
+		return file{name, pem.EncodeToMemory(&pem.Block{Type: label, Bytes: []byte(content)})}
+	}
+	asCertificate := func(f file) error { _, err := f.certificates(); return err }
+	asKey := func(f file) error { _, err := f.privateKey(); return err }
+	pkcs12 := file{name, []byte("\x30\x07\x02\x01\x03\x30\x02\x05\x00")}
+	for _, test := range []struct {
+		err  error
+		want string
+	}{
+		{asCertificate(pkcs12), in + " -out './-mqtt (1).cer.cert.pem'"},
+		{asCertificate(block("PKCS7", "x")), in + " -out './-mqtt (1).cer.pem'"},
+		{asCertificate(block("TRUSTED CERTIFICATE", "x")), in},
+		{asKey(block("ENCRYPTED PRIVATE KEY", "x")), in + " -out './-mqtt (1).cer.new'"},
+		{asKey(block("EC PRIVATE KEY", oidPrimeField)), in + " -param_enc named_curve -conv_form uncompressed -out './-mqtt (1).cer.new'"},
+	} {
+		if test.err == nil || !strings.Contains(test.err.Error(), test.want) {
+			t.Errorf("got  %v\nwant %s", test.err, test.want)
+		}
+	}
+}
+
 func TestAChainThatBeginsWithTheCAIsRefusedWithTheRightOrder(t *testing.T) {
 	authority := testcert.NewCA(t)
 	pair := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/mqedge/mqedge/internal/shellword"
 )
 
 // Object identifiers in DER.
@@ -21,7 +23,7 @@ const remedyLibreSSL = "or, with the LibreSSL of macOS, create a new key and cer
 
 // convertECKey returns the command that writes an EC key in the only form that Go reads. LibreSSL cannot find the name of a curve.
 func convertECKey(name string) string {
-	return fmt.Sprintf("openssl ec -in %s -param_enc named_curve -conv_form uncompressed -out %s.new", name, name)
+	return fmt.Sprintf("openssl ec -in %s -param_enc named_curve -conv_form uncompressed -out %s", shellword.Path(name), shellword.Path(name+".new"))
 }
 
 // checkKeyForm explains private keys that OpenSSL reads and for which crypto/tls only says that it failed to parse them.
