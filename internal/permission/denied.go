@@ -5,13 +5,11 @@ import (
 	"fmt"
 	"io/fs"
 	"os/user"
-	"regexp"
 	"strconv"
-	"strings"
 	"syscall"
-)
 
-var shellWord = regexp.MustCompile(`^[\w./-]+$`)
+	"github.com/mqedge/mqedge/internal/shellword"
+)
 
 // Explain describes the owner and mode of the obstacle, and how to give the process permission. If a shell command is enough, the
 // text ends where that command follows.
@@ -36,15 +34,13 @@ func (o Obstacle) Explain(process Account) (text, command string) {
 
 // permit returns how to give the process permission: either instructions, or a command that is enough.
 func (o Obstacle) permit(owner, process Account) (instructions, command string) {
-	path, right := o.Path, o.Lacks
-	if !shellWord.MatchString(path) {
-		path = "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
-	}
+	path, right := shellword.Path(o.Path), o.Lacks
 	share := func(group string) string {
-		return fmt.Sprintf("chgrp %s %s && chmod g+%s %s", group, path, right, path)
+		return fmt.Sprintf("chgrp %s %s && chmod g+%s %s", shellword.Quote(group), path, right, path)
 	}
 	join := func(group string) string {
-		return "add SupplementaryGroups=" + group + " to [Service] with systemctl edit " + cmp.Or(process.Service, "mqedge") + ", and restart"
+		service := shellword.Quote(cmp.Or(process.Service, "mqedge"))
+		return "add SupplementaryGroups=" + group + " to [Service] with systemctl edit " + service + ", and restart"
 	}
 	dynamic := process.IsDynamic()
 	groupRights := Right(o.Info.Mode().Perm() >> 3)
@@ -64,7 +60,7 @@ func (o Obstacle) permit(owner, process Account) (instructions, command string) 
 	case dynamic:
 		return "groupadd -rf ssl-cert && " + share("ssl-cert") + ", then " + join("ssl-cert"), ""
 	case shared:
-		return fmt.Sprintf("usermod -aG %s %s, and restart", groupName(owner.GID), userName(process.UID)), ""
+		return fmt.Sprintf("usermod -aG %s %s, and restart", shellword.Quote(groupName(owner.GID)), shellword.Quote(userName(process.UID))), ""
 	}
 	return "", share(groupName(process.GID))
 }

@@ -35,6 +35,7 @@ func TestAMissingPermissionIsReportedWithTheOwnerAndARemedy(t *testing.T) {
 		{"/k", private, me, "/k belongs to 700002:700002 with mode 0600 and mqedge runs as 700001: chgrp 700001 /k && chmod g+r /k"},
 		{"/k", owned{mode: fs.ModeDir | 0o750}, me, ": chgrp 700001 /k && chmod g+x /k"},
 		{"/it's mine", owned{uid: me}, me, `: chmod u+r '/it'\''s mine'`},
+		{"-k", owned{uid: me}, me, ": chmod u+r ./-k"},
 		{"/k", shared, me, ": usermod -aG 700002 700001, and restart"},
 		{"/k", private, imageUser, "--user 700002, or run this on the host, using the host's path: chgrp 65532 /k && chmod g+r /k"},
 		{"/k", shared, imageUser, "--group-add 700002"},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/shellword"
 )
 
 // automaticFile is the file of a certificate that an authority issues.
@@ -51,7 +52,7 @@ func automatic(s subject) []Finding {
 		if err := s.host.Folders[a.path].Err; err != nil {
 			out = append(out, Finding{
 				Severity: Error, What: fmt.Sprintf("%s: the state directory %s cannot be written: %v", a.key, dir, err),
-				Why: "No certificate can be obtained until mqedge's user can write to this directory.", Commands: []string{"install -d -o mqedge -m 700 " + quoted(dir)},
+				Why: "No certificate can be obtained until mqedge's user can write to this directory.", Commands: []string{"install -d -o mqedge -m 700 " + shellword.Path(dir)},
 			})
 			continue
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/mqedge/mqedge/discovery/docker"
 	"github.com/mqedge/mqedge/internal/emqxenv"
 	"github.com/mqedge/mqedge/internal/portset"
+	"github.com/mqedge/mqedge/internal/shellword"
 )
 
 // portConflicts finds containers that need a port which another program uses. This is the usual reason for a container that keeps
@@ -138,18 +139,18 @@ func (h *Host) otherPorts(c docker.Surveyed, taken []docker.Port, given map[int]
 				number++
 			}
 			given[emqxenv.ClusterPort+number] = true
-			add("-e " + nodeName + "=" + quoted(withNumber(c.Node, number)))
+			add("-e " + nodeName + "=" + shellword.Quote(withNumber(c.Node, number)))
 		case p.From == nodeName:
 		case p.From == docker.Published:
-			add(fmt.Sprintf("-p %s:%s", quoted(address(p, h.free(p, given))), p.Inside))
+			add(fmt.Sprintf("-p %s:%s", shellword.Quote(address(p, h.free(p, given))), p.Inside))
 		case isBind && p.Default && !strings.HasPrefix(listener, "EMQX_LISTENERS__TCP__") && strings.HasPrefix(listener, "EMQX_LISTENERS__"):
-			add("-e " + listener + "__ENABLE=false") // not needed, since the edge terminates TLS and WebSocket
+			add("-e " + shellword.Quote(listener+"__ENABLE") + "=false") // not needed, since the edge terminates TLS and WebSocket
 		case strings.HasPrefix(p.From, "EMQX_"):
 			value := address(p, h.free(p, given))
 			if isBind && strings.Contains(value, ":") {
 				value = `"` + value + `"` // HOCON
 			}
-			add("-e " + p.From + "=" + quoted(value))
+			add("-e " + shellword.Quote(p.From) + "=" + shellword.Quote(value))
 		}
 	}
 	return options

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/internal/emqxenv"
+	"github.com/mqedge/mqedge/internal/shellword"
 )
 
 func (p Process) String() string {
@@ -107,14 +108,14 @@ func (h *Host) pair(a, b Process) []Finding {
 		out = append(out, Finding{
 			Severity: Error, What: fmt.Sprintf("two EMQX nodes on one network have the name %s (pids %d and %d)", first, a.PID, b.PID),
 			Why:      "They need the same ports, and only one of them can join a cluster. Give each name a different number.",
-			Commands: []string{"docker run -e EMQX_NODE_NAME=" + numbered(first) + " …"},
+			Commands: []string{"docker run -e EMQX_NODE_NAME=" + shellword.Quote(numbered(first)) + " …"},
 		})
 	case emqxenv.NodeNumber(first) == emqxenv.NodeNumber(second) && !h.apart(a, b, emqxenv.ClusterPort+emqxenv.NodeNumber(first)):
 		n := emqxenv.NodeNumber(first)
 		out = append(out, Finding{
 			Severity: Error, What: fmt.Sprintf("%s and %s both use the cluster port %d", a, b, emqxenv.ClusterPort+n),
 			Why:      fmt.Sprintf("The cluster port is %d plus the number before the @ in the node's name, and the RPC port is %d plus that number. Give the nodes different numbers.", emqxenv.ClusterPort, emqxenv.RPCPort),
-			Commands: []string{"docker run -e EMQX_NODE_NAME=" + numbered(second) + " …"},
+			Commands: []string{"docker run -e EMQX_NODE_NAME=" + shellword.Quote(numbered(second)) + " …"},
 		})
 	}
 	theirs := b.Env.ConfiguredPorts()
@@ -123,7 +124,7 @@ func (h *Host) pair(a, b Process) []Finding {
 		if l, both := theirs[port]; both && !h.apart(a, b, port) {
 			out = append(out, Finding{
 				Severity: Error, What: fmt.Sprintf("%s and %s both listen on port %d", a, b, port),
-				Why: "Nodes that share a network need different ports.", Commands: []string{fmt.Sprintf("docker run -e %s=%d …", l.From, port+1)},
+				Why: "Nodes that share a network need different ports.", Commands: []string{fmt.Sprintf("docker run -e %s=%d …", shellword.Quote(l.From), port+1)},
 			})
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/shellword"
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
@@ -82,7 +83,8 @@ func mebibytes(n uint64) string {
 
 // dropIn returns commands that add a line to the [Service] section of mqedge's unit.
 func (r Runner) dropIn(name, line string) []string {
-	dir := "/etc/systemd/system/" + r.service() + ".service.d"
+	// The name of a unit can contain backslashes, as in mqedge@site\x2da, which a shell would remove.
+	dir := shellword.Path("/etc/systemd/system/" + r.service() + ".service.d")
 	return []string{
 		"mkdir -p " + dir,
 		fmt.Sprintf(`printf '[Service]\n%s\n' > %s/doctor-%s.conf && systemctl daemon-reload`, line, dir, name),

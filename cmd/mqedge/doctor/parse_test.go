@@ -86,11 +86,3 @@ func TestTheKernelsFilesAreRead(t *testing.T) {
 		t.Error("it is the effective user that counts")
 	}
 }
-
-func TestWordsAreQuotedForTheShell(t *testing.T) {
-	for text, want := range map[string]string{"10240 65535": "'10240 65535'", "a,b-1": "a,b-1", "it's": `'it'\''s'`, "": "''"} {
-		if got := quoted(text); got != want {
-			t.Errorf("%s: %s", text, got)
-		}
-	}
-}

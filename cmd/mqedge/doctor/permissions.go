@@ -13,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/doctor/systemctl"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/internal/permission"
+	"github.com/mqedge/mqedge/internal/shellword"
 )
 
 // Denial is a file that the [Runner] cannot open.
@@ -58,7 +59,7 @@ func whyDenied(f configs.FileUse, unit systemctl.Unit, account permission.Accoun
 	}
 	if setting := unit.ReadOnlyBy(target); setting != "" && right&permission.Write != 0 && isOnDisk(target) {
 		return []string{fmt.Sprintf("%s in the unit makes %s read-only: use %s instead, or add ReadWritePaths= to [Service] with systemctl edit %s",
-			setting, target, usualDirectory(f, right, unit), unit.Name())}, nil
+			setting, target, usualDirectory(f, right, unit), shellword.Quote(unit.Name()))}, nil
 	}
 	for _, o := range account.Obstacles(path, right) {
 		text, command := o.Explain(account)
@@ -146,7 +147,7 @@ func permissions(s subject) (out []Finding) {
 		f := Finding{Severity: Error, What: fmt.Sprintf("%s: %s cannot open %s", d.Key, who, d.Path), Details: d.Reasons, Commands: d.Commands}
 		if d.NeedsRestart {
 			f.Why = "The service got the permission after it was started. Only a restart applies that, which disconnects clients."
-			f.Details, f.Commands = nil, []string{"systemctl restart " + r.service()}
+			f.Details, f.Commands = nil, []string{"systemctl restart " + shellword.Quote(r.service())}
 		}
 		out = append(out, f)
 	}

@@ -31,3 +31,13 @@ func TestAnAgentIsNotMistakenForTheEdgeBesideIt(t *testing.T) {
 		}
 	}
 }
+
+func TestTheDropInOfAUnitWithAnEscapedNameIsQuoted(t *testing.T) {
+	const dir = `'/etc/systemd/system/mqedge@site\x2da.service.d'`
+	r := Runner{Unit: systemctl.Unit{"Id": `mqedge@site\x2da.service`}}
+	for _, command := range r.dropIn("files", "LimitNOFILE=1000") {
+		if !strings.Contains(command, dir) {
+			t.Errorf("command = %s, want it to contain %s", command, dir)
+		}
+	}
+}

@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"path/filepath"
+
+	"github.com/mqedge/mqedge/internal/shellword"
 )
 
 func hasStateFile(s subject) bool { return s.config != nil && s.config.StatePath("") != "" }
@@ -17,6 +19,6 @@ func stateFile(s subject) []Finding {
 	return []Finding{{
 		Severity: Error, What: fmt.Sprintf("state_file: the directory %s cannot be written: %v", dir, err),
 		Why:      "A restart would forget drains, shares and blocks. mqedge's user needs to create files there.",
-		Commands: []string{"install -d -o mqedge -m 750 " + quoted(dir)},
+		Commands: []string{"install -d -o mqedge -m 750 " + shellword.Path(dir)},
 	}}
 }

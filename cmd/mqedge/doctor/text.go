@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/mqedge/mqedge/internal/numtext"
+	"github.com/mqedge/mqedge/internal/shellword"
 	"github.com/mqedge/mqedge/internal/wordwrap"
 )
 
@@ -38,7 +39,7 @@ func (r Report) Text(width int) string {
 			fmt.Fprintf(&b, "%s  %s\n", margin, detail(printable(d), width))
 		}
 		for _, s := range f.Sysctls {
-			fmt.Fprintf(&b, "%s$ sysctl -w %s=%s\n", margin, s.Key, quoted(s.Value))
+			fmt.Fprintf(&b, "%s$ sysctl -w %s=%s\n", margin, s.Key, shellword.Quote(s.Value))
 			if !slices.Contains(keep, s) { // two upstreams may need the same
 				keep = append(keep, s)
 			}
@@ -99,15 +100,4 @@ func printable(text string) string {
 		}
 		return r
 	}, text)
-}
-
-// quoted returns text as one word for a shell.
-func quoted(text string) string {
-	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("_-./:,=@%+", r)
-	}
-	if text != "" && strings.IndexFunc(text, func(r rune) bool { return !plain(r) }) < 0 {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
