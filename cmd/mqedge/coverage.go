@@ -12,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/internal/shellword"
 )
 
 // coverage keeps a command from claiming edges that it has not reached. It changes only the text: after an edge has crashed, scripts depend
@@ -66,8 +67,8 @@ func missedEdges(s admin.Status) (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("edge %s is not covered, because its gossip.share lacks drains; repeat the command there", host))
 	}
 	for _, host := range s.Drains.Unreachable {
-		warnings = append(warnings, fmt.Sprintf("edge %[1]s is not covered, because gossip could not reach it; if it still serves clients, "+
-			"repeat the command there; if it is gone for good, run: mqedge forget %[1]s", host))
+		warnings = append(warnings, fmt.Sprintf("edge %s is not covered, because gossip could not reach it; if it still serves clients, "+
+			"repeat the command there; if it is gone for good, run: mqedge forget %s", host, shellword.Quote(host)))
 	}
 	// An edge that has started while it was cut off may not know the names of the others.
 	hasJoinedSince := slices.ContainsFunc(s.Members, func(m gossip.Member) bool { return m.Alive && !m.Self })

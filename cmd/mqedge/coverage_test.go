@@ -42,3 +42,11 @@ func TestAnEdgeThatCannotJoinWarnsButADeadAgentIsNoMissedEdge(t *testing.T) {
 		}
 	}
 }
+
+func TestTheCommandThatForgetsAMissedEdgeQuotesItsName(t *testing.T) {
+	var s admin.Status
+	s.Drains.Unreachable = []string{"edge (old)"}
+	if got, want := strings.Join(missedEdges(s), "\n"), "mqedge forget 'edge (old)'"; !strings.HasSuffix(got, want) {
+		t.Errorf("warning = %q, want it to end with %q", got, want)
+	}
+}

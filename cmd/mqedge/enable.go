@@ -16,6 +16,7 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
+	"github.com/mqedge/mqedge/internal/shellword"
 )
 
 func newEnable() *cobra.Command {
@@ -131,7 +132,7 @@ func explainReturn(ctx context.Context, c *admin.Client, enabled admin.Change, e
 		if i == 0 {
 			fmt.Fprintln(errs, "The endpoint gets clients as they reconnect.")
 		}
-		fmt.Fprintf(errs, "To move connected clients now: mqedge rebalance %s\n", name)
+		fmt.Fprintf(errs, "To move connected clients now: mqedge rebalance %s\n", shellword.Quote(name))
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/doctor"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/internal/shellword"
 )
 
 // askOrSignal is ask for what a signal does as well. If the admin address does not answer or refuses all changes, the error says how to
@@ -52,7 +53,7 @@ func signalHint(signal, tried string, host *doctor.Host, proc string) string {
 		how := fmt.Sprintf("kill -%s %d", signal, p.PID)
 		c, _ := configs.Load(configOf(p, proc))
 		if addr := adminAmong(listeningAddresses(host, p.PID), c); addr != "" && !configs.BindsOverlap(addr, tried) {
-			how = "add --admin " + addr
+			how = "add --admin " + shellword.Quote(addr)
 		}
 		lines = append(lines, fmt.Sprintf("  %s   # %s", how, p.Command()))
 	}

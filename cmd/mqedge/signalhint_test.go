@@ -87,3 +87,12 @@ func TestTheSignalIsNamedWhenTheEdgeRefusesAllChanges(t *testing.T) {
 		}
 	}
 }
+
+func TestASuggestedIPv6AdminAddressIsQuoted(t *testing.T) {
+	host, proc := new(doctor.Host), t.TempDir()
+	addEdge(t, host, proc, "run", "cwd/mqedge.yaml", "[::1]:9001", 1883)
+	host.Sockets = append(host.Sockets, doctor.Socket{PID: 1, Listen: true, Local: netip.MustParseAddrPort("[::1]:9001")})
+	if got, want := signalHint("HUP", "127.0.0.1:9901", host, proc), "add --admin '[::1]:9001'"; !strings.Contains(got, want) {
+		t.Errorf("hint = %q, want it to contain %q", got, want)
+	}
+}

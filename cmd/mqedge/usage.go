@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/shellword"
 )
 
 // takes allows from least to most arguments. Its errors name what is missing, as in Use of the command.
@@ -79,9 +80,9 @@ func noCommand(cmd *cobra.Command, args []string) error {
 		program = "nginx"
 	}
 	if program != "" {
-		return fmt.Errorf("%s is a file, not a command: to convert it, write mqedge import %s %[1]s", word, program)
+		return fmt.Errorf("%s is a file, not a command: to convert it, write mqedge import %s %s", word, program, shellword.Path(word))
 	}
-	return fmt.Errorf("%s is a file, not a command: write mqedge run %[1]s, or mqedge check %[1]s", word)
+	return fmt.Errorf("%s is a file, not a command: write mqedge run %s, or mqedge check %[2]s", word, shellword.Path(word))
 }
 
 // flagError explains an error in a flag.

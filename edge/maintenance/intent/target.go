@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqedge/mqedge/internal/shellword"
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
@@ -103,13 +104,17 @@ func noSuchEndpoint(t Target, candidates []EndpointState) error {
 	return notFound("upstream %s has no endpoint %.80q (endpoints: %s)", t.Upstream, t.Endpoint, alternatives)
 }
 
+// ambiguousEndpoint lists the arguments that select one endpoint. They are quoted, because a shell takes the brackets of an IPv6 address
+// for a pattern.
 func ambiguousEndpoint(t Target, found []EndpointState) error {
+	address := func(e EndpointState) string { return shellword.Quote(e.Address) }
+	upstreamAndAddress := func(e EndpointState) string { return shellword.Quote(e.Upstream) + " " + address(e) }
 	if t.Upstream == "" {
 		return notFound("%.80q matches %d endpoints: specify %s, or use --host for all endpoints of a host%s", t.Endpoint, len(found),
-			strings.Join(describe(found, EndpointState.Key), " or "), orNode(found))
+			strings.Join(describe(found, upstreamAndAddress), " or "), orNode(found))
 	}
 	return notFound("%d endpoints of upstream %s have the name %.80q: specify an address (%s), or use `--host %s` for all of them", len(found), t.Upstream, t.Endpoint,
-		strings.Join(describe(found, func(e EndpointState) string { return e.Address }), " or "), t.Endpoint)
+		strings.Join(describe(found, address), " or "), shellword.Quote(t.Endpoint))
 }
 
 // match returns the endpoints with this address, or else with this name, or else with this node. It prefers those that are still part of the configuration.
