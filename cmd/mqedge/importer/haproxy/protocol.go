@@ -118,6 +118,43 @@ func (im *importer) separatesMQTT(f *section) bool {
 	return len(im.reachable(f)) > 1 && slices.ContainsFunc(f.own("use_backend"), func(l *line) bool { return f.dependsOn(l, "mqtt_is_valid") })
 }
 
+// useAuto says how one listener serves both MQTT and MQTT over WebSocket. The import does not write these routes itself, because HAProxy's
+// test of the first bytes does not select exactly the same clients.
+const useAuto = "write protocol: auto, and replace the listener's upstream and routes with " +
+	"routes: [{protocol: mqtt, upstream: NAME}, {protocol: mqtt_ws, upstream: NAME}]. Add an upstream for a backend that has none, and " +
+	"repeat each backend's other conditions and access rules in the routes"
+
+// sharesWithWebSocket reports whether a frontend in mode tcp seems to serve both MQTT and MQTT over WebSocket at one port. Either its
+// backends show that, or it leads to a broker and chooses the backend by the client's protocol.
+func (im *importer) sharesWithWebSocket(f *section) bool {
+	backends := im.reachable(f)
+	hasPortForEach := f.evaluates("dst_port")
+	if len(backends) < 2 || im.readsHTTP(f) || hasPortForEach {
+		return false
+	}
+	st := im.stream(f, backends[0], nil)
+	if _, why := st.Protocol(); why == convert.TLSPassed { // mqedge cannot see the protocol inside the encrypted stream.
+		return false
+	}
+	hasBothKinds := slices.ContainsFunc(backends, im.plainMQTT) && slices.ContainsFunc(backends, im.webSocket)
+	return hasBothKinds || st.Broker() && slices.ContainsFunc(f.own("use_backend"), f.testsProtocol)
+}
+
+// plainMQTT reports whether a backend is for MQTT without a WebSocket, judging by itself.
+func (im *importer) plainMQTT(b *section) bool {
+	protocol, _ := im.stream(&section{}, b, nil).Protocol()
+	return protocol == "mqtt"
+}
+
+// testsProtocol reports whether a rule asks which protocol a client speaks: with the predefined ACL HTTP, by ALPN, or by the first bytes.
+func (s *section) testsProtocol(rule *line) bool {
+	_, condition := cutCondition(rule.words)
+	testsHTTP := slices.Contains(condition, "HTTP") || slices.Contains(condition, "!HTTP")
+	// A rule that reads the client id or the user name also fetches the payload, but it only chooses among MQTT clients.
+	testsFirstBytes := s.dependsOn(rule, "req.payload", "payload") && !s.dependsOn(rule, "mqtt_field_value")
+	return testsHTTP || testsFirstBytes || s.dependsOn(rule, "req.proto_http", "req_proto_http", "ssl_fc_alpn")
+}
+
 func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKind, comments map[string]string) {
 	switch calls {
 	case anyCalls:
@@ -142,10 +179,14 @@ func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKin
 	var why string
 	st := im.stream(f, b, l)
 	l.Protocol, why = im.Protocol(st, l)
-	im.NoteProtocol(f.head.place(), why, comments)
-	if l.Protocol == "mqtt" && im.separatesMQTT(f) {
+	switch {
+	case l.Protocol == "mqtt" && im.separatesMQTT(f):
 		im.stricter(f.head, "the rules send clients that do not speak MQTT to another backend, but protocol mqtt refuses them: "+
-			"to serve WebSockets or HTTP too, write protocol: auto and add a route for them that repeats the access rules of that backend")
+			"to serve WebSockets too, %s. For other HTTP requests, add a route with protocol: http", useAuto)
+	case im.sharesWithWebSocket(f): // The usual note would suggest mqtt or mqtt_ws, and each of these refuses the other kind of client.
+		im.note(f.head, "MQTT and WebSocket seem to share this port: to let mqedge tell them apart, %s", useAuto)
+	default:
+		im.NoteProtocol(f.head.place(), why, comments)
 	}
 	if why == convert.TLSPassed && im.protocol == "mqtt" {
 		im.note(f.head, "this frontend passes TLS through, so it keeps protocol tcp: mqedge cannot read MQTT inside the encrypted stream")

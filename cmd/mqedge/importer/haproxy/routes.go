@@ -233,9 +233,12 @@ func (r *ruleReader) useBackend(l *line, to *section, later leading) leading {
 		return now
 	}
 	remedy := "if the rule does not protect that backend, give it a copy of this frontend on another address, and import again"
-	if isShare(unclear) {
+	switch {
+	case isShare(unclear):
 		remedy = "add an upstream for them, and a route with share, such as {share: 10%, upstream: NAME}, that repeats the " +
 			"other conditions of this rule and the access rules of that backend"
+	case r.section.testsProtocol(l) && im.sharesWithWebSocket(r.section):
+		remedy = "import the listener, and then give it protocol: auto, as the note about the frontend describes"
 	}
 	im.differs(later.leadsElsewhere(to) && !countsServers(unclear), l,
 		"this rule depends on %s, which routes cannot express, so clients that HAProxy sends to %s %s; %s",
