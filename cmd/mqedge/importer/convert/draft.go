@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -67,6 +68,8 @@ type Draft struct {
 	unit     *unit    // The server that is being imported, or else the whole file.
 	harmless []risk   // The risks of servers that have no listener.
 	leftOut  []string // The addresses of listeners that were left out for a risk.
+
+	misencoded []string // See [Result.Misencoded].
 }
 
 // Result is an imported configuration.
@@ -82,6 +85,8 @@ type Result struct {
 	Ports       []Port // All ports of the original.
 	// Undecided has the first address of each listener that has protocol tcp only because the file does not show whether it is for MQTT.
 	Undecided []string
+	// Misencoded has the values of Config in which U+FFFD stands for bytes that are not valid UTF-8, in ascending order.
+	Misencoded []string
 	// Problems is the output of `mqedge check` for YAML on this host, as the file mqedge.yaml: mainly files that are not here. It does not
 	// repeat what is in Notes.
 	Problems configs.Problems
@@ -164,6 +169,8 @@ func (d *Draft) Finish(file, program, remark string) *Result {
 	}
 	d.moveAdmin()
 	d.keepOnBroker()
+	d.replaceInvalidUTF8(reflect.ValueOf(&d.Config))
+	result.Misencoded = slices.Sorted(slices.Values(d.misencoded))
 	head := "# Generated from " + Quote(filepath.Base(file)) + " by `mqedge import " + program + "`. A comment such as " + remark +
 		" names the line that\n# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.\n\n"
 	result.Config = d.Config

@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -26,6 +27,11 @@ func (r *Result) Messages(verbose bool) (lines []string) {
 		if verbose || !n.Detail && !repeated {
 			lines, given[n.Text] = append(lines, n.String()), true
 		}
+		lines = append(lines, line)
+		givenTexts[n.Text], givenLines[line] = true, true
+	}
+	for _, value := range r.Misencoded {
+		lines = append(lines, fmt.Sprintf(replacedBytes, Quote(value)))
 	}
 	listeners := slices.Collect(maps.Values(r.Config.Listeners))
 	if slices.ContainsFunc(listeners, r.mayPassWebSocketsToBrokers) {

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 var (
@@ -88,6 +89,9 @@ func Everybody() []netip.Prefix {
 }
 
 // Control reports whether a character is not allowed in mqedge's configuration.
+//
+// That includes [utf8.RuneError], which stands for a byte that is not valid UTF-8: see [Misencoded].
 func Control(c rune) bool {
-	return c < ' ' || c >= 0x7f && c <= 0x9f || c == 0xfeff || c == 0xfffe || c == 0xffff
+	isControl := c < ' ' || c >= 0x7f && c <= 0x9f
+	return isControl || c == utf8.RuneError || c == 0xfeff || c == 0xfffe || c == 0xffff
 }

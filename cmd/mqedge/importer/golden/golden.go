@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -101,6 +102,28 @@ func Sound(t *testing.T, file string, result *convert.Result, err error) {
 	for _, p := range result.Problems {
 		if !p.Warning && !strings.Contains(p.Path, "_file") {
 			t.Errorf("mqedge would refuse it: %s\n%s", p, result.YAML)
+		}
+	}
+}
+
+// wordEnd matches the last character of a name or a value, in the syntax of both programs.
+var wordEnd = regexp.MustCompile(`\w\b`)
+
+// SweepInvalidUTF8 imports a text once for each of its words, with the Latin-1 byte for ë appended to that word. No result may contain
+// the byte as !!binary, and the operator must be told of each result that has another character in its place.
+func SweepInvalidUTF8(t *testing.T, text string, importText func(string) (*convert.Result, error)) {
+	t.Helper()
+	for _, match := range wordEnd.FindAllStringIndex(text, -1) {
+		before, after := text[:match[1]], text[match[1]:]
+		result, err := importText(before + "\xeb" + after)
+		if err != nil { // The byte has damaged a keyword, so that nothing is left to import.
+			continue
+		}
+		Sound(t, "", result, nil)
+		yaml := string(result.YAML)
+		isReported := strings.Contains(strings.Join(result.Messages(false), "\n"), "UTF-8")
+		if strings.Contains(yaml, "!!binary") || convert.Misencoded(yaml) && !isReported {
+			t.Errorf("with the byte after %q, the result is\n%s", before[strings.LastIndexByte(before, '\n')+1:], yaml)
 		}
 	}
 }

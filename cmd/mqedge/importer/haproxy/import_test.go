@@ -226,6 +226,7 @@ func FuzzImport(f *testing.F) {
 		f.Add(string(data), "")
 	}
 	f.Add("listen a\nbind :1\nserver a ::1:1 port 70000 check\n", "mqtt")
+	f.Add("listen a\nbind :1\nserver \xeb 10.0.0.1:1\n", "")
 	testfuzz.Fuzz(f, func(t *testing.T, text, protocol string) {
 		if protocol != "mqtt" && protocol != "tcp" {
 			protocol = ""

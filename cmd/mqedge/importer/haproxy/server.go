@@ -87,7 +87,9 @@ func (im *importer) readServers(b *section, port int) []server {
 			continue
 		}
 		known[address] = len(all)
-		if name := l.arg(1); configs.IsEndpointName(name) && !named[name] {
+		name := l.arg(1)
+		isUsableName := configs.IsEndpointName(name) && !convert.Misencoded(name)
+		if isUsableName && !named[name] {
 			s.endpoint.Name, named[name] = name, true
 		}
 		all = append(all, s)

@@ -98,9 +98,16 @@ func (im *importer) pem(name, base string) string {
 	return im.File(name)
 }
 
+// unusablePath is the note about a file whose name mqedge's configuration cannot hold.
+const unusablePath = "%s is left out, because its name contains a control character or invalid UTF-8: rename the file, and import again"
+
 // caFile returns the path of a file of CAs; "" for a directory and other values.
 func (im *importer) caFile(from *line, name string) string {
-	if strings.HasPrefix(name, "@") || strings.ContainsFunc(name, convert.Control) {
+	if strings.ContainsFunc(name, convert.Control) {
+		im.stricter(from, unusablePath, convert.Quote(name))
+		return ""
+	}
+	if strings.HasPrefix(name, "@") {
 		im.stricter(from, "ca-file %s is not a file: mqedge needs the path of a PEM file with the CAs", convert.Quote(name))
 		return ""
 	}
@@ -115,7 +122,11 @@ func (im *importer) caFile(from *line, name string) string {
 
 // certificates returns the certificate of a file, or those of every file in a directory.
 func (im *importer) certificates(from *line, name string) []configs.Certificate {
-	if name == "" || strings.HasPrefix(name, "@") || strings.ContainsFunc(name, convert.Control) {
+	if strings.ContainsFunc(name, convert.Control) {
+		im.stricter(from, unusablePath, convert.Quote(name))
+		return nil
+	}
+	if name == "" || strings.HasPrefix(name, "@") {
 		im.stricter(from, "crt %s is left out, because it is not a file", convert.Quote(name))
 		return nil
 	}
@@ -148,7 +159,11 @@ func (im *importer) directory(from *line, dir string) []configs.Certificate {
 	var found []configs.Certificate
 	for _, e := range entries {
 		beside := slices.Contains([]string{".key", ".ocsp", ".issuer", ".sctl"}, filepath.Ext(e.Name()))
-		if e.IsDir() || strings.HasPrefix(e.Name(), ".") || beside || strings.ContainsFunc(e.Name(), convert.Control) {
+		if e.IsDir() || strings.HasPrefix(e.Name(), ".") || beside {
+			continue
+		}
+		if strings.ContainsFunc(e.Name(), convert.Control) {
+			im.stricter(from, unusablePath, convert.Quote(e.Name()))
 			continue
 		}
 		found = append(found, pair(filepath.Join(dir, e.Name())))
@@ -190,7 +205,11 @@ func (im *importer) certificateList(b bind, name string) []configs.Certificate {
 		before, options, hasOptions := strings.Cut(text, "[")
 		options, _, _ = strings.Cut(options, "]")
 		words := strings.Fields(before)
-		if len(words) == 0 || strings.ContainsFunc(words[0], convert.Control) {
+		if len(words) == 0 {
+			continue
+		}
+		if strings.ContainsFunc(words[0], convert.Control) {
+			im.stricter(b.from, unusablePath, convert.Quote(words[0]))
 			continue
 		}
 		found = append(found, pair(im.pem(words[0], "crt-base")))

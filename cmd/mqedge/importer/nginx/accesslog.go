@@ -59,7 +59,7 @@ func (im *importer) log(d *directive, streams []*directive) bool {
 		im.note(d, "skipped, because mqedge does not support variables in the path of a log")
 		return false
 	case strings.ContainsFunc(path, convert.Control):
-		im.note(d, "skipped, because the path contains a control character")
+		im.note(d, "skipped, because the path contains a control character or invalid UTF-8")
 		return false
 	case path == "/dev/stdout":
 		path = "-"
@@ -145,7 +145,7 @@ func (im *importer) format(log *directive, name string, streams []*directive) st
 	}
 	text := lineBreaks.ReplaceAllString(strings.TrimSpace(strings.Join(parts, "")), " ")
 	if strings.ContainsFunc(text, convert.Control) {
-		im.Detail(d.place(), "control characters, such as tabs, become spaces")
+		im.Detail(d.place(), "control characters, such as tabs, and invalid UTF-8 become spaces")
 		text = strings.Map(func(c rune) rune {
 			if convert.Control(c) {
 				return ' '

@@ -87,7 +87,7 @@ func (im *importer) word(d *directive, name string) (string, *directive) {
 		return "", found
 	}
 	if strings.ContainsFunc(found.args[0], convert.Control) {
-		found.risk("the value contains a control character, so this setting is lost")
+		found.risk("the value contains a control character or invalid UTF-8, so this setting is lost")
 		return "", found
 	}
 	return found.args[0], found

@@ -87,10 +87,14 @@ func (im *importer) resolver(upstream *directive, dns *configs.DNS) {
 			if err != nil {
 				host, port = strings.Trim(arg, "[]"), "53"
 			}
-			switch ip, err := netip.ParseAddr(host); {
+			ip, err := netip.ParseAddr(host)
+			address, isValid := convert.Address(net.JoinHostPort(ip.String(), port))
+			switch {
 			case err != nil: // an option, or a name
+			case !isValid:
+				im.note(d, "%s is skipped, because it is not a valid address of a DNS server", convert.Quote(arg))
 			case dns.Resolver == "":
-				dns.Resolver = net.JoinHostPort(ip.String(), port)
+				dns.Resolver = address
 			default:
 				im.note(d, "mqedge queries only one DNS server, so the first one is imported; remove dns.resolver to use the system's "+
 					"servers")

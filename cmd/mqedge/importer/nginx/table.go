@@ -103,6 +103,8 @@ func (t *table) name(e *directive, name, to string, hostnames bool) {
 	beginning, begins := strings.CutSuffix(name, ".*")
 	plain := strings.TrimPrefix(name, "*.")
 	switch {
+	case convert.Misencoded(name): // A client can send these bytes, but no route can match them.
+		t.skip(e, "%s is not valid UTF-8", convert.Quote(name))
 	case hostnames && below && !strings.Contains(rest, "*"):
 		t.names = append(t.names, convert.Entry[string]{Key: rest, To: to}, convert.Entry[string]{Key: "*." + rest, To: to})
 	case hostnames && begins && !strings.Contains(beginning, "*"):

@@ -58,7 +58,7 @@ func (im *importer) pemFile(d *directive) (string, bool) {
 		im.stricter(d, "left out, because mqedge does not support variables here: "+
 			"list each certificate in tls.certificates, which selects one by SNI")
 	case strings.ContainsFunc(d.args[0], convert.Control):
-		im.stricter(d, "left out, because the path contains a control character")
+		im.stricter(d, "left out, because the path contains a control character or invalid UTF-8")
 	case strings.HasPrefix(d.args[0], "data:"), strings.HasPrefix(d.args[0], "engine:"), strings.HasPrefix(d.args[0], "store:"):
 		im.stricter(d, "left out, because mqedge reads keys and certificates only from PEM files")
 	default:
