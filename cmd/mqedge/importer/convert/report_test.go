@@ -2,6 +2,8 @@ package convert
 
 import (
 	"fmt"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -43,6 +45,19 @@ upstreams: {mqtt: {endpoints: ["emqx:1883"]}, ws: {endpoints: ["emqx:8083"]}, da
 		said := strings.Join((&Result{Config: *config}).Messages(true), "\n")
 		if got := strings.Count(said, "websocket.trust_forwarded"); got != want {
 			t.Errorf("with {%s}, trust_forwarded is named %d times, want %d: %s", listener, got, want, said)
+		}
+	}
+}
+
+func TestTheNoteAboutWeakSuitesPointsToASectionWithTheSteps(t *testing.T) {
+	link := regexp.MustCompile(`^"(.+)" in (.+)$`).FindStringSubmatch(weakSuitesGuide)
+	page, err := os.ReadFile("../../../../" + link[2])
+	must.Succeed(t, err)
+	_, section, _ := strings.Cut(string(page), "# "+link[1]+"\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	for _, want := range []string{"TLS_RSA", "CBC_SHA256", "--tls-cipher", "access_log.path", "json", "$ssl_cipher"} {
+		if !strings.Contains(section, want) {
+			t.Errorf("%s does not mention %s", weakSuitesGuide, want)
 		}
 	}
 }

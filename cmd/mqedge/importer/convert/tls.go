@@ -16,6 +16,9 @@ const (
 	OpenSSLCiphers = "DEFAULT"
 )
 
+// weakSuitesGuide is the section of the manual that explains how to find the devices that still use a weak cipher suite.
+const weakSuitesGuide = `"Weak cipher suites" in docs/start/migrate.md`
+
 // Setting is a value in the imported configuration. Text is "" if it is not set.
 type Setting struct {
 	Text string
@@ -97,9 +100,8 @@ func (d *Draft) applyCiphers(o OpenSSL, t *configs.TLS) {
 		return item != certs.LegacySuites && !slices.ContainsFunc(legacy, func(id uint16) bool { return tls.CipherSuiteName(id) == item })
 	})
 	if len(weak) > 0 {
-		d.Note(at, "the weak cipher suites of the original stay enabled: remove %s from cipher_suites only if no device uses TLS_RSA or "+
-			"CBC_SHA256, either in `mqedge connections --tls-cipher` or in an access log long enough to include sleeping devices; "+
-			"that log needs access_log.path, and the format json or one with $ssl_cipher", strings.Join(weak, ", "))
+		d.Note(at, "weak cipher suites stay enabled: remove %s from cipher_suites if no device needs them; see %s",
+			strings.Join(weak, ", "), weakSuitesGuide)
 	}
 }
 
