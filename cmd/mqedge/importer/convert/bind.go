@@ -51,7 +51,7 @@ func (d *Draft) Claim(binds []Bind) []string {
 			}
 		case slices.Contains(mine, at):
 			if at != b.Address {
-				d.Note(b.At, "%s is covered by %s in mqedge, so only the latter address is in bind", b.Address, at)
+				d.Detail(b.At, "%s is covered by %s in mqedge, so only the latter address is in bind", b.Address, at)
 			}
 		default:
 			d.Stricter(b.At, "%s is left out, because it conflicts with %s at %v and mqedge allows only one listener per address%s",

@@ -19,13 +19,17 @@ const forwardedAddress = "WebSocket: unless mqedge trusts the sender, it replace
 	"share its address, and " + LoopbackACL + "."
 
 // Messages returns the lines for the operator: the notes that need a decision, and what holds for all WebSocket listeners and for all
-// TLS listeners, if there are any. Information that several places share is given once. With verbose, there is a line for every note.
+// TLS listeners, if there are any. Information that several places share is given once. With verbose, it is given for each place, and
+// the details are added. No line is returned twice.
 func (r *Result) Messages(verbose bool) (lines []string) {
-	given := map[string]bool{}
+	givenTexts, givenLines := map[string]bool{}, map[string]bool{}
 	for _, n := range r.Notes {
-		repeated := n.Severity == Information && given[n.Text]
-		if verbose || !n.Detail && !repeated {
-			lines, given[n.Text] = append(lines, n.String()), true
+		line := n.String()
+		repeatsInformation := n.Severity == Information && givenTexts[n.Text]
+		needsDecision := !n.Detail && !repeatsInformation
+		// A file that several servers include has the same note once for each of them, because the table of ports needs them all.
+		if givenLines[line] || !needsDecision && !verbose {
+			continue
 		}
 		lines = append(lines, line)
 		givenTexts[n.Text], givenLines[line] = true, true

@@ -18,6 +18,7 @@ func TestOnlyDecisionsArePrintedAndOnlyOnce(t *testing.T) {
 		{Line: 3, Text: "a decision"},
 		{Line: 4, Text: "a risk", Severity: Looser},
 		{Line: 5, Text: "a risk", Severity: Looser},
+		{Line: 5, Text: "a risk", Severity: Looser, order: 1}, // Another server includes the same file.
 	}}
 	for verbose, want := range map[bool]int{false: 3, true: 5} {
 		if got := r.Messages(verbose); len(got) != want {

@@ -2,6 +2,7 @@ package haproxy
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -161,7 +162,7 @@ func (im *importer) remarks(s *section) {
 	case s.kind == "peers":
 		im.Detail(s.head.place(), peersDetail)
 	case sectionNotes()[s.kind] != "":
-		im.note(s.head, "%s", sectionNotes()[s.kind])
+		im.noteHarmless(s.head, sectionNotes()[s.kind])
 	case s.kind == "backend" && !im.reached[s]:
 		im.Detail(s.head.place(), "left out, because no imported frontend uses %s", convert.Quote(s.name))
 	case s.kind == "resolvers" && !im.reached[s]:
@@ -178,7 +179,7 @@ func (im *importer) remarks(s *section) {
 				case automatic:
 					im.Detail(l.place(), "%s", k.note)
 				default:
-					im.note(l, "%s", k.note)
+					im.noteHarmless(l, k.note)
 				}
 			}
 		}
@@ -186,4 +187,19 @@ func (im *importer) remarks(s *section) {
 	if s.kind == "defaults" { // It may have no frontend, and its risks must not go unmentioned.
 		im.Server(func() { im.audit(s) })
 	}
+}
+
+// noteHarmless adds the note about a line without which the same clients are served. It must be called after the import of all frontends.
+func (im *importer) noteHarmless(l *line, text string) {
+	// Debian's stock file has error pages in its defaults, but a frontend in mode tcp never sends one.
+	if text == ownErrorPages && !im.servesHTTP() {
+		im.Detail(l.place(), "%s", text)
+		return
+	}
+	im.note(l, "%s", text)
+}
+
+// servesHTTP reports whether any imported listener reads HTTP requests or gRPC calls.
+func (im *importer) servesHTTP() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(im.Config.Listeners)), readsHeaders)
 }

@@ -44,9 +44,10 @@ const (
 	goDefaults = "skipped, because mqedge uses its own secure TLS defaults"
 	noQueue    = "skipped, because connections do not queue for an endpoint: if one is at max_connections, another one is used; " +
 		"only gRPC calls wait, until their deadline"
-	sameHeaders = "skipped, because mqedge does not modify response headers"
-	noMail      = "skipped, because mqedge sends no e-mail: set up alerts on its metrics instead"
-	noCheck     = "mqedge has no such check, so it only tests that it can connect: see health.active for the types mqtt, emqx and http"
+	sameHeaders   = "skipped, because mqedge does not modify response headers"
+	ownErrorPages = "skipped, because mqedge has its own error pages"
+	noMail        = "skipped, because mqedge sends no e-mail: set up alerts on its metrics instead"
+	noCheck       = "mqedge has no such check, so it only tests that it can connect: see health.active for the types mqtt, emqx and http"
 )
 
 // keywords returns all that the importer knows. The scopes are global, proxy (defaults, frontend, backend and listen) and resolvers for lines,
@@ -92,7 +93,8 @@ func (t table) addGlobal() {
 	t.add("global", missed, many, "the rate of TLS handshakes is"+perListener+"tls.full_handshakes or connect_rate", "maxsslrate")
 	t.add("global", missed, many, "the number of TLS connections is"+perListener+"max_connections", "maxsslconn")
 	ignore(byAdmin, "stats, stats-file")
-	ignore("skipped, because mqedge does not support finite-field Diffie-Hellman (DHE)", "ssl-dh-param-file, tune.ssl.default-dh-param")
+	// Every import with a TLS listener ends with convert.TLSLimits, which says that devices with only DHE cannot connect.
+	detail("skipped, because mqedge does not support finite-field Diffie-Hellman (DHE)", "ssl-dh-param-file, tune.ssl.default-dh-param")
 	detail("mqedge resumes TLS sessions only with tickets, whose keys rotate automatically: nothing to set",
 		"tune.ssl.cachesize, tune.ssl.lifetime")
 	detail("mqedge sizes its buffers automatically, and mqtt.max_connect_size limits the CONNECT packet: nothing to set", "tune.bufsize")
@@ -107,10 +109,12 @@ func (t table) addGlobal() {
 	ignore("the equivalent is drain.delay: set it only if another edge serves the clients while this one stops", "grace")
 	ignore("skipped, because mqedge does not read HAProxy's state files", "server-state-file, server-state-base")
 	detail("mqedge spreads its health checks automatically: nothing to set", "spread-checks, max-spread-checks")
-	ignore(noTuning, `tune.*, profiling.*, httpclient.*, localpeer, external-check, h1-case-adjust, h1-case-adjust-file, h1-accept-payload-with-any-method,
-		h2-workaround-bogus-websocket-clients, maxcomprate, maxcompcpuusage, maxzlibmem, nopoll, noepoll, nokqueue, noevports, nosplice, nogetaddrinfo,
-		noreuseport, no-memory-trimming, no-quic, limited-quic, busy-polling, cluster-secret, pp2-never-send-local, anonkey, set-var, set-var-fmt,
-		warn-blocked-traffic-after, dns-accept-family, http-err-codes, http-fail-codes, trace, default-path config, default-path current`)
+	// These keywords only tune HAProxy's own process, whereas those in the next row can change what clients or endpoints get.
+	detail(noTuning, `tune.*, profiling.*, httpclient.*, localpeer, maxcomprate, maxcompcpuusage, maxzlibmem, nopoll, noepoll, nokqueue, noevports,
+		nosplice, nogetaddrinfo, noreuseport, no-memory-trimming, no-quic, limited-quic, busy-polling, cluster-secret, anonkey,
+		warn-blocked-traffic-after, trace, default-path config, default-path current`)
+	ignore(noTuning, `tune.http.*, tune.h2.*, external-check, h1-case-adjust, h1-case-adjust-file, h1-accept-payload-with-any-method,
+		h2-workaround-bogus-websocket-clients, pp2-never-send-local, set-var, set-var-fmt, dns-accept-family, http-err-codes, http-fail-codes`)
 }
 
 func (t table) addProxy() {
@@ -143,7 +147,7 @@ func (t table) addProxy() {
 		"clitcpka-cnt, clitcpka-intvl, srvtcpka-cnt, srvtcpka-intvl")
 	t.add("proxy", missed, many, noCheck, `option ssl-hello-chk, option smtpchk, option mysql-check, option pgsql-check, option redis-check,
 		option ldap-check, option external-check, option spop-check, external-check`)
-	ignore("skipped, because mqedge has its own error pages", "errorfile, errorfiles, errorloc, errorloc302, errorloc303, http-error")
+	ignore(ownErrorPages, "errorfile, errorfiles, errorloc, errorloc302, errorloc303, http-error")
 	ignore("skipped, because mqedge neither compresses nor caches",
 		"compression, filter compression, filter cache, http-request cache-use, http-response cache-store")
 	t.add("proxy", missed, many, "skipped, because mqedge removes a client's Forwarded header and sends X-Forwarded-For instead",
@@ -299,7 +303,7 @@ func sectionNotes() map[string]string {
 		"cache":       "skipped, because mqedge has no cache",
 		"ring":        "skipped: write the ring's server as tcp://HOST:PORT in log.syslog.address and access_log.syslog.address",
 		"log-forward": "skipped, because mqedge does not forward logs",
-		"http-errors": "skipped, because mqedge has its own error pages",
+		"http-errors": ownErrorPages,
 		"fcgi-app":    "skipped, because mqedge does not support FastCGI",
 		"crt-store":   "skipped: list these files in tls.certificates, in the order of the bind line, because the first is the default",
 		"traces":      "skipped; log.level: debug gives the most detailed log",

@@ -157,7 +157,7 @@ func (im *importer) perIP(s *directive, from listen, l *configs.Listener, ofPeer
 		key, whyEmpty := im.inputsOf(s, from).withoutEmpty(key)
 		switch {
 		case im.on(s, "limit_conn_dry_run", false):
-			im.note(d, "skipped, because limit_conn_dry_run is on")
+			im.Detail(d.place(), "skipped, because limit_conn_dry_run is on")
 		case !ok || n == 0:
 			im.looser(d, "%s is not a valid limit, so connections are not limited", convert.Quote(d.args[1]))
 		case key == "" && whyEmpty != "":

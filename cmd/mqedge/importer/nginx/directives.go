@@ -74,9 +74,9 @@ func directives() []row {
 		{harmless, inMain, "worker_rlimit_nofile", openFiles},
 		{automatic, inMain, "events", "nothing to set; " + openFiles},
 		{harmless, inMain, "worker_shutdown_timeout", "the equivalent is drain.deadline, which is 60s by default"},
-		{harmless, inMain, "load_module", "mqedge has no modules: nothing to load"},
+		{automatic, inMain, "load_module", "mqedge has no modules: nothing to load"},
 		{harmless, inMain, "ssl_engine", "skipped, because mqedge does not support OpenSSL engines"},
-		{harmless, inMain, "mgmt", "skipped, because it only applies to NGINX Plus"},
+		{automatic, inMain, "mgmt", "skipped, because it only applies to NGINX Plus"},
 		{stricter, inMain, "mail", "left out, because mqedge does not proxy mail: keep nginx for it"},
 		{harmless, inMain, `worker_connections worker_aio_requests worker_rlimit_core worker_rlimit_sigpending use multi_accept accept_mutex
 			accept_mutex_delay epoll_events debug_connection debug_points quic_bpf ssl_object_cache_inheritable google_perftools_profiles`, ""},
@@ -112,7 +112,7 @@ func directives() []row {
 		{harmless, inServers, "limit_rate_after", ""},
 		{automatic, inStream, "proxy_half_close", "mqedge always forwards a half-close with protocol tcp, and MQTT does not use " +
 			"half-closes: nothing to set"},
-		{harmless, inStream, "proxy_requests proxy_responses", "skipped, because it only applies to UDP"},
+		{automatic, inStream, "proxy_requests proxy_responses", "skipped, because it only applies to UDP"},
 		{missed, inStream, "proxy_session_drop", "clients stay connected when their endpoint goes down: " +
 			"to disconnect them, set health.on_down: close and configure health.active"},
 		{automatic, inServers, "limit_conn_log_level", "refused connections are counted in the metrics and written to the access log: " +

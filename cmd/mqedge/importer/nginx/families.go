@@ -83,7 +83,7 @@ func (im *importer) separateFamilies(f families, l *configs.Listener) families {
 	forwarded := l.ProxyProtocol != nil || l.WebSocket.TrustForwarded != nil
 	onlyIPv4, displaced := without(f.ipv4, f.ipv6), f.displaced()
 	if !forwarded && (len(displaced) > 0 || slices.ContainsFunc(onlyIPv4, im.hasAddressRules)) {
-		im.note(f.ipv6[0].server, "the servers or the default server at this port differ between IPv4 and IPv6, so IPv6 "+
+		im.Detail(f.ipv6[0].server.place(), "the servers or the default server at this port differ between IPv4 and IPv6, so IPv6 "+
 			"clients get their own routes, which come first")
 		return f
 	}

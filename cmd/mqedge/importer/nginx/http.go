@@ -20,21 +20,12 @@ func (im *importer) http(http *directive) {
 			im.forwards(server)
 		}
 	}
-	whole := true
+	// The block needs no note of its own, because the note of each server that is left out says to keep nginx for it.
 	for _, server := range http.named("server") {
 		im.noteStatusPages(server)
-		s := im.sites[server]
-		if s.left {
+		if s := im.sites[server]; s.left {
 			im.leaveOut(s)
 		}
-		whole = whole && !s.left
-	}
-	switch {
-	case http.order == 0: // the file is only meant to be included in one
-	case !im.carriedHTTP:
-		im.note(http, "mqedge proxies requests, but serves no files: keep nginx for this block")
-	case !whole:
-		im.note(http, "mqedge proxies requests, but serves no files: keep nginx for the servers that are left out")
 	}
 }
 

@@ -87,8 +87,6 @@ type importer struct {
 	zoneLimits map[*directive][]zoneLimit        // The imported limits of each server or location.
 	limitsOf   map[*configs.Listener][]zoneLimit // The imported limits of each listener that proxies clients.
 
-	carriedHTTP bool // there is a listener for something in http
-
 	redirecting map[string]bool // addresses whose clients are redirected to https
 
 	sites map[*directive]*site // by server of the current http block

@@ -77,7 +77,7 @@ func (im *importer) refuseIPv4(kind []listen, l *configs.Listener) {
 		default:
 			ipv4, _ := convert.Prefix("0.0.0.0/0")
 			l.Deny = convert.From(append(l.Deny, ipv4)...).Prefixes()
-			im.note(k.from, "in mqedge, %s also accepts IPv4 clients, so a deny rule is added to refuse them", k.binds[0])
+			im.Detail(k.from.place(), "in mqedge, %s also accepts IPv4 clients, so a deny rule is added to refuse them", k.binds[0])
 		}
 	}
 }

@@ -51,7 +51,6 @@ func (im *importer) redirectListener(server *directive, kind []listen) {
 	}
 	l.TCP.SetKeepAlive(kind[0].keepalive)
 	im.AddListener(&l, comments)
-	im.carriedHTTP = true
 }
 
 // noteRedirect adds the notes about a server that only redirects.

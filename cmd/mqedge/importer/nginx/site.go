@@ -179,7 +179,6 @@ func (im *importer) webListener(kind []listen) {
 	im.leadRequests(together, im.separateFamilies(f, l), l, comments)
 	im.refuseIPv4(claimed, l)
 	im.AddListener(l, comments)
-	im.carriedHTTP = true
 	var servers []*directive
 	for _, s := range together {
 		if !s.refused {
