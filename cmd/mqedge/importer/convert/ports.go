@@ -132,7 +132,7 @@ func (d *Draft) lostBrokers() (lost []string) {
 		case d.named(d.acceptLeftOut, o.At):
 			d.extend(o.At, fmt.Sprintf("%s. That is accepted because of --%s", text, AcceptLeftOutFlag))
 		default:
-			d.extend(o.At, fmt.Sprintf("%s; to accept that, add --%s=%s", text, AcceptLeftOutFlag, d.Origin(o.At)))
+			d.extend(o.At, fmt.Sprintf("%s; to accept that, add %s", text, d.flagFor(AcceptLeftOutFlag, o.At)))
 			lost = append(lost, d.Origin(o.At))
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/mqedge/mqedge/internal/shellword"
 )
 
 // AcceptFlag is the command-line flag that fills [Options.Accept].
@@ -60,9 +62,14 @@ func (d *Draft) noteRisks(risks []risk) (refused bool) {
 			continue
 		}
 		refused = true
-		d.add(r.at, Looser, fmt.Sprintf("%s. The listener is left out; to import it with this risk, add --%s=%s", r.text, AcceptFlag, d.Origin(r.at)), false)
+		d.add(r.at, Looser, fmt.Sprintf("%s. The listener is left out; to import it with this risk, add %s", r.text, d.flagFor(AcceptFlag, r.at)), false)
 	}
 	return refused
+}
+
+// flagFor returns the flag with which the operator names a place. It is quoted for a shell, because the name of a file can contain spaces.
+func (d *Draft) flagFor(flag string, at Place) string {
+	return "--" + flag + "=" + shellword.Quote(d.Origin(at))
 }
 
 // named reports whether the operator has named the place, by the path in the comments or by that in the notes.

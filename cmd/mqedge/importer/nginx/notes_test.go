@@ -1,6 +1,8 @@
 package nginx
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -26,5 +28,22 @@ func TestASiteThatIsLeftOutGetsOneNote(t *testing.T) {
 	must.Succeed(t, err)
 	if got := result.Messages(false); len(got) != 1 || !strings.Contains(got[0], "keep nginx") {
 		t.Errorf("messages = %q, want one that says to keep nginx", got)
+	}
+}
+
+func TestTheSuggestedFlagsAreQuotedForTheShell(t *testing.T) {
+	const text = `stream {
+  server { listen 1883; frobnicate on; proxy_pass 10.0.0.1:1883; }
+  server { listen 1884; proxy_pass unix:/run/mqtt.sock; }
+}`
+	file := filepath.Join(t.TempDir(), "nginx (1).conf")
+	must.Succeed(t, os.WriteFile(file, []byte(text), 0o600))
+	result, err := Import(file, convert.Options{})
+	must.Succeed(t, err)
+	got := strings.Join(result.Messages(false), "\n")
+	for _, want := range []string{"--accept-looser='nginx (1).conf:2'", "--accept-left-out='nginx (1).conf:3'"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("no note has %s:\n%s", want, got)
+		}
 	}
 }
