@@ -81,7 +81,8 @@ func PortTable(ports []Port) string {
 		if first.UDP {
 			name += "/udp"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\n", name, first.Served, cmp.Or(strings.Join(first.Notes, "\n\t\t"), "-"))
+		// Each row names its port, because ports that share a backend or an included file would otherwise have identical rows.
+		fmt.Fprintf(w, "%s\t%s\t%s\n", name, first.Served, cmp.Or(strings.Join(first.Notes, "\n"+name+"\t\t"), "-"))
 	}
 	w.Flush()
 	return table.String()

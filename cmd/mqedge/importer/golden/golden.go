@@ -56,6 +56,13 @@ func Compare(t *testing.T, dir, want string, result *convert.Result, elsewhere s
 		lines.WriteString("mqedge check: " + p.String() + "\n")
 	}
 	lines.WriteString(convert.PortTable(result.Ports))
+	printed := map[string]bool{}
+	for line := range strings.Lines(lines.String()) {
+		if printed[line] {
+			t.Errorf("this line is printed twice: %s", line)
+		}
+		printed[line] = true
+	}
 	for end, got := range map[string]string{".yaml": string(result.YAML), ".txt": lines.String()} {
 		got = strings.ReplaceAll(got, dir, "DIR")
 		if update {
