@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// maxIndentTrials limits how many corrections are tried, because each trial parses the whole file.
+// maxIndentTrials limits for how many blocks a correction is tried, because each trial parses the whole file.
 const maxIndentTrials = 3
 
 // opensBlock matches a line such as "tls:" or "tls: &shared", whose section or list follows on the next lines.
@@ -15,10 +15,11 @@ var opensBlock = regexp.MustCompile(`:( +&\S+)?$`)
 
 // blockStart is the first line of a section or a list.
 type blockStart struct {
-	line   int
-	parent int  // The column of the key that the block belongs to, from 0.
-	step   int  // How much deeper than that key the line is indented.
-	isItem bool // The line begins with a dash. Many files indent lists differently than sections.
+	line    int
+	keyLine int  // The line of the key that the block belongs to.
+	parent  int  // The column of that key, from 0.
+	step    int  // How much deeper than that key the line is indented.
+	isItem  bool // The line begins with a dash. Many files indent lists differently than sections.
 }
 
 // misindentedStart looks for a wrong indentation that the parser notices too late. It returns the line and the number of spaces with which
@@ -32,7 +33,7 @@ type blockStart struct {
 //	    bind: 0.0.0.0:1883
 //	  ws:
 //
-// A first line is blamed only if it deviates from the habit of the file, and if following that habit makes the whole file valid.
+// A block is blamed only if it deviates from the habit of the file, and if following that habit makes the whole file valid.
 func (s *syntaxSearch) misindentedStart(invalidLine int) (line, spaces int) {
 	if first := s.firstKeyLine(); first < invalidLine && indentOf(s.lines[first-1]) > 0 && s.isValidWith(first, 0) {
 		return first, 0
@@ -47,6 +48,12 @@ func (s *syntaxSearch) misindentedStart(invalidLine int) (line, spaces int) {
 		}
 		if s.isValidWith(start.line, start.parent+usual) {
 			return start.line, start.parent + usual
+		}
+		// The block may be right and its key wrong. A key that is one level too far left closes its own section, so the parser objects
+		// only to the next key of that section.
+		keySpaces := indentOf(s.lines[start.keyLine-1]) + start.step - usual
+		if start.step > usual && s.isValidWith(start.keyLine, keySpaces) {
+			return start.keyLine, keySpaces
 		}
 		if trials++; trials == maxIndentTrials {
 			break
@@ -64,7 +71,7 @@ func (s *syntaxSearch) firstKeyLine() int {
 // blockStarts returns the first lines of all blocks below the top level, by their line numbers.
 func (s *syntaxSearch) blockStarts() map[int]blockStart {
 	starts := map[int]blockStart{}
-	previous := ""
+	previous, previousLine := "", 0
 	for i, line := range s.lines {
 		if !hasContent(line) {
 			continue
@@ -72,9 +79,9 @@ func (s *syntaxSearch) blockStarts() map[int]blockStart {
 		if opensBlock.MatchString(withoutYAMLComment(previous)) {
 			parent := len(previous) - len(strings.TrimLeft(previous, "- ")) // In "- check:", the key begins after the dash.
 			indent := indentOf(line)
-			starts[i+1] = blockStart{line: i + 1, parent: parent, step: indent - parent, isItem: line[indent] == '-'}
+			starts[i+1] = blockStart{line: i + 1, keyLine: previousLine, parent: parent, step: indent - parent, isItem: line[indent] == '-'}
 		}
-		previous = line
+		previous, previousLine = line, i+1
 	}
 	return starts
 }

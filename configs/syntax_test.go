@@ -106,6 +106,13 @@ func TestAWrongFirstLineOfASectionGetsItsIndentationAsTheRemedy(t *testing.T) {
 	}
 }
 
+func TestAKeyThatIsAWholeLevelTooFarLeftIsReportedAtItsLine(t *testing.T) {
+	text := strings.Replace(tenantsFile(2), "    routes:", "  routes:", 1)
+	if at, message := newSyntaxSearch([]byte(text)).explain(); at.line != 10 || !strings.HasSuffix(message, "from 2 to 4") {
+		t.Errorf("line %d: %s, want line 10 and four spaces as the remedy", at.line, message)
+	}
+}
+
 func TestASectionWithItsOwnStyleOfIndentationIsNotBlamed(t *testing.T) {
 	text := tenantsFile(1) + "drain:\n    delay: 1s\n  over: 5s\n    deadline: 9s\n"
 	if at, message := newSyntaxSearch([]byte(text)).explain(); at.line != 27 {
