@@ -3,7 +3,10 @@ package configs
 import (
 	"bytes"
 	"fmt"
+	"path/filepath"
 	"regexp"
+
+	"github.com/mqedge/mqedge/internal/shellword"
 
 	"github.com/mqedge/mqedge/internal/textfile"
 )
@@ -40,7 +43,11 @@ func (r *report) foreign(data []byte) bool {
 	if program == "" {
 		return false
 	}
-	r.add(position{1, 1}, "", fmt.Sprintf("this is a configuration file for %s: convert it with mqedge import %s %s > mqedge.yaml",
-		names[program], program, r.file), false)
+	result := "mqedge.yaml"
+	if filepath.Base(r.file) == result { // The shell would empty the file before the import has read it.
+		result = "imported.yaml"
+	}
+	r.add(position{1, 1}, "", fmt.Sprintf("this is a configuration file for %s: convert it with mqedge import %s %s > %s",
+		names[program], program, shellword.Path(r.file), result), false)
 	return true
 }

@@ -325,8 +325,8 @@ func printChange(w io.Writer, typed intent.Target, c admin.Change, done string) 
 // warnDoubtful names the endpoints that may be on the drained node: those of this edge, and those that the other edges of a forecast have reported.
 func warnDoubtful(w io.Writer, own maintenance.Change, edges []maintenance.EdgeForecast) {
 	warn := func(e maintenance.Endpoint, edge string) {
-		const format = "warning: %[1]s %[2]s keeps its clients%[3]s, but may be the same node; if it is, also run%[3]s: mqedge drain %[1]s %[2]s --wait"
-		fmt.Fprintln(w, admin.Printable(fmt.Sprintf(format, e.Upstream, e.Endpoint, scope(edge))))
+		const format = "warning: %[1]s %[2]s keeps its clients%[3]s, but may be the same node; if it is, also run%[3]s: mqedge drain %[4]s %[5]s --wait"
+		fmt.Fprintln(w, admin.Printable(fmt.Sprintf(format, e.Upstream, e.Endpoint, scope(edge), shellWord(e.Upstream), shellWord(e.Endpoint))))
 	}
 	for _, e := range own.Doubtful {
 		if !slices.Contains(own.LeftOut, e) {

@@ -14,6 +14,7 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/admin/admintest"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // command runs a command line against a scene, and returns its exit code.
@@ -39,6 +40,24 @@ func TestAUniqueEndpointNeedsNoUpstream(t *testing.T) {
 	}
 }
 
+// explanationOf returns what `mqedge enable --admin edge:1` says about the endpoints that it has enabled.
+func explanationOf(t *testing.T, c *admin.Client, enabled admin.Change) string {
+	var errs strings.Builder
+	cmd := newEnable()
+	cmd.SetErr(&errs)
+	must.Succeed(t, cmd.ParseFlags([]string{"--admin", "edge:1"}))
+	explainReturn(t.Context(), cmd, c, enabled)
+	return errs.String()
+}
+
+func TestADoubtfulEndpointIsQuotedInItsDrainCommand(t *testing.T) {
+	var out strings.Builder
+	warnDoubtful(&out, maintenance.Change{Doubtful: []maintenance.Endpoint{{Upstream: "emqx", Endpoint: "[fd00::1]:1883"}}}, nil)
+	if want := "mqedge drain emqx '[fd00::1]:1883' --wait"; !strings.Contains(out.String(), want) {
+		t.Errorf("the warning is %q, want %q in it", &out, want)
+	}
+}
+
 func TestEnableSaysWhenTheEndpointStaysOutOfUse(t *testing.T) {
 	const terminating = "pod is terminating"
 	pod := admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.1:1883", Name: "emqx-0", Up: true, Draining: true, Reason: terminating}}
@@ -54,13 +73,12 @@ func TestEnableSaysWhenTheEndpointStaysOutOfUse(t *testing.T) {
 		pod.Address:   "note: emqx emqx-0 10.0.0.1:1883 is still draining: " + terminating + "\n",
 		held.Address:  "note: emqx 10.0.0.3:1883 is withheld until it passes its checks: cannot connect\n",
 		lost.Address:  "note: emqx 10.0.0.4:1883 gets clients only if it still runs; gossip cannot reach its host\n",
-		other.Address: "The endpoint gets clients as they reconnect.\nTo move connected clients now: mqedge rebalance emqx\n",
+		other.Address: "The endpoint gets clients as they reconnect.\nTo move connected clients now: mqedge rebalance emqx --admin edge:1\n",
 	} {
 		var enabled admin.Change
 		enabled.Endpoints = []maintenance.Endpoint{{Upstream: "emqx", Endpoint: address}}
-		var errs strings.Builder
-		if explainReturn(t.Context(), c, enabled, &errs); errs.String() != want {
-			t.Errorf("%s: %q", address, &errs)
+		if got := explanationOf(t, c, enabled); got != want {
+			t.Errorf("%s: %q", address, got)
 		}
 	}
 }
@@ -71,9 +89,8 @@ func TestEnablePromisesNoClientsToAnEndpointThatIsGone(t *testing.T) {
 		var enabled admin.Change
 		enabled.Endpoints = []maintenance.Endpoint{{Upstream: "emqx", Endpoint: address, Name: "old"}}
 		want := "note: emqx old " + address + " is gone from this edge or unknown to it, and gets no clients here until it is listed or discovered\n"
-		var errs strings.Builder
-		if explainReturn(t.Context(), c, enabled, &errs); errs.String() != want {
-			t.Errorf("the text for the %s address is %q, want %q", situation, &errs, want)
+		if got := explanationOf(t, c, enabled); got != want {
+			t.Errorf("the text for the %s address is %q, want %q", situation, got, want)
 		}
 	}
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
-	"github.com/mqedge/mqedge/internal/shellword"
 )
 
 func newEnable() *cobra.Command {
@@ -79,7 +78,7 @@ func (e *enable) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t
 			return withConsequence(err, "this edge has enabled it, but a drain with --local ends only on its own edge")
 		}
 	}
-	explainReturn(ctx, c, change, errs)
+	explainReturn(ctx, cmd, c, change)
 	return nil
 }
 
@@ -102,7 +101,8 @@ func (e *enable) awaitFit(ctx context.Context, watch fitnessWatch, errs io.Write
 }
 
 // explainReturn says which of the enabled endpoints are gone or not up, and how clients return to the others unless they do by themselves.
-func explainReturn(ctx context.Context, c *admin.Client, enabled admin.Change, errs io.Writer) {
+func explainReturn(ctx context.Context, cmd *cobra.Command, c *admin.Client, enabled admin.Change) {
+	errs := cmd.ErrOrStderr()
 	s, err := c.Status(ctx)
 	if err != nil {
 		return // the command has succeeded all the same
@@ -132,7 +132,7 @@ func explainReturn(ctx context.Context, c *admin.Client, enabled admin.Change, e
 		if i == 0 {
 			fmt.Fprintln(errs, "The endpoint gets clients as they reconnect.")
 		}
-		fmt.Fprintf(errs, "To move connected clients now: mqedge rebalance %s\n", shellword.Quote(name))
+		fmt.Fprintf(errs, "To move connected clients now: %s\n", followUp(cmd, "rebalance", name))
 	}
 }
 

@@ -34,7 +34,7 @@ func (x *initFrom) conclude(site *extend.Site, added additions) {
 	r.say("wrote %s", strings.Join(added.names(), ", "))
 	if added.keyFile != "" {
 		r.advise("Every edge and agent needs the new key, and its user must be able to read it. With a package:",
-			fmt.Sprintf("  chgrp mqedge %[1]s && chmod g+r %[1]s", shellWord(added.keyFile)))
+			fmt.Sprintf("  chgrp mqedge %[1]s && chmod g+r %[1]s", shellPath(added.keyFile)))
 	}
 	x.adviseReloads(copies)
 	if x.offline && !r.login.IsAnonymous() {
@@ -55,12 +55,12 @@ func (x *initFrom) conclude(site *extend.Site, added additions) {
 func (x *initFrom) adviseReloads(copies []extend.Output) {
 	var reloads, installs, renames []string
 	for _, o := range copies {
-		rename := fmt.Sprintf("  mv %s %s", shellWord(o.Name), shellWord(o.Original))
+		rename := fmt.Sprintf("  mv %s %s", shellPath(o.Name), shellPath(o.Original))
 		if !extend.IsAgentOfOneHost(o.Original) {
-			reloads = append(reloads, rename+" && mqedge reload -c "+shellWord(o.Original))
+			reloads = append(reloads, rename+" && mqedge reload -c "+shellPath(o.Original))
 			continue
 		}
-		installs = append(installs, fmt.Sprintf("  cp %s %s && mqedge reload -c %[2]s", shellWord(filepath.Base(o.Name)), installedAgentFile))
+		installs = append(installs, fmt.Sprintf("  cp %s %s && mqedge reload -c %[2]s", shellPath(filepath.Base(o.Name)), installedAgentFile))
 		renames = append(renames, rename)
 	}
 	if len(reloads) > 0 {

@@ -176,3 +176,5 @@ func trustOption(chain []*x509.Certificate) string {
 }
 
 func shellWord(text string) string { return shellword.Quote(admin.Printable(text)) }
+
+func shellPath(name string) string { return shellword.Path(admin.Printable(name)) }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/internal/shellword"
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
@@ -37,7 +38,7 @@ func Unreported(f maintenance.Fitness) (found Findings, lasting bool) {
 		case e.Edge == maintenance.UnknownEdges:
 			found = append(found, "the members in gossip.join are unreachable, and may be edges (if they are gone for good, remove them)")
 		case e.State == maintenance.Unreachable:
-			found = append(found, name+" is unreachable (if it is gone for good, run `mqedge forget "+e.Edge+"`)")
+			found = append(found, name+" is unreachable (if it is gone for good, run `mqedge forget "+shellword.Quote(e.Edge)+"`)")
 		default:
 			found = append(found, name+" does not respond")
 		}
