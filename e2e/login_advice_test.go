@@ -62,20 +62,20 @@ func (s *operatorShell) wantCheckWithLogin(name string) {
 	}
 }
 
-func startNodesWithPasswords(t *testing.T) []string {
-	checkPassword := func(_ context.Context, connect packets.Packet, _ net.Addr) byte {
+func startNodesWithPasswords(t *testing.T, o broker.Options) []string {
+	o.Authenticate = func(_ context.Context, connect packets.Packet, _ net.Addr) byte {
 		if string(connect.Connect.Password) != "secret" {
 			return packets.ErrNotAuthorized.Code
 		}
 		return packets.CodeSuccess.Code
 	}
-	return startOnHosts(t, broker.Options{Authenticate: checkPassword}, 2, 3)
+	return startOnHosts(t, o, 2, 3)
 }
 
 func TestTheCommandThatInitPrintsAddsTheLogin(t *testing.T) {
 	t.Parallel()
 	s := operatorShell{t: t, dir: t.TempDir()}
-	s.run("mqedge init --bind 127.0.0.1:0 --fast-failover " + strings.Join(startNodesWithPasswords(t), " "))
+	s.run("mqedge init --bind 127.0.0.1:0 --fast-failover " + strings.Join(startNodesWithPasswords(t, broker.Options{}), " "))
 	addLogin := s.suggested("mqedge init")
 
 	s.write("mqedge.password", "a typing mistake")
@@ -91,10 +91,22 @@ func TestTheCommandThatInitPrintsAddsTheLogin(t *testing.T) {
 	}
 }
 
-func TestTheCommandThatAnImportPrintsAddsTheLoginToItsFile(t *testing.T) {
+// Without a login, init cannot test a takeover, and writes the grace for EMQX 5.
+func TestLongTheRunWithTheLoginSaysThatEMQX6NeedsAnotherGrace(t *testing.T) {
 	t.Parallel()
 	s := operatorShell{t: t, dir: t.TempDir()}
-	servers := strings.Join(startNodesWithPasswords(t), "; server ")
+	s.run("mqedge init --bind 127.0.0.1:0 --live-moves " + strings.Join(startNodesWithPasswords(t, broker.Options{Version: broker.EMQX63}), " "))
+	s.write("mqedge.password", "secret")
+	s.run(s.suggested("mqedge init"))
+	if !strings.Contains(s.said, "change that to grace: 1s") {
+		t.Errorf("init does not say to change the grace:\n%s", s.said)
+	}
+}
+
+func TestLongTheCommandThatAnImportPrintsAddsTheLoginToItsFile(t *testing.T) {
+	t.Parallel()
+	s := operatorShell{t: t, dir: t.TempDir()}
+	servers := strings.Join(startNodesWithPasswords(t, broker.Options{}), "; server ")
 	s.write("my nginx.conf", fmt.Sprintf("stream {\nupstream emqx { server %s; }\nserver { listen %s; proxy_pass emqx; proxy_protocol on; }\n}\n",
 		servers, deadAddress(t)))
 	s.run("mqedge import nginx --ask -- 'my nginx.conf' > 'edge (1).yaml'")

@@ -101,6 +101,9 @@ func (s *Site) addLiveMoves(upstream string, settings survey.Settings) {
 		s.edge.set(upstreamPath(upstream, "live_move", "translate"), "true", "")
 		s.edge.set(upstreamPath(upstream, "live_move", "grace"), grace, settings.LiveMoveComment)
 	}
+	if lacksGrace := u.LiveMove.Grace == configs.Off && settings.LiveMove.Grace != configs.Off; lacksGrace {
+		s.say(`upstream %s has grace: "off", so its clean sessions would reconnect in a drain: change that to grace: %v`, upstream, settings.LiveMove.Grace)
+	}
 	if s.setup.SessionExpiry != "" {
 		s.edge.set(upstreamPath(upstream, "live_move", "session_expiry"), s.setup.SessionExpiry, "must equal EMQX's mqtt.session_expiry_interval")
 	}
