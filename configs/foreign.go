@@ -7,7 +7,6 @@ import (
 	"regexp"
 
 	"github.com/mqedge/mqedge/internal/shellword"
-
 	"github.com/mqedge/mqedge/internal/textfile"
 )
 
