@@ -23,8 +23,8 @@ func enterMountedDirectory() error {
 		dir = filepath.Dir(systemConfig)
 	}
 	if err := unix.Access(dir, unix.W_OK|unix.X_OK); err != nil {
-		return fmt.Errorf("user %d cannot write to %s in the container: %w\nmount a writable directory of the host, and run init as its owner:\n  %s NODE...",
-			os.Geteuid(), dir, err, initInImage)
+		return fmt.Errorf("user %d cannot write to %s in the container: %w\nmount a writable directory of the host, and run init as its owner:\n  %s",
+			os.Geteuid(), dir, err, initInImage+" NODE...")
 	}
 	return os.Chdir(dir)
 }

@@ -71,7 +71,7 @@ func TestTheExampleGivesEachNodeWhatItsCommandNeeds(t *testing.T) {
 		for _, n := range example.Nodes {
 			arguments = append(arguments, n.String())
 		}
-		line := Command(slices.Concat([]string{"mqedge"}, arguments, []string{"--"}, example.Command)).String()
+		line := slices.Concat(Command{"mqedge"}, arguments, Command{"--"}, example.Command).String()
 		if want := "mqedge " + test.want; line != want {
 			t.Errorf("%s: the example is\n%s\nwant\n%s", situation, line, want)
 		}
