@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+
+	"github.com/mqedge/mqedge/internal/shellword"
 )
 
 const (
@@ -184,7 +186,8 @@ func (r *blockReader) brokenMarker(number int) error {
 	case len(found) == 0:
 		return fmt.Errorf("%s: the -----BEGIN or -----END line of block %d is damaged: copy the file again", at, number)
 	case bytes.ContainsRune(r.text, '\r'):
-		return fmt.Errorf(`%s: the lines end with a carriage return instead of a line feed: convert the file with tr '\r' '\n' < %s > %s.new`, at, r.name, r.name)
+		return fmt.Errorf(`%s: the lines end with a carriage return instead of a line feed: convert the file with tr '\r' '\n' < %[2]s > %[2]s.new`,
+			at, shellword.Path(r.name))
 	case len(found) == 2 && bytes.Contains(r.text, slices.Concat(found[0], found[1])):
 		return fmt.Errorf("%s: blocks %d and %d are joined on one line: put a line break before %s", at, number, number+1, found[1])
 	default:

@@ -24,7 +24,7 @@ func takes(least, most int) cobra.PositionalArgs {
 		case len(args) < least:
 			return fmt.Errorf("%s needs %s", cmd.Name(), wanted)
 		case len(args) > most && most == 0 && isConfigArgument(cmd, args[0]):
-			return fmt.Errorf("%s takes no arguments: to name the configuration of the edge, write -c %s", cmd.Name(), args[0])
+			return fmt.Errorf("%s takes no arguments: to name the configuration of the edge, write -c %s", cmd.Name(), shellword.Path(args[0]))
 		case len(args) > most && most == 0:
 			return fmt.Errorf("%s takes no arguments, but %q was given", cmd.Name(), args[0])
 		case len(args) > most:

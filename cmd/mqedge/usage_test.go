@@ -21,3 +21,10 @@ func TestAFileInPlaceOfACommandIsQuotedInTheSuggestion(t *testing.T) {
 		}
 	}
 }
+
+func TestAConfigurationInPlaceOfItsFlagIsQuotedInTheSuggestion(t *testing.T) {
+	err := takes(0, 0)(newReload(), []string{"my edge.yaml"})
+	if want := "-c 'my edge.yaml'"; err == nil || !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("error = %v, want it to end with %s", err, want)
+	}
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/fileerror"
 	"github.com/mqedge/mqedge/internal/keyfile"
+	"github.com/mqedge/mqedge/internal/shellword"
 	"github.com/mqedge/mqedge/internal/textfile"
 )
 
@@ -17,7 +18,7 @@ const keysRemedy = "write one key per line, generate each with `mqedge keygen`, 
 func loadKeys(file string) ([][]byte, error) {
 	data, err := textfile.Read(file)
 	if err != nil {
-		return nil, fmt.Errorf("gossip.key_file %s: %w; create the file with: mqedge keygen > %s", file, fileerror.Cause(err), file)
+		return nil, fmt.Errorf("gossip.key_file %s: %w; create the file with: mqedge keygen > %s", file, fileerror.Cause(err), shellword.Path(file))
 	}
 	keys, err := parseKeys(data)
 	if err != nil {
