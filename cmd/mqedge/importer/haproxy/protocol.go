@@ -125,7 +125,8 @@ const useAuto = "write protocol: auto, and replace the listener's upstream and r
 	"repeat each backend's other conditions and access rules in the routes"
 
 // sharesWithWebSocket reports whether a frontend in mode tcp seems to serve both MQTT and MQTT over WebSocket at one port. Either its
-// backends show that, or it leads to a broker and chooses the backend by the client's protocol.
+// backends show that, or it leads to a broker and has a backend for HTTP clients. A test of ALPN or of the first bytes is no such evidence,
+// because it can also choose between two brokers, for example by the version of MQTT.
 func (im *importer) sharesWithWebSocket(f *section) bool {
 	backends := im.reachable(f)
 	hasPortForEach := f.evaluates("dst_port")
@@ -137,7 +138,7 @@ func (im *importer) sharesWithWebSocket(f *section) bool {
 		return false
 	}
 	hasBothKinds := slices.ContainsFunc(backends, im.plainMQTT) && slices.ContainsFunc(backends, im.webSocket)
-	return hasBothKinds || st.Broker() && slices.ContainsFunc(f.own("use_backend"), f.testsProtocol)
+	return hasBothKinds || st.Broker() && slices.ContainsFunc(f.own("use_backend"), f.testsHTTP)
 }
 
 // plainMQTT reports whether a backend is for MQTT without a WebSocket, judging by itself.
@@ -148,11 +149,16 @@ func (im *importer) plainMQTT(b *section) bool {
 
 // testsProtocol reports whether a rule asks which protocol a client speaks: with the predefined ACL HTTP, by ALPN, or by the first bytes.
 func (s *section) testsProtocol(rule *line) bool {
-	_, condition := cutCondition(rule.words)
-	testsHTTP := slices.Contains(condition, "HTTP") || slices.Contains(condition, "!HTTP")
 	// A rule that reads the client id or the user name also fetches the payload, but it only chooses among MQTT clients.
 	testsFirstBytes := s.dependsOn(rule, "req.payload", "payload") && !s.dependsOn(rule, "mqtt_field_value")
-	return testsHTTP || testsFirstBytes || s.dependsOn(rule, "req.proto_http", "req_proto_http", "ssl_fc_alpn")
+	return s.testsHTTP(rule) || testsFirstBytes || s.dependsOn(rule, "ssl_fc_alpn")
+}
+
+// testsHTTP reports whether a rule asks whether a client speaks HTTP, with the predefined ACL or with the fetch behind it.
+func (s *section) testsHTTP(rule *line) bool {
+	_, condition := cutCondition(rule.words)
+	usesPredefinedACL := slices.Contains(condition, "HTTP") || slices.Contains(condition, "!HTTP")
+	return usesPredefinedACL || s.dependsOn(rule, "req.proto_http", "req_proto_http")
 }
 
 func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKind, comments map[string]string) {
@@ -180,7 +186,7 @@ func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKin
 	st := im.stream(f, b, l)
 	l.Protocol, why = im.Protocol(st, l)
 	switch {
-	case l.Protocol == "mqtt" && im.separatesMQTT(f):
+	case l.Protocol == "mqtt" && (im.separatesMQTT(f) || im.sharesWithWebSocket(f)):
 		im.stricter(f.head, "the rules send clients that do not speak MQTT to another backend, but protocol mqtt refuses them: "+
 			"to serve WebSockets too, %s. For other HTTP requests, add a route with protocol: http", useAuto)
 	case im.sharesWithWebSocket(f): // The usual note would suggest mqtt or mqtt_ws, and each of these refuses the other kind of client.

@@ -31,7 +31,15 @@ func TestProtocolAutoIsNotAdvisedWhereItCannotHelp(t *testing.T) {
 		withBothProtocols("bind :2001\n use_backend ws if { dst_port 2001 }\n default_backend emqx"),
 		withBothProtocols("use_backend ws if { req.ssl_sni ws.example }\n default_backend emqx"),
 		withBackends("use_backend other if { req.payload(0,0),mqtt_field_value(connect,client_identifier) -m beg gw- }", "", ""),
+		"frontend front\n bind :1883\n use_backend old if { req.payload(4,6) -m str MQIsdp }\n default_backend new\n" +
+			"backend old\n server a 10.0.0.1:1883\nbackend new\n server a 10.0.0.2:1883\n",
 	} {
 		wantImport(t, text, "!protocol: auto")
 	}
+}
+
+func TestAnMQTTListenerThatWouldRefuseTheWebSocketClientsOfItsPortIsStricter(t *testing.T) {
+	const rules = "tcp-request inspect-delay 5s\n tcp-request content accept if HTTP\n" +
+		" tcp-request content accept if { req.payload(0,0),mqtt_is_valid }\n use_backend ws if HTTP\n default_backend emqx"
+	wantImport(t, withBothProtocols(rules), "stricter than before: the rules send clients that do not speak MQTT", useAuto)
 }
