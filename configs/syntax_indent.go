@@ -38,6 +38,9 @@ func (s *syntaxSearch) misindentedStart(invalidLine int) (line, spaces int) {
 	if first := s.firstKeyLine(); first < invalidLine && indentOf(s.lines[first-1]) > 0 && s.isValidWith(first, 0) {
 		return first, 0
 	}
+	if previous := s.contentAtOrBefore(invalidLine - 1); s.isTooFarLeft(previous, invalidLine) {
+		return previous, indentOf(s.lines[invalidLine-1])
+	}
 	starts := s.blockStarts()
 	habits := countSteps(starts)
 	trials := 0
@@ -60,6 +63,21 @@ func (s *syntaxSearch) misindentedStart(invalidLine int) (line, spaces int) {
 		}
 	}
 	return 0, 0
+}
+
+// isTooFarLeft reports whether a line with a key and a value has left its section by a whole level. The parser accepts that line as a key
+// of the outer section, and objects to the next line, which is correct:
+//
+//	drain:
+//	  delay: 1s
+//	over: 30s
+//	  deadline: 60s
+//
+// If moving the next line to the left would also make the file valid, the syntax cannot tell which of the two is wrong.
+func (s *syntaxSearch) isTooFarLeft(line, nextLine int) bool {
+	text, nextIndent := s.lines[line-1], indentOf(s.lines[nextLine-1])
+	mayBeTooFarLeft := indentOf(text) < nextIndent && !opensBlock.MatchString(withoutYAMLComment(text))
+	return mayBeTooFarLeft && s.isValidWith(line, nextIndent) && !s.isValidWith(nextLine, indentOf(text))
 }
 
 // firstKeyLine returns the line that begins the top level of the file, which is the only block without a key above it.

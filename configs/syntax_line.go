@@ -30,6 +30,10 @@ func newSyntaxSearch(data []byte) *syntaxSearch {
 // removes one line after another until the remaining lines have no mistake.
 func (s *syntaxSearch) firstInvalidLine() (line int, err error) {
 	linesRead, err := s.parse(s.lines)
+	if lacksColon(err) {
+		// A key without its colon swallows all deeper lines, such as a long list. For this one error, the parser names the right line.
+		return min(reportedLine(err), len(s.lines)), err
+	}
 	line = s.contentAtOrBefore(linesRead)
 	for range maxStepsBack {
 		_, errBefore := s.parse(s.lines[:line-1])
@@ -78,6 +82,8 @@ func reportedLine(err error) int {
 	fmt.Sscanf(err.Error(), "yaml: line %d", &line)
 	return max(line-1, 1)
 }
+
+func lacksColon(err error) bool { return strings.Contains(err.Error(), "could not find expected ':'") }
 
 func endsInQuotes(err error) bool { return strings.Contains(err.Error(), "unexpected end of stream") }
 

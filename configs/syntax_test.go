@@ -147,3 +147,20 @@ func TestTheSearchForASyntaxErrorParsesTheFileOnlyAFewTimes(t *testing.T) {
 		}
 	}
 }
+
+func TestAValueThatIsAWholeLevelTooFarLeftIsReportedAtItsLine(t *testing.T) {
+	text := "log:\n  level: info\nformat: json\n  # A comment.\n  a: 1\n  b: 2\n"
+	if at, message := newSyntaxSearch([]byte(text)).explain(); at.line != 3 || !strings.HasSuffix(message, "from 0 to 2") {
+		t.Errorf("line %d: %s, want line 3 and two spaces as the remedy", at.line, message)
+	}
+}
+
+func TestAKeyWithoutItsColonIsReportedAtItsLineAboveALongList(t *testing.T) {
+	for _, key := range []string{"allow", "allow" + fullWidthColon} {
+		text := "listeners:\n  mqtt:\n    bind: :1883\n    " + key + "\n" + strings.Repeat("      - 10.0.0.1\n", 200) + "    upstream: emqx\n"
+		_, problems := Parse("mqedge.yaml", []byte(text))
+		if len(problems) != 1 || problems[0].Line != 4 || namesTheColon(problems[0]) != (key != "allow") {
+			t.Errorf("%s: problems = %v, want one on line 4", key, problems)
+		}
+	}
+}
