@@ -66,10 +66,12 @@ func hasKey(keys []field, key string) bool {
 }
 
 // isNameJoinedToValue reports whether a full-width colon has joined a name to its value. For example, YAML reads {zone：a} as the name
-// "zone：a" without a value, and mqtt：{bind: x} as the name "mqtt：{bind". A name such as "租户：A" that has a value is correct.
+// "zone：a" without a value, and mqtt：{bind: x} as the name "mqtt：{bind". A name such as "租户：A" or "集群：一[旧]" that has a value
+// is correct.
 func isNameJoinedToValue(e entry) bool {
 	_, rest, found := strings.Cut(e.key.Value, fullWidthColon)
-	return found && (isNull(e.value) || strings.ContainsAny(rest, "{["))
+	hasOpenBracket := strings.ContainsAny(rest, "{[") && !strings.ContainsAny(rest, "}]")
+	return found && (isNull(e.value) || hasOpenBracket)
 }
 
 // colonCauses reports whether the full-width colons in a value are the cause of its error, as in 127.0.0.1：1883. They are not the cause

@@ -104,8 +104,10 @@ upstreams:
   租户：A:
     endpoints: [10.0.0.1:1883]
 `
-	if _, problems := Parse("mqedge.yaml", []byte(valid)); len(problems) > 0 {
-		t.Errorf("problems = %v, want none", problems)
+	for _, text := range []string{valid, strings.ReplaceAll(valid, "租户：A", "集群：一[旧]")} {
+		if _, problems := Parse("mqedge.yaml", []byte(text)); len(problems) > 0 {
+			t.Errorf("problems = %v, want none", problems)
+		}
 	}
 	withOtherMistakes := []string{strings.Replace(valid, "$remote_addr", "$unknown", 1)}
 	for line := range strings.Lines(valid) {
