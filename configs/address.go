@@ -108,6 +108,9 @@ func checkAuthority(text string) error {
 
 // checkHostPattern checks a host name in which * stands for any characters.
 func checkHostPattern(text string) error {
+	if strings.Contains(text, ", ") {
+		return fmt.Errorf("%s is not a host name: write several names as a list, such as [a.example.com, b.example.com]", quote(text))
+	}
 	if _, err := netip.ParseAddr(text); err != nil && strings.ContainsAny(text, "/: ") {
 		return fmt.Errorf(`%s is not a host name: write only the name, such as "*.example.com", without scheme, port and path`, quote(text))
 	}

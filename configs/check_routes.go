@@ -175,10 +175,15 @@ func patternMistake(key, pattern string) string {
 		return ""
 	}
 	mistake := cmp.Or(encodingMistake(pattern, nil), mistakeInName(pattern).forRoute())
-	if mistake == "" && isHost(key) {
-		return mistakeInHost(pattern).forRoute()
+	switch {
+	case isHost(key):
+		return cmp.Or(mistake, mistakeInHost(pattern).forRoute())
+	case mistake == "":
+		return ""
 	}
-	return mistake
+	// Some platforms have client ids such as "a1|securemode=2,signmethod=hmacsha1|". Following the remedy would break their route.
+	return fmt.Sprintf("%s (if names really look like this, the route works; to silence this warning, move the value to a %s_file, "+
+		"after the line %q)", mistake, key, literalLine)
 }
 
 // takenClients are those that routes have taken. To keep the check fast for thousands of routes, they are only known for routes with one condition, and for

@@ -26,7 +26,7 @@ func TestARouteValueInAnotherSyntaxCausesAWarningAndStillLoads(t *testing.T) {
 		`client_id: gw-[0-9]{1,3}`:       regex,
 		`client_id: "'gw-1'"`:            "has quotes",
 		`client_id: “gw-1”`:              "curly quotes are not quotes",
-		`client_id: gw-1# stolen`:        `write "gw-1"`,
+		`client_id: "*|securemode=2,*"`:  "the route works; to silence this warning, move the value to a client_id_file",
 		`client_id: gw–1`:                "U+2013",
 		`username: "guest\u200b"`:        "U+200B",
 		`username: zÃ¤hler`:              "damaged",
@@ -43,7 +43,7 @@ func TestARouteValueInAnotherSyntaxCausesAWarningAndStillLoads(t *testing.T) {
 func TestCorrectRouteValuesCauseNoWarning(t *testing.T) {
 	for _, conditions := range []string{
 		`host: [example.com, "*.example.com", www.*, "*", Example.ORG., xn--bcher-kva.example, 10.0.0.1, "::1", "fd00::"]`,
-		`client_id: [gw-*, "*.*", sensor.*, "aa:bb:cc:dd:ee:ff", "urn:dev:", site/7/*, -1, //a, 861234567890123, 设备-1, GID_a@@@*]`,
+		`client_id: [gw-*, "*.*", sensor.*, "aa:bb:cc:dd:ee:ff", "urn:dev:", site/7/*, -1, //a, 861234567890123, 设备-1, GID_a@@@*, meter#*]`,
 		`username: [name, user, ops+1@example.com, 'CORP\dave', $SYS, dev&key, dGVzdA==, o'brien, zähler]`,
 		`client_cn: ["Acme, Inc. #1", .hidden, "^a$"]`,
 		`path: ["/a,b", /~user, /price$]`,
@@ -52,5 +52,12 @@ func TestCorrectRouteValuesCauseNoWarning(t *testing.T) {
 		if _, problems := Parse("mqedge.yaml", []byte(withRoute(conditions))); len(problems) > 0 {
 			t.Errorf("%s: problems = %v, want none", conditions, problems)
 		}
+	}
+}
+
+func TestSeveralHostsInOneValueGetAListAsTheRemedy(t *testing.T) {
+	_, problems := Parse("mqedge.yaml", []byte(withRoute("host: a.com, b.com")))
+	if len(problems) != 1 || !strings.Contains(problems[0].Message, "as a list") {
+		t.Errorf("problems = %v, want one that suggests a list", problems)
 	}
 }

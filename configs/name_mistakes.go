@@ -101,9 +101,9 @@ func syntaxMistake(name string) nameMistake {
 		return nameMistake{"has quotes, which count as a part of the name",
 			"write one name on each line, without quotes", "write each name in at most one pair of straight quotes"}
 	case note != nil:
-		return nameMistake{"has a comment, which counts as a part of the name",
-			"write " + note[1] + ", and the comment on a line of its own that begins with #",
-			"write " + quote(note[1]) + ", and then a space and # before the comment"}
+		// YAML has already removed the comments of a route, so there the text belongs to the name, as in meter#*.
+		return nameMistake{finding: "has a comment, which counts as a part of the name",
+			inList: "write " + note[1] + ", and the comment on a line of its own that begins with #"}
 	case strings.ContainsAny(name, separators+" "):
 		return nameMistake{"counts as one name, including everything after " + quote(first),
 			"write one name on each line, without other columns or separators", asList}
