@@ -119,7 +119,8 @@ func (t *Tracker) Watch(places []Watched, now time.Time) {
 		wantedLately := now.Sub(counts.wanted) < otherMemory
 		if counts.Away > 0 && wantedLately {
 			t.watch(counts.Watched, counts)
-			// A later drain reports only its own results and losses.
+			// A later drain reports only its own results and losses. If it inherited Closed, its absent clients would seem a smaller share.
+			counts.Closed = 0
 			counts.Results = nil
 			counts.Lost = nil
 			continue

@@ -93,6 +93,17 @@ func TestClientsAreForgottenSoonAfterTheirEndpointIsNoLongerWatched(t *testing.T
 	}
 }
 
+func TestALaterDrainDoesNotInheritTheClosedConnections(t *testing.T) {
+	r := drainSessions(t)
+	if closed := r.tracker.Counts()[0].Closed; closed == 0 {
+		t.Fatal("the drain has closed no connection")
+	}
+	r.tracker.Watch(nil, r.now.Add(time.Minute))
+	if closed := r.tracker.Counts()[0].Closed; closed != 0 {
+		t.Errorf("after the drain has ended, %d closed connections are still counted", closed)
+	}
+}
+
 func TestTheNextProcessKeepsTheCountsOfADrain(t *testing.T) {
 	var before Tracker
 	now, from := time.Now(), Watched{Place: intent.Place{Upstream: "emqx", Address: "a:1"}, Name: "node1"}
