@@ -44,10 +44,10 @@ func TestLongARollingRestartStopsIfManyDevicesAreAbsentUntilTheLimitIsRaised(t *
 	s := startRollingSite(t)
 	s.connectVanished(3, s.n1)
 	j := s.roll("n1 --over 0 --return-timeout 1s")
-	j.wantExit(5, "3 of 3", "--max-absent-percent 100")
+	j.wantExit(5, "3 of 3", "--max-absent-percent 67")
 	s.awaitDrained(s.n1)
 
-	s.finish(s.roll("n1 --resume --return-timeout 1s --max-absent-percent 100"), s.n1)
+	s.finish(s.roll("n1 --resume --return-timeout 1s --max-absent-percent 67"), s.n1)
 }
 
 func TestLongTheLimitForAbsentClientsCanBeZeroAndIsZeroForADrain(t *testing.T) {

@@ -38,7 +38,8 @@ func (a absence) isTolerable() bool { return a.absent <= a.limit.of(a.clients) }
 // them, because they remember only a hash of each client id.
 func (a absence) note() string {
 	return fmt.Sprintf("continuing, because %s is within --%s %s: absent clients count as offline devices\n", a.share(), maxAbsentFlag, a.limit) +
-		"to find them, look in the access log for the clients with the reason endpoint_drained that mqedge connections does not list\n"
+		"to find them, look in the access log for the clients with the reason endpoint_drained that mqedge connections does not list\n" +
+		"mqedge refused shows whether they have tried to come back, and were turned away\n"
 }
 
 // err explains why the command stops, and names the two ways to go on.
@@ -54,8 +55,9 @@ func (a absence) share() string {
 	return numtext.Grouped(a.absent) + " of " + numtext.Grouped(a.clients)
 }
 
-// sufficientPercent returns the share of absent clients, rounded up to a whole percent. With that limit, the absence is tolerable.
-func (a absence) sufficientPercent() int { return divideRoundingUp(100*a.absent, a.clients) }
+// sufficientPercent returns the lowest limit in whole percent with which the absence is tolerable. Because limits are rounded up, that is
+// the first percentage that exceeds one client fewer.
+func (a absence) sufficientPercent() int { return 100*(a.absent-1)/a.clients + 1 }
 
 // percentage is a flag for a share between 0 and 100 %. It counts hundredths of a percent, because with a float64, 7 % of 100 clients is
 // slightly more than 7, and would be rounded up to 8.

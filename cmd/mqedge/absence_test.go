@@ -30,12 +30,13 @@ func TestAPercentageOutsideItsRangeIsRejected(t *testing.T) {
 	}
 }
 
-func TestTheSuggestedLimitAcceptsTheAbsentClients(t *testing.T) {
+func TestTheSuggestedLimitIsTheLowestThatAcceptsTheAbsentClients(t *testing.T) {
 	for clients := 1; clients <= 300; clients++ {
 		for absent := 1; absent <= clients; absent++ {
 			a := absence{absent: absent, clients: clients}
 			a.limit = percentage(a.sufficientPercent()) * onePercent
-			if !a.isTolerable() || a.limit > 100*onePercent {
+			lower := absence{absent, clients, a.limit - onePercent}
+			if !a.isTolerable() || lower.isTolerable() || a.limit > 100*onePercent {
 				t.Fatalf("for %s clients, the error suggests the limit %v", a.share(), a.limit)
 			}
 		}

@@ -50,7 +50,8 @@ type nodeRestart struct {
 	cluster  fitness.Cluster
 	drain    drain
 
-	stage restartStage
+	stage          restartStage
+	commandStarted bool // This run has started the operator's command. With --resume, the stage alone does not show that.
 }
 
 func (n *nodeRestart) run(ctx context.Context) error {
@@ -156,7 +157,7 @@ func (n *nodeRestart) runCommand(ctx context.Context) error {
 		in = n.cmd.InOrStdin()
 	}
 	n.say("running: " + n.command.String())
-	n.stage = stageCommanded
+	n.stage, n.commandStarted = stageCommanded, true
 	err := n.command.Run(ctx, in, n.cmd.OutOrStdout(), n.cmd.ErrOrStderr())
 	switch {
 	case err == nil:

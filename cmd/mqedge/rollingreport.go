@@ -44,7 +44,11 @@ func (r *rollingRestart) printRecovery(cmd *cobra.Command, n *nodeRestart, remai
 	w := cmd.ErrOrStderr()
 	again, resume := r.commandLine(cmd, remaining), r.commandLine(cmd, remaining, "--resume")
 	enableWhenFit := followUp(cmd, append([]string{"enable", n.name, "--wait"}, givenFlags(cmd, "timeout")...)...)
-	if n.stage == stageCommanded {
+	if tooManyAbsent := !n.drain.wait.overdue.isTolerable(); tooManyAbsent && len(remaining) > 1 { // The error suggests that flag.
+		fmt.Fprintf(w, "If you raise --%s, list only %s, and then restart the other nodes without that flag.\n"+
+			"Otherwise their absent clients are given up too.\n", maxAbsentFlag, admin.Printable(remaining[0].String()))
+	}
+	if n.commandStarted && n.stage == stageCommanded {
 		warnAboutPendingRestart(w, n.name)
 	}
 	switch {

@@ -63,14 +63,14 @@ func TestTheSummaryCountsOnlyTheAbsentClientsThatWereGivenUp(t *testing.T) {
 }
 
 func TestTheRecoverySaysToWaitForARebootOnceTheCommandHasRun(t *testing.T) {
-	for stage, want := range map[restartStage]bool{stageUntouched: false, stageDrained: false, stageCommanded: true} {
+	for _, started := range []bool{false, true} { // A run with --resume has the same stage before it starts the command.
 		var errs strings.Builder
 		cmd := newRollingRestart()
 		cmd.SetErr(&errs)
-		new(rollingRestart).printRecovery(cmd, &nodeRestart{name: "n2", stage: stage}, []rolling.Node{{Name: "n2", Value: "host2"}})
+		new(rollingRestart).printRecovery(cmd, &nodeRestart{name: "n2", stage: stageCommanded, commandStarted: started}, []rolling.Node{{Name: "n2", Value: "host2"}})
 		beforeCommands, _, _ := strings.Cut(errs.String(), "  mqedge ")
-		if strings.Contains(beforeCommands, "reboot") != want {
-			t.Errorf("at stage %d, the advice is\n%swant a warning about a reboot before the commands: %v", stage, &errs, want)
+		if strings.Contains(beforeCommands, "reboot") != started {
+			t.Errorf("the advice is\n%swant a warning about a reboot before the commands: %v", &errs, started)
 		}
 	}
 }
@@ -82,5 +82,19 @@ func TestATimeoutSaysThatTheCommandMayStillBeRunning(t *testing.T) {
 	n.drain.wait.timeout = time.Nanosecond
 	if err := n.runCommand(t.Context()); exitCodeOf(err) != exitTimeout || !strings.Contains(err.Error(), "may still be running") {
 		t.Errorf("the error is %v, with the exit code %d", err, exitCodeOf(err))
+	}
+}
+
+func TestTheRemedyForAbsentClientsIsLimitedToTheCurrentNode(t *testing.T) {
+	for absent, want := range map[int]bool{0: false, 2: false, 3: true} {
+		var errs strings.Builder
+		cmd := newRollingRestart()
+		cmd.SetErr(&errs)
+		n := &nodeRestart{name: "n2", stage: stageDrained}
+		n.drain.wait.overdue = absence{absent: absent, clients: 100, limit: defaultMaxAbsent}
+		new(rollingRestart).printRecovery(cmd, n, []rolling.Node{{Name: "n2", Value: "host2"}, {Name: "n3"}})
+		if strings.Contains(errs.String(), "--max-absent-percent, list only n2=host2,") != want {
+			t.Errorf("with %d absent clients, the advice is\n%swant the limit: %v", absent, &errs, want)
+		}
 	}
 }

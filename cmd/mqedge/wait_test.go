@@ -36,7 +36,7 @@ func TestTheExitCodeOfAWaitSaysWhatWasSeen(t *testing.T) {
 		{name: "one absent client fails by default", wait: wait{returnTime: minute}, report: report{State: complete, Away: 1, Closed: 1000}, code: 5, took: minute, says: "(1 of 1,000)"},
 		{name: "a few absent clients", wait: lenient, report: report{State: complete, Away: 2, Closed: 51}, took: minute, says: "2 of 51 is within"},
 		{name: "the access log is named", wait: lenient, report: report{State: complete, Away: 2, Closed: 51}, took: minute, says: "endpoint_drained"},
-		{name: "one absent client too many", wait: lenient, report: report{State: complete, Away: 2, Closed: 50}, code: 5, took: minute, says: "--max-absent-percent 4"},
+		{name: "one absent client too many", wait: lenient, report: report{State: complete, Away: 2, Closed: 50}, code: 5, took: minute, says: "--max-absent-percent 3"},
 		{name: "live moves count as clients", wait: lenient, report: report{State: complete, Away: 2, Closed: 2, Evicted: moved}, took: minute, says: "2 of 100 is within"},
 		{name: "an older edge counts no closes", wait: lenient, report: report{State: complete, Away: 2, Evicted: moved}, took: minute, says: "2 of 100 is within"},
 		{name: "a few clients are still awaited", wait: lenient, report: report{State: complete, Away: 1, Closed: 1000}, lasts: 50 * time.Second, took: 50 * time.Second, says: "are back"},
