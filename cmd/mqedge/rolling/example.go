@@ -17,7 +17,7 @@ import (
 type Example struct {
 	Nodes   []Node
 	Command Command
-	// Assumption is a sentence that says how the command expects EMQX to be installed. The edge cannot know that.
+	// Assumption tells the operator how the command expects EMQX to be installed. The edge cannot know that.
 	Assumption string
 }
 
@@ -57,9 +57,10 @@ func ExampleFor(s admin.Status, isLocal func(host string) bool) Example {
 	}
 	// If two nodes share a host, `systemctl restart emqx` might stop the one that still has its clients.
 	return Example{
-		Nodes:      nodesOf(servers, func(one server) string { return strings.NewReplacer("[", "", "]", "").Replace(one.address) }),
-		Command:    Command{"./restart-node", placeholder},
-		Assumption: "The nodes do not each have their own host, so first write a script restart-node that restarts the node at the given address.",
+		Nodes:   nodesOf(servers, func(one server) string { return strings.NewReplacer("[", "", "]", "").Replace(one.address) }),
+		Command: Command{"./restart-node", placeholder},
+		Assumption: "The nodes do not each have their own host, so first write a script restart-node that restarts the node at the given address.\n" +
+			"If some of these addresses are ports of one node, give their endpoints the same key node instead, and reload.",
 	}
 }
 
