@@ -83,6 +83,9 @@ func TestTheCommandThatInitPrintsAddsTheLogin(t *testing.T) {
 	s.write("mqedge.password", "secret")
 	s.run(s.suggested("mqedge init"))
 	s.wantCheckWithLogin("mqedge.yaml.new")
+	if !strings.Contains(s.said, "${file:mqedge.password}") {
+		t.Errorf("the path of the password file is no longer relative:\n%s", s.said)
+	}
 	if !strings.Contains(s.said, "on_down: close") {
 		t.Errorf("the printed command has lost --fast-failover:\n%s", s.said)
 	}
@@ -110,8 +113,10 @@ func TestLongTheCommandThatAnImportPrintsAddsTheLoginToItsFile(t *testing.T) {
 	s.write("my nginx.conf", fmt.Sprintf("stream {\nupstream emqx { server %s; }\nserver { listen %s; proxy_pass emqx; proxy_protocol on; }\n}\n",
 		servers, deadAddress(t)))
 	s.run("mqedge import nginx --ask -- 'my nginx.conf' > 'edge (1).yaml'")
+	again := s.suggested("mqedge import")
 
+	s.run("! (" + again + ") && test -s 'edge (1).yaml'") // Without the password file, it fails and keeps the first result.
 	s.write("mqedge.password", "secret")
-	s.run(s.suggested("mqedge import"))
+	s.run(again)
 	s.wantCheckWithLogin("edge (1).yaml")
 }

@@ -34,7 +34,8 @@ func adviseImportAgain(say survey.SayFunc, given, retry survey.Login) {
 	case file == "":
 		say(first+"import again:\n  mqedge %s", line)
 	default:
-		say(first+"import again, which overwrites this result:\n  mqedge %s > %s", line, shellWord(file))
+		// The shell empties the target of > at once, so an import that fails, as for a missing password file, would destroy this result.
+		say(first+"import again, which replaces this result:\n  mqedge %s > %s && mv %[2]s %s", line, shellPath(file+".new"), shellPath(file))
 	}
 }
 

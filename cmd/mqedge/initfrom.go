@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"syscall"
 
@@ -25,7 +26,7 @@ type initFrom struct {
 }
 
 func (x *initFrom) run(cmd *cobra.Command, args []string, credentials loginFlags) (err error) {
-	if x.report.login, err = credentials.readAbsolute(x.report.say); err != nil {
+	if x.report.login, err = x.readLogin(credentials); err != nil {
 		return err
 	}
 	if err := x.complete(cmd, args); err != nil {
@@ -37,6 +38,15 @@ func (x *initFrom) run(cmd *cobra.Command, args []string, credentials loginFlags
 		return &failure{exitFailed, fmt.Errorf("%w\nnothing was written", err)}
 	}
 	return nil
+}
+
+// readLogin keeps a relative path of the password file if the configuration is in the current directory, because the path then means the
+// same in that file. The directory can thus be moved or copied to another edge, like one that a plain init has written.
+func (x *initFrom) readLogin(credentials loginFlags) (survey.Login, error) {
+	if filepath.Dir(x.file) == "." && filepath.IsLocal(credentials.passwordFile) {
+		return credentials.read()
+	}
+	return credentials.readAbsolute(x.report.say)
 }
 
 // complete adds the ports to the setup, and reports mistakes in the command line.

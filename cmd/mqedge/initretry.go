@@ -11,6 +11,9 @@ import (
 // If something prevents the delivery check, such as a missing login, init still writes its files and says what to correct. The operator
 // cannot simply repeat init afterwards, because it never overwrites a file. So the advice is an init --from, which extends the file.
 
+// anonymousCheckAdvice leaves the key to the operator, because init --from adds a delivery check only with a login, or for fast failover.
+const anonymousCheckAdvice = "Once the nodes form one cluster, write delivery: {} under health, or remove the # before that line."
+
 // noteRetry is a [survey.Options.AdviseRetry]. The advice itself comes last in the report, because it needs the files.
 func (r *initReport) noteRetry(login survey.Login) { r.retry = &login }
 
@@ -24,8 +27,7 @@ func (r *initReport) adviseRetryOfNewFile() {
 		r.advise(lack+"Prepare EMQX and the password file as described above, and then run:", r.retryCommand(initFile))
 		return
 	}
-	// init --from adds a delivery check only together with a login, or for fast failover.
-	r.advise(lack + "Once the nodes form one cluster, remove the # before delivery in that file.")
+	r.advise(lack + anonymousCheckAdvice)
 	if len(r.retryFlags) > 0 {
 		r.advise("Then add the remaining settings:", r.retryCommand(initFile))
 	}
@@ -42,6 +44,9 @@ func (x *initFrom) adviseRetry(added additions) {
 		first = "Apply these changes, correct what is described above"
 	}
 	r.say("\nThe delivery check does not work yet. %s, and then run:\n%s", first, r.retryCommand(x.file))
+	if r.retry.IsAnonymous() {
+		r.say("That command does not add a check without a login. %s", anonymousCheckAdvice)
+	}
 }
 
 // retryCommand returns an indented init --from that asks the nodes of a file again.
