@@ -52,13 +52,14 @@ func TestTheAdvisedRouteForARefusedPathKeepsTheAccessRules(t *testing.T) {
 	}
 }
 
+// The note refers to a section of the manual, which advises an access log.
 func TestTheAdvisedAccessLogShowsTheWeakSuiteOfASleepingDevice(t *testing.T) {
 	t.Parallel()
 	pki, address := newAuthority(t), deadAddress(t)
 	pair := pki.issue("rsa", ca.Leaf{DNSNames: []string{"edge.example"}, RSA: true})
 	original := fmt.Sprintf("stream { server { listen %s ssl; ssl_certificate %s; ssl_certificate_key %s; proxy_pass %s; } }",
 		address, pair.cert, pair.key, startBrokerWith(t, broker.Options{}).Addr())
-	config := importAdvising(t, "nginx", original, "sleeping devices", "access_log.path", "$ssl_cipher")
+	config := importAdvising(t, "nginx", original, `"Weak cipher suites" in docs/start/migrate.md`)
 	e := start(t, replaceAll(t, config, map[string]string{`path: ""`: `path: "-"`}))
 
 	modem := pki.trusting()
