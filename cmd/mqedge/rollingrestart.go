@@ -46,7 +46,9 @@ After a failure or Ctrl-C, the current node stays drained, and the last lines sa
 to continue. Exit codes are those of mqedge drain. 1 also means that a check or
 COMMAND failed, and 3 that a node was not fit in time.`,
 		SuggestFor: []string{"restart", "rollout"},
-		Example: "  mqedge rolling-restart node1=10.0.0.11 node2=10.0.0.12 -- ssh {} systemctl restart emqx\n" +
+		Example: "  mqedge rolling-restart node1=10.0.0.11 -- ssh {} systemctl restart emqx\n" +
+			"  mqedge rolling-restart node1=10.0.0.11 node2=10.0.0.12 node3=10.0.0.13 \\\n" +
+			"      --rebalance -- ssh {} systemctl restart emqx\n" +
 			"  mqedge rolling-restart emq1=instance_1 emq2=instance_2 -- docker restart {}",
 		ValidArgsFunction: f.completeNodesAndCommand,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
