@@ -151,6 +151,8 @@ func (h *dockerHost) followInit(t *testing.T, image, options string) {
 	startAs := func(role string, command []string) {
 		c.run("docker run -d --name NAME-" + role + " " + strings.Replace(command[1], "DIRECTORY", `"$PWD"/`+role, 1))
 	}
+	addLogin := printed[len(printed)-2][0]
+	c.run("echo secret > edge/mqedge.password", "(cd edge && "+addLogin+")", "grep -q '^ *delivery:' edge/mqedge.yaml.new")
 	startAs("edge", printed[len(printed)-1])
 	if options != "" {
 		c.run("cp edge/gossip.keys agent/", "cp edge/agent.yaml agent/mqedge.yaml")

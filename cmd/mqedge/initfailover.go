@@ -17,7 +17,7 @@ func (r *initReport) adviseFastFailover(s starter.Setup) {
 	case s.FastFailover:
 		r.adviseTickTime()
 	case r.retry != nil:
-		r.advise(noEffect + ". The last command below adds it.")
+		r.advise(noEffect + ". The init --from below adds it.")
 	default:
 		r.advise(noEffect+". Once the file has one, run:", "  mqedge init --from "+initFile+" --fast-failover")
 	}

@@ -131,12 +131,12 @@ func (r *initReport) conclude(s starter.Setup, written []string) {
 	} else {
 		l.Close()
 	}
+	r.adviseRetryOfNewFile()
 	start := "mqedge run"
 	if configs.InImage() {
 		start = runInImage("mqedge", s.Docker && !s.HasAgents())
 	}
 	r.advise("Start the edge, and send a first message from another terminal:", "  "+start, "  "+r.firstMessage(s))
-	r.adviseRetryOfNewFile()
 	r.say("\n%s", strings.Join(r.advice, "\n\n"))
 }
 

@@ -14,7 +14,7 @@ import (
 // anonymousCheckAdvice leaves the key to the operator, because init --from adds a delivery check only with a login, or for fast failover.
 const anonymousCheckAdvice = "Once the nodes form one cluster, write delivery: {} under health, or remove the # before that line."
 
-// noteRetry is a [survey.Options.AdviseRetry]. The advice itself comes last in the report, because it needs the files.
+// noteRetry is a [survey.Options.AdviseRetry]. The advice itself comes later in the report, because it refers to the written files.
 func (r *initReport) noteRetry(login survey.Login) { r.retry = &login }
 
 // adviseRetryOfNewFile says how to get the delivery check into the file that init has just written.
