@@ -63,6 +63,7 @@ func (c cluster) deliveryCheck(ctx context.Context) (starter.DeliveryCheck, deli
 		c.say("the delivery check is off, because it puts too much load on more than %d nodes", starter.MaxCheckedNodes)
 	case len(c.nodes) > 1:
 		trial := tryDelivery(ctx, c.say, c.nodes, c.topics())
+		trial.tried = true
 		return c.checkAfter(trial), trial
 	case c.asked:
 		c.say("the delivery check cannot be tried with one node; if the upstream is a cluster, remove the # before delivery")
@@ -115,11 +116,10 @@ func (c cluster) suggestLogin() starter.DeliveryCheck {
 
 // retryAfter returns the login for another survey, if the operator was told to correct something first. Otherwise it returns nil.
 func (c cluster) retryAfter(trial deliveryTrial, check starter.DeliveryCheck) *Login {
-	wasTried := len(c.nodes) > 1 && c.size <= starter.MaxCheckedNodes
 	switch {
 	case c.options.Login.IsAnonymous() && check.Username == suggestedLogin.Username:
 		return &suggestedLogin
-	case wasTried && !trial.works():
+	case trial.tried && !trial.works():
 		return &c.options.Login
 	}
 	return nil

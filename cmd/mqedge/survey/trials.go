@@ -12,6 +12,7 @@ import (
 
 // deliveryTrial is the result of trying the delivery check.
 type deliveryTrial struct {
+	tried bool   // It is false if there was no trial, for example because only one node responds.
 	topic string // The topic with which all nodes pass, or "".
 	apart bool   // Some nodes do not get each other's messages.
 }
