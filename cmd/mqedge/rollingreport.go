@@ -42,7 +42,7 @@ func summaryOf(restarts []*nodeRestart, took time.Duration) string {
 // printRecovery says in which state a failure has left a node, and how to continue or to give up. Remaining begins with that node.
 func (r *rollingRestart) printRecovery(cmd *cobra.Command, n *nodeRestart, remaining []rolling.Node) {
 	w := cmd.ErrOrStderr()
-	again, resume := r.commandLine(cmd, remaining), r.commandLine(cmd, remaining, "--resume")
+	again, resume := rollingLine(cmd, remaining, r.command), rollingLine(cmd, remaining, r.command, "--resume")
 	enableWhenFit := followUp(cmd, append([]string{"enable", n.name, "--wait"}, givenFlags(cmd, "timeout")...)...)
 	if tooManyAbsent := !n.drain.wait.overdue.isTolerable(); tooManyAbsent && len(remaining) > 1 { // The error suggests that flag.
 		fmt.Fprintf(w, "If you raise --%s, list only %s, and then restart the other nodes without that flag.\n"+
@@ -80,14 +80,14 @@ func warnAboutPendingRestart(w io.Writer, node string) {
 	fmt.Fprintf(w, warning, admin.Printable(node))
 }
 
-// commandLine returns this command for some nodes, with further flags.
-func (r *rollingRestart) commandLine(cmd *cobra.Command, nodes []rolling.Node, flags ...string) string {
+// rollingLine returns a rolling-restart of some nodes. It has the flags of the running command, and further ones.
+func rollingLine(cmd *cobra.Command, nodes []rolling.Node, restart rolling.Command, flags ...string) string {
 	words := append([]string{cmd.Name()}, flags...)
 	for _, n := range nodes {
 		words = append(words, n.String())
 	}
 	words = append(words, givenFlags(cmd, "over", "timeout", "return-timeout", maxAbsentFlag, "ignore", "rebalance")...)
-	return followUp(cmd, words...) + " -- " + r.command.String()
+	return followUp(cmd, words...) + " -- " + restart.String()
 }
 
 // followUp returns an mqedge command that reaches the same edge as the running one.
