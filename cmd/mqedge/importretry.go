@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/survey"
 	"github.com/mqedge/mqedge/configs"
@@ -22,10 +21,7 @@ func adviseImportAgain(say survey.SayFunc, given, retry survey.Login) {
 		}
 		arguments = slices.Insert(arguments, endOfFlags, retry.Flags()...)
 	}
-	for i, argument := range arguments {
-		arguments[i] = shellWord(argument)
-	}
-	line := strings.Join(arguments, " ")
+	line := shellWords(arguments)
 
 	const first = "To get the delivery check, correct what is described above. Then "
 	switch file := redirectionTarget(os.Stdout); {

@@ -177,4 +177,13 @@ func trustOption(chain []*x509.Certificate) string {
 
 func shellWord(text string) string { return shellword.Quote(admin.Printable(text)) }
 
+// shellWords returns arguments as they are typed into a shell.
+func shellWords(arguments []string) string {
+	var words []string
+	for _, argument := range arguments {
+		words = append(words, shellWord(argument))
+	}
+	return strings.Join(words, " ")
+}
+
 func shellPath(name string) string { return shellword.Path(admin.Printable(name)) }

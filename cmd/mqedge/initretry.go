@@ -2,7 +2,6 @@ package main
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/survey"
 	"github.com/mqedge/mqedge/configs"
@@ -51,12 +50,10 @@ func (x *initFrom) adviseRetry(added additions) {
 
 // retryCommand returns an indented init --from that asks the nodes of a file again.
 func (r *initReport) retryCommand(file string) string {
-	words := []string{"mqedge init"}
+	program := "mqedge init"
 	if configs.InImage() {
-		words = []string{initInImage}
+		program = initInImage
 	}
-	for _, argument := range slices.Concat([]string{"--from", file}, r.retryFlags, r.retry.Flags()) {
-		words = append(words, shellWord(argument))
-	}
-	return "  " + strings.Join(words, " ")
+	arguments := slices.Concat([]string{"--from", file}, r.retryFlags, r.retry.Flags())
+	return "  " + program + " " + shellWords(arguments)
 }
