@@ -23,7 +23,7 @@ func failInEveryWay(t *testing.T, p *balancer.Pool, asked *prober, err error, ac
 	for passed := time.Second; passed <= time.Minute; passed += time.Second {
 		if passed <= accepting {
 			l := takeAt(t, p, "B")
-			l.LoginAccepted()
+			l.LoginAccepted(0)
 			l.Done(balancer.Served)
 		}
 		leases := make([]balancer.Lease, 7)
@@ -83,7 +83,7 @@ func TestASlowLoginEndsOnlyAnEjectionForUnansweredCloses(t *testing.T) {
 				}
 				failAt(t, p, "B", 3, c.err)
 				mustBeEjected(t, p, "B", true)
-				slow.LoginAccepted()
+				slow.LoginAccepted(0)
 				slow.Done(balancer.Served)
 				mustBeEjected(t, p, "B", c.staysEjected)
 			})
@@ -122,7 +122,7 @@ func TestSimulatedClosesAreShownOnlyIfTheyAreManyLastingAndTheEndpointsFault(t *
 					if faulty && random.IntN(100) < c.percent {
 						l.DoneError(c.outcome, balancer.ErrUnanswered)
 					} else {
-						l.LoginAccepted()
+						l.LoginAccepted(0)
 					}
 					shown = shown || status(t, p, "B").BusyFor >= 30*time.Second
 				}

@@ -33,6 +33,7 @@ type endpointState struct {
 	answer     atomic.Int64  // median of answers; 0 while there are too few
 	answeredAt atomic.Int64  // the pool time of the latest answer to a client; 0 before
 	loggedInAt atomic.Int64  // the pool time of the latest accepted MQTT login; 0 before
+	admittedAt atomic.Int64  // the pool time at which the latest accepted login of a client began; 0 before
 	restoredAt atomic.Int64  // the pool time at which a probe last ended an ejection for refusing clients; 0 before
 	passedAt   atomic.Int64  // the pool time of the latest successful probe of Verify; 0 before
 

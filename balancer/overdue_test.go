@@ -51,7 +51,7 @@ func (a arrivals) run(t *testing.T, p *balancer.Pool, random *rand.Rand) map[str
 					l.Done(balancer.Broken)
 					return
 				}
-				l.LoginAccepted()
+				l.LoginAccepted(0)
 				accepted[l.Addr()]++
 			})
 		})

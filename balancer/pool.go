@@ -359,3 +359,11 @@ func (p *Pool) now() time.Duration {
 
 // timestamp returns a pool time as it is stored in an atomic. It is never 0, which means that the event has not happened.
 func timestamp(now time.Duration) int64 { return max(int64(now), 1) }
+
+// timeOf converts the result of [timestamp] to the time of day. It returns zero for an event that has not happened.
+func (p *Pool) timeOf(timestamp int64) time.Time {
+	if timestamp == 0 {
+		return time.Time{}
+	}
+	return p.started.Add(time.Duration(timestamp))
+}

@@ -254,7 +254,7 @@ func TestAnEndpointOnProbationGetsTheClientsThatTheOthersRefuse(t *testing.T) {
 			}
 			for range 3000 {
 				if l := pick(t, p); l.Addr() == "C" {
-					l.LoginAccepted()
+					l.LoginAccepted(0)
 				} else {
 					l.LoginRefused(0)
 					l.Done(balancer.Broken)
@@ -277,7 +277,7 @@ func TestSomeWrongPasswordsDoNotRefillAnEndpointOnProbation(t *testing.T) {
 			l.Done(balancer.Broken)
 		}
 		l := pick(t, p)
-		l.LoginAccepted()
+		l.LoginAccepted(0)
 	}
 	if n := p.Connections("C"); n > 500 {
 		t.Errorf("C got %d of 3000 clients, want at most half of its share", n)

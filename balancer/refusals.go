@@ -1,6 +1,9 @@
 package balancer
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"time"
+)
 
 const (
 	// maxDoublings limits what one refusal costs to 32 turns. An endpoint that refuses everybody still gets some clients, which is how its
@@ -44,14 +47,16 @@ func (e *endpointState) loseTurns(key Key) {
 	r.turnsLost.Store(min(r.turnsLost.Load()+turns, maxTurnsLost))
 }
 
-// LoginAccepted reports that the endpoint has accepted a client, so the clients that it refused were probably at fault.
-func (l *Lease) LoginAccepted() {
+// LoginAccepted reports that the endpoint has accepted a client, so the clients that it refused were probably at fault. took is
+// how long the endpoint needed for its CONNACK.
+func (l *Lease) LoginAccepted(took time.Duration) {
 	if l.endpoint == nil {
 		return
 	}
 	l.endpoint.pool.accepted.Add(1)
 	l.endpoint.refusals.forget()
 	if !l.otherPort {
+		l.endpoint.admittedAt.Store(timestamp(l.endpoint.pool.now() - took))
 		l.endpoint.noteLogin()
 	}
 }

@@ -51,6 +51,12 @@ type EndpointStatus struct {
 
 	DownSince time.Time `json:"down_since,omitzero"` // zero if it is up
 
+	// UpSince is when the endpoint joined the pool, or last came up after it was down.
+	UpSince time.Time `json:"-"`
+	// AdmittedAt is when the endpoint was sent the latest client login that it accepted. The logins of health checks do not count. It is zero
+	// if there was no such login.
+	AdmittedAt time.Time `json:"-"`
+
 	Connections    int64   `json:"connections"`
 	MaxConnections int     `json:"max_connections"`
 	ConnectsTotal  uint64  `json:"connects_total"`            // connections attempted
@@ -206,6 +212,8 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 		Cause:          o.cause,
 		Contact:        o.contact,
 		DownSince:      o.downSince,
+		UpSince:        p.timeOf(e.upAt.Load()),
+		AdmittedAt:     p.timeOf(e.admittedAt.Load()),
 		Connections:    o.active,
 		MaxConnections: m.MaxConnections,
 		ConnectsTotal:  e.connects.Load(),

@@ -210,7 +210,7 @@ func (s *site) logIn(d *device) (served bool) {
 		lease.Done(balancer.Broken)
 		return false
 	}
-	lease.LoginAccepted()
+	lease.LoginAccepted(0)
 	log.Begin(s.connections, a, now)
 	d.connection, d.client, d.lease = s.connections, a.Client, lease
 	if d.fault != none {

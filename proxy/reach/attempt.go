@@ -97,9 +97,10 @@ func (l *Login) judgeConnack(r Response) (Response, error) {
 // recordResponse tells the pool that the endpoint has answered, and whether it has accepted the login.
 func (l *Login) recordResponse(reasonCode byte) {
 	lease := &l.current.lease
-	lease.Answered(time.Since(l.current.askedAt))
+	took := time.Since(l.current.askedAt)
+	lease.Answered(took)
 	if reasonCode == 0 {
-		lease.LoginAccepted()
+		lease.LoginAccepted(took)
 	} else {
 		lease.LoginRefused(l.Search.Key)
 	}

@@ -42,7 +42,7 @@ func TestANodeThatClosesAClientButAcceptsOthersIsNotBlamed(t *testing.T) {
 		for client := range balancer.Key(2) {
 			lease := must.Value(pool.Take(id))(t)
 			if acceptsOthers {
-				lease.LoginAccepted()
+				lease.LoginAccepted(0)
 			}
 			l := Login{Connect: connect, ClientKey: client + 1, current: attempt{lease: lease, asked: true}}
 			l.blameOrDefer(closedEarly(io.EOF), 0)
