@@ -5,6 +5,7 @@ import "fmt"
 // Reason codes of CONNACK and DISCONNECT that an edge handles or sends, by their names in MQTT 5.0 section 2.4.
 // ServerShuttingDown and AdministrativeAction are only for DISCONNECT, ConnectionRateExceeded is for both.
 const (
+	BadUserNameOrPassword  = 0x86
 	NotAuthorized          = 0x87
 	ServerUnavailable      = 0x88
 	ServerBusy             = 0x89
@@ -88,7 +89,7 @@ func reasonCodeName(code byte) string {
 		return "Unsupported Protocol Version"
 	case 0x85:
 		return "Client Identifier not valid"
-	case 0x86:
+	case BadUserNameOrPassword:
 		return "Bad User Name or Password"
 	case NotAuthorized:
 		return "Not authorized"

@@ -125,13 +125,18 @@ func (l Login) logIn(c *conn, stream io.ReadWriter) (*Client, error) {
 	return client, nil
 }
 
-func loginRefused(answer connack) error {
-	text := mqtt.CodeName(answer.level, answer.code)
-	if answer.code == mqtt.QuotaExceeded {
+// loginRefused is a CONNACK that refuses a login, as an error. It wraps [ErrRefused].
+type loginRefused connack
+
+func (r loginRefused) Error() string {
+	text := ErrRefused.Error() + ": " + mqtt.CodeName(r.level, r.code)
+	if r.code == mqtt.QuotaExceeded {
 		text += " (the check needs one of the sessions that EMQX's licence allows)"
 	}
-	return fmt.Errorf("%w: %s", ErrRefused, text)
+	return text
 }
+
+func (loginRefused) Unwrap() error { return ErrRefused }
 
 func (c *Client) subscribeAndWait(topics []string) error {
 	if _, err := c.w.Write(c.subscriptions(topics)); err != nil {
