@@ -10,15 +10,16 @@ import (
 // Observation is what an upstream has seen of the hooks of an EMQX node. It has no guesses: a node that has only closed its connection
 // after the answer to OnProviderLoaded counts as loaded here, because it could not disprove the guess without getting clients.
 type Observation struct {
-	Node, Cluster string
-	Source        netip.Addr // The address that the node calls from. It is zero if that is unknown.
-	At            time.Time  // When the state was last seen. It is zero if the node is only remembered from an older version.
-	LoadedAt      time.Time  // When this process last sent it the hooks of all providers. It is zero if the latest list was partial.
-	Missing       bool       // The node has no hooks.
-	Unloaded      bool       // They are missing because it has unloaded them, and not because it failed to load them.
-	Stopped       bool       // It has stopped since it unloaded them; see [Upstream.NodeRuns].
-	HooksKnown    bool       // The upstream knows which hooks the node should have.
-	ChecksClients bool       // They include client.authenticate or client.authorize.
+	Node, Cluster  string
+	Source         netip.Addr // The address that the node calls from. It is zero if that is unknown.
+	At             time.Time  // When the state was last seen. It is zero if the node is only remembered from an older version.
+	LoadedAt       time.Time  // When this process last sent it the hooks of all providers. It is zero if the latest list was partial.
+	Missing        bool       // The node has no hooks.
+	Unloaded       bool       // They are missing because it has unloaded them, and not because it failed to load them.
+	Stopped        bool       // It has stopped since it unloaded them; see [Upstream.NodeRuns].
+	HooksKnown     bool       // The upstream knows which hooks the node should have.
+	ChecksClients  bool       // They include client.authenticate or client.authorize.
+	OnlyAuthorizes bool       // They include client.authorize, but not client.authenticate.
 
 	Load        Load        // The hooks that the node is known to have, and when this process last sent it any.
 	CurrentList hook.ListID // The hooks that the node would get if it loaded them here now.
@@ -34,7 +35,13 @@ type Load struct {
 func (u *Upstream) Observations() []Observation { return u.status.Load().observations }
 
 // MayCheckClients reports whether the hooks of the upstream include client.authenticate or client.authorize, or are not known yet.
-func (u *Upstream) MayCheckClients() bool { return !u.status.Load().checksNobody }
+func (u *Upstream) MayCheckClients() bool {
+	checks := u.status.Load().checks
+	return !checks.known || checks.authenticates || checks.authorizes
+}
+
+// Authenticates reports whether the hooks of the upstream are known to include client.authenticate.
+func (u *Upstream) Authenticates() bool { return u.status.Load().checks.authenticates }
 
 // NodeLoadedElsewhere forgets that a node lacks its hooks, if another process saw it load or call them later.
 func (u *Upstream) NodeLoadedElsewhere(o Observation, at time.Time) {

@@ -108,6 +108,31 @@ func TestObservationsTellALoadFromACallAndWhetherClientsAreChecked(t *testing.T)
 	}
 }
 
+func TestObservationsTellAuthenticationFromAuthorization(t *testing.T) {
+	for _, test := range []struct {
+		hooks                         []string
+		authenticates, onlyAuthorizes bool
+	}{
+		{hooks: []string{"client.authenticate"}, authenticates: true},
+		{hooks: []string{"client.authenticate", "client.authorize"}, authenticates: true},
+		{hooks: []string{"client.authorize"}, onlyAuthorizes: true},
+		{hooks: []string{"client.connected"}},
+	} {
+		bubble(t, setup{}, func(t *testing.T, r *rig, p *provider) {
+			if r.u.Authenticates() {
+				t.Error("unknown hooks count as hooks that authenticate")
+			}
+			r.mustLoad(node1)
+			if got := r.observation(false).OnlyAuthorizes; got != test.onlyAuthorizes {
+				t.Errorf("OnlyAuthorizes with the hooks %v = %v, want %v", test.hooks, got, test.onlyAuthorizes)
+			}
+			if got := r.u.Authenticates(); got != test.authenticates {
+				t.Errorf("Authenticates with the hooks %v = %v, want %v", test.hooks, got, test.authenticates)
+			}
+		}, test.hooks...)
+	}
+}
+
 func TestARestartDoesNotForgetWhenANodeUnloadedItsHooks(t *testing.T) {
 	simulate(t, func(t *testing.T, in *pipes) {
 		s := setup{settings: exhook.Settings{Hooks: &exhook.Hooks{StateFile: filepath.Join(t.TempDir(), "exhook.json")}}}

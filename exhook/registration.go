@@ -227,22 +227,34 @@ func names(specs []hook.Spec) string {
 	return strings.Join(all, ", ")
 }
 
-// observations returns what [Upstream.Observations] shows, and whether the hooks are known not to check clients.
-func (t *hookTable) observations() (all []Observation, checksNobody bool) {
-	anyKnown, anyChecks := false, false
+// clientChecks says how the hooks of an upstream check clients, in any version of ExHook.
+type clientChecks struct {
+	known         bool // The upstream knows its hooks. Otherwise the other fields are false.
+	authenticates bool // They include client.authenticate.
+	authorizes    bool // They include client.authorize.
+}
+
+// observations returns what [Upstream.Observations] shows, and how the hooks check clients.
+func (t *hookTable) observations() (all []Observation, checks clientChecks) {
 	for v := hook.V1; v <= hook.V3; v++ {
 		specs, known := t.loadedResponse(v)
-		checks := slices.ContainsFunc(specs, func(s hook.Spec) bool {
-			h, _ := hook.Named(v, s.Name)
-			return h == hook.ClientAuthenticate || h == hook.ClientAuthorize
-		})
-		anyKnown, anyChecks = anyKnown || known, anyChecks || checks
+		includes := func(wanted hook.Hook) bool {
+			return slices.ContainsFunc(specs, func(s hook.Spec) bool {
+				h, _ := hook.Named(v, s.Name)
+				return h == wanted
+			})
+		}
+		authenticates, authorizes := includes(hook.ClientAuthenticate), includes(hook.ClientAuthorize)
+		checks.known = checks.known || known
+		checks.authenticates = checks.authenticates || authenticates
+		checks.authorizes = checks.authorizes || authorizes
 		for name, n := range t.nodes.byName[v] {
 			if name == "" {
 				continue
 			}
 			o := Observation{
-				Node: name, Cluster: n.broker.Cluster, Source: n.source, At: n.since, HooksKnown: known, ChecksClients: checks,
+				Node: name, Cluster: n.broker.Cluster, Source: n.source, At: n.since, HooksKnown: known,
+				ChecksClients: authenticates || authorizes, OnlyAuthorizes: authorizes && !authenticates,
 				Missing: n.hooks == HooksMissing && n.problem != answerLost, Unloaded: n.problem == unloadedHooks, Stopped: n.stopped,
 				Load: Load{At: n.answeredAt.Round(0), List: hook.IDOf(n.sent)}, CurrentList: hook.IDOf(n.broker.Known(specs)),
 			}
@@ -252,7 +264,7 @@ func (t *hookTable) observations() (all []Observation, checksNobody bool) {
 			all = append(all, o)
 		}
 	}
-	return all, anyKnown && !anyChecks
+	return all, checks
 }
 
 // state returns the content of the state file.

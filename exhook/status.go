@@ -32,7 +32,7 @@ type Status struct {
 	backlog       backlog
 	callsByLabel  map[string]uint64 // See Stats.Nodes.
 	observations  []Observation
-	checksNobody  bool // The hooks are known, and none of them checks clients.
+	checks        clientChecks
 }
 
 // ProviderStatus is one provider.
@@ -101,7 +101,7 @@ func (u *Upstream) publish(now time.Time) {
 	s.Waiting = u.dispatcher.waitingCalls()
 	s.backlog = u.notifications.backlog(now, u.status.Load().backlog)
 	s.Queues = u.dispatcher.queues(s.backlog.QueueStatus)
-	s.observations, s.checksNobody = u.hooks.observations()
+	s.observations, s.checks = u.hooks.observations()
 	s.callsByLabel = u.nodes.labels.update(now, nodes)
 	loading := slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return !n.unloadedAt.IsZero() })
 	for _, p := range u.providers.all {
