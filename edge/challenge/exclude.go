@@ -1,0 +1,62 @@
+package challenge
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/mqedge/mqedge/balancer"
+)
+
+// owner is the name of this package's exclusions in a pool. If a report excludes the same endpoint, the pool shows the reason of the
+// owner whose name sorts first. That is hookgate, which can name the EMQX node.
+const owner = "password_challenge"
+
+// Withheld returns why each withheld endpoint is withheld, by upstream and address.
+func (c *Challenger) Withheld() map[[2]string]string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	all := make(map[[2]string]string)
+	for name, u := range c.upstreams {
+		for addr, reason := range u.withheld {
+			all[[2]string{name, addr}] = reason
+		}
+	}
+	return all
+}
+
+// exclude gives the pool of an upstream its exclusions, and logs the changes. c.mu is held.
+func (c *Challenger) exclude(name string, u *upstream) {
+	before, reasons := u.withheld, u.reasons()
+	if len(before) == 0 && len(reasons) == 0 {
+		return
+	}
+	u.withheld = reasons
+	u.Pool.Exclude(owner, balancer.Exclusion{Holds: u.Holds, Reason: func(e balancer.Endpoint) string { return reasons[e.Addr] }})
+	for addr, reason := range reasons {
+		if before[addr] == "" {
+			c.log.Warn("endpoint is withheld until it refuses a wrong password", "upstream", name, "endpoint", addr,
+				"node", balancer.LogName(u.endpoints[addr].status.Node), "reason", reason)
+		}
+	}
+	for addr := range before {
+		if reasons[addr] == "" {
+			c.log.Info("endpoint is no longer withheld for accepting a wrong password", "upstream", name, "endpoint", addr)
+		}
+	}
+}
+
+// reasons returns why each withheld endpoint is withheld, by address. The reason names a witness, so that the operator can repeat the test.
+func (q *inquiry) reasons() map[string]string {
+	if !q.any(isWithheld) {
+		return nil
+	}
+	addrs := slices.Sorted(maps.Keys(q.endpoints))
+	witness := addrs[slices.IndexFunc(addrs, func(addr string) bool { return q.endpoints[addr].Witness })]
+	reasons := make(map[string]string)
+	for addr, e := range q.endpoints {
+		if e.Withheld {
+			reasons[addr] = "it accepts a wrong password, which " + witness + " refuses"
+		}
+	}
+	return reasons
+}

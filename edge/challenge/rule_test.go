@@ -1,0 +1,161 @@
+package challenge_test
+
+import (
+	"context"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/challenge"
+	"github.com/mqedge/mqedge/proxy/probe"
+)
+
+type responses = []probe.ChallengeResult
+
+// withOpenNode runs a test in which the witness a keeps b withheld.
+func withOpenNode(t *testing.T, test func(t *testing.T, s *site)) {
+	withSite(t, responses{refuses, accepts}, func(t *testing.T, s *site) {
+		s.admit("a")
+		s.wantWithheld("b")
+		s.takeSent()
+		test(t, s)
+	})
+}
+
+func TestAnEndpointIsWithheldOnlyOnceAnotherHasAdmittedADeviceBetweenTwoRefusals(t *testing.T) {
+	withSite(t, responses{refuses, accepts, accepts}, func(t *testing.T, s *site) {
+		s.admit("b")
+		time.Sleep(time.Hour)
+		s.wantWithheld()
+		s.admit("a")
+		s.wantWithheld("b", "c")
+		const want = "it accepts a wrong password, which a refuses"
+		if got := s.Withheld()[[2]string{"emqx", "b"}]; got != want {
+			t.Errorf("reason = %q, want %q", got, want)
+		}
+	})
+}
+
+func TestANodeThatRefusesEverybodyForAWhileIsNoWitness(t *testing.T) {
+	withSite(t, responses{refuses, accepts}, func(t *testing.T, s *site) {
+		s.set("a", accepts) // It has finished booting, and its hooks admit everybody.
+		s.admit("a")
+		s.wantWithheld()
+		s.set("a", refuses) // It has lost its hook server.
+		s.report(true)
+		time.Sleep(time.Hour)
+		s.wantWithheld()
+	})
+}
+
+func TestALoginThatBeganBeforeTheRefusalProvesNothing(t *testing.T) {
+	withSite(t, responses{accepts, accepts}, func(t *testing.T, s *site) {
+		time.Sleep(time.Minute)
+		s.set("a", refuses)
+		s.report(true)
+		s.admitAfter("a", time.Second)
+		s.wantWithheld()
+	})
+}
+
+func TestARefusalFromAnOutageOfAllHookServersIsNotUsedLater(t *testing.T) {
+	withSite(t, responses{refuses, refuses}, func(t *testing.T, s *site) {
+		s.admit("a") // The hook servers are back, and admit everybody. Later, a loses its hook server while b restarts.
+		time.Sleep(time.Hour)
+		s.restart("b", accepts)
+		time.Sleep(time.Hour)
+		s.wantWithheld()
+	})
+}
+
+func TestAFullNodeIsNoWitness(t *testing.T) {
+	withSite(t, responses{refuses, accepts}, func(t *testing.T, s *site) {
+		s.set("a", unanswered)
+		s.admit("a")
+		s.set("a", refuses)
+		time.Sleep(time.Hour)
+		s.wantWithheld()
+	})
+}
+
+func TestAnOldAcceptanceWithholdsNothingWhileTheNewResultIsOnItsWay(t *testing.T) {
+	withSite(t, responses{refuses, accepts}, func(t *testing.T, s *site) {
+		s.set("b", refuses)
+		s.slowDown("b", 3*time.Second)
+		s.admit("a")
+		s.wantWithheld()
+		time.Sleep(time.Minute)
+		s.wantWithheld()
+	})
+}
+
+func TestAWithheldEndpointReturns(t *testing.T) {
+	for name, change := range map[string]func(*site){
+		"when it refuses":             func(s *site) { s.set("b", refuses) },
+		"when the witness accepts":    func(s *site) { s.set("a", accepts) },
+		"when the witness is removed": func(s *site) { s.hasEndpoints("b", "c") },
+		"when the hook is removed":    func(s *site) { s.Observe(challenge.Hooks{}) },
+		"when the policy becomes use": func(s *site) { s.Configure(nil) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withOpenNode(t, func(t *testing.T, s *site) {
+				change(s)
+				time.Sleep(3 * time.Second)
+				s.wantWithheld()
+			})
+		})
+	}
+}
+
+func TestAWithheldEndpointStaysWithheldWhileEitherEndpointGivesNoClearResult(t *testing.T) {
+	for _, addr := range []string{"a", "b"} {
+		for _, response := range (responses{unanswered, unsuitable}) {
+			withOpenNode(t, func(t *testing.T, s *site) {
+				s.set(addr, response)
+				time.Sleep(time.Hour)
+				s.wantWithheld("b")
+			})
+		}
+	}
+}
+
+// witnessIsDown is a health check that only the endpoint a fails.
+type witnessIsDown struct{}
+
+func (witnessIsDown) Probe(_ context.Context, addr string) error {
+	if addr == "a" {
+		return syscall.ECONNREFUSED
+	}
+	return nil
+}
+
+func TestAWithheldEndpointIsTheLastResortUnlessThePolicyRefusesIt(t *testing.T) {
+	withOpenNode(t, func(t *testing.T, s *site) {
+		ctx, stopCheck := context.WithCancel(t.Context())
+		defer stopCheck()
+		go s.pool.Check(ctx, balancer.CheckOptions{Prober: witnessIsDown{}, Interval: time.Second, Rise: 1, Fall: 1})
+		time.Sleep(time.Minute)
+		s.wantWithheld()
+		s.configure(balancer.Always)
+		s.wantWithheld("b")
+	})
+}
+
+func TestAnUpgradeKeepsAnEndpointWithheld(t *testing.T) {
+	withOpenNode(t, func(t *testing.T, s *site) {
+		s.upgrade()
+		s.wantWithheld("b")
+		s.set("b", refuses)
+		time.Sleep(3 * time.Second)
+		s.wantWithheld()
+	})
+}
+
+func TestAProofBeginsAgainAfterAnUpgrade(t *testing.T) {
+	withSite(t, responses{refuses, accepts}, func(t *testing.T, s *site) {
+		s.upgrade()
+		s.admit("a")
+		s.wantWithheld("b")
+	})
+}
