@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/edge/challenge"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/edge/upgrade/container"
@@ -26,6 +27,7 @@ const containerStartsWithin = 3 * time.Second
 type control struct {
 	current     *inForce
 	maintenance *maintenance.Coordinator
+	challenger  *challenge.Challenger
 	reloader    *reloader
 	reopen      func() error
 	successors  *container.Registry

@@ -26,7 +26,7 @@ func (e *Edge) addChecks(endpoints []maintenance.EndpointFitness) (checked []mai
 		return nil, false
 	}
 	states := g.endpointStates()
-	lackingHooks := e.hookGate.Lacking()
+	lackingHooks, wrongPasswords := e.hookGate.Lacking(), e.challenger.Withheld()
 	for _, f := range endpoints {
 		up := g.upstreams[f.Upstream]
 		key := [2]string{f.Upstream, f.Endpoint.Endpoint}
@@ -42,6 +42,10 @@ func (e *Edge) addChecks(endpoints []maintenance.EndpointFitness) (checked []mai
 			f.Down = state.Health == admin.Down
 			f.Unobserved = state.Provider == nil && f.Delivery == nil
 			f.Probed, f.PassedAgo = !state.Contact.Unchecked, state.Contact.PassedAgo.Seconds()
+			f.AcceptsWrongPassword = wrongPasswords[key] != ""
+			if f.AcceptsWrongPassword && !f.Targeted {
+				state.Excluded, state.Draining = false, state.Drained // See [maintenance.EndpointFitness].AcceptsWrongPassword.
+			}
 			f.Fault = cmp.Or(lackingHooks[key], state.Fault(f.Drained))
 		}
 		checked = append(checked, f)

@@ -3,6 +3,7 @@ package edge
 import (
 	"slices"
 
+	"github.com/mqedge/mqedge/edge/challenge"
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/proxy"
@@ -11,7 +12,10 @@ import (
 
 // useHookGate adds the step that excludes EMQX nodes without hooks. It comes before the sockets accept clients.
 func (p *planner) useHookGate() error {
-	p.plan.Then(func() { p.hookGate.Configure(p.hookGateConfig()) })
+	p.plan.Then(func() {
+		p.hookGate.Configure(p.hookGateConfig()) // It comes first, because it tells the challenger which hooks are known.
+		p.challenger.Configure(p.challengedUpstreams())
+	})
 	return nil
 }
 
@@ -40,4 +44,23 @@ func (p *planner) hookGateConfig() hookgate.Config {
 		c.Upstreams[name] = u
 	}
 	return c
+}
+
+// challengedUpstreams returns the upstreams whose endpoints may be tested with a wrong password.
+func (p *planner) challengedUpstreams() map[string]challenge.Upstream {
+	all := make(map[string]challenge.Upstream)
+	for name, up := range p.g.upstreams {
+		health := p.g.config.Upstreams[name].Health
+		policy := hookgate.Policy(health.WithoutHooks)
+		webSocket := p.g.served.With(name, string(proxy.MQTTOverWebSocket))
+		seesLogins := webSocket || p.g.served.With(name, string(proxy.MQTT))
+		// Protocol tcp can carry anything, so only a check that logs in shows that its endpoints are brokers.
+		checksLogIn := health.Delivery != nil || health.Active.Type == "mqtt"
+		isMQTT := seesLogins || p.g.served.MQTT(name) && checksLogIn
+		if isMQTT && policy != hookgate.Use {
+			login := probe.Challenge{Dialer: up.dialer, WebSocket: webSocket, ClientID: p.probeName + "-challenge"}
+			all[name] = challenge.Upstream{Pool: up.pool, Send: login.Send, Holds: policy.Firmness(), OnlyOnDemand: !seesLogins}
+		}
+	}
+	return all
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/edge/challenge"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/journal"
@@ -44,6 +45,7 @@ type residents struct {
 	answers          acme.Answers // to the CAs that issue certificates
 	maintenance      *maintenance.Coordinator
 	hookGate         *hookgate.Gate
+	challenger       *challenge.Challenger
 	reconnects       reconnect.Tracker
 	devices          device.History
 	path             datapath.Path // Only the coordinator uses it.
@@ -79,6 +81,7 @@ func (r *residents) declare() []component.Resident {
 		{Name: "missing sessions", Value: r.maintenance, State: missingSessionsState(r.maintenance).Optional(), Refresh: true},
 		{Name: "results of moves", Value: r.maintenance, State: moveResultsState(r.maintenance).Optional(), Refresh: true},
 		{Name: "hook gate", Value: r.hookGate, State: component.Keep(r.hookGate.Resolved, r.hookGate.Restore, "hook_gate").Optional()},
+		{Name: "password challenge", Value: r.challenger, State: component.Keep(r.challenger.Save, r.challenger.Restore, "password_challenge").Optional()},
 		{Name: "readiness", Value: r.readiness, State: component.Keep(r.readiness.hasBeenReady, r.readiness.restore, "ready").Optional()},
 		{Name: "reconnects", Value: &r.reconnects, State: component.Keep(reconnects, restoreReconnects, "reconnects").Optional(), Refresh: true},
 		{Name: "problems", Value: r.problems, State: component.Keep(r.problems.Latest, r.problems.Restore, "problems").Optional()},

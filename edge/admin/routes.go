@@ -71,6 +71,10 @@ POST /api/v1/nodes/NODE/drain      the same for all endpoints of a node
 POST /api/v1/nodes/NODE/enable
 POST /api/v1/endpoints/ADDR/drain  the same for an endpoint that only one upstream has
 POST /api/v1/endpoints/ADDR/enable
+POST /api/v1/upstreams/NAME/endpoints/ADDR/challenge   logs in with a wrong password: there, and if that works, at the other primary endpoints
+POST /api/v1/hosts/HOST/challenge
+POST /api/v1/nodes/NODE/challenge
+POST /api/v1/endpoints/ADDR/challenge
 GET  /api/v1/upstreams/NAME/endpoints/ADDR/drain/preview   what the drain would change: ?local=true
 GET  /api/v1/hosts/HOST/drain/preview
 GET  /api/v1/nodes/NODE/drain/preview
@@ -177,6 +181,7 @@ func (s *Server) routes(g *guard) map[string]methods {
 		route(target+"/drain/preview", methods{http.MethodGet: s.previewDrain})
 		route(target+"/drain/forecast", methods{http.MethodGet: s.forecastDrain})
 		route(target+"/fitness", methods{http.MethodGet: s.fitness})
+		route(target+"/challenge", methods{http.MethodPost: s.challenge})
 		route(target+"/enable", methods{http.MethodPost: s.enable})
 	}
 

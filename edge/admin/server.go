@@ -81,6 +81,8 @@ type Control interface {
 	ForecastDrain(ctx context.Context, t intent.Target, local bool) (maintenance.Forecast, error)
 	// Fitness returns what the checks of all edges say about the target and the other endpoints.
 	Fitness(ctx context.Context, t intent.Target, local bool) (maintenance.Fitness, error)
+	// Challenge logs in at the target with a wrong password, and at the other primary endpoints if the target accepts it.
+	Challenge(ctx context.Context, t intent.Target) (Challenge, error)
 	// Enable puts an endpoint or a host back into use, with local on this edge alone. Clients that were not evicted yet stay.
 	Enable(t intent.Target, local bool) (maintenance.Change, error)
 	// DrainProgress returns how far all edges are with the command that Drain has returned.

@@ -232,6 +232,11 @@ func (p *process) Fitness(_ context.Context, t intent.Target, local bool) (maint
 	return maintenance.Fitness{Edges: []maintenance.EdgeFitness{{State: maintenance.Complete}}}, err
 }
 
+func (p *process) Challenge(_ context.Context, t intent.Target) (Challenge, error) {
+	_, err := p.PreviewDrain(t, true)
+	return Challenge{}, err
+}
+
 func (p *process) Drain(t intent.Target, how Drain) (maintenance.Change, error) {
 	action := "drain"
 	if how.Over != nil {

@@ -70,6 +70,7 @@ func (g *Gate) reportOf(s subject, o exhook.Observation, observer string) report
 	// The times are compared with those of other processes, so they must not have a monotonic reading.
 	r := report{subject: s, Cluster: o.Cluster, Source: o.Source.Unmap(), At: o.At.Round(0), Missing: o.Missing, Unloaded: o.Unloaded}
 	r.Member, r.Observer = g.self(), hash(observer)
+	r.OnlyAuthorizes = o.OnlyAuthorizes
 	r.Probed, r.Stopped = o.Stopped, o.Stopped // After a restart, the observer may remember more than the store.
 	if stored, found := g.reports[s]; found {
 		r.FirstLoad = stored.FirstLoad

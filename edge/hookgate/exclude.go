@@ -60,11 +60,7 @@ func (g *Gate) exclude(now time.Time) {
 		delete(byNode, poolNode{})
 		// By its node, an endpoint that discovery adds later is excluded before its first client.
 		reason := func(e balancer.Endpoint) string { return cmp.Or(byAddress[e.Addr], byNode[poolNodeOf(e.Node, e.Addr)]) }
-		e := balancer.Exclusion{Reason: reason, Holds: balancer.WhileOthersAreUp}
-		if u.Policy == Refuse {
-			e.Holds = balancer.Always
-		}
-		u.Pool.Exclude(Kind, e)
+		u.Pool.Exclude(Kind, balancer.Exclusion{Reason: reason, Holds: u.Policy.Firmness()})
 	}
 	for p, r := range g.excluded {
 		if _, wasExcluded := before[p]; !wasExcluded {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/challenge"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/records"
@@ -31,7 +32,9 @@ type Options struct {
 	Store       *records.Store
 	Resolve     func(ctx context.Context, host string, known []netip.Addr) ([]netip.Addr, error)
 	OwnNetworks func() []netip.Prefix // The addresses of this host, with the lengths of their prefixes.
-	Log         *slog.Logger
+	// Observed gets the state of the hooks after each step. It must not block or call the gate.
+	Observed func(challenge.Hooks)
+	Log      *slog.Logger
 }
 
 // Config is what a reload can change.
@@ -49,10 +52,19 @@ type Config struct {
 type Observer interface {
 	Observations() []exhook.Observation
 	MayCheckClients() bool
+	Authenticates() bool
 	NodeLoadedElsewhere(o exhook.Observation, at time.Time)
 	NodeGotList(o exhook.Observation, l exhook.Load)
 	NodeGone(o exhook.Observation, at time.Time)
 	NodeRuns(o exhook.Observation, runs bool)
+}
+
+// Firmness returns whether a pool uses a withheld endpoint as a last resort.
+func (p Policy) Firmness() balancer.Firmness {
+	if p == Refuse {
+		return balancer.Always
+	}
+	return balancer.WhileOthersAreUp
 }
 
 // Upstream is an upstream of clients.
@@ -71,7 +83,7 @@ type Gate struct {
 	config     Config
 	reports    map[subject]report     // As of the latest step.
 	places     map[subject][]place    // The endpoints that each node is certainly matched to.
-	former     map[subject][]place    // The last endpoints of the nodes that have left the pools.
+	former     map[subject][]place    // The last endpoints of the nodes that have no match any more.
 	observed   map[nodeID]bool        // The nodes that the observers of this process know.
 	resolved   map[string][]string    // The addresses of host names.
 	networks   []netip.Prefix         // The latest result of Options.OwnNetworks.
@@ -101,7 +113,7 @@ func (g *Gate) Configure(c Config) {
 // Wake asks for a step, because an observation has changed. It does not block.
 func (g *Gate) Wake() { beat.Wake(g.wake) }
 
-// Unmatched returns the nodes whose endpoint in an upstream is not certain, ordered by name. The slice must not be changed.
+// Unmatched returns the nodes that lack their hooks and are not matched in an upstream, ordered by name. The slice must not be changed.
 func (g *Gate) Unmatched(upstream string) []Unmatched {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -193,6 +205,7 @@ func (g *Gate) step(now time.Time) {
 	g.retire(now)
 	g.matchAll(now)
 	g.exclude(now)
+	g.o.Observed(g.hooksForChallenge())
 	if len(g.justUnloaded(now)) > 0 {
 		beat.Wake(g.unloading)
 	}

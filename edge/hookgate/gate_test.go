@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/challenge"
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/records"
@@ -34,9 +35,10 @@ type member struct {
 	ip      netip.Addr  // The address at which it gossips. Its host also has Docker's bridge.
 	stopped atomic.Bool // The endpoints refuse connections.
 
-	mu   sync.Mutex
-	seen []exhook.Observation
-	told string // The latest news of the gate.
+	mu    sync.Mutex
+	seen  []exhook.Observation
+	told  string          // The latest news of the gate.
+	hooks challenge.Hooks // What the gate has last told the password challenge.
 }
 
 func start(t *testing.T, store *records.Store) *member { return startOn(t, store, "10.0.0.9") }
@@ -45,7 +47,7 @@ func startOn(t *testing.T, store *records.Store, ip string) *member {
 	m := &member{t: t, ip: netip.MustParseAddr(ip), pool: balancer.New("emqx", balancer.Options{})}
 	m.pool.Update([]balancer.Endpoint{{Addr: "10.0.0.1:1883"}, {Addr: endpoint}})
 	m.Gate = hookgate.New(hookgate.Options{
-		Store: store, Log: slog.New(slog.DiscardHandler),
+		Store: store, Log: slog.New(slog.DiscardHandler), Observed: m.observe,
 		OwnNetworks: func() []netip.Prefix {
 			return []netip.Prefix{netip.PrefixFrom(m.ip, 24), netip.MustParsePrefix("172.17.0.1/16")}
 		},
@@ -73,6 +75,14 @@ func (m *member) configure(policy hookgate.Policy, shares bool) {
 }
 
 func (m *member) MayCheckClients() bool { return true }
+
+func (m *member) Authenticates() bool { return false }
+
+func (m *member) observe(hooks challenge.Hooks) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.hooks = hooks
+}
 
 func (m *member) Probe(context.Context, string) error {
 	if m.stopped.Load() {

@@ -6,92 +6,77 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-
-	"github.com/mqedge/mqedge/internal/hostaddr"
 )
 
-// surroundings is what a matcher needs to know besides the reports.
-type surroundings struct {
-	resolved   map[string][]string     // The addresses of host names.
-	own        []netip.Addr            // The addresses of this host.
-	announcers map[string][]netip.Addr // See [Config].
-	onlyByHost map[subject]bool        // See [Gate.isKnownOnlyByHost].
-}
+// This file says which hosts endpoints and nodes are on. A host is a name, an IP address, or one of these two constants.
+const (
+	thisHost  = "this host"      // Any address of the host on which this process runs.
+	localhost = "this localhost" // Any of the usual ways in which that host refers to itself.
+)
 
-func (g *Gate) surroundings() surroundings {
-	s := surroundings{resolved: g.resolved, own: g.ownAddresses(), onlyByHost: make(map[subject]bool)}
-	for _, r := range g.reports {
-		s.onlyByHost[r.subject] = g.isKnownOnlyByHost(r)
-		if r.Host.IsValid() && s.announcers == nil && g.config.Announcers != nil {
-			s.announcers = g.config.Announcers()
+// endpoints returns the endpoints of all upstreams, and has the host names of endpoints and nodes resolved.
+func (g *Gate) endpoints() (all []*endpoint) {
+	var names []string
+	var announcers map[string][]netip.Addr
+	for s := range g.reports {
+		names = append(names, s.hostInName())
+		if s.Host.IsValid() && announcers == nil && g.config.Announcers != nil {
+			announcers = g.config.Announcers()
 		}
 	}
-	return s
+	for name, u := range g.config.Upstreams {
+		for _, status := range u.Pool.Status().Endpoints {
+			host := hostOf(status.Address)
+			hosts := g.aliases(host)
+			for _, member := range announcers[status.Address] { // A host may gossip at another address than that of its endpoints.
+				hosts = append(hosts, member.String())
+			}
+			if slices.ContainsFunc(hosts, g.isOwn) {
+				hosts = append(hosts, thisHost)
+			}
+			if isLocalhost(host) {
+				hosts = append(hosts, localhost)
+			}
+			names = append(names, host)
+			all = append(all, &endpoint{EndpointStatus: status, upstream: name, hosts: hosts})
+		}
+	}
+	g.needNames(names)
+	return all
 }
 
-func (g *Gate) ownAddresses() (own []netip.Addr) {
-	for _, network := range g.networks {
-		own = append(own, network.Addr())
+// hostsOfNode returns where a node may run, beginning with the best evidence. The first entry that has an endpoint decides.
+func (g *Gate) hostsOfNode(r report) [][]string {
+	inName, caller := g.aliases(r.hostInName()), cmp.Or(r.Host, r.Source)
+	callsFromHere := !caller.IsValid() || g.isOwn(caller.String())
+	_, err := netip.ParseAddr(r.hostInName())
+	switch nameHasAddress := err == nil; {
+	case isLoopbackName(r.Node) && !callsFromHere:
+		return [][]string{{caller.String()}}
+	case slices.ContainsFunc(inName, isLocalhost) && callsFromHere: // For example, emqx@127.0.0.1 is listed as 10.0.0.1:1883.
+		return [][]string{{localhost}, {thisHost}}
+	case slices.ContainsFunc(inName, g.isOwn) && callsFromHere: // For example, emqx@10.0.0.1 is listed as 127.0.0.1:1883.
+		return [][]string{inName, {localhost}}
+	case nameHasAddress, isLocalhost(caller.String()): // Every local process calls from there, and so does a tunnel.
+		return [][]string{inName}
 	}
-	if member := g.member(); member.IsValid() { // Behind NAT, no interface has this address.
-		own = append(own, member.Addr())
-	}
-	return own
+	return [][]string{inName, {caller.String()}} // The name of a container or a pod often cannot be resolved here.
+}
+
+// isBoundToHost reports whether a node's name means nothing on other hosts. That holds for a loopback name, unless the node calls this
+// process from elsewhere: its calls may then pass through NAT, which hides its host.
+func (g *Gate) isBoundToHost(r report) bool {
+	return g.isKnownOnlyByHost(r) || r.Host.IsValid() && g.isOwn(r.Host.String())
 }
 
 // aliases returns a host with its addresses.
-func (s surroundings) aliases(host string) []string {
-	return append([]string{host}, s.resolved[host]...)
-}
+func (g *Gate) aliases(host string) []string { return append([]string{host}, g.resolved[host]...) }
 
-func (s surroundings) isOwn(host string) bool {
+func (g *Gate) isOwn(host string) bool {
 	ip, _ := netip.ParseAddr(host)
-	return host == "localhost" || hostaddr.IsOwn(ip, s.own)
-}
-
-// hostID is an address or a name of another host, or thisHost.
-type hostID string
-
-// thisHost stands for all addresses of the host on which this process runs.
-const thisHost hostID = "this host"
-
-func (s surroundings) hostID(host string) hostID {
-	if s.isOwn(host) {
-		return thisHost
-	}
-	return hostID(host)
-}
-
-func (s surroundings) hostIDs(hosts []string) []hostID {
-	var ids []hostID
-	for _, host := range hosts {
-		ids = append(ids, s.hostID(host))
-	}
-	slices.Sort(ids)
-	return slices.Compact(ids)
-}
-
-// callingHost returns the host that a node's calls come from.
-func (s surroundings) callingHost(r report) hostID {
-	return s.hostID(cmp.Or(r.Host, r.Source).String())
-}
-
-// hostsOfNode returns the hosts on which a node may run.
-func (s surroundings) hostsOfNode(r report) []hostID {
-	hosts := []hostID{s.callingHost(r)}
-	if !isLoopbackName(r.Node) {
-		hosts = append(hosts, s.hostIDs(s.aliases(r.hostInName()))...)
-	}
-	return hosts
-}
-
-// hostsOfEndpoint returns the host of an endpoint's address, and those of the members that announce it.
-func (s surroundings) hostsOfEndpoint(address string) []hostID {
-	hosts := s.aliases(hostOf(address))
-	for _, member := range s.announcers[address] {
-		hosts = append(hosts, member.String())
-	}
-	return s.hostIDs(hosts)
+	isOnInterface := slices.ContainsFunc(g.networks, func(network netip.Prefix) bool { return network.Addr() == ip })
+	// Behind NAT, no interface has the gossip address.
+	return isLoopback(host) || isOnInterface || ip.IsValid() && ip == g.member().Addr()
 }
 
 func hostOf(address string) string {
@@ -110,4 +95,9 @@ func canonical(host string) string {
 func isLoopback(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	return host == "localhost" || err == nil && ip.IsLoopback()
+}
+
+// isLocalhost reports whether host is a usual way for a host to refer to itself. Debian gives the host's name the address 127.0.1.1.
+func isLocalhost(host string) bool {
+	return host == "localhost" || host == "127.0.0.1" || host == "127.0.1.1" || host == "::1"
 }

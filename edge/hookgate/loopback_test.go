@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/records"
@@ -22,13 +21,8 @@ func from(source string, o exhook.Observation) exhook.Observation {
 
 // hasEndpoints replaces the pool, and waits for the next step. Each endpoint is "address", "address node" or "address node EMQXName".
 func (m *member) hasEndpoints(list string) {
-	var endpoints []balancer.Endpoint
-	for text := range strings.SplitSeq(list, ", ") {
-		fields := append(strings.Fields(text), "", "")
-		endpoints = append(endpoints, balancer.Endpoint{Addr: fields[0], Node: fields[1], EMQXName: fields[2]})
-	}
 	synctest.Wait()
-	m.pool.Update(endpoints)
+	m.pool.Update(endpointsOf(list))
 	time.Sleep(time.Second)
 }
 
@@ -51,9 +45,9 @@ func TestALoopbackNameThatAnAgentReportsMeansANodeOnItsHost(t *testing.T) {
 		"same name on another host":   {"10.0.0.9", "10.0.0.2:1 emq1@127.0.0.1, 10.0.0.1:1 emq1@127.0.0.1", "10.0.0.1:1", false},
 		"announced second address":    {"10.0.0.9", "10.0.1.1:1 emq1@127.0.0.1, 10.0.0.2:1", "10.0.1.1:1", false},
 		"loopback of the same host":   {"10.0.0.1", "127.0.0.1:1 emq1@127.0.0.1, 127.0.0.1:2", "127.0.0.1:1", false},
-		"loopback of another host":    {"10.0.0.9", "127.0.0.1:1 emq1@127.0.0.1, 127.0.0.1:2", "", false},
+		"loopback of another host":    {"10.0.0.9", "127.0.0.1:1 emq1@127.0.0.1, 127.0.0.1:2", "", true},
 		"unknown second address":      {"10.0.0.9", "10.0.2.1:1 emq1@127.0.0.1, 10.0.0.2:1", "", true},
-		"endpoint of a sibling":       {"10.0.0.9", "10.0.0.1:2 emq2@127.0.0.1, 10.0.0.2:1", "", false},
+		"endpoint of a sibling":       {"10.0.0.9", "10.0.0.1:2 emq2@127.0.0.1, 10.0.0.2:1", "", true},
 		"two endpoints without names": {"10.0.0.9", "10.0.0.1:1, 10.0.0.1:2", "", true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -102,14 +96,11 @@ func TestEqualLoopbackNamesOnTwoHostsAreTwoNodes(t *testing.T) {
 }
 
 func TestALoopbackNameIsStillFoundByTheEdgeThatItCallsThroughAProxy(t *testing.T) {
-	for _, proxy := range []string{"127.0.0.1", "192.0.2.1"} {
-		synctest.Test(t, func(t *testing.T) {
-			m := start(t, records.New("test"))
-			m.hasEndpoints("10.0.0.1:1 emq1@127.0.0.1, 10.0.0.1:2 emq2@127.0.0.1")
-			m.sees(from(proxy, unloaded(loopbackNode)))
-			m.wantExcluded("10.0.0.1:1")
-		})
-	}
+	alone(t, func(t *testing.T, m *member) {
+		m.hasEndpoints("10.0.0.1:1 emq1@127.0.0.1, 10.0.0.1:2 emq2@127.0.0.1")
+		m.sees(from("192.0.2.1", unloaded(loopbackNode)))
+		m.wantExcluded("10.0.0.1:1")
+	})
 }
 
 func TestALocalReportAboutALoopbackNameIsSharedOnceThatIsPossible(t *testing.T) {

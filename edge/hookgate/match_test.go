@@ -1,60 +1,124 @@
-package hookgate
+package hookgate_test
 
 import (
-	"net/netip"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/hookgate"
+	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/internal/records"
 )
 
-func TestANodeIsMatchedOnlyWhereThatIsCertain(t *testing.T) {
-	resolved := map[string][]string{"n1.example": {"10.0.0.1"}}
-	// A node is "name" or "name source", and an endpoint "address", "address name" or "address name node". The first node is looked for.
-	for name, test := range map[string]struct{ nodes, endpoints, address, doubt string }{
-		"address":                     {"e@10.0.0.1", "10.0.0.1:1, 10.0.0.2:1", "10.0.0.1:1", ""},
-		"IPv6":                        {"e@fd00:0::1", "[fd00::1]:1", "[fd00::1]:1", ""},
-		"host name":                   {"e@N2.example", "n2.example.:1", "n2.example.:1", ""},
-		"resolved node":               {"e@n1.example", "10.0.0.1:1", "10.0.0.1:1", ""},
-		"resolved endpoint":           {"e@10.0.0.1", "n1.example:1", "n1.example:1", ""},
-		"full name":                   {"e@10.0.0.1", "10.0.0.1:1, 10.0.0.2:1 e@10.0.0.1", "10.0.0.2:1", ""},
-		"short name":                  {"b@10.0.0.1, a@10.0.0.1", "10.0.0.1:1 a, 10.0.0.1:2 b", "10.0.0.1:2", ""},
-		"short name on another host":  {"e@10.0.0.1", "10.0.0.2:1 e", "", ""},
-		"name of another node":        {"e@10.0.0.1", "10.0.0.1:1 other@10.0.0.1", "", ""},
-		"two endpoints":               {"e@10.0.0.1", "10.0.0.1:1, 10.0.0.1:2", "", "2 endpoints"},
-		"two nodes":                   {"a@10.0.0.1, b@n1.example", "10.0.0.1:1", "", "several EMQX nodes"},
-		"name of the node":            {"e@x", "10.0.0.1:1, 10.0.0.2:1  e@x, 10.0.0.2:2  e@x", "10.0.0.2:1", ""},
-		"short name of the node":      {"b@10.0.0.1, a@10.0.0.1", "10.0.0.1:1  a, 10.0.0.1:2  b, 10.0.0.1:3  b", "10.0.0.1:2", ""},
-		"two endpoints of one node":   {"e@10.0.0.1", "10.0.0.1:1  n, 10.0.0.1:2  n", "10.0.0.1:1", ""},
-		"endpoints of two nodes":      {"e@10.0.0.1", "10.0.0.1:1  n, 10.0.0.1:2  m", "", "2 endpoints"},
-		"node with two addresses":     {"e@10.0.0.1 10.0.0.2", "10.0.0.1:1  n, 10.0.0.2:1  n", "10.0.0.1:1", ""},
-		"source":                      {"e@container 10.0.0.2", "10.0.0.1:1, 10.0.0.2:1", "10.0.0.2:1", ""},
-		"source of several nodes":     {"a@x 10.0.0.2, b@y 10.0.0.2", "10.0.0.2:1", "", ""},
-		"source is another's host":    {"a@x 10.0.0.2, b@10.0.0.2", "10.0.0.2:1", "", ""},
-		"source is loopback":          {"e@x 127.0.0.1", "127.0.0.1:1", "", ""},
-		"source contradicts the name": {"e@10.0.0.1 10.0.0.2", "10.0.0.1:1, 10.0.0.2:1", "", "calls come from"},
-		"all call through one host":   {"a@10.0.0.1 10.0.0.2, b@10.0.0.2 10.0.0.2", "10.0.0.1:1, 10.0.0.2:1", "10.0.0.1:1", ""},
-	} {
-		reports := make(map[subject]report)
-		var first report
-		for i, text := range strings.Split(test.nodes, ", ") {
-			node, source, _ := strings.Cut(text, " ")
-			r := report{subject: subject{Node: node, Checks: true}}
-			r.Source, _ = netip.ParseAddr(source)
-			if reports[r.subject] = r; i == 0 {
-				first = r
+// site is what an edge without gossip knows. The edge has the addresses 10.0.0.9 and 172.17.0.1, and node2.example is 10.0.0.2.
+// The lists are separated by commas.
+type site struct {
+	nodes     string // Each is "name source". The first node unloads its hooks.
+	endpoints string // Each is "address", "address node" or "address node EMQXName". A semicolon begins another upstream.
+	want      string // The addresses that are withheld.
+}
+
+func (s site) check(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := start(t, records.New("test"))
+		m.config.Member, m.config.Upstreams = nil, make(map[string]hookgate.Upstream)
+		for list := range strings.SplitSeq(s.endpoints, "; ") {
+			pool := balancer.New(list, balancer.Options{})
+			pool.Update(endpointsOf(list))
+			m.config.Upstreams[list] = hookgate.Upstream{Pool: pool, Policy: hookgate.Refuse, Prober: m}
+		}
+		m.Configure(m.config)
+		var seen []exhook.Observation
+		for text := range strings.SplitSeq(s.nodes, ", ") {
+			name, source, _ := strings.Cut(text, " ")
+			seen = append(seen, from(source, loaded(name)))
+		}
+		seen[0].Missing, seen[0].Unloaded = true, true
+		m.sees(seen...)
+		synctest.Wait()
+
+		var withheld []string
+		for _, u := range m.config.Upstreams {
+			for _, e := range u.Pool.Status().Endpoints {
+				if e.Excluded {
+					withheld = append(withheld, e.Address)
+				}
 			}
 		}
-		var endpoints []balancer.EndpointStatus
-		for text := range strings.SplitSeq(test.endpoints, ", ") {
-			address, name, _ := strings.Cut(text, " ")
-			name, node, _ := strings.Cut(name, " ")
-			endpoints = append(endpoints, balancer.EndpointStatus{Address: address, Name: name, Node: node})
+		slices.Sort(withheld)
+		if got := strings.Join(withheld, ", "); got != s.want {
+			t.Errorf("withheld endpoints = %q, want %q", got, s.want)
 		}
-		m := newMatcher(reports, surroundings{resolved: resolved})
-		got := m.find(first, m.index(endpoints))
-		if got.address != test.address || !strings.Contains(got.doubt, test.doubt) || (got.doubt == "") != (test.doubt == "") {
-			t.Errorf("%s: %+v, want the address %q and the doubt %q", name, got, test.address, test.doubt)
-		}
+	})
+}
+
+// endpointsOf parses a list as in [site].
+func endpointsOf(list string) (endpoints []balancer.Endpoint) {
+	for text := range strings.SplitSeq(list, ", ") {
+		fields := append(strings.Fields(text), "", "")
+		endpoints = append(endpoints, balancer.Endpoint{Addr: fields[0], Node: fields[1], EMQXName: fields[2]})
+	}
+	return endpoints
+}
+
+func TestANodeIsMatchedByTheNodeOfItsEndpoints(t *testing.T) {
+	for name, s := range map[string]site{
+		"full name":                  {"e@10.0.0.1 10.0.0.1", "10.0.0.1:1, 10.0.0.2:1 e@10.0.0.1", "10.0.0.2:1"},
+		"all ports of the node":      {"e@x 10.0.0.5", "10.0.0.1:1, 10.0.0.2:1 e@x; 10.0.0.2:2 e@x", "10.0.0.2:1, 10.0.0.2:2"},
+		"short name":                 {"b@10.0.0.1 10.0.0.1, a@10.0.0.1 10.0.0.1", "10.0.0.1:1 a, 10.0.0.1:2 b", "10.0.0.1:2"},
+		"short name on another host": {"e@10.0.0.1 10.0.0.1", "10.0.0.2:1 e", ""},
+		"name of another node":       {"e@10.0.0.1 10.0.0.1", "10.0.0.1:1 other@10.0.0.1", ""},
+		"loopback name on two hosts": {"e@127.0.0.1 127.0.0.1", "10.0.0.9:1 e@127.0.0.1, 10.0.0.2:1 e@127.0.0.1", "10.0.0.9:1"},
+		"loopback name in a tunnel":  {"a@127.0.0.1 127.0.0.1", "10.0.0.1:1 a@127.0.0.1, 10.0.0.1:2 b@127.0.0.1", "10.0.0.1:1"},
+	} {
+		t.Run(name, s.check)
+	}
+}
+
+func TestAContainerIsMatchedByTheNameInItsEnvironment(t *testing.T) {
+	for name, s := range map[string]site{
+		"full name":                  {"b@x 10.0.0.2, a@x 10.0.0.2", "10.0.0.2:1 c1 a@x, 10.0.0.2:2 c2 b@x", "10.0.0.2:2"},
+		"misleading container name":  {"b@10.0.0.2 10.0.0.2", "10.0.0.2:1 b a@10.0.0.2, 10.0.0.2:2 a b@10.0.0.2", "10.0.0.2:2"},
+		"short name":                 {"b@10.0.0.2 10.0.0.9", "10.0.0.2:1 c1 a, 10.0.0.2:2 c2 b, 10.0.0.3:2 c3 b", "10.0.0.2:2"},
+		"short name on this host":    {"b@10.0.0.9 127.0.0.1", "127.0.0.1:1 c1 a, 127.0.0.1:2 c2 b", "127.0.0.1:2"},
+		"loopback name":              {"b@127.0.0.1 127.0.0.1", "10.0.0.9:1 c1 a@127.0.0.1, 10.0.0.9:2 c2 b@127.0.0.1", "10.0.0.9:2"},
+		"same name on two hosts":     {"e@172.17.0.2 10.0.0.5", "10.0.0.2:1 c1 e@172.17.0.2, 10.0.0.3:1 c2 e@172.17.0.2", ""},
+		"container of another node":  {"b@10.0.0.2 10.0.0.2", "10.0.0.2:1 c1 a@x", ""},
+		"name that the node ignores": {"b@10.0.0.2 10.0.0.2", "10.0.0.2:1 c1 emqx", "10.0.0.2:1"},
+	} {
+		t.Run(name, s.check)
+	}
+}
+
+func TestTheOnlyNodeOnAHostIsMatchedToTheOnlyEndpointThere(t *testing.T) {
+	for name, s := range map[string]site{
+		"address":                   {"e@10.0.0.1 10.0.0.1", "10.0.0.1:1, 10.0.0.2:1", "10.0.0.1:1"},
+		"IPv6":                      {"e@fd00:0::1 fd00::1", "[fd00::1]:1", "[fd00::1]:1"},
+		"host name":                 {"e@N1.example 10.0.0.5", "n1.example.:1", "n1.example.:1"},
+		"resolved node":             {"e@node2.example 10.0.0.5", "10.0.0.2:1", "10.0.0.2:1"},
+		"resolved endpoint":         {"e@10.0.0.2 10.0.0.2", "node2.example:1", "node2.example:1"},
+		"one in each upstream":      {"e@10.0.0.1 10.0.0.1", "10.0.0.1:1; 10.0.0.1:2", "10.0.0.1:1, 10.0.0.1:2"},
+		"two endpoints of one node": {"e@10.0.0.1 10.0.0.1", "10.0.0.1:1 n, 10.0.0.1:2 n", "10.0.0.1:1, 10.0.0.1:2"},
+		"two endpoints":             {"e@10.0.0.1 10.0.0.1", "10.0.0.1:1, 10.0.0.1:2", ""},
+		"two nodes":                 {"a@10.0.0.2 10.0.0.2, b@node2.example 10.0.0.2", "10.0.0.2:1", ""},
+
+		"source of the calls":       {"e@container 10.0.0.2", "10.0.0.1:1, 10.0.0.2:1", "10.0.0.2:1"},
+		"source of several nodes":   {"a@x 10.0.0.2, b@y 10.0.0.2", "10.0.0.2:1", ""},
+		"source is another's host":  {"a@x 10.0.0.2, b@10.0.0.2 10.0.0.2", "10.0.0.2:1", ""},
+		"another calls from there":  {"b@10.0.0.2 10.0.0.2, a@x 10.0.0.2", "10.0.0.2:1", "10.0.0.2:1"},
+		"source is loopback":        {"e@x 127.0.0.1", "127.0.0.1:1", ""},
+		"all call through one host": {"a@10.0.0.1 10.0.0.2, b@10.0.0.2 10.0.0.2", "10.0.0.1:1, 10.0.0.2:1", "10.0.0.1:1"},
+
+		"endpoint on loopback":     {"e@10.0.0.9 127.0.0.1", "127.0.0.1:1, 10.0.0.2:1", "127.0.0.1:1"},
+		"name on loopback":         {"e@127.0.0.1 127.0.0.1", "10.0.0.9:1, 10.0.0.2:1", "10.0.0.9:1"},
+		"Debian's address":         {"e@127.0.1.1 127.0.0.1", "localhost:1", "localhost:1"},
+		"remote node in a tunnel":  {"e@10.0.0.2 127.0.0.1", "127.0.0.1:1", ""},
+		"another host's loopback":  {"e@127.0.0.1 10.0.0.2", "10.0.0.9:1, 10.0.0.2:1", "10.0.0.2:1"},
+		"two specific addresses":   {"e@10.0.0.9 127.0.0.1", "172.17.0.1:1", ""},
+		"endpoint of another node": {"a@10.0.0.9 127.0.0.1, b@127.0.0.1 127.0.0.1", "127.0.0.1:1", ""},
+	} {
+		t.Run(name, s.check)
 	}
 }

@@ -30,14 +30,21 @@ type probeTarget struct {
 func (g *Gate) probeAll(ctx context.Context) {
 	g.mu.Lock()
 	var targets []probeTarget
+	var replaced []report
 	for s, r := range g.reports {
-		hasLeft := len(g.former[s]) > 0
-		isGone := hasLeft && r.Stopped
-		if r.Missing && !isGone {
-			targets = append(targets, probeTarget{report: r, places: g.lastPlaces(s), onlyStop: hasLeft})
+		hasLostMatch := len(g.former[s]) > 0
+		switch {
+		case !r.Missing, hasLostMatch && r.Stopped:
+		case hasLostMatch && r.hasStoppedSince(): // What has responded since that stop was the next node at its address.
+			replaced = append(replaced, r)
+		default:
+			targets = append(targets, probeTarget{report: r, places: g.lastPlaces(s), onlyStop: hasLostMatch})
 		}
 	}
 	g.mu.Unlock()
+	for _, r := range replaced {
+		g.probed(r, false, time.Now())
+	}
 	g.probe(ctx, targets)
 }
 

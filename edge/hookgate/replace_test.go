@@ -44,7 +44,8 @@ func TestAnEndpointStaysWithheldUntilTheNodeThatReplacesItsOwnLoadsHooks(t *test
 		m.wantExcluded(endpoint)
 		m.alsoSees(loaded(node))
 		m.wantExcluded()
-		m.wantTold("gone")
+		time.Sleep(10 * time.Second)
+		m.wantTold("stopped")
 		m.alsoSees(unloaded(node))
 		m.wantExcluded(endpoint)
 	})
@@ -74,33 +75,23 @@ func TestANodeOnTheSameHostDoesNotTakeANamedEndpoint(t *testing.T) {
 	}
 }
 
-func TestWithoutAnOutageTwoNodesOnAHostStayUncertainUntilTheEndpointIsNamed(t *testing.T) {
+func TestANodeWithoutHooksIsUnmatchedBesideAnotherOnItsHostUntilItsEndpointIsNamed(t *testing.T) {
 	alone(t, func(t *testing.T, m *member) {
-		m.sees(unloaded(oldNode))
-		time.Sleep(10 * time.Second)
+		m.alsoSees(loaded(oldNode))
 		m.alsoSees(loaded(node))
-		m.wantTold("runs")
-		if got := m.Unmatched("emqx"); len(got) != 2 {
-			t.Errorf("unmatched nodes = %v, want both", got)
+		if got := m.Unmatched("emqx"); len(got) > 0 {
+			t.Errorf("unmatched nodes while both have their hooks = %v, want none", got)
+		}
+		m.alsoSees(unloaded(node))
+		m.wantExcluded()
+		if got := m.Unmatched("emqx"); len(got) != 1 || got[0].Node != node {
+			t.Errorf("unmatched nodes = %v, want %s", got, node)
 		}
 		m.hasEndpoints("10.0.0.1:1883, " + endpoint + " " + node)
-		time.Sleep(time.Second)
-		m.wantTold("gone")
-		if got := m.Unmatched("emqx"); len(got) > 0 {
-			t.Errorf("unmatched nodes = %v, want none", got)
-		}
-	})
-}
-
-func TestANodeThatWasTakenForReplacedReturnsWithItsNextCall(t *testing.T) {
-	alone(t, func(t *testing.T, m *member) {
-		m.sees(loaded(oldNode))
-		m.hasEndpoints("10.0.0.1:1883")
-		m.hasEndpoints("10.0.0.1:1883, " + endpoint)
-		m.alsoSees(unloaded(node))
 		m.wantExcluded(endpoint)
-		m.alsoSees(loaded(oldNode))
-		m.wantExcluded()
+		if got := m.Unmatched("emqx"); len(got) > 0 {
+			t.Errorf("unmatched nodes after naming the endpoint = %v, want none", got)
+		}
 	})
 }
 
@@ -134,18 +125,6 @@ func TestAStoppedNodeIsStillWithheldIfItReturnsAfterAnotherHasGotItsAddress(t *t
 		m.alsoSees(loaded("b@pod"))
 		m.hasEndpoints(endpoint + " b@pod, 10.0.0.3:1883 a@pod")
 		m.wantExcluded("10.0.0.3:1883")
-	})
-}
-
-func TestACallAloneDoesNotReplaceANodeThatHasItsHooks(t *testing.T) {
-	alone(t, func(t *testing.T, m *member) {
-		m.sees(loaded(oldNode))
-		m.hasEndpoints("10.0.0.1:1883")
-		m.hasEndpoints("10.0.0.1:1883, " + endpoint)
-		m.alsoSees(loaded(node))
-		m.wantTold("")
-		m.alsoSees(got(currentList))
-		m.wantTold("gone")
 	})
 }
 

@@ -54,8 +54,10 @@ type report struct {
 	Load exhook.Load `json:"load,omitzero"`
 	// Retired means that the hooks are not served any more. Older versions ignore it, so Missing is cleared when the exclusion ends.
 	Retired bool `json:"retired,omitempty"`
-	// Replaced means that the report has ended because another node has got the endpoints.
+	// Replaced means that the report has ended because another node has got the endpoints. Only released versions set it.
 	Replaced bool `json:"replaced,omitempty"`
+	// OnlyAuthorizes means that the hooks include client.authorize, but not client.authenticate. Released versions leave it out.
+	OnlyAuthorizes bool `json:"authz_only,omitempty"`
 
 	// Properties of the record.
 	until time.Time

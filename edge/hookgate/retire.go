@@ -10,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/exhook"
 )
 
-// This file decides when a report ends: when the hooks are no longer expected of its node, or when another node has replaced that.
+// This file decides when a report ends: when the hooks are no longer expected of its node.
 
 // retire ends the reports about hooks that are no longer expected of their nodes.
 func (g *Gate) retire(now time.Time) {
@@ -81,68 +81,9 @@ func (g *Gate) endAtFormerSources(s subject, o exhook.Observation, observer stri
 	}
 }
 
-// endReplaced ends the reports of the nodes whose endpoints now belong to other nodes, and reports whether there were any.
-func (g *Gate) endReplaced(lastMatches map[nodeID]lastMatch, around surroundings, indexes map[string]index, now time.Time) (ended bool) {
-	// A node that may be gone must not keep its successor from being matched.
-	assumed := maps.Clone(g.reports)
-	var candidates []report
-	for s, r := range assumed {
-		interrupted := lastMatches[s.id()].Interrupted
-		if !r.ended() && (interrupted || r.Missing) {
-			candidates = append(candidates, r)
-		}
-		r.Stopped = r.Stopped || interrupted
-		assumed[s] = r
-	}
-	if len(candidates) == 0 {
-		return false
-	}
-	places, _ := findNodes(assumed, around, indexes)
-	for _, old := range candidates {
-		if old.Stopped && len(places[old.subject]) == 0 {
-			continue // Its report is in nobody's way, and still applies if the node returns at another address.
-		}
-		last := lastMatches[old.id()]
-		for s, taken := range places {
-			at, follows := g.reports[s].follows(old, last)
-			if follows && last.overlaps(taken) && containsAll(taken, places[old.subject]) {
-				g.o.Log.Info("an EMQX node has replaced another at its endpoint", "node", s.id().key(), "previous", old.id().key())
-				old.Replaced, ended = true, true
-				g.end(old, at, now)
-				break
-			}
-		}
-	}
-	return ended
-}
-
-// follows reports whether a node has appeared after an old one has ended, and when. That needs an outage of the old node's endpoints,
-// because the two may otherwise run side by side on one host.
-func (r report) follows(old report, last lastMatch) (at time.Time, follows bool) {
-	if r.ended() || r.id() == old.id() {
-		return time.Time{}, false
-	}
-	if r.Node == old.Node { // With the same endpoints, it is the same node calling from another address.
-		return r.At, old.Missing && r.Checks == old.Checks && r.At.After(old.At)
-	}
-	at = r.Load.At
-	// Without a known load, calls count only if a node lacks its hooks. Two nodes that both call would replace each other in turn.
-	if at.IsZero() && (r.Missing || old.Missing) {
-		at = r.At
-	}
-	return at, last.Interrupted && at.After(last.Seen)
-}
-
-func containsAll(all, some []place) bool {
-	return !slices.ContainsFunc(some, func(p place) bool { return !slices.Contains(all, p) })
-}
-
 // end replaces a report with one that excludes nothing. A deletion would make a member that still has an older observation report it again.
 func (g *Gate) end(r report, at, now time.Time) {
-	g.write(report{
-		subject: r.subject, Cluster: r.Cluster, Source: r.Source, At: at, Member: r.Member, Observer: r.Observer,
-		Retired: true, Replaced: r.Replaced,
-	}, now)
+	g.write(report{subject: r.subject, Cluster: r.Cluster, Source: r.Source, At: at, Member: r.Member, Observer: r.Observer, Retired: true}, now)
 }
 
 // clusterID identifies an EMQX cluster. Nodes with loopback names cannot form one with those of another host.

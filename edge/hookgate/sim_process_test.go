@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/challenge"
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
@@ -27,32 +28,36 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// process is a simulated edge, agent or sidecar. Its gate, pool, store and upstream of hooks are the real ones.
+// process is a simulated edge, agent or sidecar. Its gate, challenger, pool, store and upstream of hooks are the real ones.
 type process struct {
 	name   string
 	ip     netip.Addr
 	pool   *balancer.Pool // It is nil unless the process is an edge.
 	policy hookgate.Policy
 
-	store *records.Store
-	gate  *hookgate.Gate
-	hooks *exhook.Upstream
-	loop  *hookLoop
-	stop  func()
+	store      *records.Store
+	gate       *hookgate.Gate
+	challenger *challenge.Challenger
+	hooks      *exhook.Upstream
+	loop       *hookLoop
+	stop       func()
 }
 
 // start runs the process with the state of its predecessor, if it has one.
 func (p *process) start(w *world) {
 	var hookState []byte
 	store := records.New(p.name + "~" + time.Now().Format(time.RFC3339))
+	challenger := challenge.New(slog.New(slog.DiscardHandler))
 	if p.stop != nil {
+		challenger.Restore(p.challenger.Save())
 		hookState = p.hooks.State(w.t.Context())
 		p.stop()
+		p.challenger.Configure(nil) // It leaves the pool to the next process, which would really have its own.
 		must.Succeed(w.t, store.Restore(p.store.Snapshot(time.Now(), true), time.Now()))
 	}
-	p.store, p.loop = store, &hookLoop{}
+	p.store, p.challenger, p.loop = store, challenger, &hookLoop{}
 	p.gate = hookgate.New(hookgate.Options{
-		Store: store, Log: slog.New(slog.DiscardHandler),
+		Store: store, Log: slog.New(slog.DiscardHandler), Observed: challenger.Observe,
 		OwnNetworks: func() []netip.Prefix { return []netip.Prefix{netip.PrefixFrom(p.ip, 24)} },
 		Resolve:     func(context.Context, string, []netip.Addr) ([]netip.Addr, error) { return nil, &net.DNSError{} },
 	})
@@ -69,11 +74,15 @@ func (p *process) start(w *world) {
 		config.Upstreams = map[string]hookgate.Upstream{"emqx": {Pool: p.pool, Policy: p.policy, Prober: w}}
 	}
 	p.gate.Configure(config)
+	if p.pool != nil {
+		challenger.Configure(map[string]challenge.Upstream{"emqx": {Pool: p.pool, Send: w.challenge, Holds: p.policy.Firmness()}})
+	}
 
 	ctx, cancel := context.WithCancel(w.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { p.hooks.Run(ctx) })
 	running.Go(func() { p.gate.Run(ctx) })
+	running.Go(func() { challenger.Run(ctx) })
 	p.stop = func() {
 		cancel()
 		running.Wait()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
@@ -19,10 +20,11 @@ var seeds = flag.Uint64("seeds", 0, "the number of simulated sites, instead of t
 // settleSeconds suffices for a probe, and for gossip to carry a report there and back.
 const settleSeconds = 25
 
-// TestSimulatedNodesComeAndGo runs random starts, crashes, renames, reused addresses, unloads and upgrades, and compares what every
-// member believes with the truth after each of them. No outage is too short to be noticed, so the evidence can always decide.
+// TestSimulatedNodesComeAndGo runs random starts, crashes, renames, reused addresses, unloads, overloads and upgrades, and compares
+// what every member believes with the truth after each of them. No outage is too short to be noticed, so the evidence can always decide.
+// Of four seeds, one has hooks that admit everybody, and one has nodes that fail closed.
 func TestSimulatedNodesComeAndGo(t *testing.T) {
-	count := uint64(1)
+	count := uint64(2)
 	if testneed.Long() {
 		count = 20
 	}
@@ -34,6 +36,7 @@ func TestSimulatedNodesComeAndGo(t *testing.T) {
 					w.event()
 					w.settleAndCheck()
 				}
+				w.recoverAndCheckSilence()
 			})
 		})
 	}
@@ -46,14 +49,16 @@ func (w *world) settleAndCheck() {
 	w.checkProblems()
 }
 
-// checkEndpoints fails unless each edge withholds exactly the running nodes that lack their hooks, as far as its policy allows.
+// checkEndpoints fails if an edge withholds a node that has its hooks, or uses a node that a report or the challenge can show to lack them.
 func (w *world) checkEndpoints() {
 	anotherWorks := slices.ContainsFunc(w.slots, func(s *slot) bool { return s.hasHooks })
+	anotherChecks := w.checksPasswords && slices.ContainsFunc(w.slots, func(s *slot) bool { return s.hasHooks && w.admitsDevices(s) })
 	for _, edge := range w.edges {
 		for _, e := range edge.pool.Status().Endpoints {
 			s := w.slotAt(e.Address)
-			mustWithhold := s.runsWithoutHooks() && (anotherWorks || edge.policy == hookgate.Refuse)
-			if mustWithhold && !e.Excluded {
+			isReported := s.named && !s.silent && (anotherWorks || edge.policy == hookgate.Refuse)
+			failsChallenge := anotherChecks && !w.failsClosed
+			if s.runsWithoutHooks() && (isReported || failsChallenge) && !e.Excluded {
 				w.fail(edge, "sends clients to %s at %s, which lacks its hooks", s.node, e.Address)
 			}
 			if s.hasHooks && e.Excluded {
@@ -63,17 +68,45 @@ func (w *world) checkEndpoints() {
 	}
 }
 
+// recoverAndCheckSilence makes all nodes healthy, and fails if the edges then keep challenging them.
+func (w *world) recoverAndCheckSilence() {
+	for _, s := range w.slots {
+		s.trouble = noTrouble
+		if !s.listens.Load() {
+			w.startNode(s)
+		}
+		w.call(s, hook.ProviderLoaded)
+	}
+	w.settleAndCheck()
+	time.Sleep(10 * time.Minute) // A round may still be owed after a long pause.
+	before := w.challenges.Load()
+	time.Sleep(10 * time.Minute)
+	if sent := w.challenges.Load() - before; sent > 0 {
+		w.t.Errorf("a healthy site got %d challenges in ten minutes, want none", sent)
+	}
+}
+
 func (s *slot) runsWithoutHooks() bool { return s.listens.Load() && !s.hasHooks }
 
-// checkProblems fails unless hooks_missing is raised for exactly the running nodes that lack their hooks, and node_unmatched for none.
+// checkProblems fails unless hooks_missing is raised for exactly the running nodes that have reported missing hooks, and node_unmatched
+// for no other node. There are two exceptions. No probe can show that a node has stopped if it cannot be matched, and a node that has
+// reported nothing looks like the previous node at its address.
 func (w *world) checkProblems() {
 	reported := make(map[*slot]bool)
+	mayBeMistaken := func(node string) bool {
+		return slices.ContainsFunc(w.slots, func(s *slot) bool { return (s.shared || s.silent) && slices.Contains(s.names, node) })
+	}
+	lacksHooks := func(node string) bool {
+		return slices.ContainsFunc(w.slots, func(s *slot) bool { return s.node == node && s.runsWithoutHooks() })
+	}
 	for _, p := range w.processes {
-		if unmatched := p.gate.Unmatched("emqx"); len(unmatched) > 0 {
-			w.fail(p, "cannot match %v", unmatched)
+		for _, n := range p.gate.Unmatched("emqx") {
+			if !lacksHooks(n.Node) && !mayBeMistaken(n.Node) {
+				w.fail(p, "wrongly reports %s as unmatched: %s", n.Node, n.Reason)
+			}
 		}
 		for _, n := range p.gate.Withheld()["emqx"] {
-			if !slices.ContainsFunc(w.slots, func(s *slot) bool { return s.node == n.Node && s.runsWithoutHooks() }) {
+			if !lacksHooks(n.Node) && !mayBeMistaken(n.Node) {
 				w.fail(p, "wrongly reports of a running node: %s", n.Reason)
 			}
 		}
@@ -85,14 +118,15 @@ func (w *world) checkProblems() {
 				callsProcess := s.local == p || s.local == nil && p.pool != nil
 				return callsProcess && s.node == n.Node && s.runsWithoutHooks()
 			})
-			if i < 0 {
+			if i >= 0 {
+				reported[w.slots[i]] = true
+			} else if !mayBeMistaken(n.Node) {
 				w.fail(p, "wrongly reports that %s runs without its hooks: %s", n.Node, n.Reason)
 			}
-			reported[w.slots[i]] = true
 		}
 	}
 	for _, s := range w.slots {
-		if s.runsWithoutHooks() && !reported[s] {
+		if s.runsWithoutHooks() && !s.silent && !s.shared && !reported[s] {
 			w.fail(cmp.Or(s.local, w.edges[0]), "does not report that %s runs without its hooks, nor does another member", s.node)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 // minOutageSeconds is long enough for a report to reach an edge, and for its probe to notice the outage.
@@ -29,11 +30,26 @@ type slot struct {
 	listed  bool     // The endpoint stays in the pools while no node runs. Otherwise discovery removes it.
 	named   bool     // The endpoint has the name of its node.
 
+	shared bool // Its host seems to have another node, and its endpoint is not named, so its nodes cannot be matched.
+
 	node     string // The node that runs or has run last.
 	listens  atomic.Bool
 	inPool   bool
 	hasHooks bool
+	silent   bool // The node has started before the process that serves its hooks, so it has reported nothing.
+	crashed  bool // The previous node has stopped without unloading its hooks.
+	trouble  trouble
+	response atomic.Value // To a challenge. The goroutines of the edges read it.
 }
+
+// trouble is a reason why a node admits nobody.
+type trouble uint8
+
+const (
+	noTrouble trouble = iota
+	full
+	lostHookServer
+)
 
 // world is a site with the usual layouts side by side.
 type world struct {
@@ -41,15 +57,20 @@ type world struct {
 	random           *rand.Rand
 	edges, processes []*process
 	slots            []*slot
+
+	checksPasswords bool // Otherwise the hooks admit everybody.
+	failsClosed     bool // A node without hooks refuses everybody.
+	challenges      atomic.Int64
 }
 
 func newWorld(t *testing.T, seed uint64) *world {
 	ip, at := netip.MustParseAddr, netip.MustParseAddrPort
 	w := &world{t: t, random: rand.New(rand.NewPCG(seed, 0))}
+	w.checksPasswords, w.failsClosed = seed%4 != 1, seed%4 == 3
 	agent, sidecar := &process{name: "agent", ip: ip("10.0.0.1")}, &process{name: "sidecar", ip: ip("10.0.0.2")}
 	w.edges = []*process{
-		{name: "edge1", ip: agent.ip, policy: hookgate.Avoid, pool: balancer.New("emqx", balancer.Options{})},
-		{name: "edge2", ip: ip("10.0.0.9"), policy: hookgate.Refuse, pool: balancer.New("emqx", balancer.Options{})},
+		{name: "edge1", ip: agent.ip, policy: hookgate.Avoid, pool: balancer.New("emqx", balancer.Options{Policy: balancer.RoundRobin})},
+		{name: "edge2", ip: ip("10.0.0.9"), policy: hookgate.Refuse, pool: balancer.New("emqx", balancer.Options{Policy: balancer.RoundRobin})},
 	}
 	w.processes = append([]*process{agent, sidecar}, w.edges...)
 	loopbackNames := []string{"emq1@127.0.0.1", "emq2@127.0.0.1", "emq3@127.0.0.1"}
@@ -63,9 +84,12 @@ func newWorld(t *testing.T, seed uint64) *world {
 		{address: at("10.0.0.3:1884"), named: true, names: siblingNames},
 		{address: at("10.0.1.1:1883"), names: append([]string{"emqx@10.0.1.1"}, podNames...)},
 		{address: at("10.0.1.2:1883"), names: append([]string{"emqx@10.0.1.2"}, podNames...)},
+		{address: at("10.0.0.4:1883"), shared: true, names: []string{"emqx1@10.0.0.4"}},
+		{address: at("10.0.0.4:1884"), shared: true, names: []string{"emqx2@10.0.0.4"}},
 	}
 	for _, s := range w.slots {
-		s.listed = w.chance()
+		s.listed = s.shared || w.chance()
+		w.updateResponse(s)
 	}
 	for _, p := range w.processes {
 		p.start(w)
@@ -87,6 +111,40 @@ func (w *world) Probe(_ context.Context, address string) error {
 	return &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 }
 
+// updateResponse makes a slot respond to challenges as its state demands.
+func (w *world) updateResponse(s *slot) {
+	switch {
+	case !s.listens.Load(), s.trouble == full:
+		s.response.Store(probe.ChallengeUnanswered)
+	case !w.admitsDevices(s), s.hasHooks && w.checksPasswords:
+		s.response.Store(probe.ChallengeRefused)
+	default:
+		s.response.Store(probe.ChallengeAccepted)
+	}
+}
+
+func (w *world) challenge(_ context.Context, address string) probe.ChallengeResult {
+	w.challenges.Add(1)
+	return w.slotAt(address).response.Load().(probe.ChallengeResult)
+}
+
+// admitsDevices reports whether the node of a slot accepts a right password.
+func (w *world) admitsDevices(s *slot) bool {
+	return s.listens.Load() && s.trouble == noTrouble && (s.hasHooks || !w.failsClosed)
+}
+
+// logIn sends a device with a right password through an edge.
+func (w *world) logIn(edge *process) {
+	lease, err := edge.pool.Pick(balancer.PickInfo{})
+	if err != nil {
+		return
+	}
+	if w.admitsDevices(w.slotAt(lease.Addr())) {
+		lease.LoginAccepted(0)
+	}
+	lease.Done(balancer.Broken)
+}
+
 func (w *world) slotAt(address string) *slot {
 	return w.slots[slices.IndexFunc(w.slots, func(s *slot) bool { return s.address.String() == address })]
 }
@@ -101,11 +159,16 @@ func (w *world) announcers() map[string][]netip.Addr {
 	return announcers
 }
 
-// pass lets some seconds go by. In each, a member's records reach each other member with a chance of a half.
+// pass lets some seconds go by. In each, devices log in, and a member's records reach each other member with a chance of a half.
 func (w *world) pass(seconds int) {
 	for range seconds {
 		time.Sleep(time.Second)
 		synctest.Wait()
+		for _, edge := range w.edges {
+			for range w.slots {
+				w.logIn(edge)
+			}
+		}
 		for _, from := range w.processes {
 			all, _ := from.store.Since(0, time.Now())
 			shared := slices.DeleteFunc(all, func(r records.Record) bool { return r.Local })
@@ -140,7 +203,8 @@ func (w *world) discover(s *slot) {
 }
 
 func (w *world) call(s *slot, h hook.Hook) {
-	s.hasHooks = h != hook.ProviderUnloaded
+	s.hasHooks, s.silent = h != hook.ProviderUnloaded, false
+	w.updateResponse(s)
 	p, source := w.route(s)
 	p.receive(w.t, h, s.node, source, false)
 	if h == hook.ProviderLoaded {
@@ -178,19 +242,28 @@ func (w *world) inAnyOrder(steps ...func()) {
 }
 
 func (w *world) startNode(s *slot) {
+	previous := s.node
 	s.node = w.freeName(s)
+	s.shared = s.shared || !s.named && s.crashed && s.node != previous
 	w.t.Logf("%s starts at %s (listed: %v, named: %v)", s.node, s.address, s.listed, s.named)
 	s.listens.Store(true)
+	w.updateResponse(s)
 	load, discover := func() { w.call(s, hook.ProviderLoaded) }, func() { w.discover(s) }
-	if w.random.IntN(4) > 0 {
+	switch w.random.IntN(5) {
+	case 0:
+		w.t.Log("its first load fails")
+		w.inAnyOrder(discover, func() {
+			p, source := w.route(s)
+			p.receive(w.t, hook.ProviderLoaded, s.node, source, true)
+		})
+	case 1:
+		w.t.Log("its first load reaches nobody")
+		s.silent = true
+		discover()
+	default:
 		w.inAnyOrder(load, discover)
 		return
 	}
-	w.t.Log("its first load fails")
-	w.inAnyOrder(discover, func() {
-		p, source := w.route(s)
-		p.receive(w.t, hook.ProviderLoaded, s.node, source, true)
-	})
 	w.settleAndCheck()
 	load()
 }
@@ -204,6 +277,8 @@ func (w *world) upgrade() {
 func (w *world) stopNode(s *slot, cleanly bool) {
 	w.t.Logf("%s stops at %s (cleanly: %v)", s.node, s.address, cleanly)
 	s.listens.Store(false)
+	s.trouble, s.crashed = noTrouble, !cleanly
+	w.updateResponse(s)
 	unload := func() {
 		if cleanly && s.hasHooks {
 			w.call(s, hook.ProviderUnloaded)
@@ -216,7 +291,7 @@ func (w *world) stopNode(s *slot, cleanly bool) {
 // event makes one random change.
 func (w *world) event() {
 	s := pick(w, w.slots)
-	switch kind := w.random.IntN(6); {
+	switch kind := w.random.IntN(7); {
 	case kind == 0:
 		w.upgrade()
 	case !s.listens.Load():
@@ -227,6 +302,14 @@ func (w *world) event() {
 			w.pass(minOutageSeconds)
 			w.startNode(s)
 		}
+	case s.trouble != noTrouble:
+		w.t.Logf("%s at %s admits devices again", s.node, s.address)
+		s.trouble = noTrouble
+		w.updateResponse(s)
+	case kind == 6 && s.hasHooks:
+		s.trouble = pick(w, []trouble{full, lostHookServer})
+		w.t.Logf("%s at %s admits nobody (full: %v)", s.node, s.address, s.trouble == full)
+		w.updateResponse(s)
 	case kind == 3 && s.hasHooks:
 		w.t.Logf("%s at %s calls a hook", s.node, s.address)
 		w.call(s, hook.ClientAuthenticate)

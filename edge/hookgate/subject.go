@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/exhook"
-	"github.com/mqedge/mqedge/internal/hostaddr"
 )
 
 // This file decides what a report is about.
@@ -103,7 +102,7 @@ func (g *Gate) hostOfCaller(node string, source netip.Addr) netip.Addr {
 	switch {
 	case !member.IsValid() || member.IsLoopback():
 		return netip.Addr{}
-	case hostaddr.IsOwn(source, g.ownAddresses()):
+	case g.isOwn(source.String()):
 		return member
 	case slices.ContainsFunc(g.networks, hasSourceButNoGossip):
 		return netip.Addr{}

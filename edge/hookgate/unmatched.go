@@ -3,68 +3,51 @@ package hookgate
 import (
 	"cmp"
 	"slices"
-
-	"github.com/mqedge/mqedge/balancer"
 )
 
-// Unmatched is an EMQX node that would get clients without its hooks, because its endpoint is not certain.
+// Unmatched is an EMQX node that lacks its hooks, and whose report withholds nothing because its endpoint is not known.
 type Unmatched struct {
 	Node   string `json:"node"`
 	Reason string `json:"reason"`
-	Remedy string `json:"-"` // It is "" if naming the endpoint helps.
+	Remedy string `json:"-"` // It is "" if setting the endpoint's node helps.
 }
 
-// unmatchedIn returns the nodes that an upstream could not exclude if they lost their hooks, ordered by name.
-func (g *Gate) unmatchedIn(upstream string, x index, doubts map[subject]map[string]string) []Unmatched {
-	var unmatched []Unmatched
-	unclaimed := g.unclaimedEndpoints(upstream, x)
-	for s, r := range g.reports {
-		needsHooks := s.Checks && !r.Stopped && !r.ended()
-		if !needsHooks {
+// findUnmatched returns these nodes by upstream, ordered by name.
+func (g *Gate) findUnmatched(candidates []candidate, endpoints []*endpoint) map[string][]Unmatched {
+	matched := make(map[place]bool)
+	for _, places := range g.places {
+		for _, p := range places {
+			matched[p] = true
+		}
+	}
+	slices.SortFunc(candidates, func(a, b candidate) int { return cmp.Compare(a.key(), b.key()) })
+	unmatched := make(map[string][]Unmatched)
+	for _, c := range candidates {
+		if runsWithoutHooks := c.Checks && c.Missing && !c.Stopped; !runsWithoutHooks {
 			continue
 		}
-		hasLeftPools := len(g.former[s]) > 0
-		foundInSomeUpstream := len(g.places[s]) > 0 || len(doubts[s]) > 0
-		var reason, remedy string
-		switch {
-		case hasLeftPools && len(unclaimed) == 0: // Any doubt is about the endpoints of other nodes on its host.
-		case doubts[s][upstream] != "":
-			reason = doubts[s][upstream]
-		case foundInSomeUpstream, hasLeftPools:
-		case g.isKnownOnlyByHost(r):
-			// Where each host has its own edge and node, the other hosts' nodes need no endpoint here.
-			isRemote := func(e balancer.EndpointStatus) bool { return !isLoopback(hostOf(e.Address)) }
-			if slices.ContainsFunc(withName(unclaimed, r.Node), isRemote) {
-				reason = "its name is valid only on " + r.Host.String() + ", but its endpoint has another address and is not announced from there"
-				remedy = "add the endpoint to gossip.announce of the agent or sidecar on the node's host"
+		for name, u := range g.config.Upstreams {
+			// A node is not in an upstream whose endpoints all belong to other nodes, as when each host has its own edge and node.
+			isFree := func(e *endpoint) bool { return e.upstream == name && !matched[e.place()] }
+			isInUpstream := func(p place) bool { return p.Upstream == name }
+			// The name is the subject of a problem, so it is listed once even if several hosts have it.
+			isListed := slices.ContainsFunc(unmatched[name], func(other Unmatched) bool { return other.Node == c.Node })
+			found := Unmatched{Node: c.Node}
+			switch {
+			case u.Policy == Use, isListed, slices.ContainsFunc(g.places[c.subject], isInUpstream):
+				continue
+			case slices.ContainsFunc(slices.Concat(c.named, c.onHost), isFree):
+				found.Reason = "its host has several endpoints or several EMQX nodes"
+			case len(g.lastPlaces(c.subject)) > 0, !slices.ContainsFunc(endpoints, isFree):
+				continue
+			case g.isBoundToHost(c.report):
+				found.Reason = "its name is valid only on " + c.Host.String() + ", and no endpoint is on that host or announced from there"
+				found.Remedy = "add its endpoint to gossip.announce of the agent or sidecar on that host, and set its node to " + c.Node
+			default:
+				found.Reason = "no endpoint has its name, or is on its host"
 			}
-		case len(unclaimed) > 0:
-			reason = "no endpoint matches the node's name or address"
-		}
-		if reason != "" {
-			unmatched = append(unmatched, Unmatched{Node: s.Node, Reason: reason, Remedy: remedy})
+			unmatched[name] = append(unmatched[name], found)
 		}
 	}
-	slices.SortFunc(unmatched, func(a, b Unmatched) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Reason, b.Reason)) })
-	// The name is the subject of a problem, so it is listed once even if several hosts have it.
-	return slices.CompactFunc(unmatched, func(a, b Unmatched) bool { return a.Node == b.Node })
-}
-
-// unclaimedEndpoints returns the endpoints in an upstream that belong to no known node. Without any, a node that has no endpoint has been
-// taken out of service.
-func (g *Gate) unclaimedEndpoints(upstream string, x index) (unclaimed []balancer.EndpointStatus) {
-	matched := make(map[string]bool)
-	for _, ofNode := range g.places {
-		for _, p := range ofNode {
-			if p.Upstream == upstream {
-				matched[p.Address] = true
-			}
-		}
-	}
-	for address, endpoints := range x.byAddress {
-		if !matched[address] {
-			unclaimed = append(unclaimed, endpoints...)
-		}
-	}
-	return unclaimed
+	return unmatched
 }

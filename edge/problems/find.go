@@ -26,13 +26,15 @@ type Facts struct {
 	Logins       map[string]logins.Report       // By listener.
 	EMQXNodes    map[[2]string][]string         // The names by which nodes call hooks, by upstream and address of their endpoints.
 	WithoutHooks map[string][]hookgate.Withheld // By upstream, including what gossip reports.
-	HooksInUse   map[string]bool                // By upstream, including what gossip reports.
-	OtherCalls   map[string]exhook.OtherCalls   // By upstream.
-	StalledCalls map[string]bool                // By upstream; see [exhook.Status].Stalled.
-	Ports        map[string]*ports.Set          // By upstream.
-	Stalls       uint64                         // Of the event loops, in total.
-	Panics       panics.History
-	LostLogLines uint64 // Of the program's log, in total.
+	// WrongPasswords says why each endpoint that has accepted a wrong password is withheld, by upstream and address.
+	WrongPasswords map[[2]string]string
+	HooksInUse     map[string]bool              // By upstream, including what gossip reports.
+	OtherCalls     map[string]exhook.OtherCalls // By upstream.
+	StalledCalls   map[string]bool              // By upstream; see [exhook.Status].Stalled.
+	Ports          map[string]*ports.Set        // By upstream.
+	Stalls         uint64                       // Of the event loops, in total.
+	Panics         panics.History
+	LostLogLines   uint64 // Of the program's log, in total.
 }
 
 // finder collects the problems of one moment.

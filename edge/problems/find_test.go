@@ -209,6 +209,28 @@ func TestOnlyADrainSilencesTheProblemsOfANode(t *testing.T) {
 	}
 }
 
+func TestAnEndpointThatAcceptsAWrongPasswordIsReportedOnceWhileItServes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProcess()
+		e := &p.facts.Upstreams[0].Endpoints[0]
+		key := [2]string{"emqx", e.Address}
+		p.facts.WrongPasswords = map[[2]string]string{key: "it accepts a wrong password"}
+		if got := p.after(time.Minute); got != "hooks_missing" {
+			t.Errorf("problems = %q, want hooks_missing", got)
+		}
+		p.facts.WithoutHooks = map[string][]hookgate.Withheld{"emqx": {{Node: "emqx@a"}}}
+		p.facts.EMQXNodes = map[[2]string][]string{key: {"emqx@a"}}
+		if got := p.after(time.Minute); got != "hooks_missing" {
+			t.Errorf("problems if its node has also reported that = %q, want hooks_missing once", got)
+		}
+		p.facts.WithoutHooks = nil
+		e.Draining, e.Drained = true, true
+		if got := p.after(time.Minute); got != "" {
+			t.Errorf("problems of the drained endpoint = %q, want none", got)
+		}
+	})
+}
+
 func TestAWithheldNodeIsReportedOnceUnlessItIsDrained(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newProcess()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/admin"
+	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/internal/problem"
@@ -26,11 +27,12 @@ const (
 func (f *finder) hooks(u *admin.Upstream) {
 	for _, n := range u.UnmatchedNodes {
 		f.add(problem.NodeUnmatched, problem.NodeSubject(n.Node, u.Name),
-			"EMQX node %s cannot be matched to an endpoint of upstream %s, so it would get clients even while its hooks are missing: %s", n.Node, u.Name, n.Reason)
-		f.share(n.Node, "not matched to an endpoint of upstream "+u.Name+", so they would get clients even while their hooks are missing: "+n.Reason)
+			"EMQX node %s lacks its hooks, but may still get clients, because it cannot be matched to an endpoint of upstream %s: %s", n.Node, u.Name, n.Reason)
+		f.share(n.Node, "without their hooks and not matched to an endpoint of upstream "+u.Name+", so they may still get clients: "+n.Reason)
 		f.advise(n.Remedy)
 	}
 	f.withheldNodes(u)
+	f.wrongPasswords(u)
 	if u.ExHook == nil {
 		return
 	}
@@ -52,6 +54,24 @@ func (f *finder) withheldNodes(u *admin.Upstream) {
 		f.add(problem.HooksMissing, problem.NodeSubject(n.Node, u.Name),
 			"%s, and may accept every client that reaches it in upstream %s", n.Reason, u.Name)
 		f.share(n.Node, "running without their hooks, so they may accept every client that reaches them in upstream "+u.Name)
+	}
+}
+
+// wrongPasswords reports the endpoints that have failed the password challenge, unless the missing hooks of their node are reported already.
+func (f *finder) wrongPasswords(u *admin.Upstream) {
+	isReported := func(node string) bool {
+		return f.seesMissingHooks(node) || slices.ContainsFunc(f.WithoutHooks[u.Name], func(n hookgate.Withheld) bool { return n.Node == node })
+	}
+	for _, e := range u.Endpoints {
+		key := [2]string{u.Name, e.Address}
+		reason, isWithheld := f.WrongPasswords[key]
+		if !isWithheld || !e.Up || slices.ContainsFunc(f.EMQXNodes[key], isReported) {
+			continue
+		}
+		f.add(problem.HooksMissing, subjectOf(u, &e),
+			"%s probably runs without its authentication hook: %s", nameOf(u, &e), reason)
+		f.share(e.Label(), "accepting a wrong password in upstream "+u.Name+", so they probably run without their authentication hook")
+		f.advise("enable the exhook on that node, and check its url; if the endpoint is meant to accept everybody, set health.without_hooks to use")
 	}
 }
 

@@ -1,0 +1,40 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
+	"github.com/mqedge/mqedge/proxy/probe"
+)
+
+// Challenge is how endpoints have responded to a login with a wrong password. It has the endpoints of the target. Where one of those has
+// accepted the login, it also has the other primary endpoints of that upstream that are in service.
+type Challenge struct {
+	Endpoints []ChallengedEndpoint `json:"endpoints"`
+}
+
+// ChallengedEndpoint is one result of a [Challenge].
+type ChallengedEndpoint struct {
+	maintenance.Endpoint
+	Targeted bool                  `json:"targeted,omitempty"` // It belongs to the target of the request.
+	Result   probe.ChallengeResult `json:"result"`
+}
+
+// challenge needs POST although it changes nothing in mqedge, because a failed login can get the edge's address banned.
+func (s *Server) challenge(w http.ResponseWriter, r *http.Request) {
+	result, err := s.o.Control.Challenge(r.Context(), targetOf(r))
+	if err != nil {
+		failTarget(w, err)
+		return
+	}
+	answer(w, http.StatusOK, result)
+}
+
+// Challenge makes the edge log in at a target with a wrong password. The error is [ErrUnknownPath] for a server that is too old for that.
+func (c *Client) Challenge(ctx context.Context, t intent.Target) (Challenge, error) {
+	slow := *c // A login may wait for a hook server, first at the target and then at the other endpoints.
+	slow.Timeout = max(c.Timeout, groupTimeout)
+	return request[Challenge](ctx, &slow, http.MethodPost, pathOf(t)+"/challenge")
+}
