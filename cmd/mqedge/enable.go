@@ -30,8 +30,10 @@ func newEnable() *cobra.Command {
 
 With --wait, it stays drained until it is fit on every edge. A node is fit if it
 passes its health checks, it and another node pass the delivery check, and it is not
-known to lack its hooks. Only configured checks count. A hook server is fit if it is
-connected and loaded. Exit codes are those of mqedge drain.`,
+known to lack its hooks. Only configured checks count. The edge then logs in at the
+node with a wrong password. If the node accepts it although the other nodes refuse
+it, the node is not fit. A hook server is fit if it is connected and loaded. Exit
+codes are those of mqedge drain.`,
 		Example:           "  mqedge enable emqx node2\n  mqedge enable node2 --wait --timeout 5m\n  mqedge enable --host 10.0.0.12",
 		Args:              endpointOrHost(&host),
 		ValidArgsFunction: f.complete(upstreamsAndNodes, endpointNames),
@@ -62,7 +64,7 @@ func (e *enable) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t
 	errs := cmd.ErrOrStderr()
 	watch := watchFitness(c, t, e.local)
 	if e.waits {
-		if err := e.awaitFit(ctx, watch, errs); err != nil {
+		if err := e.awaitFit(ctx, watch, newPasswordCheck(c, t), errs); err != nil {
 			return withConsequence(err, "nothing was enabled")
 		}
 	}
@@ -82,7 +84,7 @@ func (e *enable) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t
 	return nil
 }
 
-func (e *enable) awaitFit(ctx context.Context, watch fitnessWatch, errs io.Writer) error {
+func (e *enable) awaitFit(ctx context.Context, watch fitnessWatch, passwords *passwordCheck, errs io.Writer) error {
 	report, _, err := watch.complete(ctx)
 	if exitCodeOf(err) == exitFailed { // A wrong name or address is not worth waiting for.
 		return err
@@ -97,7 +99,7 @@ func (e *enable) awaitFit(ctx context.Context, watch fitnessWatch, errs io.Write
 		}
 		return fitness.Unproven(f, time.Since(began))
 	}
-	return watch.until(ctx, unfitOrUnproven, e.timeout, errs)
+	return passwords.await(ctx, watch, unfitOrUnproven, e.timeout, errs)
 }
 
 // explainReturn says which of the enabled endpoints are gone or not up, and how clients return to the others unless they do by themselves.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -68,7 +69,7 @@ func (n *nodeRestart) run(ctx context.Context) error {
 		return err
 	}
 	n.say("waiting until it has restarted and is fit")
-	if err := n.await(ctx, restart.Pending); err != nil {
+	if err := newPasswordCheck(n.client, n.target).await(ctx, n.report, restart.Pending, n.returnTimeout(), n.cmd.ErrOrStderr()); err != nil {
 		return err
 	}
 	return n.enable(ctx)
@@ -137,7 +138,7 @@ func (n *nodeRestart) checkCluster(report maintenance.Fitness, earlier []string)
 	cluster.Earlier = earlier
 	unfit := cluster.UnfitOthers(report)
 	if found := cluster.WithoutPrimary(report); len(found) > 0 {
-		return fmt.Errorf("without %s, %s", admin.Printable(n.name), append(found, unfit...))
+		return fmt.Errorf("without %s, %s", admin.Printable(n.name), slices.Concat(found, unfit, fitness.WithheldOthers(report)))
 	}
 	if len(unfit) > 0 {
 		return fmt.Errorf("%s; correct that first, or add --ignore NODE if the cluster can do without that node too", unfit)
@@ -178,7 +179,7 @@ func (n *nodeRestart) enable(ctx context.Context) error {
 	}
 	n.stage = stageUndrained
 	warnUnsaved(n.cmd.ErrOrStderr(), change.Unsaved)
-	if err := n.await(ctx, fitness.NotServing); err != nil {
+	if err := fitnessWatch(n.report).until(ctx, fitness.NotServing, n.returnTimeout(), n.cmd.ErrOrStderr()); err != nil {
 		return err
 	}
 	n.stage = stageServing
@@ -201,8 +202,8 @@ func (n *nodeRestart) verifyDrain(ctx context.Context) {
 	}
 }
 
-func (n *nodeRestart) await(ctx context.Context, rule fitnessRule) error {
-	return fitnessWatch(n.report).until(ctx, rule, cmp.Or(n.drain.wait.timeout, defaultNodeTimeout), n.cmd.ErrOrStderr())
+func (n *nodeRestart) returnTimeout() time.Duration {
+	return cmp.Or(n.drain.wait.timeout, defaultNodeTimeout)
 }
 
 // report returns what the edges know about the device upstreams that contain the node.

@@ -89,7 +89,7 @@ func findNode(ctx context.Context, c *admin.Client, typed string) (t intent.Targ
 func (r *rollingRestart) warningsAbout(node string, report maintenance.Fitness) (warnings []string) {
 	if report.Alone {
 		warnings = append(warnings, "only this edge is covered, because it does not use gossip: the clients of other edges are disconnected, "+
-			"and hooks that another process serves are not checked")
+			"and of the hooks that another process serves, only authentication is checked")
 	}
 	if report.Node == "" {
 		warnings = append(warnings, node+" has no key node, so the clients of any other port of its node are disconnected")
@@ -112,7 +112,7 @@ func (r *rollingRestart) warningsAbout(node string, report maintenance.Fitness) 
 	return warnings
 }
 
-// hookWarnings returns a warning for each EMQX node whose reports about hooks are not tied to its endpoints.
+// hookWarnings returns a warning for each EMQX node that lacks its hooks, but is not matched to an endpoint that could count as unfit.
 func hookWarnings(ctx context.Context, c *admin.Client, restarts []*nodeRestart) (warnings []string) {
 	s, err := c.Status(ctx)
 	if err != nil {
@@ -124,7 +124,7 @@ func hookWarnings(ctx context.Context, c *admin.Client, restarts []*nodeRestart)
 			continue
 		}
 		for _, n := range u.UnmatchedNodes {
-			warnings = append(warnings, "EMQX node "+n.Node+" could return without its hooks unnoticed, because its endpoint is unknown; see mqedge status")
+			warnings = append(warnings, "EMQX node "+n.Node+" lacks its hooks, and its endpoint is unknown; see mqedge status")
 		}
 	}
 	return warnings

@@ -42,7 +42,7 @@ type Host struct {
 
 	Delivery  map[string]*delivery.Result // the results of the delivery check, by upstream
 	Services  map[string]Service          // the answers of the Kubernetes API, by upstream
-	Unmatched map[string][]string         // the EMQX nodes that the running edge cannot match to endpoints, with the reasons, by upstream
+	Unmatched map[string][]string         // the EMQX nodes without hooks that the running edge cannot match to endpoints, with the reasons, by upstream
 }
 
 // OpenFiles is the hard limit. mqedge raises the soft limit itself.

@@ -17,8 +17,8 @@ func servesHooks(c *configs.Config) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(c.Upstreams)), func(u *configs.Upstream) bool { return u.ExHook != nil })
 }
 
-// unmatchedNodes finds EMQX nodes that would get clients without their hooks. Only a running edge knows the nodes. Without one, the
-// configuration shows which endpoints cannot be told apart.
+// unmatchedNodes finds EMQX nodes whose reports of missing hooks withhold nothing. A running edge lists such a node while it lacks its
+// hooks. Before that, the configuration shows which endpoints cannot be told apart.
 func unmatchedNodes(s subject) []Finding {
 	var out []Finding
 	for _, u := range s.needs.upstreams {
@@ -27,9 +27,10 @@ func unmatchedNodes(s subject) []Finding {
 		}
 		f := Finding{
 			Severity: Warning, What: fmt.Sprintf("upstream %s: some EMQX nodes cannot be matched to endpoints", u.name),
-			Why: "A node that loses its hooks would still get new clients, and accept every password. " +
+			Why: "If such a node loses its hooks, mqedge withholds it only once it accepts a wrong password that another node refuses. " +
+				"That misses a node that fails closed, or that lacks only its authorization hook. " +
 				"Set each endpoint's node to the name of its EMQX node, such as emqx1@10.0.0.5. " +
-				"In EMQX 4, set allow_anonymous = false: nodes before 4.4.3 and 4.3.14 do not name themselves, so they cannot be excluded.",
+				"In EMQX 4, set allow_anonymous = false: nodes before 4.4.3 and 4.3.14 do not name themselves, so they cannot be matched.",
 			Details: s.host.Unmatched[u.name],
 		}
 		if f.Details == nil && servesHooks(s.config) {

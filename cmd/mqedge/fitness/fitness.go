@@ -127,10 +127,14 @@ func faultOf(e endpoint) string {
 	default:
 		return NameOf(e) + " fails the delivery check: " + d.Reason
 	}
-	if e.Fault == "" {
+	fault := e.Fault
+	if fault == "" && e.AcceptsWrongPassword {
+		fault = "it accepts a wrong password"
+	}
+	if fault == "" {
 		return ""
 	}
-	return NameOf(e) + " is not fit in upstream " + e.Upstream + ": " + e.Fault
+	return NameOf(e) + " is not fit in upstream " + e.Upstream + ": " + fault
 }
 
 // obstacleOf says why an endpoint cannot take the clients of the target, or returns "". Its verdict need not be confirmed by another node,
