@@ -1,16 +1,20 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
+	"github.com/mochi-mqtt/server/v2/packets"
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/shellword"
@@ -73,13 +77,27 @@ type rollingNode struct {
 	t      testing.TB
 	name   string
 	backup bool
+	// checksPasswords makes the node refuse every password but journeyPassword. Logins without any password are always accepted.
+	checksPasswords atomic.Bool
+	failedLogins    atomic.Int64
+}
+
+func (n *rollingNode) authenticate(ctx context.Context, connect packets.Packet, client net.Addr) byte {
+	if !n.checksPasswords.Load() || len(connect.Connect.Password) == 0 {
+		return packets.CodeSuccess.Code
+	}
+	code := needPassword(ctx, connect, client)
+	if code != packets.CodeSuccess.Code {
+		n.failedLogins.Add(1)
+	}
+	return code
 }
 
 // restartIn stops the node if it runs, and starts it as a member of a cluster.
 func (n *rollingNode) restartIn(c *broker.Cluster) {
 	n.t.Helper()
 	n.Close()
-	n.Node = must.Value(c.Start(broker.Options{Addr: n.tcp, WebSocketAddr: n.ws, ProxyProtocol: true}))(n.t)
+	n.Node = must.Value(c.Start(broker.Options{Addr: n.tcp, WebSocketAddr: n.ws, ProxyProtocol: true, Authenticate: n.authenticate}))(n.t)
 	n.t.Cleanup(n.Node.Close)
 }
 
@@ -118,7 +136,7 @@ func newRollingSite(t testing.TB) *rollingSite {
 	s := &rollingSite{cluster: newCluster(t), brokers: broker.NewCluster(), script: newRestartScript(t)}
 	node := func(number int) *rollingNode {
 		n := &rollingNode{t: t, name: fmt.Sprint("n", number)}
-		n.liveNode, n.Node = startStandIn(t, s.brokers, broker.Options{Addr: fmt.Sprint(s.net, 100+number, ":0")})
+		n.liveNode, n.Node = startStandIn(t, s.brokers, broker.Options{Addr: fmt.Sprint(s.net, 100+number, ":0"), Authenticate: n.authenticate})
 		return n
 	}
 	s.n1, s.n2, s.n3 = node(1), node(2), node(3)
