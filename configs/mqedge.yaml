@@ -394,8 +394,9 @@ upstreams:
       # (see tcp.user_timeout). close disconnects them, spread over drain.over.
       on_down: keep
       # What to do with an EMQX node that has lost its client.authenticate or client.authorize hook, and therefore accepts every client.
-      # avoid sends it new clients only if no other node works. refuse never sends it new clients. use treats it like any other node.
-      # Its existing clients always stay connected.
+      # The edge learns of such a node from the node's own report, or by logging in there with a wrong password. avoid sends the node new
+      # clients only if no other node works. refuse never sends it new clients. use treats it like any other node, and turns those logins
+      # off. Its existing clients always stay connected.
       without_hooks: avoid
       # The delivery check finds EMQX nodes that accept clients but are cut off from their cluster (split brain). It publishes a small
       # message on each node once a second, and listens on all. An empty section, delivery: {}, is enough if EMQX needs no login. See

@@ -21,7 +21,7 @@ func (r *initReport) adviseExHook(files, bind string) {
 func (r *initReport) adviseHooks(s starter.Setup) {
 	r.adviseExHook(filesWithHooks(s), s.HookBind())
 	if s.Discovers() && len(s.NodePorts) > 1 {
-		r.advise("The edges can avoid a node without its hooks only if they know which one it is. So with several nodes on a host,",
+		r.advise("The edges can avoid a node without its hooks at once if they know which one it is. So with several nodes on a host,",
 			"set each node in "+agentFile+" to the name that it has in EMQX, such as emqx1@10.0.0.5.",
 			"To have init ask for these names, give it the nodes' addresses first, and then add --gossip and --hooks with --from.")
 	}
