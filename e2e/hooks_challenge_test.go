@@ -20,18 +20,18 @@ func checkPasswordsAt(nodes ...*rollingNode) {
 }
 
 // logInWith tries a new device's login at the listener tcp or ws of an edge.
-func (e *upgradable) logInWith(listener, password string) error {
-	e.t.Helper()
-	stream := (&liveRig{upgradable: e, pki: newAuthority(e.t)}).dial(listener)
+func (l *upgradable) logInWith(listener, password string) error {
+	l.t.Helper()
+	stream := (&liveRig{upgradable: l, pki: newAuthority(l.t)}).dial(listener)
 	return logIn(stream, loginOf(uniqueName("device"), "device", password))
 }
 
 // awaitWithheld lets devices log in until the password challenge withholds an endpoint.
-func (e *upgradable) awaitWithheld(listener, upstream, address string) {
-	e.t.Helper()
-	eventually(e.t, func() string {
-		must.Succeed(e.t, e.logInWith(listener, journeyPassword))
-		if s := e.endpoint(upstream, address); !s.Draining || !containsAll(s.Reason, []string{wrongPasswordReason}) {
+func (l *upgradable) awaitWithheld(listener, upstream, address string) {
+	l.t.Helper()
+	eventually(l.t, func() string {
+		must.Succeed(l.t, l.logInWith(listener, journeyPassword))
+		if s := l.endpoint(upstream, address); !s.Draining || !containsAll(s.Reason, []string{wrongPasswordReason}) {
 			return fmt.Sprintf("endpoint = %+v, want it withheld because it %s", s, wrongPasswordReason)
 		}
 		return ""
@@ -52,11 +52,11 @@ func (s *rollingSite) awaitAllInService(e *edge) {
 }
 
 // wantWrongPasswordsRefused fails the test unless the edge refuses twice as many wrong passwords as the site has nodes.
-func (e *upgradable) wantWrongPasswordsRefused(listener string) {
-	e.t.Helper()
+func (l *upgradable) wantWrongPasswordsRefused(listener string) {
+	l.t.Helper()
 	for range 6 {
-		if err := e.logInWith(listener, "wrong"); !errors.Is(err, errBadCredentials) {
-			e.t.Errorf("a login with a wrong password at %s ended with the error %v, want a refusal", listener, err)
+		if err := l.logInWith(listener, "wrong"); !errors.Is(err, errBadCredentials) {
+			l.t.Errorf("a login with a wrong password at %s ended with the error %v, want a refusal", listener, err)
 		}
 	}
 }
