@@ -225,7 +225,7 @@ func TestStatusAndDoctorSayWhereAMatchIsNotCertain(t *testing.T) {
 	g.good = startFakeAt(t, g.net+"102:0", acknowledge)
 	e := start(t, g.config(""))
 	g.loadedNode(e, g.bad).unloadHooks()
-	reason := "2 endpoints are on " + g.net + "102"
+	const reason = "its host has several endpoints"
 	eventually(t, func() string {
 		if out, _, _ := run(t, "status", "--admin", e.admin); !strings.Contains(strings.Join(strings.Fields(out), " "), reason) {
 			return out

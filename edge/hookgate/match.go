@@ -28,10 +28,13 @@ func (e *endpoint) place() place { return place{e.upstream, e.Address, e.Node} }
 // names returns the names that the operator or a container's environment have given the endpoint. Some may be empty.
 func (e *endpoint) names() []string { return []string{e.Name, e.Node, e.EMQXName} }
 
-// namesItsNode reports whether the endpoint has the full name of an EMQX node. The node of a container, CONTAINER@HOST, only looks like one.
-func (e *endpoint) namesItsNode() bool {
-	container, _, hasHost := strings.Cut(e.Node, "@")
-	return hasHost && container != e.Name || strings.Contains(e.Name+e.EMQXName, "@")
+// namesAnotherNode reports whether the endpoint has a full EMQX name that differs before the @. The part after it does not count, because
+// operators write a host in several ways. The node of a container, CONTAINER@HOST, only looks like an EMQX name.
+func (e *endpoint) namesAnotherNode(s subject) bool {
+	return slices.ContainsFunc(e.names(), func(name string) bool {
+		short, _, isFull := strings.Cut(name, "@")
+		return isFull && short != s.shortName() && short != e.Name
+	})
 }
 
 // candidate is an EMQX node with the endpoints that may be its own.
@@ -58,11 +61,7 @@ func (g *Gate) matchAll(now time.Time) {
 		}
 	}
 	for _, c := range candidates {
-		own := ifOneNode(c.named)
-		if len(c.named) == 0 && len(c.onHost) > 0 {
-			own = ifOneNode(c.withoutRivals(candidates))
-		}
-		g.places[c.subject] = placesOf(own, byName)
+		g.places[c.subject] = placesOf(ifOneNode(c.ownEndpoints(candidates)), byName)
 	}
 	g.rememberMatches(now)
 	g.unmatched = g.findUnmatched(candidates, endpoints)
@@ -91,22 +90,33 @@ func (g *Gate) candidateOf(r report, byName, byHost map[string][]*endpoint) cand
 	return c
 }
 
-// withoutRivals returns the endpoints on the node's host, or none if one of them may belong to another node.
-func (c candidate) withoutRivals(all []candidate) []*endpoint {
-	isOnHost := func(e *endpoint) bool { return slices.Contains(c.onHost, e) }
+// ownEndpoints returns the endpoints that have the node's name. In an upstream without any, it returns the endpoints on the node's host,
+// unless another node may be there.
+func (c candidate) ownEndpoints(all []candidate) []*endpoint {
+	if len(c.named)+len(c.onHost) == 0 {
+		return nil
+	}
+	unnamed := slices.DeleteFunc(slices.Clone(c.onHost), func(e *endpoint) bool {
+		return slices.ContainsFunc(c.named, func(named *endpoint) bool { return named.upstream == e.upstream })
+	})
+	hasRival := slices.ContainsFunc(unnamed, func(e *endpoint) bool { return e.namesAnotherNode(c.subject) })
 	for _, other := range all {
 		switch {
 		case other.id() == c.id():
-		case slices.ContainsFunc(other.named, isOnHost):
-			return nil
-		case len(other.named) == 0 && slices.ContainsFunc(other.onHost, isOnHost) && !c.outranks(other):
-			return nil
+		case overlap(other.named, c.named): // Both names fit, as after emqx2@10.0.0.2 was renamed to emqx2@host2.
+			if c.hasStoppedSince() && !c.outranks(other) {
+				return nil
+			}
+		case overlap(other.named, unnamed):
+			hasRival = true
+		case overlap(other.onHost, unnamed):
+			hasRival = hasRival || !c.outranks(other)
 		}
 	}
-	if slices.ContainsFunc(c.onHost, (*endpoint).namesItsNode) {
-		return nil
+	if hasRival {
+		return c.named
 	}
-	return c.onHost
+	return slices.Concat(c.named, unnamed)
 }
 
 // outranks reports whether a host belongs to this node rather than to another. A node that has stopped leaves its address to the next one.
@@ -144,6 +154,10 @@ func placesOf(endpoints []*endpoint, byName map[string][]*endpoint) (places []pl
 		return cmp.Or(cmp.Compare(a.Upstream, b.Upstream), cmp.Compare(a.Address, b.Address))
 	})
 	return slices.Compact(places)
+}
+
+func overlap(a, b []*endpoint) bool {
+	return slices.ContainsFunc(a, func(e *endpoint) bool { return slices.Contains(b, e) })
 }
 
 func withName(endpoints []*endpoint, name string) []*endpoint {

@@ -100,6 +100,8 @@ func TestTheOnlyNodeOnAHostIsMatchedToTheOnlyEndpointThere(t *testing.T) {
 		"resolved node":             {"e@node2.example 10.0.0.5", "10.0.0.2:1", "10.0.0.2:1"},
 		"resolved endpoint":         {"e@10.0.0.2 10.0.0.2", "node2.example:1", "node2.example:1"},
 		"one in each upstream":      {"e@10.0.0.1 10.0.0.1", "10.0.0.1:1; 10.0.0.1:2", "10.0.0.1:1, 10.0.0.1:2"},
+		"named in another upstream": {"e@10.0.0.1 10.0.0.1", "10.0.0.1:1 e@10.0.0.1; 10.0.0.1:2", "10.0.0.1:1, 10.0.0.1:2"},
+		"host spelt differently":    {"e@10.0.0.1 10.0.0.1", "10.0.0.1:1 e@host1", "10.0.0.1:1"},
 		"two endpoints of one node": {"e@10.0.0.1 10.0.0.1", "10.0.0.1:1 n, 10.0.0.1:2 n", "10.0.0.1:1, 10.0.0.1:2"},
 		"two endpoints":             {"e@10.0.0.1 10.0.0.1", "10.0.0.1:1, 10.0.0.1:2", ""},
 		"two nodes":                 {"a@10.0.0.2 10.0.0.2, b@node2.example 10.0.0.2", "10.0.0.2:1", ""},

@@ -51,6 +51,21 @@ func TestAnEndpointStaysWithheldUntilTheNodeThatReplacesItsOwnLoadsHooks(t *test
 	})
 }
 
+func TestARenamedNodeKeepsTheEndpointThatHasItsShortName(t *testing.T) {
+	alone(t, func(t *testing.T, m *member) {
+		m.hasEndpoints("10.0.0.1:1883, " + endpoint + " emqx")
+		m.sees(unloaded(node))
+		m.endpointsRestart()
+		m.alsoSees(loaded("emqx@node2.example"))
+		m.wantExcluded()
+		time.Sleep(10 * time.Second)
+		m.wantTold("stopped")
+		if got := m.Lacking(); len(got) > 0 {
+			t.Errorf("endpoints that lack their hooks = %v, want none", got)
+		}
+	})
+}
+
 func TestWhatRespondsAtAFormerAddressIsNotTheNode(t *testing.T) {
 	alone(t, func(t *testing.T, m *member) {
 		m.sees(unloaded(oldNode))

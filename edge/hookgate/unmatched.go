@@ -37,7 +37,7 @@ func (g *Gate) findUnmatched(candidates []candidate, endpoints []*endpoint) map[
 			case u.Policy == Use, isListed, slices.ContainsFunc(g.places[c.subject], isInUpstream):
 				continue
 			case slices.ContainsFunc(slices.Concat(c.named, c.onHost), isFree):
-				found.Reason = "its host has several endpoints or several EMQX nodes"
+				found.Reason = "its host has several endpoints, or one that may belong to another node"
 			case len(g.lastPlaces(c.subject)) > 0, !slices.ContainsFunc(endpoints, isFree):
 				continue
 			case g.isBoundToHost(c.report):
