@@ -32,6 +32,7 @@ type endpoint struct {
 	proving bool
 
 	due, inFlight bool
+	arrived       bool    // It is new or has returned, and has not answered a challenge since.
 	unanswered    bool    // The latest challenge got no answer, so it is sent again.
 	retry         backoff // It spaces those attempts.
 }
@@ -62,9 +63,9 @@ func (q *inquiry) update(all []balancer.EndpointStatus) {
 		switch {
 		case known && e.status.Address == "": // The findings come from the previous process.
 		case !known, e.status.Node != status.Node:
-			e = &endpoint{due: true}
+			e = &endpoint{due: true, arrived: true}
 		case !e.status.UpSince.Equal(status.UpSince), e.status.Drained && !status.Drained:
-			e.due, e.retry = true, backoff{}
+			e.due, e.arrived, e.retry = true, true, backoff{}
 		}
 		e.status = status
 		q.endpoints[status.Address] = e
@@ -100,7 +101,8 @@ func (q *inquiry) beginRound() {
 // start returns the endpoints that are to be challenged now. The caller must pass the result of each to record.
 func (q *inquiry) start(now time.Time) (due []*endpoint) {
 	canProve := func(e *endpoint) bool { return e.status.Up && !e.inFlight && e.hasAdmittedSinceRefusal() }
-	wantsRepetition := q.roundOwed || q.any(isWithheld)
+	mayBeReleased := func(e *endpoint) bool { return e.Withheld && e.status.Up } // One that is down is challenged when it returns.
+	wantsRepetition := q.roundOwed || q.any(mayBeReleased)
 	switch {
 	case !q.any(isWitness) && q.any(canProve):
 		q.beginRound()
@@ -124,7 +126,7 @@ func (q *inquiry) start(now time.Time) (due []*endpoint) {
 func (q *inquiry) record(e *endpoint, result probe.ChallengeResult, now time.Time) {
 	switch result {
 	case probe.ChallengeAccepted:
-		if !q.any(accepts) {
+		if e.arrived || !q.any(accepts) { // The hook servers may have begun to check passwords since the others were challenged.
 			q.challengeOthers()
 		}
 		e.Accepts, e.Witness, e.refusedAt = true, false, time.Time{}
@@ -141,7 +143,7 @@ func (q *inquiry) record(e *endpoint, result probe.ChallengeResult, now time.Tim
 	if e.unanswered {
 		e.retry.wait(now, maxRetryPause)
 	} else {
-		e.retry = backoff{}
+		e.arrived, e.retry = false, backoff{}
 	}
 	q.judge()
 }

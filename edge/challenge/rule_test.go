@@ -1,8 +1,6 @@
 package challenge_test
 
 import (
-	"context"
-	"syscall"
 	"testing"
 	"time"
 
@@ -120,22 +118,9 @@ func TestAWithheldEndpointStaysWithheldWhileEitherEndpointGivesNoClearResult(t *
 	}
 }
 
-// witnessIsDown is a health check that only the endpoint a fails.
-type witnessIsDown struct{}
-
-func (witnessIsDown) Probe(_ context.Context, addr string) error {
-	if addr == "a" {
-		return syscall.ECONNREFUSED
-	}
-	return nil
-}
-
 func TestAWithheldEndpointIsTheLastResortUnlessThePolicyRefusesIt(t *testing.T) {
 	withOpenNode(t, func(t *testing.T, s *site) {
-		ctx, stopCheck := context.WithCancel(t.Context())
-		defer stopCheck()
-		go s.pool.Check(ctx, balancer.CheckOptions{Prober: witnessIsDown{}, Interval: time.Second, Rise: 1, Fall: 1})
-		time.Sleep(time.Minute)
+		defer s.failHealthCheck("a")()
 		s.wantWithheld()
 		s.configure(balancer.Always)
 		s.wantWithheld("b")

@@ -112,3 +112,21 @@ func TestOnlyAChallengeWithoutAnAnswerIsSentAgain(t *testing.T) {
 		s.wantSent("b")
 	})
 }
+
+func TestAnOldAcceptanceDoesNotHideANodeThatReturnsWithoutHooks(t *testing.T) {
+	withSite(t, responses{accepts, accepts}, func(t *testing.T, s *site) {
+		s.set("a", refuses) // The hook servers begin to check passwords, which no node reports.
+		s.restart("b", accepts)
+		s.admit("a")
+		s.wantWithheld("b")
+	})
+}
+
+func TestAWithheldEndpointThatIsShutDownCausesNoFurtherChallenges(t *testing.T) {
+	withOpenNode(t, func(t *testing.T, s *site) {
+		defer s.failHealthCheck("b")()
+		s.takeSent()
+		time.Sleep(time.Hour)
+		s.wantSent("")
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -131,6 +132,30 @@ func (s *site) restart(addr string, response probe.ChallengeResult) {
 	s.pool.Update(others)
 	s.pool.Update(all)
 	time.Sleep(time.Second)
+}
+
+// downEndpoint is a health check that only the endpoint with this address fails.
+type downEndpoint string
+
+func (d downEndpoint) Probe(_ context.Context, addr string) error {
+	if addr == string(d) {
+		return syscall.ECONNREFUSED
+	}
+	return nil
+}
+
+// failHealthCheck returns when the pool knows an endpoint to be down. The result ends the health check.
+func (s *site) failHealthCheck(addr string) (stop func()) {
+	ctx, cancel := context.WithCancel(s.t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		s.pool.Check(ctx, balancer.CheckOptions{Prober: downEndpoint(addr), Interval: time.Second, Rise: 1, Fall: 1})
+	})
+	time.Sleep(time.Minute)
+	return func() {
+		cancel()
+		running.Wait()
+	}
 }
 
 // admit lets a device log in at an endpoint, and the challenger notice that.
