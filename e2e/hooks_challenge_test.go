@@ -190,7 +190,8 @@ func TestLongARollingRestartCanTurnTheAuthenticationHookOn(t *testing.T) {
 		e.awaitWithheld("tcp", "emqx", s.n2.tcp)
 		e.awaitWithheld("tcp", "emqx", s.n3.tcp)
 	}
-	s.roll("n1").wantExit(1, "no fit primary endpoint", "n2 is withheld", nothingDrained)
+	s.roll("n1").wantExit(1, "no fit primary endpoint", wrongPasswordReason, nothingDrained)
+	s.first.begin("drain n1 --unless-last").wantExit(1, "no fit endpoint", nothingDrained)
 
 	j = s.roll("n2 n3")
 	restartWithHooks(j, s.n2)

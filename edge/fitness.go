@@ -3,6 +3,7 @@ package edge
 import (
 	"cmp"
 	"context"
+	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/edge/admin"
@@ -26,7 +27,7 @@ func (e *Edge) addChecks(endpoints []maintenance.EndpointFitness) (checked []mai
 		return nil, false
 	}
 	states := g.endpointStates()
-	lackingHooks, wrongPasswords := e.hookGate.Lacking(), e.challenger.Withheld()
+	lackingHooks := e.hookGate.Lacking()
 	for _, f := range endpoints {
 		up := g.upstreams[f.Upstream]
 		key := [2]string{f.Upstream, f.Endpoint.Endpoint}
@@ -42,15 +43,32 @@ func (e *Edge) addChecks(endpoints []maintenance.EndpointFitness) (checked []mai
 			f.Down = state.Health == admin.Down
 			f.Unobserved = state.Provider == nil && f.Delivery == nil
 			f.Probed, f.PassedAgo = !state.Contact.Unchecked, state.Contact.PassedAgo.Seconds()
-			f.AcceptsWrongPassword = wrongPasswords[key] != ""
-			if f.AcceptsWrongPassword && !f.Targeted {
-				state.Excluded, state.Draining = false, state.Drained // See [maintenance.EndpointFitness].AcceptsWrongPassword.
-			}
 			f.Fault = cmp.Or(lackingHooks[key], state.Fault(f.Drained))
 		}
 		checked = append(checked, f)
 	}
+	excuseWrongPasswords(checked, e.challenger.Withheld())
 	return checked, true
+}
+
+// excuseWrongPasswords clears the fault of the other endpoints that only the password challenge withholds. While authentication is turned
+// on node by node, every node that awaits its restart is withheld, and that must not stop the rolling restart.
+//
+// The fault stays if no primary endpoint could take the target's clients. Commands of every version then refuse to drain the target.
+func excuseWrongPasswords(endpoints []maintenance.EndpointFitness, withheld map[[2]string]string) {
+	takesClients := make(map[string]bool) // By upstream.
+	for _, f := range endpoints {
+		if !f.Targeted && !f.Backup && !f.Drained && !f.Gone && f.Fault == "" {
+			takesClients[f.Upstream] = true
+		}
+	}
+	for i, f := range endpoints {
+		key := [2]string{f.Upstream, f.Endpoint.Endpoint}
+		onlyChallenged := withheld[key] != "" && strings.HasPrefix(f.Fault, withheld[key]) // A report of missing hooks would replace that text.
+		if onlyChallenged && !f.Down && !f.Targeted && takesClients[f.Upstream] {
+			endpoints[i].Fault = ""
+		}
+	}
 }
 
 // endpointStates returns the endpoints of the status, by upstream and address.

@@ -24,11 +24,12 @@ const (
 type passwordCheck struct {
 	challenge func(context.Context) (admin.Challenge, error)
 
-	passed bool             // The latest challenge has found nothing, and the node has been fit in every other way since.
-	found  fitness.Findings // What the latest challenge has found.
-	err    error            // Why the edge could not be asked.
-	pause  time.Duration
-	next   time.Time // When the next challenge is due.
+	passed     bool             // The latest challenge has found nothing, and the node has been fit in every other way since.
+	found      fitness.Findings // What the latest challenge has found.
+	unanswered fitness.Findings // Where it has shown nothing.
+	err        error            // Why the edge could not be asked.
+	pause      time.Duration
+	next       time.Time // When the next challenge is due.
 }
 
 func newPasswordCheck(c *admin.Client, t intent.Target) *passwordCheck {
@@ -48,6 +49,10 @@ func (p *passwordCheck) await(ctx context.Context, w fitnessWatch, rule fitnessR
 	if err == nil && p.err != nil {
 		return fmt.Errorf("cannot test whether the node checks passwords: %w", p.err)
 	}
+	// That does not make the node unfit, because a node that is full or that never answers such a login could then not be enabled.
+	if err == nil && len(p.unanswered) > 0 {
+		fmt.Fprintf(errs, "warning: %s, so mqedge cannot tell whether the node checks passwords\n", p.unanswered)
+	}
 	return err
 }
 
@@ -61,7 +66,7 @@ func (p *passwordCheck) findings(ctx context.Context) fitness.Findings {
 	if errors.Is(err, admin.ErrUnknownPath) { // The edge is too old to challenge a node, so its other checks decide.
 		err = nil
 	}
-	p.found, p.err = fitness.AcceptsWrongPassword(result), err
+	p.found, p.unanswered, p.err = fitness.AcceptsWrongPassword(result), fitness.Unanswered(result), err
 	p.passed = len(p.found) == 0 && err == nil
 	p.pause = min(max(2*p.pause, firstChallengePause), maxChallengePause)
 	p.next = time.Now().Add(p.pause)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -138,7 +137,7 @@ func (n *nodeRestart) checkCluster(report maintenance.Fitness, earlier []string)
 	cluster.Earlier = earlier
 	unfit := cluster.UnfitOthers(report)
 	if found := cluster.WithoutPrimary(report); len(found) > 0 {
-		return fmt.Errorf("without %s, %s", admin.Printable(n.name), slices.Concat(found, unfit, fitness.WithheldOthers(report)))
+		return fmt.Errorf("without %s, %s", admin.Printable(n.name), append(found, unfit...))
 	}
 	if len(unfit) > 0 {
 		return fmt.Errorf("%s; correct that first, or add --ignore NODE if the cluster can do without that node too", unfit)

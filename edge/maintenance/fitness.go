@@ -50,9 +50,6 @@ type EndpointFitness struct {
 	PassedAgo float64 `json:"passed_ago_seconds,omitempty"`
 	// Fault says what is wrong with it or with the hooks of its node, or is empty. A drain by a command is no fault.
 	Fault string `json:"fault,omitempty"`
-	// AcceptsWrongPassword means that the password challenge withholds it. That is a Fault only for the target: while authentication is
-	// turned on node by node, the other nodes are withheld until their own restart. Released versions do not know this field.
-	AcceptsWrongPassword bool `json:"accepts_wrong_password,omitempty"`
 	// Delivery is nil unless a delivery check covers its node.
 	Delivery *delivery.NodeState `json:"delivery,omitempty"`
 }

@@ -45,13 +45,11 @@ type Cluster struct {
 	Earlier []string
 }
 
-// UnfitOthers names the other nodes that are unfit, drained, or gone since the start. A node may accept a wrong password, because this
-// rolling restart may be the one that turns authentication on.
+// UnfitOthers names the other nodes that are unfit, drained, or gone since the start.
 func (c Cluster) UnfitOthers(f maintenance.Fitness) Findings {
 	return onEachEdge(f, func(e edge) (found []string) {
 		atStart := edgeNamed(c.Start, e.Edge)
 		for _, one := range slices.Concat(e.Endpoints, goneSince(atStart, e)) {
-			one.AcceptsWrongPassword = false
 			isExempt := one.Targeted || c.ignores(one) || wasDownBackup(one, atStart) || hasMoved(one, e)
 			if obstacle := c.obstacleOf(one, e); obstacle != "" && !isExempt {
 				found = append(found, obstacle)

@@ -27,10 +27,6 @@ func TestTheOtherNodesMustBeAbleToDoWithoutTheTarget(t *testing.T) {
 		"all are ignored":        {cluster: Cluster{Ignored: []string{"n2", "n3"}}, atStart: changes{set("", down)}, noPrimary: "upstream tcp"},
 		"it is restarted before": {cluster: Cluster{Earlier: []string{"n2"}}, atStart: changes{set("n2", down, drained), set("n3", removed)}},
 
-		"only it checks passwords":    {atStart: changes{set("n2", open), set("n3", open)}, noPrimary: "upstream tcp"},
-		"only n2 checks passwords":    {atStart: changes{set("n1", open), set("n3", open)}},
-		"a withheld node is down too": {atStart: changes{set("n3", open, down)}, unfit: "connection refused"},
-
 		"a backup is down":   {atStart: changes{set("n3", backup, down)}},
 		"a backup goes down": {atStart: changes{set("n3", backup)}, later: changes{set("n3", down)}, unfit: "n3"},
 		"only backups":       {atStart: changes{set("n2 ws", backup), set("n3 ws", backup)}, noPrimary: "upstream ws"},

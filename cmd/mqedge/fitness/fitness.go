@@ -127,14 +127,10 @@ func faultOf(e endpoint) string {
 	default:
 		return NameOf(e) + " fails the delivery check: " + d.Reason
 	}
-	fault := e.Fault
-	if fault == "" && e.AcceptsWrongPassword {
-		fault = "it accepts a wrong password"
-	}
-	if fault == "" {
+	if e.Fault == "" {
 		return ""
 	}
-	return NameOf(e) + " is not fit in upstream " + e.Upstream + ": " + fault
+	return NameOf(e) + " is not fit in upstream " + e.Upstream + ": " + e.Fault
 }
 
 // obstacleOf says why an endpoint cannot take the clients of the target, or returns "". Its verdict need not be confirmed by another node,

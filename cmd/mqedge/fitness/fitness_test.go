@@ -54,7 +54,6 @@ func removed(e *endpoint)     { e.Upstream = "" }
 func backup(e *endpoint)      { e.Backup = true }
 func down(e *endpoint)        { e.Down, e.Fault = true, "connection refused" }
 func hookless(e *endpoint)    { e.Fault = "it has unloaded its hooks" }
-func open(e *endpoint)        { e.AcceptsWrongPassword = true }
 func outside(e *endpoint)     { e.Delivery.Verdict = delivery.Outside }
 func split(e *endpoint)       { e.Delivery.Verdict = delivery.Split }
 func unconfirmed(e *endpoint) { e.Delivery.Unconfirmed = true }
@@ -101,7 +100,6 @@ func TestADrainEmptiesAnUpstreamWithoutAnotherFitEndpoint(t *testing.T) {
 		"the only one that passes": {set("n3", unconfirmed), ""},
 		"drained":                  {set("n3", drained), "upstream tcp"},
 		"alone":                    {set("n3", outside), "upstream tcp"},
-		"accepts a wrong password": {set("n3", open), "upstream tcp"},
 		"down for one edge":        {set("b n3 ws", down), "upstream ws (on b)"},
 	} {
 		wantFinding(t, situation, Emptied(report(set("n2", drained), test.third)), test.want)

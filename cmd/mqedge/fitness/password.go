@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/mqedge/mqedge/edge/admin"
-	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/proxy/probe"
 )
 
@@ -16,15 +15,8 @@ import (
 // accept every password, and that must not stop the restart.
 func AcceptsWrongPassword(c admin.Challenge) (found Findings) {
 	for _, target := range c.Endpoints {
-		if !target.Targeted || target.Result != probe.ChallengeAccepted {
-			continue
-		}
-		anotherHas := func(result probe.ChallengeResult) bool {
-			return slices.ContainsFunc(c.Endpoints, func(other admin.ChallengedEndpoint) bool {
-				return other.Upstream == target.Upstream && !other.Targeted && other.Result == result
-			})
-		}
-		if anotherHas(probe.ChallengeRefused) && !anotherHas(probe.ChallengeAccepted) {
+		accepts := target.Targeted && target.Result == probe.ChallengeAccepted
+		if accepts && anotherHas(c, target, probe.ChallengeRefused) && !anotherHas(c, target, probe.ChallengeAccepted) {
 			found = append(found, cmp.Or(target.Node, target.Endpoint.Endpoint)+" accepts a wrong password that the other nodes of upstream "+
 				target.Upstream+" refuse, so it probably runs without its authentication hook")
 		}
@@ -32,14 +24,25 @@ func AcceptsWrongPassword(c admin.Challenge) (found Findings) {
 	return slices.Compact(found)
 }
 
-// WithheldOthers names the other nodes that cannot take the target's clients, because they accept a wrong password.
-func WithheldOthers(f maintenance.Fitness) Findings {
-	return onEachEdge(f, func(e edge) (found []string) {
-		for _, one := range e.Endpoints {
-			if one.AcceptsWrongPassword && !one.Targeted {
-				found = append(found, NameOf(one)+" is withheld because it accepts a wrong password, so restart it first")
-			}
+// Unanswered says where a challenge has shown nothing, because the target or all the nodes to compare it with have not answered.
+func Unanswered(c admin.Challenge) (found Findings) {
+	for _, target := range c.Endpoints {
+		name := cmp.Or(target.Node, target.Endpoint.Endpoint)
+		anotherAnswered := anotherHas(c, target, probe.ChallengeRefused) || anotherHas(c, target, probe.ChallengeAccepted)
+		switch {
+		case !target.Targeted:
+		case target.Result == probe.ChallengeUnanswered:
+			found = append(found, name+" has not answered a test login in upstream "+target.Upstream)
+		case target.Result == probe.ChallengeAccepted && !anotherAnswered && anotherHas(c, target, probe.ChallengeUnanswered):
+			found = append(found, name+" accepts a wrong password, and no other node of upstream "+target.Upstream+" has answered the same login")
 		}
-		return found
+	}
+	return slices.Compact(found)
+}
+
+// anotherHas reports whether an endpoint in the same upstream, which is not part of the target, has a result.
+func anotherHas(c admin.Challenge, target admin.ChallengedEndpoint, result probe.ChallengeResult) bool {
+	return slices.ContainsFunc(c.Endpoints, func(other admin.ChallengedEndpoint) bool {
+		return other.Upstream == target.Upstream && !other.Targeted && other.Result == result
 	})
 }

@@ -11,7 +11,6 @@ import (
 )
 
 func TestAReturningNodeMustNotAcceptAPasswordThatTheOthersRefuse(t *testing.T) {
-	// Each key has the results of the target n1 and of the other nodes.
 	for results, want := range map[string]string{
 		"accepted refused refused":    "n1 accepts a wrong password",
 		"accepted refused unanswered": "n1 accepts a wrong password",
@@ -22,13 +21,30 @@ func TestAReturningNodeMustNotAcceptAPasswordThatTheOthersRefuse(t *testing.T) {
 		"refused accepted accepted":   "",
 		"unsuitable refused refused":  "",
 	} {
-		var c admin.Challenge
-		for i, result := range strings.Fields(results) {
-			node := maintenance.Endpoint{Upstream: "tcp", Node: fmt.Sprint("n", i+1)}
-			c.Endpoints = append(c.Endpoints, admin.ChallengedEndpoint{Endpoint: node, Targeted: i == 0, Result: probe.ChallengeResult(result)})
-		}
-		otherUpstream := admin.ChallengedEndpoint{Endpoint: maintenance.Endpoint{Upstream: "ws", Node: "n2"}, Result: probe.ChallengeRefused}
-		c.Endpoints = append(c.Endpoints, otherUpstream)
-		wantFinding(t, results, AcceptsWrongPassword(c), want)
+		wantFinding(t, results, AcceptsWrongPassword(challengeWith(results)), want)
 	}
+}
+
+func TestAChallengeThatHasShownNothingIsNamed(t *testing.T) {
+	for results, want := range map[string]string{
+		"unanswered":                   "n1 has not answered",
+		"accepted unanswered":          "no other node of upstream tcp has answered",
+		"accepted unanswered accepted": "",
+		"accepted":                     "",
+		"refused":                      "",
+		"unsuitable":                   "",
+	} {
+		wantFinding(t, results, Unanswered(challengeWith(results)), want)
+	}
+}
+
+// challengeWith returns the results of the target n1 and of the other nodes in the upstream tcp. In another upstream, n2 has refused.
+func challengeWith(results string) (c admin.Challenge) {
+	for i, result := range strings.Fields(results) {
+		node := maintenance.Endpoint{Upstream: "tcp", Node: fmt.Sprint("n", i+1)}
+		c.Endpoints = append(c.Endpoints, admin.ChallengedEndpoint{Endpoint: node, Targeted: i == 0, Result: probe.ChallengeResult(result)})
+	}
+	otherUpstream := admin.ChallengedEndpoint{Endpoint: maintenance.Endpoint{Upstream: "ws", Node: "n2"}, Result: probe.ChallengeRefused}
+	c.Endpoints = append(c.Endpoints, otherUpstream)
+	return c
 }
