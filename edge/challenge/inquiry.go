@@ -12,6 +12,9 @@ const (
 	maxRepeatPause = 5 * time.Minute
 	// maxRetryPause limits the pause after a challenge that got no answer. It is shorter, because such a challenge is no failed login.
 	maxRetryPause = 30 * time.Second
+	// hookTimeout is a little less than the 5 s after which EMQX by default gives up on a hook server, and refuses the client. A refusal
+	// that takes so long has the same reason code as that of a wrong password, but the password has probably not been checked.
+	hookTimeout = 4 * time.Second
 )
 
 // Findings is what the challenges have shown about an endpoint. An upgrade hands it over, so its format must stay compatible.
@@ -30,6 +33,7 @@ type endpoint struct {
 	refusedAt time.Time
 	// proving means that the challenge in flight was sent after the device's login, so a refusal completes the proof.
 	proving bool
+	sentAt  time.Time // When the latest challenge was sent.
 
 	due, inFlight bool
 	arrived       bool    // It is new or has returned, and has not answered a challenge since.
@@ -115,7 +119,8 @@ func (q *inquiry) start(now time.Time) (due []*endpoint) {
 	for _, e := range q.endpoints {
 		isDue := e.due || e.unanswered && e.retry.isDue(now)
 		if isDue && e.status.Up && !e.inFlight {
-			e.due, e.inFlight, e.proving = false, true, e.hasAdmittedSinceRefusal()
+			e.due, e.inFlight, e.sentAt = false, true, now
+			e.proving = e.hasAdmittedSinceRefusal()
 			due = append(due, e)
 		}
 	}
@@ -124,13 +129,23 @@ func (q *inquiry) start(now time.Time) (due []*endpoint) {
 
 // record takes the result of a challenge.
 func (q *inquiry) record(e *endpoint, result probe.ChallengeResult, now time.Time) {
-	switch result {
-	case probe.ChallengeAccepted:
+	e.unanswered = result == probe.ChallengeUnanswered
+	proofTimedOut := result == probe.ChallengeRefused && e.proving && now.Sub(e.sentAt) >= hookTimeout
+	if e.unanswered || proofTimedOut {
+		e.retry.wait(now, maxRetryPause)
+	} else {
+		e.retry = backoff{}
+	}
+	switch {
+	case result == probe.ChallengeAccepted:
 		if e.arrived || !q.any(accepts) { // The hook servers may have begun to check passwords since the others were challenged.
 			q.challengeOthers()
 		}
 		e.Accepts, e.Witness, e.refusedAt = true, false, time.Time{}
-	case probe.ChallengeRefused:
+	case proofTimedOut:
+		// The hook server may have gone again just after the device's login. The proof begins anew, with a login after the pause.
+		e.refusedAt = e.retry.next
+	case result == probe.ChallengeRefused:
 		e.Accepts, e.Witness = false, e.Witness || e.proving
 		if e.refusedAt.IsZero() {
 			e.refusedAt = now
@@ -139,12 +154,7 @@ func (q *inquiry) record(e *endpoint, result probe.ChallengeResult, now time.Tim
 		// Such a result releases no endpoint, and leaves a witness its proof. But it must not contribute to a new decision.
 		e.Accepts, e.refusedAt = e.Withheld, time.Time{}
 	}
-	e.inFlight, e.unanswered = false, result == probe.ChallengeUnanswered
-	if e.unanswered {
-		e.retry.wait(now, maxRetryPause)
-	} else {
-		e.arrived, e.retry = false, backoff{}
-	}
+	e.inFlight, e.arrived = false, e.arrived && e.unanswered
 	q.judge()
 }
 

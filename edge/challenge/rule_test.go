@@ -1,6 +1,7 @@
 package challenge_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -64,6 +65,25 @@ func TestARefusalFromAnOutageOfAllHookServersIsNotUsedLater(t *testing.T) {
 		s.restart("b", accepts)
 		time.Sleep(time.Hour)
 		s.wantWithheld()
+	})
+}
+
+func TestARefusalAfterTheHookHasTimedOutCompletesNoProof(t *testing.T) {
+	withSite(t, responses{refuses, accepts}, func(t *testing.T, s *site) {
+		s.takeSent()
+		s.slowDown("a", 5*time.Second) // Its hook server answers for the devices, but not in time for the challenge.
+		for range 120 {
+			s.admit("a")
+		}
+		s.wantWithheld()
+		if sent := strings.Count(s.takeSent(), "a"); sent > 7 {
+			t.Errorf("failed logins in two minutes = %d, want at most 7", sent)
+		}
+		s.slowDown("a", 3*time.Second)
+		time.Sleep(time.Minute)
+		s.admit("a")
+		time.Sleep(3 * time.Second)
+		s.wantWithheld("b")
 	})
 }
 
