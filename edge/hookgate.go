@@ -1,7 +1,10 @@
 package edge
 
 import (
+	"context"
+	"crypto/rand"
 	"slices"
+	"strings"
 
 	"github.com/mqedge/mqedge/edge/challenge"
 	"github.com/mqedge/mqedge/edge/hookgate"
@@ -36,14 +39,23 @@ func (p *planner) hookGateConfig() hookgate.Config {
 		health := p.g.config.Upstreams[name].Health
 		u := hookgate.Upstream{Pool: up.pool, Policy: hookgate.Policy(health.WithoutHooks), Prober: up.verifier}
 		if p.g.protocols[name] == string(proxy.MQTT) && u.Policy != hookgate.Use {
-			u.Prober = probe.MQTT{
+			u.Prober = withFreshID{probe.MQTT{
 				Dialer: up.dialer, ClientID: p.probeName + "-" + name + "-hooks", Username: health.Active.Username, Password: health.Active.Password,
 				SkipPing: true, // the CONNECT is what makes the node call its hooks
-			}
+			}}
 		}
 		c.Upstreams[name] = u
 	}
 	return c
+}
+
+// withFreshID is a probe with another client id each time. A node that fails closed refuses the probe every five seconds, and EMQX's flapping
+// detection would ban a constant id.
+type withFreshID struct{ probe.MQTT }
+
+func (p withFreshID) Probe(ctx context.Context, addr string) error {
+	p.ClientID += "-" + strings.ToLower(rand.Text()[:6])
+	return p.MQTT.Probe(ctx, addr)
 }
 
 // challengedUpstreams returns the upstreams whose endpoints may be tested with a wrong password.
