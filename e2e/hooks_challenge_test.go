@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/test/must"
@@ -148,6 +149,9 @@ func TestLongAReturningNodeIsChallengedAlthoughTheEdgeKnowsOfNoHooks(t *testing.
 	j.awaitLine("n2", wrongPasswordReason)
 	j.interrupt()
 	j.wantExit(1, "stopped at n2")
+	if strings.Contains(j.output(), "may still be running") {
+		t.Errorf("the output doubts a restart that the command has seen:\n%s", j.output())
+	}
 	s.awaitDrained(s.n2)
 
 	j = s.first.begin("enable n2 --wait")

@@ -52,6 +52,7 @@ type nodeRestart struct {
 
 	stage          restartStage
 	commandStarted bool // This run has started the operator's command. With --resume, the stage alone does not show that.
+	restartSeen    bool // The node has restarted since, and has passed all checks before the password challenge.
 }
 
 func (n *nodeRestart) run(ctx context.Context) error {
@@ -68,7 +69,12 @@ func (n *nodeRestart) run(ctx context.Context) error {
 		return err
 	}
 	n.say("waiting until it has restarted and is fit")
-	if err := newPasswordCheck(n.client, n.target).await(ctx, n.report, restart.Pending, n.returnTimeout(), n.cmd.ErrOrStderr()); err != nil {
+	pending := func(f maintenance.Fitness) fitness.Findings {
+		found := restart.Pending(f)
+		n.restartSeen = len(found) == 0
+		return found
+	}
+	if err := newPasswordCheck(n.client, n.target).await(ctx, n.report, pending, n.returnTimeout(), n.cmd.ErrOrStderr()); err != nil {
 		return err
 	}
 	return n.enable(ctx)

@@ -48,7 +48,7 @@ func (r *rollingRestart) printRecovery(cmd *cobra.Command, n *nodeRestart, remai
 		fmt.Fprintf(w, "If you raise --%s, list only %s, and then restart the other nodes without that flag.\n"+
 			"Otherwise their absent clients are given up too.\n", maxAbsentFlag, admin.Printable(remaining[0].String()))
 	}
-	if n.commandStarted && n.stage == stageCommanded {
+	if n.commandStarted && !n.restartSeen && n.stage == stageCommanded {
 		warnAboutPendingRestart(w, n.name)
 	}
 	switch {

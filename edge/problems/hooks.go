@@ -27,8 +27,8 @@ const (
 func (f *finder) hooks(u *admin.Upstream) {
 	for _, n := range u.UnmatchedNodes {
 		f.add(problem.NodeUnmatched, problem.NodeSubject(n.Node, u.Name),
-			"EMQX node %s lacks its hooks, but may still get clients, because it cannot be matched to an endpoint of upstream %s: %s", n.Node, u.Name, n.Reason)
-		f.share(n.Node, "without their hooks and not matched to an endpoint of upstream "+u.Name+", so they may still get clients: "+n.Reason)
+			"EMQX node %s lacks its hooks, and cannot be matched to an endpoint of upstream %s: %s", n.Node, u.Name, n.Reason)
+		f.share(n.Node, "without their hooks and not matched to an endpoint of upstream "+u.Name+": "+n.Reason)
 		f.advise(n.Remedy)
 	}
 	f.withheldNodes(u)
@@ -71,7 +71,8 @@ func (f *finder) wrongPasswords(u *admin.Upstream) {
 		f.add(problem.HooksMissing, subjectOf(u, &e),
 			"%s probably runs without its authentication hook: %s", nameOf(u, &e), reason)
 		f.share(e.Label(), "accepting a wrong password in upstream "+u.Name+", so they probably run without their authentication hook")
-		f.advise("enable the exhook on that node, and check its url; if the endpoint is meant to accept everybody, set health.without_hooks to use")
+		f.advise("make sure that the exhook is enabled and its url responds, and EMQX loads its hooks within auto_reconnect; " +
+			"to allow endpoints that accept everybody, set health.without_hooks to use")
 	}
 }
 

@@ -18,7 +18,7 @@ func AcceptsWrongPassword(c admin.Challenge) (found Findings) {
 		accepts := target.Targeted && target.Result == probe.ChallengeAccepted
 		if accepts && anotherHas(c, target, probe.ChallengeRefused) && !anotherHas(c, target, probe.ChallengeAccepted) {
 			found = append(found, cmp.Or(target.Node, target.Endpoint.Endpoint)+" accepts a wrong password that the other nodes of upstream "+
-				target.Upstream+" refuse, so it probably runs without its authentication hook")
+				target.Upstream+" refuse, so it probably runs without its authentication hook (check its exhook and its sidecar)")
 		}
 	}
 	return slices.Compact(found)
