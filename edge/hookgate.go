@@ -2,9 +2,7 @@ package edge
 
 import (
 	"context"
-	"crypto/rand"
 	"slices"
-	"strings"
 
 	"github.com/mqedge/mqedge/edge/challenge"
 	"github.com/mqedge/mqedge/edge/hookgate"
@@ -54,7 +52,7 @@ func (p *planner) hookGateConfig() hookgate.Config {
 type withFreshID struct{ probe.MQTT }
 
 func (p withFreshID) Probe(ctx context.Context, addr string) error {
-	p.ClientID += "-" + strings.ToLower(rand.Text()[:6])
+	p.ClientID += "-" + probe.RandomName()
 	return p.MQTT.Probe(ctx, addr)
 }
 

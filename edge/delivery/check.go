@@ -66,7 +66,7 @@ type Check struct {
 // New returns a check that needs [Check.Configure] before it can run.
 func New(o Options) *Check {
 	o.Interval = cmp.Or(o.Interval, time.Second)
-	c := &Check{o: o, name: randomName(), series: randomName(), links: make(map[string]*link), judge: judge{nodes: make(map[string]*Judgement)}}
+	c := &Check{o: o, name: probe.RandomName(), series: probe.RandomName(), links: make(map[string]*link), judge: judge{nodes: make(map[string]*Judgement)}}
 	for name, j := range o.Before {
 		c.judge.nodes[name] = &j
 	}
@@ -85,7 +85,7 @@ func (c *Check) Configure(config Config) {
 	}
 	if config.Account != c.config.Account {
 		c.dropLinks(func(*link) bool { return true })
-		c.series = randomName()
+		c.series = probe.RandomName()
 	}
 	c.config = config
 	c.findNodes()
@@ -286,7 +286,7 @@ func (c *Check) login() (probe.Login, topics) {
 		Dialer:    c.config.Dialer,
 		Gate:      c.config.Gate,
 		WebSocket: account.WebSocket,
-		ClientID:  c.o.ClientID + "-" + randomName(),
+		ClientID:  c.o.ClientID + "-" + probe.RandomName(),
 		Username:  account.Username,
 		Password:  account.Password,
 	}, c.topics()

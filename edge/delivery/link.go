@@ -2,10 +2,8 @@ package delivery
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -248,5 +246,3 @@ func (l *link) take(slots []*link) observation {
 	l.heard = nil
 	return seen
 }
-
-func randomName() string { return strings.ToLower(rand.Text()[:8]) }

@@ -3,6 +3,8 @@ package delivery
 import (
 	"strconv"
 	"strings"
+
+	"github.com/mqedge/mqedge/proxy/probe"
 )
 
 // topics names the topics of one check. A topic names the sender and the receiver, because a hook may change payloads. Both are named by a slot,
@@ -19,7 +21,7 @@ func (t topics) toOne(from, to int) string {
 }
 
 // private returns a new topic that no link subscribes to. It has as many levels as the others, so the same permissions apply.
-func (t topics) private() string { return t.prefix + randomName() + "/all" }
+func (t topics) private() string { return t.prefix + probe.RandomName() + "/all" }
 
 // receivedBy returns the topics that a link subscribes to.
 func (t topics) receivedBy(slot int) (all []string) {

@@ -39,7 +39,7 @@ type Challenge struct {
 func (c Challenge) Send(ctx context.Context, addr string) ChallengeResult {
 	login := Login{
 		Dialer: c.Dialer, WebSocket: c.WebSocket,
-		ClientID: c.ClientID + "-" + randomName(), Username: "mqedge-probe-" + randomName(), Password: rand.Text(),
+		ClientID: c.ClientID + "-" + RandomName(), Username: "mqedge-probe-" + RandomName(), Password: rand.Text(),
 	}
 	client, err := login.Open(ctx, addr)
 	if err == nil {
@@ -66,5 +66,5 @@ func (r loginRefused) challengeResult() ChallengeResult {
 	return ChallengeUnsuitable
 }
 
-// randomName returns eight random letters and digits.
-func randomName() string { return strings.ToLower(rand.Text()[:8]) }
+// RandomName returns eight random letters and digits, which make the client id of a check unique.
+func RandomName() string { return strings.ToLower(rand.Text()[:8]) }
