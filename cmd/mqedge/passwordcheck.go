@@ -49,7 +49,7 @@ func (p *passwordCheck) await(ctx context.Context, w fitnessWatch, rule fitnessR
 	if err == nil && p.err != nil {
 		return fmt.Errorf("cannot test whether the node checks passwords: %w", p.err)
 	}
-	// That does not make the node unfit, because a node that is full or that never answers such a login could then not be enabled.
+	// An unanswered challenge is only a warning. Otherwise a node that is full, or that never answers such a login, could not be enabled.
 	if err == nil && len(p.unanswered) > 0 {
 		fmt.Fprintf(errs, "warning: %s, so mqedge cannot tell whether the node checks passwords\n", p.unanswered)
 	}

@@ -53,7 +53,9 @@ type Challenger struct {
 
 // New returns a challenger without upstreams.
 func New(log *slog.Logger) *Challenger {
-	return &Challenger{log: log, wake: make(chan struct{}, 1), slots: make(chan struct{}, maxInFlight)}
+	return &Challenger{
+		log: log, wake: make(chan struct{}, 1), slots: make(chan struct{}, maxInFlight), upstreams: make(map[string]*upstream),
+	}
 }
 
 // Configure replaces the upstreams, and returns when the pools have their exclusions. An upstream keeps its findings if it keeps its pool.
@@ -67,10 +69,8 @@ func (c *Challenger) Configure(upstreams map[string]Upstream) {
 			delete(c.upstreams, name)
 		}
 	}
-	before := c.upstreams
-	c.upstreams = make(map[string]*upstream)
 	for name, config := range upstreams {
-		u, kept := before[name]
+		u, kept := c.upstreams[name]
 		if !kept {
 			u = &upstream{inquiry: resume(c.restored[name])}
 		}

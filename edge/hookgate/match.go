@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 // This file matches EMQX nodes to their endpoints, in two ways:
@@ -85,7 +86,7 @@ func (g *Gate) candidateOf(r report, byName, byHost map[string][]*endpoint) cand
 		c.named = byName[r.Node]
 	}
 	if len(c.named) == 0 {
-		c.named = slices.DeleteFunc(withName(c.onHost, r.shortName()), func(e *endpoint) bool { return strings.Contains(e.EMQXName, "@") })
+		c.named = slicesx.Filter(withName(c.onHost, r.shortName()), func(e *endpoint) bool { return !strings.Contains(e.EMQXName, "@") })
 	}
 	return c
 }
@@ -96,8 +97,8 @@ func (c candidate) ownEndpoints(all []candidate) []*endpoint {
 	if len(c.named)+len(c.onHost) == 0 {
 		return nil
 	}
-	unnamed := slices.DeleteFunc(slices.Clone(c.onHost), func(e *endpoint) bool {
-		return slices.ContainsFunc(c.named, func(named *endpoint) bool { return named.upstream == e.upstream })
+	unnamed := slicesx.Filter(c.onHost, func(e *endpoint) bool {
+		return !slices.ContainsFunc(c.named, func(named *endpoint) bool { return named.upstream == e.upstream })
 	})
 	hasRival := slices.ContainsFunc(unnamed, func(e *endpoint) bool { return e.namesAnotherNode(c.subject) })
 	for _, other := range all {
@@ -132,8 +133,8 @@ func (c candidate) outranks(other candidate) bool {
 
 // ifOneNode returns the endpoints of each upstream in which they are all one node's.
 func ifOneNode(endpoints []*endpoint) []*endpoint {
-	return slices.DeleteFunc(slices.Clone(endpoints), func(e *endpoint) bool {
-		return slices.ContainsFunc(endpoints, func(other *endpoint) bool {
+	return slicesx.Filter(endpoints, func(e *endpoint) bool {
+		return !slices.ContainsFunc(endpoints, func(other *endpoint) bool {
 			sameNode := other == e || e.Node != "" && other.Node == e.Node
 			return other.upstream == e.upstream && !sameNode
 		})
@@ -161,7 +162,7 @@ func overlap(a, b []*endpoint) bool {
 }
 
 func withName(endpoints []*endpoint, name string) []*endpoint {
-	return slices.DeleteFunc(slices.Clone(endpoints), func(e *endpoint) bool { return name == "" || !slices.Contains(e.names(), name) })
+	return slicesx.Filter(endpoints, func(e *endpoint) bool { return name != "" && slices.Contains(e.names(), name) })
 }
 
 // indexBy lists the endpoints under each of their keys that is not empty.

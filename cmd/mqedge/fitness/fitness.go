@@ -110,7 +110,9 @@ func Targeted(e maintenance.EdgeFitness) []maintenance.EndpointFitness {
 }
 
 // NameOf returns the name of an endpoint's node. An endpoint without one is its own node, and is named by its address.
-func NameOf(e maintenance.EndpointFitness) string { return cmp.Or(e.Node, e.Endpoint.Endpoint) }
+func NameOf(e maintenance.EndpointFitness) string { return nameOf(e.Endpoint) }
+
+func nameOf(e maintenance.Endpoint) string { return cmp.Or(e.Node, e.Endpoint) }
 
 // faultOf says why an endpoint is not fit, or returns "".
 func faultOf(e endpoint) string {

@@ -1,7 +1,6 @@
 package fitness
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/mqedge/mqedge/edge/admin"
@@ -17,7 +16,7 @@ func AcceptsWrongPassword(c admin.Challenge) (found Findings) {
 	for _, target := range c.Endpoints {
 		accepts := target.Targeted && target.Result == probe.ChallengeAccepted
 		if accepts && anotherHas(c, target, probe.ChallengeRefused) && !anotherHas(c, target, probe.ChallengeAccepted) {
-			found = append(found, cmp.Or(target.Node, target.Endpoint.Endpoint)+" accepts a wrong password that the other nodes of upstream "+
+			found = append(found, nameOf(target.Endpoint)+" accepts a wrong password that the other nodes of upstream "+
 				target.Upstream+" refuse, so it probably runs without its authentication hook (check its exhook and its sidecar)")
 		}
 	}
@@ -27,7 +26,7 @@ func AcceptsWrongPassword(c admin.Challenge) (found Findings) {
 // Unanswered says where a challenge has shown nothing, because the target or all the nodes to compare it with have not answered.
 func Unanswered(c admin.Challenge) (found Findings) {
 	for _, target := range c.Endpoints {
-		name := cmp.Or(target.Node, target.Endpoint.Endpoint)
+		name := nameOf(target.Endpoint)
 		anotherAnswered := anotherHas(c, target, probe.ChallengeRefused) || anotherHas(c, target, probe.ChallengeAccepted)
 		switch {
 		case !target.Targeted:
