@@ -123,6 +123,8 @@ func TestObservationsTellAuthenticationFromAuthorization(t *testing.T) {
 				t.Error("unknown hooks count as hooks that authenticate")
 			}
 			r.mustLoad(node1)
+			// The upstream may have published the node while its load was still waiting for the hook server.
+			testwait.Until(t, "the hooks are known", func() bool { return r.observation(false).HooksKnown })
 			if got := r.observation(false).OnlyAuthorizes; got != test.onlyAuthorizes {
 				t.Errorf("OnlyAuthorizes with the hooks %v = %v, want %v", test.hooks, got, test.onlyAuthorizes)
 			}
