@@ -50,6 +50,11 @@ func result(n uintptr, errno unix.Errno) (int, error) {
 func rawReady(fd int, events int16) bool {
 	poll, now := unix.PollFd{Fd: int32(fd), Events: events}, unix.Timespec{}
 	n, _, errno := unix.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&poll)), 1, uintptr(unsafe.Pointer(&now)), 0, 0, 0)
+	// Linux looks for a pending signal only after it has found no event, and it does so even if the call would not wait. EINTR therefore
+	// means "not ready". It is common, because Go's runtime preempts threads with a signal.
+	if errno == unix.EINTR {
+		return false
+	}
 	return errno != 0 || n > 0
 }
 
