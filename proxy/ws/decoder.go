@@ -25,7 +25,7 @@ func NewDecoder(ofClient bool) *Decoder {
 func (d *Decoder) Decode(p []byte) (payload, pongs []byte, ok bool) {
 	for len(p) > 0 && d.frames.state < closed {
 		var control []byte
-		if payload, control, p = d.next(payload, p); len(control) > 0 && control[0]&0x0f == opPing {
+		if payload, control, p = d.next(payload, p); len(control) > 0 && control[0]&opcodeBits == opPing {
 			pongs = d.appendPong(pongs, control)
 		}
 	}
@@ -83,7 +83,7 @@ func (d *Decoder) appendPong(dst, ping []byte) []byte {
 	if d.frames.flags&masked == 0 {
 		return appendMasked(dst, opPong, data)
 	}
-	return append(append(dst, isFinal|opPong, byte(len(data))), data...)
+	return appendServerPong(dst, data)
 }
 
 // Remainder returns what a receiver that is between two messages must get, so that the bytes which were not decoded can follow unchanged.

@@ -26,6 +26,32 @@ type SavedDecoder struct {
 	WasOpen bool
 }
 
+// SavedTerminator is like [SavedFollower] for a [Terminator], whose fields have the same names.
+type SavedTerminator struct {
+	Client               SavedFrames
+	Control, Head, Pongs []byte
+	Left                 uint32
+	CloseCode            uint16
+	Opcode               byte
+	Finished             bool
+}
+
+// Save returns the state of t. It shares memory with t.
+func (t *Terminator) Save() *SavedTerminator {
+	return &SavedTerminator{
+		Client: t.client.save(), Control: t.control, Head: t.head, Pongs: t.pongs,
+		Left: t.left, CloseCode: t.closeCode, Opcode: t.opcode, Finished: t.finished,
+	}
+}
+
+// Restore returns a Terminator that goes on where the saved one was.
+func (s *SavedTerminator) Restore() *Terminator {
+	return &Terminator{
+		client: s.Client.restore(), control: s.Control, head: s.Head, pongs: s.Pongs,
+		left: s.Left, closeCode: s.CloseCode, opcode: s.Opcode, finished: s.Finished,
+	}
+}
+
 // Save returns the state of d. It shares memory with d.
 func (d *Decoder) Save() SavedDecoder { return SavedDecoder{d.frames.save(), d.partial, d.wasOpen} }
 
@@ -48,7 +74,7 @@ func (f *frames) save() SavedFrames {
 
 func (s SavedFrames) restore() frames {
 	f := frames{
-		state: min(state(s.State), brokenLength), // a state that this version does not know is broken
+		state: min(state(s.State), brokenClose), // a state that this version does not know is broken
 		flags: s.Flags, need: s.Need, at: s.At, key: s.Key, left: s.Left,
 	}
 	outsideKey := f.need == 0 || int(f.need) > len(f.key)

@@ -1,0 +1,204 @@
+package ws
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/mqedge/mqedge/proxy/mqtt"
+)
+
+const (
+	// maxFixedHeader is the size of a packet's type and the longest encoding of its length (MQTT 5.0 section 2.1.1).
+	maxFixedHeader = 5
+	// maxPongs is how many bytes of pongs may wait for a client. Beyond that the older pongs are dropped, which RFC 6455 section 5.5.3
+	// permits. A client that pings and never reads could otherwise fill the memory.
+	maxPongs = 4 << 10
+)
+
+// Terminator is the server of a client's WebSocket, so that the endpoint can be spoken to in plain MQTT. It removes the frames from what
+// the client sends, and puts each packet of the endpoint into a frame of its own. Payloads are streamed: a frame's header is sent as soon as
+// the packet's length is known, so the Terminator never holds a message.
+//
+// The Terminator also answers pings and close frames. Such a reply cannot be inserted into a frame, so it waits until the current packet
+// has passed. [Terminator.FromServer] adds waiting replies after each packet, and [Terminator.Reply] returns them while no packet passes.
+//
+// It is not safe for concurrent use.
+type Terminator struct {
+	client  frames
+	control []byte // The payload of the client's current control frame, as far as it has come.
+
+	head  []byte // The beginning of a packet for the client, while its length is incomplete.
+	pongs []byte // The pong frames that wait to be sent.
+	left  uint32 // How many bytes of the current frame to the client are still to come.
+
+	closeCode uint16 // The code of the close frame that waits to be sent, or 0.
+	opcode    byte   // The opcode of the client's current frame.
+	finished  bool   // The close frame has been sent, and nothing may follow it (RFC 6455 section 5.5.1).
+}
+
+// NewTerminator returns a Terminator that begins at the client's first frame.
+func NewTerminator() *Terminator { return &Terminator{client: frames{flags: masked}} }
+
+// FromClient appends to dst the MQTT bytes that the client's next bytes carry. Frames and packets may end anywhere in p. The error is that
+// of [Terminator.Err]. The result then has what came before the end.
+func (t *Terminator) FromClient(dst, p []byte) ([]byte, error) {
+	f := &t.client
+	for len(p) > 0 && f.state < closed {
+		switch {
+		case f.state != inPayload:
+			f.header(p[0])
+			p = p[1:]
+		case f.left == 0:
+			t.opcode = p[0] & opcodeBits
+			f.header(p[0])
+			p = p[1:]
+		case f.flags&control != 0:
+			t.control, p = f.appendPayload(t.control, p)
+		default:
+			dst, p = f.appendPayload(dst, p)
+		}
+		frameEnded := f.state == closed || f.state == inPayload && f.left == 0
+		switch {
+		case f.broken():
+			t.closeCode = CloseCode(f.err())
+		case frameEnded && f.flags&control != 0:
+			t.answerControlFrame()
+		}
+	}
+	return dst, t.Err()
+}
+
+// Err returns nil while the client may send more. It returns [io.EOF] after the client's close frame, and [ErrText] or [ErrProtocol] after
+// a frame that breaks the rules.
+func (t *Terminator) Err() error {
+	if t.client.state == closed {
+		return io.EOF
+	}
+	return t.client.err()
+}
+
+// FromServer appends to dst the frames for the endpoint's next bytes. It drops those bytes once the client has been sent a close frame.
+func (t *Terminator) FromServer(dst, p []byte) (_ []byte, err error) {
+	for len(p) > 0 && !t.finished {
+		if t.left == 0 {
+			if dst, err = t.beginFrame(dst, p); t.left == 0 {
+				return dst, err
+			}
+		}
+		n := min(len(p), int(t.left))
+		dst = append(dst, p[:n]...)
+		p = p[n:]
+		t.left -= uint32(n)
+		dst = t.appendReplies(dst)
+	}
+	return dst, nil
+}
+
+// Reply returns the pongs and the close frame that the client is to get now, or nil.
+func (t *Terminator) Reply() []byte { return t.appendReplies(nil) }
+
+// Finish returns the last bytes for a client whose connection ends. They are final, which must be frames that end with a close frame, or an
+// ordinary close frame if final is empty. Finish returns nil if the client has got a close frame already, or only a part of a packet.
+func (t *Terminator) Finish(final []byte) []byte {
+	last := t.Reply()
+	if !t.maySend() {
+		return last
+	}
+	t.finished = true
+	if len(final) == 0 {
+		return AppendClose(last, CloseNormal)
+	}
+	return append(last, final...)
+}
+
+// Buffered returns how much memory is held. It is 0 for an idle connection.
+func (t *Terminator) Buffered() int { return cap(t.control) + cap(t.head) + cap(t.pongs) }
+
+// beginFrame appends the header of the frame for the packet that begins with t.head and p, and sets t.left. If p ends before the packet's
+// length is known, beginFrame keeps all of p in t.head, and t.left stays 0.
+func (t *Terminator) beginFrame(dst, p []byte) ([]byte, error) {
+	var space [maxFixedHeader]byte
+	known := copy(space[:], t.head)
+	known += copy(space[known:], p)
+	length, lengthSize := binary.Uvarint(space[1:known]) // MQTT encodes a length in the same way.
+	switch {
+	case lengthSize == 0 && known == maxFixedHeader:
+		return dst, fmt.Errorf("%w: the endpoint has sent a length of more than four bytes", mqtt.ErrMalformed)
+	case lengthSize == 0:
+		t.head = append(t.head, p...)
+		return dst, nil
+	}
+	size := 1 + lengthSize + int(length)
+	dst = append(appendServerHeader(dst, size), t.head...)
+	t.left = uint32(size - len(t.head))
+	t.head = nil
+	return dst, nil
+}
+
+// maySend reports whether a frame of the Terminator's own may be sent to the client now.
+func (t *Terminator) maySend() bool { return t.left == 0 && !t.finished }
+
+// appendReplies appends the pongs and the close frame that wait, unless they must wait longer.
+func (t *Terminator) appendReplies(dst []byte) []byte {
+	if !t.maySend() {
+		return dst
+	}
+	dst = append(dst, t.pongs...)
+	t.pongs = nil
+	if t.closeCode != 0 {
+		dst = AppendClose(dst, t.closeCode)
+		t.finished = true
+	}
+	return dst
+}
+
+// answerControlFrame prepares the reply to the control frame that has just ended. A pong needs none.
+func (t *Terminator) answerControlFrame() {
+	payload := t.control
+	t.control = nil
+	switch t.opcode {
+	case opPing:
+		if len(t.pongs) >= maxPongs {
+			t.pongs = t.pongs[:0]
+		}
+		t.pongs = appendServerPong(t.pongs, payload)
+	case opClose:
+		var valid bool
+		if t.closeCode, valid = answerClose(payload); !valid {
+			t.client.state = brokenClose
+		}
+	}
+}
+
+// answerClose returns the code that answers a close frame with this payload. If the payload is valid, that is the client's own code, which a
+// browser reports to its page (RFC 6455 sections 5.5.1 and 7.1.5).
+func answerClose(payload []byte) (code uint16, valid bool) {
+	switch {
+	case len(payload) == 0:
+		return CloseNormal, true
+	case len(payload) == 1, !mayBeSent(binary.BigEndian.Uint16(payload)):
+		return CloseProtocolError, false
+	case !utf8.Valid(payload[2:]):
+		return CloseInvalidData, false
+	}
+	return binary.BigEndian.Uint16(payload), true
+}
+
+// mayBeSent reports whether a close frame may have a code (RFC 6455 section 7.4, and the registry that it has founded). The codes 1004 to
+// 1006 and 1015 are reserved, and those from 3000 belong to libraries and applications.
+func mayBeSent(code uint16) bool {
+	return 1000 <= code && code <= 1003 || 1007 <= code && code <= 1014 || 3000 <= code && code <= 4999
+}
+
+// appendPayload appends as much of the current frame's payload as p has, without its mask. It also returns the rest of p.
+func (f *frames) appendPayload(dst, p []byte) (_, rest []byte) {
+	n := int(min(f.left, uint64(len(p))))
+	f.pass(n)
+	end := len(dst) + n
+	dst = slices.Grow(dst, n)
+	f.unmask(dst[len(dst):end], p[:n])
+	return dst[:end], p[n:]
+}
