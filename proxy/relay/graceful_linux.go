@@ -93,8 +93,8 @@ func (p *loopPair) tryClose() {
 		if b != nil && b.pipe != nil {
 			p.endSplice(upstream)
 		}
-		if len(g.final) > 0 {
-			p.deliver(s, g.final)
+		if last := p.lastBytes(g.final); len(last) > 0 {
+			p.deliver(s, last)
 		}
 		p.end(p.at().relay.grace.afterFinal(p.sides[upstream].blocked()))
 	case p.sides[upstream].over:
