@@ -50,6 +50,7 @@ func (c *checker) run() {
 		c.delivery(name, at)
 		c.requests(name, at)
 		c.liveMove(name, at)
+		c.webSocketPort(name, at)
 		c.recordLayers(name, at)
 		c.discovery(c.cfg.Upstreams[name], at)
 	}
@@ -128,6 +129,7 @@ func (c *checker) listener(l *Listener, path string) {
 	c.requestHeaders(l.RequestHeaders, l.Protocol, path+".request_headers")
 	c.auto(l, path)
 	c.webSocket(l, path+".websocket")
+	c.terminate(l, path)
 	c.redirect(l, path)
 	if n := l.MQTT.KeepAliveMultiplier.Float(); 0 < n && n < 1 {
 		c.errorf(path+".mqtt.keepalive_multiplier", "a value below 1 would disconnect clients before their keepalive expires: "+

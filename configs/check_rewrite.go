@@ -40,8 +40,8 @@ func (c *checker) requestHeaders(headers map[string]string, protocol, at string)
 // rewrite checks how a route whose clients have a protocol changes their requests.
 func (c *checker) rewrite(r *Route, protocol, at string) {
 	c.requestHeaders(r.RequestHeaders, protocol, at+".request_headers")
-	for key, written := range map[string]bool{"strip_path": r.StripPath, "add_path": r.AddPath != "", "request_headers": len(r.RequestHeaders) > 0} {
-		if written && (r.Refuse || r.Redirect != "") {
+	for _, key := range r.rewritingKeys() {
+		if r.Refuse || r.Redirect != "" {
 			c.warnf(at+"."+key, "has no effect in a route without an upstream: remove it")
 		}
 	}
@@ -60,6 +60,20 @@ func (c *checker) rewrite(r *Route, protocol, at string) {
 	case strings.Contains(r.AddPath, "?"):
 		c.errorf(at+".add_path", "cannot contain a query string, because requests keep their own: remove the ? and what follows it")
 	}
+}
+
+// rewritingKeys returns the keys of the route that change its requests.
+func (r *Route) rewritingKeys() (keys []string) {
+	if r.StripPath {
+		keys = append(keys, "strip_path")
+	}
+	if r.AddPath != "" {
+		keys = append(keys, "add_path")
+	}
+	if len(r.RequestHeaders) > 0 {
+		keys = append(keys, "request_headers")
+	}
+	return keys
 }
 
 func sendsRequests(protocol string) bool { return protocol != "mqtt" && protocol != "tcp" }

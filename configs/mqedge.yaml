@@ -256,6 +256,10 @@ listeners:
       # http and grpc.
       trust_forwarded: []
       health_path: ""               # A path such as /health that responds like /readyz, for load balancers. "" turns it off.
+      # Ends the WebSocket in mqedge and sends plain MQTT to the upstream, whose endpoints must then be EMQX's TCP ports, such as 1883.
+      # WebSocket clients then move live like TCP clients. EMQX applies the authentication, zone and limits of its TCP listener to them,
+      # and no longer sees their origin, cookies, headers or path. For the protocols mqtt_ws and auto, on Linux.
+      terminate: false
   # A listener for EMQX's hooks or any other gRPC service. In EMQX, set the url of the ExHook server to http://127.0.0.1:9000.
   #hooks:
     #bind: 127.0.0.1:9000

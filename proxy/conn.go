@@ -19,7 +19,7 @@ type conn struct {
 	next, prev *conn // links of the listener's table
 	id         uint64
 	accepted   time.Duration // since listener.began
-	packets    mqtt.Follower // unless the protocol is MQTTOverWebSocket; here, because alone it takes three times its size in memory
+	packets    mqtt.Follower // unless the endpoint speaks WebSocket; here, because alone it takes three times its size in memory
 	closing    atomic.Bool   // it was told to end, has ended, or was handed over to another process
 
 	// mu guards the remaining fields. Once the connection is served, client and the counts are constant and may be read without it, and

@@ -26,6 +26,9 @@ func (s *setup) decide(r *access.Request) error {
 	if err == nil && (d.Upstream() == nil || d.Upstream().Upstream == nil) {
 		err = access.ErrNoRoute // the route is only for requests or calls
 	}
+	if errors.Is(err, access.ErrUnknownPath) {
+		return &refusal{reason: reason.NoRoute, status: 403, err: fmt.Errorf("%w, but %w", describePath(r.Target), err)}
+	}
 	if errors.Is(err, access.ErrNoRoute) && r.Target != "" {
 		return &refusal{reason: reason.NoRoute, status: 403, err: describePath(r.Target)}
 	}

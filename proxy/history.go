@@ -36,7 +36,7 @@ func (c *conn) recordEnd(res relay.Result, why string) device.End {
 
 // brokerSpokeMQTT3 reports whether a connection that has ended was that of an MQTT 3 client which mqedge did not translate.
 func (c *conn) brokerSpokeMQTT3() bool {
-	return c.client.connect.level < mqtt.Level5 && livemove.TranslatorOf(c.followerAtEnd()) == nil
+	return c.client.connect.level < mqtt.Level5 && livemove.RewritersOf(c.followerAtEnd()).Translator == nil
 }
 
 // recordMove remembers that the client is leaving its endpoint in a live move.

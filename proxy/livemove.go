@@ -28,6 +28,8 @@ func (c *conn) obstacle() string {
 		return served.Busy
 	case !relayCanMove(c.listener.relay, &c.client, c.currentRoute()):
 		return served.Unsupported
+	case c.terminateChanged():
+		return served.TerminateChanged
 	case kept != nil:
 		return kept.Obstacle().String()
 	case c.moveObstacle != takeover.None:
@@ -36,6 +38,13 @@ func (c *conn) obstacle() string {
 		return served.NotKept
 	}
 	return ""
+}
+
+// terminateChanged reports whether the listener has turned websocket.terminate on or off since this WebSocket client connected. A live move
+// repeats the client's first login, and the endpoints may by now be ports that speak the other protocol. c.mu is held.
+func (c *conn) terminateChanged() bool {
+	p := c.client.protocol()
+	return p.name == MQTTOverWebSocket && p.terminated != c.listener.settings.Load().TerminateWebSocket
 }
 
 // Move implements [served.Conn].

@@ -34,6 +34,7 @@ const mqttLinger = 5 * time.Second
 type protocol struct {
 	name        Protocol
 	framing     framing // nil unless it carries MQTT packets
+	terminated  bool    // the framing ends in mqedge, and the endpoint gets plain MQTT
 	forwardable bool    // it has header fields, in which a load balancer can name the client
 	answers     bool    // a client over a limit is read up to its first message, so that it can be told
 	opaque      bool    // the client may wait for the server to begin, and may close its side after its request
@@ -49,7 +50,26 @@ var protocols = [...]protocol{
 	{name: HTTP, forwardable: true, answers: true, requests: true},
 	{name: GRPC, forwardable: true, calls: true},
 	{name: Auto, forwardable: true, answers: true},
+	terminatedWebSocket: {name: MQTTOverWebSocket, framing: webSocketFraming{}, terminated: true, forwardable: true, answers: true},
 }
+
+// terminatedWebSocket is the index for a client of [MQTTOverWebSocket] whose WebSocket ends in mqedge. It has no name of its own, because
+// routes, filters, logs and metrics describe what the client speaks.
+const terminatedWebSocket = 6
+
+// endpointFraming returns how MQTT packets travel between mqedge and the endpoint, or nil if the protocol carries none.
+func (p *protocol) endpointFraming() framing {
+	if p.terminated {
+		return plainFraming{}
+	}
+	return p.framing
+}
+
+// reachesEndpointAsMQTT reports whether the endpoint speaks MQTT directly over TCP or TLS.
+func (p *protocol) reachesEndpointAsMQTT() bool { return p.endpointFraming() == plainFraming{} }
+
+// forwardsWebSocket reports whether the endpoint speaks MQTT over WebSocket.
+func (p *protocol) forwardsWebSocket() bool { return p.endpointFraming() == webSocketFraming{} }
 
 func (p *protocol) mqtt() bool { return p.framing != nil }
 

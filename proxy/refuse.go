@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/reach"
@@ -142,6 +143,9 @@ func (s *setup) remember(r *refusal) string {
 func (s *setup) explain(r *refusal, f refused.Facts) refused.Explanation {
 	if r.reason == reason.NoEndpoint {
 		return refused.Explanation{What: "upstream " + s.decision.Upstream().Name + " has no endpoint that accepts new clients", Remedy: refused.RemedyNoEndpoint}
+	}
+	if errors.Is(r.err, access.ErrUnknownPath) {
+		return refused.Explanation{What: r.err.Error(), Remedy: "check the client's path, or add a route with that path"}
 	}
 	if e, tried := errors.AsType[*reach.Error](r.err); tried && r.reason != reason.LocalLimit { // whose error has a remedy
 		return e.Explain()

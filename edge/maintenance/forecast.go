@@ -44,10 +44,42 @@ type Gains struct {
 	SessionExpiry int `json:"session_expiry"` // Together with translate.
 	// AfterReconnect counts the clients that connected before their key was set. Older versions do not report it.
 	AfterReconnect int `json:"after_reconnect"`
+
+	// Terminate counts the WebSocket clients that websocket.terminate would let move live. Some of them may be counted in Grace as well, because
+	// either key suffices. TerminateAndTranslate counts those that also need translate, and session_expiry if their sessions are persistent.
+	// Older versions report neither.
+	Terminate             int `json:"terminate"`
+	TerminateAndTranslate int `json:"terminate_and_translate"`
 }
 
 func (g Gains) plus(other Gains) Gains {
-	return Gains{g.Grace + other.Grace, g.Translate + other.Translate, g.SessionExpiry + other.SessionExpiry, g.AfterReconnect + other.AfterReconnect}
+	g.Grace += other.Grace
+	g.Translate += other.Translate
+	g.SessionExpiry += other.SessionExpiry
+	g.AfterReconnect += other.AfterReconnect
+	g.Terminate += other.Terminate
+	g.TerminateAndTranslate += other.TerminateAndTranslate
+	return g
+}
+
+// count adds a client that has to reconnect from an endpoint.
+func (g *Gains) count(p served.Prospect, from origin) {
+	switch p.Remedy {
+	case served.Grace:
+		g.Grace++
+	case served.Translate:
+		g.Translate++
+	case served.SessionExpiry:
+		g.SessionExpiry++
+	case served.Reconnect:
+		g.AfterReconnect++
+	}
+	switch {
+	case p.Termination == served.TerminationSuffices, p.Termination == served.TerminationMakesTransient && !from.endsSessions:
+		g.Terminate++
+	case p.Termination == served.TerminationNeedsKeys:
+		g.TerminateAndTranslate++
+	}
 }
 
 // Clients counts the clients of some endpoints by how they leave them.
@@ -172,7 +204,7 @@ func (c *Coordinator) countClients(t intent.Target, now time.Time) EdgeForecast 
 	origins := c.originsOf(t, &state, now)
 	c.mu.Unlock()
 
-	var remedies [served.Reconnect + 1]int
+	part.Gains = new(Gains)
 	for conn := range conns {
 		info := conn.Info()
 		from, concerned := origins[intent.Place{Upstream: info.Upstream, Address: info.Endpoint}]
@@ -191,10 +223,9 @@ func (c *Coordinator) countClients(t intent.Target, now time.Time) EdgeForecast 
 		// A key of live_move helps a client only if nothing else would keep it from moving once its upstream has `move: live`.
 		staysInUpstream := destination == info.Upstream
 		if clientObstacle != "" && staysInUpstream && from.couldMoveLive() {
-			remedies[prospect.Remedy]++
+			part.Gains.count(prospect, from)
 		}
 	}
-	part.Gains = &Gains{remedies[served.Grace], remedies[served.Translate], remedies[served.SessionExpiry], remedies[served.Reconnect]}
 	return part
 }
 

@@ -17,6 +17,7 @@ var (
 	ErrNoIdentity       = errors.New("the client has no identity")
 	ErrIdentityMismatch = errors.New("CONNECT does not match the certificate")
 	ErrNoRoute          = errors.New("no route matches this request, or the matching route refuses it")
+	ErrUnknownPath      = errors.New("websocket.terminate admits only /mqtt and the paths that a route names for this client")
 	ErrBadRequest       = errors.New("the request is ambiguous") // about its client, its host or its path
 )
 
@@ -38,6 +39,10 @@ type Policy[U any] struct {
 	// The identity of a client is what [Client.CommonName] returns.
 	NeedsIdentity                bool // TLS clients without one are refused
 	MatchClientID, MatchUsername bool // MQTT clients are refused unless this field of CONNECT equals it
+
+	// TerminateWebSocket says that the endpoints of MQTT over WebSocket get plain MQTT. They never see the client's path then, so the policy
+	// checks the path in their place.
+	TerminateWebSocket bool
 
 	Headers []forwarded.Rule // for all requests, unless their route has a [Rewrite]
 
@@ -92,6 +97,9 @@ func (p *Policy[U]) Decide(peer *Peer, r *Request) (d Decision[U], err error) {
 	}
 	if climbsAboveRoot(r.Target) {
 		return d, errAboveRoot
+	}
+	if !p.servesPath(&d.Client, r) {
+		return d, ErrUnknownPath
 	}
 	if p.Routes == nil {
 		d.upstream, d.Outgoing.Edits = &p.Route, d.Client.edits(p.Headers, r)

@@ -39,7 +39,7 @@ type driver struct {
 	rescuing bool          // rescue has been closed.
 
 	searchEnded bool // No login is outstanding, and none will begin.
-	abandoned   bool // There was a panic, so the state machine, the follower and the translator are not used any more.
+	abandoned   bool // There was a panic, so the state machine, the follower and the rewriters are not used any more.
 
 	pressure backpressure
 
@@ -145,6 +145,7 @@ func (d *driver) step() {
 	if d.stage == starting || d.stage == over {
 		return
 	}
+	d.legs[takeover.Client].sendReplies()
 	if d.stage == aligning {
 		d.align()
 	}
@@ -208,7 +209,7 @@ func (d *driver) rejoin() {
 		d.closeAll()
 		return
 	}
-	o := relay.Options{Counters: d.options.Counters, Follow: Translating(d.follower, d.translator)}
+	o := relay.Options{Counters: d.options.Counters, Follow: d.rewriters.Around(d.follower)}
 	pair := d.options.Relay.Join(client.stream, d.server.stream, d.counts(), o, d.options.Done)
 	if pair == nil {
 		d.awaitJoin()
@@ -258,6 +259,9 @@ func (d *driver) closeAll() {
 	d.result.Outcome = served.Ended
 	d.result.Reason = cmp.Or(d.result.Reason, takeover.Closing.String())
 	d.cancel()
+	if !d.abandoned {
+		d.legs[takeover.Client].finish(nil)
+	}
 	for _, l := range d.legs {
 		l.close()
 	}

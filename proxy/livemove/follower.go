@@ -67,7 +67,7 @@ func (s *Saved) Restore(packets Packets) Packets {
 	return f
 }
 
-// Unwrap returns the packets of a [Follower] and the follower. It returns any other f with nil. It looks through [Translating].
+// Unwrap returns the packets of a [Follower] and the follower. It returns any other f with nil. It looks through [Rewriters.Around].
 func Unwrap(f relay.Follower) (relay.Follower, *Follower) {
 	if r, ok := f.(*relay.Rewriting); ok {
 		f = r.Follower

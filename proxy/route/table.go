@@ -145,6 +145,17 @@ func (t *Table) FindAnyName(c *Client, wanted func(rule int) bool) int {
 	return -1
 }
 
+// NamesPath reports whether the client meets a wanted rule that has a condition on the path. Shares and earlier rules do not matter.
+func (t *Table) NamesPath(c *Client, wanted func(rule int) bool) bool {
+	known := c.lower()
+	for i := range t.rules {
+		if r := &t.rules[i]; r.Path != nil && r.meets(&known) && wanted(i) {
+			return true
+		}
+	}
+	return false
+}
+
 // lower returns the client with the names of hosts as [HostName] writes them.
 func (c *Client) lower() Client {
 	known := *c

@@ -13,6 +13,9 @@ const (
 	LocalLimit  = "local_limit"      // This process is short of memory or open files.
 	MidPacket   = "mid_packet"       // A long packet is passing. No endpoint has got the client's CONNECT, so a later attempt may succeed.
 
+	// TerminateChanged says that websocket.terminate was turned on or off after the client had connected.
+	TerminateChanged = "terminate_changed"
+
 	InternalError = "internal_error" // The move has run into a bug, and the connection was closed.
 )
 
@@ -32,7 +35,20 @@ type Prospect struct {
 	Transient bool
 	// Remedy removes the obstacle, or makes the session one that is not transient.
 	Remedy Remedy
+	// Termination is what websocket.terminate would do for the client. It is independent of Remedy: either may be enough.
+	Termination Termination
 }
+
+// Termination says whether a WebSocket client that cannot move live could do so if its listener had websocket.terminate.
+type Termination uint8
+
+// The effects of websocket.terminate.
+const (
+	TerminationUseless        Termination = iota
+	TerminationSuffices                   // The keys of live_move that the upstream has would do the rest.
+	TerminationMakesTransient             // The same, but the session would be transient, as in [Prospect].
+	TerminationNeedsKeys                  // The upstream also lacks a key of live_move.
+)
 
 // Remedy is what a client lacks to move live. Most are keys of live_move, of which each needs or implies those before it.
 type Remedy uint8

@@ -21,7 +21,7 @@ func DryRun(f maintenance.Forecast, keep bool) string {
 	if keep {
 		lines[0] = numtext.Count(f.Live+f.Reconnect, "client") + " will stay connected"
 	} else {
-		lines = slices.Concat(lines, gainOfMoveLive(f), connectedEarlier(f.Gains), gains(f))
+		lines = slices.Concat(lines, gainOfMoveLive(f), connectedEarlier(f.Gains), gains(f), gainsOfTerminate(f.Gains))
 	}
 	if len(f.Edges) > 1 && Unasked(f) == "" {
 		lines = append(lines, fmt.Sprintf("these are the clients of %d edges", len(f.Edges)))
@@ -33,7 +33,7 @@ func DryRun(f maintenance.Forecast, keep bool) string {
 // MissingKeys says which keys would have kept more clients of a drain connected. It is empty if there are none, or else ends with a newline.
 func MissingKeys(f maintenance.Forecast) string {
 	f.GainsUnknown = nil // An older edge is no reason for a note.
-	lines := slices.Concat(gainOfMoveLive(f), gains(f))
+	lines := slices.Concat(gainOfMoveLive(f), gains(f), gainsOfTerminate(f.Gains))
 	if len(lines) == 0 {
 		return ""
 	}
@@ -88,6 +88,23 @@ func gains(f maintenance.Forecast) (lines []string) {
 	return lines
 }
 
+// gainsOfTerminate says what websocket.terminate would gain. The key can open a port without passwords to the public, so it is never named without
+// that warning.
+func gainsOfTerminate(g maintenance.Gains) (lines []string) {
+	if g.Terminate > 0 {
+		lines = append(lines, "with the listener's websocket.terminate, "+numtext.Count(g.Terminate, "more WebSocket client")+" could move live")
+	}
+	if g.TerminateAndTranslate > 0 {
+		lines = append(lines, "with the listener's websocket.terminate and with live_move.translate, "+
+			numtext.Count(g.TerminateAndTranslate, "more WebSocket client")+" could move live; persistent sessions also need live_move.session_expiry")
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	return append(lines, "websocket.terminate makes EMQX apply the authentication of its TCP listener to WebSocket clients: "+
+		"first read docs/guides/websocket-and-http.md#keep-websocket-clients-connected-when-emqx-restarts")
+}
+
 // Unasked names each edge whose clients are missing from a forecast, with the reason. It returns "" if there is none.
 func Unasked(f maintenance.Forecast) string {
 	hosts := make(map[maintenance.ReportState][]string)
@@ -124,6 +141,8 @@ func obstacleText(why string) string {
 		return "without move: live"
 	case served.NotKept:
 		return "connected before move: live"
+	case served.TerminateChanged:
+		return "connected before websocket.terminate was changed"
 	case served.NotMQTT:
 		return "not MQTT"
 	case served.SessionEnded:
