@@ -19,9 +19,21 @@ func TestMessagesOfAnySizeReturnOverWebSocket(t *testing.T) {
 		t.Errorf("%+v, want 5 answers", pinged)
 	}
 	opts := steady
-	opts.MaxPayload = 3000 // Such a message needs several frames.
+	opts.MaxPayload = 3000 // Such a message needs several reads.
 	if r := must.Value(clients.Run(opts))(t); r.Due == 0 || r.Received != r.Due {
 		t.Errorf("%+v, want all messages back", r)
+	}
+}
+
+func TestBulkTransfersWorkOverWebSocket(t *testing.T) {
+	s := listen(t)
+	clients, _, err := load.Connect(t.Context(), load.Options{Addr: s.Addrs()[0], Conns: 2, WebSocket: true})
+	must.Succeed(t, err)
+	defer clients.Close()
+	for _, down := range []bool{false, true} { // A packet to the sink needs several frames.
+		if got := clients.Bulk(load.BulkOptions{Down: down, Packets: 2}); got.OK != 2 {
+			t.Errorf("down %v: %+v, want 2 streams", down, got)
+		}
 	}
 }
 

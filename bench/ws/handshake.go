@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"sync"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -15,7 +16,13 @@ import (
 const (
 	subprotocol = "mqtt"
 	bufferSize  = 1024 // Most messages fit into so many bytes.
+
+	// maxClientFrame is the payload at which a client splits a message. With small frames, bulk data would measure the client's writes.
+	maxClientFrame = 64 << 10
 )
+
+// clientBuffers lends write buffers to the clients, so that idle clients have none.
+var clientBuffers sync.Pool
 
 // Open asks for a WebSocket on c, which may have TLS. It sends the headers of a browser, because a proxy may parse and keep them.
 func Open(ctx context.Context, c net.Conn, host string) (net.Conn, error) {
@@ -23,7 +30,8 @@ func Open(ctx context.Context, c net.Conn, host string) (net.Conn, error) {
 		NetDialContext:  func(context.Context, string, string) (net.Conn, error) { return c, nil },
 		Subprotocols:    []string{subprotocol},
 		ReadBufferSize:  bufferSize,
-		WriteBufferSize: bufferSize,
+		WriteBufferSize: maxClientFrame,
+		WriteBufferPool: &clientBuffers,
 	}
 	opened, response, err := dialer.DialContext(ctx, "ws://"+host+"/mqtt", http.Header{
 		"Accept-Encoding": {"gzip, deflate, br"},
