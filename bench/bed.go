@@ -49,7 +49,8 @@ type bedOptions struct {
 
 // newBed starts the three processes. Call close even after an error.
 func newBed(ctx context.Context, opts bedOptions) (*bed, error) {
-	translates := opts.peer.Tuned == "translate" && !opts.ws // Over WebSocket, only a persistent session can move live.
+	framesReachSink := opts.ws && !opts.peer.Terminates // Then only a persistent session can move live.
+	translates := opts.peer.Tuned == "translate" && !framesReachSink
 	b := &bed{link: opts.link, clean: translates, tls12: opts.tls12, http: opts.http, ws: opts.ws, seed: opts.seed}
 	proxied := peers.Options{
 		Dir: opts.dir, TLS12: opts.tls12, Calls: opts.grpc, Overload: opts.busy, HTTP: opts.http, OverWebSocket: opts.ws, Cores: opts.cores,

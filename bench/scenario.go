@@ -48,7 +48,7 @@ type scenario struct {
 func scenarios() []scenario {
 	return slices.Concat(
 		idleScenarios(), messageScenarios(), quietScenarios(), dayScenarios(), setupScenarios(), deviceScenarios(), limitScenarios(),
-		bulkScenarios(), callScenarios(), overloadScenarios(),
+		bulkScenarios(), webSocketScenarios(), callScenarios(), overloadScenarios(),
 	)
 }
 
@@ -236,6 +236,32 @@ func bulkScenario(key keyType, way string, streams int) scenario {
 	}
 }
 
+// webSocketScenarios show what websocket.terminate costs, together with idle-wss and msg-wss-4k.
+func webSocketScenarios() []scenario {
+	all := small([]scenario{
+		{name: "msg-ws-20k", title: "CPU per WebSocket message, 20,000/s", measure: messages(20_000, 500)},
+		{name: "msg-ws-4k", title: "CPU per WebSocket message, 4,000/s", measure: messages(4_000, 500)},
+		{name: "msg-wss-20k", title: "CPU per WebSocket message with TLS, 20,000/s", key: ecdsaKey, measure: messages(20_000, 500)},
+	})
+	all = append(all, scenario{name: "idle-ws", title: "memory per idle WebSocket", unit: "KiB", against: leanest, memory: true, measure: idle})
+	for _, key := range []keyType{noKey, ecdsaKey} {
+		layer, through := "ws", "WebSocket"
+		if key != noKey {
+			layer, through = "wss", "WebSocket with TLS"
+		}
+		for _, way := range []string{"up", "down"} {
+			all = append(all, scenario{
+				name: fmt.Sprintf("bulk-%s-%s-8", layer, way), title: fmt.Sprintf("CPU for bulk data, %s, %s, 8 streams", through, way),
+				unit: "s/GiB", key: key, against: forBulk, measure: transfer(8, way == "down"),
+			})
+		}
+	}
+	for i := range all {
+		all[i].ws, all[i].extra = true, true
+	}
+	return all
+}
+
 func names() (all []string) {
 	for _, s := range scenarios() {
 		all = append(all, s.name)
@@ -249,7 +275,7 @@ func (s scenario) takes(p peers.Peer, set settings) bool {
 	switch {
 	case p.Name == peers.Libcrypto:
 		return s.key == rsaKey
-	case !s.suits(p.Tuned):
+	case !s.suits(p.Tuned), p.Terminates && !s.ws:
 		return false
 	case p.Tuned == "translate" && strings.HasPrefix(s.name, "bulk"): // The sink knows the bulk protocol only in MQTT 3.1.1.
 		return false

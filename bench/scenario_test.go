@@ -46,6 +46,17 @@ func TestVariantsTakePartWhereTheyCanBeTheBest(t *testing.T) {
 			t.Errorf("%s with named peers: %s, want %s", name, got, want)
 		}
 	}
+	both := settings{peers: []string{"mqedge", "mqedge-terminate", "mqedge-translate-terminate"}}
+	for name, want := range map[string]string{
+		"msg-tls-4k":   "mqedge",
+		"msg-ws-4k":    "mqedge mqedge-terminate mqedge-translate-terminate",
+		"idle-wss":     "mqedge mqedge-terminate mqedge-translate-terminate",
+		"bulk-ws-up-8": "mqedge mqedge-terminate",
+	} {
+		if got := taking(name, both); got != want {
+			t.Errorf("%s with the variants that end the WebSocket: %s, want %s", name, got, want)
+		}
+	}
 }
 
 func TestAnotherBuildTakesPartInEveryScenario(t *testing.T) {

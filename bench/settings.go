@@ -55,7 +55,7 @@ func parse(args []string) (settings, error) {
 	}
 	isQuick := flags.Bool("quick", false, "under three minutes: fewer rounds and scenarios, shorter windows, only default configurations")
 	only := flags.String("only", "", "scenarios, separated by commas: "+strings.Join(names(), ", "))
-	chosen := flags.String("peers", "", "proxies, separated by commas: nginx, nginx-4k, nginx-64k, nginx-grpc, nginx-limit, haproxy, haproxy-4k, haproxy-64k, haproxy-grpc, haproxy-limit, each also with -w1, nginx-buffered-w1, mqedge, mqedge-limit, mqedge-live, mqedge-translate, mqedge-go, mqedge-libcrypto")
+	chosen := flags.String("peers", "", "proxies, separated by commas: nginx, nginx-4k, nginx-64k, nginx-grpc, nginx-limit, haproxy, haproxy-4k, haproxy-64k, haproxy-grpc, haproxy-limit, each also with -w1, nginx-buffered-w1, mqedge, mqedge-limit, mqedge-live, mqedge-translate, mqedge-terminate, mqedge-translate-terminate, mqedge-go, mqedge-libcrypto")
 	rounds := flags.Int("rounds", 0, "rounds of each scenario; 0 is 3 (15 for storm-ecdsa, 45 for storm-latency), or 2 with --quick")
 	alternate := flags.Bool("alternate", false, "measure every scenario in each round, to compare scenarios with each other")
 	conns := flags.Int("conns", 0, "clients in idle-* and broadcast; 0 is 4,000, or 2,000 with --quick")

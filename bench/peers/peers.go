@@ -26,6 +26,8 @@ type Peer struct {
 	Tuned string
 	// OneWorker replaces the two workers of nginx, or the two threads of HAProxy, with one. That often costs less CPU time.
 	OneWorker bool
+	// Terminates gives mqedge's listener websocket.terminate, so that the endpoints get plain MQTT. It needs [Options].OverWebSocket.
+	Terminates bool
 
 	root       Root
 	binary     string
@@ -61,6 +63,7 @@ func All(mqedge string, root Root) []Peer {
 	if mqedge != "" {
 		plain := Mqedge(mqedge)
 		all = append(all, plain, plain.tuned("limit"), plain.tuned("live"), plain.tuned("translate"), plain.tuned("go"))
+		all = append(all, plain.terminating(), plain.tuned("translate").terminating())
 	}
 	return all
 }
@@ -110,6 +113,12 @@ func (p Peer) withBufferedLog() Peer {
 func (p Peer) withOneWorker() Peer {
 	p.OneWorker = true
 	p.Name += "-w1"
+	return p
+}
+
+func (p Peer) terminating() Peer {
+	p.Terminates = true
+	p.Name += "-terminate"
 	return p
 }
 
@@ -178,6 +187,7 @@ type settings struct {
 	Workers         int
 	Tuned           bool // for calls, or with move: live
 	Translate       bool
+	Terminate       bool
 	Limit           bool
 	BuffersLog      bool
 	GoRecords       bool
@@ -195,7 +205,7 @@ func (p Peer) writeConfig(ctx context.Context, s settings) (path string, err err
 	}
 	s.BufferSize, s.Tuned, s.Translate = p.bufferSize, p.Tuned != "", p.Tuned == "translate"
 	s.Limit, s.GoRecords = p.Tuned == "limit", p.Tuned == "go"
-	s.BuffersLog = p.buffersLog
+	s.BuffersLog, s.Terminate = p.buffersLog, p.Terminates
 	if s.Workers = cmp.Or(s.Cores, 2); p.OneWorker {
 		s.Workers = 1
 	}

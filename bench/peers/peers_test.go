@@ -229,6 +229,29 @@ func TestOnlyTheLiveVariantsOfMqedgeMoveLive(t *testing.T) {
 	}
 }
 
+func TestOnlyTheTerminateVariantsOfMqedgeEndTheWebSocket(t *testing.T) {
+	for name, want := range map[string]struct{ terminate, translate bool }{
+		"mqedge":                     {},
+		"mqedge-translate":           {translate: true},
+		"mqedge-terminate":           {terminate: true},
+		"mqedge-translate-terminate": {terminate: true, translate: true},
+	} {
+		opts := Options{Dir: t.TempDir(), Endpoints: []string{"127.0.0.2:1", "127.0.0.3:1"}, OverWebSocket: true}
+		path, err := named(t, name).writeConfig(t.Context(), settings{Options: opts, Addr: "127.0.0.1:5", AdminAddr: "127.0.0.1:6"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		config, problems := configs.Load(path)
+		if config == nil {
+			t.Fatal(problems)
+		}
+		terminate, translate := config.Listeners["bench"].WebSocket.Terminate, config.Upstreams["sink"].LiveMove.Translate
+		if terminate != want.terminate || translate != want.translate {
+			t.Errorf("%s has terminate: %t and translate: %t, want %+v", name, terminate, translate, want)
+		}
+	}
+}
+
 func TestOnlyOneVariantOfMqedgeUsesGosRecordLayer(t *testing.T) {
 	for name, want := range map[string]bool{"mqedge": false, "mqedge-live": false, "mqedge-go": true} {
 		opts := Options{Dir: t.TempDir(), Endpoints: []string{"127.0.0.2:1"}, Cert: "cert.pem", Key: "key.pem"}

@@ -7,6 +7,9 @@ listeners:
     bind: {{.Addr}}
     protocol: {{if .OverWebSocket}}mqtt_ws{{else}}mqtt{{end}}
     upstream: sink
+{{- if .Terminate}}
+    websocket: {terminate: true}
+{{- end}}
 {{- if .Cert}}
     tls:
       certificates: [{cert_file: {{.Cert}}, key_file: {{.Key}}}]
