@@ -192,8 +192,8 @@ func TestAMoveFromASilentNodeSendsNoConnect(t *testing.T) {
 
 func TestTheOldNodeGetsTheWillIfTheNewOneDies(t *testing.T) {
 	t.Parallel()
-	// Over WebSocket the client must ask for the will delay itself.
-	for tr, willProperties := range map[liveTransport][]byte{{}: nil, {tls.VersionTLS13, true}: {0x18, 0, 0, 0, 1}} {
+	// If the nodes speak WebSocket, the client must ask for the will delay itself.
+	for tr, willProperties := range map[liveTransport][]byte{{}: nil, terminatedTransport: nil, {version: tls.VersionTLS13, webSocket: true}: {0x18, 0, 0, 0, 1}} {
 		connect := testmqtt.Login{Level: 5, KeepAlive: 60, ClientID: "device", Will: true, WillProperties: willProperties}.Packet()
 		l := newLiveRig(t, tr)
 		l.connect(connect)
@@ -274,7 +274,7 @@ func TestACloseResetsAnOutstandingLoginBeforeItReleasesTheClient(t *testing.T) {
 
 func TestAnUpgradeWaitsForALiveMoveAndPassesConnectOn(t *testing.T) {
 	t.Parallel()
-	for _, tr := range []liveTransport{{}, {tls.VersionTLS13, true}} {
+	for _, tr := range []liveTransport{{}, terminatedTransport, {version: tls.VersionTLS13, webSocket: true}} {
 		l := newLiveRig(t, tr)
 		l.connect(connects("device")["5"])
 		first, successor := l.old.addr, newProcess(t, l.settings, l.addrs...)
@@ -365,7 +365,7 @@ func TestLiveMovesCostAnIdleConnectionLittleBesidesItsConnect(t *testing.T) {
 	if n := unsafe.Sizeof(livemove.Follower{}); n > 80 {
 		t.Errorf("%d bytes", n)
 	}
-	l := newLiveRig(t, liveTransport{tls.VersionTLS13, true})
+	l := newLiveRig(t, liveTransport{version: tls.VersionTLS13, webSocket: true})
 	l.connect(connects("one")["5"])
 	l.connect(connects("two")["5"])
 	both := l.open(t, 2)
@@ -377,7 +377,12 @@ func TestLiveMovesCostAnIdleConnectionLittleBesidesItsConnect(t *testing.T) {
 
 func TestWebSocketControlFramesAreHandledDuringALiveMove(t *testing.T) {
 	t.Parallel()
-	l := newLiveRig(t, liveTransport{webSocket: true})
+	t.Run("forwarded", func(t *testing.T) { testControlFramesDuringALiveMove(t, liveTransport{webSocket: true}) })
+	t.Run("terminated", func(t *testing.T) { testControlFramesDuringALiveMove(t, terminatedTransport) })
+}
+
+func testControlFramesDuringALiveMove(t *testing.T, tr liveTransport) {
+	l := newLiveRig(t, tr)
 	l.connect(connects("device")["5"])
 	client, next := l.client.(*messageConn).ws, l.beginMove()
 	client.SetPongHandler(func(data string) error { return errors.New("pong " + data) })

@@ -40,16 +40,21 @@ func message(payload string) []byte {
 
 // liveTransport is how both the client and the nodes are connected.
 type liveTransport struct {
-	version   uint16 // of TLS; 0 = none
-	webSocket bool
+	version    uint16 // of TLS; 0 = none
+	webSocket  bool
+	terminated bool // The client's WebSocket ends in mqedge, so the nodes speak plain MQTT.
 }
 
 func eachLiveTransport(t *testing.T, test func(t *testing.T, l *liveRig)) {
 	for _, tr := range transports {
-		for _, webSocket := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s, WebSocket %t", tr.name, webSocket), func(t *testing.T) {
+		for name, transport := range map[string]liveTransport{
+			"plain MQTT":           {version: tr.version},
+			"WebSocket":            {version: tr.version, webSocket: true},
+			"terminated WebSocket": {version: tr.version, webSocket: true, terminated: true},
+		} {
+			t.Run(tr.name+", "+name, func(t *testing.T) {
 				t.Parallel()
-				l := newLiveRig(t, liveTransport{tr.version, webSocket})
+				l := newLiveRig(t, transport)
 				l.connect(connects("device")["5"])
 				test(t, l)
 			})
@@ -90,7 +95,7 @@ func prepareLiveRig(t *testing.T, tr liveTransport) *liveRig {
 	s := l.settings
 	s.Route.MoveLive, s.Route.Dialer.Proxy, s.Route.Dialer.Sources = true, 2, sourcesOf(100, "127.0.0.1")
 	if tr.webSocket {
-		s.Protocol = MQTTOverWebSocket
+		s.Protocol, s.TerminateWebSocket = MQTTOverWebSocket, tr.terminated
 	}
 	if tr.version != 0 {
 		config := clientTLS(t)
@@ -154,7 +159,7 @@ func (l *liveRig) accept() *node {
 		must.Succeed(t, secure.Handshake())
 		n.Conn = secure
 	}
-	if l.webSocket {
+	if l.webSocket && !l.terminated {
 		request, err := http.ReadRequest(bufio.NewReader(n.Conn))
 		must.Succeed(t, err)
 		c, err := (&websocket.Upgrader{Subprotocols: []string{"mqtt"}}).Upgrade(hijacked{httptest.NewRecorder(), n.Conn}, request, nil)
@@ -246,22 +251,25 @@ func (l *liveRig) wantResult(outcome served.MoveOutcome, why string) served.Move
 	return r
 }
 
-// messageConn reads and writes the binary messages of a WebSocket.
+// messageConn reads and writes the binary messages of a WebSocket. It reads the beginning of a message without waiting for its end.
 type messageConn struct {
 	net.Conn
-	ws     *websocket.Conn
-	unread []byte
+	ws      *websocket.Conn
+	message io.Reader // nil between messages
 }
 
 func (c *messageConn) Read(p []byte) (n int, err error) {
-	for len(c.unread) == 0 {
-		if _, c.unread, err = c.ws.ReadMessage(); err != nil {
-			return 0, err
+	for n == 0 && err == nil {
+		if c.message == nil {
+			if _, c.message, err = c.ws.NextReader(); err != nil {
+				return 0, err
+			}
+		}
+		if n, err = c.message.Read(p); err == io.EOF {
+			c.message, err = nil, nil
 		}
 	}
-	n = copy(p, c.unread)
-	c.unread = c.unread[n:]
-	return n, nil
+	return n, err
 }
 
 func (c *messageConn) Write(p []byte) (int, error) {

@@ -75,7 +75,12 @@ func connectOf(c translate.Client) []byte {
 // connectWith connects a client to an upstream with these keys. It returns what the dry run says, and whether the client can move live from
 // every version of EMQX. That is judged by the CONNECT that the node has got.
 func connectWith(t *testing.T, keys translate.Settings, c translate.Client) (p served.Prospect, moves bool) {
-	l := prepareLiveRig(t, liveTransport{webSocket: c.WebSocket})
+	return connectOver(t, liveTransport{webSocket: c.WebSocket}, keys, c)
+}
+
+// connectOver is connectWith for a listener that may terminate the client's WebSocket.
+func connectOver(t *testing.T, tr liveTransport, keys translate.Settings, c translate.Client) (p served.Prospect, moves bool) {
+	l := prepareLiveRig(t, tr)
 	l.settings.Route.LiveMove = keys
 	l.use(newRig(t, l.settings, l.addrs...))
 	client := l.dial(t)
@@ -137,6 +142,39 @@ func TestWithTheGraceOffTheDryRunNamesItForExactlyTheClientsThatItWouldHelp(t *t
 			}
 			if prospect.Remedy != want {
 				t.Errorf("the remedy is %d, want %d", prospect.Remedy, want)
+			}
+		})
+	}
+}
+
+func TestTheDryRunNamesWebSocketTerminateForExactlyTheClientsThatItWouldHelp(t *testing.T) {
+	allKeys := translate.Settings{Grace: 1, Translate: true, SessionExpiry: 7200}
+	graceOff := allKeys
+	graceOff.KeepZeroExpiry = true
+	for _, c := range everyKindOfClient() {
+		if !c.WebSocket {
+			continue
+		}
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			t.Parallel()
+			_, allKeysHelp := connectWith(t, allKeys, c)
+			_, allKeysHelpIfTerminated := connectOver(t, terminatedTransport, allKeys, c)
+			for _, keys := range append(liveMoveKeys[:], graceOff) {
+				prospect, moves := connectWith(t, keys, c)
+				terminated, movesIfTerminated := connectOver(t, terminatedTransport, keys, c)
+				want := served.TerminationUseless
+				switch {
+				case moves, prospect.Transient:
+				case movesIfTerminated:
+					want = served.TerminationSuffices
+				case terminated.Transient:
+					want = served.TerminationMakesTransient
+				case allKeysHelpIfTerminated && !allKeysHelp:
+					want = served.TerminationNeedsKeys
+				}
+				if prospect.Termination != want || terminated.Termination != served.TerminationUseless {
+					t.Errorf("with %+v, the effect of terminate = %d, want %d; once it is set, %d", keys, prospect.Termination, want, terminated.Termination)
+				}
 			}
 		})
 	}
