@@ -30,7 +30,7 @@ upstreams:
     move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
     # Omit live_move for EMQX 5 with durable sessions, where it delays wills by up to 10 minutes.
     live_move:
-      translate: true               # has no effect over WebSocket, where most clients of MQTT 3 reconnect in a drain
+      translate: true               # over WebSocket it needs websocket.terminate; see docs/guides/websocket-and-http.md
       grace: "off"                  # change it to 1s before you use EMQX 6
     endpoints:
       - {address: 10.0.0.11:8083, node: node1}
