@@ -102,7 +102,7 @@ func forwardedIdentity(r *rig) {
 			r.t.Errorf("the PROXY header names %s, want %s", last.source, client)
 		}
 		want := client
-		if !r.fields || r.key == "grpc" && !trusted {
+		if !r.forwardsFields() || r.key == "grpc" && !trusted {
 			want = ""
 		}
 		if got, _, _ := strings.Cut(last.header.Get("X-Forwarded-For"), ","); got != want {

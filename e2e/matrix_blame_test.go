@@ -26,7 +26,7 @@ func (r *rig) serveAllergic(address, client string) *allergic {
 	}
 	p := r.protocol
 	p.serve = func(app *application, l net.Listener) {
-		if !p.fields {
+		if !p.forwardsFields() {
 			r.serve(app, filteredListener{l, drops})
 			return
 		}
@@ -61,14 +61,14 @@ func oneClientEjectsNoEndpoint(r *rig) {
 	r.startApplication()
 	address := fmt.Sprint("127.6.0.2:", portOf(r.t, r.app.Addr().String())) // websocket_port is the same for all endpoints
 	node := r.serveAllergic(address, alice)
-	if r.way == viaAuto && r.key == "mqtt_ws" {
+	if r.way == viaAuto && r.name == "mqtt_ws" {
 		// With websocket_port, the endpoint's own address is its MQTT port, and mqedge probes that one.
 		mqttPort := must.Value(net.Listen("tcp", "127.6.0.2:0"))(r.t)
 		serveApplication(r.t, mqttPort, protocol{serve: (*application).serveMQTT})
 		address = mqttPort.Addr().String()
 	}
 	s := setup{preferred: address, upstream: "balance: round_robin\nhealth: {passive: {max_fails: 1, fail_timeout: 1h}}"}
-	if r.fields {
+	if r.forwardsFields() {
 		s.listener = "request_headers: {X-Client: $remote_addr}"
 	} else {
 		s.upstream += "\nsend_proxy: v2"

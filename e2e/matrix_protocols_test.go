@@ -20,6 +20,7 @@ type protocol struct {
 	notDetected string // why protocol auto does not serve it; "" if it does
 
 	fields      bool // it has HTTP fields, in which a load balancer names the client instead of sending a PROXY header
+	terminated  bool // the listener has websocket.terminate, so the endpoint gets plain MQTT without those fields
 	requests    bool // a connection carries many requests or calls
 	multiplexed bool // it carries them at the same time
 
@@ -32,6 +33,9 @@ type protocol struct {
 	// The statuses of refused requests or calls.
 	denied, noRoute, overLimit refusal
 }
+
+// forwardsFields reports whether the endpoint gets the HTTP fields of the client.
+func (p protocol) forwardsFields() bool { return p.fields && !p.terminated }
 
 type mistake struct {
 	name, input string
@@ -58,6 +62,9 @@ func protocols() []protocol {
 		name: "mqtt_ws", key: "mqtt_ws", fields: true, talk: talkWebSocket, serve: (*application).serveWebSocket,
 		halfOpen: []string{"", partialHead, upgrade},
 		mistakes: []mistake{{"a malformed head", "GET /mqtt HTTP/1.1\r\nno field\r\n\r\n", ""}},
+	}, {
+		name: "terminated", key: "mqtt_ws", fields: true, terminated: true, talk: talkWebSocket, serve: (*application).serveMQTT,
+		halfOpen: []string{"", partialHead, upgrade},
 	}, {
 		name: "tcp", key: "tcp", talk: talkMQTT, serve: (*application).serveMQTT, // mqedge does not know that it is MQTT
 		notDetected: "Protocol auto does not serve tcp, which has no first bytes to recognise.",

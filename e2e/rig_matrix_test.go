@@ -152,13 +152,16 @@ func (r *rig) config(s setup) string {
 		}
 		if r.requests {
 			routes, fallback = append(routes, fmt.Sprintf("{protocol: %s, upstream: app}", r.key)), ""
-		} else {
+		} else if !r.terminated {
 			upstream = append(upstream, fmt.Sprint("websocket_port: ", portOf(r.t, endpoint)))
 		}
 	case r.forwarded():
 		s.webSocket += "\ntrust_forwarded: [" + balancerIP + "]"
 	case r.way == viaBalancer:
 		listener = append(listener, "proxy_protocol: {trust: ["+balancerIP+"]}")
+	}
+	if r.terminated {
+		s.webSocket += "\nterminate: true"
 	}
 	listener = append(listener, "websocket: {"+flow([]string{s.webSocket})+"}")
 	listener = append(listener, fmt.Sprintf("bind: %s\nprotocol: %s\nupstream: %q\nroutes: [%s]", r.front, key, fallback, flow(routes)))
