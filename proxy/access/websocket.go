@@ -9,9 +9,9 @@ const mqttPath = "/mqtt"
 //
 // EMQX refuses every path but /mqtt, and routes rely on that. With `{path: /mqtt, source: 10.0.0.0/8, …}`, `{path: /mqtt, refuse: true}` and
 // an upstream for all other clients, anybody could get in by asking for /x once EMQX no longer sees the path. So another path needs a route
-// that names it. The client must meet that route's other conditions too, or a path that is meant for a few clients would admit everybody.
+// that names it.
 //
-// The result only makes the path as good as /mqtt. The routes still decide in their order, and may refuse the client.
+// A result of true does not admit the client. The routes still decide in their order, and may refuse the client.
 func (p *Policy[U]) servesPath(c *Client, r *Request) bool {
 	// Before CONNECT the question is only whether the client speaks MQTT, and a route that names its path may need its client id.
 	if !p.TerminateWebSocket || r.Protocol != "mqtt_ws" || r.BeforeConnect {
@@ -24,10 +24,23 @@ func (p *Policy[U]) servesPath(c *Client, r *Request) bool {
 	return p.Routes != nil && p.Routes.namePath(c, r)
 }
 
-// namePath reports whether a route with an upstream has a condition on the path, and the client meets all conditions of that route.
+// namePath reports whether a route with an upstream names the client's path. The client must meet the route's other conditions too, or a path
+// that is meant for a few clients would admit everybody.
+//
+// A route such as `path: /` also covers /mqtt. If an earlier route refuses the client at /mqtt, the wider route is no way around that refusal.
 func (r *Routes[U]) namePath(client *Client, request *Request) bool {
-	c := client.describe(request)
-	c.Host, _ = hostOf(request.Host)          // An ambiguous host is empty, and meets no condition.
-	c.Path, _, _ = readingsOf(request.Target) // So is an ambiguous path.
-	return r.Table.NamesPath(&c, func(rule int) bool { return r.Choices[rule].Upstream != "" })
+	asked := client.describe(request)
+	asked.Host, _ = hostOf(request.Host)          // An ambiguous host is empty, and meets no condition.
+	asked.Path, _, _ = readingsOf(request.Target) // The same holds for an ambiguous path.
+	atMQTT := asked
+	atMQTT.Path = mqttPath
+	refusedAtMQTT := r.Choices[r.find(&atMQTT, false)].refuses()
+	for rule := range len(r.Choices) - 1 { // The last choice is for clients that meet no rule.
+		namesPath := r.Choices[rule].Upstream != "" && r.Table.MeetsByPath(rule, &asked)
+		bypassesRefusal := refusedAtMQTT && r.Table.MeetsByPath(rule, &atMQTT)
+		if namesPath && !bypassesRefusal {
+			return true
+		}
+	}
+	return false
 }

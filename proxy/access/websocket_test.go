@@ -54,6 +54,22 @@ func TestATerminatedWebSocketNeedsTheMQTTPathOrOneThatARouteNames(t *testing.T) 
 	}
 }
 
+func TestAWiderRouteIsNoWayAroundARefusalAtTheMQTTPath(t *testing.T) {
+	admit, refuse := Choice[string]{Upstream: "emqx", Route: new("emqx")}, Choice[string]{}
+	for _, wider := range []string{"/", "/mqtt"} {
+		rules := []route.Rule{
+			{Path: route.NewPatterns([]string{"/mqtt"}), ClientID: route.NewPatterns([]string{"guest"})},
+			{Path: route.NewPatterns(route.PathPatterns([]string{wider}))},
+		}
+		p := &Policy[string]{TerminateWebSocket: true, Routes: &Routes[string]{Table: route.NewTable(rules), Choices: []Choice[string]{refuse, admit, refuse}}}
+		for clientID, want := range map[string]error{"guest": ErrUnknownPath, "device": nil} {
+			if _, err := p.Decide(new(Peer), &Request{Protocol: "mqtt_ws", Target: "/mqtt/x", ClientID: clientID}); !errors.Is(err, want) {
+				t.Errorf("%s behind a route for %s: error = %v, want %v", clientID, wider, err, want)
+			}
+		}
+	}
+}
+
 func TestThePathIsCheckedOnlyIfNoEndpointSeesIt(t *testing.T) {
 	for _, c := range []struct {
 		terminate bool

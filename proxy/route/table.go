@@ -145,15 +145,10 @@ func (t *Table) FindAnyName(c *Client, wanted func(rule int) bool) int {
 	return -1
 }
 
-// NamesPath reports whether the client meets a wanted rule that has a condition on the path. Shares and earlier rules do not matter.
-func (t *Table) NamesPath(c *Client, wanted func(rule int) bool) bool {
-	known := c.lower()
-	for i := range t.rules {
-		if r := &t.rules[i]; r.Path != nil && r.meets(&known) && wanted(i) {
-			return true
-		}
-	}
-	return false
+// MeetsByPath reports whether a rule has a condition on the path, and the client meets all its conditions. The rule's share does not matter.
+func (t *Table) MeetsByPath(rule int, c *Client) bool {
+	r := &t.rules[rule]
+	return r.Path != nil && r.meets(new(c.lower()))
 }
 
 // lower returns the client with the names of hosts as [HostName] writes them.
