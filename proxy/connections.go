@@ -159,7 +159,10 @@ func (c *conn) snapshot() Connection {
 		ClientID: connect.ClientID, Username: connect.Username,
 		Version: connect.Version(), KeepAlive: connect.KeepAlive, TLSVersion: c.client.tlsVersion.String(),
 	}
-	if d.Obstacle = c.obstacle(); c.client.protocol().mqtt() && c.phase >= phaseServed && c.liveRoute() == nil {
+	d.Obstacle = c.obstacle()
+	lacksMoveLive := c.client.protocol().mqtt() && c.phase >= phaseServed && c.liveRoute() == nil
+	// A change of websocket.terminate usually gives the listener another upstream. The client's own has no route then, even with move: live.
+	if lacksMoveLive && d.Obstacle != served.TerminateChanged {
 		d.Obstacle = served.NotEnabled
 	}
 	d.CanMove = d.Obstacle == ""

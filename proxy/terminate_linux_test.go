@@ -332,6 +332,13 @@ func TestAWebSocketClientDoesNotMoveLiveAfterTheKeyHasChanged(t *testing.T) {
 			l.startMove()
 			l.wantResult(served.Stayed, served.TerminateChanged)
 			l.exchange(l.old)
+
+			elsewhere := changed // A listener usually gets another upstream together with the key.
+			elsewhere.Route.Name = "other"
+			l.Listener.settings.Store(&elsewhere)
+			if got := l.list("device", 0)[0].Obstacle; got != served.TerminateChanged {
+				t.Errorf("obstacle in the list of connections = %q, want %q", got, served.TerminateChanged)
+			}
 		})
 	}
 }
