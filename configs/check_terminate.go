@@ -25,7 +25,7 @@ func (c *checker) terminate(l *Listener, path string) {
 	for _, name := range brokers {
 		if u := c.cfg.Upstreams[name]; u != nil && u.SendProxy == "off" && !c.failed(namePath("upstreams", name)+".send_proxy") {
 			c.warnf(key, "upstream %s sends no PROXY header, so EMQX sees only mqedge's address for WebSocket clients, and EMQX's default ACL "+
-				"trusts 127.0.0.1: set send_proxy: v2 in that upstream, and proxy_protocol = true in EMQX's TCP listener", name)
+				"trusts 127.0.0.1: if the broker is EMQX, set send_proxy: v2 in that upstream, and proxy_protocol = true in EMQX's TCP listener", name)
 		}
 	}
 	c.unsentRequests(l, path)

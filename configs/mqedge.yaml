@@ -332,7 +332,8 @@ upstreams:
       # for at least that long. "off" delays only the wills of persistent sessions, by 1s. The default, 0s, stands for "not set": mqedge
       # then uses 1s if translate is true, and otherwise no grace.
       grace: 0s
-      # Speaks MQTT 5 to EMQX for MQTT 3.1 and 3.1.1 clients that could not move otherwise, except over WebSocket. Set grace too.
+      # Speaks MQTT 5 to EMQX for MQTT 3.1 and 3.1.1 clients that could not move otherwise. Set grace too. WebSocket clients are
+      # translated only if their listener has websocket.terminate.
       translate: false
       # Must equal EMQX's mqtt.session_expiry_interval, which it replaces. Required to translate clients with persistent sessions.
       session_expiry: 0s

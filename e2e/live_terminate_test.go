@@ -91,7 +91,10 @@ func TestADryRunNamesWebSocketTerminateWithItsWarning(t *testing.T) {
 	if got, want := r.forecast(a).Gains, (maintenance.Gains{Grace: 1, Terminate: 3, TerminateAndTranslate: 1}); got != want {
 		t.Errorf("gains = %+v, want %+v", got, want)
 	}
-	want := []string{"websocket.terminate, 3 more WebSocket clients could move live", "authentication of its TCP listener", "docs/guides/websocket-and-http.md#"}
+	want := []string{
+		"with websocket.terminate and an upstream of EMQX's TCP ports, 3 more WebSocket clients could move live\n",
+		"authentication of its TCP listener", "docs/guides/websocket-and-http.md#",
+	}
 	if out := r.command("drain", "--host", a.host, "--dry-run"); !containsAll(out, want) {
 		t.Errorf("the dry run says: %s\nwant %q", out, want)
 	}

@@ -53,8 +53,9 @@ var protocols = [...]protocol{
 	terminatedWebSocket: {name: MQTTOverWebSocket, framing: webSocketFraming{}, terminated: true, forwardable: true, answers: true},
 }
 
-// terminatedWebSocket is the index for a client of [MQTTOverWebSocket] whose WebSocket ends in mqedge. It has no name of its own, because
-// routes, filters, logs and metrics describe what the client speaks.
+// terminatedWebSocket is the index in protocols for a client of [MQTTOverWebSocket] whose WebSocket ends in mqedge. The entry has no name of
+// its own, because routes, filters, logs and metrics describe what the client speaks. So [protocolIndexOf] cannot find the entry, and it has
+// this fixed place after all the others.
 const terminatedWebSocket = 6
 
 // endpointFraming returns how MQTT packets travel between mqedge and the endpoint, or nil if the protocol carries none.

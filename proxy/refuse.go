@@ -145,7 +145,7 @@ func (s *setup) explain(r *refusal, f refused.Facts) refused.Explanation {
 		return refused.Explanation{What: "upstream " + s.decision.Upstream().Name + " has no endpoint that accepts new clients", Remedy: refused.RemedyNoEndpoint}
 	}
 	if errors.Is(r.err, access.ErrUnknownPath) {
-		return refused.Explanation{What: r.err.Error(), Remedy: "check the client's path, or add a route with that path"}
+		return refused.Explanation{What: r.err.Error(), Remedy: "check the client's path, or add a route that leads this path to a broker"}
 	}
 	if e, tried := errors.AsType[*reach.Error](r.err); tried && r.reason != reason.LocalLimit { // whose error has a remedy
 		return e.Explain()

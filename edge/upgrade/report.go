@@ -72,7 +72,7 @@ func explain(reason string) string {
 	case "removed":
 		return "of a listener or upstream that is not in the new configuration"
 	case "translated":
-		return "whose packets are rewritten for live_move, which the new version cannot do"
+		return "whose packets are rewritten for live_move or websocket.terminate, which the new version cannot do"
 	case "system":
 		return "on a system other than Linux"
 	case "files":

@@ -18,7 +18,7 @@ const (
 	maxPongs = 4 << 10
 )
 
-// Terminator is the server of a client's WebSocket, so that the endpoint can be spoken to in plain MQTT. It removes the frames from what
+// Terminator is the server of a client's WebSocket, so that the endpoint gets plain MQTT. It removes the frames from what
 // the client sends, and puts each packet of the endpoint into a frame of its own. Payloads are streamed: a frame's header is sent as soon as
 // the packet's length is known, so the Terminator never holds a message.
 //
@@ -187,7 +187,7 @@ func answerClose(payload []byte) (code uint16, valid bool) {
 	return binary.BigEndian.Uint16(payload), true
 }
 
-// mayBeSent reports whether a close frame may have a code (RFC 6455 section 7.4, and the registry that it has founded). The codes 1004 to
+// mayBeSent reports whether a close frame may have a code (RFC 6455 section 7.4, and the IANA registry of close codes). The codes 1004 to
 // 1006 and 1015 are reserved, and those from 3000 belong to libraries and applications.
 func mayBeSent(code uint16) bool {
 	return 1000 <= code && code <= 1003 || 1007 <= code && code <= 1014 || 3000 <= code && code <= 4999

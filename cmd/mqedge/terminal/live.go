@@ -80,7 +80,7 @@ func gains(f maintenance.Forecast) (lines []string) {
 			"do not set live_move for EMQX 5 with durable sessions, where it delays wills by up to 10 minutes")
 	}
 	if f.Gains.Grace+f.Gains.Translate > 0 {
-		lines = append(lines, `clean sessions need grace: 1s on EMQX 6, and with a will over WebSocket; otherwise grace: "off" has fewer side effects`)
+		lines = append(lines, `clean sessions need grace: 1s on EMQX 6, and with a will at EMQX's WebSocket port; otherwise grace: "off" has fewer side effects`)
 	}
 	for _, host := range f.GainsUnknown {
 		lines = append(lines, host+" is too old to say what the keys of live_move would gain")
@@ -91,12 +91,13 @@ func gains(f maintenance.Forecast) (lines []string) {
 // gainsOfTerminate says what websocket.terminate would gain. The key can open a port without passwords to the public, so it is never named without
 // that warning.
 func gainsOfTerminate(g maintenance.Gains) (lines []string) {
+	const change = "with websocket.terminate and an upstream of EMQX's TCP ports, " // The key alone would send plain MQTT to the WebSocket ports.
 	if g.Terminate > 0 {
-		lines = append(lines, "with the listener's websocket.terminate, "+numtext.Count(g.Terminate, "more WebSocket client")+" could move live")
+		lines = append(lines, change+numtext.Count(g.Terminate, "more WebSocket client")+" could move live")
 	}
 	if g.TerminateAndTranslate > 0 {
-		lines = append(lines, "with the listener's websocket.terminate and with live_move.translate, "+
-			numtext.Count(g.TerminateAndTranslate, "more WebSocket client")+" could move live; persistent sessions also need live_move.session_expiry")
+		lines = append(lines, change+numtext.Count(g.TerminateAndTranslate, "more WebSocket client")+
+			" could move live if that upstream has live_move.translate, and live_move.session_expiry for persistent sessions")
 	}
 	if len(lines) == 0 {
 		return nil
