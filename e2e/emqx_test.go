@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mochi-mqtt/server/v2/packets"
+
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
@@ -26,28 +28,30 @@ func TestRealEMQX(t *testing.T) {
 	var (
 		starts    = emqxCheck{"start", "EMQX starts with passwords, an ACL and ExHook"}
 		initWorks = emqxCheck{"init", "its file runs, and each node calls its hooks through mqedge"}
-		delivery  = emqxCheck{"delivery check", "both nodes pass it"}
+		delivery  = emqxCheck{"delivery check", "all nodes pass it"}
 		overTLS   = emqxCheck{"TLS", "messages pass in both directions with TLS 1.2 and 1.3"}
 		clientIP  = emqxCheck{"real client IP", "EMQX reports the device's address and port"}
 		password  = emqxCheck{"wrong password", "EMQX and the hook servers refuse it"}
 		hookFails = emqxCheck{"failing hook server", "logins work with one of two, and are refused with none"}
 		liveDrain = emqxCheck{"live drain", "devices change nodes; no reconnect, no lost message"}
-		upgrades  = emqxCheck{"upgrade of mqedge", "TLS devices stay connected; no lost message"}
-		restarts  = emqxCheck{"rolling restart", "both nodes restart; no reconnect, no lost message"}
+		upgrades  = emqxCheck{"upgrade of mqedge", "TLS and WebSocket devices stay connected; no lost message"}
+		restarts  = emqxCheck{"rolling restart", "TCP, TLS and WebSocket devices stay connected; no will, no lost message"}
+		vanishes  = emqxCheck{"vanished device", "the will of a WebSocket device is published once"}
 	)
-	table := newEMQXTable(t, *emqxImage, starts, initWorks, delivery, overTLS, clientIP, password, hookFails, liveDrain, upgrades, restarts)
+	table := newEMQXTable(t, *emqxImage,
+		starts, initWorks, delivery, overTLS, clientIP, password, hookFails, liveDrain, upgrades, restarts, vanishes)
 
 	var r *emqxRig
 	table.require(starts, func() { r = startEMQXRig(t, *emqxImage) })
 	runOnCluster := table.run
 	if r.isCluster() {
-		table.title += ": two nodes of " + r.nodes[0].version
+		table.title += ": three nodes of " + r.nodes[0].version
 	} else {
-		table.title += ": one node of " + r.nodes[0].version + ", because a cluster needs a licence. To test two, set " + licenceVariable + "."
-		runOnCluster = func(c emqxCheck, _ func(*testing.T)) { table.skip(c, "it needs two nodes") }
+		table.title += ": one node of " + r.nodes[0].version + ", because a cluster needs a licence. To test three, set " + licenceVariable + "."
+		runOnCluster = func(c emqxCheck, _ func(*testing.T)) { table.skip(c, "it needs a cluster") }
 	}
 	table.require(initWorks, func() { theFileOfInitRuns(t, r) })
-	runOnCluster(delivery, r.as(bothNodesPassTheDeliveryCheck))
+	runOnCluster(delivery, r.as(allNodesPassTheDeliveryCheck))
 	table.run(overTLS, r.as(messagesPassOverTLS))
 	table.run(clientIP, r.as(emqxReportsTheRealClientIP))
 	table.run(password, r.as(aWrongPasswordIsRefused))
@@ -55,6 +59,7 @@ func TestRealEMQX(t *testing.T) {
 	runOnCluster(liveDrain, r.as(aDrainMovesDevicesLive))
 	table.run(upgrades, r.as(anUpgradeKeepsDevicesConnected))
 	runOnCluster(restarts, r.as(aRollingRestartKeepsDevicesConnected))
+	table.run(vanishes, r.as(aVanishedDevicePublishesItsWillOnce))
 }
 
 func theFileOfInitRuns(t *testing.T, r *emqxRig) {
@@ -74,16 +79,17 @@ func theFileOfInitRuns(t *testing.T, r *emqxRig) {
 	r.awaitHooks()
 }
 
-func bothNodesPassTheDeliveryCheck(_ *testing.T, r *emqxRig) {
+func allNodesPassTheDeliveryCheck(_ *testing.T, r *emqxRig) {
 	r.awaitVerdicts("emqx", "passes", len(r.nodes))
 }
 
 func messagesPassOverTLS(_ *testing.T, r *emqxRig) {
-	underTraffic([]*liveDevice{r.device(plainKind, tls.VersionTLS12), r.device(plainKind, tls.VersionTLS13)}, func() {})
+	devices := []*liveDevice{r.device(plainKind, r.dialEdge(tls.VersionTLS12)), r.device(plainKind, r.dialEdge(tls.VersionTLS13))}
+	underTraffic(devices, func() {})
 }
 
 func emqxReportsTheRealClientIP(t *testing.T, r *emqxRig) {
-	d := r.device(plainKind, tls.VersionTLS13)
+	d := r.device(plainKind, r.dialEdge(tls.VersionTLS13))
 	var reported []string
 	for _, n := range r.nodes {
 		if address, ok := n.clients(t)[d.name]; ok {
@@ -95,7 +101,9 @@ func emqxReportsTheRealClientIP(t *testing.T, r *emqxRig) {
 	}
 }
 
-func addressOf(d *liveDevice) string { return d.stream.(net.Conn).LocalAddr().String() }
+func addressOf(d *liveDevice) string {
+	return d.stream.(interface{ LocalAddr() net.Addr }).LocalAddr().String()
+}
 
 func aWrongPasswordIsRefused(t *testing.T, r *emqxRig) {
 	// EMQX itself checks the first user, and a hook server checks the second.
@@ -138,8 +146,11 @@ func loginsSurviveAFailingHookServer(t *testing.T, r *emqxRig) {
 }
 
 func aDrainMovesDevicesLive(t *testing.T, r *emqxRig) {
-	from, to := r.nodes[0], r.nodes[1]
-	r.command("drain", to.tcp, "--wait") // All devices must begin on the first node.
+	from, to, unused := r.nodes[0], r.nodes[1], r.nodes[2]
+	// All devices must begin on the first node, and end on the second.
+	r.command("drain", unused.tcp, "--wait")
+	defer r.command("enable", unused.tcp)
+	r.command("drain", to.tcp, "--wait")
 	devices := r.devices()
 	r.command("enable", to.tcp)
 	wantDevicesOn(t, from, devices)
@@ -177,25 +188,28 @@ func anUpgradeKeepsDevicesConnected(t *testing.T, r *emqxRig) {
 
 func aRollingRestartKeepsDevicesConnected(t *testing.T, r *emqxRig) {
 	// A backend that is connected directly to a node would not survive, so both ends of the traffic use the edge.
-	connect := func(kind clientKind, tlsVersion uint16) *strictClient {
-		name := uniqueName(kind.name)
-		c := connectStrictly(t, r.dialEdge(tlsVersion), name, kind.connect(name, ""))
-		c.locked(func() { c.allowsRepeats = true })
-		return c
+	var pairs []*liveDevice
+	for _, transport := range liveTransports {
+		pairs = append(pairs, r.pair(transport, cleanWillKind, willKind))
 	}
-	persistent := clientKind{name: "311-persistent", version: 4, persistent: true}
-	device := &liveDevice{connect(persistent, tls.VersionTLS12), persistent, connect(plainKind, tls.VersionTLS13)}
+	// With persistent sessions on all four transports, the test could exceed the 25 sessions of an evaluation licence.
+	persistent311 := clientKind{name: "311-persistent-will", version: 4, persistent: true, will: true}
+	persistent5 := clientKind{name: "5-persistent-will", version: 5, persistent: true, expiry: 60, will: true}
+	pairs = append(pairs, r.pair("tls", persistent311, persistent5), r.pair("wss", persistent311, persistent5))
 
 	args := []string{"rolling-restart", "--admin", r.admin, "--timeout", bootLimit.String()}
 	for _, n := range r.nodes {
 		args = append(args, "emqx@"+n.host+"="+n.container)
 	}
 	args = append(append(args, "--"), dockerCommand(t.Context(), "restart", "{}").Args...)
-	underTraffic([]*liveDevice{device}, func() {
+	underTraffic(pairs, func() {
 		if out, err := exec.CommandContext(t.Context(), mqedge, args...).CombinedOutput(); err != nil {
 			t.Fatalf("the rolling restart ended with %v:\n%s", err, out)
 		}
 	})
+	for _, p := range pairs { // underTraffic has checked only the will of the first device.
+		p.await("exactly 0 wills", func() bool { return p.wills == 0 })
+	}
 	for _, n := range r.nodes {
 		if starts := len(emqxStarted.FindAllString(mustDocker(t, "logs", n.container), -1)); starts < 2 {
 			t.Errorf("the EMQX node %s has logged %d starts, want a second one", n.host, starts)
@@ -203,5 +217,26 @@ func aRollingRestartKeepsDevicesConnected(t *testing.T, r *emqxRig) {
 	}
 	if err := r.logInDevice(uniqueName("device"), livePassword); err != nil {
 		t.Errorf("the first login after the rolling restart failed: %v", err)
+	}
+}
+
+func aVanishedDevicePublishesItsWillOnce(_ *testing.T, r *emqxRig) {
+	var devices []*liveDevice
+	for _, transport := range []string{"ws", "wss"} {
+		devices = append(devices, r.device(cleanWillKind, r.dial(transport)), r.device(willKind, r.dial(transport)))
+	}
+	if r.isCluster() { // After a live move, two nodes have known the will, and only the last may publish it.
+		for _, n := range r.nodes {
+			r.command("drain", n.tcp, "--wait")
+			r.command("enable", n.tcp)
+		}
+	}
+	for _, d := range devices {
+		d.exchange(message(d.backend.name, "still connected", 1), packets.Puback)
+		d.awaitWills(0)
+		d.stream.Close() // It sends neither DISCONNECT nor a close frame.
+		d.awaitWills(1)
+		d.awaitSessionEnd() // No further will can follow the end of the session.
+		d.awaitWills(1)
 	}
 }

@@ -5,25 +5,41 @@ package e2e
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/gorilla/websocket"
+
+	"github.com/mqedge/mqedge/internal/standin/codec"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
-// deviceIP is the source address of all devices. EMQX can learn it only from the PROXY header.
-const deviceIP = "127.0.0.77"
+const (
+	// deviceIP is the source address of all devices. EMQX can learn it only from the PROXY header.
+	deviceIP = "127.0.0.77"
 
-// emqxRig is an edge with the configuration of init, between TLS devices, real EMQX nodes and two hook servers.
+	emqxClusterSize = 3
+
+	// addedListeners use the same upstream as the TLS listener that init writes, so no WebSocket port of EMQX is involved.
+	addedListeners = `
+  tcp: {bind: %q, upstream: emqx}
+  ws:  {bind: %q, upstream: emqx, protocol: mqtt_ws, websocket: {terminate: true}}
+  wss: {bind: %q, upstream: emqx, protocol: mqtt_ws, websocket: {terminate: true},
+        tls: {certificates: [{cert_file: cert.pem, key_file: key.pem}]}}`
+)
+
+// emqxRig is an edge with the configuration of init, between devices, real EMQX nodes and two hook servers.
 type emqxRig struct {
 	*upgradable
 	whole        testing.TB // The test that the rig lasts for. During a check, the edge's t is that check.
 	network      *privateNetwork
-	nodes        []*emqxContainer // Two, unless a cluster needs a licence.
+	nodes        []*emqxContainer // Three, unless a cluster needs a licence.
 	hookServers  []*provider
 	hookListener string // The edge's address for the nodes' calls.
 }
@@ -40,9 +56,11 @@ func startEMQXRig(t testing.TB, image string) *emqxRig {
 	first := startEMQXContainer(t, r.network, image, hookAddress)
 	r.nodes = append(r.nodes, first)
 	if !first.needsLicenceForCluster(t) {
-		second := startEMQXContainer(t, r.network, image, hookAddress)
-		second.join(t, first)
-		r.nodes = append(r.nodes, second)
+		for len(r.nodes) < emqxClusterSize {
+			next := startEMQXContainer(t, r.network, image, hookAddress)
+			next.join(t, first)
+			r.nodes = append(r.nodes, next)
+		}
 	}
 	for _, n := range r.nodes {
 		n.awaitLogin(t, edgeUser, edgePassword)
@@ -61,19 +79,21 @@ func (r *emqxRig) as(check func(*testing.T, *emqxRig)) func(*testing.T) {
 	}
 }
 
-// initialize runs init in the edge's directory. It changes only the fixed ports of the result, and adds the defaults of all tests.
+// initialize runs init in the edge's directory. It changes only the fixed ports of the result, and adds the listeners for TCP and
+// WebSocket and the defaults of all tests.
 func (r *emqxRig) initialize(t *testing.T) (output, file string) {
 	t.Helper()
 	passwordFile := filepath.Join(t.TempDir(), "password")
 	mustWrite(t, passwordFile, []byte(edgePassword))
-	args := []string{"--live-moves", "--username", edgeUser, "--password-file", passwordFile}
+	args := []string{"--live-moves", "--session-expiry", "2h", "--username", edgeUser, "--password-file", passwordFile}
 	args = append(args, "--hooks", r.hookServers[0].addr+","+r.hookServers[1].addr)
 	for _, n := range r.nodes {
 		args = append(args, n.host)
 	}
 	must.Succeed(t, os.Remove(r.path("mqedge.yaml"))) // init overwrites nothing.
 	output, file = runInit(t, r.dir, args...)
-	r.configure(strings.Replace(file, "bind: 127.0.0.1:9000", "bind: "+r.hookListener, 1))
+	listeners := fmt.Sprintf(addedListeners, testport.Reserve(t), testport.Reserve(t), testport.Reserve(t))
+	r.configure(strings.NewReplacer("bind: 127.0.0.1:9000", "bind: "+r.hookListener, "\nlisteners:", "\nlisteners:"+listeners).Replace(file))
 	return output, file
 }
 
@@ -95,23 +115,50 @@ func (r *emqxRig) restartHookServers() {
 	r.awaitHooks()
 }
 
-// dialEdge connects from deviceIP with this version of TLS, and verifies the certificate that init has created.
-func (r *emqxRig) dialEdge(version uint16) *tls.Conn {
+// trusting returns the settings of a device that uses this version of TLS, and verifies the certificate that init has created.
+func (r *emqxRig) trusting(version uint16) *tls.Config {
 	r.t.Helper()
 	config := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "localhost", MinVersion: version, MaxVersion: version}
 	config.RootCAs.AppendCertsFromPEM(must.Value(os.ReadFile(r.path("cert.pem")))(r.t))
-	dialer := &net.Dialer{Timeout: patience(), LocalAddr: &net.TCPAddr{IP: net.ParseIP(deviceIP)}}
-	c := must.Value(tls.DialWithDialer(dialer, "tcp", r.addr("mqtts"), config))(r.t)
+	return config
+}
+
+func deviceDialer() *net.Dialer {
+	return &net.Dialer{Timeout: patience(), LocalAddr: &net.TCPAddr{IP: net.ParseIP(deviceIP)}}
+}
+
+// dialEdge connects from deviceIP with this version of TLS.
+func (r *emqxRig) dialEdge(version uint16) *tls.Conn {
+	r.t.Helper()
+	c := must.Value(tls.DialWithDialer(deviceDialer(), "tcp", r.addr("mqtts"), r.trusting(version)))(r.t)
 	r.t.Cleanup(func() { c.Close() })
 	return c
 }
 
-// device connects a device to the edge, and its backend directly to the first node.
-func (r *emqxRig) device(kind clientKind, tlsVersion uint16) *liveDevice {
+// dial connects from deviceIP over one of liveTransports. The caller must close the stream.
+func (r *emqxRig) dial(transport string) io.ReadWriteCloser {
+	r.t.Helper()
+	switch transport {
+	case "tcp":
+		return must.Value(deviceDialer().Dial("tcp", r.addr(transport)))(r.t)
+	case "tls":
+		return r.dialEdge(tls.VersionTLS12)
+	}
+	dialer := websocket.Dialer{
+		NetDial: deviceDialer().Dial, Subprotocols: []string{"mqtt"}, TLSClientConfig: r.trusting(tls.VersionTLS13), HandshakeTimeout: patience(),
+	}
+	c, response, err := dialer.Dial(transport+"://"+r.addr(transport)+"/mqtt", nil)
+	must.Succeed(r.t, err)
+	response.Body.Close()
+	return codec.WebSocket(c)
+}
+
+// device logs a device in on a stream to the edge, and connects its backend directly to the first node.
+func (r *emqxRig) device(kind clientKind, stream io.ReadWriteCloser) *liveDevice {
 	r.t.Helper()
 	name := uniqueName(kind.name)
 	backend := connectBackend(r.t, r.nodes[0].liveNode, name)
-	return &liveDevice{connectStrictly(r.t, r.dialEdge(tlsVersion), name, kind.connect(name, backend.name)), kind, backend}
+	return &liveDevice{connectStrictly(r.t, stream, name, kind.connect(name, backend.name)), kind, backend}
 }
 
 // devices connects devices of MQTT 5 and 3.1.1, with clean and persistent sessions. They are few, so that they fit the 25 sessions of an
@@ -119,11 +166,24 @@ func (r *emqxRig) device(kind clientKind, tlsVersion uint16) *liveDevice {
 func (r *emqxRig) devices() []*liveDevice {
 	r.t.Helper()
 	return []*liveDevice{
-		r.device(willKind, tls.VersionTLS13),
-		r.device(delayedWillKind, tls.VersionTLS12),
-		r.device(clientKind{name: "311-will", version: 4, will: true}, tls.VersionTLS13),
-		r.device(clientKind{name: "311-persistent", version: 4, persistent: true}, tls.VersionTLS12),
+		r.device(willKind, r.dialEdge(tls.VersionTLS13)),
+		r.device(delayedWillKind, r.dialEdge(tls.VersionTLS12)),
+		r.device(cleanWillKind, r.dialEdge(tls.VersionTLS13)),
+		r.device(clientKind{name: "311-persistent", version: 4, persistent: true}, r.dialEdge(tls.VersionTLS12)),
+		r.device(cleanWillKind, r.dial("wss")),
 	}
+}
+
+// pair connects two devices to the edge, each of which receives the other's will. The second device serves as the backend of the first.
+func (r *emqxRig) pair(transport string, first, second clientKind) *liveDevice {
+	r.t.Helper()
+	connect := func(kind clientKind, name, willTopic string) *strictClient {
+		c := connectStrictly(r.t, r.dial(transport), name, kind.connect(name, willTopic))
+		c.locked(func() { c.allowsRepeats = true }) // The README lists that limit of live moves.
+		return c
+	}
+	a, b := uniqueName(first.name+"-"+transport), uniqueName(second.name+"-"+transport)
+	return &liveDevice{connect(first, a, b), first, connect(second, b, a)}
 }
 
 // logInDevice tries a device's login through the edge.
