@@ -36,7 +36,7 @@ func TestBothRewritersAppendToWhatTheCallerHas(t *testing.T) {
 		}
 		got, err = r.FromServer(dst, message5)
 		must.Succeed(t, err)
-		if want := ws.AppendFrame(earlier[:len(earlier):len(earlier)], message311); !bytes.Equal(got, want) {
+		if want := ws.AppendFrame(slices.Clip(earlier), message311); !bytes.Equal(got, want) {
 			t.Errorf("with %d spare bytes, the client gets %q, want %q", spare, got, want)
 		}
 	}
