@@ -37,18 +37,27 @@ type ConnectFields struct {
 // SplitPacket returns the packet at the start of b, and the part of it that follows the length. The error is ErrIncomplete if b ends
 // before the packet does.
 func SplitPacket(b []byte) (packet, body []byte, err error) {
-	if len(b) == 0 {
-		return nil, nil, ErrIncomplete
-	}
-	length, n, err := varint(b[1:])
+	header, size, err := Sizes(b)
 	if err != nil {
 		return nil, nil, err
 	}
-	size := 1 + n + length
 	if len(b) < size {
 		return nil, nil, ErrIncomplete
 	}
-	return b[:size], b[1+n : size], nil
+	return b[:size], b[header:size], nil
+}
+
+// Sizes reads the fixed header at the start of b. It returns the size of that header, and the size of the whole packet, which need not be in
+// b. The error is ErrIncomplete if b ends before the fixed header does.
+func Sizes(b []byte) (header, packet int, err error) {
+	if len(b) == 0 {
+		return 0, 0, ErrIncomplete
+	}
+	length, n, err := varint(b[1:])
+	if err != nil {
+		return 0, 0, err
+	}
+	return 1 + n, 1 + n + length, nil
 }
 
 // SplitConnect splits the CONNECT at the start of b. Unlike [ParseConnect], it refuses properties that it does not understand.

@@ -57,9 +57,7 @@ func (d *Decoder) Rewrite(dst, p []byte, edit func(payload []byte) []byte) []byt
 func (d *Decoder) next(payload, p []byte) (_, controlFrame, rest []byte) {
 	f := &d.frames
 	if f.messageLeft() > 0 {
-		part, rest := f.next(p)
-		payload = append(payload, part...)
-		f.unmask(payload[len(payload)-len(part):], part)
+		payload, rest = f.appendPayload(payload, p)
 		return payload, nil, rest
 	}
 	if len(d.partial) == 0 {

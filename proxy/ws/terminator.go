@@ -2,9 +2,7 @@ package ws
 
 import (
 	"encoding/binary"
-	"fmt"
 	"io"
-	"slices"
 	"unicode/utf8"
 
 	"github.com/mqedge/mqedge/proxy/mqtt"
@@ -18,9 +16,9 @@ const (
 	maxPongs = 4 << 10
 )
 
-// Terminator is the server of a client's WebSocket, so that the endpoint gets plain MQTT. It removes the frames from what
-// the client sends, and puts each packet of the endpoint into a frame of its own. Payloads are streamed: a frame's header is sent as soon as
-// the packet's length is known, so the Terminator never holds a message.
+// Terminator is the server of a client's WebSocket, so that the endpoint gets plain MQTT. It removes the frames from what the client sends,
+// and puts each packet of the endpoint into a frame of its own. Payloads are streamed: a frame's header is sent as soon as the packet's
+// length is known, so the Terminator never holds a message.
 //
 // The Terminator also answers pings and close frames. Such a reply cannot be inserted into a frame, so it waits until the current packet
 // has passed. [Terminator.FromServer] adds waiting replies after each packet, and [Terminator.Reply] returns them while no packet passes.
@@ -42,8 +40,8 @@ type Terminator struct {
 // NewTerminator returns a Terminator that begins at the client's first frame.
 func NewTerminator() *Terminator { return &Terminator{client: frames{flags: masked}} }
 
-// FromClient appends to dst the MQTT bytes that the client's next bytes carry. Frames and packets may end anywhere in p. The error is that
-// of [Terminator.Err]. The result then has what came before the end.
+// FromClient appends to dst the MQTT bytes that the client's next bytes carry. Frames and packets may end anywhere in p. FromClient returns
+// the same error as [Terminator.Err]. After a close frame or an invalid frame, the result still has the bytes that preceded that frame.
 func (t *Terminator) FromClient(dst, p []byte) ([]byte, error) {
 	f := &t.client
 	for len(p) > 0 && f.state < closed {
@@ -123,15 +121,14 @@ func (t *Terminator) beginFrame(dst, p []byte) ([]byte, error) {
 	var space [maxFixedHeader]byte
 	known := copy(space[:], t.head)
 	known += copy(space[known:], p)
-	length, lengthSize := binary.Uvarint(space[1:known]) // MQTT encodes a length in the same way.
-	switch {
-	case lengthSize == 0 && known == maxFixedHeader:
-		return dst, fmt.Errorf("%w: the endpoint has sent a length of more than four bytes", mqtt.ErrMalformed)
-	case lengthSize == 0:
+	_, size, err := mqtt.Sizes(space[:known])
+	if err == mqtt.ErrIncomplete {
 		t.head = append(t.head, p...)
 		return dst, nil
 	}
-	size := 1 + lengthSize + int(length)
+	if err != nil {
+		return dst, err
+	}
 	dst = append(appendServerHeader(dst, size), t.head...)
 	t.left = uint32(size - len(t.head))
 	t.head = nil
@@ -191,14 +188,4 @@ func answerClose(payload []byte) (code uint16, valid bool) {
 // 1006 and 1015 are reserved, and those from 3000 belong to libraries and applications.
 func mayBeSent(code uint16) bool {
 	return 1000 <= code && code <= 1003 || 1007 <= code && code <= 1014 || 3000 <= code && code <= 4999
-}
-
-// appendPayload appends as much of the current frame's payload as p has, without its mask. It also returns the rest of p.
-func (f *frames) appendPayload(dst, p []byte) (_, rest []byte) {
-	n := int(min(f.left, uint64(len(p))))
-	f.pass(n)
-	end := len(dst) + n
-	dst = slices.Grow(dst, n)
-	f.unmask(dst[len(dst):end], p[:n])
-	return dst[:end], p[n:]
 }
