@@ -40,7 +40,7 @@ func message(payload string) []byte {
 
 // liveTransport is how both the client and the nodes are connected.
 type liveTransport struct {
-	version    uint16 // of TLS; 0 = none
+	version    uint16 // The TLS version, or 0 for no TLS.
 	webSocket  bool
 	terminated bool // The client's WebSocket ends in mqedge, so the nodes speak plain MQTT.
 }

@@ -58,7 +58,6 @@ func readUpgrade(s *setup) (ws.Upgrade, []byte, error) {
 // terminateWebSocket makes the rest of the setup treat the client like one of plain MQTT, whose bytes pass through a terminator.
 func (h *mqttHandler) terminateWebSocket(s *setup) {
 	s.client.protocolIndex = terminatedWebSocket
-	h.waiting.protocol = s.client.protocol()
 	h.upgrade = nil
 	h.rewriters.Terminator = ws.NewTerminator()
 	h.first, _ = h.rewriters.Terminator.FromClient(nil, h.first) // ws.ReadConnect has checked these frames.
