@@ -107,12 +107,9 @@ func TestATerminatingListenerRefusesAPathThatNoRouteNames(t *testing.T) {
 	routes := "routes: [{path: /mqtt, client_id: guest, refuse: true}, {path: /ws, upstream: emqx}], websocket: {"
 	r.configure(strings.ReplaceAll(r.terminatingConfig(""), "websocket: {", routes))
 	r.start()
-	dialer := websocket.Dialer{Subprotocols: []string{"mqtt"}, TLSClientConfig: r.pki.trusting(), HandshakeTimeout: patience()}
 	for _, listener := range []string{"ws", "wss"} {
 		for path, admitted := range map[string]bool{"/mqtt": false, "/x": false, "/ws": true} {
-			c, response, err := dialer.Dial(listener+"://"+r.addr(listener)+path, nil)
-			must.Succeed(t, err)
-			response.Body.Close()
+			c := openMQTTWebSocket(t, new(net.Dialer), r.pki.trusting(), listener+"://"+r.addr(listener)+path)
 			must.Succeed(t, c.WriteMessage(websocket.BinaryMessage, testmqtt.Connect("guest", 60)))
 			if _, connack, err := c.ReadMessage(); err != nil || (connack[3] == 0) != admitted {
 				t.Errorf("CONNACK at %s of listener %s = %x, %v; want admitted: %t", path, listener, connack, err, admitted)

@@ -13,8 +13,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gorilla/websocket"
-
 	"github.com/mqedge/mqedge/internal/standin/codec"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testport"
@@ -144,13 +142,7 @@ func (r *emqxRig) dial(transport string) io.ReadWriteCloser {
 	case "tls":
 		return r.dialEdge(tls.VersionTLS12)
 	}
-	dialer := websocket.Dialer{
-		NetDial: deviceDialer().Dial, Subprotocols: []string{"mqtt"}, TLSClientConfig: r.trusting(tls.VersionTLS13), HandshakeTimeout: patience(),
-	}
-	c, response, err := dialer.Dial(transport+"://"+r.addr(transport)+"/mqtt", nil)
-	must.Succeed(r.t, err)
-	response.Body.Close()
-	return codec.WebSocket(c)
+	return codec.WebSocket(openMQTTWebSocket(r.t, deviceDialer(), r.trusting(tls.VersionTLS13), transport+"://"+r.addr(transport)+"/mqtt"))
 }
 
 // device logs a device in on a stream to the edge, and connects its backend directly to the first node.

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gorilla/websocket"
 	"github.com/mochi-mqtt/server/v2/packets"
 
 	"github.com/mqedge/mqedge/internal/standin/broker"
@@ -184,11 +183,7 @@ func (r *liveRig) dial(transport string) io.ReadWriteCloser {
 	case "tls":
 		return dialTLS(r.t, r.addr(transport), r.pki.trusting())
 	}
-	dialer := websocket.Dialer{Subprotocols: []string{"mqtt"}, TLSClientConfig: r.pki.trusting(), HandshakeTimeout: patience()}
-	c, response, err := dialer.Dial(transport+"://"+r.addr(transport)+"/mqtt", nil)
-	must.Succeed(r.t, err)
-	response.Body.Close()
-	return codec.WebSocket(c)
+	return codec.WebSocket(openMQTTWebSocket(r.t, new(net.Dialer), r.pki.trusting(), transport+"://"+r.addr(transport)+"/mqtt"))
 }
 
 // clientKind is what a client asks for in its CONNECT.

@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"crypto/tls"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -8,8 +10,19 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
+
+// openMQTTWebSocket opens a WebSocket with the subprotocol mqtt. config is used only for a wss URL. The caller must close the result.
+func openMQTTWebSocket(t testing.TB, from *net.Dialer, config *tls.Config, url string) *websocket.Conn {
+	t.Helper()
+	dialer := websocket.Dialer{NetDialContext: from.DialContext, Subprotocols: []string{"mqtt"}, TLSClientConfig: config, HandshakeTimeout: patience()}
+	c, response, err := dialer.Dial(url, nil)
+	must.Succeed(t, err)
+	response.Body.Close()
+	return c
+}
 
 // greetingWebSocket starts an endpoint that responds to the first message of a WebSocket with a CONNACK, and then sends a short greeting as
 // the topic of a message.
