@@ -212,17 +212,24 @@ func TestTheConfigurationOfMqedgeForMixedConnectionsIsValid(t *testing.T) {
 	}
 }
 
+// loadedConfig returns the configuration that a variant of mqedge gets, as mqedge reads it.
+func loadedConfig(t *testing.T, name string, opts Options) *configs.Config {
+	t.Helper()
+	path, err := named(t, name).writeConfig(t.Context(), settings{Options: opts, Addr: "127.0.0.1:5", AdminAddr: "127.0.0.1:6"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	config, problems := configs.Load(path)
+	if config == nil {
+		t.Fatal(problems)
+	}
+	return config
+}
+
 func TestOnlyTheLiveVariantsOfMqedgeMoveLive(t *testing.T) {
 	for name, want := range map[string]string{"mqedge": "reconnect", "mqedge-go": "reconnect", "mqedge-live": "live", "mqedge-translate": "live"} {
 		opts := Options{Dir: t.TempDir(), Endpoints: []string{"127.0.0.2:1", "127.0.0.3:1"}}
-		path, err := named(t, name).writeConfig(t.Context(), settings{Options: opts, Addr: "127.0.0.1:5", AdminAddr: "127.0.0.1:6"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		config, problems := configs.Load(path)
-		if config == nil {
-			t.Fatal(problems)
-		}
+		config := loadedConfig(t, name, opts)
 		if got := config.Upstreams["sink"]; got.Move != want || got.LiveMove.Translate != (name == "mqedge-translate") {
 			t.Errorf("%s has move: %s and %+v, want %s", name, got.Move, got.LiveMove, want)
 		}
@@ -237,14 +244,7 @@ func TestOnlyTheTerminateVariantsOfMqedgeEndTheWebSocket(t *testing.T) {
 		"mqedge-translate-terminate": {terminate: true, translate: true},
 	} {
 		opts := Options{Dir: t.TempDir(), Endpoints: []string{"127.0.0.2:1", "127.0.0.3:1"}, OverWebSocket: true}
-		path, err := named(t, name).writeConfig(t.Context(), settings{Options: opts, Addr: "127.0.0.1:5", AdminAddr: "127.0.0.1:6"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		config, problems := configs.Load(path)
-		if config == nil {
-			t.Fatal(problems)
-		}
+		config := loadedConfig(t, name, opts)
 		terminate, translate := config.Listeners["bench"].WebSocket.Terminate, config.Upstreams["sink"].LiveMove.Translate
 		if terminate != want.terminate || translate != want.translate {
 			t.Errorf("%s has terminate: %t and translate: %t, want %+v", name, terminate, translate, want)
