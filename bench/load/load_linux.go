@@ -127,7 +127,7 @@ func (cs *Clients) Close() {
 	cs.wg.Wait()
 }
 
-// tls is nil for plain TCP.
+// tls returns the configuration for full handshakes, or nil for plain TCP.
 func (o Options) tls() (*tls.Config, error) {
 	if len(o.CA) == 0 {
 		return nil, nil
@@ -137,10 +137,11 @@ func (o Options) tls() (*tls.Config, error) {
 		return nil, errors.New("load: no certificate in the CA")
 	}
 	config := &tls.Config{
-		RootCAs:          roots,
-		ServerName:       o.ServerName,
-		MinVersion:       tls.VersionTLS13,
-		CurvePreferences: []tls.CurveID{tls.X25519},
+		RootCAs:            roots,
+		ServerName:         o.ServerName,
+		MinVersion:         tls.VersionTLS13,
+		CurvePreferences:   []tls.CurveID{tls.X25519},
+		ClientSessionCache: forgetfulCache{},
 	}
 	if o.MLKEM {
 		config.CurvePreferences = []tls.CurveID{tls.X25519MLKEM768, tls.X25519}

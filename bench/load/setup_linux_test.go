@@ -74,9 +74,15 @@ func TestX25519MLKEM768IsUsedOnlyIfRequested(t *testing.T) {
 // terminate runs a TLS server that relays to upstream.
 func terminate(t *testing.T, upstream string) (addr string, rootPEM []byte) {
 	t.Helper()
+	return terminateWith(t, upstream, new(tls.Config))
+}
+
+// terminateWith adds a certificate to config, and uses it for the server.
+func terminateWith(t *testing.T, upstream string, config *tls.Config) (addr string, rootPEM []byte) {
+	t.Helper()
 	root := testcert.NewCA(t)
-	cert := testcert.TLS(t, root, ca.Leaf{DNSNames: []string{"soak.test"}})
-	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{cert}})
+	config.Certificates = []tls.Certificate{testcert.TLS(t, root, ca.Leaf{DNSNames: []string{"soak.test"}})}
+	l, err := tls.Listen("tcp", "127.0.0.1:0", config)
 	if err != nil {
 		t.Fatal(err)
 	}

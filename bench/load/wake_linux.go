@@ -33,7 +33,6 @@ func (s *Sleeper) Wake(ctx context.Context, opts WakeOptions) (WakeResult, error
 		return WakeResult{}, err
 	}
 	if s.session == nil || !opts.Resume {
-		// Without a cache the client would not ask for tickets. OpenSSL sends them anyway, so only mqedge would save their bytes.
 		s.session = tls.NewLRUClientSessionCache(1)
 	}
 	config.ClientSessionCache = s.session
