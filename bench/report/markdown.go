@@ -11,9 +11,6 @@ import (
 	"github.com/mqedge/mqedge/bench/stats"
 )
 
-// References returns the families of peers that others are compared with.
-func References() []string { return []string{"nginx", "haproxy"} }
-
 // Markdown writes the summary, and then a table for each scenario.
 func (r Report) Markdown(w io.Writer) error {
 	var b strings.Builder
@@ -81,10 +78,16 @@ type reference struct {
 	best []float64
 }
 
-// references returns a reference for each family, with its best configuration in each round, and one for the best of all families.
-func (s Scenario) references() (all []reference) {
+// references returns the references of the distribution's builds, and then the references of further builds.
+func (s Scenario) references() []reference {
+	return append(s.referencesOf(distribution(), "best"), s.referencesOf(furtherBuilds(s), "best further build")...)
+}
+
+// referencesOf returns a reference for each family that has rows, with its best configuration in each round. If there are several, a last
+// reference with the name bestName has the best of them.
+func (s Scenario) referencesOf(families []string, bestName string) (all []reference) {
 	var every [][]float64
-	for _, family := range References() {
+	for _, family := range families {
 		var series [][]float64
 		for _, row := range s.Rows {
 			if row.Family == family {
@@ -97,7 +100,7 @@ func (s Scenario) references() (all []reference) {
 		}
 	}
 	if len(all) > 1 {
-		all = append(all, reference{"best", stats.Best(s.better, every...)})
+		all = append(all, reference{bestName, stats.Best(s.better, every...)})
 	}
 	return all
 }

@@ -57,7 +57,7 @@ func (s Scenario) better(a, b float64) bool {
 // Row has the measurements of a peer, one for each round. All rows have the same rounds.
 type Row struct {
 	Peer   string        `json:"peer"`
-	Family string        `json:"family"` // the program; it can have several configurations
+	Family string        `json:"family"` // The build, such as nginx or nginx@aws-lc. It can have several configurations.
 	Rounds []Measurement `json:"rounds"`
 }
 

@@ -12,25 +12,41 @@ import (
 // smallest is the least figure that is not shown as zero. There is no ratio to less, such as the CPU time of an idle nginx.
 const smallest = 0.001
 
-// summary writes the table of bench/README.md: a row for each scenario and each configuration of mqedge in it.
+// summary writes the table of bench/README.md: a row for each scenario and each configuration of mqedge in it. Further builds of nginx
+// and HAProxy have columns and a ratio of their own.
 func (r Report) summary(b *strings.Builder) {
-	b.WriteString("\n| scenario | figure | mqedge | best nginx | best HAProxy | ratio to the best |\n|---|---|---|---|---|---|\n")
+	head := []string{"scenario", "figure", "mqedge", "best nginx", "best HAProxy", "ratio to the best"}
+	further := furtherBuilds(r.Scenarios...)
+	if len(further) > 0 {
+		head = slices.Concat(head, further, []string{"ratio to the best further build"})
+	}
+	b.WriteString("\n")
+	line(b, head)
+	b.WriteString(strings.Repeat("|---", len(head)) + "|\n")
 	for _, s := range r.Scenarios {
 		for _, row := range s.Rows {
-			if !slices.Contains(References(), row.Family) {
-				line(b, s.summaryCells(row))
+			if !row.isReference() {
+				line(b, s.summaryCells(row, further))
 			}
 		}
 	}
 }
 
-func (s Scenario) summaryCells(own Row) []string {
+func (s Scenario) summaryCells(own Row, further []string) []string {
 	title := s.Title
 	if own.Peer != "mqedge" {
 		title += ", " + own.Peer
 	}
-	cells := []string{"`" + s.Name + "`", title, s.cell(own)}
-	for _, family := range References() {
+	cells := append([]string{"`" + s.Name + "`", title, s.cell(own)}, s.comparison(own, distribution())...)
+	if len(further) > 0 {
+		cells = append(cells, s.comparison(own, further)...)
+	}
+	return cells
+}
+
+// comparison returns a cell for the best configuration of each family, and a cell with the ratio of own to the best of them all.
+func (s Scenario) comparison(own Row, families []string) (cells []string) {
+	for _, family := range families {
 		best, found := s.best(family)
 		if !found {
 			cells = append(cells, "–")
@@ -38,17 +54,17 @@ func (s Scenario) summaryCells(own Row) []string {
 		}
 		cells = append(cells, s.cell(best))
 	}
-	record := s.record()
+	record := s.record(families)
 	if !(record >= smallest) {
 		return append(cells, "–")
 	}
 	return append(cells, number(stats.Median(own.values())/record, "%.2f"))
 }
 
-// record returns the best median of nginx and HAProxy, or NaN if they have none.
-func (s Scenario) record() float64 {
+// record returns the best median of the families, or NaN if they have none.
+func (s Scenario) record(families []string) float64 {
 	record := math.NaN()
-	for _, family := range References() {
+	for _, family := range families {
 		best, _ := s.best(family)
 		if median := stats.Median(best.values()); s.better(median, record) {
 			record = median

@@ -21,9 +21,9 @@ const (
 	panelFoot   = 18
 	rowHeight   = 20
 	barHeight   = 11
-	labelWidth  = 120
+	minLabel    = 120
+	labelChar   = 7
 	valueWidth  = 64
-	barsWidth   = panelWidth - labelWidth - valueWidth
 	footLine    = 16
 	footChars   = 140
 )
@@ -59,13 +59,14 @@ func (r Report) SVG(w io.Writer) error {
 func (s Scenario) panel(b *strings.Builder, x, y int) {
 	text(b, x, y+14, `font-weight="bold" font-size="13"`, s.Name)
 	text(b, x, y+30, "", s.Title+", "+s.Unit)
-	scale := s.scale()
+	scale, labelWidth := s.scale(), s.labelWidth()
+	barsWidth := float64(panelWidth - labelWidth - valueWidth)
 	at := func(v float64) float64 { return float64(x+labelWidth) + v/scale*barsWidth }
 	for i, row := range s.Rows {
 		top := y + panelHead + i*rowHeight
 		middle, baseline := float64(top)+barHeight/2.0, top+barHeight-1
 		weight := ""
-		if !slices.Contains(References(), row.Family) {
+		if !row.isReference() {
 			weight = ` font-weight="bold"`
 		}
 		text(b, x+labelWidth-8, baseline, `text-anchor="end"`+weight, row.Peer)
@@ -83,6 +84,15 @@ func (s Scenario) panel(b *strings.Builder, x, y int) {
 	}
 }
 
+// labelWidth returns the room for the longest name of a peer. The bars keep at least a quarter of the panel.
+func (s Scenario) labelWidth() int {
+	width := minLabel
+	for _, row := range s.Rows {
+		width = max(width, labelChar*len(row.Peer))
+	}
+	return min(width, panelWidth*3/4-valueWidth)
+}
+
 // scale returns the largest value, or 0 without values.
 func (s Scenario) scale() (largest float64) {
 	for _, row := range s.Rows {
@@ -92,11 +102,15 @@ func (s Scenario) scale() (largest float64) {
 }
 
 func (r Row) color() string {
-	switch r.Family {
-	case "nginx":
+	switch {
+	case r.Family == "nginx":
 		return "#3d9a5f"
-	case "haproxy":
+	case r.Family == "haproxy":
 		return "#4f86c6"
+	case r.program() == "nginx":
+		return "#8f9a1f"
+	case r.program() == "haproxy":
+		return "#9467bd"
 	default:
 		return "#d9722e"
 	}

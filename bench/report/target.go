@@ -3,13 +3,12 @@ package report
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/bench/stats"
 )
 
-// Target is the figure that mqedge's median must equal or surpass.
+// Target is the figure that mqedge's median must equal or surpass. Further builds of nginx and HAProxy do not affect it.
 type Target struct {
 	Value      float64 `json:"value,omitempty"`
 	BestPeer   bool    `json:"best_peer,omitempty"`   // The best median of nginx and HAProxy replaces Value.
@@ -24,7 +23,7 @@ func (s Scenario) verdicts(b *strings.Builder) {
 	}
 	target := s.target()
 	for _, row := range s.Rows {
-		if !slices.Contains(References(), row.Family) {
+		if !row.isReference() {
 			fmt.Fprintf(b, "\n%s %s.\n", row.Peer, s.verdict(stats.Median(row.values()), target))
 		}
 	}
@@ -34,7 +33,7 @@ func (s Scenario) verdicts(b *strings.Builder) {
 func (s Scenario) target() float64 {
 	switch {
 	case s.Target.BestPeer:
-		return s.record()
+		return s.record(distribution())
 	case s.Target.TimesNginx > 0:
 		nginx, _ := s.best("nginx")
 		return s.Target.TimesNginx * stats.Median(nginx.values())
