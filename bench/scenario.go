@@ -56,12 +56,13 @@ func scenarios() []scenario {
 var (
 	leanest     = []string{"4k-w1"}
 	forSmall    = []string{"", "4k-w1"}
+	forSetups   = []string{"setup-w1"}
 	forQuiet    = []string{""}
 	forDevice   = []string{""}
 	forBulk     = []string{"64k", "64k-w1"}
 	forCalls    = []string{"grpc", "grpc-w1"}
 	forBusy     = []string{"grpc-w1", "limit-w1"}
-	forDay      = []string{"", "4k-w1", "buffered-w1", "translate"}
+	forDay      = []string{"setup-w1", "translate"}
 	forLargeDay = []string{"4k", "translate"}
 	forRequest  = []string{"", "w1"}
 )
@@ -130,20 +131,24 @@ func dayScenarios() []scenario {
 }
 
 func setupScenarios() []scenario {
-	return small([]scenario{
+	all := []scenario{
 		{name: "setup-ecdsa", title: "CPU per TLS connection, ECDSA P-256", key: ecdsaKey, measure: setup(full)},
+		{name: "setup-p384", title: "CPU per TLS connection, ECDSA P-384, X25519", key: p384Key, extra: true, measure: setup(full)},
 		{name: "setup-mlkem", title: "CPU per TLS connection, ECDSA P-256, X25519MLKEM768 offered", key: ecdsaKey, measure: setup(postQuantum)},
 		{name: "setup-rsa", title: "CPU per TLS connection, RSA-2048", key: rsaKey, measure: setup(full)},
 		{name: "setup-resumed", title: "CPU per TLS connection, resumed", key: ecdsaKey, measure: setup(resumed)},
 		{name: "setup-tls12", title: "CPU per TLS 1.2 connection, ECDSA P-256", key: ecdsaKey, tls12: true, extra: true, measure: setup(full)},
 		{name: "setup-tls12-resumed", title: "CPU per TLS 1.2 connection, resumed", key: ecdsaKey, tls12: true, extra: true, measure: setup(resumed)},
-		{name: "setup-p384", title: "CPU per TLS connection, ECDSA P-384, X25519", key: p384Key, extra: true, measure: setup(full)},
 		{name: "setup-p384-group", title: "CPU per TLS connection, ECDSA P-384, key exchange on P-384", key: p384Key, extra: true, measure: setup(onP384)},
 		{name: "setup-mtls-p256", title: "CPU per mTLS connection, P-256 CA, X25519", key: ecdsaKey, clientCA: ecdsaKey, extra: true, measure: setup(full)},
 		{name: "setup-mtls-p384", title: "CPU per mTLS connection, P-384 CA, X25519", key: ecdsaKey, clientCA: p384Key, extra: true, measure: setup(full)},
 		{name: "setup-wss", title: "CPU per WebSocket with TLS, ECDSA P-256", key: ecdsaKey, ws: true, slow: true, measure: setup(full)},
 		{name: "setup-plain", title: "CPU per plain connection", measure: setup(full)},
-	})
+	}
+	for i := range all {
+		all[i].unit, all[i].against = "µs", forSetups
+	}
+	return all
 }
 
 // deviceScenarios measure what a device pays, and not the proxy.
@@ -171,10 +176,16 @@ func limitScenarios() []scenario {
 		{name: "storm-resumed", title: "time until 99 % of 8,000 clients are connected, with tickets", unit: "s", key: ecdsaKey, measure: storm(resumed)},
 		{name: "storm-impatient-rsa", title: "share of the full connect rate with clients that give up, RSA-2048 (more is better)", unit: "%", key: rsaKey, more: true, measure: impatientStorm},
 		{name: "storm-latency", title: "round trip of connected clients during a storm, p99", unit: "ms", key: ecdsaKey, manyRounds: 45, measure: stormLatency},
-		{name: "capacity-tls", title: "TLS messages that one core sustains (more is better)", unit: "k/s", key: ecdsaKey, more: true, latency: true, measure: capacity},
+		{
+			name: "capacity-tls", title: "TLS messages that one core sustains (more is better)", unit: "k/s",
+			key: ecdsaKey, more: true, latency: true, against: leanest, measure: capacity,
+		},
 	}
 	for i := range all {
-		all[i].apart, all[i].slow, all[i].against = true, true, leanest
+		all[i].apart, all[i].slow = true, true
+		if all[i].against == nil {
+			all[i].against = forSetups
+		}
 	}
 	return all
 }

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
+	"slices"
 	"strings"
 	"text/template"
 )
@@ -21,8 +21,9 @@ type Peer struct {
 	Family string // the name of the peer that this is a variant of
 	// Tuned names the purpose of a tuned variant; "" is the default configuration. "4k" and "64k" are sizes of buffers. With 64k,
 	// HAProxy can also splice plain TCP. "grpc" is for calls. "live" is mqedge with move: live, and "translate" adds live_move.translate.
-	// "limit" bounds the calls at each overloaded hook server. "go" is mqedge with tls.record_layer: go. "buffered" is like "4k", and
-	// nginx also gathers the lines of its access log as mqedge does.
+	// "limit" bounds the calls at each overloaded hook server. "go" is mqedge with tls.record_layer: go. "setup" is like "4k", and
+	// makes a new connection as cheap as possible: nginx gathers the lines of its access log as mqedge does, and HAProxy saves packets and
+	// has no session cache. "buffered" is another name for nginx's "setup".
 	Tuned string
 	// OneWorker replaces the two workers of nginx, or the two threads of HAProxy, with one. That often costs less CPU time.
 	OneWorker bool
@@ -36,34 +37,52 @@ type Peer struct {
 	version    []string
 	remedy     string // for a missing binary
 	bufferSize int
-	buffersLog bool
+	cheapSetup bool
 }
 
 // All returns the peers in the order of tables. mqedge is the path of its binary; "" omits it. The other programs are those of root.
 func All(mqedge string, root Root) []Peer {
-	nginx := Peer{
+	return slices.Concat(nginx(root).variants(), haproxy(root).variants(), MqedgeVariants(mqedge))
+}
+
+// MqedgeVariants returns all configurations of a binary of mqedge, or none if binary is "".
+func MqedgeVariants(binary string) []Peer {
+	if binary == "" {
+		return nil
+	}
+	plain := Mqedge(binary)
+	return []Peer{
+		plain, plain.tuned("limit"), plain.tuned("live"), plain.tuned("translate"), plain.tuned("go"),
+		plain.terminating(), plain.tuned("translate").terminating(),
+	}
+}
+
+func nginx(root Root) Peer {
+	return Peer{
 		Name: "nginx", Family: "nginx", root: root, binary: "nginx", template: "nginx.conf",
 		arguments: func(config string) []string { return []string{"-e", "stderr", "-c", config} },
 		version:   []string{"-V"},
 		remedy:    "apt-get install nginx libnginx-mod-stream",
 	}
-	haproxy := Peer{
+}
+
+func haproxy(root Root) Peer {
+	return Peer{
 		Name: "haproxy", Family: "haproxy", root: root, binary: "haproxy", template: "haproxy.cfg",
 		arguments: func(config string) []string { return []string{"-db", "-f", config} },
 		version:   []string{"-vv"},
 		remedy:    "apt-get install haproxy",
 	}
-	var all []Peer
-	for _, program := range []Peer{nginx, haproxy} {
-		for _, p := range []Peer{program, program.buffers(4), program.buffers(64), program.tuned("grpc"), program.tuned("limit")} {
-			all = append(all, p, p.withOneWorker())
-		}
+}
+
+// variants returns all configurations of a build of nginx or HAProxy.
+func (p Peer) variants() (all []Peer) {
+	for _, v := range []Peer{p, p.buffers(4), p.buffers(64), p.tuned("grpc"), p.tuned("limit")} {
+		all = append(all, v, v.withOneWorker())
 	}
-	all = append(all, nginx.withBufferedLog().withOneWorker())
-	if mqedge != "" {
-		plain := Mqedge(mqedge)
-		all = append(all, plain, plain.tuned("limit"), plain.tuned("live"), plain.tuned("translate"), plain.tuned("go"))
-		all = append(all, plain.terminating(), plain.tuned("translate").terminating())
+	all = append(all, p.forSetups("setup").withOneWorker())
+	if p.isNginx() {
+		all = append(all, p.forSetups("buffered").withOneWorker())
 	}
 	return all
 }
@@ -99,15 +118,19 @@ func OtherBuild(binary string) Peer {
 // IsMqedge reports whether the peer is a build of mqedge.
 func (p Peer) IsMqedge() bool { return p.template == "mqedge.yaml" }
 
+func (p Peer) isNginx() bool { return p.template == "nginx.conf" }
+
+func (p Peer) isHAProxy() bool { return p.template == "haproxy.cfg" }
+
 func (p Peer) tuned(what string) Peer {
 	p.Tuned = what
 	p.Name += "-" + what
 	return p
 }
 
-func (p Peer) withBufferedLog() Peer {
-	p.bufferSize, p.buffersLog = 4<<10, true
-	return p.tuned("buffered")
+func (p Peer) forSetups(name string) Peer {
+	p.bufferSize, p.cheapSetup = 4<<10, true
+	return p.tuned(name)
 }
 
 func (p Peer) withOneWorker() Peer {
@@ -132,30 +155,32 @@ func (p Peer) buffers(kib int) Peer {
 
 // Version returns the version of the program and its TLS library. The error for a missing program says how to install it.
 func (p Peer) Version(ctx context.Context) (string, error) {
-	out, err := p.root.command(ctx, p.binary, p.version...).CombinedOutput()
+	build, err := p.describeBuild(ctx)
 	if err != nil {
-		return "", fmt.Errorf("%s does not run: %w; %s", p.Name, err, p.remedy)
+		return "", err
 	}
-	if p.template == "nginx.conf" {
-		if _, err := p.streamModule(ctx); err != nil {
+	if p.isNginx() {
+		if _, err := p.streamModule(build); err != nil {
 			return "", fmt.Errorf("%w; %s", err, p.remedy)
 		}
 	}
-	line, rest, _ := strings.Cut(string(out), "\n")
+	line, rest, _ := strings.Cut(build, "\n")
 	if library := tlsLibrary(rest); library != "" {
 		line += ", " + library
 	}
 	return line, nil
 }
 
-// tlsLibrary returns the library in use, which can differ from the one that the program was built with.
-func tlsLibrary(build string) string {
-	for _, said := range []string{`running with (\w*SSL [^ )]+)`, `Running on OpenSSL version : (\w*SSL \S+)`, `built with (\w*SSL \S+)`} {
-		if found := regexp.MustCompile(said).FindStringSubmatch(build); found != nil {
-			return found[1]
-		}
+// describeBuild returns what the program prints about its version and how it was built.
+func (p Peer) describeBuild(ctx context.Context) (string, error) {
+	out, err := p.root.command(ctx, p.binary, p.version...).CombinedOutput()
+	if err == nil {
+		return string(out), nil
 	}
-	return ""
+	if firstLine, _, _ := strings.Cut(string(out), "\n"); firstLine != "" { // It names a missing shared library, for example.
+		err = fmt.Errorf("%w (%s)", err, firstLine)
+	}
+	return "", fmt.Errorf("%s does not run: %w; %s", p.Name, err, p.remedy)
 }
 
 // Options describe the work of a proxy.
@@ -189,23 +214,29 @@ type settings struct {
 	Translate       bool
 	Terminate       bool
 	Limit           bool
-	BuffersLog      bool
+	CheapSetup      bool
 	GoRecords       bool
 	Module          string // nginx's stream module, unless it is built in
+	OpenSSL         bool   // nginx uses OpenSSL itself. Other TLS libraries lack ssl_conf_command.
 }
 
 // grpcErrorPage replaces HAProxy's HTML page for calls that expire in its queue, which crashes EMQX's gRPC client.
 const grpcErrorPage = "HTTP/1.1 200 OK\r\ncontent-type: application/grpc\r\ngrpc-status: 14\r\ncontent-length: 0\r\n\r\n"
 
 func (p Peer) writeConfig(ctx context.Context, s settings) (path string, err error) {
-	if p.template == "nginx.conf" && !s.Calls && !s.HTTP {
-		if s.Module, err = p.streamModule(ctx); err != nil {
+	if p.isNginx() && !s.Calls && !s.HTTP {
+		build, err := p.describeBuild(ctx)
+		if err != nil {
 			return "", err
 		}
+		if s.Module, err = p.streamModule(build); err != nil {
+			return "", err
+		}
+		s.OpenSSL = strings.HasPrefix(tlsLibrary(build), "OpenSSL")
 	}
 	s.BufferSize, s.Tuned, s.Translate = p.bufferSize, p.Tuned != "", p.Tuned == "translate"
 	s.Limit, s.GoRecords = p.Tuned == "limit", p.Tuned == "go"
-	s.BuffersLog, s.Terminate = p.buffersLog, p.Terminates
+	s.CheapSetup, s.Terminate = p.cheapSetup, p.Terminates
 	if s.Workers = cmp.Or(s.Cores, 2); p.OneWorker {
 		s.Workers = 1
 	}
@@ -220,7 +251,7 @@ func (p Peer) writeConfig(ctx context.Context, s settings) (path string, err err
 	case len(s.WebSockets) > 0:
 		folder += "mixed/"
 	}
-	if s.Limit && p.Family == "haproxy" {
+	if s.Limit && p.isHAProxy() {
 		if err := os.WriteFile(filepath.Join(s.Dir, "unavailable.http"), []byte(grpcErrorPage), 0o644); err != nil {
 			return "", err
 		}
@@ -241,16 +272,11 @@ func (p Peer) writeConfig(ctx context.Context, s settings) (path string, err err
 	return path, f.Close()
 }
 
-// streamModule returns the path of nginx's stream module, or "" if it is built in.
-func (p Peer) streamModule(ctx context.Context) (string, error) {
-	out, err := p.root.command(ctx, p.binary, "-V").CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("nginx -V: %w", err)
-	}
-	build := string(out)
+// streamModule returns the path of nginx's stream module, or "" if it is built in. build is the output of nginx -V.
+func (p Peer) streamModule(build string) (string, error) {
 	if !strings.Contains(build, "--with-stream=dynamic") {
 		if !strings.Contains(build, "--with-stream") {
-			return "", fmt.Errorf("this nginx is built without stream")
+			return "", fmt.Errorf("%s is built without stream", p.Name)
 		}
 		return "", nil
 	}
@@ -258,7 +284,7 @@ func (p Peer) streamModule(ctx context.Context) (string, error) {
 	folder, _, _ := strings.Cut(rest, " ")
 	module := p.root.path(filepath.Join(folder, "ngx_stream_module.so"))
 	if _, err := os.Stat(module); err != nil {
-		return "", fmt.Errorf("nginx without its stream module: %w", err)
+		return "", fmt.Errorf("%s without its stream module: %w", p.Name, err)
 	}
 	return module, nil
 }

@@ -325,6 +325,15 @@ func TestTheTLSLibraryInUseIsReported(t *testing.T) {
 		"built with OpenSSL 3.0.20 7 Apr 2026\nTLS SNI support":                                    "OpenSSL 3.0.20",
 		"Built with OpenSSL version : OpenSSL 3.0.22\nRunning on OpenSSL version : OpenSSL 3.0.19": "OpenSSL 3.0.19",
 		"no TLS": "",
+
+		"built with OpenSSL 1.1.1 (compatible; AWS-LC 5.5.0) (running with AWS-LC 5.5.0)\nTLS SNI": "AWS-LC 5.5.0",
+		"built with OpenSSL 1.1.1 (compatible; BoringSSL) (running with BoringSSL)\nTLS SNI":       "BoringSSL",
+		"built by gcc 12.2.0\nbuilt with OpenSSL 1.1.1 (compatible; BoringSSL)\nTLS SNI":           "BoringSSL",
+		"built with LibreSSL 4.0.0\nTLS SNI":                                                       "LibreSSL 4.0.0",
+		"Running on SSL library version : AWS-LC 5.5.0\nSSL library supports SNI : yes":            "AWS-LC 5.5.0",
+		"Running on SSL library version : AWS-LC FIPS 3.0.0\n":                                     "AWS-LC FIPS 3.0.0",
+		"Built with SSL library version : BoringSSL\nSSL library supports SNI : yes":               "BoringSSL",
+		"Running on OpenSSL version : wolfSSL 5.7.2\n":                                             "wolfSSL 5.7.2",
 	} {
 		if got := tlsLibrary(said); got != want {
 			t.Errorf("%q, want %q, from %q", got, want, said)

@@ -44,10 +44,13 @@ func (r Root) loader() string {
 	return found[0]
 }
 
-// hostPath also searches the system's folders, which not every PATH has.
+// hostPath also searches the system's folders, which not every PATH has. A program that is given by its path is not searched.
 func hostPath(program string) string {
+	if filepath.Base(program) != program {
+		return program
+	}
 	if path, err := exec.LookPath(program); err == nil {
 		return path
 	}
-	return filepath.Join("/usr/sbin", filepath.Base(program))
+	return filepath.Join("/usr/sbin", program)
 }
