@@ -70,19 +70,23 @@ func benchmark(ctx context.Context, s settings, out, progress io.Writer) error {
 
 // present returns the peers that can run, and reports the others.
 func (r *runner) present(ctx context.Context, result *report.Report) (present []peers.Peer, err error) {
+	further, err := r.furtherBuilds(ctx)
+	if err != nil {
+		return nil, err
+	}
 	result.Peers = make(map[string]string)
 	leaveOut := func(err error) {
 		result.Missing = append(result.Missing, err.Error())
 		fmt.Fprintln(r.progress, "skipped:", err)
 	}
 	binary := r.mqedge
-	needsMqedge := slices.ContainsFunc(peers.All("mqedge", r.root), func(p peers.Peer) bool { return p.IsMqedge() && wanted(r.peers, p.Name) })
+	needsMqedge := slices.ContainsFunc(peers.MqedgeVariants("mqedge"), func(p peers.Peer) bool { return wanted(r.peers, p.Name) })
 	if binary == "" && needsMqedge {
 		if binary, err = build(ctx, r.dir); err != nil {
 			leaveOut(err)
 		}
 	}
-	all := peers.All(binary, r.root)
+	all := slices.Concat(peers.All("", r.root), further, peers.MqedgeVariants(binary))
 	if wanted(r.peers, peers.Libcrypto) && slices.ContainsFunc(r.chosen(), func(sc scenario) bool { return sc.key == rsaKey }) {
 		if binary = r.libcrypto; binary == "" {
 			binary, err = build(ctx, r.dir, "libcrypto")

@@ -26,6 +26,8 @@ type settings struct {
 	compare   []string // paths of other builds of mqedge
 	root      peers.Root
 
+	otherNginx, otherHAProxy []string // The paths of further builds, which are measured beside the builds of root.
+
 	idleConns int
 	settle    time.Duration // between the last message and the measurement of memory
 	warmUp    time.Duration
@@ -55,7 +57,7 @@ func parse(args []string) (settings, error) {
 	}
 	isQuick := flags.Bool("quick", false, "under three minutes: fewer rounds and scenarios, shorter windows, only default configurations")
 	only := flags.String("only", "", "scenarios, separated by commas: "+strings.Join(names(), ", "))
-	chosen := flags.String("peers", "", "proxies, separated by commas: nginx, nginx-4k, nginx-64k, nginx-grpc, nginx-limit, haproxy, haproxy-4k, haproxy-64k, haproxy-grpc, haproxy-limit, each also with -w1, nginx-buffered-w1, mqedge, mqedge-limit, mqedge-live, mqedge-translate, mqedge-terminate, mqedge-translate-terminate, mqedge-go, mqedge-libcrypto")
+	chosen := flags.String("peers", "", "proxies, separated by commas: nginx, nginx-4k, nginx-64k, nginx-grpc, nginx-limit, haproxy, haproxy-4k, haproxy-64k, haproxy-grpc, haproxy-limit, each also with -w1, nginx-setup-w1, haproxy-setup-w1, mqedge, mqedge-limit, mqedge-live, mqedge-translate, mqedge-terminate, mqedge-translate-terminate, mqedge-go, mqedge-libcrypto; the variants of a further build are named like nginx@aws-lc-4k-w1")
 	rounds := flags.Int("rounds", 0, "rounds of each scenario; 0 is 3 (15 for storm-ecdsa, 45 for storm-latency), or 2 with --quick")
 	alternate := flags.Bool("alternate", false, "measure every scenario in each round, to compare scenarios with each other")
 	conns := flags.Int("conns", 0, "clients in idle-* and broadcast; 0 is 4,000, or 2,000 with --quick")
@@ -64,6 +66,8 @@ func parse(args []string) (settings, error) {
 	libcrypto := flags.String("mqedge-libcrypto", "", "mqedge binary with the tag libcrypto, for the scenarios with RSA; built when empty")
 	compare := flags.String("compare", "", "other mqedge binaries to measure in the same rounds, separated by commas")
 	root := flags.String("peers-root", "", "directory made by debootstrap, whose nginx and HAProxy run instead of the host's")
+	otherNginx := flags.String("other-nginx", "", "paths of further builds of nginx to measure in the same rounds, separated by commas; the file nginx-aws-lc is called nginx@aws-lc")
+	otherHAProxy := flags.String("other-haproxy", "", "paths of further builds of HAProxy, like --other-nginx")
 	if err := flags.Parse(args); err != nil {
 		return settings{}, err
 	}
@@ -82,6 +86,7 @@ func parse(args []string) (settings, error) {
 	}
 	s.only, s.peers, s.out, s.mqedge, s.libcrypto = list(*only), list(*chosen), *out, *binary, *libcrypto
 	s.compare, s.alternate = list(*compare), *alternate
+	s.otherNginx, s.otherHAProxy = list(*otherNginx), list(*otherHAProxy)
 	s.root = peers.Root(*root)
 	if err := s.root.Check(); err != nil {
 		return settings{}, fmt.Errorf("--peers-root: %w", err)
