@@ -133,7 +133,7 @@ func dayScenarios() []scenario {
 func setupScenarios() []scenario {
 	all := []scenario{
 		{name: "setup-ecdsa", title: "CPU per TLS connection, ECDSA P-256", key: ecdsaKey, measure: setup(full)},
-		{name: "setup-p384", title: "CPU per TLS connection, ECDSA P-384, X25519", key: p384Key, extra: true, measure: setup(full)},
+		{name: "setup-p384", title: "CPU per TLS connection, ECDSA P-384", key: p384Key, measure: setup(full)},
 		{name: "setup-mlkem", title: "CPU per TLS connection, ECDSA P-256, X25519MLKEM768 offered", key: ecdsaKey, measure: setup(postQuantum)},
 		{name: "setup-rsa", title: "CPU per TLS connection, RSA-2048", key: rsaKey, measure: setup(full)},
 		{name: "setup-resumed", title: "CPU per TLS connection, resumed", key: ecdsaKey, measure: setup(resumed)},

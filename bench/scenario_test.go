@@ -94,7 +94,7 @@ func TestAQuickRunOmitsLongScenariosUnlessNamed(t *testing.T) {
 		t.Errorf("a full run measures %v", got)
 	}
 	quick := chosen("--quick")
-	for name, want := range map[string]bool{"msg-tls-20k": true, "bulk-tls-up-8": true, "bulk-tls-up-1": false, "msg-tls-100c": false, "setup-rsa": true, "broadcast": false} {
+	for name, want := range map[string]bool{"msg-tls-20k": true, "bulk-tls-up-8": true, "bulk-tls-up-1": false, "msg-tls-100c": false, "setup-rsa": true, "setup-p384": true, "broadcast": false} {
 		if slices.Contains(quick, name) != want {
 			t.Errorf("%s in a quick run: %v", name, !want)
 		}
