@@ -3,6 +3,7 @@ package certs
 import (
 	"bytes"
 	"cmp"
+	"crypto/ecdsa"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -138,6 +139,10 @@ func (p KeyPair) loadForHandshakes(log *slog.Logger) (*tls.Certificate, error) {
 	cert, err := p.Load()
 	if err != nil {
 		return nil, err
+	}
+	if key, isECDSA := cert.PrivateKey.(*ecdsa.PrivateKey); isECDSA {
+		cert.PrivateKey = handshakeECDSA{key}
+		return cert, nil
 	}
 	cert.PrivateKey = rsasign.Wrap(cert.PrivateKey, log)
 	return cert, nil
