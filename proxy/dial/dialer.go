@@ -36,14 +36,13 @@ type Dialer struct {
 }
 
 // Watched returns the dialler for one attempt of a [balancer.Search]. It fails with [balancer.ErrSilent] if the endpoint does not answer
-// and the client is better off at another one.
-func (d *Dialer) Watched(w balancer.Watch) *Dialer {
-	if d.Timeout != 0 && d.Timeout <= shortTimeout {
-		return d
-	}
+// and the client is better off at another one. w must not change while the returned dialler connects.
+func (d *Dialer) Watched(w *balancer.Watch) Dialer {
 	own := *d
-	own.watch = w
-	return &own
+	if d.Timeout == 0 || d.Timeout > shortTimeout {
+		own.watch = w
+	}
+	return own
 }
 
 // ProxyVersion returns [Dialer].Proxy for a value of send_proxy.

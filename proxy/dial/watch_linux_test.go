@@ -17,7 +17,8 @@ func TestAWatchedAttemptEndsEarlyOnlyIfThereIsAnotherEndpoint(t *testing.T) {
 			pool.Update(endpoints)
 			lease, err := search.Next(pool)
 			must.Succeed(t, err)
-			_, _, err = reach((&Dialer{Timeout: timeout}).Watched(search.Watch(&lease)), lease.Addr())
+			watched := (&Dialer{Timeout: timeout}).Watched(new(search.Watch(&lease)))
+			_, _, err = reach(&watched, lease.Addr())
 			return err
 		}
 		first := balancer.Endpoint{Addr: silent, Weight: 100}

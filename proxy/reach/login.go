@@ -80,6 +80,10 @@ type Login struct {
 	suspects       []suspect
 	failed         []accesslog.Attempt
 	authenticating bool // The client has got an AUTH packet, so no other endpoint can serve it.
+
+	// The dialler of the current attempt, and what it consults. As local variables they would be allocated for every connection.
+	watched dial.Dialer
+	watch   balancer.Watch
 }
 
 // Endpoint is a connection to an endpoint that has accepted a client. Its owner ends the lease and releases the source port.
@@ -192,8 +196,9 @@ func (l *Login) logIn(connect []byte, level byte) (Response, error) {
 	addr := l.address()
 	a.connect = connect
 	a.level = level
-	dialer := l.Dialer.Watched(l.Search.Watch(&a.lease))
-	if err := l.connect(dialer, addr); err != nil {
+	l.watch = l.Search.Watch(&a.lease)
+	l.watched = l.Dialer.Watched(&l.watch)
+	if err := l.connect(&l.watched, addr); err != nil {
 		return Response{}, err
 	}
 	a.lease.Established(a.took)

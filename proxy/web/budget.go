@@ -151,7 +151,8 @@ func (t *transport) dialCharged(ctx context.Context, a *attempt, addr string, he
 		b.RemoveCache(t)
 		b.Release(budget.Request, cost)
 	}
-	conn, err := t.Dialer.Watched(a.watch).Dial(ctx, addr, header)
+	dialer := t.Dialer.Watched(&a.watch)
+	conn, err := dialer.Dial(ctx, addr, header)
 	if err != nil {
 		release()
 		return nil, err
