@@ -3,6 +3,7 @@ package relay
 import (
 	"bytes"
 	"crypto/tls"
+	"encoding/binary"
 	"encoding/hex"
 	"slices"
 
@@ -22,23 +23,24 @@ type secrets struct {
 
 // Write receives one line of the key log: a label, the client's random, the secret.
 func (s *secrets) Write(line []byte) (int, error) {
-	fields := bytes.Fields(line)
-	if len(fields) != 3 {
+	label, rest, _ := bytes.Cut(bytes.TrimSpace(line), []byte(" "))
+	_, secret, isComplete := bytes.Cut(rest, []byte(" "))
+	if !isComplete {
 		return len(line), nil
 	}
 	ownHandshake := "SERVER_HANDSHAKE_TRAFFIC_SECRET"
 	if s.toEndpoint {
 		ownHandshake = "CLIENT_HANDSHAKE_TRAFFIC_SECRET"
 	}
-	switch string(fields[0]) {
+	switch string(label) {
 	case ownHandshake:
-		s.handshake, _ = hex.AppendDecode(nil, fields[2])
+		s.handshake, _ = hex.AppendDecode(nil, secret)
 	case "CLIENT_TRAFFIC_SECRET_0":
-		s.client, _ = hex.AppendDecode(nil, fields[2])
+		s.client, _ = hex.AppendDecode(nil, secret)
 	case "SERVER_TRAFFIC_SECRET_0":
-		s.server, _ = hex.AppendDecode(nil, fields[2])
+		s.server, _ = hex.AppendDecode(nil, secret)
 	case "CLIENT_RANDOM":
-		s.master, _ = hex.AppendDecode(nil, fields[2])
+		s.master, _ = hex.AppendDecode(nil, secret)
 	}
 	return len(line), nil
 }
@@ -88,18 +90,22 @@ func (s *secrets) switchRecords(state tls.ConnectionState, t *transcript, client
 // transcript collects what package record needs of the bytes of a handshake. It gives crypto/tls at most one record at a
 // time, so that crypto/tls holds no bytes that follow the handshake.
 type transcript struct {
-	header [5]byte // RFC 8446 section 5.1: type, version, length
-	have   int     // bytes of the header that were read
-	left   int     // bytes of the record that were not
+	header [recordHeaderLen]byte
+	have   int // bytes of the header that were read
+	left   int // bytes of the record that were not
 
 	sent, received hello
-	written        []byte       // last
+	written        []byte       // The record that was sent last.
 	protected      int          // records received since change_cipher_spec, or since the handshake if later is set
 	later          *laterSwitch // nil during the handshake
 
+	hooks   *hooks   // They are nil if this side is the client.
 	secrets *secrets // nil if they are not collected
 	divider divider
 }
+
+// recordHeaderLen is the size of a record's type, version and length (RFC 8446 section 5.1).
+const recordHeaderLen = 1 + 2 + 2
 
 const (
 	typeChangeCipherSpec = 20 // RFC 8446 section 5.1
@@ -158,5 +164,17 @@ func (t *transcript) wrote(b []byte) {
 	if t.sent == nil && len(b) > len(t.header) {
 		t.sent.add(b[len(t.header):])
 	}
-	t.written = append(t.written[:0], b...)
+	t.written = append(t.written[:0], b[startOfLastRecord(b):]...)
+}
+
+// startOfLastRecord returns where the last of the records in b begins. That record may be incomplete.
+func startOfLastRecord(b []byte) (start int) {
+	for len(b)-start >= recordHeaderLen {
+		next := start + recordHeaderLen + int(binary.BigEndian.Uint16(b[start+3:]))
+		if next >= len(b) {
+			break
+		}
+		start = next
+	}
+	return start
 }

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/rsa"
@@ -13,10 +14,9 @@ import (
 // function before a full handshake.
 type hooks struct {
 	conn    *Conn
+	config  *tls.Config  // The caller's configuration, or what its GetConfigForClient has chosen. It is never changed.
 	secrets *secrets     // nil = not wanted
 	full    func() error // see [Relay.Handshake]; nil = none
-
-	ticket *delayedTicket
 
 	called bool  // full was called
 	result error // what it returned
@@ -44,34 +44,32 @@ func (h *hooks) withChoice(err error) error {
 	return &HandshakeError{Err: err, Hello: h.hello, Chain: h.chain}
 }
 
-// on returns a copy of config with the hooks, for one handshake.
-func (h *hooks) on(config *tls.Config) *tls.Config {
-	own := h.in(config)
-	own.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if err := h.awaitTurn(hello); err != nil {
+// newServerConfig returns the configuration with which every handshake of a server begins. It only finds the hooks of the connection, which
+// then make the configuration in force. So a handshake needs one copy of a tls.Config instead of two.
+func newServerConfig() *tls.Config {
+	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		return hello.Conn.(*Conn).handshake.hooks.configFor(hello)
+	}}
+}
+
+// configFor waits for the turn of the handshake, and returns the configuration for it.
+func (h *hooks) configFor(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+	if err := h.awaitTurn(hello); err != nil {
+		return nil, err
+	}
+	if choose := h.config.GetConfigForClient; choose != nil {
+		chosen, err := choose(hello)
+		if err != nil {
 			return nil, err
 		}
-		inForce, chosen := own, (*tls.Config)(nil)
-		if choose := config.GetConfigForClient; choose != nil {
-			var err error
-			if chosen, err = choose(hello); err != nil {
-				return nil, err
-			}
-		}
-		if chosen != nil {
-			inForce = chosen
-		}
-		if !mayResume(hello, inForce) {
-			if err := h.callFull(); err != nil {
-				return nil, err
-			}
-		}
-		if chosen == nil {
-			return nil, nil
-		}
-		return h.in(chosen), nil
+		h.config = cmp.Or(chosen, h.config)
 	}
-	return own
+	if !mayResume(hello, h.config) {
+		if err := h.callFull(); err != nil {
+			return nil, err
+		}
+	}
+	return h.hookedConfig(), nil
 }
 
 // awaitTurn returns nil when the cryptography for hello may begin, and io.EOF if the client has left. Only loops have a queue for that.
@@ -89,30 +87,57 @@ func (h *hooks) awaitTurn(hello *tls.ClientHelloInfo) error {
 	return nil
 }
 
-// in returns a copy of config with all hooks except GetConfigForClient.
-func (h *hooks) in(config *tls.Config) *tls.Config {
-	own := config.Clone()
+// hookedConfig returns a copy of h.config that calls the hooks.
+func (h *hooks) hookedConfig() *tls.Config {
+	own := h.config.Clone()
+	own.WrapSession, own.UnwrapSession = h.wrapSession, h.unwrapSession
 	if h.secrets != nil {
 		own.KeyLogWriter = h.secrets
-		h.secrets.inTickets(own)
 	}
-	h.ticket.watch(own)
-	if choose := config.GetCertificate; choose != nil {
-		own.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-			c, err := choose(hello)
-			if err != nil || c == nil {
-				return c, err
-			}
-			h.hello, h.chain = hello, c.Certificate
-			guarded := h.guard(*c)
-			return &guarded, nil
-		}
+	if own.GetCertificate != nil {
+		own.GetCertificate = h.getCertificate
 	}
-	own.Certificates = slices.Clone(config.Certificates)
+	own.Certificates = slices.Clone(own.Certificates)
 	for i, c := range own.Certificates {
 		own.Certificates[i] = h.guard(c)
 	}
 	return own
+}
+
+// getCertificate implements tls.Config.GetCertificate. It notes the choice, and guards the key.
+func (h *hooks) getCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	c, err := h.config.GetCertificate(hello)
+	if err != nil || c == nil {
+		return c, err
+	}
+	h.hello, h.chain = hello, c.Certificate
+	return new(h.guard(*c)), nil
+}
+
+// wrapSession implements tls.Config.WrapSession. It announces the ticket, and stores the master secret of TLS 1.2 in it.
+func (h *hooks) wrapSession(state tls.ConnectionState, session *tls.SessionState) ([]byte, error) {
+	h.conn.ticket.expect(state.Version)
+	if h.secrets != nil && state.Version == tls.VersionTLS12 {
+		h.secrets.addTo(session)
+	}
+	if wrap := h.config.WrapSession; wrap != nil {
+		return wrap(state, session)
+	}
+	return h.config.EncryptTicket(state, session)
+}
+
+// unwrapSession implements tls.Config.UnwrapSession. It gets the master secret of TLS 1.2 from the ticket.
+func (h *hooks) unwrapSession(ticket []byte, state tls.ConnectionState) (*tls.SessionState, error) {
+	unwrap := h.config.UnwrapSession
+	if unwrap == nil {
+		unwrap = h.config.DecryptTicket
+	}
+	session, err := unwrap(ticket, state)
+	if session != nil && h.secrets != nil && state.Version == tls.VersionTLS12 {
+		h.secrets.takeFrom(session)
+		h.secrets.recoverMaster()
+	}
+	return session, err
 }
 
 // callFull calls full once, if there is one.

@@ -153,8 +153,7 @@ func TestAHandshakeLeavesTheNetpollerOnlyForASlowKey(t *testing.T) {
 		l := &loop{poller: openPoller(t)}
 		l.poller.gate.wait(time.Now(), l.poller.hasEvents) // This opens the gate.
 		h := hooks{conn: &Conn{socket: socket{loop: l, coroutine: new(coroutine)}}}
-		config := h.on(&tls.Config{Certificates: []tls.Certificate{{PrivateKey: c.key}}})
-		key := config.Certificates[0].PrivateKey.(crypto.Signer)
+		key := h.guard(tls.Certificate{PrivateKey: c.key}).PrivateKey.(crypto.Signer)
 		must.Value(key.Sign(cryptorand.Reader, make([]byte, crypto.SHA256.Size()), crypto.SHA256))(t)
 		if left := !l.poller.gate.isOpen; left != c.leaves {
 			t.Errorf("%s: the loop has left the netpoller = %v, want %v", name, left, c.leaves)

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"math"
 	"net"
@@ -109,6 +110,8 @@ type Relay struct {
 	clock  atomic.Int64 // ticks since the start
 	wheel  wheel[*portablePair]
 	groups portableGroups
+
+	serverConfig *tls.Config // Every handshake with a client begins with it.
 }
 
 // RelayOptions configure a relay.
@@ -126,6 +129,7 @@ type RelayOptions struct {
 // New returns a relay that carries nothing yet.
 func New(o RelayOptions) (*Relay, error) {
 	r := &Relay{options: o, began: beat.Last(beat.IdleInterval), grace: defaultGraceTimes(), budget: budget.New()}
+	r.serverConfig = newServerConfig()
 	r.clock.Store(r.tick(time.Now()))
 	if err := r.openLoops(o.Loops); err != nil {
 		return nil, err

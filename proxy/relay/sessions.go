@@ -55,31 +55,6 @@ func encodedMaster(session *tls.SessionState) []byte {
 	return master
 }
 
-// inTickets makes config, which is for one connection, store the master secret in tickets.
-func (s *secrets) inTickets(config *tls.Config) {
-	wrap, unwrap := config.WrapSession, config.UnwrapSession
-	if wrap == nil {
-		wrap = config.EncryptTicket
-	}
-	if unwrap == nil {
-		unwrap = config.DecryptTicket
-	}
-	config.WrapSession = func(state tls.ConnectionState, session *tls.SessionState) ([]byte, error) {
-		if state.Version == tls.VersionTLS12 {
-			s.addTo(session)
-		}
-		return wrap(state, session)
-	}
-	config.UnwrapSession = func(ticket []byte, state tls.ConnectionState) (*tls.SessionState, error) {
-		session, err := unwrap(ticket, state)
-		if session != nil && state.Version == tls.VersionTLS12 {
-			s.takeFrom(session)
-			s.recoverMaster()
-		}
-		return session, err
-	}
-}
-
 // sessionCache is a cache as one connection to an endpoint uses it. It stores the master secret in sessions.
 type sessionCache struct {
 	tls.ClientSessionCache

@@ -21,18 +21,10 @@ func (c *Conn) DelayTicket() {
 	}
 }
 
-// watch makes config, which is for one connection, report the ticket before it is written.
-func (t *delayedTicket) watch(config *tls.Config) {
-	if t == nil {
-		return
-	}
-	wrap := config.WrapSession
-	if wrap == nil {
-		wrap = config.EncryptTicket
-	}
-	config.WrapSession = func(state tls.ConnectionState, session *tls.SessionState) ([]byte, error) {
-		t.next = state.Version == tls.VersionTLS13
-		return wrap(state, session)
+// expect says that crypto/tls has made a ticket for this version of TLS, and is about to write it.
+func (t *delayedTicket) expect(version uint16) {
+	if t != nil {
+		t.next = version == tls.VersionTLS13
 	}
 }
 
@@ -41,10 +33,7 @@ func (t *delayedTicket) pass(b []byte) []byte {
 	switch {
 	case t == nil:
 	case t.next:
-		last := 0
-		for start := 0; start < len(b); start += 5 + int(b[start+3])<<8 + int(b[start+4]) { // RFC 8446 section 5.1
-			last = start
-		}
+		last := startOfLastRecord(b)
 		t.next, t.record = false, slices.Clone(b[last:])
 		return b[:last]
 	case t.record != nil:

@@ -36,18 +36,18 @@ func (c *Conn) ExpectHandshake() { c.socket.expectsHandshake = true }
 // [Conn.UseStdRecords], it is a [*StdTLS]. Its records are as small as the client needs them. After an error, the state has
 // the server name that the client asked for, and its newest version if none was agreed on. The error may be a [*HandshakeError].
 //
-// Sessions can be resumed only with ticket keys that were set explicitly in the configuration in use, config or what its
-// GetConfigForClient returns, because the keys that crypto/tls generates last for one handshake.
+// The ticket keys are those of the configuration in use, which is config or what its GetConfigForClient returns.
 //
 // If full is not nil, it is called once if the handshake resumes no session, before the expensive step: a signature,
 // or the decryption of a key. It may wait with [Conn.Park] and set another deadline. Its error ends the handshake.
 func (r *Relay) Handshake(c *Conn, config *tls.Config, full func() error) (net.Conn, tls.ConnectionState, error) {
-	h := hooks{conn: c, full: full, ticket: c.ticket}
+	h := &hooks{conn: c, config: config, full: full}
 	if len(r.loops) > 0 && !c.stdRecords {
 		h.secrets = new(secrets)
 	}
-	std := tls.Server(c, h.on(config))
-	t, err := c.shake(std, h.secrets)
+	std := tls.Server(c, r.serverConfig)
+	t := &transcript{hooks: h, secrets: h.secrets}
+	err := c.shake(std, t)
 	state := std.ConnectionState()
 	if err != nil {
 		state.Version = cmp.Or(state.Version, t.received.newestVersion())
@@ -75,8 +75,7 @@ func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 	}
 	if c.stdRecords {
 		std := tls.Client(c, config)
-		_, err := c.shake(std, nil)
-		return std, err
+		return std, c.shake(std, new(transcript))
 	}
 	s := &secrets{toEndpoint: true}
 	config = config.Clone()
@@ -85,8 +84,8 @@ func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 		config.ClientSessionCache = sessionCache{config.ClientSessionCache, s}
 	}
 	std := tls.Client(c, config)
-	t, err := c.shake(std, s)
-	if err != nil {
+	t := &transcript{secrets: s}
+	if err := c.shake(std, t); err != nil {
 		return std, err
 	}
 	state := std.ConnectionState()
@@ -101,13 +100,12 @@ func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 	return std, nil
 }
 
-// shake performs the handshake of std, which is over c, and returns what passed.
-func (c *Conn) shake(std *tls.Conn, s *secrets) (*transcript, error) {
-	t := &transcript{secrets: s}
+// shake performs the handshake of std, which is over c, and notes in t what passes.
+func (c *Conn) shake(std *tls.Conn, t *transcript) error {
 	c.handshake = t
 	err := std.Handshake()
 	c.handshake = nil
-	return t, err
+	return err
 }
 
 func (t *TLS) Read(p []byte) (int, error) {
