@@ -58,7 +58,7 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 			}
 			continue // closed meanwhile; more may be allowed now
 		}
-		fd, from, err := rawAccept(s.fd)
+		fd, from, err := s.accept()
 		switch {
 		case err == nil:
 			a.chargeAccepted(admission)
@@ -79,6 +79,16 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 			return nil, os.NewSyscallError("accept4", err)
 		}
 	}
+}
+
+// accept returns the next connection in the queue of a listening socket, or EAGAIN.
+func (s *socket) accept() (fd int, from netip.AddrPort, err error) {
+	// accept4 creates a socket and a file before it looks at the queue, so it costs several times more than a poll if the queue is empty. The
+	// first connection of a batch needs no poll, because an event has announced it.
+	if isFirst := s.batch == 1; !isFirst && !rawReady(s.fd, unix.POLLIN) {
+		return -1, from, unix.EAGAIN
+	}
+	return rawAccept(s.fd)
 }
 
 // queueSize returns the length limit of the queue of a listening socket, less one (tcp_get_info in Linux).

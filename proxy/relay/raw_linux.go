@@ -122,9 +122,6 @@ func withAddress(call uintptr, fd int, sa unsafe.Pointer, size uintptr) error {
 
 // rawAccept returns the next connection in the queue, and its peer.
 func rawAccept(listen int) (fd int, from netip.AddrPort, err error) {
-	if !rawReady(listen, unix.POLLIN) { // accept4 creates a socket and a file before it looks at the queue, which costs several times more.
-		return -1, from, unix.EAGAIN
-	}
 	var sa unix.RawSockaddrAny
 	size := uint32(unsafe.Sizeof(sa))
 	n, _, errno := unix.RawSyscall6(unix.SYS_ACCEPT4, uintptr(listen), uintptr(unsafe.Pointer(&sa)), uintptr(unsafe.Pointer(&size)),
