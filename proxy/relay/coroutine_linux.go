@@ -147,18 +147,16 @@ func (l *loop) runCoroutines() {
 	}
 	began := time.Now()
 	share, took := min(max(began.Sub(l.awake)/2, minCoroutineShare), maxCoroutineShare), time.Duration(0)
-	for ; len(l.runnable) > 0 && took <= share; took = time.Since(began) {
-		co := l.runnable[0]
-		if l.runnable[0] = nil; len(l.runnable) == 1 {
-			l.runnable = l.runnable[:0] // keeps the memory, which the next connection needs
-		} else {
-			l.runnable = l.runnable[1:]
-		}
+	resumed := 0
+	for ; resumed < len(l.runnable) && took <= share; took = time.Since(began) {
+		co := l.runnable[resumed]
+		resumed++
 		co.queued = false
 		co.next()
 		co.endTurn()
 		l.giveTurns()
 	}
+	l.runnable = slices.Delete(l.runnable, 0, resumed) // This keeps the memory, which the next connections need.
 	l.settingUp += took
 	for len(l.idle) > maxIdleCoroutines {
 		l.stopIdle()
