@@ -42,6 +42,7 @@ func visitEndpoint(pair Pair, visit func(fd int), done func()) {
 		l := p.at()
 		posted := l.post(message{call: func() {
 			if l.carries(p) {
+				l.startProbes(p) // A later sweep would otherwise replace the schedule that visit sets.
 				visit(int(p.sides[upstream].fd))
 			}
 			done()

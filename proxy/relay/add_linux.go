@@ -14,6 +14,7 @@ func (r *Relay) addToLoop(c, u end, o Options, done func(Result)) (Pair, error) 
 	p := &loopPair{follow: o.Follow}
 	p.pairState = newPairState(o, done)
 	p.window.queue.add() // the setup has written to the client
+	m := message{pair: p, unprobed: u.conn.socket.unprobed.take()}
 	for i, e := range [...]end{c, u} {
 		fd, err := e.conn.fd()
 		if err != nil {
@@ -25,13 +26,13 @@ func (r *Relay) addToLoop(c, u end, o Options, done func(Result)) (Pair, error) 
 		p.sides[i].fd = int32(fd)
 	}
 	begun := c.conn.coroutineIn(l)
-	m := message{pair: p}
 	if begun && u.conn.tcp == nil {
 		m.settled = l.inheritSlot(p, [2]*socket{&c.conn.socket, &u.conn.socket})
 	}
 	for i, e := range [...]end{c.switchRecords(), u.switchRecords()} {
 		p.sides[i].tls = e.tlsSide()
-		if rest := e.leftOver(); e.ours != nil || e.tls != nil || len(rest.bytes) > 0 {
+		// crypto/tls may hold payload that leftOver cannot see, so such a side always gets a first read.
+		if rest := e.leftOver(); e.tls != nil || !rest.isEmpty() {
 			if m.rest == nil {
 				m.rest = new([2]leftOver)
 			}
@@ -55,9 +56,10 @@ func (c *Conn) coroutineIn(l *loop) bool {
 	return c.tcp == nil && c.socket.loop == l && c.socket.coroutine != nil
 }
 
-// fd returns the descriptor for a loop.
+// fd returns the descriptor for a loop. It first sets up postponed probes, unless the caller has taken that task over.
 func (c *Conn) fd() (int, error) {
 	if c.tcp == nil {
+		c.socket.unprobed.start(c.socket.fd)
 		return c.socket.fd, nil
 	}
 	return duplicate(c.raw)

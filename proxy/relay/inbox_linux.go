@@ -6,14 +6,15 @@ const maxIdleInbox = 256
 // message is a request to a loop. One with a pair makes the loop carry it, unless close or detach is set.
 type message struct {
 	pair       *loopPair
-	rest       *[2]leftOver   // bytes that were received already; nil for none
-	registered [2]bool        // sides whose sockets the loop watches already
-	settled    [2]bool        // sides for which epoll needs no change; see inheritSlot
-	carried    bool           // a loop has carried the pair before, in this process or the previous one
-	close      bool           // close the pair
-	graceful   *gracefulClose // nil closes it at once
-	detach     *detaching     // nil unless the pair is to be detached
-	abandon    bool           // close the sockets of a detached pair
+	rest       *[2]leftOver    // bytes that were received already; nil for none
+	registered [2]bool         // sides whose sockets the loop watches already
+	settled    [2]bool         // sides for which epoll needs no change; see inheritSlot
+	unprobed   postponedProbes // for the endpoint's socket
+	carried    bool            // a loop has carried the pair before, in this process or the previous one
+	close      bool            // close the pair
+	graceful   *gracefulClose  // nil closes it at once
+	detach     *detaching      // nil unless the pair is to be detached
+	abandon    bool            // close the sockets of a detached pair
 
 	call  func()     // is simply called in the loop
 	group *loopGroup // run is an event of this group

@@ -25,6 +25,8 @@ type loop struct {
 	free  []int32     // slots
 	again []*loopPair // have more to read than fits in one turn
 
+	unprobed []postponedProbes // By slot. An entry counts only while its slot has a pair.
+
 	generations generations // Pairs and streams both count the reuse of their slots here.
 
 	coroutines int          // have a connection
@@ -240,6 +242,7 @@ func (l *loop) handle(ev *unix.EpollEvent) {
 
 // remove makes the loop forget a pair that lives on.
 func (l *loop) remove(p *loopPair) {
+	l.startProbes(p)
 	for i := range p.sides {
 		l.kernel.control(l.poller.epoll, unix.EPOLL_CTL_DEL, int(p.sides[i].fd), unix.EpollEvent{})
 	}
@@ -274,6 +277,7 @@ func (l *loop) carry(m *message) {
 		p.slot = l.takeSlot()
 		l.pairs[p.slot] = p
 	}
+	l.unprobed[p.slot] = m.unprobed
 	for i := range p.sides {
 		s := &p.sides[i]
 		op := unix.EPOLL_CTL_ADD

@@ -98,7 +98,7 @@ func (p *loopPair) endIfDue() {
 	}
 }
 
-// sweep checks the next of the loop's pairs for idle ones, and for clients that accept no data.
+// sweep checks the next of the loop's pairs for postponed probes, for idle ones, and for clients that accept no data.
 func (l *loop) sweep() {
 	if l.unswept == 0 {
 		return
@@ -108,6 +108,7 @@ func (l *loop) sweep() {
 		l.unswept--
 		l.swept = (l.swept + 1) % len(l.pairs)
 		if p := l.pairs[l.swept]; p != nil {
+			l.startProbes(p)
 			p.releaseCiphers(cipherLifetime)
 			p.watchWindow()
 			if !l.backlogs.Scarce() {
