@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"os"
 	"strings"
@@ -138,6 +140,33 @@ upstreams:
 		mustConnect(t, addr, nil, "first")
 		mustConnect(t, addr, nil, "second")
 		awaitServedBy(t, startEMQX(t, addr, "emqx@a", insecure.NewCredentials()).conn, "/shop.Stock/List", "shop")
+		eventually(t, func() string {
+			if got := e.probedPeers(addr); got != want {
+				return fmt.Sprintf("with tcp: %s, %d connections are probed, want %d", tcp, got, want)
+			}
+			return ""
+		})
+	}
+}
+
+// Probes wake the radio of a device. Go turns them on for every socket that it takes over, and the socket of an HTTP client is such a one.
+func TestHTTPClientsAreProbedOnlyIfTheListenerSaysSo(t *testing.T) {
+	t.Parallel()
+	site := httptest.NewServer(http.NotFoundHandler())
+	defer site.Close()
+	for tcp, want := range map[string]int{"{}": 0, "{keepalive: 1h}": 1} {
+		e := start(t, fmt.Sprintf(`
+listeners:
+  front: {bind: 127.0.0.1:0, protocol: http, tcp: %s, upstream: site}
+upstreams:
+  site: {endpoints: %s}
+`, tcp, endpoints(site.Listener.Addr().String())))
+		addr := e.addr("front")
+		client := dial(t, addr)
+		must.Value(io.WriteString(client, "GET / HTTP/1.1\r\nHost: site\r\n\r\n"))(t)
+		must.Value(http.ReadResponse(bufio.NewReader(client), nil))(t).Body.Close()
+		// The table shows the timer of the probes only once the response is acknowledged. This part of a request acknowledges it at once.
+		must.Value(io.WriteString(client, "G"))(t)
 		eventually(t, func() string {
 			if got := e.probedPeers(addr); got != want {
 				return fmt.Sprintf("with tcp: %s, %d connections are probed, want %d", tcp, got, want)

@@ -44,6 +44,7 @@ func (h *httpHandler) serve(s *setup) error {
 	if err != nil {
 		return notTaken(err)
 	}
+	s.stream.tcp.SetOptions(s.settings.TCP) // Go has turned on its own keepalive probes, which would wake a device's radio every 15 s.
 	r.own = own
 	if h.http2 {
 		r.awaited = new(s.stream.awaited)
