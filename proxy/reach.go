@@ -12,11 +12,9 @@ import (
 )
 
 // reach runs the login that decide has prepared. Unless there is an error, s.upstream is connected afterwards.
-func (s *setup) reach() (response reach.Response, err error) {
+func (s *setup) reach() (reach.Response, error) {
 	l := &s.login
-	if l.Header, err = l.Dialer.AppendHeader(s.stream.scratch[:0], &s.decision.Client); err != nil {
-		return response, &refusal{reason: reason.BadRequest, status: 400, err: err}
-	}
+	l.Header = l.Dialer.AppendHeader(s.stream.scratch[:0], &s.decision.Client)
 	e, response, err := l.Run()
 	s.upstream = e.Conn
 	s.endpoint = linkTo(&e, l.Failed())

@@ -50,13 +50,13 @@ func ProxyVersion(name string) byte { return map[string]byte{"v1": 1, "v2": 2}[n
 
 // Header makes the PROXY header about a client.
 type Header interface {
-	AppendProxyHeader(dst []byte, version byte) ([]byte, error)
+	AppendProxyHeader(dst []byte, version byte) []byte
 }
 
 // AppendHeader appends the PROXY header that the endpoints expect, if any.
-func (d *Dialer) AppendHeader(dst []byte, h Header) ([]byte, error) {
+func (d *Dialer) AppendHeader(dst []byte, h Header) []byte {
 	if d.Proxy == 0 {
-		return dst, nil
+		return dst
 	}
 	return h.AppendProxyHeader(dst, d.Proxy)
 }

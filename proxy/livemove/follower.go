@@ -32,7 +32,7 @@ type Opening struct {
 }
 
 // AppendProxyHeader implements [dial.Header].
-func (o *Opening) AppendProxyHeader(dst []byte, version byte) ([]byte, error) {
+func (o *Opening) AppendProxyHeader(dst []byte, version byte) []byte {
 	return o.Header.Append(dst, version)
 }
 

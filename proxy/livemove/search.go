@@ -25,7 +25,7 @@ type search struct {
 }
 
 // prepareLogin completes the login of the options, so that an endpoint is sent what the client's first one got. The present endpoint is skipped.
-func (s *search) prepareLogin() error {
+func (s *search) prepareLogin() {
 	login := &s.options.Login
 	opening := s.follower.opening.Value()
 	opening.Header.Source = login.From
@@ -42,9 +42,7 @@ func (s *search) prepareLogin() error {
 	connect, level := s.follower.session.Connect()
 	login.Connect = login.Frame(connect)
 	login.Level = level
-	var err error
-	login.Header, err = login.Dialer.AppendHeader(nil, &opening)
-	return err
+	login.Header = login.Dialer.AppendHeader(nil, &opening)
 }
 
 // run logs in at other endpoints and gives the driver the result. It then waits for the end of the move, because the driver may need one more

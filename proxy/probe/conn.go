@@ -3,7 +3,6 @@ package probe
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os"
@@ -50,11 +49,7 @@ func connect(ctx context.Context, d dial.Dialer, addr string) (*conn, error) {
 
 // start sends the PROXY header and performs the TLS handshake, as far as the dialler has them.
 func (c *conn) start() error {
-	header, err := c.proxyHeader()
-	if err != nil {
-		return err
-	}
-	err = c.dialer.Start(c.Conn, header)
+	err := c.dialer.Start(c.Conn, c.proxyHeader())
 	if handshake, ok := errors.AsType[*dial.HandshakeError](err); ok {
 		return missing("TLS handshake", handshake.Err)
 	}
@@ -107,18 +102,14 @@ const unknownV1 = "PROXY UNKNOWN ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff ffff:ff
 
 // proxyHeader returns the PROXY header, which is empty for version 0. In version 2 it is that of a client, with the addresses of this
 // connection. The command LOCAL is meant for health checks, but the default listener of EMQX 6.3.0 closes the connection for it.
-func (c *conn) proxyHeader() ([]byte, error) {
+func (c *conn) proxyHeader() []byte {
 	version := c.dialer.Proxy
 	switch version {
 	case 0:
-		return nil, nil
+		return nil
 	case 1:
-		return []byte(unknownV1), nil
+		return []byte(unknownV1)
 	}
 	h := proxyheader.Header{Source: c.LocalAddr().(*net.TCPAddr).AddrPort(), Destination: c.RemoteAddr().(*net.TCPAddr).AddrPort()}
-	b, err := h.Append(nil, version)
-	if err != nil {
-		return nil, fmt.Errorf("cannot encode a PROXY v%d header: %w", version, err)
-	}
-	return b, nil
+	return h.Append(nil, version)
 }

@@ -86,17 +86,13 @@ func (o opening) rejected(ctx context.Context) bool {
 		return false
 	}
 	defer c.hangUp()
-	b, err := c.proxyHeader()
-	if err != nil {
-		return false
-	}
 	if o.dialer.TLS != nil {
 		o.begins = beginsTLS
 	}
 	if !c.allow(rejectionTimeout) {
 		return false
 	}
-	if _, err = c.Write(append(b, o.begins...)); err == nil {
+	if _, err = c.Write(append(c.proxyHeader(), o.begins...)); err == nil {
 		_, err = c.Read(make([]byte, 1))
 	}
 	return !errors.Is(err, os.ErrDeadlineExceeded)

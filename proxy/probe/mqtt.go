@@ -132,7 +132,7 @@ func (m MQTT) exchange(ctx context.Context, addr string, packet []byte, answer *
 	defer func() { leave(answer.loginFailure()) }()
 	var header []byte // without TLS it is sent in one write with CONNECT, as for a client
 	if m.Dialer.TLS == nil {
-		header, err = c.proxyHeader()
+		header = c.proxyHeader()
 	} else {
 		err = c.start()
 	}

@@ -4,30 +4,19 @@ import (
 	"encoding/binary"
 	"net/netip"
 	"strconv"
-
-	"github.com/pires/go-proxyproto"
 )
 
 // Append appends the header in version 1 or 2. Version 1 says nothing about TLS.
-func (h *Header) Append(dst []byte, version byte) ([]byte, error) {
+//
+// Every connection needs a header, so this package writes it straight into dst. The library would need up to 18 allocations. Tests compare
+// the bytes with those of the library.
+func (h *Header) Append(dst []byte, version byte) []byte {
 	source, destination := sameFamily(h.Source, h.Destination)
 	if version == 1 {
-		return appendHeaderV1(dst, source, destination), nil
+		return appendHeaderV1(dst, source, destination)
 	}
-	var tlvs []byte
-	if h.TLS != (TLS{}) {
-		list, err := h.TLS.tlvs()
-		if err != nil {
-			return nil, err
-		}
-		if tlvs, err = proxyproto.JoinTLVs(list); err != nil {
-			return nil, err
-		}
-	}
-	return appendHeaderV2(dst, source, destination, tlvs), nil
+	return appendHeaderV2(dst, source, destination, &h.TLS)
 }
-
-// The library needs eight allocations per connection for these two.
 
 // appendHeaderV1 appends a header as in section 2.1. Both addresses must be of the same family.
 func appendHeaderV1(dst []byte, source, destination netip.AddrPort) []byte {
@@ -42,24 +31,26 @@ func appendHeaderV1(dst []byte, source, destination netip.AddrPort) []byte {
 }
 
 // appendHeaderV2 appends a header as in section 2.2. Both addresses must be of the same family.
-func appendHeaderV2(dst []byte, source, destination netip.AddrPort, tlvs []byte) []byte {
-	dst = append(dst, signatureV2...)
+func appendHeaderV2(dst []byte, source, destination netip.AddrPort, names *TLS) []byte {
 	const proxy, tcp4, tcp6 = 0x21, 0x11, 0x21 // version 2 with the command; family with the transport
+	family := byte(tcp6)
 	if source.Addr().Is4() {
-		dst = append(dst, proxy, tcp4)
-		dst = binary.BigEndian.AppendUint16(dst, uint16(2*4+2*2+len(tlvs)))
-		from, to := source.Addr().As4(), destination.Addr().As4()
-		dst = append(append(dst, from[:]...), to[:]...)
-	} else {
-		dst = append(dst, proxy, tcp6)
-		dst = binary.BigEndian.AppendUint16(dst, uint16(2*16+2*2+len(tlvs)))
-		from, to := source.Addr().As16(), destination.Addr().As16()
-		dst = append(append(dst, from[:]...), to[:]...)
+		family = tcp4
 	}
+	dst = append(dst, signatureV2...)
+	dst = append(dst, proxy, family, 0, 0)
+	body := len(dst)
+	dst = append(dst, source.Addr().AsSlice()...)
+	dst = append(dst, destination.Addr().AsSlice()...)
 	dst = binary.BigEndian.AppendUint16(dst, source.Port())
 	dst = binary.BigEndian.AppendUint16(dst, destination.Port())
-	return append(dst, tlvs...)
+	dst = names.appendTLVs(dst)
+	setLength(dst, body)
+	return dst
 }
+
+// setLength writes the length of b[body:] into the two bytes before it.
+func setLength(b []byte, body int) { binary.BigEndian.PutUint16(b[body-2:], uint16(len(b)-body)) }
 
 // sameFamily converts an IPv4 address to IPv6 if the other one is IPv6, because a header has one family for both.
 func sameFamily(a, b netip.AddrPort) (netip.AddrPort, netip.AddrPort) {

@@ -62,30 +62,40 @@ func (n *TLS) readSSL(value []byte) {
 	}
 }
 
-// tlvs returns the extensions for an endpoint. EMQX uses the common name as user name without checking the verify
-// field, so an unverified one is never sent. It closes connections over control characters.
-func (n *TLS) tlvs() ([]proxyproto.TLV, error) {
-	var out []proxyproto.TLV
-	add := func(list *[]proxyproto.TLV, kind proxyproto.PP2Type, value string) {
-		if value = printable(value); value != "" {
-			*list = append(*list, proxyproto.TLV{Type: kind, Value: []byte(value)})
-		}
-	}
-	add(&out, proxyproto.PP2_TYPE_ALPN, n.ALPN)
-	add(&out, proxyproto.PP2_TYPE_AUTHORITY, n.ServerName)
+// appendTLVs appends the extensions for an endpoint. EMQX uses the common name as user name without checking the verify
+// field, so an unverified one is never sent.
+func (n *TLS) appendTLVs(dst []byte) []byte {
+	dst = appendText(dst, proxyproto.PP2_TYPE_ALPN, n.ALPN)
+	dst = appendText(dst, proxyproto.PP2_TYPE_AUTHORITY, n.ServerName)
 	if n.Version == "" {
-		return out, nil
+		return dst
 	}
-	ssl := tlvparse.PP2SSL{Client: tlvparse.PP2_BITFIELD_CLIENT_SSL, Verify: 1}
-	add(&ssl.TLV, proxyproto.PP2_SUBTYPE_SSL_VERSION, n.Version)
-	add(&ssl.TLV, proxyproto.PP2_SUBTYPE_SSL_CIPHER, n.Cipher)
+	client, verify, commonName := tlvparse.PP2_BITFIELD_CLIENT_SSL, uint32(1), ""
 	if n.Verified {
-		ssl.Client |= tlvparse.PP2_BITFIELD_CLIENT_CERT_CONN | tlvparse.PP2_BITFIELD_CLIENT_CERT_SESS
-		ssl.Verify = 0
-		add(&ssl.TLV, proxyproto.PP2_SUBTYPE_SSL_CN, n.CommonName)
+		client |= tlvparse.PP2_BITFIELD_CLIENT_CERT_CONN | tlvparse.PP2_BITFIELD_CLIENT_CERT_SESS
+		verify, commonName = 0, n.CommonName // A verify field of 0 means success (section 2.2.6).
 	}
-	tlv, err := ssl.Marshal()
-	return append(out, tlv), err
+	dst = append(dst, byte(proxyproto.PP2_TYPE_SSL), 0, 0)
+	body := len(dst)
+	dst = append(dst, client)
+	dst = binary.BigEndian.AppendUint32(dst, verify)
+	dst = appendText(dst, proxyproto.PP2_SUBTYPE_SSL_VERSION, n.Version)
+	dst = appendText(dst, proxyproto.PP2_SUBTYPE_SSL_CIPHER, n.Cipher)
+	dst = appendText(dst, proxyproto.PP2_SUBTYPE_SSL_CN, commonName)
+	setLength(dst, body)
+	return dst
+}
+
+// appendText appends an extension with the printable characters of text, unless there are none. EMQX closes connections over control
+// characters.
+func appendText(dst []byte, kind proxyproto.PP2Type, text string) []byte {
+	text = printable(text)
+	if text == "" {
+		return dst
+	}
+	dst = append(dst, byte(kind))
+	dst = binary.BigEndian.AppendUint16(dst, uint16(len(text)))
+	return append(dst, text...)
 }
 
 // maxTLVText limits each text, so that the header fits into one segment whatever a certificate says.

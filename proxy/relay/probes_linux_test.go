@@ -46,7 +46,7 @@ func newPostponedPair(t *testing.T) postponedPair {
 			t.Errorf("the dial has set up probes: %+v", got)
 		}
 		fd, _ := unix.FcntlInt(uintptr(u.socket.fd), unix.F_DUPFD_CLOEXEC, 0) // After an error, optionsOf fails.
-		pair, _ := r.Add(c, u, Options{}, func(Result) {})                     // It cannot fail for the sockets of a loop.
+		pair, _ := r.Add(c, u, Options{}, func(Result) {})                    // It cannot fail for the sockets of a loop.
 		added <- postponedPair{r, pair, &Conn{socket: socket{fd: fd}}}
 	})
 	defer stop()

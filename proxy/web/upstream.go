@@ -91,10 +91,9 @@ func (t *transport) dial(ctx context.Context, _, addr string) (net.Conn, error) 
 	a := ctx.Value(attemptKey{}).(*attempt)
 	var header []byte
 	if t.Dialer.Proxy != 0 {
-		x, err := a.exchange, panics.ErrRecovered
-		x.conn.guarded(func() { header, err = x.client.AppendProxyHeader(nil, t.Dialer.Proxy) })
-		if err != nil {
-			return nil, &dialError{err}
+		x := a.exchange
+		if !x.conn.guarded(func() { header = x.client.AppendProxyHeader(nil, t.Dialer.Proxy) }) {
+			return nil, &dialError{panics.ErrRecovered}
 		}
 	}
 	began := time.Now()
