@@ -1,0 +1,124 @@
+package e2e
+
+import (
+	"crypto/tls"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testrace"
+)
+
+// Each allocation costs CPU time in the allocator, in the garbage collector and in page faults, and no functional test notices another one.
+// So this test counts the objects that mqedge's own code allocates for one connection, from accepting it to its line in the access log.
+// What Go's crypto packages allocate does not count, because it changes with each release of Go.
+//
+// If the test fails, it lists the lines that allocate. Remove the new allocation, or raise the limit and give the reason in the commit.
+func TestAConnectionAllocatesFewObjectsInOwnCode(t *testing.T) {
+	t.Parallel()
+	const connections = 200
+	for name, c := range map[string]struct {
+		tls, resumes bool
+		limit        int
+	}{
+		"without TLS":     {limit: 10},
+		"full handshake":  {tls: true, limit: 38},
+		"resumed session": {tls: true, resumes: true, limit: 36},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			pki := newAuthority(t)
+			e := newEdge(t, fmt.Sprintf(`
+listeners:
+  mqtt: {bind: 127.0.0.1:0, upstream: emqx}
+  mqtts: {bind: 127.0.0.1:0, upstream: emqx, tls: {certificates: [%s]}}
+upstreams:
+  emqx: {send_proxy: v2, endpoints: %s}
+`, pki.server().yaml(), endpoints(startBroker(t).Addr())))
+			e.cmd.Env = append(e.cmd.Env, "GODEBUG=memprofilerate=1") // The heap profile then has every allocation.
+			e.launch()
+			e.awaitReady()
+
+			listener, config := "mqtt", (*tls.Config)(nil)
+			if c.tls {
+				listener, config = "mqtts", pki.trusting()
+			}
+			addr := e.addr(listener)
+			for i := range connections {
+				if c.tls && (!c.resumes || i == 0) { // A client with an empty cache asks for a ticket, and has none to offer.
+					config.ClientSessionCache = tls.NewLRUClientSessionCache(1)
+				}
+				must.Value(connect(addr, config, fmt.Sprintf("device-with-a-long-id-%d", i)))(t).Close()
+			}
+			e.awaitActive(listener, 0)
+			if c.resumes {
+				e.awaitMetric(`mqedge_tls_handshakes_total{listener="mqtts",result="resumed"}`, connections-1)
+			}
+
+			total, listing := perConnection(ownAllocations(t, e.call("GET", "/debug/pprof/heap?gc=1&debug=1")), connections)
+			limit := c.limit
+			if testrace.Enabled && c.tls {
+				limit += 2 // The race detector turns off an optimisation of slices.Grow, which the setup calls for CONNECT and for CONNACK.
+			}
+			if total == 0 || total > limit {
+				t.Errorf("a connection allocates %d objects in mqedge's own code, want 1 to %d:\n%s", total, limit, listing)
+			}
+		})
+	}
+}
+
+// ownAllocations returns how many objects each line of mqedge's code has allocated in the event loops, according to a heap profile as text.
+func ownAllocations(t *testing.T, profile string) map[string]int {
+	t.Helper()
+	allocated := regexp.MustCompile(`(?m)^\d+: \d+ \[(\d+): \d+\] @`)
+	inLoop := regexp.MustCompile(`relay\.\(\*(loop\)\.run|coroutine\)\.body)\+`)
+	byLine := make(map[string]int)
+	for record := range strings.SplitSeq(profile, "\n\n") {
+		count := allocated.FindStringSubmatch(record)
+		if count == nil || !inLoop.MatchString(record) {
+			continue
+		}
+		line, isOwn := allocatingLine(record)
+		dependsOnTiming := strings.HasPrefix(line, "relay/handshakequeue") // A client whose ClientHello is late joins the queue twice.
+		if isOwn && !dependsOnTiming {
+			byLine[line] += must.Value(strconv.Atoi(count[1]))(t)
+		}
+	}
+	return byLine
+}
+
+// allocatingLine returns the innermost line of mqedge's code in a stack, unless that line has called a crypto package.
+func allocatingLine(stack string) (line string, isOwn bool) {
+	for frame := range strings.Lines(stack) {
+		fields := strings.Fields(frame) // They are #, the address, the function and the place.
+		if len(fields) < 4 || fields[0] != "#" {
+			continue
+		}
+		function, place := fields[2], fields[len(fields)-1]
+		switch {
+		case strings.HasPrefix(function, "crypto"):
+			return "", false
+		case strings.HasPrefix(function, "github.com/mqedge/"):
+			return path.Base(path.Dir(place)) + "/" + path.Base(place), true
+		}
+	}
+	return "", false
+}
+
+// perConnection adds up the allocations of one connection, and lists them by line. It rounds each line's number, so that allocations which
+// only a few connections cause, such as those of a growing table, do not count.
+func perConnection(byLine map[string]int, connections int) (total int, listing string) {
+	for _, line := range slices.Sorted(maps.Keys(byLine)) {
+		if n := (byLine[line] + connections/2) / connections; n > 0 {
+			total += n
+			listing += fmt.Sprintf("%3d %s\n", n, line)
+		}
+	}
+	return total, listing
+}
