@@ -84,7 +84,7 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 // accept returns the next connection in the queue of a listening socket, or EAGAIN.
 func (s *socket) accept() (fd int, from netip.AddrPort, err error) {
 	// accept4 creates a socket and a file before it looks at the queue, so it costs several times more than a poll if the queue is empty. The
-	// first connection of a batch needs no poll, because an event has announced it.
+	// first connection of a batch needs no poll, because an event has reported it.
 	if isFirst := s.batch == 1; !isFirst && !rawReady(s.fd, unix.POLLIN) {
 		return -1, from, unix.EAGAIN
 	}

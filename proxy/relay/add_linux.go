@@ -14,7 +14,7 @@ func (r *Relay) addToLoop(c, u end, o Options, done func(Result)) (Pair, error) 
 	p := &loopPair{follow: o.Follow}
 	p.pairState = newPairState(o, done)
 	p.window.queue.add() // the setup has written to the client
-	m := message{pair: p, unprobed: u.conn.socket.unprobed.take()}
+	m := message{pair: p, postponed: u.conn.socket.postponed.take()}
 	for i, e := range [...]end{c, u} {
 		fd, err := e.conn.fd()
 		if err != nil {
@@ -59,7 +59,7 @@ func (c *Conn) coroutineIn(l *loop) bool {
 // fd returns the descriptor for a loop. It first sets up postponed probes, unless the caller has taken that task over.
 func (c *Conn) fd() (int, error) {
 	if c.tcp == nil {
-		c.socket.unprobed.start(c.socket.fd)
+		c.socket.postponed.start(c.socket.fd)
 		return c.socket.fd, nil
 	}
 	return duplicate(c.raw)

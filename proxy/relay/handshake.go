@@ -99,7 +99,7 @@ type transcript struct {
 	protected      int          // records received since change_cipher_spec, or since the handshake if later is set
 	later          *laterSwitch // nil during the handshake
 
-	hooks   *hooks   // They are nil if this side is the client.
+	hooks   *hooks   // The hooks are nil if this side is the client.
 	secrets *secrets // nil if they are not collected
 	divider divider
 }

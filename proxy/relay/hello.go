@@ -21,8 +21,8 @@ const (
 
 // add appends what belongs to the message.
 func (h *hello) add(b []byte) {
-	if *h == nil {
-		*h = make(hello, 0, hello(b).fittingSize())
+	if *h == nil { // A hello usually comes in one piece, which then needs one allocation.
+		*h = make(hello, 0, min(len(b), hello(b).size()))
 	}
 	for len(b) > 0 {
 		n := min(len(b), h.size()-len(*h))
@@ -41,9 +41,6 @@ func (h hello) size() int {
 	}
 	return min(helloHeaderLen+int(h[1])<<16+int(h[2])<<8+int(h[3]), maxHello)
 }
-
-// fittingSize returns how many of the bytes of h belong to the message. A hello usually comes in one piece, which then needs one allocation.
-func (h hello) fittingSize() int { return min(len(h), h.size()) }
 
 func (h hello) random() []byte {
 	if len(h) < helloRandomEnd {

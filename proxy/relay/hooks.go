@@ -114,7 +114,8 @@ func (h *hooks) getCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, er
 	return new(h.guard(*c)), nil
 }
 
-// wrapSession implements tls.Config.WrapSession. It announces the ticket, and stores the master secret of TLS 1.2 in it.
+// wrapSession implements tls.Config.WrapSession. It tells the connection that a ticket follows, and stores the master secret of TLS 1.2 in
+// the ticket.
 func (h *hooks) wrapSession(state tls.ConnectionState, session *tls.SessionState) ([]byte, error) {
 	h.conn.ticket.expect(state.Version)
 	if h.secrets != nil && state.Version == tls.VersionTLS12 {

@@ -9,7 +9,7 @@ type message struct {
 	rest       *[2]leftOver    // bytes that were received already; nil for none
 	registered [2]bool         // sides whose sockets the loop watches already
 	settled    [2]bool         // sides for which epoll needs no change; see inheritSlot
-	unprobed   postponedProbes // for the endpoint's socket
+	postponed  postponedProbes // The probes that the endpoint's socket still lacks.
 	carried    bool            // a loop has carried the pair before, in this process or the previous one
 	close      bool            // close the pair
 	graceful   *gracefulClose  // nil closes it at once

@@ -25,7 +25,7 @@ type loop struct {
 	free  []int32     // slots
 	again []*loopPair // have more to read than fits in one turn
 
-	unprobed []postponedProbes // By slot. An entry counts only while its slot has a pair.
+	postponed []postponedProbes // The probes that each pair's endpoint still lacks, by slot. The entries of free slots are stale.
 
 	generations generations // Pairs and streams both count the reuse of their slots here.
 
@@ -277,7 +277,7 @@ func (l *loop) carry(m *message) {
 		p.slot = l.takeSlot()
 		l.pairs[p.slot] = p
 	}
-	l.unprobed[p.slot] = m.unprobed
+	l.postponed[p.slot] = m.postponed
 	for i := range p.sides {
 		s := &p.sides[i]
 		op := unix.EPOLL_CTL_ADD

@@ -49,5 +49,5 @@ func (p *postponedProbes) start(fd int) {
 
 // startProbes sets up the probes to the endpoint of a pair that the loop carries, if that was postponed.
 func (l *loop) startProbes(p *loopPair) {
-	l.unprobed[p.slot].start(int(p.sides[upstream].fd))
+	l.postponed[p.slot].start(int(p.sides[upstream].fd))
 }

@@ -81,7 +81,7 @@ func (p postponedPair) inLoop(f func(*loop, *loopPair)) {
 // postponeAgain undoes what a sweep may have done already.
 func (p postponedPair) postponeAgain(l *loop, pair *loopPair) {
 	rawSetInt(p.endpoint.socket.fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 0)
-	l.unprobed[pair.slot] = usualProbes.postponeProbes()
+	l.postponed[pair.slot] = usualProbes.postponeProbes()
 }
 
 func TestAPairThatLeavesItsLoopGetsItsProbes(t *testing.T) {
@@ -105,6 +105,20 @@ func TestPostponedProbesDoNotReplaceThoseOfATestOfTheEndpoint(t *testing.T) {
 	if got := optionsOf(t, p.endpoint); got.idle != 1 {
 		t.Errorf("the socket has %+v, want a probe after 1 s", got)
 	}
+}
+
+func TestAPairDoesNotInheritThePostponedProbesOfItsSlot(t *testing.T) {
+	t.Parallel()
+	p := newPostponedPair(t)
+	p.inLoop(func(l *loop, pair *loopPair) {
+		l.remove(pair)
+		p.postponeAgain(l, pair) // The free slot now looks like that of a pair which has ended before the sweep.
+		l.carry(&message{pair: pair})
+		l.startProbes(pair)
+		if got := optionsOf(t, p.endpoint); got.keepAlive != 0 {
+			t.Errorf("the socket has %+v, want no probes", got)
+		}
+	})
 }
 
 func TestASocketThatJoinsAGroupGetsItsProbes(t *testing.T) {

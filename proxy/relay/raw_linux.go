@@ -169,5 +169,7 @@ func withZone(addr netip.Addr, index int) netip.Addr {
 
 // hostOrder converts a port from network to host byte order, and back.
 func hostOrder(port uint16) uint16 {
-	return binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, port))
+	var b [2]byte
+	binary.BigEndian.PutUint16(b[:], port)
+	return binary.NativeEndian.Uint16(b[:])
 }

@@ -19,7 +19,7 @@ func (l *loop) takeSlot() int32 {
 	n := len(l.free)
 	if n == 0 {
 		l.pairs = append(l.pairs, nil)
-		l.unprobed = append(l.unprobed, postponedProbes{})
+		l.postponed = append(l.postponed, postponedProbes{})
 		return int32(len(l.pairs) - 1)
 	}
 	slot := l.free[n-1]

@@ -34,7 +34,7 @@ type socket struct {
 	readBy, writeBy int64 // ticks; 0 means never
 	peer            netip.AddrPort
 	bound           *netip.AddrPort // the local address, if the listening socket determines it; otherwise nil
-	unprobed        postponedProbes // Only a dialled socket can have them.
+	postponed       postponedProbes // The probes that a dialled socket still lacks.
 
 	acceptor         *Acceptor         // nil if it was dialled
 	waiting          *waitingHandshake // nil unless it is in a queue of handshakes
@@ -277,7 +277,7 @@ func dialError(to netip.AddrPort, o DialOptions, err error) error {
 
 // connect makes the connection to s.peer.
 func (s *socket) connect(o DialOptions) error {
-	if s.unprobed = o.TCP.postponeProbes(); s.unprobed != (postponedProbes{}) {
+	if s.postponed = o.TCP.postponeProbes(); s.postponed != (postponedProbes{}) {
 		o.TCP.KeepAlive = 0
 	}
 	o.prepare(s.fd)
