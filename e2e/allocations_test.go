@@ -22,7 +22,7 @@ import (
 // If the test fails, it lists the lines that allocate. Remove the new allocation, or raise the limit and give the reason in the commit.
 func TestAConnectionAllocatesFewObjectsInOwnCode(t *testing.T) {
 	t.Parallel()
-	const connections = 200
+	const connections, devices = 200, 50 // With few client ids, the growth of the tables that count them stays small.
 	for name, c := range map[string]struct {
 		tls, resumes bool
 		limit        int
@@ -54,7 +54,7 @@ upstreams:
 				if c.tls && (!c.resumes || i == 0) { // A client with an empty cache asks for a ticket, and has none to offer.
 					config.ClientSessionCache = tls.NewLRUClientSessionCache(1)
 				}
-				must.Value(connect(addr, config, fmt.Sprintf("device-with-a-long-id-%d", i)))(t).Close()
+				must.Value(connect(addr, config, fmt.Sprintf("device-with-a-long-id-%d", i%devices)))(t).Close()
 			}
 			e.awaitActive(listener, 0)
 			if c.resumes {

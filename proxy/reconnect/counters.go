@@ -4,14 +4,14 @@ import "time"
 
 const (
 	// maxCount is how many connections of a client id are only counted. A device that connects once a minute stays below it, and so never
-	// causes an allocation.
+	// needs a [Record].
 	maxCount = 6
 
 	countBits = 3
 	countMask = 1<<countBits - 1
 
 	bucketSize      = 8   // counters, which fill one cache line
-	bucketsPerShard = 512 // 2 MiB and 262,144 counters in all shards
+	bucketsPerShard = 512 // at most 2 MiB and 262,144 counters in all shards
 )
 
 // counter counts the connections of one client id in a [Window]. The zero value is unused.
@@ -24,12 +24,28 @@ type counter struct {
 // in which every device connects twice would leave no place for a new client id.
 type bucket [bucketSize]counter
 
-// counters is the first stage of a shard.
-type counters [bucketsPerShard]bucket
+// counters is the first stage of a shard. The zero value is empty.
+//
+// A bucket gets its memory when it is first used. In a table of the full size, a few thousand client ids would be scattered over all its
+// pages, and each page would cost memory and two page faults: one for the first read, and one for the first write.
+type counters struct {
+	positions [bucketsPerShard]uint16 // For each bucket, its index in used plus one, or 0 if it was never used.
+	used      []bucket
+}
+
+// bucketOf returns the bucket for a key. It is valid until the next call.
+func (cs *counters) bucketOf(key uint64) *bucket {
+	position := &cs.positions[key/shards%bucketsPerShard]
+	if *position == 0 {
+		cs.used = append(cs.used, bucket{})
+		*position = uint16(len(cs.used))
+	}
+	return &cs.used[*position-1]
+}
 
 // add counts a connection. It returns when the first counted connection ended, and the count before this one, which stops at maxCount.
 func (cs *counters) add(key uint64, now time.Time) (first time.Time, earlier int) {
-	b := &cs[key/shards%bucketsPerShard]
+	b := cs.bucketOf(key)
 	tag, seconds := uint32(key>>32)&^countMask, uint32(now.Unix())
 	at := 0
 	for at < bucketSize-1 && b[at].tagAndCount&^countMask != tag {

@@ -36,7 +36,8 @@ type shard struct {
 }
 
 // Ended counts a connection. The same client id in two upstreams is two clients, because they may be different clusters. Ended does not
-// block, keeps no reference to its arguments except for upstream, Listener and Version, and allocates only for frequent reconnects.
+// block, keeps no reference to its arguments except for upstream, Listener and Version, and allocates only while its counters grow and for
+// frequent reconnects.
 func (t *Tracker) Ended(upstream, clientID string, c Connection) {
 	if c.End.Sub(c.Start) >= Window {
 		return

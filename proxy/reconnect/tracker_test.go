@@ -221,6 +221,21 @@ func TestADeviceThatConnectsEveryMinuteCausesNoAllocation(t *testing.T) {
 	}
 }
 
+func TestFewClientIDsTakeLittleMemory(t *testing.T) {
+	const ids = 1000
+	var tracker Tracker
+	for i := range ids {
+		tracker.Ended("emqx", "dev-"+strconv.Itoa(i), crashLoop().connection(0))
+	}
+	buckets := 0
+	for i := range tracker.shards {
+		buckets += cap(tracker.shards[i].counters.used)
+	}
+	if buckets > 2*ids {
+		t.Errorf("%d client ids have memory for %d buckets, want at most two each", ids, buckets)
+	}
+}
+
 func TestRecordsSurviveAnUpgrade(t *testing.T) {
 	const id = "dev\xff\x1b"
 	var previous, next Tracker
