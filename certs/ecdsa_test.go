@@ -8,7 +8,9 @@ import (
 	"crypto/rand"
 	"testing"
 
+	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 // TLS 1.2 lets the client combine any of these hashes with any curve, and earlier versions always use SHA-1.
@@ -28,5 +30,13 @@ func TestHandshakeSignaturesAreValidAndDeterministicWithEveryCurveAndHash(t *tes
 				t.Errorf("%s with %v: two signatures of one digest differ", curve.Params().Name, hash)
 			}
 		}
+	}
+}
+
+func TestAnECDSAKeyIsLoadedWithTheSignerForHandshakes(t *testing.T) {
+	t.Parallel()
+	cert := must.Value(issue(t, testcert.NewCA(t), ca.Leaf{}).loadForHandshakes(quiet))(t)
+	if _, ok := cert.PrivateKey.(handshakeECDSA); !ok {
+		t.Errorf("the key is a %T, want a handshakeECDSA", cert.PrivateKey)
 	}
 }
