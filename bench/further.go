@@ -43,7 +43,7 @@ func (set settings) checkNames(variants, earlier []peers.Peer) error {
 		}
 	}
 	if !slices.ContainsFunc(variants, func(p peers.Peer) bool { return wanted(set.peers, p.Name) }) {
-		return fmt.Errorf("--peers names no variant of this build; add one, such as %[1]s or %[1]s-4k-w1", variants[0].Family)
+		return fmt.Errorf("--peers names no variant of this build; add one, such as %[1]s-setup-w1 or %[1]s-4k-w1", variants[0].Family)
 	}
 	return nil
 }

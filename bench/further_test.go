@@ -79,3 +79,11 @@ func TestAFurtherBuildThatCannotTakePartEndsTheRun(t *testing.T) {
 		}
 	}
 }
+
+func TestAMisspeltPeerEndsTheRun(t *testing.T) {
+	r := &runner{settings: must.Value(parse([]string{"--peers", "nginx,nginx-4k-1w"}))(t), progress: io.Discard}
+	const want = `there is no proxy "nginx-4k-1w"`
+	if _, err := r.present(t.Context(), new(report.Report)); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("error = %v, want %q", err, want)
+	}
+}

@@ -74,6 +74,9 @@ func (r *runner) present(ctx context.Context, result *report.Report) (present []
 	if err != nil {
 		return nil, err
 	}
+	if err := r.checkPeers(further); err != nil {
+		return nil, err
+	}
 	result.Peers = make(map[string]string)
 	leaveOut := func(err error) {
 		result.Missing = append(result.Missing, err.Error())

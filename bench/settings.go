@@ -99,6 +99,20 @@ func parse(args []string) (settings, error) {
 	return s, nil
 }
 
+// checkPeers returns an error if --peers has an unknown name. The run would otherwise lack that proxy without saying so.
+func (s settings) checkPeers(further []peers.Peer) error {
+	known := slices.Concat(peers.All("mqedge", s.root), further, []peers.Peer{peers.MqedgeLibcrypto("")})
+	for _, other := range s.compare {
+		known = append(known, peers.OtherBuild(other))
+	}
+	for _, name := range s.peers {
+		if !slices.ContainsFunc(known, func(p peers.Peer) bool { return p.Name == name }) {
+			return fmt.Errorf("--peers: there is no proxy %q; --help lists the names", name)
+		}
+	}
+	return nil
+}
+
 func list(s string) []string {
 	if s == "" {
 		return nil

@@ -84,7 +84,7 @@ func (s Scenario) panel(b *strings.Builder, x, y int) {
 	}
 }
 
-// labelWidth returns the room for the longest name of a peer. The bars keep at least a quarter of the panel.
+// labelWidth returns the width for the longest name of a peer. The bars keep at least a quarter of the panel.
 func (s Scenario) labelWidth() int {
 	width := minLabel
 	for _, row := range s.Rows {
