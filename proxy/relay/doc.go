@@ -25,7 +25,8 @@
 // The loops avoid what costs most in Go. net.TCPConn and tls.Conn would be most of an idle connection's memory, and a
 // goroutine for each setup would need a second descriptor, a growing stack and wake-ups by the netpoller. On a quiet
 // edge, every goroutine, timer and ordinary system call also wakes further threads, so a setup uses none of them.
-// poller_linux.go explains how loops wait, and ciphers_linux.go when idle connections release their ciphers.
+// poller_linux.go explains how loops wait, ciphers_linux.go when idle connections release their ciphers, and
+// probes_linux.go why a connection to an endpoint gets its keepalive probes late.
 //
 // The package knows TCP and TLS. It knows nothing of MQTT, pools or configuration.
 package relay
