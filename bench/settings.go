@@ -100,12 +100,12 @@ func parse(args []string) (settings, error) {
 }
 
 // checkPeers returns an error if --peers has an unknown name. The run would otherwise lack that proxy without saying so.
-func (s settings) checkPeers(further []peers.Peer) error {
-	known := slices.Concat(peers.All("mqedge", s.root), further, []peers.Peer{peers.MqedgeLibcrypto("")})
-	for _, other := range s.compare {
+func (set settings) checkPeers(further []peers.Peer) error {
+	known := slices.Concat(peers.All("mqedge", set.root), further, []peers.Peer{peers.MqedgeLibcrypto("")})
+	for _, other := range set.compare {
 		known = append(known, peers.OtherBuild(other))
 	}
-	for _, name := range s.peers {
+	for _, name := range set.peers {
 		if !slices.ContainsFunc(known, func(p peers.Peer) bool { return p.Name == name }) {
 			return fmt.Errorf("--peers: there is no proxy %q; --help lists the names", name)
 		}
