@@ -95,10 +95,14 @@ func (all fronts) config(t *testing.T, e *obedientEndpoints) string {
 	upstream := func(name, address, keys string) {
 		fmt.Fprintf(&b, "  %s: {endpoints: [{address: %q}], source_addresses: [127.0.0.11, 127.0.0.12], %s}\n", name, address, keys)
 	}
+	// The hook server registers client.authenticate, so the edge would send password challenges to the MQTT endpoints. These endpoints
+	// never answer a challenge, so the edge would open and close connections of its own for the whole test. The test compares the
+	// connections before and after the clients, and must count only those that clients have caused.
+	const noChallenges = "without_hooks: use"
 	for name, address := range map[string]string{"mqtt": e.stream, "tcp": e.stream, "mqtt_ws": e.web, "http": e.web} {
-		upstream(name, address, "connect_timeout: 1h, connack_timeout: 1h, response_timeout: 1h")
+		upstream(name, address, fmt.Sprintf("connect_timeout: 1h, connack_timeout: 1h, response_timeout: 1h, health: {%s}", noChallenges))
 		upstream(name+"-impatient", address,
-			fmt.Sprintf("connack_timeout: %v, response_timeout: %[1]v, health: {passive: {max_fails: 0}}", shortTimeout))
+			fmt.Sprintf("connack_timeout: %v, response_timeout: %[1]v, health: {passive: {max_fails: 0}, %s}", shortTimeout, noChallenges))
 	}
 	upstream("grpc", e.web, "connect_timeout: 1h")
 	upstream("hooks", e.web, "connect_timeout: 1h, exhook: {timeout: 1h}")
