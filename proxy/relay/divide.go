@@ -29,8 +29,8 @@ func (t *transcript) divide(b []byte) []byte {
 		return b
 	}
 	var out []byte
-	for len(b) >= len(t.header) && !d.done {
-		n := min(len(b), len(t.header)+(int(b[3])<<8|int(b[4])))
+	for len(b) >= record.HeaderLen && !d.done {
+		n := min(len(b), record.HeaderLen+record.BodyLen(b))
 		out = t.divideRecord(out, b[:n])
 		b = b[n:]
 	}

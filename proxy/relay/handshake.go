@@ -3,7 +3,6 @@ package relay
 import (
 	"bytes"
 	"crypto/tls"
-	"encoding/binary"
 	"encoding/hex"
 	"slices"
 
@@ -90,7 +89,7 @@ func (s *secrets) switchRecords(state tls.ConnectionState, t *transcript, client
 // transcript collects what package record needs of the bytes of a handshake. It gives crypto/tls at most one record at a
 // time, so that crypto/tls holds no bytes that follow the handshake.
 type transcript struct {
-	header [recordHeaderLen]byte
+	header [record.HeaderLen]byte
 	have   int // bytes of the header that were read
 	left   int // bytes of the record that were not
 
@@ -103,9 +102,6 @@ type transcript struct {
 	secrets *secrets // nil if they are not collected
 	divider divider
 }
-
-// recordHeaderLen is the size of a record's type, version and length (RFC 8446 section 5.1).
-const recordHeaderLen = 1 + 2 + 2
 
 const (
 	typeChangeCipherSpec = 20 // RFC 8446 section 5.1
@@ -137,7 +133,7 @@ func (t *transcript) read(p, b []byte) int {
 		t.later.received(p[:n], t.have == 0)
 		t.have += copy(t.header[t.have:], b[:n])
 		if t.have == len(t.header) {
-			t.left = int(t.header[3])<<8 | int(t.header[4])
+			t.left = record.BodyLen(t.header[:])
 			if t.protected++; t.header[0] == typeChangeCipherSpec {
 				t.protected = 0
 			}
@@ -169,8 +165,8 @@ func (t *transcript) wrote(b []byte) {
 
 // startOfLastRecord returns where the last of the records in b begins. That record may be incomplete.
 func startOfLastRecord(b []byte) (start int) {
-	for len(b)-start >= recordHeaderLen {
-		next := start + recordHeaderLen + int(binary.BigEndian.Uint16(b[start+3:]))
+	for len(b)-start >= record.HeaderLen {
+		next := start + record.HeaderLen + record.BodyLen(b[start:])
 		if next >= len(b) {
 			break
 		}

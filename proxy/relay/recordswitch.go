@@ -79,8 +79,8 @@ func (e end) switchRecords() end {
 }
 
 func countRecords(b []byte) (n uint64) {
-	for len(b) >= 5 {
-		b = b[min(len(b), 5+(int(b[3])<<8|int(b[4]))):]
+	for len(b) >= record.HeaderLen {
+		b = b[min(len(b), record.HeaderLen+record.BodyLen(b)):]
 		n++
 	}
 	return n

@@ -56,11 +56,11 @@ type recordConn struct {
 
 func (c *recordConn) Read(p []byte) (int, error) {
 	if len(c.header) == 0 && c.body == 0 {
-		header := make([]byte, headerLen)
+		header := make([]byte, HeaderLen)
 		if _, err := io.ReadFull(c.Conn, header); err != nil {
 			return 0, err
 		}
-		c.header, c.body = header, bodyLen(header)
+		c.header, c.body = header, BodyLen(header)
 	}
 	if len(c.header) > 0 {
 		n := copy(p, c.header)
@@ -131,7 +131,7 @@ func (s shaken) state(t testing.TB, client bool) *State {
 		}
 		return state
 	}
-	const random = headerLen + messageHeaderLen + 2 // RFC 5246 sections 7.4.1.2 and 7.4.1.3
+	const random = HeaderLen + messageHeaderLen + 2 // RFC 5246 sections 7.4.1.2 and 7.4.1.3
 	secrets := Secrets12{
 		Suite: id, Client: client, Master: s.log.secret(t, "CLIENT_RANDOM"),
 		ClientRandom: s.conn.received[random:][:randomLen], ServerRandom: s.conn.sent[random:][:randomLen],

@@ -102,7 +102,7 @@ func checkReply(t *testing.T, peer *State, reply []byte, err error) {
 	peer.mute = false
 	var told error
 	for len(reply) > 0 {
-		n := headerLen + bodyLen(reply)
+		n := HeaderLen + BodyLen(reply)
 		_, told = peer.Open(nil, reply[:n], new(Work))
 		reply, peer.useless = reply[n:], 0
 	}
@@ -141,7 +141,7 @@ func FuzzRoundTrip(f *testing.F) {
 		}
 		sender.useless = 0
 		for reply := work.Reply; len(reply) > 0; {
-			n := headerLen + bodyLen(reply)
+			n := HeaderLen + BodyLen(reply)
 			mustOpen(t, sender, reply[:n])
 			reply, sender.useless = reply[n:], 0
 		}

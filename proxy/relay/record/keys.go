@@ -112,7 +112,7 @@ func (p *protection) open(dst []byte, h *half, record []byte) ([]byte, error) {
 	if p.suite.tls12 {
 		return p.open12(dst, h, record)
 	}
-	return p.aead.Open(dst, p.nonceOf(h), record[headerLen:], record[:headerLen])
+	return p.aead.Open(dst, p.nonceOf(h), record[HeaderLen:], record[:HeaderLen])
 }
 
 func (p *protection) nonceOf(h *half) []byte {

@@ -133,8 +133,8 @@ func TestMalformedRecordsAreAnsweredWithTheirAlert(t *testing.T) {
 			alertBadRecordMAC},
 		{"no body", raw(23, 3, 3, 0, 0), alertBadRecordMAC},
 		{"shorter than a tag", raw(append([]byte{23, 3, 3, 0, 15}, make([]byte, 15)...)...), alertBadRecordMAC},
-		{"body changed", changed(headerLen), alertBadRecordMAC},
-		{"tag changed", changed(headerLen + 8 + tagLen - 1), alertBadRecordMAC},
+		{"body changed", changed(HeaderLen), alertBadRecordMAC},
+		{"tag changed", changed(HeaderLen + 8 + tagLen - 1), alertBadRecordMAC},
 		{"version changed", changed(1), alertBadRecordMAC},
 		{"record lost", func(c *State) []byte {
 			c.Seal(nil, []byte("lost"))

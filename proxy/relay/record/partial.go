@@ -27,8 +27,8 @@ type partial struct {
 // or sets a fault.
 func (s *State) next(b []byte, work *Work) (record, rest []byte) {
 	if s.partial == nil {
-		if s.headerLen == 0 && len(b) >= headerLen {
-			n := headerLen + bodyLen(b)
+		if s.headerLen == 0 && len(b) >= HeaderLen {
+			n := HeaderLen + BodyLen(b)
 			if len(b) >= n && s.checkHeader(b) {
 				return b[:n], b[n:]
 			}
@@ -38,9 +38,9 @@ func (s *State) next(b []byte, work *Work) (record, rest []byte) {
 		}
 	}
 	p := s.partial
-	missing := min(headerLen+bodyLen(p.record)-len(p.record), len(b))
+	missing := min(HeaderLen+BodyLen(p.record)-len(p.record), len(b))
 	p.record = append(p.record, b[:missing]...)
-	if len(p.record) < headerLen+bodyLen(p.record) {
+	if len(p.record) < HeaderLen+BodyLen(p.record) {
 		return nil, nil
 	}
 	return p.record, b[missing:]
@@ -48,10 +48,10 @@ func (s *State) next(b []byte, work *Work) (record, rest []byte) {
 
 // gatherHeader creates a partial as soon as its header is complete, and returns what follows the header in b.
 func (s *State) gatherHeader(b []byte, work *Work) (rest []byte) {
-	var header [headerLen]byte
+	var header [HeaderLen]byte
 	had := copy(header[:], s.header[:s.headerLen])
 	n := copy(header[had:], b)
-	if had+n < headerLen {
+	if had+n < HeaderLen {
 		s.headerLen += uint8(copy(s.header[had:], b))
 		return nil
 	}
@@ -59,7 +59,7 @@ func (s *State) gatherHeader(b []byte, work *Work) (rest []byte) {
 	if !s.checkHeader(header[:]) {
 		return nil
 	}
-	s.partial = work.partial(headerLen + bodyLen(header[:]))
+	s.partial = work.partial(HeaderLen + BodyLen(header[:]))
 	s.partial.record = append(s.partial.record, header[:]...)
 	return b[n:]
 }
@@ -72,14 +72,14 @@ func (s *State) checkHeader(header []byte) bool {
 		s.fault = faultType
 	case !s.suite.tls12 && header[0] != typeApplicationData: // section 5; change_cipher_spec too, after the handshake
 		s.fault = faultOuterType
-	case bodyLen(header) > maxCiphertext:
+	case BodyLen(header) > maxCiphertext:
 		s.fault = faultTooLong
 	}
 	return s.fault == noFault
 }
 
-// bodyLen returns the number of bytes that follow the header.
-func bodyLen(header []byte) int {
+// BodyLen returns the number of bytes that follow a record's header. The slice must have at least [HeaderLen] bytes.
+func BodyLen(header []byte) int {
 	return int(header[3])<<8 | int(header[4])
 }
 
@@ -115,17 +115,17 @@ func (s *State) Buffered() int {
 func (s *State) Missing() int {
 	switch {
 	case s.partial != nil:
-		return headerLen + bodyLen(s.partial.record) - len(s.partial.record)
+		return HeaderLen + BodyLen(s.partial.record) - len(s.partial.record)
 	case s.headerLen > 0:
-		return headerLen - int(s.headerLen)
+		return HeaderLen - int(s.headerLen)
 	}
 	return 0
 }
 
 // Whole returns the size of the complete records with which b begins. Only the first of them may end beyond limit.
 func Whole(b []byte, limit int) (size int) {
-	for len(b)-size >= headerLen {
-		end := size + headerLen + bodyLen(b[size:])
+	for len(b)-size >= HeaderLen {
+		end := size + HeaderLen + BodyLen(b[size:])
 		if end > len(b) || size > 0 && end > limit {
 			break
 		}

@@ -11,11 +11,12 @@ const (
 	// MaxPayload is the maximum payload of a record.
 	MaxPayload = 1 << 14
 	// Overhead is the maximum that [State.Seal] adds to the payload of each record. TLS 1.3 adds 7 bytes less.
-	Overhead = headerLen + explicitLen + tagLen
+	Overhead = HeaderLen + explicitLen + tagLen
 	// MaxRecord is the length of the longest record that [State.Open] accepts.
-	MaxRecord = headerLen + maxCiphertext
+	MaxRecord = HeaderLen + maxCiphertext
+	// HeaderLen is the size of a record's type, version and length (RFC 8446 section 5.1).
+	HeaderLen = 5
 
-	headerLen     = 5
 	tagLen        = 16
 	maxCiphertext = 1<<14 + 256 // section 5.2
 )
@@ -35,7 +36,7 @@ type State struct {
 	partial     *partial // nil unless a record is incomplete
 
 	suite     suite
-	header    [headerLen - 1]byte // of a record whose header is incomplete
+	header    [HeaderLen - 1]byte // of a record whose header is incomplete
 	headerLen uint8
 	useless   uint8 // records since the last payload
 	fault     fault // why reading has ended
@@ -88,8 +89,8 @@ func (s *State) LimitPayload(n int) {
 // prove that nothing was written. Without other proof s must not be used then, because nonces could repeat.
 func (s *State) SkipWritten(last []byte) int {
 	var record []byte
-	for len(last) >= headerLen {
-		n := headerLen + bodyLen(last)
+	for len(last) >= HeaderLen {
+		n := HeaderLen + BodyLen(last)
 		if len(last) < n {
 			break
 		}

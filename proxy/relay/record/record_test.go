@@ -109,7 +109,7 @@ func TestRecordsHaveAtMostAsMuchPayloadAsAllowed(t *testing.T) {
 			server.LimitPayload(limit)
 			records := server.Seal(nil, text)
 			for rest := records; len(rest) > 0; {
-				n := headerLen + bodyLen(rest)
+				n := HeaderLen + BodyLen(rest)
 				if n > limit+Overhead {
 					t.Errorf("a record of %d bytes, the limit is %d", n, limit)
 				}
@@ -141,7 +141,7 @@ func TestTheMessagesOfAHandshakeAreDivided(t *testing.T) {
 		}
 		var got []byte
 		for len(divided) > 0 {
-			size := headerLen + bodyLen(divided)
+			size := HeaderLen + BodyLen(divided)
 			plain, err := receiver.reading().open(nil, &receiver.read, divided[:size])
 			if err != nil || len(plain) > 512 {
 				t.Fatalf("a record of %d bytes, %v", size, err)

@@ -108,11 +108,11 @@ func (s *State) messageValid() bool {
 
 // restoreRecord stores the beginning of a record.
 func (s *State) restoreRecord(b []byte) bool {
-	if len(b) < headerLen {
+	if len(b) < HeaderLen {
 		s.headerLen = uint8(copy(s.header[:], b))
 		return true
 	}
-	size := headerLen + bodyLen(b)
+	size := HeaderLen + BodyLen(b)
 	if len(b) >= size || !s.checkHeader(b) {
 		return false
 	}

@@ -22,7 +22,7 @@ const (
 	saltLen     = 4
 	explicitLen = 8 // of ChaCha20-Poly1305 there is none, and the nonce is as in TLS 1.3 (RFC 7905 section 2)
 
-	additionalLen = 8 + headerLen // section 6.2.3.3: sequence number, type, version, length of the payload
+	additionalLen = 8 + HeaderLen // section 6.2.3.3: sequence number, type, version, length of the payload
 )
 
 // Secrets12 are the result of a TLS 1.2 handshake.
@@ -105,13 +105,13 @@ func (s *State) SkipRead(n int) {
 
 func (p *protection) open12(dst []byte, h *half, record []byte) ([]byte, error) {
 	if p.suite.cipher == chacha20 {
-		sealed := record[headerLen:]
+		sealed := record[HeaderLen:]
 		return p.aead.Open(dst, p.nonceOf(h), sealed, p.additional(h.seq, record, max(len(sealed)-tagLen, 0)))
 	}
-	if len(record) < headerLen+explicitLen+tagLen {
+	if len(record) < HeaderLen+explicitLen+tagLen {
 		return nil, errShort
 	}
-	explicit, sealed := record[headerLen:headerLen+explicitLen], record[headerLen+explicitLen:]
+	explicit, sealed := record[HeaderLen:HeaderLen+explicitLen], record[HeaderLen+explicitLen:]
 	copy(p.nonce[:], h.iv[:saltLen])
 	copy(p.nonce[saltLen:], explicit)
 	return p.aead.Open(dst, p.nonce[:], sealed, p.additional(h.seq, record, len(sealed)-tagLen))
@@ -146,7 +146,7 @@ func (s *State) seal12(dst []byte, typ byte, content []byte) []byte {
 	} else {
 		dst = binary.BigEndian.AppendUint64(dst, s.write.seq)
 		copy(p.nonce[:], s.write.iv[:saltLen])
-		copy(p.nonce[saltLen:], dst[start+headerLen:])
+		copy(p.nonce[saltLen:], dst[start+HeaderLen:])
 	}
 	dst = p.aead.Seal(dst, p.nonce[:], content, p.additional(s.write.seq, dst[start:], len(content)))
 	s.write.seq++

@@ -117,9 +117,9 @@ func TestMalformedTLS12RecordsAreAnsweredWithTheirAlert(t *testing.T) {
 			return record
 		}, alertBadRecordMAC},
 		{"version changed", changed(2), alertBadRecordMAC},
-		{"nonce changed", changed(headerLen + 7), alertBadRecordMAC},
-		{"body changed", changed(headerLen + explicitLen), alertBadRecordMAC},
-		{"tag changed", changed(headerLen + explicitLen + 7 + tagLen - 1), alertBadRecordMAC},
+		{"nonce changed", changed(HeaderLen + 7), alertBadRecordMAC},
+		{"body changed", changed(HeaderLen + explicitLen), alertBadRecordMAC},
+		{"tag changed", changed(HeaderLen + explicitLen + 7 + tagLen - 1), alertBadRecordMAC},
 		{"record lost", func(c *State) []byte {
 			c.Seal(nil, []byte("lost"))
 			return c.Seal(nil, []byte("next"))
@@ -176,7 +176,7 @@ func TestRenegotiationIsRefusedAndTheConnectionGoesOn(t *testing.T) {
 		if err != nil || string(plain) != "still here" {
 			t.Errorf("%s: %q and %v", name, plain, err)
 		}
-		if want := headerLen + explicitLen + 2 + tagLen; len(work.Reply) != want {
+		if want := HeaderLen + explicitLen + 2 + tagLen; len(work.Reply) != want {
 			t.Errorf("%s: reply of %d bytes, want one alert of %d", name, len(work.Reply), want)
 		}
 		alert, err := client.reading().open(nil, &client.read, work.Reply)
@@ -207,7 +207,7 @@ func TestTheLastSequenceNumberOfTLS12EndsTheConnection(t *testing.T) {
 	if n := len(server.CloseNotify(server.Seal(nil, []byte("x")))); n > 0 {
 		t.Errorf("%d bytes after the last record", n)
 	}
-	first := headerLen + bodyLen(records)
+	first := HeaderLen + BodyLen(records)
 	mustOpen(t, client, records[:first])
 	alert, err := client.reading().open(nil, &client.read, records[first:])
 	if err != nil || !bytes.Equal(alert, []byte{levelFatal, alertInternalError}) {

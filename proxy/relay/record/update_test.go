@@ -35,7 +35,7 @@ func TestOneAnswerIsEnoughForManyRequests(t *testing.T) {
 		records = client.KeyUpdate(client.Seal(records, []byte("x")), true)
 	}
 	reply := answer(t, server, records)
-	if want := headerLen + messageHeaderLen + 2 + tagLen; len(reply) != want {
+	if want := HeaderLen + messageHeaderLen + 2 + tagLen; len(reply) != want {
 		t.Fatalf("reply of %d bytes, want %d", len(reply), want)
 	}
 	mustOpen(t, client, reply)

@@ -123,7 +123,7 @@ func TestAES256AndKeyUpdatesMatchOpenSSL(t *testing.T) {
 	var lines []string
 	work := new(Work)
 	for {
-		n := headerLen + bodyLen(received)
+		n := HeaderLen + BodyLen(received)
 		plain, err := s.Open(nil, received[:n], work)
 		received = received[n:]
 		sent = append(sent, work.Reply...)
