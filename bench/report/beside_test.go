@@ -1,11 +1,9 @@
 package report_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/mqedge/mqedge/bench/report"
-	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func TestMemoryBesideAValueGetsItsOwnRowAndRatio(t *testing.T) {
@@ -13,13 +11,9 @@ func TestMemoryBesideAValueGetsItsOwnRowAndRatio(t *testing.T) {
 		{Peer: "nginx", Family: "nginx", Rounds: []report.Measurement{{Value: 40, Memory: 30}}},
 		{Peer: "mqedge", Family: "mqedge", Rounds: []report.Measurement{{Value: 36, Memory: 6}}},
 	}}
-	var out strings.Builder
-	must.Succeed(t, report.Report{Scenarios: []report.Scenario{day, day.Memory("memory")}}.Markdown(&out))
-	for _, want := range []string{"| CPU | 36.0 ms/s | 40.0 ms/s | – | 0.90 |", "| memory | 6.00 KiB | 30.0 KiB | – | 0.20 |"} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("the summary lacks %q:\n%s", want, &out)
-		}
-	}
+	wantInReport(t, report.Report{Scenarios: []report.Scenario{day, day.Memory("memory")}},
+		"| CPU | 36.0 ms/s | 40.0 ms/s | – | 0.90 |", "| memory | 6.00 KiB | 30.0 KiB | – | 0.20 |",
+	)
 }
 
 func TestBytesAndPacketsGetTheirOwnRowsAndOnlyBytesATarget(t *testing.T) {

@@ -24,22 +24,16 @@ func withFurtherBuilds() report.Report {
 }
 
 func TestFurtherBuildsHaveTheirOwnColumnsAndRatios(t *testing.T) {
-	var b strings.Builder
-	must.Succeed(t, withFurtherBuilds().Markdown(&b))
-	for _, want := range []string{
-		"| best HAProxy | ratio to the best | nginx@aws-lc | haproxy@aws-lc | ratio to the best further build |\n" +
-			"|---|---|---|---|---|---|---|---|---|\n" +
-			"| `setup` | CPU | 300 µs | 400 µs | 500 µs | 0.75 | 200 µs (setup-w1) | 240 µs | 1.50 |\n" +
-			"| `setup` | CPU, mqedge@old | 360 µs | 400 µs | 500 µs | 0.90 | 200 µs (setup-w1) | 240 µs | 1.80 |\n" +
+	wantInReport(t, withFurtherBuilds(),
+		"| best HAProxy | ratio to the best | nginx@aws-lc | haproxy@aws-lc | ratio to the best further build |\n"+
+			"|---|---|---|---|---|---|---|---|---|\n"+
+			"| `setup` | CPU | 300 µs | 400 µs | 500 µs | 0.75 | 200 µs (setup-w1) | 240 µs | 1.50 |\n"+
+			"| `setup` | CPU, mqedge@old | 360 µs | 400 µs | 500 µs | 0.90 | 200 µs (setup-w1) | 240 µs | 1.80 |\n"+
 			"| `other` | CPU | 10.0 µs | 20.0 µs | – | 0.50 | – | – | – |\n",
 		"| / nginx | / haproxy | / best | / nginx@aws-lc | / haproxy@aws-lc | / best further build | rounds |",
 		"| mqedge | 300.00 | **300.00** | 300.00 | 0.75 | 0.60 | 0.75 | 1.50 | 1.25 | 1.50 | 1 |",
 		"| 1 |\n\nmqedge meets the target of 400.00 µs.",
-	} {
-		if !strings.Contains(b.String(), want) {
-			t.Errorf("missing: %s\nin:\n%s", want, b.String())
-		}
-	}
+	)
 }
 
 func TestTheChartHasOtherColorsForFurtherBuilds(t *testing.T) {

@@ -41,11 +41,7 @@ func example() report.Report {
 }
 
 func TestATableShowsSpreadRatiosAndRemarks(t *testing.T) {
-	var b strings.Builder
-	if err := example().Markdown(&b); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{
+	wantInReport(t, example(),
 		"| proxy | min | median µs | max | / nginx | / haproxy | / best | p50 µs | p99 µs | rounds |\n|---|---|---|---|---|---|---|---|---|---|\n",
 		"| nginx | 20.00 | **20.00** | 40.00 | 1.00 | 30.00 | 20.00 | 100 | 900 | 3 |",
 		"| mqedge | 9.00 | **10.00** | 22.00 | 0.50 | 16.00 | 10.00 | 100 | 900 | 3, 1 marked, 2 repeated |",
@@ -61,11 +57,7 @@ func TestATableShowsSpreadRatiosAndRemarks(t *testing.T) {
 		"- haproxy, round 3, failed: it ended at once",
 		"- skipped: haproxy does not run",
 		"generator late by 40 µs (p99); of one core the generator used 40 %, the sink 20 %, a proxy 30 %",
-	} {
-		if !strings.Contains(b.String(), want) {
-			t.Errorf("missing: %s\nin:\n%s", want, b.String())
-		}
-	}
+	)
 }
 
 func TestTheSummaryComparesWithTheBestConfigurations(t *testing.T) {
@@ -79,19 +71,11 @@ func TestTheSummaryComparesWithTheBestConfigurations(t *testing.T) {
 		{Peer: "nginx", Family: "nginx", Rounds: []report.Measurement{{}}},
 		{Peer: "mqedge", Family: "mqedge", Rounds: []report.Measurement{{Value: 2}}},
 	}})
-	var b strings.Builder
-	if err := r.Markdown(&b); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{
+	wantInReport(t, r,
 		"| `msg` | CPU per message | 10.0 µs\\* | 20.0 µs | 1.00 µs\\* | 10.00 |",
 		"| `other` | CPU, mqedge-libcrypto | 10.0 µs | 20.0 µs (w1), 4 connections | 25.0 µs, fell back | 0.50 |",
 		"| `idle` | CPU | 2.00 ms/s | 0.000 ms/s | – | – |",
-	} {
-		if !strings.Contains(b.String(), want) {
-			t.Errorf("missing: %s\nin:\n%s", want, b.String())
-		}
-	}
+	)
 }
 
 func TestAReportSurvivesJSON(t *testing.T) {
@@ -122,13 +106,5 @@ func TestTheHighestValueIsTheBestIfMoreIsBetter(t *testing.T) {
 	r := report.Report{Scenarios: []report.Scenario{{Name: "rate", Unit: "k/s", MoreIsBetter: true, Rows: []report.Row{
 		row("nginx", "nginx", 20), row("nginx-w1", "nginx", 50), row("haproxy", "haproxy", 40), row("mqedge", "mqedge", 60),
 	}}}}
-	var b strings.Builder
-	if err := r.Markdown(&b); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{"| 60.0 k/s | 50.0 k/s (w1) | 40.0 k/s | 1.20 |", "| 1.20 | 1.50 | 1.20 |"} {
-		if !strings.Contains(b.String(), want) {
-			t.Errorf("no %q in\n%s", want, b.String())
-		}
-	}
+	wantInReport(t, r, "| 60.0 k/s | 50.0 k/s (w1) | 40.0 k/s | 1.20 |", "| 1.20 | 1.50 | 1.20 |")
 }

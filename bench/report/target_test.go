@@ -10,10 +10,18 @@ import (
 
 func wantInMarkdown(t *testing.T, s report.Scenario, want string) {
 	t.Helper()
+	wantInReport(t, report.Report{Scenarios: []report.Scenario{s}}, want)
+}
+
+// wantInReport fails the test for each text that the report's Markdown lacks.
+func wantInReport(t *testing.T, r report.Report, texts ...string) {
+	t.Helper()
 	var b strings.Builder
-	must.Succeed(t, report.Report{Scenarios: []report.Scenario{s}}.Markdown(&b))
-	if !strings.Contains(b.String(), want) {
-		t.Errorf("no %q in\n%s", want, b.String())
+	must.Succeed(t, r.Markdown(&b))
+	for _, want := range texts {
+		if !strings.Contains(b.String(), want) {
+			t.Errorf("no %q in\n%s", want, b.String())
+		}
 	}
 }
 
