@@ -12,8 +12,8 @@ import (
 // for P-256 is SHA-256. Most processors have instructions for SHA-256, and a handshake then costs 2 to 3 % less CPU time.
 //
 // The random bytes protect a key that signs the same message twice, if an attacker can disturb one of the two computations. That does not
-// happen in TLS: every signed message includes 32 random bytes that this side has chosen for the handshake. Do not use this type for
-// anything else.
+// happen in TLS: every signed message includes at least 24 random bytes that this side has chosen for the handshake. Do not use this type
+// for anything else.
 type handshakeECDSA struct{ key *ecdsa.PrivateKey }
 
 // Public implements crypto.Signer.
