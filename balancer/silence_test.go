@@ -123,6 +123,8 @@ func TestProbesDecideAboutASilentEndpoint(t *testing.T) {
 			l.Done(balancer.Silent)
 			for range 80 {
 				<-time.After(100 * time.Millisecond)
+				// A silence can run out at the very instant at which a failed probe ejects the endpoint. Let that probe finish first.
+				synctest.Wait()
 				if got := serve(t, p, 4); (got["A"] > 0) != answers {
 					t.Fatalf("A answers probes: %v; picks: %v", answers, got)
 				}
