@@ -123,6 +123,7 @@ func isolated(command ...string) []string {
 // prepareSite returns a directory with the programs, the configurations of nginx and HAProxy, and the examples.
 func prepareSite(t *testing.T) string {
 	t.Helper()
+	program.DependOnSource()
 	dir := t.TempDir()
 	must.Succeed(t, program.Build(filepath.Join(dir, "bin", "standin"), "../deploy/standin")) // It creates the directory.
 	must.Succeed(t, program.Build(filepath.Join(dir, "bin", "standin-cluster"), "../internal/standin/cluster"))

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqedge/mqedge/e2e/program"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
@@ -22,12 +23,13 @@ func run(t testing.TB, args ...string) (stdout, stderr string, code int) {
 }
 
 // runVersion is run with another build of mqedge.
-func runVersion(t testing.TB, program string, args ...string) (stdout, stderr string, code int) {
+func runVersion(t testing.TB, file string, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
+	program.DependOnSource()
 	var out, errs bytes.Buffer
 	ctx, cancel := context.WithTimeout(context.Background(), 4*patience()) // some commands wait for a drain
 	defer cancel()
-	cmd := exec.CommandContext(ctx, program, args...)
+	cmd := exec.CommandContext(ctx, file, args...)
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	var exit *exec.ExitError
 	if err := cmd.Run(); err != nil && !errors.As(err, &exit) {

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/e2e/program"
 	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/internal/test/testlog"
 	"github.com/mqedge/mqedge/internal/test/testneed"
@@ -134,6 +135,7 @@ func (e *edge) limitOpenFiles(n int) {
 func (e *edge) launch() {
 	e.t.Helper()
 	testneed.Started(e.t)
+	program.DependOnSource()
 	if slices.ContainsFunc(e.cmd.Env, func(v string) bool { return strings.HasPrefix(v, "GOMEMLIMIT=") }) {
 		e.cmd.Env = append(e.cmd.Env, "GOGC=") // A test of memory needs mqedge's own pacing, which the GOGC of `make test` switches off.
 	}
