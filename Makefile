@@ -37,26 +37,16 @@ LIBCRYPTO_BASE ?= gcr.io/distroless/base-debian13
 GO_TEST    = $(GO) run ./e2e/gotest -vet=off -toolexec 'env GOMAXPROCS=1 nice -n 5' -timeout 30m -p $(TEST_JOBS)
 TEST_JOBS ?= 5
 
-# Packages start in the order of the arguments, so those that take longest come first. The two that keep most threads busy, proxy/relay
-# and proxy, are far apart.
-LONGEST_UNITS    = ./edge ./exhook ./edge/delivery ./proxy/web ./proxy ./edge/upgrade/container ./proxy/dial ./edge/maintenance ./configs
-LONGEST_PACKAGES = ./e2e ./proxy/relay ./proxy/probe ./cmd/mqedge/demo ./discovery/gossip ./certs/acme ./docs ./edge/admin ./certs $(LONGEST_UNITS) ./cmd/mqedge
-# The benchmark is a program beside the product, with many small packages to link. `make test-long` tests it.
-PRODUCT_PACKAGES = $$(go list ./... | grep -Ev '/bench(/|$$)')
-# What `make unit` leaves out: the long scenarios, and packages and tests that start other programs or wait for real timers.
-SLOW_PACKAGES    = /(proxy/probe|bench.*|certs|certs/acme|cmd/mqedge|cmd/mqedge/demo|discovery/gossip|e2e.*|internal/standin/.*)$$
-SLOW_TESTS       = TestTheDashboard|TestEveryCommandOfTheDocsRuns|TestUnderLoad|$(LONG_TESTS)
-# The tests that run released versions. Building those takes a fifth of the time of all tests, so they are left to `make test-long`.
-COMPAT_TESTS     = TestCompat
-# The tests that start containers, which `make test` must not do on the Docker Engine of a newcomer.
-DOCKER_TESTS     = TestDocker
-# The tests that run the program with libcrypto. Its build tag makes Go compile most packages again.
-LIBCRYPTO_TESTS  = TestLibcrypto
-# The scenarios that take too much time, or too many ports, for `make test`.
-LONG_TESTS       = TestLong
-# The tests whose size depends on MQEDGE_TEST_LONG.
-SAMPLED_TESTS    = Soak|Simulat|EveryCommandOfTheDocs
-LONG_PACKAGES    = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func ($(LONG_TESTS)|Test[A-Za-z0-9]*($(SAMPLED_TESTS)))' .)))
+# Package internal/test/testselect decides which tests run, so `make test` and `go test ./...` run the same tests. The long, compatibility,
+# Docker and libcrypto tests run only where -run matches them. A target that must run every test of its packages passes `-run .`.
+
+# Packages start in the order of the arguments, so the packages that take longest come first. The two that keep most threads busy,
+# proxy/relay and proxy, are far apart.
+ALL_PACKAGES  = ./e2e ./proxy/relay ./proxy/probe ./cmd/mqedge/demo ./discovery/gossip ./certs/acme ./docs ./edge/admin ./certs ./edge \
+  ./exhook ./edge/delivery ./proxy/web ./proxy ./edge/upgrade/container ./proxy/dial ./edge/maintenance ./configs ./bench/load ./...
+# What follows "Test" in the names of the tests that `make test-long` runs. Only the packages that have such tests are linked for it.
+LONG_TESTS    = (Long|Compat|[A-Za-z0-9]*(Soak|Simulat|EveryCommandOfTheDocs))
+LONG_PACKAGES = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func Test$(LONG_TESTS)' .)))
 
 # $(call wanted,NAME) is a command that fails if MQEDGE_TEST_WITHOUT switches NAME off, as it does in package internal/test/testneed.
 comma  := ,
@@ -86,33 +76,32 @@ install: $(FIRST_BUILD) $(filter build,$(MAKECMDGOALS)) ## the result of build, 
 demo: mqedge ## the product at work on loopback, until Ctrl-C
 	./mqedge demo
 
-unit: ## the quick tests, for use while working: about a minute once they are compiled
-	$(GO_TEST) -skip '$(SLOW_TESTS)' ./proxy ./proxy/relay $(LONGEST_UNITS) $$(go list ./... | grep -Ev '$(SLOW_PACKAGES)')
+unit: ## the quick tests of go test -short ./..., for use while working: about a minute once they are compiled
+	$(GO_TEST) -short $(ALL_PACKAGES)
 
 # Most tests and the programs that they start have small heaps, which Go would collect all the time.
 unit test: export GOGC ?= 400
 
-test: mqedge ## tests of every feature, end to end too, without containers; ends with what it could not test, and its verdict
-	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -skip '^($(LONG_TESTS)|$(COMPAT_TESTS)|$(DOCKER_TESTS)|$(LIBCRYPTO_TESTS))' $(LONGEST_PACKAGES) $(PRODUCT_PACKAGES)
+test: mqedge ## the tests of go test ./...: every feature, end to end too, without containers; ends with what it could not test
+	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 $(ALL_PACKAGES)
 
-test-long: mqedge ## the long scenarios, the soaks and simulations at their full size, the tests with released versions, and those of the benchmark
-	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" MQEDGE_TEST_LONG=1 $(GO_TEST) -count=1 -run '$(SAMPLED_TESTS)|^($(LONG_TESTS)|$(COMPAT_TESTS))' ./e2e $(LONG_PACKAGES)
-	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 ./bench/...
+test-long: mqedge ## the long scenarios, the soaks and simulations at their full size, and the tests with released versions
+	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" MQEDGE_TEST_LONG=1 $(GO_TEST) -count=1 -run '^Test$(LONG_TESTS)' ./e2e $(LONG_PACKAGES)
 
 test-libcrypto: ## the signer and the program of build-libcrypto, against this host's library
-	$(GO) test -vet=off -count=1 -tags libcrypto ./certs/rsasign ./certs
-	$(GO_TEST) -count=1 -run '^$(LIBCRYPTO_TESTS)' ./e2e
+	$(GO) test -vet=off -count=1 -tags libcrypto -run . ./certs/rsasign ./certs
+	$(GO_TEST) -count=1 -run '^TestLibcrypto' ./e2e
 
 race: CGO = 1
 race: ## every test under the race detector, or those that RACE names as arguments of go test
-	$(GO_TEST) -race -count=1 $(or $(RACE),./...)
+	$(GO_TEST) -race -count=1 -run . $(or $(RACE),./...)
 
 race-loops: CGO = 1
 race-loops: export MQEDGE_TEST_LOOPS = 16
 race-loops: ## the tests of the relay and of upgrades under the race detector, with the event loops of 16 cores
-	$(GO_TEST) -race -count=1 ./proxy/relay ./edge/upgrade/handover/conns
+	$(GO_TEST) -race -count=1 -run . ./proxy/relay ./edge/upgrade/handover/conns
 	$(GO_TEST) -race -count=1 -run 'HandedOver|Handover|Adopted' ./proxy
-	$(GO_TEST) -race -count=1 -parallel 4 -run 'Upgrad' -skip '^($(COMPAT_TESTS)|$(DOCKER_TESTS)|$(LIBCRYPTO_TESTS))' ./e2e
+	$(GO_TEST) -race -count=1 -parallel 4 -run 'Upgrad' -skip '^Test(Compat|Docker|Libcrypto)' ./e2e
 
 lint: ## format and mistakes, in all modules; .golangci.yml says which
 	$(LINT) run ./...
@@ -148,7 +137,7 @@ check-deploy: ## what deploy has, against the types of Kubernetes, Compose and P
 # These tests share one Engine. If all of them start containers at once, it answers too slowly for mqedge's own timeouts.
 test-docker: mqedge ## the tests that start containers; then the container image, alone and with deploy/compose/cluster
 	@if $(call wanted,docker) && docker info >/dev/null 2>&1; then \
-	  MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -parallel 4 -run '^$(DOCKER_TESTS)' ./e2e && .ci/image && .ci/compose mqedge:ci; \
+	  MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -parallel 4 -run '^TestDocker' ./e2e && .ci/image && .ci/compose mqedge:ci; \
 	else echo "NOT TESTED: the tests with containers, the image and deploy/compose, because Docker is switched off or no Engine answers"; fi
 
 test-emqx: ## the promises of the README with real EMQX from the local Docker image IMAGE; prints a table

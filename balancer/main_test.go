@@ -8,11 +8,12 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/test/testrace"
+	"github.com/mqedge/mqedge/internal/test/testselect"
 )
 
 func TestMain(m *testing.M) {
 	testrace.UseOneProcessor()
-	goleak.VerifyTestMain(m)
+	goleak.VerifyTestMain(testselect.Of(m))
 }
 
 var policies = []balancer.Policy{balancer.RoundRobin, balancer.LeastConn, balancer.RandomTwo, balancer.Hash}

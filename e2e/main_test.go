@@ -13,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/e2e/program"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testrace"
+	"github.com/mqedge/mqedge/internal/test/testselect"
 )
 
 // parallelTests is the default of -parallel. It is far above the number of cores, because most tests wait most of the time.
@@ -23,12 +24,16 @@ func TestMain(m *testing.M) {
 		serveInstance(addresses)
 		return
 	}
-	if runtime.GOOS != "linux" {
-		flag.Parse()
-		flag.Set("test.run", "^TestEndToEndTestsNeedLinux$")
-		os.Exit(m.Run())
+	flag.Set("test.parallel", parallelTests) // A value on the command line replaces it.
+	flag.Parse()
+	tests := testselect.Of(m, testselect.WholePackage)
+	if testing.Short() { // No test is selected, so the program need not be built.
+		os.Exit(tests.Run())
 	}
-	flag.Set("test.parallel", parallelTests) // A value on the command line is parsed later, and replaces it.
+	if runtime.GOOS != "linux" {
+		flag.Set("test.run", "^TestEndToEndTestsNeedLinux$")
+		os.Exit(tests.Run())
+	}
 	// This process has the clients and servers of all tests. With a thread for each core, it would starve beside the programs that it starts.
 	runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), 8))
 	if loops := testneed.Loops(0); loops > 0 {
@@ -47,7 +52,7 @@ func TestMain(m *testing.M) {
 		os.RemoveAll(dir)
 		os.Exit(1)
 	}
-	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) {
+	goleak.VerifyTestMain(tests, goleak.Cleanup(func(code int) {
 		orphans.stop()
 		os.RemoveAll(dir)
 		os.Exit(code)

@@ -155,7 +155,7 @@ func buildCommit(commit string) (dir string, err error) {
 func (r *release) source(t testing.TB) string {
 	t.Helper()
 	if !strings.HasPrefix(t.Name(), "TestCompat") {
-		t.Fatal("begin the name of this test with TestCompat, so that `make test-long` runs it and `make test` builds no released version")
+		t.Fatal("begin the name of this test with TestCompat, so that `make test-long` runs it and a plain `go test` builds no released version")
 	}
 	testneed.Feature(t, "releases", func() error {
 		r.build.Do(func() { r.dir, r.buildErr = buildCommit(r.commit) })

@@ -25,13 +25,14 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testlog"
 	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/internal/test/testport"
+	"github.com/mqedge/mqedge/internal/test/testselect"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 	"github.com/mqedge/mqedge/proxy/group"
 )
 
 func TestMain(m *testing.M) {
 	// A probe of memberlist waits for its timer, even after a shutdown.
-	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"))
+	goleak.VerifyTestMain(testselect.Of(m), goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"))
 }
 
 // harness is an edge in this process, whose file the test rewrites.

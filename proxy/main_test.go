@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/mqedge/mqedge/internal/test/testselect"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
@@ -23,7 +24,7 @@ func TestMain(m *testing.M) {
 	flag.Set("test.parallel", "16") // The tests mostly wait, so one for each core is too few. The command line overrides this.
 	runtime.GOMAXPROCS(16)          // An event loop keeps its processor while it waits, and many tests have their own loops.
 	// After it has cut off an upload, net/http sleeps for longer than goleak waits, and then ends.
-	goleak.VerifyTestMain(relayed{m}, goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait"))
+	goleak.VerifyTestMain(testselect.Of(relayed{m}), goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait"))
 }
 
 // carrier relays for all tests, as one does for all listeners of a process.

@@ -13,10 +13,11 @@ import (
 	"github.com/mqedge/mqedge/bench/provider"
 	"github.com/mqedge/mqedge/bench/sink"
 	"github.com/mqedge/mqedge/internal/test/testport"
+	"github.com/mqedge/mqedge/internal/test/testselect"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(testselect.Of(m, testselect.WholePackage)) }
 
 var steady = load.RunOptions{Rate: 2000, For: 200 * time.Millisecond, MinPayload: 64, MaxPayload: 256, Seed: 1, Grace: 30 * time.Second}
 

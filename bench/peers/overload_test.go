@@ -36,7 +36,7 @@ func TestOverloadUsesTheSettingsOfTheSidecarExample(t *testing.T) {
 	}
 }
 
-func TestInstalledPeersRelayWholeLoginsAndMessages(t *testing.T) {
+func TestLongInstalledPeersRelayWholeLoginsAndMessages(t *testing.T) {
 	for _, name := range []string{"nginx-grpc-w1", "nginx-limit-w1", "haproxy-grpc-w1", "haproxy-limit-w1"} {
 		t.Run(name, func(t *testing.T) {
 			p := named(t, name)

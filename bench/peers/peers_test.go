@@ -25,9 +25,10 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/internal/test/testcert"
 	"github.com/mqedge/mqedge/internal/test/testneed"
+	"github.com/mqedge/mqedge/internal/test/testselect"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(testselect.Of(m, testselect.WholePackage)) }
 
 // installedVersion returns the version of a peer, or ends the test if the peer is not installed.
 func installedVersion(t *testing.T, p Peer) string {
@@ -40,7 +41,7 @@ func installedVersion(t *testing.T, p Peer) string {
 	return version
 }
 
-func TestInstalledPeersRelayConnectionsAndStop(t *testing.T) {
+func TestLongInstalledPeersRelayConnectionsAndStop(t *testing.T) {
 	for _, p := range All("", "") {
 		t.Run(p.Name, func(t *testing.T) {
 			if installedVersion(t, p) == "" {
@@ -82,7 +83,7 @@ func TestInstalledPeersRelayConnectionsAndStop(t *testing.T) {
 	}
 }
 
-func TestInstalledPeersRelayCallsToAllHookServers(t *testing.T) {
+func TestLongInstalledPeersRelayCallsToAllHookServers(t *testing.T) {
 	for _, p := range All("", "") {
 		if p.Tuned != "" && p.Tuned != "grpc" {
 			continue

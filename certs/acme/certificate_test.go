@@ -18,10 +18,11 @@ import (
 
 	"github.com/mqedge/mqedge/certs/acme/pebble"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testselect"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(testselect.Of(m, testselect.WholePackage)) }
 
 // alone is an edge without others.
 type alone struct{}

@@ -14,10 +14,11 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/test/testselect"
 )
 
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"mqedge": main})
+	testscript.Main(testselect.Of(m, testselect.WholePackage), map[string]func(){"mqedge": main})
 }
 
 func TestScripts(t *testing.T) { runScripts(t, "testdata/script") }

@@ -19,10 +19,11 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/test/testcert"
+	"github.com/mqedge/mqedge/internal/test/testselect"
 	"github.com/mqedge/mqedge/proxy/probe"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(testselect.Of(m, testselect.WholePackage)) }
 
 var _ = []balancer.Prober{probe.TCP{}, probe.Ping{}, probe.MQTT{}, probe.HTTP{}, &probe.EMQX{}}
 

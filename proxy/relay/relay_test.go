@@ -17,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testselect"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
@@ -24,7 +25,7 @@ import (
 func TestMain(m *testing.M) {
 	flag.Set("test.parallel", "16") // The tests mostly wait, so one for each core is too few. The command line overrides this.
 	runtime.GOMAXPROCS(64)          // An event loop keeps its processor while it waits, and each test has its own loops.
-	goleak.VerifyTestMain(m)
+	goleak.VerifyTestMain(testselect.Of(m))
 }
 
 func TestASoakWithHalfCloseLosesNothingEitherWay(t *testing.T) {

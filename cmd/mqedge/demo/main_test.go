@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/mqedge/mqedge/internal/test/testselect"
 )
 
 func TestMain(m *testing.M) {
-	m.Run()
+	testselect.Of(m, testselect.WholePackage).Run()
 	if leaked := findLeaks(); leaked != nil {
 		log.Fatal(leaked)
 	}

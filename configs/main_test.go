@@ -1,0 +1,9 @@
+package configs
+
+import (
+	"testing"
+
+	"github.com/mqedge/mqedge/internal/test/testselect"
+)
+
+func TestMain(m *testing.M) { testselect.Of(m).Run() }
