@@ -16,7 +16,7 @@ import (
 // Challenge tests the endpoints of a target with a wrong password. The other endpoints are tested only if the target accepts it, so the
 // restart of a healthy node causes no failed login at another node.
 func (c *control) Challenge(ctx context.Context, t intent.Target) (admin.Challenge, error) {
-	f, err := c.maintenance.Fitness(ctx, t, true, time.Now())
+	f, err := c.maintenance.Exchange().Fitness(ctx, t, true, time.Now())
 	if err != nil {
 		return admin.Challenge{}, err
 	}

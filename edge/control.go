@@ -88,7 +88,7 @@ func (c *control) PreviewDrain(t intent.Target, local bool) (maintenance.Change,
 }
 
 func (c *control) ForecastDrain(ctx context.Context, t intent.Target, local bool) (maintenance.Forecast, error) {
-	return c.maintenance.Forecast(ctx, t, local, time.Now())
+	return c.maintenance.Exchange().Forecast(ctx, t, local, time.Now())
 }
 
 func (c *control) Enable(t intent.Target, local bool) (maintenance.Change, error) {

@@ -12,7 +12,7 @@ import (
 )
 
 func (s *status) FindDevice(ctx context.Context, clientID string, o maintenance.FindOptions) maintenance.DeviceSearch {
-	found := s.maintenance.FindDevice(ctx, clientID, o)
+	found := s.maintenance.Exchange().FindDevice(ctx, clientID, o)
 	if node := s.current.node(); node != nil && hasFailedToJoin(node) {
 		found.Add(maintenance.SearchedEdge{Edge: maintenance.UnknownEdges, State: maintenance.Unreachable}, nil)
 	}
@@ -24,7 +24,7 @@ func hasFailedToJoin(node *gossip.Node) bool {
 	return len(node.Members()) <= 1 && slices.ContainsFunc(problem.In(node.Problem()), gossip.MeansAlone)
 }
 
-func (s *status) OtherEdges() int { return s.maintenance.OtherEdges(time.Now()) }
+func (s *status) OtherEdges() int { return s.maintenance.Exchange().OtherEdges(time.Now()) }
 
 // findDevice returns this edge's part of a search on all edges.
 func (e *Edge) findDevice(clientID string) maintenance.Device {

@@ -13,7 +13,7 @@ import (
 )
 
 func (c *control) Fitness(ctx context.Context, t intent.Target, local bool) (maintenance.Fitness, error) {
-	f, err := c.maintenance.Fitness(ctx, t, local, time.Now())
+	f, err := c.maintenance.Exchange().Fitness(ctx, t, local, time.Now())
 	if node := c.current.node(); node != nil && !local && hasFailedToJoin(node) {
 		f.Edges = append(f.Edges, maintenance.EdgeFitness{Edge: maintenance.UnknownEdges, State: maintenance.Unreachable})
 	}

@@ -78,7 +78,7 @@ func (c *Coordinator) moveCommand(local, overrides bool, now time.Time, write fu
 	var override *Override
 	o, err := c.command(local, now, func(b *intent.Book) error {
 		if overrides {
-			override = c.roster.audienceOf(b, local).override()
+			override = c.roster.audienceOf(&b.View, local, now).override()
 		}
 		return write(b)
 	}, nil)
@@ -122,14 +122,13 @@ func (c *Coordinator) Preview(t intent.Target, local bool, now time.Time) (Chang
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	b := c.book(now)
-	_, change, err := find(b, t)
+	_, change, err := find(b.Desired(), t)
 	change.On = scope(&b.View, local)
 	return change, err
 }
 
 // find returns the target that an operator means, with its endpoints and the upstreams that its drain leaves empty.
-func find(b *intent.Book, t intent.Target) (intent.Target, Change, error) {
-	s := b.Desired()
+func find(s intent.State, t intent.Target) (intent.Target, Change, error) {
 	t, err := s.Find(t)
 	if err != nil {
 		return t, Change{}, err
@@ -149,7 +148,7 @@ func endpointsOf(states []intent.EndpointState) (endpoints []Endpoint) {
 // Drain stops new connections to an endpoint, a node or a host, and evicts its clients unless they are to stay.
 func (c *Coordinator) Drain(t intent.Target, how intent.How, now time.Time) (change Change, err error) {
 	o, err := c.moveCommand(how.Local, how.Force, now, func(b *intent.Book) (err error) {
-		t, change, err = find(b, t)
+		t, change, err = find(b.Desired(), t)
 		if err != nil {
 			return err
 		}
@@ -164,7 +163,7 @@ func (c *Coordinator) Drain(t intent.Target, how intent.How, now time.Time) (cha
 // Enable ends the drain of an endpoint, a node or a host. Clients that have not been evicted yet stay.
 func (c *Coordinator) Enable(t intent.Target, local bool, now time.Time) (change Change, err error) {
 	o, err := c.command(local, now, func(b *intent.Book) (err error) {
-		t, change, err = find(b, t)
+		t, change, err = find(b.Desired(), t)
 		if err != nil {
 			return err
 		}

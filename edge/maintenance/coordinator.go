@@ -68,7 +68,7 @@ type Coordinator struct {
 	o        Options
 	roster   roster
 	wake     chan struct{}
-	searches chan struct{} // A semaphore; see maxSearches.
+	exchange *Exchange
 	tracker  evict.Tracker
 	arrivals arrivalLog
 	latest   atomic.Pointer[snapshot]
@@ -80,8 +80,7 @@ type Coordinator struct {
 	waiter     *waiter
 	reporter   *reporter
 	elsewhere  *arrivalReader
-	followed   map[string]uint64                  // The stamps of the shares that this edge has reported on, by key.
-	forecasts  map[uint64]chan<- forecastResponse // The commands that wait for other edges, by the ID of their request.
+	followed   map[string]uint64 // The stamps of the shares that this edge has reported on, by key.
 
 	configured bool
 	frozen     bool           // The next process has got the state.
@@ -105,10 +104,8 @@ type snapshot struct {
 
 // New returns a coordinator that does nothing until [Coordinator.Configure] is called.
 func New(o Options) *Coordinator {
-	c := &Coordinator{
-		o: o, roster: roster{o.Peers, o.Store}, wake: make(chan struct{}, 1), searches: make(chan struct{}, maxSearches),
-		followed: make(map[string]uint64), forecasts: make(map[uint64]chan<- forecastResponse),
-	}
+	c := &Coordinator{o: o, roster: roster{o.Peers, o.Store}, wake: make(chan struct{}, 1), followed: make(map[string]uint64)}
+	c.exchange = newExchange(c, c.roster, o)
 	c.waiter = newWaiter(c.roster, o.Store)
 	c.elsewhere = newArrivalReader(c.roster, &c.tracker)
 	c.reporter = &reporter{path: o.Path, process: o.Process, tracker: &c.tracker, elsewhere: c.elsewhere, run: o.Random.Uint32() | 1}
@@ -116,6 +113,9 @@ func New(o Options) *Coordinator {
 	c.latest.Store(&snapshot{})
 	return c
 }
+
+// Exchange returns the part of this edge that asks all edges for forecasts, for their checks and for devices.
+func (c *Coordinator) Exchange() *Exchange { return c.exchange }
 
 // Configure calls change, which gives the data path a new configuration, and applies the intents to it. No step sees half of the change.
 func (c *Coordinator) Configure(change func(), now time.Time) {

@@ -44,10 +44,10 @@ type findRequest struct {
 }
 
 // serveFind responds to the request of another edge. It trusts what that edge says about itself, because the sender has the gossip key.
-func (c *Coordinator) serveFind(r *findRequest) *forecastResponse {
+func (x *Exchange) serveFind(r *findRequest) *forecastResponse {
 	response := &forecastResponse{ID: r.ID}
-	switch protects, known := c.o.Devices.ProtectsReads(); {
-	case !c.o.Devices.Encrypted():
+	switch protects, known := x.devices.ProtectsReads(); {
+	case !x.devices.Encrypted():
 		response.State = Unencrypted
 	case !known:
 		response.State = Upgrading
@@ -56,17 +56,15 @@ func (c *Coordinator) serveFind(r *findRequest) *forecastResponse {
 	case len(r.ClientID) == 0: // An empty filter would match all clients. Only a later version could mean something by it.
 		response.State = TooOld
 	default:
-		response.Device, response.State = c.findHere(string(r.ClientID))
+		response.Device, response.State = x.findHere(string(r.ClientID))
 	}
 	return response
 }
 
-// findHere returns the part of this edge. It visits the connections without the lock, so that no eviction has to wait.
-func (c *Coordinator) findHere(clientID string) (*Device, ReportState) {
-	c.mu.Lock()
-	state := c.countState()
-	c.mu.Unlock()
-	return new(c.o.Devices.Find(clientID).bounded()), state
+// findHere returns the part of this edge.
+func (x *Exchange) findHere(clientID string) (*Device, ReportState) {
+	state := x.own.countable()
+	return new(x.devices.Find(clientID).bounded()), state
 }
 
 // bounded drops the connections and the oldest events that exceed the limits of one edge.

@@ -1,100 +1,92 @@
 package maintenance
 
 import (
-	"encoding/json"
+	"context"
+	"maps"
+	"math/rand/v2"
+	"sync"
 	"time"
-
-	"github.com/mqedge/mqedge/edge/maintenance/intent"
-	"github.com/mqedge/mqedge/internal/records"
 )
 
-const (
-	// queryInterval is the minimum time between two queries about one command, and between two requests for arrivals.
-	queryInterval = 400 * time.Millisecond
-	// reportLifetime is how long a report counts after its query was sent.
-	reportLifetime = 3 * time.Second
-	// waitMemory is how long a command counts as waiting after its latest query.
-	waitMemory = 10 * time.Second
-	// maxWaits limits the commands about which this edge asks others at one time.
-	maxWaits = 256
-)
+// countTimeout is how long the other edges may take to respond to a request. It is shorter than the time limit of the commands.
+const countTimeout = 3 * time.Second
 
-// message is what edges send each other. One of its fields is set. Later versions may add fields, and others ignore them.
-type message struct {
-	Query    *query            `json:"query,omitempty"`
-	Report   *queryResponse    `json:"report,omitempty"`
-	Fetch    *arrivalsRequest  `json:"fetch,omitempty"`
-	Arrivals *arrivalsPage     `json:"arrivals,omitempty"`
-	Count    *forecastRequest  `json:"count,omitempty"`
-	Kick     *kickRequest      `json:"kick,omitempty"`
-	Find     *findRequest      `json:"find,omitempty"`
-	Fitness  *forecastRequest  `json:"fitness,omitempty"`
-	Forecast *forecastResponse `json:"forecast,omitempty"` // The response to Count, Kick, Find and Fitness.
+// Exchange asks all edges a question, and combines their responses with this edge's own part. It also responds when another edge asks.
+// There are four questions:
+//
+//   - What would a drain do to the clients? [Exchange.Forecast] asks that for `mqedge drain --dry-run`.
+//   - What do the checks say about the endpoints? [Exchange.Fitness] asks that for `mqedge rolling-restart` and `mqedge enable --wait`.
+//   - Where is a device connected? [Exchange.FindDevice] asks that for a search on all edges.
+//   - How many clients belong to a group? [Coordinator.Kick] asks that before it closes their connections.
+//
+// An Exchange changes nothing on this edge, and waits for the other edges without the lock of the [Coordinator]. So an edge that does not
+// respond delays the command that asks, but no eviction. An Exchange is safe for concurrent use.
+type Exchange struct {
+	own       ownEdge
+	roster    roster
+	devices   Devices
+	addChecks func([]EndpointFitness) (checked []EndpointFitness, known bool) // See [Options].
+	searches  chan struct{}                                                   // A semaphore; see maxSearches.
+
+	mu      sync.Mutex                         // It guards waiting, and is never held during a call of own.
+	waiting map[uint64]chan<- forecastResponse // The commands that wait for other edges, by the ID of their request.
 }
 
-// query asks an edge for its report on a command.
-type query struct {
-	Command intent.Command `json:"command"`
-	Sent    time.Time      `json:"sent"` // By the clock of the sender, which gets it back.
-	// Records are those of the command. They are sent to an edge that gossip has not reached.
-	Records []records.Record `json:"records,omitempty"`
-}
-
-type queryResponse struct {
-	Command intent.Command `json:"command"`
-	Sent    time.Time      `json:"sent"` // That of the query.
-	Report
-}
-
-// Receive handles a message of another member.
-func (c *Coordinator) Receive(from string, data []byte, now time.Time) {
-	var m message
-	if err := json.Unmarshal(data, &m); err != nil {
-		c.o.Log.Warn("ignoring an invalid message from another edge", "member", from, "error", err)
-		return
-	}
-	switch {
-	case m.Fetch != nil:
-		c.roster.send(from, message{Arrivals: c.arrivals.page(*m.Fetch, now)})
-	case m.Count != nil:
-		c.roster.send(from, message{Forecast: &forecastResponse{ID: m.Count.ID, EdgeForecast: c.countClients(m.Count.Target, now)}})
-	case m.Kick != nil:
-		c.roster.send(from, message{Forecast: c.serveKick(m.Kick, now)})
-	case m.Find != nil:
-		c.roster.send(from, message{Forecast: c.serveFind(m.Find)})
-	case m.Fitness != nil:
-		c.roster.send(from, message{Forecast: c.serveFitness(m.Fitness, now)})
-	default:
-		c.receiveWithLock(from, m, now)
+func newExchange(own ownEdge, r roster, o Options) *Exchange {
+	return &Exchange{
+		own:       own,
+		roster:    r,
+		devices:   o.Devices,
+		addChecks: o.AddChecks,
+		searches:  make(chan struct{}, maxSearches),
+		waiting:   make(map[uint64]chan<- forecastResponse),
 	}
 }
 
-// receiveWithLock takes c.mu, and handles the messages that need it throughout. It ignores them until the coordinator is configured.
-func (c *Coordinator) receiveWithLock(from string, m message, now time.Time) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !c.configured {
-		return
+// askAll sends a request to each of the members, and returns their responses in the same order. A member may be listed several times. The
+// state of a response is [Silent] if its member has not responded in time.
+func (x *Exchange) askAll(ctx context.Context, members []string, request func(i int, id uint64) message) []forecastResponse {
+	open := make(map[uint64]int) // The indexes of the requests without a response, by their ID.
+	responses := make(chan forecastResponse, len(members))
+	x.mu.Lock()
+	for i := range members {
+		id := rand.Uint64()
+		open[id] = i
+		x.waiting[id] = responses
 	}
-	switch {
-	case m.Query != nil:
-		c.serveQuery(from, m.Query, now)
-	case m.Report != nil:
-		c.waiter.takeReport(from, m.Report)
-	case m.Arrivals != nil:
-		c.elsewhere.take(from, m.Arrivals, now)
-	case m.Forecast != nil:
-		c.takeResponse(*m.Forecast)
+	x.mu.Unlock()
+	defer func() {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		maps.DeleteFunc(x.waiting, func(_ uint64, to chan<- forecastResponse) bool { return to == responses })
+	}()
+	all := make([]forecastResponse, len(members))
+	for id, i := range open {
+		all[i].State = Silent
+		x.roster.send(members[i], request(i, id))
 	}
-}
-
-// serveQuery stores the shared drains that come with a query, and responds with the report of this edge. c.mu is held.
-func (c *Coordinator) serveQuery(from string, q *query, now time.Time) {
-	for _, r := range q.Records {
-		isDrain := r.Kind == intent.KindDrain || r.Kind == intent.KindHostDrain
-		if isDrain && !r.Local {
-			c.o.Store.Merge(r, now)
+	ctx, cancel := context.WithTimeout(ctx, countTimeout)
+	defer cancel()
+	for len(open) > 0 {
+		select {
+		case r := <-responses:
+			if i, found := open[r.ID]; found {
+				all[i] = r
+				delete(open, r.ID)
+			}
+		case <-ctx.Done():
+			return all
 		}
 	}
-	c.roster.send(from, message{Report: &queryResponse{q.Command, q.Sent, c.report(q.Command, now)}})
+	return all
+}
+
+// takeResponse passes the response of another edge to the command that waits for it.
+func (x *Exchange) takeResponse(r forecastResponse) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	select {
+	case x.waiting[r.ID] <- r:
+	default: // The command has given up.
+	}
 }

@@ -19,23 +19,23 @@ type FindOptions struct {
 
 // FindDevice returns what all edges know about a client id, which must not be empty. It waits for the other edges, but not for long. It
 // changes nothing, so it also asks the edges that do not share commands.
-func (c *Coordinator) FindDevice(ctx context.Context, clientID string, o FindOptions) DeviceSearch {
-	responses := c.askForDevice(ctx, clientID, o.Protected)
+func (x *Exchange) FindDevice(ctx context.Context, clientID string, o FindOptions) DeviceSearch {
+	responses := x.askForDevice(ctx, clientID, o.Protected)
 
 	// The roles are read again, because a new member may have turned out to be an agent or too old in the meantime.
-	edges, presumedAgents := c.roster.deviceEdges(time.Now())
-	view := c.latest.Load().view
-	self := cmp.Or(c.roster.ownHost(), o.Host)
+	edges, presumedAgents := x.roster.deviceEdges(time.Now())
+	view := x.own.lastStep().view
+	self := cmp.Or(x.roster.ownHost(), o.Host)
 	s := NewDeviceSearch()
 	s.Alone, s.PresumedAgents = !view.Member, presumedAgents
 	if isAgent := view.Member && view.NoDevices; !isAgent {
-		found, state := c.findHere(clientID)
+		found, state := x.findHere(clientID)
 		s.Add(SearchedEdge{Edge: self, Self: true, State: state}, found)
 	}
 	for _, p := range edges {
 		r := responses[p.Name]
 		if r.State == "" || r.State == Silent {
-			r.State = cmp.Or(c.whyNotAsk(p), Silent)
+			r.State = cmp.Or(x.whyNotAsk(p), Silent)
 		}
 		s.Add(SearchedEdge{Edge: distinctName(p, self, edges), State: r.State}, r.Device)
 	}
@@ -43,23 +43,23 @@ func (c *Coordinator) FindDevice(ctx context.Context, clientID string, o FindOpt
 }
 
 // OtherEdges returns the number of other edges that a search for a device concerns.
-func (c *Coordinator) OtherEdges(now time.Time) int {
-	edges, _ := c.roster.deviceEdges(now)
+func (x *Exchange) OtherEdges(now time.Time) int {
+	edges, _ := x.roster.deviceEdges(now)
 	return len(edges)
 }
 
 // askForDevice returns the responses of the edges that can be asked, by their names as members.
-func (c *Coordinator) askForDevice(ctx context.Context, clientID string, protected bool) map[string]forecastResponse {
+func (x *Exchange) askForDevice(ctx context.Context, clientID string, protected bool) map[string]forecastResponse {
 	select {
-	case c.searches <- struct{}{}:
-		defer func() { <-c.searches }()
+	case x.searches <- struct{}{}:
+		defer func() { <-x.searches }()
 	case <-ctx.Done():
 		return nil
 	}
-	edges, _ := c.roster.deviceEdges(time.Now())
+	edges, _ := x.roster.deviceEdges(time.Now())
 	var members []string
 	for _, p := range edges {
-		if c.whyNotAsk(p) == "" {
+		if x.whyNotAsk(p) == "" {
 			members = append(members, p.Name)
 		}
 	}
@@ -67,18 +67,18 @@ func (c *Coordinator) askForDevice(ctx context.Context, clientID string, protect
 		return message{Find: &findRequest{ID: id, ClientID: []byte(clientID), Protected: protected}}
 	}
 	responses := make(map[string]forecastResponse)
-	for i, r := range c.askAll(ctx, members, request) {
+	for i, r := range x.askAll(ctx, members, request) {
 		responses[members[i]] = r
 	}
 	return responses
 }
 
 // whyNotAsk returns the state of an edge that cannot be asked for a device, or "".
-func (c *Coordinator) whyNotAsk(p peer) ReportState {
+func (x *Exchange) whyNotAsk(p peer) ReportState {
 	switch {
 	case p.Dead:
 		return Unreachable
-	case !c.o.Devices.Encrypted(): // The client id in the request is client data too.
+	case !x.devices.Encrypted(): // The client id in the request is client data too.
 		return Unencrypted
 	case !p.knowsFind && p.role != undecided:
 		return TooOld

@@ -97,7 +97,7 @@ func (m *searchMember) start(t *testing.T) {
 func (m *searchMember) search(t *testing.T) maintenance.DeviceSearch {
 	m.start(t)
 	m.other.start(t)
-	return m.coordinator.FindDevice(t.Context(), soughtID, maintenance.FindOptions{Protected: m.protected})
+	return m.coordinator.Exchange().FindDevice(t.Context(), soughtID, maintenance.FindOptions{Protected: m.protected})
 }
 
 func TestASearchSaysWhyAnEdgeGaveNoData(t *testing.T) {
@@ -209,7 +209,7 @@ func TestParallelSearchesTakeTurns(t *testing.T) {
 		a.start(t)
 		var searches sync.WaitGroup
 		for range 5 {
-			searches.Go(func() { a.coordinator.FindDevice(t.Context(), soughtID, maintenance.FindOptions{}) })
+			searches.Go(func() { a.coordinator.Exchange().FindDevice(t.Context(), soughtID, maintenance.FindOptions{}) })
 			synctest.Wait()
 		}
 		atOnce := sent.Load()

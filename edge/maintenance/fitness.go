@@ -56,24 +56,21 @@ type EndpointFitness struct {
 
 // Fitness asks all edges about their endpoints, and changes nothing. It waits for them, but not for long. Unlike a forecast, it visits no
 // connections, so it can be called twice a second.
-func (c *Coordinator) Fitness(ctx context.Context, t intent.Target, local bool, now time.Time) (Fitness, error) {
-	c.mu.Lock()
-	b := c.book(now)
-	state := b.Desired()
-	t, err := state.Find(t)
-	c.mu.Unlock()
+func (x *Exchange) Fitness(ctx context.Context, t intent.Target, local bool, now time.Time) (Fitness, error) {
+	here := x.own.desired(now)
+	t, err := here.state.Find(t)
 	if err != nil {
 		return Fitness{}, err
 	}
-	own := c.ownFitness(t, now)
-	own.Edge = c.roster.ownHost()
-	f := Fitness{Node: t.Node, Edges: []EdgeFitness{own}, Alone: !b.View.Member}
+	own := x.ownFitness(t, now)
+	own.Edge = x.roster.ownHost()
+	f := Fitness{Node: t.Node, Edges: []EdgeFitness{own}, Alone: !here.view.Member}
 	if local || own.State != Complete {
 		return f, nil
 	}
 	servesDevices := slices.ContainsFunc(own.Endpoints, func(e EndpointFitness) bool { return e.Targeted && e.Devices })
-	others := slicesx.Filter(c.roster.peers(now), func(p peer) bool { return p.hasSay(&b.View, servesDevices) })
-	f.Edges = append(f.Edges, c.askFitness(ctx, t, others, b.View.Shared)...)
+	others := slicesx.Filter(x.roster.peers(now), func(p peer) bool { return p.hasSay(&here.view, servesDevices) })
+	f.Edges = append(f.Edges, x.askFitness(ctx, t, others, here.view.Shared)...)
 	return f, nil
 }
 
@@ -90,11 +87,11 @@ func (p peer) hasSay(own *intent.View, targetServesDevices bool) bool {
 }
 
 // askFitness returns a part for each of the peers, also for those that cannot be asked or do not respond.
-func (c *Coordinator) askFitness(ctx context.Context, t intent.Target, peers []peer, sharesDrains bool) []EdgeFitness {
+func (x *Exchange) askFitness(ctx context.Context, t intent.Target, peers []peer, sharesDrains bool) []EdgeFitness {
 	parts := make([]EdgeFitness, len(peers))
 	var members []string
 	var asked []*EdgeFitness
-	self := c.roster.ownHost()
+	self := x.roster.ownHost()
 	for i, p := range peers {
 		parts[i].Edge = distinctName(p, self, peers)
 		switch {
@@ -111,26 +108,24 @@ func (c *Coordinator) askFitness(ctx context.Context, t intent.Target, peers []p
 		}
 	}
 	request := func(_ int, id uint64) message { return message{Fitness: &forecastRequest{id, t}} }
-	for i, r := range c.askAll(ctx, members, request) {
+	for i, r := range x.askAll(ctx, members, request) {
 		asked[i].State, asked[i].Endpoints = cmp.Or(r.State, Silent), r.Fitness
 	}
 	return parts
 }
 
-func (c *Coordinator) serveFitness(r *forecastRequest, now time.Time) *forecastResponse {
-	own := c.ownFitness(r.Target, now)
+func (x *Exchange) serveFitness(r *forecastRequest, now time.Time) *forecastResponse {
+	own := x.ownFitness(r.Target, now)
 	return &forecastResponse{ID: r.ID, EdgeForecast: EdgeForecast{State: own.State}, Fitness: own.Endpoints}
 }
 
 // ownFitness returns the part of this edge.
-func (c *Coordinator) ownFitness(t intent.Target, now time.Time) EdgeFitness {
-	c.mu.Lock()
-	inCharge := c.configured && !c.frozen
-	state := c.book(now).Desired()
-	c.mu.Unlock()
-	if !inCharge {
+func (x *Exchange) ownFitness(t intent.Target, now time.Time) EdgeFitness {
+	here := x.own.desired(now)
+	if !here.inCharge {
 		return EdgeFitness{State: Upgrading}
 	}
+	state := here.state
 	means := state.Drains.Means(t)
 	doubtful := endpointsOf(state.Doubtful(t))
 	var endpoints []EndpointFitness
@@ -140,7 +135,7 @@ func (c *Coordinator) ownFitness(t intent.Target, now time.Time) EdgeFitness {
 			Endpoint: one, Targeted: means(e.Subject()), Doubtful: slices.Contains(doubtful, one), Drained: e.Drain != nil, Gone: e.Gone,
 		})
 	}
-	endpoints, known := c.o.AddChecks(endpoints)
+	endpoints, known := x.addChecks(endpoints)
 	if !known {
 		return EdgeFitness{State: Upgrading}
 	}

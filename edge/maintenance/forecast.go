@@ -3,12 +3,10 @@ package maintenance
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/mqedge/mqedge/edge/maintenance/evict"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
-	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
@@ -126,17 +124,15 @@ type forecastResponse struct {
 }
 
 // Forecast returns what [Coordinator.Drain] would do to the clients, and changes nothing. It waits for the other edges, but not for long.
-func (c *Coordinator) Forecast(ctx context.Context, t intent.Target, local bool, now time.Time) (Forecast, error) {
-	c.mu.Lock()
-	b := c.book(now)
-	t, change, err := find(b, t)
-	c.mu.Unlock()
+func (x *Exchange) Forecast(ctx context.Context, t intent.Target, local bool, now time.Time) (Forecast, error) {
+	here := x.own.desired(now)
+	t, change, err := find(here.state, t)
 	if err != nil {
 		return Forecast{}, err
 	}
-	change.On = scope(&b.View, local)
-	a := c.roster.audienceOf(b, local)
-	f := Forecast{Change: change, Edges: []EdgeForecast{c.countClients(t, now)}, Alone: !b.View.Member, Uncounted: a.uncounted, PresumedAgents: a.presumedAgents}
+	change.On = scope(&here.view, local)
+	a := x.roster.audienceOf(&here.view, local, now)
+	f := Forecast{Change: change, Edges: []EdgeForecast{x.countClients(t, now)}, Alone: !here.view.Member, Uncounted: a.uncounted, PresumedAgents: a.presumedAgents}
 	f.Edges[0].Edge = a.self
 	var asked []peer
 	for _, p := range a.edges {
@@ -146,7 +142,7 @@ func (c *Coordinator) Forecast(ctx context.Context, t intent.Target, local bool,
 			asked = append(asked, p)
 		}
 	}
-	f.Edges = append(f.Edges, c.askForecasts(ctx, t, asked)...)
+	f.Edges = append(f.Edges, x.askForecasts(ctx, t, asked)...)
 	for _, e := range f.Edges {
 		f.addAll(e.Live, e.Reasons)
 		if e.Gains != nil {
@@ -159,21 +155,21 @@ func (c *Coordinator) Forecast(ctx context.Context, t intent.Target, local bool,
 }
 
 // askForecasts returns a part for each of the peers, also for those that do not respond.
-func (c *Coordinator) askForecasts(ctx context.Context, t intent.Target, peers []peer) []EdgeForecast {
+func (x *Exchange) askForecasts(ctx context.Context, t intent.Target, peers []peer) []EdgeForecast {
 	var members []string
 	var targets []intent.Target
 	var owners []int // The index of each request's peer.
 	parts := make([]EdgeForecast, len(peers))
 	for i, p := range peers {
 		parts[i] = EdgeForecast{Edge: p.Host, State: Complete}
-		for _, target := range targetsFor(p, &c.latest.Load().state, t) {
+		for _, target := range targetsFor(p, &x.own.lastStep().state, t) {
 			members = append(members, p.Name)
 			targets = append(targets, target)
 			owners = append(owners, i)
 		}
 	}
 	request := func(i int, id uint64) message { return message{Count: &forecastRequest{id, targets[i]}} }
-	for i, r := range c.askAll(ctx, members, request) {
+	for i, r := range x.askAll(ctx, members, request) {
 		parts[owners[i]].merge(r.EdgeForecast)
 	}
 	return parts
@@ -195,19 +191,13 @@ func (e *EdgeForecast) merge(r EdgeForecast) {
 	}
 }
 
-// countClients returns the part of this edge. It visits the connections without the lock, so that no eviction has to wait.
-func (c *Coordinator) countClients(t intent.Target, now time.Time) EdgeForecast {
-	c.mu.Lock()
-	state := c.book(now).Desired()
-	conns := c.o.Path.Conns()
-	part := EdgeForecast{State: c.countState(), Doubtful: endpointsOf(state.Doubtful(t))}
-	origins := c.originsOf(t, &state, now)
-	c.mu.Unlock()
-
-	part.Gains = new(Gains)
-	for conn := range conns {
+// countClients returns the part of this edge.
+func (x *Exchange) countClients(t intent.Target, now time.Time) EdgeForecast {
+	drain := x.own.simulateDrain(t, now)
+	part := EdgeForecast{State: drain.state, Doubtful: drain.doubtful, Gains: new(Gains)}
+	for conn := range drain.conns {
 		info := conn.Info()
-		from, concerned := origins[intent.Place{Upstream: info.Upstream, Address: info.Endpoint}]
+		from, concerned := drain.origins[intent.Place{Upstream: info.Upstream, Address: info.Endpoint}]
 		if !concerned || info.State != served.Open {
 			continue
 		}
@@ -237,25 +227,3 @@ type origin struct {
 
 // couldMoveLive reports whether the clients of the endpoint can move live, or could if their upstream had `move: live`.
 func (o origin) couldMoveLive() bool { return o.obstacle == "" || o.obstacle == served.NotEnabled }
-
-// originsOf describes the endpoints of a target as they would be during its drain. Of several obstacles, the first in the switch is reported, and that
-// of the reconciler only if there is no other. c.mu is held.
-func (c *Coordinator) originsOf(t intent.Target, state *intent.State, now time.Time) map[intent.Place]origin {
-	origins := make(map[intent.Place]origin)
-	emptied := state.EmptiedBy(t)
-	for _, e := range state.Of(t) {
-		obstacle, endsSessions := c.reconciler.Origin(e.Place, now)
-		switch {
-		case e.Outside:
-			obstacle = reason.OutsideCluster
-		case e.Down:
-			obstacle = reason.EndpointDown
-		case slices.Contains(emptied, e.Upstream):
-			obstacle = served.NoEndpoint
-		case !c.o.Path.MovesLive(e.Upstream):
-			obstacle = served.NotEnabled
-		}
-		origins[e.Place] = origin{obstacle, endsSessions}
-	}
-	return origins
-}

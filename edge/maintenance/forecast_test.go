@@ -17,7 +17,7 @@ func (w *world) forecast(t *testing.T, connected bool) (f maintenance.Forecast) 
 		e, done := w.edges[0], make(chan error)
 		go func() {
 			var err error
-			f, err = e.process.coordinator.Forecast(context.Background(), intent.Target{Endpoint: w.brokers[0].name}, false, e.now())
+			f, err = e.process.coordinator.Exchange().Forecast(context.Background(), intent.Target{Endpoint: w.brokers[0].name}, false, e.now())
 			done <- err
 		}()
 		if synctest.Wait(); connected {

@@ -55,7 +55,7 @@ func (c *Coordinator) Kick(ctx context.Context, f group.Filter, o KickOptions) (
 	if err != nil {
 		return Kicking{}, err
 	}
-	k, members := c.countGroup(ctx, f, b, o.Local)
+	k, members := c.exchange.countGroup(ctx, f, b, o.Local)
 	if o.DryRun || ctx.Err() != nil {
 		return k, ctx.Err()
 	}
@@ -75,7 +75,7 @@ func (c *Coordinator) Kick(ctx context.Context, f group.Filter, o KickOptions) (
 		k.Unsaved = "" // A restart closes the connections anyway.
 	}
 	request := func(_ int, id uint64) message { return message{Kick: &kickRequest{ID: id, Record: &record}} }
-	for i, r := range c.askAll(ctx, members, request) {
+	for i, r := range c.exchange.askAll(ctx, members, request) {
 		if r.State != Complete { // An edge is complete only if it has both counted its clients and applied the kick.
 			k.Edges[1+i].State = r.State
 		}
@@ -84,10 +84,10 @@ func (c *Coordinator) Kick(ctx context.Context, f group.Filter, o KickOptions) (
 }
 
 // countGroup returns the result of a dry run, and the members that it has asked. Their parts follow that of this edge, in the same order.
-func (c *Coordinator) countGroup(ctx context.Context, f group.Filter, b *intent.Book, local bool) (k Kicking, members []string) {
-	a := c.roster.audienceOf(b, local)
+func (x *Exchange) countGroup(ctx context.Context, f group.Filter, b *intent.Book, local bool) (k Kicking, members []string) {
+	a := x.roster.audienceOf(&b.View, local, b.Now)
 	k = Kicking{Outcome: Outcome{On: scope(&b.View, local)}, Edges: []EdgeKick{{Edge: a.self}}, Uncounted: a.uncounted, PresumedAgents: a.presumedAgents}
-	k.Edges[0].Matching, k.Edges[0].State = c.countMatching(f)
+	k.Edges[0].Matching, k.Edges[0].State = x.countMatching(f)
 	var tooOld []EdgeKick
 	for _, p := range a.edges {
 		mayKnowGroups := p.knowsGroups || p.role == undecided
@@ -100,7 +100,7 @@ func (c *Coordinator) countGroup(ctx context.Context, f group.Filter, b *intent.
 	}
 	query := f.Query().Encode()
 	request := func(_ int, id uint64) message { return message{Kick: &kickRequest{ID: id, Filter: query}} }
-	for i, r := range c.askAll(ctx, members, request) {
+	for i, r := range x.askAll(ctx, members, request) {
 		k.Edges[1+i].State = r.State
 		k.Edges[1+i].Matching = r.Matching
 	}
@@ -111,12 +111,9 @@ func (c *Coordinator) countGroup(ctx context.Context, f group.Filter, b *intent.
 	return k, members
 }
 
-// countMatching counts the connections of a group that are not closing yet. It visits them without the lock, so that no eviction has to wait.
-func (c *Coordinator) countMatching(f group.Filter) (n int, state ReportState) {
-	c.mu.Lock()
-	conns := c.o.Path.Conns()
-	state = c.countState()
-	c.mu.Unlock()
+// countMatching counts the connections of a group that are not closing yet.
+func (x *Exchange) countMatching(f group.Filter) (n int, state ReportState) {
+	conns, state := x.own.connections()
 	for conn := range conns {
 		traits := conn.Traits()
 		if f.Matches(&traits) && conn.Info().State != served.Closing {
@@ -139,7 +136,7 @@ func (c *Coordinator) serveKick(r *kickRequest, now time.Time) *forecastResponse
 		response.State = TooOld
 		return response
 	}
-	response.Matching, response.State = c.countMatching(f)
+	response.Matching, response.State = c.exchange.countMatching(f)
 	return response
 }
 
