@@ -65,6 +65,24 @@ func TestAnEndpointThatClosesSomeConnectionsAndAcceptsOthersIsOnlyBusy(t *testin
 	}
 }
 
+// A connection that stayed in the count would make least_conn avoid the endpoint for good, and would use up its max_connections.
+func TestAConnectionThatABusyEndpointHasClosedIsNoLongerCounted(t *testing.T) {
+	inBubble(t, func(t *testing.T, p *balancer.Pool) {
+		time.Sleep(time.Second)
+		accepted := takeAt(t, p, "B")
+		accepted.LoginAccepted(0) // From now on, a close without a response means that B is busy.
+		defer accepted.Done(balancer.Served)
+
+		for _, outcome := range []balancer.Outcome{balancer.Unserved, balancer.ConnectFailed, balancer.Refused} {
+			closed := takeAt(t, p, "B")
+			closed.DoneError(outcome, balancer.ErrUnanswered)
+			if e := status(t, p, "B"); e.Connections != 1 || !e.Up {
+				t.Errorf("after the outcome %v, B has %d connections and is up: %v; want 1 and true", outcome, e.Connections, e.Up)
+			}
+		}
+	})
+}
+
 func TestASlowLoginEndsOnlyAnEjectionForUnansweredCloses(t *testing.T) {
 	for situation, c := range map[string]struct {
 		err          error
