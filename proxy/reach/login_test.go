@@ -156,6 +156,31 @@ func TestACanceledLoginTriesNoEndpoint(t *testing.T) {
 	}
 }
 
+// authenticatingClient completes its part of an AUTH exchange, and then makes the endpoint close the connection.
+type authenticatingClient struct{ caller }
+
+func (*authenticatingClient) Authenticate(endpoint io.ReadWriter, auth []byte) error {
+	_, err := endpoint.Write(auth) // The endpoint of these tests closes when it has read something after CONNECT.
+	return err
+}
+
+// The client has answered the first endpoint's challenge. A second endpoint would begin the exchange again, which MQTT does not permit.
+func TestNoOtherEndpointIsTriedAfterAnEndpointHasSentAUTH(t *testing.T) {
+	auth, acceptedInMQTT5 := []byte{0xf0, 0}, []byte{0x20, 3, 0, 0, 0}
+	l, pool, _ := newLogin(t, auth, acceptedInMQTT5)
+	l.Client, l.Level = new(authenticatingClient), mqtt.Level5
+	e, _, err := l.Run()
+	if err == nil {
+		e.Conn.Close()
+		e.Release()
+		t.Fatal("the second endpoint has served the client")
+	}
+	first := pool.Members()[0].Addr
+	if failed := l.Failed(); len(failed) != 1 || failed[0].Addr != first {
+		t.Errorf("the failed attempts are %+v, want only one at %s", failed, first)
+	}
+}
+
 // faultyClient panics when an endpoint wants to authenticate it.
 type faultyClient struct{ caller }
 
