@@ -179,6 +179,38 @@ func TestAMessageOverTheLimitIsAnsweredAsConfiguredAndALargerLimitLetsItPass(t *
 	})
 }
 
+// An empty success would tell EMQX to continue with its other checks, so a client could skip the password check by sending a huge password.
+func TestALoginOverTheLimitFailsOrIsDenied(t *testing.T) {
+	const limit = 4 << 10
+	login := hook.Method{Version: hook.V2, Hook: hook.ClientAuthenticate}.Path()
+	oversized := text(1, string(slices.Concat(text(1, node1), text(2, "c"), text(4, strings.Repeat("x", 2*limit)))))
+	callWith := func(t *testing.T, in *pipes, onFailure map[hook.Hook]hook.Fallback) ([]byte, error) {
+		a := in.provider(t, "client.authenticate")
+		r := aRig(t, setup{settings: exhook.Settings{Hooks: &exhook.Hooks{MaxMessage: limit, OnFailure: onFailure}}}, a)
+		r.mustLoad(node1)
+		reply, err := r.invoke(login, oversized)
+		if got := a.got(hook.ClientAuthenticate); len(got) != 0 {
+			t.Errorf("the hook server got %v", got)
+		}
+		return reply, err
+	}
+	t.Run("by default the call fails, so that EMQX applies its failed_action", func(t *testing.T) {
+		simulate(t, func(t *testing.T, in *pipes) {
+			_, err := callWith(t, in, nil)
+			wantCode(t, err, codes.Unavailable)
+		})
+	})
+	t.Run("with on_failure deny the login is refused", func(t *testing.T) {
+		simulate(t, func(t *testing.T, in *pipes) {
+			reply, err := callWith(t, in, map[hook.Hook]hook.Fallback{hook.ClientAuthenticate: hook.Deny})
+			denial, _ := hook.AppendFallback(nil, hook.ClientAuthenticate, hook.Deny, oversized, false)
+			if err != nil || len(reply) == 0 || !slices.Equal(reply, denial) {
+				t.Errorf("got %x and %v, want the denial %x", reply, err, denial)
+			}
+		})
+	})
+}
+
 func TestCallsWaitWhileAnEndpointHasItsMaxConnections(t *testing.T) {
 	simulate(t, func(t *testing.T, in *pipes) {
 		const limit, count = 2, 6
