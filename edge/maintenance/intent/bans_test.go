@@ -3,6 +3,7 @@ package intent
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -50,6 +51,25 @@ func TestBansBeyondTheLimitsAreRefused(t *testing.T) {
 		}
 	}
 	e.must(e.ban(strings.Repeat("\xff", maxBannedID), maxBanTime, false))
+}
+
+func TestAFullTableRefusesANewBanButLetsABanBeReplaced(t *testing.T) {
+	e := newEdge(t, "one")
+	for i := range maxBans { // Book.Ban reads all bans for each new one, so filling the table with it would take seconds.
+		_, err := e.command(banRecord(group.Filter{ClientID: fmt.Sprint("dev", i)}, e.Now.Add(time.Hour), false, false))
+		e.must(err)
+	}
+	if err := e.ban("another", time.Hour, false); err == nil || !strings.Contains(err.Error(), "which is the maximum") {
+		t.Errorf("a new ban in a full table has the error %v", err)
+	}
+
+	want := e.Now.Add(24 * time.Hour)
+	e.must(e.ban("dev0", 24*time.Hour, false))
+	bans := e.state().Bans
+	prolonged, _ := bans.Of(group.Filter{ClientID: "dev0"})
+	if !prolonged.Until.Equal(want) || bans.Len() != maxBans {
+		t.Errorf("the ban lasts until %v, and there are %d bans; want %v and %d", prolonged.Until, bans.Len(), want, maxBans)
+	}
 }
 
 func TestABanKeepsAClientIDThatIsNotText(t *testing.T) {
