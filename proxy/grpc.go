@@ -14,12 +14,14 @@ import (
 	"github.com/mqedge/mqedge/proxy/sniff"
 )
 
-// grpcHandler passes connections to the upstream that serves their calls. It decides about each call before that sees it.
+// grpcHandler passes each gRPC connection to one upstream, which then reads the calls on that connection. The upstream also gets a
+// [callGate], which makes the access decision for each call before the upstream forwards the call.
 type grpcHandler struct{ silent }
 
 func (grpcHandler) read(s *setup) error {
 	first, err := s.stream.peekPreface(s.settings.HandshakeTimeout)
-	if err == nil && !bytes.HasPrefix(first, []byte(sniff.Preface)) { // the upstream answers it with GOAWAY, and counts it as a protocol error
+	// The client is only logged here, and not refused. The upstream sends it GOAWAY, and counts a protocol error.
+	if err == nil && !bytes.HasPrefix(first, []byte(sniff.Preface)) {
 		s.conn.logRequest(accesslog.Record{Status: http.StatusBadRequest, Reason: reason.BadRequest}, errors.New("the client does not speak HTTP/2, which gRPC needs"))
 	}
 	return err
@@ -32,6 +34,8 @@ func (grpcHandler) serve(s *setup) error {
 	rules := s.settings.handshakeRules()
 	s.renewSettings()
 	l := s.listener
+	// home is the upstream that carries the connection. If the route can differ from call to call, for example because it matches on the
+	// path, only the gate can decide. Otherwise one decision here can refuse the whole connection.
 	home, varies := s.settings.callsOf(&s.peer, s.isForwarder())
 	if !varies || home == nil {
 		d, err := s.settings.Decide(&s.peer, &access.Request{Protocol: string(GRPC)})
@@ -42,7 +46,7 @@ func (grpcHandler) serve(s *setup) error {
 	}
 	s.stream.tcp.SetOptions(s.settings.CallerTCP)
 	gate, client := &callGate{conn: s.conn, sender: s.detachSender(), home: home, counted: !varies}, s.stream.conn
-	gate.handshakeRules = rules // A reload may have come since the handshake.
+	gate.handshakeRules = rules // The gate needs the rules of the handshake, which a reload may have changed since.
 	return s.serve(func() (relay.Pair, error) {
 		client.SetDeadline(time.Time{})
 		return gate.serve(func(done func(relay.Result)) (relay.Pair, error) { return home.Add(client, gate, &l.bytes, done) })

@@ -13,22 +13,24 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// httpHandler passes connections to the listener's HTTP server, which asks for a decision about each request.
+// httpHandler passes connections to the listener's HTTP server in package web. The handler makes no access decision, because the server
+// asks for a decision about each request.
 type httpHandler struct {
-	http1    bool // the head of a request has come
-	http2    bool // the client has begun with HTTP/2
-	redirect bool // the client sends HTTP where TLS is required
+	http1    bool // The client has begun to send the head of an HTTP/1 request.
+	http2    bool // The client speaks HTTP/2.
+	redirect bool // The client sends plain HTTP to a listener that requires TLS.
 
-	head []byte // what readHead has returned
+	head []byte // The bytes that readHead has returned.
 }
 
-// read waits for the first request in the event loop. So a slow client counts as half open, and needs no goroutine.
+// read waits for the first request while the connection is still in the event loop. A slow client therefore counts as half open, and needs
+// no goroutine until it has sent the head of a request.
 func (h *httpHandler) read(s *setup) (err error) {
 	switch {
 	case h.http2 || s.client.extra.tls.alpn == "h2":
 		h.http2 = true
 		_, err = s.stream.peekPreface(s.settings.HandshakeTimeout)
-	case !h.http1: // otherwise autoHandler has read it
+	case !h.http1: // If http1 is set, autoHandler has read the head already.
 		_, err = h.readHead(s)
 	}
 	return err
@@ -44,7 +46,8 @@ func (h *httpHandler) serve(s *setup) error {
 	if err != nil {
 		return notTaken(err)
 	}
-	s.stream.tcp.SetOptions(s.settings.TCP) // Go has turned on its own keepalive probes, which would wake a device's radio every 15 s.
+	// Package net has just turned on its own keepalive probes, which would wake a device's radio every 15 s.
+	s.stream.tcp.SetOptions(s.settings.TCP)
 	r.own = own
 	if h.http2 {
 		r.awaited = new(s.stream.awaited)
@@ -80,7 +83,8 @@ func (h *httpHandler) uploads() bool {
 	return err == nil && r.ContentLength != 0
 }
 
-// readHead waits for the head of an HTTP/1 request, and returns what has come.
+// readHead waits for the head of an HTTP/1 request, and returns the bytes received so far. It does not consume them, so the HTTP server
+// reads them again.
 func (h *httpHandler) readHead(s *setup) ([]byte, error) {
 	head := sniff.Head{Max: web.MaxHead}
 	first, err := s.stream.peekRequest(s.settings.HandshakeTimeout, head.Complete)

@@ -15,6 +15,9 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
+// Dashboards and alerts depend on the names and labels of the metrics, so this test lists all of them in want. Add each new metric of a
+// listener there. The test also checks that no label contains a client id or a client's address, which would create a series for each
+// device.
 func TestTheMetricsAreTheReleasedOnes(t *testing.T) {
 	t.Parallel()
 	const id = "must-not-be-a-label"
@@ -25,6 +28,8 @@ func TestTheMetricsAreTheReleasedOnes(t *testing.T) {
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(r.metrics)
 
+	// Some series appear only after their first event. So the endpoint accepts one client and refuses a second client, and a third client
+	// fails its TLS handshake.
 	for _, code := range []byte{0, 0x87} {
 		client := tlsClient(t, r.dial(t), clientTLS(t))
 		send(t, client, connects(id)["5"])
@@ -122,9 +127,11 @@ mqedge_tls_handshakes_total{listener="test",result="resumed"} 0
 	}
 }
 
+// The time until CONNACK is divided into the parts client, emqx and edge. The parts must add up to the total, and a delay must appear in
+// the part of whoever has caused it.
 func TestTheTimeToConnackShowsWhoNeededIt(t *testing.T) {
 	t.Parallel()
-	const slow = brief // mqedge may begin to wait later than the test
+	const slow = brief // mqedge may begin to wait later than the test does, so only half of this delay has to show.
 	for _, who := range []string{"client", "emqx"} {
 		t.Run(who, func(t *testing.T) {
 			t.Parallel()

@@ -5,41 +5,43 @@ import (
 	"time"
 )
 
-// Protocol is how much of a client's stream the edge understands.
+// Protocol is what a listener expects its clients to speak. It determines how much of a client's stream mqedge reads and understands.
 type Protocol string
 
 const (
 	// MQTT streams begin with a CONNECT packet, which is read and checked before an endpoint is picked.
 	MQTT Protocol = "mqtt"
-	// MQTTOverWebSocket streams begin with an HTTP upgrade, which the edge accepts, and continue as with MQTT.
+	// MQTTOverWebSocket streams begin with an HTTP upgrade, which mqedge accepts. WebSocket frames then carry the MQTT packets.
 	MQTTOverWebSocket Protocol = "mqtt_ws"
-	// TCP streams are opaque.
+	// TCP streams are relayed without being interpreted.
 	TCP Protocol = "tcp"
 	// GRPC connections carry calls, each of which is balanced separately.
 	GRPC Protocol = "grpc"
 	// HTTP connections carry requests, each of which is balanced separately.
 	HTTP Protocol = "http"
-	// Auto finds out for each connection which of them it is, except TCP.
+	// Auto detects the protocol of each connection from its first bytes. It can detect all the protocols above except TCP.
 	Auto Protocol = "auto"
-	// WebSocket is what routes take a request of Auto for that offers MQTT but goes to no broker. Routes for HTTP apply to it, and those
-	// that refuse MQTTOverWebSocket.
+	// WebSocket is not a protocol of listeners, and is used only to match routes. On an Auto listener, it stands for a WebSocket request
+	// that offers the subprotocol mqtt, but is forwarded as an HTTP request instead of going to a broker. The routes for HTTP apply to such
+	// a request. So do the routes that refuse MQTTOverWebSocket, because the request could otherwise get around them.
 	WebSocket Protocol = "websocket"
 )
 
-// mqttLinger is how long one direction of an MQTT connection may outlive the other. MQTT does not use half-close; the
-// time is for bytes on their way.
+// mqttLinger is how long one direction of an MQTT connection may stay open after the other direction has ended. MQTT does not use
+// half-close, so this time only lets bytes that are on their way arrive.
 const mqttLinger = 5 * time.Second
 
-// protocol has what the rest of the package knows of a protocol, apart from its [handler]. Other code asks for these properties.
+// protocol has the properties of a [Protocol]. Code outside the [handler] tests these properties instead of comparing names, so that a new
+// protocol needs only its handler and an entry in protocols.
 type protocol struct {
 	name        Protocol
-	framing     framing // nil unless it carries MQTT packets
-	terminated  bool    // the framing ends in mqedge, and the endpoint gets plain MQTT
-	forwardable bool    // it has header fields, in which a load balancer can name the client
-	answers     bool    // a client over a limit is read up to its first message, so that it can be told
-	opaque      bool    // the client may wait for the server to begin, and may close its side after its request
-	requests    bool    // it carries HTTP requests
-	calls       bool    // it may carry EMQX's hooks, which all other clients need
+	framing     framing // How the client frames MQTT packets, or nil if the protocol carries no MQTT.
+	terminated  bool    // The WebSocket ends in mqedge, and the endpoint gets plain MQTT.
+	forwardable bool    // A load balancer can name the client in a header field, such as X-Forwarded-For.
+	answers     bool    // The first message of a client over a limit is read, so that the refusal can answer it.
+	opaque      bool    // The client may wait for the server to speak first, and may half-close after its request.
+	requests    bool    // The connection carries HTTP requests.
+	calls       bool    // The connection carries gRPC calls. These may be EMQX's hooks, on which all logins depend.
 }
 
 // protocols are indexed by client.protocolIndex. [Auto] stands for a connection whose protocol is not known yet.
@@ -53,9 +55,9 @@ var protocols = [...]protocol{
 	terminatedWebSocket: {name: MQTTOverWebSocket, framing: webSocketFraming{}, terminated: true, forwardable: true, answers: true},
 }
 
-// terminatedWebSocket is the index in protocols for a client of [MQTTOverWebSocket] whose WebSocket ends in mqedge. The entry has no name of
-// its own, because routes, filters, logs and metrics describe what the client speaks. So [protocolIndexOf] cannot find the entry, and it has
-// this fixed place after all the others.
+// terminatedWebSocket is the index in protocols for a client of [MQTTOverWebSocket] whose WebSocket ends in mqedge. The entry has no name
+// of its own, because routes, filters, logs and metrics describe what the client speaks. So [protocolIndexOf] cannot find the entry by
+// name, and the entry has this fixed index after all other entries.
 const terminatedWebSocket = 6
 
 // endpointFraming returns how MQTT packets travel between mqedge and the endpoint, or nil if the protocol carries none.
@@ -74,7 +76,8 @@ func (p *protocol) forwardsWebSocket() bool { return p.endpointFraming() == webS
 
 func (p *protocol) mqtt() bool { return p.framing != nil }
 
-// protocolIndexOf takes an unknown protocol, as a later version could hand over, for TCP.
+// protocolIndexOf returns the index of p in protocols. An unknown protocol counts as TCP, because a later version of mqedge could hand over
+// a connection whose protocol this version does not know.
 func protocolIndexOf(p Protocol) byte {
 	return byte(max(slices.IndexFunc(protocols[:], func(known protocol) bool { return known.name == p }), 0))
 }

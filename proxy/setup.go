@@ -13,8 +13,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// setup is a connection that is not served yet. It is blocking code in one coroutine, which alone uses its fields. Other goroutines see
-// what it publishes in the conn, and interrupt it through pending.
+// setup holds the state of a client connection from its accept until it is served or refused. Start reading at [setup.steps].
+//
+// The steps are ordinary blocking code that runs in a coroutine, and only that coroutine uses the fields of the setup. Other goroutines,
+// such as the admin API, see what [setup.publish] has copied to the conn. They interrupt the setup by closing pending.
 type setup struct {
 	listener *Listener
 	conn     *conn
@@ -22,38 +24,40 @@ type setup struct {
 	stream   clientStream
 	pending  *pendingPair
 
-	handler handler // One of the next two, if the protocol has state.
+	// handler points to the field mqtt or http if the protocol needs state. Both are part of the setup, so a handler costs no allocation.
+	handler handler
 	mqtt    mqttHandler
 	http    httpHandler
 
 	peer     access.Peer
 	decision access.Decision[Route]
 	login    reach.Login
-	upstream net.Conn // To the endpoint that has accepted the client; nil until one has.
+	upstream net.Conn // The connection to the endpoint that has accepted the client, or nil before that.
 	session  served.Session
 
-	// These have the same meaning in conn, and publish copies them there.
+	// These fields have the same meaning as in conn, and publish copies them there.
 	client        client
 	endpoint      endpointLink
 	countedIn     limitSet
 	moveObstacle  takeover.Reason
 	routedByShare bool
 
-	reclaimed slots // The slots of the last slow client that was closed for this connection.
+	reclaimed slots // The slots of the last slow client that was closed to make room for this connection.
 
-	resumed    bool // it has carried requests, and was admitted before them
-	headerRead bool // the PROXY header was read, if there is one
-	forwards   bool // the peer forwards requests of clients, to whom the limits apply
-	refusing   bool // it is over a limit, and is read only to be told so
+	resumed    bool // The connection was admitted earlier, and has carried HTTP requests before this setup.
+	headerRead bool // The PROXY header has been read, if the connection has one.
+	forwards   bool // The peer is a load balancer, so the limits apply to the clients whose requests it forwards.
+	refusing   bool // The client will be refused. Its first message is read only so that it can be answered.
 }
 
-// handler sets up the connections of one protocol. Each has a file of its own.
+// handler performs the steps of a setup that depend on the protocol. Each implementation has its own file, such as mqtt.go or http.go.
 type handler interface {
 	// read waits for the client's first message: CONNECT, the head of a request, or the preface of HTTP/2.
 	read(s *setup) error
-	// serve gets an access decision and passes the sockets on. After an error the connection is refused.
+	// serve gets an access decision, and passes the sockets to the relay, the HTTP server or a gRPC upstream. If serve returns an error,
+	// the connection is refused.
 	serve(s *setup) error
-	// answer returns what tells the client of a refusal, or nil.
+	// answer returns the bytes that tell the client of a refusal, such as a CONNACK or an HTTP response. It returns nil to send nothing.
 	answer(s *setup, r *refusal) []byte
 }
 
@@ -62,8 +66,8 @@ type silent struct{}
 
 func (silent) answer(*setup, *refusal) []byte { return nil }
 
-// newSetup returns the setup of a new connection. Setups are reused. If they were garbage between long-lived objects, half of that memory
-// would be wasted.
+// newSetup returns the setup of a new connection. Setups come from a pool, because a discarded setup would leave a gap between the
+// long-lived objects of the connections. Such gaps would waste half of that memory.
 func newSetup(a *arrival) *setup {
 	l, tcp := a.conn.listener, a.pending.tcp
 	s, reused := l.setups.Get().(*setup)
@@ -79,7 +83,8 @@ func newSetup(a *arrival) *setup {
 	return s
 }
 
-// run returns when the connection is served or refused.
+// run performs the setup, and returns when the connection is served or refused. It puts s back into the pool, so s must not be used
+// afterwards.
 func (s *setup) run() {
 	var err error
 	returned := s.guarded(func() { err = s.steps() })
@@ -99,7 +104,7 @@ func (s *setup) guarded(f func()) bool {
 	return s.listener.relay.Guard().Run("the setup of a connection", f)
 }
 
-// endAfterPanic closes the connection, at whichever step it was.
+// endAfterPanic closes the connection after a panic, and releases what the setup holds. The panic may have happened at any step.
 func (s *setup) endAfterPanic() {
 	if s.conn.isServed() {
 		s.conn.closeNow(reason.InternalError)
@@ -110,7 +115,8 @@ func (s *setup) endAfterPanic() {
 	s.refuse(&refusal{reason: reason.InternalError, status: 500, err: panics.ErrRecovered})
 }
 
-// steps are the same for every protocol.
+// steps leads a connection of any protocol through its setup: admit the client, perform the TLS handshake, read the first message, and
+// serve the client. If steps returns an error, the caller refuses the connection.
 func (s *setup) steps() error {
 	s.keepLocal()
 	if s.stream.tcp.Admission() == budget.OnlyToAnswer {
@@ -123,7 +129,7 @@ func (s *setup) steps() error {
 	if err := s.handshake(); err != nil {
 		return err
 	}
-	if s.conn.Revoked() { // The reconciler may have applied a new CRL before this connection had its chains.
+	if s.conn.Revoked() { // A new CRL may have been applied to the open connections before this connection had its certificate chains.
 		return &refusal{reason: reason.Revoked, status: 403}
 	}
 	if err := s.handler.read(s); err != nil { // With Auto, this detects the protocol and changes the handler.
@@ -138,7 +144,8 @@ func (s *setup) steps() error {
 	return s.handler.serve(s)
 }
 
-// publish shows other goroutines what is known so far. It must not be called once the connection is served.
+// publish copies what the setup has learned so far to the conn, where other goroutines can see it. It must not be called once the
+// connection is served.
 func (s *setup) publish() {
 	c := s.conn
 	c.mu.Lock()
@@ -165,7 +172,9 @@ func (s *setup) setProtocol(p Protocol) {
 	s.publish()
 }
 
-// renewSettings applies the settings of a reload while the connection waited, unless the kind of listener has changed.
+// renewSettings switches to the listener's current settings, because a reload may have happened while the setup waited. The setup keeps its
+// settings if the reload has changed the protocol or turned TLS on or off, because the client has begun under the old settings. A client
+// that is read only to be refused also keeps its settings, which have shorter timeouts.
 func (s *setup) renewSettings() {
 	now := s.listener.settings.Load()
 	if !s.refusing && now.Protocol == s.settings.Protocol && (now.TLS == nil) == (s.settings.TLS == nil) {
@@ -173,16 +182,17 @@ func (s *setup) renewSettings() {
 	}
 }
 
-// serve ends the setup with add, which takes ownership of the sockets.
+// serve ends the setup by calling add, which takes ownership of the sockets.
 func (s *setup) serve(add func() (relay.Pair, error)) error {
 	s.releaseSlots(halfOpenLimit)
 	s.publish()
-	s.noteRelayed() // First, because the connection may end at once.
+	s.noteRelayed() // This comes before add, because the connection may end as soon as it is relayed.
 	err := s.conn.serve(s.pending, add)
 	if err != nil {
 		s.listener.logins.Cancel(s.conn.id)
 	}
-	if err == nil && s.client.connackCode <= 0 && !s.resumed { // An endpoint's refusal is relayed too, and a resumed connection was counted before.
+	// A CONNACK that refuses the client is relayed too, but that client is not served. A resumed connection was counted earlier.
+	if err == nil && s.client.connackCode <= 0 && !s.resumed {
 		s.listener.served.Add(1)
 	}
 	return err

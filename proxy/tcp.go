@@ -11,14 +11,15 @@ import (
 	"github.com/mqedge/mqedge/proxy/sniff"
 )
 
-// maxClientHello is the maximum size of a ClientHello that is read for its server name. With post-quantum key shares it has a few KiB.
+// maxClientHello limits how many bytes are read to find the server name in a ClientHello. Even with post-quantum key shares, a ClientHello
+// has only a few KiB.
 const maxClientHello = 64 << 10
 
-// tcpHandler relays streams that mqedge does not understand.
+// tcpHandler serves listeners with protocol tcp, which relay the client's bytes without interpreting them.
 type tcpHandler struct{ silent }
 
-// read reads the server name of a TLS connection that is passed through, if routes compare it. A client that does not begin with
-// TLS has no name.
+// read finds the server name (SNI) in the ClientHello, if the listener passes TLS through and its routes match on that name. Otherwise read
+// waits for nothing, because the client may expect the server to speak first. A client that does not begin with TLS has no server name.
 func (tcpHandler) read(s *setup) error {
 	if s.settings.Routes == nil || !s.settings.Routes.PassedThrough || s.peer.Offloaded() {
 		return nil
@@ -37,7 +38,7 @@ func (tcpHandler) read(s *setup) error {
 	case !complete:
 		return &refusal{reason: reason.TLSFailed, status: 400, err: fmt.Errorf("the TLS ClientHello exceeds the maximum of %d bytes", maxClientHello)}
 	case hello.Message != nil:
-		s.client.tlsVersion = unknownTLS // the endpoint chooses it
+		s.client.tlsVersion = unknownTLS // The endpoint performs the handshake, and so chooses the version.
 		s.peer.UseServerName(relay.ServerName(hello.Message))
 		s.keepClientHello(hello.Message)
 		s.publish()
@@ -49,7 +50,7 @@ func (tcpHandler) serve(s *setup) error {
 	if err := s.decide(&access.Request{}); err != nil {
 		return err
 	}
-	s.stream.tcp.ExpectMore() // Nothing else answers the end of a TLS handshake.
+	s.stream.tcp.ExpectMore() // No response follows the end of a TLS handshake here, so acknowledge the client's last bytes now.
 	if _, err := s.reach(); err != nil {
 		return err
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// readWebSocket accepts the client's upgrade, so that it can read CONNECT before an endpoint is picked. It also returns all bytes that are to
-// be forwarded.
+// readWebSocket accepts the client's WebSocket upgrade, and reads the frames that contain CONNECT. mqedge answers the upgrade itself,
+// because it needs CONNECT to pick an endpoint. readWebSocket also returns the frames that it has read, which the endpoint must get.
 func (h *mqttHandler) readWebSocket(s *setup) (mqtt.Connect, []byte, error) {
 	u, rest, err := readUpgrade(s)
 	if err != nil {
@@ -21,14 +21,15 @@ func (h *mqttHandler) readWebSocket(s *setup) (mqtt.Connect, []byte, error) {
 	}
 	h.upgrade = &u
 	connect, first, err := ws.ReadConnect(s.stream.conn, rest, s.settings.MaxConnectSize)
-	if _, unknown := errors.AsType[*mqtt.LevelError](err); err != nil && !unknown && !isGone(err) { // refuse answers an unknown level
+	// An unknown MQTT protocol level gets no close frame here, because setup.refuse first has to send a CONNACK.
+	if _, unknown := errors.AsType[*mqtt.LevelError](err); err != nil && !unknown && !isGone(err) {
 		s.stream.sendFinal(ws.AppendClose(nil, ws.CloseCode(err)))
 	}
 	return connect, first, err
 }
 
-// readUpgrade reads the client's request for a WebSocket, and returns the bytes after it. It answers a request that is
-// refused, and a load balancer's health check.
+// readUpgrade reads the client's HTTP request for a WebSocket, and also returns the bytes that followed the request. If the request is
+// refused, or is a load balancer's health check, readUpgrade sends the response and returns an error.
 func readUpgrade(s *setup) (ws.Upgrade, []byte, error) {
 	u, rest, err := ws.ReadRequest(s.stream.conn, ws.MaxUpgrade, s.settings.HealthPath)
 	if err == ws.ErrHealthCheck {
@@ -55,7 +56,8 @@ func readUpgrade(s *setup) (ws.Upgrade, []byte, error) {
 	return u, rest, nil
 }
 
-// terminateWebSocket makes the rest of the setup treat the client like one of plain MQTT, whose bytes pass through a terminator.
+// terminateWebSocket implements websocket.terminate: the endpoint gets plain MQTT instead of a WebSocket. The rest of the setup treats the
+// client as a plain MQTT client, and a [ws.Terminator] removes and adds the frames.
 func (h *mqttHandler) terminateWebSocket(s *setup) {
 	s.client.protocolIndex = terminatedWebSocket
 	h.upgrade = nil

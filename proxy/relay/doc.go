@@ -1,32 +1,47 @@
-// Package relay carries bytes between a client and the endpoint that was picked for it, and counts them.
+// Package relay copies bytes between a client and the endpoint that was picked for it, and counts them. Package proxy uses it for client
+// connections, and exhook/carrier for gRPC connections. The package knows TCP and TLS, but nothing of MQTT, pools or configuration.
 //
-// A connection comes from [Acceptor.Accept] and is given to [Relay.Go] with the caller's code for its setup: PROXY
-// header, [Relay.Handshake], first packet, [Conn.Dial], and [Conn.Park] to wait for others. That code may block, and
-// reads from top to bottom. Then [Relay.Add] gets both connections. The relay copies in both directions, passes
-// half-closes on, enforces the idle time, closes both ends, and reports once through the done callback.
+// # The life of a connection
 //
-// With Options.Follow, [Pair.CloseGracefully] can end the client's stream between two packets. The [Follower] knows
-// the packets. The relay shows it the bytes in the order in which they are sent, and splices only what it need not see.
+//  1. [Acceptor.Accept] returns a connection.
+//  2. [Relay.Go] runs the caller's code for the setup of that connection. The setup typically reads a PROXY header, calls
+//     [Relay.Handshake], reads the first packet, and connects to an endpoint with [Conn.Dial]. It waits for other goroutines with
+//     [Conn.Park]. A setup may block, so its code reads from top to bottom.
+//  3. [Relay.Add] takes both connections, which from then on are a pair. The relay copies in both directions, passes half-closes on, and
+//     enforces the idle timeout. At the end it closes both connections, and calls the done callback once.
 //
-// A connection without a counterpart goes to a [Group], where a handler receives its bytes: a [Stream]. What handlers
-// write in a turn of the loop is sent in one write for each stream.
+// With Options.Follow, [Pair.CloseGracefully] can end the client's stream between two packets. The relay cannot parse packets, so the
+// caller supplies a [Follower] that can. The relay shows the follower the bytes in the order in which they are sent. It uses splice(2) only
+// for bytes that the follower does not need to see.
 //
-// In a handover, [Relay.Detach] and [Relay.Adopt] pass pairs to the relay of the next process. A live move uses [Detached.Split] and [Relay.Join].
+// A connection that is not paired with a single endpoint, such as a gRPC connection, joins a [Group] as a [Stream]. A handler then receives
+// the stream's bytes. Everything that handlers write to a stream in one turn of the event loop is sent with one system call.
 //
-// There are two implementations. On Linux a few event loops carry all connections, each with its own epoll instance
-// and one set of buffers. The setup of a connection is a coroutine that the loop resumes when its socket is ready. An
-// idle pair (loopPair) or stream (loopStream) has neither a goroutine nor a buffer. The portable implementation has a
-// goroutine for each setup and for each direction of a pair (portablePair), which borrows a buffer only while there are
-// bytes to carry, and a reader and a writer for each stream (portableStream).
+// In an upgrade, [Relay.Detach] and [Relay.Adopt] pass pairs to the relay of the next process. A live move replaces the endpoint of a pair
+// with [Detached.Split] and [Relay.Join].
 //
-// crypto/tls performs the handshakes. In an event loop, package record replaces it afterwards (the record switch), except
-// with CBC and before TLS 1.2. Otherwise crypto/tls reads from the bytes at hand, and stops within a record when they are used up.
+// # Two implementations
 //
-// The loops avoid what costs most in Go. net.TCPConn and tls.Conn would be most of an idle connection's memory, and a
-// goroutine for each setup would need a second descriptor, a growing stack and wake-ups by the netpoller. On a quiet
-// edge, every goroutine, timer and ordinary system call also wakes further threads, so a setup uses none of them.
-// poller_linux.go explains how loops wait, ciphers_linux.go when idle connections release their ciphers, and
-// probes_linux.go why a connection to an endpoint gets its keepalive probes late.
+// On Linux, a few event loops carry all connections; start reading at loop_linux.go. Each loop has its own epoll instance and one set of
+// buffers. The setup of a connection is a coroutine, which the loop resumes when the socket is ready. An idle pair (loopPair) or stream
+// (loopStream) has neither a goroutine nor a buffer.
 //
-// The package knows TCP and TLS. It knows nothing of MQTT, pools or configuration.
+// Other systems use the portable implementation in portable.go. It has a goroutine for each setup, and for each direction of a pair
+// (portablePair). A direction borrows a buffer only while there are bytes to carry. Each stream (portableStream) has a reading and a
+// writing goroutine.
+//
+// # TLS
+//
+// crypto/tls performs every handshake. In an event loop, package record then takes over the encryption, which we call the record switch. A
+// connection with a CBC suite or a version before TLS 1.2 stays with crypto/tls. For such a connection, the relay gives crypto/tls only the
+// bytes that have arrived, so a read stops in the middle of a record instead of blocking.
+//
+// # Why event loops
+//
+// The loops avoid what costs most in Go. A net.TCPConn and a tls.Conn would be most of an idle connection's memory. A goroutine for each
+// setup would need a second descriptor, a growing stack, and wake-ups by Go's netpoller. On a quiet edge, every goroutine, timer and
+// ordinary system call also wakes further threads, so a setup uses none of the three.
+//
+// poller_linux.go explains how loops wait, and ciphers_linux.go explains when idle connections release their ciphers. probes_linux.go
+// explains why a connection to an endpoint gets its keepalive probes late.
 package relay

@@ -9,34 +9,41 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// In which order a loop begins TLS handshakes.
+// This file decides in which order a loop begins TLS handshakes. That matters in a reconnect storm, when clients arrive faster than the
+// loop can compute their handshakes.
 //
-// The first cryptography of a handshake needs a turn. A queue gives out one turn at a time, which lasts until the coroutine yields. So the
-// setups in progress and the acceptors, which need no turn, never wait behind a whole storm.
+// A handshake needs a turn from a queue before it does its first cryptography. A queue gives out one turn at a time, which lasts until the
+// coroutine yields. Setups that are past this point and the acceptors need no turn, so they never wait behind a whole storm.
 //
-// A young queue is served in order. In an old queue the oldest client is probably about to give up, and the work for it would be lost,
-// so the newest comes first. The older ones follow as soon as clients arrive more slowly than the loop serves them.
+// A queue is young while its oldest client has waited at most maxYoungWait, and is then served in order of arrival. In an older queue, the
+// newest client comes first. The oldest client is probably about to give up, and the work for it would be lost. For example, a client that
+// gives up after 10 s and has waited 9.9 s will leave before its login is complete. The older clients get their turn as soon as clients
+// arrive more slowly than the loop serves them.
 //
-// Most connections wait before their setup begins, because the stacks of thousands of coroutines would slow the garbage collector down.
-// For the same reason, one that has sent nothing gets a turn only when nobody else needs it, and it can be postponed even then. A
-// connection whose ClientHello is not complete by its turn joins the queue again when it is, and then waits with its coroutine. Before its
-// setup, a connection is charged to the budget, but does not count towards the limits and timeouts of its listener.
+// Most connections wait before their setup begins, and so without a coroutine, because the stacks of thousands of coroutines would slow the
+// garbage collector down. For the same reason, a connection that has sent nothing gets a turn only when no other connection needs the turn,
+// and can be postponed even then. If a ClientHello is incomplete when its turn comes, the connection joins the queue again once the
+// ClientHello is complete, and then waits with its coroutine. Before its setup, a connection is charged to the budget, but the limits and
+// timeouts of its listener do not apply yet.
 //
-// The kernel's accept queue is always served oldest first, so it is emptied as fast as the budget allows. Clients for which the budget has
-// no capacity stay in that order. The portable implementation has no queue of handshakes, and only discards clients that have left.
+// The kernel's accept queue is always served oldest first, so the relay empties that queue as fast as the budget allows. Clients for which
+// the budget has no capacity stay in the kernel's queue, in order of arrival. The portable implementation has no queue of handshakes, and
+// only discards clients that have left.
 
 const (
-	// maxYoungWait is how long the oldest client of a young queue has waited at most. It is far less than any device waits for its CONNACK.
+	// maxYoungWait is how long the oldest client may have waited before a queue serves the newest client first. It is far less than any
+	// device waits for its CONNACK.
 	maxYoungWait = 250 * time.Millisecond
 
-	// A loop with manyCoroutines waits up to maxSilentWait for the first bytes of a client before it begins the setup. Fewer coroutines
-	// cost a collection too little to justify that the limits of the listener apply later.
+	// A loop that has at least manyCoroutines waits up to maxSilentWait for a client's first bytes before it begins the setup. Waiting has
+	// a price, because the listener's limits apply only once the setup begins. With fewer coroutines, the garbage collector would gain too
+	// little to justify that price.
 	manyCoroutines = 256
 	maxSilentWait  = time.Second
 )
 
-// handshakeSource says which clients share a queue. Queues alternate, so a storm of devices does not starve the hook connections that
-// their logins need.
+// handshakeSource identifies the clients that share a queue. Each queue has its own turn, so a storm of devices does not starve EMQX's hook
+// connections, which the logins of those devices need.
 type handshakeSource struct {
 	acceptor *Acceptor
 	http2    bool // The ClientHello offers HTTP/2, which tells gRPC from devices where both use one listener.
@@ -47,26 +54,26 @@ type handshakeQueue struct {
 	source    handshakeSource
 	turnTaken bool // A coroutine has the turn, and has not run yet.
 
-	// These are lists of *waitingHandshake, the oldest first.
-	ready  list.List // They have sent something.
-	silent list.List // They have not, and their setup has not begun.
+	// Both lists contain *waitingHandshake values, the oldest first.
+	ready  list.List // The connections that have sent something.
+	silent list.List // The connections that have sent nothing, and whose setup has not begun.
 }
 
 // waitingHandshake is a connection in a queue.
 type waitingHandshake struct {
 	conn  *Conn
-	setup func() // nil if the setup has begun
+	setup func() // Nil if the setup has begun.
 	queue *handshakeQueue
 
-	list  *list.List // of the queue
+	list  *list.List // The list that the connection is in: queue.ready or queue.silent.
 	place *list.Element
-	since time.Time // when it joined that list
+	since time.Time // When the connection joined that list.
 }
 
 // handshakeQueues are the queues of a loop. A queue exists only while it is in use.
 type handshakeQueues []*handshakeQueue
 
-// of returns the queue of a source.
+// of returns the queue of a source, and creates the queue if necessary.
 func (all *handshakeQueues) of(source handshakeSource) *handshakeQueue {
 	for _, q := range *all {
 		if q.source == source {
@@ -78,7 +85,7 @@ func (all *handshakeQueues) of(source handshakeSource) *handshakeQueue {
 	return q
 }
 
-// giveTurns gives out the turn of each queue, unless it is taken or nobody needs it yet.
+// giveTurns gives the turn of each queue to the next connection in that queue, unless the turn is taken or that connection is postponed.
 func (l *loop) giveTurns() {
 	l.handshakes = slices.DeleteFunc(l.handshakes, (*handshakeQueue).isUnused)
 	for _, q := range l.handshakes {
@@ -92,8 +99,10 @@ func (l *loop) giveTurns() {
 	}
 }
 
-// postpones reports whether w must wait for its first bytes although the turn is free. That needs an ample budget, because only a setup
-// can refuse a client. Clients that are going to be refused could otherwise exhaust the budget, and slow devices would be closed for them.
+// postpones reports whether w must wait for its first bytes although the turn is free.
+//
+// Connections are postponed only while the budget is ample, because only a setup can refuse a client. Otherwise waiting clients that are
+// going to be refused could exhaust the budget, and slow devices would be closed to make room for them.
 func (l *loop) postpones(w *waitingHandshake) bool {
 	crowded := l.coroutines >= manyCoroutines
 	maySendSoon := w.isSilent() && l.awake.Sub(w.since) < maxSilentWait
@@ -119,7 +128,7 @@ func (q *handshakeQueue) choose(now time.Time) *waitingHandshake {
 
 func (w *waitingHandshake) isSilent() bool { return w.list == &w.queue.silent }
 
-// join makes the connection the newest in one list of its queue.
+// join appends the connection to a list of its queue, as the newest entry.
 func (w *waitingHandshake) join(to *list.List) {
 	s := &w.conn.socket
 	w.list, w.since = to, s.loop.awake
@@ -135,8 +144,8 @@ func (w *waitingHandshake) remove() {
 	}
 }
 
-// handle reacts to events of the socket. The setup of a client that has left runs without a turn, so that its share of the budget is free
-// for the next one.
+// handle reacts to the epoll events of a waiting connection. If the client has left, its setup runs at once and without a turn, so that the
+// setup ends and frees its share of the budget for the next client.
 func (w *waitingHandshake) handle(events uint32) {
 	hasLeft := events&endEvents != 0
 	sentFirstBytes := events&toRead != 0 && w.isSilent()
@@ -160,7 +169,7 @@ func (w *waitingHandshake) resume() *coroutine {
 	return s.coroutine
 }
 
-// endTurn is called when the coroutine has yielded.
+// endTurn returns the coroutine's turn to its queue, if the coroutine has a turn. It is called when the coroutine has yielded.
 func (co *coroutine) endTurn() {
 	if co.turn != nil {
 		co.turn.turnTaken = false
@@ -186,7 +195,8 @@ func (l *loop) startInTurn(c *Conn, setup func()) {
 	w.join(&q.silent) // The next events report what has arrived already.
 }
 
-// waitsBeforeSetup reports whether the queue of s is known before anything is read. It is not where hooks share a listener with devices.
+// waitsBeforeSetup reports whether s waits in a queue before its setup begins. That requires knowing the right queue without reading
+// anything. If hooks and devices share a listener, only the ClientHello tells them apart, so the setup has to begin first.
 func (s *socket) waitsBeforeSetup() bool {
 	if !s.expectsHandshake || s.aborted {
 		return false

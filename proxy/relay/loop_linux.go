@@ -11,79 +11,83 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// loop carries pairs in a goroutine of its own. It waits with epoll for sockets that Go's netpoller does not know, so
-// an idle pair needs neither a goroutine nor a buffer. Only that goroutine touches the loop's pairs; others send it
-// messages.
+// loop is an event loop: one goroutine that relays many pairs and streams, and runs the coroutines that set up connections. Start reading
+// at [loop.run] and [loop.turn]. A turn is the work between two waits for events. A tick is 100 ms, and periodic work such as checking
+// timeouts is done once in each tick.
+//
+// The loop waits with its own epoll instance, for sockets that Go's netpoller does not know. So an idle pair needs neither a goroutine nor
+// a buffer. Only the loop's goroutine touches the loop's pairs. Other goroutines post a message to the inbox instead.
 type loop struct {
 	relay  *Relay
-	index  int // in relay.loops
+	index  int // The position of this loop in relay.loops.
 	kernel kernel
 	poller *poller
 	pace   pace
 
-	pairs []*loopPair // by slot; nil where free or reserved
-	free  []int32     // slots
-	again []*loopPair // have more to read than fits in one turn
+	pairs []*loopPair // The pairs by slot, which is the index that epoll events carry. Nil for a free or reserved slot.
+	free  []int32     // The slots that can be reused.
+	again []*loopPair // The pairs that have more to read than their share of the last turn.
 
 	postponed []postponedProbes // The probes that each pair's endpoint still lacks, by slot. The entries of free slots are stale.
 
 	generations generations // Pairs and streams both count the reuse of their slots here.
 
-	coroutines int          // have a connection
-	idle       []*coroutine // have no connection; the one that was used last is at the end
-	runnable   []*coroutine // to be resumed
+	coroutines int          // The number of coroutines that are setting up a connection.
+	idle       []*coroutine // The coroutines without a connection, for reuse. The last to be used is at the end.
+	runnable   []*coroutine // The coroutines that are ready to be resumed.
 	handshakes handshakeQueues
 	deadlines  wheel[*coroutine]
-	sockets    map[slotSide]*socket // used by coroutines
+	sockets    map[slotSide]*socket // The sockets that coroutines are using.
 
 	streams  streamSet
-	backlogs budget.Meter // of pairs and streams
+	backlogs budget.Meter // Charges the budget for bytes that pairs and streams could not send yet.
 
-	over  []*loopPair // whose time is over, according to the wheel
-	pipes []*pipe     // empty, for reuse
+	over  []*loopPair // The pairs whose time is over, according to the wheel.
+	pipes []*pipe     // Empty pipes for splice(2), kept for reuse.
 	wheel wheel[*loopPair]
-	now   int64     // tick
-	awake time.Time // since then, in this turn
+	now   int64     // The current tick.
+	awake time.Time // When the wait before this turn ended.
 
-	lastTick    int64 // the latest one whose work has begun
-	wheelBehind bool  // the wheel has more pairs to check
-	swept       int   // slot that was checked last
-	unswept     int   // slots that are left to check in this tick
-	lastShed    int   // slot that transferSome looked at last
-	calmFor     int64 // ticks in a row; see regather
+	lastTick    int64 // The latest tick whose periodic work has begun.
+	wheelBehind bool  // The wheel has more pairs to check.
+	swept       int   // The slot that the sweep has checked last.
+	unswept     int   // The number of slots that the sweep still has to check in this tick.
+	lastShed    int   // The slot that transferSome has looked at last.
+	calmFor     int64 // For how many ticks in a row the relay has been calm; see regather.
 	sample      workSample
 
-	in     scratch // buffer for reads
-	plain  scratch // buffer for decrypted bytes
-	staged []byte  // buffer for encrypted bytes
+	in     scratch // The buffer for reads.
+	plain  scratch // The buffer for decrypted bytes.
+	staged []byte  // The buffer for encrypted bytes.
 
-	rewritten []byte // buffer for the results of rewriters; nil until one needs it
+	rewritten []byte // The buffer for the results of rewriters, or nil until a rewriter needs it.
 	work      record.Work
 
-	added  []message // pairs added by coroutines in this turn
-	read   []message // the previous inbox, for reuse
-	unread []message // the end of read, which is not handled yet
+	added  []message // The pairs that coroutines have added in this turn.
+	read   []message // The previous inbox, kept for reuse.
+	unread []message // The messages at the end of read that are not handled yet.
 
 	mu       sync.Mutex
 	inbox    []message
-	asleep   bool // waiting for events
+	asleep   bool // The loop is waiting for events, so a new message has to wake it.
 	stopping bool
 
 	occupancy
-	busy         time.Duration // since lastTick
-	settingUp    time.Duration // the part of busy that coroutines have used
-	worked       atomic.Int64  // nanoseconds of work before lastTick
-	workingSince atomic.Int64  // nanoseconds since relay.began; 0 while waiting
+	busy         time.Duration // The time spent working since lastTick.
+	settingUp    time.Duration // The part of busy that coroutines have used.
+	worked       atomic.Int64  // The nanoseconds of work before lastTick.
+	workingSince atomic.Int64  // When this turn began, in nanoseconds since relay.began, or 0 during a wait.
 }
 
 const (
-	// turnShare limits what one pair may read before others have their turn.
+	// turnShare limits how many bytes one pair may read in a turn, so that a large transfer does not delay the other pairs.
 	turnShare = 512 << 10
 
-	// perTurn limits each kind of work in a turn that takes system calls: events, messages, continued reads, timeouts and the sweep.
-	// All pairs of a loop may need the same work at once, as in a shutdown, and everything else would wait for a second or more.
+	// perTurn limits how many items of each kind a turn handles, for work that takes system calls: events, messages, continued reads,
+	// timeouts and the sweep. All pairs of a loop may need the same work at once, for example in a shutdown. Without the limit, everything
+	// else would then wait for a second or more.
 	perTurn = 256
-	// cheapPerTurn is the same for work without system calls.
+	// cheapPerTurn is the corresponding limit for work without system calls.
 	cheapPerTurn = 4096
 )
 
@@ -111,8 +115,8 @@ func openLoop(r *Relay) (*loop, error) {
 }
 
 const (
-	wakeSlot    = -1 // for events of the eventfd
-	streamEvent = 2  // in place of a side, for events of a stream
+	wakeSlot    = -1 // The slot in events of the eventfd, by which other goroutines wake the loop.
+	streamEvent = 2  // The kind in events of a stream. Events of a pair have their side, 0 or 1, as the kind.
 
 	endEvents = unix.EPOLLRDHUP | unix.EPOLLHUP | unix.EPOLLERR
 )
@@ -223,7 +227,7 @@ func (l *loop) handle(ev *unix.EpollEvent) {
 	}
 	p := l.pairs[ev.Fd]
 	if p == nil {
-		if s := l.sockets[slotSide{ev.Fd, kind}]; s != nil { // Otherwise it has been closed.
+		if s := l.sockets[slotSide{ev.Fd, kind}]; s != nil { // If there is no such socket, it has been closed since the event.
 			s.handle(ev.Events)
 		}
 		return
@@ -231,7 +235,8 @@ func (l *loop) handle(ev *unix.EpollEvent) {
 	s := &p.sides[kind]
 	if ev.Events&(unix.EPOLLIN|unix.EPOLLPRI|endEvents) != 0 {
 		s.readable = true
-		// A read also ends before an urgent byte (RFC 6093).
+		// A short read normally shows that the socket is empty. But a read also stops before an urgent byte (RFC 6093) and before the end
+		// of the stream, so after such events the pair has to read on.
 		s.readFully = s.readFully || ev.Events&(unix.EPOLLPRI|endEvents) != 0
 	}
 	if s.blocked() && ev.Events&(unix.EPOLLOUT|unix.EPOLLHUP|unix.EPOLLERR) != 0 {
@@ -240,7 +245,7 @@ func (l *loop) handle(ev *unix.EpollEvent) {
 	p.serve()
 }
 
-// remove makes the loop forget a pair that lives on.
+// remove takes a pair out of the loop without closing its sockets, for example so that a different loop can carry the pair.
 func (l *loop) remove(p *loopPair) {
 	l.startProbes(p)
 	for i := range p.sides {
@@ -252,7 +257,7 @@ func (l *loop) remove(p *loopPair) {
 	l.free = append(l.free, p.slot)
 }
 
-// carries reports whether p is in the loop now, and neither closed, detached nor on its way.
+// carries reports whether this loop is relaying p now. That is not so if p is closed, detached, or on its way to a loop.
 func (l *loop) carries(p *loopPair) bool {
 	return p.at() == l && int(p.slot) < len(l.pairs) && l.pairs[p.slot] == p
 }
@@ -273,7 +278,7 @@ func (l *loop) carry(m *message) {
 	p := m.pair
 	resumed := p.detached
 	p.detached = false
-	if !l.carries(p) { // Otherwise it has inherited a slot.
+	if !l.carries(p) { // A pair that the loop carries already has inherited the slot of its setup.
 		p.slot = l.takeSlot()
 		l.pairs[p.slot] = p
 	}
@@ -290,8 +295,8 @@ func (l *loop) carry(m *message) {
 		if s.tls != nil {
 			s.tls.useBuffersOf(l)
 		}
-		// Both operations report the current state of the socket, so earlier bytes cause an event as well. Reading
-		// now would usually return nothing.
+		// EPOLL_CTL_ADD and EPOLL_CTL_MOD both report the current state of the socket, so bytes that arrived earlier also cause an event.
+		// The loop waits for that event, because a read now would usually return nothing.
 		s.readable = false
 		if m.settled[i] {
 			continue
@@ -313,7 +318,7 @@ func (l *loop) carry(m *message) {
 		}
 	}
 	p.serve()
-	if resumed && p.ended && !p.gone { // Close was called while it was detached
+	if resumed && p.ended && !p.gone { // Close was called while the pair was detached.
 		p.abort()
 	}
 }

@@ -7,38 +7,41 @@ import (
 	"time"
 )
 
-// Which loop carries a connection.
+// This file decides which loop carries a connection.
 //
-// Most of the cost of small messages is waking up, and one loop that is awake anyway carries them more cheaply than two that sleep in
-// between. So loops are filled one after the other. But idle connections add no load until the broker sends to all of them at once, so
-// the number of pairs counts as well as the load.
+// With small messages, most of the CPU time goes into waking up. One loop that is awake anyway carries such messages more cheaply than two
+// loops that sleep in between. So the loops are filled in order: on a calm edge with 3,000 devices, the first loop has 2,048 pairs, the
+// second loop has the rest, and any further loops sleep.
+//
+// The load alone would be a bad guide, because idle connections add no load until the broker sends to all of them at once. So the number of
+// pairs counts as well as the load.
 
 const (
-	// gatherPairs is how many pairs a loop gets before the next one is used. A message to each of them takes the loop about 50 ms.
+	// gatherPairs is how many pairs a loop gets before the next loop is used. Sending a message to that many pairs takes about 50 ms.
 	gatherPairs = 2048
-	// coroutinesEach is how many coroutines a loop gets before others get some too. When many clients connect at once,
-	// the load, which is that of the last tick, rises too late.
+	// coroutinesEach is how many setups may run in a loop before new setups go to the loop with the fewest. The load cannot be used for
+	// this, because it describes the last tick, and so rises too late when many clients connect at once.
 	coroutinesEach = 16
 
-	// Loads, in thousandths:
-	spareLoad = 500 // below it, a loop takes pairs from others
-	busyLoad  = 600 // from it on, a loop gets no new pairs while another has less to do
-	fullLoad  = 850 // from it on, a loop gives pairs away
+	// A load is the share of a tick that a loop has spent on pairs and streams, in thousandths.
+	spareLoad = 500 // Below this load, a loop takes pairs from other loops.
+	busyLoad  = 600 // From this load on, a loop gets no new pairs while a different loop has less to do.
+	fullLoad  = 850 // From this load on, a loop gives pairs away.
 
-	// maxShed is how many pairs a loop gives away in one tick. Each costs two system calls there, and two in the other loop.
+	// maxShed is how many pairs a loop gives away in one tick. Each pair costs two system calls in each of the two loops.
 	maxShed = 1024
 	// regatherTicks is how long a small edge must be calm before its pairs return to the first loop.
 	regatherTicks = int64(time.Second / tick)
 )
 
-// occupancy is what others read of a loop for each new connection. It has its own cache line, because the loop writes to the
-// fields around it in every turn.
+// occupancy has the counters of a loop that other goroutines read to place each new connection. It has its own cache line, because the loop
+// writes to the surrounding fields in every turn, which would slow those reads down.
 type occupancy struct {
 	_            [cacheLine]byte
-	assigned     atomic.Int32 // pairs, including those that are detached or on their way to the loop
-	running      atomic.Int32 // coroutines that have a connection, or are about to get one
-	load         atomic.Int32 // share of the last tick that was spent on pairs and streams, in thousandths
-	claimedUntil atomic.Int64 // The first tick at which a full loop may give work to this one.
+	assigned     atomic.Int32 // The number of pairs, including pairs that are detached or on their way here.
+	running      atomic.Int32 // The number of coroutines that have a connection, or are about to get one.
+	load         atomic.Int32 // The share of the last tick that was spent on pairs and streams, in thousandths.
+	claimedUntil atomic.Int64 // The first tick at which a full loop may give work to this loop.
 	_            [cacheLine]byte
 }
 
@@ -48,13 +51,15 @@ func (l *loop) countPairs(n int32) {
 	l.relay.live.Add(int64(n))
 }
 
-// bound returns how many pairs a loop may have: a quarter more than the average, so that ordinary turnover transfers none.
+// bound returns how many pairs a loop may have: a quarter more than the average, but at least gatherPairs. For example, with 40,000 pairs
+// in four loops, the bound is 12,500. The margin keeps ordinary connects and disconnects from causing transfers between loops.
 func (r *Relay) bound() int32 {
 	return max(gatherPairs, int32(r.live.Load()*5/4/int64(len(r.loops))))
 }
 
-// chooseBelow returns the loop for more pairs among those with less than a load: the first that has not gathered its pairs, or else
-// the one with the fewest. It returns nil if all of them have reached the bound.
+// chooseBelow returns the loop that should get more pairs, among the loops whose load is below the given load. That is the first such loop
+// with fewer than gatherPairs pairs, or else the loop with the fewest pairs. The result is nil if every loop is too busy or has reached the
+// bound.
 func (r *Relay) chooseBelow(load int32) (best *loop) {
 	fewest := r.bound()
 	for _, l := range r.loops {
@@ -83,8 +88,9 @@ func (r *Relay) choose() *loop {
 	return least
 }
 
-// chooseForCoroutine is choose for the setup of a connection. In a storm all loops get the same number at once: the first loop
-// accepts for all others, which would otherwise wait for its handshakes.
+// chooseForCoroutine returns the loop for the setup of a connection, and counts the setup there. In a reconnect storm, it spreads the
+// setups evenly from the start. The first loop accepts the connections for all loops, so the other loops would have to wait if it were busy
+// with handshakes.
 func (r *Relay) chooseForCoroutine(storm bool) *loop {
 	l := r.choose()
 	if storm || l.running.Load() >= coroutinesEach {
@@ -98,8 +104,8 @@ func (r *Relay) chooseForCoroutine(storm bool) *loop {
 	return l
 }
 
-// chooseAfterSetup returns the loop for a pair that was set up in l, which may be nil. If there are too many connections for one
-// loop the pair stays in l, so that the pairs of a reconnect storm spread as their handshakes do.
+// chooseAfterSetup returns the loop for a pair that was set up in l, which may be nil. If the edge has more connections than one loop
+// should gather, the pair stays in l. The pairs of a reconnect storm are then spread as evenly as their handshakes were.
 func (r *Relay) chooseAfterSetup(l *loop) *loop {
 	if l == nil || r.Live()+r.budget.Starting() <= gatherPairs {
 		return r.choose()
@@ -115,7 +121,7 @@ func (r *Relay) prefer(l *loop) *loop {
 	return r.choose()
 }
 
-// shedSurplus transfers idle pairs to a loop with spare capacity, if this one is beyond the bound. It is called once a tick.
+// shedSurplus transfers idle pairs to a loop with spare capacity, if l has more pairs than the bound. It is called once a tick.
 func (l *loop) shedSurplus() {
 	r := l.relay
 	n := l.assigned.Load() - r.bound()
@@ -128,8 +134,8 @@ func (l *loop) shedSurplus() {
 	}
 }
 
-// regather returns the pairs to the first loop once that could carry all of them easily, so that a burst does not leave a small edge
-// on several loops. It is called once a tick.
+// regather returns the pairs of l to the first loop, once the first loop could easily carry all pairs of the relay. Otherwise a single
+// burst would leave a small edge spread over several loops, which costs more wake-ups. It is called once a tick.
 func (l *loop) regather(ticks int64) {
 	r := l.relay
 	if l.index == 0 || l.assigned.Load() == 0 || r.Live() > gatherPairs || r.totalLoad() >= spareLoad {
@@ -148,7 +154,8 @@ func (r *Relay) totalLoad() (sum int32) {
 	return sum
 }
 
-// transferSome transfers up to n pairs that have been silent since a tick to another loop. It continues where it stopped the last time.
+// transferSome transfers up to n pairs to the loop to. It takes only pairs that were last active before the tick silentSince. Each call
+// continues the search at the slot where the previous call stopped.
 func (l *loop) transferSome(n int32, to *loop, silentSince int64) {
 	n = min(n, maxShed)
 	for left := min(len(l.pairs), cheapPerTurn); left > 0 && n > 0; left-- {

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// The portable implementation: a goroutine for each direction, which borrows a
-// buffer only while there are bytes to carry.
+// This file has the pairs of the portable implementation, which is used on systems other than Linux. Each direction of a pair has its own
+// goroutine. That goroutine borrows a buffer only while there are bytes to carry, so an idle pair holds no buffer.
 
 // bufferSize is the size of the largest read. A TLS record has at most 16 KiB of plaintext (RFC 8446 section 5.1), so
 // two records fit.
@@ -19,17 +19,18 @@ const bufferSize = 32 << 10
 
 var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 
+// portablePair is a client's connection and its connection to an endpoint, relayed by two goroutines. It implements [Pair].
 type portablePair struct {
 	pairState
 	onWheel          timer[*portablePair]
 	relay            *Relay
 	client, upstream end
-	up, down         flow           // client to upstream, upstream to client
-	gracefulState    *gracefulState // nil if the pair cannot be closed gracefully
+	up, down         flow           // up goes from the client to the upstream, and down goes back.
+	gracefulState    *gracefulState // Nil if the pair cannot be closed gracefully.
 
-	lastClient, lastUpstream atomic.Int64 // ticks at which bytes last came
-	lingerUntil              atomic.Int64 // tick; 0 while both directions are open
-	running                  atomic.Int32 // directions
+	lastClient, lastUpstream atomic.Int64 // The tick at which each side last sent bytes.
+	lingerUntil              atomic.Int64 // The tick at which a half-closed pair ends, or 0 without such a limit.
+	running                  atomic.Int32 // The number of directions that are still running.
 }
 
 func (r *Relay) addPortable(c, u end, o Options, done func(Result)) *portablePair {
@@ -119,7 +120,7 @@ func (p *portablePair) timer() *timer[*portablePair] { return &p.onWheel }
 func (p *portablePair) check(now int64) (again int64) {
 	due := p.due(p.lastClient.Load(), p.lastUpstream.Load(), p.lingerUntil.Load())
 	if due != 0 && now >= due {
-		p.Close(IdleTimeout) // if it lingers the reason is set already
+		p.Close(IdleTimeout) // If the pair is lingering, it keeps the reason that it has already.
 		return 0
 	}
 	p.checkDeadline(now)
@@ -139,8 +140,8 @@ func (p *portablePair) next() int64 {
 // while it waits.
 type receiver struct {
 	raw syscall.RawConn
-	try func(fd uintptr) bool // tryReceive as a value, to allocate it only once
-	buf *[bufferSize]byte     // borrowed
+	try func(fd uintptr) bool // tryReceive as a func value, which is allocated only once.
+	buf *[bufferSize]byte     // Borrowed from buffers, or nil while the receiver waits.
 	n   int
 	err error
 }
@@ -165,7 +166,8 @@ func (r *receiver) receive() ([]byte, error) {
 	return r.buf[:r.n], nil
 }
 
-// tryReceive is for syscall.RawConn.Read: false means that it must be called again when the socket is readable.
+// tryReceive is the callback for [syscall.RawConn.Read]. It returns false if the socket has no bytes yet, and is then called again when the
+// socket is readable.
 func (r *receiver) tryReceive(fd uintptr) bool {
 	if r.buf == nil {
 		r.buf = buffers.Get().(*[bufferSize]byte)
@@ -201,14 +203,15 @@ type flow struct {
 	last     *atomic.Int64
 	in, out  *atomic.Uint64
 
-	sharedIn, sharedOut *Counter // nil without Options.Counters
+	sharedIn, sharedOut *Counter // Nil without Options.Counters.
 
 	closed, srcBroke, dstBroke Reason
 
-	discard bool // dst broke: read and drop what src still sends, so that it can end normally
+	// discard is set when a write to dst has failed. The flow then reads and drops what src still sends, so that src can end normally.
+	discard bool
 }
 
-// from returns the side of src.
+// from returns which side of the pair src is: client or upstream.
 func (f *flow) from() int {
 	if f == &f.pair.up {
 		return client
@@ -225,7 +228,7 @@ func (f *flow) run() {
 	case errors.Is(err, io.EOF):
 		p.setEnding(ending{reason: f.closed, silence: p.silences()})
 		p.linger(p.options.linger)
-	case isTimeout(err): // Close was called
+	case isTimeout(err): // Close has interrupted the read, and has set the reason.
 	default:
 		p.setEnding(ending{reason: f.srcBroke, err: err, silence: p.silences()})
 		p.linger(int32(ticks(p.relay.grace.afterError)))
@@ -239,7 +242,7 @@ func (f *flow) run() {
 	}
 }
 
-// copy returns the error that ended src, never nil.
+// copy forwards bytes until src ends, and returns the error that has ended src. It never returns nil.
 func (f *flow) copy() error {
 	c := f.src.conn
 	if err := f.take(); err != nil {
@@ -258,7 +261,8 @@ func (f *flow) copy() error {
 	}
 }
 
-// take forwards the payload of the bytes at hand. The first call includes bytes that came with the handshake.
+// take forwards the bytes that have been received so far, after decrypting them if src has TLS. The first call also forwards bytes that
+// arrived together with the handshake.
 func (f *flow) take() error {
 	c := f.src.conn
 	if f.src.tls == nil {
@@ -284,8 +288,8 @@ func (f *flow) take() error {
 	}
 }
 
-// streamEnd treats FIN without close_notify as an ordinary end. Many devices end like this, and MQTT shows itself
-// where a packet ends, so nothing can be truncated unnoticed.
+// streamEnd treats a FIN without a TLS close_notify as an ordinary end, because many devices end their connections like this. That is safe
+// for MQTT: each packet states its length, so the receiver notices a truncated packet.
 func streamEnd(err error) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return io.EOF
@@ -327,8 +331,8 @@ func (f *flow) deliver(b []byte) {
 	}
 }
 
-// writeOrTry writes p. When the deadline has passed, it still writes what the socket accepts without waiting, as a loop does. The deadline
-// is for a peer that does not read, but package net also fails a write that is only late because the host was busy.
+// writeOrTry writes p. If the deadline has passed, it still writes as much as the socket accepts without waiting, as an event loop does.
+// The deadline is meant for a peer that does not read, but package net also fails a write that is late only because the host was busy.
 func (c *Conn) writeOrTry(p []byte) (int, error) {
 	n, err := c.writePolled(p)
 	if !isTimeout(err) {
@@ -344,8 +348,8 @@ func (c *Conn) writeOrTry(p []byte) (int, error) {
 	return n, nil
 }
 
-// isTimeout reports whether one of our deadlines has passed, not whether the kernel has given up the connection
-// (ETIMEDOUT).
+// isTimeout reports whether a deadline that the relay has set has passed. It is false for ETIMEDOUT, which means that the kernel has given
+// up the connection.
 func isTimeout(err error) bool { return errors.Is(err, os.ErrDeadlineExceeded) }
 
 func (e end) Write(p []byte) (int, error) {

@@ -6,15 +6,19 @@ import (
 	"slices"
 )
 
-// How a full loop shares its work.
+// This file decides how a full loop shares its work with other loops.
 //
-// A few pairs often cause most of the load, such as the consumers of a back end among thousands of quiet devices. So a full loop
-// measures its pairs for one tick, and then divides them by their work between itself and the loop that has least to do. The busiest pair
-// stays, so a client that fills a core by itself does not wander. Its neighbours leave instead.
+// A few pairs often cause most of the load, such as the consumers of a back end among thousands of quiet devices. Moving arbitrary pairs
+// would then hardly help. So a full loop measures the work of each pair for one tick, and then divides the pairs by their work between
+// itself and the loop with the least load.
+//
+// The busiest pair stays, and its neighbours leave instead. Otherwise a client that fills a core by itself would be passed from loop to
+// loop forever.
 
 const (
-	// readWork is the fixed cost of a read and its write, as the number of bytes that take as long to encrypt and copy. Work is counted
-	// and not timed, because a clock would also charge a pair for the time in which the host ran something else.
+	// readWork is the fixed cost of one read and the write that follows it. Work is measured in bytes, so this is the number of bytes that
+	// take as long to encrypt and copy. Work is counted instead of timed, because a clock would also charge a pair for the time in which
+	// the host ran something else.
 	readWork = 8 << 10
 	// claimTicks is how long it takes until the load of a loop includes the pairs that it was given.
 	claimTicks = 2
@@ -23,7 +27,7 @@ const (
 // workSample is the work that a loop's connections cause in one tick. The zero value counts nothing.
 type workSample struct {
 	pairs   map[*loopPair]int
-	streams int // They cannot leave their loop.
+	streams int // The work of all streams together. Streams cannot leave their loop.
 }
 
 func (s *workSample) countPair(p *loopPair, bytes int) {
@@ -38,7 +42,9 @@ func (s *workSample) countStream(bytes int) {
 	}
 }
 
-// leavers returns the pairs that a full loop should give to a loop with some load, the busiest first.
+// leavers returns the pairs that a full loop should give to a loop whose load is otherLoad, the busiest first. It visits the pairs from the
+// busiest down, and gives each pair to the loop that has less work so far. For example, if the other loop is idle and the pairs have the
+// work 500, 300, 200 and 100, the pairs with 300 and 200 leave.
 func (s *workSample) leavers(otherLoad int32) (leavers []*loopPair) {
 	total := s.streams
 	for _, work := range s.pairs {
@@ -61,7 +67,8 @@ func (s *workSample) leavers(otherLoad int32) (leavers []*loopPair) {
 	return leavers
 }
 
-// shedWork is called once a tick. It begins a sample if the loop is full and another could help, or acts on the sample of the last tick.
+// shedWork is called once a tick. If l is full and a different loop has spare capacity, one call begins a sample, and the next call
+// transfers pairs according to that sample.
 func (l *loop) shedWork() {
 	sample := l.sample
 	l.sample = workSample{}
@@ -83,8 +90,8 @@ func (l *loop) shedWork() {
 	}
 }
 
-// chooseHelper returns the unclaimed loop with the least load, or nil if none has spare capacity. The number of its pairs does not count,
-// because it can pass idle ones on.
+// chooseHelper returns the unclaimed loop with the least load, or nil if no loop has spare capacity. It ignores how many pairs a loop has,
+// because a loop with too many pairs passes idle pairs on in shedSurplus.
 func (r *Relay) chooseHelper(now int64) (best *loop) {
 	least := int32(spareLoad)
 	for _, l := range r.loops {
@@ -95,7 +102,8 @@ func (r *Relay) chooseHelper(now int64) (best *loop) {
 	return best
 }
 
-// claim reports whether the caller may give work to the loop. Full loops act at the same tick, and would otherwise all choose the same one.
+// claim reserves l for claimTicks, and reports whether the caller has got the reservation and so may give work to l. All full loops act in
+// the same tick, and would otherwise all give their work to the same loop.
 func (l *loop) claim(now int64) bool {
 	until := l.claimedUntil.Load()
 	return now >= until && l.claimedUntil.CompareAndSwap(until, now+claimTicks)

@@ -20,7 +20,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// exchange is a request and its answer.
+// exchange is the state of one HTTP request and its response. It wraps the ResponseWriter of net/http, so that it sees the status, the size
+// and the progress of the response, whether an endpoint or mqedge itself responds.
 type exchange struct {
 	http.ResponseWriter
 	conn    *Conn
@@ -29,33 +30,33 @@ type exchange struct {
 	body    body
 	began   time.Time
 
-	charged                  int64 // to the budget
-	parallel                 bool  // the connection had many requests in progress
+	charged                  int64 // The memory that the request has charged to the budget, in bytes.
+	parallel                 bool  // The connection had many requests in progress; see fewRequests.
 	bodyAside, responseAside aside
 
 	stall    stall
-	client   access.Client // zero until the request is decided
+	client   access.Client // Zero until the access decision is made.
 	outgoing access.Outgoing
 
-	status       int // sent to the client; 0 = none yet
+	status       int // The status that was sent to the client, or 0 before that.
 	sent         uint64
-	reason       string // "" if an endpoint answered
-	err          error  // for operators
+	reason       string // The reason for the access log, or "" if an endpoint has responded.
+	err          error  // The details of reason, for operators.
 	attempts     []accesslog.Attempt
 	endpoint     *endpointConn   // The connection that the last attempt used.
-	lease        *balancer.Lease // Of the last attempt.
-	response     io.ReadCloser   // Its body, which ends the lease; nil until there is one.
-	answeredIn   time.Duration   // until the head of the endpoint's answer
-	upgradedFrom [2]uint64       // the connection's bytes when it was upgraded
+	lease        *balancer.Lease // The lease of the endpoint that the last attempt used.
+	response     io.ReadCloser   // The body of the endpoint's response, or nil. Closing it ends the lease.
+	answeredIn   time.Duration   // The time until the head of the endpoint's response arrived.
+	upgradedFrom [2]uint64       // The connection's byte counts when it became a WebSocket.
 	upgraded     bool
-	duplex       bool // the body is still read while the response is sent
-	flushWrites  bool // ReverseProxy does not flush
-	passedOn     bool // the connection continues without HTTP
+	duplex       bool // The request body may still be read while the response is sent.
+	flushWrites  bool // Write has to flush, because ReverseProxy does not.
+	passedOn     bool // The connection has left the HTTP server, for example as MQTT over WebSocket.
 }
 
 type exchangeKey struct{}
 
-// ServeHTTP answers a request.
+// ServeHTTP implements [http.Handler]. It forwards the request to an endpoint or responds itself, and then logs the request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	conn := r.Context().Value(connKey{}).(*Conn)
 	if !conn.enter() {
@@ -72,7 +73,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x.answer()
 }
 
-// abortAfter reports a panic that has happened while a request ended, which net/http would only mention at the debug level.
+// abortAfter reports a panic that has happened while a request was ending, for example in [exchange.end], and aborts the response. net/http
+// would mention that panic only at the debug level. problem is the result of recover.
 func (s *Server) abortAfter(problem any) {
 	if problem == nil {
 		return
@@ -83,7 +85,7 @@ func (s *Server) abortAfter(problem any) {
 	panic(http.ErrAbortHandler)
 }
 
-// end is called when the handler returns, or panics with problem.
+// end finishes and logs the request when the handler returns or panics. problem is the result of recover.
 func (x *exchange) end(problem any) {
 	if x.passedOn {
 		return
@@ -102,13 +104,14 @@ func (x *exchange) end(problem any) {
 	}
 	x.log()
 	if problem != nil {
-		panic(http.ErrAbortHandler) // so that the client does not take the response for complete
+		panic(http.ErrAbortHandler) // Abort, so that the client does not take a partial response for a complete response.
 	}
 	x.flushOwnResponse()
 }
 
-// boundRest limits what net/http does after the handler. With HTTP/1 it reads the rest of the request, which may never come. With
-// HTTP/2 it sends a response of mqedge's own, for which the client may never grant a window.
+// boundRest sets deadlines for the work that net/http does after the handler has returned, because a client could delay that work forever.
+// With HTTP/1, net/http reads the rest of the request body, which may never come. With HTTP/2, net/http still has to send a response that
+// mqedge has made itself, and the client may never grant the flow control window for it.
 func (x *exchange) boundRest() {
 	control, until := http.NewResponseController(x.ResponseWriter), time.Now().Add(x.conn.idleTimeout)
 	switch {
@@ -116,13 +119,16 @@ func (x *exchange) boundRest() {
 		control.SetWriteDeadline(until)
 	case !x.conn.client.HTTP2 && x.body.unfinished() && x.body.failed.Load() == nil:
 		control.SetReadDeadline(until)
-		if x.duplex { // net/http clears that deadline if it has to interrupt a read for the endpoint. The connection ends in any case.
+		// net/http clears the read deadline if it has to interrupt a read that is still waiting to forward the body. The connection ends
+		// after this response in any case, so a timer closes it.
+		if x.duplex {
 			x.conn.closeAfter(min(x.conn.idleTimeout, relay.MaxLinger))
 		}
 	}
 }
 
-// answer forwards the request, unless it has to be answered here.
+// answer gets the access decision and forwards the request. mqedge responds itself to health checks, ACME challenges, and requests that it
+// refuses or redirects.
 func (x *exchange) answer() {
 	r := x.request
 	dropUpgradeOffers(r.Header)
@@ -152,15 +158,16 @@ func (x *exchange) answer() {
 		x.redirect(r.Host)
 	case v.Redirect == ToTLSPort:
 		x.redirect(withPort(r.Host, v.RedirectPort))
-	case v.Outgoing.AddSlash != "" && r.Header.Get("Upgrade") == "": // WebSocket clients do not follow redirects
+	case v.Outgoing.AddSlash != "" && r.Header.Get("Upgrade") == "": // WebSocket clients do not follow redirects.
 		x.addSlash()
 	default:
 		x.forward(v.Upstream)
 	}
 }
 
-// dropUpgradeOffers removes the offers of all protocols but WebSocket. After an upgrade to h2c or TLS, further requests would reach the
-// endpoint without an access decision. ReverseProxy removes the tokens in Connection.
+// dropUpgradeOffers removes every protocol except WebSocket from the Upgrade header. If the endpoint accepted an upgrade to h2c or TLS, the
+// client could send further requests through that tunnel without an access decision. The Connection header needs no change here, because
+// ReverseProxy removes its tokens.
 func dropUpgradeOffers(h http.Header) {
 	delete(h, "Http2-Settings")
 	if httpguts.HeaderValuesContainsToken(h["Upgrade"], "websocket") {
@@ -178,7 +185,7 @@ func withPort(host string, port int) string {
 	return withoutPort(host) + ":" + strconv.Itoa(port)
 }
 
-// withoutPort removes the port of a host, but not the brackets of IPv6.
+// withoutPort removes the port of a host, and keeps the brackets of an IPv6 address: [::1]:80 becomes [::1].
 func withoutPort(host string) string {
 	name, _, err := net.SplitHostPort(host)
 	if err != nil {
@@ -199,7 +206,8 @@ func (x *exchange) redirect(host string) {
 	x.sendTo("https://"+host+strings.TrimPrefix(Target(x.request), "*"), http.StatusPermanentRedirect)
 }
 
-// addSlash redirects from /emqx to /emqx/. The status is 301 as with nginx, unless clients would then change the method.
+// addSlash redirects to the path with a trailing slash, for example from /emqx to /emqx/. GET and HEAD get status 301, as with nginx. Other
+// methods get 308, because clients may change the method to GET after a 301.
 func (x *exchange) addSlash() {
 	status := http.StatusPermanentRedirect
 	if x.request.Method == http.MethodGet || x.request.Method == http.MethodHead {
@@ -215,7 +223,8 @@ func (x *exchange) sendTo(location string, status int) {
 	x.WriteHeader(status)
 }
 
-// answerHealthCheck ends the connection, so that the next process gets the next check after an upgrade.
+// answerHealthCheck tells a load balancer whether the edge is ready. It also closes the connection, because after an upgrade a kept
+// connection would go on checking the previous process.
 func (x *exchange) answerHealthCheck() {
 	status := http.StatusOK
 	if !x.serving.Ready() {
@@ -228,7 +237,7 @@ func (x *exchange) answerHealthCheck() {
 	x.WriteHeader(status)
 }
 
-// refuse answers instead of an endpoint.
+// refuse responds with an error of mqedge's own. If the client has gone, refuse aborts the handler instead.
 func (x *exchange) refuse(f Failure) {
 	x.reason, x.err = f.Reason, f.Err
 	if f.Status == statusClientGone {
@@ -243,7 +252,7 @@ func (x *exchange) refuse(f Failure) {
 	io.WriteString(x, text)
 }
 
-// cutOff notes why a response that had begun was not completed.
+// cutOff records why a response was not completed after it had begun: it stalled, the client left, or the endpoint broke off.
 func (x *exchange) cutOff() {
 	switch x.reason = x.stall.reason(); {
 	case x.reason != "":
@@ -254,7 +263,8 @@ func (x *exchange) cutOff() {
 	}
 }
 
-// WriteHeader tells the client if the connection ends after this response.
+// WriteHeader implements [http.ResponseWriter]. It records the status, and adds "Connection: close" if the connection ends after this
+// response.
 func (x *exchange) WriteHeader(status int) {
 	if status >= 200 && x.status == 0 {
 		x.status = status
@@ -264,7 +274,8 @@ func (x *exchange) WriteHeader(status int) {
 		x.stall.responding()
 		x.conn.frames.expect(status)
 		if !x.conn.client.HTTP2 && x.duplex && x.body.unfinished() {
-			// net/http would read the rest of the body, ignore an error in it, and take what follows for another request.
+			// The connection cannot be reused. net/http would read the rest of the body, ignore an error in it, and take the bytes after
+			// the error for a new request.
 			x.conn.closeAfterResponse()
 		}
 		if x.conn.announceClose() {
@@ -291,7 +302,7 @@ func (x *exchange) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// FlushError is for http.ResponseController.
+// FlushError sends what is buffered to the client. [http.ResponseController] calls it.
 func (x *exchange) FlushError() error {
 	_, err := x.conn.guardedIO(func() (int, error) { return 0, x.flush() })
 	return err
@@ -303,14 +314,14 @@ func (x *exchange) flush() error {
 	return http.NewResponseController(x.ResponseWriter).Flush()
 }
 
-// Unwrap is for http.ResponseController.
+// Unwrap lets [http.ResponseController] reach the methods of the wrapped writer, such as SetWriteDeadline.
 func (x *exchange) Unwrap() http.ResponseWriter { return x.ResponseWriter }
 
-// Hijack is called when the endpoint has agreed to speak WebSocket.
+// Hijack implements [http.Hijacker]. ReverseProxy calls it when the endpoint has agreed to speak WebSocket.
 func (x *exchange) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	conn, buffered, err := http.NewResponseController(x.ResponseWriter).Hijack()
 	if err == nil {
-		x.stall.stop() // the connection has its own idle timeout
+		x.stall.stop() // An upgraded connection has its own idle timeout.
 		x.status, x.upgraded = http.StatusSwitchingProtocols, true
 		x.upgradedFrom[0], x.upgradedFrom[1] = x.conn.Bytes()
 		x.upgradeBuffers()

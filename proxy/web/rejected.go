@@ -16,17 +16,18 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// net/http rejects malformed requests without calling the handler, and has no hook for that. So that operators learn of them, a
-// connection watches what net/http writes.
+// net/http rejects a malformed request without calling the handler, and has no hook that reports this. Operators should still find such
+// requests in the access log, so each connection watches the bytes that net/http writes. For example, an HTTP/1 response that no handler
+// has caused must be a rejection.
 
-// rejected logs a request that the handler has not got. Nothing of it is known.
+// rejected counts and logs a request that never reached the handler. Its method, host and path are unknown.
 func (c *Conn) rejected(status int, reason string, err error) {
 	c.begin()
 	c.server.Count(status)
 	c.client.Owner.Log(accesslog.Record{Status: status, Reason: reason}, err)
 }
 
-// watchOutput is called with all bytes before they are sent.
+// watchOutput looks for rejections in p. It must be called with all bytes for the client, before they are sent.
 func (c *Conn) watchOutput(p []byte) {
 	if c.frames != nil {
 		c.frames.watch(p)
@@ -40,7 +41,8 @@ func (c *Conn) watchOutput(p []byte) {
 		return
 	}
 	c.unread.Store(true)
-	line, _, _ := strings.Cut(string(p[:min(len(p), 200)]), "\r") // such as HTTP/1.1 400 Bad Request: missing required Host header
+	// The status line is, for example, "HTTP/1.1 400 Bad Request: missing required Host header".
+	line, _, _ := strings.Cut(string(p[:min(len(p), 200)]), "\r")
 	if parts := strings.SplitN(line, " ", 3); len(parts) == 3 {
 		status, _ := strconv.Atoi(parts[1])
 		c.rejected(status, reason.BadRequest, errors.New("the request is not valid HTTP/1: "+parts[2]))
@@ -56,23 +58,25 @@ const (
 	watchedPayload = 2 * numberSize // GOAWAY has its error code after a stream id.
 )
 
-// frameWatcher finds rejections among the HTTP/2 frames to a client: a status 400 or 431 that the handler has not sent, and errors
-// of streams and of the connection. Only one goroutine writes frames at a time.
+// frameWatcher finds rejections among the HTTP/2 frames that are sent to a client. A rejection is a status 400 or 431 that the handler has
+// not sent, or an RST_STREAM or GOAWAY frame that reports a violation of the protocol. The watcher needs no lock, because only one
+// goroutine writes frames at a time.
 type frameWatcher struct {
 	rejected func(status int, reason string, err error)
-	granted  func(n int)  // is told of each update of the connection's window
-	expected atomic.Int32 // responses of the handler with such a status that have not passed yet
+	granted  func(n int)  // It is called for each WINDOW_UPDATE of the whole connection.
+	expected atomic.Int32 // The handler's own 400 and 431 responses that the watcher has not seen yet.
 	fields   *hpack.Decoder
 
 	stopped bool // A write has failed, so it is no longer known where frames begin.
 
-	start []byte // of the current frame: its header, and the bytes up to an error code
-	left  int    // bytes of its payload that have not passed
+	start []byte // The beginning of the current frame: its header, and up to watchedPayload bytes.
+	left  int    // The number of payload bytes of the current frame that are still to come.
 }
 
 func newFrameWatcher(rejected func(int, string, error), granted func(int)) *frameWatcher {
 	w := &frameWatcher{rejected: rejected, granted: granted}
-	w.fields = hpack.NewDecoder(4096, func(f hpack.HeaderField) { // the default size of the table, which net/http does not exceed
+	// 4096 is the default size of the HPACK table, which net/http does not exceed.
+	w.fields = hpack.NewDecoder(4096, func(f hpack.HeaderField) {
 		if f.Name != ":status" {
 			return
 		}
@@ -89,15 +93,16 @@ func isRejection(status int) bool {
 	return status == http.StatusBadRequest || status == http.StatusRequestHeaderFieldsTooLarge
 }
 
-// expect is called before the handler sends a status. w may be nil.
+// expect announces a status that the handler is about to send, so that the watcher does not take it for a rejection by net/http. w may be
+// nil.
 func (w *frameWatcher) expect(status int) {
 	if w != nil && isRejection(status) {
 		w.expected.Add(1)
 	}
 }
 
-// stop is called after a failed or short write. net/http then drops or repeats the rest of a frame and continues to write, so that the
-// watcher would take the bytes of a body for frames. w may be nil.
+// stop ends the watching after a failed or short write. After such a write, net/http drops or repeats the rest of a frame and continues to
+// write. The watcher would then take the bytes of a body for frame headers. w may be nil.
 func (w *frameWatcher) stop() {
 	if w != nil {
 		w.stopped = true
@@ -118,7 +123,7 @@ func (w *frameWatcher) watch(p []byte) {
 		}
 		n := min(w.left, len(p))
 		switch http2.FrameType(w.start[3]) {
-		case http2.FrameHeaders, http2.FrameContinuation: // net/http sends them without padding and priority
+		case http2.FrameHeaders, http2.FrameContinuation: // net/http sends these frames without padding and priority.
 			w.fields.Write(p[:n])
 		case http2.FrameRSTStream, http2.FrameGoAway, http2.FrameWindowUpdate:
 			wanted := frameHeader + watchedPayload - len(w.start)
@@ -146,7 +151,7 @@ func (w *frameWatcher) frameEnded() {
 		}
 		return
 	case http2.FrameGoAway:
-		payload = payload[min(numberSize, len(payload)):] // the last stream
+		payload = payload[min(numberSize, len(payload)):] // Skip the id of the last stream.
 	case http2.FrameRSTStream:
 	default:
 		return

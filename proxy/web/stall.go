@@ -10,23 +10,26 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// stall ends a forwarded request if neither of its bodies moves for the idle timeout. It is the same for both versions of HTTP,
-// and whether the client or the endpoint has stopped. It does not run between the end of the request and the head of the response,
-// which response_timeout limits. Before watch and after stop its methods do nothing.
+// stall ends a forwarded request if neither the request body nor the response body makes progress for the idle timeout. For example, it
+// ends an upload whose client has stopped sending, and a download whose endpoint has stopped sending. It works in the same way for HTTP/1
+// and HTTP/2.
+//
+// The timer pauses between the end of the request and the head of the response, because response_timeout limits that wait. The timer never
+// runs before watch or after stop.
 type stall struct {
 	mu         sync.Mutex
 	timeout    time.Duration
-	control    *http.ResponseController // nil unless it watches; net/http forbids its use after the handler
+	control    *http.ResponseController // Nil before watch and after stop. net/http forbids its use after the handler.
 	cancel     context.CancelFunc
 	timer      *time.Timer
-	running    bool // the timer counts
-	response   bool // has begun
+	running    bool // The timer is running.
+	response   bool // The response has begun.
 	lastActive time.Time
-	waits      [2]int // calls that wait for the client, by direction
-	why        string // the reason, once it has ended the request
+	waits      [2]int // The number of reads and writes that are waiting for the client, by direction.
+	why        string // The reason for the access log, once the request has been ended.
 }
 
-// direction is that of a body, as the server sees it.
+// direction says whether the server reads the request body or writes the response body.
 type direction int
 
 const (
@@ -34,7 +37,7 @@ const (
 	writing
 )
 
-// watch begins. cancel ends the request to the endpoint.
+// watch enables the timeout. When the request stalls, cancel is called to end the request to the endpoint.
 func (s *stall) watch(w http.ResponseWriter, timeout time.Duration, cancel context.CancelFunc) {
 	s.control, s.timeout, s.cancel = http.NewResponseController(w), timeout, cancel
 }
@@ -47,7 +50,8 @@ func (s *stall) stop() {
 	}
 }
 
-// begin is called before a read from the client or a write to it, and end afterwards.
+// begin must be called before each read from the client and each write to the client, and end must be called afterwards. These calls show
+// whom to blame for a stall: the client if a call is waiting, and otherwise the endpoint.
 func (s *stall) begin(d direction) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,12 +66,14 @@ func (s *stall) end(d direction) {
 	s.lastActive = time.Now()
 }
 
+// requestSent pauses the timer at the end of the request body, unless the response has begun already.
 func (s *stall) requestSent() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.running = s.running && s.response
 }
 
+// responding starts the timer when the response begins.
 func (s *stall) responding() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -82,7 +88,7 @@ func (s *stall) reason() string {
 	return s.why
 }
 
-// run starts the timer, unless it runs. s.mu is held.
+// run starts the timer, unless it is running already. The caller holds s.mu.
 func (s *stall) run() {
 	if s.control == nil || s.running || s.timeout <= 0 {
 		return
@@ -95,6 +101,7 @@ func (s *stall) run() {
 	}
 }
 
+// check is called by the timer. It ends the request if nothing has moved for the whole timeout, and otherwise sets the timer again.
 func (s *stall) check() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -105,7 +112,7 @@ func (s *stall) check() {
 		s.timer.Reset(left)
 		return
 	}
-	s.running = false // whatever waits for the client next gets the same time again
+	s.running = false // The next read or write, such as that of an error response, gets the whole timeout again.
 	why, past := reason.UpstreamTimeout, time.Unix(1, 0)
 	if s.waits[reading] > 0 {
 		why = reason.ClientTimeout
