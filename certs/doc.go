@@ -1,36 +1,58 @@
-// Package certs holds certificates, keys and CRLs that can be replaced while in use: those of a listener ([Store]), and those for connections
-// to an upstream ([ClientStore]).
+// Package certs loads TLS certificates, keys and CRLs, and replaces them while they are in use, so that a renewal needs no restart. A
+// [Store] has the files of a listener, and a [ClientStore] has the files for connections to an upstream. Package edge opens the stores, and
+// package proxy uses them for handshakes. Start reading at store.go.
 //
-// A store loads all of its files together and returns a configuration that crypto/tls may use indefinitely. While [Store.Run] runs, it loads
-// all files again when one of them changes. New handshakes use the new files. Files that cannot be loaded never replace those in use. An open
-// connection keeps its [Chains], so that [Store.Revoked] can apply later CRLs to it.
+// A store loads all of its files together, and returns a configuration that crypto/tls may use indefinitely. While [Store.Run] runs, the
+// store loads all files again when any file changes, and new handshakes use the new files. If the new files cannot be loaded, the previous
+// files stay in use. An open connection keeps its [Chains], so that [Store.Revoked] can check the connection against later CRLs.
 //
 // # Files
 //
-// A file is only used if every PEM block in it can be read, because a skipped block may be a CA or the revocation of a device.
+// A file is used only if every PEM block in it can be read, because a skipped block could be a CA or the revocation of a device.
 // [ReadCertificates], [ReadKey], [ReadCRLs], [CheckTicketKeys] and [KeyPair.Load] check files in the same way as the stores. Their errors
 // begin with the name of the file and end with a remedy.
 //
+// # Expiry warnings
+//
+// [Expiry.Check] says how urgent an expiry is. Files often contain certificates that nobody needs any more, so [Expiries] leaves these out:
+//
+//   - A CA certificate for which the file has a renewed certificate with the same name and key, and a CRL for which the file has a later
+//     list of the same CA.
+//   - A certificate that peers may not need, once it has been expired for three weeks. That is any CA of a file but the last to expire, and
+//     a root or a cross-signature in a server's chain. The CRL of a CA that is no longer accepted is left out too.
+//   - All CAs but the last to expire, if an upstream's file has more than 50 CAs. Such a file is probably a copy of the system's roots.
+//   - Everything after the ten earliest expiries of a file, because each device may have its own CA.
+//
 // # Session tickets
 //
-// Resuming a session skips the check of certificates, so a ticket must not outlive the rules under which it was issued. crypto/tls (Go 1.26)
-// does a full handshake instead if a certificate is required and the ticket has none, if none is wanted and the ticket has one, if the
-// ticket's certificate or its chain has expired, and if the chain ends in none of the current CAs. But it accepts a ticket without a
-// certificate where one is only requested, and it neither checks revocations nor calls VerifyPeerCertificate.
+// Resuming a session skips the verification of certificates, so a ticket must not outlive the rules under which it was issued. crypto/tls
+// (Go 1.26) covers part of that. It does a full handshake instead of resuming in these cases:
 //
-// Therefore ticket keys are bound to the rule for client certificates, which is the mode and the CAs: a ticket from another rule cannot be
-// decrypted, and its client does a full handshake. Revocations are checked in VerifyConnection, which every handshake calls. They are not
-// part of the rule, so that a new CRL causes no full handshakes.
+//   - A client certificate is required, and the ticket has no certificate.
+//   - No client certificate is wanted, and the ticket has a certificate.
+//   - The ticket's certificate or its chain has expired.
+//   - The ticket's chain does not end in any of the current CAs.
 //
-// The rule only depends on the configuration and the content of files, so with [Options].TicketKeysFile all of this also holds between
-// processes. Whoever can read that file can forge tickets with any client certificate: protect it like the keys of the client CAs.
+// But crypto/tls accepts a ticket without a certificate where a certificate is only requested. It also neither checks revocations nor calls
+// VerifyPeerCertificate for a resumed session.
+//
+// Therefore the ticket keys are bound to the rule for client certificates, which consists of the client_auth mode and the CAs. For example,
+// after an operator has changed the CAs, earlier tickets cannot be decrypted, and their clients do a full handshake. Revocations are
+// checked in VerifyConnection, which every handshake calls. CRLs are not part of the rule, so that a new CRL causes no full handshakes.
+//
+// The rule depends only on the configuration and the content of files. So with [Options].TicketKeysFile, all of this also holds between
+// processes. Whoever can read that file can forge a ticket with any client certificate, so the file needs the same protection as the keys
+// of the client CAs.
 //
 // # Exceptions
 //
-// [Options].Legacy, [Options].ExpiryGrace and [ClientOptions].ServerName accept certificates that crypto/tls rejects. It has no settings for
-// that, so for such a store it verifies no certificate, and VerifyConnection verifies all of them. Of the GODEBUG settings, which apply to
-// the whole process, only x509negativeserial=1 is used. A store without Legacy rejects negative serial numbers itself.
-// VerifyConnection also verifies if there are too many client CAs to name them in a handshake, or if one of them has an RSA-PSS key.
+// [Options].Legacy, [Options].ExpiryGrace and [ClientOptions].ServerName accept certificates that crypto/tls rejects. crypto/tls has no
+// settings for such exceptions. So a store with these options turns the verification of crypto/tls off, and verifies every certificate
+// itself in VerifyConnection. A store does the same if there are too many client CAs to name in a handshake, or if a client CA has an
+// RSA-PSS key.
 //
-// The package knows nothing of listeners and configuration files: callers read [Status].
+// GODEBUG settings apply to the whole process, so only x509negativeserial=1 is used. A store without Legacy rejects negative serial numbers
+// itself.
+//
+// The package knows nothing of listeners and configuration files. Callers learn the state of a store from its [Status].
 package certs

@@ -1,17 +1,29 @@
-// Package proxy leads each client connection from accept to its line in the access log.
+// Package proxy handles each client connection, from its accept to its line in the access log. Package edge creates a [Listener] for each
+// listener in the configuration, and a [Socket] accepts the connections for the Listener that it is assigned to.
 //
-// A [Socket] accepts connections for the [Listener] that it is assigned to. The setup of a connection is blocking code in setup.go,
-// and the same for every protocol: admit the client, end TLS, read its first message, and serve it. The last two steps belong to
-// the protocol's handler, which has a file of its own. A handler gets its upstream from package access, and then passes the sockets
-// to the relay, to the HTTP server or to a gRPC upstream. After that only the conn in conn.go is left, which never calls the setup.
+// # Where to start
 //
-// The package does not decide which connections have to leave, or when. [Listener.Conns] shows them to the code that does.
+// Read setup.steps in setup.go first. The setup of a connection is blocking code, and has the same steps for every protocol:
+//
+//  1. Admit the client under the listener's limits.
+//  2. Perform the TLS handshake, if the listener has TLS.
+//  3. Read the client's first message, such as an MQTT CONNECT packet.
+//  4. Serve the client.
+//
+// The last two steps belong to the protocol's handler, in mqtt.go, tcp.go, http.go or grpc.go. A handler gets its upstream from package
+// access, and then passes the sockets to the relay, to the HTTP server or to a gRPC upstream. After that, only the conn in conn.go is left.
+// A conn never calls the setup, because the setup is reused for the next connection.
 //
 // During an upgrade, a [Handover] passes connections to the next process, where [Listener.Adopt] serves them.
 //
-// Errors of clients and endpoints are ordinary outcomes with a reason, which is counted and logged in the access log.
-// They are not error logs.
+// # Errors
 //
-// The package knows nothing of configuration files, of how endpoints are discovered or checked, or of certificates
-// beyond the *tls.Config that it gets.
+// An error of a client or an endpoint is an ordinary outcome, such as a failed handshake. It gets a reason from package reason, is counted
+// in the metrics, and appears in the access log. It is not written to the program log as an error.
+//
+// # What other packages do
+//
+// This package does not decide which connections have to leave in a drain, or when. [Listener.Conns] shows the connections to the code that
+// decides. The package also knows nothing of configuration files, or of how endpoints are discovered and checked. Package certs loads the
+// certificates and supplies the TLS configuration.
 package proxy

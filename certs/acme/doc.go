@@ -1,18 +1,28 @@
-// Package acme obtains certificates from a CA that speaks ACME (RFC 8555), and renews them.
+// Package acme obtains and renews certificates from a CA that speaks ACME (RFC 8555), such as Let's Encrypt. Package edge uses it for the
+// listeners that have tls.acme. Start reading at certificate.go.
 //
-// A [Certificate] is a PEM file with the private key and the chain. Package certs watches it like any other file, so a renewed certificate is
-// in use within a second, and no handshake waits for a CA. Everything here runs in ordinary goroutines, except the lookups of
-// [Answers], which never block.
+// A [Certificate] is kept in a PEM file with the private key and the chain. Package certs watches that file like any other certificate
+// file, so a renewed certificate is in use within a second, and no handshake waits for a CA. Everything here runs in ordinary goroutines,
+// except the lookups of [Answers], which never block.
+//
+// # When a certificate is renewed
+//
+// A CA can suggest a window for the renewal (RFC 9773). The package picks a time in that window, and uses that time if more than 30 % of
+// the certificate's lifetime is then left. Otherwise it renews when a little more than a third of the lifetime is left. Package certs warns
+// of an expiry only in the last quarter, so a failed order can be repeated before anybody is alerted.
 //
 // # Several edges
 //
-// One edge orders at a time, and all can answer its challenges. They share what is needed in one of two ways, or both:
+// Only one edge orders at a time, but the CA may connect to any edge, so every edge must be able to answer the CA's challenges. The edges
+// share what they need in either or both of these ways:
 //
-//   - A common state directory. A lock on a file, which the kernel releases if the process dies, selects the one that orders. The others
-//     read its answers, and then the certificate.
-//   - [Peers], which are the other edges by encrypted gossip.
+//   - They have a common state directory. The edge that gets the lock on a file there orders, and the kernel releases the lock if that
+//     process dies. The other edges read the answers to the challenges from the directory, and later the certificate.
+//   - They are [Peers], which exchange the same data by encrypted gossip.
 //
-// If neither works for a moment, two edges may order the same certificate. Both are valid, and the newer one stays in use.
+// If neither way works for a moment, two edges may order the same certificate. Both certificates are valid, and the newer certificate stays
+// in use.
 //
-// Pauses between orders grow, whether the orders succeed or not. Edges share the count in the same two ways: see [Series].
+// CAs limit the rate of orders, so the pause between consecutive orders grows from 10 s to 6 h, whether the orders succeed or not. The
+// edges share the count of orders in the same two ways; see [Series].
 package acme

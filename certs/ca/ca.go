@@ -1,5 +1,5 @@
-// Package ca is a certificate authority in memory, for the demo and for tests. It writes nothing to disk, and no
-// certificate of it should be trusted by anything that outlives the process.
+// Package ca is a certificate authority in memory, which issues certificates for "mqedge demo" and for tests. It writes nothing to disk.
+// Nothing that outlives the process should trust its certificates.
 package ca
 
 import (

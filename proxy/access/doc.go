@@ -1,8 +1,13 @@
-// Package access decides who a client is, whether it may pass, and where it goes. The decision is the same for every protocol.
+// Package access decides who a client is, whether the client is allowed, and to which upstream it goes. Package proxy asks for the same
+// decision for every protocol, so that a rule such as a deny list cannot be bypassed by using a different protocol.
 //
-// A [Peer] collects what a connection says about its client: the socket, a PROXY header and TLS. A [Request] is what the client
-// asks for in a CONNECT packet, an HTTP request or a gRPC call. [Policy.Decide] turns both into a [Decision]. That is the only
-// source of an upstream, a PROXY header and forwarded fields, so code that skips it has nowhere to send the client.
+// Start reading at [Policy.Decide], which turns two inputs into a [Decision]:
 //
-// The package does no I/O and keeps no state. It is generic in what an upstream is, so that it need not know the protocols.
+//   - A [Peer] has what the connection says about its client: the socket's address, a PROXY header and the TLS handshake.
+//   - A [Request] has what the client asks for in a CONNECT packet, an HTTP request or a gRPC call.
+//
+// A Decision is the only source of an upstream, a PROXY header and forwarded header fields. Code that forgets to ask for a decision
+// therefore has nowhere to send the client.
+//
+// The package does no I/O and keeps no state. The type of an upstream is a type parameter, so the package need not know the protocols.
 package access

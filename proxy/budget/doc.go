@@ -1,13 +1,17 @@
-// Package budget shares out the memory and the open files of a process. Package edge/limits measures what is free and calls
-// [Budget.Update]. Everything that a peer can make the process hold is charged here, and waits or is refused if it does not fit.
+// Package budget keeps the process from running out of memory or open files. Whatever a peer can make the process hold, such as a
+// connection, an HTTP request or unsent bytes, is first charged to the [Budget]. If it does not fit, it waits or is refused. Package
+// edge/limits measures what is free, and calls [Budget.Update].
 //
-// Four rules decide:
+// Four rules decide what fits:
 //
-//   - Charges since the last measurement count in full. The next measurement replaces them, so an estimate that is wrong does not add up.
-//     Memory that will be needed later is set aside, because no measurement finds it.
-//   - Each [Use] may hold only a share of what is still free. A flood of one kind stops early, and leaves capacity for the others.
-//   - If there are hooks, clients leave a reserve for them, because an EMQX node that cannot reach its hooks accepts every password.
-//   - New connections leave memory for parsing a changed configuration, list or CRL.
+//   - A charge counts in full until the next measurement, which replaces it. So the errors of estimates do not add up. Memory that will be
+//     needed only later is set aside instead, because no measurement can find it yet.
+//   - Each [Use] may hold only a share of what is still free. For example, a flood of HTTP requests is stopped while there is still
+//     capacity for MQTT connections.
+//   - If the edge carries EMQX's hooks, clients leave a reserve for the hooks, because an EMQX node that cannot reach its hooks accepts
+//     every password.
+//   - New connections leave enough memory to parse a changed configuration, list or CRL. Otherwise an operator could not block a client of
+//     a full edge.
 //
-// A [Budget] takes a lock for each charge. Event loops use a [Meter], which charges it in large steps.
+// A Budget takes a lock for each charge. Event loops avoid that cost with a [Meter], which charges the Budget in large steps.
 package budget

@@ -1,5 +1,8 @@
-// Package forwarded reads the header fields with which load balancers name the client of an HTTP request or a gRPC call:
-// X-Forwarded-For and Forwarded (RFC 7239). It also has the rules by which an operator sets or removes other fields.
+// Package forwarded reads the header fields in which a load balancer names the client of an HTTP request or a gRPC call: X-Forwarded-For
+// and Forwarded (RFC 7239). Package access uses these [Fields] to find the real client behind a trusted load balancer.
+//
+// The package also decides which header fields an endpoint gets. [Passes] keeps a client from setting fields that applications accept only
+// from a proxy, and a [Rule] sets or removes a field as the operator has configured.
 package forwarded
 
 import "strings"

@@ -1,3 +1,6 @@
-// Package group selects and counts groups of clients. Open connections, refused clients and kicks all use its [Filter], so that a filter
-// means the same in every command, in the API and on every edge.
+// Package group selects clients by their properties, and counts them in groups. For example, "mqedge connections --tls-version 1.2" selects
+// clients with a [Filter], and "mqedge connections --by tls_version" groups them with [Count].
+//
+// The list of open connections, the list of refused clients and kicks all use the same Filter. A filter therefore means the same in every
+// command, in the API and on every edge.
 package group

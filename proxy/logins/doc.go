@@ -1,6 +1,10 @@
-// Package logins finds out whether failing logins have cost an edge its fleet.
+// Package logins detects that the devices which an edge normally serves, its fleet, can no longer log in. That happens, for example, when a
+// certificate has expired or EMQX's authentication is broken. Package edge/problems reports the result to the operator.
 //
-// Counters of attempts cannot tell that. A dozen retired devices that retry every second make most attempts fail on a healthy edge, and
-// devices that are locked out soon wait minutes between their attempts. So each listener has a [Log] of who fails, and a [Judge] compares
-// that with who is served. Neither reads a clock.
+// The share of failed attempts cannot show this. On a healthy edge, a dozen retired devices that retry every second make most attempts
+// fail. And when the whole fleet is locked out, its devices soon wait minutes between their attempts. So the package looks at clients as
+// well as attempts. Each listener has a [Log] of the clients that fail, and a [Judge] compares the failing clients with the clients that
+// are served.
+//
+// The Log and the Judge read no clock. The caller passes the current time.
 package logins

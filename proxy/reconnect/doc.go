@@ -1,11 +1,14 @@
-// Package reconnect finds MQTT client ids that reconnect unusually often, and says whether several devices share such an id.
+// Package reconnect finds MQTT client ids that reconnect unusually often, and says whether several devices share such an id. Two devices
+// with the same id displace each other forever, because a broker closes the old connection whenever the id logs in again.
 //
-// A [Tracker] is told about connections when they end. So the setup of a connection costs nothing, an open connection stores nothing,
-// and a live move is no event at all. The start and end times of two connections still show whether one has displaced the other.
+// Package proxy tells the [Tracker] about a connection only when the connection ends. So the setup of a connection costs nothing here, an
+// open connection stores nothing, and a live move is no event at all. The start and end times of two connections still show whether the
+// second connection has displaced the first.
 //
-// The tracker has two stages, both of a fixed size. The first has only a small counter for each hash of a client id, so that it can hold
-// the ids of a reconnect storm. A client id whose counter is full gets a record in the second stage, which has its latest connections.
-// Nothing runs in the background: old counters and records are ignored when they are read, and replaced when their place is needed.
+// The tracker has two stages, both of a fixed size. The first stage has only a small counter for each hash of a client id, so that it can
+// hold all ids of a reconnect storm. When a counter is full, the client id gets a [Record] of its latest connections in the second stage.
+// Nothing runs in the background: old counters and records are ignored when they are read, and are replaced when their space is needed.
 //
-// A device that makes up a client id for each connection is found by its address, in two further stages of the same kind.
+// A device that makes up a new client id for each connection would never fill a counter. The tracker finds such a device by its address, in
+// two further stages of the same kind.
 package reconnect

@@ -1,6 +1,8 @@
-// Package served describes the connections of a listener to the code that decides which of them have to move.
+// Package served describes open client connections to the code that decides which connections have to move, for example in a drain. Package
+// proxy implements [Conn], and the packages under edge/maintenance use it.
 //
-// Selecting a connection and ending it are separate steps: a [Conn] can be examined, kept for later, and closed when its turn has come.
+// Selecting a connection and ending it are separate steps, because a drain spreads its work over time. The caller can examine a Conn, keep
+// it for later, and close or move it when its turn has come. A Conn stays valid if the client disconnects in the meantime.
 package served
 
 import (

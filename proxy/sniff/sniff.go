@@ -1,5 +1,7 @@
-// Package sniff tells from the first bytes of a stream what its client speaks, and when its first message is complete. It reads
-// nothing itself: callers pass the stream so far, again and again, until the result is known.
+// Package sniff recognises the protocol of a stream from its first bytes, and tells when the client's first message is complete. Package
+// proxy uses it for listeners with protocol auto, and to wait for a whole ClientHello or HTTP head. Start reading at [Of].
+//
+// The package reads nothing itself. Whenever more bytes have arrived, the caller passes the whole stream so far, until the result is known.
 package sniff
 
 import (

@@ -1,14 +1,19 @@
-// Package record is the record layer of one TLS connection after its handshake, with AES-GCM or ChaCha20-Poly1305. It works on bytes and does
-// no I/O. Where the code names sections, they are those of RFC 8446 (TLS 1.3); what differs in TLS 1.2 is in tls12.go.
+// Package record is a TLS record layer: it encrypts and decrypts the data of one connection after the handshake, with AES-GCM or
+// ChaCha20-Poly1305. Package relay uses it in place of crypto/tls, because it needs less memory for an idle connection, and because its
+// state can be passed to the next process in an upgrade.
 //
-// [New] takes the traffic secrets of a TLS 1.3 handshake, and [New12] the master secret of TLS 1.2.
-// [State.SkipWritten] finds out what was written under them already. Then [State.Open] turns received bytes into
-// payload, and [State.Seal] turns payload into records. Both handle key updates, requests for renegotiation, alerts and
-// the limits of the ciphers. A server may hold a million idle connections, so a
-// [State] is small, and smaller after [State.DropKeys]. What is only needed while records are processed is in a
-// [Work], which many of them share.
+// A connection uses the package in this order:
 //
-// [State.Save] and [Restore] let a connection continue in another process.
+//  1. [New] takes the traffic secrets of a TLS 1.3 handshake, or [New12] takes the master secret of a TLS 1.2 handshake.
+//  2. [State.SkipWritten] accounts for the records that crypto/tls has already written with these secrets.
+//  3. [State.Open] turns received bytes into payload, and [State.Seal] turns payload into records. Between them, they handle key updates,
+//     requests for renegotiation, alerts, and the limits on how much a cipher may encrypt with one key.
 //
-// The package knows nothing of sockets, handshakes or session tickets.
+// [State.Save] and [Restore] let a connection continue in a different process.
+//
+// A server may hold a million idle connections, so a [State] is small, and is smaller still after [State.DropKeys]. Whatever is needed only
+// while records are processed is in a [Work], which many connections share.
+//
+// The package works on bytes and does no I/O. It knows nothing of sockets, handshakes or session tickets. Section numbers in the code refer
+// to RFC 8446 (TLS 1.3), and tls12.go has what differs in TLS 1.2.
 package record
