@@ -115,7 +115,7 @@ func (im *importer) decide(lists ruleLists) (served convert.Addresses, s situati
 	in, out := lists.uncertain(s, unknown)
 	if served.Empty() && !out.Empty() { // Such a listener would be useless, so the operator has to decide.
 		for _, r := range doubts[:min(len(doubts), maxDoubts)] {
-			im.looser(r.line, "HAProxy accepts only some clients, depending on %s, which mqedge cannot check, so all clients would be "+
+			im.noteLooser(r.line, "HAProxy accepts only some clients, depending on %s, which mqedge cannot check, so all clients would be "+
 				"served", convert.Quote(strings.Join(r.unknown(), ", ")))
 		}
 		return out, s
@@ -198,10 +198,10 @@ func (im *importer) noteDifference(l *line, unknown []string, served, in, out co
 		if strings.Contains(about, "_rate") {
 			instead = "; connect_rate limits the rate of a whole listener, and shares it fairly between the clients' networks"
 		}
-		im.looser(l, "HAProxy refuses some %s, depending on %s, which mqedge cannot check, so it serves them%s", who, about, instead)
+		im.noteLooser(l, "HAProxy refuses some %s, depending on %s, which mqedge cannot check, so it serves them%s", who, about, instead)
 	}
 	if !out.Empty() {
-		im.stricter(l, "HAProxy accepts some clients from %s, depending on %s, which mqedge cannot check, so it refuses them",
+		im.noteStricter(l, "HAProxy accepts some clients from %s, depending on %s, which mqedge cannot check, so it refuses them",
 			out.Origin(), about)
 	}
 }
@@ -212,7 +212,7 @@ func (r *ruleReader) behindProxy(peers, clients ruleLists, first bind, comments 
 	accepted, _ := im.decide(peers)
 	served, asked := im.decide(clients)
 	if first.like.proxy && !senders.Empty() && !senders.Not().Empty() {
-		im.looser(first.from, "accept-proxy requires a PROXY header from every peer, but proxy_protocol.trust lists only the peers of "+
+		im.noteLooser(first.from, "accept-proxy requires a PROXY header from every peer, but proxy_protocol.trust lists only the peers of "+
 			"the expect-proxy rule; mqedge refuses other peers if they send a header, and serves them if they do not")
 	}
 	if senders.Empty() {
@@ -225,17 +225,19 @@ func (r *ruleReader) behindProxy(peers, clients ruleLists, first bind, comments 
 			"for the load balancers, remove accept-proxy, and import again", accepted)
 	}
 	if !refused.Empty() {
-		im.stricter(first.from, "HAProxy refuses direct connections from %s, but serves these addresses through a load balancer; mqedge "+
-			"refuses them in both cases", refused)
+		im.noteStricter(first.from,
+			"HAProxy refuses direct connections from %s, but serves these addresses through a load balancer; mqedge "+
+				"refuses them in both cases", refused)
 	}
 	r.writeAccess(served, peers, clients)
 	im.writePerIP(clients, asked, l)
 	if n, exempt := im.perIP(peers, situation{}); n > 0 && (l.MaxConnectionsPerIP == 0 || n < l.MaxConnectionsPerIP) {
 		l.MaxConnectionsPerIP = n
-		im.looser(first.from, "HAProxy counts the connections of each load balancer, but mqedge applies max_connections_per_ip %d to "+
+		im.noteLooser(first.from, "HAProxy counts the connections of each load balancer, but mqedge applies max_connections_per_ip %d to "+
 			"each client behind it", n)
 		if !exempt.Empty() {
-			im.stricter(first.from, "HAProxy exempts connections from %s from this limit, but mqedge applies it to the clients behind them",
+			im.noteStricter(first.from,
+				"HAProxy exempts connections from %s from this limit, but mqedge applies it to the clients behind them",
 				exempt)
 		}
 	}

@@ -149,7 +149,7 @@ func (im *importer) audit(sections ...*section) {
 	for _, s := range sections {
 		for _, l := range slices.Concat([]*line{s.head}, s.lines, s.conditional) {
 			for _, text := range l.risks {
-				im.looser(l, "%s", text)
+				im.noteLooser(l, "%s", text)
 			}
 		}
 	}
@@ -173,7 +173,7 @@ func (im *importer) remarks(s *section) {
 			for _, k := range l.remarks {
 				switch k.class {
 				case limiting:
-					im.stricter(l, "%s", k.note)
+					im.noteStricter(l, "%s", k.note)
 				case missed:
 					im.lost(l, k.name, "%s", k.note)
 				case automatic:

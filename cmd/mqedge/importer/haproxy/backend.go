@@ -81,7 +81,8 @@ func (r *ruleReader) noteRefused(l *line, name string) {
 	b := r.importer.backends[name]
 	servedByOtherReader := r.shared && b != nil && r.importer.hasServers(b)
 	if name != "" && !b.refuses() && !r.serves(b) && !servedByOtherReader {
-		r.importer.stricter(l, "backend %s does not exist or has no servers for a listener with protocol %s, so its clients are refused",
+		r.importer.noteStricter(l,
+			"backend %s does not exist or has no servers for a listener with protocol %s, so its clients are refused",
 			convert.Quote(name), r.listener.Protocol)
 	}
 }

@@ -38,7 +38,7 @@ func (r *ruleReader) withBackendRules(f *section, routes decision) decision {
 		}
 		narrowed, ok := rules.decision.within(route.Route)
 		if !ok {
-			r.importer.looser(route.to.head, "routes cannot combine the rules of this backend with the conditions that select it, so "+
+			r.importer.noteLooser(route.to.head, "routes cannot combine the rules of this backend with the conditions that select it, so "+
 				"clients that it refuses are served")
 			narrowed = decision{route}
 		}
@@ -61,7 +61,7 @@ func (r *ruleReader) rulesOf(b *section) backendRules {
 	for _, each := range slices.Concat(lists...) {
 		im.noteCopied(each, "the source conditions of the routes")
 		if each.limits() {
-			im.looser(each.line, "skipped, so these clients have no connection limit: "+
+			im.noteLooser(each.line, "skipped, so these clients have no connection limit: "+
 				"set max_connections_per_ip, which applies to all clients of a listener")
 		}
 	}

@@ -23,7 +23,8 @@ func (im *importer) balance(b *section, l *configs.Listener, u *configs.Upstream
 	case "first":
 		how.Method = "first"
 		if slices.ContainsFunc(b.own("server"), hasID) {
-			im.stricter(line, "HAProxy takes the servers in the order of their ids, and mqedge in that of endpoints: sort them if they differ")
+			im.noteStricter(line,
+				"HAProxy takes the servers in the order of their ids, and mqedge in that of endpoints: sort them if they differ")
 		}
 	case "random":
 		how.Method = "random_two"

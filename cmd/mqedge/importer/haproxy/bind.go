@@ -58,7 +58,7 @@ func (im *importer) binds(f *section) []bind {
 
 func (im *importer) bind(l *line) (b bind, ok bool) {
 	if len(l.words) < 2 {
-		im.stricter(l, "left out, because it has no address")
+		im.noteStricter(l, "left out, because it has no address")
 		return bind{}, false
 	}
 	b.from = l
@@ -66,7 +66,7 @@ func (im *importer) bind(l *line) (b bind, ok bool) {
 	for text := range strings.SplitSeq(l.words[1], ",") {
 		switch addresses, why := bindAddresses(text); {
 		case why != "":
-			im.stricter(l, "%s: %s", convert.Quote(text), why)
+			im.noteStricter(l, "%s: %s", convert.Quote(text), why)
 		default:
 			b.binds = append(b.binds, addresses...)
 		}
@@ -205,13 +205,13 @@ func (im *importer) checkWildcards(kind []bind, addresses []string) {
 	for _, b := range kind {
 		for _, address := range b.binds {
 			if port, six := strings.CutPrefix(address, "[::]:"); six && b.only6 && !hasAddress(kind, "0.0.0.0:"+port) {
-				im.looser(b.from, "mqedge does not support v6only, so it would also serve IPv4 clients")
+				im.noteLooser(b.from, "mqedge does not support v6only, so it would also serve IPv4 clients")
 			}
 		}
 	}
 	for _, other := range im.allIPv4 {
 		if slices.Contains(addresses, fmt.Sprint("[::]:", other.port)) && !hasAddress(kind, fmt.Sprint("0.0.0.0:", other.port)) {
-			im.looser(kind[0].from, takesClients, "IPv4 clients", im.Origin(other.from.at))
+			im.noteLooser(kind[0].from, takesClients, "IPv4 clients", im.Origin(other.from.at))
 		}
 	}
 	for _, other := range im.specific {
@@ -219,7 +219,7 @@ func (im *importer) checkWildcards(kind []bind, addresses []string) {
 			continue
 		}
 		if slices.Contains(ports, other.port) && !slices.ContainsFunc(kind, func(b bind) bool { return b.from == other.from }) {
-			im.looser(kind[0].from, takesClients, "clients", im.Origin(other.from.at))
+			im.noteLooser(kind[0].from, takesClients, "clients", im.Origin(other.from.at))
 		}
 	}
 }
@@ -234,7 +234,7 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 	if first.tls != nil {
 		tls, why := im.tls(first, comments)
 		if tls == nil {
-			im.stricter(first.from, "left out, because %s", why)
+			im.noteStricter(first.from, "left out, because %s", why)
 			return
 		}
 		l.TLS = tls
@@ -250,7 +250,7 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 	}
 	if l.MaxConnections > 0 {
 		l.MaxConnectionsQueue = min(cmp.Or(im.number(f.last("backlog")), l.MaxConnections), defaultSomaxconn)
-		im.stricter(limit, "clients over this limit wait for at most max_connections_wait, which is 30s by default; HAProxy lets them "+
+		im.noteStricter(limit, "clients over this limit wait for at most max_connections_wait, which is 30s by default; HAProxy lets them "+
 			"wait until they give up")
 	}
 	draft := listenerDraft{frontend: f, binds: kind, port: port, comments: comments, excepted: &convert.Addresses{}}
@@ -264,7 +264,7 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 		why = "it has no backend that can be imported"
 	}
 	if why != "" {
-		im.stricter(first.from, "left out, because %s", why)
+		im.noteStricter(first.from, "left out, because %s", why)
 		return
 	}
 	im.distrustExcepted(draft, &l)

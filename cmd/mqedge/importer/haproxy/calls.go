@@ -51,14 +51,15 @@ func (im *importer) fillShared(d listenerDraft, l *configs.Listener) (why string
 	sameLists := slices.Equal(l.Allow, calls.Allow) && slices.Equal(l.Deny, calls.Deny)
 	switch {
 	case !sameListenerRules(l, &calls), !sameLists && l.AllowFile != "":
-		im.looser(d.binds[0].from, "the limits, address files or trusted peers of gRPC calls differ from those of other requests, and a "+
-			"listener has only one set, so calls get those of the other requests: give gRPC its own address")
+		im.noteLooser(d.binds[0].from,
+			"the limits, address files or trusted peers of gRPC calls differ from those of other requests, and a "+
+				"listener has only one set, so calls get those of the other requests: give gRPC its own address")
 	case !sameLists:
 		moveListsToRoute(l)
 		moveListsToRoute(&calls)
 	}
 	convert.AddCalls(l, &calls)
-	im.stricter(d.frontend.head, "%s", convert.SharedWithCalls)
+	im.noteStricter(d.frontend.head, "%s", convert.SharedWithCalls)
 	return ""
 }
 

@@ -64,8 +64,8 @@ func (l literal) routes(listener *configs.Listener, not bool) (all []configs.Rou
 			return nil, "a number of connections"
 		case t.unknown == "":
 			from = from.Or(t.from)
-		case t.text.fits(listener) && !not:
-			texts[t.text.key] = texts[t.text.key].and(t.text)
+		case t.text.isRoutableIn(listener) && !not:
+			texts[t.text.key] = texts[t.text.key].merge(t.text)
 		case t.usual && !not && !l.not:
 			from = convert.Everyone()
 		default:

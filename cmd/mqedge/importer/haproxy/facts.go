@@ -79,8 +79,8 @@ func (r *ruleReader) test(l *line, words []string) []test {
 	if r.lacksSample(l, words[0], len(words) > 1) {
 		return []test{{text: textTest{key: hashKey(words[0])}}} // The key lets [ruleReader.condition] recognise a server name.
 	}
-	t.text = r.textOf(words)
-	t.text.spaced = changedBySpace(written, t.text.key)
+	t.text = r.parseTextTest(words)
+	t.text.spaceInSample = changedBySpace(written, t.text.key)
 	r.importer.noteValues(l, t.text)
 	if t.text.matchesNobody() {
 		return []test{{text: t.text}}

@@ -21,21 +21,21 @@ func (r *ruleReader) headerRule(before ruleList, l *line, args []string, c condi
 	value, translated := headerValue(at(args, 1))
 	switch {
 	case removes && len(args) > 1 && !slices.Equal(args[1:], []string{"-m", "str"}):
-		im.looser(l, "mqedge can remove headers only by their full name, so clients can still send these headers to the endpoints")
+		im.noteLooser(l, "mqedge can remove headers only by their full name, so clients can still send these headers to the endpoints")
 	case removes:
 		if r.setHeader(l, name, "") && !always {
-			im.stricter(l, "mqedge removes %s from all requests, whatever the condition", convert.Quote(name))
+			im.noteStricter(l, "mqedge removes %s from all requests, whatever the condition", convert.Quote(name))
 		}
 	case strings.EqualFold(name, "Connection") || strings.EqualFold(name, "Upgrade"):
 		im.Detail(l.place(), "skipped, because mqedge sets the %s header itself", name)
 	case !translated:
 		r.setHeader(l, name, "")
-		im.looser(l, "mqedge has no variable for %s, so endpoints do not get the header %s, which they may use for access control",
+		im.noteLooser(l, "mqedge has no variable for %s, so endpoints do not get the header %s, which they may use for access control",
 			convert.Quote(at(args, 1)), convert.Quote(name))
 	case always && r.sentAnyway(name, value):
 	case !always || slices.ContainsFunc(before, func(b rule) bool { return b.accept }):
 		r.setHeader(l, name, "")
-		im.looser(l, "HAProxy sets %s only for some requests, but mqedge removes it from all of them, and endpoints may use it for "+
+		im.noteLooser(l, "HAProxy sets %s only for some requests, but mqedge removes it from all of them, and endpoints may use it for "+
 			"access control", convert.Quote(name))
 	default:
 		r.setHeader(l, name, value)
@@ -46,11 +46,12 @@ func (r *ruleReader) headerRule(before ruleList, l *line, args []string, c condi
 func (r *ruleReader) setHeader(l *line, name, value string) bool {
 	im := r.importer
 	if r.listener.Protocol == "tcp" || r.listener.Protocol == "mqtt" {
-		im.looser(l, "a listener with protocol %s does not change requests, so endpoints get the header %s from clients", r.listener.Protocol, convert.Quote(name))
+		im.noteLooser(l, "a listener with protocol %s does not change requests, so endpoints get the header %s from clients",
+			r.listener.Protocol, convert.Quote(name))
 		return false
 	}
 	if err := configs.CheckRequestHeader(name, value); err != nil {
-		im.looser(l, "mqedge cannot change the header %s, so endpoints get it from clients", convert.Quote(name))
+		im.noteLooser(l, "mqedge cannot change the header %s, so endpoints get it from clients", convert.Quote(name))
 		return false
 	}
 	maps.DeleteFunc(r.headers, func(other, _ string) bool { return strings.EqualFold(other, name) })

@@ -53,7 +53,7 @@ func Import(paths []string, o convert.Options) (*convert.Result, error) {
 	im.audit(im.global, &section{head: &line{}, lines: macros})
 	for _, l := range macros {
 		if l.begins(".if") && !l.conditional {
-			im.stricter(l, "the importer cannot evaluate this condition, so all lines up to .endif are skipped")
+			im.noteStricter(l, "the importer cannot evaluate this condition, so all lines up to .endif are skipped")
 		}
 	}
 	for _, s := range sections {
@@ -105,21 +105,23 @@ func (im *importer) lost(l *line, feature, format string, args ...any) {
 	im.Lost(l.place(), feature, format, args...)
 }
 
-func (im *importer) stricter(l *line, format string, args ...any) {
+// noteStricter reports that, because of a line, mqedge will refuse some clients that HAProxy serves.
+func (im *importer) noteStricter(l *line, format string, args ...any) {
 	im.Stricter(l.place(), format, args...)
 }
 
-// looser records a risk for the frontend that is being imported. For a risk that does not depend on the frontend, see [line.risk].
-func (im *importer) looser(l *line, format string, args ...any) {
+// noteLooser reports that, because of a line, mqedge could serve clients that HAProxy refuses. The frontend that is being imported is then
+// left out, unless the operator accepts the risk. For a risk that does not depend on the frontend, see [line.risk].
+func (im *importer) noteLooser(l *line, format string, args ...any) {
 	im.Looser(l.place(), format, args...)
 }
 
 // differs adds a note that is either looser or stricter.
 func (im *importer) differs(looser bool, l *line, format string, args ...any) {
 	if looser {
-		im.looser(l, format, args...)
+		im.noteLooser(l, format, args...)
 	} else {
-		im.stricter(l, format, args...)
+		im.noteStricter(l, format, args...)
 	}
 }
 
@@ -258,5 +260,5 @@ func (im *importer) http2(b *section) bool {
 // skip adds a note that a frontend is not imported.
 func (im *importer) skip(s *section, format string, args ...any) {
 	s.skipped = true
-	im.stricter(s.head, format, args...)
+	im.noteStricter(s.head, format, args...)
 }

@@ -36,8 +36,9 @@ func (r *ruleReader) limit(l *line, name string, words []string, t test) test {
 	if !counted {
 		from = convert.Everyone()
 		if r.secondPass && !strings.Contains(t.unknown, "(") { // which can be a table that others fill
-			r.importer.stricter(l, "without tcp-request connection track-sc0 src, HAProxy counts no connections here and never applies "+
-				"this limit, but mqedge does apply it")
+			r.importer.noteStricter(l,
+				"without tcp-request connection track-sc0 src, HAProxy counts no connections here and never applies "+
+					"this limit, but mqedge does apply it")
 		}
 	}
 	return test{limit: n, below: op == "lt" || op == "le", from: from}
@@ -76,8 +77,9 @@ func (im *importer) perIP(lists ruleLists, s situation) (limit int, unlimited co
 		}
 	}
 	if different > maxLimits {
-		im.looser(all[0].line, "HAProxy has %d different connection limits here, but mqedge has one per listener, so none is imported: "+
-			"set max_connections_per_ip, which applies to all clients except those in unlimited", different)
+		im.noteLooser(all[0].line,
+			"HAProxy has %d different connection limits here, but mqedge has one per listener, so none is imported: "+
+				"set max_connections_per_ip, which applies to all clients except those in unlimited", different)
 		return 0, convert.Addresses{}
 	}
 	s.connections = 0
@@ -104,8 +106,9 @@ func (im *importer) perIP(lists ruleLists, s situation) (limit int, unlimited co
 		switch {
 		case l.limit == most.limit:
 		case most.limit == 0:
-			im.looser(l.line, "HAProxy limits each address in %s to %d connections and does not limit others, but mqedge has one limit "+
-				"per listener, so none is imported: set max_connections_per_ip, which applies to all clients except those in unlimited",
+			im.noteLooser(l.line,
+				"HAProxy limits each address in %s to %d connections and does not limit others, but mqedge has one limit "+
+					"per listener, so none is imported: set max_connections_per_ip, which applies to all clients except those in unlimited",
 				l.who, l.limit)
 		default:
 			im.differs(l.limit < most.limit, l.line, "HAProxy limits each address in %s to %d connections, but mqedge has one limit per "+

@@ -127,7 +127,7 @@ func (r *ruleReader) reachedBackendRules() []*line {
 
 // supports reports whether routes have a condition for the sample of a map.
 func (r *ruleReader) supports(m backendMap) bool {
-	return m.ofAddresses() || !m.byNetwork && textTest{key: r.comparisonOf(m.sample).key}.fits(r.listener)
+	return m.ofAddresses() || !m.byNetwork && textTest{key: r.comparisonOf(m.sample).key}.isRoutableIn(r.listener)
 }
 
 func (m *backendMap) ofAddresses() bool { return m.sample == "src" || m.sample == "src,lower" }
@@ -173,7 +173,7 @@ func (im *importer) nameRoutes(m backendMap, c comparison, others *section) []ma
 			continue
 		}
 		if !isPattern(c.key, e.Key) || strings.Contains(e.Key, "*") {
-			im.looser(m.from, "%s", skippedNote(e.Key))
+			im.noteLooser(m.from, "%s", skippedNote(e.Key))
 			continue
 		}
 		spellings, _ := c.patterns(e.Key)
@@ -217,7 +217,7 @@ func (im *importer) noteOddHosts(m backendMap, c comparison) {
 		if to, listed := backends[name]; !listed {
 			backends[name], alone = e.To, append(alone, e.Key)
 		} else if to != e.To {
-			im.looser(m.from, "the map has different backends for two spellings of %s, but mqedge sends both to the same one",
+			im.noteLooser(m.from, "the map has different backends for two spellings of %s, but mqedge sends both to the same one",
 				convert.Quote(name))
 		}
 	}

@@ -97,7 +97,7 @@ func (im *importer) changePaths(routes decision) (all decision) {
 		}
 		l := r.rewrites[0]
 		if len(r.rewrites) > 1 {
-			im.looser(r.rewrites[1], "mqedge cannot change a path a second time, so clients can reach other paths of the endpoints")
+			im.noteLooser(r.rewrites[1], "mqedge cannot change a path a second time, so clients can reach other paths of the endpoints")
 		}
 		original, changed := r.Route, []configs.Route{r.Route}
 		if !r.Refuse {

@@ -179,7 +179,7 @@ func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKin
 		return
 	case websocket:
 		l.Protocol = "mqtt_ws"
-		im.stricter(f.head, "mode http is imported as MQTT over WebSocket, so other HTTP requests are refused")
+		im.noteStricter(f.head, "mode http is imported as MQTT over WebSocket, so other HTTP requests are refused")
 		return
 	}
 	var why string
@@ -187,7 +187,7 @@ func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKin
 	l.Protocol, why = im.Protocol(st, l)
 	switch {
 	case l.Protocol == "mqtt" && (im.separatesMQTT(f) || im.sharesWithWebSocket(f)):
-		im.stricter(f.head, "the rules send clients that do not speak MQTT to another backend, but protocol mqtt refuses them: "+
+		im.noteStricter(f.head, "the rules send clients that do not speak MQTT to another backend, but protocol mqtt refuses them: "+
 			"to serve WebSockets too, %s. For other HTTP requests, add a route with protocol: http", useAuto)
 	case im.sharesWithWebSocket(f): // The usual note would suggest mqtt or mqtt_ws, and each of these refuses the other kind of client.
 		im.note(f.head, "MQTT and WebSocket seem to share this port: to let mqedge tell them apart, %s", useAuto)

@@ -37,10 +37,10 @@ func (r *ruleReader) split(list ruleList) (byAddress, byRoutes ruleList) {
 			byAddress = append(byAddress, each)
 			about := convert.Quote(each.subject())
 			if !each.accept && excepted {
-				im.looser(each.line, "routes cannot express %s, so clients that this rule refuses may be served", about)
+				im.noteLooser(each.line, "routes cannot express %s, so clients that this rule refuses may be served", about)
 			}
 			if each.accept && slices.ContainsFunc(list[i:], func(later rule) bool { return !later.accept }) {
-				im.stricter(each.line, "routes cannot express %s, so the later rules also apply to the clients that this rule accepts",
+				im.noteStricter(each.line, "routes cannot express %s, so the later rules also apply to the clients that this rule accepts",
 					about)
 			}
 		}
@@ -76,26 +76,26 @@ func (r rule) subject() string {
 // noteInexact adds notes about the tests of a rule whose patterns match more or fewer texts than in HAProxy.
 func (im *importer) noteInexact(r rule) {
 	if r.action == "return" || r.action == "use-service" {
-		im.stricter(r.line, "HAProxy answers these requests itself, and mqedge refuses them")
+		im.noteStricter(r.line, "HAProxy answers these requests itself, and mqedge refuses them")
 	}
 	for _, term := range r.condition.terms {
 		for _, l := range term {
 			admits := r.accept != (l.not != r.condition.unless) // A match helps a client to get in.
 			for _, t := range l.tests {
-				if t.text.wider {
+				if t.text.matchesMore {
 					im.differs(admits, r.line, widerPatterns, t.text)
 				}
-				if t.text.spaced {
+				if t.text.spaceInSample {
 					im.differs(admits, r.line, spacedSample)
 				}
-				if t.text.cased {
+				if t.text.needsExactCase {
 					im.differs(!admits, r.line, casedPatterns, t.text)
 				}
-				if t.text.skipped != nil {
-					im.differs(!admits, r.line, "%s", skippedNote(t.text.skipped...))
+				if t.text.inexpressible != nil {
+					im.differs(!admits, r.line, "%s", skippedNote(t.text.inexpressible...))
 				}
-				if t.text.oddHost != "" && !admits {
-					im.stricter(r.line, oddHosts, convert.Quote(t.text.oddHost))
+				if t.text.oddlySpelledHost != "" && !admits {
+					im.noteStricter(r.line, oddHosts, convert.Quote(t.text.oddlySpelledHost))
 				}
 			}
 		}
@@ -112,7 +112,7 @@ const (
 
 // routable reports whether routes of the listener can express all tests of a condition.
 func (c condition) routable(l *configs.Listener) bool {
-	return !slices.ContainsFunc(c.tests(), func(t test) bool { return t.limit > 0 || t.unknown != "" && !t.text.fits(l) })
+	return !slices.ContainsFunc(c.tests(), func(t test) bool { return t.limit > 0 || t.unknown != "" && !t.text.isRoutableIn(l) })
 }
 
 // possible returns a condition for the addresses that can meet c with some request.

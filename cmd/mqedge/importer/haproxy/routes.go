@@ -274,15 +274,16 @@ func (im *importer) clientsOf(c condition, to *section, l *configs.Listener) (wh
 func (im *importer) noteAssumed(l *line, c condition, to *section) {
 	for _, t := range c.tests() {
 		switch {
-		case t.text.spaced:
-			im.looser(l, spacedSample)
-		case t.text.wider:
-			im.looser(l, widerPatterns, t.text)
+		case t.text.spaceInSample:
+			im.noteLooser(l, spacedSample)
+		case t.text.matchesMore:
+			im.noteLooser(l, widerPatterns, t.text)
 		case t.usual && countsServers(t.unknown):
-			im.stricter(l, "mqedge cannot route by %s and assumes that it is true; put servers that take over when others fail into the "+
-				"same upstream, with backup: true, but only if both backends have the same access rules", convert.Quote(t.unknown))
+			im.noteStricter(l,
+				"mqedge cannot route by %s and assumes that it is true; put servers that take over when others fail into the "+
+					"same upstream, with backup: true, but only if both backends have the same access rules", convert.Quote(t.unknown))
 		case t.usual && t.text.key == "":
-			im.looser(l, "mqedge cannot route by %s and assumes that it is true, so other clients reach %s too",
+			im.noteLooser(l, "mqedge cannot route by %s and assumes that it is true, so other clients reach %s too",
 				convert.Quote(t.unknown), convert.Quote(to.name))
 		}
 	}
@@ -297,15 +298,15 @@ func (im *importer) noteNarrower(l *line, c condition, to *section, later leadin
 	for _, each := range slices.Concat(c.terms...) {
 		negated := each.not != c.unless
 		for _, t := range each.tests {
-			if t.text.cased && !t.text.wider { // With another spelling, a client could get around the rules of the backend.
+			if t.text.needsExactCase && !t.text.matchesMore { // With another spelling, a client could get around the rules of the backend.
 				im.differs(negated || to.hasRules(), l,
 					casedPatterns+": if other spellings need no protection, remove -i and import again", t.text)
 			}
-			if t.text.skipped != nil {
-				im.differs(negated || later.leadsElsewhere(to), l, "%s", skippedNote(t.text.skipped...))
+			if t.text.inexpressible != nil {
+				im.differs(negated || later.leadsElsewhere(to), l, "%s", skippedNote(t.text.inexpressible...))
 			}
-			if t.text.oddHost != "" {
-				im.note(l, oddHosts, convert.Quote(t.text.oddHost))
+			if t.text.oddlySpelledHost != "" {
+				im.note(l, oddHosts, convert.Quote(t.text.oddlySpelledHost))
 			}
 		}
 	}

@@ -119,7 +119,7 @@ func (r *ruleReader) list(s *section, words ...string) ruleList {
 			if rewriteOf(l) != nil && readsRequests(r.listener) && decides.condition.routable(r.listener) {
 				list = append(list, decides)
 			} else {
-				r.importer.looser(l, "mqedge cannot change the path in this way, so clients can reach other paths of the endpoints")
+				r.importer.noteLooser(l, "mqedge cannot change the path in this way, so clients can reach other paths of the endpoints")
 			}
 			continue
 		default:
@@ -155,7 +155,7 @@ func (r *ruleReader) sideRule(before ruleList, l *line, action string, args, con
 		r.importer.noteCopied(sends, "proxy_protocol.trust")
 		r.senders = r.senders.Or(reached.And(sends.condition.holds(situation{}).surely))
 		if about := sends.unknown(); about != nil {
-			r.importer.looser(l, "which peers send a PROXY header depends on %s, which mqedge cannot check: "+
+			r.importer.noteLooser(l, "which peers send a PROXY header depends on %s, which mqedge cannot check: "+
 				"list these peers in proxy_protocol.trust", convert.Quote(strings.Join(about, ", ")))
 		}
 	case action == "set-header" || action == "add-header" || action == "del-header":
@@ -164,6 +164,6 @@ func (r *ruleReader) sideRule(before ruleList, l *line, action string, args, con
 	case l.words[0] == "http-request" && r.forwards(before, l, args, condition):
 	default:
 		r.changed = true
-		r.importer.looser(l, "mqedge cannot replace the client's address in this way, so rules and endpoints see the peer's address")
+		r.importer.noteLooser(l, "mqedge cannot replace the client's address in this way, so rules and endpoints see the peer's address")
 	}
 }

@@ -67,7 +67,7 @@ func (im *importer) readServers(b *section, port int) []server {
 		s.from = l
 		var ok bool
 		if s.endpoint.Address, ok = serverAddress(l.arg(2), port); !ok || l.arg(1) == "" {
-			im.stricter(l, "left out, because %s is not a TCP address with a port", convert.Quote(l.arg(2)))
+			im.noteStricter(l, "left out, because %s is not a TCP address with a port", convert.Quote(l.arg(2)))
 			continue
 		}
 		im.options(&s, l, l.from(3))
@@ -205,7 +205,7 @@ func (im *importer) sni(s *server, l *line, expression string) {
 		s.name = name
 		return
 	}
-	im.stricter(l, "sni %s is skipped, because mqedge sends a fixed server name to each endpoint: "+
+	im.noteStricter(l, "sni %s is skipped, because mqedge sends a fixed server name to each endpoint: "+
 		"set tls.server_name in the upstream if it differs from the endpoint's host", convert.Quote(expression))
 }
 
@@ -230,7 +230,8 @@ func (im *importer) source(l *line, text string) string {
 	}
 	address, ok := convert.SourceAddress(host)
 	if !ok && host != "0.0.0.0" && host != "*" {
-		im.stricter(l, "source %s is skipped, because it is not a usable source address, so the kernel chooses one", convert.Quote(text))
+		im.noteStricter(l,
+			"source %s is skipped, because it is not a usable source address, so the kernel chooses one", convert.Quote(text))
 	}
 	return address
 }

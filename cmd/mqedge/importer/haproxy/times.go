@@ -73,8 +73,9 @@ func (im *importer) listenerTimes(f, b *section, from bind, l *configs.Listener,
 		case l.Protocol != "http" && server > 0 && (client == 0 || server < client): // see response_timeout
 			idle, from = server, serverLine
 			if client > 0 {
-				im.stricter(serverLine, "mqedge has a single idle_timeout for both directions, so it uses this timeout, which is shorter "+
-					"than timeout client")
+				im.noteStricter(serverLine,
+					"mqedge has a single idle_timeout for both directions, so it uses this timeout, which is shorter "+
+						"than timeout client")
 			}
 		}
 		l.IdleTimeout, comments[".idle_timeout"] = noLimit, "HAProxy has no limit here"
@@ -128,8 +129,9 @@ func (im *importer) rate(f *section, l *configs.Listener) {
 		return
 	}
 	l.ConnectRate.PerSecond = n
-	im.stricter(limit, "HAProxy leaves clients over this rate in the socket's backlog, but mqedge queues them, fairly between networks, "+
-		"and refuses them if the queue is full")
+	im.noteStricter(limit,
+		"HAProxy leaves clients over this rate in the socket's backlog, but mqedge queues them, fairly between networks, "+
+			"and refuses them if the queue is full")
 	if l.Unlimited != nil {
 		im.lost(limit, "rate-limit for some clients",
 			"HAProxy applies this rate to all clients, but mqedge exempts %s, because unlimited covers both "+

@@ -58,7 +58,7 @@ func (im *importer) tls(b bind, comments map[string]string) (*configs.TLS, strin
 	}
 	needsCRLs := !b.ignoresMissingCRL("crt-ignore-err") || !b.ignoresMissingCRL("ca-ignore-err")
 	if missing := im.MissingCRL(&t); missing != "" && needsCRLs {
-		im.looser(b.from, "%s", missing)
+		im.noteLooser(b.from, "%s", missing)
 	}
 	return &t, ""
 }
@@ -104,16 +104,16 @@ const unusablePath = "%s is left out, because its name contains a control charac
 // caFile returns the path of a file of CAs; "" for a directory and other values.
 func (im *importer) caFile(from *line, name string) string {
 	if strings.ContainsFunc(name, convert.Control) {
-		im.stricter(from, unusablePath, convert.Quote(name))
+		im.noteStricter(from, unusablePath, convert.Quote(name))
 		return ""
 	}
 	if strings.HasPrefix(name, "@") {
-		im.stricter(from, "ca-file %s is not a file: mqedge needs the path of a PEM file with the CAs", convert.Quote(name))
+		im.noteStricter(from, "ca-file %s is not a file: mqedge needs the path of a PEM file with the CAs", convert.Quote(name))
 		return ""
 	}
 	file := im.pem(name, "ca-base")
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
-		im.stricter(from, "ca-file %s is a directory: concatenate only the files that HAProxy loads (*.pem, *.crt, *.cer), "+
+		im.noteStricter(from, "ca-file %s is a directory: concatenate only the files that HAProxy loads (*.pem, *.crt, *.cer), "+
 			"name the result in ca-file, and import again", convert.Quote(name))
 		return ""
 	}
@@ -123,11 +123,11 @@ func (im *importer) caFile(from *line, name string) string {
 // certificates returns the certificate of a file, or those of every file in a directory.
 func (im *importer) certificates(from *line, name string) []configs.Certificate {
 	if strings.ContainsFunc(name, convert.Control) {
-		im.stricter(from, unusablePath, convert.Quote(name))
+		im.noteStricter(from, unusablePath, convert.Quote(name))
 		return nil
 	}
 	if name == "" || strings.HasPrefix(name, "@") {
-		im.stricter(from, "crt %s is left out, because it is not a file", convert.Quote(name))
+		im.noteStricter(from, "crt %s is left out, because it is not a file", convert.Quote(name))
 		return nil
 	}
 	path := im.pem(name, "crt-base")
@@ -153,7 +153,7 @@ func (im *importer) certificates(from *line, name string) []configs.Certificate 
 func (im *importer) directory(from *line, dir string) []configs.Certificate {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		im.stricter(from, "crt: cannot read the directory %s: list its certificates in tls.certificates", convert.Quote(dir))
+		im.noteStricter(from, "crt: cannot read the directory %s: list its certificates in tls.certificates", convert.Quote(dir))
 		return nil
 	}
 	var found []configs.Certificate
@@ -163,7 +163,7 @@ func (im *importer) directory(from *line, dir string) []configs.Certificate {
 			continue
 		}
 		if strings.ContainsFunc(e.Name(), convert.Control) {
-			im.stricter(from, unusablePath, convert.Quote(e.Name()))
+			im.noteStricter(from, unusablePath, convert.Quote(e.Name()))
 			continue
 		}
 		found = append(found, pair(filepath.Join(dir, e.Name())))
@@ -195,7 +195,7 @@ func (im *importer) certificateList(b bind, name string) []configs.Certificate {
 	file := im.pem(name, "crt-base")
 	data, err := contents(file)
 	if err != nil {
-		im.looser(b.from, "crt-list: cannot read %s, whose options may require client certificates: "+
+		im.noteLooser(b.from, "crt-list: cannot read %s, whose options may require client certificates: "+
 			"run the import on a host that has this file", convert.Quote(file))
 		return nil
 	}
@@ -209,7 +209,7 @@ func (im *importer) certificateList(b bind, name string) []configs.Certificate {
 			continue
 		}
 		if strings.ContainsFunc(words[0], convert.Control) {
-			im.stricter(b.from, unusablePath, convert.Quote(words[0]))
+			im.noteStricter(b.from, unusablePath, convert.Quote(words[0]))
 			continue
 		}
 		found = append(found, pair(im.pem(words[0], "crt-base")))
@@ -222,9 +222,9 @@ func (im *importer) certificateList(b bind, name string) []configs.Certificate {
 			switch {
 			case p.class != risky || same:
 			case p.name == "verify" && p.value == "none":
-				im.stricter(b.from, "crt-list %s: %s: %s", convert.Quote(name), p, p.note)
+				im.noteStricter(b.from, "crt-list %s: %s: %s", convert.Quote(name), p, p.note)
 			default:
-				im.looser(b.from, "crt-list %s: %s: %s", convert.Quote(name), p, p.note)
+				im.noteLooser(b.from, "crt-list %s: %s: %s", convert.Quote(name), p, p.note)
 			}
 		}
 	}
@@ -256,7 +256,7 @@ func (im *importer) versions(from *line, words []parameter, t *configs.TLS) {
 		}
 	}
 	if oldest > newest || oldest >= len(versions) {
-		im.looser(from, "these options disable every TLS version, so mqedge's default of TLS 1.2 and 1.3 is used")
+		im.noteLooser(from, "these options disable every TLS version, so mqedge's default of TLS 1.2 and 1.3 is used")
 		return
 	}
 	t.MinVersion = versions[oldest]

@@ -86,10 +86,11 @@ func (im *importer) likeServers(b *section, servers []server, l *configs.Listene
 			s.from.risk("the other servers do not use TLS, and mqedge has one setting for the whole upstream, so this server would be " +
 				"reached without TLS")
 		case s.proxy != u.SendProxy:
-			im.stricter(s.from, "its PROXY protocol setting differs from the other servers, and mqedge has one for the whole upstream: "+
-				"send_proxy %s", u.SendProxy)
+			im.noteStricter(s.from,
+				"its PROXY protocol setting differs from the other servers, and mqedge has one for the whole upstream: "+
+					"send_proxy %s", u.SendProxy)
 		case s.ssl != secure:
-			im.stricter(s.from, "only some of the servers use TLS, and mqedge has one setting for the whole upstream: "+
+			im.noteStricter(s.from, "only some of the servers use TLS, and mqedge has one setting for the whole upstream: "+
 				"move this server to its own upstream")
 		}
 		if s.ssl && !first.ssl {
@@ -113,14 +114,15 @@ func (im *importer) likeServers(b *section, servers []server, l *configs.Listene
 	}
 	if l.Protocol == "grpc" && u.SendProxy != "off" {
 		u.SendProxy = "off"
-		im.stricter(first.from, "mqedge sends no PROXY header to gRPC servers, because their connections carry the calls of many clients: "+
-			"make the servers accept connections without it, and set X-Forwarded-For: $remote_addr in request_headers")
+		im.noteStricter(first.from,
+			"mqedge sends no PROXY header to gRPC servers, because their connections carry the calls of many clients: "+
+				"make the servers accept connections without it, and set X-Forwarded-For: $remote_addr in request_headers")
 	}
 	if secure {
 		u.TLS = im.upstreamTLS(first)
 		for _, s := range servers {
 			if s.ssl && (s.verify != first.verify || s.caFile != first.caFile || s.cert != first.cert || s.name != first.name) {
-				im.stricter(s.from, "its TLS settings differ from those on line %d, which mqedge uses for the whole upstream: "+
+				im.noteStricter(s.from, "its TLS settings differ from those on line %d, which mqedge uses for the whole upstream: "+
 					"move this server to its own upstream", first.from.at.Line)
 			}
 		}
@@ -169,11 +171,12 @@ func (im *importer) upstreamTLS(s server) *configs.UpstreamTLS {
 	}
 	switch {
 	case s.verify == "none":
-		im.stricter(s.from, "verify none accepts any certificate, but mqedge always verifies it: "+
+		im.noteStricter(s.from, "verify none accepts any certificate, but mqedge always verifies it: "+
 			"set tls.ca_file in the upstream, and tls.server_name if the certificate is not for the endpoint's host")
 	case u.ServerName == "":
-		im.stricter(s.from, "without verifyhost or sni, HAProxy does not verify the name in the certificate, but mqedge compares it with "+
-			"the endpoint's host: set tls.server_name in the upstream if the certificate is for another name")
+		im.noteStricter(s.from,
+			"without verifyhost or sni, HAProxy does not verify the name in the certificate, but mqedge compares it with "+
+				"the endpoint's host: set tls.server_name in the upstream if the certificate is for another name")
 	}
 	return &u
 }
@@ -206,7 +209,7 @@ func (im *importer) useCalls(b *section, u *configs.Upstream, calls callKind) {
 		return
 	}
 	im.note(b.head, "imported as a generic gRPC service; if these calls are EMQX's hooks, add exhook: {} to the upstream")
-	im.stricter(b.head, "%s", convert.OwnAuthority)
+	im.noteStricter(b.head, "%s", convert.OwnAuthority)
 	if timeoutLine != nil {
 		im.note(timeoutLine, "for gRPC it is %s", convert.NoCallTimeout)
 	}
@@ -219,7 +222,7 @@ func (im *importer) template(b *section, u *configs.Upstream) []server {
 		return nil
 	}
 	for _, l := range lines[1:] {
-		im.stricter(l, "left out, because mqedge resolves only one DNS name per upstream, the one on line %d: "+
+		im.noteStricter(l, "left out, because mqedge resolves only one DNS name per upstream, the one on line %d: "+
 			"add these servers to endpoints", lines[0].at.Line)
 	}
 	l, s := lines[0], plainServer()
@@ -238,7 +241,7 @@ func (im *importer) template(b *section, u *configs.Upstream) []server {
 		dns.Type, dns.Port = "srv", 0
 	}
 	if !convert.IsHost(name) || dns.Type == "a" && (dns.Port < 1 || dns.Port > 65535) {
-		im.stricter(l, "left out, because %s is neither a name with a port nor an SRV name", convert.Quote(l.arg(3)))
+		im.noteStricter(l, "left out, because %s is neither a name with a port nor an SRV name", convert.Quote(l.arg(3)))
 		return nil
 	}
 	dns.Name = name

@@ -76,13 +76,13 @@ func (c comparison) testOf(values []string) textTest {
 		}
 		patterns, exact := c.patterns(value)
 		if patterns == nil {
-			t.skipped = append(t.skipped, value)
+			t.inexpressible = append(t.inexpressible, value)
 			continue
 		}
 		if c.oddSpelling(value) && !listed[route.HostName(value)] {
-			t.oddHost = value
+			t.oddlySpelledHost = value
 		}
-		t.patterns, t.wider = append(t.patterns, patterns...), t.wider || !exact
+		t.patterns, t.matchesMore = append(t.patterns, patterns...), t.matchesMore || !exact
 	}
 	return t
 }
@@ -104,7 +104,7 @@ func (c comparison) patterns(value string) (patterns []string, exact bool) {
 		patterns = c.literalPatterns(value)
 	}
 	if c.key == "path" {
-		patterns = rooted(patterns)
+		patterns = withLeadingSlash(patterns)
 	}
 	if len(patterns) == 0 || slices.ContainsFunc(patterns, func(p string) bool { return !isPattern(c.key, p) }) {
 		return nil, false

@@ -30,7 +30,7 @@ func (im *importer) requests(d listenerDraft, b *section, r *ruleReader) {
 	if readsRequests(l) {
 		im.healthPath(f, l)
 	} else if uri := f.last("monitor-uri"); uri != nil && !r.shared {
-		im.stricter(uri, "skipped, because a listener with protocol grpc has no health check path: check /readyz at admin.bind")
+		im.noteStricter(uri, "skipped, because a listener with protocol grpc has no health check path: check /readyz at admin.bind")
 	}
 	trusted, served := r.forwarders, allowedBy(l)
 	for _, s := range []*section{f, b} {
@@ -41,7 +41,7 @@ func (im *importer) requests(d listenerDraft, b *section, r *ruleReader) {
 		switch except := im.except(line).And(r.admitted); {
 		case except.Empty():
 		case served.Not().Most():
-			im.stricter(line, onlyBalancers, except)
+			im.noteStricter(line, onlyBalancers, except)
 		default:
 			trusted = trusted.Or(except)
 			*d.excepted = d.excepted.Or(except.Without(r.forwarders))
@@ -60,7 +60,7 @@ func (im *importer) distrustExcepted(d listenerDraft, l *configs.Listener) {
 	l.WebSocket.TrustForwarded = convert.From(l.WebSocket.TrustForwarded...).Without(*d.excepted).Prefixes()
 	exceptsLocalhost := !d.excepted.And(convert.From(netip.MustParsePrefix("127.0.0.1/32"))).Empty()
 	if exceptsLocalhost { // The protocol does not matter, because an http listener can also lead to brokers.
-		im.looser(d.binds[0].from, hidesLocalClients)
+		im.noteLooser(d.binds[0].from, hidesLocalClients)
 		return
 	}
 	im.lost(d.binds[0].from, "forwardfor except", "forwardfor except is skipped, because peers in %s could use X-Forwarded-For to get "+
@@ -92,11 +92,11 @@ func (im *importer) except(l *line) (peers convert.Addresses) {
 		case "except":
 			p, ok := network(value)
 			if !ok {
-				im.stricter(l, "skipped, because %s is not an IP address or a range", convert.Quote(value))
+				im.noteStricter(l, "skipped, because %s is not an IP address or a range", convert.Quote(value))
 			}
 			peers = convert.From(p...)
 		case "if-none":
-			im.stricter(l, "if-none "+believesAll+"list only your load balancers in websocket.trust_forwarded, and only if access "+
+			im.noteStricter(l, "if-none "+believesAll+"list only your load balancers in websocket.trust_forwarded, and only if access "+
 				"rules should test their clients' addresses instead of theirs")
 		}
 	}
@@ -110,11 +110,11 @@ func (im *importer) healthPath(f *section, l *configs.Listener) {
 		return
 	}
 	if !isPath(uri.arg(1)) {
-		im.stricter(uri, "skipped, because %s is not a path without a query string", convert.Quote(uri.arg(1)))
+		im.noteStricter(uri, "skipped, because %s is not a path without a query string", convert.Quote(uri.arg(1)))
 		return
 	}
 	if other := l.WebSocket.HealthPath; other != "" && other != uri.arg(1) {
-		im.stricter(uri, "skipped, because a listener has only one health check path, here %s", other)
+		im.noteStricter(uri, "skipped, because a listener has only one health check path, here %s", other)
 		return
 	}
 	l.WebSocket.HealthPath = uri.arg(1)
@@ -168,15 +168,15 @@ func (r *ruleReader) forwards(before ruleList, l *line, args, words []string) bo
 	switch {
 	case peers.Most():
 		r.changed = true
-		r.importer.stricter(l, believesAll+"limit this rule to your load balancers with if { src … }, and import again")
+		r.importer.noteStricter(l, believesAll+"limit this rule to your load balancers with if { src … }, and import again")
 	case accepted.Not().Most():
 		r.changed = true
-		r.importer.looser(l, onlyBalancers, peers)
+		r.importer.noteLooser(l, onlyBalancers, peers)
 	default:
 		r.importer.noteCopied(trusts, "websocket.trust_forwarded")
 		r.forwarders = r.forwarders.Or(peers.And(accepted).And(r.earlyRules.undecided().perhaps))
 		if r.routesRestrict(r.forwarders.And(peers), append(slices.Clone(r.earlyRules), before)) {
-			r.importer.looser(l, "earlier rules refuse some requests from %s by the peer's own address, but mqedge would test the "+
+			r.importer.noteLooser(l, "earlier rules refuse some requests from %s by the peer's own address, but mqedge would test the "+
 				"forwarded one: if you want that, test src only in http-request rules after this one, and import again", peers)
 		}
 	}
