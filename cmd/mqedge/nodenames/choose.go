@@ -8,7 +8,15 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// nameNodes gives each node the first name that it can have: that in the configuration, EMQX's, that of a server, or a generated one.
+// nameNodes gives a name to each node, after the ports have been joined into nodes. A node gets the first of these names that is available:
+//
+//   - The name that the configuration already has, as in "node: blue".
+//   - The name that EMQX has reported, such as emqx@10.0.0.11.
+//   - The name of an HAProxy server, such as emqx1 from the line "server emqx1 10.0.0.11:1883".
+//   - A numbered name, such as node1, but only if no node has a name of the first three kinds. See [site.numberNodes].
+//   - A name made from the node's address. For mq.example.com:1883, that is mq, mq.example.com or mq.example.com-1883.
+//
+// A node stays without a name if every candidate could mislead the operator.
 func (s *site) nameNodes() {
 	for _, p := range s.ports {
 		p.node.name = p.node.written
@@ -19,24 +27,30 @@ func (s *site) nameNodes() {
 			n.name, s.taken[n.reported] = n.reported, true
 		}
 	}
-	s.number(nodes)
+	s.numberNodes(nodes)
 	for _, n := range nodes {
 		for _, p := range n.ports {
-			s.offer(n, p.servers...)
+			s.nameIfUnnamed(n, p.servers...)
 		}
 	}
 	for _, n := range nodes {
-		s.offer(n, starter.HostNames(n.ports[0].address)...)
+		s.nameIfUnnamed(n, starter.HostNames(n.ports[0].address)...)
 	}
 }
 
-// knownNodes returns the nodes of brokers, without the single ports that may as well belong to another node of their host.
+// knownNodes returns the broker nodes that may get a new name, because there is a reason to believe that each is a whole node.
+//
+// For example, suppose that a host has brokers on the ports 1883 and 1884, and nothing else is known about them. They could be two nodes,
+// or two listeners of one node. If each port got its own name, an operator could drain one name and restart a node that still has clients
+// on the other port. So neither port is returned. A host name with several addresses is omitted too, because it may stand for several
+// machines.
 func (s *site) knownNodes() (known []*node) {
 	for _, h := range s.hosts {
 		nodes := h.nodes(broker)
 		for _, n := range nodes {
 			hasEvidence := n.written != "" || n.reported != "" || n.group > 0 || len(n.ports) > 1
-			if !h.mayBeSeveral && (hasEvidence || len(nodes) == 1) {
+			isOnlyNodeOfHost := len(nodes) == 1
+			if !h.mayBeSeveral && (hasEvidence || isOnlyNodeOfHost) {
 				known = append(known, n)
 			}
 		}
@@ -44,8 +58,11 @@ func (s *site) knownNodes() (known []*node) {
 	return known
 }
 
-// number names all nodes as init does, or none. Beside other names, such as emqx2@host or the server s2, node2 could be taken for them.
-func (s *site) number(nodes []*node) {
+// numberNodes gives the nodes the names that `mqedge init` would choose, which are normally node1, node2 and so on.
+//
+// It names either all nodes or none, because numbered names mislead when they stand beside other names. For example, if one node is called
+// emqx2@host, or has the line "server s2 10.0.0.11:1883", an operator could take node2 for that node.
+func (s *site) numberNodes(nodes []*node) {
 	var addresses []string
 	for _, n := range nodes {
 		addresses = append(addresses, n.ports[0].address)
@@ -53,27 +70,37 @@ func (s *site) number(nodes []*node) {
 	names := starter.Setup{Nodes: addresses}.NodeNames()
 	for i, n := range nodes {
 		hasServerName := slices.ContainsFunc(n.ports, func(p *port) bool { return len(p.servers) > 0 })
-		if n.name != "" || hasServerName || !s.identifies(names[i], n) {
+		hasBetterName := n.name != "" || hasServerName
+		if hasBetterName || !s.isSafeName(names[i], n) {
 			return
 		}
 	}
 	for i, n := range nodes {
-		s.offer(n, names[i])
+		s.nameIfUnnamed(n, names[i])
 	}
 }
 
-// offer gives a node without a name the first one that identifies it.
-func (s *site) offer(n *node, names ...string) {
+// nameIfUnnamed gives the node the first of the names that is safe for it. A node that already has a name keeps that name.
+func (s *site) nameIfUnnamed(n *node, names ...string) {
 	for _, name := range names {
-		if n.name == "" && s.identifies(name, n) {
+		if n.name == "" && s.isSafeName(name, n) {
 			n.name, s.taken[name] = name, true
 		}
 	}
 }
 
-// identifies reports whether a name suggests neither another host nor another broker. A service beside the node, such as its
-// dashboard, may have the same name.
-func (s *site) identifies(name string, n *node) bool {
-	isElsewhere := func(p *port) bool { return p.node != n && (p.host != n.ports[0].host || p.role == broker) }
-	return configs.IsEndpointName(name) && !s.taken[name] && !slices.ContainsFunc(s.suggested[strings.ToLower(name)], isElsewhere)
+// isSafeName reports whether a name is valid and unused, and cannot make an operator think of another host or another broker. For example,
+// s1 is not safe for either of these servers, because an operator who drains s1 might restart the wrong machine:
+//
+//	backend mqtt
+//	    server s1 10.0.0.11:1883
+//	backend websocket
+//	    server s1 10.0.0.12:8083
+//
+// Another service on the node's own host may share the name. So the line "server s1 10.0.0.11:18083" for EMQX's dashboard would not by
+// itself prevent the broker on 10.0.0.11 from being called s1.
+func (s *site) isSafeName(name string, n *node) bool {
+	isOtherHostOrBroker := func(p *port) bool { return p.node != n && (p.host != n.ports[0].host || p.role == broker) }
+	isMisleading := slices.ContainsFunc(s.suggested[strings.ToLower(name)], isOtherHostOrBroker)
+	return configs.IsEndpointName(name) && !s.taken[name] && !isMisleading
 }

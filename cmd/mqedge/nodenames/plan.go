@@ -1,7 +1,12 @@
-// Package nodenames decides which endpoints of a configuration are ports of one node, and what that node is called. It contacts nothing.
+// Package nodenames decides which endpoints of a configuration are ports of the same EMQX node, and what that node is called. For example,
+// it finds that 10.0.0.11:1883 and 10.0.0.11:8083 both belong to the node emqx1, so that `mqedge drain emqx1` moves the clients of both
+// ports. `mqedge import` and `mqedge init` use the package, mostly through package survey. The package contacts nothing: its caller passes
+// in what EMQX, the DNS and the operator have said, as [Evidence].
 //
-// An operator restarts the machine whose name was drained. So a name must cover all ports of its node, and must not suggest another
-// machine. In doubt an endpoint gets no name, which a drain reports.
+// An operator drains a node by its name, and then restarts the machine that the name suggests. So a name must cover all ports of its node,
+// and must not suggest another machine. In doubt, an endpoint gets no name, and a later drain reports that endpoint.
+//
+// Start reading at [New]. site.go collects the hosts and ports, join.go groups the ports into nodes, and choose.go names the nodes.
 package nodenames
 
 import (
