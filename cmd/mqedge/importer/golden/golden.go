@@ -1,5 +1,8 @@
-// Package golden has helpers for the tests of importers: a directory with the files that configurations name, expected results, and properties
-// of every result.
+// Package golden has the test helpers that the nginx importer and the HAProxy importer share. Only tests use it.
+//
+// A golden test imports a file from testdata, such as tcpstream.conf, and compares the result with two saved files: tcpstream.yaml has the
+// expected configuration, and tcpstream.txt the expected notes. [Folder] prepares a directory with those files and with the certificates
+// that they name, and [Compare] makes the comparison. [Sound] checks the properties that the result of every import must have.
 package golden
 
 import (

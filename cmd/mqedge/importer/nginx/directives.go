@@ -7,25 +7,38 @@ import (
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 )
 
-// effect is what the import of a server does with a directive in its scope.
+// effect says what happens to the clients of a server when the import meets a directive that applies to that server. The effect decides
+// which kind of note the operator gets.
 type effect int
 
 const (
-	looser     effect = iota // It may refuse clients, and mqedge lacks it. This is also the effect of a directive that is not in the table.
-	stricter                 // Without it, some clients or requests are no longer served.
-	missed                   // Without it, the same clients are served, but they or the endpoints can notice the difference.
-	harmless                 // Without it, the same clients and requests are served.
-	automatic                // It is harmless, and its note is only a detail, because mqedge has nothing to set instead.
-	translated               // The importer reads it wherever it applies, and reports the values that it cannot translate.
+	// looser is for a directive that may refuse clients and that mqedge lacks, such as auth_basic. Without the directive, mqedge could
+	// admit more clients than nginx, so the server is left out. A directive that is not in the table has this effect too.
+	looser effect = iota
+	// stricter is for a directive without which some clients or requests are no longer served, such as fastcgi_pass.
+	stricter
+	// missed is for a directive without which the same clients are served, but clients or endpoints can notice a difference. An example
+	// is proxy_upload_rate.
+	missed
+	// harmless is for a directive without which the same clients and requests are served, such as worker_shutdown_timeout.
+	harmless
+	// automatic is for a harmless directive that leaves the operator nothing to set, such as worker_processes. Only --verbose prints
+	// its note.
+	automatic
+	// translated is for a directive that the importer reads wherever it applies, such as proxy_pass. The code that reads the directive
+	// reports any value that it cannot translate.
+	translated
 )
 
 func (e effect) isHarmless() bool { return e == harmless || e == automatic }
 
-// section is a set of the parts of a configuration. The place within a part, such as server or location, is checked in syntax.go.
+// section is a bit set of the main parts of an nginx configuration. A directive can have different effects in different sections:
+// proxy_buffer_size is translated in stream {}, but is harmless in http {}. syntax.go checks the exact place within a section, such as
+// server or location.
 type section int
 
 const (
-	inMain section = 1 << iota // Includes events.
+	inMain section = 1 << iota // The top level of the file, and the events block.
 	inStream
 	inHTTP
 	inUpstream
@@ -33,15 +46,16 @@ const (
 	inServers = inStream | inHTTP
 )
 
-// row says what is known about some directives.
+// row is a row of the table in [directives]. It lists directives that share an effect and a note.
 type row struct {
 	effect effect
-	in     section
-	names  string // They are separated by white space.
-	note   string // For looser ones it names the risk. "" means that there is nothing to tell.
+	in     section // The sections in which the row applies.
+	names  string  // The names of the directives, separated by white space.
+	note   string  // The text of the note, or "" for no note. If the effect is looser, the text names the risk.
 }
 
-// directives is the table of all directives that the importer knows. Whatever else is in the scope of a server blocks that server.
+// directives returns the table of all directives that the importer knows. If any other directive applies to a server, that server is left
+// out, because the unknown directive may be what protects it.
 func directives() []row {
 	const (
 		oneProcess = "mqedge is a single process that uses all cores: nothing to set"
@@ -68,7 +82,7 @@ func directives() []row {
 			grpc_ssl_server_name grpc_ssl_trusted_certificate grpc_ssl_verify proxy_pass_request_body proxy_pass_request_headers`, ""},
 		{translated, inUpstream, "server hash ip_hash least_conn least_time random sticky resolver", ""},
 
-		// The process.
+		// Settings of the nginx process.
 		{automatic, inMain, "daemon user pid lock_file working_directory env worker_priority", "the service manager, such as systemd, sets this: nothing to set"},
 		{automatic, inMain, "worker_processes worker_cpu_affinity master_process thread_pool timer_resolution pcre_jit", oneProcess},
 		{harmless, inMain, "worker_rlimit_nofile", openFiles},
@@ -131,12 +145,14 @@ func directives() []row {
 		{harmless, inServers, `tcp_nodelay mqtt_buffers mqtt_rewrite_buffer_size open_log_file_cache map_hash_bucket_size map_hash_max_size
 			variables_hash_bucket_size variables_hash_max_size server_names_hash_bucket_size server_names_hash_max_size zone_sync_server`, ""},
 
-		// Variables only matter where a directive uses them, and that directive is checked.
+		// Defining a variable is harmless. The variable matters only where another directive uses it, as in "if ($blocked)", and the audit
+		// checks that other directive.
 		{harmless, inServers, "set geoip_country geoip_city geoip_org geoip_proxy geoip_proxy_recursive geoip2 geoip2_proxy geoip2_proxy_recursive keyval keyval_zone", ""},
 		{harmless, inServers, "js_import js_include js_path js_set js_var js_shared_dict_zone js_periodic js_engine js_preload_object", noScripts},
 		{harmless, inServers, "lua_package_path lua_package_cpath lua_shared_dict lua_code_cache log_by_lua_block log_by_lua_file", ""},
 
-		// HTTP: tuning, compression, files, logs, and settings that only matter together with a directive further down.
+		// HTTP: tuning, compression, files and logs. This row also has settings that do nothing by themselves. For example, limit_req_zone
+		// matters only together with limit_req, which has its own row below.
 		{harmless, inHTTP, `absolute_redirect aio aio_write autoindex autoindex_exact_size autoindex_format autoindex_localtime break charset charset_map
 			charset_types chunked_transfer_encoding client_body_buffer_size client_body_in_file_only client_body_in_single_buffer client_body_temp_path
 			client_body_timeout client_header_buffer_size connection_pool_size default_type directio directio_alignment disable_symlinks
@@ -189,7 +205,8 @@ func directives() []row {
 		{stricter, inHTTP, `alias fastcgi_pass scgi_pass uwsgi_pass memcached_pass stub_status api empty_gif flv mp4 dav_methods random_index`,
 			"skipped, because mqedge only proxies requests to HTTP endpoints"},
 
-		// What may refuse clients. The importer translates some forms of if, return and mqtt_set_connect, and marks those directives.
+		// Directives that may refuse clients. The importer can translate some forms of if, return and mqtt_set_connect, such as
+		// "return 403" in a location. It then sets the directive's field translated, and the audit ignores the row.
 		{looser, inHTTP, "auth_basic auth_jwt auth_oidc auth_pam auth_ldap secure_link_secret", "mqedge does not check passwords or " +
 			"tokens, so clients without one are served"},
 		{looser, inHTTP, "auth_request", "mqedge sends no authorization subrequests, so clients that the authorization server would " +
@@ -210,7 +227,7 @@ func directives() []row {
 	}
 }
 
-// rowsByName indexes the table.
+// rowsByName returns the rows of the table for each directive name. A name has several rows if its effect depends on the section.
 var rowsByName = sync.OnceValue(func() map[string][]row {
 	index := map[string][]row{}
 	for _, r := range directives() {
@@ -221,7 +238,8 @@ var rowsByName = sync.OnceValue(func() map[string][]row {
 	return index
 })
 
-// row returns what the table says about a directive in its section. known is false if it says nothing.
+// row returns the row of the table for a directive in the section where the directive stands. If the table has no such row, known is false,
+// and the returned row has the effect looser.
 func (d *directive) row() (r row, known bool) {
 	for _, r := range rowsByName()[d.name] {
 		if r.in&d.section() != 0 {
@@ -231,6 +249,7 @@ func (d *directive) row() (r row, known bool) {
 	return row{effect: looser, note: "the importer does not know this directive in this context, and it may restrict access"}, false
 }
 
+// section returns the innermost section around a directive. For example, a line in an upstream block within stream {} is inUpstream.
 func (d *directive) section() section {
 	for at := d.parent; at != nil; at = at.parent {
 		switch at.name {

@@ -11,9 +11,20 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
+// nginxDefault is the YAML comment for a value that the import writes because it is nginx's default, although the file does not set it.
 const nginxDefault = "nginx's default"
 
-// server adds a listener for each kind of listen directive of a server.
+// server imports a server block of stream {}, and then audits the block for directives that were not translated.
+//
+// The listen directives of a server share a listener if they differ only in their address. Such a group is called a kind. For example, this
+// server has two kinds, and so becomes two listeners:
+//
+//	listen 1883;
+//	listen 1884;
+//	listen 8883 ssl;
+//
+// The destinations are worked out for each kind, because a variable in proxy_pass can depend on the listen directive. For example,
+// $ssl_server_name is empty without ssl. If the destination depends on $server_port, each port gets its own listener.
 func (im *importer) server(s *directive) {
 	kinds := im.listens(s)
 	to, reasons := map[inputs][]destination{}, map[inputs]string{}
@@ -57,6 +68,8 @@ func (im *importer) server(s *directive) {
 	im.audit(s, []*directive{s})
 }
 
+// listener adds the listener for one kind of listen directives of the server s, together with the upstreams for its destinations. If the
+// listener cannot be imported, a note says why.
 func (im *importer) listener(s *directive, to []destination, kind []listen) {
 	l, from := configs.DefaultListener(), kind[0].from
 	comments := map[string]string{"": im.Origin(from.place())}
@@ -97,7 +110,9 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 	im.limitsOf[&l] = im.zoneLimits[s]
 }
 
-// orDefault returns the time of a directive, or nginx's default with a comment.
+// orDefault returns the duration that the directive name sets for the block s. If there is no such directive, it returns normal, which is
+// nginx's default. It then also adds a comment for the key at, such as ".idle_timeout", so that the operator sees where the value comes
+// from.
 func (im *importer) orDefault(s *directive, name string, normal time.Duration, at string, comments map[string]string) time.Duration {
 	value, d := im.duration(s, name, normal)
 	if d == nil {
@@ -106,13 +121,15 @@ func (im *importer) orDefault(s *directive, name string, normal time.Duration, a
 	return value
 }
 
-// use returns the name of the upstream for the target of a server, with the settings of this server.
+// use returns the name of the upstream through which the stream server s reaches a target, and adds the upstream if necessary. nginx has
+// settings such as proxy_protocol and proxy_connect_timeout in the server, whereas mqedge has them in the upstream. So the upstream
+// combines the endpoints of the target with the settings of the server.
 func (im *importer) use(s *directive, t *target, l *configs.Listener) string {
 	u, comments := configs.DefaultUpstream(), map[string]string{"": im.Origin(t.from.place())}
 	u.DNS = t.dns
 	u.Endpoints, u.Health.Passive = t.endpoints, t.passive
 	if u.SendProxy = im.sendProxy(s); l.TLS != nil && l.TLS.Identity != "" {
-		u.SendProxy = "v2" // Only this version has a field for the identity.
+		u.SendProxy = "v2" // Only version 2 of the PROXY header has a field for the identity from the certificate.
 	}
 	u.ConnectTimeout, _ = im.duration(s, "proxy_connect_timeout", u.ConnectTimeout)
 	u.Tries = im.tries(s, "proxy_next_upstream", comments)
@@ -124,7 +141,8 @@ func (im *importer) use(s *directive, t *target, l *configs.Listener) string {
 	return im.upstreamFor(s, t, &u, comments, l)
 }
 
-// sendProxy reads which PROXY header endpoints get. Version 2 is available in newer versions, and by patches as proxy_protocol v2.
+// sendProxy returns the value for send_proxy, which says which version of the PROXY header the endpoints get. "proxy_protocol on" sends
+// version 1. Newer versions of nginx select version 2 with "proxy_protocol_version 2", and patched builds with "proxy_protocol v2".
 func (im *importer) sendProxy(s *directive) string {
 	version, _ := im.word(s, "proxy_protocol_version")
 	switch d := im.one(s, "proxy_protocol"); {
@@ -138,7 +156,8 @@ func (im *importer) sendProxy(s *directive) string {
 	return "v1"
 }
 
-// probes returns the idle time after which the kernel probes endpoints.
+// probes returns the idle time after which the kernel sends TCP keepalive probes to an endpoint. The result is 0 if the directive name
+// turns the probes off, as in "proxy_socket_keepalive off". Otherwise the result is normal.
 func (im *importer) probes(s *directive, name string, normal time.Duration) time.Duration {
 	if len(s.inherited(name)) > 0 && !im.on(s, name, true) {
 		return 0
@@ -146,14 +165,17 @@ func (im *importer) probes(s *directive, name string, normal time.Duration) time
 	return normal
 }
 
-// upstreamFor returns the name of an upstream for the target of a block. An existing one is used if it is the same.
+// upstreamFor sets the balancing of u, adds u to the draft, and returns its name. If an earlier block has produced the same upstream, it
+// returns that upstream's name instead. For example, two servers with "proxy_pass emqx" share an upstream, but they get separate upstreams
+// if only one of the servers has "proxy_protocol on".
 func (im *importer) upstreamFor(s *directive, t *target, u *configs.Upstream, comments map[string]string, l *configs.Listener) string {
 	im.noteName(t)
 	im.Balance(im.balancingFor(t, im.inputsAt(s, l)), l, u)
 	plain := *u
-	plain.TLS, plain.ExHook, plain.DNS = nil, nil, nil // pointers cannot be compared by content
+	// Sprintf would print these pointers as addresses, so it gets their values separately.
+	plain.TLS, plain.ExHook, plain.DNS = nil, nil, nil
 	shape := fmt.Sprintf("%+v %+v %+v %+v %v %v", plain, u.TLS, u.ExHook, u.DNS, l.Protocol == "grpc", l.Protocol == "http")
-	if t.known { // else the name is made from the address
+	if t.known { // Two upstream blocks stay separate even if they are equal, because each has its own name.
 		shape += fmt.Sprintf(" %p", t.from)
 	}
 	if name, made := im.made[shape]; made {
@@ -168,7 +190,8 @@ func (im *importer) upstreamFor(s *directive, t *target, u *configs.Upstream, co
 	return name
 }
 
-// tries reads the directives that begin with next, such as proxy_next_upstream.
+// tries returns the value for the key tries, where 0 means all endpoints. next is proxy_next_upstream or grpc_next_upstream. The function
+// reads that directive, and the related directives that end in _tries and _timeout.
 func (im *importer) tries(s *directive, next string, comments map[string]string) int {
 	text, d := im.word(s, next+"_tries")
 	n, ok := convert.Number(text)
@@ -187,8 +210,11 @@ func (im *importer) tries(s *directive, next string, comments map[string]string)
 	return n
 }
 
-// never reports whether no other endpoint may be tried. The directive is on or off for streams, and a list of cases for calls, of which
-// mqedge supports the safe ones.
+// never reports whether nginx never tries a second endpoint, as with "proxy_next_upstream off".
+//
+// In stream {}, the directive is on or off. In http {}, it lists the failures after which nginx tries again, as in "grpc_next_upstream
+// error timeout http_502". mqedge has no such list: it repeats a gRPC call whenever the call was certainly not processed. So for gRPC, each
+// failure other than error and timeout gets a note.
 func (im *importer) never(s *directive, next string) bool {
 	if s.section() == inStream {
 		return !im.on(s, next, true)
@@ -207,7 +233,8 @@ func (im *importer) never(s *directive, next string) bool {
 	return false
 }
 
-// source reads proxy_bind or grpc_bind.
+// source returns the value for source_addresses, from the directive name, which is proxy_bind or grpc_bind. It returns nil if the kernel is
+// to choose the address, and adds a note if the directive cannot be translated.
 func (im *importer) source(s *directive, name string) []string {
 	binds := s.inherited(name)
 	if len(binds) == 0 || len(binds[0].args) == 0 || binds[0].args[0] == "off" {
@@ -231,7 +258,16 @@ func (im *importer) source(s *directive, name string) []string {
 	return []string{address}
 }
 
-// split returns the addresses between which split_clients distributes connections by a variable, or nil.
+// split returns the source addresses among which a split_clients block chooses for the variable name. Operators use such a block to get
+// more source ports than one address has:
+//
+//	split_clients "$remote_addr$remote_port" $source {
+//	    50% 10.0.0.2;
+//	    *   10.0.0.3;
+//	}
+//	proxy_bind $source;
+//
+// The result is nil if no split_clients block sets the variable, or if one of the block's values is not a usable source address.
 func (im *importer) split(s *directive, name string) []string {
 	for at := s; at != nil; at = at.parent {
 		for _, d := range at.named("split_clients") {
