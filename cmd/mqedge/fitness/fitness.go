@@ -1,7 +1,17 @@
-// Package fitness decides from the reports of all edges whether a node may be drained, has restarted, or may be enabled. It does no I/O.
+// Package fitness has the safety rules of `mqedge rolling-restart`, `mqedge drain --unless-last` and `mqedge enable --wait`. The rules
+// decide whether an EMQX node may be drained, whether it has restarted, and whether it may be enabled again. The package does no I/O. The
+// commands fetch a report from all edges, and pass that report to the rules.
 //
-// An endpoint is fit if it has no fault, and if its node passes the delivery check where there is one. Each rule returns its findings as
-// sentences for the operator, and none if all is well. The rules skip an edge that has not reported, so ask [Unreported] first.
+// An endpoint is fit if its edge reports no fault for it, such as a failed health check. Where the delivery check is on, the endpoint's
+// node must also pass that check, which shows that the node is in its cluster. The target is the node, host or endpoint that a command
+// names.
+//
+// Each rule returns its objections as [Findings], which are sentences for the operator, such as "node2 is drained". Without findings, all
+// is well. The rules skip an edge that has not reported, so call [Unreported] first. Otherwise a silent edge would look like an edge
+// without objections.
+//
+// [Cluster] has the rules that apply before a node is drained, and [Restart] waits for a node to restart. [Unfit] and
+// [AcceptsWrongPassword] decide whether a node may be enabled.
 package fitness
 
 import (

@@ -1,5 +1,12 @@
-// Package rolling has the arguments of `mqedge rolling-restart`, and runs the operator's command. Only the command line uses it: an edge
-// never runs a command.
+// Package rolling parses the arguments of `mqedge rolling-restart`, and runs the operator's restart command. For example, in
+//
+//	mqedge rolling-restart node1=10.0.0.11 -- ssh {} systemctl restart emqx
+//
+// [Parse] finds the [Node] node1 and the [Command] after "--", and [Command.For] replaces {} with 10.0.0.11. If the operator has given no
+// arguments, [ExampleFor] suggests such a line for the edge's own nodes.
+//
+// Only the command line uses this package. The restart command runs on the operator's machine and with the operator's rights, and an edge
+// never runs it.
 package rolling
 
 import (

@@ -1,4 +1,8 @@
-// Package admintest serves made-up states of a process, for the tests of the dashboard and of the terminal.
+// Package admintest serves an invented state through a real admin server, so that the dashboard and the output of commands can be tested
+// without a running edge.
+//
+// A test fills a [Scene], for example with an endpoint that is down, and calls [Scene.Serve]. The test then points a browser or a command
+// at the returned address. Afterwards, [Scene.Calls] lists the changes that were requested, such as a drain.
 package admintest
 
 import (

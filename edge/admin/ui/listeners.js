@@ -1,4 +1,4 @@
-// The table of listeners.
+// The dashboard's table of listeners. Each row has a listener's addresses, connections and traffic, and a small plot of its connections.
 
 import { $, el, state } from "./dom.js";
 import { bytes, count, plural, rate } from "./format.js";
@@ -39,11 +39,12 @@ export class Listeners {
 
 const protocol = (l) => l.protocol + (l.tls ? " + TLS" : "");
 
+// refused returns how many connections mqedge has refused on a listener, for all reasons together.
 export function refused(l) {
   return Object.values(l.refused).reduce((a, b) => a + b, 0);
 }
 
-// why describes what the numbers of a listener do not show.
+// why returns the note beside a listener's address. The note has what the columns cannot show, such as the reasons for refusals.
 function why(l) {
   const parts = [];
   if (l.accepts) parts.push("accepts insecure TLS: " + l.accepts.join(", "));
@@ -54,7 +55,7 @@ function why(l) {
   return parts.filter(Boolean).join("; ");
 }
 
-// tally lists counts by name, the highest first. It is empty if there are none.
+// tally lists named counts with the highest count first, as in "refused: blocked 30, denied 2". It returns "" if no count is above 0.
 function tally(label, counts) {
   const entries = Object.entries(counts || {}).filter(([, n]) => n).sort((a, b) => b[1] - a[1]);
   return entries.length ? `${label}: ${entries.map(([name, n]) => `${name} ${count(n)}`).join(", ")}` : "";

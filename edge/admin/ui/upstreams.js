@@ -1,4 +1,5 @@
-// Upstreams: their endpoints, and of those that know hooks the hooks and EMQX nodes.
+// The dashboard's section on upstreams. Each upstream has a table of its endpoints. An upstream that serves ExHook has three more tables:
+// its hooks, the EMQX nodes that call it, and its queues.
 
 import * as actions from "./actions.js";
 import { $, el, state, text } from "./dom.js";
@@ -8,10 +9,12 @@ import { census, inService, nodeRows } from "./nodes.js";
 import { Spark } from "./plot.js";
 import { actionColumn, Table } from "./table.js";
 
+// peak returns the highest number of connections that an endpoint has had, and puts the time of that peak into the cell's tooltip.
 function peak(e, cell) {
   cell.title = e.peak_at ? `at ${dateTime(new Date(e.peak_at))}` : "";
   cell.classList.toggle("none", Boolean(e.children));
-  return e.children ? "" : count(e.peak_connections); // The ports of a node may have had their peaks at different times.
+  // The row of a node shows no peak. Its ports may have had their peaks at different times, so their sum could be too high.
+  return e.children ? "" : count(e.peak_connections);
 }
 
 const outOfService = { label: "Time not up", kind: "number", sort: (e) => e.out_of_service_seconds || 0, value: (e, cell) => {
@@ -20,7 +23,7 @@ const outOfService = { label: "Time not up", kind: "number", sort: (e) => e.out_
   return e.counted_since ? span(e.out_of_service_seconds) : e.children ? "" : "–";
 } };
 
-// countedSince says since when the peaks and the times not up count.
+// countedSince returns the note below the tables, which says when the edge began to count the columns "Peak" and "Time not up".
 function countedSince(upstreams) {
   const first = upstreams.flatMap((u) => u.endpoints).reduce((min, e) => Math.min(min, Date.parse(e.counted_since) || Infinity), Infinity);
   return isFinite(first) ? `Peaks and times not up count since ${dateTime(new Date(first))}, or since an endpoint appeared.` : "";
@@ -29,7 +32,8 @@ function countedSince(upstreams) {
 const isMQTT = (u) => u.protocol.startsWith("mqtt");
 
 export class Upstreams {
-  // page has the history, the rates, the drains, whether changes are allowed, and what to call after one.
+  // page is the state that all parts of the dashboard share, such as the history, the rates and the drains. page.allowed() says whether the
+  // user may make changes, and page.changed is to be called after a change.
   constructor(page) {
     this.page = page;
     this.views = new Map();
@@ -54,7 +58,7 @@ export class Upstreams {
       }
     }
     let previous = this.none;
-    for (const u of [...upstreams].sort((a, b) => isMQTT(b) - isMQTT(a))) { // The EMQX nodes come first.
+    for (const u of [...upstreams].sort((a, b) => isMQTT(b) - isMQTT(a))) { // MQTT upstreams are shown first.
       const calls = u.protocol === "grpc";
       let view = this.views.get(u.name);
       if (view && view.calls !== calls) {
@@ -72,6 +76,7 @@ export class Upstreams {
   }
 }
 
+// A View shows one upstream. calls is true for a gRPC upstream, whose table counts calls instead of connections.
 class View {
   constructor(name, calls, page) {
     Object.assign(this, { name, calls, page });
@@ -87,7 +92,7 @@ class View {
       this.endpoints.element, this.empty);
   }
 
-  // first are the columns that both kinds have.
+  // first returns the leading columns, which are the same for upstreams that carry connections and upstreams that carry gRPC calls.
   first() {
     return [
       { label: "Endpoint", kind: "name", sort: (r) => r.label, value: label },
@@ -137,7 +142,9 @@ class View {
     const drained = new Map(this.page.drains.drained?.filter((d) => d.upstream === u.name && !d.gone).map((d) => [d.endpoint, d]));
     this.all = u.endpoints.map((e) => {
       const total = this.calls ? e.provider?.calls || 0 : e.connects_total;
-      const manual = drained.get(e.address); // An endpoint also drains if its check or its host says so, and then it cannot be enabled.
+      // Only an operator's drain gets an Enable button. An endpoint also has the state "draining" if its health check or its host asks for
+      // that, and Enable would not end such a drain.
+      const manual = drained.get(e.address);
       return { ...e, manual, rate: this.page.polled ? rates.of(`endpoint|${u.name}|${e.address}`, total) : before.get(e.address) ?? null };
     });
     const matches = (r) => [u.name, r.node, r.name, r.address, r.state, r.reason, r.source, ...details(r)].join(" ").toLowerCase().includes(filter);
@@ -209,7 +216,7 @@ function label(r, cell) {
   cell.replaceChildren(el("span", {}, node && el("b", {}, node), r.label.slice(node.length)));
 }
 
-// details returns what the state of an endpoint shows besides its reason.
+// details returns the notes that follow the reason in an endpoint's State cell, such as "3 connections left on edge2".
 function details(e) {
   const parts = [];
   if (e.announcement && e.source !== "gossip") parts.push(e.announcement === "none" ? "not announced" : `also announced as ${e.announcement}`);
@@ -224,10 +231,11 @@ function details(e) {
   return parts;
 }
 
-// nodeName: EMQX 4.3 does not send its name at first.
+// nodeName returns the name of an EMQX node, or a placeholder, because EMQX 4.3 does not send its name at first.
 const nodeName = (n) => n.name || "(unnamed)";
 
-// hooksInSync is whether an EMQX node has its hooks, and the right ones.
+// hooksInSync returns the cell that says whether an EMQX node has loaded its hooks, and whether these hooks match what the hook servers
+// have registered.
 function hooksInSync(n) {
   if (n.hooks === "missing") return state("bad", "no hooks", "It may accept every client: " + n.reason);
   if (n.hooks === "partial") return state("warn", "some hooks missing", n.reason);
@@ -253,7 +261,8 @@ function summary(u, shown) {
   return (u.protocol ? u.protocol + " · " : "") + parts.join(" · ");
 }
 
-// The version of a node's calls, with the version that they are converted to.
+// hookProtocol returns the ExHook version in which a node calls. If mqedge converts the calls for the hook servers, the result has both
+// versions, as in "v3 as v2".
 function hookProtocol(n) {
   const converted = n.called_as && n.called_as !== n.protocol;
   return (converted ? `${n.protocol} as ${n.called_as}` : n.protocol).replaceAll("emqx.exhook.", "");

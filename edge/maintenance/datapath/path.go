@@ -1,4 +1,12 @@
-// Package datapath presents the listeners and pools of an edge to package maintenance, and puts drains and shares in force in them.
+// Package datapath connects package maintenance with the parts of an edge that carry traffic, which are its listeners and its pools of
+// endpoints. The packages that decide about drains therefore need not know how listeners and pools work, and can be tested without them.
+//
+// Package edge gives each new configuration to a [Path], which then works in two directions:
+//
+//   - [Path.View] and [Path.Conns] tell package maintenance which endpoints and connections exist. Methods such as [Path.Takes] answer the
+//     questions of package evict, for example whether an upstream could accept another client.
+//   - [Path.Apply] puts the desired drains and route shares in force. For example, it tells each pool to send no new clients to a drained
+//     endpoint.
 package datapath
 
 import (

@@ -1,21 +1,43 @@
-// Package evict makes clients leave an endpoint, by a close or a live move. It is the only code that closes connections so that their clients connect elsewhere.
+// Package evict makes clients leave an endpoint, for example because an operator has drained its node. To evict a client is either to
+// close its connection, so that the client reconnects elsewhere, or to move the client live, so that it stays connected. No other package
+// closes connections in order to send their clients elsewhere. Package maintenance runs the evictions.
 //
-// [Goals] derives from the desired state which connections have to leave. A [Reconciler] gets the current goals again and again, and closes the remaining
-// connections of each evenly over its remaining time. Nothing is started by an event: a goal that is no longer passed in has no effect any more.
+// The package reads no clock and starts no goroutine, so that a simulation can drive it. Start reading at [Goals] and [Reconciler].
 //
-// The reconciler visits all connections when a goal begins, and keeps a queue of those that it has selected. It visits them again only if something has
-// changed, or at growing intervals while a goal is not met although its queue is empty. Each connection is checked once more just before it is closed.
+// # Goals
 //
-// If an upstream moves clients live, a connection of a drain, a withdrawal or a rebalance is not closed at its turn, but gets another endpoint. One that
-// cannot do that is closed. One that can is never closed to keep a schedule: it waits while logins are slow, and is tried again if its attempt
-// fails. Only a withdrawal has a deadline, because its node is about to stop.
+// [Goals] turns the desired state of package intent into goals, and each [Goal] says which connections have to leave. The caller passes
+// the current goals to a [Reconciler] again and again. The Reconciler spreads the remaining connections of each goal evenly over the
+// goal's remaining time. For example, with 600 connections and 30 s left, it evicts 20 clients a second. No event starts or cancels an
+// eviction. When an operator enables a drained node, its goal is simply no longer passed in, and the eviction stops.
 //
-// One guard pauses an eviction while its clients would have nowhere to go, and its time stands still meanwhile. Some faults show only in what
-// becomes of clients: they are refused, lose their sessions, or cannot move live. For each of them, a circuit breaker decides whether the
-// fault exists, and when one client is to test that.
+// An edge can have a million connections, so the Reconciler avoids visiting them all. It visits them when a goal begins, and queues the
+// connections that the goal selects. It visits them again if something has changed, and at growing intervals while a goal is not met
+// although its queue is empty. Each queued connection is checked once more just before it is evicted.
 //
-// A [Tracker] follows the evicted clients until they are back. The guard learns from it that they are being refused or lose their sessions, and
-// `mqedge drain --wait` whether their sessions have left the drained node.
+// # Live moves
 //
-// The package reads no clock and starts no goroutine, so that a simulation can drive it.
+// If an upstream has `move: live`, then a drain, a withdrawal or a rebalance moves a client live when its turn comes. A client that cannot
+// move live is disconnected. A client that can move live is never disconnected just to keep the schedule. That client waits while logins
+// are slow (window.go), and is tried again if its move fails (failures.go). Only a withdrawal has a deadline, because its node is about to
+// stop.
+//
+// # Pauses
+//
+// The guard pauses an eviction while its clients would have nowhere to go (guard.go). The time of a pause does not count towards the
+// goal's time.
+//
+// Some faults show only in what becomes of the evicted clients. A circuit breaker watches for each of these faults (faults.go):
+//
+//   - The destination refuses the clients that reconnect. The breaker opens after five refusals in a row, or if more than half of the
+//     latest 72 clients were refused.
+//   - An endpoint does not find the clients' sessions. The breaker opens after three lost sessions in a row at that endpoint.
+//   - Live moves fail. The breaker opens after five failures in a row, once the failures have lasted for 5 s.
+//
+// While a breaker is open, it lets a single client go from time to time, as a trial (trials.go). A trial can leave its client offline or
+// cost its session, so the pause between such trials doubles from 30 s to 8 minutes. A failed live move leaves its client connected, so
+// live moves are tried every second.
+//
+// A [Tracker] follows the evicted clients until they are back. The Tracker tells the breakers which clients were refused or have lost
+// their sessions. It also tells `mqedge drain --wait` whether all sessions have left the drained node.
 package evict

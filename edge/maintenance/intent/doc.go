@@ -1,29 +1,49 @@
-// Package intent says what operators have asked for: drains of endpoints, nodes and hosts, shares of routes, bans, kicks and rebalances. Withdrawals by gossip and
-// terminating pods are intents too.
+// Package intent remembers what operators have asked for, and derives from that the state that an edge should reach. An intent is a drain
+// of an endpoint, a node or a host, a share of a route, a ban (a block, in the manual), a kick or a rebalance. A withdrawal is an intent
+// too, although it comes from discovery: gossip has stopped announcing an endpoint, or its pod is terminating.
 //
-// Intents are kept as records of a [records.Store]. A [Book] joins the store with a [View] of the edge and a time, and has three kinds of methods:
+// The package closes no connection. Package maintenance passes the desired state to package datapath, which keeps new clients away from
+// drained endpoints, and to package evict, which moves the connected clients.
+//
+// Intents are kept as records in a [records.Store], which gossip can share between edges. Start reading at [Book], which combines the
+// store with the current time and with a [View] of the edge's endpoints and listeners. A Book has three kinds of methods:
 //
 //   - Commands, such as [Book.Drain], write records.
-//   - [Book.Desired] turns the records into the desired [State]. It changes nothing, and depends on nothing else.
-//   - [Book.Configured], [Book.Follow] and [Book.Prolong] write what the edge has to remember of its own past, such as a former name of an upstream.
+//   - [Book.Desired] turns the records into the desired [State]. It changes nothing, and its result depends only on the Book.
+//   - [Book.Configured], [Book.Follow] and [Book.Prolong] write what the edge has to remember of its own past. For example, the edge
+//     remembers the former name of a renamed upstream, so that the rename does not end the upstream's drains.
 //
 // # When a record ends
 //
-//   - A drain belongs to the endpoint, node or host that it was given for, whatever its address or the name of its upstream is later. It ends with a command,
-//     with its pod, or a week after the last edge has lost its endpoint. scope.go and aliases.go decide which endpoints that means.
-//   - A share ends on an edge, for good, when that edge loads a file that lacks the route or has another share for it. It stays on the other edges. An edge
-//     that joins later, or gets the route later, takes it up unless it has ended on all edges that used it.
-//   - A ban ends at its time or with a command, and then counts against no limit.
-//   - A kick ends after a minute. An edge applies it once, to the connections that it has when it learns of it.
-//   - A rebalance ends when it is done, or when its upstream leaves the configuration.
-//   - A withdrawal ends when its endpoint is offered again or has no connections left.
+//   - A drain ends when an operator enables its target, when its pod is gone, or a week after the last edge has lost its endpoint.
+//   - A share ends on an edge when that edge loads a file that lacks the route, or that has a different share for the route. The share
+//     never returns on that edge, but stays in force on the other edges. An edge that joins later, or gets the route later, applies the
+//     share too, unless the share has ended on all edges that used it.
+//   - A ban ends when its time is over, or when an operator undoes it. An ended ban no longer counts towards the limit on bans.
+//   - A kick ends after a minute. An edge applies a kick once, to the connections that are open when the edge learns of the kick.
+//   - A rebalance ends when it is done, or when its upstream is removed from the configuration.
+//   - A withdrawal ends when discovery offers its endpoint again, or when the endpoint has no connections left.
+//
+// # Which endpoints a drain covers
+//
+// A drain belongs to the endpoint, node or host that the operator has named. The drain stays with that target if the target gets a new
+// address, or if its upstream is renamed (scope.go).
+//
+// The drain of a node or a host also covers aliases, which are other endpoints that lead to a drained socket (aliases.go). For example,
+// emqx2.internal:1883 is an alias of 10.0.0.12:1883 while that name resolves to 10.0.0.12. But once a drained endpoint with a host name has
+// been removed, its last IP address may go to a different node. A new endpoint at that IP address therefore gets clients, unless the new
+// endpoint names the drained node.
 //
 // # Shared and local records
 //
-// A command writes shared records if the edge shares drains, and local ones otherwise or with --local. Such a local record is pinned: it holds whatever
-// other edges write later. Other local records are copies of shared ones, with their stamps. They keep an intent in force after the sharing has ended.
+// A command writes shared records if the edge shares drains through gossip. Otherwise, or with --local, the command writes local records.
+// A local record from a command is pinned, which means that it stays in force whatever other edges write later. For example, after
+// `mqedge drain node2 --local`, an `enable` on a different edge does not end the drain on this edge.
+//
+// The remaining local records are copies of shared records, and have the same stamps. These copies keep an intent in force after the edge
+// has stopped sharing drains.
 //
 // # Compatibility
 //
-// Other versions of mqedge read the shared records and [Handover]. Their kinds, keys and values may only be extended.
+// Other versions of mqedge read the shared records and [Handover]. So their kinds, keys and values may be extended, but never changed.
 package intent

@@ -1,6 +1,11 @@
-// Package locate finds out which addresses lead from this host to the same socket, as 127.0.0.1:1883, localhost:1883 and 10.0.0.1:1883 may.
+// Package locate finds out which addresses lead from this host to the same listening socket. For example, on the host 10.0.0.1, the
+// addresses 127.0.0.1:1883, localhost:1883 and 10.0.0.1:1883 all reach the same broker if that broker listens on all addresses.
 //
-// It sends nothing. It uses the last known addresses of host names, the addresses of this host, and on Linux its listening sockets.
+// Package intent needs this knowledge, so that the drain of a node also covers an endpoint that reaches the node under a different address.
+// [Host.Map] returns a snapshot, and [Map.Socket] tells whether two addresses are the same socket in that snapshot.
+//
+// The package sends no packets and no DNS queries. It uses only the last known IP addresses of host names, the addresses of this host, and
+// on Linux the host's listening sockets.
 package locate
 
 import (
