@@ -1,28 +1,78 @@
-// Package exhook balances gRPC calls over providers, each call separately, and handles the calls of EMQX's ExHook.
+// Package exhook is the load balancer for gRPC calls, and in particular for the calls of EMQX's ExHook. With ExHook, EMQX calls a gRPC
+// server of the operator, for example to ask whether a client may log in. The code calls that server a provider, and the manual calls it a
+// hook server.
 //
-// An [Upstream] decides where each call of a grpcrelay group goes. It keeps one connection to each endpoint of a balancer
-// pool.
+// Package edge has one [Upstream] for each gRPC upstream in the configuration. The Upstream keeps one connection to each provider, and
+// chooses a provider for each call separately. Three other packages do the rest: grpcrelay speaks HTTP/2, carrier connects grpcrelay to the
+// sockets, and hook reads ExHook's messages.
 //
-// Any gRPC call goes to an endpoint that the pool picks. It goes to another if the first certainly has not processed it.
-// If [Settings.Hooks] is set, in addition:
+// An ordinary gRPC call goes to the provider that the balancer's pool picks. The call is sent to a second provider only if the first
+// provider has certainly not processed it. If [Settings.Hooks] is set, the Upstream also understands ExHook:
 //
-//   - OnProviderLoaded goes to every provider. One that connects later gets it before any other call of that EMQX node.
-//     EMQX gets the merged response in time, even if providers are slow or down. See load.go and registration.go.
-//   - OnProviderUnloaded is answered at once, and delivered to the providers afterwards. See unload.go.
-//   - Every other hook goes to one provider that registered it. If none did, EMQX gets the neutral response at once. See
-//     pick.go.
-//   - Calls are converted between v2 and v3 if no provider of their own version can take them. See versions.go and substitutes.go.
-//   - If no provider responds, EMQX gets the configured response. See result.go.
-//   - Notifications may be acknowledged before they are delivered. See notifications.go and redelivery.go.
-//   - A provider at which calls expire gets only those that it can answer soon. The others wait, by priority. See limit.go, priority.go
-//     and shares.go.
+//   - An EMQX node asks for its list of hooks with OnProviderLoaded. That call goes to every provider, and EMQX gets the merged list in
+//     time even if providers are slow or down. A provider that connects later gets the node's OnProviderLoaded before any other call of
+//     that node. See load.go and registration.go.
+//   - OnProviderUnloaded is answered at once, because a stopping node accepts every password until it has the response. The providers get
+//     the call afterwards. See unload.go.
+//   - Every other call goes to one provider that has registered the call's hook. If no provider has registered the hook, EMQX gets a
+//     neutral response at once. See pick.go.
+//   - A call is converted between the protocol versions v2 and v3 if no provider of the call's own version can take it. See versions.go and
+//     substitutes.go.
+//   - If no provider responds, EMQX gets the response that the operator has chosen with on_failure. See result.go.
+//   - A call whose response EMQX ignores, such as client.connected, can be acknowledged at once and delivered later. Such a call is a
+//     notification. See notifications.go and redelivery.go.
 //
-// The upstream only connects its parts, which its struct lists. Read calls.go for the life of a call, forwarded.go for the end of each
-// attempt, retry.go for how often a call is sent, and connection.go for the life of a connection to a provider.
+// # Where to start reading
 //
-// The parts run in one event loop, so they need no lock. Entry points only record what happened: the loop ends each turn with
-// EndTurn in calls.go, which sends what can be sent. Whatever may block runs in goroutines of [Upstream.Run]: dialling, the state
-// file and the log.
+// Upstream itself only connects its parts, which its struct lists. calls.go has the life of a call, and forwarded.go handles the end of
+// each attempt. retry.go decides whether a call is sent again. connection.go has the life of a connection to a provider.
 //
-// Requests contain passwords and payloads. No part of them is logged, not even client ids.
+// All parts run in one event loop, so they need no lock. A method that the loop calls for an event only records what has happened. The loop
+// ends each turn with EndTurn in calls.go, which sends the calls that can be sent now. Work that may block runs in the goroutines of
+// [Upstream.Run]: dialling, writing the state file, and logging.
+//
+// Requests contain passwords and payloads, so no part of a request is logged, not even the client id.
+//
+// # Overload
+//
+// Each provider has an automatic limit on its calls in flight (limit.go). The limit is enforced only once most of the provider's
+// authentications, authorizations and message.publish calls expire, because a provider that is merely slow does no harm. The limit is then
+// the number of calls that the provider can answer in about 250 ms more than the work itself takes. For example, a provider that needs 50
+// ms for a call is limited so that a call takes at most about 300 ms. The limit is lifted when it has held back no call for 5 s.
+//
+// Calls that exceed the automatic limit or the endpoint's max_connections wait in queues (priority.go). The queues are served in the order
+// of this table. Each queue also has a guaranteed share of a provider's limit, so that a full queue cannot starve the queues below it
+// (shares.go).
+//
+//	queue         calls                                                  guaranteed share
+//	authorize     client.authorize                                       1/10
+//	authenticate  client.authenticate                                    1/4, together with session and connect
+//	session       the hooks between the authentication and the CONNACK   see authenticate
+//	connect       client.connect                                         see authenticate
+//	late_logins   the next call of a login whose last call has expired   none
+//	publish       message.publish and message.ingress                    1/3
+//	events        all other hooks                                        1/10
+//	early_ack     notifications                                          1/10
+//
+// For example, a provider with a limit of 60 gets up to 20 message.publish calls at a time, however many logins wait. A login whose call
+// has expired has either been refused, or its device is about to give up. Its next call waits in late_logins, so that the call takes no
+// capacity from logins that can still succeed.
+//
+// The queue session moves to the top if the providers register two or more of client.connect, session.created, client.connected and
+// client.connack. Each of these calls that expires delays the CONNACK by a whole timeout. With several such delays, the device would give
+// up on a login that the providers have already authenticated.
+//
+// A hedge sends a slow authentication or authorization to a second provider (hedge.go). The second provider must have spare capacity, and
+// must usually need less than two thirds of the time for which the call has already waited. Otherwise a hook that is slow at all providers
+// would double their work.
+//
+// # Providers that fail
+//
+// A provider that hangs is ejected at its third timeout in a row. When the provider responds again, it is on trial: it gets one call at a
+// time until ten calls have succeeded (trial.go).
+//
+// A provider that fails OnProviderLoaded is asked again after pauses that double up to 30 s (load.go). If no other provider can replace it,
+// the provider is asked about twice a second for each node, because calls are waiting for it (connection.go). UNIMPLEMENTED counts as such
+// a failure, and never as "this provider wants no hooks". A proxy responds with UNIMPLEMENTED while it has no route to the provider, and
+// skipping that provider could let clients in without a password check.
 package exhook

@@ -1,14 +1,20 @@
-// Package challenge keeps new clients away from an endpoint that accepts every password, as an EMQX node does that runs without its
-// authentication hook. Such a node passes every health check, and may never have told anybody that it lacks its hooks.
+// Package challenge keeps new clients away from an endpoint that accepts every password. An EMQX node does that if it runs without its
+// authentication hook, for example because it started before mqedge. Such a node passes every health check, and may never have told any
+// mqedge process that it lacks its hooks.
 //
-// To challenge an endpoint is to log in there with a random user name and password (see [probe.Challenge]). That an endpoint accepts the
-// challenge proves nothing by itself, because a site may allow anonymous clients. That another endpoint refuses it is not enough either,
-// because a node that boots or has lost its hook server refuses everybody. So an endpoint that accepts the challenge is withheld only if
-// its upstream has a witness: an endpoint that has refused the challenge, then admitted a device, and then refused the challenge again.
+// To challenge an endpoint is to log in there with a random user name and password (see [probe.Challenge]). An accepted challenge proves
+// nothing by itself, because a site may allow anonymous clients. A refusal at a second endpoint is not enough either, because a node
+// refuses everybody while it boots or cannot reach its hook server. So an endpoint that accepts the challenge is withheld only if its
+// upstream has a witness. A witness is an endpoint that has refused the challenge, then admitted a device, and then refused the challenge
+// again.
 //
-// inquiry.go has that rule, and decides when to send a challenge. Every refused challenge is a failed login in EMQX's log, so a healthy
-// site gets only one for each endpoint that is new or has returned. [Challenger] sends the challenges and applies the result to the pools.
+// For example, node1 accepts the challenge and node2 refuses it. Nothing happens yet, because node2 may be broken. Then a device logs in at
+// node2, and node2 refuses a second challenge. Now node2 is a witness, and node1 is withheld.
 //
-// Package hookgate withholds the nodes that report missing hooks. The two packages exclude endpoints independently, so a refused
-// challenge never releases a node that a report withholds.
+// Package edge runs one [Challenger], which sends the challenges and excludes endpoints from their pools. inquiry.go has the rule about
+// witnesses, and decides when to send a challenge. Every refused challenge is a failed login in EMQX's log, so on a healthy site an
+// endpoint is challenged only once, when it is new or has returned.
+//
+// Package hookgate withholds the nodes that report missing hooks. The two packages exclude endpoints independently, so a node that a report
+// withholds stays withheld even if it refuses a challenge.
 package challenge

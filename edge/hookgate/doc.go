@@ -1,24 +1,37 @@
-// Package hookgate keeps new clients away from EMQX nodes that report that they lack the hooks that check clients. Such a node may accept
-// every password, and passes every health check.
+// Package hookgate keeps new clients away from an EMQX node that is known to lack its client.authenticate or client.authorize hook. Such a
+// node may accept every password, and yet it passes every health check. For example, a node unloads its hooks when somebody disables ExHook
+// in EMQX's dashboard. The mqedge process that serves the node's hooks sees that, and this package makes every edge withhold the node's
+// endpoints.
 //
-// The [Gate] computes the exclusions anew in each step, so a reload, an upgrade or a restart cannot leave an endpoint excluded by mistake:
+// Package edge runs one [Gate]. The Gate works in steps, and each step computes all exclusions from scratch. So a reload, an upgrade or a
+// restart cannot leave an endpoint excluded by mistake. Start with gate.go. A step does the following:
 //
-//  1. What the upstreams of hooks have observed becomes one report for each node (exchange.go), and subject.go decides which node that
-//     is. Gossip carries the reports from sidecars to edges. The latest observation wins, whichever member made it, so the clocks of the
-//     members must agree to within a second.
-//  2. A report ends if its hooks are no longer expected (retire.go).
-//  3. Nodes are matched to endpoints by their name, or as the only node on their host (match.go).
-//  4. The endpoints of matched nodes without hooks are excluded from their pools. Their clients stay (exclude.go).
-//  5. Package challenge gets all reports, because they say when to test the endpoints with a wrong password (challenge.go).
+//  1. It turns what this process's hook upstreams have observed into one report for each node (exchange.go). subject.go decides which node
+//     an observation is about. Gossip carries the reports between mqedge processes, for example from a sidecar to the edges. If two
+//     processes have observed the same node, the later observation wins, so the clocks of their hosts must agree to within a second.
+//  2. It ends each report about hooks that the node is no longer expected to have (retire.go).
+//  3. It matches nodes to endpoints, either by the node's name or because the node is the only node on its host (match.go).
+//  4. It excludes the endpoints of the matched nodes without hooks from their pools (exclude.go). Connected clients stay where they are.
+//  5. It passes all reports to package challenge, which uses them to decide when to test endpoints with a wrong password (challenge.go).
 //
-// The challenge finds a node that has reported nothing, or that is not matched. A report acts at once, and covers what a wrong password
-// cannot show: a node that fails closed, or that lacks only client.authorize.
+// The two packages complement each other. The challenge finds a node that has reported nothing, or that matches no endpoint. A report acts
+// at once, and also covers two cases that a wrong password cannot show: a node that refuses everybody while it has no hooks, and a node
+// that lacks only client.authorize.
 //
-// A node is excluded only as long as the hooks that it lacks are expected of it. Its next load at the same upstream settles that, whatever
-// list it gets. Any other sign that the hooks are gone counts only once no node of its cluster has them: the member that saw the node no
-// longer serves them, the node loads a new list elsewhere, or, with [Avoid], all nodes have lacked them for five minutes. That a member is
-// silent or has stopped is no such sign.
+// # When a report ends
 //
-// The gate also probes the excluded endpoints (probes.go). That shows whether the node still runs. It also makes a node that has regained
-// its hooks unnoticed call them, although it gets no clients.
+// An operator may remove hooks on purpose, and the nodes must then not stay excluded for ever. If the node loads its hooks again at the
+// same upstream, the report ends, even if the new list has no hook that checks clients. Three weaker signs count only once no node of the
+// cluster has such hooks any more:
+//
+//   - The process that observed the node no longer serves those hooks.
+//   - The node loads a new list of hooks at a different upstream.
+//   - The policy is [Avoid], and all nodes have lacked the hooks for five minutes.
+//
+// A report does not end merely because the process that made it is silent or has stopped. A crashed sidecar, for example, says nothing
+// about whether the operator still wants passwords to be checked.
+//
+// The Gate also logs in at the excluded endpoints (probes.go). Such a probe shows whether the node still runs. The probe also makes the
+// node call its hooks if it has regained them unnoticed. Without the probe, the node would never make that call, because it gets no
+// clients.
 package hookgate

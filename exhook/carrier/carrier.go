@@ -1,8 +1,13 @@
-// Package carrier runs an upstream of package exhook in an event loop of package relay. It connects the streams of
-// clients and providers to the upstream's grpcrelay group.
+// Package carrier connects a gRPC upstream to its sockets. Package exhook decides where each call goes, and package grpcrelay speaks
+// HTTP/2, but neither of them reads or writes a socket. A [Carrier] runs both in one event loop of package relay. It passes them the bytes
+// that arrive from clients, such as EMQX nodes, and from providers, which are the gRPC servers. Package edge creates one Carrier for each
+// gRPC upstream.
 //
-// All events of an upstream happen in one loop, one at a time. Each turn of the loop ends with one write per
-// connection.
+// All events of an upstream happen in that one loop, one event at a time, so the upstream needs no locks. Each turn of the loop ends with
+// one write for each connection. For example, ten responses that become ready for an EMQX connection in the same turn cost one system call.
+//
+// Start with carrier.go. downstream.go serves a client's connection, and handover.go passes that connection to the next process in an
+// upgrade. link.go and pipe.go carry the calls that a route sends to a different upstream.
 package carrier
 
 import (

@@ -9,21 +9,26 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// A client's connection belongs to one upstream, but routes may send some of its calls to others, which can run in other event
-// loops. These calls pass through a link: an HTTP/2 connection in memory, which the other upstream serves like that of any
-// client. So upstreams share no state, and flow control, limits and deadlines work as they always do.
+// A client's connection belongs to one upstream, but a route may send some of the client's calls to a second upstream. For example, one
+// gRPC connection can carry calls for the upstreams "orders" and "billing". The second upstream may run in a different event loop, so the
+// first upstream must not touch its state.
+//
+// Such calls therefore pass through a link, which is an HTTP/2 connection in memory. To the first upstream, the link looks like a
+// connection to a provider. To the second upstream, the link looks like a connection from a client. So the upstreams share no state, and
+// flow control, limits and deadlines need no special case.
 
-// Destination is another upstream that a gate sends a call to.
+// Destination is the upstream that a route has chosen for a call, if that is not the upstream of the client's connection. The connection's
+// [grpcrelay.Gate] returns the Destination when it admits the call.
 type Destination interface{ Carrier() *Carrier }
 
-// link carries the calls of one client connection to one other upstream. It belongs to the loop of the client's upstream.
+// link carries the calls of one client connection to one destination upstream. Only the event loop of the client's own upstream may use it.
 type link struct {
 	provider *grpcrelay.Provider
-	waiting  []*grpcrelay.Call // for the other upstream's settings
-	spent    bool              // it takes no more calls, because the other upstream is shutting down
+	waiting  []*grpcrelay.Call // These calls wait until the destination's HTTP/2 SETTINGS have arrived.
+	spent    bool              // The link takes no more calls, because the destination is shutting down.
 }
 
-// linkTo returns the link for a call to another upstream.
+// linkTo returns this connection's link to the other upstream. The first call for that upstream creates the link.
 func (d *downstream) linkTo(other *Carrier) *link {
 	if l := d.links[other]; l != nil {
 		return l
@@ -32,12 +37,14 @@ func (d *downstream) linkTo(other *Carrier) *link {
 	near, far := newPipe(d.carrier.streams, other.streams)
 	l.provider = d.carrier.calls.Provider(near, grpcrelay.ProviderOptions{Changed: func(p *grpcrelay.Provider) {
 		if l.spent = !p.Ready(); l.spent && d.links[other] == l {
-			delete(d.links, other) // it closes when its calls have ended
+			delete(d.links, other) // The next call gets a new link. This link closes when its open calls have ended.
 		}
 		l.sendWaiting()
 	}})
 	near.handler = &upstream{Provider: l.provider}
-	other.streams.Do(func() { // before the first bytes, which are sent at the end of this turn
+	// The far end gets its handler in the destination's loop. That happens before the first bytes arrive there, because the near end
+	// writes only at the end of this turn.
+	other.streams.Do(func() {
 		far.handler = (&downstream{carrier: other, counters: new(relay.Counters), done: func(relay.Result) {}}).begin(far)
 	})
 	if d.links == nil {
@@ -47,6 +54,7 @@ func (d *downstream) linkTo(other *Carrier) *link {
 	return l
 }
 
+// send forwards a call through the link, or keeps the call until the link is ready. If the link is spent, the call fails.
 func (l *link) send(c *grpcrelay.Call) {
 	if !l.provider.Ready() && !l.spent {
 		l.waiting = append(l.waiting, c)
@@ -63,8 +71,9 @@ func (l *link) sendWaiting() {
 	}
 }
 
-// dispatcher is the handler of a carrier's group. The upstream gets only its own calls. For the others nothing is left to decide
-// here, and the group passes on whatever comes back through the link.
+// dispatcher is the handler of a carrier's grpcrelay group. It wraps the handler of the carrier's upstream, and hides from that handler the
+// calls that go through a link. The destination upstream chooses the provider for such a call and retries the call, so nothing is left to
+// decide here. The group passes the response from the link on to the client.
 type dispatcher struct{ grpcrelay.Handler }
 
 func (d dispatcher) Call(c *grpcrelay.Call) {

@@ -2,7 +2,8 @@ package grpcrelay
 
 import "encoding/binary"
 
-// Receive handles bytes from the peer. It does not keep b.
+// Receive handles bytes that have arrived from the peer. The bytes may begin or end in the middle of a frame. Receive copies what it still
+// needs, so the caller may reuse b. If the bytes violate HTTP/2 for the whole connection, the connection fails.
 func (c *conn) Receive(b []byte) {
 	if c.closed {
 		return
@@ -12,6 +13,9 @@ func (c *conn) Receive(b []byte) {
 	}
 }
 
+// receive splits b into frames, and handles each complete frame. A frame that lies wholly in b is handled in place, without a copy. A frame
+// that spans several reads is collected in c.partial. For example, if b holds two and a half frames, receive handles two frames and keeps
+// the half until the next call completes it.
 func (c *conn) receive(b []byte) error {
 	for len(b) > 0 && !c.closed {
 		if c.partial == nil {
@@ -33,6 +37,7 @@ func (c *conn) receive(b []byte) error {
 			b = b[n:]
 			continue
 		}
+		// An earlier read has ended inside a frame. Complete the frame's header first, because the header has the frame's length.
 		if n := frameHeaderSize - len(c.partial); n > 0 {
 			n = min(n, len(b))
 			c.partial = append(c.partial, b[:n]...)
@@ -62,8 +67,11 @@ func (c *conn) receive(b []byte) error {
 	return nil
 }
 
-// receiveFrame checks the order of frames, and handles one.
+// receiveFrame handles one frame, after checking that HTTP/2 allows the frame at this point: a connection must begin with SETTINGS, and
+// nothing may interrupt a header block (RFC 9113, 3.4 and 4.3). An error that concerns a single stream fails only that stream. Any error
+// that receiveFrame returns ends the connection.
 func (c *conn) receiveFrame(f frame) error {
+	// Before an upgrade hands the connection over, intercept holds back the frames of new calls, so that the open calls can finish.
 	if c.intercept != nil && c.gotSettings && (c.intercept(f) || c.closed) {
 		return nil
 	}
@@ -81,6 +89,8 @@ func (c *conn) receiveFrame(f frame) error {
 	return err
 }
 
+// dispatch handles the frames that work the same way on both kinds of connections, such as SETTINGS and PING. It passes the other frames to
+// c.peer, which is the [Client] or the [Provider].
 func (c *conn) dispatch(f frame) error {
 	switch f.kind {
 	case frameSettings:
