@@ -1,92 +1,128 @@
-// Package balancer holds the endpoints of an upstream, tracks their health and picks one for each connection.
+// Package balancer is the load balancer proper. It holds the endpoints of an upstream, tracks their health, and picks an endpoint for each
+// connection. Package edge creates a [Pool] for each upstream, and the code that proxies MQTT, HTTP and gRPC picks from that pool. Start
+// reading at pool.go and lease.go. docs/reference/balancing.md describes the behaviour that operators see.
 //
-// [Pool.Update] gives a [Pool] its whole set of endpoints. [Pool.Pick] returns a [Lease], the right to one connection to one endpoint.
-// The caller reports the outcome of the connection with [Lease.Established], [Lease.Answered] and [Lease.Done]. With a [Prober] of the
-// caller, [Pool.Verify] probes endpoints that connections fail at, [Pool.Check] probes all of them at an interval, and [Pool.Reach] finds a
-// first one that works. Nothing else in the package starts a goroutine or sets a timer, and nothing in it opens a connection.
+// [Pool.Update] gives a pool its whole set of endpoints. [Pool.Pick] returns a [Lease], which is the right to open one connection to one
+// endpoint. The caller reports what became of that connection with [Lease.Established], [Lease.Answered] and [Lease.Done], and the pool
+// learns the endpoint's health from those reports. A [Search] repeats the pick for a client whose first endpoint has failed.
 //
-// Pick tries, in this order:
+// The package opens no connections itself. To test an endpoint, it calls a [Prober] that the caller supplies. Only the following methods
+// probe, start goroutines or set timers:
 //
-//  1. the primary endpoints, by the pool's policy;
-//  2. the backup endpoints, if no primary is available;
-//  3. the same again, ignoring slow start;
-//  4. all of that again, ignoring backoff and silence;
-//  5. the unhealthy endpoints, if there are no others: if all endpoints look dead, a wrong diagnosis must not become an outage.
+//   - [Pool.Check] probes all endpoints at an interval. It is the active health check.
+//   - [Pool.Verify] probes the endpoints at which clients' connections have failed.
+//   - [Pool.Revisit] probes an endpoint that cannot be reached but is not ejected, only to keep the [Contact] in its status current.
+//   - [Pool.Reach] probes until it has found a first endpoint that works, so that an edge becomes ready without a client.
 //
-// An endpoint is available unless it is drained manually, has its MaxConnections, is one that the caller avoids, is unhealthy, is in backoff
-// while the client retries, is silent, or is at the limit of its slow start. The first three also hold in step 5.
+// # How Pick chooses
 //
-// [Pool.Exclude] keeps endpoints out of all five steps, for as long as its [Firmness] says.
+// Pick goes through these steps, and stops at the first step that yields an endpoint:
+//
+//  1. It applies the pool's policy to the available primary endpoints.
+//  2. It applies the policy to the available backup endpoints.
+//  3. It repeats steps 1 and 2, ignoring slow start.
+//  4. It repeats steps 1 to 3, ignoring backoff and silence.
+//  5. It tries the unhealthy endpoints, if there are no healthy endpoints. A wrong diagnosis must not become an outage.
+//
+// An endpoint is never picked, not even in step 5, if an operator has drained it, if it has reached its MaxConnections, or if the caller
+// asks to avoid it. In step 1, an endpoint is also unavailable if it is unhealthy, silent, at the limit of its slow start, or in backoff
+// while the client is being retried.
+//
+// [Pool.Exclude] keeps endpoints out of all five steps, for example a node that is outside its EMQX cluster. The [Firmness] of the
+// exclusion says whether it still holds when no other endpoint is left.
 //
 // # Hash
 //
 // [Hash] is weighted rendezvous hashing of [PickInfo].Key over the available endpoints. Every edge makes the same choice, without a table
-// or coordination. An endpoint with more than BalanceFactor times its fair share of the connections is skipped, unless all are.
-// With [Options].Strict, and with [First], neither load, slow start, backoff nor silence makes Pick skip an endpoint.
+// or coordination. An endpoint with more than BalanceFactor times its fair share of the connections is skipped, unless all endpoints are
+// that loaded. With [Options].Strict, and with [First], neither load, slow start, backoff nor silence makes Pick skip an endpoint.
 //
 // # Passive health
 //
-// MaxFails failures within FailTimeout eject an endpoint, as in nginx. A success does not erase earlier failures; they expire. The only
-// endpoint of a pool is never ejected, and at most MaxEjected percent are ejected for refusing connections.
+// MaxFails failures within FailTimeout eject an endpoint, as in nginx. A success does not erase earlier failures; each failure expires
+// after FailTimeout. The only endpoint of a pool is never ejected, and at most MaxEjected percent of the endpoints are ejected for refusing
+// clients.
 //
-// Whether something counts as a failure depends on who may have caused it:
+// A broken client must not be able to eject an endpoint. So whether a failure counts depends on who may have caused it:
 //
-//   - A connection that cannot be established counts ([ConnectFailed]).
-//   - If an endpoint does not serve a client and another endpoint then accepts it, that counts ([Lease.RefusedTo]), but only once for each
-//     client and until the endpoint serves another client: EMQX also refuses a client for what it did on that node. Verify probes
-//     the endpoint as well.
+//   - A connection that cannot be established always counts against the endpoint ([ConnectFailed]).
+//   - If endpoint A does not serve a client and endpoint B then accepts that client, the failure counts against A ([Lease.RefusedTo]), and
+//     Verify probes A. EMQX also refuses a client for what that client did on the node, so each client counts only once, and the failure is
+//     forgotten as soon as A serves another client.
 //   - If no other endpoint accepted the client, or none was tried, the cause is unknown ([Unserved]). Verify then probes the endpoint, and
 //     ejects it if two probes in a row fail.
 //
-// [Pool.Revisit] probes an endpoint that cannot be reached but is not ejected, only so that its [Contact] stays true.
-//
-// Verify also probes each ejected endpoint once per FailTimeout. The first success restores it. If it was ejected for refusing clients,
-// which a probe may not detect, a single further refusal ejects it again. With [Options].Trials such an endpoint is only restored by the caller's
-// own test.
+// Verify also probes each ejected endpoint once per FailTimeout, and the first successful probe restores the endpoint. A probe may pass
+// although the endpoint still refuses real clients. So if the endpoint was ejected for refusing clients, a single further refusal ejects it
+// again. With [Options].Trials, only the caller's own test restores an endpoint that was ejected for refusing clients.
 //
 // # Backoff
 //
-// After one failure an endpoint is in backoff for a second, or until it works: a client that failed at another endpoint is sent there only
-// if there is no alternative. This helps when several endpoints have died and none is ejected yet. They have the fewest connections, and
-// clients would use up their tries on them. First attempts ignore the backoff, so a dead endpoint soon reaches MaxFails. Without passive
-// health there is no backoff.
+// After one failure, an endpoint is in backoff for a second, or until a connection to it succeeds. A client that has already failed
+// elsewhere is sent to an endpoint in backoff only if there is no alternative.
+//
+// Backoff helps when several endpoints have just died and none is ejected yet. The dead endpoints have the fewest connections, so clients
+// would use up all their tries on them. A client's first attempt ignores the backoff, so a dead endpoint still reaches MaxFails soon.
+// Without passive health, there is no backoff.
 //
 // # Refused logins
 //
-// An endpoint that refuses every login gains no connections, so a policy that counts them would give it all clients. A refusal
-// ([Lease.LoginRefused]) therefore makes it lose a turn. While others accept clients and it does not, each costs twice as many turns as the
-// one before, up to a limit. This is not a failure, because the passwords may be wrong. A login that hangs ([Lease.LoginOverdue]) costs
-// turns in the same way. An outage clears the lost turns, unless it was only an ejection for logins, during which no probe failed.
+// An endpoint that refuses every login gains no connections, so a policy that counts connections would send it all new clients. A refusal
+// ([Lease.LoginRefused]) therefore makes the endpoint lose a turn: the next time that the policy chooses it, another endpoint gets the
+// client. While other endpoints accept clients and this endpoint does not, the cost doubles with each refusal, from 1 turn up to 32 turns.
+// A login that hangs ([Lease.LoginOverdue]) costs turns in the same way.
+//
+// Lost turns do not affect the endpoint's health, because the passwords may really be wrong. They are cleared when the endpoint accepts a
+// login, is drained, or returns from an outage. An ejection for failed logins during which no probe failed is not such an outage, because
+// nothing suggests that the node has restarted.
 //
 // # Probation
 //
-// An endpoint that goes down again within five minutes of its return is on probation until it has stayed up for that long. [LeastConn] and
-// [RandomTwo] then use it last, but before backups, instead of refilling it. That holds only for primary endpoints, and only while those on
-// probation are a minority of the ones in service. It can still get the turns that others lose, and a few of the clients that cannot be
-// retried. Draining it ends its probation.
+// A node in a crash loop is the emptiest endpoint after each restart, so [LeastConn] and [RandomTwo] would refill it just in time for the
+// next crash. An endpoint that goes down again within five minutes of its return is therefore on probation until it has stayed up for five
+// minutes, or is drained. These two policies then use it only after the other primary endpoints, but still before the backups.
+//
+// Probation must not pile the whole fleet onto a few nodes. So it applies only to primary endpoints, only while the endpoints on probation
+// are a minority of the primary endpoints in service, and only while the stable endpoints belong to at least two nodes. For example, it
+// applies to one of three nodes, but neither to two of four nodes nor to one of two nodes.
+//
+// The stable nodes may refuse clients without failing any probe, for example at EMQX's max_connections. So an endpoint on probation still
+// gets two kinds of client:
+//
+//   - It gets the turns that other endpoints lose for refused or overdue logins.
+//   - It occasionally gets a client that cannot be retried ([PickInfo].NoRetry), up to a third of an endpoint's equal share.
 //
 // # Silence
 //
-// The address of a deleted pod answers nothing, not even with a reset. A [Search] leaves such an endpoint after a fraction of a second if
-// another one is likely to accept; [Watch] has the conditions. The endpoint is then silent: it has the fewest connections, but no policy picks
-// it while there is an alternative. The silence ends with a connection, with a successful probe of Verify, or after a few seconds. It is no
-// failure, so it takes the probes to eject the endpoint.
+// The address of a deleted pod answers nothing, not even with a reset, so each client would wait for the whole connect timeout. A [Search]
+// leaves such an endpoint after 250 to 700 ms if another endpoint is likely to accept the client; [Watch] has the conditions.
+//
+// The endpoint is then silent: no policy picks it while there is an alternative, although it has the fewest connections. The silence ends
+// with a successful connection, with a successful probe of Verify, or after a few seconds. Silence does not count as a failure, so only
+// failed probes can eject a silent endpoint.
 //
 // # Active health
 //
-// An endpoint is down after Fall failed probes of Check in a row, and up again after Rise successful ones. An endpoint that answers
-// [Draining] gets no new connections until a probe succeeds. This is independent of a manual drain. Ejection and the check are independent
-// too, except that after Rise successes Verify immediately probes an endpoint that was ejected because it could not be reached.
+// An endpoint is down after Fall probes of Check in a row have failed, and up again after Rise probes in a row have succeeded. If a probe
+// returns [Draining], as during an EMQX evacuation, the endpoint gets no new connections until a probe succeeds. That state is independent
+// of an operator's drain.
+//
+// The active check and ejection are independent too, with one exception. If an endpoint was ejected because it could not be reached, Verify
+// probes it as soon as it has passed Rise checks, instead of waiting for FailTimeout.
 //
 // # Health reports of other edges
 //
-// [Pool.HealthReports] returns what this edge can report to others. With [Pool.Corroborate] a report from others takes effect: a report alone
-// ejects no endpoint, but then one failed probe is enough.
+// [Pool.HealthReports] returns what this edge can tell other edges about its endpoints, and [Pool.Corroborate] applies their reports. A
+// report alone ejects no endpoint, because the fault may be in the reporting edge's network. After a report, however, one failed probe is
+// enough to eject the endpoint.
 //
 // # Slow start
 //
-// An endpoint that appears while others serve, or returns, gets a limited number of connections per second for a while.
+// An endpoint that is added while other endpoints serve, or that returns after an outage, gets a limited number of connections per second
+// for a while. Otherwise a policy that counts connections would send all new clients to that endpoint at once.
 //
-// Pick only reads an immutable snapshot behind an atomic pointer, and atomic counters of the endpoints. So it takes no lock and allocates
-// nothing. Update, Configure, SetDrains and Exclude build a new snapshot under a lock.
+// # Concurrency
+//
+// Pick runs for every connection, so it takes no lock and allocates nothing. It reads only an immutable snapshot behind an atomic pointer,
+// and the endpoints' atomic counters. Update, Configure, SetDrains and Exclude build a new snapshot under a lock.
 package balancer
