@@ -17,16 +17,17 @@ import (
 )
 
 const (
-	// firstInterval is the interval for an endpoint that was never announced: it is probably starting.
+	// firstInterval is the time between checks of an endpoint that has never been announced. Such an endpoint is probably starting, and
+	// should get clients soon after it is ready.
 	firstInterval = time.Second
 
-	// How many failures are logged as a warning that an endpoint is not announced. A container has just started, so it gets about as many
-	// seconds.
+	// After this many failed checks, a warning says that an endpoint is still not announced. An endpoint from the file should work at once.
+	// A container has just started, so it gets 15 checks, which take about 15 seconds.
 	fileFailures      = 1
 	containerFailures = 15
 )
 
-// check checks the endpoint of an entry until ctx ends.
+// check runs the health check of an entry's endpoint repeatedly, until ctx ends.
 func (a *Announcer) check(ctx context.Context, e *entry) {
 	prober := e.Prober(a.clientID + "-" + e.Service)
 	for {
@@ -43,8 +44,8 @@ func (a *Announcer) check(ctx context.Context, e *entry) {
 	}
 }
 
-// Prober returns the check of the endpoint, to be used with the address in Check.Addr, or else with that of the endpoint. It is nil if there
-// is no check.
+// Prober returns the prober for the endpoint's health check, or nil if the endpoint has no check. Call the prober with Check.Addr if that
+// is set, and otherwise with the endpoint's own address.
 func (e Endpoint) Prober(clientID string) balancer.Prober {
 	if e.Check.Type == "none" {
 		return nil
@@ -55,7 +56,8 @@ func (e Endpoint) Prober(clientID string) balancer.Prober {
 	return e.prober(clientID)
 }
 
-// anyProxy accepts an endpoint whether it expects a PROXY header or not.
+// anyProxy is the prober for an endpoint whose PROXY protocol setting is unknown. It treats a mismatch of that setting as a success,
+// because the endpoint has shown that it is alive, and the edges may well have the right setting.
 type anyProxy struct{ balancer.Prober }
 
 func (p anyProxy) Probe(ctx context.Context, addr string) error {
@@ -72,14 +74,15 @@ func (e Endpoint) prober(clientID string) balancer.Prober {
 		proxy = 2
 	}
 	_, port, _ := net.SplitHostPort(c.Addr)
-	number, _ := strconv.Atoi(port) // It is 0 if the check has no address of its own.
+	number, _ := strconv.Atoi(port) // The port is 0 if the check has no address of its own.
 	return probe.New(probe.Options{
 		Type: c.Type, Dialer: dial.Dialer{Proxy: proxy}, Port: number, Path: c.Path, Authorization: c.Authorization,
 		ClientID: clientID, Username: c.Username, Password: c.Password, Memory: new(probe.Memory),
 	})
 }
 
-// checkedAddr returns the address to check, or "" while that is unknown.
+// checkedAddr returns the address to check. It returns "" while the address is unknown, as for ":1883" before gossip has found the address
+// of this host.
 func (a *Announcer) checkedAddr(e *entry) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -105,7 +108,7 @@ func (a *Announcer) checked(e *entry, err error) {
 		e.failure = err.Error()
 	}
 	if !slices.Contains(a.entries, e) {
-		return // it has been replaced, and its check is about to end
+		return // The entry has been replaced or removed, and its check is about to end.
 	}
 	log, failures := a.log.With("service", e.Service, "address", e.Addr), fileFailures
 	if e.container != "" {

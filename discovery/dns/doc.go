@@ -1,6 +1,9 @@
-// Package dns finds endpoints by querying the DNS at an interval: for the addresses of a name (A and AAAA), or for the servers of a
-// service (SRV).
+// Package dns is the discovery source for an upstream's dns section. It queries DNS at an interval, either for the addresses of a name (A
+// and AAAA records) or for the servers of a service (SRV records). Start reading at source.go.
 //
-// An answer without any address changes nothing, and an address family whose query fails keeps its last good answer. Endpoints are ordered
-// by address, so that all edges that get the same records have the same set.
+// A DNS outage must not empty the upstream. So an answer without any address changes nothing, and if the query for one IP version fails,
+// the last good addresses of that version stay in use. For example, if the AAAA query times out while the A query succeeds, only the IPv4
+// endpoints are updated.
+//
+// The endpoints are sorted by address, so that all edges that get the same records have the same list.
 package dns

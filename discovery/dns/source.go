@@ -20,23 +20,24 @@ import (
 type Type string
 
 const (
-	A   Type = "a"   // IPv4 and IPv6 addresses, used with Options.Port
-	SRV Type = "srv" // hosts with ports and weights; those of the best priority are primary endpoints, the others backups
+	A   Type = "a"   // IPv4 and IPv6 addresses. Their port is Options.Port.
+	SRV Type = "srv" // Hosts with ports and weights. Hosts of the best priority are primary endpoints, and the rest are backups.
 )
 
 // Options are the settings of a [Source]. Name is required, and so is Port for type A.
 type Options struct {
 	Name     string
 	Port     uint16
-	Type     Type          // empty means A
-	Interval time.Duration // between queries; 0 means 10 s
-	Timeout  time.Duration // of one query; 0 means 5 s
-	Resolver string        // IP:port of the DNS server; empty means those of the system
-	Log      *slog.Logger  // nil means none
-	Pool     Pool          // while it is failing, queries do not wait for Interval; may be nil
+	Type     Type          // Empty means A.
+	Interval time.Duration // The time between queries. 0 means 10 s.
+	Timeout  time.Duration // The timeout of one query. 0 means 5 s.
+	Resolver string        // The IP:port of the DNS server. Empty means the system's DNS servers.
+	Log      *slog.Logger  // nil means that nothing is logged.
+	Pool     Pool          // While the pool is failing, queries do not wait for Interval. It may be nil.
 }
 
-// Pool says whether the known endpoints work. See [balancer.Pool].
+// Pool says whether the known endpoints work. If none works, the nodes may have moved to new addresses, so the source queries again early.
+// [balancer.Pool] implements it.
 type Pool interface {
 	Failing() bool
 	Failures() <-chan struct{}
@@ -45,23 +46,24 @@ type Pool interface {
 const (
 	defaultInterval = 10 * time.Second
 	defaultTimeout  = 5 * time.Second
-	firstRetry      = time.Second // until the first good answer
+	firstRetry      = time.Second // The first pause after a query without a result. It doubles until there are endpoints.
 	maxEndpoints    = 1024
 
-	// While no endpoint works, there are minPause between two queries, and pausePerTarget more for each SRV target, which needs queries of
-	// its own.
+	// While no endpoint works, the pause between two queries is minPause, plus pausePerTarget for each SRV target, because each target
+	// needs address queries of its own. With 50 targets, the pause is 2 s.
 	minPause       = time.Second
 	pausePerTarget = 20 * time.Millisecond
 )
 
-// Source finds the endpoints that the DNS has for a name.
+// Source finds the endpoints that DNS lists for a name.
 type Source struct {
 	o        Options
 	resolver *net.Resolver
 	queried  problem.Latest
 }
 
-// New returns an error that names the key to change when the options cannot work.
+// New returns a source that starts to query when Run is called. If the options cannot work, the error names the configuration key to
+// change.
 func New(o Options) (*Source, error) {
 	o.Type = cmp.Or(o.Type, A)
 	switch {
@@ -93,8 +95,9 @@ func New(o Options) (*Source, error) {
 	return s, nil
 }
 
-// Run implements [discovery.Source]. It never reports an empty list. The previous endpoints of an address family stay until that family is
-// answered. The intervals vary a little, so that edges do not all query at once.
+// Run implements [discovery.Source]. It never reports an empty list, so that a DNS outage cannot empty the upstream. The previous IPv4
+// endpoints stay until a query for IPv4 addresses is answered, and likewise for IPv6. The intervals vary by 10 %, so that edges do not all
+// query at once.
 func (s *Source) Run(ctx context.Context, previous discovery.Report, update func(discovery.Report)) {
 	if !previous.IsFor(s.o.Name) {
 		previous = discovery.Report{}
@@ -141,8 +144,8 @@ func (s *Source) Run(ctx context.Context, previous discovery.Report, update func
 	}
 }
 
-// wait returns when the next query is due: after about the interval or, if no endpoint works, as soon as the pause is over. It returns false
-// if ctx has ended.
+// wait blocks until the next query is due, which is normally after about the interval. If no endpoint works, the query is due as soon as
+// the pause is over. wait returns false if ctx has ended.
 func (s *Source) wait(ctx context.Context, pause, interval time.Duration) bool {
 	due := time.After(interval*9/10 + rand.N(interval/5+1))
 	var paused <-chan time.Time
@@ -171,7 +174,7 @@ func (s *Source) Problem() error {
 	return s.queried.Err(problem.DiscoveryFailing, "upstream DNS name "+s.o.Name, "the DNS query for "+s.o.Name+" fails, so its endpoints are missing or may be out of date")
 }
 
-// log reports when queries begin to fail, fail for another reason, or succeed again.
+// log writes a line when queries begin to fail, fail for a different reason, or succeed again. A failure that repeats is logged only once.
 func (s *Source) log(endpoints int, before, now error) {
 	switch {
 	case now != nil && (before == nil || before.Error() != now.Error()):

@@ -1,54 +1,69 @@
-// Package gossip tells edges and agents which endpoints exist, without a central server. It uses hashicorp/memberlist for membership and
-// for sending messages.
+// Package gossip lets mqedge processes tell each other which endpoints exist, without a central server. It also carries the records that
+// edges share, such as drains. Package announce sends endpoints through it, and package gossipsource receives them. It uses
+// hashicorp/memberlist to track the members and to send messages. Start reading at node.go.
+//
+// In this package, a node is a member of the gossip cluster, which is an edge or an agent. It is not an EMQX node.
 //
 // # Announcements
 //
-// A [Node] announces a set of endpoints ([Node.Announce]) and receives the sets of all other nodes. A set belongs to the node that announced
-// it and has a sequence number; receivers keep the newest. A change is sent as a delta in one packet, which nodes relay. If it does not fit,
-// only its sequence number is sent, and nodes that lack the set request it from a member over a stream. memberlist's regular exchanges
-// contain all sets while these are small, and otherwise their sequence numbers. So lost messages are noticed and repeated.
+// A [Node] announces a set of endpoints ([Node.Announce]), and receives the sets of all other nodes. Only the announcing node changes its
+// set. Each change raises the set's sequence number, and receivers keep the version with the highest number.
+//
+// A change normally travels as a delta in one UDP packet, which other nodes relay. If the delta does not fit into a packet, only the new
+// sequence number is sent, and each node that lacks this version requests the set from a member over TCP.
+//
+// Packets can be lost, so memberlist also makes pairs of nodes exchange their state regularly. An exchange contains all sets while they are
+// small, and otherwise only their sequence numbers. Either way, a node finds out what it has missed.
 //
 // # Endpoints
 //
-// An endpoint of a service is identified by its address. It is
+// An endpoint of a service is identified by its address, and is in one of three states:
 //
-//   - present while a live member announces it;
-//   - suspected when all members that announced it are dead or unreachable. It may still work, and stays in the pool;
-//   - left, for a minute, when all that announced it withdrew it or left. It is not in the pool any more.
+//   - It is present while at least one live member announces it.
+//   - It is suspected when all members that announced it are dead or unreachable. The endpoint may still work, for example if only the
+//     agent has crashed, so it stays in the pool.
+//   - It has left when all members that announced it have withdrawn it or have left the cluster. It is then no longer in the pool, but is
+//     still listed for a minute.
 //
-// A suspected endpoint is removed when the data path confirms that it fails ([Node.Failed]) or when [Options].SuspectLimit has passed without
-// [Node.Works], but only while the service has an endpoint that is present. So silence never empties a pool.
+// A suspected endpoint is removed when the edge's own connections confirm that it fails ([Node.Failed]), or when [Options].SuspectLimit has
+// passed without a call of [Node.Works]. It is removed only while the service has another endpoint that is present, so losing contact with
+// the agents never empties a pool.
 //
-// If several members announce an endpoint and report different health, the first of these counts: draining, up, down. Weight, tags and facts
-// are those of the live announcer that reports this health; of several, the one with the smallest name.
+// If several members announce the same endpoint with different health, draining takes precedence over up, and up over down. The endpoint's
+// weight, tags and facts come from the live member that reports the winning health. If several members report that health, the member with
+// the smallest name is used.
 //
-// Changes are published in batches. An endpoint that appears and disappears several times within a minute is held back until it has been
-// present for a while, unless there is no other. A withdrawal always takes effect at once.
+// Changes are published to the watchers in batches. An endpoint that appears and disappears several times within a minute is held back
+// until it has been present for a while, unless the service has no other endpoint. A withdrawal is never held back.
 //
 // # Records
 //
-// A node carries the shared records of a store that it does not own ([Options].Records). It broadcasts each new version in the store, and
-// merges what it receives. The regular exchanges contain all shared records, so they repair lost broadcasts and spread prolonged times.
+// A node carries the shared records of a store that belongs to the caller ([Options].Records). It broadcasts each new version that enters
+// the store, and merges the versions that it receives into the store. The regular exchanges contain all shared records, so they repair lost
+// broadcasts, and tell other nodes when a record's lifetime has been prolonged.
 //
 // # Direct messages
 //
-// [Node.Send] passes a payload to one member, for data that is too large or too short-lived for a record, or that other members must not get.
+// [Node.Send] passes a payload to a single member. Use it for data that is too large or too short-lived for a record, or that the other
+// members must not get.
 //
 // # Parts of a node
 //
-// The catalog holds the members and their sets. Node runs the goroutines, and passes calls and memberlist's callbacks to these parts:
+// The catalog holds the members and their sets. Node runs the goroutines, and passes method calls and memberlist's callbacks to these
+// parts:
 //
-//   - The publisher changes the node's own set. The spreader stores and relays those of others, and the fetcher requests missing ones.
-//   - The views turn the catalog into the endpoints of each service when the schedule says so, and notify the watchers.
-//   - The membership records who comes and goes, and the joiner contacts those who should be members.
-//   - The replica does for records what the spreader does for sets.
+//   - The publisher changes the node's own set. The spreader stores and relays the sets of other nodes, and the fetcher requests missing
+//     sets.
+//   - The views compute the endpoints of each service from the catalog, and notify the watchers. The schedule says when they do so.
+//   - The membership records which members join and leave. The joiner contacts the addresses that should be members but are not.
+//   - The replica stores and relays shared records, as the spreader does for sets.
 //   - The outbox and the inbox queue messages, because memberlist's callbacks must not block.
-//   - The snapshots and the stateFile carry the catalog and the records over a restart.
+//   - The snapshots and the stateFile preserve the catalog and the records across a restart.
 //
 // # Trust
 //
-// A member that has the key is trusted. But every message is limited in size and checked. Addresses that no endpoint can have, or that are
-// outside [Options].Allow, are refused, counted and logged.
+// A node trusts every member that has the gossip key. Even so, it limits the size of every message and validates the content. It refuses,
+// counts and logs addresses that no endpoint can have, such as multicast addresses, and addresses outside [Options].Allow.
 //
-// The package knows nothing of configuration files, pools and health checks.
+// The package knows nothing of configuration files, pools or health checks.
 package gossip

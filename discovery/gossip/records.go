@@ -12,7 +12,7 @@ import (
 // Records returns the store whose shared records this node carries.
 func (n *Node) Records() *records.Store { return n.o.Records }
 
-// relayRecords broadcasts each version that has entered the store, once, whether it was written here or received.
+// relayRecords broadcasts each new version of a record once, whether this node wrote the version or received it from another node.
 func (n *Node) relayRecords(now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -23,13 +23,17 @@ func (n *Node) relayRecords(now time.Time) {
 	}
 }
 
-// wireForm returns the facts that represent a record in messages and in the gossip state file. A fact has only one time to live, and
-// released versions read it as the end of the record. So the time for which a record is remembered beyond its end travels as a second fact,
-// its shadow. Both are nil if there is nothing to send.
+// wireForm returns the facts that represent a record in messages and in the gossip state file. Both results are nil if there is nothing to
+// send.
 //
-// The shadow is a deletion whose version comes immediately before that of the record. It therefore defeats everything that the record
-// replaced, but never the record itself, which other members may have prolonged. A deletion with a later version would end their copy, and
-// one with the same version would prolong it in released versions.
+// A record has two times: it applies until r.Until, and is remembered until r.Remembered, so that an older version cannot come back. A fact
+// has only one time to live, which released versions of mqedge read as the end of the record. So the second time travels in a second fact,
+// the shadow. For example, a record that applies for an hour and is remembered for a day becomes a fact that lives for an hour, and a
+// shadow that lives for a day.
+//
+// The shadow is a deletion whose version comes immediately before the record's version. It therefore defeats every older version that the
+// record replaced, but never the record itself, which other members may have prolonged. A deletion with a later version would end those
+// members' copies of the record. A deletion with the same version would prolong the record in released versions of mqedge.
 func wireForm(r records.Record, now time.Time) (fact, shadow *wireFact) {
 	remembered := min(r.Remembered.Sub(now), records.MaxSharedLifetime)
 	if r.Local || remembered < time.Millisecond {
@@ -49,15 +53,18 @@ func wireForm(r records.Record, now time.Time) (fact, shadow *wireFact) {
 	return fact, shadow
 }
 
-// ownerBefore returns a name that sorts before a member's name, and after the names of all members that do so. It omits the last character,
-// which is a digit of the nanoseconds in the time of start.
+// ownerBefore returns a name that sorts immediately before a member's name, so that no other member's name lies between the two. It drops
+// the last character of the name. A member's name ends with its start time, so that character is a digit of the nanoseconds.
 func ownerBefore(owner string) string {
 	runes := []rune(owner)
 	return string(runes[:max(len(runes)-1, 0)])
 }
 
-// toFacts returns the wire form of records. Those that apply come first, because ended ones can fill the store of a released version. If a
-// message could not hold everything, it omits the shadows of records that apply, and then the ended records that would be forgotten soonest.
+// toFacts returns the wire form of a list of records. It skips local records, and skips secret records unless secrets is set.
+//
+// Records that still apply come first, because ended records could fill the store of a released version of mqedge before the others arrive.
+// If one message cannot hold all facts, toFacts first omits the shadows of the records that apply, and then the ended records that would be
+// forgotten soonest.
 func toFacts(list []records.Record, now time.Time, secrets bool) []wireFact {
 	var applying, ended []records.Record
 	for _, r := range list {
@@ -88,7 +95,8 @@ func toFacts(list []records.Record, now time.Time, secrets bool) []wireFact {
 	return facts
 }
 
-// toRecords is the inverse of toFacts. It joins a fact with the shadow that follows it; a shadow alone is an ordinary deletion.
+// toRecords is the inverse of toFacts. It joins a fact and the shadow that follows it into one record. A shadow without its fact becomes an
+// ordinary deletion.
 func toRecords(facts []wireFact, now time.Time) []records.Record {
 	list := make([]records.Record, 0, len(facts))
 	for _, w := range facts {
@@ -110,15 +118,16 @@ func (w wireFact) isShadowOf(r records.Record) bool {
 	return w.deleted && w.stamp == r.Stamp && w.kind == r.Kind && w.key == r.Key && w.owner == ownerBefore(r.Owner)
 }
 
-// recordBroadcast is a record on its way to all members. It replaces an older one with the same kind and key.
+// recordBroadcast is a record that waits in memberlist's queue to be sent to all members. It replaces a queued broadcast of a record with
+// the same kind and key, because both have the same Name.
 type recordBroadcast struct{ record records.Record }
 
 func (b *recordBroadcast) Invalidates(memberlist.Broadcast) bool { return false }
 func (b *recordBroadcast) Name() string                          { return "record " + b.record.Kind + " " + b.record.Key }
 func (b *recordBroadcast) Finished()                             {}
 
-// Message encodes the remaining times anew for each transmission. A broadcast waits in the queue for as long as there is no other member,
-// and that time must not be added to the record's life.
+// Message encodes the record anew for each transmission, because a fact carries its remaining time to live. A broadcast waits in the queue
+// for as long as there is no other member, and that wait must not be added to the record's life.
 func (b *recordBroadcast) Message() []byte {
 	facts := toFacts([]records.Record{b.record}, time.Now(), true)
 	if len(b.record.Value)+2*(len(b.record.Kind)+len(b.record.Key)+len(b.record.Owner)+factOverhead) > packetSize {

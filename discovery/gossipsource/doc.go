@@ -1,5 +1,9 @@
-// Package gossipsource gives an upstream the endpoints that members of gossip announce for its service.
+// Package gossipsource connects an upstream to gossip. Its [Source] reports the endpoints that gossip members announce for the upstream's
+// service, such as "emqx".
 //
-// Gossip cannot tell whether the endpoints of an unreachable member still work, so the [Source] passes on what the pool knows of them. It
-// also reports node names that several hosts use at the same time.
+// Information also flows the other way. When an agent becomes unreachable, gossip cannot tell whether the agent's EMQX node has died too.
+// So the Source tells gossip whether the pool's connections to such an endpoint succeed, and gossip keeps or removes the endpoint
+// accordingly.
+//
+// The Source also reports a problem if several hosts announce the same node name at the same time, as cloned hosts do.
 package gossipsource

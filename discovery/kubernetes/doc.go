@@ -1,5 +1,8 @@
-// Package kubernetes finds the pods of a Service by listing and watching its EndpointSlices.
+// Package kubernetes is the discovery source for an upstream's kubernetes section. It finds the pods of a Service by listing and watching
+// the Service's EndpointSlices. Start reading at source.go.
 //
-// Unlike the DNS, the API has no cache, names each pod, and says that a pod is terminating while it still serves. The package needs two
-// requests of that API, so it uses the standard library: client-go would more than double the size of the binary.
+// The Kubernetes API has three advantages over looking the Service up in DNS. Its answers are not cached, it names each pod, and it says
+// that a pod is terminating while the pod still serves, so the pod's clients can be moved in time.
+//
+// The package needs only two API requests, so it uses the standard library. client-go would more than double the size of the binary.
 package kubernetes

@@ -13,56 +13,59 @@ import (
 	"github.com/mqedge/mqedge/proxy/probe"
 )
 
-// Check is the active health check of an upstream. A reload that does not change its settings keeps it, since its verdicts end
-// with it.
+// Check is the active health check of an upstream. The endpoints' check results are discarded when a Check ends, so a reload keeps the
+// running Check unless its [CheckSettings] have changed.
 type Check struct {
 	options    CheckOptions
 	mismatches *Mismatches
-	memory     probe.Memory // It outlasts the probers, which each reload replaces.
+	memory     probe.Memory // What the probers have learned. It is kept here because each reload replaces the probers.
 
 	mu      sync.Mutex
-	probers map[int]balancer.Prober // by the port that they ask
+	probers map[int]balancer.Prober // The prober for each port that is checked.
 	gossip  *gossipsource.Source
 }
 
-// CheckSettings say what a [Check] does. They are comparable: with other settings it is another check.
+// CheckSettings say what a [Check] does. They are comparable, so that a reload can tell whether it needs a new Check.
 type CheckSettings struct {
-	Type       string // tcp, mqtt, http, grpc or emqx
+	Type       string // One of tcp, mqtt, http, grpc and emqx.
 	Interval   time.Duration
 	Timeout    time.Duration
 	Rise, Fall int
-	Port       int    // 0 = the endpoint's, or with emqx that of the dashboard
-	Path       string // of http and emqx
-	Username   string // of mqtt
-	Password   string // likewise
+	Port       int    // 0 means the endpoint's own port, or the dashboard's port for the type emqx.
+	Path       string // The URL path, for the types http and emqx.
+	Username   string // The user name, for the type mqtt.
+	Password   string // The password, for the type mqtt.
 
-	Authorization string // The header of http and emqx.
+	Authorization string // The Authorization header, for the types http and emqx.
 
-	// The dialler applies these two. They are here because earlier verdicts mean nothing once they change.
+	// The dialler applies SendProxy and TLS. They are settings of the check too, because earlier results mean nothing once they change.
 	SendProxy byte
 	TLS       bool
 }
 
+// CheckOptions are the settings of a [Check], and the parts of its upstream that it works with.
 type CheckOptions struct {
 	CheckSettings
-	Ports      map[string]int // They replace Port for the endpoints with these addresses.
+	Ports      map[string]int // The ports that replace Port for single endpoints, by the endpoint's address.
 	Upstream   string
 	Pool       *balancer.Pool
-	ClientID   string      // of mqtt. No other process may use it: EMQX closes the older of two connections
-	Mismatches *Mismatches // of the upstream
+	ClientID   string      // For the type mqtt. It must be unique, because EMQX closes the older of two connections with the same id.
+	Mismatches *Mismatches // The upstream's PROXY protocol mismatches.
 	Log        *slog.Logger
 }
 
 // NewCheck returns a check that needs [Check.Configure] before it can probe.
 func NewCheck(o CheckOptions) *Check {
 	c := &Check{options: o, mismatches: o.Mismatches}
-	if o.Port != 0 || len(o.Ports) > 0 { // clients use another listener of the endpoint
+	// A check of another port reaches another listener than clients do, so its mismatches say nothing about the upstream's send_proxy.
+	if o.Port != 0 || len(o.Ports) > 0 {
 		c.mismatches = NewMismatches(o.Upstream, o.Log)
 	}
 	return c
 }
 
-// Configure sets the upstream's dialler, and who is told of probes that succeed. Gossip may be nil.
+// Configure sets the upstream's dialler, and the gossip source that is told of each successful probe. g is nil if the upstream does not use
+// gossip.
 func (c *Check) Configure(d dial.Dialer, g *gossipsource.Source) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -93,7 +96,8 @@ func (c *Check) newProber(d dial.Dialer, port int) balancer.Prober {
 	})
 }
 
-// Probe implements [balancer.Prober]. It passes on what the result says about the endpoint and about PROXY protocol.
+// Probe implements [balancer.Prober]. It also tells gossip that the endpoint works, which keeps the endpoint in use if its agent is
+// unreachable. If the type of check can detect a PROXY protocol mismatch, Probe records the result in the mismatches.
 func (c *Check) Probe(ctx context.Context, addr string) error {
 	port := cmp.Or(c.options.Ports[addr], c.options.Port)
 	c.mu.Lock()

@@ -1,30 +1,44 @@
-// Package probe checks whether an endpoint works. Its types implement [balancer.Prober]: nil means alive, a [balancer.Draining] means alive
-// but to get no new connections, a [balancer.Inconclusive] means that this host could not probe, and any other error means failed and
-// describes what was observed. A probe opens its own connections, with the dialler that clients use. When it returns, it has closed them
-// and ended its goroutines. It respects the deadline of its context, reads a limited number of bytes, and may run concurrently. If the
-// context is canceled, the result is [context.Canceled] and says nothing about the endpoint.
+// Package probe tests whether an endpoint works, by opening a connection to it. The health checks of edges and agents use these probes.
+// [New] returns the prober for a configured type of check, so start reading at new.go.
 //
-// What a probe costs the endpoint, and what it detects:
+// Each prober implements [balancer.Prober], and returns one of these results:
 //
-//   - [TCP]: an accepted socket for 50 ms, and at most an INFO tcp_closed in EMQX's log. EMQX 5.1 and older log an ERROR
-//     recv_proxy_info_error if a connection to a PROXY listener closes before its header, so configure one there. It detects a dead process
-//     and one that resets connections over its limits (EMQX 5.8.3 and later), but not one that hangs, nor whether the endpoint expects a
-//     PROXY header.
-//   - [Ping]: a connection that ends before EMQX has done any work for it, and an INFO protocol_error. Without a PROXY header, a second
-//     one sends two bytes. It detects a node that hangs.
-//   - [MQTT]: a whole connection of a client: CONNECT, CONNACK, PINGREQ, PINGRESP, DISCONNECT. So it costs as much as a client:
-//     authentication, the registration of a client id in the cluster, and all ExHook calls about a client that connects and disconnects. It
-//     subscribes and publishes nothing, and leaves at most an INFO in the log.
-//   - [HTTP]: one GET request on its own connection.
-//   - [EMQX]: one GET request, at first two, to EMQX's HTTP API without credentials. A node without availability_check logs a WARNING
-//     unexpected_api_access for the first of them. Only this probe detects an evacuation while clients are still accepted, but it does not
-//     test the MQTT listener.
+//   - nil means that the endpoint is alive.
+//   - A [balancer.Draining] means that the endpoint is alive, but should get no new connections, as during an EMQX evacuation.
+//   - A [balancer.Inconclusive] means that this host could not probe, for example because it has no source port left.
+//   - [context.Canceled] means that the context was canceled, and says nothing about the endpoint.
+//   - Any other error means that the endpoint has failed, and describes what the probe observed.
 //
-// A [Client] is no prober. It stays connected, and publishes and receives for the delivery check.
+// A probe opens its own connections, with the dialler that clients use. By the time it returns, it has closed those connections and ended
+// its goroutines. It respects the deadline of its context, and reads only a limited number of bytes. Probes may run concurrently.
 //
-// A failed probe may be followed by others, to find out whether PROXY protocol is on at one side only. They only use the opposite setting if
-// the endpoint has rejected a connection, so that a slow endpoint logs no error about a missing header.
+// # What each probe detects, and what it costs the endpoint
 //
-// Connections are closed with FIN after the other side has closed its side, because EMQX logs a reset as a WARNING socket_error. Only a
-// connection whose CONNECT is not answered is reset.
+//   - [TCP] keeps a connection open for 50 ms. It detects a dead process, and a node that resets connections because it is over its limits
+//     (EMQX 5.8.3 and later). It detects neither a hung node nor a disagreement about the PROXY header. EMQX logs at most an INFO
+//     tcp_closed. However, EMQX 5.1 and older log an ERROR recv_proxy_info_error if a listener expects a PROXY header and the connection
+//     closes without it, so make the dialler send the header to such a listener.
+//   - [Ping] detects a hung node. Its connection ends before EMQX has done any work for it, and EMQX logs an INFO protocol_error. If the
+//     dialler sends no PROXY header, Ping also opens a second connection, which sends two bytes.
+//   - [MQTT] behaves like a client: it sends CONNECT, PINGREQ and DISCONNECT, and waits for CONNACK and PINGRESP. So it costs as much as a
+//     client, including authentication, the registration of a client id in the cluster, and the ExHook calls for a connect and a
+//     disconnect. It neither subscribes nor publishes, and leaves at most an INFO line in EMQX's log.
+//   - [HTTP] sends one GET request on a connection of its own.
+//   - [EMQX] sends one GET request to EMQX's HTTP API, which needs no credentials. The first probe may send two requests, and a node
+//     without availability_check logs a WARNING unexpected_api_access for the first request. Only this probe detects an evacuation while
+//     the node still accepts clients, but it does not test the MQTT listener.
+//   - [GRPC] calls the standard health service, grpc.health.v1.
+//
+// A [Client] is not a prober. It is an MQTT client that stays connected, and publishes and receives the messages of the delivery check.
+//
+// # PROXY protocol mismatches
+//
+// After a failure, a probe may open further connections to find out whether only one side has the PROXY protocol turned on. It tries the
+// opposite setting only if the endpoint has actively rejected a connection. Otherwise an endpoint that is merely slow would log errors
+// about a missing header.
+//
+// # Closing connections
+//
+// A probe closes its connection with FIN, after the endpoint has closed its side, because EMQX logs a reset as a WARNING socket_error. A
+// probe resets a connection only if its CONNECT has not been answered.
 package probe

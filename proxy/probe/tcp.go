@@ -8,10 +8,13 @@ import (
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 
-// settleTime is how long a connection must stay open: an overloaded EMQX accepts connections and resets them at once.
+// settleTime is how long a connection must stay open for the probe to succeed. Connecting alone proves too little, because an EMQX node at
+// max_connections or max_conn_rate accepts each connection and resets it at once.
 const settleTime = 50 * time.Millisecond
 
-// TCP connects, sends the PROXY header and performs the TLS handshake if configured, waits whether the connection stays open, and closes it.
+// TCP is the prober that speaks no application protocol. It connects, sends the PROXY header and performs the TLS handshake if the dialler
+// has them, and succeeds if the connection then stays open for 50 ms. It cannot detect a hung process, because the kernel accepts
+// connections for that process.
 type TCP struct {
 	Dialer dial.Dialer
 }
@@ -28,7 +31,7 @@ func (p TCP) Probe(ctx context.Context, addr string) error {
 	return nil
 }
 
-// open returns a connection that has stayed open. It requires a context with a deadline.
+// open returns a connection that has stayed open for settleTime. The caller must hang up. ctx must have a deadline.
 func (p TCP) open(ctx context.Context, addr string) (*conn, error) {
 	c, err := connect(ctx, p.Dialer, addr)
 	if err != nil {
@@ -41,6 +44,7 @@ func (p TCP) open(ctx context.Context, addr string) (*conn, error) {
 	return c, nil
 }
 
+// prepare sends the PROXY header and performs the TLS handshake, if the dialler has them, and then waits for settleTime.
 func (p TCP) prepare(c *conn) error {
 	if err := c.start(); err != nil {
 		return err

@@ -1,5 +1,14 @@
-// Package reach finds an endpoint that accepts a client. It searches, dials, sends the PROXY header and CONNECT, waits for CONNACK, and
-// decides which of the endpoints that failed are to blame. It knows the client's connection only as a [Caller] and a [Client].
+// Package reach finds an endpoint that accepts a new MQTT or TCP client. Package proxy uses it for each new client, and package livemove
+// uses it to log a connected client in at another node. Start reading at [Login.Run].
+//
+// A [Login] picks an endpoint, connects to it, sends the PROXY header and the client's CONNECT, and waits for the CONNACK. If the endpoint
+// fails, the Login tries the next endpoint, while the client keeps waiting.
+//
+// Afterwards, the Login tells the pool which endpoints are to blame (blame.go). For example, if node1 closes the connection after CONNECT
+// and node2 accepts the same CONNECT, the failure counts against node1. If both nodes close the connection, the client may be at fault, so
+// the pool only probes them.
+//
+// The package never touches the client's connection directly. It reaches the client only through the interfaces [Caller] and [Client].
 package reach
 
 import (
