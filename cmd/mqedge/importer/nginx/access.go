@@ -43,7 +43,7 @@ func (im *importer) access(s *directive, first listen, l *configs.Listener, comm
 			"if these addresses are your load balancers, block all other peers with a firewall, replace both allow and deny with "+
 			"set_real_ip_from for them (in http, together with real_ip_header proxy_protocol), and import again", a.Peers)
 	case !refused.Empty():
-		im.stricter(first.from, "nginx refuses direct connections from %s, but serves these addresses through a load balancer; mqedge "+
+		im.noteStricter(first.from, "nginx refuses direct connections from %s, but serves these addresses through a load balancer; mqedge "+
 			"refuses them in both cases", refused)
 	}
 	l.Allow, l.Deny = served.Lists()
@@ -57,12 +57,12 @@ func (im *importer) access(s *directive, first listen, l *configs.Listener, comm
 		comments[".proxy_protocol.trust"] = "dangerous: list only your load balancers"
 		report := im.note
 		if trust.Most() && im.reliesOnAddress(s, l) {
-			report = im.looser
+			report = im.noteLooser
 		}
 		report(first.from, "proxy_protocol without set_real_ip_from trusts the PROXY header of every peer, so anybody could claim any "+
 			"address: list only your load balancers in proxy_protocol.trust; other peers are then served without a header")
 	} else if !balancers.Not().Empty() {
-		im.stricter(first.from, "nginx requires a PROXY header from every peer and trusts it from %s; mqedge refuses other peers if they "+
+		im.noteStricter(first.from, "nginx requires a PROXY header from every peer and trusts it from %s; mqedge refuses other peers if they "+
 			"send a header, and serves them if they do not: add a load balancer to proxy_protocol.trust only if it may claim any "+
 			"client address", balancers)
 	}
@@ -111,7 +111,7 @@ func (im *importer) served(s *directive) convert.Addresses {
 	plain, mapped := im.servedAs(s, plainIPv4), im.servedAs(s, mappedIPv4)
 	both := plain.And(mapped)
 	if partly := plain.Or(mapped).Without(both); !partly.Empty() {
-		im.stricter(serverOf(s), "nginx applies its rules differently to IPv4 clients that connect directly to the address with "+
+		im.noteStricter(serverOf(s), "nginx applies its rules differently to IPv4 clients that connect directly to the address with "+
 			"ipv6only=off, and so refuses some connections from %s; mqedge refuses all of them", partly)
 	}
 	return both
@@ -159,18 +159,18 @@ func (im *importer) perIP(s *directive, from listen, l *configs.Listener, ofPeer
 		case im.on(s, "limit_conn_dry_run", false):
 			im.Detail(d.place(), "skipped, because limit_conn_dry_run is on")
 		case !ok || n == 0:
-			im.looser(d, "%s is not a valid limit, so connections are not limited", convert.Quote(d.args[1]))
+			im.noteLooser(d, "%s is not a valid limit, so connections are not limited", convert.Quote(d.args[1]))
 		case key == "" && whyEmpty != "":
 			im.note(d, "%s, so nginx never applies this limit there, and it is skipped", whyEmpty)
 		case key == "":
-			im.looser(d, "there is no limit_conn_zone named %s, so connections are not limited", convert.Quote(d.args[0]))
+			im.noteLooser(d, "there is no limit_conn_zone named %s, so connections are not limited", convert.Quote(d.args[0]))
 		case slices.Contains([]string{"server_port", "server_addr"}, variable(key)) && s.section() == inStream:
 			imported = append(imported, zoneLimit{from: d, perPort: variable(key) == "server_port", key: "max_connections"})
 			if l.MaxConnections == 0 || n < l.MaxConnections {
 				l.MaxConnections = n
 			}
 		case !slices.Contains([]string{"binary_remote_addr", "remote_addr", "proxy_protocol_addr"}, variable(key)):
-			im.looser(d, "mqedge cannot count connections by %s, so this limit is lost; use max_connections for a listener, or "+
+			im.noteLooser(d, "mqedge cannot count connections by %s, so this limit is lost; use max_connections for a listener, or "+
 				"max_connections_per_ip for each client address", convert.Quote(key))
 		default:
 			if ofPeers && variable(key) != "proxy_protocol_addr" {

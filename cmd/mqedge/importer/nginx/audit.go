@@ -17,13 +17,13 @@ func (im *importer) lost(d *directive, feature, format string, args ...any) {
 	im.Lost(d.place(), feature, format, args...)
 }
 
-// stricter notes that some clients are no longer served because of a directive.
-func (im *importer) stricter(d *directive, format string, args ...any) {
+// noteStricter notes that some clients are no longer served because of a directive.
+func (im *importer) noteStricter(d *directive, format string, args ...any) {
 	im.Stricter(d.place(), format, args...)
 }
 
-// looser blocks the server that is being imported, for a risk that a directive has in this server.
-func (im *importer) looser(d *directive, format string, args ...any) {
+// noteLooser blocks the server that is being imported, for a risk that a directive has in this server.
+func (im *importer) noteLooser(d *directive, format string, args ...any) {
 	im.Looser(d.place(), format, args...)
 }
 
@@ -102,7 +102,7 @@ func (a audit) check(d *directive) {
 	}
 	a.noteRemarks(d)
 	for _, text := range d.risks {
-		a.looser(d, "%s", text)
+		a.noteLooser(d, "%s", text)
 	}
 	for _, arg := range d.args {
 		for _, name := range anyVariable.FindAllString(arg, -1) {
@@ -130,7 +130,7 @@ func (a audit) judge(d *directive) (valid bool) {
 		problem = d.entryError
 	}
 	if text := problem(); text != "" {
-		a.looser(d, "%s, so a rule may be lost", text)
+		a.noteLooser(d, "%s, so a rule may be lost", text)
 		return false
 	}
 	r, known := d.row()
@@ -139,17 +139,17 @@ func (a audit) judge(d *directive) (valid bool) {
 		a.noteMissing(d)
 	case d.unread != "" && d.isTopLevel(): // nginx allows no access rules there. See noteUnread.
 	case d.unread != "":
-		a.looser(d, "%s, and it may contain access rules: %s", d.unread, copyRemedy)
+		a.noteLooser(d, "%s, and it may contain access rules: %s", d.unread, copyRemedy)
 	case d.name == "include":
 		a.Detail(d.place(), "no file matches this pattern, so nothing is included")
 	case entry:
 	case !known:
-		a.looser(d, "%s", r.note)
+		a.noteLooser(d, "%s", r.note)
 	case r.note == "" || d.translated || !r.effect.isHarmless() && !a.applies(d):
 	case r.effect == looser:
-		a.looser(d, "%s", r.note)
+		a.noteLooser(d, "%s", r.note)
 	case r.effect == stricter:
-		a.stricter(d, "%s", r.note)
+		a.noteStricter(d, "%s", r.note)
 	case r.effect == missed && (d.is("0") || d.is("off")): // It turns the feature off.
 	case r.effect == missed:
 		a.lost(d, d.name, "%s", r.note)

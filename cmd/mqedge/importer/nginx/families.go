@@ -90,7 +90,7 @@ func (im *importer) separateFamilies(f families, l *configs.Listener) families {
 	for _, s := range onlyIPv4 {
 		switch {
 		case im.hasAddressRules(s) && im.admitsIPv6(s, l):
-			im.looser(s.server, "this server listens only on IPv4, but IPv6 clients would reach it too, and its address rules do not "+
+			im.noteLooser(s.server, "this server listens only on IPv4, but IPv6 clients would reach it too, and its address rules do not "+
 				"refuse them all; %s", cannotSeparate)
 		case !s.left && !s.shadowed:
 			im.note(s.server, "this server listens only on IPv4, but shares its listener with [::], so it also gets IPv6 clients")
@@ -113,15 +113,15 @@ func (im *importer) noteDisplaced(s *site, f families) {
 	replacementGains := !slices.Contains(f.ipv6, replacement) && (s.left || servedByName)
 	switch {
 	case s.routes != nil && !slices.Contains(f.ipv4, s):
-		im.looser(s.server, "this server listens only on IPv6, but would share its routes with IPv4; %s", cannotSeparate)
+		im.noteLooser(s.server, "this server listens only on IPv6, but would share its routes with IPv4; %s", cannotSeparate)
 	case !losesNames && (replacement.routes == nil || s != f.ipv6[0]):
-		im.stricter(s.server, "some clients that nginx refuses over only one of IPv4 and IPv6 are refused over both; %s", cannotSeparate)
+		im.noteStricter(s.server, "some clients that nginx refuses over only one of IPv4 and IPv6 are refused over both; %s", cannotSeparate)
 	case !losesNames && replacementGains:
 		im.note(s.server, "%s; %s", others, cannotSeparate)
 	case im.isOpen(s):
-		im.stricter(s.server, "%s; %s", others, cannotSeparate)
+		im.noteStricter(s.server, "%s; %s", others, cannotSeparate)
 	default:
-		im.looser(s.server, "%s, and so avoid its rules; %s", others, cannotSeparate)
+		im.noteLooser(s.server, "%s, and so avoid its rules; %s", others, cannotSeparate)
 	}
 }
 
@@ -185,10 +185,10 @@ func (im *importer) noteFamilyOptions(key string, claimed []listen, l *configs.L
 			peers = allIPv6()
 		}
 		if gains("ssl") {
-			im.stricter(claimed[i].from, "IPv4 and IPv6 share one listener, so the clients of this address need TLS too")
+			im.noteStricter(claimed[i].from, "IPv4 and IPv6 share one listener, so the clients of this address need TLS too")
 		}
 		if gains("proxy_protocol") && l.ProxyProtocol != nil && !peers.And(convert.From(l.ProxyProtocol.Trust...)).Empty() {
-			im.looser(claimed[i].from, "IPv4 and IPv6 share one listener, so trusted peers could claim any address in a PROXY header here too")
+			im.noteLooser(claimed[i].from, "IPv4 and IPv6 share one listener, so trusted peers could claim any address in a PROXY header here too")
 		}
 	}
 }

@@ -58,7 +58,7 @@ func (im *importer) leadCalls(sites []*member, apart families, l *configs.Listen
 	convert.AddCalls(l, &calls)
 	for _, s := range sites {
 		if s.calls && !s.refused {
-			im.stricter(s.server, "%s", convert.SharedWithCalls)
+			im.noteStricter(s.server, "%s", convert.SharedWithCalls)
 		}
 	}
 }

@@ -16,7 +16,7 @@ func (im *importer) requestHeaders(r webRoute, in inputs) map[string]string {
 		setter = "proxy_set_header"
 		for _, name := range []string{"proxy_pass_request_headers", "proxy_pass_request_body"} {
 			if !im.on(r.location, name, true) {
-				im.looser(r.location.inherited(name)[0], "mqedge passes on the whole request, so endpoints get what nginx withholds")
+				im.noteLooser(r.location.inherited(name)[0], "mqedge passes on the whole request, so endpoints get what nginx withholds")
 			}
 		}
 	}
@@ -43,9 +43,9 @@ func (im *importer) requestHeaders(r webRoute, in inputs) map[string]string {
 		case strings.HasPrefix(lower, "sec-websocket-") && value != "" || lower == "te":
 			im.note(d, "mqedge forwards the client's own %s header", convert.Quote(name))
 		case configs.CheckRequestHeader(name, "") != nil:
-			im.looser(d, "mqedge cannot set %s, so endpoints get what clients send", convert.Quote(name))
+			im.noteLooser(d, "mqedge cannot set %s, so endpoints get what clients send", convert.Quote(name))
 		case r.calls && namesClient(lower) && !strings.Contains(value, "$ssl_"):
-			im.stricter(d, "mqedge cannot compute %s, so gRPC servers get %s only from the load balancers in websocket.trust_forwarded",
+			im.noteStricter(d, "mqedge cannot compute %s, so gRPC servers get %s only from the load balancers in websocket.trust_forwarded",
 				convert.Quote(value), convert.Quote(name))
 		case namesClient(lower) && !strings.Contains(value, "$ssl_"):
 			im.lost(d, "this header value",
@@ -56,7 +56,7 @@ func (im *importer) requestHeaders(r webRoute, in inputs) map[string]string {
 				"mqedge has no request ids: %s is removed from requests", convert.Quote(name))
 		default:
 			headers[name] = ""
-			im.looser(d, "mqedge cannot compute %s, so %s is removed from requests, and endpoints cannot use it to refuse clients",
+			im.noteLooser(d, "mqedge cannot compute %s, so %s is removed from requests, and endpoints cannot use it to refuse clients",
 				convert.Quote(value), convert.Quote(name))
 		}
 	}

@@ -50,7 +50,7 @@ func (im *importer) hostHeader(r webRoute) string {
 	case variable(host) == "http_host":
 		return ""
 	case configs.CheckRequestHeader("Host", host) != nil:
-		im.stricter(d, "mqedge cannot send %s as Host, so endpoints get the client's: if they need a certain name, set Host in request_headers",
+		im.noteStricter(d, "mqedge cannot send %s as Host, so endpoints get the client's: if they need a certain name, set Host in request_headers",
 			convert.Quote(host))
 		return ""
 	}
@@ -62,7 +62,7 @@ func (im *importer) authority(r webRoute, u *configs.Upstream) string {
 	host, d := r.host("grpc_set_header")
 	switch _, valid := convert.Address(withPort(host, r.secure)); {
 	case !valid || strings.Contains(host, "$"):
-		im.stricter(d, "%s", convert.OwnAuthority)
+		im.noteStricter(d, "%s", convert.OwnAuthority)
 		return ""
 	case u.TLS == nil && len(u.Endpoints) == 1 && u.Endpoints[0].Address == host:
 		return ""

@@ -12,9 +12,9 @@ func (im *importer) identity(server *directive, l *configs.Listener) {
 		d.translated = true
 		switch field := fields[variable(d.args[1])]; {
 		case l.TLS == nil || l.TLS.ClientAuth == "none":
-			im.looser(d, "this listener verifies no certificates, so the broker gets the %s that the client chooses", d.args[0])
+			im.noteLooser(d, "this listener verifies no certificates, so the broker gets the %s that the client chooses", d.args[0])
 		case l.TLS.Identity != "" && l.TLS.Identity != field:
-			im.looser(d, "mqedge passes only one certificate field to the broker, here %s, so the broker gets the %s that the client "+
+			im.noteLooser(d, "mqedge passes only one certificate field to the broker, here %s, so the broker gets the %s that the client "+
 				"chooses", l.TLS.Identity, d.args[0])
 		default:
 			l.TLS.Identity = field
@@ -23,7 +23,7 @@ func (im *importer) identity(server *directive, l *configs.Listener) {
 				"if other EMQX listeners get client certificates, put the mqtt setting into a zone for this one",
 				field, d.args[0])
 			if l.TLS.ClientAuth == "request" {
-				im.stricter(d, "with tls.identity, clients without a certificate are refused")
+				im.noteStricter(d, "with tls.identity, clients without a certificate are refused")
 			}
 		}
 	}

@@ -24,13 +24,13 @@ func (im *importer) noteInexact(choices []choice) {
 			switch {
 			case refuses && !upstreamFollows: // The clients are refused whether or not they match.
 			case k.wider != "" && !refuses && refusalFollows:
-				im.looser(k.from, "%s, which also matches clients that nginx refuses", k.wider)
+				im.noteLooser(k.from, "%s, which also matches clients that nginx refuses", k.wider)
 			case k.wider != "":
-				im.stricter(k.from, "%s, which also takes clients away from other entries or the default", k.wider)
+				im.noteStricter(k.from, "%s, which also takes clients away from other entries or the default", k.wider)
 			case refuses:
-				im.looser(k.from, "nginx ignores case here, but mqedge does not, so a refused %s is served if its case differs", k.condition)
+				im.noteLooser(k.from, "nginx ignores case here, but mqedge does not, so a refused %s is served if its case differs", k.condition)
 			default:
-				im.stricter(k.from, "nginx ignores case here, but mqedge does not, so other spellings miss their route: list each "+
+				im.noteStricter(k.from, "nginx ignores case here, but mqedge does not, so other spellings miss their route: list each "+
 					"spelling that clients use in the routes' %s", k.condition)
 			}
 		}

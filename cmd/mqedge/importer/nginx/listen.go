@@ -47,21 +47,21 @@ func (im *importer) listens(server *directive) []listen {
 
 func (im *importer) listen(d *directive) (l listen, ok bool) {
 	if len(d.args) == 0 {
-		im.stricter(d, "left out, because it has no address")
+		im.noteStricter(d, "left out, because it has no address")
 		return listen{}, false
 	}
 	l.from = d
 	if strings.HasPrefix(d.args[0], "unix:") {
-		im.stricter(d, "left out, because mqedge does not listen on Unix sockets")
+		im.noteStricter(d, "left out, because mqedge does not listen on Unix sockets")
 		return listen{}, false
 	}
 	if slices.Contains(d.args[1:], "udp") || slices.Contains(d.args[1:], "quic") {
-		im.stricter(d, "left out, because mqedge supports neither UDP nor QUIC: keep nginx for it")
+		im.noteStricter(d, "left out, because mqedge supports neither UDP nor QUIC: keep nginx for it")
 		return listen{}, false
 	}
 	l.binds = listenBinds(d)
 	if l.binds == nil {
-		im.stricter(d, "left out, because %s is not an address with a port, or has more than 256 ports", convert.Quote(d.args[0]))
+		im.noteStricter(d, "left out, because %s is not an address with a port, or has more than 256 ports", convert.Quote(d.args[0]))
 		return listen{}, false
 	}
 	l.only6 = l.isAnyIPv6() && !im.isDualStack(l)

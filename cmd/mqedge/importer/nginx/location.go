@@ -66,9 +66,9 @@ func (im *importer) webRoutes(s *site, secure bool) bool {
 			}
 			r.refuses = true
 			if path := answersCheck(r.location); path != "" && path == s.healthPath {
-				im.stricter(r.location, "%s becomes websocket.health_path, which is an exact path, so longer ones are refused", convert.Quote(path))
+				im.noteStricter(r.location, "%s becomes websocket.health_path, which is an exact path, so longer ones are refused", convert.Quote(path))
 			} else {
-				im.stricter(r.location, "%s, so its requests are refused: keep nginx for it", cmp.Or(r.why, "mqedge cannot do what this location does"))
+				im.noteStricter(r.location, "%s, so its requests are refused: keep nginx for it", cmp.Or(r.why, "mqedge cannot do what this location does"))
 			}
 		}
 		unlike := im.readPaths(&r, passing == 1)

@@ -78,7 +78,7 @@ func (im *importer) noteUnread(block *directive) {
 		// A single file within a server that is left out is usually a snippet for a web site.
 		mayServe := d.includesPattern() && !block.setsVariable() || block.name == "http"
 		if d.unread != "" && mayServe && !d.isUsual() && !im.isNotedAsLooser(d) {
-			im.stricter(d, "%s, so whatever it serves is left out: %s", d.unread, copyRemedy)
+			im.noteStricter(d, "%s, so whatever it serves is left out: %s", d.unread, copyRemedy)
 		}
 	}
 }

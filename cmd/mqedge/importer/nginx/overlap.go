@@ -44,7 +44,7 @@ func (im *importer) noteOverlap(l *configs.Listener, served ...*directive) {
 		for _, other := range im.sockets[port] {
 			covered := other.host == host || host == "::" || host == "0.0.0.0" && !strings.Contains(other.host, ":")
 			if covered && !own[other.of] && !sameRules(served[0], other.of) {
-				im.looser(other.from, "the listener for %s would get the clients of this server, and apply the rules of %s to them", bind, im.Origin(served[0].place()))
+				im.noteLooser(other.from, "the listener for %s would get the clients of this server, and apply the rules of %s to them", bind, im.Origin(served[0].place()))
 			}
 		}
 	}
@@ -73,7 +73,7 @@ func (im *importer) refuseIPv4(kind []listen, l *configs.Listener) {
 		switch {
 		case !k.only6 || withIPv4 || !slices.Contains(l.Bind, k.binds[0]):
 		case l.ProxyProtocol != nil || l.WebSocket.TrustForwarded != nil || slices.ContainsFunc(kind, takesIPv4):
-			im.looser(k.from, "in mqedge, %s also accepts IPv4 clients, unless you bind to the host's own IPv6 address", k.binds[0])
+			im.noteLooser(k.from, "in mqedge, %s also accepts IPv4 clients, unless you bind to the host's own IPv6 address", k.binds[0])
 		default:
 			ipv4, _ := convert.Prefix("0.0.0.0/0")
 			l.Deny = convert.From(append(l.Deny, ipv4)...).Prefixes()

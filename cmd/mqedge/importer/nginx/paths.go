@@ -80,9 +80,9 @@ func (im *importer) readExpression(r *webRoute, alone bool) bool {
 	case ignoresCase && (r.pass == nil || !alone):
 		return false
 	case ignoresCase:
-		im.stricter(r.location, "mqedge matches paths case-sensitively, so only %s is served", convert.Quote(strings.Join(paths, ", ")))
+		im.noteStricter(r.location, "mqedge matches paths case-sensitively, so only %s is served", convert.Quote(strings.Join(paths, ", ")))
 	case r.refuses && (!exact || expression != r.written()):
-		im.stricter(r.location, "mqedge supports only * wildcards, so everything that matches %s is refused",
+		im.noteStricter(r.location, "mqedge supports only * wildcards, so everything that matches %s is refused",
 			convert.Quote(strings.Join(paths, ", ")))
 	}
 	return exact || r.refuses

@@ -46,7 +46,7 @@ func (im *importer) redirectListener(server *directive, kind []listen) {
 		return
 	}
 	if why := im.access(server, kind[0], &l, comments); why != "" {
-		im.stricter(kind[0].from, "left out, because %s", why)
+		im.noteStricter(kind[0].from, "left out, because %s", why)
 		return
 	}
 	l.TCP.SetKeepAlive(kind[0].keepalive)
@@ -63,7 +63,7 @@ func (im *importer) noteRedirect(server *directive) {
 	}
 	for _, location := range locations(server) {
 		if !slices.Contains(location.block, d) {
-			im.stricter(location, "mqedge serves no files, so requests for this location are redirected too; if it serves ACME "+
+			im.noteStricter(location, "mqedge serves no files, so requests for this location are redirected too; if it serves ACME "+
 				"challenges, certificate renewal will fail: keep nginx for this port, and remove mqedge's listener for it")
 		}
 	}
@@ -145,6 +145,6 @@ func (im *importer) keepRedirectPort(block *directive, l *configs.Listener) {
 // compareRedirect adds a note if a return names another port than the redirects of its listener.
 func (im *importer) compareRedirect(d *directive, l *configs.Listener) {
 	if d.redirectPort() != l.RedirectPort {
-		im.stricter(d, "a listener has only one redirect_port, so these requests are redirected to the port of its first redirect")
+		im.noteStricter(d, "a listener has only one redirect_port, so these requests are redirected to the port of its first redirect")
 	}
 }

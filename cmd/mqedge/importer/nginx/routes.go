@@ -61,11 +61,11 @@ func (im *importer) destinations(server *directive, in inputs) (all []destinatio
 	for i, d := range failed {
 		switch {
 		case !convert.Unconditional(d.conditions):
-			im.stricter(d.from, "left out, because %s; its clients are refused", reasons[i])
+			im.noteStricter(d.from, "left out, because %s; its clients are refused", reasons[i])
 		case d.port != 0:
-			im.stricter(d.from, "left out, because %s; this port gets no listener", reasons[i])
+			im.noteStricter(d.from, "left out, because %s; this port gets no listener", reasons[i])
 		case d.to != "":
-			im.stricter(d.from, "left out, because %s; clients that match no route are refused", reasons[i])
+			im.noteStricter(d.from, "left out, because %s; clients that match no route are refused", reasons[i])
 		}
 	}
 	return all, ""
@@ -104,7 +104,7 @@ func (im *importer) lead(s *directive, to []destination, l *configs.Listener) {
 		case convert.Unconditional(d.conditions):
 			rest = d.target
 		case key != "" && key != "sni" && im.on(s, "mqtt_preread", false):
-			im.looser(d.from, "with protocol %s, mqedge does not read the %s, so these clients are routed like all others", l.Protocol, key)
+			im.noteLooser(d.from, "with protocol %s, mqedge does not read the %s, so these clients are routed like all others", l.Protocol, key)
 		case key != "":
 			im.note(d.from, "skipped, because clients of %s have no %s that mqedge or nginx could read, so this entry never matches",
 				l.Bind[0], key)
@@ -114,7 +114,7 @@ func (im *importer) lead(s *directive, to []destination, l *configs.Listener) {
 		}
 	}
 	if l.ReadsServerNames() && !im.on(s, "ssl_preread", false) {
-		im.looser(s.named("proxy_pass")[0], "without ssl_preread, nginx sends all clients to the default, but mqedge reads server names, "+
+		im.noteLooser(s.named("proxy_pass")[0], "without ssl_preread, nginx sends all clients to the default, but mqedge reads server names, "+
 			"so clients can reach the other upstreams; if the main file turns ssl_preread on, import that file")
 	}
 	for i, d := range routes { // when it is known whether they depend on server names

@@ -40,11 +40,11 @@ func (im *importer) server(s *directive) {
 		found = found || to[in] != nil
 	}
 	if len(kinds) == 0 {
-		im.stricter(s, "left out, because it has no listen directive that mqedge supports")
+		im.noteStricter(s, "left out, because it has no listen directive that mqedge supports")
 		return
 	}
 	if !found {
-		im.stricter(s, "left out, because %s", reasons[im.inputsOf(s, kinds[0])])
+		im.noteStricter(s, "left out, because %s", reasons[im.inputsOf(s, kinds[0])])
 		return
 	}
 	if !slices.ContainsFunc(kinds, func(l listen) bool { return l.ssl }) {
@@ -56,7 +56,7 @@ func (im *importer) server(s *directive) {
 	for _, kind := range convert.Kinds(kinds, sameKind) {
 		switch in := im.inputsOf(s, kind[0]); {
 		case to[in] == nil:
-			im.stricter(kind[0].from, "left out, because %s", reasons[in])
+			im.noteStricter(kind[0].from, "left out, because %s", reasons[in])
 		case slices.ContainsFunc(to[in], func(d destination) bool { return d.port != 0 }):
 			for _, onePort := range convert.Kinds(byPort(kind), sameKind) {
 				im.listener(s, to[in], onePort)
@@ -76,7 +76,7 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 	if kind[0].ssl {
 		tls, why := im.tls(s, comments)
 		if tls == nil {
-			im.stricter(from, "left out, because %s", why)
+			im.noteStricter(from, "left out, because %s", why)
 			return
 		}
 		l.TLS = tls
@@ -86,7 +86,7 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 		return
 	}
 	if why := im.access(s, kind[0], &l, comments); why != "" {
-		im.stricter(from, "left out, because %s", why)
+		im.noteStricter(from, "left out, because %s", why)
 		return
 	}
 	l.TCP.SetKeepAlive(kind[0].keepalive)
@@ -101,7 +101,7 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 		comments[".idle_timeout"] = strings.TrimPrefix(comments[".idle_timeout"]+", for clients without keepalive", ", ")
 	}
 	if im.lead(s, to, &l); l.Upstream == "" && l.Routes == nil {
-		im.stricter(from, "left out, because it has no upstream that can be imported")
+		im.noteStricter(from, "left out, because it has no upstream that can be imported")
 		return
 	}
 	im.refuseIPv4(kind, &l)

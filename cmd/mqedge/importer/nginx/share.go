@@ -58,10 +58,10 @@ func (im *importer) forwarders(s *site, first listen) convert.Addresses {
 		return trusted
 	}
 	if im.hasAddressRules(s) {
-		im.looser(from, "%s. Until then, allow and deny see the load balancer's address, so clients that they should refuse are served",
+		im.noteLooser(from, "%s. Until then, allow and deny see the load balancer's address, so clients that they should refuse are served",
 			why)
 	} else {
-		im.stricter(from, "%s. Until then, endpoints and limits see the load balancer's address instead of the client's", why)
+		im.noteStricter(from, "%s. Until then, endpoints and limits see the load balancer's address instead of the client's", why)
 	}
 	return convert.Addresses{}
 }
@@ -85,9 +85,9 @@ func (im *importer) noteRecursion(s *site, header *directive, trusted convert.Ad
 		case served.Not().Empty():
 			im.Detail(at.place(), "%s, so endpoints, limits and logs may see an earlier address", difference)
 		case trusted.Without(served).Empty():
-			im.stricter(at, "%s, so the access rules may refuse a request for an earlier address", difference)
+			im.noteStricter(at, "%s, so the access rules may refuse a request for an earlier address", difference)
 		default:
-			im.looser(at, "%s, so a refused client with a trusted address could claim an allowed one: %s", difference, remedy)
+			im.noteLooser(at, "%s, so a refused client with a trusted address could claim an allowed one: %s", difference, remedy)
 		}
 	}
 }
@@ -112,13 +112,13 @@ func differences(a, b *configs.Listener) string {
 func (im *importer) join(l, other *configs.Listener, from listen) {
 	switch path := other.WebSocket.HealthPath; {
 	case path != "" && l.WebSocket.HealthPath != "" && path != l.WebSocket.HealthPath:
-		im.stricter(from.from, "%s is left out, because a listener has only one health check path, here %s", path, l.WebSocket.HealthPath)
+		im.noteStricter(from.from, "%s is left out, because a listener has only one health check path, here %s", path, l.WebSocket.HealthPath)
 	default:
 		l.WebSocket.HealthPath = cmp.Or(l.WebSocket.HealthPath, path)
 	}
 	if mine, theirs := l.MaxConnectionsPerIP, other.MaxConnectionsPerIP; mine != theirs || !slices.Equal(l.Unlimited, other.Unlimited) {
 		l.MaxConnectionsPerIP, l.Unlimited = 0, nil
-		im.looser(from.from, "limit_conn differs between the sites at this address and mqedge has one limit, so there is none until you write max_connections_per_ip")
+		im.noteLooser(from.from, "limit_conn differs between the sites at this address and mqedge has one limit, so there is none until you write max_connections_per_ip")
 	}
 	if l.TLS == nil {
 		return
@@ -134,7 +134,7 @@ func (im *importer) join(l, other *configs.Listener, from listen) {
 			l.TLS.ClientCAFile, l.TLS.ClientCRLFile = other.TLS.ClientCAFile, other.TLS.ClientCRLFile
 		}
 		l.TLS.ClientAuth = "request"
-		im.stricter(from.from, "ssl_verify_client differs between the sites at this address, so mqedge requests a certificate from all "+
+		im.noteStricter(from.from, "ssl_verify_client differs between the sites at this address, so mqedge requests a certificate from all "+
 			"clients, and some sites require one through client_cn in their routes; the certificate must have a common name, and an "+
 			"invalid one is refused on every site")
 	}
@@ -192,11 +192,11 @@ func (im *importer) leaveOut(s *site) {
 	hasWebSocket := slices.ContainsFunc(locations(s.server), upgrades)
 	switch {
 	case s.refusedAt != "":
-		im.stricter(s.server, "%s; its clients at %s are refused with 404: keep nginx for all servers at that address, and remove mqedge's "+
+		im.noteStricter(s.server, "%s; its clients at %s are refused with 404: keep nginx for all servers at that address, and remove mqedge's "+
 			"listener for it; %s", why, s.refusedAt, behindNginx)
 	case hasWebSocket:
-		im.stricter(s.server, "%s; keep nginx for it; %s", why, behindNginx)
+		im.noteStricter(s.server, "%s; keep nginx for it; %s", why, behindNginx)
 	default:
-		im.stricter(s.server, "%s; keep nginx for it", why)
+		im.noteStricter(s.server, "%s; keep nginx for it", why)
 	}
 }

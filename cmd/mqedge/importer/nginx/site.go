@@ -229,7 +229,7 @@ func (im *importer) share(f families, key string) (l *configs.Listener, comments
 		switch {
 		case why != "":
 			m.refused = true
-			im.stricter(from.from, "left out, because %s; until then its clients are refused", why)
+			im.noteStricter(from.from, "left out, because %s; until then its clients are refused", why)
 			continue
 		case l == nil:
 			l, comments, first = &own, ownComments, s

@@ -87,7 +87,7 @@ func (im *importer) hostExpression(d *directive, name string, rivals []*site) []
 		return nil
 	case exact || rivals == nil:
 	case !slices.ContainsFunc(rivals, func(s *site) bool { return !im.isOpen(s) }):
-		im.stricter(d, "%s becomes %s, because mqedge supports only * wildcards, so this site also gets some names that went to another "+
+		im.noteStricter(d, "%s becomes %s, because mqedge supports only * wildcards, so this site also gets some names that went to another "+
 			"server", convert.Quote(name), convert.Quote(strings.Join(patterns, ", ")))
 	default:
 		d.risk("%s becomes %s, because mqedge supports only * wildcards, so this site also gets names that nginx sends elsewhere",

@@ -230,7 +230,7 @@ func (im *importer) noteSite(s *site) {
 	}
 	for _, r := range s.routes {
 		if statusOf(r.location) == "204" && !s.calls {
-			im.stricter(r.location, "mqedge answers 404 here, not 204")
+			im.noteStricter(r.location, "mqedge answers 404 here, not 204")
 		}
 	}
 }

@@ -131,7 +131,7 @@ func (t *table) literalStar(e *directive, to string) {
 	if t.leadsNowhere(to) {
 		e.risk(text, t.key)
 	} else {
-		t.stricter(e, text, t.key)
+		t.noteStricter(e, text, t.key)
 	}
 }
 

@@ -16,7 +16,7 @@ func (im *importer) tls(s *directive, comments map[string]string) (*configs.TLS,
 	certificates, keys := s.inherited("ssl_certificate"), s.inherited("ssl_certificate_key")
 	for i, d := range certificates {
 		if i >= len(keys) {
-			im.stricter(d, "left out, because it has no matching ssl_certificate_key")
+			im.noteStricter(d, "left out, because it has no matching ssl_certificate_key")
 			continue
 		}
 		certificate, ok1 := im.pemFile(d)
@@ -53,14 +53,14 @@ func (im *importer) tls(s *directive, comments map[string]string) (*configs.TLS,
 func (im *importer) pemFile(d *directive) (string, bool) {
 	switch {
 	case len(d.args) != 1 || d.args[0] == "":
-		im.stricter(d, "left out, because it needs exactly one file")
+		im.noteStricter(d, "left out, because it needs exactly one file")
 	case strings.Contains(d.args[0], "$"):
-		im.stricter(d, "left out, because mqedge does not support variables here: "+
+		im.noteStricter(d, "left out, because mqedge does not support variables here: "+
 			"list each certificate in tls.certificates, which selects one by SNI")
 	case strings.ContainsFunc(d.args[0], convert.Control):
-		im.stricter(d, "left out, because the path contains a control character or invalid UTF-8")
+		im.noteStricter(d, "left out, because the path contains a control character or invalid UTF-8")
 	case strings.HasPrefix(d.args[0], "data:"), strings.HasPrefix(d.args[0], "engine:"), strings.HasPrefix(d.args[0], "store:"):
-		im.stricter(d, "left out, because mqedge reads keys and certificates only from PEM files")
+		im.noteStricter(d, "left out, because mqedge reads keys and certificates only from PEM files")
 	default:
 		return im.File(d.args[0]), true
 	}
@@ -81,13 +81,13 @@ func (im *importer) versions(s *directive, t *configs.TLS) {
 	for _, arg := range d.args {
 		i := slices.IndexFunc(names, func(name string) bool { return strings.EqualFold(name, arg) }) // nginx ignores the case.
 		if i < 0 {
-			im.stricter(d, "mqedge does not support %s, so devices that support nothing newer cannot connect", convert.Quote(arg))
+			im.noteStricter(d, "mqedge does not support %s, so devices that support nothing newer cannot connect", convert.Quote(arg))
 			continue
 		}
 		on = append(on, i)
 	}
 	if on == nil {
-		im.looser(d, "it lists no version that mqedge supports, so TLS 1.2 and 1.3 are accepted")
+		im.noteLooser(d, "it lists no version that mqedge supports, so TLS 1.2 and 1.3 are accepted")
 		return
 	}
 	slices.Sort(on)
@@ -98,7 +98,7 @@ func (im *importer) versions(s *directive, t *configs.TLS) {
 		t.MaxVersion = versions[last]
 	}
 	if last-first >= len(on) {
-		im.looser(d, "mqedge only has a minimum and a maximum TLS version, so the versions between the listed ones are accepted too")
+		im.noteLooser(d, "mqedge only has a minimum and a maximum TLS version, so the versions between the listed ones are accepted too")
 	}
 	if first < 2 {
 		im.note(d, "imported, but TLS %s is insecure: set tls.min_version to \"1.2\" only if neither `mqedge connections` nor "+
@@ -144,7 +144,7 @@ func (im *importer) openSSL(s *directive) convert.OpenSSL {
 		case len(d.args) == 2 && strings.EqualFold(d.args[0], "options"):
 			im.note(d, "skipped, because mqedge does not use OpenSSL for its connections")
 		default:
-			im.looser(d, "mqedge does not support this OpenSSL command, so clients that it refuses are accepted")
+			im.noteLooser(d, "mqedge does not support this OpenSSL command, so clients that it refuses are accepted")
 		}
 	}
 	return o
@@ -164,9 +164,9 @@ func (im *importer) joinAlgorithms(t, other *configs.TLS, from listen) {
 	}
 	theirs := suites(other)
 	if convert.SetCipherSuites(t, slices.DeleteFunc(suites(t), func(id uint16) bool { return !slices.Contains(theirs, id) })) {
-		im.stricter(from.from, "ssl_ciphers differs between the sites at this address, so only the cipher suites that all of them allow are enabled")
+		im.noteStricter(from.from, "ssl_ciphers differs between the sites at this address, so only the cipher suites that all of them allow are enabled")
 	} else {
-		im.looser(from.from, "the sites at this address have no cipher suite in common, so all of them get those of the first")
+		im.noteLooser(from.from, "the sites at this address have no cipher suite in common, so all of them get those of the first")
 	}
 }
 
@@ -191,7 +191,7 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 	more, trusted := im.word(s, "ssl_trusted_certificate")
 	switch {
 	case file != "" && more != "" && file != more:
-		im.stricter(trusted, "mqedge has a single CA file, client_ca_file, which is imported from ssl_client_certificate: "+
+		im.noteStricter(trusted, "mqedge has a single CA file, client_ca_file, which is imported from ssl_client_certificate: "+
 			"give only this listener a new file with the CAs of both, or their clients are refused")
 	case file == "":
 		file, from = more, trusted
@@ -203,7 +203,7 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 	if crl, at := im.word(s, "ssl_crl"); crl != "" {
 		t.ClientCRLFile = im.File(crl)
 		if missing := im.MissingCRL(t); missing != "" {
-			im.looser(at, "%s", missing)
+			im.noteLooser(at, "%s", missing)
 		}
 	}
 	if depth := im.one(s, "ssl_verify_depth"); depth != nil {
@@ -227,7 +227,7 @@ func (im *importer) upstreamTLS(s, on *directive, ssl string, t *target) *config
 	verified := im.on(s, ssl+"_verify", false)
 	switch {
 	case !verified:
-		im.stricter(on, "without %s_verify, nginx accepts any certificate, but mqedge always verifies it: "+
+		im.noteStricter(on, "without %s_verify, nginx accepts any certificate, but mqedge always verifies it: "+
 			"set tls.ca_file in the upstream, and tls.server_name if the certificate is not for the endpoint's host", ssl)
 	case named == nil && t.known:
 		name = t.name // the name that nginx verifies
@@ -235,7 +235,7 @@ func (im *importer) upstreamTLS(s, on *directive, ssl string, t *target) *config
 		name = t.dns.Name
 	}
 	if crl := im.one(s, ssl+"_crl"); crl != nil && verified {
-		im.looser(crl, "mqedge does not check revocation lists for endpoints, so it connects to an endpoint even if its certificate is "+
+		im.noteLooser(crl, "mqedge does not check revocation lists for endpoints, so it connects to an endpoint even if its certificate is "+
 			"revoked")
 	}
 	if convert.IsHost(name) {

@@ -140,17 +140,17 @@ func serviceOf(args []string) string {
 
 func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passive, ok bool) {
 	if len(s.args) == 0 {
-		im.stricter(s, "left out, because it has no address")
+		im.noteStricter(s, "left out, because it has no address")
 		return e, p, false
 	}
 	text := s.args[0]
 	if strings.HasPrefix(text, "unix:") {
-		im.stricter(s, "left out, because mqedge does not connect to Unix sockets: %s", useLoopback)
+		im.noteStricter(s, "left out, because mqedge does not connect to Unix sockets: %s", useLoopback)
 		return e, p, false
 	}
 	e, p = configs.DefaultEndpoint(), nginxPassive()
 	if name := serviceOf(s.args); name != "" {
-		im.stricter(s, "left out, because mqedge resolves only one DNS name per upstream: add the servers of %s to endpoints",
+		im.noteStricter(s, "left out, because mqedge resolves only one DNS name per upstream: add the servers of %s to endpoints",
 			convert.Quote(name))
 		return e, p, false
 	}
@@ -158,7 +158,7 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 		text = withPort(text, false)
 	}
 	if e.Address, ok = convert.Address(text); !ok {
-		im.stricter(s, "left out, because %s is not host:port", convert.Quote(text))
+		im.noteStricter(s, "left out, because %s is not host:port", convert.Quote(text))
 		return e, p, false
 	}
 	for _, option := range s.args[1:] {
