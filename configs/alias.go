@@ -42,7 +42,7 @@ func (a *aliases) resolve(n *yaml.Node) bool {
 		}
 		total += a.size[child]
 		if total > a.limit {
-			a.add(at, "", fmt.Sprintf("aliases expand to more than %d values here: use fewer nested aliases", maxExpansion), false)
+			a.add(at, "", fmt.Sprintf("aliases expand to more than %d values here: use fewer aliases", maxExpansion), false)
 			return false
 		}
 	}
