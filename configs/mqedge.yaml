@@ -7,258 +7,357 @@
 # Relative paths are relative to the directory of this file. Write durations as 5s or 1m30s, and sizes as 64KiB or 1MiB.
 # `mqedge check FILE` reports all mistakes at once. `mqedge check --print FILE` prints a file with its defaults filled in.
 
-# mqedge's own log messages, written to stderr.
+# mqedge's own log, which reports events such as reloads and failed endpoints. mqedge writes this log to stderr.
 log:
-  level: info                       # The lowest level that is logged. debug also logs every refused connection.
-  format: text                      # text (logfmt) or json.
-  # Also sends the messages to a syslog server.
+  # The lowest level of messages that mqedge logs. With `debug`, mqedge also logs every refused connection.
+  level: info
+  # The format of log messages. `text` writes key=value pairs (logfmt), and `json` writes one JSON object per line.
+  format: text
+  # Sends mqedge's log messages to a syslog server, in addition to stderr.
   #syslog:
-    #address: udp://127.0.0.1:514   # The syslog server. The default port is 514. The local socket is usually /dev/log.
-    #facility: daemon               # The syslog facility, used to sort messages.
-    #tag: mqedge                    # The program name in each message.
-    #format: rfc5424                # The message format. The local sockets of journald and rsyslog expect rfc3164.
+    # The address of the syslog server. If you omit the port, mqedge uses 514. The host's own syslog socket is usually `/dev/log`.
+    #address: udp://127.0.0.1:514
+    #facility: daemon               # The syslog facility of the messages. A syslog server can use the facility to choose a log file.
+    #tag: mqedge                    # The program name that appears in each syslog message.
+    # The syslog message format. Write `rfc3164` if `address` is the local socket of journald or rsyslog, because these sockets expect that
+    # format.
+    #format: rfc5424
 
-# The access log has one line per connection or HTTP request, written when it ends.
+# The access log has one line for each connection or HTTP request. mqedge writes the line when the connection or request ends.
 access_log:
-  # The file or named pipe to append to. SIGUSR1 reopens it for log rotation. "-" is stdout, and "" turns the access log off.
+  # The file or named pipe to which mqedge appends the access log. `"-"` writes the log to stdout, and `""` turns the access log off. After
+  # log rotation, send SIGUSR1 to make mqedge reopen the file.
   path: "-"
-  # json, nginx (the default of its stream module), or a template like nginx's log_format with $remote_addr $remote_port
-  # $proxy_protocol_addr $forwarded_addr $time_local $time_iso8601 $protocol $status $bytes_sent $bytes_received $session_time
-  # $upstream_addr $upstream_bytes_sent $upstream_bytes_received $upstream_connect_time $endpoint_name $listener $ssl_protocol
-  # $ssl_cipher $ssl_server_name $ssl_client_s_dn_cn $mqtt_client_id $mqtt_username $mqtt_version $mqtt_keepalive $connack_code
-  # $disconnect_by $disconnect_code $reason $error, and for HTTP $request_method $host $uri $server_protocol $upstream_header_time.
-  # Only templates have $connection $hostname $pid $msec $server_addr $server_port $realip_remote_addr $realip_remote_port
-  # $proxy_protocol_port $proxy_protocol_server_addr $proxy_protocol_server_port $ssl_alpn_protocol $ssl_session_reused $ssl_curve
-  # $ssl_client_verify $ssl_client_s_dn $ssl_client_i_dn $ssl_client_serial $ssl_client_fingerprint $ssl_client_v_start
-  # $ssl_client_v_end $ssl_client_v_remain $ssl_preread_server_name $ssl_preread_protocol $ssl_preread_alpn_protocols
-  # $upstream_first_byte_time $upstream_session_time.
+  # The format of each line. `json` writes one JSON object per line. `nginx` writes the default format of nginx's stream module. Any other
+  # value is a template like nginx's `log_format`, such as `$remote_addr $mqtt_client_id $reason`. The `json` format and templates both have
+  # these variables: `$remote_addr $remote_port $proxy_protocol_addr $forwarded_addr $time_local $time_iso8601 $protocol $status $bytes_sent
+  # $bytes_received $session_time $upstream_addr $upstream_bytes_sent $upstream_bytes_received $upstream_connect_time $endpoint_name
+  # $listener $ssl_protocol $ssl_cipher $ssl_server_name $ssl_client_s_dn_cn $mqtt_client_id $mqtt_username $mqtt_version $mqtt_keepalive
+  # $connack_code $disconnect_by $disconnect_code $reason $error`. HTTP requests also have `$request_method $host $uri $server_protocol
+  # $upstream_header_time`. Only templates have these variables: `$connection $hostname $pid $msec $server_addr $server_port
+  # $realip_remote_addr $realip_remote_port $proxy_protocol_port $proxy_protocol_server_addr $proxy_protocol_server_port $ssl_alpn_protocol
+  # $ssl_session_reused $ssl_curve $ssl_client_verify $ssl_client_s_dn $ssl_client_i_dn $ssl_client_serial $ssl_client_fingerprint
+  # $ssl_client_v_start $ssl_client_v_end $ssl_client_v_remain $ssl_preread_server_name $ssl_preread_protocol $ssl_preread_alpn_protocols
+  # $upstream_first_byte_time $upstream_session_time`.
   format: json
-  # Sends the lines to a syslog server instead of path.
+  # Sends the access log to a syslog server, instead of writing the log to `path`.
   #syslog:
-    #address: udp://127.0.0.1:514   # The syslog server. The default port is 514. The local socket is usually /dev/log.
-    #facility: daemon               # The syslog facility, used to sort messages.
-    #tag: mqedge                    # The program name in each message.
-    #format: rfc5424                # The message format. The local sockets of journald and rsyslog expect rfc3164.
+    # The address of the syslog server. If you omit the port, mqedge uses 514. The host's own syslog socket is usually `/dev/log`.
+    #address: udp://127.0.0.1:514
+    #facility: daemon               # The syslog facility of the messages. A syslog server can use the facility to choose a log file.
+    #tag: mqedge                    # The program name that appears in each syslog message.
+    # The syslog message format. Write `rfc3164` if `address` is the local socket of journald or rsyslog, because these sockets expect that
+    # format.
+    #format: rfc5424
 
-# The HTTP server for the dashboard, metrics, health endpoints and commands such as mqedge status.
+# The admin server is mqedge's own HTTP server. It serves the dashboard, the metrics, `/livez` and `/readyz`, and the API that commands such
+# as `mqedge status` use.
 admin:
-  bind: 127.0.0.1:9901              # The address to listen on. "" turns the admin server off.
-  # A file with a secret token, which every API call that changes something must then send, even on loopback. Without a token, changes are
-  # possible only if bind is a loopback address.
+  bind: 127.0.0.1:9901              # The address on which the admin server listens. `""` turns the admin server off.
+  # A file that contains a secret token. If you set this key, every API call that changes something, such as a drain, must send the token,
+  # even over loopback. Without a token, the API accepts changes only if `admin.bind` is a loopback address.
   token_file: ""
-  # Whether reading needs the token too: the API, the dashboard, the metrics and the profiles. /livez and /readyz stay open. If bind is not
-  # a loopback address, omitting this key causes a warning.
+  # With `true`, a token is also needed to read the API, the dashboard, the metrics and Go's profiles (pprof). `/livez` and `/readyz` never
+  # need a token. If `admin.bind` is not a loopback address and you omit this key, mqedge warns, because other hosts can then read all of
+  # this data.
   protect_reads: false
-  # A file with a second token for protect_reads, which allows neither changes nor profiles. Give this one to Prometheus.
+  # A file that contains a second, read-only token, for use with `protect_reads`. Give the read-only token to Prometheus. It allows neither
+  # changes nor reading Go's profiles (pprof).
   read_token_file: ""
 
-# Controls graceful shutdown and how fast clients are moved. By default, shutdown is quick, to keep restarts short. Make it gradual only
-# if another edge serves the clients meanwhile.
+# Controls how mqedge shuts down, and how fast mqedge moves clients away from an endpoint that you drain. By default, a shutdown is quick,
+# to keep restarts short. A gradual shutdown disconnects the clients a few at a time. Make the shutdown gradual only if another edge can
+# serve the clients meanwhile.
 drain:
-  # How long mqedge keeps accepting clients while /readyz already returns 503, so that load balancers in front can react. Any delay also
-  # makes shutdown gradual.
+  # How long mqedge keeps accepting clients after a shutdown has begun. During this time, `/readyz` already returns 503, so that a load
+  # balancer in front of mqedge can stop sending clients. Any value above 0 also makes the shutdown gradual.
   delay: 0s
-  # The time over which a drain spreads its disconnects or live moves. Setting this key, even to 30s, also makes mqedge shut down
-  # gradually over this time.
+  # The time over which a drain spreads its work of disconnecting or moving clients. For example, with 3,000 clients and `30s`, about 100
+  # clients move per second. If you write this key, even with its default value, mqedge also shuts down gradually over this time.
   #over: 30s
-  # Connections still open this long after the delay are closed forcibly. It must be at least as long as over. It also limits how long an
-  # upgrade waits. If it is above 60s, a quick shutdown waits longer too.
+  # The time limit for a shutdown, counted from the end of `drain.delay`. mqedge forcibly closes the connections that are still open at the
+  # deadline. The deadline must be at least as long as `drain.over`. It also limits how long the old process waits for its connections in an
+  # upgrade of mqedge. A quick shutdown normally gives up on unfinished requests sooner, but waits until the deadline if you set more than
+  # `60s`.
   deadline: 60s
-  # Whether MQTT 5 clients get a DISCONNECT packet when they are moved, or when mqedge stops. Some client libraries do not reconnect after
-  # one.
+  # With `true`, mqedge sends MQTT 5 clients a DISCONNECT packet before it closes their connections to move them or to shut down. With
+  # `false`, mqedge only closes the connections, because some client libraries do not reconnect after a DISCONNECT packet.
   send_disconnect: false
 
-# The file that keeps drains, route shares and blocks across a restart. With "", mqedge uses a file in $STATE_DIRECTORY, which systemd
-# sets, or else a file next to gossip.state_file. If neither is set, it keeps no state.
+# The file in which mqedge saves the effects of `mqedge drain`, `mqedge route` and `mqedge kick --for`, so that they survive a restart. With
+# `""`, mqedge uses a file in `$STATE_DIRECTORY`, which systemd sets. Without that variable, mqedge uses a file next to `gossip.state_file`.
+# If that key is not set either, mqedge saves nothing.
 state_file: ""
 
-# Triggers a hot reload once a change to this file has been stable for 2s. If the file is invalid, the running configuration stays in use.
+# With `true`, mqedge reloads its configuration file automatically (hot reload), once the file has changed and then stayed the same for 2 s.
+# If the new file is invalid, the running configuration stays in use.
 auto_reload: false
 
-# Where clients connect. You choose each listener's name, which identifies it in logs and metrics, and across reloads. At least one listener
-# is required, unless this process is an agent (see gossip).
+# Where clients connect. A listener is like a `server` block in nginx. You choose each listener's name, which appears in logs and metrics. A
+# reload recognises a listener by its name. At least one listener is required, unless this process only announces endpoints as a gossip
+# agent.
 listeners:
   mqtts:
-    # The address to listen on. 0.0.0.0:8884 is every IPv4 address. "[::]:8884" and ":8884" are every IPv4 and IPv6 address. Port 0 picks a
-    # free port.
+    # The address, or the list of addresses, on which the listener accepts clients. `0.0.0.0:8884` listens on every IPv4 address.
+    # `"[::]:8884"` and `":8884"` listen on every IPv4 and IPv6 address. With port 0, the system picks a free port.
     bind: 0.0.0.0:8884
-    # Listens even if the host does not have the address yet, as with keepalived's virtual IP on a standby. Linux only.
+    # With `true`, mqedge can listen on an address that the host does not have yet. A standby host needs this for keepalived's virtual IP.
+    # This key works only on Linux.
     freebind: false
-    # mqtt reads and validates the CONNECT packet before it picks an endpoint. mqtt_ws does the same for MQTT over WebSocket. tcp relays any
-    # bytes. grpc balances each call separately; idle_timeout and send_proxy do not apply to it, and TLS offers h2. http proxies HTTP
-    # requests. auto serves all of these except tcp on one port.
+    # The protocol that the listener's clients speak. With `mqtt`, mqedge reads and validates each client's CONNECT packet before it picks
+    # an endpoint. `mqtt_ws` does the same for MQTT over WebSocket. `tcp` relays bytes without looking at them. `http` proxies HTTP
+    # requests. `grpc` balances each gRPC call separately. A `grpc` listener with TLS offers the ALPN protocol h2, and `idle_timeout` and
+    # `send_proxy` do not apply to gRPC. `auto` detects each client's protocol, and serves MQTT, WebSocket, HTTP and gRPC on one port.
     protocol: mqtt
-    upstream: emqx                  # The upstream for clients that match no route. "" refuses them.
-    # Routes send clients to different upstreams. A client takes the first route whose conditions all match. In names and paths, * matches
-    # any characters. An empty condition is ignored, with a warning.
+    # The name of the upstream that gets the listener's clients. If the listener has `routes`, this upstream gets the clients that match no
+    # route. With `""`, mqedge refuses those clients.
+    upstream: emqx
+    # A list of rules that send different clients to different upstreams. A client takes the first route whose conditions all match. In
+    # names and paths, `*` matches any characters. mqedge ignores a condition that is empty, and warns about it.
     #routes:
-      #- upstream: emqx             # The upstream for matching clients. Required unless the route has redirect or refuse.
-        #protocol: ""               # Matches the client's protocol. Only for listeners with protocol auto.
-        #source: []                 # Matches the client's real IP address.
-        # A file with more values for source, one per line. Changes apply automatically. If it becomes invalid, the previous values stay
-        # in use.
+      # The name of the upstream that gets the clients which match this route. This key is required, unless the route has `redirect` or
+      # `refuse`.
+      #- upstream: emqx
+        # Matches the protocol that mqedge has detected for the client. Only listeners with `protocol: auto` can use this condition.
+        #protocol: ""
+        # Matches the client's IP address, such as `10.0.0.0/8`. Behind a trusted load balancer, mqedge compares the client's real address.
+        #source: []
+        # A file with more values for the `source` condition, one per line. mqedge applies changes to the file without a reload. If the file
+        # becomes invalid, the previous values stay in use.
         #source_file: ""
-        # Matches the TLS server name (SNI), such as "*.example.com". This also works with TLS passthrough (protocol tcp).
+        # Matches the server name that the client asks for in its TLS handshake (SNI), such as `"*.example.com"`. This condition also works
+        # with TLS passthrough, on a listener with `protocol: tcp`.
         #sni: []
-        #sni_file: ""               # A file with more values for sni. It works like source_file.
-        #client_id: []              # Matches the MQTT client id, such as "gw-*".
-        #client_id_file: ""         # A file with more values for client_id. It works like source_file.
-        #username: []               # Matches the MQTT user name, such as "tenant-b/*".
-        #username_file: ""          # A file with more values for username. It works like source_file.
-        #client_cn: []              # Matches the common name of the verified client certificate, or the field that tls.identity selects.
-        #client_cn_file: ""         # A file with more values for client_cn. It works like source_file.
-        #host: []                   # Matches the host of the HTTP or WebSocket request, without the port.
-        #host_file: ""              # A file with more values for host. It works like source_file.
-        #path: []                   # Matches the path of the HTTP or WebSocket request. /mqtt also matches /mqtt/x.
-        #exact_path: []             # Like path, but /mqtt does not match /mqtt/x. If a route has both keys, either may match.
-        # Matches this percentage of all client ids, as in a canary rollout. Every edge selects the same ids. The shares of successive
-        # routes add up, so they select different clients.
+        # A file with more values for the `sni` condition, one per line. mqedge applies changes to the file without a reload.
+        #sni_file: ""
+        #client_id: []              # Matches the MQTT client id, such as `"gw-*"`.
+        # A file with more values for the `client_id` condition, one per line. mqedge applies changes to the file without a reload.
+        #client_id_file: ""
+        #username: []               # Matches the MQTT user name, such as `"tenant-b/*"`.
+        # A file with more values for the `username` condition, one per line. mqedge applies changes to the file without a reload.
+        #username_file: ""
+        # Matches the common name (CN) of the client's verified certificate. If the listener's `tls.identity` selects another field of the
+        # certificate, the condition matches that field instead.
+        #client_cn: []
+        # A file with more values for the `client_cn` condition, one per line. mqedge applies changes to the file without a reload.
+        #client_cn_file: ""
+        # Matches the host name of an HTTP or WebSocket request, without the port, such as `dashboard.example.com`.
+        #host: []
+        # A file with more values for the `host` condition, one per line. mqedge applies changes to the file without a reload.
+        #host_file: ""
+        # Matches the path of an HTTP or WebSocket request, and all paths below that path. For example, `/mqtt` also matches `/mqtt/x`.
+        #path: []
+        # Matches the path of an HTTP or WebSocket request, but no paths below that path. For example, `/mqtt` does not match `/mqtt/x`. If
+        # a route has both `path` and `exact_path`, a request has to match only one of the two.
+        #exact_path: []
+        # Makes the route match only this percentage of the clients, as in a canary rollout. mqedge selects the clients by their client ids,
+        # so every edge selects the same clients. Successive routes select different clients: two routes with 10% and 20% together take 30%
+        # of the clients.
         #share: 100%
-        # https redirects requests to the same URL with https. Only for listeners with protocol http or auto, and without tls.
+        # With `https`, mqedge responds to the matching requests with a redirect to the same URL with https. The listener must have the
+        # protocol `http` or `auto`, and no `tls` section.
         #redirect: ""
-        #refuse: false              # Refuses matching clients, with the reason no_route.
-        #strip_path: false          # Removes the route's path from requests: /emqx/api becomes /api. /emqx is redirected to /emqx/.
-        #add_path: ""               # A prefix added to the request path, after strip_path.
-        #request_headers: {}        # Headers to set in addition to the listener's request_headers, in the same form.
-    # Sets headers of HTTP, WebSocket and gRPC requests, such as {X-Real-IP: $remote_addr}. "" removes a header. Values that the client
-    # sends for these headers are never forwarded. The variables are $remote_addr $remote_port $server_addr $server_port $scheme $host
-    # $http_host $request_uri $proxy_add_x_forwarded_for $ssl_server_name $ssl_protocol $ssl_cipher $ssl_client_verify $ssl_client_s_dn_cn.
-    # Write $$ for a dollar sign.
+        # With `true`, mqedge refuses the clients that match this route. Logs and metrics show the reason `no_route` for them.
+        #refuse: false
+        # With `true`, mqedge removes the route's `path` from the start of each request's path. For example, with `path: /emqx`, the
+        # endpoint gets `/emqx/api` as `/api`. A request for `/emqx` itself is redirected to `/emqx/`.
+        #strip_path: false
+        # A prefix that mqedge adds to the path of each request. For example, `/v2` turns `/api` into `/v2/api`. If the route also has
+        # `strip_path`, mqedge strips first and then adds the prefix.
+        #add_path: ""
+        # Headers that mqedge sets in the requests of this route, such as `{X-Tenant: blue}`. They apply in addition to the listener's
+        # `request_headers`, and can use the same variables.
+        #request_headers: {}
+    # Headers that mqedge sets in HTTP, WebSocket and gRPC requests, such as `{X-Real-IP: $remote_addr}`. The value `""` removes a header.
+    # If a client sends a header that is listed here, mqedge never forwards the client's value. Values can use these variables:
+    # `$remote_addr $remote_port $server_addr $server_port $scheme $host $http_host $request_uri $proxy_add_x_forwarded_for $ssl_server_name
+    # $ssl_protocol $ssl_cipher $ssl_client_verify $ssl_client_s_dn_cn`. Write `$$` for a literal dollar sign.
     request_headers: {}
-    # Enables TLS termination. Without this section, the listener is plain TCP.
+    # Makes mqedge terminate TLS for the listener's clients. Without this section, the listener uses plain TCP.
     tls:
-      # The server certificates. The client's server name (SNI) selects one, and the first is the default. Renewed files are loaded
-      # automatically.
+      # The server certificates. mqedge selects a certificate by the server name that the client asks for (SNI), and uses the first
+      # certificate if none matches. When you renew the files, mqedge loads them automatically.
       certificates:
-        - cert_file: certs/cert.pem # A PEM file with the server's certificate, followed by its chain.
-          key_file: certs/key.pem   # A PEM file with the unencrypted private key. It can be the same file as cert_file.
-      # Obtains and renews a certificate from an ACME CA such as Let's Encrypt. The CA must be able to reach a listener on port 80, or a TLS
-      # listener on port 443.
+        - cert_file: certs/cert.pem # A PEM file with the server's certificate, followed by the intermediate certificates of its chain.
+          # A PEM file with the certificate's private key, which must not be encrypted. The key can be in the same file as the certificate.
+          key_file: certs/key.pem
+      # Makes mqedge obtain and renew a certificate automatically from an ACME CA, such as Let's Encrypt. To verify your host names, the CA
+      # must be able to reach a listener on port 80, or a TLS listener on port 443.
       #acme:
-        #names: [mqtt.example.com]  # The host names that clients connect to, without wildcards.
-        #accept_terms: true         # Confirms that you agree to the CA's terms of service.
-        #email: ""                  # The address to which the CA reports problems.
-        #directory: https://acme-v02.api.letsencrypt.org/directory # The URL of the CA's ACME directory.
-        #ca_file: ""                # A PEM file with the CAs that verify the directory URL. "" uses the system's CAs.
-        # tls-alpn-01 uses port 443, and http-01 uses port 80. auto uses whichever of these ports the listeners serve.
+        # The host names for the certificate, which are the names that clients connect to. Wildcards are not allowed.
+        #names: [mqtt.example.com]
+        #accept_terms: true         # Write `true` to confirm that you agree to the CA's terms of service.
+        #email: ""                  # The e-mail address to which the CA reports problems with your certificates.
+        # The URL of the CA's ACME directory. The default is the production service of Let's Encrypt.
+        #directory: https://acme-v02.api.letsencrypt.org/directory
+        # A PEM file with the root certificates that mqedge trusts when it connects to the `directory` URL, as needed for a private ACME CA.
+        # With `""`, mqedge trusts the system's CAs.
+        #ca_file: ""
+        # How the CA verifies that you control the host names. With `tls-alpn-01`, the CA connects to port 443. With `http-01`, the CA
+        # connects to port 80. `auto` chooses the challenge according to which of these ports your listeners serve.
         #challenge: auto
-        #key_type: ecdsa_p256       # The certificate's key type.
-        # For CAs that require external account binding (EAB).
+        #key_type: ecdsa_p256       # The type of private key that mqedge generates for the certificate.
+        # The credentials of your account at the CA. Only CAs that require external account binding (EAB) need this section.
         #external_account:
-          #key_id: my-account       # The key id that the CA gave you.
-          #mac_key: c2VjcmV0        # The MAC key that the CA gave you, in base64url. ${file:/path} keeps it out of this file.
-        #state_dir: /var/lib/mqedge/acme # The directory for keys and certificates. Several edges can share it.
-      min_version: "1.2"            # The oldest TLS version to accept. "1.0" and "1.1" are insecure: use them only for old devices.
-      max_version: ""               # The newest TLS version to accept. "" is TLS 1.3.
-      # The cipher suites for TLS 1.2 and older. TLS 1.3 suites are always enabled. An empty list, or the item default, stands for the
-      # secure suites. The item legacy stands for the insecure suites with RSA key exchange or with CBC and SHA-256.
+          #key_id: my-account       # The key id that the CA gave you for external account binding.
+          # The MAC key that the CA gave you, in base64url. To keep the key out of the configuration file, write `${file:/path}`.
+          #mac_key: c2VjcmV0
+        # The directory in which mqedge stores the ACME keys and certificates. Several edges can share the directory.
+        #state_dir: /var/lib/mqedge/acme
+      # The oldest TLS version that the listener accepts. `"1.0"` and `"1.1"` are insecure, so use them only for old devices.
+      min_version: "1.2"
+      max_version: ""               # The newest TLS version that the listener accepts. `""` means TLS 1.3.
+      # The cipher suites that the listener accepts for TLS 1.2 and older. The suites of TLS 1.3 are always enabled. An empty list means all
+      # secure suites, and so does the item `default`. The item `legacy` stands for the insecure suites that use RSA key exchange, or CBC
+      # with SHA-256. For example, `[default, legacy]` accepts both groups.
       cipher_suites: []
-      # The key exchange groups. An empty list allows all that mqedge supports. The post-quantum groups, which have MLKEM in their names, work
-      # only in TLS 1.3, so also list a classical group for devices with TLS 1.2 or an older library.
+      # The key exchange groups (elliptic curves) that the listener accepts. An empty list allows all groups that mqedge supports. The
+      # post-quantum groups, which have MLKEM in their names, work only in TLS 1.3. If you list such a group, also list a classical group
+      # for devices with TLS 1.2 or an older TLS library.
       curves: []
-      # Client certificate authentication (mTLS): none, request or require. request verifies a certificate only if the client sends one.
+      # Client certificate authentication (mTLS). `none` asks for no certificate. `request` verifies a certificate if the client sends one,
+      # but also accepts clients without a certificate. `require` refuses every client that has no valid certificate.
       client_auth: none
-      client_ca_file: ""            # A PEM file with the CAs that sign client certificates.
-      client_crl_file: ""           # A PEM or DER file with revocation lists (CRLs), each signed by a client CA.
-      client_expiry_grace: 0s       # How long a client certificate is still accepted after it has expired. This is insecure.
-      # The client certificate field that endpoints, routes and logs get in place of its common name. A client is refused unless its
-      # certificate has exactly one usable value in that field. "" uses the common name, and refuses no client because of it.
+      client_ca_file: ""            # A PEM file with the certificates of the CAs that sign your client certificates.
+      # A PEM or DER file with certificate revocation lists (CRLs) for client certificates. Each list must be signed by a CA in
+      # `client_ca_file`.
+      client_crl_file: ""
+      # How long mqedge still accepts a client certificate after the certificate has expired. Any value above 0 is insecure.
+      client_expiry_grace: 0s
+      # The field of the client certificate that identifies the device. For example, `serial` is the serial number, `sha256` is the hash of
+      # the certificate, and `san_uri` is the URI among its alternative names. Endpoints, routes and logs get the value of this field in
+      # place of the certificate's common name. mqedge refuses a client unless its certificate has exactly one usable value in the field.
+      # With `""`, mqedge uses the common name, and refuses no client because of its common name.
       identity: ""
-      # The ALPN protocols in order of preference, such as mqtt. A client that offers only other protocols is refused, unless the list has
-      # the item any. A client that does not use ALPN is accepted.
+      # The ALPN protocols that the listener accepts, in order of preference, such as `[mqtt]`. mqedge refuses a client that offers only
+      # protocols which are not in the list, unless the list has the item `any`. A client that does not use ALPN is always accepted.
       alpn: []
-      # The maximum amount of data in a TLS record to a client. Lower it for devices with small buffers that cannot ask for a limit.
+      # The maximum amount of data in each TLS record that mqedge sends to a client. Lower this size for devices that have small receive
+      # buffers and cannot ask for smaller records in their handshake.
       max_record_size: 4000
-      # Enables TLS session resumption. Turn it off only if devices fail on session tickets, because every connection then needs a full
-      # handshake.
+      # Enables TLS session resumption, which lets a returning client skip the expensive part of the handshake. Turn resumption off only if
+      # your devices fail on session tickets, because every connection then needs a full handshake.
       session_tickets: true
-      # A file with TLS session ticket keys, for session resumption after a restart and on other edges with the same file. If it is
-      # missing, it is created with mode 0600. "" keeps the keys in memory.
+      # A file with the keys that encrypt TLS session tickets. With this file, clients can resume their TLS sessions after mqedge restarts,
+      # and on other edges that have the same file. If the file is missing, mqedge creates it with mode 0600. With `""`, mqedge keeps the
+      # keys only in memory.
       ticket_keys_file: ""
-      # Limits the rate of full TLS handshakes, which do not resume a session.
+      # Limits the rate of full TLS handshakes, which cost much CPU time. Handshakes that resume an earlier TLS session do not count.
       full_handshakes:
-        per_second: 0               # Full handshakes per second. 0 means no limit.
-        burst: 0                    # How many handshakes can start at once after a quiet period. 0 uses the value of per_second.
-        # How many clients can wait. Further clients are disconnected with the reason handshake_rate. If omitted, it is chosen as for
-        # connect_rate.
+        per_second: 0               # The maximum number of full TLS handshakes per second. 0 means no limit.
+        # How many full handshakes can start at once after a quiet period. With 0, the burst equals `per_second`.
+        burst: 0
+        # How many clients can wait for their turn to make a full handshake. mqedge disconnects further clients with the reason
+        # `handshake_rate`. If you omit this key, the queue holds `per_second` clients, or fewer if `max_half_open` or `max_connections` is
+        # low.
         #queue: 0
-        # How long a client can wait in the queue. 0 means no limit. This time does not count towards handshake_timeout.
+        # How long a client can wait for its turn to make a full handshake. 0 means no limit. The wait does not count towards
+        # `handshake_timeout`.
         wait: 0s
-      legacy: false                 # Accepts SHA-1, RSA key exchange and other outdated features, for old devices. This is insecure.
-      # Which code encrypts and decrypts after the handshake. go uses only Go's crypto/tls, which needs more memory, and clients then
-      # reconnect in an upgrade or a drain.
+      # With `true`, the listener accepts SHA-1, RSA key exchange and other outdated TLS features that old devices need. This is insecure.
+      legacy: false
+      # Which implementation encrypts and decrypts the traffic after the TLS handshake. `mqedge` uses mqedge's own implementation. `go` uses
+      # only Go's standard library (crypto/tls), which needs more memory. With `go`, clients have to reconnect when you upgrade mqedge or
+      # drain their node.
       record_layer: mqedge
-    # Expects a PROXY protocol header from the load balancers in front of mqedge.
+    # Reads each client's real address from a PROXY protocol header, which a load balancer in front of mqedge sends.
     #proxy_protocol:
-      #trust: [10.0.0.0/8]          # These peers must send a PROXY header. Other peers are refused if they send one.
-      #timeout: 60s                 # The timeout for receiving the whole header.
-    redirect: ""                    # https redirects all requests to https. Use it with protocol http, without tls and upstream.
-    redirect_port: 0                # The port that the listener and its routes redirect to. With 0, the URL has no port.
-    # The timeout for the TLS handshake. With protocol http or grpc, it also limits the time for a request's headers or the HTTP/2 preface.
+      # The addresses of your load balancers. A connection from these addresses must begin with a PROXY header. mqedge refuses a connection
+      # from any other address if it begins with a PROXY header.
+      #trust: [10.0.0.0/8]
+      #timeout: 60s                 # How long mqedge waits for the complete PROXY header.
+    # With `https`, the listener responds to every request with a redirect to the same URL with https. Such a listener needs `protocol:
+    # http`, and has neither `tls` nor `upstream`.
+    redirect: ""
+    # The port in the https URL to which the listener or its routes redirect requests. With 0, the URL has no port, so clients use 443.
+    redirect_port: 0
+    # How long a client can take for its TLS handshake. On an `http` listener, this timeout also limits the time for a request's headers. On
+    # a `grpc` listener, it also limits the time for the HTTP/2 connection preface.
     handshake_timeout: 60s
-    # Closes a connection that has been idle in both directions for this long. For an MQTT client with a keepalive, only data from the
-    # client counts, and the timeout is at least 1.5 times its keepalive.
+    # mqedge closes a connection on which neither side has sent data for this long. For an MQTT client with a keepalive, only data from the
+    # client counts as activity. Such a client gets 1.5 times its keepalive if that is longer than this timeout.
     idle_timeout: 600s
-    # The IP allowlist, matched against the client's real address. Without this key, all clients may connect. An empty list also allows
-    # all clients, and causes a warning.
+    # The IP allowlist: only clients from these addresses and networks may connect. Behind a trusted load balancer, mqedge compares the
+    # client's real address. Without this key, all clients may connect. An empty list also allows all clients, and causes a warning.
     #allow: []
-    # A file with more values for allow, one per line. Changes apply to new connections automatically.
+    # A file with more addresses for the allowlist, one per line. Changes to the file apply to new connections without a reload.
     #allow_file: ""
-    deny: []                        # The IP denylist, which takes precedence over allow.
-    deny_file: ""                   # A file with more values for deny. It works like allow_file, but may be empty.
-    max_connections: 0              # The maximum number of connections, including those in a handshake. 0 means no limit.
-    max_connections_queue: 0        # How many clients can wait when max_connections is reached. Further clients are refused.
-    max_connections_wait: 30s       # A client that has waited this long in that queue is refused.
-    # The maximum number of connections from one address. 0 means no limit. Behind NAT, many clients share one address.
+    # The IP denylist: mqedge refuses clients from these addresses and networks, even if they are also in `allow`.
+    deny: []
+    # A file with more addresses for the denylist, one per line. Changes to the file apply to new connections without a reload. Unlike
+    # `allow_file`, this file may be empty.
+    deny_file: ""
+    # The maximum number of connections to this listener, including connections that are still in a handshake. 0 means no limit.
+    max_connections: 0
+    # How many new clients can wait for a free connection while the listener is at `max_connections`. mqedge refuses further clients.
+    max_connections_queue: 0
+    # How long a client can wait for a free connection while the listener is at `max_connections`. After this time, mqedge refuses the
+    # client.
+    max_connections_wait: 30s
+    # The maximum number of connections from one IP address. 0 means no limit. Remember that many clients share one address behind NAT.
     max_connections_per_ip: 0
-    unlimited: []                   # Client addresses exempt from max_connections_per_ip and connect_rate.
-    # How the kernel detects dead clients. A reload changes it for new connections only.
+    # Client addresses and networks to which the limits `max_connections_per_ip` and `connect_rate` do not apply.
+    unlimited: []
+    # TCP settings by which the kernel detects clients that have vanished. After a reload, changed settings apply only to new connections.
     tcp:
-      # Sends TCP keepalive probes after a client has been idle for this long, in whole seconds. 0 sends none, because MQTT has its own
-      # keepalive and devices may pay for each packet. If omitted, gRPC connections are probed after 30s.
+      # How long a client's connection can be idle before the kernel sends TCP keepalive probes, in whole seconds. With 0, the kernel sends
+      # no probes, because MQTT has its own keepalive and devices may pay for each packet. If you omit this key, only gRPC connections are
+      # probed, after 30 s.
       #keepalive: 0s
-      # Closes the connection if sent data stays unacknowledged for this long (TCP_USER_TIMEOUT). With auto, the kernel retransmits data
-      # and probes for about 15 minutes, or for gRPC 60s or twice the keepalive. 0 is the same for data, but gives up on probes within
-      # about a minute. Any other duration should be longer than keepalive. Linux only.
+      # How long data that was sent to a client can stay unacknowledged before the kernel closes the connection (TCP_USER_TIMEOUT). With
+      # `auto`, the kernel repeats unacknowledged data and keepalive probes for about 15 minutes. For gRPC connections, `auto` means 60 s,
+      # or twice `tcp.keepalive` if that is longer. `0` treats data as `auto` does, but gives up on unanswered probes within about a minute.
+      # Any other duration should be longer than `tcp.keepalive`. This key works only on Linux.
       user_timeout: auto
-    # The maximum number of half-open connections: those that are in a handshake, have not sent CONNECT yet, or wait for a rate limit.
-    # Further connections are closed at once. auto and 0 mean no limit.
+    # The maximum number of clients that are still connecting (half-open connections). A client counts while it is in a handshake, has not
+    # sent CONNECT yet, or waits because of a rate limit. mqedge closes further connections at once. Both `auto` and 0 mean no limit.
     max_half_open: auto
-    # Rate limiting for new connections. Waiting clients are admitted in turns by network, so that one network cannot hold up the others.
+    # Limits the rate of new connections to the listener. Clients over the limit wait in a queue. mqedge admits waiting clients from each
+    # source network in turn, so that a flood from one network cannot hold up the other networks.
     connect_rate:
-      per_second: 0                 # New connections per second. 0 means no limit.
-      # How many connections are accepted at once after a quiet period. 0 uses the value of per_second. The minimum is 1% of per_second.
+      per_second: 0                 # The maximum number of new connections per second. 0 means no limit.
+      # How many connections mqedge accepts at once after a quiet period. With 0, the burst equals `per_second`. The burst is always at
+      # least 1% of `per_second`.
       burst: 0
-      # How many clients can wait. Further clients are refused. If omitted, it equals per_second, reduced to keep both rates' queues
-      # below half of max_half_open and max_connections.
+      # How many clients can wait for their turn to connect. mqedge refuses further clients. If you omit this key, the queue holds
+      # `per_second` clients. mqedge shortens that default if necessary, so that this queue and the queue of `tls.full_handshakes` together
+      # use less than half of `max_half_open` and of `max_connections`.
       #queue: 0
-      wait: 0s                      # A client that has waited this long is refused. 0 means no limit.
-    # Settings for the protocols mqtt, mqtt_ws and auto.
+      # How long a client can wait for its turn to connect. After this time, mqedge refuses the client. 0 means no limit.
+      wait: 0s
+    # Settings for MQTT clients. They apply to listeners with the protocol `mqtt`, `mqtt_ws` or `auto`.
     mqtt:
-      connect_timeout: 60s          # The timeout for receiving the whole CONNECT packet, counted from the end of the handshakes.
-      max_connect_size: 64KiB       # A larger CONNECT packet is refused. The size includes the will and the password.
-      # Tries another endpoint if one fails before it has accepted the client's CONNECT. With false, another endpoint is tried only if the
-      # first cannot be reached.
+      # How long mqedge waits for a client's complete CONNECT packet, counted from the end of the TCP and TLS handshakes.
+      connect_timeout: 60s
+      # The maximum size of a CONNECT packet, including the will and the password. mqedge refuses a client whose packet is larger.
+      max_connect_size: 64KiB
+      # With `true`, mqedge sends a client's CONNECT packet to another endpoint if the first endpoint fails before it has accepted the
+      # client. With `false`, mqedge tries another endpoint only if it cannot connect to the first endpoint at all.
       retry: true
-      # Refuses a client unless its client_id, its username or both equal the identity in its certificate (see tls.identity). "" turns this
-      # check off.
+      # Requires the client id, the user name or both to equal the identity in the client's certificate, so that one device cannot pose as
+      # another. mqedge refuses a client whose value differs. The identity is the certificate's common name, or the field that
+      # `tls.identity` selects. `""` turns this check off.
       match_identity: ""
-      # How mqedge refuses a client that it temporarily cannot serve because of a limit, a shutdown or a lack of endpoints. close only
-      # closes the connection, as a plain proxy does. connack sends a CONNACK with the reason first, after which some libraries never
-      # reconnect.
+      # How mqedge refuses a client for a temporary reason: a limit is reached, mqedge is shutting down, or no endpoint is available. With
+      # `close`, mqedge only closes the connection, as a plain TCP proxy does. With `connack`, mqedge first sends a CONNACK packet with a
+      # reason code. Some client libraries never reconnect after such a CONNACK.
       temporary_refusals: close
-      # Disconnects a client that has been silent for its keepalive multiplied by this number, even if the broker would keep it. Without
-      # this key, or with 0, the broker decides.
+      # Makes mqedge enforce the MQTT keepalive itself, even if the broker would keep a silent client. mqedge disconnects a client that has
+      # been silent for its keepalive multiplied by this number. For example, with `1.5`, a client with a keepalive of 60 s is disconnected
+      # after 90 s of silence. With 0, or without this key, mqedge leaves the decision to the broker.
       #keepalive_multiplier: 1.5
-    # Settings for the protocols mqtt_ws, http and auto.
+    # Settings for WebSocket and HTTP clients. They apply to listeners with the protocol `mqtt_ws`, `http` or `auto`.
     websocket:
-      # The load balancers whose X-Forwarded-For or Forwarded header is trusted for the client's address. This also applies to the protocols
-      # http and grpc.
+      # The addresses of the HTTP load balancers in front of mqedge. For a request from these addresses, mqedge takes the client's real
+      # address from the `X-Forwarded-For` or `Forwarded` header. This key also applies to listeners with the protocol `http` or `grpc`.
       trust_forwarded: []
-      health_path: ""               # A path such as /health that responds like /readyz, for load balancers. "" turns it off.
-      # Ends the WebSocket in mqedge and sends plain MQTT to the upstream, whose endpoints must then be EMQX's TCP ports, such as 1883.
-      # WebSocket clients then move live like TCP clients. EMQX applies the authentication, zone and limits of its TCP listener to them,
-      # and no longer sees their origin, cookies, headers or path. For the protocols mqtt_ws and auto, on Linux.
+      # A path such as `/health`, at which the listener itself responds to a load balancer's health checks. The response says whether mqedge
+      # is ready for clients, as `/readyz` does. `""` turns this off.
+      health_path: ""
+      # With `true`, mqedge unwraps the WebSocket and sends plain MQTT to the upstream, so that WebSocket clients can stay connected in a
+      # drain as TCP clients do. The upstream's endpoints must then be EMQX's TCP ports, such as 1883. EMQX applies the authentication, zone
+      # and limits of its TCP listener to these clients, and no longer sees their origin, cookies, headers or path. This key works with the
+      # protocols `mqtt_ws` and `auto`, on Linux.
       terminate: false
   # A listener for EMQX's hooks or any other gRPC service. In EMQX, set the url of the ExHook server to http://127.0.0.1:9000.
   #hooks:
@@ -266,255 +365,360 @@ listeners:
     #protocol: grpc
     #upstream: hooks
 
-# Where connections go. An upstream is a group of backend servers, called endpoints. You choose each upstream's name.
+# Where mqedge sends its clients. An upstream is a named group of backend servers, as in nginx. mqedge calls these servers endpoints. You
+# choose each upstream's name.
 upstreams:
   emqx:
-    # The load balancing method. least_conn picks the endpoint with the fewest connections. round_robin uses the endpoints in turn.
-    # random_two picks the less loaded of two random endpoints, which suits several edges. hash sends clients with the same hash_key to
-    # the same endpoint on every edge (sticky sessions). These methods respect the weights. first uses one endpoint at a time: the first
-    # one in the list that works and has not reached its max_connections.
+    # How mqedge chooses an endpoint for a new client. `least_conn` picks the endpoint with the fewest connections. `round_robin` uses the
+    # endpoints in turn. `random_two` picks the less loaded of two random endpoints, which suits sites with several edges. `hash` sends
+    # clients with the same `hash_key` to the same endpoint, on every edge (sticky sessions). These four methods respect the endpoints'
+    # weights. `first` sends every client to the first endpoint in the list that works and has not reached its `max_connections`.
     balance: least_conn
-    # The key for balance: hash. A client without this value is hashed on its address. source_net is the /24 network of an IPv4 address,
-    # or the /64 network of an IPv6 address. Addresses and sni can come from a trusted PROXY header.
+    # The property of a client by which `balance: hash` chooses the endpoint. If a client lacks that property, such as a user name, mqedge
+    # hashes the client's IP address instead. `source_net` is the /24 network of an IPv4 address, or the /64 network of an IPv6 address.
+    # Behind a trusted load balancer, the address and the server name (`sni`) can come from the PROXY header.
     hash_key: client_id
-    # Keeps clients with the same key on one endpoint however many there are, for brokers that are not a cluster. With false, balance hash
-    # skips an endpoint that has much more than its share, is in slow start or is slow to accept a connection.
+    # With `true`, `balance: hash` always sends clients with the same key to the same endpoint, however loaded that endpoint is. Use `true`
+    # for brokers that are not a cluster. With `false`, mqedge skips an endpoint that has far more than its share of the clients, is in slow
+    # start, or is slow to accept a connection.
     hash_strict: false
-    hash_metadata: ""               # The metadata key that balance hash uses for gRPC calls other than EMQX's hooks.
-    # The :authority header of gRPC calls and health checks, as host or host:port, for endpoints behind an ingress. "" uses the endpoint's
-    # address, with tls.server_name as the host if that is set.
+    # The gRPC metadata key (header) by whose value `balance: hash` chooses the endpoint for a call. This key does not apply to EMQX's hook
+    # calls.
+    hash_metadata: ""
+    # The `:authority` header (the host name) that mqedge sends in gRPC calls and health checks. Set this key if the endpoints are behind an
+    # ingress that routes by host name. With `""`, mqedge sends the endpoint's address, with the host replaced by `tls.server_name` if that
+    # key is set.
     authority: ""
-    # Sends the real client IP to the endpoint in a PROXY protocol header. EMQX's listener then needs proxy_protocol = true.
+    # The version of the PROXY protocol header in which mqedge sends each client's real address to the endpoint. `off` sends no header. If
+    # you send a header, EMQX's listener needs `proxy_protocol = true`.
     send_proxy: "off"
-    # Connects to the endpoints with TLS 1.2 or newer, and verifies their certificates. Without this section, mqedge uses plain TCP.
+    # Makes mqedge connect to the endpoints with TLS 1.2 or newer, and verify their certificates. Without this section, mqedge connects with
+    # plain TCP.
     #tls:
-      #ca_file: ""                  # A PEM file with the CAs that sign the endpoints' certificates. "" uses the system's CAs.
-      # A PEM file with the client certificate that mqedge presents to the endpoints (mTLS). It must allow clientAuth.
+      # A PEM file with the certificates of the CAs that sign the endpoints' certificates. With `""`, mqedge trusts the system's CAs.
+      #ca_file: ""
+      # A PEM file with the client certificate that mqedge presents to the endpoints (mTLS). The certificate must allow client
+      # authentication (the extended key usage clientAuth).
       #cert_file: ""
-      #key_file: ""                 # A PEM file with the private key of cert_file.
-      #server_name: ""              # The name to verify in the certificate. "" uses the host of the endpoint's address.
-      #legacy: false                # Accepts SHA-1, RSA key exchange and other outdated features, for old endpoints. This is insecure.
-      #record_layer: mqedge         # As for a listener. With go, all clients of this upstream reconnect in an upgrade or a drain.
-    # The timeout for connecting to one endpoint, including the TLS handshake and sending the PROXY header and CONNECT. When it expires, the
-    # next endpoint is tried.
+      #key_file: ""                 # A PEM file with the private key for the client certificate in `cert_file`.
+      # The name that each endpoint's certificate must contain. With `""`, the certificate must contain the host from the endpoint's
+      # address.
+      #server_name: ""
+      # With `true`, mqedge accepts SHA-1, RSA key exchange and other outdated TLS features that old endpoints need. This is insecure.
+      #legacy: false
+      # Which implementation encrypts and decrypts the traffic to the endpoints after the TLS handshake. `mqedge` uses mqedge's own
+      # implementation, and `go` uses only Go's standard library (crypto/tls). With `go`, all clients of this upstream have to reconnect
+      # when you upgrade mqedge or drain their node.
+      #record_layer: mqedge
+    # How long mqedge tries to connect to one endpoint before it tries the next endpoint. The time includes the TLS handshake, and sending
+    # the PROXY header and the client's CONNECT packet.
     connect_timeout: 3s
-    # The timeout for an endpoint's response to CONNECT. When it expires, the next endpoint is tried. A database or hook server that hangs
-    # can delay EMQX's response by up to 25 s. Unless you set this key, mqedge waits up to 120 s while no other endpoint would be faster.
+    # How long mqedge waits for an endpoint's CONNACK before it tries the next endpoint. Do not set this timeout too low, because a hanging
+    # database or hook server can delay EMQX's CONNACK by up to 25 s. If you omit this key, mqedge extends the wait to up to 120 s when no
+    # other endpoint is left, or when the other endpoints are slow too.
     #connack_timeout: 30s
-    websocket_port: 8083            # The endpoints' WebSocket port, for listeners with protocol auto. EMQX uses 8083, and 8084 with TLS.
-    response_timeout: 2m            # The timeout from the end of an HTTP request to its response headers. 0 means no limit.
-    tries: 3                        # How many endpoints are tried for a connection or request. 0 tries all of them.
-    # How the kernel detects dead endpoints.
+    # The port to which a listener with `protocol: auto` sends its WebSocket clients, on each endpoint's host. EMQX's WebSocket port is
+    # 8083, or 8084 with TLS.
+    websocket_port: 8083
+    # How long mqedge waits for an endpoint's response headers after it has sent the whole HTTP request. 0 means no limit.
+    response_timeout: 2m
+    # The maximum number of endpoints that mqedge tries for one connection or request. With 0, mqedge tries all endpoints.
+    tries: 3
+    # TCP settings by which the kernel detects endpoints that have vanished.
     tcp:
-      # Sends TCP keepalive probes when a connection has been idle for at most this long, in whole seconds. 0 sends none.
+      # The longest time that a connection to an endpoint stays idle before the kernel sends TCP keepalive probes, in whole seconds. With 0,
+      # the kernel sends no probes.
       keepalive: 30s
-      # Like the listener's tcp.user_timeout, for an endpoint that acknowledges or reads no data. With auto, mqedge also ends
-      # unacknowledged connections to an endpoint that is down, if another endpoint works.
+      # How long an endpoint can go without acknowledging or reading data before the kernel closes the connection (TCP_USER_TIMEOUT). The
+      # values mean the same as in a listener's `tcp.user_timeout`. With `auto`, mqedge also closes unacknowledged connections early if
+      # their endpoint is down and another endpoint works, so that the clients can reconnect.
       user_timeout: auto
-    # The local addresses for connections and health checks, each with its own ephemeral ports. If empty, the kernel chooses.
+    # The local IP addresses from which mqedge opens connections and health checks to the endpoints. Each address has its own ephemeral
+    # ports, so more addresses allow more connections. With an empty list, the kernel chooses the address.
     source_addresses: []
-    # Limits the rate of new connections to a new or recovered endpoint, as long as other endpoints can take the rest.
+    # Protects a new or recovered endpoint from a rush of clients, by limiting its rate of new connections for a time. The limit applies
+    # only while other endpoints can take the remaining clients.
     slow_start:
-      connects_per_second: 0        # New connections per second for such an endpoint. 0 turns slow start off.
-      for: 0s                       # How long the slow start lasts.
-    # After an endpoint has appeared or recovered, disconnects clients from the other endpoints until each has its fair share.
+      # The maximum number of new connections per second to an endpoint that is in slow start. 0 turns slow start off.
+      connects_per_second: 0
+      for: 0s                       # How long the slow start lasts after an endpoint has appeared or recovered.
+    # Evens out the load automatically after an endpoint has appeared or recovered. mqedge moves clients away from the fuller endpoints
+    # until each endpoint has its fair share of the clients.
     rebalance:
-      disconnects_per_second: 0     # The rate for all endpoints together. 0 turns rebalancing off.
-      threshold_percent: 10         # How far an endpoint can exceed its fair share, in percent, before it loses clients.
-    # How MQTT clients are moved when an endpoint is drained or withdrawn, or during a rebalance. reconnect disconnects them, so that they
-    # reconnect. live keeps them connected where that is safe. For live, the endpoints must be nodes of one EMQX cluster, and mqedge keeps
-    # each client's CONNECT packet, including its password, in memory.
+      # How many clients per second a rebalance moves, counted over all endpoints of the upstream. 0 turns automatic rebalancing off.
+      disconnects_per_second: 0
+      # How far an endpoint can exceed its fair share of the clients, in percent, before a rebalance moves clients away from it. For
+      # example, with 10 and a fair share of 1,000 clients, an endpoint can keep 1,100 clients.
+      threshold_percent: 10
+    # How mqedge moves MQTT clients to another endpoint in a drain, in a rebalance, or when service discovery withdraws their endpoint. With
+    # `reconnect`, mqedge disconnects the clients, and they reconnect by themselves. With `live`, mqedge keeps a client connected while it
+    # moves, where that is safe. `live` requires that all endpoints are nodes of one EMQX cluster. It also makes mqedge keep each client's
+    # CONNECT packet, including the password, in memory.
     move: reconnect
-    # Lets more kinds of clients move live, by changing what EMQX sees of them. It applies to clients that connect afterwards.
-    # Omit it for EMQX 5 with durable sessions, where it delays wills by up to 10 minutes.
+    # With `move: live`, some kinds of clients still have to reconnect, such as MQTT 3.1.1 clients with a clean session. This section lets
+    # more of them stay connected, by changing the packets that EMQX gets from them. Changed settings apply only to clients that connect
+    # afterwards. Omit this section for EMQX 5 with durable sessions, because it would delay wills there by up to 10 minutes.
     live_move:
-      # Write "off" for EMQX 4 or 5, and 1s for EMQX 6. A duration, rounded up to seconds, makes EMQX keep a lost client's session and will
-      # for at least that long. "off" delays only the wills of persistent sessions, by 1s. The default, 0s, stands for "not set": mqedge
-      # then uses 1s if translate is true, and otherwise no grace.
+      # How long EMQX keeps a client's session and holds back its will after a connection ends, so that a live move neither ends the session
+      # nor publishes the will. Write `"off"` for EMQX 4 or 5, and `1s` for EMQX 6. A duration is rounded up to whole seconds, and is a
+      # minimum: a client's own longer times still apply. `"off"` delays only the wills of persistent sessions, by 1 s. The default, `0s`,
+      # stands for "not set": mqedge then uses `1s` if `translate` is true, and otherwise adds no grace time.
       grace: 0s
-      # Speaks MQTT 5 to EMQX for MQTT 3.1 and 3.1.1 clients that could not move otherwise. Set grace too. WebSocket clients are
-      # translated only if their listener has websocket.terminate.
+      # With `true`, mqedge speaks MQTT 5 to EMQX on behalf of the MQTT 3.1 and 3.1.1 clients that could not move live otherwise. If you set
+      # this key, also set `grace`. mqedge translates WebSocket clients only if their listener has `websocket.terminate`.
       translate: false
-      # Must equal EMQX's mqtt.session_expiry_interval, which it replaces. Required to translate clients with persistent sessions.
+      # The session expiry interval that mqedge requests for translated clients with persistent sessions. Without this key, mqedge does not
+      # translate such clients. Set the same value as EMQX's `mqtt.session_expiry_interval`, because EMQX no longer applies its own setting
+      # to translated clients.
       session_expiry: 0s
-    # Whether a client finds its persistent MQTT session on every endpoint, as in an EMQX cluster. If moved clients do not, the move pauses
-    # and drain --wait fails. Set it to false for independent brokers, such as several Mosquitto servers, where every move starts a new
-    # session.
+    # Whether a client finds its persistent MQTT session on every endpoint, as it does in an EMQX cluster. With `true`, mqedge treats a
+    # missing session after a move as a fault: the move pauses, and `mqedge drain --wait` fails. Write `false` for independent brokers, such
+    # as several Mosquitto servers, where every move starts a new session.
     shared_sessions: true
-    # The backend servers. Required unless gossip, dns or kubernetes discovers them. An item without other keys can be just its address.
+    # The list of backend servers. The list is required, unless `gossip`, `dns` or `kubernetes` discovers the endpoints. If an endpoint
+    # needs no other keys, you can write just its address, as in `[10.0.0.11:1883, 10.0.0.12:1883]`.
     endpoints:
-      - address: 127.0.0.1:1883     # The server's address. A host name is resolved again after a second, or if none of its addresses works.
-        name: ""                    # A name such as node2. Commands and the API accept it instead of the address.
-        # The EMQX node that this endpoint belongs to, such as node2. Give all ports of a node the same value, in all upstreams, and
-        # `mqedge drain node2` drains them all. "" makes the endpoint a node of its own.
+      # The host and port of the endpoint. mqedge caches the IP addresses of a host name for one second, and resolves the name sooner if
+      # none of those addresses works.
+      - address: 127.0.0.1:1883
+        # A name for the endpoint, such as `node2`. Commands and the API accept this name in place of the address.
+        name: ""
+        # The name of the EMQX node that this endpoint belongs to, such as `node2`. Give all ports of a node the same value, in all
+        # upstreams, so that `mqedge drain node2` drains all of those ports. With `""`, mqedge treats the endpoint as a separate node.
         node: ""
-        weight: 1                   # An endpoint with weight 2 gets twice as many connections as one with weight 1.
-        # The maximum number of connections to this endpoint. 0 means no limit. If all endpoints are full, clients are refused with the
-        # reason no_endpoint, and gRPC calls wait until their deadline.
+        # The endpoint's weight in load balancing. An endpoint with weight 2 gets twice as many connections as an endpoint with weight 1.
+        weight: 1
+        # The maximum number of connections to this endpoint. 0 means no limit. If all endpoints are full, mqedge refuses new clients with
+        # the reason `no_endpoint`, and gRPC calls wait until their deadline.
         max_connections: 0
-        backup: false               # A backup is used only if no other endpoint is available.
-        check_port: 0               # Overrides health.active.port for this endpoint, for example for several nodes on one host.
-    # Also uses the endpoints announced under this service name. This needs the top-level gossip section.
+        backup: false               # With `true`, the endpoint is a backup, which gets clients only while no other endpoint is available.
+        # The port for this endpoint's active health check, in place of `health.active.port`. Set this key if several nodes share a host, so
+        # that each node is checked on its own port.
+        check_port: 0
+    # The name of a service, such as `emqx`. The upstream uses all endpoints that gossip agents announce under this name, in addition to its
+    # `endpoints` list. This key needs the top-level `gossip` section.
     gossip: ""
-    # Adds endpoints through DNS service discovery. An empty or failed response leaves the endpoints unchanged. If an address is also in
-    # endpoints, the settings there take precedence.
+    # Discovers endpoints by looking up a DNS name. If a lookup fails or returns no records, the endpoints stay as they were. If a
+    # discovered address is also in the `endpoints` list, the settings in that list take precedence.
     #dns:
-      #name: emqx.example.com       # The name to look up. "" turns DNS discovery off.
-      #port: 1883                   # The endpoints' port. Required with type a.
-      # a uses all IPv4 and IPv6 addresses of the name. srv uses SRV records, with their ports and weights; records without the best
-      # priority become backups.
+      #name: emqx.example.com       # The DNS name to look up. `""` turns DNS discovery off.
+      # The port of the discovered endpoints. This key is required with `type: a`, because address records contain no port.
+      #port: 1883
+      # The type of DNS records to look up. With `a`, each IPv4 and IPv6 address of the name becomes an endpoint. With `srv`, each SRV
+      # record becomes an endpoint, with the record's port and weight. The SRV records with the lowest priority number are the primary
+      # endpoints, and the other records become backups.
       #type: a
-      #interval: 10s                # The time between lookups, with some jitter. While no endpoint works, it is one second.
-      #resolver: ""                 # The DNS server to query. "" uses the system's resolver.
-    # Also uses the pods of a Kubernetes Service as endpoints. The clients of a terminating pod are moved gradually, over drain.over.
-    # mqedge must run in a pod whose service account may list and watch EndpointSlices.
+      # The time between DNS lookups, which mqedge varies a little at random. While no endpoint works, mqedge looks the name up every
+      # second.
+      #interval: 10s
+      #resolver: ""                 # The DNS server to query, such as `10.0.0.2:53`. With `""`, mqedge uses the system's resolver.
+    # Discovers endpoints from the pods of a Kubernetes Service. When a pod terminates, mqedge moves its clients gradually, over the time in
+    # `drain.over`. mqedge must itself run in a pod whose service account may list and watch EndpointSlices.
     #kubernetes:
-      #service: emqx-headless       # The name of the Service. "" turns Kubernetes discovery off.
-      #port: mqtt                   # A Service port's name, or the pods' port number. "" uses the Service's only port.
-      #namespace: ""                # The Service's namespace. "" uses the namespace of mqedge's pod.
-    # Health checks for the endpoints.
+      #service: emqx-headless       # The name of the Kubernetes Service. `""` turns Kubernetes discovery off.
+      # The port to connect to: either the name of one of the Service's ports, or the port number on the pods. You can leave this key empty
+      # if the Service has only one port.
+      #port: mqtt
+      #namespace: ""                # The namespace of the Service. With `""`, mqedge uses the namespace of its own pod.
+    # Health checks, by which mqedge finds the endpoints that should get no new clients.
     health:
-      # Active health checks, which probe each endpoint at regular intervals.
+      # Active health checks, in which mqedge tests each endpoint at regular intervals.
       active:
-        # tcp opens a connection. mqtt connects as a client, pings and disconnects. http sends a GET request and expects a status from 200
-        # to 399. emqx asks the node's HTTP API whether it accepts clients. grpc calls grpc.health.v1. none turns active checks off.
+        # How mqedge tests an endpoint. `tcp` opens a connection. `mqtt` connects as an MQTT client, pings and disconnects. `http` sends a
+        # GET request and expects a status from 200 to 399. `emqx` asks the node's HTTP API whether the node accepts clients. `grpc` calls
+        # the standard health service grpc.health.v1. `none` turns active checks off.
         type: none
-        interval: 5s                # The time between checks of an endpoint, with 10% jitter.
-        timeout: 2s                 # The timeout for one check.
-        rise: 2                     # This many consecutive successes mark an endpoint up.
-        fall: 3                     # This many consecutive failures mark an endpoint down.
-        # The port to check on the endpoint's host. 0 uses the endpoint's own port, or 18083 with type emqx. On another port, mqtt still
-        # uses the upstream's PROXY header and TLS, tcp only the header, and grpc only TLS. http and emqx use plain HTTP there.
+        interval: 5s                # The time between two checks of an endpoint. mqedge varies the time at random by 10%.
+        timeout: 2s                 # How long one check can take before it counts as failed.
+        rise: 2                     # How many checks in a row must succeed before mqedge marks an endpoint as up.
+        fall: 3                     # How many checks in a row must fail before mqedge marks an endpoint as down.
+        # The port to check on the endpoint's host. With 0, mqedge checks the endpoint's own port, except that the `emqx` check uses 18083.
+        # If you choose another port, the `mqtt` check still uses the upstream's PROXY header and TLS there. The `tcp` check uses only the
+        # PROXY header on such a port, and the `grpc` check uses only TLS. The `http` and `emqx` checks use plain HTTP on such a port.
         port: 0
-        path: ""                    # The path to request. "" is / for type http, and EMQX's availability_check for type emqx.
-        # The user name for type mqtt. It is optional, because an endpoint that refuses the check's login still counts as healthy.
+        # The URL path that the `http` or `emqx` check requests. With `""`, the `http` check requests `/`, and the `emqx` check requests
+        # `availability_check` in EMQX's API.
+        path: ""
+        # The user name with which the `mqtt` check logs in. A user name is optional, because an endpoint that refuses the check's login
+        # still counts as healthy.
         username: ""
-        password: ""                # The password for type mqtt. ${file:/path} keeps it out of this file.
-        authorization: ""           # The Authorization header for http and emqx, such as "Basic a2V5OnNlY3JldA==".
-      # Passive health checks, which eject an endpoint when clients' connections to it fail.
+        # The password with which the `mqtt` check logs in. To keep the password out of the configuration file, write `${file:/path}`.
+        password: ""
+        authorization: ""           # The Authorization header that the `http` or `emqx` check sends, such as `"Basic a2V5OnNlY3JldA=="`.
+      # Passive health checks, which watch the connections of real clients. If too many connections to an endpoint fail, mqedge ejects the
+      # endpoint, which means that it sends no new clients there.
       passive:
-        max_fails: 3                # This many failures within fail_timeout eject an endpoint. 0 never ejects one.
-        fail_timeout: 10s           # How long a failure counts, and how often an ejected endpoint is checked again.
-      # What happens to an endpoint's clients when an active check marks it as down. keep leaves them connected while its host responds
-      # (see tcp.user_timeout). close disconnects them, spread over drain.over.
+        # How many failed connections within `fail_timeout` make mqedge eject an endpoint. With 0, mqedge never ejects an endpoint.
+        max_fails: 3
+        # The period within which `max_fails` failures eject an endpoint. This is also the interval at which mqedge tests whether an ejected
+        # endpoint works again.
+        fail_timeout: 10s
+      # What happens to the clients that are connected to an endpoint when an active health check marks the endpoint as down. With `keep`,
+      # the clients stay connected as long as the endpoint's host still acknowledges TCP packets (see `tcp.user_timeout`). With `close`,
+      # mqedge disconnects the clients gradually, over the time in `drain.over`.
       on_down: keep
-      # What to do with an EMQX node that has lost its client.authenticate or client.authorize hook, and therefore accepts every client.
-      # The edge learns of such a node from the node's own report, or by logging in there with a wrong password. avoid sends the node new
-      # clients only if no other node works. refuse never sends it new clients. use treats it like any other node, and turns those logins
-      # off. Its existing clients always stay connected.
+      # How mqedge treats an EMQX node that has lost its `client.authenticate` or `client.authorize` hook, and therefore accepts every
+      # client. mqedge finds such a node when the node reports that it has unloaded its hooks, or when the node accepts a test login with a
+      # wrong password. With `avoid`, the node gets new clients only if no other node works. With `refuse`, the node never gets new clients.
+      # With `use`, the node gets clients like any other node, and mqedge makes no test logins. With every value, the clients that are
+      # already on the node stay connected.
       without_hooks: avoid
-      # The delivery check finds EMQX nodes that accept clients but are cut off from their cluster (split brain). It publishes a small
-      # message on each node once a second, and listens on all. An empty section, delivery: {}, is enough if EMQX needs no login. See
-      # docs/guides/sizing.md for its cost.
+      # Turns on the delivery check, which finds EMQX nodes that accept clients but are cut off from their cluster (split brain). mqedge
+      # publishes a small test message on each node once a second, and watches whether the message arrives on the other nodes. If EMQX needs
+      # no login, the empty section `delivery: {}` is enough. docs/guides/sizing.md says what the check costs.
       #delivery:
-        # What to do with a node that is outside its cluster. avoid sends it no new or moved clients. close also disconnects its clients,
-        # spread over drain.over. report only names it.
+        # What mqedge does with a node that the delivery check finds cut off from its cluster. With `avoid`, the node gets no new or moved
+        # clients. With `close`, mqedge also disconnects the node's clients gradually, over the time in `drain.over`. With `report`, mqedge
+        # only reports the node, and keeps sending clients to it.
         #on_split: avoid
-        #username: ""               # The check's user name.
-        #password: ""               # The check's password. ${file:/path} keeps it out of this file.
-        #topic: mqedge/delivery     # The check publishes and subscribes to topics below this one. With a message.publish hook, use $SYS/mqedge.
+        #username: ""               # The MQTT user name with which the delivery check logs in.
+        # The password with which the delivery check logs in. To keep the password out of the configuration file, write `${file:/path}`.
+        #password: ""
+        # The prefix of the topics on which the delivery check publishes and subscribes. If you have a `message.publish` hook, write
+        # `$SYS/mqedge`, because EMQX does not pass messages below `$SYS/` to hooks.
+        #topic: mqedge/delivery
   # An upstream of hook servers, which EMQX calls providers.
   #hooks:
     #balance: hash                  # Sends all hook calls for one client to the same hook server.
     #endpoints:
       #- address: 127.0.0.1:9001
-    # Treats the gRPC calls as EMQX's hooks (ExHook). An empty section, exhook: {}, is enough.
+    # Tells mqedge that the upstream's endpoints are hook servers, and that the gRPC calls are EMQX's hooks (ExHook). The empty section
+    # `exhook: {}` is enough.
     #exhook:
-      # The hooks that EMQX is told to call even if no hook server is up. If no hook server registers one of them, mqedge answers its calls
-      # with IGNORE, which can refuse logins. While a server is away, these calls can fail.
+      # The hooks that mqedge tells EMQX to call, even if no hook server is up when an EMQX node starts. If none of your hook servers
+      # registers a listed hook, mqedge answers the calls of that hook with IGNORE, which can make EMQX refuse logins. While a hook server
+      # is down, these calls can fail instead.
       #hooks:
-        #- name: client.authenticate # The name of the hook, as hook servers for EMQX 5 register it.
-          #topics: []               # Topic filters for message hooks. An empty list matches every topic.
-      # The file that keeps the registered hooks and the known EMQX nodes across a restart. It contains no passwords. Each upstream needs
-      # its own file, in a writable directory.
+        #- name: client.authenticate # The name of the hook, spelled as hook servers for EMQX 5 register it, such as `client.authorize`.
+          # For a message hook such as `message.publish`, the topic filters for which EMQX calls the hook. An empty list matches every
+          # topic.
+          #topics: []
+      # The file in which mqedge saves the hooks that the hook servers have registered, and the EMQX nodes that it knows, so that both
+      # survive a restart. The file contains no passwords. Each upstream needs its own file, in a writable directory.
       #state_file: ""
-      # The timeout for a call. 0 uses EMQX's own timeout minus a margin of 10%; the margin is at most 250 ms. A shorter time refuses logins
-      # that would have survived a pause of the hook servers.
+      # How long mqedge waits for a hook server's response to a call. With 0, mqedge waits until shortly before EMQX's own timeout, leaving
+      # a margin of 10% or 250 ms, whichever is less. With a shorter timeout, even a brief pause of your hook servers can make logins fail.
       #timeout: 0s
-      # How many other hook servers are tried if one becomes unavailable during client.authenticate or client.authorize. A call that a
-      # hook server has not processed is sent again, and does not count as a retry.
+      # How many other hook servers mqedge tries if a server becomes unavailable during a `client.authenticate` or `client.authorize` call.
+      # If a server has certainly not processed a call, mqedge sends the call again without counting a retry.
       #retries: 1
-      # Treats a call as not processed if the hook server sends GOAWAY and then responds only with CANCELLED, as grpcio does when it stops.
-      # Turn this off if your handlers can return CANCELLED themselves and a message must never arrive twice.
+      # With `true`, mqedge sends a call again if a hook server announces its shutdown (GOAWAY) and then responds to the call only with
+      # CANCELLED. Python's grpcio responds that way to calls that it has not processed when it stops. Write `false` if your own handlers
+      # can return CANCELLED, and a message must never arrive twice.
       #retry_cancelled: true
-      # If client.authenticate or client.authorize has had no response for this long, the call is also sent to a second hook server that
-      # has spare capacity. 200ms is a good value. 0 turns hedging off.
+      # If a `client.authenticate` or `client.authorize` call has had no response for this long, mqedge also sends the call to a second hook
+      # server that has spare capacity (hedging). This saves logins from a server that hangs. `200ms` is a good value. 0 turns hedging off.
       #hedge_after: 0s
-      # What mqedge answers if no hook server responds in time. error leaves the decision to EMQX's failed_action. deny also applies
-      # to any error status of a hook server.
+      # What mqedge answers to EMQX, for each hook, if no hook server responds in time. With `error`, the call fails, and EMQX's own setting
+      # `failed_action` decides what happens. With `deny`, mqedge also denies the action if a hook server responds with any error status.
       #on_failure:
-        #client.authenticate: error # Whether the client may connect.
-        #client.authorize: error    # Whether the client may publish or subscribe.
-        #message.ingress: error     # Whether EMQX 6.3 or later accepts the message.
-        # Whether the message is published. deny stops it. With error, only EMQX 6.3's profile hardened stops it, if failed_action is deny.
+        # The answer to a login if no hook server responds in time. `allow` accepts the client, and `deny` refuses the client. `ignore`
+        # leaves the decision to EMQX's own authentication, and `error` leaves it to EMQX's `failed_action`.
+        #client.authenticate: error
+        # The answer to a request to publish or subscribe if no hook server responds in time. `allow` permits the request, and `deny`
+        # refuses the request. `ignore` leaves the decision to EMQX's own rules, and `error` leaves it to EMQX's `failed_action`.
+        #client.authorize: error
+        # The answer to a `message.ingress` call if no hook server responds in time. EMQX 6.3 and later use this hook to decide whether to
+        # accept a message. `deny` rejects the message.
+        #message.ingress: error
+        # The answer to a `message.publish` call if no hook server responds in time. With `deny`, EMQX does not publish the message. With
+        # `error`, EMQX still publishes the message, unless it is EMQX 6.3 with the security profile `hardened` and with `failed_action` set
+        # to `deny`.
         #message.publish: error
-      # Hooks that mqedge acknowledges to EMQX at once, and then delivers to a hook server from a queue, in order for each client.
+      # The hooks that mqedge acknowledges to EMQX at once, so that EMQX does not wait for a hook server. mqedge queues these calls, and
+      # delivers them to a hook server afterwards. The calls for each client stay in order.
       #early_ack: []
-      # How many early_ack notifications can wait. Together they can use 64 MiB or twice max_message_size, whichever is more. Further
-      # notifications are dropped and counted.
+      # How many `early_ack` calls can wait in the queue for a hook server. The waiting calls can also use no more memory than 64 MiB or
+      # twice `max_message_size`, whichever is more. mqedge drops further calls, and counts them in its metrics.
       #early_ack_queue: 65536
-      # mqedge itself answers client.disconnected with the reason takenover. Set it if a hook server tracks presence.
+      # With `true`, hook servers do not get the `client.disconnected` calls that have the reason `takenover`; mqedge answers these calls
+      # itself. Set this key if a hook server tracks which devices are online, because such a call can make a connected device look offline.
       #hide_takeovers: false
-      # The ExHook protocol version in which hook servers are called. "" negotiates it with each server, and prefers EMQX's version. Calls
-      # in v1, from EMQX 4, are not converted.
+      # The version of the ExHook protocol in which mqedge calls the hook servers. With `""`, mqedge negotiates the version with each
+      # server, and prefers the version that EMQX uses. EMQX 4 uses v1, and mqedge never converts v1 calls to another version.
       #call_as: ""
-      # Limits concurrent calls to each hook server. Prefer the endpoint's max_connections, which covers all calls. Up to 16,384 further
-      # calls wait in each queue. A call that times out while it waits gets the on_failure response.
+      # Limits how many calls of each kind one hook server gets at the same time. In most cases, set the endpoint's `max_connections`
+      # instead, which limits all calls together. Calls over a limit wait in queues, each of which holds up to 16,384 calls. If a call times
+      # out while it waits, EMQX gets the answer from `on_failure`.
       #in_flight:
-        #deciding: 16384            # The limit for client.authenticate and client.authorize.
-        #publish: 16384             # The limit for message.publish and message.ingress.
-        #notifying: 16384           # The limit for all other hooks.
-      # The maximum size of a request or response, including the MQTT payload. A larger one gets the on_failure response. Most gRPC
-      # libraries have their own limit of 4 MiB.
+        # The maximum number of concurrent `client.authenticate` and `client.authorize` calls to one hook server.
+        #deciding: 16384
+        #publish: 16384             # The maximum number of concurrent `message.publish` and `message.ingress` calls to one hook server.
+        # The maximum number of concurrent calls to one hook server for all hooks that the keys `deciding` and `publish` do not cover. These
+        # hooks only report an event, such as `client.connected`.
+        #notifying: 16384
+      # The maximum size of a hook's request or response, including the MQTT payload. If a request or response is larger, EMQX gets the
+      # answer from `on_failure`. Most gRPC libraries have their own limit of 4 MiB, so raise the limit of your hook servers too.
       #max_message_size: 4MiB
 
-# Joins a gossip cluster for service discovery and shared state, unless all keys have their defaults. Members are edges, which have
-# listeners and serve clients, and agents, which only announce the endpoints on their host.
+# Makes this process a member of a gossip cluster, in which mqedge processes discover endpoints and share state without a central server. A
+# member is either an edge, which has listeners and serves clients, or an agent, which only announces the endpoints on its host. Gossip
+# stays off if every key in this section has its default value.
 #gossip:
-  #name: ""                         # The name of this member. "" uses the host name. The start time is appended.
-  #bind: 0.0.0.0:7946               # The address to listen on, for both TCP and UDP.
-  # The address at which other members reach this one. "" uses bind, or the local address of the network route to them.
+  # The name of this member in the gossip cluster. With `""`, mqedge uses the host name. mqedge appends the start time of the process to the
+  # name.
+  #name: ""
+  #bind: 0.0.0.0:7946               # The address on which this member listens for gossip, with both TCP and UDP.
+  # The address at which other members reach this member, for example through NAT. With `""`, mqedge advertises the address in `bind`. If
+  # `bind` is a wildcard address, mqedge advertises the local address of its network route to the other members.
   #advertise: ""
-  #join: []                         # The addresses of two or three other members. Names are resolved for every attempt.
-  # A file with keys from mqedge keygen, one per line. The first key encrypts, and all keys decrypt. A reload reads the file again. Required
-  # unless bind is a loopback address.
+  # The addresses of other members through which this member joins the cluster. Two or three addresses are enough. mqedge resolves host
+  # names again for every attempt to join.
+  #join: []
+  # A file with the keys that encrypt gossip, one per line. Create a key with `mqedge keygen`. mqedge encrypts with the first key, and
+  # accepts messages that were encrypted with any key in the file. A reload reads the file again. The file is required, unless `bind` is a
+  # loopback address.
   #key_file: gossip.keys
-  #label: mqedge                    # Separates clusters that share a network and a key.
-  # An allowlist of networks for members and announced endpoints. Without this key, they can be anywhere. An empty list means the same,
-  # and causes a warning.
+  # The name of the gossip cluster. Give two clusters different labels to keep them apart if they share a network and a key.
+  #label: mqedge
+  # The networks in which other members and their announced endpoints must be. Without this key, members and endpoints can have any address.
+  # An empty list also allows any address, and causes a warning.
   #allow: []
-  #state_file: ""                   # The file that keeps the known endpoints across a restart. "" turns this off.
-  # What edges share besides endpoints. drains shares commands such as drain and kick --for. health shares health reports. tickets shares
-  # TLS session ticket keys. certificates shares the certificates of tls.acme, with their private keys.
+  # The file in which mqedge saves the endpoints that it has learned through gossip, so that it knows them at once after a restart. With
+  # `""`, mqedge does not save the endpoints.
+  #state_file: ""
+  # What this edge shares with other edges, in addition to endpoints. `drains` shares commands such as `mqedge drain` and `mqedge kick
+  # --for`. `health` shares reports about the health of endpoints. `tickets` shares the keys for TLS session tickets. `certificates` shares
+  # the certificates that `tls.acme` obtains, including their private keys.
   #share: [drains, health, tickets, certificates]
-  # The endpoints on this host that are announced to the edges. The list may be empty.
+  # The endpoints on this host that this member announces to the edges. The list may be empty.
   #announce:
-    #- service: emqx                # The service name, which edges refer to in upstreams.NAME.gossip.
-      #address: ":1883"             # The endpoint's address. The host defaults to the address at which other members reach this host.
-      #name: ""                     # The endpoint's name, such as node2.
-      #node: ""                     # The EMQX node that the endpoint belongs to. No other node, on any host, may have that name.
-      #weight: 1                    # The endpoint's weight.
-      #tags: {}                     # Free-form labels for operators, such as zone: b.
-      # The PROXY protocol version that the server expects. The check uses it, and an edge logs a warning if its own send_proxy differs. ""
-      # means unknown.
+    # The name of the service that the endpoint provides, such as `emqx`. An edge uses the endpoint in each upstream whose `gossip` key has
+    # this name.
+    #- service: emqx
+      # The address of the endpoint, such as `":1883"`. If you omit the host, mqedge announces the address at which other members reach this
+      # host.
+      #address: ":1883"
+      #name: ""                     # A name for the endpoint, such as `node2`. Commands accept this name in place of the address.
+      # The name of the EMQX node that the endpoint belongs to. No other node, on any host, may have the same name.
+      #node: ""
+      #weight: 1                    # The endpoint's weight in load balancing. Weight 2 gets twice as many connections as weight 1.
+      #tags: {}                     # Labels of your choice that describe the endpoint to operators, such as `{zone: b}`.
+      # The version of the PROXY protocol that the endpoint expects. The agent's health check sends that header. An edge logs a warning if
+      # the `send_proxy` of its own upstream differs. `""` means that the version is unknown.
       #send_proxy: ""
-      # A local health check. The endpoint is announced after its first successful check. From then on, the announcement includes its state:
-      # up, draining or down.
+      # A health check that this member runs against its own endpoint. The member first announces the endpoint after a check has succeeded.
+      # From then on, the announcement tells the edges whether the endpoint is up, draining or down.
       #check:
-        #type: none                 # Like health.active.type, but always without TLS. none announces the endpoint at once.
-        #interval: 5s               # The time between checks.
-        #timeout: 2s                # The timeout for one check.
-        #rise: 2                    # This many consecutive successes mark the endpoint up again.
-        #fall: 3                    # This many consecutive failures mark the endpoint down.
-        #port: 0                    # The port to check. 0 uses the port of address, or 18083 with type emqx.
-        #path: ""                   # The path to request, for the types http and emqx.
-        #username: ""               # The user name for type mqtt.
-        #password: ""               # The password for type mqtt.
-        #authorization: ""          # The Authorization header for the types http and emqx.
-  # Announces this host's Docker containers according to their mqedge.* labels. An empty section, docker: {}, is enough.
+        # How the member tests the endpoint. The types are the same as in an upstream's `health.active.type`, but these checks never use
+        # TLS. With `none`, the member announces the endpoint at once, without a check.
+        #type: none
+        #interval: 5s               # The time between two checks of the endpoint.
+        #timeout: 2s                # How long one check can take before it counts as failed.
+        #rise: 2                    # How many checks in a row must succeed before an endpoint that was down is announced as up again.
+        #fall: 3                    # How many checks in a row must fail before the endpoint is announced as down.
+        # The port to check. With 0, the check uses the port in `address`, except that the `emqx` check uses 18083.
+        #port: 0
+        #path: ""                   # The URL path that the `http` or `emqx` check requests.
+        #username: ""               # The user name with which the `mqtt` check logs in.
+        #password: ""               # The password with which the `mqtt` check logs in.
+        #authorization: ""          # The Authorization header that the `http` or `emqx` check sends.
+  # Announces the Docker containers on this host that have `mqedge.*` labels, such as `mqedge.service=emqx`. The empty section `docker: {}`
+  # is enough.
   #docker:
-    # The Docker Engine's socket: a path, unix://PATH, or tcp://HOST:PORT of a socket proxy. To follow the environment, write
-    # ${DOCKER_HOST:-/var/run/docker.sock}. "" turns Docker discovery off.
+    # Where mqedge reaches the Docker Engine: the path of its socket, `unix://PATH`, or `tcp://HOST:PORT` for a socket proxy. To use the
+    # environment variable DOCKER_HOST, write `${DOCKER_HOST:-/var/run/docker.sock}`. `""` turns Docker discovery off.
     #socket: /var/run/docker.sock
-    # The IP address to announce for ports on the host. "" uses the address at which other members reach this host.
+    # The IP address that mqedge announces for containers whose ports are on the host, such as published ports. With `""`, mqedge announces
+    # the address at which other members reach this host.
     #host: ""
