@@ -35,7 +35,7 @@ func (f *adminFlags) add(cmd *cobra.Command) {
 	f.cmd = cmd
 	cmd.Flags().StringVar(&f.addr, "admin", "", fmt.Sprintf("the admin `ADDRESS` of the running mqedge (default: admin.bind in ./%s or %s, or else %s)",
 		localConfig, systemConfig, configs.Default().Admin.Bind))
-	cmd.Flags().StringVar(&f.tokenFile, "token-file", "", "the `FILE` with the token (default without --admin: admin.token_file in the same configuration)")
+	cmd.Flags().StringVar(&f.tokenFile, "token-file", "", "read the admin token from this `FILE` (default without --admin: admin.token_file in the configuration file)")
 	cmd.Flags().StringVarP(&f.config, "config", "c", "", "the configuration `FILE` of the running mqedge, which supplies the admin address and token")
 	cmd.MarkFlagFilename("config", "yaml", "yml")
 }

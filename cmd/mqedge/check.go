@@ -25,7 +25,9 @@ connection.
 Each error or warning is printed on its own line:
   FILE:LINE:COLUMN: path.to.key: what is wrong and how to correct it
 
-Exit codes: 0 valid (there may be warnings), 2 the configuration has errors.`,
+Exit codes:
+  0  the configuration is valid, although there may be warnings
+  2  the configuration has errors`,
 		Example: "  mqedge check /etc/mqedge/mqedge.yaml",
 		Args:    takes(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -24,7 +24,7 @@ var errEmptyConfigName = errors.New("the name of the configuration FILE is empty
 type configFlag struct{ file string }
 
 func (f *configFlag) add(cmd *cobra.Command) {
-	cmd.Flags().StringVarP(&f.file, "config", "c", "", "the configuration `FILE`, as an alternative to the argument")
+	cmd.Flags().StringVarP(&f.file, "config", "c", "", "the configuration `FILE`; -c FILE means the same as giving FILE as an argument")
 	cmd.MarkFlagFilename("config", "yaml", "yml")
 	cmd.ValidArgsFunction = func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 || f.file != "" {

@@ -25,21 +25,28 @@ func newConnections() *cobra.Command {
 		Use:        "connections [CLIENT_ID]",
 		Short:      "List the connections of a running mqedge",
 		SuggestFor: []string{"clients", "sessions", "list", "ls"},
-		Long: `List the open connections of one edge that match all given filters, unsorted without
---sort. --by counts all of them instead. CLIENT_ID is short for --client-id.
+		Long: `List the open connections of one edge. If you give filters, only the connections that
+match all filters are listed. CLIENT_ID is short for --client-id. The list has no
+particular order, unless you add --sort. With --by, the command counts the matching
+connections in groups, such as by user name, instead of listing them.
 
-With only a client id, also show how its latest connections ended, and its refusals,
-even while the device is offline. --all-edges also asks the other edges through
-encrypted gossip, merges their histories, and names each edge that gave no data.
+If you give a client id and no other filter, the command also shows the device's
+history: how its latest connections ended, and when it was refused. That works even
+while the device is offline. With --all-edges, the edge also asks the other edges
+through encrypted gossip, and merges their histories. The output then names each edge
+that gave no data.
 
-The client id, the user name and the MQTT version come from the CONNECT packet, which
-listeners with protocol tcp do not read. Find their clients with --address.
+mqedge reads the client id, the user name and the MQTT version from the CONNECT packet.
+Listeners with protocol tcp do not read that packet, so use --address to find their
+clients.
 
 A client id can contain any bytes. The table escapes unprintable bytes as in a shell's
 $'...' quoting. In JSON, client_id_base64 holds an id that is not valid UTF-8.
 
-Exit codes: 0 success, 1 mqedge did not respond, or no client has the given client id,
-4 with --all-edges, the data of an edge is missing.`,
+Exit codes:
+  0  success
+  1  mqedge did not respond, or no client has the given client id
+  4  with --all-edges, the data of an edge is missing`,
 		Example:           "  mqedge connections dev-7\n  mqedge connections dev-7 --all-edges\n  mqedge connections --by username\n  mqedge connections --address 10.0.0.0/24 --username fleet\n  mqedge connections --client-id-prefix sensor-",
 		Args:              takesClientID,
 		ValidArgsFunction: f.complete(clientIDs),
@@ -70,11 +77,11 @@ Exit codes: 0 success, 1 mqedge did not respond, or no client has the given clie
 	f.add(cmd)
 	f.addFilters(cmd, nil)
 	f.addBy(cmd, false)
-	cmd.Flags().StringVar((*string)(&l.sort), "sort", "", "list the busiest connections first, by bytes in this `DIRECTION`: in (from the client), out, total")
+	cmd.Flags().StringVar((*string)(&l.sort), "sort", "", "list the busiest connections first, by their bytes in this `DIRECTION`: in (from the client), out (to the client) or total")
 	f.completeFlag(cmd, "sort", oneOf(admin.Sorts()...))
 	cmd.Flags().IntVar(&l.limit, "limit", defaultConnections, "show at most this `NUMBER` of connections or groups")
 	cmd.Flags().BoolVar(&l.wide, "wide", false, "show all columns, such as the user name, even if the terminal is too narrow")
-	cmd.Flags().BoolVar(&l.allEdges, "all-edges", false, "find the client id on all edges, and merge its history")
+	cmd.Flags().BoolVar(&l.allEdges, "all-edges", false, "search all edges of the gossip cluster for the client id, and show the client's history from all of them")
 	jsonFlag(cmd, &l.asJSON)
 	return cmd
 }

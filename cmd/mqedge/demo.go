@@ -18,19 +18,24 @@ func newDemo() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Run a complete example on loopback, without other software",
-		Long: `Start three embedded brokers that use PROXY protocol, an edge that terminates
-TLS for them, dozens of devices, two hook servers that the brokers call as EMQX
-does, and an agent that announces brokers and hook servers by gossip. Then stop
-and restart a broker and a hook server, add and remove a broker, and show what
-happens. On Linux, also upgrade an edge in a child process while its devices stay
-connected. The demo uses free ports on loopback and removes its files at the end.
+		Long: `Run a complete example site on this host, without any other software. The demo starts
+three embedded brokers that use the PROXY protocol, an edge that terminates TLS for the
+brokers, and dozens of devices. It also starts two hook servers, which the brokers call
+as EMQX does, and an agent that announces the brokers and hook servers by gossip.
 
-Without --duration, it prints its verdict after about 30 seconds, and then keeps
-serving as a playground, whose traffic it does not judge. Once you change the
-edge, for example with a drain, it skips the remaining scenes and checks.
+The demo then shows what happens when it stops and restarts a broker and a hook server,
+and when it adds and removes a broker. On Linux, it also upgrades an edge in a child
+process while that edge's devices stay connected. The demo uses free ports on loopback,
+and removes its files at the end.
+
+After about 30 seconds, the demo prints whether everything worked. Without --duration,
+it then keeps running, so that you can try commands and connect your own clients. Your
+own traffic does not affect the result. If you change the edge earlier, for example
+with a drain, the demo skips its remaining steps and checks.
 
 Exit codes: 0 everything worked as expected, 1 a check failed.`,
-		Args: takes(0, 0),
+		Example: "  mqedge demo\n  mqedge demo --duration 1m",
+		Args:    takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 			defer stop()
@@ -43,6 +48,6 @@ Exit codes: 0 everything worked as expected, 1 a check failed.`,
 			return nil
 		},
 	}
-	cmd.Flags().Var(seconds{&lasts}, "duration", "end after this `TIME`; 0 runs until Ctrl-C")
+	cmd.Flags().Var(seconds{&lasts}, "duration", "end the demo after this `TIME`; with 0, the demo runs until you press Ctrl-C")
 	return cmd
 }

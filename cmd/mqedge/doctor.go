@@ -27,22 +27,29 @@ func newDoctor() *cobra.Command {
 		Use:        "doctor [FILE]",
 		Short:      "Check whether this host is suitable for a configuration",
 		SuggestFor: []string{"diagnose"},
-		Long: `Check whether this host is suitable for a configuration: open files, ports, ephemeral
-ports, kernel queues, connection tracking, memory, files, endpoints, containers whose
-ports are taken, and EMQX nodes that conflict with each other. Each finding shows the
-command that corrects it; mqedge itself changes nothing.
+		Long: `Check whether this host is suitable for a configuration. doctor examines the limit of
+open files, the listeners' ports, ephemeral ports, kernel queues, connection tracking,
+memory, the configured files and the endpoints. It also looks for containers whose
+ports are taken, and for EMQX nodes that conflict with each other. Each finding shows
+the command that corrects the problem. doctor itself changes nothing.
 
 ` + defaultConfigHelp + `
 If neither exists, or with -c "", only the host's general settings are checked.
 
-As root, it sees which process uses a port, and checks the permissions of the service
-or process that runs FILE. The endpoints are tested with a short MQTT connection.
-To find nodes outside their cluster (split brain), doctor publishes a few test
-messages on each node, below the topic mqedge/delivery. --offline skips both.
+If you run doctor as root, it can name the process that uses a port. It then also
+checks the permissions of the service or process that runs FILE.
 
-Exit codes: 0 no problems (there may be notes), 1 errors or warnings, 2 wrong usage or
-an invalid configuration, whose errors are printed as by mqedge check.`,
-		Args: takes(0, 1),
+doctor tests each endpoint with a short MQTT connection. To find nodes that are cut off
+from their cluster (split brain), doctor also publishes a few test messages on each
+node, below the topic mqedge/delivery. --offline skips both tests.
+
+Exit codes:
+  0  doctor found no problems, although there may be notes
+  1  doctor found errors or warnings
+  2  the command line or the configuration is invalid; errors in the
+     configuration are printed as by mqedge check`,
+		Example: "  mqedge doctor /etc/mqedge/mqedge.yaml\n  mqedge doctor --offline",
+		Args:    takes(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			file, err := config.find(cmd, args)
 			if err != nil {
@@ -59,7 +66,7 @@ an invalid configuration, whose errors are printed as by mqedge check.`,
 	config.add(cmd)
 	jsonFlag(cmd, &asJSON)
 	cmd.Flags().BoolVar(&o.Offline, "offline", false, "do not resolve names, publish messages, or contact endpoints and Docker")
-	cmd.Flags().StringVar(&o.Root, "root", "/", "`DIR` that contains the host's proc and sys, for use in a container")
+	cmd.Flags().StringVar(&o.Root, "root", "/", "if doctor runs in a container, the `DIR` below which the host's /proc and /sys are mounted")
 	cmd.MarkFlagDirname("root")
 	return cmd
 }

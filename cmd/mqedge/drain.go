@@ -21,10 +21,10 @@ import (
 
 // Other commands have these flags too.
 const (
-	overUsage          = "move the drained clients over this `TIME`, such as 30s, instead of drain.over; live moves may take longer"
-	timeoutUsage       = "wait no longer than this `TIME`"
-	returnTimeoutUsage = "once the endpoint is empty, wait this `TIME` for moved clients to reconnect; with 0, only a lost session fails the command"
-	dryRunUsage        = "change nothing, and say how many clients would move live or reconnect"
+	overUsage          = "spread the drain over this `TIME`, such as 30s, instead of the time in drain.over; clients that stay connected (live moves) may take longer"
+	timeoutUsage       = "with --wait, give up waiting after this `TIME`"
+	returnTimeoutUsage = "after the last client has left the endpoint, wait up to this `TIME` for the moved clients to reconnect; with 0, do not wait for the clients, but still fail if a session was lost"
+	dryRunUsage        = "change nothing, and only say how many clients would stay connected (move live) and how many would have to reconnect"
 )
 
 var errTimeoutWithoutWait = errors.New("--timeout is how long --wait waits: write --wait --timeout 10m")
@@ -37,45 +37,56 @@ func newDrain() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drain NODE | [UPSTREAM] ENDPOINT | --host HOST",
 		Short: "Move clients away from a node, an endpoint or a host",
-		Long: `Stop new connections to an endpoint, and disconnect its clients gradually, so that
-they reconnect to the other endpoints, as in a rolling upgrade of EMQX. NODE means all
-endpoints of a node in all upstreams; mqedge status shows the nodes. ENDPOINT is an
-address or a name. You can omit UPSTREAM if only one upstream has that endpoint. HOST
-is an IP address, a host name from the endpoints' addresses, or the name of an
-endpoint or a node. A name also covers the unnamed endpoints at its address, unless
-another named node is there.
+		Long: `Empty a node or an endpoint before maintenance, such as a rolling upgrade of EMQX.
+mqedge sends no new clients to a drained endpoint. It also disconnects the endpoint's
+clients gradually, so that they reconnect to the other endpoints.
 
-If the upstream has move: live, MQTT clients stay connected while they move, where
-that is safe. --dry-run says how many clients of the reachable edges can move live and
-why the others must reconnect. Without move: live, it says how many could stay
-connected with that setting.
+NODE drains all endpoints of an EMQX node, in all upstreams; mqedge status shows the
+nodes. ENDPOINT is the address or the name of a single endpoint. You can omit UPSTREAM
+if only one upstream has that endpoint. HOST is an IP address, a host name from the
+endpoints' addresses, or the name of an endpoint or a node. If HOST is such a name, the
+drain also covers the unnamed endpoints at the same IP address, unless another named
+node has that address too.
 
-A drain pauses while the other endpoints fail. Repeat it with --force to disconnect
-its clients anyway, or cancel it with mqedge enable. Draining the last undrained
-endpoint does not pause, but disconnects everybody. Only a terminal is asked to
-confirm that, so use --unless-last in scripts.
+If the upstream has move: live, mqedge keeps MQTT clients connected while it moves
+them, where that is safe. --dry-run says how many clients can move live, and why the
+other clients must reconnect. It counts the clients of all edges that it can reach. If
+the upstream lacks move: live, --dry-run says how many clients could stay connected
+with that setting.
 
-With --wait, the command succeeds when each reachable edge has reported that no client
-is left on the endpoint, and the moved clients with persistent sessions are back.
-Sessions of offline devices stay on the node; only EMQX's own evacuation moves them.
+A drain pauses while the other endpoints fail to accept the moved clients. To
+disconnect the remaining clients anyway, repeat the command with --force. To cancel the
+drain, run mqedge enable.
 
-A device that has just lost its power or its coverage still looks connected, and does
-not come back. A large fleet always has such a device, so add --max-absent-percent 2
-in scripts. By default, a single absent client causes exit code 5.
+If you drain the last endpoint that is not drained yet, the drain does not pause, and
+disconnects all clients. The command asks you to confirm that only when it runs in a
+terminal. In scripts, add --unless-last, which refuses such a drain.
 
-An edge that gossip has already lost is not drained or counted, although it may still
-serve clients. The command then ends with a warning, but can exit with 0. Check
-mqedge members first.
+With --wait, the command waits until every reachable edge reports that the endpoint has
+no clients left, and until the moved clients with persistent sessions have reconnected.
+The sessions of offline devices stay on the node. Only EMQX's own node evacuation can
+move those sessions.
+
+A device that has just lost its power or its network coverage still looks connected,
+and does not come back after the drain. By default, a single such absent client makes
+--wait fail with exit code 5. A large fleet always has such a device, so add
+--max-absent-percent 2 in scripts.
+
+If gossip has already lost contact with an edge, the command neither drains the
+endpoint on that edge nor counts that edge's clients, although the edge may still serve
+clients. The command then prints a warning, but can still exit with 0. So check with
+mqedge members that all edges are alive before you drain.
 
 Exit codes:
   0  success
   1  mqedge did not respond, the endpoint does not exist, or the drain was refused
      or cancelled
   3  the drain was not finished after --timeout
-  4  an edge stops responding, or is too old to report or to force
+  4  an edge stopped responding, or runs a version that is too old to report
+     its progress or to obey --force
   5  more clients than --max-absent-percent allows have not reconnected within
-     --return-timeout, or some have lost their sessions; after a loss, the node
-     may still have clients
+     --return-timeout, or some clients have lost their sessions; after lost
+     sessions, the node may still have clients
 
 A drain that has begun continues after exit codes 3, 4 and 5.`,
 		SuggestFor:        []string{"disable", "evacuate"},
@@ -114,11 +125,11 @@ A drain that has begun continues after exit codes 3, 4 and 5.`,
 	f.add(cmd)
 	cmd.Flags().StringVar(&host, "host", "", "drain all endpoints of this `HOST`, in all upstreams")
 	cmd.Flags().Var(seconds{&over}, "over", overUsage)
-	cmd.Flags().BoolVar(&d.how.Keep, "keep", false, "stop new connections only, and do not disconnect its clients")
+	cmd.Flags().BoolVar(&d.how.Keep, "keep", false, "only stop sending new clients to the endpoint, and leave its current clients connected")
 	cmd.Flags().BoolVar(&d.how.Force, "force", false, forceUsage)
-	cmd.Flags().BoolVar(&d.how.Local, "local", false, "drain it on this edge only, not on all edges of the gossip cluster")
-	cmd.Flags().BoolVar(&d.yes, "yes", false, "do not ask before leaving an upstream without any endpoint")
-	cmd.Flags().BoolVar(&d.unlessLast, "unless-last", false, "refuse to leave an upstream without a fit endpoint on any edge")
+	cmd.Flags().BoolVar(&d.how.Local, "local", false, "drain the endpoint on this edge only, not on all edges of the gossip cluster")
+	cmd.Flags().BoolVar(&d.yes, "yes", false, "do not ask for confirmation if the drain leaves an upstream without any endpoint")
+	cmd.Flags().BoolVar(&d.unlessLast, "unless-last", false, "refuse the drain if, on any edge, an upstream would be left without an endpoint that passes its checks")
 	cmd.Flags().BoolVar(&d.wait.on, "wait", false, "wait until no reachable edge has a client on the endpoint, and the moved clients have reconnected")
 	cmd.Flags().Var(seconds{&d.wait.timeout}, "timeout", timeoutUsage)
 	cmd.Flags().Var(seconds{&d.wait.returnTime}, "return-timeout", returnTimeoutUsage)

@@ -26,14 +26,18 @@ func newEnable() *cobra.Command {
 		Use:        "enable NODE | [UPSTREAM] ENDPOINT | --host HOST",
 		SuggestFor: []string{"undrain", "resume", "restore"},
 		Short:      "Stop draining a node, an endpoint or a host",
-		Long: `Stop draining a node, an endpoint or a host.
+		Long: `End the drain of a node, an endpoint or a host, so that it gets new clients again.
 
-With --wait, it stays drained until it is fit on every edge. A node is fit if it
-passes its health checks, it and another node pass the delivery check, and it is not
-known to lack its hooks. Only configured checks count. The edge then logs in at the
-node with a wrong password. If the node accepts it although the other nodes refuse
-it, the node is not fit. A hook server is fit if it is connected and loaded. Exit
-codes are those of mqedge drain.`,
+With --wait, the command first waits until every edge finds the node fit for clients,
+and keeps the node drained until then. A node is fit if it passes its health checks, if
+it exchanges test messages with another node (the delivery check), and if mqedge does
+not know it to lack its hooks. Checks that you have not configured are skipped.
+
+As a last test, the edge logs in at the node with a wrong password. If the node accepts
+that password although the other nodes refuse it, the node is not fit. A hook server is
+fit once it is connected and has answered OnProviderLoaded.
+
+The exit codes are the same as for mqedge drain.`,
 		Example:           "  mqedge enable emqx node2\n  mqedge enable node2 --wait --timeout 5m\n  mqedge enable --host 10.0.0.12",
 		Args:              endpointOrHost(&host),
 		ValidArgsFunction: f.complete(upstreamsAndNodes, endpointNames),
@@ -46,8 +50,8 @@ codes are those of mqedge drain.`,
 	}
 	f.add(cmd)
 	cmd.Flags().StringVar(&host, "host", "", "enable all endpoints of this `HOST`, in all upstreams")
-	cmd.Flags().BoolVar(&e.local, "local", false, "enable it on this edge only, even if other edges still drain it")
-	cmd.Flags().BoolVar(&e.waits, "wait", false, "enable it only once it is fit")
+	cmd.Flags().BoolVar(&e.local, "local", false, "end the drain on this edge only, even if other edges still drain the endpoint")
+	cmd.Flags().BoolVar(&e.waits, "wait", false, "wait until the node or endpoint passes its checks, and only then end the drain")
 	cmd.Flags().Var(seconds{&e.timeout}, "timeout", timeoutUsage)
 	f.completeFlag(cmd, "host", hostNames)
 	return cmd

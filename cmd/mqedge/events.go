@@ -28,12 +28,12 @@ func newEvents() *cobra.Command {
 		Short:      "List or follow events such as reloads, failures and drains",
 		SuggestFor: []string{"log", "logs", "journal"},
 		Long: `List the latest events of a running mqedge, oldest first. Events are the log messages
-of level info and above. A repeated event is listed once, at its latest time, with
-a count and its start time.
+of level info and above. If an event has repeated, it is listed once, at the time of
+its latest occurrence, with the number of occurrences and the time of the first.
 
---follow runs until you press Ctrl-C. It continues across an upgrade, and waits while
-mqedge restarts. Together with --json, it prints one JSON object per line for each
-event.`,
+With --follow, the command keeps printing new events until you press Ctrl-C. It
+continues across an upgrade of mqedge, and waits while mqedge restarts. With both
+--follow and --json, it prints each event as one JSON object on its own line.`,
 		Example: "  mqedge events --since 10m\n  mqedge events --since '2026-05-04 12:00'\n  mqedge events --follow --json",
 		Args:    takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {

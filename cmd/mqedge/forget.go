@@ -17,15 +17,19 @@ func newForget() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "forget MEMBER",
 		Short: "Stop reporting a gossip member that is gone for good",
-		Long: `End the problem member_unreachable for a dead member, on the edges and agents of the
-gossip cluster. MEMBER is a name or an address from mqedge members. If several members
-have it, the dead ones are forgotten. A live member is refused.
+		Long: `Tell the gossip cluster that a dead member is gone for good, so that edges and agents
+stop reporting the problem member_unreachable for it. MEMBER is a name or an address
+from mqedge members. If several members have that name or address, the dead members
+among them are forgotten. The command refuses to forget a member that is alive.
 
-The member's endpoints, the attempts to reach it and a running drain --wait are not
-affected. If the member returns, it is watched again.
+The command only ends the reports. It does not remove the member's endpoints, stop the
+attempts to reach the member, or affect a running drain --wait. If the member returns,
+the other members watch it again.
 
-Exit codes: 0 success, 1 mqedge did not respond, or the member is alive or unknown,
-4 an edge is too old to follow.`,
+Exit codes:
+  0  success
+  1  mqedge did not respond, or the member is alive or unknown
+  4  an edge runs a version that is too old to forget members`,
 		SuggestFor: []string{"force-leave", "retire", "remove"},
 		Example:    "  mqedge forget host3\n  mqedge forget 10.0.0.13:7946",
 		Args: func(_ *cobra.Command, args []string) error {

@@ -17,25 +17,30 @@ import (
 const importNotes = `Each line that needs your decision gets a note on stderr:
   FILE:LINE: directive: severity: the reason, and what mqedge does instead
 
-The severity is "information", "stricter than before" or "looser than before".
-A syntax error or a directive that mqedge does not know counts as looser, because
-it may be what protects the server. A listener with a looser note is left out,
-unless you accept that risk with --accept-looser=FILE:LINE.
+The severity is "information", "stricter than before" or "looser than before". Looser
+means that mqedge might admit clients or requests that FILE refuses. A syntax error, or
+a directive that mqedge does not know, counts as looser, because that line may be what
+protects the server. The import leaves out a listener with a looser note, unless you
+accept the risk with --accept-looser=FILE:LINE.
 
-If a server that may lead to a broker is left out for another reason, the import
-fails too, unless you accept that with --accept-left-out=FILE:LINE.
+The import also fails if it has to leave out a server for another reason, and that
+server may proxy clients to an MQTT broker. To accept that the server is missing, add
+--accept-left-out=FILE:LINE.
 
-The notes are followed by what mqedge check finds in the result on this host, and
-by a table that says how each port of FILE is served (as before, differently or
-not at all), and what differs.
+After the notes, the import prints what mqedge check finds in the new configuration on
+this host. It ends with a table that says for each port of FILE whether mqedge serves
+the port as before, differently or not at all, and what differs.
 
-FILE does not name the protocol. A listener gets protocol mqtt or mqtt_ws only if
-directives, ports and names give good evidence of it. Everything else becomes tcp,
-which always works, and so does TLS passthrough.
+FILE does not say whether a port carries MQTT, so the import has to guess. A listener
+gets the protocol mqtt or mqtt_ws only if its directives, ports and names are good
+evidence of MQTT. Every other listener gets the protocol tcp, which works for any
+traffic. A listener with TLS passthrough always gets tcp.
 
-Exit codes: 0 success, 1 a listener was left out because it would be looser, or
-clients of a broker would no longer be served,
-2 nothing to import, or FILE is not a configuration of that program.`
+Exit codes:
+  0  success
+  1  a listener was left out because it would be looser, or the clients of a
+     broker would no longer be served
+  2  there is nothing to import, or FILE is not a configuration of that program`
 
 func newImport() *cobra.Command {
 	cmd := &cobra.Command{
@@ -107,19 +112,19 @@ directories, name all of them in the same order.
 			return imported(cmd, result, verbose, err)
 		},
 	}
-	cmd.Flags().BoolP("file", "f", false, "may precede each FILE, as on HAProxy's command line")
+	cmd.Flags().BoolP("file", "f", false, "has no effect; it lets you write -f before each FILE, as on HAProxy's command line")
 	importFlags(cmd, &o, &verbose)
 	asking.add(cmd)
 	return cmd
 }
 
 func importFlags(cmd *cobra.Command, o *convert.Options, verbose *bool) {
-	cmd.Flags().BoolVar(verbose, "verbose", false, "also print the notes that need no decision, and repeated ones")
-	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener even if `FILE:LINE` (without a value: any line) makes it looser than before; can be repeated")
+	cmd.Flags().BoolVar(verbose, "verbose", false, "print all notes of the import, including repeated notes and notes that need no decision from you")
+	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener although the note for `FILE:LINE` says that the listener may admit more clients than before; can be repeated; without a value, accept every such line")
 	cmd.Flags().Lookup(convert.AcceptFlag).NoOptDefVal = convert.AcceptAll
-	cmd.Flags().StringArrayVar(&o.AcceptLeftOut, convert.AcceptLeftOutFlag, nil, "succeed even if the server at `FILE:LINE` (without a value: any server) is left out and may lead to a broker; can be repeated")
+	cmd.Flags().StringArrayVar(&o.AcceptLeftOut, convert.AcceptLeftOutFlag, nil, "let the import succeed although it leaves out the server at `FILE:LINE`, which may serve MQTT clients; can be repeated; without a value, accept every such server")
 	cmd.Flags().Lookup(convert.AcceptLeftOutFlag).NoOptDefVal = convert.AcceptAll
-	cmd.Flags().StringVar(&o.Protocol, "protocol", "", "the protocol of all listeners, `mqtt|tcp`, instead of a guess")
+	cmd.Flags().StringVar(&o.Protocol, "protocol", "", "give all listeners this protocol, `mqtt|tcp`, instead of letting the import guess the protocol")
 	cmd.RegisterFlagCompletionFunc("protocol", cobra.FixedCompletions([]string{"mqtt", "tcp"}, cobra.ShellCompDirectiveNoFileComp))
 }
 

@@ -13,13 +13,19 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-const importAsking = `The import contacts nothing, unless you add --ask. Then it probes the endpoints of
-listeners that may be MQTT, as init does, and writes what works: the protocol, a
-health check, the delivery check and the node names. That publishes a few test
-messages, and makes at most one failing login for each host. --live-moves also tests a
-takeover, and implies --ask. So do --username and --password-file, which supply a
-login for the probes and the delivery check. A hash on the whole client id stays
-strict unless the probes, which then include a takeover, find one cluster.`
+const importAsking = `The import contacts no server, unless you add --ask. With --ask, it connects to the
+endpoints of each listener that may carry MQTT, as mqedge init does. It then writes the
+settings that it has found to work: the protocol, a health check, the delivery check
+(which finds nodes that are cut off from their cluster) and the node names. These tests
+publish a few messages, and cause at most one failed login on each host.
+
+--live-moves implies --ask, and also tests whether the nodes can take over each other's
+sessions. --username and --password-file imply --ask too. They supply a login for the
+tests and for the delivery check.
+
+If FILE balances by a hash of the whole client id, the import sets hash_strict, which
+always keeps a client on the same broker. With --ask, the import leaves that key out if
+its tests, including a session takeover, show that the brokers are one cluster.`
 
 // askFlags are the flags with which an import asks the endpoints.
 type askFlags struct {
@@ -34,10 +40,10 @@ type askFlags struct {
 type importFunc func(convert.Options) (*convert.Result, error)
 
 func (f *askFlags) add(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.ask, "ask", false, "probe the endpoints that may be brokers, and write the checks and node names that work")
-	cmd.Flags().BoolVar(&f.liveMoves, "live-moves", false, "keep devices connected while their node is drained; implies --ask")
-	cmd.Flags().StringVar(&f.sessionExpiry, "session-expiry", "", "EMQX's mqtt.session_expiry_interval as a `DURATION`, to move all persistent MQTT 3 sessions live")
-	cmd.Flags().Var(&f.nodePorts, "node-ports", "the `PORTS` of each node of a host, such as 1883+8883,1884+8884, if EMQX does not name them; can be repeated")
+	cmd.Flags().BoolVar(&f.ask, "ask", false, "connect to the endpoints that may be MQTT brokers, to find out which health checks and node names to write")
+	cmd.Flags().BoolVar(&f.liveMoves, "live-moves", false, "configure live moves, which keep devices connected while their node is drained; implies --ask")
+	cmd.Flags().StringVar(&f.sessionExpiry, "session-expiry", "", "the `DURATION` that EMQX has in mqtt.session_expiry_interval, such as 2h; mqedge needs it to keep all MQTT 3 clients with persistent sessions connected in a drain")
+	cmd.Flags().Var(&f.nodePorts, "node-ports", "say which `PORTS` of a host belong to the same node, if EMQX does not report its node names; 1883+8883,1884+8884 means two nodes with two ports each; can be repeated")
 	f.credentials.add(cmd)
 }
 

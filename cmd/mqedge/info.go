@@ -40,9 +40,8 @@ func newCompletion() *cobra.Command {
 	return &cobra.Command{
 		Use:   "completion SHELL",
 		Short: "Print the completion script for bash, zsh, fish or powershell",
-		Long: `Print a completion script. For bash:
-
-  mqedge completion bash > /etc/bash_completion.d/mqedge`,
+		Long: `Print a script with which your shell completes mqedge's commands and flags. SHELL is
+bash, zsh, fish or powershell.`,
 		ValidArgs: shells,
 		Example:   "  mqedge completion bash > /etc/bash_completion.d/mqedge",
 		Args: cobra.MatchAll(takes(1, 1), func(_ *cobra.Command, args []string) error {

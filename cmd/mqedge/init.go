@@ -25,35 +25,52 @@ func newInit() *cobra.Command {
 		Use:        "init [NODE... | PORT...]",
 		Short:      "Write the recommended configuration for your EMQX nodes",
 		SuggestFor: []string{"setup", "new"},
-		Long: `Write mqedge.yaml into the current directory, with TLS in front of these EMQX nodes.
-A NODE is a host, with a port unless that is 1883. A single NODE can also be a name
-that resolves to all nodes. No file is ever overwritten. In the container image, init
-writes into the directory mounted at /etc/mqedge.
+		Long: `Write a configuration that terminates TLS in front of the given EMQX nodes, into the
+file mqedge.yaml in the current directory. Each NODE is a host, followed by a port
+unless the port is 1883. A single NODE can also be a DNS name that resolves to all
+nodes. init never overwrites a file. In the container image, init writes into the
+directory mounted at /etc/mqedge.
 
-init probes whether each node expects the PROXY protocol. With 2 to 30 nodes it also
-tries the delivery check, which publishes a few test messages, and with --live-moves a
-takeover. It writes what works, and prints what to change in EMQX to get the rest. If
-EMQX needs a login, add --username and --password-file.
+init tests whether each node expects the PROXY protocol. With 2 to 30 nodes, it also
+tries the delivery check, which publishes a few test messages to see whether the nodes
+form one cluster. With --live-moves, it also tests whether one node can take over a
+session from another. init writes the settings that work, and prints what you have to
+change in EMQX to use the other settings. If EMQX needs a login, add --username and
+--password-file.
 
-With --gossip or --docker the edge uses service discovery, and no node is probed.
---gossip also writes agent.yaml for all EMQX hosts, and gossip.keys unless it exists.
-Each PORT is the MQTT port of a node on such a host; join several ports of one node
-with +. --docker finds the containers with the label mqedge.service=emqx: on the
-edge's host, or with --gossip on the agents' hosts.
+With --gossip or --docker, the edge finds its nodes by service discovery, so init tests
+no node. --gossip also writes agent.yaml, the configuration of the agent that runs on
+every EMQX host and announces the host's nodes. It creates the key file gossip.keys
+too, unless that file exists. Each PORT is the MQTT port of one node on an EMQX host.
+If a node has several ports, join them with +, as in 1883+8883.
 
-Without --cert it creates a self-signed test certificate, cert.pem and key.pem. With
---hooks and nodes on other hosts it also writes sidecar.yaml, which must run beside
-each of them. With --gossip, the agents serve the hooks instead.
+--docker finds the containers that have the label mqedge.service=emqx. It looks on the
+edge's own host, or on the agents' hosts if you also give --gossip.
 
---fast-failover needs the delivery check, which requires a login if no node is probed.
+Without --cert, init creates a self-signed test certificate in cert.pem and key.pem.
 
-With --from, init adds discovery, --hooks, --live-moves, --fast-failover or the login to a
-copy of FILE, named FILE.new, and shows a diff. Names, comments and listed endpoints
-stay. --gossip writes an agent file for each host in that list, and needs each PORT
-only if EMQX does not name its nodes. Agent files beside FILE are extended too.
+If you give --hooks and the nodes are on other hosts, init also writes sidecar.yaml.
+Run mqedge with that file beside each node, to balance the node's hook calls. With
+--gossip, the agents do that job instead.
 
-Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes disagree,
-2 wrong usage. Nothing is written on failure.`,
+--fast-failover needs the delivery check. If init tests no node, as with --gossip or
+--offline, it writes that check only if you give --username and --password-file.
+
+With --from FILE, init extends an existing configuration instead of writing a new one.
+It adds what your flags ask for: discovery, --hooks, --live-moves, --fast-failover or
+the login. init writes the result to FILE.new, and shows a diff. Your names, comments
+and listed endpoints are kept.
+
+With --from and --gossip, init writes an agent file for each host among the endpoints
+of FILE. You then need to give each PORT only if EMQX does not report the names of its
+nodes. Agent files in the same directory as FILE are extended too.
+
+Exit codes:
+  0  success
+  1  a file exists, a node does not respond, or the nodes disagree
+  2  the command line is invalid
+
+If init fails, it writes nothing.`,
 		Example: `  mqedge init 127.0.0.1
   mqedge init 10.0.0.11 10.0.0.12 10.0.0.13:1884 --live-moves \
       --cert fullchain.pem --key privkey.pem
@@ -112,16 +129,16 @@ Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes di
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&s.Bind, "bind", "0.0.0.0:8883", "`ADDRESS` or port at which devices connect")
-	cmd.Flags().StringVar(&s.Cert, "cert", "", "`FILE` with the certificate and its intermediate certificates")
-	cmd.Flags().StringVar(&s.Key, "key", "", "`FILE` with the private key")
-	cmd.Flags().BoolVar(&s.LiveMoves, "live-moves", false, "keep devices connected while their node is drained")
-	cmd.Flags().StringVar(&s.SessionExpiry, "session-expiry", "", "EMQX's mqtt.session_expiry_interval as a `DURATION`, to move all persistent MQTT 3 sessions live")
-	cmd.Flags().BoolVar(&s.FastFailover, "fast-failover", false, "disconnect the devices of a node that hangs or is outside its cluster")
+	cmd.Flags().StringVar(&s.Bind, "bind", "0.0.0.0:8883", "the `ADDRESS` or port on which the edge listens for devices")
+	cmd.Flags().StringVar(&s.Cert, "cert", "", "the `FILE` with the server certificate, followed by its intermediate certificates")
+	cmd.Flags().StringVar(&s.Key, "key", "", "the `FILE` with the private key for the certificate in --cert")
+	cmd.Flags().BoolVar(&s.LiveMoves, "live-moves", false, "configure live moves, which keep devices connected while their node is drained")
+	cmd.Flags().StringVar(&s.SessionExpiry, "session-expiry", "", "the `DURATION` that EMQX has in mqtt.session_expiry_interval, such as 2h; mqedge needs it to keep all MQTT 3 clients with persistent sessions connected in a drain")
+	cmd.Flags().BoolVar(&s.FastFailover, "fast-failover", false, "configure the edge to disconnect the devices of a node that hangs or is cut off from its cluster, so that they reconnect to another node")
 	cmd.Flags().StringSliceVar(&s.Hooks, "hooks", nil, "balance EMQX's hooks over the hook servers at these `ADDRESSES`, separated by commas")
-	cmd.Flags().StringSliceVar(&s.Edges, "gossip", nil, "let agents announce the nodes to the edges at these `ADDRESSES`, separated by commas")
-	cmd.Flags().BoolVar(&s.Docker, "docker", false, "find the nodes by the labels of their containers")
-	cmd.Flags().BoolVar(&offline, "offline", false, "do not contact the nodes, and write the delivery check only with a login")
+	cmd.Flags().StringSliceVar(&s.Edges, "gossip", nil, "use gossip, in which agents on the EMQX hosts announce the nodes; give the `ADDRESSES` of your edges, separated by commas")
+	cmd.Flags().BoolVar(&s.Docker, "docker", false, "let the edge find the EMQX nodes by the labels of their Docker containers")
+	cmd.Flags().BoolVar(&offline, "offline", false, "do not contact the nodes; the configuration then gets the delivery check only if you give a login")
 	cmd.Flags().StringVar(&from, "from", "", "extend a copy of this configuration `FILE`, instead of writing a new one")
 	credentials.add(cmd)
 	return cmd

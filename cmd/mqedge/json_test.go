@@ -20,6 +20,7 @@ import (
 	"github.com/mqedge/mqedge/edge/admin"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/proxy/reconnect"
 )
 
@@ -61,39 +62,39 @@ func printed() []struct {
 
 // Scripts rely on these fields. Add fields, but never rename or remove one.
 func TestThePageListsTheFieldsOfAllJSON(t *testing.T) {
-	var page strings.Builder
-	page.WriteString(`<!-- Written by go test ./cmd/mqedge -run JSON -update -->
-# JSON output
-
-Every command that shows something has ` + "`--json`" + `. Fields may be added, but none is renamed or removed. This page writes them in the syntax
-of jq:
-
-` + "```console\n$ mqedge status --json | jq -r '.upstreams[].endpoints[] | select(.state == \"down\") | .address'\n```\n" + `
-NAME stands for any name. Fields that do not apply may be missing.
-`)
+	page := string(must.Value(os.ReadFile(jsonPage))(t))
 	listed := make(map[string]string)
 	for _, p := range printed() {
-		fmt.Fprintf(&page, "\n## mqedge %s\n\n```text\n%s```\n", p.command, fields(t, p.command, p.value, listed))
+		page = withFields(t, page, p.command, fields(t, p.command, p.value, listed))
 	}
 	if *update {
-		if err := os.WriteFile(jsonPage, []byte(page.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		must.Succeed(t, os.WriteFile(jsonPage, []byte(page), 0o644))
 	}
-	want, err := os.ReadFile(jsonPage)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if page.String() == string(want) {
+	want := must.Value(os.ReadFile(jsonPage))(t)
+	if page == string(want) {
 		return
 	}
-	now := strings.Split(page.String(), "\n")
+	now := strings.Split(page, "\n")
 	for line := range strings.SplitSeq(string(want), "\n") {
 		if !slices.Contains(now, line) {
 			t.Errorf("%q is gone, and scripts may need it", line)
 		}
 	}
 	t.Errorf("%s is not up to date: run this test with -update, and read the difference", jsonPage)
+}
+
+// withFields replaces the list of fields in the section of a command, which is the section's text block. The introduction and the examples
+// are written by hand.
+func withFields(t *testing.T, page, command, list string) string {
+	t.Helper()
+	heading := "\n## mqedge " + command + "\n"
+	before, section, _ := strings.Cut(page, heading)
+	introduction, rest, found := strings.Cut(section, "```text\n")
+	if !found || strings.Contains(introduction, "\n## ") {
+		t.Fatalf("%s needs the section %q, with an introduction and an empty text block", jsonPage, strings.TrimSpace(heading))
+	}
+	_, after, _ := strings.Cut(rest, "```\n")
+	return before + heading + introduction + "```text\n" + list + "```\n" + after
 }
 
 // fields returns the paths of all fields in the JSON of a command, with what they hold. An object that the page has listed before becomes a

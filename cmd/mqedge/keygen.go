@@ -19,8 +19,9 @@ func newKeygen() *cobra.Command {
 		Use:        "keygen [FILE]",
 		Short:      "Write a new gossip key into a file that only you can read",
 		SuggestFor: []string{"genkey"},
-		Long: `Write a random 32-byte key in base64 into a new file, which only its owner can read.
-An existing file is never overwritten. Without FILE, print the key.
+		Long: `Create a key that encrypts gossip, for use as gossip.key_file. The key is 32 random
+bytes in base64. keygen writes the key into a new FILE, which only its owner can read,
+and never overwrites an existing file. Without FILE, keygen prints the key.
 
 Exit codes: 0 success, 1 the file exists or cannot be written.`,
 		Example: "  mqedge keygen /etc/mqedge/gossip.keys",

@@ -23,20 +23,28 @@ func newKick() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "kick CLIENT_ID | FILTERS",
 		Short: "Disconnect a client or a group, and optionally block it for a time",
-		Long: `Disconnect an MQTT client from this edge. The client can reconnect unless you block it
-with --for: then all edges of the gossip cluster disconnect and refuse it. EMQX also
-has its own list of banned clients, which applies to all of EMQX's listeners.
+		Long: `Disconnect an MQTT client from this edge. The client can reconnect at once, unless you
+block it with --for. With --for, all edges of the gossip cluster disconnect the client,
+and refuse it for that time. A block applies only in mqedge. To ban a client on all of
+EMQX's listeners, use EMQX's own list of banned clients.
 
-With the filters of mqedge connections in place of an id, all edges close the matching
-connections. The command counts them and asks for confirmation; without a terminal it
-needs --yes. --for then takes exactly one of --username, --address, --client-id-prefix
-and --client-id. Edges that gossip has lost are left out, and named in a warning.
+To disconnect a group of clients, give the filters of mqedge connections instead of a
+client id. All edges then close the matching connections. The command first counts the
+connections and asks for confirmation; without a terminal, it needs --yes. To also
+block the group with --for, use exactly one of the filters --username, --address,
+--client-id-prefix and --client-id. If gossip has lost contact with an edge, that edge
+is left out, and the command names it in a warning.
 
-A listener with protocol tcp reads no client ids or user names, so block its clients with
---address. An id is never a pattern. Write -- before an id that begins with a dash.
+A listener with protocol tcp reads no client ids or user names, so block its clients
+with --address. A client id must match exactly: * is not a wildcard. If a client id
+begins with a dash, write -- before the id.
 
-Exit codes: 0 success, 1 mqedge did not respond, or no client was found,
-2 --yes is missing, 4 an edge is too old for filters, or has not confirmed the kick.`,
+Exit codes:
+  0  success
+  1  mqedge did not respond, or no client was found
+  2  --yes is missing
+  4  an edge has not confirmed the kick, or runs a version that is too old for
+     filters`,
 		SuggestFor: []string{"disconnect", "ban", "block"},
 		Example: `  mqedge kick dev-7
   mqedge kick dev-7 --for 1h
@@ -58,8 +66,8 @@ Exit codes: 0 success, 1 mqedge did not respond, or no client was found,
 	}
 	f.add(cmd)
 	f.addFilters(cmd, k.orBlocked)
-	cmd.Flags().Var(seconds{&k.Lasts}, "for", "also refuse the clients for this `TIME`, such as 1h, on all edges")
-	cmd.Flags().BoolVar(&k.Local, "local", false, "with --for or filters: affect this edge only")
+	cmd.Flags().Var(seconds{&k.Lasts}, "for", "also block the clients, so that all edges refuse them for this `TIME`, such as 1h")
+	cmd.Flags().BoolVar(&k.Local, "local", false, "apply --for, or a kick with filters, on this edge only instead of on all edges")
 	cmd.Flags().BoolVar(&k.DryRun, "dry-run", false, "say how many connections match, and change nothing")
 	cmd.Flags().BoolVar(&k.yes, "yes", false, "do not ask for confirmation of a kick with filters")
 	cmd.Flags().BoolVar(&k.list, "list", false, "list the blocked clients and groups")

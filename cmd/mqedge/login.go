@@ -20,8 +20,8 @@ type loginFlags struct {
 }
 
 func (f *loginFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.username, "username", "", "the MQTT user `NAME` for probing the nodes and for the delivery check")
-	cmd.Flags().StringVar(&f.passwordFile, "password-file", "", "`FILE` with that user's password; the configuration refers to it")
+	cmd.Flags().StringVar(&f.username, "username", "", "the MQTT user `NAME` with which this command tests the nodes; the new configuration also uses it for the delivery check")
+	cmd.Flags().StringVar(&f.passwordFile, "password-file", "", "the `FILE` with the password for --username; the new configuration refers to this file instead of containing the password")
 }
 
 // read returns the login, which is anonymous without the flags. It keeps a relative path, which suits a file in the current directory.

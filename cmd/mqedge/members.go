@@ -17,7 +17,11 @@ func newMembers() *cobra.Command {
 		Use:        "members",
 		Short:      "List the gossip members that a running mqedge knows",
 		SuggestFor: []string{"nodes", "cluster", "peers"},
-		Args:       takes(0, 0),
+		Long: `List the members of the gossip cluster that a running mqedge knows. Members are the
+edges, which serve clients, and the agents, which announce EMQX nodes. Use the list to
+check that all edges are alive before you drain a node.`,
+		Example: "  mqedge members\n  mqedge members --admin 10.0.0.2:9901 --token-file /etc/mqedge/admin.token",
+		Args:    takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return f.ask(func(ctx context.Context, c *admin.Client) error {
 				members, err := c.Members(ctx)

@@ -18,7 +18,7 @@ import (
 
 // jsonFlag adds --json. docs/reference/json.md lists the fields of each command.
 func jsonFlag(cmd *cobra.Command, asJSON *bool) {
-	cmd.Flags().BoolVar(asJSON, "json", false, "print JSON")
+	cmd.Flags().BoolVar(asJSON, "json", false, "print JSON for scripts, instead of text")
 }
 
 func printJSON(out io.Writer, value any) error {

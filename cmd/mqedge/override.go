@@ -9,7 +9,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance"
 )
 
-const forceUsage = "disconnect the clients without pausing, even if they cannot come back or lose their sessions"
+const forceUsage = "keep disconnecting clients instead of pausing, even if the clients cannot reconnect or lose their sessions"
 
 // checkOverride returns an error if an edge ignores a flag that forces or cancels a move.
 func checkOverride(flag string, o *maintenance.Override) error {

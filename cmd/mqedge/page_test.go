@@ -45,17 +45,18 @@ func leaves(cmd *cobra.Command) []*cobra.Command {
 // commandsAsMarkdown returns the help of the commands. A flag that several of them have with the same meaning is explained once.
 func commandsAsMarkdown(commands []*cobra.Command) string {
 	const header = "\n| flag | meaning |\n|---|---|\n"
-	users := make(map[string]int)
+	users := make(map[string][]string) // the commands that have a flag, by the flag's row
 	for _, cmd := range commands {
 		for _, row := range flagRows(cmd) {
-			users[row]++
+			users[row] = append(users[row], "`"+strings.TrimPrefix(cmd.CommandPath(), "mqedge ")+"`")
 		}
 	}
 	var b strings.Builder
-	b.WriteString("\n## Common flags\n" + header)
+	b.WriteString("\n## Common flags\n\nThe flags in this table mean the same in several commands. The section of each command explains " +
+		"that command's other flags.\n\n| flag | meaning | commands |\n|---|---|---|\n")
 	for _, row := range slices.Sorted(maps.Keys(users)) {
-		if users[row] > 1 {
-			b.WriteString(row)
+		if len(users[row]) > 1 {
+			fmt.Fprintf(&b, "%s %s |\n", strings.TrimSuffix(row, "\n"), strings.Join(users[row], ", "))
 		}
 	}
 	var previous *cobra.Command
@@ -64,7 +65,7 @@ func commandsAsMarkdown(commands []*cobra.Command) string {
 		previous = cmd
 		var own, common []string
 		for _, row := range flagRows(cmd) {
-			if users[row] == 1 {
+			if len(users[row]) == 1 {
 				own = append(own, row)
 			} else {
 				common = append(common, "`"+regexp.MustCompile(`--[a-z-]+`).FindString(row)+"`")
@@ -75,7 +76,7 @@ func commandsAsMarkdown(commands []*cobra.Command) string {
 		}
 		common = withoutGroups(common)
 		if len(common) > 0 {
-			b.WriteString("\n" + terminal.Hanging("", "[Common flags](#common-flags): "+strings.Join(common, ", "), 140))
+			b.WriteString("\n" + terminal.Hanging("", "[Common flags](#common-flags) of this command: "+strings.Join(common, ", "), 140))
 		}
 	}
 	return b.String()
@@ -97,17 +98,20 @@ func withoutGroups(flags []string) []string {
 	return flags
 }
 
-// helpAsMarkdown returns the heading and the help of a command. A subcommand omits the paragraphs that its previous sibling has too, and a
-// usage line is omitted if it only repeats the heading.
+// helpAsMarkdown returns the heading, the help and the examples of a command. A subcommand omits the paragraphs that its previous sibling
+// has too, and a usage line is omitted if it only repeats the heading.
 func helpAsMarkdown(cmd, previous *cobra.Command) string {
 	paragraphs, reference := strings.Split(cmp.Or(cmd.Long, cmd.Short+"."), "\n\n"), ""
 	isSubcommand := cmd.Parent().HasParent()
 	if isSubcommand && previous != nil && previous.Parent() == cmd.Parent() {
 		paragraphs = slices.DeleteFunc(paragraphs, func(p string) bool { return strings.Contains(previous.Long, p) })
-		reference = fmt.Sprintf("\nThe rest is the same as for `%s`.\n", previous.CommandPath())
+		reference = fmt.Sprintf("\nThe rest of the help text is the same as for `%s` above.\n", previous.CommandPath())
 	}
 	if takesArguments := strings.TrimSuffix(cmd.UseLine(), " [flags]") != cmd.CommandPath(); takesArguments {
 		paragraphs = slices.Insert(paragraphs, 0, cmd.UseLine())
+	}
+	if cmd.Example != "" {
+		paragraphs = append(paragraphs, "Examples:\n"+cmd.Example)
 	}
 	return fmt.Sprintf("\n## %s\n\n```text\n%s\n```\n%s", cmd.CommandPath(), strings.Join(paragraphs, "\n\n"), reference)
 }

@@ -20,13 +20,16 @@ func newRebalance() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rebalance UPSTREAM",
 		Short: "Move connected clients to endpoints with fewer clients",
-		Long: `Disconnect clients of endpoints that have more than their share, so that they
-reconnect to the other endpoints. This happens once, and gradually. Use it to correct
-uneven load after an endpoint joins or recovers. With upstreams.NAME.rebalance, mqedge
-does this automatically. With move: live, clients stay connected where that is safe.
+		Long: `Even out the load of an upstream, for example after an endpoint has joined or
+recovered. mqedge gradually disconnects clients from the endpoints that have more than
+their fair share, so that these clients reconnect to the other endpoints. If the
+upstream has move: live, clients stay connected while they move, where that is safe.
 
---cancel ends a rebalance that this command started. The exit code is 4 if an edge is
-too old for --cancel or --force.`,
+The command rebalances once. To make mqedge rebalance automatically, configure
+upstreams.NAME.rebalance.
+
+--cancel ends a rebalance that this command started. The exit code is 4 if an edge runs
+a version that is too old for --cancel or --force.`,
 		Example:           "  mqedge rebalance emqx --over 10m\n  mqedge rebalance emqx --cancel",
 		Args:              takes(1, 1),
 		ValidArgsFunction: f.complete(upstreamNames),
@@ -54,10 +57,10 @@ too old for --cancel or --force.`,
 		},
 	}
 	f.add(cmd)
-	cmd.Flags().Var(seconds{&over}, "over", "move the clients over this `TIME`, such as 10m, instead of drain.over")
+	cmd.Flags().Var(seconds{&over}, "over", "spread the rebalance over this `TIME`, such as 10m, instead of the time in drain.over")
 	cmd.Flags().BoolVar(&how.Local, "local", false, "rebalance this edge only, not all edges of the gossip cluster")
 	cmd.Flags().BoolVar(&how.Force, "force", false, forceUsage)
-	cmd.Flags().BoolVar(&cancel, "cancel", false, "end the rebalance; clients that have not moved yet stay")
+	cmd.Flags().BoolVar(&cancel, "cancel", false, "end the running rebalance; clients that have not moved yet stay on their endpoints")
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		return cmp.Or(exclusive("cancel", "force")(cmd, args), exclusive("cancel", "over")(cmd, args))
 	}

@@ -29,7 +29,8 @@ A client id is listed when 10 of its connections end within 5 minutes, and stays
 listed for an hour. Connections that were refused, or that mqedge closed itself,
 do not count. mqedge only reports these clients and does not block them.
 
-Addresses with many short connections under changing ids are listed too.
+The command also lists IP addresses that make many short connections with changing
+client ids, as devices with random ids do.
 
 Each edge knows only its own connections. If the devices use different edges,
 run this command on each edge to see both addresses.`,
@@ -55,7 +56,7 @@ run this command on each edge to see both addresses.`,
 	}
 	f.add(cmd)
 	cmd.Flags().StringVar(&clientID, "client-id", "", "show only this MQTT client `ID`")
-	cmd.Flags().IntVar(&limit, "limit", 20, "show at most this `NUMBER` of client ids, and of addresses")
+	cmd.Flags().IntVar(&limit, "limit", 20, "show at most this `NUMBER` of client ids, and at most as many addresses")
 	jsonFlag(cmd, &asJSON)
 	f.completeFlag(cmd, "client-id", reconnectingIDs)
 	return cmd

@@ -20,12 +20,12 @@ func newRefused() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "refused [CLIENT_ID]",
 		Short: "Show which clients could not connect, why, and how to fix it",
-		Long: `Show the clients that a running mqedge did not serve, latest first, with the reason
-and a remedy. A client's attempts that failed for the same reason share one entry.
-CLIENT_ID and the filters work as in mqedge connections.
+		Long: `Show the clients that a running mqedge did not serve, latest first, with the reason and
+a remedy. If several attempts of a client failed for the same reason, they are shown as
+one entry. CLIENT_ID and the filters work as in mqedge connections.
 
-A client that fails before its CONNECT packet is read, for example in the TLS
-handshake, has no known client id. Find it with --address.`,
+If a client fails before mqedge has read its CONNECT packet, for example in the TLS
+handshake, its client id is unknown. Use --address to find such a client.`,
 		Example: `  mqedge refused dev-7
   mqedge refused --by reason
   mqedge refused --address 203.0.113.7

@@ -15,17 +15,20 @@ func newReload() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reload",
 		Short: "Hot reload the configuration and print changes or errors",
-		Long: `Trigger a hot reload of the configuration, as SIGHUP does. The command prints
-"reloaded", and lists the changed keys on standard error. It never shows the values of
-secrets. If the file has errors, the command prints them, and the previous
-configuration stays in force. An upstream that is left without endpoints gets a
-warning, which does not change the exit code.
+		Long: `Make a running mqedge read its configuration file again (hot reload), as SIGHUP does.
+The command prints "reloaded", and lists the changed keys on standard error. It never
+shows the values of secrets. If the file has errors, the command prints them, and the
+previous configuration stays in force. If the reload leaves an upstream without
+endpoints, the command prints a warning, but still exits with 0.
 
-mqedge always reads the file it was started with, even with -c. After changing
-admin.bind, give the previous address with --admin.
+mqedge always reloads the file that it was started with. The flag -c only tells this
+command where to find the admin address and the token. If you have changed admin.bind,
+give the previous address with --admin, because mqedge still listens there until the
+reload.
 
 Exit codes: 0 reloaded, 1 mqedge did not respond or the configuration has errors.`,
 		SuggestFor: []string{"hup", "refresh"},
+		Example:    "  mqedge reload\n  mqedge reload -c /etc/mqedge/mqedge.yaml --admin 127.0.0.1:9901",
 		Args:       takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return f.askOrSignal(cmd, "HUP", func(ctx context.Context, c *admin.Client) error {

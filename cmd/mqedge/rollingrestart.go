@@ -27,24 +27,31 @@ func newRollingRestart() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rolling-restart [flags] NODE[=VALUE]... -- COMMAND...",
 		Short: "Restart or upgrade EMQX nodes one at a time",
-		Long: `For each node in turn: check the others, drain the node, check again, run COMMAND,
-wait until the node has restarted and is fit, and enable it. This requires the
-delivery check. COMMAND runs here, without a shell, and must exit with 0. Flags go
-before --.
+		Long: `Restart or upgrade EMQX nodes one at a time. For each NODE, the command checks that the
+other nodes work, drains the node, checks the other nodes again, and runs your COMMAND.
+It then waits until the node has restarted and is fit for clients (see mqedge help
+enable), and ends the drain. The upstream must have the delivery check,
+health.delivery.
 
-{} in COMMAND becomes VALUE, by default the node's name. A name such as node1 or
-emqx@10.0.0.11 is not a host that ssh can log in to, so write NODE=HOST for ssh.
-Without arguments, rolling-restart prints such a line for the nodes of your edge.
+COMMAND runs on this host, without a shell, and must exit with 0. Write the flags of
+rolling-restart before the --.
+
+Each {} in COMMAND is replaced by the node's VALUE, or by the node's name if you give
+no VALUE. A name such as node1 or emqx@10.0.0.11 is not a host that ssh can log in to,
+so write NODE=HOST for ssh. If you run rolling-restart without arguments, it prints an
+example command line with the nodes of your edge.
 
 Before it restarts a node, the command waits up to --return-timeout for the drained
-clients with persistent sessions to reconnect. Some never do, because they have just
-lost their power or their coverage. So the command then continues if at most 2 % of
-the node's clients are absent, rounded up. Like all offline devices, these clients
-lose their sessions. With --max-absent-percent 0, one absent client stops the command.
+clients with persistent sessions to reconnect. Some clients never reconnect, because
+they have just lost their power or their network coverage. So after that time, the
+command continues if at most 2 % of the node's clients are absent, rounded up to a
+whole client. Like all offline devices, these clients lose their sessions. With
+--max-absent-percent 0, one absent client stops the command.
 
-After a failure or Ctrl-C, the current node stays drained, and the last lines say how
-to continue. Exit codes are those of mqedge drain. 1 also means that a check or
-COMMAND failed, and 3 that a node was not fit in time.`,
+After a failure or Ctrl-C, the current node stays drained, and the last lines of the
+output say how to continue. The exit codes are the same as for mqedge drain. In
+addition, 1 means that a check or COMMAND failed, and 3 means that a restarted node did
+not become fit in time.`,
 		SuggestFor: []string{"restart", "rollout"},
 		Example: "  mqedge rolling-restart node1=10.0.0.11 -- ssh {} systemctl restart emqx\n" +
 			"  mqedge rolling-restart node1=10.0.0.11 node2=10.0.0.12 node3=10.0.0.13 \\\n" +
@@ -74,12 +81,12 @@ COMMAND failed, and 3 that a node was not fit in time.`,
 	f.add(cmd)
 	cmd.Flags().Var(seconds{&over}, "over", overUsage)
 	cmd.Flags().Var(seconds{&r.drain.wait.timeout}, "timeout",
-		"limit each step, including COMMAND, to this `TIME`; by default, only a node's return is limited, to "+numtext.Duration(defaultNodeTimeout))
+		"limit each step, including COMMAND, to this `TIME`; without this flag, only the wait for a restarted node is limited, to "+numtext.Duration(defaultNodeTimeout))
 	cmd.Flags().Var(seconds{&r.drain.wait.returnTime}, "return-timeout", returnTimeoutUsage)
 	cmd.Flags().Var(&r.drain.wait.maxAbsent, maxAbsentFlag, maxAbsentUsage)
-	cmd.Flags().StringSliceVar(&r.ignored, "ignore", nil, "continue although these other `NODES` are unfit or drained")
-	cmd.Flags().BoolVar(&r.resume, "resume", false, "accept that the first node is drained, and run COMMAND for it again")
-	cmd.Flags().BoolVar(&r.rebalance, "rebalance", false, "rebalance the affected upstreams at the end")
+	cmd.Flags().StringSliceVar(&r.ignored, "ignore", nil, "continue although these other `NODES` fail their checks or are drained")
+	cmd.Flags().BoolVar(&r.resume, "resume", false, "continue an interrupted run: accept that the first NODE is already drained, and run COMMAND for that node again")
+	cmd.Flags().BoolVar(&r.rebalance, "rebalance", false, "after the last restart, even out the clients across the nodes, as mqedge rebalance does")
 	cmd.Flags().BoolVar(&r.drain.dryRun, "dry-run", false, dryRunUsage)
 	f.completeFlag(cmd, "ignore", nodeNames)
 	return cmd

@@ -19,17 +19,20 @@ func newRoute() *cobra.Command {
 		Use:        "route LISTENER [UPSTREAM SHARE]",
 		Short:      "Show a listener's routes, or set a route's share of clients",
 		SuggestFor: []string{"routes", "split"},
-		Long: `Without UPSTREAM, route shows where a listener's clients go, how many are connected to
-each upstream, and how many are left to move.
+		Long: `Without UPSTREAM, the command shows the routes of a listener: which upstreams its
+clients go to, how many clients are connected to each upstream, and how many clients
+still have to move after a change.
 
-With UPSTREAM and SHARE, such as 20%, it sets the share of the route to that
-upstream on the edges that gossip reaches, as in a canary rollout. Clients that now
-belong to another upstream are moved gradually, within drain.over. The share applies
-until you change that route's share in the configuration file. To return to the
-configured share, write the word "file" as SHARE.
+With UPSTREAM and SHARE, the command sets the percentage of clients that the route to
+that upstream gets, such as 20% in a canary rollout. The new share applies on all edges
+that gossip reaches. Clients that now belong to another upstream are moved gradually,
+over the time in drain.over. The share stays in force until you change that route's
+share in the configuration file. To return to the configured share, write the word
+"file" as SHARE.
 
-The move pauses while the clients have nowhere to go. To cancel it, set the previous
-share again. --force, with LISTENER alone, disconnects the clients anyway.`,
+The move pauses while the new upstream does not accept the clients. To cancel the move,
+set the previous share again. To disconnect the clients anyway, run mqedge route
+LISTENER --force.`,
 		Example: "  mqedge route front\n  mqedge route front emqx-new 20%\n  mqedge route front emqx-new file",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 && len(args) != 3 {

@@ -32,19 +32,22 @@ func newRun() *cobra.Command {
 		Use:        "run [FILE]",
 		Short:      "Serve until SIGTERM or SIGINT, then shut down gracefully",
 		SuggestFor: []string{"start", "serve", "server"},
-		Long: `Serve in the foreground.
+		Long: `Start mqedge, and serve clients in the foreground until a signal stops the process.
 
 ` + defaultConfigHelp + `
-Reloads and upgrades read the file chosen at startup.
+Reloads and upgrades read the file chosen at startup. mqedge handles these signals:
 
   SIGHUP            hot reload; an invalid configuration changes nothing
   SIGUSR1           reopen log files
-  SIGUSR2           upgrade: start the program again, which may have been replaced,
-                    and pass the connections to it; if that fails, continue
+  SIGUSR2           upgrade: start a new process from the program file, which you
+                    may have replaced, and pass the connections to that process;
+                    if the upgrade fails, the old process continues
   SIGTERM, SIGINT   graceful shutdown; a second signal exits at once
 
-In a container, wait while another container serves with the same state file,
-network and listener. That container hands over its connections on SIGUSR2 or SIGTERM.
+In a container, mqedge waits instead of starting if another container already serves
+with the same state file, the same network and a common listener address. That is how
+you upgrade a container: on SIGUSR2 or SIGTERM, the old container hands its connections
+over to the waiting container.
 
 Exit codes: 0 ended by a signal, 1 could not start, 2 invalid command line or configuration.`,
 		Example: "  mqedge run /etc/mqedge/mqedge.yaml",

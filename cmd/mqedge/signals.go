@@ -15,7 +15,9 @@ func newReopen() *cobra.Command {
 		Use:        "reopen",
 		Short:      "Reopen the log files after log rotation, as SIGUSR1 does",
 		SuggestFor: []string{"rotate", "logrotate"},
-		Args:       takes(0, 0),
+		Long: `Make a running mqedge reopen its log files, as SIGUSR1 does. Run this command after
+log rotation has renamed the access log, so that mqedge writes to a new file.`,
+		Args: takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return f.askOrSignal(cmd, "USR1", func(ctx context.Context, c *admin.Client) error {
 				if err := c.Reopen(ctx); err != nil {
@@ -37,7 +39,7 @@ func newStop() *cobra.Command {
 		Short:      "Shut down a running mqedge gracefully, as SIGTERM does",
 		SuggestFor: []string{"quit", "shutdown", "exit", "kill"},
 		Long: `Start a graceful shutdown, as configured in the drain section, and wait until mqedge
-has exited. Ctrl-C stops this command, but the drain continues.
+has exited. Ctrl-C only stops the waiting: mqedge continues to shut down.
 
 Under systemd, use systemctl stop mqedge instead. In a container, stop the container.
 Otherwise the supervisor may restart mqedge after it has exited.

@@ -18,12 +18,15 @@ func newStatus() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of a running mqedge",
-		Long: `Show what needs attention in a running mqedge, and then its listeners, endpoints, gossip
-members and certificates. Each problem has a kind, a duration and a remedy.
+		Long: `Show the state of a running mqedge. The output begins with the problems that need your
+attention, and then lists the listeners, endpoints, gossip members and certificates.
+For each problem, it shows the kind, how long the problem has lasted, and a remedy.
 
---check exits with 0 if there are no problems, with 1 for warnings, and with 2 if one
-is critical or mqedge does not respond.`,
+With --check, the command works as a monitoring plugin. It exits with 0 if there are no
+problems, and with 1 if there are only warnings. It exits with 2 if a problem is
+critical, or if mqedge does not respond.`,
 		SuggestFor: []string{"show", "info", "ps"},
+		Example:    "  mqedge status\n  mqedge status --check",
 		Args:       takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := f.ask(func(ctx context.Context, c *admin.Client) error {
@@ -47,7 +50,7 @@ is critical or mqedge does not respond.`,
 	}
 	f.add(cmd)
 	jsonFlag(cmd, &asJSON)
-	cmd.Flags().BoolVar(&check, "check", false, "print only the problems, and exit as a monitoring plugin does")
+	cmd.Flags().BoolVar(&check, "check", false, "print only the problems, and exit like a Nagios plugin: 0 for no problems, 1 for warnings, 2 for critical problems")
 	cmd.MarkFlagsMutuallyExclusive("check", "json")
 	return cmd
 }
@@ -71,7 +74,10 @@ func newHealth() *cobra.Command {
 		Use:        "health",
 		Short:      "Exit with 0 if a running mqedge accepts connections",
 		SuggestFor: []string{"healthcheck", "ready", "ping"},
-		Args:       takes(0, 0),
+		Long: `Check whether a running mqedge is ready for clients, as /readyz does. The command exits
+with 0 if mqedge accepts connections, so you can use it as a container's health check.`,
+		Example: "  mqedge health\n  mqedge health --live",
+		Args:    takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return f.ask(func(ctx context.Context, c *admin.Client) error {
 				ask, good := c.Health, "ready"
@@ -93,7 +99,7 @@ func newHealth() *cobra.Command {
 	}
 	f.add(cmd)
 	jsonFlag(cmd, &asJSON)
-	cmd.Flags().BoolVar(&live, "live", false, "check only that the process responds, even if it drains, has no endpoint or is short of memory (for liveness probes)")
+	cmd.Flags().BoolVar(&live, "live", false, "for liveness probes: succeed as long as the process responds, even if it is shutting down, has no endpoint or is short of memory")
 	return cmd
 }
 

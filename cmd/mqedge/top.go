@@ -37,7 +37,8 @@ latest events of a running mqedge, and update them continuously.
 
 With --json, or if the output is not a terminal, top prints once after one interval
 and exits. If the environment variable NO_COLOR is set, it uses no colours.`,
-		Args: takes(0, 0),
+		Example: "  mqedge top\n  mqedge top --interval 5s --json",
+		Args:    takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if interval < minInterval {
 				return fmt.Errorf("--interval %v: the minimum is %v", interval, minInterval)
@@ -61,7 +62,7 @@ and exits. If the environment variable NO_COLOR is set, it uses no colours.`,
 		},
 	}
 	f.add(cmd)
-	cmd.Flags().Var(seconds{&interval}, "interval", "`TIME` between updates")
+	cmd.Flags().Var(seconds{&interval}, "interval", "the `TIME` between two updates of the screen")
 	jsonFlag(cmd, &asJSON)
 	return cmd
 }

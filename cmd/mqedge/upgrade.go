@@ -17,14 +17,15 @@ func newUpgrade() *cobra.Command {
 		Use:        "upgrade",
 		Short:      "Upgrade, roll back or restart mqedge with zero downtime",
 		SuggestFor: []string{"restart", "update"},
-		Long: `Start a new mqedge process, as SIGUSR2 does, and wait until it has taken over the
-connections, with zero downtime on Linux. For an upgrade or a rollback, replace the
-edge's binary first: the binary that runs this command is not used. The new process's
-version and path are printed on standard error.
+		Long: `Make the running mqedge start a new process, as SIGUSR2 does, and wait until the new
+process has taken over the connections. On Linux, this causes zero downtime. The
+running mqedge starts the new process from its own program file, so replace that file
+first for an upgrade or a rollback. It does not matter which binary you use to run this
+command. The version and the path of the new process are printed on standard error.
 
-In a container, first start a second one with the same options and the new image.
-It waits, and this command passes the connections to it. Both need the host's
-network and a shared volume for /var/lib/mqedge.
+If mqedge runs in a container, first start a second container with the same options and
+the new image. The second container waits until this command passes the connections to
+it. Both containers need the host's network, and a shared volume for /var/lib/mqedge.
 
 Exit codes: 0 upgraded, 1 mqedge did not respond, or the upgrade failed and the old process
 continues.`,
