@@ -11,9 +11,9 @@ var (
 	expiryDesc = prometheus.NewDesc("mqedge_certificate_expiry_seconds",
 		"Time until a certificate in use expires. Negative once it has expired.", []string{"certificate"}, nil)
 	urgencyDesc = prometheus.NewDesc("mqedge_certificate_urgency",
-		"0 while a certificate in use and its chain need no attention, 1 while their expiry is a warning, and 2 while it is critical.", []string{"certificate"}, nil)
+		"How urgently a certificate in use, or its chain, needs renewal: 0 if no action is needed, 1 for a warning, and 2 if the expiry is critically close.", []string{"certificate"}, nil)
 	earliestDesc = prometheus.NewDesc("mqedge_tls_expiry_seconds",
-		"Time until the first certificate, intermediate, CA or CRL of a file expires. Negative once it has expired.", []string{"kind", "file"}, nil)
+		"Time until the earliest expiry among the certificates, intermediates, CAs or CRLs in a file. Negative after that expiry.", []string{"kind", "file"}, nil)
 	staleDesc = prometheus.NewDesc("mqedge_certificate_reload_failed",
 		"1 while the changed TLS files of a listener or upstream cannot be loaded. The previous files stay in use.", []string{"kind", "name"}, nil)
 )

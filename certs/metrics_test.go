@@ -45,7 +45,7 @@ func TestTheEarliestExpiryOfEachKindInAFileIsExported(t *testing.T) {
 			}, []Status{{Name: "emqx", Expiries: []Expiry{in(CA, "ca.pem", time.Second)}}}
 		})
 		want := `
-# HELP mqedge_tls_expiry_seconds Time until the first certificate, intermediate, CA or CRL of a file expires. Negative once it has expired.
+# HELP mqedge_tls_expiry_seconds Time until the earliest expiry among the certificates, intermediates, CAs or CRLs in a file. Negative after that expiry.
 # TYPE mqedge_tls_expiry_seconds gauge
 mqedge_tls_expiry_seconds{file="b",kind="certificate"} 3600
 mqedge_tls_expiry_seconds{file="ca.pem",kind="ca"} 1
@@ -73,7 +73,7 @@ func TestTheExportedUrgencyGoesByTheLifetime(t *testing.T) {
 		status := Status{Name: "a"}
 		status.addChain(presented{expiries: Expiries{expiry}}, now)
 		want := fmt.Sprintf(`
-# HELP mqedge_certificate_urgency 0 while a certificate in use and its chain need no attention, 1 while their expiry is a warning, and 2 while it is critical.
+# HELP mqedge_certificate_urgency How urgently a certificate in use, or its chain, needs renewal: 0 if no action is needed, 1 for a warning, and 2 if the expiry is critically close.
 # TYPE mqedge_certificate_urgency gauge
 mqedge_certificate_urgency{certificate="a"} %d
 `, c.want)

@@ -29,13 +29,13 @@ import (
 // for what is in force, so that nothing of an earlier configuration remains.
 func (e *Edge) registerMetrics() {
 	stalls := prometheus.NewCounterFunc(prometheus.CounterOpts{
-		Name: "mqedge_relay_stalls_total", Help: "Times that one iteration of an event loop took more than a second.",
+		Name: "mqedge_relay_stalls_total", Help: "Times that an event loop needed more than a second for one round of work, which delays all connections of that loop.",
 	}, func() float64 { return float64(e.stalls.Load()) })
 	recovered := prometheus.NewCounterFunc(prometheus.CounterOpts{
-		Name: "mqedge_recovered_panics_total", Help: "Panics that have closed one connection instead of ending the process. Each is a bug.",
+		Name: "mqedge_recovered_panics_total", Help: "Internal errors (Go panics) that mqedge survived by closing the affected connection. Each such error is a bug in mqedge.",
 	}, func() float64 { return float64(e.guard.History().Count) })
 	info := prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "mqedge_build_info", Help: "Always 1; the version is a label.", ConstLabels: prometheus.Labels{"version": e.options.Version},
+		Name: "mqedge_build_info", Help: "Always 1. The version label has the version of mqedge.", ConstLabels: prometheus.Labels{"version": e.options.Version},
 	})
 	info.Set(1)
 	readiness := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "mqedge_ready", Help: "1 while the edge is ready for clients."}, func() float64 {

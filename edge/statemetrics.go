@@ -20,10 +20,10 @@ func newStateMetrics(upstreams func() []admin.Upstream) *stateMetrics {
 	}
 	return &stateMetrics{
 		upstreams: upstreams,
-		state:     desc("endpoint_state", "Always 1; the label state is the one that mqedge status shows.", "endpoint", "state"),
-		info:      desc("endpoint_info", "Always 1; the node and the name of the endpoint are labels.", "endpoint", "node", "name"),
+		state:     desc("endpoint_state", "Always 1. The state label has the endpoint's current state, as mqedge status shows it.", "endpoint", "state"),
+		info:      desc("endpoint_info", "Always 1. The labels give the name of each endpoint and the name of its EMQX node, for joins with other metrics.", "endpoint", "node", "name"),
 		up:        desc("endpoint_up", "0 while the endpoint is known not to work, otherwise 1. Draining does not change the value.", "endpoint"),
-		counts:    desc("endpoints", "Endpoints by state: up, draining or down. Unknown ones count as up, and withheld ones as draining.", "state"),
+		counts:    desc("endpoints", "The number of endpoints in each state: up, draining or down. Endpoints that have not been tested yet count as up. Withheld endpoints, which run but get no new clients, count as draining.", "state"),
 	}
 }
 

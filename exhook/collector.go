@@ -8,31 +8,31 @@ var (
 	callSecondsDesc = prometheus.NewDesc("mqedge_grpc_call_seconds",
 		"Time from the request of a gRPC call until its response was sent.", []string{"upstream", "method", "code"}, nil)
 	loadedDesc = prometheus.NewDesc("mqedge_exhook_provider_loaded",
-		"1 while a hook server is connected and has answered OnProviderLoaded for every EMQX node.", []string{"upstream", "endpoint"}, nil)
+		"1 while a hook server is ready for calls: the server is connected, and has answered the OnProviderLoaded call of every EMQX node.", []string{"upstream", "endpoint"}, nil)
 	fallbacksDesc = prometheus.NewDesc("mqedge_exhook_fallbacks_total",
-		"Calls that were answered according to on_failure, because no hook server answered them.", []string{"upstream", "hook"}, nil)
+		"Hook calls that no hook server answered, so that mqedge gave EMQX the answer configured in on_failure.", []string{"upstream", "hook"}, nil)
 	earlyQueuedDesc = prometheus.NewDesc("mqedge_exhook_early_ack_queued_total",
-		"Notifications that were acknowledged to EMQX before they were delivered to a hook server.", []string{"upstream", "hook"}, nil)
+		"Hook calls that mqedge acknowledged to EMQX at once (early_ack), and queued for a hook server.", []string{"upstream", "hook"}, nil)
 	earlyDroppedDesc = prometheus.NewDesc("mqedge_exhook_early_ack_dropped_total",
-		"Notifications that were acknowledged early but never delivered to a hook server.", []string{"upstream", "hook"}, nil)
+		"Hook calls that mqedge acknowledged to EMQX (early_ack), but never delivered to a hook server.", []string{"upstream", "hook"}, nil)
 	driftDesc = prometheus.NewDesc("mqedge_exhook_drift",
-		"EMQX nodes whose loaded hooks differ from those that the hook servers register now.", []string{"upstream"}, nil)
+		"EMQX nodes that have loaded a different list of hooks than the hook servers currently register.", []string{"upstream"}, nil)
 	waitingCallsDesc = prometheus.NewDesc("mqedge_grpc_calls_waiting",
-		"Calls that are waiting for a hook server that is available and has capacity, without the notifications of early_ack.", []string{"upstream"}, nil)
+		"Hook calls that are waiting because no hook server is available or has capacity. Calls that mqedge has already acknowledged (early_ack) are not counted.", []string{"upstream"}, nil)
 	queueWaitingDesc = prometheus.NewDesc("mqedge_exhook_queue_waiting",
 		"Calls that are waiting for a hook server, by queue: session, authorize, authenticate, connect, publish, events, early_ack, late_logins or other.", []string{"upstream", "queue"}, nil)
 	queueOldestDesc = prometheus.NewDesc("mqedge_exhook_queue_oldest_seconds",
-		"How long the oldest call of a queue has waited, or 0 if the queue is empty.", []string{"upstream", "queue"}, nil)
+		"How long the oldest hook call in a queue has waited for a hook server, or 0 if the queue is empty.", []string{"upstream", "queue"}, nil)
 	earlyFailingDesc = prometheus.NewDesc("mqedge_exhook_early_ack_failing",
-		"1 while acknowledged notifications wait because all deliveries of their hook fail.", []string{"upstream"}, nil)
+		"1 while hook calls that mqedge has acknowledged (early_ack) are stuck in the queue, because every attempt to deliver that hook fails.", []string{"upstream"}, nil)
 	limitDesc = prometheus.NewDesc("mqedge_exhook_provider_limit",
-		"The calls in flight to which an overloaded hook server is limited, or 0 if it is not overloaded.", []string{"upstream", "endpoint"}, nil)
+		"The number of concurrent calls to which mqedge limits a hook server that is overloaded. 0 means that the server is not overloaded.", []string{"upstream", "endpoint"}, nil)
 	badCallsDesc = prometheus.NewDesc("mqedge_grpc_refused_total",
-		"Errors of callers: calls that exceed a limit or are not gRPC, streams that violate HTTP/2, and connections that were closed for such errors.", []string{"upstream", "reason"}, nil)
+		"Errors of gRPC clients, by reason: call (the call exceeds a limit or is not gRPC), stream (the stream violates HTTP/2) or connection (mqedge closed the connection because of such errors).", []string{"upstream", "reason"}, nil)
 	nodesDesc = prometheus.NewDesc("mqedge_exhook_nodes",
-		"EMQX nodes by the state of their hooks: loaded, unconfirmed, partial or missing.", []string{"upstream", "hooks"}, nil)
+		"EMQX nodes by the state of their hooks: loaded (in use), unconfirmed (loaded, but not called yet), partial (loaded before all hook servers had registered) or missing.", []string{"upstream", "hooks"}, nil)
 	nodeCallsDesc = prometheus.NewDesc("mqedge_exhook_node_calls_total",
-		"Calls by the EMQX node that made them. At most 64 nodes have a label, and the rest are counted as other. A node that calls takes the label of one that has been silent for 30 seconds.", []string{"upstream", "node"}, nil)
+		"Hook calls by the EMQX node that made them. At most 64 nodes have their own series, and further nodes are counted as other. At that limit, a new node replaces a node that has made no call for 30 seconds.", []string{"upstream", "node"}, nil)
 )
 
 type collector struct{ upstreams func() []*Upstream }

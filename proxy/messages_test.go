@@ -71,7 +71,7 @@ func TestOnlyListenersOfMQTTHaveASeriesOfMessages(t *testing.T) {
 	for protocol, want := range map[Protocol]string{
 		TCP: "",
 		MQTT: `
-# HELP mqedge_mqtt_messages_total PUBLISH packets: in from clients, out to clients.
+# HELP mqedge_mqtt_messages_total MQTT PUBLISH packets, by direction: in (from clients) or out (to clients).
 # TYPE mqedge_mqtt_messages_total counter
 mqedge_mqtt_messages_total{direction="in",listener="test"} 0
 mqedge_mqtt_messages_total{direction="out",listener="test"} 3

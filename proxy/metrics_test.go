@@ -92,7 +92,7 @@ func TestTheMetricsAreTheReleasedOnes(t *testing.T) {
 
 	size := len(connects(id)["5"])
 	values := `
-# HELP mqedge_bytes_total Payload bytes: in from clients, out to clients.
+# HELP mqedge_bytes_total Bytes of application data, by direction: in (from clients) or out (to clients).
 # TYPE mqedge_bytes_total counter
 mqedge_bytes_total{direction="in",listener="test"} ` + strconv.Itoa(2*size) + `
 mqedge_bytes_total{direction="out",listener="test"} 10
@@ -102,10 +102,10 @@ mqedge_connections_accepted_total{listener="test"} 3
 # HELP mqedge_connections_active Open client connections, including those that are being set up.
 # TYPE mqedge_connections_active gauge
 mqedge_connections_active{listener="test"} 0
-# HELP mqedge_connections_refused_total Connections that ended before they were served.
+# HELP mqedge_connections_refused_total Connections that ended before an endpoint served them, by reason, such as a failed TLS handshake or a limit.
 # TYPE mqedge_connections_refused_total counter
 mqedge_connections_refused_total{listener="test",reason="tls_failed"} 1
-# HELP mqedge_mqtt_connacks_total CONNACK packets sent to clients, by endpoints or by mqedge itself, by decimal reason code. 0 accepts the client.
+# HELP mqedge_mqtt_connacks_total CONNACK packets that clients got from an endpoint or from mqedge itself, by decimal reason code. Code 0 means that the client was accepted.
 # TYPE mqedge_mqtt_connacks_total counter
 mqedge_mqtt_connacks_total{code="0",listener="test"} 1
 mqedge_mqtt_connacks_total{code="135",listener="test"} 1

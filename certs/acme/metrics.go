@@ -4,9 +4,9 @@ import "github.com/prometheus/client_golang/prometheus"
 
 var (
 	ordersDesc = prometheus.NewDesc("mqedge_acme_orders_total",
-		"Certificate orders that this edge has placed: ok or failed.", []string{"certificate", "result"}, nil)
+		"Certificate orders that this edge has placed with an ACME CA, by result: ok or failed.", []string{"certificate", "result"}, nil)
 	failedDesc = prometheus.NewDesc("mqedge_acme_failed",
-		"1 while an automatic certificate is missing, or its latest order has failed.", []string{"certificate"}, nil)
+		"1 while a certificate that mqedge obtains through ACME is missing, or while the latest order for that certificate has failed.", []string{"certificate"}, nil)
 )
 
 type collector struct{ all func() []Status }

@@ -4,7 +4,7 @@ import "github.com/prometheus/client_golang/prometheus"
 
 var (
 	engineUpDesc = prometheus.NewDesc("mqedge_docker_up",
-		"1 while the Docker Engine answers.", nil, nil)
+		"1 while the Docker Engine responds to mqedge's Docker discovery.", nil, nil)
 	containersDesc = prometheus.NewDesc("mqedge_docker_containers",
 		"Containers with mqedge.* labels by state: announced, waiting (not running, or not yet healthy), or wrong (cannot be announced).", []string{"state"}, nil)
 )

@@ -8,17 +8,17 @@ import (
 
 var (
 	membersDesc = prometheus.NewDesc("mqedge_gossip_members",
-		"Live gossip members, including this one.", nil, nil)
+		"Gossip members that are alive, including this process.", nil, nil)
 	announcementsDesc = prometheus.NewDesc("mqedge_gossip_announcements",
-		"Announced endpoints, counted once for each member that announces them.", []string{"service"}, nil)
+		"Endpoints that gossip members announce, by service. An endpoint that two members announce counts twice.", []string{"service"}, nil)
 	suspectedDesc = prometheus.NewDesc("mqedge_gossip_suspected",
-		"Endpoints of the services in use that no live member announces.", []string{"service"}, nil)
+		"Endpoints that are still in use, although every gossip member that announced them is dead or unreachable.", []string{"service"}, nil)
 	factsDesc = prometheus.NewDesc("mqedge_gossip_facts",
-		"Records that members share, such as drains and health reports, by kind.", []string{"kind"}, nil)
+		"Records that the gossip members share with each other, such as drains and health reports, by kind.", []string{"kind"}, nil)
 	refusedDesc = prometheus.NewDesc("mqedge_gossip_refused_total",
-		"Gossip data from other members that was refused, by reason.", []string{"reason"}, nil)
+		"Gossip data from other members that this member refused, by reason, such as a wrong key.", []string{"reason"}, nil)
 	bytesDesc = prometheus.NewDesc("mqedge_gossip_bytes_total",
-		"Bytes received from (in) and sent to (out) other members.", []string{"direction"}, nil)
+		"Bytes of gossip, by direction: in (from other members) or out (to other members).", []string{"direction"}, nil)
 )
 
 type collector struct {

@@ -3,7 +3,7 @@ package delivery
 import "github.com/prometheus/client_golang/prometheus"
 
 var nodesDesc = prometheus.NewDesc("mqedge_upstream_delivery_nodes",
-	"Nodes by the verdict of the delivery check: passes, outside, split, unchecked, down or waiting.", []string{"upstream", "verdict"}, nil)
+	"EMQX nodes by the verdict of the delivery check, which tests whether messages travel between the nodes: passes, outside, split, unchecked, down or waiting.", []string{"upstream", "verdict"}, nil)
 
 type collector struct{ checks func() []*Check }
 

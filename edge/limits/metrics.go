@@ -10,13 +10,13 @@ var (
 	shortDesc = prometheus.NewDesc("mqedge_memory_pressure",
 		"1 while no connections are accepted because memory is short.", nil, nil)
 	limitDesc = prometheus.NewDesc("mqedge_memory_limit_bytes",
-		"The memory limit that is closest to being reached: GOMEMLIMIT or a control group's limit.", nil, nil)
+		"The memory limit of the process, from GOMEMLIMIT or a control group. If there are several limits, this is the limit that is closest to being reached.", nil, nil)
 	usedDesc = prometheus.NewDesc("mqedge_memory_used_bytes",
-		"Memory in use under that limit, excluding memory that can be reclaimed.", nil, nil)
+		"Memory that counts towards mqedge_memory_limit_bytes, excluding memory that can be reclaimed.", nil, nil)
 	heldDesc = prometheus.NewDesc("mqedge_budget_held_bytes",
-		"Memory that is charged to the budget.", []string{"use"}, nil)
+		"Memory that mqedge has set aside for work in progress, such as connecting clients or gRPC calls, by the use of that memory.", []string{"use"}, nil)
 	refusedDesc = prometheus.NewDesc("mqedge_budget_refused_total",
-		"How often work was refused, or reading was paused, because the budget for memory and open files was used up.", []string{"use"}, nil)
+		"How often mqedge refused work or paused reading, because that use had exhausted its share of the memory or open files.", []string{"use"}, nil)
 )
 
 // Describe implements [prometheus.Collector].

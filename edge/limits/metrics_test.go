@@ -17,13 +17,13 @@ func TestTheClosestMemoryLimitIsExported(t *testing.T) {
 	}
 	l.latest.Store(&state{memory: memory{limit: 1000, used: 990, garbage: 10}, memoryShort: true})
 	want := `
-# HELP mqedge_memory_limit_bytes The memory limit that is closest to being reached: GOMEMLIMIT or a control group's limit.
+# HELP mqedge_memory_limit_bytes The memory limit of the process, from GOMEMLIMIT or a control group. If there are several limits, this is the limit that is closest to being reached.
 # TYPE mqedge_memory_limit_bytes gauge
 mqedge_memory_limit_bytes 1000
 # HELP mqedge_memory_pressure 1 while no connections are accepted because memory is short.
 # TYPE mqedge_memory_pressure gauge
 mqedge_memory_pressure 1
-# HELP mqedge_memory_used_bytes Memory in use under that limit, excluding memory that can be reclaimed.
+# HELP mqedge_memory_used_bytes Memory that counts towards mqedge_memory_limit_bytes, excluding memory that can be reclaimed.
 # TYPE mqedge_memory_used_bytes gauge
 mqedge_memory_used_bytes 980
 `

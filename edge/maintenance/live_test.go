@@ -62,10 +62,10 @@ func TestAnUpgradeKeepsTheMetricsOfLiveMoves(t *testing.T) {
 	}
 	e.upgrade()
 	want := fmt.Sprintf(`
-# HELP mqedge_live_move_fallbacks_total Clients that could not move live, and have to reconnect.
+# HELP mqedge_live_move_fallbacks_total Clients that mqedge could not move to another endpoint while they stayed connected (a live move), so that they had to reconnect.
 # TYPE mqedge_live_move_fallbacks_total counter
 mqedge_live_move_fallbacks_total{reason="timeout",upstream="blue"} 1
-# HELP mqedge_live_moves_total Clients that moved to another endpoint and stayed connected.
+# HELP mqedge_live_moves_total Clients that mqedge moved to another endpoint without disconnecting them (live moves).
 # TYPE mqedge_live_moves_total counter
 mqedge_live_moves_total{upstream="blue"} %d
 mqedge_live_moves_total{upstream="green"} 0

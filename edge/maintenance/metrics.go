@@ -9,15 +9,15 @@ import (
 )
 
 var (
-	shareDesc = prometheus.NewDesc("mqedge_route_share_ratio", "Share of a listener's clients that is routed to an upstream, from 0 to 1. The source label is file or hand (set with mqedge route).",
+	shareDesc = prometheus.NewDesc("mqedge_route_share_ratio", "Share of a listener's clients that is routed to an upstream, from 0 to 1. The source label is file if the share comes from the configuration, and hand if mqedge route has set it.",
 		[]string{"listener", "upstream", "source"}, nil)
-	leftDesc = prometheus.NewDesc("mqedge_connections_to_move", "Connections that still have to be closed because a share changed and their clients now belong to another upstream.",
+	leftDesc = prometheus.NewDesc("mqedge_connections_to_move", "Clients that mqedge still has to disconnect after a route's share was changed, because they now belong to another upstream.",
 		[]string{"listener"}, nil)
-	pausedDesc = prometheus.NewDesc("mqedge_moves_paused", "Moves of clients that are paused, for example because no endpoint can accept the clients.", nil, nil)
+	pausedDesc = prometheus.NewDesc("mqedge_moves_paused", "Drains, rebalances and other moves of clients that are currently paused, for example because no endpoint can accept the clients.", nil, nil)
 
-	liveDesc     = prometheus.NewDesc("mqedge_live_moves_total", "Clients that moved to another endpoint and stayed connected.", []string{"upstream"}, nil)
-	fallbackDesc = prometheus.NewDesc("mqedge_live_move_fallbacks_total", "Clients that could not move live, and have to reconnect.", []string{"upstream", "reason"}, nil)
-	pauseDesc    = prometheus.NewDesc("mqedge_live_move_pause_seconds", "How long the packets of a client were held while it moved live.", []string{"upstream"}, nil)
+	liveDesc     = prometheus.NewDesc("mqedge_live_moves_total", "Clients that mqedge moved to another endpoint without disconnecting them (live moves).", []string{"upstream"}, nil)
+	fallbackDesc = prometheus.NewDesc("mqedge_live_move_fallbacks_total", "Clients that mqedge could not move to another endpoint while they stayed connected (a live move), so that they had to reconnect.", []string{"upstream", "reason"}, nil)
+	pauseDesc    = prometheus.NewDesc("mqedge_live_move_pause_seconds", "How long mqedge held back a client's packets while it moved the connected client to another endpoint (a live move).", []string{"upstream"}, nil)
 )
 
 // Describe implements [prometheus.Collector].

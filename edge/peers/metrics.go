@@ -4,7 +4,7 @@ import "github.com/prometheus/client_golang/prometheus"
 
 func newProbeCounter() *prometheus.CounterVec {
 	probes := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "mqedge_gossip_probes_total", Help: "Probes of endpoints that other edges report as failing: ok or failed.",
+		Name: "mqedge_gossip_probes_total", Help: "Test connections that this edge made to an endpoint because another edge reported the endpoint as failing, by result: ok or failed.",
 	}, []string{"result"})
 	probes.WithLabelValues("ok")
 	probes.WithLabelValues("failed")

@@ -8,11 +8,11 @@ import (
 
 var (
 	upgradesDesc = prometheus.NewDesc("mqedge_upgrades_total",
-		"Upgrades since the last start that was not an upgrade: ok or failed.", []string{"result"}, nil)
+		"Upgrades of mqedge, by result: ok or failed. The count continues across upgrades, and begins again when mqedge is restarted.", []string{"result"}, nil)
 	connectionsDesc = prometheus.NewDesc("mqedge_upgrade_connections",
-		"Connections at the latest upgrade, by result: moved, or the reason why they could not move.", []string{"result"}, nil)
-	drainingDesc = prometheus.NewDesc("mqedge_upgrade_connections_draining", "Connections that are still open in the previous process after the latest upgrade. No other metric includes them.", nil, nil)
-	progressDesc = prometheus.NewDesc("mqedge_upgrade_in_progress", "1 from the start of an upgrade until the old process has no connections.", nil, nil)
+		"Connections at the latest upgrade of mqedge. The result is moved for connections that the new process took over, and otherwise says why they stayed behind.", []string{"result"}, nil)
+	drainingDesc = prometheus.NewDesc("mqedge_upgrade_connections_draining", "Connections that are still open in the old mqedge process after the latest upgrade. No other metric counts these connections.", nil, nil)
+	progressDesc = prometheus.NewDesc("mqedge_upgrade_in_progress", "1 from the start of an upgrade of mqedge until the old process has no connections left.", nil, nil)
 )
 
 // Describe implements [prometheus.Collector].

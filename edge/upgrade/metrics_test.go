@@ -15,7 +15,7 @@ func TestUpgradesAreCountedAcrossProcesses(t *testing.T) {
 	next.Restore(before.Counts()) // Each process counts the upgrade that has started it.
 	next.Fail(time.Now(), io.EOF)
 	want := `
-# HELP mqedge_upgrades_total Upgrades since the last start that was not an upgrade: ok or failed.
+# HELP mqedge_upgrades_total Upgrades of mqedge, by result: ok or failed. The count continues across upgrades, and begins again when mqedge is restarted.
 # TYPE mqedge_upgrades_total counter
 mqedge_upgrades_total{result="failed"} 1
 mqedge_upgrades_total{result="ok"} 3

@@ -46,11 +46,11 @@ func TestTheLatestReportIsExported(t *testing.T) {
 	}
 	c.Publish(Report{Moved: 9950, Draining: 12, Reasons: map[string]int{"tls": 15}})
 	want := `
-# HELP mqedge_upgrade_connections Connections at the latest upgrade, by result: moved, or the reason why they could not move.
+# HELP mqedge_upgrade_connections Connections at the latest upgrade of mqedge. The result is moved for connections that the new process took over, and otherwise says why they stayed behind.
 # TYPE mqedge_upgrade_connections gauge
 mqedge_upgrade_connections{result="moved"} 9950
 mqedge_upgrade_connections{result="tls"} 15
-# HELP mqedge_upgrade_connections_draining Connections that are still open in the previous process after the latest upgrade. No other metric includes them.
+# HELP mqedge_upgrade_connections_draining Connections that are still open in the old mqedge process after the latest upgrade. No other metric counts these connections.
 # TYPE mqedge_upgrade_connections_draining gauge
 mqedge_upgrade_connections_draining 12
 `
@@ -61,7 +61,7 @@ mqedge_upgrade_connections_draining 12
 
 func TestAnUpgradeIsInProgressUntilTheOldProcessIsEmpty(t *testing.T) {
 	const head = `
-# HELP mqedge_upgrade_in_progress 1 from the start of an upgrade until the old process has no connections.
+# HELP mqedge_upgrade_in_progress 1 from the start of an upgrade of mqedge until the old process has no connections left.
 # TYPE mqedge_upgrade_in_progress gauge
 mqedge_upgrade_in_progress `
 	for r, want := range map[*Report]string{

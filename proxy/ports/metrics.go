@@ -4,9 +4,9 @@ import "github.com/prometheus/client_golang/prometheus"
 
 var (
 	usedDesc = prometheus.NewDesc("mqedge_upstream_source_ports_used",
-		"Source ports in use from one of source_addresses to one address of an endpoint.", []string{"upstream", "source", "endpoint"}, nil)
+		"Local ports in use for connections from one source address (see source_addresses) to one endpoint address.", []string{"upstream", "source", "endpoint"}, nil)
 	portsDesc = prometheus.NewDesc("mqedge_upstream_source_ports",
-		"Source ports available for each pair of a source address and an endpoint address.", []string{"upstream"}, nil)
+		"The number of local ports that the connections from one source address to one endpoint address can use.", []string{"upstream"}, nil)
 )
 
 type collector struct{ sets func() map[string]*Set }

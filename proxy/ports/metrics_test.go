@@ -16,10 +16,10 @@ func TestSourcePortsInUseAreExported(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := `
-# HELP mqedge_upstream_source_ports Source ports available for each pair of a source address and an endpoint address.
+# HELP mqedge_upstream_source_ports The number of local ports that the connections from one source address to one endpoint address can use.
 # TYPE mqedge_upstream_source_ports gauge
 mqedge_upstream_source_ports{upstream="emqx"} 1000
-# HELP mqedge_upstream_source_ports_used Source ports in use from one of source_addresses to one address of an endpoint.
+# HELP mqedge_upstream_source_ports_used Local ports in use for connections from one source address (see source_addresses) to one endpoint address.
 # TYPE mqedge_upstream_source_ports_used gauge
 mqedge_upstream_source_ports_used{endpoint="10.0.0.9:1883",source="10.0.0.1",upstream="emqx"} 1
 `

@@ -11,7 +11,7 @@ func NewCollector(r *Relay) prometheus.Collector {
 	return &collector{
 		relay: r,
 		pairs: prometheus.NewDesc("mqedge_relay_connections", "MQTT and TCP client connections that an event loop relays.", []string{"loop"}, nil),
-		busy:  prometheus.NewDesc("mqedge_relay_busy_seconds_total", "Time that an event loop has spent working instead of waiting.", []string{"loop"}, nil),
+		busy:  prometheus.NewDesc("mqedge_relay_busy_seconds_total", "Time that an event loop has spent working instead of waiting. A rate near 1 means that the loop is fully loaded.", []string{"loop"}, nil),
 	}
 }
 
