@@ -18,48 +18,57 @@ import (
 	"github.com/mqedge/mqedge/proxy/ports"
 )
 
-// generation is a configuration with the components that serve it.
+// generation is one configuration together with the components that serve it. Each reload builds a new generation, which shares the
+// unchanged components with the previous generation. A planner fills in the fields, and [Edge.commit] puts the generation in force.
 type generation struct {
 	config        *configs.Config
 	upstreams     map[string]*upstream
 	listeners     map[string]*listener
-	sockets       map[string]*socket           // by socketKey
-	owners        map[*socket]string           // the names of their listeners
-	protocols     map[string]string            // of upstreams: that of the first listener that uses it
-	served        configs.Served               // all protocols of each upstream
-	ownCalls      map[string]forwarded.Calls   // of upstreams that get gRPC calls
-	automatic     map[string]*acme.Certificate // by file
-	departed      []*proxy.Listener            // removed, but may have connections
-	departedPools []*balancer.Pool             // likewise
-	accessLog     *accesslog.Log               // nil = none
-	stateFile     *statefile.File              // nil = none
-	admin         *adminServer                 // nil = off
-	gossip        *member                      // nil = not a member
-	awaited       []sockets.Awaited            // configured addresses that another process still has
-	fallible      []fallible                   // the components whose problems the status shows
-	inForce       chan struct{}                // closed when the generation is
-	reads         int                          // How often the configuration has been read and applied. Components that read files are replaced when it changes.
-	callLoops     int                          // The number of upstreams of gRPC calls since the start, which take the event loops in turn.
+	sockets       map[string]*socket           // The listening sockets, by socketKey.
+	owners        map[*socket]string           // The name of the listener that uses each socket.
+	protocols     map[string]string            // By upstream: the protocol of the first listener, by name, that uses it.
+	served        configs.Served               // By upstream: all protocols with which listeners use it.
+	ownCalls      map[string]forwarded.Calls   // By upstream: the headers and path prefix of mqedge's own gRPC calls.
+	automatic     map[string]*acme.Certificate // The ACME certificates, by the file that stores them.
+	departed      []*proxy.Listener            // Listeners that a reload has removed, but that may still have connections.
+	departedPools []*balancer.Pool             // The pools of removed upstreams, which may still have connections.
+	accessLog     *accesslog.Log               // It is nil without an access log.
+	stateFile     *statefile.File              // It is nil without a state file.
+	admin         *adminServer                 // It is nil if the admin server is off.
+	gossip        *member                      // It is nil without gossip.
+	awaited       []sockets.Awaited            // Configured addresses that a different process still holds.
+	fallible      []fallible                   // The components whose problems the status shows.
+	inForce       chan struct{}                // It is closed when the generation has been put in force.
 
-	// These read files of the host, for all listeners and upstreams together.
+	// reads counts how often a configuration has been read and applied. Components that read files, such as certificate stores, use the
+	// count as their settings. So every reload replaces them, and their files are read again.
+	reads int
+	// callLoops counts the gRPC upstreams that have been created since the start. The count chooses the event loop of the next gRPC
+	// upstream, so that these upstreams are spread over the loops.
+	callLoops int
+
+	// slowClients and localPorts return limits of the host, which are read from files. Each function reads only once per generation,
+	// however many listeners and upstreams call it.
 	slowClients, localPorts func() int
 }
 
+// listener holds the components that serve one listener of the configuration.
 type listener struct {
 	proxy    *proxy.Listener
-	settings *proxy.Settings // with the shares of the file
-	certs    *certs.Store    // nil = plain TCP from clients
-	tickets  *certs.Tickets  // of certs
+	settings *proxy.Settings // Its routes have the shares from the file, without changes by commands.
+	certs    *certs.Store    // It is nil if clients connect without TLS.
+	tickets  *certs.Tickets  // The session ticket keys that certs uses.
 	sockets  []*socket
 }
 
+// socket is a listening socket of a listener.
 type socket struct {
 	*proxy.Socket
-	component string             // its name
-	from      *sockets.Inherited // nil: it was opened by this process
+	component string             // The socket's name as a component.
+	from      *sockets.Inherited // It is nil if this process has opened the socket itself.
 }
 
-// next returns the generation for c that follows g. It has no components yet.
+// next returns the generation that follows g and has the configuration c. The new generation has no components yet.
 func (g *generation) next(c *configs.Config) *generation {
 	next := &generation{
 		config:    c,
@@ -75,13 +84,15 @@ func (g *generation) next(c *configs.Config) *generation {
 
 		reads: g.reads, callLoops: g.callLoops, slowClients: sync.OnceValue(limits.SlowClients), localPorts: sync.OnceValue(ports.Available),
 	}
+	// The names are visited in reverse order, so that the first listener writes last and its protocol wins.
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(c.Listeners))) {
 		maps.Copy(next.protocols, c.Listeners[name].Protocols())
 	}
 	return next
 }
 
-// addedMemory estimates the memory for the listeners, upstreams and endpoints that c has and g lacks. Most of it is the stacks of goroutines.
+// addedMemory estimates how many bytes a reload needs for the listeners, upstreams and endpoints that c has and g lacks. Goroutine stacks
+// take most of that memory.
 func (g *generation) addedMemory(c *configs.Config) int64 {
 	const perPart = 16 << 10
 	parts := 0
@@ -100,7 +111,7 @@ func (g *generation) addedMemory(c *configs.Config) int64 {
 	return int64(parts) * perPart
 }
 
-// inUse returns the inherited sockets that the generation has.
+// inUse returns the inherited sockets that the generation's listeners and admin server use.
 func (g *generation) inUse() []*sockets.Inherited {
 	var out []*sockets.Inherited
 	for _, s := range g.sockets {
@@ -118,7 +129,8 @@ func (g *generation) proxies() []*proxy.Listener {
 	return partsOf(g.listeners, func(l *listener) *proxy.Listener { return l.proxy })
 }
 
-// partsOf returns one part of each listener or upstream that has it.
+// partsOf collects the same part from each listener or upstream, and skips nil parts. For example, it collects the health checks of the
+// upstreams that have a check.
 func partsOf[T, P any](all map[string]T, part func(T) *P) (parts []*P) {
 	for _, one := range all {
 		if p := part(one); p != nil {

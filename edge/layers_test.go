@@ -14,7 +14,8 @@ import (
 
 const module = "github.com/mqedge/mqedge/"
 
-// layers has the top-level folders, the highest first. A package may import its own layer and all that follow it.
+// layers lists the top-level directories, with the highest layer first. A package may import packages of its own layer and of all lower
+// layers. For example, proxy may import balancer, but not exhook.
 var layers = [][]string{
 	{"e2e", "docs", "deploy"},
 	{"cmd"},
@@ -25,17 +26,18 @@ var layers = [][]string{
 	{"proxy"},
 	{"certs"},
 	{"balancer"},
-	{"bench"}, // It measures the product, so it must not use the product's code.
+	{"bench"}, // The benchmark measures the product, so it must not use the product's code.
 	{"internal"},
 }
 
-// onlyFor has the packages that only some others may import, whatever their layer. "cmd/" stands for all packages in that folder.
+// onlyFor maps a package to the only packages that may import it, even if the layers would allow more. "cmd/" stands for all packages in
+// that directory.
 var onlyFor = map[string][]string{
 	"edge":    {"cmd/mqedge", "cmd/mqedge/demo"}, // A component gets options, and never the whole edge.
 	"configs": {"cmd/", "edge"},
 }
 
-// forTests has the folders that only tests and their tools use. Their own imports are free, like those of test files.
+// forTests lists the directories that only tests and test tools may import. Like test files, these directories may import any package.
 var forTests = []string{
 	"certs/acme/pebble", "cmd/mqedge/importer/golden", "discovery/kubernetes/kubetest", "e2e", "edge/admin/admintest",
 	"edge/upgrade/upgradetest", "internal/test",
@@ -71,7 +73,7 @@ func TestEachRuleOfTheLayersForbidsSomething(t *testing.T) {
 	}
 }
 
-// forbidden returns why a package must not import another one, or "".
+// forbidden returns why the package name must not import the package imported, or "" if the import is allowed.
 func forbidden(name, imported string) string {
 	importers, restricted := onlyFor[imported]
 	folder, _, _ := strings.Cut(name, "/")
@@ -91,7 +93,8 @@ func forbidden(name, imported string) string {
 	return ""
 }
 
-// importsOf returns the packages of this project that the package in a directory imports on any system.
+// importsOf returns the packages of this module that the package in dir imports. It ignores build constraints, so that files for other
+// operating systems count too.
 func importsOf(t *testing.T, dir string) (names []string) {
 	allFiles := build.Default
 	allFiles.UseAllFiles = true

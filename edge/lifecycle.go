@@ -9,19 +9,24 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade"
 )
 
-// lifecycle lets one start, reload, upgrade or shutdown at a time change the components, and refuses changes that come too late. A function
-// that gets the set of components from it may use that and the inherited sockets until it returns.
+// lifecycle ensures that only one start, reload, upgrade or shutdown at a time changes the components. It also refuses changes that come
+// too late, such as a reload after a shutdown has begun.
+//
+// Its methods pass the set of components to a callback while they hold the lock. The callback may use that set and
+// residents.inheritedSockets, but only until it returns.
 type lifecycle struct {
 	upgrades *upgrade.Tracker
 	draining atomic.Bool
-	ending   sync.Mutex // It is taken before mu: when a drain begins, and while an upgrade replaces this process.
+	// ending keeps a drain from beginning in the middle of a handover. It is held while drain sets draining, and for the whole of handOver.
+	// To avoid a deadlock, lock ending before mu.
+	ending sync.Mutex
 
-	mu         sync.Mutex
+	mu         sync.Mutex // It guards components and the inherited sockets.
 	components *component.Set
 
-	living    context.Context // It ends when everything is closed.
+	living    context.Context // It ends when close begins to stop the components.
 	end       context.CancelFunc
-	lingering sync.WaitGroup
+	lingering sync.WaitGroup // The goroutines that linger has started.
 }
 
 func newLifecycle(components *component.Set, upgrades *upgrade.Tracker) *lifecycle {
@@ -30,14 +35,15 @@ func newLifecycle(components *component.Set, upgrades *upgrade.Tracker) *lifecyc
 	return l
 }
 
-// exclusively waits for a change in progress, and calls f.
+// exclusively waits until no other change is in progress, and then calls f with the lock held.
 func (l *lifecycle) exclusively(f func(*component.Set)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	f(l.components)
 }
 
-// unlessDraining calls f exclusively, or returns errDraining. It does not wait for the end of a shutdown, which holds the lock.
+// unlessDraining calls f exclusively, or returns errDraining if a shutdown has begun. It checks draining twice. The first check avoids
+// waiting for the lock, which a shutdown holds throughout its drain. The second check catches a shutdown that began during the wait.
 func (l *lifecycle) unlessDraining(f func(*component.Set) error) error {
 	err := errDraining
 	if !l.draining.Load() {
@@ -50,7 +56,8 @@ func (l *lifecycle) unlessDraining(f func(*component.Set) error) error {
 	return err
 }
 
-// configure calls f exclusively, or returns why the configuration must not change now: errDraining or errUpgrading.
+// configure calls f exclusively to change the configuration. It returns errDraining instead during a shutdown, and errUpgrading once an
+// upgrade has saved the state, because the new process would not get the change.
 func (l *lifecycle) configure(f func(*component.Set) error) error {
 	return l.unlessDraining(func(components *component.Set) error {
 		if l.upgrades.Frozen() {
@@ -60,7 +67,8 @@ func (l *lifecycle) configure(f func(*component.Set) error) error {
 	})
 }
 
-// handOver calls f, which replaces this process, or returns errDraining. No drain begins until f has returned.
+// handOver calls f, which passes the work of this process to a new process. It returns errDraining instead if a shutdown has begun. No
+// drain can begin until f has returned.
 func (l *lifecycle) handOver(f func(context.Context) error) error {
 	l.ending.Lock()
 	defer l.ending.Unlock()
@@ -70,7 +78,8 @@ func (l *lifecycle) handOver(f func(context.Context) error) error {
 	return f(l.living)
 }
 
-// drain ends reloads and upgrades, and calls f exclusively. An upgrade has either replaced this process by then, or it fails.
+// drain refuses all further reloads and upgrades, and then calls f exclusively. If an upgrade is in the middle of its handover, drain waits
+// for the handover to end. An upgrade that has not reached its handover fails.
 func (l *lifecycle) drain(f func(*component.Set)) {
 	l.ending.Lock()
 	l.draining.Store(true)
@@ -78,7 +87,8 @@ func (l *lifecycle) drain(f func(*component.Set)) {
 	l.exclusively(f)
 }
 
-// close calls f exclusively without waiting for an upgrade, stops all components, and waits for the functions that linger.
+// close calls f exclusively, stops all components, and waits for the goroutines of [lifecycle.linger]. Unlike drain, close does not wait
+// for a handover to end.
 func (l *lifecycle) close(f func(*component.Set)) {
 	l.draining.Store(true)
 	l.exclusively(func(components *component.Set) {
@@ -92,5 +102,5 @@ func (l *lifecycle) close(f func(*component.Set)) {
 // closing reports whether [lifecycle.close] has begun to stop the components.
 func (l *lifecycle) closing() bool { return l.living.Err() != nil }
 
-// linger runs f in the background. Its context ends when the process is closed.
+// linger runs f in a goroutine. [lifecycle.close] ends the context of f, and waits until f returns.
 func (l *lifecycle) linger(f func(context.Context)) { l.lingering.Go(func() { f(l.living) }) }

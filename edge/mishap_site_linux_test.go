@@ -32,10 +32,15 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
-// fullFile uses every kind of component, which TestTheFullFileHasEveryComponent enforces. The tests of mishaps derive their steps and
-// their other files from it. The names of listeners and upstreams appear nowhere else in it.
+// fullFile is a configuration that uses every kind of component; TestTheFullFileHasEveryComponent enforces that. The fault injection tests
+// (mishap_*_test.go) derive from it the steps that they make fail, and variants in which keys are changed or removed. [newSite] replaces
+// words in capitals, such as NODE1, with real addresses and paths.
 //
-// A key whose default would lead out of the site must have 127.0.0.1 or DIR in its value, so that no variant removes it.
+// Two rules hold for changes to this text:
+//
+//   - The name of a listener or an upstream must not be used for anything else in the text.
+//   - If a key's default points outside the test's own servers and files, as the default Docker socket does, its value must contain
+//     127.0.0.1 or DIR. No variant removes such a key.
 const fullFile = `
 access_log: {path: DIR/access.log}
 admin: {bind: "127.0.0.1:0", token_file: token}
@@ -89,7 +94,8 @@ upstreams:
     tls: {ca_file: web.pem}
 `
 
-// otherFile serves devices, but its listener and its upstream are not those of fullFile, and it has nothing else.
+// otherFile is a minimal configuration that serves devices. Its only listener and its only upstream have names that fullFile lacks, so a
+// change from fullFile to otherFile removes nearly all components.
 const otherFile = `
 access_log: {path: ""}
 admin: {bind: ""}
@@ -98,7 +104,8 @@ listeners:
 upstreams: {only: {endpoints: [NODE1]}}
 `
 
-// site has the files and servers that fullFile names. It changes the environment, so its tests cannot run in parallel.
+// site provides the files and servers that fullFile refers to. It sets environment variables for the fake Kubernetes API, so tests that use
+// a site cannot run in parallel.
 type site struct {
 	t         *testing.T
 	dir       string
@@ -111,7 +118,7 @@ type site struct {
 func newSite(t *testing.T) *site {
 	s := &site{t: t, dir: t.TempDir()}
 	web := httptest.NewUnstartedServer(http.NotFoundHandler())
-	web.EnableHTTP2 = true // Some variants send it gRPC calls.
+	web.EnableHTTP2 = true // Some variants of fullFile send gRPC calls to this server.
 	web.Config.ErrorLog = log.New(io.Discard, "", 0)
 	web.StartTLS()
 	t.Cleanup(web.Close)
@@ -159,7 +166,7 @@ func (s *site) writeFiles(webCertificate []byte) {
 	}
 }
 
-// serveLoopbackNames returns the address of a DNS server for which every name has the address 127.0.0.1.
+// serveLoopbackNames starts a DNS server that resolves every name to 127.0.0.1, and returns the server's address.
 func serveLoopbackNames(t *testing.T) string {
 	server := must.Value(net.ListenPacket("udp", "127.0.0.1:0"))(t)
 	t.Cleanup(func() { server.Close() })
@@ -192,7 +199,8 @@ func (s *site) parse(text string) (*configs.Config, configs.Problems) {
 	return configs.Parse(s.path("mqedge.yaml"), []byte(s.addresses.Replace(text)), checkHooks)
 }
 
-// newEdge returns an edge that has not started. Each has its own text, so that auto_reload does not apply that of the next process.
+// newEdge returns an edge that has not been started. Each edge loads its configuration from its own text instead of a shared file.
+// Otherwise, in a test of an upgrade, auto_reload would apply the new process's configuration to the old process.
 func (s *site) newEdge(text string, o Options) (h *harness) {
 	o.ConfigFile = s.path("mqedge.yaml")
 	o.Load = func() (*configs.Config, configs.Problems) { return s.parse(h.text) }
@@ -207,7 +215,7 @@ func (s *site) start(text string) *harness {
 	return h
 }
 
-// connectDevice logs in at an edge with fullFile or otherFile.
+// connectDevice logs an MQTT client in at an edge that runs fullFile or otherFile, and returns the client's connection.
 func (s *site) connectDevice(h *harness) (device net.Conn) {
 	s.t.Helper()
 	s.logins++
@@ -245,7 +253,8 @@ func expectResponse(c net.Conn, request, want []byte) error {
 	return nil
 }
 
-// callHooks loads the hooks as an EMQX node does, and reports a login. The connection stays open until the next call.
+// callHooks acts as an EMQX node: it loads the hooks through the edge, and then calls the hook client.connected. The gRPC connection stays
+// open until callHooks is called again.
 func (s *site) callHooks(h *harness) {
 	s.t.Helper()
 	if s.caller != nil {
@@ -268,7 +277,8 @@ func (s *site) callHooks(h *harness) {
 	})
 }
 
-// use checks that an edge with fullFile does all its jobs, which also gives its components state. It returns a connected device.
+// use checks that an edge with fullFile forwards hook calls, discovers endpoints and serves a device. That also gives the components some
+// state for a reload or an upgrade to keep. use returns the device's connection.
 func (s *site) use(h *harness) net.Conn {
 	s.t.Helper()
 	s.callHooks(h)

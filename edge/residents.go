@@ -31,43 +31,49 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// residents are the components that live as long as the process. The components of each generation are connected to them.
+// residents are the components that live as long as the process, whatever reloads change. The components of each [generation] use them. For
+// example, a reload may replace a listener, but the relay that carries the listener's connections stays.
 type residents struct {
 	current          inForce
 	log              *slog.Logger
 	journal          *journal.Journal
 	relay            *relay.Relay
-	guard            *panics.Guard // nil without Options.RecoverPanics
-	names            *dial.Names   // of endpoints
+	guard            *panics.Guard // It is nil without Options.RecoverPanics.
+	names            *dial.Names   // It resolves the host names of endpoints.
 	proxyMetrics     *proxy.Metrics
 	records          *records.Store
 	peers            *peers.State
-	answers          acme.Answers // to the CAs that issue certificates
+	answers          acme.Answers // The responses to the ACME challenges of CAs.
 	maintenance      *maintenance.Coordinator
 	hookGate         *hookgate.Gate
 	challenger       *challenge.Challenger
 	reconnects       reconnect.Tracker
 	devices          device.History
-	path             datapath.Path // Only the coordinator uses it.
+	path             datapath.Path // Only the maintenance coordinator uses it.
 	limits           *limits.Limits
 	files            *filecache.Cache
 	readiness        *readiness
 	problems         *problems.List
 	upgrades         *upgrade.Tracker
 	successors       *container.Registry // It is nil outside containers.
-	inheritedSockets sockets.Set         // See [lifecycle].
-	probeName        string              // what the client ids of probes begin with
+	inheritedSockets sockets.Set         // The lock of [lifecycle] guards it.
+	probeName        string              // The prefix of the MQTT client ids of health checks.
 	closing          func() bool         // It reports whether the process is stopping its components.
 }
 
-// declare says what each resident passes on in an upgrade. A test fails if one is missing here.
+// declare lists the state that each resident passes to the next process in an upgrade, or the reason why the resident passes none. A test
+// fails if a resident is missing from the list.
+//
+// The last argument of [component.Keep] is the key in the handover state. Other versions of mqedge read the same keys, so a released key
+// must keep its meaning.
 func (r *residents) declare() []component.Resident {
 	events := func() journal.EventList { return r.journal.Events(0) }
 	history := func() journal.History { return r.journal.History(0) }
 	reconnects := func() []reconnect.Record { return r.reconnects.Save(time.Now()) }
 	restoreReconnects := func(saved []reconnect.Record) { r.reconnects.Restore(saved, time.Now()) }
 	awaited := func() []sockets.Awaited { return r.current.Load().awaited }
-	restoreAwaited := func(saved []sockets.Awaited) { r.current.Store(&generation{awaited: saved}) } // It precedes the first configuration.
+	// The restore precedes the first configuration, so the awaited addresses are kept in an otherwise empty generation until then.
+	restoreAwaited := func(saved []sockets.Awaited) { r.current.Store(&generation{awaited: saved}) }
 	return []component.Resident{
 		{Name: "events", Value: r.journal, State: component.Keep(events, r.journal.RestoreEvents, "events").Optional(), Refresh: true},
 		{Name: "history", Value: r.journal, State: component.Keep(history, r.journal.RestoreHistory, "history").Optional(), Refresh: true},
@@ -100,20 +106,23 @@ func (r *residents) declare() []component.Resident {
 	}
 }
 
-// takesClients is the response to load balancers that ask a listener. After an upgrade the next process has the address.
+// takesClients decides the response to a load balancer's health check on a listener's port. A process that an upgrade has replaced still
+// responds that it is ready, because the new process accepts clients on the same address.
 func (r *residents) takesClients() bool {
 	ok, _ := r.readiness.ready()
 	return ok || r.upgrades.Replaced()
 }
 
-// receive passes a direct message of another member to its owner.
+// receive passes a direct message from a gossip member to the component that handles it: the state shared with peers, or else the
+// maintenance coordinator.
 func (r *residents) receive(from string, message []byte) {
 	if !r.peers.Receive(from, message) {
 		r.maintenance.Receive(from, message, time.Now())
 	}
 }
 
-// runNode runs a node until ctx ends. In an upgrade, the node of the previous process has to end first.
+// runNode runs this process's gossip node until ctx ends. After an upgrade, it first waits until the previous process has stopped its own
+// gossip node, because only one process can have the gossip address.
 func (r *residents) runNode(ctx context.Context, node *gossip.Node) {
 	r.upgrades.AwaitRelease(ctx)
 	if ctx.Err() != nil {
@@ -124,7 +133,8 @@ func (r *residents) runNode(ctx context.Context, node *gossip.Node) {
 	}
 }
 
-// finishCalls waits for calls in progress and early-acknowledged notifications, but not longer than a drain.
+// finishCalls lets a removed gRPC upstream finish its calls in progress and deliver its early-acknowledged notifications. It waits for at
+// most drain.deadline.
 func (r *residents) finishCalls(ctx context.Context, c *calls) {
 	ctx, cancel := context.WithTimeout(ctx, r.current.Load().config.Drain.Deadline)
 	defer cancel()
@@ -133,7 +143,7 @@ func (r *residents) finishCalls(ctx context.Context, c *calls) {
 	}
 }
 
-// nameResolved is called with an error when the name of an endpoint cannot be resolved any more, and without one when it can be again.
+// nameResolved logs that the host name of an endpoint no longer resolves or, if err is nil, that the name resolves again.
 func (r *residents) nameResolved(name string, err error) {
 	if err != nil {
 		r.log.Warn("endpoint's name cannot be resolved; its last known addresses stay in use", "name", name, "error", err)
@@ -142,10 +152,10 @@ func (r *residents) nameResolved(name string, err error) {
 	r.log.Info("endpoint's name can be resolved again", "name", name)
 }
 
-// endpointChanged logs a change of an endpoint's health, in the words of its state.
+// endpointChanged logs a change of an endpoint's health. The messages use the same words as the status, such as "down" and "draining".
 func (r *residents) endpointChanged(c balancer.Change) {
 	if r.closing() {
-		return // A check that ends discards its result, which would read as a recovery.
+		return // A health check that stops discards its result, which would be logged as if the endpoint had recovered.
 	}
 	log := r.log.With("upstream", c.Upstream, "endpoint", c.Address, "name", balancer.LogName(c.Name), "node", balancer.LogName(c.Node), "reason", c.Reason)
 	switch {

@@ -14,6 +14,8 @@ import (
 	"github.com/mqedge/mqedge/edge/endpoints"
 )
 
+// useInventory adds the upstream's inventory to the plan. The inventory merges the endpoints of the file with the endpoints that the
+// sources report, and keeps the pool up to date.
 func (up *upstreamPlan) useInventory() (err error) {
 	var before endpoints.Handover
 	up.inventory, err = component.Use(up.plan, component.Spec[*discovery.Inventory]{
@@ -30,7 +32,8 @@ func (up *upstreamPlan) useInventory() (err error) {
 	return err
 }
 
-// useSources adds the sources of endpoints that the upstream uses.
+// useSources adds a component for each source of endpoints that the upstream uses, such as dns. A new kind of source needs a case here; see
+// "Add a source of endpoints" in docs/internals/architecture.md.
 func (up *upstreamPlan) useSources() (err error) {
 	for _, source := range up.config.Sources() {
 		if !source.InUse() {
@@ -53,7 +56,8 @@ func (up *upstreamPlan) useSources() (err error) {
 	return nil
 }
 
-// useSource adds a source that reports to the upstream's inventory. A reload that changes the settings replaces it.
+// useSource adds one source to the plan, and makes the source report to the upstream's inventory. A reload replaces the source if settings
+// has changed. open then gets the source that is being replaced, and otherwise gets the zero value.
 func useSource[S discovery.Source](up *upstreamPlan, name string, settings any, open func(replaced S) (S, error)) (S, error) {
 	inventory := up.inventory
 	return component.Use(up.plan, component.Spec[S]{
@@ -84,6 +88,9 @@ func (up *upstreamPlan) gossipSettings() gossipsource.Settings {
 	return gossipsource.Settings{Member: up.g.gossip.node.Name(), Service: up.config.Gossip, SendProxy: up.config.SendProxy}
 }
 
+// openGossip creates the source for the endpoints that gossip members announce. After an upgrade, or after a reload that renames this
+// member, the gossip node is new and has not yet heard all announcements. The source then keeps the known endpoints for a while, so that
+// the pool does not become empty.
 func (up *upstreamPlan) openGossip(replaced *gossipsource.Source) (*gossipsource.Source, error) {
 	settings := up.gossipSettings()
 	followsOtherNode := replaced != nil && replaced.Settings().Member != settings.Member

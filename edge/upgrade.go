@@ -21,15 +21,17 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// settleWithin is how long an upgrade waits for clients that are connecting, and for open calls. Slower clients are handed over later.
+// settleWithin is how long a handover waits for clients that are still connecting, and for gRPC calls in progress. Slower clients are
+// handed over later, after the upgrade is complete.
 const settleWithin = 5 * time.Second
 
-// UpgradeOptions describe the next process.
+// UpgradeOptions describe the new process of an upgrade.
 type UpgradeOptions struct {
-	Command   upgrade.Launcher
-	Candidate *container.Candidate // If it is set, it takes over, and Command is not run.
-	Within    time.Duration        // the maximum time until it serves
-	// Serving is called when the new process serves and this one has released the admin address, gossip and state files. The new one waits for it. May be nil.
+	Command   upgrade.Launcher     // It starts the new process as a child.
+	Candidate *container.Candidate // A process that waits in a different container. If it is set, Command is not run.
+	Within    time.Duration        // The upgrade fails if the new process does not serve within this time.
+	// Serving is called when the new process serves and this process has released the admin address, gossip and the state files. The new
+	// process takes them over only after Serving has returned. Serving may be nil.
 	Serving func(pid int)
 }
 
@@ -40,10 +42,13 @@ func (o UpgradeOptions) launcher() upgrade.Launcher {
 	return o.Command
 }
 
-// Upgrade starts a process that serves on the same sockets instead of this one. After it returns nil, the caller ends the drain context of [Edge.Run]. On error,
-// or if ctx ends before the new process serves, this process continues unchanged. Reloads fail meanwhile. Only one call at a time is allowed.
+// Upgrade replaces this process with a new process that serves on the same sockets. If Upgrade returns nil, the caller must end the drain
+// context of [Edge.Run], so that this process closes its remaining connections and exits.
+//
+// If the upgrade fails, or if ctx ends before the new process serves, Upgrade returns an error and this process keeps serving. Reloads fail
+// during an upgrade. Upgrade must not be called concurrently.
 func (e *Edge) Upgrade(ctx context.Context, o UpgradeOptions) error {
-	e.upgrades.AwaitRelease(ctx) // The connections of the previous process may still be arriving.
+	e.upgrades.AwaitRelease(ctx) // Connections from the previous process may still be arriving.
 	e.upgrades.Begin(time.Now())
 	u := &upgrader{
 		options: o, state: handover.New(e.options.Version), life: e.life, current: &e.current, upgrades: e.upgrades, relay: e.relay,
@@ -62,17 +67,19 @@ func (e *Edge) Upgrade(ctx context.Context, o UpgradeOptions) error {
 	return nil
 }
 
-// RefuseUpgrade makes the status and the metrics show an upgrade that could not begin. A signal has no other way to report that.
+// RefuseUpgrade records that an upgrade could not begin, so that the status and the metrics show the failure. An operator who has requested
+// the upgrade with a signal gets no other response.
 func (e *Edge) RefuseUpgrade(why error) {
 	if !e.upgrades.Frozen() {
 		e.upgrades.Fail(time.Now(), why)
 	}
 }
 
-// Replaced reports whether a new process has replaced this one.
+// Replaced reports whether an upgrade has replaced this process.
 func (e *Edge) Replaced() bool { return e.upgrades.Replaced() }
 
-// upgrader is one attempt of the old process to pass its work to a new one. Its counterpart there is [incomingHandover].
+// upgrader is one attempt of the old process to pass its work to a new process. Its counterpart in the new process is [incomingHandover].
+// [upgrader.run] lists the steps.
 type upgrader struct {
 	options    UpgradeOptions
 	life       *lifecycle
@@ -81,19 +88,19 @@ type upgrader struct {
 	relay      *relay.Relay
 	limits     *limits.Limits
 	saveLatest func(*handover.State) error
-	outgoing   *atomic.Pointer[conns.Sender] // gets sender, for the shutdown
+	outgoing   *atomic.Pointer[conns.Sender] // After a successful handover, sender is stored here for the shutdown.
 	log        *slog.Logger
 
 	state     *handover.State
-	channel   *upgrade.Channel // for connections; nil if this system does not support it
+	channel   *upgrade.Channel // It carries the connections. It is nil if this system cannot pass connections.
 	successor *upgrade.Successor
-	sender    *conns.Sender // nil if no connection can be handed over
+	sender    *conns.Sender // It is nil if no connection can be handed over.
 }
 
 func (u *upgrader) run(ctx context.Context) (err error) {
 	defer func() {
 		u.state.Close()
-		if u.channel != nil && (err != nil || u.sender == nil) { // Otherwise the sender goes on using it.
+		if u.channel != nil && (err != nil || u.sender == nil) { // Otherwise the sender still needs the channel.
 			u.channel.Close()
 		}
 	}()
@@ -112,7 +119,7 @@ func (u *upgrader) run(ctx context.Context) (err error) {
 	return err
 }
 
-// fits returns why the new process would not have the capacity to take over.
+// fits returns an error if the new process would lack the memory or the open files to take over.
 func (u *upgrader) fits() error {
 	if u.options.Candidate == nil {
 		return u.limits.FitsSuccessor()
@@ -132,7 +139,7 @@ func (u *upgrader) successorLog() *slog.Logger {
 	return u.log.With("pid", u.successor.Pid())
 }
 
-// handOver passes the connections and the remaining work to the new process, which serves already.
+// handOver passes the connections and the remaining work to the new process, which is already serving.
 func (u *upgrader) handOver(living context.Context) error {
 	if err := u.handOverConnections(living); err != nil {
 		return err
@@ -155,7 +162,8 @@ func (u *upgrader) handOver(living context.Context) error {
 	return nil
 }
 
-// save collects the state of all components, and prevents reloads from changing it.
+// save collects the state of all components, and opens the channel for the connections. It also blocks further reloads, because the new
+// process would not get their changes.
 func (u *upgrader) save(components *component.Set) error {
 	u.upgrades.Freeze()
 	if err := components.Save(u.state); err != nil {
@@ -169,11 +177,12 @@ func (u *upgrader) save(components *component.Set) error {
 		return fmt.Errorf("cannot open the channel that moves connections between processes: %w", err)
 	}
 	u.channel = channel
-	u.state.AddSocket(handover.Socket{Role: string(sockets.Connections), File: other}) // Older versions close a socket whose role they do not know.
+	// This is safe with older versions, which close any socket whose role they do not know.
+	u.state.AddSocket(handover.Socket{Role: string(sockets.Connections), File: other})
 	return nil
 }
 
-// startSuccessor returns when the new process serves.
+// startSuccessor starts the new process, and waits until that process serves.
 func (u *upgrader) startSuccessor(ctx context.Context) error {
 	o := u.options
 	u.log.Info("upgrading", "program", o.launcher().String())
@@ -182,7 +191,8 @@ func (u *upgrader) startSuccessor(ctx context.Context) error {
 		return fmt.Errorf("cannot encode the handover state: %w", err)
 	}
 	u.successor, err = upgrade.Start(o.launcher(), state, files)
-	u.state.Close() // The channel must end with the new process.
+	// Close this process's copy of the channel's far end. Otherwise the channel would stay open if the new process died.
+	u.state.Close()
 	if err != nil {
 		return err
 	}
@@ -191,20 +201,23 @@ func (u *upgrader) startSuccessor(ctx context.Context) error {
 	return u.successor.Serves(ctx)
 }
 
-// handOverConnections passes the connections to the new process, which accepts clients already. Those that cannot be handed over stay here.
-// After an error the new process is dead, and this one continues.
+// handOverConnections passes the connections to the new process, which already accepts clients. Connections that cannot be handed over stay
+// in this process. After an error, the new process has been killed, and this process keeps serving.
 func (u *upgrader) handOverConnections(ctx context.Context) (err error) {
 	if u.channel == nil {
 		return nil
 	}
-	_, clients := proxy.Split(u.current.all()) // Listeners for gRPC only take part if the new process can adopt their connections.
+	// The gRPC listeners are added below, if the new process can adopt their connections.
+	_, clients := proxy.Split(u.current.all())
 	report := upgrade.Report{State: upgrade.HandingOver, At: time.Now(), Connections: active(clients)}
 	var took time.Duration
 	u.sender, err = conns.Connect(conns.SenderOptions{Channel: u.channel, Kill: u.successor.Abandon, Sent: func(total int) {
 		took, report.Moved = time.Since(report.At), total
 		u.upgrades.Publish(report)
 	}})
-	if err != nil && u.options.Candidate != nil { // Every version that can wait in a container can also adopt connections.
+	// Every version that can wait in a container can also adopt connections. So an error means that the container has failed, and not that
+	// its version is too old.
+	if err != nil && u.options.Candidate != nil {
 		u.successor.Abandon()
 		return errors.New("the new container exited or stopped responding before any connection had moved: see its log")
 	}
@@ -229,7 +242,7 @@ func (u *upgrader) handOverConnections(ctx context.Context) (err error) {
 			}
 		}()
 	}
-	report.Connections = active(clients) // Clients were accepted until the pause.
+	report.Connections = active(clients) // Count again, because clients were accepted until the pause.
 	u.upgrades.Publish(report)
 	final, err := u.sender.SendAll(ctx, clients, settleWithin)
 	if err != nil {
@@ -244,8 +257,8 @@ func (u *upgrader) handOverConnections(ctx context.Context) (err error) {
 	return nil
 }
 
-// saveAgain returns the state that has changed during the upgrade. The new process has the connections by now, so an error must not
-// make the upgrade fail.
+// saveAgain returns the state that has changed during the upgrade, such as the events. It only logs an error, because the new process
+// already has the connections, and so the upgrade must not fail any more.
 func (u *upgrader) saveAgain() (state []byte) {
 	h := handover.New(u.state.Version)
 	err := u.saveLatest(h)
@@ -258,12 +271,16 @@ func (u *upgrader) saveAgain() (state []byte) {
 	return state
 }
 
-// release gives up what only one process can have: the member of gossip, which does not leave, as the next one announces the same endpoints; the state files; and
-// the admin address.
+// release gives up what only one process at a time can have: the gossip membership, the state files and the admin address.
+//
+// The gossip node stops without telling the other members that it leaves. Leaving would withdraw this host's endpoints, although the new
+// process announces the same endpoints.
 func (u *upgrader) release(components *component.Set) {
 	u.upgrades.Replace()
 	g := u.current.Load()
-	if !u.sender.LeavesGossip() { // Otherwise the drain withdraws the endpoints, for which the new process need not wait.
+	// If the new process has no gossip, this process must really leave and withdraw its endpoints. The drain does that later, so that the
+	// new process need not wait for it.
+	if !u.sender.LeavesGossip() {
 		stopGossip(components)
 	}
 	components.Stop(stateFileComponent)
@@ -279,7 +296,8 @@ func (u *upgrader) release(components *component.Set) {
 	}
 }
 
-// watchSuccessor logs if the new process ends while this one still drains: nobody accepts connections then.
+// watchSuccessor logs an error if the new process exits while this process is still draining, because then neither process accepts
+// connections.
 func (u *upgrader) watchSuccessor(ctx context.Context) {
 	s := u.successor
 	select {

@@ -1,5 +1,5 @@
-// Package cgroup reads what the control groups of this process, of version 1 and
-// 2, allow it. It changes nothing.
+// Package cgroup reads the memory and CPU limits that Linux control groups (version 1 or 2) impose on this process, for example in a
+// container or a systemd service. Package limits and `mqedge doctor` use it. It changes no limit.
 package cgroup
 
 import (

@@ -1,5 +1,6 @@
-// Package limits keeps a process within its memory and its file descriptors. It
-// measures both for the budget, reports shortages, paces the garbage collector,
-// and returns memory to the host after bursts of connections. It also exports
-// the process_ metrics, because it counts open files cheaply.
+// Package limits keeps a process within its limits on memory and open files.
+//
+// It measures both resources for package proxy/budget, which decides whether a further client fits. It also reports shortages, tunes the
+// garbage collector, and returns memory to the host after bursts of connections. The package exports the process_* metrics too, because it
+// already has a cheap count of the open files.
 package limits

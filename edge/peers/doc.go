@@ -1,11 +1,12 @@
-// Package peers holds what edges share with each other through gossip, other than endpoints and the intents of operators:
+// Package peers manages the health reports, session ticket secrets and ACME certificates that edges share through gossip.
 //
-//   - health reports: which endpoints an edge has seen fail (health.go, reports.go);
-//   - secrets that the keys of TLS session tickets are derived from (tickets.go);
-//   - automatic certificates: who orders them (orders.go), how they get to other edges (certificates.go), and how released versions
-//     share them (released.go).
+//   - A health report tells the other edges which endpoints an edge has seen fail (health.go, reports.go).
+//   - The keys of TLS session tickets are derived from shared secrets, so that a client can resume its session at any edge (tickets.go).
+//   - For ACME certificates, the edges agree on which edge orders a certificate (orders.go), and pass the certificate to each other
+//     (certificates.go). released.go reads the records in which older versions share certificates.
 //
-// It also connects package maintenance to the other members (members.go).
+// Endpoints and the commands of operators also travel by gossip, but belong to the packages discovery and maintenance. This package only
+// connects package maintenance to the other gossip members (members.go).
 //
-// Other versions of mqedge read the records that edges exchange. Their formats must stay compatible.
+// Edges of different versions read each other's records, for example during a rolling upgrade. So the formats must stay compatible.
 package peers

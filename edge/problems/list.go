@@ -1,5 +1,5 @@
-// Package problems decides what needs an operator's attention. The status, the dashboard, the metrics and the log all show its one list,
-// and have no rules of their own.
+// Package problems decides what needs an operator's attention, such as an endpoint that is down. The status, the dashboard, the metrics and
+// the log all show the same [List] and have no rules of their own, so they cannot disagree.
 package problems
 
 import (

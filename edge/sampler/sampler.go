@@ -1,4 +1,5 @@
-// Package sampler adds samples to the history of a journal at regular intervals, and events for problems that are counted but not
+// Package sampler reads the counters of listeners and upstreams at regular intervals, and adds their rates to the history in package
+// journal. `mqedge top` and the dashboard plot that history. The sampler also adds events for problems that are only counted and not
 // logged.
 package sampler
 

@@ -1,5 +1,5 @@
-// Package statefile keeps the store of records in a file, so that commands such as drain survive a restart. The file holds the store's
-// snapshot without secrets.
+// Package statefile saves the store of package records in the state file, so that commands such as `mqedge drain` stay in force after a
+// restart. The file holds a snapshot of all records except secrets.
 package statefile
 
 import (

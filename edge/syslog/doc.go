@@ -1,4 +1,5 @@
 // Package syslog sends log lines to a syslog server, over UDP, TCP or a local socket.
 //
-// A [Writer] blocks and has no queue. The logs that use it queue their lines, and send them again after an error.
+// A [Writer] blocks while it sends, and has no queue. Its users, the process log and the access log, queue their own lines and send them
+// again after an error.
 package syslog

@@ -1,5 +1,5 @@
-// Package systemd takes sockets from systemd, and reports the state of the service to it.
-// Without systemd it does nothing.
+// Package systemd receives listening sockets from systemd (socket activation), and notifies systemd of the service's state, such as ready
+// or reloading. If systemd has not started the process, the package does nothing.
 //
 // The protocols are sd_notify(3) and sd_listen_fds(3), implemented by coreos/go-systemd.
 package systemd

@@ -1,8 +1,10 @@
-// Package container finds the successor of a process that cannot start one, because its container ends with it.
+// Package container lets a process in a new container take over from the process in an old container. A normal upgrade starts a child
+// process, but that cannot work in a container, which ends when its main process exits.
 //
-// A process that serves has a [Registry], which listens on a Unix socket beside its state file. A process that starts asks all sockets in
-// that directory. If one belongs to a process with the same [Identity], it stays connected as a [Waiter], which the registry knows as a
-// [Candidate]:
+// The serving process has a [Registry], which listens on a Unix socket in the directory of the state file. A starting process connects to
+// every socket in that directory. If a socket belongs to a process with the same [Identity], the starting process stays connected and waits
+// for an upgrade. The starting process's side of that connection is a [Waiter], and the registry's side is a [Candidate]. They exchange
+// these messages:
 //
 //	serving process                          starting process
 //	                                         hello: version, network namespace, state file, addresses
@@ -13,10 +15,10 @@
 //	files, start: what a child would inherit
 //	exit, only if the upgrade fails
 //
-// The handover itself is that of package upgrade. If the connection ends before it, the waiter starts over, and serves unless it finds
-// another process. A process never takes over by its own decision, because a restart policy would then make two containers replace each
-// other for ever.
+// From there on, the upgrade proceeds as in package upgrade. If the connection ends before an upgrade, the waiting process starts over: it
+// serves, unless it finds a different serving process. A waiting process never begins an upgrade itself. Otherwise a restart policy would
+// restart the replaced container, and the two containers would replace each other forever.
 //
-// The handover contains TLS secrets and passwords. So the socket is a file, and not an abstract socket, which the whole network namespace
-// could reach. Both ends also check that the other one has the same user.
+// The handover state contains TLS secrets and passwords. So the socket is a file, and not an abstract socket, which every process in the
+// network namespace could reach. Each process also checks that its peer runs as the same user.
 package container

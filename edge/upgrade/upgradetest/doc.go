@@ -1,2 +1,3 @@
-// Package upgradetest records and replays what a process sends on a channel, so that fuzz targets can damage it.
+// Package upgradetest records and replays the bytes that a process sends on the channel of an upgrade. Fuzz tests corrupt a recording and
+// replay it, to check that the receiving process copes with invalid input.
 package upgradetest

@@ -1,7 +1,9 @@
-// Package conns hands client connections over from a process to the one that an upgrade has started, while they are in use.
+// Package conns hands open client connections over from the old process of an upgrade to the new process, so that clients stay connected.
+// The old process runs a [Sender], and the new process runs a [Receiver].
 //
-// Both ends of a connection, with everything that is known of it, travel over an [upgrade.Channel] in batches. A batch is first
-// received and then adopted, so that no connection is ever served by both processes or by none:
+// Connections travel over an [upgrade.Channel] in batches, each with its sockets to the client and to the endpoint, and with its state. The
+// new process first confirms that it has received a batch, and serves the batch only when the old process tells it to. So no connection is
+// ever served by both processes, or lost between them. The processes exchange these messages:
 //
 //	old process                                   new process
 //	                                              hello: the listeners that can adopt connections
@@ -19,6 +21,7 @@
 //	notifications: those that were acknowledged early, until there is none
 //	                                              received
 //
-// If anything fails before complete, the old process kills the new one and continues with the connections that it still has. If the old one
-// ends after a batch was received, the new one serves it, unless it is in another container: see [ReceiverOptions].
+// If anything fails before the message "complete", the old process kills the new process, and keeps serving the connections that it still
+// has. If the old process exits after a batch was received, the new process serves that batch. A new process in a different container is
+// the exception; [ReceiverOptions] explains why.
 package conns
