@@ -11,20 +11,25 @@ import (
 	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
-// checker finds mistakes that depend on several keys. It ignores values for which an error was already reported.
+// checker finds the mistakes that depend on several keys or on other files, such as a listener that names an upstream that does not exist.
+// It runs after the decoder has checked each value by itself.
+//
+// A check skips values that already have an error; see [report.failed]. For example, if drain.over is not a duration, the operator gets
+// only that error, and no second error about drain.deadline being shorter.
 type checker struct {
 	*report
 	cfg            *Config
 	now            time.Time
 	files          *filecache.Cache
-	normalListener Listener // in which no key is written
-	normalUpstream Upstream
-	listens        map[int][]listen             // by port, in the order of the file
-	leading        map[string][]string          // the listeners of each upstream, sorted
-	protocols      map[string]map[string]string // by listener and upstream
-	writers        map[string]string            // by state file, the first upstream that writes it
+	normalListener Listener                     // A listener with only default values, to detect which keys were changed.
+	normalUpstream Upstream                     // An upstream with only default values.
+	listens        map[int][]listen             // The addresses that mqedge listens on, by port, in the order of the file.
+	leading        map[string][]string          // By upstream: the sorted names of the listeners that use it.
+	protocols      map[string]map[string]string // By listener, then by upstream: the protocol that the upstream receives.
+	writers        map[string]string            // By exhook.state_file: the first upstream that writes the file.
 }
 
+// run runs all checks. Add a new check here.
 func (c *checker) run() {
 	c.normalListener, c.normalUpstream = DefaultListener(), DefaultUpstream()
 	c.removeEmpty()
@@ -57,7 +62,8 @@ func (c *checker) run() {
 	c.hookWays()
 }
 
-// index records who uses what, so that no check has to search all listeners or upstreams for each of them.
+// index records which listeners use each upstream, and which upstream writes each state file. Without the index, the checks of each
+// upstream would search all listeners, which is slow in a large file.
 func (c *checker) index() {
 	c.leading, c.protocols, c.writers = map[string][]string{}, map[string]map[string]string{}, map[string]string{}
 	for _, name := range sorted(c.cfg.Listeners) {
@@ -93,7 +99,7 @@ func (c *checker) references() {
 		}
 	}
 	if slices.ContainsFunc(c.problems, func(p Problem) bool { return !p.Warning && strings.HasPrefix(p.Path, "listeners") }) {
-		return // a listener with an error may use it
+		return // A listener with an error may be meant to use an upstream, so a warning about unused upstreams could be wrong.
 	}
 	for _, name := range names {
 		if len(c.leading[name]) == 0 {
@@ -102,7 +108,7 @@ func (c *checker) references() {
 	}
 }
 
-// reference checks the key upstream at path.
+// reference checks that the upstream exists which the listener or route at path names. names lists all upstreams, for suggestions.
 func (c *checker) reference(upstream, path string, names []string) {
 	if upstream == "" || c.failed("upstreams") || c.cfg.Upstreams[upstream] != nil || c.failed(namePath("upstreams", upstream)) {
 		return
@@ -178,7 +184,11 @@ func (c *checker) upstream(u *Upstream, path string) {
 	}
 }
 
-// leadsTo reports whether the connections to a bound address get to an upstream. Those to a listener that leads elsewhere are meant.
+// leadsTo reports whether the connections to one of mqedge's own addresses are forwarded to an upstream. Both arguments are key paths.
+//
+// An endpoint may be an address of mqedge itself. That is a loop only if the listener on that address uses the same upstream again. If the
+// listener uses a different upstream, the operator has chained two listeners on purpose. For an address that belongs to no listener, such
+// as admin.bind, leadsTo returns true, so that the operator is warned.
 func (c *checker) leadsTo(bind, upstream string) bool {
 	for _, name := range sorted(c.cfg.Listeners) {
 		if strings.HasPrefix(bind, namePath("listeners", name)+".") {
@@ -200,7 +210,7 @@ func (c *checker) slowStart(s SlowStart, path string) {
 	}
 }
 
-// users returns the listeners that use an upstream with one of these protocols.
+// users returns the names of the listeners that use an upstream with any of the given protocols.
 func (c *checker) users(upstream string, protocols ...string) []string {
 	return slicesx.Filter(c.leading[upstream], func(name string) bool {
 		return slices.Contains(protocols, c.protocols[name][upstream])
@@ -221,6 +231,8 @@ func (c *checker) liveMove(upstream, path string) {
 	}
 }
 
+// hash warns about balancing keys that have no effect, and about a hash_key that a listener cannot know. For example, a tcp listener does
+// not read the client id.
 func (c *checker) hash(upstream, path string) {
 	u, at := c.cfg.Upstreams[upstream], path+".hash_key"
 	if c.failed(path+".balance") || c.failed(at) {

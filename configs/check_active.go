@@ -12,7 +12,7 @@ import (
 // dashboardPort is the default port of EMQX's HTTP API.
 const dashboardPort = 18083
 
-// active checks the health check of an upstream.
+// active validates the section health.active of an upstream.
 func (c *checker) active(upstream, path string) {
 	u := c.cfg.Upstreams[upstream]
 	a, path := u.Health.Active, path+".health.active"
@@ -45,7 +45,7 @@ func (c *checker) active(upstream, path string) {
 	}
 }
 
-// onDown warns if the clients of an endpoint that is down would stay all the same.
+// onDown warns if `on_down: close` has no effect, because the upstream gets gRPC calls or has no active health check.
 func (c *checker) onDown(upstream, path string) {
 	h, at := c.cfg.Upstreams[upstream].Health, path+".health.on_down"
 	if h.OnDown != "close" || c.failed(at) || c.failed(path+".health.active.type") {
@@ -60,7 +60,7 @@ func (c *checker) onDown(upstream, path string) {
 	}
 }
 
-// delivery rejects a delivery check of endpoints that do not speak MQTT.
+// delivery rejects health.delivery for an upstream that gets only HTTP or gRPC, because the delivery check publishes MQTT messages.
 func (c *checker) delivery(upstream, path string) {
 	if others := c.users(upstream, "http", "grpc"); c.cfg.Upstreams[upstream].Health.Delivery != nil && len(others) > 0 && len(others) == len(c.leading[upstream]) {
 		c.errorf(path+".health.delivery", "needs endpoints that speak MQTT, but listeners.%s sends them %s: move it to the upstream of the MQTT ports",
@@ -68,7 +68,8 @@ func (c *checker) delivery(upstream, path string) {
 	}
 }
 
-// checkTopicPrefix accepts the first levels of topics to which a client can publish.
+// checkTopicPrefix returns an error unless a client can publish to topics that begin with text. For example, mqedge/delivery and
+// $SYS/mqedge are valid, but a/+ and $share/a are not.
 func checkTopicPrefix(text string) error {
 	reserved := strings.HasPrefix(text, "$") && !strings.HasPrefix(text, "$SYS/") // Such as $share and $delayed.
 	if text == "" || strings.ContainsAny(text, "+#") || reserved || strings.HasSuffix(text, "/") {
@@ -77,7 +78,8 @@ func checkTopicPrefix(text string) error {
 	return checkPrintable(text, 256)
 }
 
-// activePort warns if endpoints do not speak the protocol of the check: they would all be down.
+// activePort warns if the health check uses a protocol that the endpoints' port does not speak, such as an MQTT check of a WebSocket port.
+// Every endpoint would then be reported as down. There is no warning if the check has a separate port.
 func (c *checker) activePort(upstream, path string) {
 	u := c.cfg.Upstreams[upstream]
 	a := u.Health.Active
@@ -102,7 +104,8 @@ func (c *checker) activePort(upstream, path string) {
 	}
 }
 
-// sharedPort warns if endpoints on one host share the port that is checked.
+// sharedPort warns if the health checks of two endpoints go to the same host and port, so that they cannot tell the endpoints apart. For
+// example, with type emqx, both 10.0.0.1:1883 and 10.0.0.1:1884 are checked at 10.0.0.1:18083.
 func (c *checker) sharedPort(u *Upstream, path string) {
 	a := u.Health.Active
 	common := a.Port
@@ -127,7 +130,7 @@ func (c *checker) sharedPort(u *Upstream, path string) {
 	}
 }
 
-// checkPath accepts paths that are allowed in an HTTP request.
+// checkPath returns an error unless text is a valid path for an HTTP request.
 func checkPath(text string) error {
 	if !strings.HasPrefix(text, "/") {
 		return fmt.Errorf("%s does not begin with /: write a path such as /status", quote(text))

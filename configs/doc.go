@@ -1,13 +1,15 @@
-// Package configs is the file format of mqedge: its keys, their defaults, their checks, the reference file mqedge.yaml and the examples.
+// Package configs reads and validates mqedge's configuration file, and defines its keys and their defaults. The directory also holds the
+// examples and the reference file mqedge.yaml, which explains every key. Only package edge and the commands import this package. Start
+// reading at [Config] and [Parse].
 //
-// A file goes through three steps. Each reports all problems that it finds, with file, line, column and key:
+// A file goes through three steps. Each step reports all problems that it finds, with file, line, column and key:
 //
-//  1. load: the text is valid, not too large, and one YAML document. Aliases are resolved
-//  2. decode: the document overrides the defaults of the Go types in config.go; ${…} is expanded
-//  3. check: what depends on several keys or on other files
+//  1. Load: the text must be valid, not too large, and a single YAML document. YAML aliases are resolved.
+//  2. Decode: the document's values override the defaults of the Go types in config.go, and each ${…} is expanded.
+//  3. Check: the rules that depend on several keys or on other files are applied. For example, a listener's upstream must exist.
 //
-// The tags of the types in config.go are the only description of the format: decoding, printing, the JSON Schema and the pages on
-// configuration use them. The package opens no connections and starts no goroutines.
+// The struct tags in config.go are the only description of the format. Decoding, printing, the JSON Schema and the generated pages of the
+// manual all read those tags, so they cannot disagree. The package opens no connections and starts no goroutines.
 package configs
 
 //go:generate go test -run "TestGeneratedFiles|TestEveryMistake" . -update

@@ -6,10 +6,12 @@ import (
 	"github.com/mqedge/mqedge/discovery"
 )
 
-// Sources lists every kind of source that an upstream can have besides its static endpoints, in the order of their precedence. Each says
-// whether this upstream uses it.
+// Sources lists every kind of source from which an upstream can get endpoints, apart from the static endpoints in the file. The list
+// includes the kinds that this upstream does not use; their Query is empty. If two sources report the same address, the earlier source
+// takes precedence.
 //
-// State files identify a renamed upstream by hashes of the names and queries, so a released query must keep its form.
+// Do not change the form of a Query that has been released. State files contain hashes of the names and queries, by which mqedge recognises
+// an upstream that the operator has renamed.
 func (u *Upstream) Sources() []discovery.SourceConfig {
 	return []discovery.SourceConfig{
 		{Name: "kubernetes", Query: u.Kubernetes.query(), Registry: true},

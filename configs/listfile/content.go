@@ -1,4 +1,6 @@
-// Package listfile defines the content of a list file. Package configs parses it, and package edge/lists keeps it up to date.
+// Package listfile defines the parsed content of a file that lists addresses or names, such as a listener's deny_file. Package configs
+// parses such files, and package edge/lists keeps their content up to date. The types are in a separate package because edge/lists must not
+// import configs.
 package listfile
 
 import (
