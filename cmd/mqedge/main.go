@@ -1,9 +1,11 @@
 // For tls.legacy; where that is off, package certs rejects negative serial numbers.
 //go:debug x509negativeserial=1
 
-// Command mqedge is the edge of an EMQX cluster in one process.
+// Command mqedge is a load balancer for EMQX clusters, which balances both MQTT clients and the gRPC calls of EMQX's hooks.
 //
-// This package has the commands, signals and exit codes. Package edge does the work.
+// This package has the subcommands, the signal handling and the exit codes. Most subcommands have a file of the same name, such as
+// drain.go. `mqedge run` starts package edge, which does the work. Commands such as `mqedge status` call the admin API of a running
+// process.
 package main
 
 import (

@@ -1,5 +1,5 @@
 // Package extend adds gossip, hooks, live moves and a login to an existing configuration, for `mqedge init --from`.
 //
-// It never renames or removes anything. In particular, listed endpoints stay beside those from gossip, so that an edge can reload the result
-// before any agent runs.
+// The package never renames or removes anything. In particular, the endpoints that the file lists stay in the file when gossip is added. So
+// an edge can reload the result before any agent runs, and still has endpoints for its clients.
 package extend

@@ -1,4 +1,5 @@
-// Package starter has the recommended configuration, which `mqedge init` writes. The manual and the examples agree with it.
+// Package starter generates the recommended configuration files, which `mqedge init` writes. A [Setup] holds the operator's choices. The
+// manual and the examples recommend the same settings, so a change here must be made there too.
 package starter
 
 import (

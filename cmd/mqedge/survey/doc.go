@@ -1,4 +1,5 @@
-// Package survey asks brokers what they allow, and turns their answers into the settings that init and import write.
+// Package survey connects to an operator's brokers to find out what they accept, such as a PROXY header or a login. It turns the results
+// into settings, so that `mqedge init` and `mqedge import` write a file that works with those brokers.
 //
-// Package doctor reaches endpoints with the same functions.
+// Package doctor uses the same functions to connect to endpoints.
 package survey

@@ -16,8 +16,8 @@ import (
 
 const defaultWidth = 80
 
-// Render writes s as plain text for a screen of the given width; 0 means 80 columns. It writes no colour and no
-// control characters, even if names and reasons contain some.
+// Render writes the output of `mqedge status` for a screen with the given number of columns; 0 means 80 columns. The output is plain text
+// without colour. It has no control characters, even if names or reasons in s contain some.
 func Render(w io.Writer, s admin.Status, width int) error {
 	if width <= 0 {
 		width = defaultWidth
@@ -116,7 +116,7 @@ func refusals(l admin.Listener) string {
 	return sentence(parts...)
 }
 
-// waiting describes how many connections wait for their turn.
+// waiting returns the note for a listener that has n connections in its queues, or "" if n is 0.
 func waiting(n int) string {
 	if n == 0 {
 		return ""
@@ -152,7 +152,7 @@ func statusFigures(n admin.Node) []string {
 	}
 }
 
-// queues lists the queues in which calls wait for a provider.
+// queues writes a table of the queues in which hook calls wait for a hook server. It omits empty queues.
 func (p *page) queues(queues []exhook.QueueStatus) {
 	rows := []row{{cells: []string{"QUEUE", ">WAITING", ">OLDEST"}}}
 	for _, q := range queues {
@@ -170,7 +170,8 @@ func (p *page) queues(queues []exhook.QueueStatus) {
 	}
 }
 
-// exhook lists the EMQX nodes that call, with the hooks that differ from those of the providers.
+// exhook writes a table of the EMQX nodes that call hooks through this edge. A node gets a note if the hooks that it calls differ from the
+// hooks that the hook servers have registered.
 func (p *page) exhook(x *exhook.Status) {
 	rows := []row{{cells: []string{"EMQX NODE", "VERSION", "PROTOCOL", ">CALLS"}}}
 	drift := make(map[string]string)
@@ -188,10 +189,11 @@ func (p *page) exhook(x *exhook.Status) {
 	p.table(rows)
 }
 
-// nameOf is the name of a node. EMQX 4.3 does not send it at first.
+// nameOf returns the name of an EMQX node, or a placeholder, because EMQX 4.3 does not send its name at first.
 func nameOf(n exhook.NodeStatus) string { return cmp.Or(n.Node, "(unnamed)") }
 
-// protocolOf is the version of a node's calls, with the version that they are converted to. Older edges do not report the latter.
+// protocolOf returns the ExHook version of a node's calls. If the edge converts the calls, the result names both versions, as in
+// "emqx.exhook.v3 as v2". CalledAs is empty in the status of older edges.
 func protocolOf(n exhook.NodeStatus) string {
 	if n.CalledAs == "" || n.CalledAs == n.Protocol {
 		return n.Protocol
@@ -199,7 +201,7 @@ func protocolOf(n exhook.NodeStatus) string {
 	return n.Protocol + " as " + strings.TrimPrefix(n.CalledAs, "emqx.exhook.")
 }
 
-// hooksOf describes what is wrong with the hooks of a node.
+// hooksOf describes what is wrong with the hooks of a node, or returns "" if nothing is.
 func hooksOf(n exhook.NodeStatus) string {
 	switch n.Hooks {
 	case exhook.HooksMissing:
@@ -219,7 +221,7 @@ func listed(what string, items []string) string {
 	return what + strings.Join(items, ", ")
 }
 
-// provider describes what is known of an endpoint of gRPC calls.
+// provider returns the note for a hook server: the EMQX nodes that have loaded it, its hooks, its response time and its problems.
 func provider(v *exhook.ProviderStatus) string {
 	if v == nil {
 		return ""
@@ -243,10 +245,11 @@ func provider(v *exhook.ProviderStatus) string {
 	return sentence(loaded, registered(v.Hooks), took, limited, failed)
 }
 
-// maxListed is how many nodes or hooks of a provider are named. More are counted.
+// maxListed is the maximum number of nodes or hooks that the note of a hook server names. For a longer list, the note shows only the count.
 const maxListed = 3
 
-// registered describes hooks such as "emqx.exhook.v3 message.publish (#)". A provider may have each for several versions.
+// registered summarises the hooks that a hook server has registered. Each item has the form "emqx.exhook.v3 message.publish (#)". A server
+// may register the same hook for several ExHook versions, so the version is dropped and each hook is named once.
 func registered(hooks []string) string {
 	var names []string
 	for _, h := range hooks {
@@ -270,7 +273,7 @@ func (p *page) certificates(certificates []admin.Certificate, now time.Time) {
 		if more != "" {
 			name += fmt.Sprintf(" +%d", len(c.Names)-1)
 		}
-		end := cmp.Or(c.ChainNotAfter, c.NotAfter) // Older edges report only the leaf.
+		end := cmp.Or(c.ChainNotAfter, c.NotAfter) // Older edges report only the expiry of the leaf certificate.
 		problem := c.Error
 		switch {
 		case problem != "":
@@ -285,6 +288,7 @@ func (p *page) certificates(certificates []admin.Certificate, now time.Time) {
 	p.table(rows)
 }
 
+// first splits a list into its first item, for a table cell, and the other items, for the row's note.
 func first(all []string) (one, others string) {
 	if len(all) == 0 {
 		return "-", ""
@@ -292,7 +296,7 @@ func first(all []string) (one, others string) {
 	return all[0], strings.Join(all[1:], ", ")
 }
 
-// tally returns the sum and its parts, the largest first.
+// tally returns the sum of the counts, and a text that lists them with the largest first, such as "denied 7, no_route 2".
 func tally(byReason map[string]uint64) (sum uint64, text string) {
 	reasons := slices.SortedFunc(maps.Keys(byReason), func(a, b string) int {
 		return cmp.Or(cmp.Compare(byReason[b], byReason[a]), cmp.Compare(a, b))
@@ -307,6 +311,7 @@ func tally(byReason map[string]uint64) (sum uint64, text string) {
 	return sum, strings.Join(parts, ", ")
 }
 
+// sentence joins the parts that are not empty with semicolons.
 func sentence(parts ...string) string {
 	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), "; ")
 }
@@ -325,7 +330,7 @@ func expiry(notAfter, now time.Time) string {
 	return fmt.Sprintf("in %d days", int(left.Hours()/24))
 }
 
-// age prints the two largest units.
+// age formats a duration with its two largest units, such as 3d4h or 5m12s.
 func age(d time.Duration) string {
 	d = max(d, 0).Truncate(time.Second)
 	days, hours, minutes, seconds := d/(24*time.Hour), d/time.Hour%24, d/time.Minute%60, d/time.Second%60

@@ -1,4 +1,5 @@
-// Package systemctl reads the settings of systemd units, and says which files their sandbox lets a service read and write.
+// Package systemctl reads the settings of systemd units, and works out which files a unit's sandbox lets the service read and write.
+// `mqedge doctor` uses it to find files that the operator's shell can reach but the service cannot.
 package systemctl
 
 import (
