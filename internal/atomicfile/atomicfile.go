@@ -1,5 +1,6 @@
-// Package atomicfile writes files so that readers, and the next start after a crash, see either the previous content or the complete new
-// content. Only the owner can read the files. Errors do not name the temporary file, so callers add the path that the operator knows.
+// Package atomicfile replaces files atomically: a reader, or the next start after a crash, sees either the previous content or the complete
+// new content. Only the owner can read the files. Errors omit the name of the temporary file, which would confuse an operator, so the
+// caller should add the real path.
 package atomicfile
 
 import (

@@ -1,5 +1,8 @@
-// Package beat makes periodic work happen at the same moments. Waking an idle process costs more than most of that work does, so the CPU
-// time of an idle edge depends on how often it wakes. The package also has the helpers that background loops wait with.
+// Package beat aligns periodic work with the clock, so that an idle process wakes up less often. For example, two loops with intervals of
+// one and five seconds both wake up on full seconds, instead of at unrelated moments. Waking up costs more than most periodic work does, so
+// the number of wake-ups determines the CPU time of an idle edge.
+//
+// The package also has helpers for background loops, such as [Sleep] and [Wake].
 package beat
 
 import (

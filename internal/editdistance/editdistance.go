@@ -1,4 +1,5 @@
-// Package editdistance measures how much two words differ, so that a message can suggest what a misspelled name means.
+// Package editdistance measures how much two words differ, so that an error message can suggest the correct name for a misspelled name,
+// such as "upstream" for "upstraem".
 package editdistance
 
 // Between returns the Levenshtein distance: how many bytes must be inserted, removed or replaced to turn a into b. It takes time

@@ -1,6 +1,7 @@
 // Package emqxenv reads the environment variables that configure EMQX: the name of the node, and the ports that it listens on.
 //
-// It does not see EMQX's configuration files, so a setting without a variable need not have its default value.
+// Docker discovery and `mqedge doctor` use the package. It does not read EMQX's configuration files. So if a variable is missing, callers
+// cannot assume that the setting has its default value.
 package emqxenv
 
 import (

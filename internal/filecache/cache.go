@@ -1,10 +1,13 @@
-// Package filecache parses the configuration and the large files that it names within the memory of the process: lists, CRLs and CAs.
+// Package filecache parses the configuration and the large files that it names (lists, CRLs and CAs) without exceeding the memory limit of
+// the process.
 //
-// Three rules hold for all of them:
+// Three rules hold for all these files:
 //
-//   - Content is parsed once, however many keys name its file and however often the configuration is reloaded.
-//   - A parser reserves its memory first. If that is not free, the change is postponed, and its owner keeps the previous content.
-//   - Clients leave as much memory free as the next change will probably need, so that a full edge still follows its files.
+//   - The same content is parsed only once, however many keys name the file and however often the configuration is reloaded.
+//   - A parser reserves its memory before it starts. If that memory is not free, the change is postponed, and the component that uses the
+//     file keeps the previous content.
+//   - The memory that the next change will probably need is kept free of clients. So an edge that is full of clients can still load a new
+//     CRL, for example.
 package filecache
 
 import (

@@ -1,4 +1,5 @@
-// Package fileerror shortens errors of the file system for messages that name the file themselves.
+// Package fileerror removes the operation and the path from file system errors, for messages that already name the file. For example, "open
+// /etc/key.pem: permission denied" becomes "permission denied".
 package fileerror
 
 import (

@@ -1,7 +1,8 @@
-// Package goversion knows which versions of Go build an mqedge that a client can crash.
+// Package goversion recognises the versions of Go whose standard library has a bug with which a client can crash mqedge. The edge and
+// `mqedge doctor` warn if the program was built with such a version.
 //
-// Go's standard library is part of the program, so updating Go on a host corrects nothing until mqedge is built again. go.mod recommends a safe
-// version in its toolchain line, but GOTOOLCHAIN=local, the default of many distributions, ignores that line.
+// Go's standard library is compiled into the program, so updating Go on a host fixes nothing until mqedge is built again. The toolchain
+// line of go.mod recommends a safe version, but GOTOOLCHAIN=local, the default of many distributions, ignores that line.
 //
 // The script deploy/packages/check-go applies the same rule for `make build` and `make release`.
 package goversion

@@ -1,8 +1,8 @@
 // Package heldport lets a server of the demo, the benchmark or a test stop, and start again on the same TCP port.
 //
-// Two things prevent that otherwise. The kernel may give a closed port to any other socket at once, which [Hold] rules out. And a child
-// process has a copy of every socket between its fork and its exec, so a closed listener may go on listening, which [Listen] rules out.
-// Both work only on Linux.
+// Without this package, such a restart can fail for two reasons. First, the kernel may give a closed port to any other socket at once;
+// [Hold] prevents that. Second, a child process has a copy of every socket between its fork and its exec, so a closed listener may keep
+// listening for a moment; [Listen] prevents that. Both functions have this effect only on Linux.
 package heldport
 
 import (

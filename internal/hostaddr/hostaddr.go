@@ -1,7 +1,7 @@
-// Package hostaddr lists the IP addresses of this host, and decides whether an address is one of them.
+// Package hostaddr lists the IP addresses of this host, and decides whether a given address belongs to this host.
 //
-// The two steps are separate, because listing needs system calls, and so most callers keep a list for a while. The lists contain neither
-// zones nor IPv4-mapped addresses.
+// Listing and deciding are separate functions, because listing needs system calls, and so most callers reuse a list for a while. The lists
+// contain neither IPv6 zones nor IPv4-mapped addresses.
 package hostaddr
 
 import (

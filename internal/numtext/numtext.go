@@ -1,4 +1,5 @@
-// Package numtext formats numbers for people to read.
+// Package numtext formats numbers and durations for people to read, such as "28,232 ports" or "1h30m". It also sorts names that contain
+// numbers, so that node9 comes before node10.
 package numtext
 
 import (

@@ -1,8 +1,9 @@
-// Package panics confines a bug to the connection that has run into it. Code that works for one connection runs under a [Guard]. After a
-// panic its caller closes that connection, and all others continue.
+// Package panics limits the damage of a panic to the one connection whose code has panicked. Code that works for a single connection runs
+// under a [Guard]. After a panic, the guard's caller closes that connection, and all other connections continue.
 //
-// A panic is not recovered if it has interrupted code that changes state of several connections. That state may be half changed, or its
-// lock may still be held, and a process that restarts is better than one that hangs or mixes up its clients. scope.go draws that line.
+// A panic is not recovered if it has interrupted code that changes the state of several connections. That state may be half changed, or its
+// lock may still be held. It is better for the process to crash and restart than to hang or to mix up its clients. scope.go decides which
+// code belongs to a single connection.
 package panics
 
 import (

@@ -1,4 +1,5 @@
-// Package permission finds what keeps a user from opening a file, and says how to correct it.
+// Package permission finds the file or parent directory whose permissions keep a user from opening a file, so that an error message can say
+// how to fix them.
 package permission
 
 import (

@@ -1,4 +1,6 @@
-// Package portset handles the kernel's range of source ports and its list of reserved ports.
+// Package portset parses Linux's range of source ports (net.ipv4.ip_local_port_range) and its list of reserved ports
+// (net.ipv4.ip_local_reserved_ports). Package proxy/ports and `mqedge doctor` use it to find out which ports are available for connections
+// to endpoints.
 package portset
 
 import (

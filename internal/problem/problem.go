@@ -1,5 +1,5 @@
-// Package problem defines what needs an operator's attention. Components report their lasting failures in these terms, and package
-// edge/problems keeps the list of a process.
+// Package problem defines [Problem], the description of a lasting failure that needs an operator's attention. Components report their
+// failures with this type, and package edge/problems collects all problems of a process in one list.
 package problem
 
 import "time"

@@ -1,7 +1,8 @@
 // Package resolve finds the IP addresses of a host name, even if the DNS works for only one address family.
 //
-// A lookup of package net waits for both families, so it times out if a server ignores AAAA queries (RFC 4074). It also hides the failure
-// of one family, which then seems to have no addresses. Here each family has its own query and keeps its last answer.
+// A lookup with package net waits for both IPv4 and IPv6, so it times out if a DNS server ignores AAAA queries (RFC 4074). Package net also
+// hides the failure of one family, which then seems to have no addresses. This package sends a separate query for each family, and keeps a
+// family's last response if its query fails.
 //
-// A [Name] is for repeated lookups. [Addresses] and [Dialer] remember nothing.
+// Use a [Name] for repeated lookups, because only a Name remembers earlier responses. [Addresses] and [Dialer] remember nothing.
 package resolve

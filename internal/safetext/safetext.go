@@ -1,4 +1,5 @@
-// Package safetext limits what text from clients can do in logs and terminals: it bounds its size, and escapes characters that are not printed.
+// Package safetext makes text from clients, such as a client id, safe to show in logs and terminals. It limits the text's length and
+// escapes unprintable characters, so that a client cannot forge a log line or send escape sequences.
 package safetext
 
 import (

@@ -1,4 +1,5 @@
-// Package shellword quotes the arguments of the commands that mqedge suggests.
+// Package shellword quotes the arguments of the commands that mqedge suggests, so that an operator can paste a command into a shell even if
+// a path in it contains a space.
 package shellword
 
 import (

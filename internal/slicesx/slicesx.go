@@ -1,4 +1,4 @@
-// Package slicesx has the functions on slices that the standard library lacks.
+// Package slicesx has a few functions on slices that the standard library lacks, such as [Filter] and [Count].
 package slicesx
 
 // Count returns the number of elements that match.

@@ -1,4 +1,5 @@
-// Package textfile reads text in the encodings in which editors and shells save it.
+// Package textfile reads text files as UTF-8, even if an editor or a shell has saved them as UTF-16, with a byte order mark, or with
+// unusual line endings.
 package textfile
 
 import (

@@ -1,5 +1,5 @@
-// Package tlserror recognises errors of crypto/tls and crypto/x509 by their wording, because those packages have no exported types for
-// most of them. No other file depends on that wording, so this is the one to check after an update of Go.
+// Package tlserror recognises errors of crypto/tls and crypto/x509 by their text, because those packages have no exported types for most
+// errors. No other package depends on those texts, so only this package needs checking after an update of Go.
 package tlserror
 
 import (

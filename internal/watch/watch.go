@@ -1,9 +1,9 @@
 // Package watch loads files again when they change, and retries when that fails. Certificates, lists and auto_reload use it.
 //
-// Files are polled instead of watched with inotify. A path may lead to another file at any time: Kubernetes renames a symlink on the way to
-// the file. But inotify watches inodes. It would need a watch for each directory of each link, renewed after each change without a gap, and
-// it does not work for network file systems and for single files that are mounted into a container. A stat takes about a microsecond and
-// always works.
+// The package polls files instead of using inotify, because inotify watches inodes, and a path may lead to a different inode at any time.
+// For example, Kubernetes updates a mounted Secret by renaming a symlink on the way to the file. inotify would need a watch for every
+// directory of every link, renewed without a gap after each change. It also does not work for network file systems, or for single files
+// that are mounted into a container. A stat takes about a microsecond and always works.
 package watch
 
 import (

@@ -1,5 +1,6 @@
-// Package broker stands in for EMQX in the demo and in tests. [Start] runs a single node, and [Cluster.Start] runs one of several nodes
-// that share their sessions and messages. A node can be of another [Version], have a [Fault], or be slow to log clients in.
+// Package broker is an MQTT broker that stands in for EMQX in the demo and in tests. [Start] runs a single node, and [Cluster.Start] runs
+// one of several nodes that share their sessions and messages. A node can imitate a different [Version] of EMQX, have a [Fault], or be slow
+// to log clients in.
 //
 // # Connections
 //

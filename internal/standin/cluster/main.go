@@ -1,6 +1,6 @@
-// Cluster runs a cluster of stand-ins for EMQX, so that the test of the manual can run commands that need several nodes. Each argument is
-// the IP address of a node. Every node serves MQTT on port 1883 and WebSocket on port 8083, expects the PROXY protocol on both, and
-// accepts every login.
+// Command cluster runs a cluster of stand-ins for EMQX, so that the test of the manual can run commands that need several nodes. Each
+// argument is the IP address of a node. Every node serves MQTT on port 1883 and WebSocket on port 8083, expects the PROXY protocol on both
+// ports, and accepts every login.
 package main
 
 import (

@@ -1,6 +1,7 @@
-// Package testfuzz does to the inputs of fuzz targets what networks and failing peers do to bytes: it truncates, repeats and splits them.
+// Package testfuzz truncates, repeats and splits the inputs of fuzz targets, as networks and failing peers do with real data.
 //
-// The positions are chosen by a hash of the input. So a target needs no further arguments, and a saved input fails in the same way again.
+// A hash of the input chooses where the input is cut. So a fuzz target needs no further arguments, and a saved input fails in the same way
+// on every run.
 package testfuzz
 
 import (

@@ -1,4 +1,4 @@
-// Package testlog collects what a logger or a process writes, so that a test can read it meanwhile.
+// Package testlog collects the output of a logger or a process, so that a test can read the output while it is still being written.
 package testlog
 
 import (

@@ -1,4 +1,5 @@
-// Package testmqtt builds MQTT packets for tests. It validates nothing, and shares no code with the parser that the packets test.
+// Package testmqtt builds MQTT packets for tests. It validates nothing, so that tests can build invalid packets too. It shares no code with
+// mqedge's parser, so that the same mistake cannot hide in both.
 package testmqtt
 
 import (

@@ -1,4 +1,4 @@
-// Package testport gives tests ports that no other process gets.
+// Package testport reserves ports for tests, so that no other process can take them.
 //
 // The kernel may give a closed port to any process at once, and the tests of several packages run at the same time. So a test that
 // expects a closed port to refuse connections, or that listens on it later, has to reserve the port. A server in the test's own process

@@ -1,4 +1,4 @@
-// Package testrace adapts tests to the race detector.
+// Package testrace tells tests whether the race detector is enabled, and works around a crash of the detector.
 package testrace
 
 import "runtime"
