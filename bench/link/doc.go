@@ -1,5 +1,6 @@
-// Package link is the network between a device and a proxy. It delays IP packets and counts them. It runs only on Linux, as root.
+// Package link simulates the network between a device and a proxy for the benchmark, by delaying and counting IP packets. It runs only on
+// Linux, as root.
 //
-// Loopback would give other counts. It has no ordinary MTU, and its ACKs arrive at once, so that Nagle's algorithm joins fewer writes and the
-// proxy's answer races with the device's close.
+// The loopback interface would give unrealistic packet counts. Its MTU is unusually large, and its ACKs arrive at once. So Nagle's
+// algorithm joins fewer writes, and the proxy's response races with the device's close.
 package link

@@ -1,12 +1,12 @@
 // Package load is the load generator of the benchmark. It runs only on Linux.
 //
-// Clients are MQTT clients over TLS or plain TCP. They are idle, publish at a given rate (Run) or transfer large amounts of data (Bulk).
-// Setups opens and closes connections, Storm opens all at once, and Soak replaces connections for a while.
-// A Sleeper connects for one message at a time.
+// Clients are MQTT clients over TLS or plain TCP. They stay idle, publish at a given rate (Run), or transfer large amounts of data (Bulk).
+// Three functions load a proxy with new connections: Setups opens and closes connections, Storm opens all connections at once, and Soak
+// keeps replacing connections for a while. A Sleeper is a device that connects anew for each message.
 //
-// Callers are HTTP/2 connections that make gRPC calls as an EMQX node does. They check every answer.
+// Callers are HTTP/2 connections that make gRPC calls as an EMQX node does. They check every response.
 //
-// Run is an open-loop generator: messages follow a schedule with Poisson arrivals that does not depend on earlier messages, and latency
-// counts from the scheduled time. One goroutine with its own thread sends. The first Run starts a goroutine for each connection that
-// receives; idle connections have none.
+// Run is an open-loop generator: messages follow a schedule with Poisson arrivals, whether or not earlier messages have returned. Latency
+// counts from the scheduled time, so a slow proxy cannot hide its delays by slowing the generator down. One goroutine with its own thread
+// sends all messages. The first Run starts a receiving goroutine for each connection; idle connections have no goroutine.
 package load

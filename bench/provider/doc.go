@@ -1,3 +1,3 @@
-// Package provider runs the hook servers of the benchmark. They answer OnProviderLoaded and OnClientAuthenticate with as little work as
-// possible, and answer calls that arrive together in one write.
+// Package provider runs the hook servers of the benchmark. They respond to OnProviderLoaded and OnClientAuthenticate with as little work as
+// possible, so that they are not the bottleneck. Calls that arrive together get their responses in one write.
 package provider

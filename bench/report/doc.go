@@ -1,2 +1,2 @@
-// Package report has the results of a benchmark, and writes them as tables and as a chart.
+// Package report holds the results of a benchmark run, and writes them as tables and as a chart.
 package report

@@ -1,2 +1,2 @@
-// Package site is the upstream for HTTP: endpoints that answer every HTTP/1.1 request with the same page.
+// Package site runs the HTTP endpoints of the benchmark, which respond to every HTTP/1.1 request with the same page.
 package site
