@@ -1,5 +1,6 @@
-// Package deploy_test checks that the configurations load and that alerts and dashboard match the documentation. Package
-// deploy/validate checks the files with the types of Kubernetes, Compose and Prometheus.
+// Package deploy_test checks that the mqedge configurations in the deployment files load, and that the Prometheus alerts and the Grafana
+// dashboard match the documentation. Package deploy/validate checks the same directory with the parsers of Kubernetes, Compose and
+// Prometheus.
 package deploy_test
 
 import (

@@ -1,11 +1,11 @@
-// Package e2e tests the built program with real sockets.
+// Package e2e has the end-to-end tests, which run the built mqedge program and talk to it over real sockets.
 //
 // A test starts endpoints with startBroker or startFake, starts mqedge in front of them with start, and checks both ends of the
 // connections, the admin address and the logs. At the end of each test mqedge must exit with code 0 after SIGTERM and
 // leave no processes or files behind.
 //
-// Scenario files are named after their subject, such as drain_test.go or hooks_gate_test.go. A helper stays with its scenarios until
-// another subject needs it. Then it moves into one of the files rig_NAME_test.go:
+// Scenario files are named after their subject, such as drain_test.go or hooks_gate_test.go. A helper function stays in the file of its
+// scenarios until a second subject needs it. The helper then moves into a rig, which is a file of shared helpers named rig_NAME_test.go:
 //
 //	purpose                     NAME
 //	run mqedge                  edge, configs, upgrade, gossip, releases

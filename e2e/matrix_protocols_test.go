@@ -12,41 +12,44 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
 
-// protocol is what the tests of the matrix need to know about a protocol.
+// protocol describes one protocol to the tests of the protocol matrix (matrix_test.go), which check each of mqedge's promises for every
+// protocol.
 type protocol struct {
 	name        string
-	key         string // the listener's protocol in the configuration
+	key         string // The value of the listener's key "protocol" in the configuration.
 	alpn        []string
-	notDetected string // why protocol auto does not serve it; "" if it does
+	notDetected string // Why `protocol: auto` cannot serve this protocol, or "" if it can.
 
-	fields      bool // it has HTTP fields, in which a load balancer names the client instead of sending a PROXY header
-	terminated  bool // the listener has websocket.terminate, so the endpoint gets plain MQTT without those fields
-	requests    bool // a connection carries many requests or calls
-	multiplexed bool // it carries them at the same time
+	fields      bool // The protocol has HTTP headers, in which a load balancer names the client instead of sending a PROXY header.
+	terminated  bool // The listener has websocket.terminate, so the endpoint gets plain MQTT without the HTTP headers.
+	requests    bool // One connection carries many requests or calls.
+	multiplexed bool // One connection carries several requests or calls at the same time.
 
-	talk  func(*peer) error                // starts the client's side on a TLS connection
-	serve func(*application, net.Listener) // the endpoint's side
+	talk  func(*peer) error                // It starts the client's side of the protocol on a TLS connection.
+	serve func(*application, net.Listener) // It runs the endpoint's side of the protocol.
 
-	halfOpen []string  // what a client can send after TLS and remain half open
-	mistakes []mistake // what mqedge must refuse after TLS
+	halfOpen []string  // Inputs after the TLS handshake that leave the connection half open, such as part of a CONNECT.
+	mistakes []mistake // Inputs after the TLS handshake that mqedge must refuse.
 
-	// The statuses of refused requests or calls.
+	// The status that a request or call gets if its client is denied, if no route matches, or if a limit is exceeded.
 	denied, noRoute, overLimit refusal
 }
 
 // forwardsFields reports whether the endpoint gets the HTTP fields of the client.
 func (p protocol) forwardsFields() bool { return p.fields && !p.terminated }
 
+// mistake is an invalid input from a client.
 type mistake struct {
 	name, input string
-	reason      string // "" for any
+	reason      string // The reason that mqedge must log for the refusal. "" accepts any reason.
 }
 
+// protocols returns all protocols of the matrix. A new protocol needs an entry here.
 func protocols() []protocol {
 	const upgrade = "GET /mqtt HTTP/1.1\r\nHost: edge.example\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n" +
 		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Protocol: mqtt\r\n\r\n"
 	const partialHead = "GET / HTTP/1.1\r\nHost: edge"
-	const settings = "\x00\x00\x00\x04\x00\x00\x00\x00\x00" // an empty frame
+	const settings = "\x00\x00\x00\x04\x00\x00\x00\x00\x00" // An HTTP/2 SETTINGS frame without settings.
 	var largeHead string
 	largeFields := []string{":method", "GET", ":scheme", "https", ":authority", "edge.example", ":path", "/"}
 	for i := range 80 {
@@ -66,7 +69,7 @@ func protocols() []protocol {
 		name: "terminated", key: "mqtt_ws", fields: true, terminated: true, talk: talkWebSocket, serve: (*application).serveMQTT,
 		halfOpen: []string{"", partialHead, upgrade},
 	}, {
-		name: "tcp", key: "tcp", talk: talkMQTT, serve: (*application).serveMQTT, // mqedge does not know that it is MQTT
+		name: "tcp", key: "tcp", talk: talkMQTT, serve: (*application).serveMQTT, // The test speaks MQTT, but mqedge only relays bytes.
 		notDetected: "Protocol auto does not serve tcp, which has no first bytes to recognise.",
 	}, {
 		name: "grpc", key: "grpc", alpn: []string{"h2"}, fields: true, requests: true, multiplexed: true,
@@ -96,7 +99,8 @@ func protocols() []protocol {
 	}}
 }
 
-// headerFrames encodes names and values as the first request of an HTTP/2 connection.
+// headerFrames encodes header fields as the first request of an HTTP/2 connection. The arguments alternate between names and values. A
+// large header block is split into a HEADERS frame and CONTINUATION frames.
 func headerFrames(fields ...string) string {
 	const maxFrame = 16 << 10 // RFC 9113 section 4.2
 	var block, frames bytes.Buffer

@@ -12,7 +12,9 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-// sourceRecipe has all changes to Go files that the recipe "Add a source of endpoints" asks for. Each inserts text before other text.
+// sourceRecipe lists, by file, all changes to Go code that the recipe "Add a source of endpoints" in docs/internals/architecture.md asks
+// for. Each change puts the text insert in front of the text before, which must occur exactly once in the file. The test below fails if a
+// new source needs more changes than the recipe says.
 var sourceRecipe = map[string][]struct{ before, insert string }{
 	"configs/config.go":  {{"\tKubernetes ", "List string `yaml:\"list\"`"}},
 	"configs/sources.go": {{`{Name: "gossip"`, `{Name: "list", Query: u.List, Registry: true},`}},
@@ -25,7 +27,8 @@ var sourceRecipe = map[string][]struct{ before, insert string }{
 	},
 }
 
-// buildWithNewSource builds mqedge with the changes of sourceRecipe. An overlay leaves the checkout as it is.
+// buildWithNewSource builds mqedge with the changes of sourceRecipe, and returns the program's path. It uses `go build -overlay`, so the
+// files of the repository are not modified.
 func buildWithNewSource(t *testing.T) string {
 	t.Helper()
 	replacements := make(map[string]string)
@@ -61,7 +64,8 @@ func TestLongTheRecipeGivesACompleteSourceOfEndpoints(t *testing.T) {
 	crowd(t, e.edge, 4)
 	e.awaitConnections(first, 4)
 
-	// A reload and an upgrade keep the endpoints and their statuses, even while the source cannot answer.
+	// The new list file does not exist yet, so the source cannot report. A reload and an upgrade must keep the known endpoints and their
+	// statuses anyway.
 	list += "-moved"
 	e.reload(mqttTo("emqx", "list: "+list))
 	e.upgrade()
@@ -70,7 +74,7 @@ func TestLongTheRecipeGivesACompleteSourceOfEndpoints(t *testing.T) {
 	e.awaitProblem("endpoint_down", second)
 	e.awaitConnections(first, 4)
 
-	// A withdrawal is a drain.
+	// When the source withdraws an endpoint, the endpoint's clients must be disconnected as in a drain.
 	mustWrite(t, list, fmt.Appendf(nil, "%s withdrawn\n%s ready\n", first, second))
 	e.awaitActive("mqtt", 0)
 	e.awaitAccess("reason", "endpoint_drained")

@@ -14,13 +14,15 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-// situation is what has happened to the only endpoint of a node, and what all views have to say about it.
+// situation describes one endpoint in a particular condition, and what every view must show for that endpoint. The views are the API, the
+// problems, the metrics, `mqedge status`, `mqedge top` and the dashboard. Each endpoint is the only endpoint of its node, and the node's
+// name hints at the condition, such as "drained".
 type situation struct {
 	node, upstream string
 	state          string
 	says           string // A part of the explanation in status, top and the dashboard.
-	up             bool   // The released field, and mqedge_upstream_endpoint_up.
-	counted        string // The label in mqedge_upstream_endpoints. It is empty for an endpoint outside the pool.
+	up             bool   // The API's older field "up", and the value of mqedge_upstream_endpoint_up.
+	counted        string // The label "state" in mqedge_upstream_endpoints. It is empty for an endpoint outside the pool.
 }
 
 var situations = []situation{
@@ -41,7 +43,7 @@ var situations = []situation{
 	{"leaving", "announced", "absent", "its agent reports that it is draining", false, ""},
 }
 
-// One process has all situations at once, so that each view is requested only a few times.
+// One process has all situations at once, so that the test has to request each view only a few times.
 func TestLongAllViewsShowTheSameStateOfEachEndpoint(t *testing.T) {
 	t.Parallel()
 	e, addresses := startSituations(t, mqedge)
@@ -80,7 +82,8 @@ func TestLongAllViewsShowTheSameStateOfEachEndpoint(t *testing.T) {
 	})
 }
 
-// startSituations starts an edge with a program, and causes the situations. It returns the address of each node.
+// startSituations starts an edge from the given mqedge binary, and brings each endpoint into its situation. It returns the edge, and the
+// address of each node by name.
 func startSituations(t *testing.T, program string) (*edge, map[string]string) {
 	addresses, fakes := make(map[string]string), make(map[string]*fake)
 	for _, node := range []string{"healthy", "drained", "stopped", "idle", "unwatched", "serving", "well", "unhealthy"} {
@@ -127,7 +130,8 @@ upstreams:
 	return e, addresses
 }
 
-// announceAsAgent joins the edge's cluster, and announces what an agent would that watches containers. It needs no Docker.
+// announceAsAgent joins the edge's gossip cluster, and sends the announcements of an agent that watches Docker containers. The
+// announcements are made up, so the test needs no Docker.
 func announceAsAgent(t *testing.T, c *cluster, e *edge, addresses map[string]string) {
 	agent, err := gossip.New(gossip.Options{
 		Name: "agent", Bind: c.net + "2:7946", Join: []string{c.net + "1:7946"}, KeyFile: e.path("keys"), Label: "mqedge",
@@ -154,6 +158,8 @@ func announceAsAgent(t *testing.T, c *cluster, e *edge, addresses map[string]str
 	})
 }
 
+// compareAPI checks the endpoints in the API against the situations. Like the other compare functions, it returns a description of the
+// first difference, or "" if there is none.
 func (e *edge) compareAPI() string {
 	type endpoint struct {
 		Node, State string
@@ -173,7 +179,7 @@ func (e *edge) compareAPI() string {
 	return ""
 }
 
-// compareProblems expects one for each endpoint that is down, and for each upstream that has no other.
+// compareProblems expects one problem for each endpoint that is down, and one problem for each upstream whose only endpoint is down.
 func (e *edge) compareProblems() string {
 	got, want := []string{}, []string{"upstream hooks", "upstream single"}
 	for _, p := range e.problems() {
@@ -217,12 +223,13 @@ func compareMetrics(got map[string]float64, addresses map[string]string) string 
 	return ""
 }
 
-// compareOutput is compareRows for the output of status or top.
+// compareOutput applies compareRows to the output of `mqedge status` or `mqedge top`.
 func compareOutput(out string, addresses map[string]string) string {
-	return compareRows(strings.Split(strings.ReplaceAll(out, "\n    ", " "), "\n"), addresses) // Notes join their rows.
+	// A row's note is on an indented line below the row, so join the two lines first.
+	return compareRows(strings.Split(strings.ReplaceAll(out, "\n    ", " "), "\n"), addresses)
 }
 
-// compareRows expects a row for each situation that begins with the node, the address and the state.
+// compareRows expects a row for each situation. The row must begin with the node, the address and the state, and contain the explanation.
 func compareRows(rows []string, addresses map[string]string) string {
 	for i := range rows {
 		rows[i] = strings.Join(strings.Fields(rows[i]), " ")

@@ -1,8 +1,8 @@
 // Package kubetest tests the Helm chart in a real Kubernetes cluster, with real EMQX. The tests have the build tag kubernetes, and
 // `make test-kubernetes` runs them. They use kubectl and helm as an operator would.
 //
-// The clients and hook servers run inside the cluster; their program is in the directory workload. The clients print an Event for
-// everything that happens to them, and the tests read those from the pod's log.
+// The MQTT clients and the hook servers run inside the cluster; their program is in the directory workload. The clients print an [Event]
+// for everything that happens to them, and the tests read the events from the pod's log.
 package kubetest
 
 import "time"

@@ -1,7 +1,7 @@
-// Release builds all files of a release. `make release` runs it.
+// Command release builds all files of an mqedge release. `make release` runs it.
 //
-// The result depends only on the source, the version, SOURCE_DATE_EPOCH and the version of Go, and for the image with
-// libcrypto on its base image. This is a module of its own, so that mqedge does not depend on its libraries.
+// The build is reproducible: the result depends only on the source, the version, SOURCE_DATE_EPOCH and the version of Go. The image with
+// libcrypto also depends on its base image. The command is a separate module, so that mqedge does not depend on the command's libraries.
 package main
 
 import (

@@ -1,5 +1,6 @@
-// Standin replaces the EMQX image in tests of the compose files where that cannot be pulled. It is a broker with PROXY protocol that
-// answers EMQX's health checks. Its nodes do not form a cluster. It reads the two environment variables of EMQX that set ports.
+// Command standin replaces EMQX in tests of the Compose files, on hosts that cannot pull the EMQX image. It is an MQTT broker that supports
+// the PROXY protocol and responds to EMQX's health checks. Its nodes do not form a cluster. It reads the two EMQX environment variables
+// that set its ports.
 package main
 
 import (

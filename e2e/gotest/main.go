@@ -1,8 +1,9 @@
-// Command gotest runs go test with its arguments, and prints each package when it ends and each test when it fails. By itself,
-// go test prints packages in the order of its arguments, so a slow one hides all others. The lines and the exit code are those of go test.
+// Command gotest wraps go test, and prints each package as soon as it ends and each test as soon as it fails. Plain go test prints packages
+// in the order of its arguments, so one slow package hides the results of all later packages. gotest passes its arguments to go test, and
+// keeps the output lines and the exit code of go test.
 //
-// It ends with a line for each reason why tests were skipped, which go test shows only with -v, and then with the verdict, and the name
-// and the first lines of each test that failed. After a failure, the last line names a file with the whole output.
+// At the end, gotest prints one line for each reason why tests were skipped, which go test shows only with -v. Then follow the verdict, and
+// the name and first lines of each failed test. After a failure, the last line names a file that has the whole output.
 package main
 
 import (

@@ -1,7 +1,7 @@
-// Package program builds the programs that tests run.
+// Package program builds the executables that tests run, such as mqedge itself.
 //
-// It uses the settings of `make build` and `make test`. Go's build cache has a separate copy of every package for each combination of
-// compiler flags and cgo, so other settings would compile the standard library and all dependencies again.
+// It uses the same build settings as `make build` and `make test`. Go's build cache keeps a separate copy of every package for each
+// combination of compiler flags and cgo, so different settings would compile the standard library and all dependencies again.
 package program
 
 import (

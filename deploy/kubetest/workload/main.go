@@ -1,4 +1,4 @@
-// Workload is what the tests of package kubetest run inside the cluster:
+// Command workload provides the hook servers and MQTT clients that the tests of package kubetest run inside the cluster. It has two modes:
 //
 //	workload hooks ADDRESS               a hook server that accepts everything
 //	workload clients ADDRESS [CA_FILE]   MQTT clients, with TLS if there is a CA_FILE

@@ -1,4 +1,5 @@
-// Package filesource is a source of endpoints that exists only to test the recipe "Add a source of endpoints".
+// Package filesource is a minimal source of endpoints, which reads them from a text file. It is the example for the recipe "Add a source of
+// endpoints" in docs/internals/architecture.md. Only e2e/newsource_test.go builds it into mqedge.
 package filesource
 
 import (
@@ -12,10 +13,14 @@ import (
 	"github.com/mqedge/mqedge/internal/beat"
 )
 
-// Source polls the file at this path. Each line has an address, and "ready", "broken" or "withdrawn".
+// Source is the path of a file that lists endpoints. Each line has an address and a state, which is "ready", "broken" or "withdrawn":
+//
+//	10.0.0.11:1883 ready
+//	10.0.0.12:1883 broken
 type Source string
 
-// Run implements [discovery.Source].
+// Run implements [discovery.Source]. It polls the file, and reports all endpoints whenever the content changes. While the file cannot be
+// read, Run reports nothing, so that the previous endpoints stay in use.
 func (s Source) Run(ctx context.Context, _ discovery.Report, report func(discovery.Report)) {
 	var previous string
 	for {
