@@ -72,16 +72,17 @@ drain:
   # How long mqedge keeps accepting clients after a shutdown has begun. During this time, `/readyz` already returns 503, so that a load
   # balancer in front of mqedge can stop sending clients. Any value above 0 also makes the shutdown gradual.
   delay: 0s
-  # The time over which a drain spreads its work of disconnecting or moving clients. For example, with 3,000 clients and `30s`, about 100
-  # clients move per second. If you write this key, even with its default value, mqedge also shuts down gradually over this time.
+  # How long a drain takes to disconnect or move the clients of an endpoint. For example, with 3,000 clients and `30s`, about 100 clients
+  # move per second. If you write this key, even with its default value, mqedge also shuts down gradually over this time.
   #over: 30s
   # The time limit for a shutdown, counted from the end of `drain.delay`. mqedge forcibly closes the connections that are still open at the
-  # deadline. The deadline must be at least as long as `drain.over`. It also limits how long the old process waits for its connections in an
-  # upgrade of mqedge. A quick shutdown normally gives up on unfinished requests sooner, but waits until the deadline if you set more than
-  # `60s`.
+  # deadline. The deadline must be at least as long as `drain.over`. In an upgrade of mqedge, the deadline also limits how long the old
+  # process keeps the connections that it could not hand over. Once a quick shutdown has disconnected the clients, it waits only 10 s for
+  # unfinished HTTP requests and gRPC calls. If you set a deadline above `60s`, a quick shutdown waits for them until the deadline.
   deadline: 60s
   # With `true`, mqedge sends MQTT 5 clients a DISCONNECT packet before it closes their connections to move them or to shut down. With
-  # `false`, mqedge only closes the connections, because some client libraries do not reconnect after a DISCONNECT packet.
+  # `false`, mqedge only closes the connections. That is the default, because some client libraries do not reconnect after a DISCONNECT
+  # packet.
   send_disconnect: false
 
 # The file in which mqedge saves the effects of `mqedge drain`, `mqedge route` and `mqedge kick --for`, so that they survive a restart. With
@@ -227,7 +228,7 @@ listeners:
       # The field of the client certificate that identifies the device. For example, `serial` is the serial number, `sha256` is the hash of
       # the certificate, and `san_uri` is the URI among its alternative names. Endpoints, routes and logs get the value of this field in
       # place of the certificate's common name. mqedge refuses a client unless its certificate has exactly one usable value in the field.
-      # With `""`, mqedge uses the common name, and refuses no client because of its common name.
+      # With `""`, mqedge uses the common name, and also accepts a certificate that has no common name or several.
       identity: ""
       # The ALPN protocols that the listener accepts, in order of preference, such as `[mqtt]`. mqedge refuses a client that offers only
       # protocols which are not in the list, unless the list has the item `any`. A client that does not use ALPN is always accepted.
@@ -289,10 +290,10 @@ listeners:
     deny_file: ""
     # The maximum number of connections to this listener, including connections that are still in a handshake. 0 means no limit.
     max_connections: 0
-    # How many new clients can wait for a free connection while the listener is at `max_connections`. mqedge refuses further clients.
+    # How many new clients can wait while the listener is at `max_connections`, until other clients disconnect. mqedge refuses further
+    # clients. With 0, no client waits.
     max_connections_queue: 0
-    # How long a client can wait for a free connection while the listener is at `max_connections`. After this time, mqedge refuses the
-    # client.
+    # How long a new client can wait while the listener is at `max_connections`. After this time, mqedge refuses the client.
     max_connections_wait: 30s
     # The maximum number of connections from one IP address. 0 means no limit. Remember that many clients share one address behind NAT.
     max_connections_per_ip: 0
@@ -301,13 +302,13 @@ listeners:
     # TCP settings by which the kernel detects clients that have vanished. After a reload, changed settings apply only to new connections.
     tcp:
       # How long a client's connection can be idle before the kernel sends TCP keepalive probes, in whole seconds. With 0, the kernel sends
-      # no probes, because MQTT has its own keepalive and devices may pay for each packet. If you omit this key, only gRPC connections are
-      # probed, after 30 s.
+      # no probes. If you omit this key, only gRPC connections are probed, after 30 s. Other clients get no probes by default, because MQTT
+      # has its own keepalive and devices may pay for each packet.
       #keepalive: 0s
       # How long data that was sent to a client can stay unacknowledged before the kernel closes the connection (TCP_USER_TIMEOUT). With
       # `auto`, the kernel repeats unacknowledged data and keepalive probes for about 15 minutes. For gRPC connections, `auto` means 60 s,
-      # or twice `tcp.keepalive` if that is longer. `0` treats data as `auto` does, but gives up on unanswered probes within about a minute.
-      # Any other duration should be longer than `tcp.keepalive`. This key works only on Linux.
+      # or twice `tcp.keepalive` if that is longer. With `0`, the kernel repeats unacknowledged data for about 15 minutes, but gives up on
+      # unanswered probes within about a minute. Any other duration should be longer than `tcp.keepalive`. This key works only on Linux.
       user_timeout: auto
     # The maximum number of clients that are still connecting (half-open connections). A client counts while it is in a handshake, has not
     # sent CONNECT yet, or waits because of a rate limit. mqedge closes further connections at once. Both `auto` and 0 mean no limit.
@@ -378,12 +379,13 @@ upstreams:
     # hashes the client's IP address instead. `source_net` is the /24 network of an IPv4 address, or the /64 network of an IPv6 address.
     # Behind a trusted load balancer, the address and the server name (`sni`) can come from the PROXY header.
     hash_key: client_id
-    # With `true`, `balance: hash` always sends clients with the same key to the same endpoint, however loaded that endpoint is. Use `true`
-    # for brokers that are not a cluster. With `false`, mqedge skips an endpoint that has far more than its share of the clients, is in slow
-    # start, or is slow to accept a connection.
+    # With `true`, `balance: hash` sends clients with the same `hash_key` to the same endpoint, however uneven the load becomes. A client
+    # then goes to another endpoint only if its own endpoint fails, is drained or has reached its `max_connections`. Use `true` for brokers
+    # that are not a cluster. With `false`, mqedge skips an endpoint that has far more than its share of the clients, is in slow start, or
+    # is slow to accept a connection.
     hash_strict: false
-    # The gRPC metadata key (header) by whose value `balance: hash` chooses the endpoint for a call. This key does not apply to EMQX's hook
-    # calls.
+    # The name of a gRPC metadata header, such as `tenant-id`. With `balance: hash`, calls that have the same value in this header go to the
+    # same endpoint. This setting does not apply to EMQX's hook calls.
     hash_metadata: ""
     # The `:authority` header (the host name) that mqedge sends in gRPC calls and health checks. Set this key if the endpoints are behind an
     # ingress that routes by host name. With `""`, mqedge sends the endpoint's address, with the host replaced by `tls.server_name` if that
@@ -422,7 +424,8 @@ upstreams:
     websocket_port: 8083
     # How long mqedge waits for an endpoint's response headers after it has sent the whole HTTP request. 0 means no limit.
     response_timeout: 2m
-    # The maximum number of endpoints that mqedge tries for one connection or request. With 0, mqedge tries all endpoints.
+    # The maximum number of endpoints that mqedge tries for one connection or request. With 0, mqedge tries all endpoints. Some attempts do
+    # not count towards the maximum, for example most attempts that find a closed port.
     tries: 3
     # TCP settings by which the kernel detects endpoints that have vanished.
     tcp:
@@ -442,8 +445,8 @@ upstreams:
       # The maximum number of new connections per second to an endpoint that is in slow start. 0 turns slow start off.
       connects_per_second: 0
       for: 0s                       # How long the slow start lasts after an endpoint has appeared or recovered.
-    # Evens out the load automatically after an endpoint has appeared or recovered. mqedge moves clients away from the fuller endpoints
-    # until each endpoint has its fair share of the clients.
+    # Evens out the load automatically whenever it is uneven, for example after an endpoint has appeared or recovered. mqedge moves clients
+    # away from the fuller endpoints until each endpoint has its fair share of the clients.
     rebalance:
       # How many clients per second a rebalance moves, counted over all endpoints of the upstream. 0 turns automatic rebalancing off.
       disconnects_per_second: 0
@@ -460,9 +463,10 @@ upstreams:
     # afterwards. Omit this section for EMQX 5 with durable sessions, because it would delay wills there by up to 10 minutes.
     live_move:
       # How long EMQX keeps a client's session and holds back its will after a connection ends, so that a live move neither ends the session
-      # nor publishes the will. Write `"off"` for EMQX 4 or 5, and `1s` for EMQX 6. A duration is rounded up to whole seconds, and is a
-      # minimum: a client's own longer times still apply. `"off"` delays only the wills of persistent sessions, by 1 s. The default, `0s`,
-      # stands for "not set": mqedge then uses `1s` if `translate` is true, and otherwise adds no grace time.
+      # nor publishes the will. Write `"off"` for EMQX 4 or 5, and `1s` for EMQX 6. mqedge rounds a duration up to whole seconds. If a
+      # client asks for a longer session expiry or will delay, the client's value applies. `"off"` delays only the wills of persistent
+      # sessions, by 1 s. The default, `0s`, stands for "not set": mqedge then uses `1s` if `translate` is true, and otherwise adds no grace
+      # time.
       grace: 0s
       # With `true`, mqedge speaks MQTT 5 to EMQX on behalf of the MQTT 3.1 and 3.1.1 clients that could not move live otherwise. If you set
       # this key, also set `grace`. mqedge translates WebSocket clients only if their listener has `websocket.terminate`.
@@ -533,8 +537,9 @@ upstreams:
         rise: 2                     # How many checks in a row must succeed before mqedge marks an endpoint as up.
         fall: 3                     # How many checks in a row must fail before mqedge marks an endpoint as down.
         # The port to check on the endpoint's host. With 0, mqedge checks the endpoint's own port, except that the `emqx` check uses 18083.
-        # If you choose another port, the `mqtt` check still uses the upstream's PROXY header and TLS there. The `tcp` check uses only the
-        # PROXY header on such a port, and the `grpc` check uses only TLS. The `http` and `emqx` checks use plain HTTP on such a port.
+        # On a port other than the endpoint's own, the type of the check decides whether the upstream's `send_proxy` and `tls` settings
+        # apply. The `mqtt` check uses both settings, the `tcp` check uses only `send_proxy`, and the `grpc` check uses only `tls`. The
+        # `http` and `emqx` checks use plain HTTP.
         port: 0
         # The URL path that the `http` or `emqx` check requests. With `""`, the `http` check requests `/`, and the `emqx` check requests
         # `availability_check` in EMQX's API.
@@ -587,7 +592,7 @@ upstreams:
     #exhook:
       # The hooks that mqedge tells EMQX to call, even if no hook server is up when an EMQX node starts. If none of your hook servers
       # registers a listed hook, mqedge answers the calls of that hook with IGNORE, which can make EMQX refuse logins. While a hook server
-      # is down, these calls can fail instead.
+      # is down, the calls of such a hook can fail instead, because the missing server might be the one that handles the hook.
       #hooks:
         #- name: client.authenticate # The name of the hook, spelled as hook servers for EMQX 5 register it, such as `client.authorize`.
           # For a message hook such as `message.publish`, the topic filters for which EMQX calls the hook. An empty list matches every
@@ -612,8 +617,8 @@ upstreams:
       # What mqedge answers to EMQX, for each hook, if no hook server responds in time. With `error`, the call fails, and EMQX's own setting
       # `failed_action` decides what happens. With `deny`, mqedge also denies the action if a hook server responds with any error status.
       #on_failure:
-        # The answer to a login if no hook server responds in time. `allow` accepts the client, and `deny` refuses the client. `ignore`
-        # leaves the decision to EMQX's own authentication, and `error` leaves it to EMQX's `failed_action`.
+        # The answer to a login if no hook server responds in time. `allow` accepts the client without a password check, and `deny` refuses
+        # the client. `ignore` leaves the decision to EMQX's own authentication, and `error` leaves it to EMQX's `failed_action`.
         #client.authenticate: error
         # The answer to a request to publish or subscribe if no hook server responds in time. `allow` permits the request, and `deny`
         # refuses the request. `ignore` leaves the decision to EMQX's own rules, and `error` leaves it to EMQX's `failed_action`.
@@ -621,9 +626,9 @@ upstreams:
         # The answer to a `message.ingress` call if no hook server responds in time. EMQX 6.3 and later use this hook to decide whether to
         # accept a message. `deny` rejects the message.
         #message.ingress: error
-        # The answer to a `message.publish` call if no hook server responds in time. With `deny`, EMQX does not publish the message. With
-        # `error`, EMQX still publishes the message, unless it is EMQX 6.3 with the security profile `hardened` and with `failed_action` set
-        # to `deny`.
+        # The answer to a `message.publish` call if no hook server responds in time. With `deny`, EMQX 4.4 and later drop the message. With
+        # `ignore` or `error`, EMQX publishes the message. The exception is EMQX 6.3 with the security profile `hardened`, which drops the
+        # message after `error` if its `failed_action` is `deny`.
         #message.publish: error
       # The hooks that mqedge acknowledges to EMQX at once, so that EMQX does not wait for a hook server. mqedge queues these calls, and
       # delivers them to a hook server afterwards. The calls for each client stay in order.
@@ -671,8 +676,8 @@ upstreams:
   #key_file: gossip.keys
   # The name of the gossip cluster. Give two clusters different labels to keep them apart if they share a network and a key.
   #label: mqedge
-  # The networks in which other members and their announced endpoints must be. Without this key, members and endpoints can have any address.
-  # An empty list also allows any address, and causes a warning.
+  # An allowlist of networks. This member accepts other members, and the endpoints that they announce, only if their addresses are in these
+  # networks. Without this key, members and endpoints can have any address. An empty list also allows any address, and causes a warning.
   #allow: []
   # The file in which mqedge saves the endpoints that it has learned through gossip, so that it knows them at once after a restart. With
   # `""`, mqedge does not save the endpoints.
@@ -692,7 +697,8 @@ upstreams:
       #name: ""                     # A name for the endpoint, such as `node2`. Commands accept this name in place of the address.
       # The name of the EMQX node that the endpoint belongs to. No other node, on any host, may have the same name.
       #node: ""
-      #weight: 1                    # The endpoint's weight in load balancing. Weight 2 gets twice as many connections as weight 1.
+      # The endpoint's weight in load balancing. An endpoint with weight 2 gets twice as many connections as an endpoint with weight 1.
+      #weight: 1
       #tags: {}                     # Labels of your choice that describe the endpoint to operators, such as `{zone: b}`.
       # The version of the PROXY protocol that the endpoint expects. The agent's health check sends that header. An edge logs a warning if
       # the `send_proxy` of its own upstream differs. `""` means that the version is unknown.
