@@ -28,10 +28,11 @@ and when it adds and removes a broker. On Linux, it also upgrades an edge in a c
 process while that edge's devices stay connected. The demo uses free ports on loopback,
 and removes its files at the end.
 
-After about 30 seconds, the demo prints whether everything worked. Without --duration,
-it then keeps running, so that you can try commands and connect your own clients. Your
-own traffic does not affect the result. If you change the edge earlier, for example
-with a drain, the demo skips its remaining steps and checks.
+At the end, the demo prints whether everything worked. Without --duration, that takes
+about 30 seconds, and the demo then keeps running, so that you can try commands and
+connect your own clients. Your own traffic does not affect the result. If you change
+the edge before the result is printed, for example with a drain, the demo skips its
+remaining steps and checks.
 
 Exit codes: 0 everything worked as expected, 1 a check failed.`,
 		Example: "  mqedge demo\n  mqedge demo --duration 1m",

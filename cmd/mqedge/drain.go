@@ -44,9 +44,9 @@ clients gradually, so that they reconnect to the other endpoints.
 NODE drains all endpoints of an EMQX node, in all upstreams; mqedge status shows the
 nodes. ENDPOINT is the address or the name of a single endpoint. You can omit UPSTREAM
 if only one upstream has that endpoint. HOST is an IP address, a host name from the
-endpoints' addresses, or the name of an endpoint or a node. If HOST is such a name, the
-drain also covers the unnamed endpoints at the same IP address, unless another named
-node has that address too.
+endpoints' addresses, or the name of an endpoint or a node. If HOST is the name of an
+endpoint or a node, the drain also covers the endpoints without a name at the same
+address, unless another named node has that address too.
 
 If the upstream has move: live, mqedge keeps MQTT clients connected while it moves
 them, where that is safe. --dry-run says how many clients can move live, and why the
@@ -54,13 +54,13 @@ other clients must reconnect. It counts the clients of all edges that it can rea
 the upstream lacks move: live, --dry-run says how many clients could stay connected
 with that setting.
 
-A drain pauses while the other endpoints fail to accept the moved clients. To
-disconnect the remaining clients anyway, repeat the command with --force. To cancel the
-drain, run mqedge enable.
+A drain pauses if the other endpoints do not accept the moved clients, or if the moved
+clients lose their sessions. To disconnect the remaining clients anyway, repeat the
+command with --force. To cancel the drain, run mqedge enable.
 
 If you drain the last endpoint that is not drained yet, the drain does not pause, and
-disconnects all clients. The command asks you to confirm that only when it runs in a
-terminal. In scripts, add --unless-last, which refuses such a drain.
+disconnects all clients. In a terminal, the command asks for confirmation first. In a
+script it does not ask, so add --unless-last, which refuses such a drain.
 
 With --wait, the command waits until every reachable edge reports that the endpoint has
 no clients left, and until the moved clients with persistent sessions have reconnected.
@@ -79,8 +79,8 @@ mqedge members that all edges are alive before you drain.
 
 Exit codes:
   0  success
-  1  mqedge did not respond, the endpoint does not exist, or the drain was refused
-     or cancelled
+  1  mqedge did not respond, the endpoint does not exist, or the drain was
+     refused or cancelled
   3  the drain was not finished after --timeout
   4  an edge stopped responding, or runs a version that is too old to report
      its progress or to obey --force

@@ -29,9 +29,10 @@ func newEnable() *cobra.Command {
 		Long: `End the drain of a node, an endpoint or a host, so that it gets new clients again.
 
 With --wait, the command first waits until every edge finds the node fit for clients,
-and keeps the node drained until then. A node is fit if it passes its health checks, if
-it exchanges test messages with another node (the delivery check), and if mqedge does
-not know it to lack its hooks. Checks that you have not configured are skipped.
+and keeps the node drained until then. To be fit, the node must pass its health checks,
+and must exchange test messages with another node (the delivery check). mqedge must
+also have no sign that the node is running without its ExHook hooks. Checks that you
+have not configured are skipped.
 
 As a last test, the edge logs in at the node with a wrong password. If the node accepts
 that password although the other nodes refuse it, the node is not fit. A hook server is

@@ -23,8 +23,8 @@ from mqedge members. If several members have that name or address, the dead memb
 among them are forgotten. The command refuses to forget a member that is alive.
 
 The command only ends the reports. It does not remove the member's endpoints, stop the
-attempts to reach the member, or affect a running drain --wait. If the member returns,
-the other members watch it again.
+attempts to reach the member, or affect a running drain --wait. If the member returns
+and later dies again, it is reported again.
 
 Exit codes:
   0  success

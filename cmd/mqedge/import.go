@@ -120,11 +120,11 @@ directories, name all of them in the same order.
 
 func importFlags(cmd *cobra.Command, o *convert.Options, verbose *bool) {
 	cmd.Flags().BoolVar(verbose, "verbose", false, "print all notes of the import, including repeated notes and notes that need no decision from you")
-	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener although the note for `FILE:LINE` says that the listener may admit more clients than before; can be repeated; without a value, accept every such line")
+	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener even though, because of the directive at `FILE:LINE`, mqedge may admit clients or requests that the original refuses; can be repeated; without a value, accept every such directive")
 	cmd.Flags().Lookup(convert.AcceptFlag).NoOptDefVal = convert.AcceptAll
 	cmd.Flags().StringArrayVar(&o.AcceptLeftOut, convert.AcceptLeftOutFlag, nil, "let the import succeed although it leaves out the server at `FILE:LINE`, which may serve MQTT clients; can be repeated; without a value, accept every such server")
 	cmd.Flags().Lookup(convert.AcceptLeftOutFlag).NoOptDefVal = convert.AcceptAll
-	cmd.Flags().StringVar(&o.Protocol, "protocol", "", "give all listeners this protocol, `mqtt|tcp`, instead of letting the import guess the protocol")
+	cmd.Flags().StringVar(&o.Protocol, "protocol", "", "the protocol for all listeners (`mqtt|tcp`); without this flag, the import guesses each listener's protocol")
 	cmd.RegisterFlagCompletionFunc("protocol", cobra.FixedCompletions([]string{"mqtt", "tcp"}, cobra.ShellCompDirectiveNoFileComp))
 }
 

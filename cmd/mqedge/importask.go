@@ -23,9 +23,10 @@ publish a few messages, and cause at most one failed login on each host.
 sessions. --username and --password-file imply --ask too. They supply a login for the
 tests and for the delivery check.
 
-If FILE balances by a hash of the whole client id, the import sets hash_strict, which
-always keeps a client on the same broker. With --ask, the import leaves that key out if
-its tests, including a session takeover, show that the brokers are one cluster.`
+If FILE balances by a hash, the import normally sets hash_strict, which keeps a client
+on its broker however uneven the load becomes. A cluster does not need that for a hash
+of the whole client id. For such a hash, --ask also tests a session takeover, and
+leaves hash_strict out if the brokers turn out to be one cluster.`
 
 // askFlags are the flags with which an import asks the endpoints.
 type askFlags struct {

@@ -41,8 +41,9 @@ change in EMQX to use the other settings. If EMQX needs a login, add --username 
 With --gossip or --docker, the edge finds its nodes by service discovery, so init tests
 no node. --gossip also writes agent.yaml, the configuration of the agent that runs on
 every EMQX host and announces the host's nodes. It creates the key file gossip.keys
-too, unless that file exists. Each PORT is the MQTT port of one node on an EMQX host.
-If a node has several ports, join them with +, as in 1883+8883.
+too, unless that file exists. With --gossip, the arguments are ports instead of nodes:
+each PORT is the MQTT port of one node on an EMQX host. If a node has several ports,
+join them with +, as in 1883+8883.
 
 --docker finds the containers that have the label mqedge.service=emqx. It looks on the
 edge's own host, or on the agents' hosts if you also give --gossip.
@@ -67,7 +68,8 @@ nodes. Agent files in the same directory as FILE are extended too.
 
 Exit codes:
   0  success
-  1  a file exists, a node does not respond, or the nodes disagree
+  1  a file already exists, a node does not respond, or only some of the nodes
+     expect the PROXY protocol
   2  the command line is invalid
 
 If init fails, it writes nothing.`,

@@ -9,7 +9,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance"
 )
 
-const forceUsage = "keep disconnecting clients instead of pausing, even if the clients cannot reconnect or lose their sessions"
+const forceUsage = "keep disconnecting clients instead of pausing, even if the clients will lose their sessions or be unable to reconnect"
 
 // checkOverride returns an error if an edge ignores a flag that forces or cancels a move.
 func checkOverride(flag string, o *maintenance.Override) error {

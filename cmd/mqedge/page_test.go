@@ -74,28 +74,11 @@ func commandsAsMarkdown(commands []*cobra.Command) string {
 		if len(own) > 0 {
 			b.WriteString(header + strings.Join(own, ""))
 		}
-		common = withoutGroups(common)
 		if len(common) > 0 {
 			b.WriteString("\n" + terminal.Hanging("", "[Common flags](#common-flags) of this command: "+strings.Join(common, ", "), 140))
 		}
 	}
 	return b.String()
-}
-
-// withoutGroups omits the groups of flags that the top of the page assigns to their commands. It keeps the flags of an incomplete group.
-func withoutGroups(flags []string) []string {
-	for _, group := range []string{
-		"`--admin` `--config` `--token-file`",
-		"`--address` `--client-id` `--client-id-prefix` `--endpoint` `--identity` `--listener` `--mqtt-version` `--protocol` " +
-			"`--tls-cipher` `--tls-version` `--upstream` `--username`",
-	} {
-		members := strings.Fields(group)
-		others := slices.DeleteFunc(slices.Clone(flags), func(flag string) bool { return slices.Contains(members, flag) })
-		if len(flags)-len(others) == len(members) {
-			flags = others
-		}
-	}
-	return flags
 }
 
 // helpAsMarkdown returns the heading, the help and the examples of a command. A subcommand omits the paragraphs that its previous sibling

@@ -27,11 +27,11 @@ func newRollingRestart() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rolling-restart [flags] NODE[=VALUE]... -- COMMAND...",
 		Short: "Restart or upgrade EMQX nodes one at a time",
-		Long: `Restart or upgrade EMQX nodes one at a time. For each NODE, the command checks that the
-other nodes work, drains the node, checks the other nodes again, and runs your COMMAND.
-It then waits until the node has restarted and is fit for clients (see mqedge help
-enable), and ends the drain. The upstream must have the delivery check,
-health.delivery.
+		Long: `Restart or upgrade EMQX nodes one at a time. For each NODE, rolling-restart checks that
+the other nodes work, drains the node, checks the other nodes again, and runs your
+COMMAND. It then waits until the node has restarted and is fit for clients (see mqedge
+help enable), and ends the drain. The upstream needs the delivery check
+(health.delivery), which tests whether the nodes form one cluster.
 
 COMMAND runs on this host, without a shell, and must exit with 0. Write the flags of
 rolling-restart before the --.
@@ -41,12 +41,12 @@ no VALUE. A name such as node1 or emqx@10.0.0.11 is not a host that ssh can log 
 so write NODE=HOST for ssh. If you run rolling-restart without arguments, it prints an
 example command line with the nodes of your edge.
 
-Before it restarts a node, the command waits up to --return-timeout for the drained
+Before it restarts a node, rolling-restart waits up to --return-timeout for the drained
 clients with persistent sessions to reconnect. Some clients never reconnect, because
-they have just lost their power or their network coverage. So after that time, the
-command continues if at most 2 % of the node's clients are absent, rounded up to a
-whole client. Like all offline devices, these clients lose their sessions. With
---max-absent-percent 0, one absent client stops the command.
+they have just lost their power or their network coverage. So after that time,
+rolling-restart continues if at most 2 % of the node's clients are absent, rounded up
+to a whole client. Like all offline devices, these clients lose their sessions. With
+--max-absent-percent 0, one absent client stops the rolling restart.
 
 After a failure or Ctrl-C, the current node stays drained, and the last lines of the
 output say how to continue. The exit codes are the same as for mqedge drain. In

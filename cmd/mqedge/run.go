@@ -39,9 +39,9 @@ Reloads and upgrades read the file chosen at startup. mqedge handles these signa
 
   SIGHUP            hot reload; an invalid configuration changes nothing
   SIGUSR1           reopen log files
-  SIGUSR2           upgrade: start a new process from the program file, which you
-                    may have replaced, and pass the connections to that process;
-                    if the upgrade fails, the old process continues
+  SIGUSR2           upgrade: start a new process from the program file, which
+                    you may have replaced, and pass the connections to the new
+                    process; if the upgrade fails, the old process continues
   SIGTERM, SIGINT   graceful shutdown; a second signal exits at once
 
 In a container, mqedge waits instead of starting if another container already serves
