@@ -16,7 +16,7 @@ var (
 	heldDesc = prometheus.NewDesc("mqedge_budget_held_bytes",
 		"Memory that mqedge has set aside for work in progress, such as connecting clients or gRPC calls, by the use of that memory.", []string{"use"}, nil)
 	refusedDesc = prometheus.NewDesc("mqedge_budget_refused_total",
-		"How often mqedge refused work or paused reading, because that use had exhausted its share of the memory or open files.", []string{"use"}, nil)
+		"How often mqedge refused work or paused reading, because that kind of work had used up its share of the memory or open files. The use label names the kind of work.", []string{"use"}, nil)
 )
 
 // Describe implements [prometheus.Collector].

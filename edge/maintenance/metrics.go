@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	shareDesc = prometheus.NewDesc("mqedge_route_share_ratio", "Share of a listener's clients that is routed to an upstream, from 0 to 1. The source label is file if the share comes from the configuration, and hand if mqedge route has set it.",
+	shareDesc = prometheus.NewDesc("mqedge_route_share_ratio", "Share of a listener's clients that is routed to an upstream, from 0 to 1. The source label says where the share was set: file (in the configuration) or hand (with mqedge route).",
 		[]string{"listener", "upstream", "source"}, nil)
 	leftDesc = prometheus.NewDesc("mqedge_connections_to_move", "Clients that mqedge still has to disconnect after a route's share was changed, because they now belong to another upstream.",
 		[]string{"listener"}, nil)
