@@ -6,7 +6,7 @@
 // nothing by itself, because a site may allow anonymous clients. A refusal at a second endpoint is not enough either, because a node
 // refuses everybody while it boots or cannot reach its hook server. So an endpoint that accepts the challenge is withheld only if its
 // upstream has a witness. A witness is an endpoint that has refused the challenge, then admitted a device, and then refused the challenge
-// again.
+// again. A backup endpoint cannot be a witness.
 //
 // For example, node1 accepts the challenge and node2 refuses it. Nothing happens yet, because node2 may be broken. Then a device logs in at
 // node2, and node2 refuses a second challenge. Now node2 is a witness, and node1 is withheld.

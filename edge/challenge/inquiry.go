@@ -43,8 +43,11 @@ type endpoint struct {
 
 // hasAdmittedSinceRefusal reports whether the second step of the proof is done. The login must have begun after the refusal, because a
 // login that was already under way may have passed the hook before the node lost its hook server.
+//
+// A backup never takes this step. It may belong to a standby cluster that demands passwords while the primary cluster allows anonymous
+// clients. As a witness, that backup would keep the healthy primary endpoints withheld for good after their first outage.
 func (e *endpoint) hasAdmittedSinceRefusal() bool {
-	return !e.refusedAt.IsZero() && e.status.AdmittedAt.After(e.refusedAt)
+	return !e.status.Backup && !e.refusedAt.IsZero() && e.status.AdmittedAt.After(e.refusedAt)
 }
 
 // inquiry applies the rule of this package to one upstream. It does no I/O: start says whom to challenge, and record takes the results.

@@ -36,6 +36,15 @@ func TestAnEndpointIsWithheldOnlyOnceAnotherHasAdmittedADeviceBetweenTwoRefusals
 	})
 }
 
+func TestABackupIsNoWitness(t *testing.T) {
+	withSite(t, responses{refuses, accepts}, func(t *testing.T, s *site) {
+		s.pool.Update([]balancer.Endpoint{{Addr: "a", Backup: true}, {Addr: "b"}})
+		s.admit("a")
+		time.Sleep(time.Hour)
+		s.wantWithheld()
+	})
+}
+
 func TestANodeThatRefusesEverybodyForAWhileIsNoWitness(t *testing.T) {
 	withSite(t, responses{refuses, accepts}, func(t *testing.T, s *site) {
 		s.set("a", accepts) // It has finished booting, and its hooks admit everybody.
