@@ -1,10 +1,12 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/survey"
 	"github.com/mqedge/mqedge/configs"
@@ -30,9 +32,20 @@ func adviseImportAgain(say survey.SayFunc, given, retry survey.Login) {
 	case file == "":
 		say(first+"import again:\n  mqedge %s", line)
 	default:
-		// The shell empties the target of > at once, so an import that fails, as for a missing password file, would destroy this result.
-		say(first+"import again, which replaces this result:\n  mqedge %s > %s && mv %[2]s %s", line, shellPath(file+".new"), shellPath(file))
+		say(first+"import again, which replaces this result:\n  mqedge %s %s", line, replaceOnSuccess(file))
 	}
+}
+
+// replaceOnSuccess returns the end of a shell command that replaces the operator's file with the command's output. Output is the file to
+// which this run writes.
+//
+// The shell empties the target of > at once, so an import that fails, as for a missing password file, would destroy the earlier result.
+// The command therefore writes to a temporary file first. If this run is already such a command, the operator's file is the one without
+// the suffix. The suffix is not .new, because init --from refuses to run while a file with that suffix is left over.
+func replaceOnSuccess(output string) string {
+	const suffix = ".importing"
+	file := strings.TrimSuffix(output, suffix)
+	return fmt.Sprintf("> %s && mv %[1]s %s", shellPath(file+suffix), shellPath(file))
 }
 
 // redirectionTarget returns the name of the file to which the shell has redirected an output, as in `> mqedge.yaml`. It returns "" for a
