@@ -42,12 +42,12 @@ func (a absence) note() string {
 		"mqedge refused shows whether they have tried to come back, and were turned away\n"
 }
 
-// err explains why the command stops, and names the two ways to go on.
-func (a absence) err() error {
+// err explains why the command stops, and names the two ways to go on. It suggests repeating the command with the given limit.
+func (a absence) err(suggestedPercent int) error {
 	return fmt.Errorf("%s did not come back in time (%s): stopping the node now loses persistent sessions; "+
 		"mqedge refused lists the clients that were turned away; to wait longer, raise --return-timeout; "+
 		"to give up these sessions, add --%s %d",
-		count(a.absent, "moved client"), a.share(), maxAbsentFlag, a.sufficientPercent())
+		count(a.absent, "moved client"), a.share(), maxAbsentFlag, suggestedPercent)
 }
 
 // share returns a text such as "3 of 1,200".

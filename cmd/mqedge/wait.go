@@ -99,7 +99,9 @@ func (w *wait) conclude(result maintenance.WaitResult, p maintenance.Progress, o
 	case maintenance.NotBack:
 		w.overdue = absence{absent: s.Absent, clients: w.clients, limit: w.maxAbsent}
 		if !w.overdue.isTolerable() {
-			return &failure{exitNotBack, w.overdue.err()}
+			// A repeated command can count fewer clients than this one, because it does not see the clients that have left by themselves.
+			repeated := absence{absent: s.Absent, clients: max(s.Departed(), s.Absent)}
+			return &failure{exitNotBack, w.overdue.err(repeated.sufficientPercent())}
 		}
 		fmt.Fprint(out, w.overdue.note())
 		return err

@@ -86,6 +86,28 @@ func TestTheExitCodeOfAWaitSaysWhatWasSeen(t *testing.T) {
 	}
 }
 
+func TestTheSuggestedLimitSufficesForARepeatedCommand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		report := maintenance.Report{State: maintenance.Complete, Connections: 200}
+		progress := func(context.Context) (maintenance.Progress, error) {
+			p := maintenance.Progress{Edges: []maintenance.EdgeProgress{{Report: report}}}
+			report.Connections, report.Closed, report.Away = 0, 100, 10 // The other 100 clients have left by themselves.
+			return p, nil
+		}
+		first := wait{returnTime: time.Minute}
+		err := first.until(t.Context(), progress, io.Discard, io.Discard)
+		_, suggestion, _ := strings.Cut(fmt.Sprint(err), "add --"+maxAbsentFlag+" ")
+
+		repeated := wait{returnTime: time.Minute}
+		if repeated.maxAbsent.Set(suggestion) != nil {
+			t.Fatalf("the first command suggests no limit: %v", err)
+		}
+		if err := repeated.until(t.Context(), progress, io.Discard, io.Discard); err != nil {
+			t.Errorf("with the suggested limit of %s %%, the repeated command fails: %v", suggestion, err)
+		}
+	})
+}
+
 func TestAWaitCountsTheConnectionsOfAnEdgeThatReportsNoCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		report := maintenance.Report{State: maintenance.Complete, Connections: 200}
