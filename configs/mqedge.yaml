@@ -58,11 +58,11 @@ admin:
   # even over loopback. Without a token, the API accepts changes only if `admin.bind` is a loopback address.
   token_file: ""
   # With `true`, a token is also needed to read the API, the dashboard, the metrics and Go's profiles (pprof). `/livez` and `/readyz` never
-  # need a token. If `admin.bind` is not a loopback address and you omit this key, mqedge warns, because other hosts can then read all of
-  # this data.
+  # need a token. If `admin.bind` is not a loopback address, other hosts can read all of this data by default. mqedge warns about that if
+  # you omit this key.
   protect_reads: false
-  # A file that contains a second, read-only token, for use with `protect_reads`. Give the read-only token to Prometheus. It allows neither
-  # changes nor reading Go's profiles (pprof).
+  # A file that contains a second, read-only token, for use with `protect_reads`. Give the read-only token to Prometheus. With the read-only
+  # token, a caller cannot change anything, and cannot read Go's profiles (pprof).
   read_token_file: ""
 
 # Controls how mqedge shuts down, and how fast mqedge moves clients away from an endpoint that you drain. By default, a shutdown is quick,
@@ -72,49 +72,51 @@ drain:
   # How long mqedge keeps accepting clients after a shutdown has begun. During this time, `/readyz` already returns 503, so that a load
   # balancer in front of mqedge can stop sending clients. Any value above 0 also makes the shutdown gradual.
   delay: 0s
-  # How long a drain takes to disconnect or move the clients of an endpoint. For example, with 3,000 clients and `30s`, about 100 clients
-  # move per second. If you write this key, even with its default value, mqedge also shuts down gradually over this time.
+  # How long a drain takes to empty an endpoint, by disconnecting its clients or by live moves. For example, with 3,000 clients and `30s`,
+  # about 100 clients leave the endpoint per second. If you write this key, even with its default value, a shutdown of mqedge also becomes
+  # gradual, and disconnects the clients over this time.
   #over: 30s
   # The time limit for a shutdown, counted from the end of `drain.delay`. mqedge forcibly closes the connections that are still open at the
   # deadline. The deadline must be at least as long as `drain.over`. In an upgrade of mqedge, the deadline also limits how long the old
-  # process keeps the connections that it could not hand over. Once a quick shutdown has disconnected the clients, it waits only 10 s for
-  # unfinished HTTP requests and gRPC calls. If you set a deadline above `60s`, a quick shutdown waits for them until the deadline.
+  # process keeps the connections that it could not hand over. A quick shutdown, which is the default, disconnects the clients and then
+  # waits only 10 s for unfinished HTTP requests and gRPC calls. To make a quick shutdown wait for those requests and calls until the
+  # deadline, set a deadline above `60s`.
   deadline: 60s
-  # With `true`, mqedge sends MQTT 5 clients a DISCONNECT packet before it closes their connections to move them or to shut down. With
-  # `false`, mqedge only closes the connections. That is the default, because some client libraries do not reconnect after a DISCONNECT
-  # packet.
+  # With `true`, mqedge sends MQTT 5 clients a DISCONNECT packet before it closes their connections, for example in a drain, a rebalance or
+  # a shutdown. With `false`, mqedge only closes the connections. The default is `false`, because some client libraries do not reconnect
+  # after a DISCONNECT packet.
   send_disconnect: false
 
-# The file in which mqedge saves the effects of `mqedge drain`, `mqedge route` and `mqedge kick --for`, so that they survive a restart. With
-# `""`, mqedge uses a file in `$STATE_DIRECTORY`, which systemd sets. Without that variable, mqedge uses a file next to `gossip.state_file`.
-# If that key is not set either, mqedge saves nothing.
+# The file in which mqedge saves the effects of `mqedge drain`, `mqedge route` and `mqedge kick --for`, so that these effects survive a
+# restart. With the default `""`, mqedge uses a file in the directory `$STATE_DIRECTORY`, which systemd sets. If that variable is not set,
+# mqedge uses a file next to `gossip.state_file`. If `gossip.state_file` is not set either, mqedge saves nothing.
 state_file: ""
 
 # With `true`, mqedge reloads its configuration file automatically (hot reload), once the file has changed and then stayed the same for 2 s.
 # If the new file is invalid, the running configuration stays in use.
 auto_reload: false
 
-# Where clients connect. A listener is like a `server` block in nginx. You choose each listener's name, which appears in logs and metrics. A
-# reload recognises a listener by its name. At least one listener is required, unless this process only announces endpoints as a gossip
-# agent.
+# Where clients connect. A listener is like a `server` block in nginx. You choose each listener's name, which appears in logs and metrics.
+# In a reload, mqedge uses the names to match the listeners in the file with the running listeners. At least one listener is required,
+# unless this process only announces endpoints as a gossip agent.
 listeners:
   mqtts:
     # The address, or the list of addresses, on which the listener accepts clients. `0.0.0.0:8884` listens on every IPv4 address.
     # `"[::]:8884"` and `":8884"` listen on every IPv4 and IPv6 address. With port 0, the system picks a free port.
     bind: 0.0.0.0:8884
-    # With `true`, mqedge can listen on an address that the host does not have yet. A standby host needs this for keepalived's virtual IP.
-    # This key works only on Linux.
+    # With `true`, mqedge can listen on an address that the host does not have yet. With keepalived, a standby host needs this key to listen
+    # on the virtual IP before it owns that address. This key works only on Linux.
     freebind: false
     # The protocol that the listener's clients speak. With `mqtt`, mqedge reads and validates each client's CONNECT packet before it picks
     # an endpoint. `mqtt_ws` does the same for MQTT over WebSocket. `tcp` relays bytes without looking at them. `http` proxies HTTP
-    # requests. `grpc` balances each gRPC call separately. A `grpc` listener with TLS offers the ALPN protocol h2, and `idle_timeout` and
-    # `send_proxy` do not apply to gRPC. `auto` detects each client's protocol, and serves MQTT, WebSocket, HTTP and gRPC on one port.
+    # requests. `grpc` balances each gRPC call separately. `auto` detects each client's protocol, and serves MQTT, WebSocket, HTTP and gRPC
+    # on one port. A `grpc` listener with TLS offers the ALPN protocol h2. The keys `idle_timeout` and `send_proxy` do not apply to gRPC.
     protocol: mqtt
     # The name of the upstream that gets the listener's clients. If the listener has `routes`, this upstream gets the clients that match no
-    # route. With `""`, mqedge refuses those clients.
+    # route. With `""`, mqedge refuses every client that matches no route.
     upstream: emqx
     # A list of rules that send different clients to different upstreams. A client takes the first route whose conditions all match. In
-    # names and paths, `*` matches any characters. mqedge ignores a condition that is empty, and warns about it.
+    # names and paths, `*` matches any characters. If a condition is empty, such as `client_id: []`, mqedge ignores the condition and warns.
     #routes:
       # The name of the upstream that gets the clients which match this route. This key is required, unless the route has `redirect` or
       # `refuse`.
@@ -166,11 +168,11 @@ listeners:
         # A prefix that mqedge adds to the path of each request. For example, `/v2` turns `/api` into `/v2/api`. If the route also has
         # `strip_path`, mqedge strips first and then adds the prefix.
         #add_path: ""
-        # Headers that mqedge sets in the requests of this route, such as `{X-Tenant: blue}`. They apply in addition to the listener's
-        # `request_headers`, and can use the same variables.
+        # Headers that mqedge sets in the requests of this route, such as `{X-Tenant: blue}`. These headers apply in addition to the
+        # listener's `request_headers`, and can use the same variables.
         #request_headers: {}
     # Headers that mqedge sets in HTTP, WebSocket and gRPC requests, such as `{X-Real-IP: $remote_addr}`. The value `""` removes a header.
-    # If a client sends a header that is listed here, mqedge never forwards the client's value. Values can use these variables:
+    # If a client sends a header that is listed here, mqedge never forwards the value that the client sent. Values can use these variables:
     # `$remote_addr $remote_port $server_addr $server_port $scheme $host $http_host $request_uri $proxy_add_x_forwarded_for $ssl_server_name
     # $ssl_protocol $ssl_cipher $ssl_client_verify $ssl_client_s_dn_cn`. Write `$$` for a literal dollar sign.
     request_headers: {}
@@ -208,13 +210,13 @@ listeners:
       # The oldest TLS version that the listener accepts. `"1.0"` and `"1.1"` are insecure, so use them only for old devices.
       min_version: "1.2"
       max_version: ""               # The newest TLS version that the listener accepts. `""` means TLS 1.3.
-      # The cipher suites that the listener accepts for TLS 1.2 and older. The suites of TLS 1.3 are always enabled. An empty list means all
-      # secure suites, and so does the item `default`. The item `legacy` stands for the insecure suites that use RSA key exchange, or CBC
-      # with SHA-256. For example, `[default, legacy]` accepts both groups.
+      # The cipher suites that the listener accepts for TLS 1.2 and older. The suites of TLS 1.3 are always enabled. With an empty list, the
+      # listener accepts all secure suites. The item `default` stands for these secure suites. The item `legacy` stands for the insecure
+      # suites that use RSA key exchange, or CBC with SHA-256. For example, `[default, legacy]` accepts both groups.
       cipher_suites: []
       # The key exchange groups (elliptic curves) that the listener accepts. An empty list allows all groups that mqedge supports. The
-      # post-quantum groups, which have MLKEM in their names, work only in TLS 1.3. If you list such a group, also list a classical group
-      # for devices with TLS 1.2 or an older TLS library.
+      # post-quantum groups, which have MLKEM in their names, work only in TLS 1.3. If you list a post-quantum group, also list a classical
+      # group such as `x25519`, for devices that use TLS 1.2 or have an older TLS library.
       curves: []
       # Client certificate authentication (mTLS). `none` asks for no certificate. `request` verifies a certificate if the client sends one,
       # but also accepts clients without a certificate. `require` refuses every client that has no valid certificate.
@@ -225,19 +227,19 @@ listeners:
       client_crl_file: ""
       # How long mqedge still accepts a client certificate after the certificate has expired. Any value above 0 is insecure.
       client_expiry_grace: 0s
-      # The field of the client certificate that identifies the device. For example, `serial` is the serial number, `sha256` is the hash of
-      # the certificate, and `san_uri` is the URI among its alternative names. Endpoints, routes and logs get the value of this field in
-      # place of the certificate's common name. mqedge refuses a client unless its certificate has exactly one usable value in the field.
-      # With `""`, mqedge uses the common name, and also accepts a certificate that has no common name or several.
+      # The field of the client certificate that identifies the device to endpoints, in routes and in logs. With `""`, mqedge uses the
+      # common name. If you choose a field, each client's certificate must have exactly one usable value in that field.
+      # docs/reference/tls.md describes the fields.
       identity: ""
-      # The ALPN protocols that the listener accepts, in order of preference, such as `[mqtt]`. mqedge refuses a client that offers only
-      # protocols which are not in the list, unless the list has the item `any`. A client that does not use ALPN is always accepted.
+      # The ALPN protocols that the listener accepts, in order of preference, such as `[mqtt]`. If you list protocols, a client that uses
+      # ALPN must offer at least one of them. To accept clients with other protocols too, add the item `any`. Clients without ALPN are
+      # always accepted.
       alpn: []
       # The maximum amount of data in each TLS record that mqedge sends to a client. Lower this size for devices that have small receive
       # buffers and cannot ask for smaller records in their handshake.
       max_record_size: 4000
-      # Enables TLS session resumption, which lets a returning client skip the expensive part of the handshake. Turn resumption off only if
-      # your devices fail on session tickets, because every connection then needs a full handshake.
+      # Enables TLS session resumption, which lets a returning client skip the expensive part of the handshake. Without resumption, every
+      # connection needs a full handshake. So write `false` only if session tickets make your devices fail.
       session_tickets: true
       # A file with the keys that encrypt TLS session tickets. With this file, clients can resume their TLS sessions after mqedge restarts,
       # and on other edges that have the same file. If the file is missing, mqedge creates it with mode 0600. With `""`, mqedge keeps the
@@ -248,9 +250,9 @@ listeners:
         per_second: 0               # The maximum number of full TLS handshakes per second. 0 means no limit.
         # How many full handshakes can start at once after a quiet period. With 0, the burst equals `per_second`.
         burst: 0
-        # How many clients can wait for their turn to make a full handshake. mqedge disconnects further clients with the reason
-        # `handshake_rate`. If you omit this key, the queue holds `per_second` clients, or fewer if `max_half_open` or `max_connections` is
-        # low.
+        # How many clients can wait for their turn to make a full handshake. When the queue is full, mqedge disconnects further clients with
+        # the reason `handshake_rate`. If you write 0, no client waits. If you omit this key, the queue holds `per_second` clients, or fewer
+        # if `max_half_open` or `max_connections` is low.
         #queue: 0
         # How long a client can wait for its turn to make a full handshake. 0 means no limit. The wait does not count towards
         # `handshake_timeout`.
@@ -263,8 +265,8 @@ listeners:
       record_layer: mqedge
     # Reads each client's real address from a PROXY protocol header, which a load balancer in front of mqedge sends.
     #proxy_protocol:
-      # The addresses of your load balancers. A connection from these addresses must begin with a PROXY header. mqedge refuses a connection
-      # from any other address if it begins with a PROXY header.
+      # The addresses of your load balancers. A connection from these addresses must begin with a PROXY header. If a connection from any
+      # other address begins with a PROXY header, mqedge refuses the connection.
       #trust: [10.0.0.0/8]
       #timeout: 60s                 # How long mqedge waits for the complete PROXY header.
     # With `https`, the listener responds to every request with a redirect to the same URL with https. Such a listener needs `protocol:
@@ -276,7 +278,7 @@ listeners:
     # a `grpc` listener, it also limits the time for the HTTP/2 connection preface.
     handshake_timeout: 60s
     # mqedge closes a connection on which neither side has sent data for this long. For an MQTT client with a keepalive, only data from the
-    # client counts as activity. Such a client gets 1.5 times its keepalive if that is longer than this timeout.
+    # client counts as activity. That client can stay silent for this timeout or for 1.5 times its keepalive, whichever is longer.
     idle_timeout: 600s
     # The IP allowlist: only clients from these addresses and networks may connect. Behind a trusted load balancer, mqedge compares the
     # client's real address. Without this key, all clients may connect. An empty list also allows all clients, and causes a warning.
@@ -290,8 +292,8 @@ listeners:
     deny_file: ""
     # The maximum number of connections to this listener, including connections that are still in a handshake. 0 means no limit.
     max_connections: 0
-    # How many new clients can wait while the listener is at `max_connections`, until other clients disconnect. mqedge refuses further
-    # clients. With 0, no client waits.
+    # How many new clients can wait for a free connection while the listener is at `max_connections`. When this queue is full, mqedge
+    # refuses further clients. With 0, no client waits.
     max_connections_queue: 0
     # How long a new client can wait while the listener is at `max_connections`. After this time, mqedge refuses the client.
     max_connections_wait: 30s
@@ -305,24 +307,25 @@ listeners:
       # no probes. If you omit this key, only gRPC connections are probed, after 30 s. Other clients get no probes by default, because MQTT
       # has its own keepalive and devices may pay for each packet.
       #keepalive: 0s
-      # How long data that was sent to a client can stay unacknowledged before the kernel closes the connection (TCP_USER_TIMEOUT). With
-      # `auto`, the kernel repeats unacknowledged data and keepalive probes for about 15 minutes. For gRPC connections, `auto` means 60 s,
-      # or twice `tcp.keepalive` if that is longer. With `0`, the kernel repeats unacknowledged data for about 15 minutes, but gives up on
-      # unanswered probes within about a minute. Any other duration should be longer than `tcp.keepalive`. This key works only on Linux.
+      # How long data that was sent to a client can stay unacknowledged before the kernel closes the connection (TCP_USER_TIMEOUT). `auto`
+      # means about 15 minutes, both for data and for keepalive probes. For gRPC connections, `auto` means 60 s or twice `tcp.keepalive`,
+      # whichever is longer. `0` means about 15 minutes for data, but at most about a minute for keepalive probes. If you write any other
+      # duration, make it longer than `tcp.keepalive`. This key works only on Linux.
       user_timeout: auto
-    # The maximum number of clients that are still connecting (half-open connections). A client counts while it is in a handshake, has not
-    # sent CONNECT yet, or waits because of a rate limit. mqedge closes further connections at once. Both `auto` and 0 mean no limit.
+    # The maximum number of clients that are still connecting (half-open connections). A client counts until an endpoint serves it, for
+    # example while the client is in a handshake, has not sent CONNECT yet, or waits because of a rate limit. At the limit, mqedge closes a
+    # slow client to make room for a new connection. If no client is slow, mqedge closes the new connection at once. 0 means no limit. The
+    # default, `auto`, is the same as 0, because a fixed limit would also refuse real devices when a whole fleet reconnects.
     max_half_open: auto
-    # Limits the rate of new connections to the listener. Clients over the limit wait in a queue. mqedge admits waiting clients from each
-    # source network in turn, so that a flood from one network cannot hold up the other networks.
+    # Limits the rate of new connections to the listener. Clients over the limit wait in a queue. The clients' source networks take turns in
+    # that queue, so that a flood from one network cannot hold up the other networks.
     connect_rate:
       per_second: 0                 # The maximum number of new connections per second. 0 means no limit.
       # How many connections mqedge accepts at once after a quiet period. With 0, the burst equals `per_second`. The burst is always at
       # least 1% of `per_second`.
       burst: 0
-      # How many clients can wait for their turn to connect. mqedge refuses further clients. If you omit this key, the queue holds
-      # `per_second` clients. mqedge shortens that default if necessary, so that this queue and the queue of `tls.full_handshakes` together
-      # use less than half of `max_half_open` and of `max_connections`.
+      # How many clients can wait for their turn to connect. When the queue is full, mqedge refuses further clients. If you write 0, no
+      # client waits. If you omit this key, the queue holds `per_second` clients, or fewer if `max_half_open` or `max_connections` is low.
       #queue: 0
       # How long a client can wait for its turn to connect. After this time, mqedge refuses the client. 0 means no limit.
       wait: 0s
@@ -332,8 +335,8 @@ listeners:
       connect_timeout: 60s
       # The maximum size of a CONNECT packet, including the will and the password. mqedge refuses a client whose packet is larger.
       max_connect_size: 64KiB
-      # With `true`, mqedge sends a client's CONNECT packet to another endpoint if the first endpoint fails before it has accepted the
-      # client. With `false`, mqedge tries another endpoint only if it cannot connect to the first endpoint at all.
+      # With `true`, mqedge sends a client's CONNECT packet to another endpoint if the first endpoint fails before accepting the client.
+      # With `false`, mqedge tries another endpoint only if the connection to the first endpoint cannot be opened at all.
       retry: true
       # Requires the client id, the user name or both to equal the identity in the client's certificate, so that one device cannot pose as
       # another. mqedge refuses a client whose value differs. The identity is the certificate's common name, or the field that
@@ -355,10 +358,10 @@ listeners:
       # A path such as `/health`, at which the listener itself responds to a load balancer's health checks. The response says whether mqedge
       # is ready for clients, as `/readyz` does. `""` turns this off.
       health_path: ""
-      # With `true`, mqedge unwraps the WebSocket and sends plain MQTT to the upstream, so that WebSocket clients can stay connected in a
-      # drain as TCP clients do. The upstream's endpoints must then be EMQX's TCP ports, such as 1883. EMQX applies the authentication, zone
-      # and limits of its TCP listener to these clients, and no longer sees their origin, cookies, headers or path. This key works with the
-      # protocols `mqtt_ws` and `auto`, on Linux.
+      # With `true`, mqedge unwraps the WebSocket and sends plain MQTT to the upstream. WebSocket clients can then make live moves in a
+      # drain, just like TCP clients. The upstream's endpoints must then be EMQX's TCP ports, such as 1883. EMQX applies the authentication,
+      # zone and limits of its TCP listener to these clients, and no longer sees their origin, cookies, headers or path. This key works with
+      # the protocols `mqtt_ws` and `auto`, on Linux.
       terminate: false
   # A listener for EMQX's hooks or any other gRPC service. In EMQX, set the url of the ExHook server to http://127.0.0.1:9000.
   #hooks:
@@ -373,25 +376,26 @@ upstreams:
     # How mqedge chooses an endpoint for a new client. `least_conn` picks the endpoint with the fewest connections. `round_robin` uses the
     # endpoints in turn. `random_two` picks the less loaded of two random endpoints, which suits sites with several edges. `hash` sends
     # clients with the same `hash_key` to the same endpoint, on every edge (sticky sessions). These four methods respect the endpoints'
-    # weights. `first` sends every client to the first endpoint in the list that works and has not reached its `max_connections`.
+    # weights. `first` sends every client to the first endpoint in the list, but skips endpoints that do not work or have reached their
+    # `max_connections`.
     balance: least_conn
     # The property of a client by which `balance: hash` chooses the endpoint. If a client lacks that property, such as a user name, mqedge
     # hashes the client's IP address instead. `source_net` is the /24 network of an IPv4 address, or the /64 network of an IPv6 address.
     # Behind a trusted load balancer, the address and the server name (`sni`) can come from the PROXY header.
     hash_key: client_id
-    # With `true`, `balance: hash` sends clients with the same `hash_key` to the same endpoint, however uneven the load becomes. A client
-    # then goes to another endpoint only if its own endpoint fails, is drained or has reached its `max_connections`. Use `true` for brokers
-    # that are not a cluster. With `false`, mqedge skips an endpoint that has far more than its share of the clients, is in slow start, or
-    # is slow to accept a connection.
+    # With `true`, `balance: hash` keeps to the endpoint that the hash selects, however uneven the load becomes. mqedge then skips that
+    # endpoint only if the endpoint fails, is drained or has reached its `max_connections`. With `false`, mqedge also skips an endpoint that
+    # has far more than its share of the clients, is in slow start, or is slow to accept a connection. Use `true` for brokers that are not a
+    # cluster.
     hash_strict: false
     # The name of a gRPC metadata header, such as `tenant-id`. With `balance: hash`, calls that have the same value in this header go to the
     # same endpoint. This setting does not apply to EMQX's hook calls.
     hash_metadata: ""
     # The `:authority` header (the host name) that mqedge sends in gRPC calls and health checks. Set this key if the endpoints are behind an
-    # ingress that routes by host name. With `""`, mqedge sends the endpoint's address, with the host replaced by `tls.server_name` if that
-    # key is set.
+    # ingress that routes by host name. With `""`, mqedge sends the endpoint's address. If `tls.server_name` is set, that name replaces the
+    # host in the address.
     authority: ""
-    # The version of the PROXY protocol header in which mqedge sends each client's real address to the endpoint. `off` sends no header. If
+    # Makes mqedge send each client's real address to the endpoint, in a PROXY protocol header of this version. `off` sends no header. If
     # you send a header, EMQX's listener needs `proxy_protocol = true`.
     send_proxy: "off"
     # Makes mqedge connect to the endpoints with TLS 1.2 or newer, and verify their certificates. Without this section, mqedge connects with
@@ -415,17 +419,16 @@ upstreams:
     # How long mqedge tries to connect to one endpoint before it tries the next endpoint. The time includes the TLS handshake, and sending
     # the PROXY header and the client's CONNECT packet.
     connect_timeout: 3s
-    # How long mqedge waits for an endpoint's CONNACK before it tries the next endpoint. Do not set this timeout too low, because a hanging
-    # database or hook server can delay EMQX's CONNACK by up to 25 s. If you omit this key, mqedge extends the wait to up to 120 s when no
-    # other endpoint is left, or when the other endpoints are slow too.
+    # How long mqedge waits for an endpoint's CONNACK before it tries the next endpoint. A value that you write is a hard limit. If you omit
+    # this key, mqedge can extend the wait to 120 s, as docs/reference/balancing.md explains.
     #connack_timeout: 30s
     # The port to which a listener with `protocol: auto` sends its WebSocket clients, on each endpoint's host. EMQX's WebSocket port is
     # 8083, or 8084 with TLS.
     websocket_port: 8083
     # How long mqedge waits for an endpoint's response headers after it has sent the whole HTTP request. 0 means no limit.
     response_timeout: 2m
-    # The maximum number of endpoints that mqedge tries for one connection or request. With 0, mqedge tries all endpoints. Some attempts do
-    # not count towards the maximum, for example most attempts that find a closed port.
+    # The maximum number of endpoints that mqedge tries for one connection or request. With 0, mqedge tries all endpoints. Some failed
+    # attempts do not count towards the maximum. For example, an attempt that finds a closed port usually does not count.
     tries: 3
     # TCP settings by which the kernel detects endpoints that have vanished.
     tcp:
@@ -433,8 +436,9 @@ upstreams:
       # the kernel sends no probes.
       keepalive: 30s
       # How long an endpoint can go without acknowledging or reading data before the kernel closes the connection (TCP_USER_TIMEOUT). The
-      # values mean the same as in a listener's `tcp.user_timeout`. With `auto`, mqedge also closes unacknowledged connections early if
-      # their endpoint is down and another endpoint works, so that the clients can reconnect.
+      # values mean the same as in a listener's `tcp.user_timeout`. With `auto`, mqedge does not always wait for the kernel. If an endpoint
+      # is down while another endpoint works, mqedge closes the connections on which the failed endpoint acknowledges nothing, so that their
+      # clients can reconnect.
       user_timeout: auto
     # The local IP addresses from which mqedge opens connections and health checks to the endpoints. Each address has its own ephemeral
     # ports, so more addresses allow more connections. With an empty list, the kernel chooses the address.
@@ -454,41 +458,43 @@ upstreams:
       # example, with 10 and a fair share of 1,000 clients, an endpoint can keep 1,100 clients.
       threshold_percent: 10
     # How mqedge moves MQTT clients to another endpoint in a drain, in a rebalance, or when service discovery withdraws their endpoint. With
-    # `reconnect`, mqedge disconnects the clients, and they reconnect by themselves. With `live`, mqedge keeps a client connected while it
-    # moves, where that is safe. `live` requires that all endpoints are nodes of one EMQX cluster. It also makes mqedge keep each client's
-    # CONNECT packet, including the password, in memory.
+    # `reconnect`, mqedge disconnects the clients, and they reconnect by themselves. With `live`, mqedge makes a live move for each client
+    # for which that is safe, so that the client stays connected. `live` requires that all endpoints are nodes of one EMQX cluster. With
+    # `live`, mqedge also keeps each client's CONNECT packet, including the password, in memory.
     move: reconnect
-    # With `move: live`, some kinds of clients still have to reconnect, such as MQTT 3.1.1 clients with a clean session. This section lets
-    # more of them stay connected, by changing the packets that EMQX gets from them. Changed settings apply only to clients that connect
-    # afterwards. Omit this section for EMQX 5 with durable sessions, because it would delay wills there by up to 10 minutes.
+    # With `move: live`, some kinds of clients still have to reconnect, such as MQTT 3.1.1 clients with a clean session. With this section,
+    # mqedge changes the packets that such clients send to EMQX, so that more clients can stay connected. If you change these settings, the
+    # change applies only to clients that connect afterwards. Omit this section if you use EMQX 5 with durable sessions, because EMQX would
+    # then publish wills up to 10 minutes late.
     live_move:
-      # How long EMQX keeps a client's session and holds back its will after a connection ends, so that a live move neither ends the session
-      # nor publishes the will. Write `"off"` for EMQX 4 or 5, and `1s` for EMQX 6. mqedge rounds a duration up to whole seconds. If a
-      # client asks for a longer session expiry or will delay, the client's value applies. `"off"` delays only the wills of persistent
-      # sessions, by 1 s. The default, `0s`, stands for "not set": mqedge then uses `1s` if `translate` is true, and otherwise adds no grace
-      # time.
+      # The minimum time for which EMQX keeps a client's session and delays the client's will after a connection ends. This grace time keeps
+      # a live move from ending the session or publishing the will. Write `"off"` for EMQX 4 or 5, and `1s` for EMQX 6. With `"off"`, only
+      # the wills of persistent sessions are delayed, by 1 s. The default, `0s`, adds no grace time by itself, but means `1s` if `translate`
+      # is true.
       grace: 0s
-      # With `true`, mqedge speaks MQTT 5 to EMQX on behalf of the MQTT 3.1 and 3.1.1 clients that could not move live otherwise. If you set
-      # this key, also set `grace`. mqedge translates WebSocket clients only if their listener has `websocket.terminate`.
+      # With `true`, mqedge translates between MQTT 3.1 or 3.1.1 on the client's side and MQTT 5 on EMQX's side. mqedge translates only the
+      # clients that need MQTT 5 for a live move. If you set this key, also set `grace`. mqedge translates WebSocket clients only if their
+      # listener has `websocket.terminate`.
       translate: false
       # The session expiry interval that mqedge requests for translated clients with persistent sessions. Without this key, mqedge does not
       # translate such clients. Set the same value as EMQX's `mqtt.session_expiry_interval`, because EMQX no longer applies its own setting
       # to translated clients.
       session_expiry: 0s
-    # Whether a client finds its persistent MQTT session on every endpoint, as it does in an EMQX cluster. With `true`, mqedge treats a
-    # missing session after a move as a fault: the move pauses, and `mqedge drain --wait` fails. Write `false` for independent brokers, such
-    # as several Mosquitto servers, where every move starts a new session.
+    # Whether a client finds its persistent MQTT session on every endpoint, as it does in an EMQX cluster. With `true`, it counts as a fault
+    # if clients do not find their sessions on their new endpoints. mqedge then pauses moving clients, and `mqedge drain --wait` fails.
+    # Write `false` for independent brokers, such as several Mosquitto servers, where a client always starts a new session on a new
+    # endpoint.
     shared_sessions: true
     # The list of backend servers. The list is required, unless `gossip`, `dns` or `kubernetes` discovers the endpoints. If an endpoint
     # needs no other keys, you can write just its address, as in `[10.0.0.11:1883, 10.0.0.12:1883]`.
     endpoints:
-      # The host and port of the endpoint. mqedge caches the IP addresses of a host name for one second, and resolves the name sooner if
-      # none of those addresses works.
+      # The host and port of the endpoint. If the host is a name, mqedge caches its IP addresses for one second. If none of those addresses
+      # works, mqedge resolves the name again sooner.
       - address: 127.0.0.1:1883
         # A name for the endpoint, such as `node2`. Commands and the API accept this name in place of the address.
         name: ""
-        # The name of the EMQX node that this endpoint belongs to, such as `node2`. Give all ports of a node the same value, in all
-        # upstreams, so that `mqedge drain node2` drains all of those ports. With `""`, mqedge treats the endpoint as a separate node.
+        # The name of the EMQX node that this endpoint belongs to, such as `node2`. Write the same name for all endpoints of a node, in all
+        # upstreams, so that `mqedge drain node2` drains all of those endpoints. With `""`, mqedge treats the endpoint as a separate node.
         node: ""
         # The endpoint's weight in load balancing. An endpoint with weight 2 gets twice as many connections as an endpoint with weight 1.
         weight: 1
@@ -536,10 +542,8 @@ upstreams:
         timeout: 2s                 # How long one check can take before it counts as failed.
         rise: 2                     # How many checks in a row must succeed before mqedge marks an endpoint as up.
         fall: 3                     # How many checks in a row must fail before mqedge marks an endpoint as down.
-        # The port to check on the endpoint's host. With 0, mqedge checks the endpoint's own port, except that the `emqx` check uses 18083.
-        # On a port other than the endpoint's own, the type of the check decides whether the upstream's `send_proxy` and `tls` settings
-        # apply. The `mqtt` check uses both settings, the `tcp` check uses only `send_proxy`, and the `grpc` check uses only `tls`. The
-        # `http` and `emqx` checks use plain HTTP.
+        # The port to check on the endpoint's host. With 0, the `emqx` check uses port 18083, and all other checks use the endpoint's own
+        # port. If you check a different port, see "Health checks" in docs/reference/keys.md for which checks use `send_proxy` and `tls`.
         port: 0
         # The URL path that the `http` or `emqx` check requests. With `""`, the `http` check requests `/`, and the `emqx` check requests
         # `availability_check` in EMQX's API.
@@ -551,7 +555,7 @@ upstreams:
         password: ""
         authorization: ""           # The Authorization header that the `http` or `emqx` check sends, such as `"Basic a2V5OnNlY3JldA=="`.
       # Passive health checks, which watch the connections of real clients. If too many connections to an endpoint fail, mqedge ejects the
-      # endpoint, which means that it sends no new clients there.
+      # endpoint. An ejected endpoint gets no new clients.
       passive:
         # How many failed connections within `fail_timeout` make mqedge eject an endpoint. With 0, mqedge never ejects an endpoint.
         max_fails: 3
@@ -563,18 +567,17 @@ upstreams:
       # mqedge disconnects the clients gradually, over the time in `drain.over`.
       on_down: keep
       # How mqedge treats an EMQX node that has lost its `client.authenticate` or `client.authorize` hook, and therefore accepts every
-      # client. mqedge finds such a node when the node reports that it has unloaded its hooks, or when the node accepts a test login with a
-      # wrong password. With `avoid`, the node gets new clients only if no other node works. With `refuse`, the node never gets new clients.
-      # With `use`, the node gets clients like any other node, and mqedge makes no test logins. With every value, the clients that are
-      # already on the node stay connected.
+      # client. With `avoid`, the node gets new clients only if no other node works. With `refuse`, the node never gets new clients. With
+      # `use`, the node gets clients like any other node, and mqedge makes no test logins with a wrong password to find such nodes. With
+      # every value, the clients that are already on the node stay connected.
       without_hooks: avoid
       # Turns on the delivery check, which finds EMQX nodes that accept clients but are cut off from their cluster (split brain). mqedge
       # publishes a small test message on each node once a second, and watches whether the message arrives on the other nodes. If EMQX needs
       # no login, the empty section `delivery: {}` is enough. docs/guides/sizing.md says what the check costs.
       #delivery:
-        # What mqedge does with a node that the delivery check finds cut off from its cluster. With `avoid`, the node gets no new or moved
-        # clients. With `close`, mqedge also disconnects the node's clients gradually, over the time in `drain.over`. With `report`, mqedge
-        # only reports the node, and keeps sending clients to it.
+        # What mqedge does with a node that the delivery check finds cut off from its cluster. With `avoid`, the node gets no new clients,
+        # and no clients from a drain or rebalance. With `close`, mqedge also disconnects the node's clients gradually, over the time in
+        # `drain.over`. With `report`, mqedge only reports the node, and keeps sending clients to it.
         #on_split: avoid
         #username: ""               # The MQTT user name with which the delivery check logs in.
         # The password with which the delivery check logs in. To keep the password out of the configuration file, write `${file:/path}`.
@@ -590,32 +593,35 @@ upstreams:
     # Tells mqedge that the upstream's endpoints are hook servers, and that the gRPC calls are EMQX's hooks (ExHook). The empty section
     # `exhook: {}` is enough.
     #exhook:
-      # The hooks that mqedge tells EMQX to call, even if no hook server is up when an EMQX node starts. If none of your hook servers
-      # registers a listed hook, mqedge answers the calls of that hook with IGNORE, which can make EMQX refuse logins. While a hook server
-      # is down, the calls of such a hook can fail instead, because the missing server might be the one that handles the hook.
+      # The hooks that mqedge tells EMQX to call, even if no hook server is up when an EMQX node starts. If you list a hook that none of
+      # your hook servers registers, mqedge answers the calls of that hook with IGNORE ("no opinion"). That answer can make EMQX refuse
+      # logins. While a hook server is down, those calls can fail instead of getting IGNORE, because that server might be the one that
+      # handles the hook.
       #hooks:
         #- name: client.authenticate # The name of the hook, spelled as hook servers for EMQX 5 register it, such as `client.authorize`.
           # For a message hook such as `message.publish`, the topic filters for which EMQX calls the hook. An empty list matches every
           # topic.
           #topics: []
-      # The file in which mqedge saves the hooks that the hook servers have registered, and the EMQX nodes that it knows, so that both
-      # survive a restart. The file contains no passwords. Each upstream needs its own file, in a writable directory.
+      # The file in which mqedge saves two lists, so that they survive a restart: the hooks that the hook servers have registered, and the
+      # known EMQX nodes. The file contains no passwords. Each upstream needs its own file, in a writable directory.
       #state_file: ""
-      # How long mqedge waits for a hook server's response to a call. With 0, mqedge waits until shortly before EMQX's own timeout, leaving
-      # a margin of 10% or 250 ms, whichever is less. With a shorter timeout, even a brief pause of your hook servers can make logins fail.
+      # How long mqedge waits for a hook server's response to a call. With 0, mqedge stops waiting shortly before EMQX's own timeout. The
+      # margin is 10% of EMQX's timeout or 250 ms, whichever is less. With a shorter timeout, even a brief pause of your hook servers can
+      # make logins fail.
       #timeout: 0s
       # How many other hook servers mqedge tries if a server becomes unavailable during a `client.authenticate` or `client.authorize` call.
       # If a server has certainly not processed a call, mqedge sends the call again without counting a retry.
       #retries: 1
-      # With `true`, mqedge sends a call again if a hook server announces its shutdown (GOAWAY) and then responds to the call only with
-      # CANCELLED. Python's grpcio responds that way to calls that it has not processed when it stops. Write `false` if your own handlers
-      # can return CANCELLED, and a message must never arrive twice.
+      # When a hook server with Python's grpcio stops, it announces its shutdown (GOAWAY), and then responds to unprocessed calls only with
+      # CANCELLED. With `true`, mqedge sends a call again if any hook server responds in this way. If your own handlers can return
+      # CANCELLED, a message could then arrive twice. Write `false` to prevent that.
       #retry_cancelled: true
       # If a `client.authenticate` or `client.authorize` call has had no response for this long, mqedge also sends the call to a second hook
-      # server that has spare capacity (hedging). This saves logins from a server that hangs. `200ms` is a good value. 0 turns hedging off.
+      # server that has spare capacity (hedging). A login can then succeed even if the first server hangs. `200ms` is a good value. 0 turns
+      # hedging off.
       #hedge_after: 0s
       # What mqedge answers to EMQX, for each hook, if no hook server responds in time. With `error`, the call fails, and EMQX's own setting
-      # `failed_action` decides what happens. With `deny`, mqedge also denies the action if a hook server responds with any error status.
+      # `failed_action` decides what happens. The value `deny` also applies if a hook server responds in time, but with any error status.
       #on_failure:
         # The answer to a login if no hook server responds in time. `allow` accepts the client without a password check, and `deny` refuses
         # the client. `ignore` leaves the decision to EMQX's own authentication, and `error` leaves it to EMQX's `failed_action`.
@@ -627,17 +633,18 @@ upstreams:
         # accept a message. `deny` rejects the message.
         #message.ingress: error
         # The answer to a `message.publish` call if no hook server responds in time. With `deny`, EMQX 4.4 and later drop the message. With
-        # `ignore` or `error`, EMQX publishes the message. The exception is EMQX 6.3 with the security profile `hardened`, which drops the
-        # message after `error` if its `failed_action` is `deny`.
+        # `ignore` or `error`, EMQX publishes the message. However, EMQX 6.3 with the security profile `hardened` follows its
+        # `failed_action` after `error`, so `failed_action = deny` drops the message.
         #message.publish: error
       # The hooks that mqedge acknowledges to EMQX at once, so that EMQX does not wait for a hook server. mqedge queues these calls, and
       # delivers them to a hook server afterwards. The calls for each client stay in order.
       #early_ack: []
-      # How many `early_ack` calls can wait in the queue for a hook server. The waiting calls can also use no more memory than 64 MiB or
-      # twice `max_message_size`, whichever is more. mqedge drops further calls, and counts them in its metrics.
+      # How many `early_ack` calls can wait in the queue for a hook server. The queue's memory is limited too, to 64 MiB or twice
+      # `max_message_size`, whichever is more. At either limit, mqedge drops further calls, and counts them in its metrics.
       #early_ack_queue: 65536
       # With `true`, hook servers do not get the `client.disconnected` calls that have the reason `takenover`; mqedge answers these calls
-      # itself. Set this key if a hook server tracks which devices are online, because such a call can make a connected device look offline.
+      # itself. Such a call reports the end of a device's old connection after the device has connected again, so it can make a connected
+      # device look offline. Set this key if a hook server tracks which devices are online.
       #hide_takeovers: false
       # The version of the ExHook protocol in which mqedge calls the hook servers. With `""`, mqedge negotiates the version with each
       # server, and prefers the version that EMQX uses. EMQX 4 uses v1, and mqedge never converts v1 calls to another version.
@@ -649,23 +656,24 @@ upstreams:
         # The maximum number of concurrent `client.authenticate` and `client.authorize` calls to one hook server.
         #deciding: 16384
         #publish: 16384             # The maximum number of concurrent `message.publish` and `message.ingress` calls to one hook server.
-        # The maximum number of concurrent calls to one hook server for all hooks that the keys `deciding` and `publish` do not cover. These
-        # hooks only report an event, such as `client.connected`.
+        # The maximum number of concurrent calls to one hook server for the hooks that only report an event, such as `client.connected`.
+        # These are all hooks other than those of the keys `deciding` and `publish`.
         #notifying: 16384
       # The maximum size of a hook's request or response, including the MQTT payload. If a request or response is larger, EMQX gets the
       # answer from `on_failure`. Most gRPC libraries have their own limit of 4 MiB, so raise the limit of your hook servers too.
       #max_message_size: 4MiB
 
 # Makes this process a member of a gossip cluster, in which mqedge processes discover endpoints and share state without a central server. A
-# member is either an edge, which has listeners and serves clients, or an agent, which only announces the endpoints on its host. Gossip
-# stays off if every key in this section has its default value.
+# member is either an edge, which has listeners and serves clients, or an agent, which only announces the endpoints on its host. To turn
+# gossip on, give at least one key in this section a value other than its default.
 #gossip:
   # The name of this member in the gossip cluster. With `""`, mqedge uses the host name. mqedge appends the start time of the process to the
   # name.
   #name: ""
   #bind: 0.0.0.0:7946               # The address on which this member listens for gossip, with both TCP and UDP.
   # The address at which other members reach this member, for example through NAT. With `""`, mqedge advertises the address in `bind`. If
-  # `bind` is a wildcard address, mqedge advertises the local address of its network route to the other members.
+  # `bind` is a wildcard address such as `0.0.0.0`, mqedge instead advertises the local address from which this host reaches the other
+  # members.
   #advertise: ""
   # The addresses of other members through which this member joins the cluster. Two or three addresses are enough. mqedge resolves host
   # names again for every attempt to join.
@@ -674,13 +682,13 @@ upstreams:
   # accepts messages that were encrypted with any key in the file. A reload reads the file again. The file is required, unless `bind` is a
   # loopback address.
   #key_file: gossip.keys
-  # The name of the gossip cluster. Give two clusters different labels to keep them apart if they share a network and a key.
+  # The name of the gossip cluster. If two gossip clusters share a network and a key, give them different labels to keep them apart.
   #label: mqedge
   # An allowlist of networks. This member accepts other members, and the endpoints that they announce, only if their addresses are in these
   # networks. Without this key, members and endpoints can have any address. An empty list also allows any address, and causes a warning.
   #allow: []
-  # The file in which mqedge saves the endpoints that it has learned through gossip, so that it knows them at once after a restart. With
-  # `""`, mqedge does not save the endpoints.
+  # The file in which mqedge saves the endpoints that it has learned through gossip, so that the endpoints are known at once after a
+  # restart. With `""`, mqedge does not save the endpoints.
   #state_file: ""
   # What this edge shares with other edges, in addition to endpoints. `drains` shares commands such as `mqedge drain` and `mqedge kick
   # --for`. `health` shares reports about the health of endpoints. `tickets` shares the keys for TLS session tickets. `certificates` shares
@@ -700,11 +708,11 @@ upstreams:
       # The endpoint's weight in load balancing. An endpoint with weight 2 gets twice as many connections as an endpoint with weight 1.
       #weight: 1
       #tags: {}                     # Labels of your choice that describe the endpoint to operators, such as `{zone: b}`.
-      # The version of the PROXY protocol that the endpoint expects. The agent's health check sends that header. An edge logs a warning if
-      # the `send_proxy` of its own upstream differs. `""` means that the version is unknown.
+      # The version of the PROXY protocol that the endpoint expects. The agent's health check sends a PROXY header of this version. If an
+      # edge's upstream has a different `send_proxy`, that edge logs a warning. `""` means that the version is unknown.
       #send_proxy: ""
-      # A health check that this member runs against its own endpoint. The member first announces the endpoint after a check has succeeded.
-      # From then on, the announcement tells the edges whether the endpoint is up, draining or down.
+      # A health check that this member runs against its own endpoint. The member waits for a check to succeed before it announces the
+      # endpoint for the first time. From then on, the announcement tells the edges whether the endpoint is up, draining or down.
       #check:
         # How the member tests the endpoint. The types are the same as in an upstream's `health.active.type`, but these checks never use
         # TLS. With `none`, the member announces the endpoint at once, without a check.
@@ -713,7 +721,7 @@ upstreams:
         #timeout: 2s                # How long one check can take before it counts as failed.
         #rise: 2                    # How many checks in a row must succeed before an endpoint that was down is announced as up again.
         #fall: 3                    # How many checks in a row must fail before the endpoint is announced as down.
-        # The port to check. With 0, the check uses the port in `address`, except that the `emqx` check uses 18083.
+        # The port to check. With 0, the `emqx` check uses port 18083, and all other checks use the port in `address`.
         #port: 0
         #path: ""                   # The URL path that the `http` or `emqx` check requests.
         #username: ""               # The user name with which the `mqtt` check logs in.
@@ -725,6 +733,6 @@ upstreams:
     # Where mqedge reaches the Docker Engine: the path of its socket, `unix://PATH`, or `tcp://HOST:PORT` for a socket proxy. To use the
     # environment variable DOCKER_HOST, write `${DOCKER_HOST:-/var/run/docker.sock}`. `""` turns Docker discovery off.
     #socket: /var/run/docker.sock
-    # The IP address that mqedge announces for containers whose ports are on the host, such as published ports. With `""`, mqedge announces
-    # the address at which other members reach this host.
+    # The IP address that mqedge announces for containers that are reached through a port of the host, such as a published port. With `""`,
+    # mqedge announces the address at which other members reach this host.
     #host: ""
