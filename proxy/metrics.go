@@ -47,7 +47,7 @@ func NewMetrics(listeners func() []*Listener) *Metrics {
 			Name: "mqedge_connack_seconds", Help: "Time from accepting a client until an endpoint's CONNACK arrives.", Buckets: answers,
 		}, []string{"listener"}),
 		parts: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "mqedge_connack_part_seconds", Help: "The time until the CONNACK, divided by where the time was spent: waiting for the client, waiting for EMQX, or in mqedge itself.", Buckets: answers,
+			Name: "mqedge_connack_part_seconds", Help: "Time from accepting a client until its CONNACK, split into three parts: client (waiting for the client), emqx (waiting for EMQX) and edge (spent in mqedge itself).", Buckets: answers,
 		}, []string{"listener", "part"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "mqedge_tls_handshake_seconds", Help: "Duration of TLS handshakes with clients. It includes the wait for the client's first byte, but not the time in a rate limit's queue.",
@@ -64,9 +64,9 @@ func NewMetrics(listeners func() []*Listener) *Metrics {
 		handshakes:   desc("mqedge_tls_handshakes_total", "TLS handshakes with clients: full, resumed or failed.", "result"),
 		connacks:     desc("mqedge_mqtt_connacks_total", "CONNACK packets that clients got from an endpoint or from mqedge itself, by decimal reason code. Code 0 means that the client was accepted.", "code"),
 		disconnects:  desc("mqedge_mqtt_disconnects_total", "Connections that the client or the broker ended with DISCONNECT, by decimal reason code.", "sender", "code"),
-		routed:       desc("mqedge_connections_routed_total", "Connections by the listener's route that they matched, and by the upstream of that route.", "route", "upstream"),
+		routed:       desc("mqedge_connections_routed_total", "Connections, by the route that they matched and the upstream of that route.", "route", "upstream"),
 		requests:     desc("mqedge_http_requests_total", "HTTP requests, by the first digit of the response's status code.", "status"),
-		tlsVersions:  desc("mqedge_connections_by_tls_version", "Open connections that are being served, by TLS version: 1.0 to 1.3, or none. The version is unknown if a load balancer in front terminates TLS and does not report the version.", "version"),
+		tlsVersions:  desc("mqedge_connections_by_tls_version", "Open connections that are being served, by TLS version: 1.0 to 1.3, or none. If a load balancer in front terminates TLS and does not report the version, the label has the value unknown.", "version"),
 		mqttVersions: desc("mqedge_connections_by_mqtt_version", "Open connections that an endpoint serves, by the client's MQTT version.", "version"),
 		tlsCiphers:   desc("mqedge_connections_by_tls_cipher", "Open connections that are being served, by TLS cipher suite. Only connections whose TLS mqedge terminates are counted.", "cipher"),
 		protocols:    desc("mqedge_connections_by_protocol", "Open connections that are being served, by the client's protocol.", "protocol"),

@@ -21,18 +21,19 @@ func newDemo() *cobra.Command {
 		Long: `Run a complete example site on this host, without any other software. The demo starts
 three embedded brokers that use the PROXY protocol, an edge that terminates TLS for the
 brokers, and dozens of devices. It also starts two hook servers, which the brokers call
-as EMQX does, and an agent that announces the brokers and hook servers by gossip.
+as EMQX would through ExHook. An agent tells the edge about the brokers and hook
+servers by gossip.
 
 The demo then shows what happens when it stops and restarts a broker and a hook server,
 and when it adds and removes a broker. On Linux, it also upgrades an edge in a child
 process while that edge's devices stay connected. The demo uses free ports on loopback,
 and removes its files at the end.
 
-At the end, the demo prints whether everything worked. Without --duration, that takes
-about 30 seconds, and the demo then keeps running, so that you can try commands and
-connect your own clients. Your own traffic does not affect the result. If you change
-the edge before the result is printed, for example with a drain, the demo skips its
-remaining steps and checks.
+At the end, the demo prints whether everything worked. Without --duration, this result
+appears after about 30 seconds. The demo then keeps running, so that you can try
+commands and connect your own clients. Your own traffic does not affect the result. If
+you change the edge before the result is printed, for example with a drain, the demo
+skips its remaining steps and checks.
 
 Exit codes: 0 everything worked as expected, 1 a check failed.`,
 		Example: "  mqedge demo\n  mqedge demo --duration 1m",

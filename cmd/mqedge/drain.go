@@ -23,7 +23,7 @@ import (
 const (
 	overUsage          = "spread the drain over this `TIME`, such as 30s, instead of the time in drain.over; clients that stay connected (live moves) may take longer"
 	timeoutUsage       = "with --wait, give up waiting after this `TIME`"
-	returnTimeoutUsage = "after the last client has left the endpoint, wait up to this `TIME` for the moved clients to reconnect; with 0, do not wait for the clients, but still fail if a session was lost"
+	returnTimeoutUsage = "after the last client has left the endpoint, wait up to this `TIME` for the moved clients to reconnect; with 0, the command does not wait for the clients, but still fails if a session was lost"
 	dryRunUsage        = "change nothing, and only say how many clients would stay connected (move live) and how many would have to reconnect"
 )
 
@@ -44,23 +44,27 @@ clients gradually, so that they reconnect to the other endpoints.
 NODE drains all endpoints of an EMQX node, in all upstreams; mqedge status shows the
 nodes. ENDPOINT is the address or the name of a single endpoint. You can omit UPSTREAM
 if only one upstream has that endpoint. HOST is an IP address, a host name from the
-endpoints' addresses, or the name of an endpoint or a node. If HOST is the name of an
-endpoint or a node, the drain also covers the endpoints without a name at the same
-address, unless another named node has that address too.
+endpoints' addresses, or the name of an endpoint or a node.
 
-If the upstream has move: live, mqedge keeps MQTT clients connected while it moves
-them, where that is safe. --dry-run says how many clients can move live, and why the
-other clients must reconnect. It counts the clients of all edges that it can reach. If
-the upstream lacks move: live, --dry-run says how many clients could stay connected
-with that setting.
+If HOST is the name of an endpoint or a node, the drain also covers unnamed endpoints
+on the same host. For example, if node2 is at 10.0.0.12, --host node2 also drains an
+unnamed endpoint 10.0.0.12:8083. But if another named node is at 10.0.0.12 too, the
+unnamed endpoint may belong to that node, and is not drained.
+
+If the upstream has move: live, mqedge moves an MQTT client to another node without
+disconnecting it (a live move), provided that this is safe for the client. --dry-run
+says how many clients can stay connected, and why the other clients must reconnect. The
+dry run counts the clients of all reachable edges. If the upstream lacks move: live,
+--dry-run says how many clients could stay connected with that setting.
 
 A drain pauses if the other endpoints do not accept the moved clients, or if the moved
 clients lose their sessions. To disconnect the remaining clients anyway, repeat the
 command with --force. To cancel the drain, run mqedge enable.
 
-If you drain the last endpoint that is not drained yet, the drain does not pause, and
-disconnects all clients. In a terminal, the command asks for confirmation first. In a
-script it does not ask, so add --unless-last, which refuses such a drain.
+If all other endpoints of the upstream are already drained, the drain disconnects all
+clients without pausing. In a terminal, the command asks for confirmation first. In a
+script it does not ask, so add --unless-last, which makes the command refuse to drain
+the last endpoint.
 
 With --wait, the command waits until every reachable edge reports that the endpoint has
 no clients left, and until the moved clients with persistent sessions have reconnected.
@@ -72,10 +76,10 @@ and does not come back after the drain. By default, a single such absent client 
 --wait fail with exit code 5. A large fleet always has such a device, so add
 --max-absent-percent 2 in scripts.
 
-If gossip has already lost contact with an edge, the command neither drains the
-endpoint on that edge nor counts that edge's clients, although the edge may still serve
-clients. The command then prints a warning, but can still exit with 0. So check with
-mqedge members that all edges are alive before you drain.
+If gossip has already lost contact with an edge, that edge may still serve clients. But
+the command cannot drain the endpoint on that edge, or count that edge's clients. The
+command then prints a warning, but can still exit with 0. So check with mqedge members
+that all edges are alive before you drain.
 
 Exit codes:
   0  success
@@ -84,11 +88,11 @@ Exit codes:
   3  the drain was not finished after --timeout
   4  an edge stopped responding, or runs a version that is too old to report
      its progress or to obey --force
-  5  more clients than --max-absent-percent allows have not reconnected within
-     --return-timeout, or some clients have lost their sessions; after lost
-     sessions, the node may still have clients
+  5  too many clients were still absent after --return-timeout (the limit is
+     --max-absent-percent), or some clients have lost their sessions; if
+     sessions were lost, the node may still have clients
 
-A drain that has begun continues after exit codes 3, 4 and 5.`,
+If the command exits with 3, 4 or 5 after the drain has begun, the drain continues.`,
 		SuggestFor:        []string{"disable", "evacuate"},
 		Example:           "  mqedge drain emqx node2\n  mqedge drain node2 --wait\n  mqedge drain --host node2 --dry-run\n  mqedge drain --host 10.0.0.12 --over 5m --wait\n  mqedge enable --host 10.0.0.12",
 		Args:              endpointOrHost(&host),
@@ -129,7 +133,7 @@ A drain that has begun continues after exit codes 3, 4 and 5.`,
 	cmd.Flags().BoolVar(&d.how.Force, "force", false, forceUsage)
 	cmd.Flags().BoolVar(&d.how.Local, "local", false, "drain the endpoint on this edge only, not on all edges of the gossip cluster")
 	cmd.Flags().BoolVar(&d.yes, "yes", false, "do not ask for confirmation if the drain leaves an upstream without any endpoint")
-	cmd.Flags().BoolVar(&d.unlessLast, "unless-last", false, "refuse the drain if, on any edge, an upstream would be left without an endpoint that passes its checks")
+	cmd.Flags().BoolVar(&d.unlessLast, "unless-last", false, "drain only if, on every edge, each affected upstream keeps an endpoint that passes its checks")
 	cmd.Flags().BoolVar(&d.wait.on, "wait", false, "wait until no reachable edge has a client on the endpoint, and the moved clients have reconnected")
 	cmd.Flags().Var(seconds{&d.wait.timeout}, "timeout", timeoutUsage)
 	cmd.Flags().Var(seconds{&d.wait.returnTime}, "return-timeout", returnTimeoutUsage)

@@ -30,8 +30,8 @@ func newEnable() *cobra.Command {
 
 With --wait, the command first waits until every edge finds the node fit for clients,
 and keeps the node drained until then. To be fit, the node must pass its health checks,
-and must exchange test messages with another node (the delivery check). mqedge must
-also have no sign that the node is running without its ExHook hooks. Checks that you
+and must exchange test messages with another node (the delivery check). A node is not
+fit if mqedge sees signs that the node has not loaded its ExHook hooks. Checks that you
 have not configured are skipped.
 
 As a last test, the edge logs in at the node with a wrong password. If the node accepts

@@ -28,8 +28,9 @@ func newEvents() *cobra.Command {
 		Short:      "List or follow events such as reloads, failures and drains",
 		SuggestFor: []string{"log", "logs", "journal"},
 		Long: `List the latest events of a running mqedge, oldest first. Events are the log messages
-of level info and above. If an event has repeated, it is listed once, at the time of
-its latest occurrence, with the number of occurrences and the time of the first.
+of level info and above. An event that has repeated is listed once, at the time of its
+latest occurrence. The entry also says how often the event has occurred, and when it
+first occurred.
 
 With --follow, the command keeps printing new events until you press Ctrl-C. It
 continues across an upgrade of mqedge, and waits while mqedge restarts. With both

@@ -18,18 +18,19 @@ const importNotes = `Each line that needs your decision gets a note on stderr:
   FILE:LINE: directive: severity: the reason, and what mqedge does instead
 
 The severity is "information", "stricter than before" or "looser than before". Looser
-means that mqedge might admit clients or requests that FILE refuses. A syntax error, or
-a directive that mqedge does not know, counts as looser, because that line may be what
-protects the server. The import leaves out a listener with a looser note, unless you
-accept the risk with --accept-looser=FILE:LINE.
+means that mqedge might admit clients or requests that FILE refuses. A line with a
+syntax error or an unknown directive also counts as looser, because the line might
+restrict access. If a listener has a looser note, the import leaves that listener out
+and fails. To accept the risk and import the listener, add --accept-looser=FILE:LINE.
 
-The import also fails if it has to leave out a server for another reason, and that
-server may proxy clients to an MQTT broker. To accept that the server is missing, add
---accept-left-out=FILE:LINE.
+The import may have to leave out a server of FILE for other reasons too. If that server
+might proxy clients to an MQTT broker, the import also fails. To accept that the server
+is missing, add --accept-left-out=FILE:LINE.
 
 After the notes, the import prints what mqedge check finds in the new configuration on
-this host. It ends with a table that says for each port of FILE whether mqedge serves
-the port as before, differently or not at all, and what differs.
+this host. The output ends with a table of the ports in FILE. The table says whether
+mqedge serves each port as before, differently or not at all, and lists the
+differences.
 
 FILE does not say whether a port carries MQTT, so the import has to guess. A listener
 gets the protocol mqtt or mqtt_ws only if its directives, ports and names are good
@@ -38,9 +39,10 @@ traffic. A listener with TLS passthrough always gets tcp.
 
 Exit codes:
   0  success
-  1  a listener was left out because it would be looser, or the clients of a
-     broker would no longer be served
-  2  there is nothing to import, or FILE is not a configuration of that program`
+  1  a listener was left out because it has a looser note, or a server was left
+     out that might proxy clients to an MQTT broker
+  2  there is nothing to import, or FILE is not a configuration of the proxy
+     that the command names`
 
 func newImport() *cobra.Command {
 	cmd := &cobra.Command{
@@ -120,9 +122,9 @@ directories, name all of them in the same order.
 
 func importFlags(cmd *cobra.Command, o *convert.Options, verbose *bool) {
 	cmd.Flags().BoolVar(verbose, "verbose", false, "print all notes of the import, including repeated notes and notes that need no decision from you")
-	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener even though, because of the directive at `FILE:LINE`, mqedge may admit clients or requests that the original refuses; can be repeated; without a value, accept every such directive")
+	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener although the directive at `FILE:LINE` has a looser note, which means that mqedge may admit clients or requests that the original refuses; can be repeated; without a value, the flag applies to every looser note")
 	cmd.Flags().Lookup(convert.AcceptFlag).NoOptDefVal = convert.AcceptAll
-	cmd.Flags().StringArrayVar(&o.AcceptLeftOut, convert.AcceptLeftOutFlag, nil, "let the import succeed although it leaves out the server at `FILE:LINE`, which may serve MQTT clients; can be repeated; without a value, accept every such server")
+	cmd.Flags().StringArrayVar(&o.AcceptLeftOut, convert.AcceptLeftOutFlag, nil, "let the import succeed without the server at `FILE:LINE`, although that server may serve MQTT clients; can be repeated; without a value, the flag applies to every server that is left out")
 	cmd.Flags().Lookup(convert.AcceptLeftOutFlag).NoOptDefVal = convert.AcceptAll
 	cmd.Flags().StringVar(&o.Protocol, "protocol", "", "the protocol for all listeners (`mqtt|tcp`); without this flag, the import guesses each listener's protocol")
 	cmd.RegisterFlagCompletionFunc("protocol", cobra.FixedCompletions([]string{"mqtt", "tcp"}, cobra.ShellCompDirectiveNoFileComp))

@@ -24,9 +24,10 @@ sessions. --username and --password-file imply --ask too. They supply a login fo
 tests and for the delivery check.
 
 If FILE balances by a hash, the import normally sets hash_strict, which keeps a client
-on its broker however uneven the load becomes. A cluster does not need that for a hash
-of the whole client id. For such a hash, --ask also tests a session takeover, and
-leaves hash_strict out if the brokers turn out to be one cluster.`
+on its broker however uneven the load becomes. If FILE hashes on the whole client id
+and the brokers form one cluster, hash_strict is unnecessary. So for a hash on the
+whole client id, --ask also tests whether the brokers take over each other's sessions.
+If the brokers turn out to be one cluster, the import omits hash_strict.`
 
 // askFlags are the flags with which an import asks the endpoints.
 type askFlags struct {
@@ -43,7 +44,7 @@ type importFunc func(convert.Options) (*convert.Result, error)
 func (f *askFlags) add(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.ask, "ask", false, "connect to the endpoints that may be MQTT brokers, to find out which health checks and node names to write")
 	cmd.Flags().BoolVar(&f.liveMoves, "live-moves", false, "configure live moves, which keep devices connected while their node is drained; implies --ask")
-	cmd.Flags().StringVar(&f.sessionExpiry, "session-expiry", "", "the `DURATION` that EMQX has in mqtt.session_expiry_interval, such as 2h; mqedge needs it to keep all MQTT 3 clients with persistent sessions connected in a drain")
+	cmd.Flags().StringVar(&f.sessionExpiry, "session-expiry", "", "the `DURATION` that EMQX has in mqtt.session_expiry_interval, such as 2h; without this value, a drain cannot keep all MQTT 3 clients with persistent sessions connected")
 	cmd.Flags().Var(&f.nodePorts, "node-ports", "say which `PORTS` of a host belong to the same node, if EMQX does not report its node names; 1883+8883,1884+8884 means two nodes with two ports each; can be repeated")
 	f.credentials.add(cmd)
 }

@@ -25,46 +25,48 @@ func newInit() *cobra.Command {
 		Use:        "init [NODE... | PORT...]",
 		Short:      "Write the recommended configuration for your EMQX nodes",
 		SuggestFor: []string{"setup", "new"},
-		Long: `Write a configuration that terminates TLS in front of the given EMQX nodes, into the
-file mqedge.yaml in the current directory. Each NODE is a host, followed by a port
-unless the port is 1883. A single NODE can also be a DNS name that resolves to all
+		Long: `Write the file mqedge.yaml in the current directory, with a configuration that
+terminates TLS in front of the given EMQX nodes. Each NODE is HOST or HOST:PORT, and
+the default port is 1883. A single NODE can also be a DNS name that resolves to all
 nodes. init never overwrites a file. In the container image, init writes into the
 directory mounted at /etc/mqedge.
 
 init tests whether each node expects the PROXY protocol. With 2 to 30 nodes, it also
 tries the delivery check, which publishes a few test messages to see whether the nodes
 form one cluster. With --live-moves, it also tests whether one node can take over a
-session from another. init writes the settings that work, and prints what you have to
-change in EMQX to use the other settings. If EMQX needs a login, add --username and
---password-file.
+session from another. init writes the settings that have passed these tests. For the
+remaining settings, it prints what you would have to change in EMQX. If EMQX needs a
+login, add --username and --password-file.
 
 With --gossip or --docker, the edge finds its nodes by service discovery, so init tests
 no node. --gossip also writes agent.yaml, the configuration of the agent that runs on
-every EMQX host and announces the host's nodes. It creates the key file gossip.keys
-too, unless that file exists. With --gossip, the arguments are ports instead of nodes:
-each PORT is the MQTT port of one node on an EMQX host. If a node has several ports,
-join them with +, as in 1883+8883.
+every EMQX host and announces the host's nodes. init also creates the key file
+gossip.keys, unless that file exists. With --gossip, the arguments are ports instead of
+nodes: each PORT is the MQTT port of one node on an EMQX host. If a node has several
+ports, join them with +, as in 1883+8883.
 
---docker finds the containers that have the label mqedge.service=emqx. It looks on the
-edge's own host, or on the agents' hosts if you also give --gossip.
+--docker finds the containers that have the label mqedge.service=emqx. mqedge looks for
+these containers on the edge's own host. If you also give --gossip, the agents look for
+them on their hosts instead.
 
 Without --cert, init creates a self-signed test certificate in cert.pem and key.pem.
 
 If you give --hooks and the nodes are on other hosts, init also writes sidecar.yaml.
-Run mqedge with that file beside each node, to balance the node's hook calls. With
---gossip, the agents do that job instead.
+Run mqedge with that file on each node's host, to balance the node's hook calls over
+the hook servers. With --gossip, the agents balance the hook calls instead.
 
---fast-failover needs the delivery check. If init tests no node, as with --gossip or
---offline, it writes that check only if you give --username and --password-file.
+--fast-failover needs the delivery check. With flags such as --gossip or --offline,
+init tests no node. It then writes the delivery check only if you give --username and
+--password-file.
 
 With --from FILE, init extends an existing configuration instead of writing a new one.
 It adds what your flags ask for: discovery, --hooks, --live-moves, --fast-failover or
-the login. init writes the result to FILE.new, and shows a diff. Your names, comments
-and listed endpoints are kept.
+the login from --username and --password-file. init writes the result to FILE.new, and
+shows a diff. Your names, comments and listed endpoints are kept.
 
-With --from and --gossip, init writes an agent file for each host among the endpoints
-of FILE. You then need to give each PORT only if EMQX does not report the names of its
-nodes. Agent files in the same directory as FILE are extended too.
+With --from and --gossip, init writes an agent file for each host that has endpoints in
+FILE. If EMQX reports the names of its nodes, you can omit the PORT arguments. If the
+directory of FILE already has agent files, init extends those files too.
 
 Exit codes:
   0  success
@@ -135,12 +137,12 @@ If init fails, it writes nothing.`,
 	cmd.Flags().StringVar(&s.Cert, "cert", "", "the `FILE` with the server certificate, followed by its intermediate certificates")
 	cmd.Flags().StringVar(&s.Key, "key", "", "the `FILE` with the private key for the certificate in --cert")
 	cmd.Flags().BoolVar(&s.LiveMoves, "live-moves", false, "configure live moves, which keep devices connected while their node is drained")
-	cmd.Flags().StringVar(&s.SessionExpiry, "session-expiry", "", "the `DURATION` that EMQX has in mqtt.session_expiry_interval, such as 2h; mqedge needs it to keep all MQTT 3 clients with persistent sessions connected in a drain")
+	cmd.Flags().StringVar(&s.SessionExpiry, "session-expiry", "", "the `DURATION` that EMQX has in mqtt.session_expiry_interval, such as 2h; without this value, a drain cannot keep all MQTT 3 clients with persistent sessions connected")
 	cmd.Flags().BoolVar(&s.FastFailover, "fast-failover", false, "configure the edge to disconnect the devices of a node that hangs or is cut off from its cluster, so that they reconnect to another node")
 	cmd.Flags().StringSliceVar(&s.Hooks, "hooks", nil, "balance EMQX's hooks over the hook servers at these `ADDRESSES`, separated by commas")
 	cmd.Flags().StringSliceVar(&s.Edges, "gossip", nil, "use gossip, in which agents on the EMQX hosts announce the nodes; give the `ADDRESSES` of your edges, separated by commas")
 	cmd.Flags().BoolVar(&s.Docker, "docker", false, "let the edge find the EMQX nodes by the labels of their Docker containers")
-	cmd.Flags().BoolVar(&offline, "offline", false, "do not contact the nodes; the configuration then gets the delivery check only if you give a login")
+	cmd.Flags().BoolVar(&offline, "offline", false, "do not contact the nodes; the configuration then gets the delivery check only if you give --username and --password-file")
 	cmd.Flags().StringVar(&from, "from", "", "extend a copy of this configuration `FILE`, instead of writing a new one")
 	credentials.add(cmd)
 	return cmd

@@ -23,7 +23,8 @@ func newRebalance() *cobra.Command {
 		Long: `Even out the load of an upstream, for example after an endpoint has joined or
 recovered. mqedge gradually disconnects clients from the endpoints that have more than
 their fair share, so that these clients reconnect to the other endpoints. If the
-upstream has move: live, clients stay connected while they move, where that is safe.
+upstream has move: live, mqedge moves a client without disconnecting it, provided that
+this is safe for the client.
 
 The command rebalances once. To make mqedge rebalance automatically, configure
 upstreams.NAME.rebalance.

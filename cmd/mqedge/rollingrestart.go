@@ -43,10 +43,11 @@ example command line with the nodes of your edge.
 
 Before it restarts a node, rolling-restart waits up to --return-timeout for the drained
 clients with persistent sessions to reconnect. Some clients never reconnect, because
-they have just lost their power or their network coverage. So after that time,
-rolling-restart continues if at most 2 % of the node's clients are absent, rounded up
-to a whole client. Like all offline devices, these clients lose their sessions. With
---max-absent-percent 0, one absent client stops the rolling restart.
+they have just lost their power or their network coverage. So when --return-timeout has
+passed, rolling-restart continues if at most 2 % of the node's clients are still
+absent. That limit is rounded up: of 120 clients, 3 may be absent. Like all offline
+devices, the absent clients lose their sessions. With --max-absent-percent 0, one
+absent client stops the rolling restart.
 
 After a failure or Ctrl-C, the current node stays drained, and the last lines of the
 output say how to continue. The exit codes are the same as for mqedge drain. In
@@ -81,10 +82,10 @@ not become fit in time.`,
 	f.add(cmd)
 	cmd.Flags().Var(seconds{&over}, "over", overUsage)
 	cmd.Flags().Var(seconds{&r.drain.wait.timeout}, "timeout",
-		"limit each step, including COMMAND, to this `TIME`; without this flag, only the wait for a restarted node is limited, to "+numtext.Duration(defaultNodeTimeout))
+		"limit each step, including COMMAND, to this `TIME`; without this flag, only the wait for a restarted node has a limit, which is "+numtext.Duration(defaultNodeTimeout))
 	cmd.Flags().Var(seconds{&r.drain.wait.returnTime}, "return-timeout", returnTimeoutUsage)
 	cmd.Flags().Var(&r.drain.wait.maxAbsent, maxAbsentFlag, maxAbsentUsage)
-	cmd.Flags().StringSliceVar(&r.ignored, "ignore", nil, "continue although these other `NODES` fail their checks or are drained")
+	cmd.Flags().StringSliceVar(&r.ignored, "ignore", nil, "restart the given nodes even if these other `NODES` fail their checks or are drained")
 	cmd.Flags().BoolVar(&r.resume, "resume", false, "continue an interrupted run: accept that the first NODE is already drained, and run COMMAND for that node again")
 	cmd.Flags().BoolVar(&r.rebalance, "rebalance", false, "after the last restart, even out the clients across the nodes, as mqedge rebalance does")
 	cmd.Flags().BoolVar(&r.drain.dryRun, "dry-run", false, dryRunUsage)

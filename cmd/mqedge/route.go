@@ -30,9 +30,9 @@ over the time in drain.over. The share stays in force until you change that rout
 share in the configuration file. To return to the configured share, write the word
 "file" as SHARE.
 
-The move pauses while the new upstream does not accept the clients. To cancel the move,
-set the previous share again. To disconnect the clients anyway, run mqedge route
-LISTENER --force.`,
+If the new upstream does not accept the clients, mqedge pauses, and leaves the
+remaining clients on their old upstream. To cancel the change, set the previous share
+again. To disconnect the remaining clients anyway, run mqedge route LISTENER --force.`,
 		Example: "  mqedge route front\n  mqedge route front emqx-new 20%\n  mqedge route front emqx-new file",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 && len(args) != 3 {

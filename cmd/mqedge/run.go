@@ -44,10 +44,10 @@ Reloads and upgrades read the file chosen at startup. mqedge handles these signa
                     process; if the upgrade fails, the old process continues
   SIGTERM, SIGINT   graceful shutdown; a second signal exits at once
 
-In a container, mqedge waits instead of starting if another container already serves
-with the same state file, the same network and a common listener address. That is how
-you upgrade a container: on SIGUSR2 or SIGTERM, the old container hands its connections
-over to the waiting container.
+To upgrade a container, start a second container while the old container is still
+serving. If both have the same state file, the same network and at least one listener
+address in common, the new mqedge waits instead of opening its ports. On SIGUSR2 or
+SIGTERM, the old container then hands its connections over to the waiting container.
 
 Exit codes: 0 ended by a signal, 1 could not start, 2 invalid command line or configuration.`,
 		Example: "  mqedge run /etc/mqedge/mqedge.yaml",

@@ -6,7 +6,7 @@ var (
 	engineUpDesc = prometheus.NewDesc("mqedge_docker_up",
 		"1 while the Docker Engine responds to mqedge's Docker discovery.", nil, nil)
 	containersDesc = prometheus.NewDesc("mqedge_docker_containers",
-		"Containers with mqedge.* labels by state: announced, waiting (not running, or not yet healthy), or wrong (cannot be announced).", []string{"state"}, nil)
+		"Docker containers that have mqedge.* labels, by state: announced (offered as endpoints), waiting (not running, or not yet healthy), or wrong (cannot be announced).", []string{"state"}, nil)
 )
 
 type collector struct{ announcer func() *Announcer }

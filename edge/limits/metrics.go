@@ -14,9 +14,9 @@ var (
 	usedDesc = prometheus.NewDesc("mqedge_memory_used_bytes",
 		"Memory that counts towards mqedge_memory_limit_bytes, excluding memory that can be reclaimed.", nil, nil)
 	heldDesc = prometheus.NewDesc("mqedge_budget_held_bytes",
-		"Memory that mqedge has set aside for work in progress, such as connecting clients or gRPC calls, by the use of that memory.", []string{"use"}, nil)
+		"Memory that mqedge has set aside for work in progress, such as connecting clients or gRPC calls, by the kind of work. The use label names that kind.", []string{"use"}, nil)
 	refusedDesc = prometheus.NewDesc("mqedge_budget_refused_total",
-		"How often mqedge refused work or paused reading, because that kind of work had used up its share of the memory or open files. The use label names the kind of work.", []string{"use"}, nil)
+		"How often mqedge refused new work, such as a connection, or paused reading, because one kind of work had used up its share of the memory or open files. The use label names the kind of work.", []string{"use"}, nil)
 )
 
 // Describe implements [prometheus.Collector].

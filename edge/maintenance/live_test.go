@@ -62,7 +62,7 @@ func TestAnUpgradeKeepsTheMetricsOfLiveMoves(t *testing.T) {
 	}
 	e.upgrade()
 	want := fmt.Sprintf(`
-# HELP mqedge_live_move_fallbacks_total Clients that mqedge could not move to another endpoint while they stayed connected (a live move), so that they had to reconnect.
+# HELP mqedge_live_move_fallbacks_total Clients that had to reconnect because a live move was not possible. A live move keeps a client connected while mqedge moves it to another endpoint.
 # TYPE mqedge_live_move_fallbacks_total counter
 mqedge_live_move_fallbacks_total{reason="timeout",upstream="blue"} 1
 # HELP mqedge_live_moves_total Clients that mqedge moved to another endpoint without disconnecting them (live moves).

@@ -6,7 +6,7 @@ var (
 	usedDesc = prometheus.NewDesc("mqedge_upstream_source_ports_used",
 		"Local ports in use for connections from one source address (see source_addresses) to one endpoint address.", []string{"upstream", "source", "endpoint"}, nil)
 	portsDesc = prometheus.NewDesc("mqedge_upstream_source_ports",
-		"The number of local ports that the connections from one source address to one endpoint address can use.", []string{"upstream"}, nil)
+		"The number of local ports that are available for each pair of a source address and an endpoint address.", []string{"upstream"}, nil)
 )
 
 type collector struct{ sets func() map[string]*Set }

@@ -16,7 +16,7 @@ func TestSourcePortsInUseAreExported(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := `
-# HELP mqedge_upstream_source_ports The number of local ports that the connections from one source address to one endpoint address can use.
+# HELP mqedge_upstream_source_ports The number of local ports that are available for each pair of a source address and an endpoint address.
 # TYPE mqedge_upstream_source_ports gauge
 mqedge_upstream_source_ports{upstream="emqx"} 1000
 # HELP mqedge_upstream_source_ports_used Local ports in use for connections from one source address (see source_addresses) to one endpoint address.
