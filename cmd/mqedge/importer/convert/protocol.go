@@ -95,8 +95,8 @@ func (s Stream) Protocol() (protocol, why string) {
 	case slices.ContainsFunc(s.Behind, otherPort), slices.ContainsFunc(s.Front, otherPort):
 		return "tcp", ""
 	case doubtful:
-		return "tcp", "if this is MQTT over WebSocket, write mqtt_ws to enable the MQTT features, and list any tunnel, CDN or load " +
-			"balancer in front in websocket.trust_forwarded, or EMQX sees all its clients at one address"
+		return "tcp", "if this is MQTT over WebSocket, write mqtt_ws to enable the MQTT features; if a tunnel, CDN or HTTP load " +
+			"balancer in front appends to X-Forwarded-For, also list it in websocket.trust_forwarded, or EMQX sees all its clients at one address"
 	}
 	return "tcp", mayBeMQTT
 }

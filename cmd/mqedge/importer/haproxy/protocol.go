@@ -122,8 +122,8 @@ func (im *importer) separatesMQTT(f *section) bool {
 // test of the first bytes does not select exactly the same clients.
 const useAuto = "write protocol: auto, and replace the listener's upstream and routes with " +
 	"routes: [{protocol: mqtt, upstream: NAME}, {protocol: mqtt_ws, upstream: NAME}]. Add an upstream for a backend that has none, and " +
-	"repeat each backend's other conditions and access rules in the routes. List any tunnel, CDN or load balancer in front in " +
-	"websocket.trust_forwarded, or EMQX sees all its WebSocket clients at one address"
+	"repeat each backend's other conditions and access rules in the routes. If a tunnel, CDN or HTTP load balancer in front appends to " +
+	"X-Forwarded-For, list it in websocket.trust_forwarded, or EMQX sees all its WebSocket clients at one address"
 
 // sharesWithWebSocket reports whether a frontend in mode tcp seems to serve both MQTT and MQTT over WebSocket at one port. Either its
 // backends show that, or it leads to a broker and has a backend for HTTP clients. A test of ALPN or of the first bytes is no such evidence,

@@ -64,7 +64,7 @@ listeners:
 
   tls_443: # protocols.conf:16
     bind: 0.0.0.0:443
-    protocol: tcp # if this is MQTT over WebSocket, write mqtt_ws to enable the MQTT features, and list any tunnel, CDN or load balancer in front in websocket.trust_forwarded, or EMQX sees all its clients at one address
+    protocol: tcp # if this is MQTT over WebSocket, write mqtt_ws to enable the MQTT features; if a tunnel, CDN or HTTP load balancer in front appends to X-Forwarded-For, also list it in websocket.trust_forwarded, or EMQX sees all its clients at one address
     upstream: emqx_ws
     tls: # protocols.conf:3
       certificates:
