@@ -42,10 +42,12 @@ func adviseImportAgain(say survey.SayFunc, given, retry survey.Login) {
 // The shell empties the target of > at once, so an import that fails, as for a missing password file, would destroy the earlier result.
 // The command therefore writes to a temporary file first. If this run is already such a command, the operator's file is the one without
 // the suffix. The suffix is not .new, because init --from refuses to run while a file with that suffix is left over.
+//
+// The command looks at the output instead of the exit code, because an import that leaves out a listener writes its result and exits with 1.
 func replaceOnSuccess(output string) string {
 	const suffix = ".importing"
 	file := strings.TrimSuffix(output, suffix)
-	return fmt.Sprintf("> %s && mv %[1]s %s", shellPath(file+suffix), shellPath(file))
+	return fmt.Sprintf("> %s; test -s %[1]s && mv %[1]s %s", shellPath(file+suffix), shellPath(file))
 }
 
 // redirectionTarget returns the name of the file to which the shell has redirected an output, as in `> mqedge.yaml`. It returns "" for a
