@@ -75,6 +75,7 @@ func (q *inquiry) update(all []balancer.EndpointStatus) {
 			e.due, e.arrived, e.retry = true, true, backoff{}
 		}
 		e.status = status
+		e.Witness = e.Witness && !status.Backup // A reload can turn a witness into a backup.
 		q.endpoints[status.Address] = e
 	}
 	q.judge()

@@ -45,6 +45,14 @@ func TestABackupIsNoWitness(t *testing.T) {
 	})
 }
 
+func TestAWitnessThatBecomesABackupReleasesTheOthers(t *testing.T) {
+	withOpenNode(t, func(t *testing.T, s *site) {
+		s.pool.Update([]balancer.Endpoint{{Addr: "a", Backup: true}, {Addr: "b"}})
+		time.Sleep(time.Second)
+		s.wantWithheld()
+	})
+}
+
 func TestANodeThatRefusesEverybodyForAWhileIsNoWitness(t *testing.T) {
 	withSite(t, responses{refuses, accepts}, func(t *testing.T, s *site) {
 		s.set("a", accepts) // It has finished booting, and its hooks admit everybody.
