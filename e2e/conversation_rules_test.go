@@ -18,19 +18,19 @@ type documentedDifference struct {
 var (
 	// lateWill lets a step wait for the will of a persistent session. What is observed after that wait must be the same.
 	lateWill = &documentedDifference{
-		page: "reference/moves.md", quote: "will comes that much later",
+		page: "reference/moves.md", quote: "one second later than it otherwise would",
 		allows: slices.Equal[observations],
 	}
 	willCancelledByReturn = &documentedDifference{
-		page: "reference/moves.md", quote: "if the client first returns without a clean start",
+		page: "reference/moves.md", quote: "if the client reconnects during the delay and resumes its session",
 		allows: lacksOnlyTheWill,
 	}
 	willCancelledByTakeover = &documentedDifference{
-		page: "reference/moves.md", quote: "a device that resumes its session before EMQX notices the dead connection causes no will",
+		page: "reference/moves.md", quote: "resumes its session before EMQX has noticed that the old connection is dead",
 		allows: lacksOnlyTheWill,
 	}
 	unreadableConnect = &documentedDifference{
-		page: "reference/reasons.md", quote: "the client id or user name cannot be read from CONNECT",
+		page: "reference/reasons.md", quote: "cannot read the client id or user name from the CONNECT packet",
 		allows: func(direct, proxied observations) bool {
 			return direct[0].subject == connectRefused && proxied[0].subject == connectionClosed
 		},
