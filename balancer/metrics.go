@@ -13,7 +13,7 @@ func NewCollector(pools func() []*Pool) prometheus.Collector {
 		active:   desc("connections_active", "Open connections to the endpoint, including those that are being set up."),
 		connects: desc("connects_total", "Attempts to connect to the endpoint."),
 		failures: desc("connect_failures_total", "Attempts to connect to the endpoint that failed or were refused."),
-		retries:  desc("retries_total", "Attempts to connect to the endpoint after another endpoint had failed."),
+		retries:  desc("retries_total", "Attempts to connect a client to this endpoint after the client's attempt at another endpoint had failed."),
 	}
 }
 

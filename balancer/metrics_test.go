@@ -35,7 +35,7 @@ mqedge_upstream_connections_active{endpoint="B",upstream="emqx"} 1
 # TYPE mqedge_upstream_connects_total counter
 mqedge_upstream_connects_total{endpoint="A",upstream="emqx"} 1
 mqedge_upstream_connects_total{endpoint="B",upstream="emqx"} 1
-# HELP mqedge_upstream_retries_total Attempts to connect to the endpoint after another endpoint had failed.
+# HELP mqedge_upstream_retries_total Attempts to connect a client to this endpoint after the client's attempt at another endpoint had failed.
 # TYPE mqedge_upstream_retries_total counter
 mqedge_upstream_retries_total{endpoint="A",upstream="emqx"} 0
 mqedge_upstream_retries_total{endpoint="B",upstream="emqx"} 1

@@ -13,9 +13,9 @@ var (
 	urgencyDesc = prometheus.NewDesc("mqedge_certificate_urgency",
 		"How urgently a certificate in use, or its chain, needs renewal: 0 if no action is needed, 1 for a warning, and 2 if the expiry is critically close.", []string{"certificate"}, nil)
 	earliestDesc = prometheus.NewDesc("mqedge_tls_expiry_seconds",
-		"Time until the earliest expiry among the certificates, intermediates, CAs or CRLs in a file. Negative after that expiry.", []string{"kind", "file"}, nil)
+		"Time until the first of the certificates, intermediates, CAs or CRLs in a file expires. Negative once one of them has expired.", []string{"kind", "file"}, nil)
 	staleDesc = prometheus.NewDesc("mqedge_certificate_reload_failed",
-		"1 while the changed TLS files of a listener or upstream cannot be loaded. The previous files stay in use.", []string{"kind", "name"}, nil)
+		"1 if the TLS files of a listener or upstream have changed, and mqedge cannot load the new files. The previous files stay in use.", []string{"kind", "name"}, nil)
 )
 
 type collector struct {

@@ -22,7 +22,7 @@ func TestACertificateOfSeveralListenersIsExportedOnce(t *testing.T) {
 		t.Errorf("%d certificates are exported, want the file and the one in memory", n)
 	}
 	want := `
-# HELP mqedge_certificate_reload_failed 1 while the changed TLS files of a listener or upstream cannot be loaded. The previous files stay in use.
+# HELP mqedge_certificate_reload_failed 1 if the TLS files of a listener or upstream have changed, and mqedge cannot load the new files. The previous files stay in use.
 # TYPE mqedge_certificate_reload_failed gauge
 mqedge_certificate_reload_failed{kind="listener",name="a"} 0
 mqedge_certificate_reload_failed{kind="listener",name="b"} 1
@@ -45,7 +45,7 @@ func TestTheEarliestExpiryOfEachKindInAFileIsExported(t *testing.T) {
 			}, []Status{{Name: "emqx", Expiries: []Expiry{in(CA, "ca.pem", time.Second)}}}
 		})
 		want := `
-# HELP mqedge_tls_expiry_seconds Time until the earliest expiry among the certificates, intermediates, CAs or CRLs in a file. Negative after that expiry.
+# HELP mqedge_tls_expiry_seconds Time until the first of the certificates, intermediates, CAs or CRLs in a file expires. Negative once one of them has expired.
 # TYPE mqedge_tls_expiry_seconds gauge
 mqedge_tls_expiry_seconds{file="b",kind="certificate"} 3600
 mqedge_tls_expiry_seconds{file="ca.pem",kind="ca"} 1

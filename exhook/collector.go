@@ -16,7 +16,7 @@ var (
 	earlyDroppedDesc = prometheus.NewDesc("mqedge_exhook_early_ack_dropped_total",
 		"Hook calls that mqedge acknowledged to EMQX (early_ack), but never delivered to a hook server.", []string{"upstream", "hook"}, nil)
 	driftDesc = prometheus.NewDesc("mqedge_exhook_drift",
-		"EMQX nodes that have loaded a different list of hooks than the hook servers currently register.", []string{"upstream"}, nil)
+		"EMQX nodes whose loaded hooks differ from the hooks that the hook servers currently register.", []string{"upstream"}, nil)
 	waitingCallsDesc = prometheus.NewDesc("mqedge_grpc_calls_waiting",
 		"Hook calls that are waiting because all hook servers are unavailable or full. Calls that mqedge has already acknowledged (early_ack) are not counted.", []string{"upstream"}, nil)
 	queueWaitingDesc = prometheus.NewDesc("mqedge_exhook_queue_waiting",
@@ -24,15 +24,15 @@ var (
 	queueOldestDesc = prometheus.NewDesc("mqedge_exhook_queue_oldest_seconds",
 		"How long the oldest hook call in a queue has waited for a hook server, or 0 if the queue is empty.", []string{"upstream", "queue"}, nil)
 	earlyFailingDesc = prometheus.NewDesc("mqedge_exhook_early_ack_failing",
-		"1 while every attempt to deliver the calls of some hook fails, so that calls which mqedge has already acknowledged (early_ack) are stuck in the queue.", []string{"upstream"}, nil)
+		"1 while the queued calls of at least one hook are stuck, because every attempt to deliver them to a hook server fails. mqedge has already acknowledged these calls to EMQX (early_ack).", []string{"upstream"}, nil)
 	limitDesc = prometheus.NewDesc("mqedge_exhook_provider_limit",
-		"The maximum number of concurrent calls that mqedge sends to an overloaded hook server. 0 means that the server is not overloaded.", []string{"upstream", "endpoint"}, nil)
+		"The maximum number of concurrent calls that mqedge sends to an overloaded hook server. The value is 0 while the server is not overloaded.", []string{"upstream", "endpoint"}, nil)
 	badCallsDesc = prometheus.NewDesc("mqedge_grpc_refused_total",
-		"Errors of gRPC clients, by reason: call (the call exceeds a limit or is not gRPC), stream (the stream violates HTTP/2) or connection (mqedge closed the connection because of such errors).", []string{"upstream", "reason"}, nil)
+		"Errors of gRPC clients, by reason: call (a call exceeds a limit or is not gRPC), stream (a stream violates HTTP/2) or connection (mqedge closed a client's connection because of the client's errors).", []string{"upstream", "reason"}, nil)
 	nodesDesc = prometheus.NewDesc("mqedge_exhook_nodes",
 		"EMQX nodes by the state of their hooks: loaded (in use), unconfirmed (loaded, but not called yet), partial (loaded before all hook servers had registered) or missing.", []string{"upstream", "hooks"}, nil)
 	nodeCallsDesc = prometheus.NewDesc("mqedge_exhook_node_calls_total",
-		"Hook calls by the EMQX node that made them. At most 64 nodes have their own series, and further nodes are counted as other. When all 64 series are in use, a new node takes the place of a node that has made no call for 30 seconds.", []string{"upstream", "node"}, nil)
+		"Hook calls by the EMQX node that made them. At most 64 nodes have their own series. The calls of further nodes are counted under the node name other. When all 64 series are in use, a new node takes the place of a node that has made no call for 30 seconds.", []string{"upstream", "node"}, nil)
 )
 
 type collector struct{ upstreams func() []*Upstream }

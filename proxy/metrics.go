@@ -68,7 +68,7 @@ func NewMetrics(listeners func() []*Listener) *Metrics {
 		requests:     desc("mqedge_http_requests_total", "HTTP requests, by the first digit of the response's status code.", "status"),
 		tlsVersions:  desc("mqedge_connections_by_tls_version", "Open connections that are being served, by TLS version: 1.0 to 1.3, or none. If a load balancer in front terminates TLS and does not report the version, the label has the value unknown.", "version"),
 		mqttVersions: desc("mqedge_connections_by_mqtt_version", "Open connections that an endpoint serves, by the client's MQTT version.", "version"),
-		tlsCiphers:   desc("mqedge_connections_by_tls_cipher", "Open connections that are being served, by TLS cipher suite. Only connections whose TLS mqedge terminates are counted.", "cipher"),
+		tlsCiphers:   desc("mqedge_connections_by_tls_cipher", "Open connections that are being served, by TLS cipher suite. A connection is counted only if mqedge terminates its TLS.", "cipher"),
 		protocols:    desc("mqedge_connections_by_protocol", "Open connections that are being served, by the client's protocol.", "protocol"),
 		messages:     desc("mqedge_mqtt_messages_total", "MQTT PUBLISH packets, by direction: in (from clients) or out (to clients).", "direction"),
 

@@ -31,10 +31,10 @@ particular order, unless you add --sort. With --by, the command counts the match
 connections in groups, such as by user name, instead of listing them.
 
 If you give a client id and no other filter, the command also shows the device's
-history: how its latest connections ended, and when it was refused. That works even
-while the device is offline. With --all-edges, the edge also asks the other edges
-through encrypted gossip, and merges the device's histories from all edges. If an edge
-sends no data, the output names that edge.
+history: how its latest connections ended, and when it was refused. The history is
+available even while the device is offline. With --all-edges, the history also includes
+the device's connections to the other edges, which needs encrypted gossip. If one of
+the other edges sends no data, the output names that edge.
 
 mqedge reads the client id, the user name and the MQTT version from the CONNECT packet.
 Listeners with protocol tcp do not read that packet, so use --address to find their

@@ -21,13 +21,13 @@ func newDemo() *cobra.Command {
 		Long: `Run a complete example site on this host, without any other software. The demo starts
 three embedded brokers that use the PROXY protocol, an edge that terminates TLS for the
 brokers, and dozens of devices. It also starts two hook servers, which the brokers call
-as EMQX would through ExHook. An agent tells the edge about the brokers and hook
-servers by gossip.
+as EMQX would through ExHook. A second mqedge, called an agent, tells the edge about
+the brokers and hook servers by gossip.
 
 The demo then shows what happens when it stops and restarts a broker and a hook server,
-and when it adds and removes a broker. On Linux, it also upgrades an edge in a child
-process while that edge's devices stay connected. The demo uses free ports on loopback,
-and removes its files at the end.
+and when it adds and removes a broker. On Linux, the demo also starts an edge as a
+child process, and upgrades that edge while its devices stay connected. The demo uses
+free ports on loopback, and removes its files at the end.
 
 At the end, the demo prints whether everything worked. Without --duration, this result
 appears after about 30 seconds. The demo then keeps running, so that you can try

@@ -29,17 +29,16 @@ func newDoctor() *cobra.Command {
 		SuggestFor: []string{"diagnose"},
 		Long: `Check whether this host is suitable for a configuration. doctor examines the limit of
 open files, the listeners' ports, ephemeral ports, kernel queues, connection tracking,
-memory, the configured files and the endpoints. It also looks for containers that need
-a port which another program uses, and for EMQX nodes that conflict with each other.
-Each finding shows the command that corrects the problem. doctor itself changes
-nothing.
+memory, the configured files and the endpoints. doctor also looks for port conflicts
+between a container and another program, and between EMQX nodes on this host. Each
+finding shows the command that corrects the problem. doctor itself changes nothing.
 
 ` + defaultConfigHelp + `
 If neither exists, or with -c "", only the host's general settings are checked.
 
 If you run doctor as root, it can name the process that uses a port. As root, doctor
-also checks the permissions of the mqedge service or process that uses FILE as its
-configuration.
+also finds the mqedge service or process that runs FILE, and checks whether that
+service or process may open the files that it needs.
 
 doctor tests each endpoint with a short MQTT connection. To find nodes that are cut off
 from their cluster (split brain), doctor also publishes a few test messages on each

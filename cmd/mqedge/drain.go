@@ -23,7 +23,7 @@ import (
 const (
 	overUsage          = "spread the drain over this `TIME`, such as 30s, instead of the time in drain.over; clients that stay connected (live moves) may take longer"
 	timeoutUsage       = "with --wait, give up waiting after this `TIME`"
-	returnTimeoutUsage = "after the last client has left the endpoint, wait up to this `TIME` for the moved clients to reconnect; with 0, the command does not wait for the clients, but still fails if a session was lost"
+	returnTimeoutUsage = "after the last client has left the endpoint, wait up to this `TIME` for the moved clients to reconnect; if TIME is 0, the command does not wait for the clients, but still fails if a client has lost its session"
 	dryRunUsage        = "change nothing, and only say how many clients would stay connected (move live) and how many would have to reconnect"
 )
 
@@ -41,30 +41,32 @@ func newDrain() *cobra.Command {
 mqedge sends no new clients to a drained endpoint. It also disconnects the endpoint's
 clients gradually, so that they reconnect to the other endpoints.
 
-NODE drains all endpoints of an EMQX node, in all upstreams; mqedge status shows the
-nodes. ENDPOINT is the address or the name of a single endpoint. You can omit UPSTREAM
-if only one upstream has that endpoint. HOST is an IP address, a host name from the
-endpoints' addresses, or the name of an endpoint or a node.
+If you give a NODE, the command drains all endpoints of that EMQX node, in all
+upstreams. mqedge status shows the names of the nodes. ENDPOINT is the address or the
+name of a single endpoint. You can omit UPSTREAM if only one upstream has that
+endpoint. HOST can be an IP address, a host name that appears in an endpoint's address,
+or the name of an endpoint or a node.
 
 If HOST is the name of an endpoint or a node, the drain also covers unnamed endpoints
 on the same host. For example, if node2 is at 10.0.0.12, --host node2 also drains an
 unnamed endpoint 10.0.0.12:8083. But if another named node is at 10.0.0.12 too, the
-unnamed endpoint may belong to that node, and is not drained.
+unnamed endpoint could belong to either node, so mqedge does not drain that endpoint.
 
 If the upstream has move: live, mqedge moves an MQTT client to another node without
 disconnecting it (a live move), provided that this is safe for the client. --dry-run
 says how many clients can stay connected, and why the other clients must reconnect. The
 dry run counts the clients of all reachable edges. If the upstream lacks move: live,
---dry-run says how many clients could stay connected with that setting.
+--dry-run says how many clients could stay connected if you added move: live.
 
-A drain pauses if the other endpoints do not accept the moved clients, or if the moved
-clients lose their sessions. To disconnect the remaining clients anyway, repeat the
-command with --force. To cancel the drain, run mqedge enable.
+The clients that have left the drained endpoint are called the moved clients. A drain
+pauses if the other endpoints do not accept the moved clients, or if the moved clients
+lose their sessions. To disconnect the remaining clients anyway, repeat the command
+with --force. To cancel the drain, run mqedge enable.
 
 If all other endpoints of the upstream are already drained, the drain disconnects all
-clients without pausing. In a terminal, the command asks for confirmation first. In a
-script it does not ask, so add --unless-last, which makes the command refuse to drain
-the last endpoint.
+clients without pausing. In a terminal, the command asks for confirmation before it
+drains the last endpoint. In a script, the command does not ask, so add --unless-last,
+which makes the command refuse to drain the last endpoint.
 
 With --wait, the command waits until every reachable edge reports that the endpoint has
 no clients left, and until the moved clients with persistent sessions have reconnected.
@@ -72,14 +74,15 @@ The sessions of offline devices stay on the node. Only EMQX's own node evacuatio
 move those sessions.
 
 A device that has just lost its power or its network coverage still looks connected,
-and does not come back after the drain. By default, a single such absent client makes
---wait fail with exit code 5. A large fleet always has such a device, so add
---max-absent-percent 2 in scripts.
+but does not reconnect after the drain. By default, --wait fails with exit code 5 if
+even one client with a persistent session stays absent. In a large fleet, some device
+has always just gone offline, so add --max-absent-percent 2 in scripts.
 
-If gossip has already lost contact with an edge, that edge may still serve clients. But
-the command cannot drain the endpoint on that edge, or count that edge's clients. The
-command then prints a warning, but can still exit with 0. So check with mqedge members
-that all edges are alive before you drain.
+An edge that gossip cannot reach may still be serving clients. If an edge is already
+unreachable when the drain begins, the command can neither drain the endpoint on that
+edge nor count that edge's clients. The command prints a warning about the unreachable
+edge, but can still exit with 0. So check with mqedge members that all edges are alive
+before you drain.
 
 Exit codes:
   0  success
@@ -133,7 +136,7 @@ If the command exits with 3, 4 or 5 after the drain has begun, the drain continu
 	cmd.Flags().BoolVar(&d.how.Force, "force", false, forceUsage)
 	cmd.Flags().BoolVar(&d.how.Local, "local", false, "drain the endpoint on this edge only, not on all edges of the gossip cluster")
 	cmd.Flags().BoolVar(&d.yes, "yes", false, "do not ask for confirmation if the drain leaves an upstream without any endpoint")
-	cmd.Flags().BoolVar(&d.unlessLast, "unless-last", false, "drain only if, on every edge, each affected upstream keeps an endpoint that passes its checks")
+	cmd.Flags().BoolVar(&d.unlessLast, "unless-last", false, "drain only if each affected upstream still has another endpoint that passes its checks; this must be true on every edge")
 	cmd.Flags().BoolVar(&d.wait.on, "wait", false, "wait until no reachable edge has a client on the endpoint, and the moved clients have reconnected")
 	cmd.Flags().Var(seconds{&d.wait.timeout}, "timeout", timeoutUsage)
 	cmd.Flags().Var(seconds{&d.wait.returnTime}, "return-timeout", returnTimeoutUsage)

@@ -35,8 +35,10 @@ fit if mqedge sees signs that the node has not loaded its ExHook hooks. Checks t
 have not configured are skipped.
 
 As a last test, the edge logs in at the node with a wrong password. If the node accepts
-that password although the other nodes refuse it, the node is not fit. A hook server is
-fit once it is connected and has answered OnProviderLoaded.
+that password although the other nodes refuse it, the node is not fit.
+
+If the endpoint is a hook server, it is fit once it is connected and has answered
+OnProviderLoaded, the call in which a server registers its hooks.
 
 The exit codes are the same as for mqedge drain.`,
 		Example:           "  mqedge enable emqx node2\n  mqedge enable node2 --wait --timeout 5m\n  mqedge enable --host 10.0.0.12",

@@ -27,7 +27,7 @@ func filterFlags() []filterFlag {
 		{"listener", "clients of the listener `NAME`", listenerNames},
 		{"upstream", "clients of the upstream `NAME`", upstreamNames},
 		{"endpoint", "clients of this `ENDPOINT`, which you can give as a node name, an endpoint name, or an address with or without the port", endpointNames},
-		{"tls-version", "clients with this TLS `VERSION`, such as 1.0; none selects clients without TLS", oneOf(group.Values("tls_version")...)},
+		{"tls-version", "clients with this TLS `VERSION`, such as 1.0; the value none selects clients without TLS", oneOf(group.Values("tls_version")...)},
 		{"tls-cipher", "clients with this `TEXT` in their cipher suite, such as CBC", oneOf()},
 		{"mqtt-version", "clients with this MQTT `VERSION`: 3.1, 3.1.1 or 5", oneOf(group.Values("mqtt_version")...)},
 		{"protocol", "clients with this `PROTOCOL`: mqtt, mqtt_ws, tcp, grpc or http", oneOf(group.Values("protocol")...)},

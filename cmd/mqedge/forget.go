@@ -22,9 +22,10 @@ stop reporting the problem member_unreachable for it. MEMBER is a name or an add
 from mqedge members. If several members have that name or address, the dead members
 among them are forgotten. The command refuses to forget a member that is alive.
 
-The command only ends the reports of that problem. The member's endpoints are not
-removed, mqedge keeps trying to reach the member, and a running drain --wait is not
-affected. If the member returns and later dies again, it is reported again.
+The only effect of the command is that member_unreachable is no longer reported. The
+member's endpoints are not removed, mqedge keeps trying to reach the member, and a
+running drain --wait is not affected. If the member returns and later dies again,
+mqedge reports member_unreachable again.
 
 Exit codes:
   0  success

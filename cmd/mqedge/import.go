@@ -20,21 +20,22 @@ const importNotes = `Each line that needs your decision gets a note on stderr:
 The severity is "information", "stricter than before" or "looser than before". Looser
 means that mqedge might admit clients or requests that FILE refuses. A line with a
 syntax error or an unknown directive also counts as looser, because the line might
-restrict access. If a listener has a looser note, the import leaves that listener out
-and fails. To accept the risk and import the listener, add --accept-looser=FILE:LINE.
+restrict access. If a listener has a note with the severity "looser than before" (a
+looser note), the import leaves that listener out and fails. To accept the risk and
+import the listener, add --accept-looser=FILE:LINE.
 
-The import may have to leave out a server of FILE for other reasons too. If that server
-might proxy clients to an MQTT broker, the import also fails. To accept that the server
-is missing, add --accept-left-out=FILE:LINE.
+Even without a looser note, the import may have to leave out a server that FILE
+defines. If the omitted server might proxy clients to an MQTT broker, the import fails.
+To accept that the server is missing, add --accept-left-out=FILE:LINE.
 
-After the notes, the import prints what mqedge check finds in the new configuration on
-this host. The output ends with a table of the ports in FILE. The table says whether
-mqedge serves each port as before, differently or not at all, and lists the
-differences.
+After the notes, the import runs mqedge check on the new configuration, on this host,
+and prints the errors and warnings. The output ends with a table of the ports in FILE.
+The table says whether mqedge serves each port as before, differently or not at all,
+and lists the differences.
 
 FILE does not say whether a port carries MQTT, so the import has to guess. A listener
-gets the protocol mqtt or mqtt_ws only if its directives, ports and names are good
-evidence of MQTT. Every other listener gets the protocol tcp, which works for any
+gets the protocol mqtt or mqtt_ws only if the directives, ports and names in FILE
+clearly point to MQTT. Every other listener gets the protocol tcp, which works for any
 traffic. A listener with TLS passthrough always gets tcp.
 
 Exit codes:
@@ -122,7 +123,7 @@ directories, name all of them in the same order.
 
 func importFlags(cmd *cobra.Command, o *convert.Options, verbose *bool) {
 	cmd.Flags().BoolVar(verbose, "verbose", false, "print all notes of the import, including repeated notes and notes that need no decision from you")
-	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener although the directive at `FILE:LINE` has a looser note, which means that mqedge may admit clients or requests that the original refuses; can be repeated; without a value, the flag applies to every looser note")
+	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener although the import has marked the directive at `FILE:LINE` as looser, which means that mqedge may admit clients or requests that your current proxy refuses; can be repeated; without a value, the flag applies to every directive that is marked as looser")
 	cmd.Flags().Lookup(convert.AcceptFlag).NoOptDefVal = convert.AcceptAll
 	cmd.Flags().StringArrayVar(&o.AcceptLeftOut, convert.AcceptLeftOutFlag, nil, "let the import succeed without the server at `FILE:LINE`, although that server may serve MQTT clients; can be repeated; without a value, the flag applies to every server that is left out")
 	cmd.Flags().Lookup(convert.AcceptLeftOutFlag).NoOptDefVal = convert.AcceptAll

@@ -34,9 +34,9 @@ directory mounted at /etc/mqedge.
 init tests whether each node expects the PROXY protocol. With 2 to 30 nodes, it also
 tries the delivery check, which publishes a few test messages to see whether the nodes
 form one cluster. With --live-moves, it also tests whether one node can take over a
-session from another. init writes the settings that have passed these tests. For the
-remaining settings, it prints what you would have to change in EMQX. If EMQX needs a
-login, add --username and --password-file.
+session from another. init writes a setting only if its test has succeeded. For each
+setting whose test has failed, init prints what you would have to change in EMQX. If
+EMQX needs a login, add --username and --password-file.
 
 With --gossip or --docker, the edge finds its nodes by service discovery, so init tests
 no node. --gossip also writes agent.yaml, the configuration of the agent that runs on
@@ -45,18 +45,20 @@ gossip.keys, unless that file exists. With --gossip, the arguments are ports ins
 nodes: each PORT is the MQTT port of one node on an EMQX host. If a node has several
 ports, join them with +, as in 1883+8883.
 
---docker finds the containers that have the label mqedge.service=emqx. mqedge looks for
-these containers on the edge's own host. If you also give --gossip, the agents look for
-them on their hosts instead.
+With --docker, the edge uses the containers on its own host that have the label
+mqedge.service=emqx. If you give both --docker and --gossip, each agent looks for these
+containers on the agent's host instead.
 
 Without --cert, init creates a self-signed test certificate in cert.pem and key.pem.
 
-If you give --hooks and the nodes are on other hosts, init also writes sidecar.yaml.
-Run mqedge with that file on each node's host, to balance the node's hook calls over
-the hook servers. With --gossip, the agents balance the hook calls instead.
+If you give --hooks and the EMQX nodes are not on this host, init also writes
+sidecar.yaml. Run mqedge with that file on each node's host, to balance the node's hook
+calls over the hook servers. With --gossip, you need no sidecar, because the agents
+balance the hook calls.
 
---fast-failover needs the delivery check. With flags such as --gossip or --offline,
-init tests no node. It then writes the delivery check only if you give --username and
+--fast-failover works only if the new configuration has the delivery check. With flags
+such as --gossip or --offline, init cannot try the delivery check on the nodes. With
+these flags, init writes the delivery check only if you also give --username and
 --password-file.
 
 With --from FILE, init extends an existing configuration instead of writing a new one.
@@ -137,7 +139,7 @@ If init fails, it writes nothing.`,
 	cmd.Flags().StringVar(&s.Cert, "cert", "", "the `FILE` with the server certificate, followed by its intermediate certificates")
 	cmd.Flags().StringVar(&s.Key, "key", "", "the `FILE` with the private key for the certificate in --cert")
 	cmd.Flags().BoolVar(&s.LiveMoves, "live-moves", false, "configure live moves, which keep devices connected while their node is drained")
-	cmd.Flags().StringVar(&s.SessionExpiry, "session-expiry", "", "the `DURATION` that EMQX has in mqtt.session_expiry_interval, such as 2h; without this value, a drain cannot keep all MQTT 3 clients with persistent sessions connected")
+	cmd.Flags().StringVar(&s.SessionExpiry, "session-expiry", "", "the `DURATION` in EMQX's setting mqtt.session_expiry_interval, such as 2h; without this value, a drain has to disconnect some MQTT 3 clients with persistent sessions instead of keeping them connected")
 	cmd.Flags().BoolVar(&s.FastFailover, "fast-failover", false, "configure the edge to disconnect the devices of a node that hangs or is cut off from its cluster, so that they reconnect to another node")
 	cmd.Flags().StringSliceVar(&s.Hooks, "hooks", nil, "balance EMQX's hooks over the hook servers at these `ADDRESSES`, separated by commas")
 	cmd.Flags().StringSliceVar(&s.Edges, "gossip", nil, "use gossip, in which agents on the EMQX hosts announce the nodes; give the `ADDRESSES` of your edges, separated by commas")

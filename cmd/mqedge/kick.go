@@ -25,15 +25,16 @@ func newKick() *cobra.Command {
 		Short: "Disconnect a client or a group, and optionally block it for a time",
 		Long: `Disconnect an MQTT client from this edge. The client can reconnect at once, unless you
 block it with --for. With --for, all edges of the gossip cluster disconnect the client,
-and refuse it for that time. A block applies only in mqedge. To ban a client on all of
-EMQX's listeners, use EMQX's own list of banned clients.
+and refuse the client for the time that you give. A block applies only in mqedge. To
+ban a client on all of EMQX's listeners, use EMQX's own list of banned clients.
 
 To disconnect a group of clients, give the filters of mqedge connections instead of a
-client id. All edges then close the matching connections. The command first counts the
-connections and asks for confirmation; without a terminal, it needs --yes. To also
-block the group with --for, use exactly one of the filters --username, --address,
---client-id-prefix and --client-id. If gossip has lost contact with an edge, that edge
-is left out, and the command names it in a warning.
+client id. The command counts the matching connections and asks for confirmation, and
+then all edges close these connections. Without a terminal, the command cannot ask, so
+add --yes. To also block the group with --for, use exactly one of the filters
+--username, --address, --client-id-prefix and --client-id. If gossip has lost contact
+with an edge, the kick does not reach that edge, and the command names the edge in a
+warning.
 
 A listener with protocol tcp reads no client ids or user names, so block its clients
 with --address. A client id must match exactly: * is not a wildcard. If a client id

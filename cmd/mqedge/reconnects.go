@@ -25,15 +25,15 @@ the likely cause. Two devices with the same client id disconnect each other in a
 loop, and appear here as one id that alternates between two addresses. CLIENT_ID is
 short for --client-id.
 
-A client id is listed when 10 of its connections end within 5 minutes, and stays
-listed for an hour. Connections that were refused, or that mqedge closed itself,
-do not count. mqedge only reports these clients and does not block them.
+A client id is listed when 10 of its connections end within 5 minutes, and stays listed
+for an hour. Refused connections do not count, and neither do connections that mqedge
+has closed. mqedge only reports these clients and does not block them.
 
 The command also lists IP addresses that make many short connections with changing
 client ids, as devices with random ids do.
 
-Each edge knows only its own connections. If the devices use different edges,
-run this command on each edge to see both addresses.`,
+Each edge knows only its own connections. If two devices with the same client id use
+different edges, run this command on each edge to see the addresses of both devices.`,
 		Example: `  mqedge reconnects
   mqedge reconnects dev-7 --json`,
 		Args:              takesClientID,

@@ -25,10 +25,11 @@ still have to move after a change.
 
 With UPSTREAM and SHARE, the command sets the percentage of clients that the route to
 that upstream gets, such as 20% in a canary rollout. The new share applies on all edges
-that gossip reaches. Clients that now belong to another upstream are moved gradually,
-over the time in drain.over. The share stays in force until you change that route's
-share in the configuration file. To return to the configured share, write the word
-"file" as SHARE.
+that gossip reaches. Connected clients that now belong to another upstream are
+disconnected gradually, over the time in drain.over, so that they reconnect to their
+new upstream. A share that you set with this command overrides the configuration file,
+until you change that route's share in the file. To return to the configured share,
+write the word "file" as SHARE.
 
 If the new upstream does not accept the clients, mqedge pauses, and leaves the
 remaining clients on their old upstream. To cancel the change, set the previous share

@@ -45,9 +45,10 @@ Reloads and upgrades read the file chosen at startup. mqedge handles these signa
   SIGTERM, SIGINT   graceful shutdown; a second signal exits at once
 
 To upgrade a container, start a second container while the old container is still
-serving. If both have the same state file, the same network and at least one listener
-address in common, the new mqedge waits instead of opening its ports. On SIGUSR2 or
-SIGTERM, the old container then hands its connections over to the waiting container.
+serving. The two containers must use the same state_file and the same network, and must
+have at least one listener address in common. The new container then waits instead of
+opening its ports. When the old container gets SIGUSR2 or SIGTERM, it hands its
+connections over to the waiting container.
 
 Exit codes: 0 ended by a signal, 1 could not start, 2 invalid command line or configuration.`,
 		Example: "  mqedge run /etc/mqedge/mqedge.yaml",

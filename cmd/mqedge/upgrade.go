@@ -19,9 +19,10 @@ func newUpgrade() *cobra.Command {
 		SuggestFor: []string{"restart", "update"},
 		Long: `Make the running mqedge start a new process, as SIGUSR2 does, and wait until the new
 process has taken over the connections. On Linux, the upgrade causes no downtime. The
-running mqedge starts the new process from its own program file, so replace that file
-first for an upgrade or a rollback. It does not matter which binary you use to run this
-command. The version and the path of the new process are printed on standard error.
+running mqedge starts the new process from its own program file, so first replace that
+file with the version to which you want to upgrade or roll back. It does not matter
+which binary you use to run this command. The version and the path of the new process
+are printed on standard error.
 
 If mqedge runs in a container, first start a second container with the same options and
 the new image. The second container waits until this command makes the first container

@@ -3,7 +3,7 @@ package delivery
 import "github.com/prometheus/client_golang/prometheus"
 
 var nodesDesc = prometheus.NewDesc("mqedge_upstream_delivery_nodes",
-	"EMQX nodes by the verdict of the delivery check, which tests whether messages travel between the nodes: passes, outside, split, unchecked, down or waiting.", []string{"upstream", "verdict"}, nil)
+	"EMQX nodes by the verdict of the delivery check, which tests whether messages travel between the nodes. The verdicts are passes, outside (cut off from the majority of the nodes), split (messages are lost, and it is unclear which side is the cluster), unchecked (cannot be tested), down and waiting (new or restarted).", []string{"upstream", "verdict"}, nil)
 
 type collector struct{ checks func() []*Check }
 

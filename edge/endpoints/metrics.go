@@ -3,7 +3,7 @@ package endpoints
 import "github.com/prometheus/client_golang/prometheus"
 
 var mismatchDesc = prometheus.NewDesc("mqedge_upstream_proxy_mismatch",
-	"1 while the mqtt health check finds that send_proxy does not match the endpoint: the endpoint expects a PROXY header and gets none, or gets a header that it does not expect.", []string{"upstream", "endpoint"}, nil)
+	"1 while the mqtt health check finds that the setting send_proxy is wrong for the endpoint. Either the endpoint expects a PROXY header and gets none, or the endpoint gets a PROXY header that it does not expect.", []string{"upstream", "endpoint"}, nil)
 
 type collector struct{ checks func() []*Check }
 

@@ -19,7 +19,7 @@ func TestOnlyMQTTChecksExportMismatches(t *testing.T) {
 		c.Probe(t.Context(), "a:1")
 		checks = append(checks, c)
 	}
-	want := `# HELP mqedge_upstream_proxy_mismatch 1 while the mqtt health check finds that send_proxy does not match the endpoint: the endpoint expects a PROXY header and gets none, or gets a header that it does not expect.
+	want := `# HELP mqedge_upstream_proxy_mismatch 1 while the mqtt health check finds that the setting send_proxy is wrong for the endpoint. Either the endpoint expects a PROXY header and gets none, or the endpoint gets a PROXY header that it does not expect.
 # TYPE mqedge_upstream_proxy_mismatch gauge
 mqedge_upstream_proxy_mismatch{endpoint="a:1",upstream="emqx"} 1
 mqedge_upstream_proxy_mismatch{endpoint="b:1",upstream="emqx"} 0

@@ -16,7 +16,7 @@ var (
 	heldDesc = prometheus.NewDesc("mqedge_budget_held_bytes",
 		"Memory that mqedge has set aside for work in progress, such as connecting clients or gRPC calls, by the kind of work. The use label names that kind.", []string{"use"}, nil)
 	refusedDesc = prometheus.NewDesc("mqedge_budget_refused_total",
-		"How often mqedge refused new work, such as a connection, or paused reading, because one kind of work had used up its share of the memory or open files. The use label names the kind of work.", []string{"use"}, nil)
+		"How often one kind of work, such as connecting clients, had used up its share of the memory or open files. Each time, mqedge either refused new work or paused reading. The use label names the kind of work.", []string{"use"}, nil)
 )
 
 // Describe implements [prometheus.Collector].

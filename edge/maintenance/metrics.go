@@ -11,9 +11,9 @@ import (
 var (
 	shareDesc = prometheus.NewDesc("mqedge_route_share_ratio", "Share of a listener's clients that is routed to an upstream, from 0 to 1. The source label says where the share was set: file (in the configuration) or hand (with mqedge route).",
 		[]string{"listener", "upstream", "source"}, nil)
-	leftDesc = prometheus.NewDesc("mqedge_connections_to_move", "Clients that mqedge still has to disconnect because a change of a route's share has assigned them to another upstream.",
+	leftDesc = prometheus.NewDesc("mqedge_connections_to_move", "Clients that belong to another upstream since a route's percentage of the clients was changed, and that mqedge has not disconnected yet.",
 		[]string{"listener"}, nil)
-	pausedDesc = prometheus.NewDesc("mqedge_moves_paused", "Paused drains, rebalances and other operations that move clients. An operation pauses, for example, if no endpoint can accept the clients.", nil, nil)
+	pausedDesc = prometheus.NewDesc("mqedge_moves_paused", "The number of drains, rebalances and other operations that move clients, and that are currently paused. An operation pauses, for example, if no endpoint can accept the clients.", nil, nil)
 
 	liveDesc     = prometheus.NewDesc("mqedge_live_moves_total", "Clients that mqedge moved to another endpoint without disconnecting them (live moves).", []string{"upstream"}, nil)
 	fallbackDesc = prometheus.NewDesc("mqedge_live_move_fallbacks_total", "Clients that had to reconnect because a live move was not possible. A live move keeps a client connected while mqedge moves it to another endpoint.", []string{"upstream", "reason"}, nil)

@@ -10,7 +10,7 @@ var (
 	upgradesDesc = prometheus.NewDesc("mqedge_upgrades_total",
 		"Upgrades of mqedge, by result: ok or failed. The count continues across upgrades, and begins again when mqedge is restarted.", []string{"result"}, nil)
 	connectionsDesc = prometheus.NewDesc("mqedge_upgrade_connections",
-		"Connections that were open at the latest upgrade of mqedge, by result. The result is moved if the old process handed the connections over, and otherwise names the reason why they stayed in the old process.", []string{"result"}, nil)
+		"Connections that were open at the latest upgrade of mqedge, by result. Connections that the old process handed over to the new process have the result moved. For the connections that stayed in the old process, the result label says why they stayed.", []string{"result"}, nil)
 	drainingDesc = prometheus.NewDesc("mqedge_upgrade_connections_draining", "Connections that are still open in the old mqedge process after the latest upgrade. No other metric counts these connections.", nil, nil)
 	progressDesc = prometheus.NewDesc("mqedge_upgrade_in_progress", "1 from the start of an upgrade of mqedge until the old process has no connections left.", nil, nil)
 )

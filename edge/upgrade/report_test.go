@@ -46,7 +46,7 @@ func TestTheLatestReportIsExported(t *testing.T) {
 	}
 	c.Publish(Report{Moved: 9950, Draining: 12, Reasons: map[string]int{"tls": 15}})
 	want := `
-# HELP mqedge_upgrade_connections Connections that were open at the latest upgrade of mqedge, by result. The result is moved if the old process handed the connections over, and otherwise names the reason why they stayed in the old process.
+# HELP mqedge_upgrade_connections Connections that were open at the latest upgrade of mqedge, by result. Connections that the old process handed over to the new process have the result moved. For the connections that stayed in the old process, the result label says why they stayed.
 # TYPE mqedge_upgrade_connections gauge
 mqedge_upgrade_connections{result="moved"} 9950
 mqedge_upgrade_connections{result="tls"} 15
