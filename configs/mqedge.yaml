@@ -15,7 +15,8 @@ log:
   format: text
   # Sends mqedge's log messages to a syslog server, in addition to stderr.
   #syslog:
-    # The address of the syslog server. If you omit the port, mqedge uses 514. The host's own syslog socket is usually `/dev/log`.
+    # The address of the syslog server. If you omit the port, mqedge uses 514. For the host's own syslog daemon, write the path of its
+    # socket, such as `/dev/log`.
     #address: udp://127.0.0.1:514
     #facility: daemon               # The syslog facility of the messages. A syslog server can use the facility to choose a log file.
     #tag: mqedge                    # The program name that appears in each syslog message.
@@ -43,7 +44,8 @@ access_log:
   format: json
   # Sends the access log to a syslog server, instead of writing the log to `path`.
   #syslog:
-    # The address of the syslog server. If you omit the port, mqedge uses 514. The host's own syslog socket is usually `/dev/log`.
+    # The address of the syslog server. If you omit the port, mqedge uses 514. For the host's own syslog daemon, write the path of its
+    # socket, such as `/dev/log`.
     #address: udp://127.0.0.1:514
     #facility: daemon               # The syslog facility of the messages. A syslog server can use the facility to choose a log file.
     #tag: mqedge                    # The program name that appears in each syslog message.
@@ -59,8 +61,8 @@ admin:
   # even over loopback. If you omit this key, the API accepts changes only if `admin.bind` is a loopback address.
   token_file: ""
   # With `true`, a token is also needed to read the API, the dashboard, the metrics and Go's profiles (pprof). With `false`, anyone who can
-  # reach `admin.bind` can read this data. So if `admin.bind` is not a loopback address and you omit this key, mqedge prints a warning.
-  # `/livez` and `/readyz` never need a token.
+  # reach `admin.bind` can read this data. If `admin.bind` is not a loopback address and you omit this key, mqedge warns that other hosts
+  # can read the data. `/livez` and `/readyz` never need a token.
   protect_reads: false
   # A file that contains a second, read-only token, for use with `protect_reads`. Give the read-only token to Prometheus. With the read-only
   # token, a caller cannot change anything, and cannot read Go's profiles (pprof).
@@ -87,10 +89,10 @@ drain:
   # after a DISCONNECT packet.
   send_disconnect: false
 
-# The file in which mqedge saves drains (`mqedge drain`), changed shares of routes (`mqedge route`) and blocked clients
-# (`mqedge kick --for`), so that they survive a restart. With the default `""`, mqedge uses a file in the directory `$STATE_DIRECTORY`,
-# which systemd sets. If that variable is not set, mqedge uses a file in the same directory as the file in `gossip.state_file`. If
-# `gossip.state_file` is not set either, mqedge saves nothing.
+# The file in which mqedge saves drains (`mqedge drain`), changed shares of routes (`mqedge route`) and blocked clients (`mqedge kick
+# --for`), so that they survive a restart. With the default `""`, mqedge uses a file in the directory `$STATE_DIRECTORY`, which systemd
+# sets. If `$STATE_DIRECTORY` is not set, mqedge takes the path in `gossip.state_file`, and appends `.records` to get the name of the file.
+# If `gossip.state_file` is not set either, mqedge saves nothing.
 state_file: ""
 
 # With `true`, mqedge reloads its configuration file automatically (hot reload), once the file has changed and then stayed the same for 2 s.
@@ -152,14 +154,16 @@ listeners:
         #host: []
         # A file with more values for the `host` condition, one per line. mqedge applies changes to the file without a reload.
         #host_file: ""
-        # Matches the path of an HTTP or WebSocket request, and all paths below that path. For example, `/mqtt` also matches `/mqtt/x`.
+        # Matches HTTP, WebSocket and gRPC requests for the path that you write here, or for any path below it. For example, `path: /mqtt`
+        # matches requests for `/mqtt` and for `/mqtt/x`.
         #path: []
-        # Matches the path of an HTTP or WebSocket request, but no paths below that path. For example, `/mqtt` does not match `/mqtt/x`. If
-        # a route has both `path` and `exact_path`, it is enough that a request matches one of the two.
+        # Matches HTTP, WebSocket and gRPC requests for exactly the path that you write here. For example, `exact_path: /mqtt` matches a
+        # request for `/mqtt`, but not a request for `/mqtt/x`. If a route has both `path` and `exact_path`, it is enough that a request
+        # matches one of the two.
         #exact_path: []
         # Makes the route match only this percentage of the clients, as in a canary rollout. mqedge selects the clients by their client ids,
-        # so every edge selects the same clients. The shares of successive routes do not overlap: two routes with 10% and 20% together take
-        # 30% of the clients.
+        # so every edge selects the same clients. If several routes have a share and otherwise the same conditions, their shares do not
+        # overlap. For example, two routes with 10% and 20% then take 30% of the clients together.
         #share: 100%
         # With `https`, mqedge responds to the matching requests with a redirect to the `https://` form of the requested URL. The listener
         # must have the protocol `http` or `auto`, and no `tls` section.
@@ -256,10 +260,10 @@ listeners:
         per_second: 0               # The maximum number of full TLS handshakes per second. 0 means no limit.
         # How many full handshakes can start at once after a quiet period. With 0, the burst equals `per_second`.
         burst: 0
-        # How many clients can wait for their turn to make a full handshake. If a client arrives while the queue is full, mqedge disconnects
-        # either that client or a waiting client from the network with the most waiting clients. The log shows the reason `handshake_rate`.
-        # If you write 0, no client waits. If you omit this key, the queue holds up to `per_second` clients, as "Rate limits" in
-        # docs/reference/keys.md explains.
+        # How many clients can wait for their turn to make a full handshake. If a new client arrives while the queue is full, mqedge
+        # disconnects one client with the reason `handshake_rate`. This is either the new client, or a waiting client from the IP network
+        # that has the most clients in the queue. If you write 0, no client waits. If you omit this key, the queue holds up to `per_second`
+        # clients, as "Rate limits" in docs/reference/keys.md explains.
         #queue: 0
         # How long a client can wait for its turn to make a full handshake. 0 means no limit. The wait does not count towards
         # `handshake_timeout`.
@@ -285,9 +289,9 @@ listeners:
     # How long a client can take for its TLS handshake. On an `http` listener, this timeout also limits the time for a request's headers. On
     # a `grpc` listener, this timeout also limits the time for the HTTP/2 connection preface.
     handshake_timeout: 60s
-    # How long a connection can be idle before mqedge closes it. For an MQTT client with a keepalive, idle means that the client sends
-    # nothing, and the limit is this timeout or 1.5 times the keepalive, whichever is longer. For other clients, idle means that neither
-    # side sends anything. This key does not apply to gRPC.
+    # How long a connection can be idle before mqedge closes it. An MQTT client with a keepalive counts as idle while the client itself
+    # sends nothing. If 1.5 times the client's keepalive is longer than this timeout, mqedge waits for that longer time. For all other
+    # clients, idle means that neither side sends anything. This key does not apply to gRPC.
     idle_timeout: 600s
     # The IP allowlist: only clients from these addresses and networks may connect. If the client comes through a load balancer that is
     # listed in `proxy_protocol.trust` or `websocket.trust_forwarded`, mqedge checks the client address that the load balancer passes on.
@@ -319,24 +323,25 @@ listeners:
       # default, because MQTT has its own keepalive and devices may pay for each packet.
       #keepalive: 0s
       # How long data that was sent to a client can stay unacknowledged before the kernel closes the connection (TCP_USER_TIMEOUT). `auto`
-      # means about 15 minutes, or normally 60 s for gRPC connections. If you write a duration above 0, make it longer than `tcp.keepalive`.
-      # This key works only on Linux. "Client timeouts" in docs/reference/keys.md has the exact limits for each value.
+      # means about 15 minutes, except for gRPC connections. For gRPC, `auto` means 60 s or twice `tcp.keepalive`, whichever is longer. If
+      # you write a duration above 0, make it longer than `tcp.keepalive`. This key works only on Linux. "Client timeouts" in
+      # docs/reference/keys.md has the exact limits for each value.
       user_timeout: auto
-    # The maximum number of clients that are still connecting (half-open connections). A client is half-open until an endpoint serves it. At
-    # the limit, a new connection replaces a half-open client that is slow, such as one that has sent nothing for 5 s. If no client is slow,
-    # mqedge closes the new connection at once. Both 0 and `auto` mean no limit.
+    # The maximum number of clients that are still connecting (half-open connections). A client is half-open until an endpoint serves it. If
+    # a new connection arrives at the limit, mqedge makes room by disconnecting a slow half-open client, such as one that has sent nothing
+    # for 5 s. If no client is slow, mqedge closes the new connection at once. Both 0 and `auto` mean no limit.
     max_half_open: auto
     # Limits the rate of new connections to the listener. Clients over the limit wait in a queue. mqedge groups the waiting clients by the
     # network of their IP address, and admits one client from each network in turn. So a flood from one network cannot hold up the other
     # networks.
     connect_rate:
       per_second: 0                 # The maximum number of new connections per second. 0 means no limit.
-      # How many connections mqedge accepts at once after a quiet period. With 0, the burst equals `per_second`. If you write any other
-      # number, mqedge raises it to at least 1% of `per_second`.
+      # How many connections mqedge accepts at once after a quiet period. With 0, the burst equals `per_second`. The smallest burst is 1% of
+      # `per_second`. For example, with `per_second: 1000`, mqedge treats `burst: 5` as 10.
       burst: 0
-      # How many clients can wait for their turn to connect. If a client arrives while the queue is full, mqedge refuses either that client
-      # or a waiting client from the network with the most waiting clients. If you write 0, no client waits. If you omit this key, the queue
-      # holds up to `per_second` clients, as "Rate limits" in docs/reference/keys.md explains.
+      # How many clients can wait for their turn to connect. If a new client arrives while the queue is full, mqedge refuses one client.
+      # This is either the new client, or a waiting client from the IP network that has the most clients in the queue. If you write 0, no
+      # client waits. If you omit this key, the queue holds up to `per_second` clients, as "Rate limits" in docs/reference/keys.md explains.
       #queue: 0
       # How long a client can wait for its turn to connect. After this time, mqedge refuses the client. 0 means no limit.
       wait: 0s
@@ -393,8 +398,8 @@ upstreams:
     balance: least_conn
     # The property of a client by which `balance: hash` chooses the endpoint. If a client lacks that property, for example because it sends
     # no user name, mqedge hashes the client's IP address instead. `source_net` is the /24 network of an IPv4 address, or the /64 network of
-    # an IPv6 address. If a load balancer in `proxy_protocol.trust` sends the client's address or server name (`sni`) in a PROXY header,
-    # mqedge can hash those values.
+    # an IPv6 address. Behind a load balancer that is listed in `proxy_protocol.trust`, mqedge can take the client's address and server name
+    # (`sni`) from the PROXY header.
     hash_key: client_id
     # Controls how strictly `balance: hash` keeps to the endpoint that the hash selects for a client. With `true`, mqedge skips that
     # endpoint only if it fails, is drained or has reached its `max_connections`, however uneven the load becomes. With `false`, mqedge also
@@ -432,9 +437,8 @@ upstreams:
     # How long mqedge tries to connect to one endpoint before it tries the next endpoint. The time includes the TLS handshake, and sending
     # the PROXY header and the client's CONNECT packet.
     connect_timeout: 3s
-    # How long mqedge waits for an endpoint's CONNACK before it tries the next endpoint. If you omit this key, mqedge normally waits 30 s,
-    # but up to 120 s if trying another endpoint would not help. If you write this key, even as `30s`, mqedge never waits longer than your
-    # value.
+    # How long mqedge waits for an endpoint's CONNACK before it tries the next endpoint. A value that you write is a fixed limit. If you
+    # omit this key, mqedge can extend the 30 s to 120 s, as "Connections to endpoints" in docs/reference/keys.md explains.
     #connack_timeout: 30s
     # The WebSocket port on each endpoint's host. A listener with `protocol: auto` sends its WebSocket clients to this port, instead of the
     # port in the endpoint's address. EMQX's WebSocket port is 8083, or 8084 with TLS.
@@ -450,14 +454,15 @@ upstreams:
       # the kernel sends no probes.
       keepalive: 30s
       # How long an endpoint can go without acknowledging or reading data before the kernel closes the connection (TCP_USER_TIMEOUT). `auto`
-      # means about 15 minutes, or normally 60 s for gRPC connections. With `auto`, mqedge itself can close the connections to a dead
-      # endpoint sooner, as "Connections to endpoints" in docs/reference/keys.md explains.
+      # means about 15 minutes, except for gRPC connections. For gRPC, `auto` means 60 s or twice `tcp.keepalive`, whichever is longer. With
+      # `auto`, mqedge itself can close the connections to a dead endpoint sooner, as "Connections to endpoints" in docs/reference/keys.md
+      # explains.
       user_timeout: auto
     # The local IP addresses from which mqedge opens connections and health checks to the endpoints. Each address has its own ephemeral
     # ports, so more addresses allow more connections. With an empty list, the kernel chooses the address.
     source_addresses: []
-    # Protects a new or recovered endpoint from a rush of clients, by limiting its rate of new connections for a time. The limit applies
-    # only while other endpoints can take the clients that exceed it.
+    # Protects a new or recovered endpoint from a rush of clients, by limiting its rate of new connections for a time. Clients over this
+    # rate go to other endpoints. If no other endpoint can take these clients, the limit does not apply.
     slow_start:
       # The maximum number of new connections per second to an endpoint that is in slow start. 0 turns slow start off.
       connects_per_second: 0
@@ -474,21 +479,21 @@ upstreams:
       threshold_percent: 10
     # How mqedge moves MQTT clients to another endpoint in a drain, in a rebalance, or when service discovery removes their endpoint. With
     # `reconnect`, mqedge disconnects the clients, and they reconnect by themselves. With `live`, a client stays connected while mqedge
-    # moves it, provided that this is safe for that client. `live` requires that all endpoints are nodes of one EMQX cluster. It also makes
-    # mqedge keep each client's CONNECT packet, including the password, in memory.
+    # moves it, provided that this is safe for that client. `live` requires that all endpoints are nodes of one EMQX cluster. With `live`,
+    # mqedge keeps each client's CONNECT packet, including the password, in memory.
     move: reconnect
     # Lets more kinds of clients stay connected with `move: live`, such as MQTT 3.1.1 clients with a clean session. To achieve that, mqedge
     # changes the packets that these clients send to EMQX. A change to this section applies only to clients that connect afterwards. Do not
     # use this section with durable sessions in EMQX 5, because the section would make EMQX publish wills up to 10 minutes late.
     live_move:
       # The minimum time for which EMQX keeps a client's session and delays the client's will after a connection ends. This grace time keeps
-      # a live move from ending the session or publishing the will. For EMQX 6, write `1s`. For EMQX 4 or 5, write `"off"`, which prolongs
-      # no session, but still delays the wills of persistent sessions by 1 s. The default, `0s`, means `1s` if `translate` is true, and
-      # otherwise means no grace time at all.
+      # a live move from ending the session or publishing the will. For EMQX 6, write `1s`. For EMQX 4 or 5, write `"off"`. "Moving clients"
+      # in docs/reference/keys.md gives the effect of each value, including the default.
       grace: 0s
       # With `true`, mqedge translates between MQTT 3.1 or 3.1.1 on the client's side and MQTT 5 on EMQX's side. mqedge translates only the
-      # clients that need MQTT 5 for a live move. If you turn translation on, also set `grace`. Otherwise mqedge uses `grace: 1s`, which is
-      # the value for EMQX 6. mqedge translates WebSocket clients only if their listener has `websocket.terminate`.
+      # clients that need MQTT 5 for a live move. If you turn translation on, also set `grace`. If you omit `grace`, translation uses
+      # `grace: 1s`, which is the right value for EMQX 6. mqedge translates WebSocket clients only if their listener has
+      # `websocket.terminate`.
       translate: false
       # The session expiry interval that mqedge requests from EMQX when `translate` converts an MQTT 3 client with a persistent session to
       # MQTT 5. Without this key, mqedge does not translate clients with persistent sessions. Write the value of EMQX's
@@ -508,12 +513,14 @@ upstreams:
         # A name for the endpoint, such as `node2`. Commands and the API accept this name in place of the address.
         name: ""
         # The name of the EMQX node that this endpoint belongs to, such as `node2`. Write the same name for all endpoints of a node, in all
-        # upstreams, so that `mqedge drain node2` drains all of those endpoints. With `""`, mqedge treats the endpoint as a separate node.
+        # upstreams, so that `mqedge drain node2` drains all of those endpoints. With `""`, mqedge treats the endpoint as the only endpoint
+        # of its node.
         node: ""
         # The endpoint's weight in load balancing. An endpoint with weight 2 gets twice as many connections as an endpoint with weight 1.
         weight: 1
         # The maximum number of connections to this endpoint. 0 means no limit. If all endpoints are full, mqedge refuses new clients with
-        # the reason `no_endpoint`, whereas a gRPC call waits for an endpoint, at most until the call's deadline.
+        # the reason `no_endpoint`. gRPC calls are the exception: a call waits until an endpoint has room, but no longer than the call's
+        # deadline.
         max_connections: 0
         backup: false               # With `true`, the endpoint is a backup, which gets clients only while no other endpoint is available.
         # The port for this endpoint's active health check, in place of `health.active.port`. Set this key if several nodes share a host, so
@@ -584,7 +591,7 @@ upstreams:
       # How mqedge treats an EMQX node that has lost its `client.authenticate` or `client.authorize` hook, and therefore accepts every
       # client. With `avoid`, the node gets new clients only if no other node works. With `refuse`, the node never gets new clients. With
       # `use`, the node gets clients like any other node. Whichever value you choose, the clients that are already on the node stay
-      # connected. With `avoid` or `refuse`, mqedge looks for such nodes by making test logins with a wrong password.
+      # connected. With `avoid` or `refuse`, mqedge makes test logins with a wrong password, to find the nodes that accept every client.
       without_hooks: avoid
       # Turns on the delivery check, which finds EMQX nodes that accept clients but are cut off from their cluster (split brain). mqedge
       # publishes a small test message on each node once a second, and watches whether the message arrives on the other nodes. If EMQX needs
@@ -611,8 +618,8 @@ upstreams:
     # `exhook: {}` is enough.
     #exhook:
       # Hooks that mqedge tells EMQX to call, in addition to the hooks that your hook servers register. An EMQX node then calls the listed
-      # hooks even if no hook server was up when the node started. If no hook server registers a listed hook, mqedge normally answers that
-      # hook's calls with IGNORE ("no opinion"). For `client.authenticate`, that answer can make EMQX refuse logins.
+      # hooks even if no hook server was up when the node started. If all hook servers are up and none has registered a listed hook, mqedge
+      # answers that hook's calls with IGNORE ("no opinion"). If the hook is `client.authenticate`, IGNORE can make EMQX refuse logins.
       #hooks:
         #- name: client.authenticate # The name that the hook has in EMQX 5, such as `client.authorize`.
           # For a message hook such as `message.publish`, the topic filters for which EMQX calls the hook. An empty list matches every
@@ -622,23 +629,24 @@ upstreams:
       # then survive a restart. The file contains no passwords. Each upstream needs its own file, in a writable directory.
       #state_file: ""
       # How long mqedge waits for a hook server's response to a call. With 0, mqedge stops waiting shortly before EMQX's own
-      # `request_timeout` ends. The margin is 250 ms or 10% of `request_timeout`, whichever is less. If you set a shorter timeout here, even
-      # a brief pause of your hook servers can make logins fail.
+      # `request_timeout` ends. The margin is 250 ms or 10% of `request_timeout`, whichever is less. If you make mqedge stop waiting earlier
+      # than that, even a brief pause of your hook servers can make logins fail.
       #timeout: 0s
       # How many other hook servers mqedge tries if a server becomes unavailable during a `client.authenticate` or `client.authorize` call.
-      # If a server has certainly not processed a call, mqedge sends the call again, and that attempt does not count towards this limit.
+      # If mqedge is certain that a server has not processed a call, mqedge sends the call again, and does not count this retry towards the
+      # limit.
       #retries: 1
       # With `true`, mqedge sends a call again if a hook server announces its shutdown (GOAWAY) and then responds to the call with
       # CANCELLED. Servers that use Python's grpcio respond in this way to calls that they have not processed. Write `false` if your own
-      # code can return CANCELLED after it has processed a call, because your hook servers could otherwise get a message twice.
+      # code can return CANCELLED after it has processed a call. With `true`, mqedge would repeat that call, so your hook servers could get
+      # a message twice.
       #retry_cancelled: true
       # If a `client.authenticate` or `client.authorize` call has had no response for this long, mqedge also sends the call to a second hook
       # server that has spare capacity (hedging). A login can then succeed even if the first server hangs. `200ms` is a good value. 0 turns
       # hedging off.
       #hedge_after: 0s
-      # What mqedge answers to EMQX, for each hook, if no hook server responds in time. If a hook's value is `error`, EMQX gets a gRPC
-      # error, and for most hooks then follows its own setting `failed_action`. If a hook's value is `deny`, EMQX gets a denial, and also
-      # gets that denial when a hook server responds in time with any error status.
+      # What mqedge answers to EMQX, for each hook, if no hook server responds in time. The default for each hook is `error`, which sends
+      # EMQX a gRPC error. "Hook servers (ExHook)" in docs/reference/keys.md says more about the values `error` and `deny`.
       #on_failure:
         # The answer to a login if no hook server responds in time. `allow` accepts the client without a password check, and `deny` refuses
         # the client. With `ignore`, EMQX's own authentication decides. With `error`, EMQX's setting `failed_action` decides.
@@ -650,8 +658,9 @@ upstreams:
         # accept a message. `deny` rejects the message.
         #message.ingress: error
         # The answer to a `message.publish` call if no hook server responds in time. With `deny`, EMQX 4.4 and later drop the message. With
-        # `ignore`, EMQX publishes the message. With `error`, EMQX also publishes the message, except that EMQX 6.3 with the security
-        # profile `hardened` drops the message if its `failed_action` is `deny`.
+        # `ignore`, EMQX publishes the message. With `error`, the result depends on EMQX's settings. If EMQX 6.3 runs with both the security
+        # profile `hardened` and `failed_action = deny`, EMQX drops the message. In every other setup, `error` makes EMQX publish the
+        # message.
         #message.publish: error
       # The hooks that mqedge acknowledges to EMQX at once, so that EMQX does not wait for a hook server. mqedge queues these calls, and
       # delivers them to a hook server afterwards. The calls for each client stay in order.
@@ -667,9 +676,9 @@ upstreams:
       # The version of the ExHook protocol in which mqedge calls the hook servers. With `""`, mqedge negotiates the version with each
       # server, and prefers the version that EMQX uses. EMQX 4 uses v1, and mqedge never converts v1 calls to another version.
       #call_as: ""
-      # Limits how many calls of each kind one hook server gets at the same time. In most cases, you do not need this section: set the
-      # endpoint's `max_connections`, which limits the calls of all kinds together. Calls over a limit wait in queues, each of which holds
-      # up to 16,384 calls. If a call times out while it waits, mqedge gives EMQX the answer that `on_failure` sets for the hook.
+      # Limits how many calls of each kind one hook server gets at the same time. If one limit for all kinds of calls together is enough,
+      # set the endpoint's `max_connections` instead. Calls over a limit wait in queues, each of which holds up to 16,384 calls. If a call
+      # times out while it waits, mqedge gives EMQX the answer that `on_failure` sets for the hook.
       #in_flight:
         # The maximum number of concurrent `client.authenticate` and `client.authorize` calls to one hook server.
         #deciding: 16384
@@ -697,9 +706,9 @@ upstreams:
   # The addresses of other members. This member contacts them in order to join the gossip cluster. Two or three addresses are enough. mqedge
   # resolves host names again for every attempt to join.
   #join: []
-  # A file with the keys that encrypt gossip, one per line. Create one key with `mqedge keygen`, and give that same key to all members.
-  # mqedge encrypts with the first key, and accepts messages that were encrypted with any key in the file. A reload reads the file again.
-  # The file is required, unless `bind` is a loopback address.
+  # A file with the keys that encrypt gossip, one per line. Create one key with `mqedge keygen`, and give that same key to all members. If
+  # the file has several keys, mqedge encrypts with the first key, and accepts messages that were encrypted with any key in the file. A
+  # reload reads the file again. The file is required, unless `bind` is a loopback address.
   #key_file: gossip.keys
   # The name of the gossip cluster. If two gossip clusters share a network and an encryption key, give each cluster its own `label` to keep
   # the clusters apart.
@@ -730,8 +739,8 @@ upstreams:
       #weight: 1
       #tags: {}                     # Labels of your choice that describe the endpoint to operators, such as `{zone: b}`.
       # The version of the PROXY protocol that the endpoint expects. With `v1` or `v2`, this member's health check sends the endpoint a
-      # PROXY header of that version. An edge logs a warning if the `send_proxy` of its upstream differs from this key. `""` means that the
-      # version is unknown.
+      # PROXY header of that version. If an edge uses the endpoint in an upstream whose `send_proxy` has a different value, that edge logs a
+      # warning. `""` means that the version is unknown.
       #send_proxy: ""
       # A health check that this member runs against its own endpoint. The member waits for a check to succeed before it announces the
       # endpoint for the first time. From then on, the announcement tells the edges whether the endpoint is up, draining or down.
@@ -755,6 +764,6 @@ upstreams:
     # Where mqedge reaches the Docker Engine: the path of its socket, `unix://PATH`, or `tcp://HOST:PORT` for a socket proxy. To use the
     # environment variable DOCKER_HOST, write `${DOCKER_HOST:-/var/run/docker.sock}`. `""` turns Docker discovery off.
     #socket: /var/run/docker.sock
-    # The IP address that mqedge announces for a container if edges reach the container through a port of the Docker host, such as a
-    # published port. With `""`, mqedge announces the address at which other members reach this host.
+    # The IP address at which edges reach the Docker host. mqedge announces this address for containers that use a port of the host, as with
+    # `-p 21871:1883` or `--network host`. With `""`, mqedge announces the address at which other members reach this host.
     #host: ""
