@@ -150,7 +150,7 @@ listeners:
         #client_cn: []
         # A file with more values for the `client_cn` condition, one per line. mqedge applies changes to the file without a reload.
         #client_cn_file: ""
-        # Matches the host name of an HTTP or WebSocket request, without the port, such as `dashboard.example.com`.
+        # Matches the host name of an HTTP, WebSocket or gRPC request, without the port, such as `dashboard.example.com`.
         #host: []
         # A file with more values for the `host` condition, one per line. mqedge applies changes to the file without a reload.
         #host_file: ""
@@ -372,7 +372,7 @@ listeners:
     websocket:
       # The addresses of the HTTP load balancers in front of mqedge. For a request from these addresses, mqedge takes the client's real
       # address from the `X-Forwarded-For` or `Forwarded` header. This key applies to listeners with the protocol `mqtt_ws`, `http`, `grpc`
-      # or `auto`.
+      # or `auto`. Never list a load balancer that only forwards TCP, because its clients could then claim any address in those headers.
       trust_forwarded: []
       # A path such as `/health`, at which the listener itself responds to a load balancer's health checks. The response says whether mqedge
       # is ready for clients, as the admin server's `/readyz` does. With `""`, the listener has no such path.
