@@ -149,6 +149,11 @@ upstreams:
 		if len(before) < 130 {
 			t.Errorf("only %d were found in the released version: %v", len(before), before)
 		}
+		// A released version lists every node without an endpoint in unmatched_nodes, a moment after the node has loaded its hooks. So a slow
+		// host finds that field in the released version. The current version lists a node only while the node lacks its hooks.
+		withoutHooks := startEMQX(t, now.addr("hooks"), "emqx@10.0.0.2", insecure.NewCredentials())
+		withoutHooks.awaitLoad()
+		withoutHooks.unloadHooks()
 		eventually(t, func() string { // some appear with the first sample
 			if names := missing(before, now.interfaces()); len(names) > 0 {
 				return fmt.Sprintf("missing: %q", names)
