@@ -302,6 +302,7 @@ func TestTheAdminAddressAndTokenChangeOnReload(t *testing.T) {
 	}
 	post := func(addr, token string) int {
 		r, _ := http.NewRequest("POST", "http://"+addr+"/api/v1/reload", nil)
+		r.Close = true // The previous server still answers a connection from before the reload for a moment, with the previous token.
 		if token != "" {
 			r.Header.Set("Authorization", "Bearer "+token)
 		}
@@ -310,7 +311,6 @@ func TestTheAdminAddressAndTokenChangeOnReload(t *testing.T) {
 			t.Fatal(err)
 		}
 		res.Body.Close()
-		http.DefaultClient.CloseIdleConnections()
 		return res.StatusCode
 	}
 	if code := post(first, ""); code != 200 {
