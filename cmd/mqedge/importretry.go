@@ -32,11 +32,11 @@ func adviseImportAgain(say survey.SayFunc, given, retry survey.Login) {
 	case file == "":
 		say(first+"import again:\n  mqedge %s", line)
 	default:
-		say(first+"import again, which replaces this result:\n  mqedge %s %s", line, replaceOnSuccess(file))
+		say(first+"import again, which replaces this result:\n  mqedge %s %s", line, replaceIfWritten(file))
 	}
 }
 
-// replaceOnSuccess returns the end of a shell command that replaces the operator's file with the command's output. Output is the file to
+// replaceIfWritten returns the end of a shell command that replaces the operator's file with the command's output. Output is the file to
 // which this run writes.
 //
 // The shell empties the target of > at once, so an import that fails, as for a missing password file, would destroy the earlier result.
@@ -44,7 +44,7 @@ func adviseImportAgain(say survey.SayFunc, given, retry survey.Login) {
 // the suffix. The suffix is not .new, because init --from refuses to run while a file with that suffix is left over.
 //
 // The command looks at the output instead of the exit code, because an import that leaves out a listener writes its result and exits with 1.
-func replaceOnSuccess(output string) string {
+func replaceIfWritten(output string) string {
 	const suffix = ".importing"
 	file := strings.TrimSuffix(output, suffix)
 	return fmt.Sprintf("> %s; test -s %[1]s && mv %[1]s %s", shellPath(file+suffix), shellPath(file))

@@ -19,7 +19,7 @@ func TestARepeatedImportReplacesTheOperatorsFileIfItHasAResult(t *testing.T) {
 		dir := t.TempDir()
 		file := filepath.Join(dir, "mqedge.yaml")
 		must.Succeed(t, os.WriteFile(file, []byte("old"), 0o600))
-		shell := exec.Command("sh", "-c", "("+test.importDoes+") "+replaceOnSuccess(test.earlierOutput))
+		shell := exec.Command("sh", "-c", "("+test.importDoes+") "+replaceIfWritten(test.earlierOutput))
 		shell.Dir = dir
 		err := shell.Run()
 		if got := string(must.Value(os.ReadFile(file))(t)); got != test.want {
