@@ -31,6 +31,8 @@
 // [Pool.Exclude] keeps endpoints out of all five steps, for example a node that is outside its EMQX cluster. The [Firmness] of the
 // exclusion says whether it still holds when no other endpoint is left.
 //
+// [Pool.WantLogin] lets chosen endpoints get every eighth client before step 1, so that the caller can see whether they accept a login.
+//
 // # Hash
 //
 // [Hash] is weighted rendezvous hashing of [PickInfo].Key over the available endpoints. Every edge makes the same choice, without a table
@@ -124,5 +126,5 @@
 // # Concurrency
 //
 // Pick runs for every connection, so it takes no lock and allocates nothing. It reads only an immutable snapshot behind an atomic pointer,
-// and the endpoints' atomic counters. Update, Configure, SetDrains and Exclude build a new snapshot under a lock.
+// and the endpoints' atomic counters. Update, Configure, SetDrains, Exclude and WantLogin build a new snapshot under a lock.
 package balancer

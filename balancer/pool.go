@@ -20,6 +20,8 @@ type Pool struct {
 
 	// turns is the position of the rotation of each tier. It is not in the pickers, so that frequent updates do not restart the rotation.
 	turns [3]atomic.Uint64
+	// wantedTurns counts the new clients since [Pool.WantLogin] last changed the wanted endpoints.
+	wantedTurns atomic.Uint64
 
 	probationsUntil atomic.Int64 // the pool time after which no endpoint is on probation; 0 if none is
 
@@ -42,6 +44,7 @@ type Pool struct {
 
 	exclusions map[string]Exclusion // by owner
 	excluded   map[string]excluded  // what they say of the endpoints, by address
+	wanted     []string             // the addresses of WantLogin, sorted
 }
 
 // PickInfo is the input of a policy for one connection. The zero value accepts any endpoint.

@@ -94,8 +94,7 @@ func (t *tier) pick(q query) *endpointState {
 	if first == nil {
 		return nil
 	}
-	fixedOrder := q.snapshot.Strict || q.snapshot.Policy == First
-	ignoresRefusals := fixedOrder || q.Harmless
+	ignoresRefusals := q.snapshot.hasFixedOrder() || q.Harmless
 	if ignoresRefusals || !first.refusals.losesTurn(q.Key) {
 		return first
 	}

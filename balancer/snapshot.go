@@ -1,6 +1,9 @@
 package balancer
 
-import "sync/atomic"
+import (
+	"slices"
+	"sync/atomic"
+)
 
 // snapshot is the state of a pool at one moment. It is immutable, except for the endpoints that it points to.
 type snapshot struct {
@@ -14,6 +17,7 @@ type snapshot struct {
 
 	unimpaired  int         // how many of the tiers come before that of the impaired endpoints
 	terminating []candidate // not in the tiers; see [Endpoint.Terminating]
+	wanted      []candidate // part of the primary tier; see [Pool.WantLogin]
 
 	weakest    Firmness  // the lowest firmness among the exclusions
 	lastResort *snapshot // the same without the weakest exclusions; nil if all of them always hold
@@ -87,6 +91,9 @@ func (s *snapshot) buildTiers(p *Pool) {
 			backup = append(backup, c)
 		default:
 			primary = append(primary, c)
+			if slices.Contains(p.wanted, m.Addr) {
+				s.wanted = append(s.wanted, c)
+			}
 		}
 	}
 	s.addTier(tier{candidates: primary, primary: true}, &p.turns[0])
@@ -117,6 +124,9 @@ func (s *snapshot) member(id EndpointID) *member {
 func (s *snapshot) pick(q query) *endpointState {
 	s = s.inUse()
 	q.snapshot = s
+	if e := s.pickWanted(q); e != nil {
+		return e
+	}
 	if e := s.pickAmong(s.tiers[:s.unimpaired], q); e != nil {
 		return e
 	}
@@ -166,6 +176,9 @@ func (s *snapshot) pickUnhealthy(q query) *endpointState {
 	}
 	return nil
 }
+
+// hasFixedOrder reports whether a client gets its endpoint regardless of load and of refused logins.
+func (s *snapshot) hasFixedOrder() bool { return s.Strict || s.Policy == First }
 
 // ranks reports whether the pickers have a fixed order of endpoints for a connection with this key; see [ranking].
 func (s *snapshot) ranks(key Key) bool {

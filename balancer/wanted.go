@@ -1,0 +1,34 @@
+package balancer
+
+import "slices"
+
+// The wanted endpoints get at least one of every wantedEvery new clients. They may be refusing everybody, so that share is well below
+// the third that round robin gives each of three nodes.
+const wantedEvery = 8
+
+// WantLogin sends the next new client, and then every eighth, to one of the primary endpoints with these addresses, whatever their load and
+// their refused logins. The addresses replace those of the previous call. A pool with a fixed order of endpoints ignores them.
+func (p *Pool) WantLogin(addrs []string) {
+	addrs = slices.Sorted(slices.Values(addrs))
+	p.mu.Lock()
+	var changes []Change
+	if !slices.Equal(addrs, p.wanted) {
+		p.wanted = addrs
+		p.wantedTurns.Store(0)
+		s := p.current.Load()
+		changes = p.publish(s.Options, s.members)
+	}
+	p.mu.Unlock()
+	p.notify(changes)
+}
+
+// pickWanted reserves a connection on a wanted endpoint if it is the turn of those endpoints, and otherwise returns nil.
+func (s *snapshot) pickWanted(q query) *endpointState {
+	if len(s.wanted) == 0 || s.hasFixedOrder() || q.isRetry() {
+		return nil
+	}
+	if isTheirTurn := q.pool.wantedTurns.Add(1)%wantedEvery == 1; !isTheirTurn {
+		return nil
+	}
+	return q.takeAny(s.wanted)
+}
