@@ -91,6 +91,36 @@ func TestANodeThatStartedBeforeTheEdgeIsWithheldUntilItRefusesAWrongPassword(t *
 	}
 }
 
+func TestAnEmptyNodeThatReturnsWithoutHooksIsWithheldAndStaysSoUnderNewNames(t *testing.T) {
+	t.Parallel()
+	s := newRollingSite(t)
+	checkPasswordsAt(s.nodes()...)
+	e := startUpgradable(t, s.config())
+	s.n1.loadHooks(e.edge)
+	s.n3.Close()
+	e.awaitVerdicts("emqx", "down", 1)
+	for range 20 {
+		mustConnect(t, e.addr("tcp"), nil, uniqueName("device"))
+	}
+	eventually(t, func() string {
+		if got := e.endpoint("emqx", s.n3.tcp); got.Health != "down" {
+			return fmt.Sprintf("endpoint = %+v, want it down", got)
+		}
+		return ""
+	})
+	s.n3.checksPasswords.Store(false)
+	s.n3.restartIn(s.brokers)
+	e.awaitWithheld("tcp", "emqx", s.n3.tcp) // These devices disconnect at once, so n3 remains the emptiest node.
+
+	otherNodes := strings.ReplaceAll(s.config(), "node: n", "node: broker")
+	otherUpstream := strings.ReplaceAll(otherNodes, "emqx", "brokers")
+	for _, config := range []string{otherNodes, otherUpstream} {
+		e.reload(config)
+		e.awaitStatus("withheld", wrongPasswordReason)
+		e.wantWrongPasswordsRefused("tcp")
+	}
+}
+
 func TestARefusedChallengeDoesNotReleaseANodeThatAReportWithholds(t *testing.T) {
 	t.Parallel()
 	s := newRollingSite(t)

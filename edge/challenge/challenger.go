@@ -3,6 +3,7 @@ package challenge
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"sync"
 	"time"
 
@@ -58,21 +59,25 @@ func New(log *slog.Logger) *Challenger {
 	}
 }
 
-// Configure replaces the upstreams, and returns when the pools have their exclusions. An upstream keeps its findings if it keeps its pool.
+// Configure replaces the upstreams, and returns when the pools have their exclusions. An upstream keeps its findings, even under
+// a new name.
 func (c *Challenger) Configure(upstreams map[string]Upstream) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	earlier := make(State) // The findings of the previous process, or of the upstreams that are now removed.
+	maps.Copy(earlier, c.restored)
 	for name, u := range c.upstreams {
 		if upstreams[name].Pool != u.Pool {
+			earlier[name] = u.findings()
 			u.inquiry = inquiry{}
-			c.exclude(name, u)
+			c.apply(name, u)
 			delete(c.upstreams, name)
 		}
 	}
 	for name, config := range upstreams {
 		u, kept := c.upstreams[name]
 		if !kept {
-			u = &upstream{inquiry: resume(c.restored[name])}
+			u = &upstream{inquiry: resume(earlier.findingsFor(name))}
 		}
 		u.Upstream = config
 		c.upstreams[name] = u
@@ -119,14 +124,20 @@ func (c *Challenger) step(ctx context.Context, inFlight *sync.WaitGroup) (isActi
 	return c.hooks.Authenticate && len(c.upstreams) > 0
 }
 
-// refresh gives an inquiry the current endpoints of its pool, and the pool the current exclusions. c.mu is held.
+// refresh gives an inquiry the current endpoints of its pool, and applies the inquiry's state to the pool. c.mu is held.
 func (c *Challenger) refresh(name string, u *upstream) {
 	if c.hooks.Authenticate && !u.OnlyOnDemand {
 		u.update(u.Pool.Status().Endpoints)
 	} else {
 		u.inquiry = inquiry{}
 	}
+	c.apply(name, u)
+}
+
+// apply tells the pool of an upstream which endpoints to withhold, and which ones need a device's login. c.mu is held.
+func (c *Challenger) apply(name string, u *upstream) {
 	c.exclude(name, u)
+	u.Pool.WantLogin(u.awaitingLogin())
 }
 
 // record passes a result to the inquiry, and wakes the next step, which applies it. Only the endpoints that an inquiry still has count.

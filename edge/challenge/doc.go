@@ -8,8 +8,9 @@
 // upstream has a witness. A witness is an endpoint that has refused the challenge, then admitted a device, and then refused the challenge
 // again. A backup endpoint cannot be a witness.
 //
-// For example, node1 accepts the challenge and node2 refuses it. Nothing happens yet, because node2 may be broken. Then a device logs in at
-// node2, and node2 refuses a second challenge. Now node2 is a witness, and node1 is withheld.
+// For example, node1 accepts the challenge and node2 refuses it. Nothing happens yet, because node2 may be broken. The pool sends the next
+// device to node2, and then every eighth. Once a device has logged in there and node2 has refused a second challenge, node2 is a witness,
+// and node1 is withheld.
 //
 // Package edge runs one [Challenger], which sends the challenges and excludes endpoints from their pools. inquiry.go has the rule about
 // witnesses, and decides when to send a challenge. Every refused challenge is a failed login in EMQX's log, so on a healthy site an

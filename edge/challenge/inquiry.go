@@ -41,6 +41,11 @@ type endpoint struct {
 	retry         backoff // It spaces those attempts.
 }
 
+// lacksOnlyLogin reports whether the endpoint has taken the first step of the proof, and waits for the second.
+func (e *endpoint) lacksOnlyLogin() bool {
+	return !e.refusedAt.IsZero() && !e.hasAdmittedSinceRefusal()
+}
+
 // hasAdmittedSinceRefusal reports whether the second step of the proof is done. The login must have begun after the refusal, because a
 // login that was already under way may have passed the hook before the node lost its hook server.
 //
@@ -60,18 +65,24 @@ type inquiry struct {
 	rounds    backoff
 }
 
-// update takes the current endpoints of the pool. An endpoint that is new or has returned is challenged. The end of a drain counts as a
-// return, because without an active health check the pool does not notice that a drained node restarts.
+// update takes the current endpoints of the pool. An endpoint is challenged if it is new, has returned or has another node. The end of a
+// drain counts as a return, because without an active health check the pool does not notice that a drained node restarts.
+//
+// The findings stay with the address, because another node name usually means only that the operator has edited the `node` key.
 func (q *inquiry) update(all []balancer.EndpointStatus) {
+	if awaitsDiscovery := len(all) == 0 && q.any(isInherited); awaitsDiscovery { // The pool of a renamed upstream may still be empty.
+		q.judge()
+		return
+	}
 	before := q.endpoints
 	q.endpoints = make(map[string]*endpoint, len(all))
 	for _, status := range all {
 		e, known := before[status.Address]
 		switch {
-		case known && e.status.Address == "": // The findings come from the previous process.
-		case !known, e.status.Node != status.Node:
+		case known && isInherited(e):
+		case !known:
 			e = &endpoint{due: true, arrived: true}
-		case !e.status.UpSince.Equal(status.UpSince), e.status.Drained && !status.Drained:
+		case e.status.Node != status.Node, !e.status.UpSince.Equal(status.UpSince), e.status.Drained && !status.Drained:
 			e.due, e.arrived, e.retry = true, true, backoff{}
 		}
 		e.status = status
@@ -189,6 +200,20 @@ func (q *inquiry) judge() {
 	}
 }
 
+// awaitingLogin returns the addresses of the endpoints that need a device's login to become the first witness. The pool's policy may never
+// send them a device: a node that has returned without hooks is the emptiest, and a node that refuses wrong passwords loses its turns.
+func (q *inquiry) awaitingLogin() (addrs []string) {
+	if q.any(isWitness) {
+		return nil
+	}
+	for addr, e := range q.endpoints {
+		if e.lacksOnlyLogin() {
+			addrs = append(addrs, addr)
+		}
+	}
+	return addrs
+}
+
 func (q *inquiry) any(condition func(*endpoint) bool) bool {
 	for _, e := range q.endpoints {
 		if condition(e) {
@@ -197,6 +222,9 @@ func (q *inquiry) any(condition func(*endpoint) bool) bool {
 	}
 	return false
 }
+
+// isInherited reports whether an endpoint is known only from the previous process, or from another upstream.
+func isInherited(e *endpoint) bool { return e.status.Address == "" }
 
 func accepts(e *endpoint) bool    { return e.Accepts }
 func isWitness(e *endpoint) bool  { return e.Witness }

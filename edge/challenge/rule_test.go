@@ -181,3 +181,68 @@ func TestAProofBeginsAgainAfterAnUpgrade(t *testing.T) {
 		s.wantWithheld("b")
 	})
 }
+
+// configurationChanges are the changes of the file after which the endpoints a and b still lead to the same brokers.
+func configurationChanges() map[string]func(*site) {
+	return map[string]func(*site){
+		"node keys": (*site).nameNodes,
+		"a rename":  (*site).rename,
+		"a rename with slow discovery": func(s *site) {
+			s.name, s.pool = "brokers", balancer.New("brokers", balancer.Options{})
+			s.configure(balancer.WhileOthersAreUp)
+			time.Sleep(time.Second)
+			s.hasEndpoints("a", "b")
+		},
+		"a rename in an upgrade": func(s *site) {
+			s.name = "brokers"
+			s.upgrade()
+		},
+	}
+}
+
+func TestAChangedFileKeepsAnEndpointWithheldUntilItRefuses(t *testing.T) {
+	for name, change := range configurationChanges() {
+		t.Run(name, func(t *testing.T) {
+			withOpenNode(t, func(t *testing.T, s *site) {
+				s.slowDown("b", 2*time.Second)
+				change(s)
+				s.wantWithheld("b")
+				time.Sleep(time.Hour)
+				s.wantWithheld("b")
+				s.set("b", refuses)
+				s.report(false)
+				time.Sleep(10 * time.Second)
+				s.wantWithheld()
+			})
+		})
+	}
+}
+
+func TestAChangedFileChallengesTheEndpointsAgain(t *testing.T) {
+	for name, change := range configurationChanges() {
+		t.Run(name, func(t *testing.T) {
+			withSite(t, responses{refuses, refuses}, func(t *testing.T, s *site) {
+				s.takeSent()
+				change(s)
+				s.wantSent("ab")
+			})
+			withOpenNode(t, func(t *testing.T, s *site) {
+				time.Sleep(time.Hour) // The repetitions have become rare.
+				s.set("b", refuses)   // A healthy node has got the address.
+				change(s)
+				s.wantWithheld()
+			})
+		})
+	}
+}
+
+// The findings of several upstreams can contradict each other, so an upstream may inherit a withheld endpoint without its witness.
+func TestAnInheritedEndpointIsNotWithheldWithoutAWitness(t *testing.T) {
+	withSite(t, nil, func(t *testing.T, s *site) {
+		s.stop()
+		s.start(challenge.State{"former": {"b": {Accepts: true, Withheld: true}}})
+		if got := s.Withheld(); len(got) > 0 {
+			t.Errorf("withheld endpoints = %v, want none", got)
+		}
+	})
+}

@@ -28,6 +28,7 @@ const (
 type site struct {
 	*challenge.Challenger
 	t    *testing.T
+	name string // Of the upstream.
 	pool *balancer.Pool
 	stop func()
 
@@ -40,7 +41,7 @@ type site struct {
 // withSite runs a test once the first challenges are over. The endpoints respond to them as given.
 func withSite(t *testing.T, responses []probe.ChallengeResult, test func(t *testing.T, s *site)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{t: t, responses: make(map[string]probe.ChallengeResult), delays: make(map[string]time.Duration), sent: make(map[string]int)}
+		s := &site{t: t, name: "emqx", responses: make(map[string]probe.ChallengeResult), delays: make(map[string]time.Duration), sent: make(map[string]int)}
 		for i, response := range responses {
 			s.responses[string(rune('a'+i))] = response
 		}
@@ -50,14 +51,19 @@ func withSite(t *testing.T, responses []probe.ChallengeResult, test func(t *test
 	})
 }
 
-// start begins a process, which has its own pool.
-func (s *site) start(before challenge.State) {
-	s.pool = balancer.New("emqx", balancer.Options{})
+// newPool replaces the pool with one that has all endpoints.
+func (s *site) newPool() {
+	s.pool = balancer.New(s.name, balancer.Options{})
 	var endpoints []balancer.Endpoint
 	for addr := range s.responses {
 		endpoints = append(endpoints, balancer.Endpoint{Addr: addr})
 	}
 	s.pool.Update(endpoints)
+}
+
+// start begins a process, which has its own pool.
+func (s *site) start(before challenge.State) {
+	s.newPool()
 	s.Challenger = challenge.New(slog.New(slog.DiscardHandler))
 	s.Restore(before)
 	s.Observe(challenge.Hooks{Authenticate: true})
@@ -78,7 +84,20 @@ func (s *site) upgrade() {
 }
 
 func (s *site) configure(holds balancer.Firmness) {
-	s.Configure(map[string]challenge.Upstream{"emqx": {Pool: s.pool, Send: s.send, Holds: holds}})
+	s.Configure(map[string]challenge.Upstream{s.name: {Pool: s.pool, Send: s.send, Holds: holds}})
+}
+
+// rename reloads a file in which the upstream has another name.
+func (s *site) rename() {
+	s.name += "-renamed"
+	s.newPool()
+	s.configure(balancer.WhileOthersAreUp)
+}
+
+// nameNodes gives the endpoints a and b the key node, and lets the challenger notice that.
+func (s *site) nameNodes() {
+	s.pool.Update([]balancer.Endpoint{{Addr: "a", Node: "node1"}, {Addr: "b", Node: "node2"}})
+	time.Sleep(time.Second)
 }
 
 func (s *site) send(ctx context.Context, addr string) probe.ChallengeResult {
