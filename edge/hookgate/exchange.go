@@ -108,5 +108,7 @@ func (g *Gate) isNews(r report, now time.Time) bool {
 	}
 	// Members that see different sources must not overwrite each other's report at every call.
 	moved := r.Source != stored.Source && r.At.Sub(stored.At) > time.Minute
-	return r.Missing || stored.Missing || moved || stored.lacksLoadOf(r) || stored.isOld(now)
+	last := g.lastMatchOf(r.subject, now)
+	survivedOutage := last.mayHaveCrashed(stored) && !last.mayHaveCrashed(r)
+	return r.Missing || stored.Missing || moved || survivedOutage || stored.lacksLoadOf(r) || stored.isOld(now)
 }

@@ -44,6 +44,8 @@ type candidate struct {
 	named  []*endpoint // The endpoints that have its name.
 	onHost []*endpoint // The endpoints on its host.
 	rank   int         // Which of [Gate.hostsOfNode] that host is. A lower rank is better evidence.
+	// mayBeGone means that the node has stopped or may have crashed since its report, so another node may have got its address.
+	mayBeGone bool
 }
 
 // matchAll finds the endpoints of each node, and the nodes that have none although they lack their hooks.
@@ -58,13 +60,15 @@ func (g *Gate) matchAll(now time.Time) {
 	var candidates []candidate
 	for _, r := range g.reports {
 		if !r.ended() {
-			candidates = append(candidates, g.candidateOf(r, byName, byHost))
+			c := g.candidateOf(r, byName, byHost)
+			c.mayBeGone = r.hasStoppedSince() || g.lastMatchOf(r.subject, now).mayHaveCrashed(r)
+			candidates = append(candidates, c)
 		}
 	}
 	for _, c := range candidates {
 		g.places[c.subject] = placesOf(ifOneNode(c.ownEndpoints(candidates)), byName)
 	}
-	g.rememberMatches(now)
+	g.rememberMatches(endpoints, now)
 	g.unmatched = g.findUnmatched(candidates, endpoints)
 }
 
@@ -105,7 +109,7 @@ func (c candidate) ownEndpoints(all []candidate) []*endpoint {
 		switch {
 		case other.id() == c.id():
 		case overlap(other.named, c.named): // Both names fit, as after emqx2@10.0.0.2 was renamed to emqx2@host2.
-			if c.hasStoppedSince() && !c.outranks(other) {
+			if c.mayBeGone && !c.outranks(other) {
 				return nil
 			}
 		case overlap(other.named, unnamed):
@@ -120,12 +124,12 @@ func (c candidate) ownEndpoints(all []candidate) []*endpoint {
 	return slices.Concat(c.named, unnamed)
 }
 
-// outranks reports whether a host belongs to this node rather than to another. A node that has stopped leaves its address to the next one.
+// outranks reports whether a host belongs to this node rather than to another. A node that is gone leaves its address to the next one.
 func (c candidate) outranks(other candidate) bool {
 	switch {
-	case other.hasStoppedSince():
-		return !c.hasStoppedSince() || c.At.After(other.At)
-	case c.hasStoppedSince():
+	case other.mayBeGone:
+		return !c.mayBeGone || c.At.After(other.At)
+	case c.mayBeGone:
 		return false
 	}
 	return c.rank < other.rank

@@ -56,7 +56,7 @@ type report struct {
 	Retired bool `json:"retired,omitempty"`
 	// Replaced means that the report has ended because another node has got the endpoints. Only released versions set it.
 	Replaced bool `json:"replaced,omitempty"`
-	// OnlyAuthorizes means that the hooks include client.authorize, but not client.authenticate. Released versions leave it out.
+	// OnlyAuthorizes means that the hooks include client.authorize, but not client.authenticate. Older versions leave it out.
 	OnlyAuthorizes bool `json:"authz_only,omitempty"`
 
 	// Properties of the record.
