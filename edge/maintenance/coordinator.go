@@ -83,6 +83,7 @@ type Coordinator struct {
 	followed   map[string]uint64 // The stamps of the shares that this edge has reported on, by key.
 
 	configured bool
+	inherited  bool           // An upgrade has started this process.
 	frozen     bool           // The next process has got the state.
 	stopOver   *time.Duration // Set when the process ends. Its clients leave over this time.
 	stopping   bool           // The process is about to end.
@@ -122,6 +123,9 @@ func (c *Coordinator) Configure(change func(), now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	change()
+	if hasRestarted := !c.configured && !c.inherited; hasRestarted {
+		c.complain(c.book(now).FinishRebalances()) // All clients connect anew, and are balanced as they do.
+	}
 	c.configured = true
 	c.complain(c.book(now).Configured())
 	c.step(now)

@@ -83,6 +83,7 @@ func (c *Coordinator) Resume() {
 func (c *Coordinator) Restore(h Handover, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.inherited = true
 	c.reporter.run = cmp.Or(h.Run, c.reporter.run)
 	c.reconciler.Restore(h.Evictions)
 	c.reconciler.RestoreLiveTotals(h.Live)

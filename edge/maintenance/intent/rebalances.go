@@ -94,11 +94,21 @@ func (b *Book) followRebalances() (err error) {
 			err = errors.Join(err, b.beginRebalance(r))
 		}
 	}
+	isGone := func(upstream string) bool {
+		u := b.View.Upstream(upstream)
+		return u == nil || u.Removed
+	}
+	return errors.Join(err, b.finishRebalancesOf(isGone))
+}
+
+// FinishRebalances ends all rebalances that this edge has begun.
+func (b *Book) FinishRebalances() error {
+	return b.finishRebalancesOf(func(string) bool { return true })
+}
+
+func (b *Book) finishRebalancesOf(selected func(upstream string) bool) (err error) {
 	for _, r := range b.notes(kindRebalancing) {
-		begun := decode[rebalancing](r)
-		u := b.View.Upstream(r.Key)
-		isGone := u == nil || u.Removed
-		if isGone && !begun.Done {
+		if begun := decode[rebalancing](r); !begun.Done && selected(r.Key) {
 			err = errors.Join(err, b.FinishRebalance(Rebalance{Upstream: r.Key, Stamp: begun.Stamp}))
 		}
 	}
