@@ -79,6 +79,27 @@ func TestTheDeliveryCheckSpeaksTheProtocolOfTheEndpoints(t *testing.T) {
 	}
 }
 
+func TestAnUnusedUpstreamGetsNoDeliveryCheckAndHoldsNoNodeBack(t *testing.T) {
+	t.Parallel()
+	c := startCheckedCluster(t)
+	closedPort := deadAddress(t)
+	config := strings.NewReplacer(
+		"upstream: ws,", "upstream: emqx,",
+		"protocol: mqtt_ws,", "protocol: mqtt_ws, websocket: {terminate: true},",
+		c.nodes[0].WebSocketAddr(), closedPort,
+		"health: {}", "health: {active: {type: tcp, interval: 200ms}, delivery: {}}",
+	).Replace(c.config("emqx", checkLogin))
+	e := start(t, config)
+	e.awaitVerdicts("emqx", "passes", 3)
+	e.awaitLog("endpoint is down", closedPort)
+	if _, checked := e.metrics()[`mqedge_upstream_delivery_nodes{upstream="ws",verdict="passes"}`]; checked {
+		t.Error("the unused upstream has a delivery check")
+	}
+	e.command("drain", "n1", "--unless-last", "--wait")
+	e.command("enable", "n1", "--wait")
+	e.begin("enable ws "+closedPort+" --wait --timeout 1s").wantExit(3, "is not fit in upstream ws")
+}
+
 func TestTheDeliveryCheckUsesTheTLSOfItsUpstream(t *testing.T) {
 	t.Parallel()
 	pki := newAuthority(t)

@@ -17,6 +17,9 @@ func (p *planner) useDelivery() error {
 	var followers []*upstream // MQTT upstreams without their own check, such as the one for the WebSocket ports of the same nodes.
 	var pools []*balancer.Pool
 	for _, name := range slices.Sorted(maps.Keys(p.g.upstreams)) {
+		if !p.g.served.Used(name) {
+			continue // Only a listener says whether the endpoints expect MQTT or WebSocket.
+		}
 		if p.g.config.Upstreams[name].Health.Delivery != nil {
 			checked = append(checked, name)
 		} else if up := p.g.upstreams[name]; p.g.served.MQTT(name) {

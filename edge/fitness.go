@@ -3,6 +3,7 @@ package edge
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
+	"github.com/mqedge/mqedge/internal/slicesx"
 )
 
 func (c *control) Fitness(ctx context.Context, t intent.Target, local bool) (maintenance.Fitness, error) {
@@ -28,7 +30,7 @@ func (e *Edge) addChecks(endpoints []maintenance.EndpointFitness) (checked []mai
 	}
 	states := g.endpointStates()
 	lackingHooks := e.hookGate.Lacking()
-	for _, f := range endpoints {
+	for _, f := range g.withoutUnusedUpstreams(endpoints) {
 		up := g.upstreams[f.Upstream]
 		key := [2]string{f.Upstream, f.Endpoint.Endpoint}
 		state, listed := states[key]
@@ -49,6 +51,16 @@ func (e *Edge) addChecks(endpoints []maintenance.EndpointFitness) (checked []mai
 	}
 	excuseWrongPasswords(checked, e.challenger.Withheld())
 	return checked, true
+}
+
+// withoutUnusedUpstreams leaves out the upstreams that no listener uses, because they get no new clients. It keeps them if the
+// target is in no other upstream, as in a standby cluster. It also keeps doubtful endpoints, about which the commands must warn.
+func (g *generation) withoutUnusedUpstreams(endpoints []maintenance.EndpointFitness) []maintenance.EndpointFitness {
+	used := slicesx.Filter(endpoints, func(f maintenance.EndpointFitness) bool { return g.served.Used(f.Upstream) || f.Doubtful })
+	if slices.ContainsFunc(used, func(f maintenance.EndpointFitness) bool { return f.Targeted }) {
+		return used
+	}
+	return endpoints
 }
 
 // excuseWrongPasswords clears the fault of the other endpoints that only the password challenge withholds. While authentication is turned

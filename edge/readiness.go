@@ -174,7 +174,7 @@ type reach struct {
 
 // used returns the names of the upstreams that listeners use.
 func (g *generation) used() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(g.upstreams)), func(name string) bool { return g.protocols[name] == "" })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(g.upstreams)), func(name string) bool { return !g.served.Used(name) })
 }
 
 // reaches describes the upstreams that listeners use.

@@ -20,8 +20,9 @@ listeners:
     bind: 0.0.0.0:8084
     protocol: mqtt_ws
     upstream: emqx-ws
-    # With the next key and with upstream: emqx, WebSocket devices also stay connected while you restart a node. EMQX then applies the
-    # authentication of port 1883 to them, so if that port has no passwords, anybody can log in. First read docs/guides/websocket-and-http.md.
+    # To keep WebSocket devices connected while you restart a node, turn on the next key, write upstream: emqx above, and delete the
+    # upstream emqx-ws. EMQX then applies the authentication of port 1883 to these devices, so if that port has no passwords, anybody can
+    # log in. First read docs/guides/websocket-and-http.md.
     #websocket: {terminate: true}
     tls:
       certificates:
