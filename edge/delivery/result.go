@@ -65,9 +65,10 @@ type Node struct {
 	Reason   string  `json:"reason,omitempty"`
 	Withheld bool    `json:"withheld"` // It gets no new or moved clients.
 
-	Label   string `json:"-"` // The name and the address.
-	serves  bool   // It would get clients without the check.
-	excused bool   // It refuses the check, but the account is to blame.
+	Label    string `json:"-"` // The name and the address.
+	serves   bool   // It would get clients without the check.
+	excused  bool   // It refuses the check, but the account is to blame.
+	returned bool   // It has appeared or restarted, and has not passed since.
 }
 
 func (n Node) losesMessages() bool { return n.Verdict == Outside || n.Verdict == Split }
@@ -84,7 +85,9 @@ func newResult(upstream string, c *Config, nodes []node, judgements map[string]*
 	for _, n := range nodes {
 		j := judgements[n.name]
 		serves := slices.ContainsFunc(n.addresses, func(address string) bool { return slices.Contains(serving, address) })
-		r.Nodes = append(r.Nodes, Node{Name: n.name, Verdict: j.Verdict, Reason: j.Reason, Label: n.label, serves: serves, excused: j.excused})
+		r.Nodes = append(r.Nodes, Node{
+			Name: n.name, Verdict: j.Verdict, Reason: j.Reason, Label: n.label, serves: serves, excused: j.excused, returned: j.Returned,
+		})
 	}
 	if c.Policy != Report {
 		r.withhold(judgements)
@@ -208,6 +211,10 @@ func (r *Result) logVerdict(was, n Node, log *slog.Logger) {
 	case Split:
 		log.Warn("nodes do not deliver each other's messages, and it is unclear which is outside the cluster", append(fields, "reason", n.Reason, "excluded", n.Withheld)...)
 	case Unchecked:
+		if n.returned { // A booting node refuses even a login that is allowed. If that lasts, the problem in the status has the remedy.
+			log.Warn("the delivery check cannot check a node that has just come up", append(fields, "reason", n.Reason)...)
+			return
+		}
 		log.Warn("the delivery check cannot check a node; allow its login, and publishing and subscribing below its topic", append(fields, "reason", n.Reason, "topic", r.topic+"/#")...)
 	case Down:
 		log.Warn("the delivery check cannot connect to a node", append(fields, "reason", n.Reason)...)
