@@ -17,7 +17,8 @@ func AcceptsWrongPassword(c admin.Challenge) (found Findings) {
 		accepts := target.Targeted && target.Result == probe.ChallengeAccepted
 		if accepts && anotherHas(c, target, probe.ChallengeRefused) && !anotherHas(c, target, probe.ChallengeAccepted) {
 			found = append(found, nameOf(target.Endpoint)+" accepts a wrong password that the other nodes of upstream "+
-				target.Upstream+" refuse, so it probably runs without its authentication hook (check its exhook and its sidecar; "+
+				target.Upstream+" refuse (if it should have hooks, check its exhook and its sidecar; "+
+				"if you are turning passwords off, set upstreams."+target.Upstream+".health.without_hooks: use, and reload; "+
 				"if your site admits everybody, the other nodes may be refusing every client, and mqedge enable without --wait skips this test)")
 		}
 	}

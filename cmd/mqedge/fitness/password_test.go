@@ -14,6 +14,7 @@ func TestAReturningNodeMustNotAcceptAPasswordThatTheOthersRefuse(t *testing.T) {
 	for results, want := range map[string]string{
 		"accepted refused refused":    "n1 accepts a wrong password",
 		"accepted refused unanswered": "n1 accepts a wrong password",
+		"accepted refused":            "set upstreams.tcp.health.without_hooks: use",
 		"accepted accepted accepted":  "",
 		"accepted accepted refused":   "",
 		"accepted unanswered":         "",
