@@ -97,6 +97,25 @@ func TestADrainPausesForLostSessionsUnlessTheBrokersShareNone(t *testing.T) {
 	r.wantWait(0, "are back")
 }
 
+// The edge has no password with which it could test whether the old node keeps sessions at all.
+func TestAWaitReportsALostSessionAtASiteWithPasswords(t *testing.T) {
+	t.Parallel()
+	c := broker.NewCluster()
+	a, _ := startStandIn(t, c, broker.Options{Addr: "127.0.0.2:0", Authenticate: needPassword})
+	b, lone := startStandIn(t, c, broker.Options{Addr: "127.0.0.3:0", Authenticate: needPassword})
+	lone.SetFault(broker.Alone)
+	r := newLiveRig(t, a, b)
+	r.configure(r.config("move: reconnect"))
+	r.start()
+	connect := loginOf("dev", "device", journeyPassword)
+	connect.ProtocolVersion, connect.Connect.Clean = 4, false
+	client := connectStrictly(t, r.dial("tcp"), "dev", connect)
+	r.drainTo(r.b, r.a)
+	client.awaitEnd()
+	connectStrictly(t, r.dial("tcp"), "dev", connect)
+	r.wantWait(5, "1 persistent session lost")
+}
+
 func TestAWaitDoesNotWaitForAnExpiredSession(t *testing.T) {
 	t.Parallel()
 	r := newLoneRig(t, "").start()

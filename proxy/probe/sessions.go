@@ -13,12 +13,17 @@ func (m MQTT) KeepsNoSessions(ctx context.Context, addr string) bool {
 	defer cancel()
 	connect := mqtt.Connect{Level: mqtt.Level5, KeepAlive: keepAlive, SessionExpiry: keepAlive, ClientID: m.clientID(addr), Username: m.Username}
 	packet, err := mqtt.AppendConnect(nil, connect, m.Password)
+	if err != nil {
+		return false
+	}
 	var answer connack
 	m.Level, m.SkipPing = mqtt.Level5, true
-	for i := 0; i < 2 && err == nil; i++ {
-		_, err = m.exchange(ctx, addr, packet, &answer)
+	for range 2 {
+		if _, err := m.exchange(ctx, addr, packet, &answer); err != nil || !answer.accepted() { // A refused password is no error.
+			return false
+		}
 	}
-	return err == nil && !answer.present
+	return !answer.present
 }
 
 // SurvivesTakeover reports whether a session with this expiry, in seconds, passes from an open connection to a second one, which may be to
