@@ -22,7 +22,7 @@ type Options struct {
 	ClientID string               // The beginning of the client ids. Each connection adds a random part.
 	Interval time.Duration        // The length of a round. 0 is a second.
 	Before   map[string]Judgement // From [Check.Judgements] of the previous process.
-	Changed  func()               // It is called when nodes are withheld or restored, and must not block. It may be nil.
+	Changed  func()               // It is called when nodes are withheld, restored or become unreachable. It may be nil, and must not block.
 	Log      *slog.Logger
 }
 
@@ -253,7 +253,13 @@ func (c *Check) apply() {
 	}
 	c.recheckEndpoints(before, r)
 	r.logChanges(before, c.o.Log)
-	if c.o.Changed != nil && r.changesExclusions(before) {
+	if r.changesExclusions(before) {
+		c.notifyChanged()
+	}
+}
+
+func (c *Check) notifyChanged() {
+	if c.o.Changed != nil {
 		c.o.Changed()
 	}
 }

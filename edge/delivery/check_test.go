@@ -53,7 +53,9 @@ func startCheck(t *testing.T, endpoints []balancer.Endpoint) *delivery.Check {
 }
 
 func startCheckWith(t *testing.T, config delivery.Config, o delivery.Options) *delivery.Check {
-	o.Upstream, o.ClientID, o.Interval, o.Log = "emqx", "check", 100*time.Millisecond, slog.New(slog.DiscardHandler)
+	o.Upstream, o.ClientID = "emqx", "check"
+	o.Interval = cmp.Or(o.Interval, 100*time.Millisecond)
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	c := delivery.New(o)
 	c.Configure(config)
 	var running sync.WaitGroup

@@ -38,3 +38,13 @@ func (c *Check) StateOf(node, address string) (state NodeState, known bool) {
 	state.Unconfirmed = state.Verdict == Passes && len(result.Nodes) > 1 && result.countPassing() == 1
 	return state, true
 }
+
+// Unreachable reports whether the check's latest attempt has failed to connect to an endpoint's node. The check tries again half a round
+// after its connection has broken, so it notices most restarts that are too quick for a health check. A broken connection alone does not
+// count, because a firewall or an EMQX evacuation can break it while the node keeps running.
+func (c *Check) Unreachable(node, address string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	l := c.links[nameOf(node, address)]
+	return l != nil && l.isUnreachable()
+}

@@ -4,10 +4,14 @@ import (
 	"fmt"
 	"log/slog"
 	"testing"
+	"time"
 
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/delivery"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/standin/broker"
 	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testport"
 	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
@@ -67,5 +71,21 @@ func TestAnInheritedVerdictDoesNotCountWithoutAConnection(t *testing.T) {
 	c.Configure(configOf(endpoints))
 	if state, known := c.StateOf("", endpoints[0].Addr); !known || state.Verdict != delivery.Waiting {
 		t.Errorf("the state is %+v, and known is %t; want a known node that is waiting", state, known)
+	}
+}
+
+func TestAStoppedNodeIsReportedAsUnreachableBeforeTheRoundEnds(t *testing.T) {
+	_, endpoints := startNodes(t, 1)
+	stopped := balancer.Endpoint{Addr: testport.Reserve(t)}
+	changed := make(chan struct{}, 1)
+	c := startCheckWith(t, configOf(append(endpoints, stopped)), delivery.Options{Interval: time.Hour, Changed: func() { beat.Wake(changed) }})
+	testwait.For(t, func() string {
+		if len(changed) == 0 || !c.Unreachable("", stopped.Addr) {
+			return "the check has not reported the stopped node"
+		}
+		return ""
+	})
+	if c.Unreachable("", endpoints[0].Addr) {
+		t.Error("the running node is unreachable too")
 	}
 }

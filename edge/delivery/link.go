@@ -104,9 +104,13 @@ func (l *link) run(ctx context.Context) {
 			result = refused
 			timing.extendPause()
 		}
+		wasUnreachable := l.isUnreachable()
 		l.noteEnd(result, err, worked)
 		if worked {
 			l.check.lost(l)
+		}
+		if result == unreachable && !wasUnreachable {
+			l.check.notifyChanged() // A quick restart may be over before the end of the round.
 		}
 		if result == refused {
 			l.setExcused(!l.check.worksElsewhere(ctx, l))
@@ -131,6 +135,12 @@ func (l *link) setExcused(excused bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.seen.excused = excused
+}
+
+func (l *link) isUnreachable() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.seen.contact == unreachable
 }
 
 // usableAddress returns the link's current address, and false if the node is known to refuse the check or to be unreachable.

@@ -239,6 +239,9 @@ func (c *Coordinator) step(now time.Time) {
 	c.latest.Store(&published)
 
 	c.tracker.Watch(c.watched(&next.state, process), now)
+	if !process.Upgrading { // The other process may have the connections of an endpoint that seems empty.
+		c.tracker.NoteStops(next.state.Endpoints, now)
+	}
 	c.reconciler.Reconcile(c.goals(next), evict.Conditions{
 		Upgrading: process.Upgrading, Shortage: process.Shortage, Emptied: next.state.Emptied, Endpoints: next.state.Endpoints, Routes: routes,
 	}, now)

@@ -30,10 +30,15 @@ type EdgeProgress struct {
 type Report struct {
 	State       ReportState `json:"state"`
 	Connections int         `json:"connections"` // At the endpoints of the command.
-	// Away are the evicted clients with a persistent session that are not back: no edge has connected them to another endpoint yet, or they are lost.
+	// Away are the evicted clients with a persistent session that are not back: no edge has connected them to another endpoint yet, or they have
+	// returned without their session.
 	Away int `json:"away"`
 	// Lost are those of Away that have returned without their session, by the endpoint that lacked it.
 	Lost map[string]int `json:"lost,omitempty"`
+	// Stopped is set if the drained node has seemed to stop since its latest eviction. The clients that have returned without their
+	// session since then are in Late instead of Lost.
+	Stopped bool           `json:"stopped,omitempty"`
+	Late    map[string]int `json:"late,omitempty"`
 	// NoticesLosses is set by the versions that fill Lost. Older ones take every client that reconnects as back.
 	NoticesLosses bool `json:"notices_losses,omitempty"`
 	// Stranded are the evicted clients with a persistent session whose upstream has no endpoint left. They are not part of Away.

@@ -110,6 +110,7 @@ func (rp *reporter) addEvictedClients(r *Report, s *snapshot, means func(intent.
 		}
 		r.Opaque += count.Opaque
 		r.Closed += count.Closed
+		r.Stopped = r.Stopped || !count.Stopped.IsZero()
 		stranded := slices.Contains(s.state.Emptied, count.Upstream)
 		if stranded {
 			r.Stranded += count.Away
@@ -118,23 +119,23 @@ func (rp *reporter) addEvictedClients(r *Report, s *snapshot, means func(intent.
 		}
 		checking = checking || rp.elsewhere.lacksArrivals(count, stranded, now)
 
-		lost, known := rp.lostSessions(count)
-		r.Lost = addCounts(r.Lost, lost)
-		r.Away += total(lost)
+		missingSessionsCount, known := rp.countsMissingSessions(count)
+		if missingSessionsCount {
+			r.Lost = addCounts(r.Lost, count.Lost)
+			r.Late = addCounts(r.Late, count.Late)
+			r.Away += total(count.Lost) + total(count.Late)
+		}
 		checking = checking || !known
 	}
 	return checking
 }
 
-// lostSessions returns the clients of an endpoint that have returned without their session, by the endpoint that lacked it. They count only if the
-// upstream is to share sessions and the drained endpoint keeps sessions at all. Known is false while that endpoint is being tested.
-func (rp *reporter) lostSessions(count evict.Count) (lost map[string]int, known bool) {
-	if len(count.Lost) == 0 || !rp.path.SharesSessions(count.Upstream) {
-		return nil, true
+// countsMissingSessions reports whether an endpoint has clients that have returned without their session, and that count against its drain.
+// They count only if the upstream is to share sessions and the endpoint keeps sessions at all. Known is false while the endpoint is being tested.
+func (rp *reporter) countsMissingSessions(count evict.Count) (counts, known bool) {
+	if len(count.Lost)+len(count.Late) == 0 || !rp.path.SharesSessions(count.Upstream) {
+		return false, true
 	}
 	keeps, known := rp.path.KeepsSessions(count.Place)
-	if !known || !keeps {
-		return nil, known
-	}
-	return count.Lost, true
+	return known && keeps, known
 }

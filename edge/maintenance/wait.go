@@ -35,6 +35,7 @@ type Wait struct {
 
 	unfinished  map[string]string // The hosts of the edges whose latest report was not complete and empty, by member.
 	latest      map[uint32]Report // By the run of their edge.
+	wasStopped  map[uint32]bool   // [Report].Stopped in the first report of each run.
 	emptySince  time.Time         // Since when no edge has reported a connection.
 	silentSince time.Time         // Since when only silent edges have been in the way.
 }
@@ -94,11 +95,28 @@ func (w *Wait) Complete(p Progress) Progress {
 	if len(p.Edges) == 0 {
 		return p
 	}
-	w.remember(p.Edges)
 	p.Edges = slices.Clone(p.Edges)
+	w.ignoreNewStops(p.Edges)
+	w.remember(p.Edges)
 	w.addDeadEdges(&p)
 	w.addForgottenClients(&p)
 	return p
+}
+
+// ignoreNewStops counts late clients as lost unless their node had stopped before the wait began. Operators stop a node after the wait, so
+// what looks like a stop during the wait may be a network fault, and must not hide the sessions that the cluster loses.
+func (w *Wait) ignoreNewStops(edges []EdgeProgress) {
+	if w.wasStopped == nil {
+		w.wasStopped = make(map[uint32]bool)
+	}
+	for i, e := range edges {
+		if _, seen := w.wasStopped[e.Run]; !seen {
+			w.wasStopped[e.Run] = e.Stopped
+		}
+		if !w.wasStopped[e.Run] {
+			edges[i].Lost, edges[i].Late = addCounts(e.Lost, e.Late), nil
+		}
+	}
 }
 
 // remember notes the latest report of each run, and which edges have not yet reported that they are empty.

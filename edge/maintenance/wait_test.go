@@ -59,3 +59,17 @@ func TestAWaitKeepsTheMovesOfAnEdgeThatNoLongerReports(t *testing.T) {
 		}
 	}
 }
+
+func TestALateClientIsAbsentOnlyIfItsNodeHadStoppedBeforeTheWait(t *testing.T) {
+	for stoppedBefore, want := range map[bool]WaitResult{true: NotBack, false: Lost} {
+		w, now := Wait{ReturnTime: time.Minute}, time.Unix(1_800_000_000, 0)
+		judge := func(r Report, at time.Time) WaitResult {
+			r.State, r.Run, r.Away = Complete, 1, 1
+			return w.Judge(w.Complete(Progress{Edges: []EdgeProgress{{Report: r}}}), at)
+		}
+		judge(Report{Stopped: stoppedBefore}, now)
+		if got := judge(Report{Stopped: true, Late: map[string]int{"node2": 1}}, now.Add(time.Minute)); got != want {
+			t.Errorf("stopped before the wait = %t: verdict = %v, want %v", stoppedBefore, got, want)
+		}
+	}
+}

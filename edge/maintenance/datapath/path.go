@@ -162,12 +162,13 @@ func (u Upstream) endpoints() (all []intent.Endpoint) {
 	return all
 }
 
-// withDelivery adds the results of the delivery checks to an endpoint. One check suffices to find it outside its cluster, or to evict its clients.
+// withDelivery adds the results of the delivery checks to an endpoint. One check suffices for each of the findings.
 func (u Upstream) withDelivery(s balancer.EndpointStatus, e intent.Endpoint) intent.Endpoint {
 	for _, check := range u.Delivery {
 		outside, evict := check.Result().Outside(s.Node, s.Address)
 		e.Outside = e.Outside || outside
 		e.Down = e.Down || evict
+		e.Unreachable = e.Unreachable || check.Unreachable(s.Node, s.Address)
 	}
 	return e
 }

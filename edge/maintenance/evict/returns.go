@@ -70,7 +70,7 @@ func (t *Tracker) ArrivedElsewhere(arrival served.Arrival, now time.Time) {
 	}
 }
 
-// returned decides whether a client is back or has lost its session. It has arrived no later than latest. t.mu is held.
+// returned decides whether a client is back, late or has lost its session. It has arrived no later than latest. t.mu is held.
 func (t *Tracker) returned(a absence, arrival served.Arrival, latest time.Time) {
 	session := t.sessionFound(a, arrival)
 	lost := session == served.Missing
@@ -81,6 +81,12 @@ func (t *Tracker) returned(a absence, arrival served.Arrival, latest time.Time) 
 	}
 	delete(t.empty, arrival.Key)
 	a.sample.arrived()
+	endpoint := cmp.Or(arrival.Name, arrival.Endpoint)
+	if lost && a.hasNodeStoppedBy(arrival.At) {
+		t.remove(arrival.Key, a)
+		a.from.Late = withOneMore(a.from.Late, endpoint)
+		return
+	}
 	t.observe(a.sample, arrival.Endpoint, session, latest)
 	if !lost {
 		t.markBack(arrival.Key, a, latest)
@@ -88,7 +94,7 @@ func (t *Tracker) returned(a absence, arrival served.Arrival, latest time.Time) 
 	}
 	t.remove(arrival.Key, a)
 	if a.from != nil {
-		a.from.addLost(cmp.Or(arrival.Name, arrival.Endpoint))
+		a.from.Lost = withOneMore(a.from.Lost, endpoint)
 	}
 }
 

@@ -61,6 +61,11 @@ func (a absence) precedes(arrival served.Arrival) bool { return a.accepted < arr
 // hasExpired reports whether the client's session has expired by a time.
 func (a absence) hasExpired(at time.Time) bool { return a.expires != 0 && a.expires <= at.UnixNano() }
 
+// hasNodeStoppedBy reports whether the node with the client's session has stopped by a time.
+func (a absence) hasNodeStoppedBy(at time.Time) bool {
+	return a.from != nil && !a.from.Stopped.IsZero() && !at.Before(a.from.Stopped)
+}
+
 // isAwaited reports whether the client's session is still on a watched endpoint, whose drain waits for it.
 func (a absence) isAwaited() bool { return a.from != nil && !a.back }
 
@@ -83,6 +88,11 @@ type Count struct {
 	Away int `json:"away,omitempty"`
 	// Lost is the number of clients that have returned without their session, by the endpoint that lacked it. They are not part of Away.
 	Lost map[string]int `json:"lost,omitempty"`
+	// Late is like Lost, for the clients that have returned after Stopped. Their sessions have probably ended with the node, which says
+	// nothing against the cluster.
+	Late map[string]int `json:"late,omitempty"`
+	// Stopped is when the endpoint first seemed to have stopped after its latest eviction, or zero.
+	Stopped time.Time `json:"stopped,omitzero"`
 	// Returned is when the latest client became known to be back. Other edges have to be asked about the time until then.
 	Returned time.Time `json:"returned,omitzero"`
 	// Opaque is the number of closed connections of which it is unknown whether they had a session.
@@ -123,6 +133,7 @@ func (t *Tracker) Watch(places []Watched, now time.Time) {
 			counts.Closed = 0
 			counts.Results = nil
 			counts.Lost = nil
+			counts.Late = nil
 			continue
 		}
 		counts.dropped = true
@@ -143,6 +154,17 @@ func (t *Tracker) watch(p Watched, counts *tally) *tally {
 	}
 	t.watched[p.Place] = counts
 	return counts
+}
+
+// NoteStops sets [Count].Stopped for the watched endpoints that seem to have stopped.
+func (t *Tracker) NoteStops(endpoints []intent.EndpointState, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, e := range endpoints {
+		if counts := t.watched[e.Place]; counts != nil && counts.Stopped.IsZero() && e.SeemsStopped() {
+			counts.Stopped = now
+		}
+	}
 }
 
 // Expects reports whether a client is away whose session matters, to a watched endpoint or to the guard.
@@ -176,23 +198,36 @@ func (t *Tracker) Counts() (counts []Count) {
 
 // isEmpty reports whether nothing has been counted for an endpoint.
 func (c *tally) isEmpty() bool {
-	hasClients := c.Away+c.Opaque+c.Closed+len(c.Lost) > 0
+	hasClients := c.Away+c.Opaque+c.Closed+len(c.Lost)+len(c.Late) > 0
 	hasReturns := !c.Returned.IsZero()
 	return !hasClients && !hasReturns && c.Results == nil
 }
 
-// addLost counts a client whose session was missing on an endpoint.
-func (c *tally) addLost(endpoint string) {
-	if c.Lost == nil {
-		c.Lost = make(map[string]int)
+// countEviction counts a client that is about to leave the endpoint.
+func (c *tally) countEviction(info *served.Info, live bool) {
+	c.Stopped = time.Time{} // The node has a client, so it has started again, or has never stopped.
+	if info.Opaque {
+		c.Opaque++
 	}
-	c.Lost[endpoint]++
+	if !live {
+		c.Closed++
+	}
+}
+
+// withOneMore counts a client whose session was missing on an endpoint. Like append, it takes nil and returns the result.
+func withOneMore(missing map[string]int, endpoint string) map[string]int {
+	if missing == nil {
+		missing = make(map[string]int)
+	}
+	missing[endpoint]++
+	return missing
 }
 
 // snapshot returns a copy that shares nothing which may change. The lock of the tracker is held.
 func (c *tally) snapshot() Count {
 	count := c.Count
 	count.Lost = maps.Clone(c.Lost)
+	count.Late = maps.Clone(c.Late)
 	return count
 }
 
@@ -272,11 +307,8 @@ func (t *Tracker) follow(info *served.Info, s *sample, live bool, now time.Time)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	from := t.watched[placeOf(info)]
-	if from != nil && info.Opaque {
-		from.Opaque++
-	}
-	if from != nil && !live {
-		from.Closed++
+	if from != nil {
+		from.countEviction(info, live)
 	}
 	a := absence{accepted: info.Since.UnixNano(), seen: now.UnixNano(), live: live}
 	if info.Persistent {

@@ -37,17 +37,23 @@ type EndpointState struct {
 	Removed     bool // Its upstream is not in the configuration any more.
 	Gone        bool // No source has it, and it has no connections.
 
-	Drain     *Drain // Nil unless it is drained by hand.
-	Withdrawn bool
-	Down      bool
-	Failing   bool
-	Outside   bool
+	Drain       *Drain // Nil unless it is drained by hand.
+	Withdrawn   bool
+	Down        bool
+	Failing     bool
+	Outside     bool
+	Unreachable bool
 
 	otherService bool // As in [Upstream].
 }
 
 // Subject returns what identifies the endpoint.
 func (e EndpointState) Subject() Subject { return Subject{e.Place, e.Name, e.Node} }
+
+// SeemsStopped reports whether the endpoint has no connections, and a check or discovery has found it out of operation.
+func (e EndpointState) SeemsStopped() bool {
+	return e.Connections == 0 && (e.Failing || e.Unreachable || e.Absent || e.Gone)
+}
 
 // isCurrent reports whether the endpoint is still in the view, and in an upstream of the current configuration.
 func (e EndpointState) isCurrent() bool { return !e.Gone && !e.Removed }
@@ -90,6 +96,7 @@ func stateOf(u Upstream, e Endpoint, drains *Drains, withdrawals []Place) Endpoi
 		Down:        e.Down,
 		Failing:     e.Failing,
 		Outside:     e.Outside,
+		Unreachable: e.Unreachable,
 
 		otherService: u.OtherService,
 	}

@@ -48,6 +48,7 @@ type Endpoint struct {
 	Down          bool // It fails a check, and the configuration says that its clients are to leave then.
 	Failing       bool // It fails an active or a passive check, whatever that means for its clients.
 	Outside       bool // Its node is outside its cluster.
+	Unreachable   bool // A delivery check cannot connect to its node.
 	Discovery     discovery.Presence
 	Pod           string // The UID of its pod, if Kubernetes lists one at its address.
 }
