@@ -34,7 +34,7 @@ LIBCRYPTO_BASE ?= gcr.io/distroless/base-debian13
 # Tests wait much of the time, so more packages and tests run at once than the host has cores. Package e2e chooses its own -parallel.
 # The compiler and the linker have a lower priority, because only tests have timers that fire if they wait too long for a core.
 # Several of them run at once, so more than one thread each would only add to the load.
-GO_TEST    = $(GO) run ./e2e/gotest -vet=off -toolexec 'env GOMAXPROCS=1 nice -n 5' -timeout 30m -p $(TEST_JOBS)
+GO_TEST    = $(GO) run ./e2e/gotest -vet=off -toolexec 'env GOMAXPROCS=1 nice -n 5' -timeout 45m -p $(TEST_JOBS)
 TEST_JOBS ?= 5
 
 # Package internal/test/testselect decides which tests run, so `make test` and `go test ./...` run the same tests. The long, compatibility,

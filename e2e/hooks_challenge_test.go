@@ -237,7 +237,7 @@ func TestLongARollingRestartCanTurnTheAuthenticationHookOn(t *testing.T) {
 }
 
 func TestCompatEnableWaitJudgesANodeAsBeforeAtAnEdgeThatCannotChallengeIt(t *testing.T) {
-	releases.with(fitnessReports).each(t, func(t *testing.T, r *release) {
+	releases.with(fitnessReports).without(passwordChallenge).each(t, func(t *testing.T, r *release) {
 		s := newRollingSite(t)
 		checkPasswordsAt(s.n2, s.n3)
 		old := s.prepare(s.config()).withProgram(r.program(t))

@@ -126,7 +126,7 @@ func TestATerminatingListenerRefusesAPathThatNoRouteNames(t *testing.T) {
 }
 
 func TestCompatTerminatedWebSocketDevicesReconnectInARollback(t *testing.T) {
-	releases.with(clientHandover).each(t, func(t *testing.T, version *release) {
+	releases.with(clientHandover).without(terminatedClients).each(t, func(t *testing.T, version *release) {
 		const quickDrain = "drain: {over: 0s}\n"
 		released := version.program(t)
 		a, b := liveNodes(t)

@@ -28,6 +28,7 @@ var releases = releaseList{
 	{commit: "d9602108", introduces: []capability{negotiatedHooks, outageHistory}},
 	{commit: "6203b33b", introduces: []capability{deviceSearch, forgottenMembers, hooksPerNode, lossEvidence}},
 	{commit: "9ce369f4", introduces: []capability{fitnessReports, hookReportsByHost, lastingShares}},
+	{commit: "bbf992d5", introduces: []capability{terminatedClients, passwordChallenge, closedCounts}},
 }
 
 // capability is something that only the versions from a certain release on can do. Tests select their versions by capabilities.
@@ -39,6 +40,7 @@ const (
 	boundedQuickStop  capability = "gives requests a fixed time in a quick stop"
 	clientHandover    capability = "hands over MQTT connections"
 	clientIdentity    capability = "selects the identity in a client's certificate"
+	closedCounts      capability = "reports and hands over how many connections a drain has closed"
 	commandStateFile  capability = "saves commands in the top-level state_file"
 	containerHandover capability = "hands over connections to another container"
 	deliveryVerdicts  capability = "hands over the verdicts of the delivery check"
@@ -64,12 +66,14 @@ const (
 	obsoleteSets      capability = "tells a restarted member that its former announcements are obsolete"
 	optionalGrace     capability = "accepts off for live_move.grace"
 	outageHistory     capability = "hands over the recent outages of its endpoints"
+	passwordChallenge capability = "challenges endpoints with a wrong password, and hands over the findings"
 	pausedMoves       capability = "pauses a move whose clients have nowhere to go"
 	privateACMEKeys   capability = "keeps the keys of certificates out of the shared records"
 	problemList       capability = "lists problems"
 	referencePages    capability = "lists its reasons and metrics in docs/reference"
 	serviceHandover   capability = "hands over the gossip service of its endpoints"
 	sharesAndBlocks   capability = "has shares, blocks and host drains"
+	terminatedClients capability = "hands over clients with websocket.terminate, and reports who would gain from that key"
 	translatedClients capability = "translates clients for live moves"
 )
 
