@@ -125,7 +125,10 @@ func (s *simulation) run(count, each int) {
 
 	gone := s.nodes[2]
 	s.nodes = append(s.nodes[:2:2], s.nodes[3:]...)
-	go gone.Leave(context.Background())
+	go func() {
+		gone.Leave(context.Background())
+		gone.end() // The process ends after its leave, and so it answers no more probes.
+	}()
 	// Gossip picks its receivers at random, so now and then it misses one member, which learns of the leave later.
 	missed := make(map[*running]bool)
 	began := time.Now()
@@ -145,9 +148,21 @@ func (s *simulation) run(count, each int) {
 	s.nodes = append(s.nodes[:2:2], s.nodes[3:]...)
 	dead.kill()
 	s.until("a death", 3*time.Minute, func(n *running) bool { return !n.catalog.alive(dead.name) })
+	// A member that has missed the leave can bring the departed member back to the others, until their probes of it fail.
+	s.until("  and all count the members right", 5*time.Minute, func(n *running) bool { return n.catalog.aliveCount == len(s.nodes)-1 })
 	for _, n := range s.nodes {
-		if got := n.Stats().Members; got != len(s.nodes) {
-			s.t.Fatalf("%s has %d members, want %d: somebody alive was taken for dead", n.name, got, len(s.nodes))
+		s.requireAllAlive(n)
+	}
+}
+
+// requireAllAlive fails the test if the observer takes a running member for dead, or has ever done so.
+func (s *simulation) requireAllAlive(observer *running) {
+	s.t.Helper()
+	observer.mu.Lock()
+	defer observer.mu.Unlock()
+	for _, n := range s.nodes {
+		if n != observer && (!observer.catalog.alive(n.name) || observer.catalog.members[n.name].wasGone) {
+			s.t.Fatalf("%s has taken %s for dead, although it is running", observer.name, n.name)
 		}
 	}
 }
