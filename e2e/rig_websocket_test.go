@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"testing"
 	"time"
 
@@ -53,4 +54,28 @@ func greetingOf(c *websocket.Conn, clientID string) string {
 		return string(message[4:])
 	}
 	return "refused"
+}
+
+// finalFrame is the bit of a frame's first byte that ends a message (RFC 6455 section 5.2).
+const finalFrame = 0x80
+
+// serverFrame returns an unmasked frame. The payload must be shorter than 64 KiB.
+func serverFrame(opcode byte, payload []byte) []byte {
+	const twoByteLength = 126
+	if size := len(payload); size >= twoByteLength {
+		return append([]byte{finalFrame | opcode, twoByteLength, byte(size >> 8), byte(size)}, payload...)
+	}
+	return append([]byte{finalFrame | opcode, byte(len(payload))}, payload...)
+}
+
+// clientFrame is like serverFrame, but masks the payload.
+func clientFrame(opcode byte, payload []byte) []byte {
+	const masked = 0x80
+	key, frame := []byte{1, 2, 3, 4}, serverFrame(opcode, payload)
+	headerSize := len(frame) - len(payload)
+	frame[1] |= masked
+	for i := range payload {
+		frame[headerSize+i] ^= key[i%len(key)]
+	}
+	return slices.Insert(frame, headerSize, key...)
 }
