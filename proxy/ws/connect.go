@@ -1,6 +1,7 @@
 package ws
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -19,7 +20,7 @@ const overhead = 1 << 10
 // ReadConnect reads a client's frames until a CONNECT packet of at most limit bytes is complete; it may span several
 // frames. rest is what ReadRequest read after the request; ReadConnect takes ownership of it. It returns all bytes
 // from the first frame on, to be forwarded unchanged. They may end within a frame, and the endpoint answers pings among
-// them.
+// them. Empty lines before the first frame are dropped.
 //
 // Errors of package mqtt concern the packet, those of this package the frames; [CloseCode] returns the close code for
 // the client. The frames may exceed limit by 1 KiB.
@@ -63,6 +64,9 @@ type payloadReader struct {
 
 func (r *payloadReader) Read(p []byte) (int, error) {
 	for {
+		if beforeFirstFrame := r.seen == 0; beforeFirstFrame {
+			r.dropEmptyLines()
+		}
 		for r.seen < len(r.raw) {
 			part := r.raw[r.seen:]
 			part = part[:min(len(part), len(p))] // so that its payload fits into p
@@ -82,6 +86,14 @@ func (r *payloadReader) Read(p []byte) (int, error) {
 			return 0, err
 		}
 	}
+}
+
+// dropEmptyLines removes surplus line ends after the HTTP head, which a handshake that was written with println may have. No valid frame
+// begins with CR or LF. The dropped bytes count towards the limit.
+func (r *payloadReader) dropEmptyLines() {
+	rest := bytes.TrimLeft(r.raw, "\r\n")
+	r.limit -= len(r.raw) - len(rest)
+	r.raw = rest
 }
 
 func (r *payloadReader) receive() error {

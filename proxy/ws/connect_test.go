@@ -67,6 +67,24 @@ func TestAConnectIsFoundHoweverItIsFramed(t *testing.T) {
 	}
 }
 
+func TestEmptyLinesBeforeTheFirstFrameAreDropped(t *testing.T) {
+	frames := mask(frame(0x82, connect(5)))
+	in := "\r\n\n" + frames
+	for early := range len(in) {
+		r := iotest.OneByteReader(strings.NewReader(in[early:]))
+		if _, raw, err := ReadConnect(r, []byte(in[:early]), 4096); err != nil || string(raw) != frames {
+			t.Errorf("with %d early bytes, the endpoint gets %q (error %v), want %q", early, raw, err, frames)
+		}
+	}
+}
+
+func TestEmptyLinesCountTowardsTheLimit(t *testing.T) {
+	in := strings.Repeat("\r\n", 2000) + mask(frame(0x82, connect(5)))
+	if _, _, err := ReadConnect(strings.NewReader(in), nil, 1000); !errors.Is(err, mqtt.ErrTooLarge) {
+		t.Errorf("error = %v, want %v", err, mqtt.ErrTooLarge)
+	}
+}
+
 func TestWhatIsNoConnectInFramesHasACloseCode(t *testing.T) {
 	waits := iotest.ErrReader(errors.New("it waits for more"))
 	for _, tt := range []struct {
@@ -154,7 +172,7 @@ func TestTheConnackIsReadFromTheEndpointsFrames(t *testing.T) {
 func FuzzReadConnect(f *testing.F) {
 	for _, in := range []string{
 		mask(frame(0x82, connect(5))), each(connect(1)), mask(frame(0x88, "")),
-		mask(frame(0x89, "p")) + mask(frame(0x82, connect(200))),
+		mask(frame(0x89, "p")) + mask(frame(0x82, connect(200))), "\r\n\n" + mask(frame(0x82, connect(5))),
 	} {
 		f.Add([]byte(in), uint8(1))
 	}
@@ -162,7 +180,8 @@ func FuzzReadConnect(f *testing.F) {
 		const limit = 512
 		n := min(int(rest), len(b))
 		c, raw, err := ReadConnect(bytes.NewReader(b[n:]), bytes.Clone(b[:n]), limit)
-		if !bytes.HasPrefix(b, raw) || len(raw) > max(limit+overhead, n) {
+		frames := bytes.TrimLeft(b, "\r\n")
+		if !bytes.HasPrefix(frames, raw) || len(raw) > max(limit+overhead, n) {
 			t.Fatalf("%q came of %q", raw, b)
 		}
 		for _, pieces := range testfuzz.Readers(b) {
@@ -171,7 +190,7 @@ func FuzzReadConnect(f *testing.F) {
 				t.Fatalf("%+v, %v; in pieces %+v, %v", c, err, pc, perr)
 			}
 		}
-		payload, _ := reference(b, true)
+		payload, _ := reference(frames, true)
 		want, _, werr := mqtt.ParseConnect(payload, limit)
 		if err == nil && (werr != nil || c != want) {
 			t.Fatalf("%+v, but the payload is %+v, %v", c, want, werr)

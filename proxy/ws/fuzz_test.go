@@ -89,6 +89,7 @@ func FuzzSplit(f *testing.F) {
 	f.Add([]byte(each(connect(1) + "\xc0\x00")))
 	testfuzz.Fuzz(f, func(t *testing.T, stream []byte) {
 		const limit = 512
+		stream = bytes.TrimLeft(stream, "\r\n") // ReadConnect would drop these bytes.
 		payload, _ := reference(stream, true)
 		for _, pieces := range testfuzz.Readers(stream) {
 			_, received, err := ReadConnect(pieces, nil, limit)
@@ -118,11 +119,12 @@ func FuzzReadConnack(f *testing.F) {
 	f.Add([]byte(frame(0x02, "\x20\x03")+frame(0x89, "p")+frame(0x80, "\x00\x87\x00")), byte(mqtt.Level5))
 	testfuzz.Fuzz(f, func(t *testing.T, stream []byte, level byte) {
 		const limit = 512
-		payload, _ := reference(stream, false)
+		frames := bytes.TrimLeft(stream, "\r\n")
+		payload, _ := reference(frames, false)
 		want, _, wantErr := mqtt.ParseConnack(payload, level, limit)
 		for _, pieces := range testfuzz.Readers(stream) {
 			got, received, err := ReadConnack(pieces, nil, level, limit)
-			if !bytes.HasPrefix(stream, received) {
+			if !bytes.HasPrefix(frames, received) {
 				t.Fatalf("the client would get %q", received)
 			}
 			invented := err == nil && (wantErr != nil || got != want)

@@ -40,20 +40,15 @@ func readHead(r io.Reader, limit int, start func(line []byte, whole bool) error)
 		looked := len(buf)
 		buf = buf[:len(buf)+n]
 		if n > 0 && !started {
-			line, whole, err := firstLine(buf)
-			if err == nil {
-				err = start(line, whole)
-			}
-			if err != nil {
+			line, whole := firstLine(buf)
+			if err := start(line, whole); err != nil {
 				return head{}, nil, err
 			}
 			started = whole
 		}
-		from := max(looked-3, 0)
-		if end := bytes.Index(buf[from:], []byte("\r\n\r\n")); end >= 0 {
-			end += from
-			h, err := parseHead(string(buf[:end+2]))
-			return h, buf[end+4:], err
+		if end, found := endOfHead(buf, looked); found {
+			h, err := parseHead(string(buf[:end]))
+			return h, buf[end:], err
 		}
 		if err == io.EOF && len(buf) > 0 {
 			err = io.ErrUnexpectedEOF
@@ -72,25 +67,48 @@ func readHead(r io.Reader, limit int, start func(line []byte, whole bool) error)
 	}
 }
 
-func firstLine(b []byte) (line []byte, whole bool, err error) {
+// firstLine returns the first line of b without its line end, or all of b if the line is incomplete. It also returns all of b if the first
+// line is empty. That is not HTTP, and the first byte shows what else it may be.
+func firstLine(b []byte) (line []byte, whole bool) {
 	line, _, whole = bytes.Cut(b, []byte("\n"))
-	if !whole {
-		return b, false, nil
+	line = bytes.TrimSuffix(line, []byte("\r"))
+	if !whole || len(line) == 0 {
+		return b, false
 	}
-	line, ok := bytes.CutSuffix(line, []byte("\r"))
-	if !ok {
-		return nil, false, errHead("a line of the HTTP header does not end in CR LF")
-	}
-	return line, true, nil
+	return line, true
 }
 
-// parseHead parses a head without the empty line at its end. It rejects everything that others could parse
-// differently (RFC 9112 sections 2.2, 5.1, 5.2).
+// endOfHead returns the position after the first empty line of b. The caller knows that no empty line ends in b[:from].
+func endOfHead(b []byte, from int) (end int, found bool) {
+	for end = from; ; {
+		i := bytes.IndexByte(b[end:], '\n')
+		if i < 0 {
+			return 0, false
+		}
+		end += i + 1
+		if bytes.HasSuffix(b[:end], []byte("\n\r\n")) || bytes.HasSuffix(b[:end], []byte("\n\n")) {
+			return end, true
+		}
+	}
+}
+
+// parseHead parses a head, including the empty line at its end. It rejects everything that others could parse differently (RFC 9112
+// sections 2.2, 5.1, 5.2).
+//
+// Lines may end in LF alone, as println writes them, but only if the first line does. A proxy in front ends the first line with CR LF, and
+// might pass on a bare LF as part of a value. A client could then hide a field such as X-Forwarded-For from that proxy.
 func parseHead(s string) (head, error) {
 	var h head
-	for s != "" {
-		line, rest, _ := strings.Cut(s, "\r\n")
-		s = rest
+	first, _, _ := strings.Cut(s, "\n")
+	needsCR := strings.HasSuffix(first, "\r")
+	for line := range strings.Lines(s) {
+		line, hasCR := strings.CutSuffix(strings.TrimSuffix(line, "\n"), "\r")
+		if needsCR && !hasCR {
+			return head{}, errHead("the lines of the HTTP header must all end in CR LF if the first line does")
+		}
+		if line == "" {
+			break
+		}
 		if !isText(line) {
 			return head{}, errHead("the HTTP header contains a control character")
 		}

@@ -24,7 +24,7 @@ func isHealthCheck(line, path string) bool {
 	}
 	_, target, _ := splitTarget(parts[1])
 	target, _, _ = strings.Cut(target, "?")
-	return target == path && (parts[2] == "HTTP/1.1" || parts[2] == "HTTP/1.0")
+	return target == path && isHTTP1(parts[2])
 }
 
 // AppendHealth appends the answer to a health check, which ends the HTTP connection: 200 if clients should come here,

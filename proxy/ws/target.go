@@ -1,14 +1,22 @@
 package ws
 
-import "strings"
+import (
+	"strings"
+	"unicode"
+)
 
 // splitTarget splits the target of a request into the path with its query and, if it is an absolute URL, the host with
 // its port (RFC 9112 section 3.2). ok is false if it is neither a path nor such a URL.
+//
+// Paho Python and Paho C do not percent-encode the target. So the query may have bytes beyond ASCII, which no route reads. A "#" and all
+// that follows it is dropped, as EMQX does, so that the routes and the endpoint see the same path.
 func splitTarget(target string) (host, path string, ok bool) {
-	for i := range len(target) {
-		if target[i] <= ' ' || target[i] >= 0x7f || target[i] == '#' {
-			return "", "", false
-		}
+	if strings.ContainsFunc(target, isSpaceOrControl) {
+		return "", "", false
+	}
+	target, _, _ = strings.Cut(target, "#")
+	if beforeQuery, _, _ := strings.Cut(target, "?"); strings.ContainsFunc(beforeQuery, isBeyondASCII) {
+		return "", "", false
 	}
 	if strings.HasPrefix(target, "/") {
 		return "", target, true
@@ -28,3 +36,6 @@ func splitTarget(target string) (host, path string, ok bool) {
 	}
 	return host, path, host != ""
 }
+
+func isSpaceOrControl(r rune) bool { return r <= ' ' || r == 0x7f }
+func isBeyondASCII(r rune) bool    { return r > unicode.MaxASCII }

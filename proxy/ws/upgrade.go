@@ -1,7 +1,6 @@
 package ws
 
 import (
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -47,12 +46,12 @@ func refused(status int, format string, args ...any) error {
 	return &RefusalError{Status: status, err: fmt.Errorf(format, args...)}
 }
 
-// ReadRequest reads a client's request of at most limit bytes, and checks it according to RFC 6455 section 4.2.1. It
-// returns the bytes after the request, which are for [ReadConnect]. Errors other than *RefusalError come from r;
-// io.EOF means that nothing arrived.
+// ReadRequest reads a client's request of at most limit bytes. It returns the bytes after the request, which are for [ReadConnect]. Errors
+// other than *RefusalError come from r; io.EOF means that nothing arrived.
 //
-// A client may offer no sub-protocol, although MQTT-6.0.0-3 requires one: many devices do not. One that offers only
-// others is refused.
+// ReadRequest is more tolerant than RFC 6455 section 4.2.1, because devices in the field cannot be changed. It stays strict wherever a
+// request could hide a field or bypass a route. A client may also offer no subprotocol, although MQTT-6.0.0-3 requires one. A client that
+// offers only other subprotocols is refused.
 //
 // A GET or HEAD of healthPath that is not the handshake of a WebSocket returns [ErrHealthCheck]; "" means that there are no such checks.
 func ReadRequest(r io.Reader, limit int, healthPath string) (Upgrade, []byte, error) {
@@ -84,7 +83,7 @@ func ReadRequest(r io.Reader, limit int, healthPath string) (Upgrade, []byte, er
 	return u, rest, nil
 }
 
-// checkRequestLine refuses everything but a GET of HTTP/1.1, as early as possible.
+// checkRequestLine refuses everything but a GET of HTTP/1, as early as possible.
 func checkRequestLine(line []byte, whole bool) error {
 	for i, c := range line {
 		if c == ' ' && i > 0 {
@@ -99,9 +98,9 @@ func checkRequestLine(line []byte, whole bool) error {
 	}
 	parts := strings.Split(string(line), " ")
 	switch {
-	case parts[0] == "", parts[0] == "PROXY":
+	case parts[0] == "PROXY":
 		return refused(http.StatusBadRequest, "not an HTTP request: %w", proxyheader.ErrUnexpected)
-	case len(parts) != 3 || parts[2] != "HTTP/1.1":
+	case len(parts) != 3 || !isHTTP1(parts[2]):
 		return refused(http.StatusBadRequest, "WebSocket requires an HTTP/1.1 request")
 	case parts[0] != http.MethodGet:
 		return refused(http.StatusMethodNotAllowed, "WebSocket requires the GET method")
@@ -111,6 +110,13 @@ func checkRequestLine(line []byte, whole bool) error {
 	}
 	return nil
 }
+
+// isHTTP1 also accepts HTTP/1.0, which an nginx in front sends unless it has proxy_http_version.
+func isHTTP1(version string) bool { return version == "HTTP/1.1" || version == "HTTP/1.0" }
+
+// isKnownVersion reports whether a value of Sec-WebSocket-Version means the frames of RFC 6455. The drafts 7 and 8 have the same frames, and
+// EMQX accepts them. Java-WebSocket 1.3 sends 8.
+func isKnownVersion(version string) bool { return version == "13" || version == "8" || version == "7" }
 
 func (h *head) upgrade() (Upgrade, error) {
 	var u Upgrade
@@ -129,15 +135,16 @@ func (h *head) upgrade() (Upgrade, error) {
 		return u, refused(bad, "the request must have exactly one Host header")
 	}
 	u.Target = path
-	if !h.lists("Upgrade", "websocket") || !h.lists("Connection", "upgrade") {
-		return u, refused(upgradeRequired, "this listener serves MQTT over WebSocket: the request must have the headers Upgrade: websocket and Connection: Upgrade")
+	// The Connection field is not checked, because an nginx in front replaces it with "close" by default.
+	if !h.lists("Upgrade", "websocket") {
+		return u, refused(upgradeRequired, "this listener serves MQTT over WebSocket: the request must have the header Upgrade: websocket")
 	}
-	if v, ok := h.only("Sec-WebSocket-Version"); !ok || v != "13" {
+	if v, ok := h.only("Sec-WebSocket-Version"); !ok || !isKnownVersion(v) {
 		return u, refused(upgradeRequired, "Sec-WebSocket-Version must be 13")
 	}
-	u.key, ok = h.only("Sec-WebSocket-Key")
-	if b, err := base64.StdEncoding.DecodeString(u.key); !ok || err != nil || len(b) != 16 {
-		return u, refused(bad, "Sec-WebSocket-Key must be 16 bytes in base64")
+	// The key is only hashed, so its form does not matter. Paho Java 1.1.0 encodes 15 bytes instead of 16.
+	if u.key, ok = h.only("Sec-WebSocket-Key"); !ok || u.key == "" {
+		return u, refused(bad, "the request must have exactly one Sec-WebSocket-Key header")
 	}
 	if offered := h.list("Sec-WebSocket-Protocol"); len(offered) > 0 {
 		i := slices.IndexFunc(offered, isMQTT)

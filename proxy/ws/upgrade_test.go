@@ -55,6 +55,26 @@ func with(l string) string {
 	return lines(out...)
 }
 
+// withLF ends the lines of a request as println does.
+func withLF(request string) string { return strings.ReplaceAll(request, "\r\n", "\n") }
+
+// sloppyRequests returns the forms of the sample request that real programs send, although RFC 6455 or RFC 9112 forbids them.
+func sloppyRequests() map[string]string {
+	proper := lines(sampleRequest...)
+	return map[string]string{
+		"a key of 15 bytes":        with("Sec-WebSocket-Key: ZmlmdGVlbi1ieXRlcy1r"),
+		"a key that is not base64": with("Sec-WebSocket-Key: !!!!"),
+		"# in the query":           strings.Replace(proper, " HTTP/", "#küche?x HTTP/", 1),
+		"HTTP/1.0":                 strings.Replace(proper, "HTTP/1.1", "HTTP/1.0", 1),
+		"Connection: close":        with("Connection: close"),
+		"no Connection":            with("Connection:"),
+		"version 7":                with("Sec-WebSocket-Version: 7"),
+		"version 8":                with("Sec-WebSocket-Version: 8"),
+		"LF alone":                 withLF(proper),
+		"LF after the first line":  strings.Replace(proper, "\r\n", "\n", 1),
+	}
+}
+
 func read(t testing.TB, request string) Upgrade {
 	t.Helper()
 	u, rest, err := ReadRequest(strings.NewReader(request), MaxUpgrade, "")
@@ -132,6 +152,9 @@ func TestTheTargetMayBeAnAbsoluteURL(t *testing.T) {
 		"https://user:secret@other/":   {"other", "/"},
 		"ws://other":                   {"other", "/"},
 		"ws://other?a=/":               {"other", "/?a=/"},
+		"ws://other#@evil/x":           {"other", "/"},
+		"/mqtt#/../x":                  {"edge.example:8084", "/mqtt"},
+		"/mqtt?room=küche":             {"edge.example:8084", "/mqtt?room=küche"},
 		"/http://other/":               {"edge.example:8084", "/http://other/"},
 	} {
 		for _, host := range []string{"Host: edge.example:8084", "Host:"} {
@@ -141,6 +164,19 @@ func TestTheTargetMayBeAnAbsoluteURL(t *testing.T) {
 			}
 			if u := read(t, in); u.Host != want[0] || u.Target != want[1] {
 				t.Errorf("%s: host %q, path %q", target, u.Host, u.Target)
+			}
+		}
+	}
+}
+
+func TestTheEndpointGetsAProperRequestFromASloppyClient(t *testing.T) {
+	proper := read(t, lines(sampleRequest...))
+	want := string(proper.AppendRequest(nil, sampleKey, netip.AddrPort{}))
+	for name, request := range sloppyRequests() {
+		for _, r := range testfuzz.Readers([]byte(request)) {
+			u, rest, err := ReadRequest(r, MaxUpgrade, "")
+			if got := string(u.AppendRequest(nil, sampleKey, netip.AddrPort{})); err != nil || len(rest) > 0 || got != want {
+				t.Errorf("%s: the endpoint gets %q (error %v, %q left), want %q", name, got, err, rest, want)
 			}
 		}
 	}
@@ -159,10 +195,9 @@ func TestWhatIsNoUpgradeIsRefusedWithAStatusAndAReason(t *testing.T) {
 		{"PROXY v2 at once", "\r\n\r\n\x00\r\nQUIT\n\x21\x11", 400, "proxy_protocol.trust"},
 		{"a method without end", "GETGETGETGETGETGETG", 400, "not an HTTP request"},
 		{"lower case", "get / HTTP/1.1", 400, "0x67"},
-		{"HTTP/1.0", "GET / HTTP/1.0\r\n", 400, "HTTP/1.1"},
 		{"HTTP/2", "PRI * HTTP/2.0\r\n", 400, "HTTP/1.1"},
 		{"HTTP/0.9", "GET /\r\n", 400, "HTTP/1.1"},
-		{"LF alone", "GET / HTTP/1.1\n", 400, "CR LF"},
+		{"an empty first line", "\nGET / HTTP/1.1\n", 400, "0x0a"},
 		{"POST", "POST /mqtt HTTP/1.1\r\n", 405, "GET"},
 		{"a URL of another kind", "GET ftp://e/mqtt HTTP/1.1\r\n", 400, "path"},
 		{"a URL without a host", "GET ws:///mqtt HTTP/1.1\r\n", 400, "path"},
@@ -175,19 +210,23 @@ func TestWhatIsNoUpgradeIsRefusedWithAStatusAndAReason(t *testing.T) {
 		{"a chunked body", with("Transfer-Encoding: chunked"), 400, "body"},
 		{"a page", with("Upgrade:"), 426, "Upgrade"},
 		{"h2c", with("Upgrade: h2c"), 426, "Upgrade"},
-		{"a proxy between that drops the hop", with("Connection: keep-alive"), 426, "Connection"},
 		{"no version", with("Sec-WebSocket-Version:"), 426, "13"},
-		{"an old version", with("Sec-WebSocket-Version: 8"), 426, "13"},
+		{"an old version", with("Sec-WebSocket-Version: 6"), 426, "13"},
 		{"no key", with("Sec-WebSocket-Key:"), 400, "Key"},
-		{"a short key", with("Sec-WebSocket-Key: c2hvcnQ="), 400, "Key"},
-		{"a key that is not base64", with("Sec-WebSocket-Key: !!!!"), 400, "Key"},
+		{"an empty key", with("Sec-WebSocket-Key: "), 400, "Key"},
 		{"two keys", with("sec-websocket-key: " + sampleKey), 400, "Key"},
 		{"another sub-protocol", with("Sec-WebSocket-Protocol: chat, MQTTX"), 400, "offer mqtt"},
 		{"a folded line", with(" folded: x"), 400, "not a valid field"},
 		{"a space before the colon", with("X-A : x"), 400, "not a valid field"},
 		{"no colon", with("X-A"), 400, "not a valid field"},
 		{"a CR within", with("X-A: x\rY: z"), 400, "control"},
-		{"an LF within", with("X-A: x\nY: z"), 400, "control"},
+		{"an LF within", with("X-A: x\nY: z"), 400, "CR LF"},
+		{"an LF as the empty line", strings.TrimSuffix(lines(sampleRequest...), "\r\n") + "\n", 400, "CR LF"},
+		{"a CR within lines that end in LF", withLF(with("X-A: x\rY: z")), 400, "control"},
+		{"a folded line that ends in LF", withLF(with(" folded: x")), 400, "not a valid field"},
+		{"a body in HTTP/1.0", strings.Replace(with("Content-Length: 5"), "HTTP/1.1", "HTTP/1.0", 1), 400, "body"},
+		{"a control byte in the query", "GET /mqtt?\x01 HTTP/1.1\r\n", 400, "path"},
+		{"a control byte after #", "GET /mqtt#\t HTTP/1.1\r\n", 400, "path"},
 		{"a NUL", with("X-A: \x00"), 400, "control"},
 		{"large", with("X-A: " + strings.Repeat("x", MaxUpgrade)), 431, "16384"},
 		{"many fields", with(strings.Repeat("a:\r\n", 200) + "b: c"), 431, "128"},
@@ -284,6 +323,11 @@ func FuzzReadRequest(f *testing.F) {
 	f.Add([]byte("OPTIONS /health HTTP/1.0\r\n\r\n"))
 	f.Add([]byte(strings.Replace(with("Host:"), "/mqtt?", "ws://a@b:1?", 1)))
 	f.Add([]byte("PROXY TCP4 1.2.3.4 5.6.7.8 1 2\r\n"))
+	f.Add([]byte(strings.Replace(with("X-Forwarded-For: 203.0.113.9"), "a%20b", "küche", 1)))
+	f.Add([]byte(with("User-Agent: a\nX-Forwarded-For: 203.0.113.9")))
+	for _, request := range sloppyRequests() {
+		f.Add([]byte(request + "\n"))
+	}
 	testfuzz.Fuzz(f, func(t *testing.T, b []byte) {
 		const limit = 2048
 		r := bytes.NewReader(b)
@@ -300,10 +344,15 @@ func FuzzReadRequest(f *testing.F) {
 		if !bytes.HasSuffix(b[:len(b)-r.Len()], rest) {
 			t.Fatalf("%q is not the end of what came", rest)
 		}
+		checkLineEnds(t, string(b[:len(b)-r.Len()-len(rest)]))
 		request := u.AppendRequest(nil, NewKey(), netip.MustParseAddrPort("192.0.2.7:1"))
+		checkLineEnds(t, string(request))
 		again, rest, err := ReadRequest(bytes.NewReader(append(request, 'r')), 2*limit, "")
 		if err != nil || string(rest) != "r" || again.Target != u.Target || again.Host != u.Host || again.Protocol != "mqtt" {
 			t.Fatalf("the request for the endpoint reads %+v, %q, %v", again, rest, err)
+		}
+		if got := again.Forwarded.XForwardedFor; !slices.Equal(got, []string{"192.0.2.7"}) {
+			t.Fatalf("the endpoint gets X-Forwarded-For %q, want only the client's address", got)
 		}
 		if !slices.Equal(again.fields, u.fields) {
 			t.Fatalf("fields %v, were %v", again.fields, u.fields)
@@ -317,4 +366,15 @@ func FuzzReadRequest(f *testing.F) {
 			t.Fatalf("%q: %v", accepted, err)
 		}
 	})
+}
+
+// checkLineEnds fails if a proxy could see other lines in an accepted head than mqedge does.
+func checkLineEnds(t *testing.T, head string) {
+	first, _, _ := strings.Cut(head, "\n")
+	others := strings.ReplaceAll(head, "\r\n", "")
+	hasBareCR := strings.Contains(others, "\r")
+	hidesLine := strings.HasSuffix(first, "\r") && strings.Contains(others, "\n")
+	if hasBareCR || hidesLine {
+		t.Fatalf("%q has an ambiguous line end", head)
+	}
 }
