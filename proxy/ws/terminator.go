@@ -61,7 +61,7 @@ func (t *Terminator) FromClient(dst, p []byte) ([]byte, error) {
 		frameEnded := f.state == closed || f.state == inPayload && f.left == 0
 		switch {
 		case f.broken():
-			t.closeCode = CloseCode(f.err())
+			t.answerInvalidFrame()
 		case frameEnded && f.flags&control != 0:
 			t.answerControlFrame()
 		}
@@ -69,8 +69,8 @@ func (t *Terminator) FromClient(dst, p []byte) ([]byte, error) {
 	return dst, t.Err()
 }
 
-// Err returns nil while the client may send more. It returns [io.EOF] after the client's close frame, and [ErrText] or [ErrProtocol] after
-// a frame that breaks the rules.
+// Err returns nil while the client may send more. It returns [io.EOF] after the client's close frame, even a faulty one, and [ErrText] or
+// [ErrProtocol] after any other frame that breaks the rules.
 func (t *Terminator) Err() error {
 	if t.client.state == closed {
 		return io.EOF
@@ -152,6 +152,15 @@ func (t *Terminator) appendReplies(dst []byte) []byte {
 	return dst
 }
 
+// answerInvalidFrame prepares the close frame for a frame with an invalid header. If that frame is a close frame itself, the client is
+// leaving in an orderly way, and the endpoint must still get its last messages. Paho C 1.3.1 does not mask its close frame.
+func (t *Terminator) answerInvalidFrame() {
+	t.closeCode = CloseCode(t.client.err())
+	if t.opcode == opClose {
+		t.client.state = closed
+	}
+}
+
 // answerControlFrame prepares the reply to the control frame that has just ended. A pong needs none.
 func (t *Terminator) answerControlFrame() {
 	payload := t.control
@@ -163,25 +172,22 @@ func (t *Terminator) answerControlFrame() {
 		}
 		t.pongs = appendServerPong(t.pongs, payload)
 	case opClose:
-		var valid bool
-		if t.closeCode, valid = answerClose(payload); !valid {
-			t.client.state = brokenClose
-		}
+		t.closeCode = answerClose(payload)
 	}
 }
 
 // answerClose returns the code that answers a close frame with this payload. If the payload is valid, that is the client's own code, which a
 // browser reports to its page (RFC 6455 sections 5.5.1 and 7.1.5).
-func answerClose(payload []byte) (code uint16, valid bool) {
+func answerClose(payload []byte) uint16 {
 	switch {
 	case len(payload) == 0:
-		return CloseNormal, true
+		return CloseNormal
 	case len(payload) == 1, !mayBeSent(binary.BigEndian.Uint16(payload)):
-		return CloseProtocolError, false
+		return CloseProtocolError
 	case !utf8.Valid(payload[2:]):
-		return CloseInvalidData, false
+		return CloseInvalidData
 	}
-	return binary.BigEndian.Uint16(payload), true
+	return binary.BigEndian.Uint16(payload)
 }
 
 // mayBeSent reports whether a close frame may have a code (RFC 6455 section 7.4, and the IANA registry of close codes). The codes 1004 to

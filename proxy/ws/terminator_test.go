@@ -119,9 +119,12 @@ func TestTheClientGetsTheCloseCodeOfRFC6455(t *testing.T) {
 		"a close frame without a code":     {mask(frame(0x88, "")), io.EOF, CloseNormal},
 		"a close frame with a reason":      {mask(frame(0x88, "\x03\xe9tschüss")), io.EOF, CloseGoingAway},
 		"the code of an application":       {mask(frame(0x88, "\x0f\xa0")), io.EOF, 4000},
-		"half a code":                      {mask(frame(0x88, "\x03")), ErrProtocol, CloseProtocolError},
-		"a reserved code":                  {mask(frame(0x88, "\x03\xed")), ErrProtocol, CloseProtocolError},
-		"a reason that is not UTF-8":       {mask(frame(0x88, "\x03\xe8\xff")), ErrProtocol, CloseInvalidData},
+		"half a code":                      {mask(frame(0x88, "\x03")), io.EOF, CloseProtocolError},
+		"a reserved code":                  {mask(frame(0x88, "\x03\xed")), io.EOF, CloseProtocolError},
+		"a reason that is not UTF-8":       {mask(frame(0x88, "\x03\xe8\xff")), io.EOF, CloseInvalidData},
+		"the code of Paho Java":            {mask(frame(0x88, "1000")), io.EOF, CloseProtocolError},
+		"a close frame without a mask":     {frame(0x88, "\x03\xe8"), io.EOF, CloseProtocolError},
+		"a fragment of a close frame":      {mask(frame(0x08, "")), io.EOF, CloseProtocolError},
 		"a text frame":                     {mask(frame(0x81, "hello")), ErrText, CloseUnsupportedData},
 		"a frame without a mask":           {frame(0x82, "\xc0\x00"), ErrProtocol, CloseProtocolError},
 		"a compressed frame":               {mask(frame(0xc2, "x")), ErrProtocol, CloseProtocolError},
@@ -189,6 +192,8 @@ func TestARestoredTerminatorIsInTheStateOfTheSavedOne(t *testing.T) {
 func FuzzTerminator(f *testing.F) {
 	f.Add([]byte(mask(frame(0x02, "0123456789abc"))+mask(frame(0x89, "ping"))+mask(frame(0x80, "d"))), []byte(publish(1, 200)+pingresp))
 	f.Add([]byte(mask(frame(0x82, strings.Repeat("x", 130)))+mask(frame(0x88, "\x03\xe8bye"))), []byte(pingresp+publish(0, 300)))
+	f.Add([]byte(mask(frame(0x82, "\xe0\x00"))+mask(frame(0x88, "1000"))+mask(frame(0x82, "late"))), []byte(publish(1, 200)))
+	f.Add([]byte(mask(frame(0x82, "\xe0\x00"))+frame(0x88, "\x03\xe8")+mask(frame(0x82, "late"))), []byte(publish(1, 200)))
 	testfuzz.Fuzz(f, func(t *testing.T, fromClient, fromServer []byte) {
 		clientSplits, serverSplits := testfuzz.Splits(fromClient), testfuzz.Splits(fromServer)
 		for i := range clientSplits {
