@@ -132,6 +132,7 @@ func (x *exchange) boundRest() {
 func (x *exchange) answer() {
 	r := x.request
 	dropUpgradeOffers(r.Header)
+	completeUpgrade(r.Header)
 	if x.serving.isHealthCheck(r) {
 		x.answerHealthCheck()
 		return
@@ -174,6 +175,15 @@ func dropUpgradeOffers(h http.Header) {
 		h.Set("Upgrade", "websocket")
 	} else {
 		delete(h, "Upgrade")
+	}
+}
+
+// completeUpgrade adds Upgrade to the Connection header of a WebSocket handshake. ReverseProxy forwards an upgrade only with that token,
+// and an nginx in front sends "Connection: close" by default.
+func completeUpgrade(h http.Header) {
+	isHandshake := h.Get("Upgrade") != "" && h.Get("Sec-WebSocket-Key") != ""
+	if isHandshake && !httpguts.HeaderValuesContainsToken(h["Connection"], "Upgrade") {
+		h.Add("Connection", "Upgrade")
 	}
 }
 
@@ -320,14 +330,17 @@ func (x *exchange) Unwrap() http.ResponseWriter { return x.ResponseWriter }
 // Hijack implements [http.Hijacker]. ReverseProxy calls it when the endpoint has agreed to speak WebSocket.
 func (x *exchange) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	conn, buffered, err := http.NewResponseController(x.ResponseWriter).Hijack()
-	if err == nil {
-		x.stall.stop() // An upgraded connection has its own idle timeout.
-		x.status, x.upgraded = http.StatusSwitchingProtocols, true
-		x.upgradedFrom[0], x.upgradedFrom[1] = x.conn.Bytes()
-		x.upgradeBuffers()
-		x.conn.upgrade(x.request)
+	if err != nil {
+		return nil, nil, err
 	}
-	return conn, buffered, err
+	x.stall.stop() // An upgraded connection has its own idle timeout.
+	x.status, x.upgraded = http.StatusSwitchingProtocols, true
+	client := withEarlyBytes(conn.(*wire), buffered.Reader)
+	received, sent := x.conn.Bytes()
+	x.upgradedFrom = [2]uint64{received - uint64(len(client.early)), sent}
+	x.upgradeBuffers()
+	x.conn.upgrade(x.request)
+	return client, buffered, nil
 }
 
 // log counts the request, and writes its line in the access log.

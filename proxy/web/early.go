@@ -1,0 +1,53 @@
+package web
+
+import (
+	"bufio"
+	"bytes"
+	"net"
+)
+
+// halfCloser is a connection to which ReverseProxy can pass on the end of the endpoint's stream.
+type halfCloser interface {
+	net.Conn
+	CloseWrite() error
+}
+
+// upgradedClient is a client's connection after the status 101. It begins with the client's first frame, even if the client has sent that
+// frame without waiting for the status, or has sent surplus empty lines after its request.
+type upgradedClient struct {
+	halfCloser
+	early       []byte // What net/http has read beyond the request.
+	framesBegun bool
+}
+
+// withEarlyBytes takes the bytes that net/http has buffered. ReverseProxy would drop them (golang/go#80875). They are removed from
+// buffered, so that a ReverseProxy without that fault does not send them a second time.
+func withEarlyBytes(client halfCloser, buffered *bufio.Reader) *upgradedClient {
+	early := make([]byte, buffered.Buffered())
+	_, _ = buffered.Read(early) // It cannot fail, because it only empties the buffer.
+	return &upgradedClient{halfCloser: client, early: early}
+}
+
+// Read drops CR and LF before the first frame. No valid frame begins with either.
+func (c *upgradedClient) Read(p []byte) (int, error) {
+	for {
+		n, err := c.readEarlyFirst(p)
+		if c.framesBegun || n == 0 {
+			return n, err
+		}
+		n = copy(p, bytes.TrimLeft(p[:n], "\r\n"))
+		if c.framesBegun = n > 0; c.framesBegun || err != nil {
+			return n, err
+		}
+	}
+}
+
+func (c *upgradedClient) readEarlyFirst(p []byte) (int, error) {
+	if len(c.early) == 0 {
+		c.early = nil // An idle connection must not keep the buffer.
+		return c.halfCloser.Read(p)
+	}
+	n := copy(p, c.early)
+	c.early = c.early[n:]
+	return n, nil
+}
