@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"crypto/fips140"
 	"crypto/sha1"
 	"crypto/x509"
 	"encoding/asn1"
@@ -139,7 +140,8 @@ type Description struct {
 func Describe(cert *x509.Certificate) Description {
 	d := Description{Subject: formatName(cert.RawSubject), Issuer: formatName(cert.RawIssuer), Serial: formatSerial(cert.SerialNumber)}
 	if _, restored := restoredIdentity(cert); !restored {
-		d.Fingerprint = fmt.Sprintf("%x", sha1.Sum(cert.Raw))
+		// SHA-1 panics with GODEBUG=fips140=only. The fingerprint is only a name, and plays no part in verification.
+		fips140.WithoutEnforcement(func() { d.Fingerprint = fmt.Sprintf("%x", sha1.Sum(cert.Raw)) })
 	}
 	return d
 }

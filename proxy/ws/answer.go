@@ -1,6 +1,7 @@
 package ws
 
 import (
+	"crypto/fips140"
 	"crypto/rand"
 	"crypto/sha1"
 	"encoding/base64"
@@ -120,7 +121,9 @@ func wrong(format string, args ...any) error {
 
 // accept returns the value of Sec-WebSocket-Accept for a key (RFC 6455 section 4.2.2, item 5.4).
 func accept(key string) string {
-	sum := sha1.Sum([]byte(key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"))
+	// SHA-1 panics with GODEBUG=fips140=only. The handshake does not use it for security.
+	var sum [sha1.Size]byte
+	fips140.WithoutEnforcement(func() { sum = sha1.Sum([]byte(key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11")) })
 	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
