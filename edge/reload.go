@@ -103,7 +103,9 @@ func (r *reloader) load(components *component.Set, by trigger, file os.FileInfo)
 	if by == automatic && !changed && previous == nil {
 		return result, nil
 	}
-	if err = r.apply(components, c, problems); err != nil {
+	err = r.apply(components, c, problems)
+	r.reopenAccessLog()
+	if err != nil {
 		failure := &admin.FailedReload{At: time.Now(), Problems: strings.Split(strings.TrimSpace(err.Error()), "\n")}
 		// An edit that does not correct the mistake is reported too, or it would seem that nobody has noticed the edit.
 		isRetry := previous != nil && slices.Equal(previous.Problems, failure.Problems) && watch.Unchanged(r.failedFile, file)
@@ -127,6 +129,15 @@ func (r *reloader) load(components *component.Set, by trigger, file os.FileInfo)
 	}
 	r.log.Info("reloaded", details...)
 	return result, nil
+}
+
+// reopenAccessLog is part of every reload, because many logrotate rules reload nginx instead of sending SIGUSR1. Even a reload that fails
+// reopens the log, or the lines would go to a file that logrotate deletes later. An error does not fail the reload. The access log
+// reports it as a problem, which "mqedge reload" prints.
+func (r *reloader) reopenAccessLog() {
+	if err := r.current.accessLog().Reopen(); err != nil {
+		r.log.Error("cannot reopen the log files", "error", err)
+	}
 }
 
 func (r *reloader) reportFailure(by trigger, err error) {
