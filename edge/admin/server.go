@@ -180,6 +180,9 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		IdleTimeout:       2 * time.Minute,
 		MaxHeaderBytes:    16 << 10,
 		ErrorLog:          slog.NewLogLogger(s.o.Logger.Handler(), slog.LevelWarn),
+
+		// net/http's own handler for "OPTIONS *" calls MaxBytesReader, in which a race can crash the process before Go 1.27.4 (GO-2026-6859).
+		DisableGeneralOptionsHandler: true,
 	}
 	served := make(chan error, 1)
 	go func() { served <- hs.Serve(l) }()

@@ -11,6 +11,7 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,6 +30,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/edge/upgrade/container"
+	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/device"
 	"github.com/mqedge/mqedge/proxy/group"
@@ -403,6 +405,16 @@ func TestReadyzSaysWhyNot(t *testing.T) {
 	}
 	if got := ask(t, http.MethodGet, addr, "/livez"); got.status != http.StatusOK {
 		t.Errorf("livez: %d", got.status)
+	}
+}
+
+// net/http's own handler, which has the fault GO-2026-6859, would respond with 200.
+func TestOptionsForTheWholeServerIsRefused(t *testing.T) {
+	request := &http.Request{Method: http.MethodOptions, URL: &url.URL{Scheme: "http", Host: serve(t, &process{}, loopback, ""), Opaque: "*"}, Close: true}
+	response := must.Value(http.DefaultClient.Do(request))(t)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusBadRequest {
+		t.Errorf("status = %d, want %d", response.StatusCode, http.StatusBadRequest)
 	}
 }
 
