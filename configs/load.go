@@ -21,9 +21,22 @@ import (
 
 const maxFileSize = 4 << 20
 
-// Check finds mistakes that depend on the rest of the program. It reports each with its path, in the form of Path. Reports about values that
-// already have an error are ignored.
-type Check func(c *Config, errorf func(path, format string, args ...any))
+// Check finds mistakes that depend on the rest of the program. It also runs if some values of c already have an error.
+type Check func(c *Config, r Reporter)
+
+// Reporter takes the mistakes that a [Check] finds. Its paths have the form of [Path].
+type Reporter struct{ report *report }
+
+// Errorf reports a mistake in the value at path, unless that value already has an error.
+func (r Reporter) Errorf(path, format string, args ...any) {
+	r.report.errorfOnce(path, format, args...)
+}
+
+// Failed reports whether any of the values, or a part of one, has an error. Such a value differs from what the operator has written, so a
+// check that used it could report a mistake that does not exist.
+func (r Reporter) Failed(paths ...string) bool {
+	return slices.ContainsFunc(paths, r.report.failedWithin)
+}
 
 // Path returns the path of a key, such as upstreams.emqx.tries, from its steps. Names that would look like several steps are quoted.
 func Path(steps ...string) string {
@@ -81,7 +94,7 @@ func parseWith(files *filecache.Cache, name string, data []byte, more []Check) (
 	cfg := parse(r, files, name, data)
 	for _, check := range more {
 		if cfg != nil {
-			check(cfg, r.errorfOnce)
+			check(cfg, Reporter{r})
 		}
 	}
 	r.problems.sort()

@@ -106,6 +106,16 @@ func (r *report) failed(path string) bool {
 	return r.broken[path] || r.broken[shown]
 }
 
+// failedWithin is like failed, but also counts the errors of the keys and items below path.
+func (r *report) failedWithin(path string) bool {
+	for broken := range r.broken {
+		if strings.HasPrefix(broken, path+".") || strings.HasPrefix(broken, path+"[") {
+			return true
+		}
+	}
+	return r.failed(path)
+}
+
 // place returns the position of path, and the path as written: a list of one item without brackets has no index.
 func (r *report) place(path string) (position, string) {
 	shown := path

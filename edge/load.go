@@ -10,9 +10,9 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// Load reads and checks a file as configs.Load does, and also checks the names of hooks and the number of announcements.
+// Load reads and checks a file as configs.Load does, and also checks the names of hooks, and the addresses and announcements of gossip.
 func Load(file string) (*configs.Config, configs.Problems) {
-	return configs.Load(file, checkHooks, checkAnnouncements)
+	return configs.Load(file, checkHooks, checkGossip)
 }
 
 // load reads the configuration, at the start and for every reload.
@@ -20,11 +20,11 @@ func (e *Edge) load() (*configs.Config, configs.Problems) {
 	if e.options.Load != nil {
 		return e.options.Load()
 	}
-	return configs.LoadWith(e.files, e.options.ConfigFile, checkHooks, checkAnnouncements)
+	return configs.LoadWith(e.files, e.options.ConfigFile, checkHooks, checkGossip)
 }
 
 // checkHooks finds hooks that EMQX does not have, and topic filters that match nothing.
-func checkHooks(c *configs.Config, errorf func(path, format string, args ...any)) {
+func checkHooks(c *configs.Config, r configs.Reporter) {
 	for _, name := range slices.Sorted(maps.Keys(c.Upstreams)) {
 		x := c.Upstreams[name].ExHook
 		if x == nil {
@@ -38,18 +38,30 @@ func checkHooks(c *configs.Config, errorf func(path, format string, args ...any)
 			if p.Topic >= 0 {
 				at += fmt.Sprintf(".topics[%d]", p.Topic)
 			}
-			errorf(at, "%s", p.Text)
+			r.Errorf(at, "%s", p.Text)
 		}
 	}
 }
 
-// checkAnnouncements refuses more announcements than gossip can carry. Gossip would refuse them too, but only when the process starts, and
-// so after mqedge check has approved the file.
-func checkAnnouncements(c *configs.Config, errorf func(path, format string, args ...any)) {
-	if c.Gossip == nil {
+// checkGossip asks gossip for the mistakes that the file alone shows. Gossip would otherwise find them only when the node is opened, and so
+// after mqedge check has approved the file.
+func checkGossip(c *configs.Config, r configs.Reporter) {
+	g := c.Gossip
+	if g == nil || r.Failed("gossip.allow") {
 		return
 	}
-	if err := gossip.CheckAnnouncementCount(len(c.Gossip.Announce)); err != nil {
-		errorf("gossip.announce", "%v: remove some of them, or let another agent announce them", err)
+	o := gossip.Options{Bind: g.Bind, Advertise: g.Advertise, KeyFile: g.KeyFile, Allow: g.Allow}
+	if mistake := o.CheckAddress(); mistake != nil && !r.Failed("gossip.bind", "gossip.advertise") {
+		r.Errorf(mistake.Key, "%s", mistake.Message)
+	}
+	if err := gossip.CheckAnnouncementCount(len(g.Announce)); err != nil {
+		r.Errorf("gossip.announce", "%v: remove some of them, or let another agent announce them", err)
+		return
+	}
+	for i, a := range g.Announce {
+		at := fmt.Sprintf("gossip.announce[%d]", i)
+		if err := o.CheckAnnouncement(announcedEndpoint(a).Announcement); err != nil && !r.Failed(at) {
+			r.Errorf(at, "%v", err)
+		}
 	}
 }

@@ -1,12 +1,14 @@
 package edge
 
 import (
+	"encoding/base64"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
@@ -73,5 +75,51 @@ func TestLoadRefusesMoreAnnouncementsThanGossipCarries(t *testing.T) {
 	const want = "agent.yaml:3:3: gossip.announce: 4097 endpoints exceed the maximum of 4096 per host"
 	if _, problems := Load(file); problems.Err() == nil || !strings.Contains(problems.Err().Error(), want) {
 		t.Errorf("error for one more = %v, want %q", problems.Err(), want)
+	}
+}
+
+// loadGossip loads an edge's file with these keys in its gossip section. The key file gossip.keys exists.
+func loadGossip(t *testing.T, keys string) configs.Problems {
+	dir := t.TempDir()
+	key := base64.StdEncoding.EncodeToString(make([]byte, 32))
+	must.Succeed(t, os.WriteFile(filepath.Join(dir, "gossip.keys"), []byte(key), 0o600))
+	text := "listeners: {mqtt: {bind: 127.0.0.1:1883, upstream: emqx}}\nupstreams: {emqx: {gossip: mqtt}}\ngossip: {" + keys + "}\n"
+	must.Succeed(t, os.WriteFile(filepath.Join(dir, "mqedge.yaml"), []byte(text), 0o600))
+	_, problems := Load(filepath.Join(dir, "mqedge.yaml"))
+	return problems
+}
+
+func TestLoadAcceptsGossipThatCanStartOnSomeHost(t *testing.T) {
+	const allowed = "key_file: gossip.keys, allow: [10.1.0.0/24], "
+	for name, keys := range map[string]string{
+		"behind NAT":                  allowed + "bind: 172.17.0.2:7946, advertise: 10.1.0.1:17946",
+		"behind NAT with a host name": allowed + "bind: 172.17.0.2:7946, advertise: edge1.example.com",
+		"address from the routes":     allowed + "bind: 0.0.0.0:7946",
+		"both families":               allowed + `bind: "[::]:7946"`,
+		"IPv4 in IPv6 notation":       allowed + `advertise: "::ffff:10.1.0.1"`,
+		"own address announced":       allowed + `announce: [{service: mqtt, address: ":1883"}]`,
+		"IPv6 advertised":             `key_file: gossip.keys, allow: ["fd01::/64"], advertise: "fd01::1"`,
+		"link-local range allowed":    `key_file: gossip.keys, allow: ["fe80::/64"], advertise: "fe80::1"`,
+		"loopback without a key":      "bind: 127.0.0.1:7946, advertise: 127.0.0.2, announce: [{service: mqtt, address: 127.0.0.1:1884}]",
+		"host name without a key":     "bind: 127.0.0.1:7946, advertise: localhost",
+	} {
+		if problems := loadGossip(t, keys); len(problems) > 0 {
+			t.Errorf("%s: problems = %v, want none", name, problems)
+		}
+	}
+}
+
+func TestAnInvalidGossipValueCausesNoSecondError(t *testing.T) {
+	for want, keys := range map[string]string{
+		"gossip.allow[1]":  "key_file: gossip.keys, bind: 10.0.0.1:7946, allow: [10.1.0.0/24, 10.0.0.0/33]",
+		"gossip.advertise": "key_file: gossip.keys, bind: 10.0.0.1:7946, allow: [10.1.0.0/24], advertise: 10.1.0.256",
+		"gossip.bind":      `key_file: gossip.keys, bind: "fd01::1", allow: ["fd01::/64"]`,
+		"gossip.key_file":  "bind: 10.0.0.1:7946",
+
+		"gossip.announce[0].address": "bind: 127.0.0.1:7946, announce: [{service: mqtt, address: emqx:1883}]",
+	} {
+		if problems := loadGossip(t, keys); len(problems) != 1 || problems[0].Path != want {
+			t.Errorf("%s: problems = %v, want only one for %s", keys, problems, want)
+		}
 	}
 }

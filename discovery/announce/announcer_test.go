@@ -84,7 +84,8 @@ func TestOneContainerThatCannotBeAnnouncedHarmsNoOther(t *testing.T) {
 		"10.0.0.5:1883 up",
 		"10.0.0.5:1884 up a",
 		"10.0.0.5:1885 up d known",
-		`192.168.0.1:1883 refused a address "192.168.0.1:1883": other members would refuse it (gossip.allow: 127.0.0.0/8, 10.0.0.0/8)`,
+		`192.168.0.1:1883 refused a address "192.168.0.1:1883": other members would refuse it (gossip.allow: 127.0.0.0/8, 10.0.0.0/8); ` +
+			`announce another address, or add its network to gossip.allow`,
 		"10.0.0.5:1884 refused b the endpoint is already announced by container a",
 		"10.0.0.5:1883 refused c the endpoint is already announced by gossip.announce in the configuration file",
 	}

@@ -77,11 +77,8 @@ func (o Options) advertised(ctx context.Context, bound netip.AddrPort) (netip.Ad
 			return netip.AddrPort{}, err
 		}
 	}
-	switch allow := allowList(o.Allow); {
-	case !allow.contains(ip):
-		return netip.AddrPort{}, fmt.Errorf("gossip.allow (%s) does not include this host's own address %s; add it, or set gossip.advertise to the IP address at which other members reach this host", allow, ip)
-	case allow.member(ip) != "":
-		return netip.AddrPort{}, fmt.Errorf("gossip.advertise: %s is not usable by other members; set it to the IP address at which they reach this host", ip)
+	if mistake := o.checkAdvertised(ip); mistake != nil {
+		return netip.AddrPort{}, mistake
 	}
 	return netip.AddrPortFrom(ip, port), nil
 }

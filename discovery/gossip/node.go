@@ -168,9 +168,6 @@ func (n *Node) Listen(ctx context.Context) error {
 		return bindError(n.bind, err)
 	}
 	advertise, err := n.o.advertised(ctx, bound)
-	if err == nil && n.ring == nil && !advertise.Addr().IsLoopback() {
-		err = fmt.Errorf("gossip.key_file: required because gossip.advertise is %s; create a file with `mqedge keygen` and copy it to every host", advertise)
-	}
 	if err != nil {
 		s.close()
 		return err
@@ -230,21 +227,7 @@ func (n *Node) Announce(announcements []Announcement) error {
 }
 
 // Accepts returns an error if an announcement is invalid.
-func (n *Node) Accepts(a Announcement) error {
-	if err := a.check(); err != nil {
-		return err
-	}
-	// An empty host stands for this node's own address, which is unknown before Listen. A multicast address is its placeholder here, and so
-	// is exempt from the check below.
-	resolved, err := a.resolve(netip.IPv6LinkLocalAllNodes())
-	if err != nil {
-		return err
-	}
-	if !resolved.addr.Addr().IsMulticast() && allowList(n.o.Allow).endpoint(resolved.addr, true) != "" {
-		return fmt.Errorf("address %q: other members would refuse it (gossip.allow: %s)", a.Addr, allowList(n.o.Allow))
-	}
-	return nil
-}
+func (n *Node) Accepts(a Announcement) error { return n.o.CheckAnnouncement(a) }
 
 // Reload reads the key file again. Removed keys are not accepted any more. After an error nothing has changed.
 // docs/reference/discovery.md describes how to replace keys on many hosts.

@@ -1,0 +1,50 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+)
+
+// The systemd unit reloads with mqedge check. If check approved one of these files, the reload would seem to succeed, and mqedge would fail
+// at the next boot.
+func TestCheckAndRunRefuseAFileThatCannotStartOnAnyHost(t *testing.T) {
+	t.Parallel()
+	edgeOnly := simple("127.0.0.1:0")
+	withGossip := func(keys string) string { return edgeOnly + "gossip: {" + keys + "}\n" }
+	withKey := func(keys string) string { return withGossip("key_file: gossip.keys, " + keys) }
+	for name, c := range map[string]struct{ config, want string }{
+		"announced address outside allow": {
+			withKey("bind: 127.0.0.1:0, allow: [127.0.0.0/8], announce: [{service: mqtt, address: 192.168.1.5:1883}]"),
+			`gossip.announce[0]: address "192.168.1.5:1883": other members would refuse it`,
+		},
+		"bound address outside allow": {
+			withKey("bind: 127.0.0.1:0, allow: [10.1.0.0/24]"), "gossip.bind: gossip.allow (10.1.0.0/24) does not include",
+		},
+		"advertised address outside allow": {
+			withKey("bind: 127.0.0.1:0, advertise: 10.0.0.1, allow: [10.1.0.0/24]"),
+			"gossip.advertise: gossip.allow (10.1.0.0/24) does not include",
+		},
+		"advertise is 0.0.0.0":    {withKey("bind: 127.0.0.1:0, advertise: 0.0.0.0"), "gossip.advertise: 0.0.0.0 is not usable"},
+		"advertise is multicast":  {withKey("bind: 127.0.0.1:0, advertise: 224.0.0.1:7946"), "gossip.advertise: 224.0.0.1 is not usable"},
+		"advertise without a key": {withGossip("bind: 127.0.0.1:0, advertise: 10.0.0.1"), "gossip.key_file: required because"},
+		"advertise is link-local": {withKey("bind: 127.0.0.1:0, advertise: 169.254.1.1"), "gossip.advertise: 169.254.1.1 is not usable"},
+		"announced address with a zone": {
+			withKey(`bind: 127.0.0.1:0, announce: [{service: mqtt, address: "[fe80::1%eth0]:1883"}]`), "gossip.announce[0]: address",
+		},
+		"IPv4 with only IPv6 allowed": {withKey(`bind: 0.0.0.0:0, allow: ["fd01::/64"]`), "gossip.bind: 0.0.0.0:0 is only for IPv4"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			started, code := failedStart(t, c.config, func(e *edge) {
+				mustWrite(t, e.path("gossip.keys"), []byte(gossipKey()))
+				checked, _, code := run(t, "check", e.path("mqedge.yaml"))
+				if code != 2 || !strings.Contains(checked, c.want) {
+					t.Errorf("check exits with %d and prints %q, want 2 and %q", code, checked, c.want)
+				}
+			})
+			if code != 2 || !strings.Contains(started, c.want) {
+				t.Errorf("run exits with %d and prints %q, want 2 and %q", code, started, c.want)
+			}
+		})
+	}
+}
