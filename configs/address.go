@@ -122,8 +122,23 @@ func checkBind(text string) error {
 	if strings.HasPrefix(text, "*:") {
 		return fmt.Errorf("%s has * as its host, which is not supported: %s", quote(text), anyHostRemedy(text[1:]))
 	}
-	_, err := splitAddress(text)
-	return err
+	a, err := splitAddress(text)
+	if err != nil {
+		return err
+	}
+	if a.ip.Is6() && a.ip.IsMulticast() { // Linux lets a TCP socket bind a multicast address of IPv4.
+		return fmt.Errorf("%s is a multicast address: write an address of this host, or [::]:%d", quote(text), a.port)
+	}
+	if needsZone(a.ip) {
+		return fmt.Errorf("%s is a link-local address without a zone: add the name of the network interface, as in [%s%%eth0]:%d",
+			quote(text), a.ip, a.port)
+	}
+	return nil
+}
+
+// needsZone reports whether the kernel refuses to bind ip, because ip is link-local and does not name its network interface.
+func needsZone(ip netip.Addr) bool {
+	return ip.Unmap().Is6() && ip.IsLinkLocalUnicast() && ip.Zone() == ""
 }
 
 func checkAddress(text string) error {

@@ -106,6 +106,9 @@ func (c *checker) gossip() {
 	if g == nil || c.failed("gossip") {
 		return
 	}
+	if g.Bind == "" {
+		c.errorfOnce("gossip.bind", "is empty: write an address of this host, or 0.0.0.0:7946")
+	}
 	if len(g.Label) > 255 {
 		c.errorf("gossip.label", "is %d bytes long, which exceeds the maximum of 255", len(g.Label))
 	}
@@ -182,6 +185,9 @@ func checkBindIP(text string) error {
 	case bind.Addr().IsMulticast() || bind.Addr().Zone() != "":
 		return fmt.Errorf("%s is a multicast address or has a zone: write a plain address of this host, or 0.0.0.0:%d",
 			quote(text), bind.Port())
+	case needsZone(bind.Addr()):
+		return fmt.Errorf("%s is a link-local address, which needs a zone, and gossip supports no zones: "+
+			"write another address of this host, or [::]:%d", quote(text), bind.Port())
 	}
 	return nil
 }

@@ -32,6 +32,14 @@ func TestCheckAndRunRefuseAFileThatCannotStartOnAnyHost(t *testing.T) {
 			withKey(`bind: 127.0.0.1:0, announce: [{service: mqtt, address: "[fe80::1%eth0]:1883"}]`), "gossip.announce[0]: address",
 		},
 		"IPv4 with only IPv6 allowed": {withKey(`bind: 0.0.0.0:0, allow: ["fd01::/64"]`), "gossip.bind: 0.0.0.0:0 is only for IPv4"},
+
+		"link-local listener":      {simple("[fe80::1]:1883"), `listeners.mqtt.bind: "[fe80::1]:1883" is a link-local address without a zone`},
+		"link-local admin address": {edgeOnly + `admin: {bind: "[fe80::1]:9901"}`, `admin.bind: "[fe80::1]:9901" is a link-local address`},
+		"link-local gossip address": {
+			withKey(`bind: "[fe80::1]:7946", allow: ["fe80::/64"]`), `gossip.bind: "[fe80::1]:7946" is a link-local address`,
+		},
+		"IPv6 multicast listener": {simple("[ff05::1]:1883"), `listeners.mqtt.bind: "[ff05::1]:1883" is a multicast address`},
+		"empty gossip address":    {withKey(`bind: ""`), "gossip.bind: is empty"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
