@@ -51,7 +51,8 @@ func (c *checker) tls(t *TLS, path string) {
 	}
 	if t.TicketKeysFile != "" && !t.SessionTickets {
 		c.warnf(path+".ticket_keys_file", "has no effect with session_tickets false: remove it")
-	} else if t.TicketKeysFile != "" {
+	}
+	if t.TicketKeysFile != "" { // A listener loads the file even without session tickets.
 		c.ticketKeys(t.TicketKeysFile, path+".ticket_keys_file")
 	}
 }
@@ -90,12 +91,9 @@ func (c *checker) clientCertificates(t *TLS, path string) {
 	if t.ClientCAFile == "" {
 		switch {
 		case c.failed(caPath):
-		case t.ClientAuth == "require":
-			c.errorf(path+".client_auth", "require needs client_ca_file to verify client certificates: "+
-				"set it to the PEM file with the clients' CAs")
-		case t.ClientAuth == "request":
-			c.warnf(path+".client_auth", "request needs client_ca_file to verify client certificates: "+
-				"set it to the PEM file with the clients' CAs")
+		case t.ClientAuth == "require" || t.ClientAuth == "request":
+			c.errorf(path+".client_auth", "%s needs client_ca_file to verify client certificates: "+
+				"set it to the PEM file with the clients' CAs", t.ClientAuth)
 		}
 		if t.ClientCRLFile != "" && !c.failed(caPath) {
 			c.errorf(crlPath, "needs client_ca_file, because a revocation list must be signed by one of the client CAs")

@@ -3,6 +3,8 @@ package e2e
 import (
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 // The systemd unit reloads with mqedge check. If check approved one of these files, the reload would seem to succeed, and mqedge would fail
@@ -12,6 +14,10 @@ func TestCheckAndRunRefuseAFileThatCannotStartOnAnyHost(t *testing.T) {
 	edgeOnly := simple("127.0.0.1:0")
 	withGossip := func(keys string) string { return edgeOnly + "gossip: {" + keys + "}\n" }
 	withKey := func(keys string) string { return withGossip("key_file: gossip.keys, " + keys) }
+	withTLS := func(keys string) string {
+		section := "tls: {certificates: [{cert_file: cert.pem, key_file: key.pem}], " + keys + "}"
+		return strings.Replace(edgeOnly, "upstream: emqx", "upstream: emqx, "+section, 1)
+	}
 	for name, c := range map[string]struct{ config, want string }{
 		"announced address outside allow": {
 			withKey("bind: 127.0.0.1:0, allow: [127.0.0.0/8], announce: [{service: mqtt, address: 192.168.1.5:1883}]"),
@@ -40,11 +46,21 @@ func TestCheckAndRunRefuseAFileThatCannotStartOnAnyHost(t *testing.T) {
 		},
 		"IPv6 multicast listener": {simple("[ff05::1]:1883"), `listeners.mqtt.bind: "[ff05::1]:1883" is a multicast address`},
 		"empty gossip address":    {withKey(`bind: ""`), "gossip.bind: is empty"},
+
+		"empty log format":                 {edgeOnly + `access_log: {format: ""}`, "access_log.format: "},
+		"unknown escape in the log format": {edgeOnly + `access_log: {format: "escape=none $status"}`, `access_log.format: "escape=none"`},
+		"client certificates without a CA": {withTLS("client_auth: request"), "tls.client_auth: request needs client_ca_file"},
+		"invalid ticket keys without tickets": {
+			withTLS("session_tickets: false, ticket_keys_file: cert.pem"), "cert.pem line 1 is not base64",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			cert, key := testcert.PEM(t, testcert.NewCA(t), testcert.Loopback())
 			started, code := failedStart(t, c.config, func(e *edge) {
 				mustWrite(t, e.path("gossip.keys"), []byte(gossipKey()))
+				mustWrite(t, e.path("cert.pem"), cert)
+				mustWrite(t, e.path("key.pem"), key)
 				checked, _, code := run(t, "check", e.path("mqedge.yaml"))
 				if code != 2 || !strings.Contains(checked, c.want) {
 					t.Errorf("check exits with %d and prints %q, want 2 and %q", code, checked, c.want)

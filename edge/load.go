@@ -8,11 +8,12 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/proxy/accesslog"
 )
 
-// Load reads and checks a file as configs.Load does, and also checks the names of hooks, and the addresses and announcements of gossip.
+// Load reads and checks a file as configs.Load does, and also applies the rules of the components that [checks] lists.
 func Load(file string) (*configs.Config, configs.Problems) {
-	return configs.Load(file, checkHooks, checkGossip)
+	return configs.Load(file, checks()...)
 }
 
 // load reads the configuration, at the start and for every reload.
@@ -20,7 +21,17 @@ func (e *Edge) load() (*configs.Config, configs.Problems) {
 	if e.options.Load != nil {
 		return e.options.Load()
 	}
-	return configs.LoadWith(e.files, e.options.ConfigFile, checkHooks, checkGossip)
+	return configs.LoadWith(e.files, e.options.ConfigFile, checks()...)
+}
+
+// checks returns the rules that belong to components. mqedge check, the start and every reload apply the same list.
+func checks() []configs.Check { return []configs.Check{checkAccessLog, checkHooks, checkGossip} }
+
+// checkAccessLog finds a format that the access log cannot compile.
+func checkAccessLog(c *configs.Config, r configs.Reporter) {
+	if _, err := accesslog.Compile(c.AccessLog.Format); err != nil {
+		r.Errorf("access_log.format", "%v", err)
+	}
 }
 
 // checkHooks finds hooks that EMQX does not have, and topic filters that match nothing.
