@@ -39,6 +39,7 @@ func (c *checker) tls(t *TLS, path string) {
 				name)
 		}
 	}
+	c.suitesFitKeys(t, path)
 	c.legacy(t.Legacy, path)
 	c.clientCertificates(t, path)
 	switch {

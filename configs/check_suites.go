@@ -1,0 +1,58 @@
+package configs
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/certs"
+)
+
+// suitesFitKeys warns if no cipher suite of a listener works with any of its certificates, as after certbot has replaced an RSA key by an
+// ECDSA key. The operator's own test would not show that, because it uses TLS 1.3, whose suites work with every key.
+func (c *checker) suitesFitKeys(t *TLS, path string) {
+	at := path + ".cipher_suites"
+	usesSuites := len(t.CipherSuites) > 0 && t.MinVersion != "1.3"
+	if !usesSuites || slices.ContainsFunc([]string{at, path + ".min_version", path + ".certificates", path + ".acme"}, c.failedWithin) {
+		return
+	}
+	keys := keyAlgorithms(t)
+	fitsAKey := func(suite uint16) bool { return slices.Contains(keys, suiteAlgorithm(suite)) }
+	if len(keys) == 0 || slices.ContainsFunc(certs.CipherSuites(t.CipherSuites...), fitsAKey) {
+		return
+	}
+	// There are two algorithms. As no suite fits, all certificates have the same one.
+	c.warnf(at, "has no suite for the %[1]v key of the listener's certificate, so clients cannot connect with TLS 1.2 or older: "+
+		"add a suite such as TLS_ECDHE_%[1]v_WITH_AES_128_GCM_SHA256, or a certificate with the type of key that the listed suites need",
+		keys[0])
+}
+
+// keyAlgorithms returns, for each certificate of a listener, the algorithm that a cipher suite must have: RSA or ECDSA. The suites for
+// ECDSA also serve Ed25519 keys (RFC 8422 section 2.1).
+func keyAlgorithms(t *TLS) (algorithms []x509.PublicKeyAlgorithm) {
+	add := func(isRSA bool) {
+		if isRSA {
+			algorithms = append(algorithms, x509.RSA)
+		} else {
+			algorithms = append(algorithms, x509.ECDSA)
+		}
+	}
+	for _, certificate := range t.Certificates {
+		if chain, _ := certs.ReadCertificates(certificate.CertFile); len(chain) > 0 { // An error is reported at cert_file.
+			add(chain[0].PublicKeyAlgorithm == x509.RSA)
+		}
+	}
+	if t.ACME != nil {
+		add(strings.HasPrefix(t.ACME.KeyType, "rsa"))
+	}
+	return algorithms
+}
+
+// suiteAlgorithm returns the algorithm of the keys with which a cipher suite of TLS 1.2 works.
+func suiteAlgorithm(suite uint16) x509.PublicKeyAlgorithm {
+	if strings.Contains(tls.CipherSuiteName(suite), "_ECDSA_") {
+		return x509.ECDSA
+	}
+	return x509.RSA
+}
