@@ -63,7 +63,10 @@ func LoadWith(files *filecache.Cache, file string, more ...Check) (*Config, Prob
 	if err != nil {
 		return nil, Problems{{File: file, Line: 1, Column: 1, Message: err.Error()}}
 	}
-	return parseWith(files, file, data, more)
+	r := newReport(file)
+	cfg := parse(r, files, file, data, more)
+	r.warnOfUnwritablePaths()
+	return r.result(cfg)
 }
 
 // parseCost estimates the memory for parsing a configuration and making its routes. It depends on the number of keys and values, which
@@ -84,19 +87,15 @@ func parseCost(data []byte) int64 {
 	return int64(words)*perWord + 4*int64(len(data))
 }
 
-// Parse is Load for text that was already read. Relative paths start from the directory of name.
+// Parse is Load for text that was already read. Relative paths start from the directory of name. The text may be meant for another host, so
+// Parse does not look whether the access log and similar paths can be written.
 func Parse(name string, data []byte, more ...Check) (*Config, Problems) {
-	return parseWith(filecache.New(nil), name, data, more)
+	r := newReport(name)
+	return r.result(parse(r, filecache.New(nil), name, data, more))
 }
 
-func parseWith(files *filecache.Cache, name string, data []byte, more []Check) (*Config, Problems) {
-	r := newReport(name)
-	cfg := parse(r, files, name, data)
-	for _, check := range more {
-		if cfg != nil {
-			check(cfg, Reporter{r})
-		}
-	}
+// result returns the sorted problems, and cfg unless one of them is an error.
+func (r *report) result(cfg *Config) (*Config, Problems) {
 	r.problems.sort()
 	if r.problems.Err() != nil {
 		return nil, r.problems
@@ -129,7 +128,7 @@ func LoadAdmin(file string) (admin Admin, problems Problems, known bool) {
 	return cfg.Admin, r.problems, true
 }
 
-func parse(r *report, files *filecache.Cache, name string, data []byte) *Config {
+func parse(r *report, files *filecache.Cache, name string, data []byte, more []Check) *Config {
 	cfg := decode(r, name, data)
 	if cfg == nil {
 		return nil
@@ -138,6 +137,9 @@ func parse(r *report, files *filecache.Cache, name string, data []byte) *Config 
 	decoded := len(r.problems)
 	c.run()
 	r.problems = append(r.problems[:decoded], slices.DeleteFunc(r.problems[decoded:], r.follows)...)
+	for _, check := range more {
+		check(cfg, Reporter{r})
+	}
 	return cfg
 }
 

@@ -272,6 +272,7 @@ admin: {token_file: ../token}
 `))
 	write(t, filepath.Join(dir, "token"), []byte("x"))
 	t.Chdir(dir)
+	must.Succeed(t, os.Mkdir("etc/log", 0o755))
 	cfg, problems := Load("etc/a.yaml")
 	if len(problems) > 0 {
 		t.Fatal(problems)
