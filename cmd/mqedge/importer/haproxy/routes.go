@@ -232,6 +232,9 @@ func (r *ruleReader) useBackend(l *line, to *section, later leading) leading {
 		im.noteCopied(rule{condition: c}, "the source conditions of the routes")
 		return now
 	}
+	if later.leadsOnlyTo(to) { // The clients of the rule reach its backend without it.
+		return later
+	}
 	remedy := "if the rule does not protect that backend, give it a copy of this frontend on another address, and import again"
 	switch {
 	case isShare(unclear):
@@ -292,7 +295,7 @@ func (im *importer) noteAssumed(l *line, c condition, to *section) {
 // noteNarrower adds notes about the tests of a route that miss some texts or spellings. If such a test is negated, the backend gets clients
 // that HAProxy keeps from it.
 func (im *importer) noteNarrower(l *line, c condition, to *section, later leading) {
-	if sameEitherWay := !slices.ContainsFunc(later.decision(), func(r routed) bool { return r.to != to }); sameEitherWay {
+	if later.leadsOnlyTo(to) {
 		return
 	}
 	for _, each := range slices.Concat(c.terms...) {
@@ -324,6 +327,11 @@ func (to leading) requiresValue() bool {
 // leadsElsewhere reports whether some clients get another backend than b.
 func (to leading) leadsElsewhere(b *section) bool {
 	return to.rest != nil && to.rest != b || slices.ContainsFunc(to.routes, func(r routed) bool { return !r.Refuse && r.to != b })
+}
+
+// leadsOnlyTo reports whether all clients get the backend b, so that the routes refuse none of them either.
+func (to leading) leadsOnlyTo(b *section) bool {
+	return !slices.ContainsFunc(to.decision(), func(r routed) bool { return r.to != b })
 }
 
 // name returns where clients go for whom there is no route.

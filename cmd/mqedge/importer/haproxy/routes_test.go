@@ -63,3 +63,24 @@ func TestAStrippedPrefixLosesOnlyThePathsThatContinueItsSegment(t *testing.T) {
 	wantImport(t, "listen l\n mode http\n bind :80\n http-request replace-path ^/mqtt(.*) /\\1\n server a 10.0.0.1:9001\n",
 		"{path: /mqtt, upstream: l, strip_path: true}", "paths such as /mqttx, which the original turns into /x, are refused", "!add_path:")
 }
+
+func TestASkippedRuleGetsANoteOnlyIfItsClientsCanGoElsewhere(t *testing.T) {
+	const (
+		skipped = "use_backend main if { req.ssl_alpn mqtt }\n "
+		noNote  = "!sends to main"
+	)
+	for rules, want := range map[string][]string{
+		skipped:                                 {noNote, "!than before"},
+		"use_backend main if { rand(10) eq 0 }": {noNote, "!than before"},
+		skipped + "use_backend main if { src 10.0.0.0/8 }":    {noNote, "!than before"},
+		"use_backend other if { src 10.0.0.0/8 }\n" + skipped: {noNote, "!than before"},
+		skipped + "use_backend other if { rand(10) eq 0 }":    {noNote, "sends to other go to main"},
+		skipped + "use_backend other if { src 10.0.0.0/8 }":   {"looser than before", "sends to main are routed by the later rules"},
+		skipped + "use_backend other":                         {"looser than before", "sends to main go to other"},
+		skipped + "use_backend missing if { src 10.0.0.0/8 }": {noNote, "cfg:3: use_backend: stricter than before"},
+	} {
+		wantImport(t, withBackends(rules, "", ""), want...)
+	}
+	wantImport(t, strings.Replace(withBackends(skipped, "", ""), "default_backend main", "use_backend main if { src 10.0.0.0/8 }", 1),
+		"stricter than before", "sends to main are routed by the later rules")
+}
