@@ -14,6 +14,8 @@ func (im *importer) backendOf(f *section) (*section, string) {
 	case len(all) > 0:
 	case name != "" && im.backends[name] == nil:
 		return nil, "there is no backend " + convert.Quote(name)
+	case len(im.computedRules(f)) > 0:
+		return nil, "the importer cannot tell which backends its use_backend rules choose"
 	case f.redirects():
 		return nil, "it only redirects requests, in a way that mqedge does not support: " +
 			"keep HAProxy for this port, or http:// requests get no response"

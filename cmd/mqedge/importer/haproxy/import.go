@@ -178,6 +178,7 @@ func (im *importer) frontend(f *section) {
 	}
 	if b == nil {
 		im.skip(f, "left out, because %s", why)
+		im.noteComputed(f)
 		return
 	}
 	calls, why := im.calls(f, b)
@@ -192,6 +193,7 @@ func (im *importer) frontend(f *section) {
 	ports := portsOf(binds)
 	if !im.hasServers(b) {
 		im.skip(f, "left out, because %s %s has no server that can be imported", b.kind, convert.Quote(b.name))
+		im.noteComputed(f)
 		return
 	}
 	if f.evaluates("dst_port") || b.evaluates("dst_port") || len(ports) > 1 && b.followsPort() {

@@ -27,6 +27,10 @@ type mapRoute struct {
 
 var mapUse = regexp.MustCompile(`^%\[([^\]]+?),map(?:_(str|ip))?\(([^,()]+)(?:,([^,()]*))?\)\]$`)
 
+// computedName begins the notes about a use_backend line whose backends the importer cannot find, or cannot write routes for.
+const computedName = "this backend name is computed for each connection, which the importer supports only as one lookup in a readable " +
+	"map of names or addresses, without a prefix, a suffix or a condition"
+
 // readMap reads the map of a use_backend line that has no condition.
 func (im *importer) readMap(l *line) (m backendMap, ok bool) {
 	use := mapUse.FindStringSubmatch(l.arg(1))
@@ -58,6 +62,21 @@ func (im *importer) namesOf(l *line) []string {
 	return names
 }
 
+// computedRules returns the use_backend lines of a frontend for which the importer cannot tell to which backends they lead.
+func (im *importer) computedRules(f *section) []*line {
+	return slices.DeleteFunc(f.own("use_backend"), func(l *line) bool {
+		_, isMap := im.readMap(l)
+		return isMap || !strings.Contains(l.arg(1), "%[")
+	})
+}
+
+// noteComputed adds a note to each computed rule of a frontend that is left out for lack of servers, because the rule may lead to some.
+func (im *importer) noteComputed(f *section) {
+	for _, l := range im.computedRules(f) {
+		im.noteStricter(l, computedName+": write a use_backend rule for each backend, and import again")
+	}
+}
+
 // mapped returns where clients go if a map chooses for them. HAProxy skips the later rules then, and uses fallback if the map names no
 // backend.
 func (r *ruleReader) mapped(l *line, later, fallback leading) leading {
@@ -67,9 +86,7 @@ func (r *ruleReader) mapped(l *line, later, fallback leading) leading {
 		return fallback
 	}
 	if !ok || !r.supports(m) {
-		im.differs(later.rest != nil || later.routes != nil, l,
-			"this backend name is computed for each connection, which the importer supports only for readable maps of names or "+
-				"addresses, so these clients %s", later.name())
+		im.differs(later.rest != nil || later.routes != nil, l, computedName+", so these clients %s", later.name())
 		return later
 	}
 	im.note(l, "the entries of the map are copied into the routes: import again after a change, because a route that you add "+

@@ -3,6 +3,8 @@ package haproxy
 import (
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 )
 
 // withMap returns a frontend whose backend is chosen by an expression, in which FILE stands for a map with the entries.
@@ -59,4 +61,28 @@ func TestAMapOfNetworksPrefersTheFamilyOfTheSocket(t *testing.T) {
 	text := withMap(t, "src,map_ip(FILE)", "::/0 other\n10.0.0.1 main\n")
 	wantImport(t, text, "{source: 10.0.0.1/32, upstream: main}", "0.0.0.0/0", "!never matched")
 	wantImport(t, boundTo(":::1883", text), "!source: 10.0.0.1/32", "0.0.0.0/0", "never matched")
+}
+
+func TestAFrontendThatIsLeftOutForAComputedBackendNamesItsRule(t *testing.T) {
+	const backends = "backend tenant_a\n server a 10.0.0.1:8883\nbackend empty\nbackend socket\n server s /run/app.sock\n"
+	lookup := "%[req.ssl_sni,map(" + fileWith(t, "a.example tenant_a\n") + ")]"
+	for rules, isComputed := range map[string]bool{
+		"use_backend tenant_" + lookup:                                            true,
+		"use_backend " + lookup + " if { req.ssl_sni -m found }":                  true,
+		"use_backend %[req.ssl_sni]":                                              true,
+		"use_backend %[req.ssl_sni,map(missing.map)]":                             true,
+		"use_backend %[req.ssl_sni]\n default_backend empty":                      true,
+		"use_backend %[req.ssl_sni]\n default_backend socket":                     true,
+		"use_backend %[hdr(host)]\n mode http\n redirect prefix /a if { path / }": true,
+		"use_backend empty":                                                       false,
+		"use_backend %[req.ssl_sni,map(" + fileWith(t, "a empty\n") + ")]":        false,
+	} {
+		result, _ := importText(t, "frontend f\n bind :8883\n "+rules+"\n"+backends, convert.Options{})
+		said := strings.Join(result.Messages(false), "\n")
+		namesRule := strings.Contains(said, "haproxy.cfg:3: use_backend: stricter than before: this backend name is computed")
+		blamesOtherCause := strings.Contains(said, "no backend that has servers") || strings.Contains(said, "only redirects")
+		if namesRule != isComputed || blamesOtherCause == isComputed {
+			t.Errorf("for %q, want the computed name as the cause: %t, got\n%s", rules, isComputed, said)
+		}
+	}
 }
