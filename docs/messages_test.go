@@ -16,7 +16,7 @@ import (
 var notOurKeys = []string{
 	// Settings of EMQX.
 	"exhook.servers", "listeners.tcp.default.proxy_protocol", "mqtt.max_packet_size", "mqtt.server_keepalive",
-	"mqtt.session_expiry_interval", "mqtt.strict_mode", "allow_anonymous", "bytes_rate",
+	"mqtt.session_expiry_interval", "mqtt.strict_mode", "websocket.compress", "allow_anonymous", "bytes_rate",
 	// Directives of nginx.
 	"geoip_country", "ssl_client_certificate",
 	// A type, a reason and a metric.

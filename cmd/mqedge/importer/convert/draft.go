@@ -69,7 +69,8 @@ type Draft struct {
 	harmless []risk   // The risks of servers that have no listener.
 	leftOut  []string // The addresses of listeners that were left out for a risk.
 
-	misencoded []string // See [Result.Misencoded].
+	misencoded   []string        // See [Result.Misencoded].
+	uncompressed map[string]bool // The first addresses of listeners: see [Draft.LoseCompression].
 }
 
 // Result is an imported configuration.
@@ -87,6 +88,8 @@ type Result struct {
 	Undecided []string
 	// Misencoded has the values of Config in which U+FFFD stands for bytes that are not valid UTF-8, in ascending order.
 	Misencoded []string
+	// Uncompressed has the names of the listeners that lose WebSocket compression, in ascending order.
+	Uncompressed []string
 	// Problems is the output of `mqedge check` for YAML on this host, as the file mqedge.yaml: mainly files that are not here. It does not
 	// repeat what is in Notes.
 	Problems configs.Problems
@@ -103,6 +106,7 @@ func NewDraft(file string, o Options) (*Draft, error) {
 		noted: map[Note]bool{}, listeners: numbers{}, upstreams: numbers{}, taken: map[string]map[string]claim{},
 		granted: map[claim]string{}, upstreamAt: map[string]Place{}, acceptLeftOut: o.AcceptLeftOut, missingCRLs: map[crlFiles]string{},
 		speakMQTT: o.SpeakMQTT, speakOther: o.SpeakOther, complete: o.Complete, byClientID: map[*configs.Upstream]Place{},
+		uncompressed: map[string]bool{},
 	}
 	d.Config.Listeners, d.Config.Upstreams = map[string]*configs.Listener{}, map[string]*configs.Upstream{}
 	return d, nil
@@ -171,6 +175,7 @@ func (d *Draft) Finish(file, program, remark string) *Result {
 	d.keepOnBroker()
 	d.replaceInvalidUTF8(reflect.ValueOf(&d.Config))
 	result.Misencoded = slices.Sorted(slices.Values(d.misencoded))
+	result.Uncompressed = d.listenersLosingCompression()
 	head := "# Generated from " + Quote(filepath.Base(file)) + " by `mqedge import " + program + "`. A comment such as " + remark +
 		" names the line that\n# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.\n\n"
 	result.Config = d.Config

@@ -41,6 +41,9 @@ func (r *Result) Messages(verbose bool) (lines []string) {
 	if slices.ContainsFunc(listeners, r.mayPassWebSocketsToBrokers) {
 		lines = append(lines, forwardedAddress)
 	}
+	if len(r.Uncompressed) > 0 {
+		lines = append(lines, compressionReminder(r.Uncompressed))
+	}
 	if slices.ContainsFunc(listeners, func(l *configs.Listener) bool { return l.TLS != nil }) {
 		lines = append(lines, TLSLimits)
 	}

@@ -174,3 +174,22 @@ func Ports(t *testing.T, result *convert.Result, want, remedy string) {
 		t.Errorf("no note names %s:\n%s", remedy, notes)
 	}
 }
+
+// Compression checks that the import of a text says once that its only listener, which has the wanted protocol, loses WebSocket
+// compression. If protocol is "", the import must write a listener, and say nothing about compression.
+func Compression(t *testing.T, text string, result *convert.Result, protocol string) {
+	t.Helper()
+	said := strings.Join(result.Messages(false), "\n")
+	if len(result.Config.Listeners) != 1 {
+		t.Fatalf("got %d listeners for\n%s\n%s", len(result.Config.Listeners), text, said)
+	}
+	for name, l := range result.Config.Listeners {
+		isRight := !strings.Contains(said, "turns off compression")
+		if protocol != "" {
+			isRight = l.Protocol == protocol && strings.Count(said, "turns off compression for MQTT clients of the listener "+name+",") == 1
+		}
+		if !isRight {
+			t.Errorf("the listener has protocol %s, want a loss of compression with %q, for\n%s\ngot %s", l.Protocol, protocol, text, said)
+		}
+	}
+}

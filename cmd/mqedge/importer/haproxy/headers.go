@@ -82,6 +82,21 @@ func (r *ruleReader) sentAnyway(name, value string) bool {
 	return false
 }
 
+// passesExtensions reports whether some requests leave the section with the header in which a WebSocket client offers compression.
+func (s *section) passesExtensions() bool {
+	for _, l := range s.under("http-request") {
+		if l.arg(1) == "allow" { // These requests skip the later rules.
+			return true
+		}
+		_, condition := cutCondition(l.words)
+		removesHeader := l.arg(1) == "del-header" && strings.EqualFold(l.arg(2), convert.ExtensionsHeader)
+		if s.http() && removesHeader && len(condition) == 0 {
+			return false
+		}
+	}
+	return true
+}
+
 // headerValue translates a value in HAProxy's log format.
 func headerValue(format string) (value string, ok bool) {
 	value = strings.NewReplacer(

@@ -105,6 +105,9 @@ func (im *importer) lead(f *section, rules *ruleReader, port int) {
 			calls = im.callsOf(f, r.to)
 		}
 		l.Routes[i].Upstream = im.use(r.to, &as, calls, port)
+		if as.Protocol == "mqtt_ws" && f.passesExtensions() && r.to.passesExtensions() {
+			im.LoseCompression(l)
+		}
 	}
 	l.Routes = rules.withBlocklists(l.Routes)
 	useUpstream(l)

@@ -80,6 +80,16 @@ func (im *importer) headerValue(d, location *directive, in inputs) string {
 	return value
 }
 
+// passesExtensions reports whether the endpoints of a location get the header in which a WebSocket client offers compression.
+func (im *importer) passesExtensions(location *directive) bool {
+	for _, d := range location.inherited("proxy_set_header") {
+		if len(d.args) == 2 && strings.EqualFold(d.args[0], convert.ExtensionsHeader) {
+			return d.args[1] != ""
+		}
+	}
+	return im.on(location, "proxy_pass_request_headers", true)
+}
+
 // isAutomatic reports whether mqedge sends a header with this meaning without being told.
 func (r webRoute) isAutomatic(name, value string) bool {
 	name = strings.ToLower(name)

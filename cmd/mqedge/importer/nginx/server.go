@@ -106,6 +106,9 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 	}
 	im.refuseIPv4(kind, &l)
 	im.noteOverlap(&l, s)
+	if l.Protocol == "mqtt_ws" {
+		im.LoseCompression(&l)
+	}
 	im.AddListener(&l, comments)
 	im.limitsOf[&l] = im.zoneLimits[s]
 }

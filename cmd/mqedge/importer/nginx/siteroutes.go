@@ -198,6 +198,9 @@ func (im *importer) locationRoute(r webRoute, to *configs.Route, l *configs.List
 		im.keepRedirectPort(r.location, l)
 	default:
 		to.Upstream = im.useLocation(r, *l)
+		if r.mqtt && im.passesExtensions(r.location) {
+			im.LoseCompression(l)
+		}
 		to.StripPath, to.AddPath, to.RequestHeaders = r.stripPath, r.addPath, r.headers
 		switch all := to.Host == nil && r.paths == nil; {
 		case all && convert.Unconditional(*to) && r.headers == nil && r.addPath == "" && l.Protocol != "auto":
