@@ -15,7 +15,7 @@ import (
 // notOurKeys look like configuration keys of mqedge in a message.
 var notOurKeys = []string{
 	// Settings of EMQX.
-	"exhook.servers", "listeners.tcp.default.proxy_protocol", "mqtt.max_packet_size", "mqtt.server_keepalive",
+	"exhook.servers", "listeners.tcp.default.proxy_protocol", "mqtt.ignore_loop_deliver", "mqtt.max_packet_size",
 	"mqtt.session_expiry_interval", "mqtt.strict_mode", "websocket.compress", "allow_anonymous", "bytes_rate",
 	// Directives of nginx.
 	"geoip_country", "ssl_client_certificate",

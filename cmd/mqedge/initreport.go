@@ -117,6 +117,9 @@ func (r *initReport) conclude(s starter.Setup, written []string) {
 	for _, w := range warnings {
 		r.say("%v", w)
 	}
+	if translates := s.LiveMoves && !s.DurableSessions; translates {
+		r.advise(starter.TranslateWarning)
+	}
 	if s.LiveMoves {
 		r.advise("Live moves affect wills and presence tracking: read the comments on them in " + initFile + ".")
 	}

@@ -98,7 +98,7 @@ func (s *Site) addLiveMoves(upstream string, settings survey.Settings) {
 		if settings.LiveMove.Grace != configs.Off {
 			grace = settings.LiveMove.Grace.String()
 		}
-		s.edge.set(upstreamPath(upstream, "live_move", "translate"), "true", "")
+		s.edge.set(upstreamPath(upstream, "live_move", "translate"), "true", starter.TranslateComment)
 		s.edge.set(upstreamPath(upstream, "live_move", "grace"), grace, settings.LiveMoveComment)
 	}
 	if lacksGrace := u.LiveMove.Grace == configs.Off && settings.LiveMove.Grace != configs.Off; lacksGrace {

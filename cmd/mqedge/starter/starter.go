@@ -33,6 +33,12 @@ const OnDownComment = "fast failover, with on_split; EMQX needs node.dist_net_ti
 // DurableComment is the comment for move: live in front of EMQX 5 with durable sessions.
 const DurableComment = "without live_move, which delays wills by up to 10 minutes in EMQX 5 with durable sessions"
 
+// TranslateComment is the comment for live_move.translate.
+const TranslateComment = "EMQX sees devices of MQTT 3 as MQTT 5 clients, so its mqtt.ignore_loop_deliver stops working"
+
+// TranslateWarning is what a command says when it has written live_move.translate. No command tests the nodes for that setting of EMQX.
+const TranslateWarning = "If EMQX has mqtt.ignore_loop_deliver = true, remove translate, or MQTT 3 devices will receive their own messages."
+
 // SidecarAdmin is the admin address of a sidecar. Another mqedge on the same host may have the default one.
 const SidecarAdmin = "127.0.0.1:9902"
 
@@ -99,10 +105,11 @@ func (s Setup) render(name string) []byte {
 	var file bytes.Buffer
 	functions := template.FuncMap{
 		"value": Value, "host": hostOf, "port": portOf,
-		"sidecarAdmin":   func() string { return SidecarAdmin },
-		"agentAdmin":     func() string { return AgentAdmin },
-		"durableComment": func() string { return DurableComment },
-		"onDownComment":  func() string { return OnDownComment },
+		"sidecarAdmin":     func() string { return SidecarAdmin },
+		"agentAdmin":       func() string { return AgentAdmin },
+		"durableComment":   func() string { return DurableComment },
+		"translateComment": func() string { return TranslateComment },
+		"onDownComment":    func() string { return OnDownComment },
 	}
 	t := template.Must(template.New("").Funcs(functions).ParseFS(templates, "*.tmpl"))
 	if err := t.ExecuteTemplate(&file, name, s); err != nil {

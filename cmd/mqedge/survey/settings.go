@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
 	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/configs"
 )
@@ -54,7 +55,9 @@ func (s Settings) applyTo(name string, u *configs.Upstream, comments map[string]
 	if s.LiveMove != nil {
 		u.Move, u.LiveMove = "live", *s.LiveMove
 		comments["upstreams."+name+".move"] = s.MoveComment()
-		comments["upstreams."+name+".live_move"] = s.LiveMoveComment
+	}
+	if s.translates() {
+		comments["upstreams."+name+".live_move"] = convert.TranslateComment + "; " + s.LiveMoveComment
 	}
 	// Upstreams that come from one block of the original share their list.
 	u.Endpoints = slices.Clone(u.Endpoints)

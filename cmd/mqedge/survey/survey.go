@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/mqedge/mqedge/cmd/mqedge/importer/convert"
+	"github.com/mqedge/mqedge/cmd/mqedge/starter"
 	"github.com/mqedge/mqedge/configs"
 )
 
@@ -95,8 +96,12 @@ func (s Brokers) recommend(ctx context.Context, o Options, c *configs.Config) ma
 func conclude(o Options, all map[string]Settings) {
 	switch {
 	case haveLiveMoves(all):
-		o.Say("With live moves, EMQX's mqtt.server_keepalive must be off, and whatever tracks presence must ignore the reason takenover.")
-		if o.SessionExpiry == "" && slices.ContainsFunc(slices.Collect(maps.Values(all)), Settings.translates) {
+		translates := slices.ContainsFunc(slices.Collect(maps.Values(all)), Settings.translates)
+		if translates {
+			o.Say(starter.TranslateWarning)
+		}
+		o.Say("With live moves, whatever tracks presence must ignore the reason takenover.")
+		if translates && o.SessionExpiry == "" {
 			o.Say("Some persistent sessions of MQTT 3 reconnect in a drain, unless you add --session-expiry.")
 		}
 	case o.LiveMoves:

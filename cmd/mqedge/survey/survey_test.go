@@ -74,3 +74,30 @@ func TestOnlyAnUntestedBrokerGetsAdviceAboutEMQX6(t *testing.T) {
 		t.Errorf("the advice for an untested broker is %q, want both conditional warnings", got)
 	}
 }
+
+func TestOnlyTranslateComesWithAWarningOfIgnoreLoopDeliver(t *testing.T) {
+	node := cluster{options: Options{Say: t.Logf}}
+	var translated Settings
+	node.addLiveMoves(t.Context(), &translated)
+	for name, c := range map[string]struct {
+		settings Settings
+		warns    bool
+	}{
+		"translate":        {translated, true},
+		"durable sessions": {Settings{LiveMove: &configs.LiveMove{}, DurableSessions: true}, false},
+		"no live moves":    {Settings{}, false},
+	} {
+		var said strings.Builder
+		say := func(format string, args ...any) { fmt.Fprintf(&said, format+"\n", args...) }
+		conclude(Options{Say: say}, map[string]Settings{"emqx": c.settings})
+		firstLine, _, _ := strings.Cut(said.String(), "\n")
+		if strings.Contains(firstLine, "mqtt.ignore_loop_deliver") != c.warns || strings.Contains(said.String(), "server_keepalive") {
+			t.Errorf("%s: the advice is %q, want ignore_loop_deliver first: %t, and no server_keepalive", name, said.String(), c.warns)
+		}
+		comments := map[string]string{}
+		c.settings.applyTo("emqx", &configs.Upstream{}, comments)
+		if comment := comments["upstreams.emqx.live_move"]; strings.Contains(comment, "ignore_loop_deliver") != c.warns {
+			t.Errorf("%s: the imported live_move has the comment %q, want ignore_loop_deliver: %t", name, comment, c.warns)
+		}
+	}
+}

@@ -10,6 +10,9 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
+// TranslateComment is the warning beside a live_move section that the import writes on one line.
+const TranslateComment = "translate stops EMQX's mqtt.ignore_loop_deliver from working"
+
 // clusters returns the protocols of the upstreams that send MQTT clients to several brokers, by name.
 func (d *Draft) clusters() map[string]string {
 	found := map[string]string{}
@@ -70,7 +73,8 @@ func withRecommended(block string, u *configs.Upstream, protocol, deliveryLine s
 		block += "\n      " + cmp.Or(deliveryLine, "#delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.")
 	}
 	if !u.MovesLive() {
-		block += "\n    #move: live\n    #live_move: {translate: true, grace: \"off\"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions."
+		block += "\n    #move: live\n    # " + TranslateComment + "."
+		block += "\n    #live_move: {translate: true, grace: \"off\"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions."
 	}
 	return block
 }

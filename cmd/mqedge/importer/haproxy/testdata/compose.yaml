@@ -60,6 +60,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
+    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   emqx_dashboard_backend: # compose.cfg:65
@@ -83,6 +84,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
+    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   emqx_ws_backend: # compose.cfg:50
@@ -95,6 +97,7 @@ upstreams:
       #active: {type: tcp}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
+    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   emqx_wss_backend: # compose.cfg:60
@@ -108,4 +111,5 @@ upstreams:
       #active: {type: tcp}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
+    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.

@@ -58,6 +58,7 @@ upstreams:
       active: {type: emqx, interval: 1s, timeout: 1s, rise: 5, fall: 2}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
+    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   by_name: # servers.cfg:88
@@ -77,6 +78,7 @@ upstreams:
       active: {type: tcp, interval: 3s, rise: 3, fall: 2}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
+    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   payload: # servers.cfg:60
@@ -94,6 +96,7 @@ upstreams:
       active: {type: mqtt, interval: 3s, rise: 3, fall: 2}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
+    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   secure: # servers.cfg:80
@@ -112,6 +115,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
+    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   weighted: # servers.cfg:39
@@ -128,6 +132,7 @@ upstreams:
       passive: {max_fails: 5}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
+    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   weighted_1889: # servers.cfg:39
@@ -144,4 +149,5 @@ upstreams:
       passive: {max_fails: 5}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
+    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.

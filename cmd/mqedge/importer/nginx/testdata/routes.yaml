@@ -101,6 +101,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
+    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   web: # routes.conf:26

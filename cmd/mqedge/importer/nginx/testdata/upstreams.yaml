@@ -83,6 +83,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
+    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   mqtt_a_1889: # upstreams.conf:3
@@ -100,6 +101,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
+    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   mqtt_b: # upstreams.conf:15
@@ -116,6 +118,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
+    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   mqtt_c: # upstreams.conf:22
@@ -129,6 +132,7 @@ upstreams:
       #active: {type: mqtt}
       #delivery: {} # These keys are recommended if the brokers are a cluster, this one for up to 30 nodes.
     #move: live
+    # translate stops EMQX's mqtt.ignore_loop_deliver from working.
     #live_move: {translate: true, grace: "off"} # EMQX 6 needs grace: 1s. Omit it for EMQX 5 with durable sessions.
 
   mqtt_d: # upstreams.conf:27
