@@ -188,6 +188,8 @@ func (r *blockReader) brokenMarker(number int) error {
 	case bytes.ContainsRune(r.text, '\r'):
 		return fmt.Errorf(`%s: the lines end with a carriage return instead of a line feed: convert the file with tr '\r' '\n' < %[2]s > %[2]s.new`,
 			at, shellword.Path(r.name))
+	case bytes.Equal(bytes.TrimLeft(r.text, " \t"), found[0]): // A block that was copied out of YAML looks like this.
+		return fmt.Errorf("%s: %s of block %d is indented: remove the spaces and tabs at the start of every line", at, found[0], number)
 	case len(found) == 2 && bytes.Contains(r.text, slices.Concat(found[0], found[1])):
 		return fmt.Errorf("%s: blocks %d and %d are joined on one line: put a line break before %s", at, number, number+1, found[1])
 	default:

@@ -148,7 +148,10 @@ func TestADamagedBlockIsNamedWithItsLineAndTheRemedy(t *testing.T) {
 		"only an end":         {one + "-----END CERTIFICATE-----", "line %d: -----END CERTIFICATE----- without its -----BEGIN line: copy the file again"},
 		"not base64":          {swap(secondLine, "?"+secondLine), "line %d: block 2 (CERTIFICATE) is not valid base64: copy it again"},
 		"empty":               {one + "-----BEGIN CERTIFICATE-----\n-----END CERTIFICATE-----\n", "line %d: block 2 (CERTIFICATE) is empty: copy it again, or remove it"},
-		"indented":            {one + "  " + two, "line %d: -----BEGIN CERTIFICATE----- of block 2 is not on a line of its own"},
+		"indented":            {one + indent(two, "    "), "line %d: -----BEGIN CERTIFICATE----- of block 2 is indented: remove the"},
+		"indented with tabs":  {one + indent(two, "\t"), "line %d: -----BEGIN CERTIFICATE----- of block 2 is indented: remove the"},
+		"indented after one":  {one + strings.TrimSpace(indent(two, "  ")), ": -----END CERTIFICATE----- of block 2 is indented: remove the"},
+		"after a YAML key":    {one + "  ca: " + two, "line %d: -----BEGIN CERTIFICATE----- of block 2 is not on a line of its own"},
 		"without line breaks": {one + strings.ReplaceAll(two, "\n", " "), "line %d: -----BEGIN CERTIFICATE----- of block 2 is not on a line of its own"},
 		"carriage returns":    {one + strings.ReplaceAll(two, "\n", "\r"), `line %d: the lines end with a carriage return instead of a line feed: convert the file with tr '\r' '\n' < f > f.new`},
 		"appended to UTF-16":  {string(inUTF16(one)) + two + strings.Repeat("\n", len(two)%2), "f mixes UTF-16 and UTF-8"},
@@ -162,6 +165,8 @@ func TestADamagedBlockIsNamedWithItsLineAndTheRemedy(t *testing.T) {
 		}
 	}
 }
+
+func indent(text, by string) string { return by + strings.ReplaceAll(text, "\n", "\n"+by) }
 
 // inUTF16 is how Windows writes text that is called Unicode there.
 func inUTF16(text string) []byte {
