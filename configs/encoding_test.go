@@ -64,3 +64,20 @@ func TestAValueFromAFileIsDecoded(t *testing.T) {
 		}
 	}
 }
+
+func TestAValueFromAFileEndsBeforeTrailingBlankLines(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "password")
+	for text, want := range map[string]string{
+		"secret\n  \n":        "secret",
+		"secret\n  ":          "secret",
+		"secret\r\n\t\r\n \n": "secret",
+		" secret \n \n":       " secret ", // Spaces on the line of a password belong to the password.
+		"secret ":             "secret ",
+		"secret\n \nmore\n":   "secret\n \nmore",
+	} {
+		write(t, file, []byte(text))
+		if got, err := ReadValue(file); got != want || err != nil {
+			t.Errorf("the value of %q = %q, %v; want %q", text, got, err, want)
+		}
+	}
+}

@@ -21,7 +21,10 @@ const (
 // hostNameVariable needs no value in the environment, because shells do not export it and systemd does not set it.
 const hostNameVariable = "HOSTNAME"
 
-var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+var (
+	variableName       = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	trailingBlankLines = regexp.MustCompile(`[\r\n][ \t\r\n]*$`)
+)
 
 // expand replaces ${…} in a value. Inserted text is not expanded again.
 func (d *decoder) expand(text string) (string, error) {
@@ -91,7 +94,8 @@ func (d *decoder) valueFile(file string) (string, error) {
 	return ReadValue(file)
 }
 
-// ReadValue returns what ${file:…} stands for: the text of a file without the line breaks at its end.
+// ReadValue returns what ${file:…} stands for: the text of a file without the line breaks and blank lines at its end. Spaces at
+// the end of the last line with text stay, because they may belong to a password.
 func ReadValue(file string) (string, error) {
 	data, err := readRegular(file, maxValueFile)
 	if err != nil {
@@ -100,7 +104,7 @@ func ReadValue(file string) (string, error) {
 	if data = textfile.Decode(data); !utf8.Valid(data) {
 		return "", fmt.Errorf("%s is not text in UTF-8 or UTF-16: name a text file", file)
 	}
-	return strings.TrimRight(string(data), "\r\n"), nil
+	return trailingBlankLines.ReplaceAllString(string(data), ""), nil
 }
 
 // openRegular opens a file of at most limit bytes. It refuses files that could block.
