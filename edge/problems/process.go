@@ -24,7 +24,7 @@ const (
 // process has the rules for the process itself.
 func (f *finder) process() {
 	if f.Stopping {
-		f.add(problem.Stopping, "edge", "the process is stopping, and accepts no new clients")
+		f.add(problem.Stopping, "edge", "the process is stopping, and reports that it is not ready")
 	}
 	f.resources()
 	if n := f.trends.increase("edge", "stalls", f.Stalls); n >= minStalls {

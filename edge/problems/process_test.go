@@ -30,3 +30,11 @@ func TestOnlyAPostponedChangeGetsAdviceAboutMemory(t *testing.T) {
 		}
 	}
 }
+
+func TestAStoppingProcessIsNotSaidToRefuseClients(t *testing.T) {
+	found := find(Facts{Stopping: true}, new(trends), new(logins.Judge), time.Now())
+	const want = "the process is stopping, and reports that it is not ready" // It accepts clients during drain.delay.
+	if len(found) != 1 || found[0].Message != want {
+		t.Errorf("the problems are %v, want only %q", found, want)
+	}
+}
