@@ -145,14 +145,15 @@ func (f *File) Problem() error {
 		return err
 	}
 	kept := f.o.Path + unusableSuffix
-	err := f.restored.Err(problem.FileUnusable, "edge state_file", "the state file could not be restored, so commands such as drain may be missing; repeat them, then remove "+kept)
-	if err == nil {
+	const effect = "the state file could not be restored, so commands such as drain may be missing"
+	unusable, found := errors.AsType[problem.Problem](f.restored.Err(problem.FileUnusable, "edge state_file", effect))
+	if !found {
 		return nil
 	}
 	if _, missing := os.Lstat(kept); missing != nil {
 		return nil
 	}
-	return err
+	return unusable.WithRemedy("repeat the commands that are missing, and then remove " + kept)
 }
 
 // stop writes what is still missing, unless the previous process never released the file.

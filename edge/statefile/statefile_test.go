@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
@@ -137,8 +138,8 @@ func TestACorruptFileIsReportedAndKept(t *testing.T) {
 			t.Errorf("log: %s", log)
 		}
 		wantSaved(t, path)
-		if err := p.Problem(); err == nil || !strings.Contains(err.Error(), "remove "+path+unusableSuffix) {
-			t.Errorf("the problem is %v", err)
+		if found := problem.In(p.Problem()); len(found) != 1 || !strings.Contains(found[0].Remedy, "remove "+path+unusableSuffix) {
+			t.Errorf("the problems are %#v, want one whose remedy is to remove the kept file", found)
 		}
 		must.Succeed(t, os.Remove(path+unusableSuffix))
 		must.Succeed(t, p.Problem())
