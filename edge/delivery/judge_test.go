@@ -214,6 +214,20 @@ func TestTheLossOfTheMajorityEndsAnExclusionAtOnce(t *testing.T) {
 	m.want("1:down 3:outside")
 }
 
+func TestANodeThatIsDownIsNotSaidToWaitForTheOtherNodes(t *testing.T) {
+	m := healthyModel(t, 3)
+	m.restart("3")
+	m.want("3:down*")
+	if got := m.result.exclusion(balancer.Endpoint{Addr: "3"}); got == "" || strings.Contains(got, unheard) {
+		t.Errorf("a node that is down is excluded for %q, want only the error of its connection", got)
+	}
+	m.loses = isolating("3")
+	m.play(1)
+	if got := m.result.exclusion(balancer.Endpoint{Addr: "3"}); got != unheard {
+		t.Errorf("a node that is up again is excluded for %q, want %q", got, unheard)
+	}
+}
+
 func TestANewOrRestartedNodeIsWithheldUntilItIsHeard(t *testing.T) {
 	for _, nodes := range []int{2, 3, 50} {
 		last := strconv.Itoa(nodes)

@@ -125,6 +125,8 @@ func (r *Result) exclusionOfKnown(e balancer.Endpoint) string {
 		return ""
 	case n.Verdict == Outside:
 		return "outside its cluster: " + n.Reason
+	case n.Verdict == Down: // The node has to come up first, so the other nodes are not what it waits for.
+		return n.Reason
 	case n.Reason != "":
 		return n.Reason + "; " + unheard
 	}
