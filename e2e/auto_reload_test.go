@@ -107,7 +107,7 @@ func TestAReloadSaysWhatHasChanged(t *testing.T) {
 	}{{config + "# Only a comment.\n", true}, {config + "log: {level: debug}\n", false}} {
 		e.configure(step.config)
 		out, errs, code := run(t, "reload", "--admin", e.admin)
-		if code != 0 || out != "reloaded\n" || strings.Contains(errs, "nothing has changed") != step.unchanged {
+		if code != 0 || out != "reloaded\n" || strings.Contains(errs, "is unchanged") != step.unchanged {
 			t.Errorf("unchanged is %t, but mqedge reload gave %d: %s%s", step.unchanged, code, out, errs)
 		}
 		if strings.Contains(errs, change) == step.unchanged {

@@ -49,7 +49,7 @@ Exit codes: 0 reloaded, 1 mqedge did not respond or the configuration has errors
 
 func describeReload(w io.Writer, r admin.Reload) {
 	if r.Unchanged {
-		fmt.Fprintln(w, "nothing has changed in the configuration; certificates and lists were read again")
+		fmt.Fprintln(w, "the configuration file is unchanged; any certificates, lists and gossip keys were read again")
 	}
 	for _, change := range r.Changes {
 		fmt.Fprintln(w, " ", admin.Printable(change))
