@@ -24,6 +24,9 @@ func Explain(err error) error {
 
 // Remedy returns what [Explain] adds to an error, or "". It is one of a few texts.
 func Remedy(err error) string {
+	if listed, ok := errors.AsType[*suiteListError](err); ok {
+		return listed.remedy(Remedy(listed.error))
+	}
 	if remedy := remedyForCertificates(err); remedy != "" {
 		return remedy
 	}

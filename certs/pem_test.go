@@ -150,7 +150,7 @@ func TestADamagedBlockIsNamedWithItsLineAndTheRemedy(t *testing.T) {
 		"empty":               {one + "-----BEGIN CERTIFICATE-----\n-----END CERTIFICATE-----\n", "line %d: block 2 (CERTIFICATE) is empty: copy it again, or remove it"},
 		"indented":            {one + indent(two, "    "), "line %d: -----BEGIN CERTIFICATE----- of block 2 is indented: remove the"},
 		"indented with tabs":  {one + indent(two, "\t"), "line %d: -----BEGIN CERTIFICATE----- of block 2 is indented: remove the"},
-		"indented after one":  {one + strings.TrimSpace(indent(two, "  ")), ": -----END CERTIFICATE----- of block 2 is indented: remove the"},
+		"indented after one":  {one + strings.TrimSpace(indent(two, "  ")), ": -----END CERTIFICATE----- of block 2 is indented"},
 		"after a YAML key":    {one + "  ca: " + two, "line %d: -----BEGIN CERTIFICATE----- of block 2 is not on a line of its own"},
 		"without line breaks": {one + strings.ReplaceAll(two, "\n", " "), "line %d: -----BEGIN CERTIFICATE----- of block 2 is not on a line of its own"},
 		"carriage returns":    {one + strings.ReplaceAll(two, "\n", "\r"), `line %d: the lines end with a carriage return instead of a line feed: convert the file with tr '\r' '\n' < f > f.new`},

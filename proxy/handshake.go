@@ -56,6 +56,9 @@ func (s *setup) handshake() error {
 			why = reason.ClientGone
 		}
 		s.client.setTLS(tlsInfo{version: state.Version, serverName: state.ServerName}, nil, &s.listener.tlsExtras) // as far as they are known
+		if failed, ok := errors.AsType[*relay.HandshakeError](err); ok && settings.Certificates != nil {
+			err = settings.Certificates.WithSuiteList(err, failed.Hello, state.Version)
+		}
 		return &refusal{reason: why, status: 400, err: explainHandshake(err), commonName: rejectedName(state, err)}
 	}
 	result := handshakeFull
