@@ -56,6 +56,15 @@ func (g *callGate) Admit(h *grpcrelay.Header) grpcrelay.Admission {
 	return a
 }
 
+// HeaderTooLarge logs a call that the upstream has refused without asking the gate.
+func (g *callGate) HeaderTooLarge(authority, path string) {
+	r := accesslog.Record{Status: http.StatusRequestHeaderFieldsTooLarge, Reason: reason.BadRequest, HTTPVersion: "HTTP/2.0"}
+	if path != "" {
+		r.Method, r.Host, r.Path = http.MethodPost, authority, path
+	}
+	g.conn.logRequest(r, nil)
+}
+
 func (g *callGate) decide(s *Settings, h *grpcrelay.Header) grpcrelay.Admission {
 	fields := h.Forwarded()
 	d, release, refused := g.conn.listener.decideRequest(s, &g.sender, &access.Request{Protocol: string(GRPC), Forwarded: &fields, Host: h.Authority(), Target: h.Path()})

@@ -135,9 +135,10 @@ type hookCaller struct{ source netip.Addr }
 func (c hookCaller) Admit(*grpcrelay.Header) grpcrelay.Admission {
 	return grpcrelay.Admission{Source: c.source}
 }
-func (hookCaller) Write([]byte) {}
-func (hookCaller) Backlog() int { return 0 }
-func (hookCaller) Close()       {}
+func (hookCaller) HeaderTooLarge(_, _ string) {}
+func (hookCaller) Write([]byte)               {}
+func (hookCaller) Backlog() int               { return 0 }
+func (hookCaller) Close()                     {}
 
 // hookLoop is an [exhook.Loop] without hook servers. The upstream responds to OnProviderLoaded with its configured hooks.
 type hookLoop struct {

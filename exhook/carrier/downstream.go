@@ -58,6 +58,9 @@ func (d *downstream) Admit(h *grpcrelay.Header) grpcrelay.Admission {
 	return a
 }
 
+// HeaderTooLarge implements [grpcrelay.Gate].
+func (d *downstream) HeaderTooLarge(authority, path string) { d.gate.HeaderTooLarge(authority, path) }
+
 // Receive implements [relay.Handler].
 func (d *downstream) Receive(b []byte) {
 	d.fromClient.Add(uint64(len(b)))

@@ -177,6 +177,7 @@ func (cl *Client) begin(id uint32, h *Header, end bool) {
 	}
 	switch {
 	case h.tooLarge:
+		cl.reportTooLarge(h.authority, h.path)
 		c.end(status{codes.ResourceExhausted, "the header is too large"}, nil)
 		return
 	case h.method != "POST" || !h.grpc || h.path[0] != '/':

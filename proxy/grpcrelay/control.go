@@ -113,8 +113,11 @@ func (c *conn) handleHeaderBlock(f frame) error {
 	if c.blockID == 0 {
 		return connError{codeProtocol, "CONTINUATION without HEADERS"}
 	}
-	if c.blockParts++; c.blockParts > blockParts || len(c.block)+len(f.body) > blockLimit {
-		return connError{codeEnhanceYourCalm, "a header block is too large"}
+	if len(c.block)+len(f.body) > blockLimit {
+		return errBlockTooLarge
+	}
+	if c.blockParts++; c.blockParts > blockParts {
+		return connError{codeEnhanceYourCalm, "a header block has too many frames"}
 	}
 	c.block = append(c.block, f.body...)
 	if f.flags&flagEndHeaders == 0 {

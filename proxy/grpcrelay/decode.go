@@ -44,6 +44,12 @@ const (
 	blockParts    = 64       // CONTINUATION frames of one block
 )
 
+// A header that is too large to be decoded ends its connection, because the dynamic table is then undefined.
+var (
+	errBlockTooLarge = connError{codeEnhanceYourCalm, "a header block is too large"}
+	errFieldTooLarge = connError{codeCompression, "a header field is too large"}
+)
+
 func newDecoder(limit int, known *intern) decoder { return decoder{limit: limit, known: known} }
 
 // decode decodes a complete block. After an error the connection must be closed, because the dynamic table is undefined.
@@ -63,6 +69,9 @@ func (d *decoder) decode(block []byte) (*Header, error) {
 		err = d.hpack.Close()
 	}
 	d.header, h.size = nil, min(d.size, d.limit)
+	if err == hpack.ErrStringLength {
+		return nil, errFieldTooLarge
+	}
 	if err != nil {
 		return nil, connError{codeCompression, "the header block is invalid: " + err.Error()}
 	}

@@ -13,7 +13,8 @@ import (
 // fixedGate decides the same about every call.
 type fixedGate Admission
 
-func (g fixedGate) Admit(*Header) Admission { return Admission(g) }
+func (g fixedGate) Admit(*Header) Admission  { return Admission(g) }
+func (fixedGate) HeaderTooLarge(_, _ string) {}
 
 func TestAFailureFollowsAHeaderOnlyIfTheMethodNeedsOne(t *testing.T) {
 	head := []string{":status", "200", "content-type", "application/grpc"}

@@ -15,6 +15,9 @@ import (
 type Gate interface {
 	// Admit is called for each call, as an event of the group. It must not call the group.
 	Admit(h *Header) Admission
+	// HeaderTooLarge is called instead of Admit, under the same rules, for a call that was refused for the size of its header.
+	// authority and path are empty if they are not known.
+	HeaderTooLarge(authority, path string)
 }
 
 // Admission is the decision of a gate. Its zero value admits a call.
@@ -63,6 +66,13 @@ func (c *Call) admit() bool {
 		c.header = c.header.edited(a.Edits, a.Path)
 	}
 	return true
+}
+
+// reportTooLarge tells the gate of a header that is too large.
+func (cl *Client) reportTooLarge(authority, path string) {
+	if cl.gate != nil {
+		cl.gate.HeaderTooLarge(authority, path)
+	}
 }
 
 // Repeats reports whether the header is small, and later calls with the same fields will probably have the same *Header. A gate can then

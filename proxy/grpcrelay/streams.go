@@ -86,6 +86,9 @@ func (cl *Client) closeStreams() {
 	if ce, ok := cl.err.(connError); ok && ce.code != codeNoError {
 		cl.group.stats.Faults++
 	}
+	if cl.err == errBlockTooLarge || cl.err == errFieldTooLarge {
+		cl.reportTooLarge("", "")
+	}
 	delete(cl.group.clients, cl)
 	delete(cl.group.draining, cl)
 	delete(cl.group.handovers, cl)

@@ -3,6 +3,7 @@ package refused
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -107,7 +108,7 @@ func Explain(why string, err error, f Facts) Explanation {
 	case reason.NotMQTT:
 		return Explanation{text, "check the client's protocol and port"}
 	case reason.NotWebSocket:
-		return Explanation{text, "this listener is for MQTT over WebSocket: check the client's protocol and port"}
+		return explainNotWebSocket(err, text)
 	case reason.BadRequest:
 		return Explanation{text, remedyRequest}
 	case reason.ClientTimeout:
@@ -137,6 +138,8 @@ func ExplainRequest(r *accesslog.Record, err error, f Facts) (x Explanation) {
 		x = Explanation{"the client stopped sending its request or reading the response", "check the client's network, or raise handshake_timeout and idle_timeout"}
 	case r.Reason == reason.ClientGone:
 		x = Explanation{"the client closed the connection before the response", "check upstream_header_time in the access log to see whether the endpoint is slow"}
+	case r.Reason == reason.BadRequest && r.Status == http.StatusRequestHeaderFieldsTooLarge:
+		x = headerTooLarge
 	case r.Reason == reason.BadRequest, err == nil:
 		x = Explain(r.Reason, err, f)
 	default:

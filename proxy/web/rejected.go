@@ -161,6 +161,16 @@ func (w *frameWatcher) frameEnded() {
 	}
 	switch code := http2.ErrCode(binary.BigEndian.Uint32(payload)); code {
 	case http2.ErrCodeProtocol, http2.ErrCodeFrameSize, http2.ErrCodeCompression, http2.ErrCodeFlowControl:
-		w.rejected(http.StatusBadRequest, reason.BadRequest, fmt.Errorf("the request is not valid HTTP/2: %v", code))
+		w.rejected(http.StatusBadRequest, reason.BadRequest, violation(kind, code))
 	}
+}
+
+// violation describes the error code in a frame. If a header exceeds the limit by much, or in a single field, net/http does not
+// respond with status 431, but ends the connection with the same codes as for a malformed frame.
+func violation(kind http2.FrameType, code http2.ErrCode) error {
+	mayBeTooLarge := kind == http2.FrameGoAway && (code == http2.ErrCodeProtocol || code == http2.ErrCodeCompression)
+	if mayBeTooLarge {
+		return fmt.Errorf("the request is not valid HTTP/2, or its header is too large: %v", code)
+	}
+	return fmt.Errorf("the request is not valid HTTP/2: %v", code)
 }
