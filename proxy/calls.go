@@ -67,7 +67,8 @@ func (g *callGate) HeaderTooLarge(authority, path string) {
 
 func (g *callGate) decide(s *Settings, h *grpcrelay.Header) grpcrelay.Admission {
 	fields := h.Forwarded()
-	d, release, refused := g.conn.listener.decideRequest(s, &g.sender, &access.Request{Protocol: string(GRPC), Forwarded: &fields, Host: h.Authority(), Target: h.Path()})
+	request := &access.Request{Protocol: string(GRPC), Forwarded: &fields, Host: h.Authority(), Target: h.Path()}
+	d, release, refused := g.conn.listener.decideRequest(s, &g.sender, request)
 	if why := g.needsHandshake(s, &d.Client, refused); why != "" && g.endsForHandshake(h.Path(), refused) && !g.conn.closing.Swap(true) {
 		go g.conn.closeGracefully(why, 0) // A gate must not call its upstream.
 	}
@@ -80,6 +81,9 @@ func (g *callGate) decide(s *Settings, h *grpcrelay.Header) grpcrelay.Admission 
 	a := grpcrelay.Admission{Source: g.peer.Addr().Addr(), Release: release}
 	if refused != nil {
 		a.Code, a.Text = statusOf(refused.reason), "mqedge: "+refused.text()
+		if refused.reason == reason.NoRoute { // The caller has its text already, because only operators are told about the routes.
+			refused.err = s.missingServerName(&g.conn.client, &g.peer, request)
+		}
 		g.conn.logRequest(accesslog.Record{
 			Status: refused.status, Reason: refused.reason, ForwardedAddr: d.Client.Named().Addr(),
 			Method: http.MethodPost, Host: h.Authority(), Path: h.Path(), HTTPVersion: "HTTP/2.0",

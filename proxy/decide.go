@@ -29,8 +29,8 @@ func (s *setup) decide(r *access.Request) error {
 	if errors.Is(err, access.ErrUnknownPath) {
 		return &refusal{reason: reason.NoRoute, status: 403, err: fmt.Errorf("%w, but %w", describePath(r.Target), err)}
 	}
-	if errors.Is(err, access.ErrNoRoute) && r.Target != "" {
-		return &refusal{reason: reason.NoRoute, status: 403, err: describePath(r.Target)}
+	if errors.Is(err, access.ErrNoRoute) {
+		return s.noRoute(r)
 	}
 	if err != nil {
 		return refusalOf(err)
@@ -46,6 +46,15 @@ func (s *setup) decide(r *access.Request) error {
 		s.routedByShare = routes.Table.Splits(&client)
 	}
 	return nil
+}
+
+// noRoute returns the refusal of a connection that no route admits.
+func (s *setup) noRoute(r *access.Request) *refusal {
+	detail := s.settings.missingServerName(&s.client, &s.peer, r)
+	if detail == nil && r.Target != "" {
+		detail = describePath(r.Target)
+	}
+	return &refusal{reason: reason.NoRoute, status: 403, err: detail}
 }
 
 // describePath returns the detail for a WebSocket client without a route. It omits the query, which may have secrets.

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"net/http"
 	"time"
@@ -38,10 +37,14 @@ func (grpcHandler) serve(s *setup) error {
 	// path, only the gate can decide. Otherwise one decision here can refuse the whole connection.
 	home, varies := s.settings.callsOf(&s.peer, s.isForwarder())
 	if !varies || home == nil {
-		d, err := s.settings.Decide(&s.peer, &access.Request{Protocol: string(GRPC)})
+		request := &access.Request{Protocol: string(GRPC)}
+		d, err := s.settings.Decide(&s.peer, request)
 		l.taken.add(d.Choice)
+		if err != nil && !errors.Is(err, access.ErrNoRoute) {
+			return refusalOf(err)
+		}
 		if err != nil || home == nil {
-			return refusalOf(cmp.Or(err, access.ErrNoRoute))
+			return s.noRoute(request)
 		}
 	}
 	s.stream.tcp.SetOptions(s.settings.CallerTCP)

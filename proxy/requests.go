@@ -61,6 +61,7 @@ func (c *requests) Decide(r *http.Request) web.Action {
 		action.Redirect, action.RedirectPort = web.ToTLSPort, s.RedirectPort
 	case refused != nil, d.Upstream().Requests == nil:
 		action.Refusal = &web.Failure{Status: http.StatusNotFound, Reason: reason.NoRoute, Text: "no route serves this request"}
+		action.Refusal.Err = s.missingServerName(&c.conn.client, &c.peer, s.intendedRequest(r))
 	default:
 		action.Upstream = d.Upstream().Requests
 	}

@@ -133,7 +133,7 @@ func ExplainRequest(r *accesslog.Record, err error, f Facts) (x Explanation) {
 	case r.Reason == reason.Denied, r.Reason == reason.Blocked, r.Reason == reason.NoIdentity, r.Reason == reason.TLSOutdated, r.Reason == reason.MaxPerIP:
 		return Explain(r.Reason, err, f)
 	case r.Reason == reason.NoRoute:
-		x = Explanation{"the request matches no route, or matches a route that refuses it", remedyNoRoute}
+		x = explainRequestWithoutRoute(err)
 	case r.Reason == reason.ClientTimeout:
 		x = Explanation{"the client stopped sending its request or reading the response", "check the client's network, or raise handshake_timeout and idle_timeout"}
 	case r.Reason == reason.ClientGone:
@@ -186,7 +186,6 @@ func PointsToStatus(remedy string) bool {
 }
 
 const (
-	remedyNoRoute     = "add a route for it, or an upstream to the listener"
 	remedyRequest     = "correct the client, or the load balancer that has forwarded the request"
 	remedyProxyHeader = "turn on the PROXY protocol at the load balancer, or take the address out of proxy_protocol.trust"
 )
@@ -196,15 +195,6 @@ func explainDenied(inDeny bool) Explanation {
 		return Explanation{"the address is in the deny list", "take it out of the listener's deny or deny_file if the client may connect"}
 	}
 	return Explanation{"the address is not in the allow list", "add it to the listener's allow or allow_file if the client may connect"}
-}
-
-// explainNoRoute takes an error that names the path of a WebSocket client, or nil for other clients.
-func explainNoRoute(path error) Explanation {
-	const what = "the client matches no route, or matches a route that refuses it"
-	if path == nil {
-		return Explanation{what, remedyNoRoute}
-	}
-	return Explanation{what + "; " + path.Error(), "check the client's path, or " + remedyNoRoute}
 }
 
 func explainMalformed(err error) Explanation {

@@ -151,6 +151,13 @@ func (t *Table) MeetsByPath(rule int, c *Client) bool {
 	return r.Path != nil && r.meets(new(c.lower()))
 }
 
+// MeetsAllButServerName reports whether a rule has a condition on the server name, and the client meets its other conditions and its share.
+func (t *Table) MeetsAllButServerName(rule int, c *Client) bool {
+	others, known := t.rules[rule], c.lower()
+	others.ServerName = nil
+	return t.rules[rule].ServerName != nil && others.meets(&known) && t.shares[rule].has(&known)
+}
+
 // lower returns the client with the names of hosts as [HostName] writes them.
 func (c *Client) lower() Client {
 	known := *c

@@ -1,0 +1,44 @@
+package proxy
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/mqedge/mqedge/proxy/access"
+	"github.com/mqedge/mqedge/proxy/refused"
+	"github.com/mqedge/mqedge/proxy/ws"
+)
+
+// missingServerName returns a [refused.NoServerName] if a client without a route would have one with a server name, and otherwise nil.
+func (s *Settings) missingServerName(c *client, peer *access.Peer, r *access.Request) error {
+	if !s.LacksServerName(peer, r) {
+		return nil
+	}
+	endsAtBalancer := peer.Offloaded() || s.Forwards(peer)
+	switch {
+	case endsAtBalancer:
+		return refused.NameNotForwarded
+	case c.tlsVersion != withoutTLS:
+		return refused.NameNotSent
+	case c.extra.proxied.IsValid(): // The load balancer may have terminated TLS without saying so in its PROXY header.
+		return refused.NameNotForwarded
+	case s.TLS != nil || s.Routes.PassedThrough:
+		return refused.NameWithoutTLS
+	}
+	return nil // This listener does not look for a name, so sending one would not help.
+}
+
+// intendedRequest returns what the client of an HTTP request has meant to ask for. A listener with [Auto] serves MQTT over WebSocket
+// and gRPC as plain HTTP if no route takes them.
+func (s *Settings) intendedRequest(r *http.Request) *access.Request {
+	isCall := r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")
+	switch {
+	case s.offerOf(r) == ws.OffersMQTT:
+		request := requestOf(MQTTOverWebSocket, r)
+		request.BeforeConnect = true
+		return request
+	case s.Protocol == Auto && isCall:
+		return requestOf(GRPC, r)
+	}
+	return requestOf(HTTP, r)
+}
