@@ -135,7 +135,7 @@ func (r *reloader) load(components *component.Set, by trigger, file os.FileInfo)
 // reopens the log, or the lines would go to a file that logrotate deletes later. An error does not fail the reload. The access log
 // reports it as a problem, which "mqedge reload" prints.
 func (r *reloader) reopenAccessLog() {
-	if err := r.current.accessLog().Reopen(); err != nil {
+	if err := r.current.accessLog().ReopenIfOnDisk(); err != nil {
 		r.log.Error("cannot reopen the log files", "error", err)
 	}
 }

@@ -201,6 +201,15 @@ func (l *Log) Reopen() error {
 	return nil
 }
 
+// ReopenIfOnDisk is like [Log.Reopen], but leaves a pipe or a device open. Nobody rotates those, and a pipe cannot be opened while its
+// reader restarts.
+func (l *Log) ReopenIfOnDisk() error {
+	if l == nil || !l.onDisk {
+		return nil
+	}
+	return l.Reopen()
+}
+
 // Close drops buffered lines and closes the file. It is only needed if Run is not called. Further calls do nothing.
 func (l *Log) Close() {
 	if l == nil {
