@@ -22,15 +22,25 @@ var unitDirectories = []string{"/var/lib/mqedge", "/var/log/mqedge", "/var/lib/m
 //
 // Paths with ${VAR:-default} are not among r.uses. Outside the service, ${STATE_DIRECTORY:-.} stands for another directory than inside it.
 func (r *report) warnOfUnwritablePaths() {
+	leftToSystemd := createdBySystemd("/run/systemd/system")
 	for _, f := range r.uses {
 		isCheckedElsewhere := f.Key == "state_file" // See [checker.ownStateFile].
-		if isCheckedElsewhere || r.failed(f.Key) || isLeftToSystemd(f.Path, unitDirectories) {
+		if isCheckedElsewhere || r.failed(f.Key) || isLeftToSystemd(f.Path, leftToSystemd) {
 			continue
 		}
 		if err := checkWritable(f); err != nil {
 			r.warnf(f.Key, "%v", err)
 		}
 	}
+}
+
+// createdBySystemd returns unitDirectories if the host runs systemd, which shows in the existence of marker (see sd_booted(3)). On other
+// hosts, nothing creates those directories.
+func createdBySystemd(marker string) []string {
+	if isMissing(marker) {
+		return nil
+	}
+	return unitDirectories
 }
 
 // isLeftToSystemd reports whether path is in one of the directories, and the caller cannot use that directory. Then the service has never

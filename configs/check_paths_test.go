@@ -85,13 +85,9 @@ func TestAnUnusablePathIsAWarningAndNothingIsCreated(t *testing.T) {
 	}
 }
 
-func TestRecommendedPathsCauseNoWarningOutsideTheService(t *testing.T) {
+func TestAPathWithADefaultCausesNoWarningOutsideTheService(t *testing.T) {
 	t.Setenv(stateDirectory, "")
-	dir := t.TempDir()
-	wantPathWarning(t, dir, "access_log.path", "/var/log/mqedge/access.log", "")
-	wantPathWarning(t, dir, "exhook.state_file", "/var/lib/mqedge/exhook.json", "")
-	wantPathWarning(t, dir, "acme.state_dir", "/var/lib/mqedge/acme", "")
-	wantPathWarning(t, dir, "gossip.state_file", "${STATE_DIRECTORY:-missing}/gossip.json", "")
+	wantPathWarning(t, t.TempDir(), "gossip.state_file", "${STATE_DIRECTORY:-missing}/gossip.json", "")
 }
 
 func TestOnlyAUnitDirectoryThatTheCallerCannotUseIsLeftToSystemd(t *testing.T) {
@@ -101,6 +97,16 @@ func TestOnlyAUnitDirectoryThatTheCallerCannotUseIsLeftToSystemd(t *testing.T) {
 		if got := isLeftToSystemd(path, []string{usable, missing}); got != want {
 			t.Errorf("isLeftToSystemd(%s) = %v, want %v", path, got, want)
 		}
+	}
+}
+
+func TestNoDirectoryIsLeftToSystemdOnAHostWithoutIt(t *testing.T) {
+	marker := t.TempDir()
+	if got := createdBySystemd(marker); !slices.Contains(got, "/var/log/mqedge") {
+		t.Errorf("directories with systemd = %v, want /var/log/mqedge among them", got)
+	}
+	if got := createdBySystemd(filepath.Join(marker, "missing")); got != nil {
+		t.Errorf("directories without systemd = %v, want none", got)
 	}
 }
 
