@@ -122,6 +122,8 @@ func TestRefusedSaysThatAHeaderIsTooLarge(t *testing.T) {
 	const (
 		want = "header is too large"
 		auto = "protocol: auto, routes: [{protocol: mqtt_ws, upstream: app}]"
+		// Protocol detection stops after 64 KiB, but its last read can double that. A smaller header may still be detected as a WebSocket.
+		neverDetected = 160 << 10
 	)
 	for name, c := range map[string]struct {
 		keys   string
@@ -131,7 +133,7 @@ func TestRefusedSaysThatAHeaderIsTooLarge(t *testing.T) {
 	}{
 		"mqtt_ws":               {"protocol: mqtt_ws, upstream: app", tryWithWebSocket, 17 << 10, "not_websocket"},
 		"auto, WebSocket":       {auto, tryWithWebSocket, 17 << 10, "not_websocket"},
-		"auto, large WebSocket": {auto, tryWithWebSocket, 80 << 10, "bad_request"},
+		"auto, large WebSocket": {auto, tryWithWebSocket, neverDetected, "bad_request"},
 		"http":                  {"protocol: http, upstream: app", tryWithHTTP(1), 80 << 10, "bad_request"},
 		"grpc":                  {"protocol: grpc, upstream: app", tryWithGRPC, 17 << 10, "bad_request"},
 		"grpc, long field":      {"protocol: grpc, upstream: app", tryWithGRPC, 80 << 10, "bad_request"},
