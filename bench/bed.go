@@ -45,6 +45,8 @@ type bedOptions struct {
 	apart bool         // the proxy has one core, and everything else the others
 	cores int          // The proxy runs as if the host had so many cores, unless this is 0.
 	seed  uint64
+
+	healthChecks bool // HAProxy and mqedge-translate check their endpoints.
 }
 
 // newBed starts the three processes. Call close even after an error.
@@ -54,6 +56,7 @@ func newBed(ctx context.Context, opts bedOptions) (*bed, error) {
 	b := &bed{link: opts.link, clean: translates, tls12: opts.tls12, http: opts.http, ws: opts.ws, seed: opts.seed}
 	proxied := peers.Options{
 		Dir: opts.dir, TLS12: opts.tls12, Calls: opts.grpc, Overload: opts.busy, HTTP: opts.http, OverWebSocket: opts.ws, Cores: opts.cores,
+		HealthChecks: opts.healthChecks,
 	}
 	upstream := "sink"
 	switch {

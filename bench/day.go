@@ -17,6 +17,7 @@ const (
 	dayKeepalive  = 60               // Seconds. The devices publish more often, so they never need to ping.
 	dayPeriod     = 30 * time.Second // Each device publishes once in this time, which is also how long the measurement lasts.
 	dayReconnects = 10 * int(dayPeriod/time.Second)
+	dayLoginTime  = 300 * time.Millisecond // As on a real network, some login is then nearly always in progress.
 )
 
 // ordinaryDay measures the CPU time per second and the memory of a proxy whose devices publish now and then, while a few reconnect.
@@ -29,7 +30,8 @@ func ordinaryDay(ctx context.Context, b *bed, s settings) (m report.Measurement,
 		return m, err
 	}
 	opts := load.FleetOptions{
-		Options: b.client(dayDevices, idlePublish), Period: dayPeriod, Payload: idlePublish, Reconnects: dayReconnects, Seed: b.seed,
+		Options: b.client(dayDevices, idlePublish), Period: dayPeriod, Payload: idlePublish,
+		Reconnects: dayReconnects, LoginTime: dayLoginTime, Seed: b.seed,
 	}
 	opts.Keepalive = dayKeepalive
 	reply, err := b.ask(load.Request{Fleet: &opts})

@@ -197,6 +197,7 @@ func (r *runner) measureOnBed(ctx context.Context, sc scenario, p peers.Peer, se
 	opts := bedOptions{
 		dir: filepath.Join(r.dir, fmt.Sprint(r.beds)), peer: p, cert: r.certs[sc.key], mtls: sc.clientCA, seed: seed, link: l,
 		tls12: sc.tls12, grpc: sc.grpc, busy: sc.busy, http: sc.http, ws: sc.ws, apart: sc.apart, cores: sc.cores,
+		healthChecks: sc.healthChecks,
 	}
 	if err := os.Mkdir(opts.dir, 0o755); err != nil {
 		return report.Measurement{}, err

@@ -31,6 +31,7 @@ type scenario struct {
 	http              bool     // requests to a site
 	ws                bool     // MQTT over WebSocket
 	overLink          bool     // The client has a link with a delay, whose bytes and packets are further figures.
+	healthChecks      bool     // HAProxy and mqedge-translate check their endpoints.
 	apart             bool     // the proxy has one core, and everything else the others
 	cores             int      // The proxy runs as if the host had so many cores, unless this is 0.
 	more              bool     // more is better
@@ -120,7 +121,7 @@ func quietScenarios() []scenario {
 func dayScenarios() []scenario {
 	day := scenario{
 		name: "ordinary-day", title: "CPU for 9,000 TLS devices", memoryTitle: "memory per device", unit: "ms/s",
-		key: ecdsaKey, against: forDay, slow: true, target: &report.Target{BestPeer: true}, measure: ordinaryDay,
+		key: ecdsaKey, healthChecks: true, against: forDay, slow: true, target: &report.Target{BestPeer: true}, measure: ordinaryDay,
 	}
 	large := day
 	large.name, large.cores, large.against = "ordinary-day-32", quietCores, forLargeDay

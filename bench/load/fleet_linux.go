@@ -21,6 +21,7 @@ type FleetOptions struct {
 	Period     time.Duration `json:"period"`     // Each device publishes once in this time, at a moment of its own.
 	Payload    int           `json:"payload"`    // The size of each QoS 1 message, in bytes.
 	Reconnects int           `json:"reconnects"` // So many devices reconnect in each period, every second one with its session ticket.
+	LoginTime  time.Duration `json:"login_time"` // The login of a reconnect takes so long. The first logins take no extra time.
 	Seed       uint64        `json:"seed"`       // Equal seeds give equal schedules.
 }
 
@@ -82,6 +83,7 @@ func ConnectFleet(ctx context.Context, opts FleetOptions) (*Fleet, Outcome, erro
 		f.devices[i] = d
 		return d.connect(ctx, opts.Options, false)
 	})
+	f.options.loginTime = opts.LoginTime
 	f.planPeriod()
 	return f, outcome, nil
 }

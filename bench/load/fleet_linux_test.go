@@ -10,11 +10,12 @@ import (
 
 const fleetPeriod = 60 * time.Millisecond
 
-func connectFleet(t *testing.T, upstream string) *load.Fleet {
+func connectFleet(t *testing.T, upstream string, loginTime time.Duration) *load.Fleet {
 	t.Helper()
 	addr, root := terminate(t, upstream)
 	clients := load.Options{Addr: addr, CA: root, ServerName: "soak.test", Conns: 20}
-	fleet, outcome, err := load.ConnectFleet(t.Context(), load.FleetOptions{Options: clients, Period: fleetPeriod, Payload: 10, Reconnects: 6})
+	opts := load.FleetOptions{Options: clients, Period: fleetPeriod, Payload: 10, Reconnects: 6, LoginTime: loginTime}
+	fleet, outcome, err := load.ConnectFleet(t.Context(), opts)
 	if err != nil || outcome.OK != 20 {
 		t.Fatalf("connecting = %+v, %v; want 20 devices", outcome, err)
 	}
@@ -24,7 +25,7 @@ func connectFleet(t *testing.T, upstream string) *load.Fleet {
 
 func TestAFleetDoesTheSameWorkInAnyTimeOfOnePeriod(t *testing.T) {
 	s := listen(t)
-	fleet := connectFleet(t, s.Addrs()[0])
+	fleet := connectFleet(t, s.Addrs()[0], 0)
 	warmUp := must.Value(fleet.Run(t.Context(), fleetPeriod/3))(t)
 	r := must.Value(fleet.Run(t.Context(), fleetPeriod))(t)
 	if r.Acknowledged != 20 || r.Reconnected != 6 || r.Resumed != 3 || len(r.Failed) > 0 {
@@ -35,9 +36,19 @@ func TestAFleetDoesTheSameWorkInAnyTimeOfOnePeriod(t *testing.T) {
 	}
 }
 
+func TestAReconnectTakesAtLeastTheLoginTime(t *testing.T) {
+	const loginTime = 6 * fleetPeriod
+	fleet := connectFleet(t, listen(t).Addrs()[0], loginTime)
+	began := time.Now()
+	r := must.Value(fleet.Run(t.Context(), fleetPeriod))(t)
+	if took := time.Since(began); r.Reconnected != 6 || r.Resumed != 3 || took < loginTime {
+		t.Errorf("one period = %+v after %v, want 6 reconnects, 3 of them with a ticket, in at least %v", r, took, loginTime)
+	}
+}
+
 func TestAFleetReportsWhatFails(t *testing.T) {
 	s := listen(t)
-	fleet := connectFleet(t, s.Addrs()[0])
+	fleet := connectFleet(t, s.Addrs()[0], 0)
 	s.Close()
 	r := must.Value(fleet.Run(t.Context(), fleetPeriod))(t)
 	if r.Acknowledged != 0 || r.Reconnected != 0 || len(r.Failed) == 0 {

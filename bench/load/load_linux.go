@@ -40,6 +40,8 @@ type Options struct {
 	CleanSession bool   `json:"clean_session,omitempty"` // instead of a persistent one
 	Keepalive    uint16 `json:"keepalive,omitempty"`     // in seconds; 0 is longer than any measurement
 	Nagle        bool   `json:"nagle,omitempty"`         // Nagle's algorithm is the default of a socket, but Go turns it off.
+
+	loginTime time.Duration // How long a login with TLS 1.3 takes at least.
 }
 
 // Outcome has the number of successful clients, and the errors of the others.
@@ -196,7 +198,7 @@ func (o Options) dial(ctx context.Context, config *tls.Config) (*client, error) 
 	if config == nil {
 		return newClient(tcp, tcp), nil
 	}
-	secure := tls.Client(tcp, config)
+	secure := tls.Client(prolongLogin(tcp, o.loginTime), config)
 	err = secure.HandshakeContext(ctx)
 	if err == nil {
 		err = o.sameCryptography(secure.ConnectionState())

@@ -27,6 +27,8 @@ func TestOptionsReachTheConfigurations(t *testing.T) {
 		{"haproxy", Options{}, "nbthread 2\n"},
 		{"haproxy", Options{Cores: 32}, "nbthread 32\n"},
 		{"haproxy-w1", Options{Cores: 32}, "nbthread 1\n"},
+		{"haproxy-setup-w1", Options{Endpoints: []string{"127.0.0.2:1883"}, HealthChecks: true}, " check inter 5s\n"},
+		{"mqedge-translate", Options{HealthChecks: true}, "health: {active: {type: mqtt}}\n"},
 		{"mqedge", Options{OverWebSocket: true}, "protocol: mqtt_ws\n"},
 		{"nginx", Options{Cert: "cert.pem", ClientCA: "ca.pem"}, "ssl_verify_client on;"},
 		{"haproxy", Options{Cert: "cert.pem", ClientCA: "ca.pem"}, " verify required ca-file ca.pem "},

@@ -197,6 +197,9 @@ type Options struct {
 	IP string
 	// Cores imitates a host with so many cores, unless it is 0. It is the number of mqedge's loops, nginx's workers or HAProxy's threads.
 	Cores int
+	// HealthChecks gives mqedge's variant "translate" the active health check that mqedge init writes, and gives HAProxy a TCP check at the
+	// same interval. nginx has no active health checks.
+	HealthChecks bool
 	// OverWebSocket says that the clients speak MQTT over WebSocket, which nginx and HAProxy pass on as bytes.
 	OverWebSocket bool
 	// WebSockets are endpoints for MQTT over WebSocket. With them, which only mqedge supports, it has four listeners. See Process.Addrs.

@@ -30,6 +30,9 @@ upstreams:
 {{- end}}
 {{- if .Translate}}
     live_move: {translate: true}
+{{- if .HealthChecks}}
+    health: {active: {type: mqtt}}
+{{- end}}
 {{- end}}
     endpoints:
 {{- range .Endpoints}}
