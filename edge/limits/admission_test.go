@@ -253,6 +253,30 @@ func TestMemoryIsCheckedSoonWhenMuchWasCharged(t *testing.T) {
 	})
 }
 
+func TestDuringLoginsChecksComeBeforeABurstCouldUseUpTheMemory(t *testing.T) {
+	for name, c := range map[string]struct {
+		byMemory, byFiles int // For how many more connections there is capacity.
+		shared            bool
+		want              time.Duration
+	}{
+		"ample":                {50_000, 50_000, false, time.Second},
+		"a small edge":         {8000, 50_000, false, 800 * time.Millisecond},
+		"little memory":        {1100, 50_000, false, 100 * time.Millisecond},
+		"hardly any memory":    {3, 50_000, false, checkStarting},
+		"no memory":            {0, 50_000, false, checkStarting},
+		"few files":            {50_000, 700, false, time.Second},
+		"no files":             {50_000, 0, false, checkStarting},
+		"beside a new process": {8000, 50_000, true, checkStarting},
+	} {
+		m := newMachine()
+		m.other = c.shared
+		s := &state{starting: 1, left: budget.Amount{Memory: int64(c.byMemory) * setupCost, Files: 2 * int64(c.byFiles)}}
+		if got := m.nextCheck(s, true); got != c.want {
+			t.Errorf("%s: the next check comes after %v, want %v", name, got, c.want)
+		}
+	}
+}
+
 func TestRefusalsAreLoggedWithARemedyOnceAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMachine()

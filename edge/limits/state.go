@@ -59,3 +59,8 @@ func (s *shortage) update(now time.Time, full, recovered bool) (changed bool, la
 	}
 	return false, 0
 }
+
+// capacity returns for how many more connections there is memory, and for how many there are files.
+func (s *state) capacity() (byMemory, byFiles int64) {
+	return s.left.Memory / budget.ConnectionMemory, s.left.Files / 2
+}
