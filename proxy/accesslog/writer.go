@@ -7,7 +7,7 @@ import (
 )
 
 // After a write, lines gather for briefGather. Once steadyAfter writes have followed each other without a pause of steadyGather, the lines
-// of a file gather for that long. So somebody who tries a few connections sees each line promptly.
+// of a file gather for up to that long. So somebody who tries a few connections sees each line promptly.
 const (
 	briefGather  = 50 * time.Millisecond
 	steadyGather = time.Second
@@ -73,11 +73,10 @@ func (w *writer) waitForLines(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	pause := time.Since(w.wroteAt)
-	if pause >= steadyGather {
+	if time.Since(w.wroteAt) >= steadyGather {
 		w.inARow = 0
 	}
-	left := w.gatherTime() - pause
+	left := time.Until(w.nextWrite())
 	if left <= 0 {
 		return
 	}
@@ -89,12 +88,14 @@ func (w *writer) waitForLines(ctx context.Context) {
 	}
 }
 
-// gatherTime is brief for standard output, pipes and syslog, where a line gets the timestamp of its write.
-func (w *writer) gatherTime() time.Duration {
+// nextWrite returns until when lines gather. That is soon for standard output, pipes and syslog, where a line gets the timestamp of its
+// write. A steady file is written at full seconds, because the process wakes up then anyway; see package beat.
+func (w *writer) nextWrite() time.Time {
 	if w.log.onDisk && w.inARow >= steadyAfter {
-		return steadyGather
+		sinceFullSecond := w.wroteAt.Sub(w.wroteAt.Truncate(steadyGather)) // Unlike Truncate, Add keeps the monotonic reading.
+		return w.wroteAt.Add(steadyGather - sinceFullSecond)
 	}
-	return briefGather
+	return w.wroteAt.Add(briefGather)
 }
 
 // flush writes until nothing is waiting or a write fails. It reports whether anything was written.

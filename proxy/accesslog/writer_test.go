@@ -202,6 +202,28 @@ func TestOnlySteadyLinesAreWrittenToAFileOnceASecond(t *testing.T) {
 	})
 }
 
+func TestSteadyLinesAreWrittenAtFullSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := &writes{}
+		l := openAs(t, t.TempDir()+"/access.log", d, Options{})
+		run(t, l)
+		<-time.After(430 * time.Millisecond)
+		trickle(l, steadyAfter+30)
+		before := d.count()
+		fullSecond := time.Now().Truncate(time.Second).Add(time.Second)
+		for _, step := range []struct {
+			at     time.Duration
+			writes int
+		}{{-time.Millisecond, 0}, {0, 1}} {
+			<-time.After(time.Until(fullSecond.Add(step.at)))
+			synctest.Wait()
+			if n := d.count() - before; n != step.writes {
+				t.Errorf("writes until %v from the full second = %d, want %d", step.at, n, step.writes)
+			}
+		}
+	})
+}
+
 func TestSteadyLinesDoNotWaitForADevice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &writes{}
