@@ -27,24 +27,6 @@ func openPoller(t *testing.T) *poller {
 	return p
 }
 
-func TestOnlyALoopWithManyTurnsKeepsItsProcessor(t *testing.T) {
-	t.Parallel()
-	var p pace
-	for now, c := range []struct{ turns, wantBusy int }{
-		{1, 0}, {busyTurns - 1, 0}, {busyTurns - 1, 0}, {busyTurns + 9, 10}, {busyTurns, busyTurns}, {5, 5}, {5, 0},
-	} {
-		busy := 0
-		for range c.turns {
-			if p.countTurn(int64(now)) {
-				busy++
-			}
-		}
-		if busy != c.wantBusy {
-			t.Errorf("at tick %d, %d of %d turns keep the processor, want %d", now, busy, c.turns, c.wantBusy)
-		}
-	}
-}
-
 // No timer helps a poller here before the test's patience ends, so a single lost wake-up fails it.
 func TestASoakOfPollersLosesNoWakeUpHoweverTheyWait(t *testing.T) {
 	t.Parallel()
@@ -82,7 +64,7 @@ func awaitAnyhow(p *poller, random *rand.Rand) bool {
 		var events []unix.EpollEvent
 		switch random.IntN(6) {
 		case 0:
-			events = p.waitBusy()
+			events, _ = p.waitDirectly()
 		case 1:
 			events = p.pending()
 		case 2:

@@ -117,7 +117,7 @@ type Relay struct {
 // RelayOptions configure a relay.
 type RelayOptions struct {
 	// Loops is the number of event loops on Linux. Zero selects the portable implementation, which is the only one
-	// elsewhere. GOMAXPROCS should be greater, because a busy loop keeps its processor while it waits.
+	// elsewhere. GOMAXPROCS should be greater, because a loop with much traffic keeps its processor while it waits.
 	Loops int
 	// OnStall is called once for each turn of a loop that takes longer than a second, while it still lasts.
 	OnStall func(loop int, since time.Duration)
