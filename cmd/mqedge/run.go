@@ -135,8 +135,8 @@ func startFailure(err error) *failure {
 // eventLoops returns the number of event loops: one for each core, as far as the memory limit allows. It changes GOMAXPROCS.
 func eventLoops(cores int) int {
 	loops := limits.AffordableCores(cores)
-	// A busy loop does not yield its processor, and other goroutines need one. But the garbage collector uses every spare one, and two of
-	// its threads would leave a single loop only a third of its core.
+	// A loop with steady traffic keeps its processor, so other goroutines need spare ones. But the garbage collector uses every spare
+	// processor, and two of its threads would leave a single loop only a third of its core.
 	runtime.GOMAXPROCS(loops + min(loops, 2))
 	return loops
 }
