@@ -38,8 +38,8 @@ func (c *Conn) readPolled(p []byte) (int, error) {
 // yieldAfter is the number of reads without a wait after which a goroutine yields, which is about once a millisecond. A fast transfer
 // may have taken the netpoller's thread or the last free processor, and would then hold up all quiet loops; see poller_linux.go.
 //
-// If other programs fill the cores, quiet loops still wait until the kernel runs that thread again. Treating them as busy meanwhile would
-// avoid that, but they would then keep their processors, and leave only two for all HTTP traffic of a large host.
+// If other programs fill the cores, quiet loops still wait until the kernel runs that thread again. Direct waits would avoid that, but
+// even idle loops would then keep their processors, and leave only two for all HTTP traffic of a large host.
 const yieldAfter = 32
 
 func (c *Conn) countRead(err error) {

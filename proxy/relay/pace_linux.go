@@ -9,17 +9,17 @@ import (
 // This file decides whether a loop waits directly or in the netpoller; see [poller].
 //
 // Direct waits are the cheapest while Go's monitor thread sleeps. A timer or an ordinary system call anywhere in the process wakes that
-// thread, and it falls asleep again only when it finds all processors idle. So when it has interrupted a direct wait, all loops *rest*: they
+// thread, and it falls asleep again only when it finds all processors idle. So when it has interrupted a direct wait, the loops *rest*: they
 // wait in the netpoller for a moment.
 //
 // Go does not promise that the monitor thread then sleeps, and other goroutines can keep it awake. After several rests in vain, the loops
-// therefore do without rests for a while, and only busy loops wait directly.
+// therefore do without rests for a while, and only those with at least busyTurns wait directly.
 
-// The thresholds are turns in a tick.
+// The thresholds are turns in a tick (100 ms).
 const (
 	livelyTurns   = 15  // With fewer turns, too many direct waits would end without an event.
-	busyTurns     = 50  // From here on, direct waits are cheaper even if the monitor thread stays awake.
-	restlessTurns = 600 // From here on, a rest would cost more than the interruptions.
+	busyTurns     = 50  // With so many turns, direct waits are cheaper even if the monitor thread stays awake.
+	restlessTurns = 600 // A loop with so many turns never rests, because a rest would cost more than the interruptions.
 )
 
 const (
