@@ -86,6 +86,7 @@ var scopes = map[string]scope{
 	"proxy/relay.(*portableGroups).": shared,
 	"proxy/relay.(*Relay).":          shared,
 	"proxy/relay.(*Relay).Handshake": own,
+	"proxy/relay.(*rests).":          shared,
 	"proxy/relay.(*socket).forget":   shared,
 	"proxy/relay.(*wheel[...]).":     shared,
 	"proxy/relay/record.":            own,
