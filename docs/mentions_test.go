@@ -63,27 +63,93 @@ func TestEveryPageNamedOutsideTheManualExists(t *testing.T) {
 // Released programs and the files that they wrote stay in use, so these pages and headings must remain even if today's source stops
 // naming them.
 func TestThePagesAndHeadingsThatReleasedVersionsNameExist(t *testing.T) {
-	named := map[string][]string{
-		"guides/docker.md":           nil,
-		"guides/emqx-maintenance.md": nil,
-		"guides/emqx-nodes.md":       {"Fast failover"},
-		"guides/gossip.md":           nil,
-		"guides/sizing.md":           nil,
-		"on-call.md":                 nil,
-		"reference/nginx.md":         {"MQTT next to a web site"},
-		"reference/reasons.md":       nil,
-		"start/install.md":           nil,
-		"start/migrate.md":           {"Weak cipher suites", "What else depends on the old proxy"},
-		"start/production.md":        nil,
+	for page, linked := range releasedLinks {
+		existing := anchors(read(t, page))
+		for _, anchor := range linked {
+			if !slices.Contains(existing, anchor) {
+				t.Errorf("%s lacks a heading for #%s", page, anchor)
+			}
+		}
 	}
-	for page, headings := range named {
+	for page, quoted := range releasedQuotations {
 		text := read(t, page)
-		for _, title := range headings {
+		for _, title := range quoted {
 			if !strings.Contains(text, "# "+title+"\n") {
 				t.Errorf("%s lacks the heading %q", page, title)
 			}
 		}
 	}
+}
+
+// releasedLinks has the pages that released versions name outside the manual, each with the anchors that they link to.
+var releasedLinks = map[string][]string{
+	"README.md":                     {"concepts", "guides", "internals", "reference", "start"},
+	"concepts/how-it-works.md":      {"terms"},
+	"concepts/live-moves.md":        nil,
+	"guides/access-and-limits.md":   nil,
+	"guides/cellular.md":            {"on-the-device"},
+	"guides/certificates.md":        nil,
+	"guides/clients.md":             {"find-a-device-on-any-edge"},
+	"guides/container.md":           nil,
+	"guides/device-certificates.md": nil,
+	"guides/dns.md":                 nil,
+	"guides/docker.md":              nil,
+	"guides/emqx-maintenance.md":    nil,
+	"guides/emqx-nodes.md":          nil,
+	"guides/gossip.md":              nil,
+	"guides/hooks.md":               {"fail-closed-when-hooks-are-missing"},
+	"guides/kubernetes.md":          {"with-emqxs-operator"},
+	"guides/load-balancer.md":       nil,
+	"guides/monitoring.md":          nil,
+	"guides/routes.md":              nil,
+	"guides/running.md":             {"systemd"},
+	"guides/several-edges.md":       {"share-a-virtual-ip-with-keepalived"},
+	"guides/sizing.md":              nil,
+	"guides/upgrading.md":           nil,
+	"guides/websocket-and-http.md":  {"keep-websocket-clients-connected-when-emqx-restarts"},
+	"internals/architecture.md":     {"when-code-panics"},
+	"internals/design.md":           {"guards"},
+	"internals/measurements.md":     {"large-fleets", "p-384", "upgrades-of-mqedge", "websocket-termination"},
+	"internals/testing.md":          {"allocations", "compatibility", "real-emqx", "the-manual"},
+	"on-call.md": {"alerts", "mqedgeabsent", "mqedgecritical", "mqedgegossipsplit",
+		"mqedgeproblemflapping", "mqedgeproblemsunknown", "mqedgerestarted", "mqedgewarning"},
+	"reference/balancing.md":      {"readiness", "rebalancing"},
+	"reference/commands.md":       nil,
+	"reference/discovery.md":      {"docker-labels", "gossip-key-rotation"},
+	"reference/earlier-builds.md": nil,
+	"reference/hooks.md":          {"overload"},
+	"reference/host.md":           {"emqxs-open-files", "memory"},
+	"reference/import.md":         nil,
+	"reference/json.md":           nil,
+	"reference/keys.md":           {"client-timeouts", "gossip"},
+	"reference/logs.md":           {"variables"},
+	"reference/metrics.md":        nil,
+	"reference/moves.md":          nil,
+	"reference/nginx.md":          nil,
+	"reference/process.md":        {"replacing-a-container"},
+	"reference/reasons.md":        {"endpoint-states"},
+	"reference/routes.md":         nil,
+	"reference/security.md":       {"custom-tls-and-http2-code", "tls-record-layer", "using-gos-record-layer"},
+	"reference/timeouts.md":       {"slow-clients"},
+	"reference/tls.md":            {"certificate-expiry", "device-identity", "rsa-signatures"},
+	"start/first-edge.md":         nil,
+	"start/install.md":            {"which-version-of-go-to-use"},
+	"start/migrate.md":            nil,
+	"start/production.md":         nil,
+}
+
+// releasedQuotations has the headings that released versions quote in messages and in the comments of configuration files.
+var releasedQuotations = map[string][]string{
+	"guides/certificates.md":    {"Switch from files"},
+	"guides/docker.md":          {"Many clients"},
+	"guides/emqx-nodes.md":      {"Fast failover"},
+	"guides/sizing.md":          {"What checks cost EMQX"},
+	"internals/architecture.md": {"Add a source of endpoints"},
+	"reference/keys.md": {"Client timeouts", "Connections to endpoints", "Drains and graceful shutdown", "Health checks",
+		"Hook servers (ExHook)", "Moving clients", "Rate limits", "WebSocket and HTTP"},
+	"reference/nginx.md": {"MQTT next to a web site"},
+	"reference/tls.md":   {"Device identity"},
+	"start/migrate.md":   {"Weak cipher suites", "What else depends on the old proxy"},
 }
 
 func TestOnlyThePageOnEarlierBuildsNamesReleasedCommits(t *testing.T) {
