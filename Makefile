@@ -52,7 +52,7 @@ LONG_PACKAGES = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func Test
 comma  := ,
 wanted  = test -z '$(filter all $(1),$(subst $(comma), ,$(MQEDGE_TEST_WITHOUT)))'
 
-.PHONY: build mqedge build-libcrypto install demo unit test test-long test-libcrypto race race-loops lint check vulncheck check-deploy test-docker test-emqx test-kubernetes kubetest-image fuzz bench image image-libcrypto release-base release check-release test-release tools release-tools clean
+.PHONY: build mqedge build-libcrypto install demo unit test test-long test-libcrypto race race-loops lint check vulncheck check-deploy test-docker test-emqx test-kubernetes kubetest-image fuzz bench image image-libcrypto release-base release check-release test-release site check-site tools site-tools release-tools clean
 
 build: ## what install installs: the static ./mqedge, and on Linux with glibc also ./mqedge-libcrypto
 	@$(FROM_SOURCE) begin
@@ -185,10 +185,24 @@ test-release: ## the workflows, and every way to install dist; needs root and Do
 	shellcheck deploy/packages/*install deploy/packages/*remove $(FROM_SOURCE) $(CHECK_GO)
 	cd deploy/release && go test -count=1 -timeout 30m -tags dist -v .
 
-tools: ## what bench and the tests with real clients use, on Debian
+site check-site: export PYTHONDONTWRITEBYTECODE = 1
+
+site: ## the manual as a web site with search, in dist/site; fails for a broken link
+	@command -v mkdocs >/dev/null || { echo "make site needs MkDocs and its theme Material. On Debian, run: sudo make site-tools"; exit 1; }
+	mkdocs build --config-file deploy/site/mkdocs.yml
+	@echo "To read and search the site, run: python3 -m http.server --bind 127.0.0.1 --directory dist/site"
+
+check-site: site ## site, and the linter and the tests of its hooks
+	flake8 --max-line-length 140 deploy/site
+	python3 deploy/site/site_test.py
+
+tools: site-tools ## what bench and the tests with real clients use, on Debian
 	apt-get install -y -q nginx libnginx-mod-stream haproxy mosquitto-clients openssl iproute2 chromium rsyslog jq man-db keepalived curl systemd runsc
 	apt-get install -y -q --no-install-recommends prometheus docker-compose # promtool; the compose files
 	apt-get install -y -q --no-install-recommends certbot python3-certbot-nginx pebble # renewals in the migration guide
+
+site-tools: ## what site and check-site use, on Debian
+	apt-get install -y -q --no-install-recommends mkdocs mkdocs-material flake8
 
 release-tools: ## what test-release uses, on Debian
 	apt-get install -y -q --no-install-recommends debootstrap debian-archive-keyring skopeo qemu-user shellcheck mosquitto-clients openssl jq man-db
