@@ -9,6 +9,13 @@ import (
 	"time"
 )
 
+// These phrases of a Key's Value are shortened on the page of keys.
+const (
+	offIfOmitted = ", off if omitted"
+	listOf       = "a list; each item is "
+	itemOrListOf = "one item or a list; each item is "
+)
+
 // Key describes a key for operators.
 type Key struct {
 	Path     string   `json:"path"` // with NAME for names that operators choose, such as upstreams.NAME.tries
@@ -62,12 +69,12 @@ func (b keyBuilder) of(v reflect.Value, tag reflect.StructTag, p path, shown str
 		k.Value = valueText(t, tag)
 	case t.Kind() == reflect.Pointer:
 		inner := b.of(defaultOf(t.Elem()), tag, p, shown)
-		inner.Value += ", off if omitted"
+		inner.Value += offIfOmitted
 		return inner
 	case t.Kind() == reflect.Slice && isScalar(t.Elem()):
-		k.Value = "a list; each item is " + valueText(t.Elem(), tag)
+		k.Value = listOf + valueText(t.Elem(), tag)
 		if tag.Get("single") != "" {
-			k.Value = "one item or a list; each item is " + valueText(t.Elem(), tag)
+			k.Value = itemOrListOf + valueText(t.Elem(), tag)
 		}
 	case t.Kind() == reflect.Slice:
 		items := b.of(defaultOf(t.Elem()), tag, p.index(0), shown+"[]")

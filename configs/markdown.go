@@ -18,6 +18,8 @@ var keysPage string
 // ends with a dot, such as "listeners.", stands only for the keys below.
 var tablePlaceholder = regexp.MustCompile(`\{\{keys ([^}]*)\}\}`)
 
+var leadingArticle = regexp.MustCompile(`^(a|an|the) `)
+
 // Markdown returns a page with a description, the allowed values and the default of every key.
 //
 // Each key goes into the table that names the longest part of its path. For example, listeners.NAME.tls.acme.names is in the table for
@@ -58,27 +60,67 @@ func closestPath(k Key, paths []string) string {
 }
 
 func row(b *strings.Builder, k Key) {
-	normal := ""
-	switch {
-	case k.Required:
-		normal = "required"
-	case k.Default != "":
-		normal = "`" + k.Default + "`"
-	}
-	fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", k.Path, cell(shortValue(k.Value)), normal, cell(cmp.Or(k.Text, "–")))
+	fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", k.Path, cell(shortValue(k)), shortDefault(k), cell(cmp.Or(k.Text, "–")))
 }
 
-// shortValue removes from the description of a value what the page would otherwise repeat in many rows.
-func shortValue(value string) string {
-	return strings.NewReplacer(
+// shortDefault returns the text of the default column, which is blank for an empty default.
+func shortDefault(k Key) string {
+	switch {
+	case k.Required:
+		return "required"
+	case strings.HasSuffix(k.Value, offIfOmitted):
+		return "off"
+	case slices.Contains([]string{"", `""`, "[]", "{}"}, k.Default):
+		return ""
+	}
+	return "`" + k.Default + "`"
+}
+
+// shortValue returns the text of the value column. It removes from the description of a value what the page would otherwise repeat in
+// many rows.
+func shortValue(k Key) string {
+	if k.Choices != nil { // A choice can look like an article, as in "a or srv".
+		return strings.TrimPrefix(strings.TrimPrefix(k.Value, `"", `), `"" or `)
+	}
+	value := strings.NewReplacer(
+		offIfOmitted, "",
 		" such as 5s or 1m30s", "",
 		", absolute or relative to the configuration file", "",
 		" such as 10.0.0.0/8", "",
 		" such as /status", "",
+		" such as mqtt.example.com", "",
 		" in which * matches any characters", "",
 		" in bytes, KiB, MiB or GiB", "",
-		"a string that is never shown in messages", "a secret",
-	).Replace(value)
+		"a string that is never shown in messages", "secret",
+		"a map from names to strings", "map of names to strings",
+		"a map from names of your choice to sections", "map of names to sections",
+		"a host name or an address", "host name or address",
+		"the name or the number of a port", "port name or number",
+		"a whole number, from ", "",
+		"a percentage such as 5%, from ", "",
+		", from ", ", ",
+	).Replace(k.Value)
+	if item, ok := strings.CutPrefix(value, listOf); ok {
+		return "list of " + plural(item)
+	}
+	if item, ok := strings.CutPrefix(value, itemOrListOf); ok {
+		return "one or more " + plural(item)
+	}
+	return leadingArticle.ReplaceAllString(value, "")
+}
+
+// plural returns the plural of the description of a list's item. Choices and forms such as host:port stay as they are.
+func plural(item string) string {
+	return strings.NewReplacer(
+		"a string", "strings",
+		"a host name", "host names",
+		"a URL path", "URL paths",
+		"an address or a range", "addresses or ranges",
+		"an address", "addresses",
+		"the name of a protocol", "protocol names",
+		"the name of a hook", "hooks",
+		"the IANA name of a cipher suite", "IANA suite names",
+	).Replace(item)
 }
 
 // cell escapes text for a table. Between backticks, Markdown would show an escape as it is written, except for that of the vertical bar.

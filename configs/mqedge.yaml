@@ -7,379 +7,283 @@
 # Relative paths are relative to the directory of this file. Write durations as 5s or 1m30s, and sizes as 64KiB or 1MiB.
 # `mqedge check FILE` reports all mistakes at once. `mqedge check --print FILE` prints a file with its defaults filled in.
 
-# mqedge's own log, which reports events such as reloads and failed endpoints. mqedge writes this log to stderr.
+# mqedge's own log of events such as reloads and failed endpoints, written to stderr.
 log:
-  # The lowest level of messages that mqedge logs. With `debug`, mqedge also logs every refused connection.
-  level: info
-  # The format of log messages. `text` writes key=value pairs (logfmt), and `json` writes one JSON object per line.
-  format: text
-  # Sends mqedge's log messages to a syslog server, in addition to stderr.
+  level: info                       # The lowest level that is logged. `debug` also logs every refused connection.
+  format: text                      # `text` writes key=value pairs (logfmt), and `json` writes one JSON object per line.
+  # Sends the log to a syslog server, in addition to stderr.
   #syslog:
-    # The address of the syslog server. If you omit the port, mqedge uses 514. For the host's own syslog daemon, write the path of its
-    # socket, such as `/dev/log`.
-    #address: udp://127.0.0.1:514
-    #facility: daemon               # The syslog facility of the messages. A syslog server can use the facility to choose a log file.
-    #tag: mqedge                    # The program name that appears in each syslog message.
-    # The syslog message format. If `address` is the local socket of journald or rsyslog, write `rfc3164`, which is the format that these
-    # sockets expect.
-    #format: rfc5424
+    #address: udp://127.0.0.1:514   # The syslog server (port 514 by default), or a local socket such as `/dev/log`.
+    #facility: daemon               # The syslog facility of the messages.
+    #tag: mqedge                    # The program name in each syslog message.
+    #format: rfc5424                # The syslog message format. The local socket of journald or rsyslog needs `rfc3164`.
 
-# The access log has one line for each connection or HTTP request. mqedge writes the line when the connection or request ends.
+# The access log has one line for each connection or HTTP request, written when it ends.
 access_log:
-  # The file or named pipe to which mqedge appends the access log. `"-"` writes the log to stdout, and `""` turns the access log off. After
-  # log rotation, send SIGUSR1 to make mqedge reopen the file.
+  # The file or named pipe for the access log. `"-"` means stdout, and `""` turns the log off. After log rotation, send SIGUSR1 to reopen
+  # the file.
   path: "-"
-  # The format of each line. `json` writes one JSON object per line. `nginx` writes the default format of nginx's stream module. Any other
-  # value is a template like nginx's `log_format`, such as `$remote_addr $mqtt_client_id $reason`. A template can use these variables, which
-  # are also the fields of the `json` format: `$remote_addr $remote_port $proxy_protocol_addr $forwarded_addr $time_local $time_iso8601
-  # $protocol $status $bytes_sent $bytes_received $session_time $upstream_addr $upstream_bytes_sent $upstream_bytes_received
-  # $upstream_connect_time $endpoint_name $listener $ssl_protocol $ssl_cipher $ssl_server_name $ssl_client_s_dn_cn $mqtt_client_id
-  # $mqtt_username $mqtt_version $mqtt_keepalive $connack_code $disconnect_by $disconnect_code $reason $error`. For HTTP requests, both a
-  # template and the `json` format also have `$request_method $host $uri $server_protocol $upstream_header_time`. These further variables
-  # are available only in a template: `$connection $hostname $pid $msec $server_addr $server_port $realip_remote_addr $realip_remote_port
-  # $proxy_protocol_port $proxy_protocol_server_addr $proxy_protocol_server_port $ssl_alpn_protocol $ssl_session_reused $ssl_curve
-  # $ssl_client_verify $ssl_client_s_dn $ssl_client_i_dn $ssl_client_serial $ssl_client_fingerprint $ssl_client_v_start $ssl_client_v_end
-  # $ssl_client_v_remain $ssl_preread_server_name $ssl_preread_protocol $ssl_preread_alpn_protocols $upstream_first_byte_time
-  # $upstream_session_time`.
+  # `json` writes one JSON object per line, and `nginx` the default format of nginx's stream module. Any other value is a template like
+  # nginx's `log_format`. These variables are also the fields of `json`: `$remote_addr $remote_port $proxy_protocol_addr $forwarded_addr
+  # $time_local $time_iso8601 $protocol $status $bytes_sent $bytes_received $session_time $upstream_addr $upstream_bytes_sent
+  # $upstream_bytes_received $upstream_connect_time $endpoint_name $listener $ssl_protocol $ssl_cipher $ssl_server_name $ssl_client_s_dn_cn
+  # $mqtt_client_id $mqtt_username $mqtt_version $mqtt_keepalive $connack_code $disconnect_by $disconnect_code $reason $error`. HTTP
+  # requests add `$request_method $host $uri $server_protocol $upstream_header_time`. Only templates have `$connection $hostname $pid $msec
+  # $server_addr $server_port $realip_remote_addr $realip_remote_port $proxy_protocol_port $proxy_protocol_server_addr
+  # $proxy_protocol_server_port $ssl_alpn_protocol $ssl_session_reused $ssl_curve $ssl_client_verify $ssl_client_s_dn $ssl_client_i_dn
+  # $ssl_client_serial $ssl_client_fingerprint $ssl_client_v_start $ssl_client_v_end $ssl_client_v_remain $ssl_preread_server_name
+  # $ssl_preread_protocol $ssl_preread_alpn_protocols $upstream_first_byte_time $upstream_session_time`.
   format: json
-  # Sends the access log to a syslog server, instead of writing the log to `path`.
+  # Sends the access log to a syslog server instead of `path`.
   #syslog:
-    # The address of the syslog server. If you omit the port, mqedge uses 514. For the host's own syslog daemon, write the path of its
-    # socket, such as `/dev/log`.
-    #address: udp://127.0.0.1:514
-    #facility: daemon               # The syslog facility of the messages. A syslog server can use the facility to choose a log file.
-    #tag: mqedge                    # The program name that appears in each syslog message.
-    # The syslog message format. If `address` is the local socket of journald or rsyslog, write `rfc3164`, which is the format that these
-    # sockets expect.
-    #format: rfc5424
+    #address: udp://127.0.0.1:514   # The syslog server (port 514 by default), or a local socket such as `/dev/log`.
+    #facility: daemon               # The syslog facility of the messages.
+    #tag: mqedge                    # The program name in each syslog message.
+    #format: rfc5424                # The syslog message format. The local socket of journald or rsyslog needs `rfc3164`.
 
-# The admin server is mqedge's own HTTP server. It serves the dashboard, the metrics, `/livez` and `/readyz`, and the API that commands such
-# as `mqedge status` use.
+# The HTTP server for the dashboard, the metrics, `/livez`, `/readyz`, and the API that commands such as `mqedge status` use.
 admin:
-  bind: 127.0.0.1:9901              # The address on which the admin server listens. `""` turns the admin server off.
-  # A file that contains a secret token. If you set this key, every API call that changes something, such as a drain, must send the token,
-  # even over loopback. If you omit this key, the API accepts changes only if `admin.bind` is a loopback address.
+  bind: 127.0.0.1:9901              # The admin server's address. `""` turns the server off.
+  # A file with a secret token, which every API call that changes something must send, even over loopback. Without a token, the API accepts
+  # changes only if `admin.bind` is a loopback address.
   token_file: ""
-  # With `true`, a token is also needed to read the API, the dashboard, the metrics and Go's profiles (pprof). With `false`, anyone who can
-  # reach `admin.bind` can read this data. If `admin.bind` is not a loopback address and you omit this key, mqedge warns that other hosts
-  # can read the data. `/livez` and `/readyz` never need a token.
+  # Requires a token for reading the API, the dashboard, the metrics and Go's profiles (pprof). With `false`, anyone who can reach
+  # `admin.bind` can read them. `/livez` and `/readyz` never need a token.
   protect_reads: false
-  # A file that contains a second, read-only token, for use with `protect_reads`. Give the read-only token to Prometheus. With the read-only
-  # token, a caller cannot change anything, and cannot read Go's profiles (pprof).
+  # A file with a second, read-only token for `protect_reads`, to give to Prometheus. This token cannot read Go's profiles.
   read_token_file: ""
 
-# Controls how mqedge shuts down, and how fast mqedge moves clients away from an endpoint that you drain. By default, a shutdown is quick,
-# so that a restart is short. If you set `drain.over` or `drain.delay`, the shutdown is gradual: mqedge disconnects the clients a few at a
-# time. Make the shutdown gradual only if another edge can serve the clients meanwhile.
+# The pace of drains, and of mqedge's own shutdown. A shutdown is quick unless you set `drain.over` or `drain.delay`. Make it gradual only
+# if another edge can serve the clients meanwhile.
 drain:
-  # How long mqedge keeps accepting clients after a shutdown has begun. During this time, `/readyz` already returns 503, so that a load
-  # balancer in front of mqedge can stop sending clients. Any value above 0 also makes the shutdown gradual: after the delay, mqedge spreads
-  # the disconnects over the time in `drain.over`.
+  # How long mqedge keeps accepting clients after a shutdown has begun. `/readyz` already returns 503, so that a load balancer can stop
+  # sending clients. A value above 0 also spreads the shutdown's disconnects over the time in `drain.over`.
   delay: 0s
-  # How long a drain takes to empty an endpoint, by disconnecting its clients or by live moves. For example, with 3,000 clients and `30s`,
-  # about 100 clients leave the endpoint per second. Writing this key, even as `30s`, also makes a shutdown of mqedge gradual: the shutdown
-  # spreads its disconnects over the same time.
+  # How long a drain takes to empty an endpoint. Writing this key, even as `30s`, also makes a shutdown spread its disconnects over this
+  # time.
   #over: 30s
-  # The time limit for a shutdown, counted from the end of `drain.delay`. mqedge forcibly closes the connections that are still open at the
-  # deadline. The deadline must be at least as long as `drain.over`. "Drains and graceful shutdown" in docs/reference/keys.md explains how
-  # the deadline applies to an upgrade of mqedge, and to unfinished HTTP requests and gRPC calls.
+  # How long after `drain.delay` a shutdown closes all remaining connections. It must be at least `drain.over`. A quick shutdown, without
+  # `drain.over` or `drain.delay`, waits only 10 s for HTTP requests and gRPC calls, unless you raise this key above `60s`. In an upgrade of
+  # mqedge, the deadline limits how long the old process keeps connections that it could not hand over.
   deadline: 60s
-  # With `true`, mqedge sends MQTT 5 clients a DISCONNECT packet before it closes their connections, for example in a drain, a rebalance or
-  # a shutdown. With `false`, mqedge only closes the connections. The default is `false`, because some client libraries do not reconnect
-  # after a DISCONNECT packet.
+  # Sends MQTT 5 clients a DISCONNECT packet before mqedge closes their connections, as in a drain or shutdown. Some client libraries do not
+  # reconnect after this packet.
   send_disconnect: false
 
-# The file in which mqedge saves drains (`mqedge drain`), changed shares of routes (`mqedge route`) and blocked clients (`mqedge kick
-# --for`), so that they survive a restart. With the default `""`, mqedge uses a file in the directory `$STATE_DIRECTORY`, which systemd
-# sets. If `$STATE_DIRECTORY` is not set, mqedge takes the path in `gossip.state_file`, and appends `.records` to get the name of the file.
-# If `gossip.state_file` is not set either, mqedge saves nothing.
+# The file that keeps drains, changed shares of routes and blocked clients across restarts. By default, it is in `$STATE_DIRECTORY`, which
+# systemd sets, or else at the path in `gossip.state_file` with `.records` appended. If neither is set, mqedge saves nothing.
 state_file: ""
 
-# With `true`, mqedge reloads its configuration file automatically (hot reload), once the file has changed and then stayed the same for 2 s.
-# If the new file is invalid, the running configuration stays in use.
+# Reloads the configuration file once it has changed and then stayed the same for 2 s (hot reload). If the new file is invalid, the running
+# configuration stays in use.
 auto_reload: false
 
-# Where clients connect. A listener is like a `server` block in nginx. You choose each listener's name, which appears in logs and metrics.
-# In a reload, mqedge recognises each running listener by its name. At least one listener is required, except in an agent, which is a
-# process that only announces endpoints through gossip.
+# Where clients connect, like `server` blocks in nginx. A listener's name identifies it in logs, metrics and reloads. At least one listener
+# is required, unless the process only announces endpoints through gossip.
 listeners:
   mqtts:
-    # The address, or the list of addresses, on which the listener accepts clients. `0.0.0.0:8884` listens on every IPv4 address.
-    # `"[::]:8884"` and `":8884"` listen on every IPv4 and IPv6 address. With port 0, the system picks a free port.
+    # The addresses on which the listener accepts clients. `0.0.0.0:8884` means every IPv4 address, and `"[::]:8884"` or `":8884"` every
+    # IPv4 and IPv6 address. With port 0, the system picks a free port.
     bind: 0.0.0.0:8884
-    # With `true`, mqedge can listen on an address that the host does not have yet. For example, a standby host with keepalived needs
-    # `true`, so that mqedge can listen on the virtual IP before the host owns that address. This key works only on Linux.
+    # Allows listening on an address that the host does not have yet, such as keepalived's virtual IP on a standby host. Linux only.
     freebind: false
-    # The protocol that the listener's clients speak. With `mqtt`, mqedge reads and validates each client's CONNECT packet before it picks
-    # an endpoint. `mqtt_ws` does the same for MQTT over WebSocket. `tcp` relays bytes without looking at them. `http` proxies HTTP
-    # requests. `grpc` balances each gRPC call separately. `auto` detects each client's protocol, and serves MQTT, WebSocket, HTTP and gRPC
-    # on one port.
+    # What the clients speak. `mqtt` validates each CONNECT packet before mqedge picks an endpoint, and `mqtt_ws` does the same over
+    # WebSocket. `tcp` relays bytes without reading them. `http` proxies requests, and `grpc` balances each call. `auto` serves MQTT,
+    # WebSocket, HTTP and gRPC on one port.
     protocol: mqtt
-    # The name of the upstream that gets the listener's clients. If the listener has `routes`, this upstream gets the clients that match no
-    # route. With `""`, mqedge refuses every client that matches no route.
-    upstream: emqx
-    # A list of rules that send different clients to different upstreams. A client takes the first route whose conditions all match. In a
-    # condition on a name or a path, such as `client_id: "gw-*"`, the `*` matches any characters. If a condition is empty, such as
-    # `client_id: []`, mqedge ignores the condition and prints a warning.
+    upstream: emqx                  # The upstream for all clients that match no route. Without it, mqedge refuses these clients.
+    # A client takes the first route whose conditions all match. In names and paths, `*` matches any characters. An empty condition, such as
+    # `client_id: []`, is ignored with a warning.
     #routes:
-      # The name of the upstream that gets the clients which match this route. This key is required, unless the route has `redirect` or
-      # `refuse`.
-      #- upstream: emqx
-        # Matches the protocol that mqedge has detected for the client. Only listeners with `protocol: auto` can use this condition.
-        #protocol: ""
-        # Matches the client's IP address against addresses or networks, such as `10.0.0.0/8`. If the client comes through a load balancer
-        # that is listed in `proxy_protocol.trust` or `websocket.trust_forwarded`, mqedge checks the client address that the load balancer
-        # passes on.
+      #- upstream: emqx             # The upstream for the matching clients. Required unless the route has `redirect` or `refuse`.
+        #protocol: ""               # Matches the detected protocol. Only for listeners with `protocol: auto`.
+        # Matches the client's IP address, such as `10.0.0.0/8`. Behind a load balancer in `proxy_protocol.trust` or
+        # `websocket.trust_forwarded`, this is the address that it passes on.
         #source: []
-        # A file with more values for the `source` condition, one per line. mqedge applies changes to the file without a reload. If the file
-        # becomes invalid, the previous values stay in use.
+        # A file with more `source` values, one per line. Changes apply without a reload. If the file becomes invalid, the previous values
+        # stay in use.
         #source_file: ""
-        # Matches the server name that the client asks for in its TLS handshake (SNI), such as `"*.example.com"`. This condition also works
-        # with TLS passthrough, on a listener with `protocol: tcp`.
+        # Matches the server name in the TLS handshake (SNI), such as `"*.example.com"`. Also works with TLS passthrough (`protocol: tcp`).
         #sni: []
-        # A file with more values for the `sni` condition, one per line. mqedge applies changes to the file without a reload.
-        #sni_file: ""
+        #sni_file: ""               # A file with more `sni` values, one per line. Changes apply without a reload.
         #client_id: []              # Matches the MQTT client id, such as `"gw-*"`.
-        # A file with more values for the `client_id` condition, one per line. mqedge applies changes to the file without a reload.
-        #client_id_file: ""
+        #client_id_file: ""         # A file with more `client_id` values, one per line. Changes apply without a reload.
         #username: []               # Matches the MQTT user name, such as `"tenant-b/*"`.
-        # A file with more values for the `username` condition, one per line. mqedge applies changes to the file without a reload.
-        #username_file: ""
-        # Matches the common name (CN) of the client's verified certificate. If the listener's `tls.identity` selects another field of the
-        # certificate, the condition matches that field instead.
+        #username_file: ""          # A file with more `username` values, one per line. Changes apply without a reload.
+        # Matches the common name of the client's verified certificate, or the field that `tls.identity` selects.
         #client_cn: []
-        # A file with more values for the `client_cn` condition, one per line. mqedge applies changes to the file without a reload.
-        #client_cn_file: ""
-        # Matches the host name of an HTTP, WebSocket or gRPC request, without the port, such as `dashboard.example.com`.
-        #host: []
-        # A file with more values for the `host` condition, one per line. mqedge applies changes to the file without a reload.
-        #host_file: ""
-        # Matches HTTP, WebSocket and gRPC requests for the path that you write here, or for any path below it. For example, `path: /mqtt`
-        # matches requests for `/mqtt` and for `/mqtt/x`.
-        #path: []
-        # Matches HTTP, WebSocket and gRPC requests for exactly the path that you write here. For example, `exact_path: /mqtt` matches a
-        # request for `/mqtt`, but not a request for `/mqtt/x`. If a route has both `path` and `exact_path`, it is enough that a request
-        # matches one of the two.
+        #client_cn_file: ""         # A file with more `client_cn` values, one per line. Changes apply without a reload.
+        #host: []                   # Matches the host of an HTTP, WebSocket or gRPC request, without the port.
+        #host_file: ""              # A file with more `host` values, one per line. Changes apply without a reload.
+        #path: []                   # Matches HTTP, WebSocket and gRPC requests for this path or below it: `/mqtt` also matches `/mqtt/x`.
+        # Matches requests for exactly this path: `/mqtt` does not match `/mqtt/x`. If the route also has `path`, one match is enough.
         #exact_path: []
-        # Makes the route match only this percentage of the clients, as in a canary rollout. mqedge selects the clients by their client ids,
-        # so every edge selects the same clients. If several routes have a share and otherwise the same conditions, their shares do not
-        # overlap. For example, two routes with 10% and 20% then take 30% of the clients together.
+        # Matches this percentage of the clients, as in a canary rollout. They are selected by client id, so every edge selects the same
+        # ones. Routes that have otherwise the same conditions take different clients: 10% and 20% take 30% together.
         #share: 100%
-        # With `https`, mqedge responds to the matching requests with a redirect to the `https://` form of the requested URL. The listener
-        # must have the protocol `http` or `auto`, and no `tls` section.
+        # Redirects the matching requests to the same URL with `https://`. The listener needs `protocol: http` or `auto`, and no `tls`.
         #redirect: ""
-        # With `true`, mqedge refuses the clients that match this route. Logs and metrics show the reason `no_route` for these clients.
-        #refuse: false
-        # With `true`, mqedge removes the route's `path` from the start of each request's path. For example, with `path: /emqx`, a request
-        # for `/emqx/api` reaches the endpoint as `/api`. A request for `/emqx` itself is redirected to `/emqx/`.
+        #refuse: false              # Refuses the matching clients. Logs and metrics show the reason `no_route`.
+        # Removes the route's `path` from each request. With `path: /emqx`, `/emqx/api` becomes `/api`, and `/emqx` is redirected to
+        # `/emqx/`.
         #strip_path: false
-        # A prefix that mqedge adds to the path of each request. For example, `/v2` turns `/api` into `/v2/api`. If the route also has
-        # `strip_path`, mqedge strips first and then adds the prefix.
-        #add_path: ""
-        # Headers that mqedge sets in the requests of this route, such as `{X-Tenant: blue}`. mqedge sets these headers in addition to the
-        # listener's `request_headers`. The values can use the same variables as in the listener's `request_headers`, such as
-        # `$remote_addr`.
+        #add_path: ""               # A prefix for each request's path: `/v2` turns `/api` into `/v2/api`. It is added after `strip_path`.
+        # Headers to set in addition to the listener's `request_headers`, such as `{X-Tenant: blue}`. Values can use the same variables,
+        # such as `$remote_addr`.
         #request_headers: {}
-    # Headers that mqedge sets in HTTP, WebSocket and gRPC requests, such as `{X-Real-IP: $remote_addr}`. If the client sends a header of
-    # the same name, mqedge discards the client's value. The value `""` removes a header. "WebSocket and HTTP" in docs/reference/keys.md
-    # lists the variables that a value can use.
+    # Headers to set in HTTP, WebSocket and gRPC requests, replacing the client's headers of the same name. The value `""` removes a header.
+    # Values can use `$remote_addr $remote_port $server_addr $server_port $scheme $host $http_host $request_uri $proxy_add_x_forwarded_for
+    # $ssl_server_name $ssl_protocol $ssl_cipher $ssl_client_verify $ssl_client_s_dn_cn`. Write `$$` for a dollar sign.
     request_headers: {}
-    # Makes mqedge terminate TLS for the listener's clients. Without this section, the listener uses plain TCP.
+    # Terminates TLS for the listener's clients. Without this section, the listener uses plain TCP.
     tls:
-      # The server certificates. mqedge selects a certificate by the server name that the client asks for (SNI), and uses the first
-      # certificate in the list if no certificate matches that name. When you renew the files, mqedge loads them automatically.
+      # The server certificates. A client gets the one that matches its server name (SNI), or else the first. Renewed files are loaded
+      # automatically.
       certificates:
-        - cert_file: certs/cert.pem # A PEM file with the server's certificate, followed by the intermediate certificates of its chain.
-          # A PEM file with the certificate's private key, which must not be encrypted. The key can be in the same file as the certificate.
-          key_file: certs/key.pem
-      # Makes mqedge obtain and renew a certificate automatically from an ACME CA, such as Let's Encrypt. To verify your host names, the CA
-      # must be able to reach a listener on port 80, or a TLS listener on port 443.
+        - cert_file: certs/cert.pem # A PEM file with the server's certificate, followed by its intermediate certificates.
+          key_file: certs/key.pem   # A PEM file with the unencrypted private key. It can be the same file as `cert_file`.
+      # Obtains and renews a certificate from an ACME CA, such as Let's Encrypt. The CA must be able to reach a listener on port 80, or a
+      # TLS listener on port 443.
       #acme:
-        # The host names for the certificate, which are the names that clients connect to. Wildcards are not allowed.
-        #names: [mqtt.example.com]
-        #accept_terms: true         # Write `true` to confirm that you agree to the CA's terms of service.
-        #email: ""                  # The e-mail address to which the CA reports problems with your certificates.
-        # The URL of the CA's ACME directory. The default is the production service of Let's Encrypt.
+        #names: [mqtt.example.com]  # The host names for the certificate. Wildcards are not allowed.
+        #accept_terms: true         # Confirms that you agree to the CA's terms of service.
+        #email: ""                  # The address to which the CA reports problems.
+        # The CA's ACME directory. The default is Let's Encrypt's production service.
         #directory: https://acme-v02.api.letsencrypt.org/directory
-        # A PEM file with the root certificates that mqedge trusts when it connects to the `directory` URL. You need this file for a private
-        # ACME CA. With `""`, mqedge trusts the system's CAs.
+        # A PEM file with the CAs to trust for the `directory` URL, as a private ACME CA needs. By default, the system's CAs are trusted.
         #ca_file: ""
-        # How the CA verifies that you control the host names. With `tls-alpn-01`, the CA connects to port 443. With `http-01`, the CA
-        # connects to port 80. With `auto`, mqedge can use `tls-alpn-01` if you have a TLS listener on port 443, and `http-01` if you have
-        # an HTTP listener on port 80.
+        # How the CA verifies your host names: `tls-alpn-01` at a TLS listener on port 443, or `http-01` at an HTTP listener on port 80.
+        # `auto` can use either, depending on your listeners.
         #challenge: auto
-        #key_type: ecdsa_p256       # The type of private key that mqedge generates for the certificate.
-        # The credentials of your account at the CA. Only CAs that require external account binding (EAB) need this section.
+        #key_type: ecdsa_p256       # The type of the certificate's private key.
+        # Your credentials for a CA that requires external account binding (EAB).
         #external_account:
-          #key_id: my-account       # The key id that the CA gave you for external account binding.
-          # The MAC key that the CA gave you, in base64url. To keep the key out of the configuration file, write `${file:/path}`.
-          #mac_key: c2VjcmV0
-        # The directory in which mqedge stores the ACME keys and certificates. Several edges can share the directory.
+          #key_id: my-account       # The key id that the CA gave you.
+          #mac_key: c2VjcmV0        # The MAC key that the CA gave you, in base64url. `${file:/path}` reads it from a file.
+        # The directory for the ACME keys and certificates. Several edges can share it.
         #state_dir: /var/lib/mqedge/acme
-      # The oldest TLS version that the listener accepts. `"1.0"` and `"1.1"` are insecure, so use them only for old devices.
-      min_version: "1.2"
-      max_version: ""               # The newest TLS version that the listener accepts. `""` means TLS 1.3.
-      # The cipher suites that the listener accepts for TLS 1.2 and older. The suites of TLS 1.3 are always enabled. With an empty list, the
-      # listener accepts all secure suites. In a list, the item `default` stands for all secure suites. The item `legacy` stands for two
-      # kinds of insecure suites: those with RSA key exchange, and those with CBC and SHA-256. For example, `[default, legacy]` accepts the
-      # secure suites and both insecure kinds.
+      min_version: "1.2"            # The oldest accepted TLS version. `"1.0"` and `"1.1"` are insecure, so use them only for old devices.
+      max_version: ""               # The newest accepted TLS version, by default 1.3.
+      # The accepted cipher suites for TLS 1.2 and older. Those of TLS 1.3 are always enabled. An empty list, or the item `default`, stands
+      # for all secure suites. The item `legacy` stands for the insecure suites with RSA key exchange, or with CBC and SHA-256.
       cipher_suites: []
-      # The key exchange groups (elliptic curves) that the listener accepts. An empty list allows all groups that mqedge supports. The
-      # post-quantum groups, which have MLKEM in their names, work only in TLS 1.3. If you list a post-quantum group, also list a classical
-      # group such as `x25519`, for devices that use TLS 1.2 or have an older TLS library.
+      # The accepted key exchange groups, by default all. The post-quantum (MLKEM) groups work only in TLS 1.3, so also list a classical
+      # group such as `x25519` for older devices.
       curves: []
       # Client certificate authentication (mTLS). `none` asks for no certificate. `request` verifies a certificate if the client sends one,
-      # but also accepts clients without a certificate. `require` refuses every client that has no valid certificate.
+      # but also accepts clients without one. `require` refuses clients without a valid certificate.
       client_auth: none
-      client_ca_file: ""            # A PEM file with the certificates of the CAs that sign your client certificates.
-      # A PEM or DER file with certificate revocation lists (CRLs) for client certificates. Each list must be signed by a CA in
-      # `client_ca_file`.
+      client_ca_file: ""            # A PEM file with the CAs that sign your client certificates.
+      # A PEM or DER file with revocation lists (CRLs) for client certificates. Each list must be signed by a CA in `client_ca_file`.
       client_crl_file: ""
-      # How long mqedge still accepts a client certificate after the certificate has expired. Any value above 0 is insecure.
-      client_expiry_grace: 0s
-      # The field of the client certificate that identifies the device. mqedge uses this field's value in routes, in logs, and in the PROXY
-      # header that it sends to endpoints. With `""`, mqedge uses the common name. If you choose a field, each client's certificate must
-      # have exactly one value in that field. "Device identity" in docs/reference/tls.md describes the fields.
+      client_expiry_grace: 0s       # How long a client certificate is still accepted after it has expired. Any value above 0 is insecure.
+      # The certificate field that identifies a device in routes, logs and the PROXY header, by default the common name. If you choose a
+      # field, even `cn`, mqedge refuses clients that do not have exactly one value in it.
       identity: ""
-      # The ALPN protocols that the listener accepts, in order of preference, such as `[mqtt]`. If you list protocols, a client that uses
-      # ALPN must offer at least one of them. To accept clients with other protocols too, add the item `any`. Clients without ALPN are
-      # always accepted.
+      # The accepted ALPN protocols in order of preference, such as `[mqtt]`. A client that offers only other protocols is refused, unless
+      # the list is empty or has the item `any`. Clients without ALPN are always accepted.
       alpn: []
-      # The maximum amount of data in each TLS record that mqedge sends to a client. Lower this size for devices that have small receive
-      # buffers and cannot ask for smaller records in their handshake.
+      # The maximum amount of data in each TLS record sent to a client. Lower it for devices that have small receive buffers and cannot ask
+      # for smaller records.
       max_record_size: 4000
-      # With `true`, mqedge allows TLS session resumption, which lets a returning client skip the expensive part of the handshake. Without
-      # resumption, every connection needs a full handshake. So write `false` only if session tickets make your devices fail.
+      # Allows TLS session resumption, which spares returning clients the expensive full handshake. Write `false` only if session tickets
+      # make your devices fail.
       session_tickets: true
-      # A file with the keys that encrypt TLS session tickets. With this file, clients can resume their TLS sessions after mqedge restarts,
-      # and on other edges that have the same file. If the file is missing, mqedge creates it with mode 0600. With `""`, mqedge keeps the
-      # keys only in memory.
+      # A file with the keys for TLS session tickets, so that clients can resume after a restart, and on other edges with the same file.
+      # mqedge creates a missing file with mode 0600. By default, the keys are only in memory.
       ticket_keys_file: ""
-      # Limits the rate of full TLS handshakes, which cost much CPU time. Handshakes that resume an earlier TLS session do not count.
+      # Limits the rate of full TLS handshakes, which cost much CPU time. Resumed sessions do not count.
       full_handshakes:
         per_second: 0               # The maximum number of full TLS handshakes per second. 0 means no limit.
-        # How many full handshakes can start at once after a quiet period. With 0, the burst equals `per_second`.
-        burst: 0
-        # How many clients can wait for their turn to make a full handshake. If a new client arrives while the queue is full, mqedge
-        # disconnects one client with the reason `handshake_rate`. This is either the new client, or a waiting client from the IP network
-        # that has the most clients in the queue. If you write 0, no client waits. If you omit this key, the queue holds up to `per_second`
-        # clients, as "Rate limits" in docs/reference/keys.md explains.
+        burst: 0                    # How many full handshakes can start at once after a quiet period. 0 means `per_second`.
+        # How many clients can wait for a full handshake. Beyond that, clients are refused with the reason `handshake_rate`. If you omit
+        # this key, up to `per_second` clients wait. If you write 0, none do.
         #queue: 0
-        # How long a client can wait for its turn to make a full handshake. 0 means no limit. The wait does not count towards
-        # `handshake_timeout`.
-        wait: 0s
-      # With `true`, the listener accepts SHA-1, RSA key exchange and other outdated TLS features that old devices need. This is insecure.
+        wait: 0s                    # How long a client can wait for a full handshake, in addition to `handshake_timeout`. 0 means no limit.
+      # Accepts SHA-1, RSA key exchange and other outdated TLS features that old devices need. This is insecure.
       legacy: false
-      # Which implementation encrypts and decrypts the traffic after the TLS handshake. `mqedge` uses mqedge's own implementation. `go` uses
-      # only Go's standard library (crypto/tls), which needs more memory. With `go`, clients have to reconnect when you upgrade mqedge, and
-      # when you drain the node that they are connected to.
+      # Which code encrypts the traffic after the handshake: mqedge's own, or Go's crypto/tls. `go` needs more memory, and makes clients
+      # reconnect when you upgrade mqedge or drain their node.
       record_layer: mqedge
-    # Reads each client's real address from a PROXY protocol header, which a load balancer in front of mqedge sends.
+    # Reads each client's real address from the PROXY header that a load balancer in front of mqedge sends.
     #proxy_protocol:
-      # The addresses of your load balancers. A connection from these addresses must begin with a PROXY header. If a connection from any
-      # other address begins with a PROXY header, mqedge refuses the connection.
+      # Your load balancers. Their connections must begin with a PROXY header. Connections from other addresses are refused if they begin
+      # with one.
       #trust: [10.0.0.0/8]
       #timeout: 60s                 # How long mqedge waits for the complete PROXY header.
-    # With `https`, the listener responds to every request with a redirect to the `https://` form of the requested URL. The listener must
-    # then have `protocol: http`, no `tls` section and no `upstream`.
+    # Redirects every request to the same URL with `https://`. The listener needs `protocol: http`, no `tls` and no `upstream`.
     redirect: ""
-    # The port that mqedge puts into the `https://` URL of a redirect. This key applies to `redirect` in the listener and in its routes.
-    # With 0, the URL has no port, so clients use 443.
+    # The port in the URL to which the listener or its routes redirect. With 0, the URL has no port, so clients use 443.
     redirect_port: 0
-    # How long a client can take for its TLS handshake. On an `http` listener, this timeout also limits the time for a request's headers. On
-    # a `grpc` listener, this timeout also limits the time for the HTTP/2 connection preface.
+    # The time limit for a client's TLS handshake. It also limits the request headers on an `http` listener, and the HTTP/2 preface on a
+    # `grpc` listener.
     handshake_timeout: 60s
-    # How long a connection can be idle before mqedge closes it. An MQTT client with a keepalive counts as idle while the client itself
-    # sends nothing. If 1.5 times the client's keepalive is longer than this timeout, mqedge waits for that longer time. For all other
-    # clients, idle means that neither side sends anything. This key does not apply to gRPC.
+    # Closes a connection on which neither side has sent anything for this long. An MQTT client with a keepalive is disconnected when the
+    # client itself is silent for this long, or for 1.5 keepalives if that is longer. Does not apply to gRPC.
     idle_timeout: 600s
-    # The IP allowlist: only clients from these addresses and networks may connect. If the client comes through a load balancer that is
-    # listed in `proxy_protocol.trust` or `websocket.trust_forwarded`, mqedge checks the client address that the load balancer passes on.
-    # Without this key, all clients may connect. An empty list also allows all clients, and causes a warning.
+    # The allowlist: only clients from these addresses may connect. Behind a load balancer in `proxy_protocol.trust` or
+    # `websocket.trust_forwarded`, mqedge checks the address that it passes on. An empty list allows all clients, with a warning.
     #allow: []
-    # A file with more addresses for the allowlist, one per line. Changes to the file apply to new connections without a reload.
+    # A file with more `allow` addresses, one per line. Changes apply to new connections without a reload. An empty file is an error.
     #allow_file: ""
-    # The IP denylist: mqedge refuses clients from these addresses and networks, even if they are also in `allow`.
-    deny: []
-    # A file with more addresses for the denylist, one per line. Changes to the file apply to new connections without a reload. This file
-    # may be empty, whereas an empty `allow_file` is an error.
+    deny: []                        # The denylist: clients from these addresses are refused, even if they are also in `allow`.
+    # A file with more `deny` addresses, one per line. Changes apply to new connections without a reload. The file may be empty.
     deny_file: ""
-    # The maximum number of connections to this listener, including connections that are still in a handshake. 0 means no limit.
-    max_connections: 0
-    # How many new clients can wait for another connection to end while the listener is at `max_connections`. When this queue is full,
-    # mqedge refuses further clients. With 0, no client waits.
-    max_connections_queue: 0
-    # How long a new client can wait while the listener is at `max_connections`. After this time, mqedge refuses the client.
-    max_connections_wait: 30s
-    # The maximum number of connections from one IP address. 0 means no limit. Behind NAT, many clients share one address, and so they also
-    # share this limit.
+    max_connections: 0              # The maximum number of connections to this listener, including those in a handshake. 0 means no limit.
+    max_connections_queue: 0        # How many new clients can wait while the listener is at `max_connections`. Further clients are refused.
+    max_connections_wait: 30s       # How long a new client can wait at `max_connections` before it is refused.
+    # The maximum number of connections from one IP address. Clients behind one NAT address share this limit. 0 means no limit.
     max_connections_per_ip: 0
-    # Client addresses and networks to which the limits `max_connections_per_ip` and `connect_rate` do not apply.
-    unlimited: []
-    # TCP settings by which the kernel detects clients that have vanished. After a reload, changed settings apply only to new connections.
+    unlimited: []                   # Clients that are exempt from `max_connections_per_ip` and `connect_rate`.
+    # How the kernel detects clients that have vanished. Changes apply only to new connections.
     tcp:
-      # How long a client's connection can be idle before the kernel sends TCP keepalive probes, in whole seconds. With 0, the kernel sends
-      # no probes. If you omit this key, the kernel probes only gRPC connections, after 30 idle seconds. Other clients get no probes by
-      # default, because MQTT has its own keepalive and devices may pay for each packet.
+      # How long a connection is idle before the kernel sends TCP keepalive probes, in whole seconds. 0 means no probes. If you omit this
+      # key, only gRPC connections are probed, after 30 s, because MQTT has its own keepalive.
       #keepalive: 0s
-      # How long data that was sent to a client can stay unacknowledged before the kernel closes the connection (TCP_USER_TIMEOUT). `auto`
-      # means about 15 minutes, except for gRPC connections. For gRPC, `auto` means 60 s or twice `tcp.keepalive`, whichever is longer. If
-      # you write a duration above 0, make it longer than `tcp.keepalive`. This key works only on Linux. "Client timeouts" in
-      # docs/reference/keys.md has the exact limits for each value.
+      # How long data sent to a client can stay unacknowledged before the kernel closes the connection (TCP_USER_TIMEOUT). `auto` means
+      # about 15 minutes, or for gRPC the longer of 60 s and twice `tcp.keepalive`. Make a value above 0 longer than `tcp.keepalive`. Linux
+      # only.
       user_timeout: auto
-    # The maximum number of clients that are still connecting (half-open connections). A client is half-open until an endpoint serves it. If
-    # a new connection arrives at the limit, mqedge makes room by disconnecting a slow half-open client, such as one that has sent nothing
-    # for 5 s. If no client is slow, mqedge closes the new connection at once. Both 0 and `auto` mean no limit.
+    # The maximum number of half-open clients. A client is half-open until an endpoint serves it. At the limit, mqedge closes a slow
+    # half-open client, or the new connection if none is slow. 0 and `auto` mean no limit, because a fixed limit also refuses real devices
+    # when a fleet reconnects.
     max_half_open: auto
-    # Limits the rate of new connections to the listener. Clients over the limit wait in a queue. mqedge groups the waiting clients by the
-    # network of their IP address, and admits one client from each network in turn. So a flood from one network cannot hold up the other
-    # networks.
+    # Limits the rate of new connections. Excess clients wait in a queue, which admits one client from each IP network in turn, so that a
+    # flood from one network cannot hold up the others.
     connect_rate:
       per_second: 0                 # The maximum number of new connections per second. 0 means no limit.
-      # How many connections mqedge accepts at once after a quiet period. With 0, the burst equals `per_second`. The smallest burst is 1% of
-      # `per_second`. For example, with `per_second: 1000`, mqedge treats `burst: 5` as 10.
+      # How many connections are accepted at once after a quiet period. 0 means `per_second`. A value below 1% of `per_second` counts as 1%.
       burst: 0
-      # How many clients can wait for their turn to connect. If a new client arrives while the queue is full, mqedge refuses one client.
-      # This is either the new client, or a waiting client from the IP network that has the most clients in the queue. If you write 0, no
-      # client waits. If you omit this key, the queue holds up to `per_second` clients, as "Rate limits" in docs/reference/keys.md explains.
+      # How many clients can wait for their turn to connect. Beyond that, clients are refused. If you omit this key, up to `per_second`
+      # clients wait. If you write 0, none do.
       #queue: 0
-      # How long a client can wait for its turn to connect. After this time, mqedge refuses the client. 0 means no limit.
-      wait: 0s
-    # Settings for MQTT clients. They apply to listeners with the protocol `mqtt`, `mqtt_ws` or `auto`.
+      wait: 0s                      # How long a client can wait for its turn before it is refused. 0 means no limit.
+    # Settings for the MQTT clients of a listener with the protocol `mqtt`, `mqtt_ws` or `auto`.
     mqtt:
-      # How long mqedge waits for a client's complete CONNECT packet, counted from the end of the TCP and TLS handshakes.
-      connect_timeout: 60s
-      # The maximum size of a CONNECT packet, including the will and the password. mqedge refuses a client whose packet is larger.
-      max_connect_size: 64KiB
-      # With `true`, mqedge sends a client's CONNECT packet to another endpoint if the first endpoint fails before accepting the client.
-      # With `false`, mqedge tries another endpoint only if the connection to the first endpoint cannot be opened at all.
+      connect_timeout: 60s          # How long mqedge waits for a client's complete CONNECT packet after the TCP and TLS handshakes.
+      max_connect_size: 64KiB       # The largest accepted CONNECT packet, including the will and the password.
+      # Sends a client's CONNECT packet to another endpoint if the first fails before accepting the client. With `false`, mqedge tries
+      # another endpoint only if it cannot connect to the first at all.
       retry: true
-      # Compares the client id, the user name or both with the identity in the client's certificate, and refuses the client if they differ.
-      # So one device cannot pose as another. The identity is the certificate's common name, or the field that `tls.identity` selects. `""`
-      # turns this check off.
+      # Refuses a client unless its client id, its user name or both equal the identity in its certificate, so that one device cannot pose
+      # as another. The identity is the common name, or the field that `tls.identity` selects. Off by default.
       match_identity: ""
-      # How mqedge refuses a client when the cause is temporary. The temporary causes are a limit that has been reached, a shutdown of
-      # mqedge, and the lack of an available endpoint. With `close`, mqedge only closes the connection, as a plain TCP proxy does. With
-      # `connack`, mqedge first sends a CONNACK packet with a reason code. Some client libraries never reconnect after a CONNACK has refused
-      # them.
+      # How mqedge refuses a client at a limit, in a shutdown, or when no endpoint is available. `close` only closes the connection.
+      # `connack` first sends a CONNACK with a reason code, after which some client libraries never reconnect.
       temporary_refusals: close
-      # Makes mqedge enforce the MQTT keepalive itself, even if the broker would keep a silent client. mqedge disconnects a client that has
-      # been silent for its keepalive multiplied by this number. For example, with `1.5`, a client with a keepalive of 60 s is disconnected
-      # after 90 s of silence. With 0, or without this key, mqedge leaves it to the broker to enforce the keepalive.
+      # Disconnects a client that has been silent for its MQTT keepalive times this number, even if the broker would keep it. 0 leaves the
+      # keepalive to the broker.
       #keepalive_multiplier: 1.5
-    # Settings for WebSocket and HTTP clients. They apply to listeners with the protocol `mqtt_ws`, `http` or `auto`. The key
-    # `trust_forwarded` also applies to `grpc` listeners.
+    # Settings for listeners with the protocol `mqtt_ws`, `http` or `auto`. `trust_forwarded` also applies to `grpc`.
     websocket:
-      # The addresses of the HTTP load balancers in front of mqedge. For a request from these addresses, mqedge takes the client's real
-      # address from the `X-Forwarded-For` or `Forwarded` header. This key applies to listeners with the protocol `mqtt_ws`, `http`, `grpc`
-      # or `auto`. Never list a load balancer that only forwards TCP, because its clients could then claim any address in those headers.
+      # The HTTP load balancers whose `X-Forwarded-For` or `Forwarded` header gives the client's real address. Never list a load balancer
+      # that only forwards TCP, because its clients could then claim any address.
       trust_forwarded: []
-      # A path such as `/health`, at which the listener itself responds to a load balancer's health checks. The response says whether mqedge
-      # is ready for clients, as the admin server's `/readyz` does. With `""`, the listener has no such path.
+      # A path such as `/health`, at which the listener answers a load balancer's health checks, as the admin server does at `/readyz`.
       health_path: ""
-      # With `true`, mqedge unwraps the WebSocket and sends plain MQTT to the upstream. The upstream must then list EMQX's TCP ports, such
-      # as 1883, instead of its WebSocket ports. This key works only on Linux, with the protocol `mqtt_ws` or `auto`. "WebSocket and HTTP"
-      # in docs/reference/keys.md describes the effects on live moves and on EMQX.
+      # Unwraps the WebSocket and sends plain MQTT to the upstream, which must list EMQX's TCP ports, such as 1883. The clients can then
+      # move live like TCP clients. EMQX applies its TCP listener's authentication, zone and limits, and sees no origin, cookies, headers or
+      # path. Needs Linux, and the protocol `mqtt_ws` or `auto`.
       terminate: false
   # A listener for EMQX's hooks or any other gRPC service. In EMQX, set the url of the ExHook server to http://127.0.0.1:9000.
   #hooks:
@@ -387,383 +291,304 @@ listeners:
     #protocol: grpc
     #upstream: hooks
 
-# Where mqedge sends its clients. An upstream is a named group of backend servers, as in nginx. mqedge calls these servers endpoints. You
-# choose each upstream's name.
+# Where mqedge sends its clients. As in nginx, an upstream is a named group of backend servers, which mqedge calls endpoints.
 upstreams:
   emqx:
-    # How mqedge chooses an endpoint for a new client. `least_conn` picks the endpoint with the fewest connections. `round_robin` uses the
-    # endpoints in turn. `random_two` picks the less loaded of two random endpoints; this method suits sites with several edges. `hash`
-    # sends clients with the same value of `hash_key` to the same endpoint, on every edge (sticky sessions). `first` picks the first
-    # endpoint in the list that works and is below its `max_connections`. All methods except `first` respect the endpoints' weights.
+    # How a new client's endpoint is chosen. `least_conn` picks the one with the fewest connections, and `round_robin` takes turns.
+    # `random_two` picks the less loaded of two random endpoints, which suits sites with several edges. `hash` sends clients with the same
+    # `hash_key` to the same endpoint on every edge (sticky sessions). `first` picks the first working endpoint that is below its
+    # `max_connections`, and is the only method to ignore weights.
     balance: least_conn
-    # The property of a client by which `balance: hash` chooses the endpoint. If a client lacks that property, for example because it sends
-    # no user name, mqedge hashes the client's IP address instead. `source_net` is the /24 network of an IPv4 address, or the /64 network of
-    # an IPv6 address. Behind a load balancer that is listed in `proxy_protocol.trust`, mqedge can take the client's address and server name
-    # (`sni`) from the PROXY header.
+    # What `balance: hash` hashes. If a client lacks this property, its IP address is used. `source_net` is the client's /24 in IPv4, or /64
+    # in IPv6. Behind a load balancer in `proxy_protocol.trust`, the address and `sni` can come from the PROXY header.
     hash_key: client_id
-    # Controls how strictly `balance: hash` keeps to the endpoint that the hash selects for a client. With `true`, mqedge skips that
-    # endpoint only if it fails, is drained or has reached its `max_connections`, however uneven the load becomes. With `false`, mqedge also
-    # skips that endpoint if it has far more than its share of the clients, is limited by `slow_start`, or is slow to accept a connection.
-    # Use `true` for brokers that do not form a cluster.
+    # With `true`, `balance: hash` skips a client's endpoint only if it fails, is drained or is at its `max_connections`. With `false`, it
+    # also skips an endpoint that has far more than its share of the clients, is limited by `slow_start`, or is slow to accept. Use `true`
+    # for brokers that do not form a cluster.
     hash_strict: false
-    # The name of a gRPC metadata header, such as `tenant-id`. With `balance: hash`, calls that have the same value in this header go to the
-    # same endpoint. This key does not apply to EMQX's hook calls, which mqedge hashes on the MQTT client id.
+    # With `balance: hash`, gRPC calls that have the same value in this header go to the same endpoint. EMQX's hook calls are hashed on the
+    # client id instead.
     hash_metadata: ""
-    # The `:authority` header (the host name) that mqedge sends in gRPC calls and in `grpc` health checks. Set this key if the endpoints are
-    # behind an ingress that routes by host name. With `""`, mqedge sends the endpoint's host and port, but uses `tls.server_name` as the
-    # host if that key is set.
+    # The `:authority` header (host name) of gRPC calls and `grpc` checks, for an ingress that routes by host. By default, it is
+    # `tls.server_name` or else the endpoint's host, with the endpoint's port.
     authority: ""
-    # With `v1` or `v2`, mqedge sends each client's real address to the endpoint, in a header of version 1 or 2 of the PROXY protocol.
-    # EMQX's listener then needs `proxy_protocol = true`. With `off`, mqedge sends no header. This key does not apply to gRPC.
+    # Sends each client's real address to the endpoint, in this version of the PROXY protocol. EMQX's listener then needs `proxy_protocol =
+    # true`. Does not apply to gRPC.
     send_proxy: "off"
-    # Makes mqedge connect to the endpoints with TLS 1.2 or newer, and verify their certificates. Without this section, mqedge connects with
-    # plain TCP.
+    # Connects to the endpoints with TLS 1.2 or newer, and verifies their certificates. Without this section, mqedge uses plain TCP.
     #tls:
-      # A PEM file with the certificates of the CAs that sign the endpoints' certificates. With `""`, mqedge trusts the system's CAs.
+      # A PEM file with the CAs that sign the endpoints' certificates. By default, the system's CAs are trusted.
       #ca_file: ""
-      # A PEM file with the client certificate that mqedge presents to the endpoints (mTLS). The certificate must allow client
-      # authentication (the extended key usage clientAuth).
+      # A PEM file with the client certificate that mqedge presents to the endpoints (mTLS). It must allow client authentication
+      # (clientAuth).
       #cert_file: ""
-      #key_file: ""                 # A PEM file with the private key for the client certificate in `cert_file`.
-      # The name that each endpoint's certificate must contain. With `""`, the certificate must contain the host from the endpoint's
-      # address.
-      #server_name: ""
-      # With `true`, mqedge accepts SHA-1, RSA key exchange and other outdated TLS features that old endpoints need. This is insecure.
+      #key_file: ""                 # A PEM file with the private key for `cert_file`.
+      #server_name: ""              # The name that each endpoint's certificate must contain, by default the host in the endpoint's address.
+      # Accepts SHA-1, RSA key exchange and other outdated TLS features that old endpoints need. This is insecure.
       #legacy: false
-      # Which implementation encrypts and decrypts the traffic to the endpoints after the TLS handshake. `mqedge` uses mqedge's own
-      # implementation, and `go` uses only Go's standard library (crypto/tls). With `go`, all clients of this upstream have to reconnect
-      # when you upgrade mqedge, and when you drain the node that they are connected to.
+      # Which code encrypts the traffic after the handshake: mqedge's own, or Go's crypto/tls. `go` makes the upstream's clients reconnect
+      # when you upgrade mqedge or drain their node.
       #record_layer: mqedge
-    # How long mqedge tries to connect to one endpoint before it tries the next endpoint. The time includes the TLS handshake, and sending
-    # the PROXY header and the client's CONNECT packet.
+    # How long mqedge tries to connect to one endpoint before it tries the next. This includes the TLS handshake, and sending the PROXY
+    # header and CONNECT.
     connect_timeout: 3s
-    # How long mqedge waits for an endpoint's CONNACK before it tries the next endpoint. A value that you write is a fixed limit. If you
-    # omit this key, mqedge can extend the 30 s to 120 s, as "Connections to endpoints" in docs/reference/keys.md explains.
+    # How long mqedge waits for an endpoint's CONNACK before it tries the next. If you omit this key, mqedge waits up to 120 s when no other
+    # endpoint is left, or when logins are slow there too. A written value is a fixed limit, so allow for a hanging database or hook server,
+    # which can delay EMQX's CONNACK by up to 25 s.
     #connack_timeout: 30s
-    # The WebSocket port on each endpoint's host. A listener with `protocol: auto` sends its WebSocket clients to this port, instead of the
-    # port in the endpoint's address. EMQX's WebSocket port is 8083, or 8084 with TLS.
+    # The port on each endpoint's host to which a listener with `protocol: auto` sends WebSocket clients. EMQX uses 8083, or 8084 with TLS.
     websocket_port: 8083
-    # How long mqedge waits for an endpoint's response headers after mqedge has sent the whole HTTP request. 0 means no limit.
+    # How long mqedge waits for the response headers after it has sent a whole HTTP request. 0 means no limit.
     response_timeout: 2m
-    # The maximum number of endpoints that mqedge tries for one connection or request. With 0, mqedge tries all endpoints. Some failed
-    # attempts do not count towards the maximum. For example, an attempt that finds a closed port usually does not count.
+    # The maximum number of endpoints to try for one connection or request. 0 means all. Some failed attempts do not count, such as most
+    # that find a closed port.
     tries: 3
-    # TCP settings by which the kernel detects endpoints that have vanished.
+    # How the kernel detects endpoints that have vanished.
     tcp:
-      # The longest time that a connection to an endpoint stays idle before the kernel sends TCP keepalive probes, in whole seconds. With 0,
-      # the kernel sends no probes.
+      # The longest time that a connection is idle before the kernel sends TCP keepalive probes, in whole seconds. 0 means no probes.
       keepalive: 30s
       # How long an endpoint can go without acknowledging or reading data before the kernel closes the connection (TCP_USER_TIMEOUT). `auto`
-      # means about 15 minutes, except for gRPC connections. For gRPC, `auto` means 60 s or twice `tcp.keepalive`, whichever is longer. With
-      # `auto`, mqedge itself can close the connections to a dead endpoint sooner, as "Connections to endpoints" in docs/reference/keys.md
-      # explains.
+      # means about 15 minutes, or for gRPC the longer of 60 s and twice `tcp.keepalive`. With `auto`, mqedge closes unacknowledged
+      # connections sooner if their endpoint is down and another works.
       user_timeout: auto
-    # The local IP addresses from which mqedge opens connections and health checks to the endpoints. Each address has its own ephemeral
-    # ports, so more addresses allow more connections. With an empty list, the kernel chooses the address.
+    # The local addresses for connections and health checks to the endpoints. Each has its own ephemeral ports, so more addresses allow more
+    # connections. By default, the kernel chooses.
     source_addresses: []
-    # Protects a new or recovered endpoint from a rush of clients, by limiting its rate of new connections for a time. Clients over this
-    # rate go to other endpoints. If no other endpoint can take these clients, the limit does not apply.
+    # Limits the rate of new connections to a new or recovered endpoint. Excess clients go to other endpoints. If none can take them, the
+    # limit does not apply.
     slow_start:
-      # The maximum number of new connections per second to an endpoint that is in slow start. 0 turns slow start off.
-      connects_per_second: 0
-      for: 0s                       # How long the slow start lasts after an endpoint has appeared or recovered.
-    # Evens out the load automatically whenever it is uneven, for example after an endpoint has appeared or recovered. mqedge moves clients
-    # away from the fuller endpoints until each endpoint has its fair share, which is the part of all clients that corresponds to the
-    # endpoint's weight.
+      connects_per_second: 0        # The maximum number of new connections per second to an endpoint in slow start. 0 turns slow start off.
+      for: 0s                       # How long slow start lasts after an endpoint has appeared or recovered.
+    # Moves clients automatically whenever the load is uneven, for example after an endpoint has recovered, until each endpoint has its fair
+    # share by weight.
     rebalance:
-      # How many clients per second a rebalance moves, counted over all endpoints of the upstream. 0 turns automatic rebalancing off.
+      # How many clients per second a rebalance moves in the whole upstream. 0 turns automatic rebalancing off.
       disconnects_per_second: 0
-      # How far an endpoint can exceed its fair share of the clients, in percent, before a rebalance moves clients away from it. For
-      # example, three equal endpoints with 3,000 clients in all have a fair share of 1,000 each. With `10`, an endpoint can then keep 1,100
-      # clients.
+      # By how many percent an endpoint can exceed its fair share before a rebalance moves clients away from it.
       threshold_percent: 10
-    # How mqedge moves MQTT clients to another endpoint in a drain, in a rebalance, or when service discovery removes their endpoint. With
-    # `reconnect`, mqedge disconnects the clients, and they reconnect by themselves. With `live`, a client stays connected while mqedge
-    # moves it, provided that this is safe for that client. `live` requires that all endpoints are nodes of one EMQX cluster. With `live`,
-    # mqedge keeps each client's CONNECT packet, including the password, in memory.
+    # How MQTT clients move in a drain or rebalance, or when discovery removes their endpoint. `reconnect` disconnects them. `live` keeps a
+    # client connected if that is safe for it. `live` requires all endpoints to be in one EMQX cluster, and keeps each CONNECT packet in
+    # memory, including the password.
     move: reconnect
-    # Lets more kinds of clients stay connected with `move: live`, such as MQTT 3.1.1 clients with a clean session. To achieve that, mqedge
-    # changes the packets that these clients send to EMQX. A change to this section applies only to clients that connect afterwards. Do not
-    # use this section with durable sessions in EMQX 5, because the section would make EMQX publish wills up to 10 minutes late.
+    # Changes clients' packets so that more kinds of clients can stay connected with `move: live`. New settings apply only to new
+    # connections. Do not use this section with durable sessions in EMQX 5, because EMQX would publish wills up to 10 minutes late.
     live_move:
-      # The minimum time for which EMQX keeps a client's session and delays the client's will after a connection ends. This grace time keeps
-      # a live move from ending the session or publishing the will. For EMQX 6, write `1s`. For EMQX 4 or 5, write `"off"`. "Moving clients"
-      # in docs/reference/keys.md gives the effect of each value, including the default.
+      # The minimum time for which EMQX keeps the session and delays the will of an MQTT 5 or translated client, so that both survive a live
+      # move. It is rounded up to whole seconds. For EMQX 6, write `1s`. For EMQX 4 or 5, write `"off"`, which prolongs no session, but
+      # still delays the wills of persistent sessions by 1 s. `0s` means no grace, or `1s` with `translate`.
       grace: 0s
-      # With `true`, mqedge translates between MQTT 3.1 or 3.1.1 on the client's side and MQTT 5 on EMQX's side. mqedge translates only the
-      # clients that need MQTT 5 for a live move. If you turn translation on, also set `grace`. If you omit `grace`, translation uses
-      # `grace: 1s`, which is the right value for EMQX 6. mqedge translates WebSocket clients only if their listener has
-      # `websocket.terminate`.
+      # Translates MQTT 3.1 and 3.1.1 to MQTT 5 for the clients that need it for a live move. Also set `grace`, which otherwise becomes
+      # `1s`, the value for EMQX 6. WebSocket clients are translated only with `websocket.terminate`.
       translate: false
-      # The session expiry interval that mqedge requests from EMQX when `translate` converts an MQTT 3 client with a persistent session to
-      # MQTT 5. Without this key, mqedge does not translate clients with persistent sessions. Write the value of EMQX's
-      # `mqtt.session_expiry_interval`, because EMQX does not apply that setting to a translated client.
+      # The session expiry for translated clients with a persistent session. Without it, these clients are not translated. Write the value
+      # of EMQX's `mqtt.session_expiry_interval`, because EMQX does not apply that setting to them.
       session_expiry: 0s
-    # Whether a client finds its persistent MQTT session on every endpoint, as it does in an EMQX cluster. With `true`, mqedge expects each
-    # client that a drain or rebalance moves to find its session on the new endpoint. If sessions are missing, mqedge pauses the drain or
-    # rebalance, and `mqedge drain --wait` fails. Write `false` for independent brokers, such as several Mosquitto servers, where a client
-    # always starts a new session on a new endpoint.
+    # Whether a client finds its persistent session on every endpoint, as in an EMQX cluster. With `true`, a drain or rebalance pauses if
+    # moved clients lose their sessions, and `mqedge drain --wait` fails. Write `false` for independent brokers, such as Mosquitto.
     shared_sessions: true
-    # The list of backend servers. The list is required, unless `gossip`, `dns` or `kubernetes` discovers the endpoints. If an endpoint
-    # needs no other keys, you can write just its address, as in `[10.0.0.11:1883, 10.0.0.12:1883]`.
+    # The backend servers. Required unless `gossip`, `dns` or `kubernetes` discovers them. An item can be just an address, as in
+    # `[10.0.0.11:1883, 10.0.0.12:1883]`.
     endpoints:
-      # The host and port of the endpoint. If the host is a DNS name, mqedge caches the name's IP addresses for one second. If none of the
-      # cached addresses works, mqedge resolves the name again before that second is over.
-      - address: 127.0.0.1:1883
-        # A name for the endpoint, such as `node2`. Commands and the API accept this name in place of the address.
-        name: ""
-        # The name of the EMQX node that this endpoint belongs to, such as `node2`. Write the same name for all endpoints of a node, in all
-        # upstreams, so that `mqedge drain node2` drains all of those endpoints. With `""`, mqedge treats the endpoint as the only endpoint
-        # of its node.
+      - address: 127.0.0.1:1883     # The endpoint's address. The IP addresses of a DNS name are cached for up to one second.
+        name: ""                    # A name such as `node2`, which commands accept in place of the address.
+        # The EMQX node that the endpoint belongs to. Write the same name in all upstreams, so that `mqedge drain node2` drains all
+        # endpoints of node2. By default, the endpoint counts as a node of its own.
         node: ""
-        # The endpoint's weight in load balancing. An endpoint with weight 2 gets twice as many connections as an endpoint with weight 1.
-        weight: 1
-        # The maximum number of connections to this endpoint. 0 means no limit. If all endpoints are full, mqedge refuses new clients with
-        # the reason `no_endpoint`. gRPC calls are the exception: a call waits until an endpoint has room, but no longer than the call's
-        # deadline.
+        weight: 1                   # An endpoint with weight 2 gets twice as many connections as one with weight 1.
+        # The maximum number of connections to this endpoint. 0 means no limit. If all endpoints are full, new clients are refused with the
+        # reason `no_endpoint`, but a gRPC call waits for room until its deadline.
         max_connections: 0
-        backup: false               # With `true`, the endpoint is a backup, which gets clients only while no other endpoint is available.
-        # The port for this endpoint's active health check, in place of `health.active.port`. Set this key if several nodes share a host, so
-        # that each node is checked on its own port.
-        check_port: 0
-    # The name of a service, such as `emqx`. The upstream uses all endpoints that gossip agents announce under this name, in addition to its
-    # `endpoints` list. This key needs the top-level `gossip` section.
+        backup: false               # A backup gets clients only while no other endpoint is available.
+        check_port: 0               # Replaces `health.active.port` for this endpoint. Set it if several nodes share a host.
+    # Adds the endpoints that gossip agents announce under this service name, such as `emqx`. Needs the top-level `gossip` section.
     gossip: ""
-    # Discovers endpoints by looking up a DNS name. If a lookup fails or returns no records, the endpoints stay as they were. If a
-    # discovered address is also in the `endpoints` list, the settings in that list take precedence.
+    # Discovers endpoints in DNS. If a lookup fails or returns no records, the endpoints stay as they were. If an address is also in
+    # `endpoints`, the settings there take precedence.
     #dns:
       #name: emqx.example.com       # The DNS name to look up. `""` turns DNS discovery off.
-      # The port of the discovered endpoints. This key is required with `type: a`, because address records contain no port.
-      #port: 1883
-      # The type of DNS records to look up. With `a`, each IPv4 and IPv6 address of the name becomes an endpoint. With `srv`, each SRV
-      # record becomes an endpoint, with the record's port and weight. The SRV records with the lowest priority number are the primary
-      # endpoints, and the other records become backups.
+      #port: 1883                   # The port of the discovered endpoints. Required with `type: a`.
+      # With `a`, each IPv4 and IPv6 address of the name becomes an endpoint. With `srv`, each SRV record does, with its port and weight.
+      # The records with the lowest priority number are the primary endpoints, and the others become backups.
       #type: a
-      # The time between DNS lookups. mqedge varies this time a little at random. While no endpoint works, mqedge looks the name up every
-      # second.
+      # The approximate time between DNS lookups. While no endpoint works, mqedge looks the name up every second.
       #interval: 10s
-      #resolver: ""                 # The DNS server to query, such as `10.0.0.2:53`. With `""`, mqedge uses the system's resolver.
-    # Discovers endpoints from the pods of a Kubernetes Service. When a pod terminates, mqedge gradually moves that pod's clients to other
-    # endpoints, over the time in `drain.over`. mqedge must itself run in a pod whose service account may list and watch EndpointSlices.
+      #resolver: ""                 # The DNS server to query, such as `10.0.0.2:53`. By default, the system's resolver is used.
+    # Discovers the pods of a Kubernetes Service, and moves the clients of a terminating pod within `drain.over`. mqedge must run in a pod
+    # whose service account may list and watch EndpointSlices.
     #kubernetes:
-      #service: emqx-headless       # The name of the Kubernetes Service. `""` turns Kubernetes discovery off.
-      # The port to connect to: either the name of one of the Service's ports, or the port number on the pods. You can leave this key empty
-      # if the Service has only one port.
+      #service: emqx-headless       # The name of the Service. `""` turns Kubernetes discovery off.
+      # The name of a port of the Service, or the port number on the pods. Optional if the Service has only one port.
       #port: mqtt
-      #namespace: ""                # The namespace of the Service. With `""`, mqedge uses the namespace of its own pod.
-    # Health checks, by which mqedge finds the endpoints that should get no new clients.
+      #namespace: ""                # The Service's namespace, by default that of mqedge's own pod.
+    # Health checks find the endpoints that should get no new clients.
     health:
-      # Active health checks, in which mqedge tests each endpoint at regular intervals.
+      # Active checks test each endpoint at regular intervals.
       active:
         # How mqedge tests an endpoint. `tcp` opens a connection. `mqtt` connects as an MQTT client, pings and disconnects. `http` sends a
         # GET request and expects a status from 200 to 399. `emqx` asks the node's HTTP API whether the node accepts clients. `grpc` calls
         # the standard health service grpc.health.v1. `none` turns active checks off.
         type: none
-        interval: 5s                # The time between two checks of an endpoint. mqedge varies the time at random by 10%.
-        timeout: 2s                 # How long one check can take before it counts as failed.
-        rise: 2                     # How many checks in a row must succeed before mqedge marks an endpoint as up.
-        fall: 3                     # How many checks in a row must fail before mqedge marks an endpoint as down.
-        # The port to check on the endpoint's host. With 0, the `emqx` check uses port 18083, and all other checks use the endpoint's own
-        # port. On a port other than the endpoint's own, only some types of check use the upstream's `send_proxy` and `tls`. "Health checks"
-        # in docs/reference/keys.md lists these types.
+        interval: 5s                # The time between two checks of an endpoint, varied at random by 10%.
+        timeout: 2s                 # How long a check can take before it fails.
+        rise: 2                     # How many checks in a row must succeed to mark an endpoint as up.
+        fall: 3                     # How many checks in a row must fail to mark an endpoint as down.
+        # The port to check. 0 means 18083 for the `emqx` check, and otherwise the endpoint's own port. On a port other than the endpoint's
+        # own, only `mqtt` and `tcp` checks use the upstream's `send_proxy`, and only `mqtt` and `grpc` checks use its `tls`.
         port: 0
-        # The URL path that the `http` or `emqx` check requests. With `""`, the `http` check requests `/`, and the `emqx` check requests
-        # `availability_check` in EMQX's API.
+        # The path to request. By default, the `http` check requests `/`, and the `emqx` check requests `availability_check` in EMQX's API.
         path: ""
-        # The user name with which the `mqtt` check logs in. A user name is optional, because an endpoint that refuses the check's login
-        # still counts as healthy.
+        # The user name for the `mqtt` check. It is optional, because an endpoint that refuses the login still counts as healthy.
         username: ""
-        # The password with which the `mqtt` check logs in. To keep the password out of the configuration file, write `${file:/path}`.
-        password: ""
-        authorization: ""           # The Authorization header that the `http` or `emqx` check sends, such as `"Basic a2V5OnNlY3JldA=="`.
-      # Passive health checks, which watch the connections of real clients. If too many connections to an endpoint fail, mqedge ejects the
-      # endpoint. An ejected endpoint gets no new clients.
+        password: ""                # The password for the `mqtt` check. `${file:/path}` reads it from a file.
+        authorization: ""           # The Authorization header for the `http` or `emqx` check, such as `"Basic a2V5OnNlY3JldA=="`.
+      # Passive checks eject an endpoint if too many connections of real clients fail. It then gets no new clients.
       passive:
-        # How many failed connections within `fail_timeout` make mqedge eject an endpoint. With 0, mqedge never ejects an endpoint.
-        max_fails: 3
-        # mqedge ejects an endpoint if `max_fails` connections to the endpoint fail within this time. This time is also the interval at
-        # which mqedge tests whether an ejected endpoint works again.
+        max_fails: 3                # How many failed connections within `fail_timeout` eject an endpoint. 0 means never.
+        # The time within which `max_fails` failures eject an endpoint. It is also the interval at which mqedge tests an ejected endpoint.
         fail_timeout: 10s
-      # What happens to the clients that are connected to an endpoint when an active health check marks the endpoint as down. With `keep`,
-      # the clients stay connected as long as the endpoint's host still acknowledges TCP packets. With `close`, mqedge disconnects the
-      # clients gradually, over the time in `drain.over`.
+      # What happens to an endpoint's clients when an active check marks it as down. With `keep`, they stay connected as long as its host
+      # acknowledges TCP packets. `close` disconnects them gradually, within `drain.over`.
       on_down: keep
-      # How mqedge treats an EMQX node that has lost its `client.authenticate` or `client.authorize` hook, and therefore accepts every
-      # client. With `avoid`, the node gets new clients only if no other node works. With `refuse`, the node never gets new clients. With
-      # `use`, the node gets clients like any other node. Whichever value you choose, the clients that are already on the node stay
-      # connected. With `avoid` or `refuse`, mqedge makes test logins with a wrong password, to find the nodes that accept every client.
+      # How to treat an EMQX node that has lost its `client.authenticate` or `client.authorize` hook, and so accepts every client. With
+      # `avoid`, it gets new clients only if no other node works. With `refuse`, it gets none. `use` treats it like any other node. Its
+      # connected clients always stay. mqedge finds such nodes through ExHook and, except with `use`, by test logins with a wrong password.
       without_hooks: avoid
-      # Turns on the delivery check, which finds EMQX nodes that accept clients but are cut off from their cluster (split brain). mqedge
-      # publishes a small test message on each node once a second, and watches whether the message arrives on the other nodes. If EMQX needs
-      # no login, the empty section `delivery: {}` is enough. "What checks cost EMQX" in docs/guides/sizing.md gives the load that the check
-      # puts on EMQX.
+      # The delivery check finds EMQX nodes that accept clients but are cut off from their cluster (split brain). Once a second, it
+      # publishes a test message on each node, and watches for it on the others. If EMQX needs no login, `delivery: {}` is enough.
       #delivery:
-        # What mqedge does with a node that the delivery check finds cut off from its cluster. With `avoid`, mqedge sends no clients to the
-        # node: neither new clients, nor clients that a drain or rebalance moves. `close` does the same, and also disconnects the node's
-        # clients gradually, over the time in `drain.over`. With `report`, mqedge tells you about the problem, but keeps sending clients to
-        # the node.
+        # What to do with a node that is cut off. `avoid` sends it no new or moved clients. `close` also disconnects its clients gradually,
+        # within `drain.over`. `report` only reports the problem.
         #on_split: avoid
-        #username: ""               # The MQTT user name with which the delivery check logs in.
-        # The password with which the delivery check logs in. To keep the password out of the configuration file, write `${file:/path}`.
-        #password: ""
-        # The prefix of the topics on which the delivery check publishes and subscribes. If you have a `message.publish` hook, write
-        # `$SYS/mqedge` to keep the test messages away from that hook. EMQX does not pass messages below `$SYS/` to hooks.
+        #username: ""               # The MQTT user name for the delivery check.
+        #password: ""               # The password for the delivery check. `${file:/path}` reads it from a file.
+        # The prefix of the delivery check's topics. Write `$SYS/mqedge` to keep the test messages away from a `message.publish` hook,
+        # because EMQX passes no `$SYS/` messages to hooks.
         #topic: mqedge/delivery
   # An upstream of hook servers, which EMQX calls providers.
   #hooks:
     #balance: hash                  # Sends all hook calls for one client to the same hook server.
     #endpoints:
       #- address: 127.0.0.1:9001
-    # Tells mqedge that the upstream's endpoints are hook servers, and that the gRPC calls are EMQX's hooks (ExHook). The empty section
-    # `exhook: {}` is enough.
+    # Marks the endpoints as hook servers, which EMQX calls through ExHook. `exhook: {}` is enough.
     #exhook:
-      # Hooks that mqedge tells EMQX to call, in addition to the hooks that your hook servers register. An EMQX node then calls the listed
-      # hooks even if no hook server was up when the node started. If all hook servers are up and none has registered a listed hook, mqedge
-      # answers that hook's calls with IGNORE ("no opinion"). If the hook is `client.authenticate`, IGNORE can make EMQX refuse logins.
+      # Hooks that EMQX calls even if no hook server was up when the node started, in addition to those that your servers register. If no
+      # server has registered a listed hook, mqedge answers its calls with IGNORE ("no opinion"). While a server is down, these calls can
+      # fail instead. For `client.authenticate`, IGNORE can make EMQX refuse logins.
       #hooks:
-        #- name: client.authenticate # The name that the hook has in EMQX 5, such as `client.authorize`.
-          # For a message hook such as `message.publish`, the topic filters for which EMQX calls the hook. An empty list matches every
-          # topic.
-          #topics: []
-      # The file in which mqedge saves the hooks that the hook servers have registered, and the EMQX nodes that mqedge knows. Both lists
-      # then survive a restart. The file contains no passwords. Each upstream needs its own file, in a writable directory.
+        # The hook's name in EMQX 5.
+        #- name: client.authenticate
+          #topics: []               # The topic filters for a message hook such as `message.publish`. An empty list matches every topic.
+      # The file that keeps the registered hooks and the known EMQX nodes across restarts. It contains no passwords. Each upstream needs its
+      # own file, in a writable directory.
       #state_file: ""
-      # How long mqedge waits for a hook server's response to a call. With 0, mqedge stops waiting shortly before EMQX's own
-      # `request_timeout` ends. The margin is 250 ms or 10% of `request_timeout`, whichever is less. If you make mqedge stop waiting earlier
-      # than that, even a brief pause of your hook servers can make logins fail.
+      # How long mqedge waits for a hook server's response. With 0, it stops just before EMQX's `request_timeout`, by 250 ms or 10%,
+      # whichever is less. With a shorter time, even a brief pause of your hook servers can make logins fail.
       #timeout: 0s
-      # How many other hook servers mqedge tries if a server becomes unavailable during a `client.authenticate` or `client.authorize` call.
-      # If mqedge is certain that a server has not processed a call, mqedge sends the call again, and does not count this retry towards the
-      # limit.
+      # How many other hook servers to try if one becomes unavailable during a `client.authenticate` or `client.authorize` call. A call that
+      # was certainly not processed is sent again without counting.
       #retries: 1
-      # With `true`, mqedge sends a call again if a hook server announces its shutdown (GOAWAY) and then responds to the call with
-      # CANCELLED. Servers that use Python's grpcio respond in this way to calls that they have not processed. Write `false` if your own
-      # code can return CANCELLED after it has processed a call. With `true`, mqedge would repeat that call, so your hook servers could get
-      # a message twice.
+      # Repeats a call that a hook server answers with CANCELLED after announcing its shutdown (GOAWAY), as Python's grpcio does for
+      # unprocessed calls. Write `false` if your code can return CANCELLED after processing a call, or your servers could get a message
+      # twice.
       #retry_cancelled: true
-      # If a `client.authenticate` or `client.authorize` call has had no response for this long, mqedge also sends the call to a second hook
-      # server that has spare capacity (hedging). A login can then succeed even if the first server hangs. `200ms` is a good value. 0 turns
-      # hedging off.
+      # If a `client.authenticate` or `client.authorize` call has no response after this time, mqedge also sends it to a second hook server
+      # with spare capacity (hedging). `200ms` is a good value. 0 turns hedging off.
       #hedge_after: 0s
-      # What mqedge answers to EMQX, for each hook, if no hook server responds in time. The default for each hook is `error`, which sends
-      # EMQX a gRPC error. "Hook servers (ExHook)" in docs/reference/keys.md says more about the values `error` and `deny`.
+      # What mqedge answers to EMQX, for each hook, if no hook server responds in time. `error` sends a gRPC error. `deny` also applies if a
+      # hook server returns any error status, such as PERMISSION_DENIED.
       #on_failure:
         # The answer to a login if no hook server responds in time. `allow` accepts the client without a password check, and `deny` refuses
-        # the client. With `ignore`, EMQX's own authentication decides. With `error`, EMQX's setting `failed_action` decides.
+        # it. With `ignore`, EMQX's own authentication decides, and with `error`, its `failed_action`.
         #client.authenticate: error
         # The answer to a request to publish or subscribe if no hook server responds in time. `allow` permits the request, and `deny`
-        # refuses the request. With `ignore`, EMQX's own authorization rules decide. With `error`, EMQX's setting `failed_action` decides.
+        # refuses it. With `ignore`, EMQX's own rules decide, and with `error`, its `failed_action`.
         #client.authorize: error
-        # The answer to a `message.ingress` call if no hook server responds in time. EMQX 6.3 and later use this hook to decide whether to
-        # accept a message. `deny` rejects the message.
+        # The answer to a `message.ingress` call if no hook server responds in time. EMQX 6.3 and later ask this hook whether to accept a
+        # message, and `deny` rejects the message.
         #message.ingress: error
         # The answer to a `message.publish` call if no hook server responds in time. With `deny`, EMQX 4.4 and later drop the message. With
-        # `ignore`, EMQX publishes the message. With `error`, the result depends on EMQX's settings. If EMQX 6.3 runs with both the security
-        # profile `hardened` and `failed_action = deny`, EMQX drops the message. In every other setup, `error` makes EMQX publish the
-        # message.
+        # `ignore` or `error`, EMQX publishes it, except that `error` drops it on EMQX 6.3 with both the security profile `hardened` and
+        # `failed_action = deny`.
         #message.publish: error
-      # The hooks that mqedge acknowledges to EMQX at once, so that EMQX does not wait for a hook server. mqedge queues these calls, and
-      # delivers them to a hook server afterwards. The calls for each client stay in order.
+      # Hooks that mqedge acknowledges at once, so that EMQX does not wait. mqedge queues the calls and delivers them afterwards, in order
+      # for each client.
       #early_ack: []
-      # How many `early_ack` calls can wait in the queue for a hook server. The queue's memory is limited too, to 64 MiB or twice
-      # `max_message_size`, whichever is more. When the queue reaches either limit, mqedge drops further calls, and counts the dropped calls
-      # in its metrics.
+      # How many `early_ack` calls can wait. The queue also holds at most 64 MiB, or twice `max_message_size` if that is more. Further calls
+      # are dropped, and counted in the metrics.
       #early_ack_queue: 65536
-      # With `true`, hook servers do not get the `client.disconnected` calls that have the reason `takenover`; mqedge answers these calls
-      # itself. EMQX makes such a call for a device's old connection, after the device has already connected again. The call can therefore
-      # make a connected device look offline. Set this key if a hook server tracks which devices are online.
+      # Hides `client.disconnected` calls with the reason `takenover` from the hook servers. EMQX makes these calls after a device has
+      # reconnected, so they can make it look offline. Set this key if a hook server tracks which devices are online.
       #hide_takeovers: false
-      # The version of the ExHook protocol in which mqedge calls the hook servers. With `""`, mqedge negotiates the version with each
-      # server, and prefers the version that EMQX uses. EMQX 4 uses v1, and mqedge never converts v1 calls to another version.
+      # The ExHook version in which mqedge calls the hook servers. By default, it negotiates with each server, and prefers EMQX's version.
+      # The v1 calls of EMQX 4 are never converted.
       #call_as: ""
-      # Limits how many calls of each kind one hook server gets at the same time. If one limit for all kinds of calls together is enough,
-      # set the endpoint's `max_connections` instead. Calls over a limit wait in queues, each of which holds up to 16,384 calls. If a call
-      # times out while it waits, mqedge gives EMQX the answer that `on_failure` sets for the hook.
+      # Limits the concurrent calls of each kind to one hook server. For a single limit, set the endpoint's `max_connections` instead.
+      # Excess calls wait in queues of up to 16,384 calls each, and get the `on_failure` answer if they time out.
       #in_flight:
         # The maximum number of concurrent `client.authenticate` and `client.authorize` calls to one hook server.
         #deciding: 16384
         #publish: 16384             # The maximum number of concurrent `message.publish` and `message.ingress` calls to one hook server.
-        # The maximum number of concurrent calls to one hook server for the hooks that only report an event, such as `client.connected`. The
-        # limit covers all hooks except `client.authenticate`, `client.authorize`, `message.publish` and `message.ingress`.
+        # The maximum number of concurrent calls to one hook server for hooks that only report an event, such as `client.connected`.
         #notifying: 16384
-      # The maximum size of a hook's request or response, including the MQTT payload. If a request or response is larger, mqedge gives EMQX
-      # the answer that `on_failure` sets for the hook. If you raise this size, also raise the limit in your hook servers, because most gRPC
-      # libraries have their own limit of 4 MiB.
+      # The maximum size of a hook's request or response, including the MQTT payload. For a larger one, EMQX gets the `on_failure` answer.
+      # If you raise it, also raise your hook servers' limit, which is 4 MiB in most gRPC libraries.
       #max_message_size: 4MiB
 
-# Makes this process a member of a gossip cluster, in which mqedge processes discover endpoints and share state without a central server. A
-# member is either an edge, which has listeners and serves clients, or an agent, which only announces the endpoints on its host. To turn
-# gossip on, give at least one key in this section a value other than its default.
+# Makes this process a member of a gossip cluster, in which mqedge processes discover endpoints and share state without a central server. To
+# turn gossip on, give at least one of its keys a value other than the default.
 #gossip:
-  # The name of this member in the gossip cluster. With `""`, mqedge uses the host name. In either case, mqedge appends the start time of
-  # the process to the name.
-  #name: ""
-  #bind: 0.0.0.0:7946               # The address on which this member listens for gossip, with both TCP and UDP.
-  # The address at which other members reach this member, for example through NAT. With `""`, the address depends on `bind`. If `bind` has a
-  # specific IP address, mqedge advertises that address. If `bind` has a wildcard address such as `0.0.0.0`, mqedge advertises the local
-  # address from which this host reaches the other members.
+  #name: ""                         # This member's name, by default the host name. mqedge appends the start time of the process.
+  #bind: 0.0.0.0:7946               # The address on which this member listens for gossip, with TCP and UDP.
+  # The address at which other members reach this one, for example through NAT. By default, it is the address in `bind`, or for a wildcard
+  # such as `0.0.0.0`, the local address from which this host reaches the other members.
   #advertise: ""
-  # The addresses of other members. This member contacts them in order to join the gossip cluster. Two or three addresses are enough. mqedge
-  # resolves host names again for every attempt to join.
+  # The members to contact in order to join the cluster. Two or three are enough. Host names are resolved again for every attempt.
   #join: []
-  # A file with the keys that encrypt gossip, one per line. Create one key with `mqedge keygen`, and give that same key to all members. If
-  # the file has several keys, mqedge encrypts with the first key, and accepts messages that were encrypted with any key in the file. A
-  # reload reads the file again. The file is required, unless `bind` is a loopback address.
+  # A file with the keys that encrypt gossip, one per line. Create one key with `mqedge keygen`, and give it to all members. mqedge encrypts
+  # with the first key, accepts any of them, and reads the file again at a reload. Required unless `bind` is a loopback address.
   #key_file: gossip.keys
-  # The name of the gossip cluster. If two gossip clusters share a network and an encryption key, give each cluster its own `label` to keep
-  # the clusters apart.
-  #label: mqedge
-  # An allowlist of networks. This member accepts other members, and the endpoints that they announce, only if their addresses are in these
-  # networks. Without this key, members and endpoints can have any address. An empty list also allows any address, and causes a warning.
+  #label: mqedge                    # The name of the gossip cluster. Different labels keep apart clusters that share a network and a key.
+  # Accepts members, and the endpoints that they announce, only from these networks. Without this key, any address is accepted. An empty
+  # list also accepts any address, with a warning.
   #allow: []
-  # The file in which mqedge saves the endpoints that it has learned through gossip, so that the endpoints are known at once after a
-  # restart. With `""`, mqedge does not save the endpoints.
+  # A file that saves the endpoints learned through gossip, so that they are known at once after a restart.
   #state_file: ""
-  # What this edge shares with other edges, in addition to endpoints. `drains` shares the effects of commands such as `mqedge drain` and
-  # `mqedge kick --for`. `health` shares what each edge has observed about the health of endpoints. `tickets` shares the keys for TLS
-  # session tickets. `certificates` shares the certificates that `tls.acme` obtains, including their private keys.
+  # What this edge shares with other edges, besides endpoints. `drains` shares the effects of commands such as `mqedge drain` and `mqedge
+  # kick --for`. `health` shares its observations of endpoints. `tickets` shares the keys for TLS session tickets. `certificates` shares the
+  # certificates from `tls.acme`, including their private keys.
   #share: [drains, health, tickets, certificates]
-  # The endpoints on this host that this member announces to the edges. The list may be empty.
+  # The endpoints on this host that this member announces to the edges.
   #announce:
-    # The name of the service that the endpoint provides, such as `emqx`. An edge adds the endpoint to each upstream whose `gossip` key
-    # names this service.
+    # A service name such as `emqx`. Edges add the endpoint to each upstream whose `gossip` key names this service.
     #- service: emqx
-      # The address of the endpoint, such as `":1883"`. If you omit the host, mqedge announces the address at which other members reach this
-      # host.
+      # The endpoint's address, such as `":1883"`. Without a host, mqedge announces the address at which other members reach this host.
       #address: ":1883"
-      #name: ""                     # A name for the endpoint, such as `node2`. Commands accept this name in place of the address.
-      # The name of the EMQX node that the endpoint belongs to. Each EMQX node needs a different name, even if the nodes are on different
-      # hosts.
-      #node: ""
-      # The endpoint's weight in load balancing. An endpoint with weight 2 gets twice as many connections as an endpoint with weight 1.
-      #weight: 1
-      #tags: {}                     # Labels of your choice that describe the endpoint to operators, such as `{zone: b}`.
-      # The version of the PROXY protocol that the endpoint expects. With `v1` or `v2`, this member's health check sends the endpoint a
-      # PROXY header of that version. If an edge uses the endpoint in an upstream whose `send_proxy` has a different value, that edge logs a
-      # warning. `""` means that the version is unknown.
+      #name: ""                     # A name such as `node2`, which commands accept in place of the address.
+      #node: ""                     # The EMQX node that the endpoint belongs to. Each node needs a different name, even on different hosts.
+      #weight: 1                    # An endpoint with weight 2 gets twice as many connections as one with weight 1.
+      #tags: {}                     # Labels of your choice for operators, such as `{zone: b}`.
+      # The PROXY protocol version that the endpoint expects, which this member's check then sends. An edge logs a warning if its upstream's
+      # `send_proxy` differs. By default, the version is unknown.
       #send_proxy: ""
-      # A health check that this member runs against its own endpoint. The member waits for a check to succeed before it announces the
-      # endpoint for the first time. From then on, the announcement tells the edges whether the endpoint is up, draining or down.
+      # This member's health check of the endpoint. The endpoint is first announced when a check succeeds. From then on, the announcement
+      # says whether it is up, draining or down.
       #check:
-        # How the member tests the endpoint. The types are the same as in an upstream's `health.active.type`, but these checks never use
-        # TLS. With `none`, the member announces the endpoint at once, without a check.
+        # The type of check, as in an upstream's `health.active.type`, but never with TLS. With `none`, the endpoint is announced at once.
         #type: none
         #interval: 5s               # The time between two checks of the endpoint.
-        #timeout: 2s                # How long one check can take before it counts as failed.
-        #rise: 2                    # How many checks in a row must succeed before an endpoint that was down is announced as up again.
-        #fall: 3                    # How many checks in a row must fail before the endpoint is announced as down.
-        # The port to check. With 0, the `emqx` check uses port 18083, and all other checks use the port in `address`.
-        #port: 0
-        #path: ""                   # The URL path that the `http` or `emqx` check requests.
-        #username: ""               # The user name with which the `mqtt` check logs in.
-        #password: ""               # The password with which the `mqtt` check logs in.
-        #authorization: ""          # The Authorization header that the `http` or `emqx` check sends.
-  # Announces the Docker containers on this host that have `mqedge.*` labels, such as `mqedge.service=emqx`. The empty section `docker: {}`
-  # is enough.
+        #timeout: 2s                # How long a check can take before it fails.
+        #rise: 2                    # How many checks in a row must succeed to announce the endpoint as up again.
+        #fall: 3                    # How many checks in a row must fail to announce the endpoint as down.
+        #port: 0                    # The port to check. 0 means 18083 for the `emqx` check, and otherwise the port in `address`.
+        #path: ""                   # The path that the `http` or `emqx` check requests.
+        #username: ""               # The user name for the `mqtt` check.
+        #password: ""               # The password for the `mqtt` check.
+        #authorization: ""          # The Authorization header for the `http` or `emqx` check.
+  # Announces this host's Docker containers that have labels such as `mqedge.service=emqx`. `docker: {}` is enough.
   #docker:
-    # Where mqedge reaches the Docker Engine: the path of its socket, `unix://PATH`, or `tcp://HOST:PORT` for a socket proxy. To use the
-    # environment variable DOCKER_HOST, write `${DOCKER_HOST:-/var/run/docker.sock}`. `""` turns Docker discovery off.
+    # The Docker Engine's socket: a path, `unix://PATH`, or `tcp://HOST:PORT` for a socket proxy. To use DOCKER_HOST, write
+    # `${DOCKER_HOST:-/var/run/docker.sock}`. `""` turns Docker discovery off.
     #socket: /var/run/docker.sock
-    # The IP address at which edges reach the Docker host. mqedge announces this address for containers that use a port of the host, as with
-    # `-p 21871:1883` or `--network host`. With `""`, mqedge announces the address at which other members reach this host.
+    # The IP address to announce for containers that use a port of the host, as with `-p 21871:1883` or `--network host`. By default, it is
+    # the address at which other members reach this host.
     #host: ""
