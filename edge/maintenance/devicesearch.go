@@ -65,7 +65,9 @@ func (s *DeviceSearch) addConnections(edge string, part Device) {
 	slices.SortStableFunc(s.Connections, func(a, b proxy.Connection) int { return b.Since.Compare(a.Since) })
 }
 
-// addHistory keeps each edge's diagnosis under its name, because it describes only the connections of that edge.
+// addHistory merges an edge's events by time. Each edge uses its own clock, so events of different edges can be out of order. The merged
+// history is complete only as far back as the shortest one. Each edge's diagnosis stays under its name, because it describes only the
+// connections of that edge.
 func (s *DeviceSearch) addHistory(edge string, part device.Report) {
 	merged := &s.History
 	for _, e := range part.Events {
