@@ -202,6 +202,9 @@ func TestCompatReleasedReasonsAndMetricsAreDocumented(t *testing.T) {
 			for i, dir := range []string{r.source(t), ".."} {
 				text, err := os.ReadFile(filepath.Join(dir, "docs", c.pages[i]))
 				must.Succeed(t, err)
+				if c.pages[i] == "reference/reasons.md" {
+					text = append(text, problemThresholds(t, dir)...)
+				}
 				names[i] = map[string]bool{}
 				for _, m := range first.FindAllStringSubmatch(string(text), -1) {
 					names[i][m[1]] = true
@@ -210,4 +213,15 @@ func TestCompatReleasedReasonsAndMetricsAreDocumented(t *testing.T) {
 			checkAllExist(t, names[0], names[1], c.atLeast)
 		}
 	})
+}
+
+// problemThresholds returns the section "When a problem is listed" of on-call.md in a source tree. It is empty for the releases that have
+// that section in reference/reasons.md.
+func problemThresholds(t *testing.T, dir string) string {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(dir, "docs", "on-call.md"))
+	must.Succeed(t, err)
+	_, section, _ := strings.Cut(string(page), "\n### When a problem is listed\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	return section
 }
