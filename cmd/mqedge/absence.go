@@ -12,8 +12,8 @@ import (
 
 const (
 	maxAbsentFlag  = "max-absent-percent"
-	maxAbsentUsage = "allow up to this `PERCENT` of the drained clients, rounded up to a whole client, to be still absent after " +
-		"--return-timeout; the absent clients lose their sessions when the node stops"
+	maxAbsentUsage = "let this `PERCENT` of the drained clients, rounded up, stay absent after --return-timeout; " +
+		"they lose their sessions when the node stops"
 
 	// defaultMaxAbsent is the limit of rolling-restart. The limit of drain --wait is 0, because scripts rely on its released exit codes.
 	defaultMaxAbsent = 2 * onePercent

@@ -25,23 +25,16 @@ func newConnections() *cobra.Command {
 		Use:        "connections [CLIENT_ID]",
 		Short:      "List the connections of a running mqedge",
 		SuggestFor: []string{"clients", "sessions", "list", "ls"},
-		Long: `List the open connections of one edge. If you give filters, only the connections that
-match all filters are listed. CLIENT_ID is short for --client-id. The list has no
-particular order, unless you add --sort. With --by, the command counts the matching
-connections in groups, such as by user name, instead of listing them.
+		Long: `List the open connections of one edge that match all given filters. CLIENT_ID is short
+for --client-id. Listeners with protocol tcp read no client id, user name or MQTT
+version, so use --address to find their clients.
 
-If you give a client id and no other filter, the command also shows the device's
-history: how its latest connections ended, and when it was refused. The history is
-available even while the device is offline. With --all-edges, the history also includes
-the device's connections to the other edges, which needs encrypted gossip. If one of
-the other edges sends no data, the output names that edge.
+If you give a client id and no other filter, the command also shows how the device's
+latest connections ended and when it was refused, even while it is offline. With
+--all-edges, which needs encrypted gossip, this history covers the other edges too.
 
-mqedge reads the client id, the user name and the MQTT version from the CONNECT packet.
-Listeners with protocol tcp do not read that packet, so use --address to find their
-clients.
-
-A client id can contain any bytes. The table escapes unprintable bytes as in a shell's
-$'...' quoting. In JSON, client_id_base64 holds an id that is not valid UTF-8.
+The table escapes unprintable bytes as in a shell's $'...' quoting. In JSON,
+client_id_base64 holds an id that is not valid UTF-8.
 
 Exit codes:
   0  success

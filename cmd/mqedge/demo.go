@@ -18,22 +18,14 @@ func newDemo() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Run a complete example on loopback, without other software",
-		Long: `Run a complete example site on this host, without any other software. The demo starts
-three embedded brokers that use the PROXY protocol, an edge that terminates TLS for the
-brokers, and dozens of devices. It also starts two hook servers, which the brokers call
-as EMQX would through ExHook. A second mqedge, called an agent, tells the edge about
-the brokers and hook servers by gossip.
+		Long: `Run an example site on this host, without any other software: three embedded brokers,
+two hook servers, an agent that announces them by gossip, an edge with TLS, and dozens
+of devices. The demo restarts, adds and removes servers, and on Linux upgrades an edge.
+It uses free ports on loopback, and removes its files at the end.
 
-The demo then shows what happens when it stops and restarts a broker and a hook server,
-and when it adds and removes a broker. On Linux, the demo also starts an edge as a
-child process, and upgrades that edge while its devices stay connected. The demo uses
-free ports on loopback, and removes its files at the end.
-
-At the end, the demo prints whether everything worked. Without --duration, this result
-appears after about 30 seconds. The demo then keeps running, so that you can try
-commands and connect your own clients. Your own traffic does not affect the result. If
-you change the edge before the result is printed, for example with a drain, the demo
-skips its remaining steps and checks.
+Without --duration, the demo says after about 30 seconds whether everything worked, and
+then keeps running, so that you can try commands and your own clients. If you change
+the edge earlier, for example with a drain, the demo skips its remaining steps.
 
 Exit codes: 0 everything worked as expected, 1 a check failed.`,
 		Example: "  mqedge demo\n  mqedge demo --duration 1m",

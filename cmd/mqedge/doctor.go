@@ -27,28 +27,24 @@ func newDoctor() *cobra.Command {
 		Use:        "doctor [FILE]",
 		Short:      "Check whether this host is suitable for a configuration",
 		SuggestFor: []string{"diagnose"},
-		Long: `Check whether this host is suitable for a configuration. doctor examines the limit of
-open files, the listeners' ports, ephemeral ports, kernel queues, connection tracking,
-memory, the configured files and the endpoints. doctor also looks for port conflicts
-between a container and another program, and between EMQX nodes on this host. Each
-finding shows the command that corrects the problem. doctor itself changes nothing.
+		Long: `Check whether this host is suitable for a configuration: open files, listeners' ports
+and port conflicts, ephemeral ports, kernel queues, connection tracking, memory, the
+configured files and the endpoints. Each finding shows the command that corrects it.
+doctor itself changes nothing.
 
 ` + defaultConfigHelp + `
 If neither exists, or with -c "", only the host's general settings are checked.
 
-If you run doctor as root, it can name the process that uses a port. As root, doctor
-also finds the mqedge service or process that runs FILE, and checks whether that
-service or process may open the files that it needs.
+As root, doctor also names the process that uses a port, and checks whether the mqedge
+service or process that runs FILE may open its files.
 
-doctor tests each endpoint with a short MQTT connection. To find nodes that are cut off
-from their cluster (split brain), doctor also publishes a few test messages on each
-node, below the topic mqedge/delivery. --offline skips both tests.
+doctor makes a short MQTT connection to each endpoint. To find a split brain, it also
+publishes a few messages on each node, below the topic mqedge/delivery.
 
 Exit codes:
-  0  doctor found no problems, although there may be notes
-  1  doctor found errors or warnings
-  2  the command line or the configuration is invalid; errors in the
-     configuration are printed as by mqedge check`,
+  0  no errors or warnings
+  1  errors or warnings
+  2  the command line or the configuration is invalid`,
 		Example: "  mqedge doctor /etc/mqedge/mqedge.yaml\n  mqedge doctor --offline",
 		Args:    takes(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -21,10 +21,10 @@ import (
 
 // Other commands have these flags too.
 const (
-	overUsage          = "spread the drain over this `TIME`, such as 30s, instead of the time in drain.over; clients that stay connected (live moves) may take longer"
+	overUsage          = "spread the drain over this `TIME`, such as 30s, instead of drain.over; live moves may take longer"
 	timeoutUsage       = "with --wait, give up waiting after this `TIME`"
-	returnTimeoutUsage = "after the last client has left the endpoint, wait up to this `TIME` for the moved clients to reconnect; if TIME is 0, the command does not wait for the clients, but still fails if a client has lost its session"
-	dryRunUsage        = "change nothing, and only say how many clients would stay connected (move live) and how many would have to reconnect"
+	returnTimeoutUsage = "after the last client has left, wait up to this `TIME` for the moved clients to reconnect; with 0, only a lost session fails the command"
+	dryRunUsage        = "change nothing, and say how many clients would stay connected, and why the others would reconnect"
 )
 
 var errTimeoutWithoutWait = errors.New("--timeout is how long --wait waits: write --wait --timeout 10m")
@@ -37,52 +37,28 @@ func newDrain() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "drain NODE | [UPSTREAM] ENDPOINT | --host HOST",
 		Short: "Move clients away from a node, an endpoint or a host",
-		Long: `Empty a node or an endpoint before maintenance, such as a rolling upgrade of EMQX.
-mqedge sends no new clients to a drained endpoint. It also disconnects the endpoint's
-clients gradually, so that they reconnect to the other endpoints.
+		Long: `Empty a node or an endpoint before maintenance. mqedge sends it no new clients, and
+gradually disconnects its clients, so that they reconnect to the other endpoints. With
+move: live, a client stays connected instead if that is safe for it (a live move). The
+drain lasts until you run mqedge enable.
 
-If you give a NODE, the command drains all endpoints of that EMQX node, in all
-upstreams. mqedge status shows the names of the nodes. ENDPOINT is the address or the
-name of a single endpoint. You can omit UPSTREAM if only one upstream has that
-endpoint. HOST can be an IP address, a host name that appears in an endpoint's address,
-or the name of an endpoint or a node.
+NODE means all endpoints of that EMQX node, in all upstreams. ENDPOINT is the address
+or name of one endpoint. HOST is an IP address, a host name, or the name of an endpoint
+or a node. With a name, --host also drains the unnamed endpoints at the same address,
+unless another named node is there too.
 
-If HOST is the name of an endpoint or a node, the drain also covers unnamed endpoints
-on the same host. For example, if node2 is at 10.0.0.12, --host node2 also drains an
-unnamed endpoint 10.0.0.12:8083. But if another named node is at 10.0.0.12 too, the
-unnamed endpoint could belong to either node, so mqedge does not drain that endpoint.
+A drain pauses if the other endpoints refuse the moved clients, or if these clients
+lose their sessions. But the last endpoint of an upstream is drained without a pause.
+Only in a terminal does the command ask first, so add --unless-last in scripts.
 
-If the upstream has move: live, mqedge moves an MQTT client to another node without
-disconnecting it (a live move), provided that this is safe for the client. --dry-run
-says how many clients can stay connected, and why the other clients must reconnect. The
-dry run counts the clients of all reachable edges. If the upstream lacks move: live,
---dry-run says how many clients could stay connected if you added move: live.
+--wait also waits until the moved clients with persistent sessions have reconnected. In
+a large fleet, some device has always just lost power or coverage and stays absent, so
+add --max-absent-percent 2 in scripts. The sessions of offline devices stay on the
+node. Only EMQX's own node evacuation can move them.
 
-The clients that have left the drained endpoint are called the moved clients. A drain
-pauses if the other endpoints do not accept the moved clients, or if the moved clients
-lose their sessions. To disconnect the remaining clients anyway, repeat the command
-with --force. To cancel the drain, run mqedge enable.
-
-If all other endpoints of the upstream are already drained, the drain disconnects all
-clients without pausing. In a terminal, the command asks for confirmation before it
-drains the last endpoint. In a script, the command does not ask, so add --unless-last,
-which makes the command refuse to drain the last endpoint.
-
-With --wait, the command waits until every reachable edge reports that the endpoint has
-no clients left, and until the moved clients with persistent sessions have reconnected.
-The sessions of offline devices stay on the node. Only EMQX's own node evacuation can
-move those sessions.
-
-A device that has just lost its power or its network coverage still looks connected,
-but does not reconnect after the drain. By default, --wait fails with exit code 5 if
-even one client with a persistent session stays absent. In a large fleet, some device
-has always just gone offline, so add --max-absent-percent 2 in scripts.
-
-An edge that gossip cannot reach may still be serving clients. If an edge is already
-unreachable when the drain begins, the command can neither drain the endpoint on that
-edge nor count that edge's clients. The command prints a warning about the unreachable
-edge, but can still exit with 0. So check with mqedge members that all edges are alive
-before you drain.
+Check with mqedge members that all edges are alive before you drain. An edge that is
+already unreachable may keep clients on the node, but the command only warns about that
+edge, and can exit with 0.
 
 Exit codes:
   0  success
@@ -91,9 +67,8 @@ Exit codes:
   3  the drain was not finished after --timeout
   4  an edge stopped responding, or runs a version that is too old to report
      its progress or to obey --force
-  5  too many clients were still absent after --return-timeout (the limit is
-     --max-absent-percent), or some clients have lost their sessions; if
-     sessions were lost, the node may still have clients
+  5  too many clients were still absent after --return-timeout, or clients
+     have lost their sessions, in which case the node may still have clients
 
 If the command exits with 3, 4 or 5 after the drain has begun, the drain continues.`,
 		SuggestFor:        []string{"disable", "evacuate"},

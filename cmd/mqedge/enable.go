@@ -28,17 +28,13 @@ func newEnable() *cobra.Command {
 		Short:      "Stop draining a node, an endpoint or a host",
 		Long: `End the drain of a node, an endpoint or a host, so that it gets new clients again.
 
-With --wait, the command first waits until every edge finds the node fit for clients,
-and keeps the node drained until then. To be fit, the node must pass its health checks,
-and must exchange test messages with another node (the delivery check). A node is not
-fit if mqedge sees signs that the node has not loaded its ExHook hooks. Checks that you
-have not configured are skipped.
+With --wait, the node stays drained until every edge finds it fit for clients. A fit
+node passes its health checks, exchanges test messages with another node (the delivery
+check), and shows no sign that it lacks its ExHook hooks. Checks that you have not
+configured are skipped. A node is not fit if it accepts a wrong password that the other
+nodes refuse.
 
-As a last test, the edge logs in at the node with a wrong password. If the node accepts
-that password although the other nodes refuse it, the node is not fit.
-
-If the endpoint is a hook server, it is fit once it is connected and has answered
-OnProviderLoaded, the call in which a server registers its hooks.
+A hook server is fit once it is connected and has answered OnProviderLoaded.
 
 The exit codes are the same as for mqedge drain.`,
 		Example:           "  mqedge enable emqx node2\n  mqedge enable node2 --wait --timeout 5m\n  mqedge enable --host 10.0.0.12",

@@ -28,13 +28,11 @@ func newEvents() *cobra.Command {
 		Short:      "List or follow events such as reloads, failures and drains",
 		SuggestFor: []string{"log", "logs", "journal"},
 		Long: `List the latest events of a running mqedge, oldest first. Events are the log messages
-of level info and above. An event that has repeated is listed once, at the time of its
-latest occurrence. The entry also says how often the event has occurred, and when it
-first occurred.
+of level info and above. A repeated event is listed once, with a count, at the time of
+its latest occurrence.
 
-With --follow, the command keeps printing new events until you press Ctrl-C. It
-continues across an upgrade of mqedge, and waits while mqedge restarts. With both
---follow and --json, it prints each event as one JSON object on its own line.`,
+--follow continues across upgrades and restarts of mqedge. With --json, it prints one
+JSON object on each line.`,
 		Example: "  mqedge events --since 10m\n  mqedge events --since '2026-05-04 12:00'\n  mqedge events --follow --json",
 		Args:    takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -22,9 +22,8 @@ func newExplain() *cobra.Command {
 		Long: `Show what a configuration key does, its possible values and its default. For a
 section, list its keys. Without KEY, list the sections of the file.
 
-Where KEY contains the name of a listener or an upstream, you can write the name from
-your file, the word NAME, or *. You can omit the indexes of lists. For example, these
-commands are equivalent:
+For the name of a listener or an upstream, you can also write NAME or *. You can omit
+the indexes of lists. These commands are equivalent:
   mqedge explain upstreams.emqx.health.active.type
   mqedge explain 'upstreams.*.health.active.type'
 

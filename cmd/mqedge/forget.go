@@ -17,15 +17,13 @@ func newForget() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "forget MEMBER",
 		Short: "Stop reporting a gossip member that is gone for good",
-		Long: `Tell the gossip cluster that a dead member is gone for good, so that edges and agents
-stop reporting the problem member_unreachable for it. MEMBER is a name or an address
-from mqedge members. If several members have that name or address, the dead members
-among them are forgotten. The command refuses to forget a member that is alive.
+		Long: `Tell the gossip cluster that a dead member is gone for good, so that the problem
+member_unreachable is no longer reported for it. MEMBER is a name or an address from
+mqedge members. All dead members with that name or address are forgotten.
 
-The only effect of the command is that member_unreachable is no longer reported. The
-member's endpoints are not removed, mqedge keeps trying to reach the member, and a
-running drain --wait is not affected. If the member returns and later dies again,
-mqedge reports member_unreachable again.
+Nothing else changes: the member's endpoints stay, mqedge keeps trying to reach it, and
+a running drain --wait is not affected. If the member returns and dies again, the
+problem is reported again.
 
 Exit codes:
   0  success

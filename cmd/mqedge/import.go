@@ -18,32 +18,20 @@ const importNotes = `Each line that needs your decision gets a note on stderr:
   FILE:LINE: directive: severity: the reason, and what mqedge does instead
 
 The severity is "information", "stricter than before" or "looser than before". Looser
-means that mqedge might admit clients or requests that FILE refuses. A line with a
-syntax error or an unknown directive also counts as looser, because the line might
-restrict access. If a listener has a note with the severity "looser than before" (a
-looser note), the import leaves that listener out and fails. To accept the risk and
-import the listener, add --accept-looser=FILE:LINE.
+means that mqedge might admit clients or requests that FILE refuses. A listener with
+such a note is left out, unless you accept the risk with --accept-looser.
 
-Even without a looser note, the import may have to leave out a server that FILE
-defines. If the omitted server might proxy clients to an MQTT broker, the import fails.
-To accept that the server is missing, add --accept-left-out=FILE:LINE.
+The import then checks the new configuration, and ends with a table that says whether
+mqedge serves each port of FILE as before, differently or not at all.
 
-After the notes, the import runs mqedge check on the new configuration, on this host,
-and prints the errors and warnings. The output ends with a table of the ports in FILE.
-The table says whether mqedge serves each port as before, differently or not at all,
-and lists the differences.
-
-FILE does not say whether a port carries MQTT, so the import has to guess. A listener
-gets the protocol mqtt or mqtt_ws only if the directives, ports and names in FILE
-clearly point to MQTT. Every other listener gets the protocol tcp, which works for any
-traffic. A listener with TLS passthrough always gets tcp.
+A listener gets the protocol mqtt or mqtt_ws only if FILE clearly points to MQTT.
+Otherwise it gets tcp, which works for any traffic.
 
 Exit codes:
   0  success
-  1  a listener was left out because it has a looser note, or a server was left
-     out that might proxy clients to an MQTT broker
-  2  there is nothing to import, or FILE is not a configuration of the proxy
-     that the command names`
+  1  a listener with a looser note was left out, or a server that might proxy
+     clients to an MQTT broker
+  2  there is nothing to import, or FILE is not a configuration of this proxy`
 
 func newImport() *cobra.Command {
 	cmd := &cobra.Command{
@@ -122,12 +110,12 @@ directories, name all of them in the same order.
 }
 
 func importFlags(cmd *cobra.Command, o *convert.Options, verbose *bool) {
-	cmd.Flags().BoolVar(verbose, "verbose", false, "print all notes of the import, including repeated notes and notes that need no decision from you")
-	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener although the import has marked the directive at `FILE:LINE` as looser, which means that mqedge may admit clients or requests that your current proxy refuses; can be repeated; without a value, the flag applies to every directive that is marked as looser")
+	cmd.Flags().BoolVar(verbose, "verbose", false, "also print repeated notes, and notes that need no decision")
+	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener although the directive at `FILE:LINE` is marked as looser; can be repeated; without a value, accepts all such directives")
 	cmd.Flags().Lookup(convert.AcceptFlag).NoOptDefVal = convert.AcceptAll
-	cmd.Flags().StringArrayVar(&o.AcceptLeftOut, convert.AcceptLeftOutFlag, nil, "let the import succeed without the server at `FILE:LINE`, although that server may serve MQTT clients; can be repeated; without a value, the flag applies to every server that is left out")
+	cmd.Flags().StringArrayVar(&o.AcceptLeftOut, convert.AcceptLeftOutFlag, nil, "succeed without the server at `FILE:LINE`, although it may serve MQTT clients; can be repeated; without a value, accepts all such servers")
 	cmd.Flags().Lookup(convert.AcceptLeftOutFlag).NoOptDefVal = convert.AcceptAll
-	cmd.Flags().StringVar(&o.Protocol, "protocol", "", "the protocol for all listeners (`mqtt|tcp`); without this flag, the import guesses each listener's protocol")
+	cmd.Flags().StringVar(&o.Protocol, "protocol", "", "the protocol for all listeners (`mqtt|tcp`), instead of a guess for each")
 	cmd.RegisterFlagCompletionFunc("protocol", cobra.FixedCompletions([]string{"mqtt", "tcp"}, cobra.ShellCompDirectiveNoFileComp))
 }
 

@@ -13,23 +13,11 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-const importAsking = `The import contacts no server, unless you add --ask. With --ask, the import tests the
-endpoints of each listener that may carry MQTT, as mqedge init does. The import then
-writes the settings that have passed these tests: the protocol, a health check, the
-delivery check (which finds nodes that are cut off from their cluster) and the node
-names. These tests publish a few messages, and cause at most one failed login on each
-host.
-
---live-moves implies --ask, and also tests whether the nodes can take over each other's
-sessions. --username and --password-file imply --ask too. These two flags supply a
-login for the tests and for the delivery check.
-
-If FILE balances by a hash, the import normally sets hash_strict, which keeps a client
-on its broker however uneven the load becomes. If FILE hashes on the whole client id
-and the brokers form one cluster, hash_strict is unnecessary. So if FILE hashes on the
-whole client id, --ask also tests whether the brokers are one cluster, in which each
-broker can take over a session from another. If the brokers pass that test, the import
-omits hash_strict.`
+const importAsking = `The import contacts no server unless you add --ask, or a flag that implies it:
+--live-moves, --username or --password-file. It then tests the endpoints that may be
+MQTT brokers, as mqedge init does, and writes the protocol, checks and node names that
+have passed. The tests publish a few messages, and cause at most one failed login on
+each host.`
 
 // askFlags are the flags with which an import asks the endpoints.
 type askFlags struct {
@@ -44,9 +32,9 @@ type askFlags struct {
 type importFunc func(convert.Options) (*convert.Result, error)
 
 func (f *askFlags) add(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.ask, "ask", false, "connect to the endpoints that may be MQTT brokers, to find out which health checks and node names belong in the new configuration")
+	cmd.Flags().BoolVar(&f.ask, "ask", false, "test the endpoints that may be MQTT brokers, to choose health checks and node names")
 	cmd.Flags().BoolVar(&f.liveMoves, "live-moves", false, "configure live moves, which keep devices connected while their node is drained; implies --ask")
-	cmd.Flags().StringVar(&f.sessionExpiry, "session-expiry", "", "the `DURATION` in EMQX's setting mqtt.session_expiry_interval, such as 2h; without this value, a drain has to disconnect some MQTT 3 clients with persistent sessions instead of keeping them connected")
+	cmd.Flags().StringVar(&f.sessionExpiry, "session-expiry", "", "the `DURATION` in EMQX's setting mqtt.session_expiry_interval, such as 2h; without this value, a drain has to disconnect some MQTT 3 clients with persistent sessions")
 	cmd.Flags().Var(&f.nodePorts, "node-ports", "say which `PORTS` of a host belong to the same node, if EMQX does not report its node names; 1883+8883,1884+8884 means two nodes with two ports each; can be repeated")
 	f.credentials.add(cmd)
 }

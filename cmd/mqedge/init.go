@@ -25,58 +25,38 @@ func newInit() *cobra.Command {
 		Use:        "init [NODE... | PORT...]",
 		Short:      "Write the recommended configuration for your EMQX nodes",
 		SuggestFor: []string{"setup", "new"},
-		Long: `Write the file mqedge.yaml in the current directory, with a configuration that
-terminates TLS in front of the given EMQX nodes. Each NODE is HOST or HOST:PORT, and
-the default port is 1883. A single NODE can also be a DNS name that resolves to all
-nodes. init never overwrites a file. In the container image, init writes into the
-directory mounted at /etc/mqedge.
+		Long: `Write mqedge.yaml in the current directory, or in /etc/mqedge in the container image,
+with a configuration that terminates TLS in front of the given EMQX nodes. Each NODE is
+HOST or HOST:PORT, and the default port is 1883. A single NODE can also be a DNS name
+that resolves to all nodes. Without --cert, init creates a self-signed test certificate
+in cert.pem and key.pem. init never overwrites a file, and writes nothing if it fails.
 
-init tests whether each node expects the PROXY protocol. With 2 to 30 nodes, it also
-tries the delivery check, which publishes a few test messages to see whether the nodes
-form one cluster. With --live-moves, it also tests whether one node can take over a
-session from another. init writes a setting only if its test has succeeded. For each
-setting whose test has failed, init prints what you would have to change in EMQX. If
-EMQX needs a login, add --username and --password-file.
+init tests whether the nodes expect the PROXY protocol, whether 2 to 30 nodes form one
+cluster (the delivery check, which publishes a few messages), and with --live-moves
+whether they take over each other's sessions. It writes only the settings that pass,
+and says what to change in EMQX for the others. If EMQX needs a login, add --username
+and --password-file.
 
-With --gossip or --docker, the edge finds its nodes by service discovery, so init tests
-no node. --gossip also writes agent.yaml, the configuration of the agent that runs on
-every EMQX host and announces the host's nodes. init also creates the key file
-gossip.keys, unless that file exists. With --gossip, the arguments are ports instead of
-nodes: each PORT is the MQTT port of one node on an EMQX host. If a node has several
-ports, join them with +, as in 1883+8883.
+With --gossip, --docker or --offline, init tests no node. It then writes the delivery
+check, which --fast-failover needs, only if you give a login.
 
-With --docker, the edge uses the containers on its own host that have the label
-mqedge.service=emqx. If you give both --docker and --gossip, each agent looks for these
-containers on the agent's host instead.
+--gossip also writes agent.yaml for the agent on each EMQX host, and the key file
+gossip.keys unless it exists. The arguments are then the MQTT ports of the nodes on a
+host. Join several ports of one node with +, as in 1883+8883. With --docker as well,
+each agent finds the containers on its own host.
 
-Without --cert, init creates a self-signed test certificate in cert.pem and key.pem.
+If the nodes are not on this host, --hooks also writes sidecar.yaml for a mqedge on
+each node's host. With --gossip, the agents balance the hook calls instead.
 
-If you give --hooks and the EMQX nodes are not on this host, init also writes
-sidecar.yaml. Run mqedge with that file on each node's host, to balance the node's hook
-calls over the hook servers. With --gossip, you need no sidecar, because the agents
-balance the hook calls.
-
---fast-failover works only if the new configuration has the delivery check. With flags
-such as --gossip or --offline, init cannot try the delivery check on the nodes. With
-these flags, init writes the delivery check only if you also give --username and
---password-file.
-
-With --from FILE, init extends an existing configuration instead of writing a new one.
-It adds what your flags ask for: discovery, --hooks, --live-moves, --fast-failover or
-the login from --username and --password-file. init writes the result to FILE.new, and
-shows a diff. Your names, comments and listed endpoints are kept.
-
-With --from and --gossip, init writes an agent file for each host that has endpoints in
-FILE. If EMQX reports the names of its nodes, you can omit the PORT arguments. If the
-directory of FILE already has agent files, init extends those files too.
+--from FILE adds what your flags ask for to an existing configuration, writes the
+result to FILE.new, and shows a diff. With --gossip, init writes or extends an agent
+file for each host in FILE, and needs no PORT if EMQX reports its node names.
 
 Exit codes:
   0  success
   1  a file already exists, a node does not respond, or only some of the nodes
      expect the PROXY protocol
-  2  the command line is invalid
-
-If init fails, it writes nothing.`,
+  2  the command line is invalid`,
 		Example: `  mqedge init 127.0.0.1
   mqedge init 10.0.0.11 10.0.0.12 10.0.0.13:1884 --live-moves \
       --cert fullchain.pem --key privkey.pem
@@ -139,12 +119,12 @@ If init fails, it writes nothing.`,
 	cmd.Flags().StringVar(&s.Cert, "cert", "", "the `FILE` with the server certificate, followed by its intermediate certificates")
 	cmd.Flags().StringVar(&s.Key, "key", "", "the `FILE` with the private key for the certificate in --cert")
 	cmd.Flags().BoolVar(&s.LiveMoves, "live-moves", false, "configure live moves, which keep devices connected while their node is drained")
-	cmd.Flags().StringVar(&s.SessionExpiry, "session-expiry", "", "the `DURATION` in EMQX's setting mqtt.session_expiry_interval, such as 2h; without this value, a drain has to disconnect some MQTT 3 clients with persistent sessions instead of keeping them connected")
-	cmd.Flags().BoolVar(&s.FastFailover, "fast-failover", false, "configure the edge to disconnect the devices of a node that hangs or is cut off from its cluster, so that they reconnect to another node")
+	cmd.Flags().StringVar(&s.SessionExpiry, "session-expiry", "", "the `DURATION` in EMQX's setting mqtt.session_expiry_interval, such as 2h; without this value, a drain has to disconnect some MQTT 3 clients with persistent sessions")
+	cmd.Flags().BoolVar(&s.FastFailover, "fast-failover", false, "disconnect the devices of a node that hangs or is cut off from its cluster, so that they reconnect elsewhere")
 	cmd.Flags().StringSliceVar(&s.Hooks, "hooks", nil, "balance EMQX's hooks over the hook servers at these `ADDRESSES`, separated by commas")
-	cmd.Flags().StringSliceVar(&s.Edges, "gossip", nil, "use gossip, in which agents on the EMQX hosts announce the nodes; give the `ADDRESSES` of your edges, separated by commas")
-	cmd.Flags().BoolVar(&s.Docker, "docker", false, "let the edge find the EMQX nodes by the labels of their Docker containers")
-	cmd.Flags().BoolVar(&offline, "offline", false, "do not contact the nodes; the configuration then gets the delivery check only if you give --username and --password-file")
+	cmd.Flags().StringSliceVar(&s.Edges, "gossip", nil, "let agents on the EMQX hosts announce the nodes to the edges at these `ADDRESSES`, separated by commas")
+	cmd.Flags().BoolVar(&s.Docker, "docker", false, "use the Docker containers on this host that have the label mqedge.service=emqx")
+	cmd.Flags().BoolVar(&offline, "offline", false, "do not contact the nodes")
 	cmd.Flags().StringVar(&from, "from", "", "extend a copy of this configuration `FILE`, instead of writing a new one")
 	credentials.add(cmd)
 	return cmd

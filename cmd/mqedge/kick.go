@@ -24,21 +24,17 @@ func newKick() *cobra.Command {
 		Use:   "kick CLIENT_ID | FILTERS",
 		Short: "Disconnect a client or a group, and optionally block it for a time",
 		Long: `Disconnect an MQTT client from this edge. The client can reconnect at once, unless you
-block it with --for. With --for, all edges of the gossip cluster disconnect the client,
-and refuse the client for the time that you give. A block applies only in mqedge. To
-ban a client on all of EMQX's listeners, use EMQX's own list of banned clients.
+block it on all edges with --for. A block does not apply to clients that reach EMQX
+directly; use EMQX's list of banned clients for those.
 
-To disconnect a group of clients, give the filters of mqedge connections instead of a
-client id. The command counts the matching connections and asks for confirmation, and
-then all edges close these connections. Without a terminal, the command cannot ask, so
-add --yes. To also block the group with --for, use exactly one of the filters
---username, --address, --client-id-prefix and --client-id. If gossip has lost contact
-with an edge, the kick does not reach that edge, and the command names the edge in a
-warning.
+To disconnect a group from all edges, give the filters of mqedge connections. The
+command counts the matching connections and asks for confirmation, so a script needs
+--yes. To block a group, use exactly one of --username, --address, --client-id-prefix
+and --client-id. A warning names any edge that gossip does not reach.
 
 A listener with protocol tcp reads no client ids or user names, so block its clients
-with --address. A client id must match exactly: * is not a wildcard. If a client id
-begins with a dash, write -- before the id.
+with --address. A client id must match exactly: * is not a wildcard. Write -- before an
+id that begins with a dash.
 
 Exit codes:
   0  success
@@ -67,7 +63,7 @@ Exit codes:
 	}
 	f.add(cmd)
 	f.addFilters(cmd, k.orBlocked)
-	cmd.Flags().Var(seconds{&k.Lasts}, "for", "also block the clients, so that all edges refuse them for this `TIME`, such as 1h")
+	cmd.Flags().Var(seconds{&k.Lasts}, "for", "also disconnect the clients from all edges, and refuse them for this `TIME`, such as 1h")
 	cmd.Flags().BoolVar(&k.Local, "local", false, "apply --for, or a kick with filters, on this edge only instead of on all edges")
 	cmd.Flags().BoolVar(&k.DryRun, "dry-run", false, "say how many connections match, and change nothing")
 	cmd.Flags().BoolVar(&k.yes, "yes", false, "do not ask for confirmation of a kick with filters")

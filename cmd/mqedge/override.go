@@ -9,7 +9,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance"
 )
 
-const forceUsage = "keep disconnecting clients even if they will lose their sessions or be unable to reconnect; without this flag, mqedge pauses in these cases"
+const forceUsage = "do not pause, even if the disconnected clients lose their sessions or cannot reconnect"
 
 // checkOverride returns an error if an edge ignores a flag that forces or cancels a move.
 func checkOverride(flag string, o *maintenance.Override) error {

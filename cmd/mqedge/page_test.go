@@ -45,18 +45,17 @@ func leaves(cmd *cobra.Command) []*cobra.Command {
 // commandsAsMarkdown returns the help of the commands. A flag that several of them have with the same meaning is explained once.
 func commandsAsMarkdown(commands []*cobra.Command) string {
 	const header = "\n| flag | meaning |\n|---|---|\n"
-	users := make(map[string][]string) // the commands that have a flag, by the flag's row
+	users := make(map[string]int) // The number of commands that have a flag, by the flag's row.
 	for _, cmd := range commands {
 		for _, row := range flagRows(cmd) {
-			users[row] = append(users[row], "`"+strings.TrimPrefix(cmd.CommandPath(), "mqedge ")+"`")
+			users[row]++
 		}
 	}
 	var b strings.Builder
-	b.WriteString("\n## Common flags\n\nThe flags in this table mean the same in several commands. The section of each command explains " +
-		"that command's other flags.\n\n| flag | meaning | commands |\n|---|---|---|\n")
+	b.WriteString("\n## Common flags\n" + header)
 	for _, row := range slices.Sorted(maps.Keys(users)) {
-		if len(users[row]) > 1 {
-			fmt.Fprintf(&b, "%s %s |\n", strings.TrimSuffix(row, "\n"), strings.Join(users[row], ", "))
+		if users[row] > 1 {
+			b.WriteString(row)
 		}
 	}
 	var previous *cobra.Command
@@ -65,7 +64,7 @@ func commandsAsMarkdown(commands []*cobra.Command) string {
 		previous = cmd
 		var own, common []string
 		for _, row := range flagRows(cmd) {
-			if len(users[row]) == 1 {
+			if users[row] == 1 {
 				own = append(own, row)
 			} else {
 				common = append(common, "`"+regexp.MustCompile(`--[a-z-]+`).FindString(row)+"`")
@@ -75,7 +74,7 @@ func commandsAsMarkdown(commands []*cobra.Command) string {
 			b.WriteString(header + strings.Join(own, ""))
 		}
 		if len(common) > 0 {
-			b.WriteString("\n" + terminal.Hanging("", "[Common flags](#common-flags) of this command: "+strings.Join(common, ", "), 140))
+			b.WriteString("\n" + terminal.Hanging("", "[Common flags](#common-flags): "+strings.Join(common, ", "), 140))
 		}
 	}
 	return b.String()

@@ -20,17 +20,12 @@ func newRebalance() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rebalance UPSTREAM",
 		Short: "Move connected clients to endpoints with fewer clients",
-		Long: `Even out the load of an upstream, for example after an endpoint has joined or
+		Long: `Even out the load of an upstream once, for example after an endpoint has joined or
 recovered. mqedge gradually disconnects clients from the endpoints that have more than
-their fair share, so that these clients reconnect to the other endpoints. If the
-upstream has move: live, mqedge moves a client without disconnecting it, provided that
-this is safe for the client.
+their fair share. With move: live, a client stays connected instead if that is safe for
+it. To rebalance automatically, configure upstreams.NAME.rebalance.
 
-The command rebalances once. To make mqedge rebalance automatically, configure
-upstreams.NAME.rebalance.
-
---cancel ends a rebalance that this command started. The exit code is 4 if an edge runs
-a version that is too old for --cancel or --force.`,
+The exit code is 4 if an edge runs a version that is too old for --cancel or --force.`,
 		Example:           "  mqedge rebalance emqx --over 10m\n  mqedge rebalance emqx --cancel",
 		Args:              takes(1, 1),
 		ValidArgsFunction: f.complete(upstreamNames),
@@ -58,10 +53,10 @@ a version that is too old for --cancel or --force.`,
 		},
 	}
 	f.add(cmd)
-	cmd.Flags().Var(seconds{&over}, "over", "spread the rebalance over this `TIME`, such as 10m, instead of the time in drain.over")
+	cmd.Flags().Var(seconds{&over}, "over", "spread the rebalance over this `TIME`, such as 10m, instead of drain.over")
 	cmd.Flags().BoolVar(&how.Local, "local", false, "rebalance this edge only, not all edges of the gossip cluster")
 	cmd.Flags().BoolVar(&how.Force, "force", false, forceUsage)
-	cmd.Flags().BoolVar(&cancel, "cancel", false, "end the running rebalance; clients that have not moved yet stay on their endpoints")
+	cmd.Flags().BoolVar(&cancel, "cancel", false, "end a rebalance that this command has started")
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		return cmp.Or(exclusive("cancel", "force")(cmd, args), exclusive("cancel", "over")(cmd, args))
 	}

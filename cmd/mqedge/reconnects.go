@@ -20,20 +20,14 @@ func newReconnects() *cobra.Command {
 		Use:        "reconnects [CLIENT_ID]",
 		SuggestFor: []string{"duplicates", "flapping"},
 		Short:      "Find devices that share a client id or reconnect in a loop",
-		Long: `Show the MQTT client ids that reconnect unusually often, with their addresses and
-the likely cause. Two devices with the same client id disconnect each other in a
-loop, and appear here as one id that alternates between two addresses. CLIENT_ID is
-short for --client-id.
+		Long: `Show the MQTT client ids that reconnect unusually often, with their addresses and the
+likely cause, such as two devices with the same id. The command also lists IP addresses
+that make many short connections with changing ids. CLIENT_ID is short for --client-id.
 
-A client id is listed when 10 of its connections end within 5 minutes, and stays listed
-for an hour. Refused connections do not count, and neither do connections that mqedge
-has closed. mqedge only reports these clients and does not block them.
+An id is listed for an hour when 10 of its connections end within 5 minutes. Refused
+connections and those that mqedge has closed do not count. Nobody is blocked.
 
-The command also lists IP addresses that make many short connections with changing
-client ids, as devices with random ids do.
-
-Each edge knows only its own connections. If two devices with the same client id use
-different edges, run this command on each edge to see the addresses of both devices.`,
+Each edge knows only its own connections, so run the command on every edge.`,
 		Example: `  mqedge reconnects
   mqedge reconnects dev-7 --json`,
 		Args:              takesClientID,

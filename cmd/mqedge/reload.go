@@ -16,15 +16,13 @@ func newReload() *cobra.Command {
 		Use:   "reload",
 		Short: "Hot reload the configuration and print changes or errors",
 		Long: `Make a running mqedge read its configuration file again (hot reload), as SIGHUP does.
-The command prints "reloaded", and lists the changed keys on standard error. It never
-shows the values of secrets. If the file has errors, the command prints them, and the
-previous configuration stays in force. If the reload leaves an upstream without
-endpoints, the command prints a warning, but still exits with 0.
+The changed keys are listed on standard error, without secrets. If the file has errors,
+the previous configuration stays in force. An upstream that is left without endpoints
+causes only a warning.
 
-mqedge always reloads the file that it was started with. The flag -c only tells this
-command where to find the admin address and the token. If you have changed admin.bind,
-give the previous address with --admin, because mqedge still listens there until the
-reload.
+mqedge always reloads the file that it was started with; -c only supplies the admin
+address and the token. If you have changed these, give the previous ones with --admin
+and --token-file, because they apply until the reload.
 
 Exit codes: 0 reloaded, 1 mqedge did not respond or the configuration has errors.`,
 		SuggestFor: []string{"hup", "refresh"},

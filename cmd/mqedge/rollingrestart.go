@@ -28,27 +28,18 @@ func newRollingRestart() *cobra.Command {
 		Use:   "rolling-restart [flags] NODE[=VALUE]... -- COMMAND...",
 		Short: "Restart or upgrade EMQX nodes one at a time",
 		Long: `Restart or upgrade EMQX nodes one at a time. For each NODE, rolling-restart checks that
-the other nodes work, drains the node, checks the other nodes again, and runs your
-COMMAND. rolling-restart then waits until the node has restarted and is fit for
-clients, which means that the node passes the checks of mqedge enable --wait. Finally,
-rolling-restart ends the drain. The upstream needs the delivery check
-(health.delivery), which tests whether the nodes form one cluster.
+the other nodes work, drains the node, and runs your COMMAND. It ends the drain when the
+node has restarted and passes the checks of mqedge enable --wait. The upstream needs
+the delivery check (health.delivery), which tests whether the nodes form one cluster.
 
-COMMAND runs on this host, without a shell, and must exit with 0. Write the flags of
-rolling-restart before the --.
+COMMAND runs on this host, without a shell, and must exit with 0. Each {} in COMMAND is
+replaced by the node's VALUE, or else by its name. A name such as node1 is no host for
+ssh, so write NODE=HOST. Without arguments, rolling-restart prints an example with the
+nodes of your edge.
 
-Each {} in COMMAND is replaced by the node's VALUE, or by the node's name if you give
-no VALUE. A name such as node1 or emqx@10.0.0.11 is not a host that ssh can log in to,
-so write NODE=HOST for ssh. If you run rolling-restart without arguments, it prints an
-example command line with the nodes of your edge.
-
-Before it restarts a node, rolling-restart waits up to --return-timeout for the drained
-clients with persistent sessions to reconnect. Some clients never reconnect, because
-they have just lost their power or their network coverage. So when --return-timeout has
-passed, rolling-restart continues if at most 2 % of the node's clients are still
-absent. That limit is rounded up: of 120 clients, 3 may be absent. When the node stops,
-the absent clients lose their sessions, as do all offline devices whose sessions are on
-that node. With --max-absent-percent 0, one absent client stops the rolling restart.
+When a node stops, the offline devices whose sessions are on it lose these sessions. So
+do drained clients that have not reconnected. By default, rolling-restart continues if
+at most 2 % of a node's clients are still absent after --return-timeout.
 
 After a failure or Ctrl-C, the current node stays drained, and the last lines of the
 output say how to continue. The exit codes are the same as for mqedge drain. In
@@ -83,10 +74,10 @@ not become fit in time.`,
 	f.add(cmd)
 	cmd.Flags().Var(seconds{&over}, "over", overUsage)
 	cmd.Flags().Var(seconds{&r.drain.wait.timeout}, "timeout",
-		"limit each step, including COMMAND, to this `TIME`; without this flag, the only limit is on the wait for a restarted node, and is "+numtext.Duration(defaultNodeTimeout))
+		"limit each step, including COMMAND, to this `TIME`; by default, only the wait for a restarted node is limited, to "+numtext.Duration(defaultNodeTimeout))
 	cmd.Flags().Var(seconds{&r.drain.wait.returnTime}, "return-timeout", returnTimeoutUsage)
 	cmd.Flags().Var(&r.drain.wait.maxAbsent, maxAbsentFlag, maxAbsentUsage)
-	cmd.Flags().StringSliceVar(&r.ignored, "ignore", nil, "normally all other nodes must work before a node is restarted; continue even if these `NODES` fail their checks or are drained")
+	cmd.Flags().StringSliceVar(&r.ignored, "ignore", nil, "continue even if these `NODES` fail their checks or are drained")
 	cmd.Flags().BoolVar(&r.resume, "resume", false, "continue an interrupted run: accept that the first NODE is already drained, and run COMMAND for that node again")
 	cmd.Flags().BoolVar(&r.rebalance, "rebalance", false, "after the last restart, even out the clients across the nodes, as mqedge rebalance does")
 	cmd.Flags().BoolVar(&r.drain.dryRun, "dry-run", false, dryRunUsage)

@@ -39,16 +39,12 @@ Reloads and upgrades read the file chosen at startup. mqedge handles these signa
 
   SIGHUP            hot reload; an invalid configuration changes nothing
   SIGUSR1           reopen log files
-  SIGUSR2           upgrade: start a new process from the program file, which
-                    you may have replaced, and pass the connections to the new
-                    process; if the upgrade fails, the old process continues
+  SIGUSR2           upgrade without downtime, as with mqedge upgrade
   SIGTERM, SIGINT   graceful shutdown; a second signal exits at once
 
-To upgrade a container, start a second container while the old container is still
-serving. The two containers must use the same state_file and the same network, and must
-have at least one listener address in common. The new container then waits instead of
-opening its ports. When the old container gets SIGUSR2 or SIGTERM, it hands its
-connections over to the waiting container.
+A container that starts beside a running one waits for its connections if both have
+the same state_file, the same network and a listener address in common. The old
+container hands them over when it gets SIGUSR2 or SIGTERM.
 
 Exit codes: 0 ended by a signal, 1 could not start, 2 invalid command line or configuration.`,
 		Example: "  mqedge run /etc/mqedge/mqedge.yaml",

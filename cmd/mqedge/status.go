@@ -18,13 +18,8 @@ func newStatus() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of a running mqedge",
-		Long: `Show the state of a running mqedge. The output begins with the problems that need your
-attention, and then lists the listeners, endpoints, gossip members and certificates.
-For each problem, it shows the kind, how long the problem has lasted, and a remedy.
-
-With --check, the command works as a monitoring plugin. It exits with 0 if there are no
-problems, and with 1 if there are only warnings. It exits with 2 if a problem is
-critical, or if mqedge does not respond.`,
+		Long: `Show the state of a running mqedge: first its problems, each with a remedy, and then
+the listeners, endpoints, gossip members and certificates.`,
 		SuggestFor: []string{"show", "info", "ps"},
 		Example:    "  mqedge status\n  mqedge status --check",
 		Args:       takes(0, 0),
@@ -50,7 +45,7 @@ critical, or if mqedge does not respond.`,
 	}
 	f.add(cmd)
 	jsonFlag(cmd, &asJSON)
-	cmd.Flags().BoolVar(&check, "check", false, "print only the problems, and exit like a Nagios plugin: 0 for no problems, 1 for warnings, 2 for critical problems")
+	cmd.Flags().BoolVar(&check, "check", false, "print only the problems, and exit like a Nagios plugin: 0 for no problems, 1 for warnings, 2 for a critical problem or if mqedge does not respond")
 	cmd.MarkFlagsMutuallyExclusive("check", "json")
 	return cmd
 }

@@ -17,17 +17,13 @@ func newUpgrade() *cobra.Command {
 		Use:        "upgrade",
 		Short:      "Upgrade, roll back or restart mqedge with zero downtime",
 		SuggestFor: []string{"restart", "update"},
-		Long: `Make the running mqedge start a new process, as SIGUSR2 does, and wait until the new
-process has taken over the connections. On Linux, the upgrade causes no downtime. The
-running mqedge starts the new process from its own program file, so first replace that
-file with the version to which you want to upgrade or roll back. It does not matter
-which binary you use to run this command. The version and the path of the new process
-are printed on standard error.
+		Long: `Make the running mqedge start a new process, as SIGUSR2 does, and wait until that
+process has taken over the connections. On Linux, this causes no downtime. The running
+mqedge starts its own program file, so first replace that file with the version to
+which you want to upgrade or roll back.
 
 If mqedge runs in a container, first start a second container with the same options and
-the new image. The second container waits until this command makes the first container
-hand over its connections. Both containers need the host's network, and a shared volume
-for /var/lib/mqedge.
+the new image. Both need the host's network, and a shared volume for /var/lib/mqedge.
 
 Exit codes: 0 upgraded, 1 mqedge did not respond, or the upgrade failed and the old process
 continues.`,
