@@ -72,8 +72,8 @@ class SiteTest(unittest.TestCase):
         self.assert_fails("![a](https://pictures.example.com/a.png)", "from another host")
 
     def test_a_page_without_a_menu_entry_fails(self):
-        self.write("docs/guides/new.md", "# New\n\nText.\n")
-        self.assert_fails("Text.", "guides/new.md has no menu entry")
+        self.write("docs/guides/gossip.md", "# Gossip\n\nText.\n")
+        self.assert_fails("Text.", "guides/gossip.md has no menu entry")
 
 
 if __name__ == "__main__":
