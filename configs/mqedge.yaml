@@ -53,8 +53,8 @@ admin:
   # A file with a second, read-only token for `protect_reads`, to give to Prometheus. This token cannot read Go's profiles.
   read_token_file: ""
 
-# The pace of drains, and of mqedge's own shutdown. A shutdown is quick unless you set `drain.over` or `drain.delay`. Make it gradual only
-# if another edge can serve the clients meanwhile.
+# How fast mqedge moves or disconnects clients when you drain an endpoint, and when mqedge itself shuts down. A shutdown is quick unless you
+# set `drain.over` or `drain.delay`. Make the shutdown gradual only if another edge can serve the clients meanwhile.
 drain:
   # How long mqedge keeps accepting clients after a shutdown has begun. `/readyz` already returns 503, so that a load balancer can stop
   # sending clients. A value above 0 also spreads the shutdown's disconnects over the time in `drain.over`.
@@ -63,8 +63,8 @@ drain:
   # time.
   #over: 30s
   # How long after `drain.delay` a shutdown closes all remaining connections. It must be at least `drain.over`. A quick shutdown, without
-  # `drain.over` or `drain.delay`, waits only 10 s for HTTP requests and gRPC calls, unless you raise this key above `60s`. In an upgrade of
-  # mqedge, the deadline limits how long the old process keeps connections that it could not hand over.
+  # `drain.over` or `drain.delay`, waits only 10 s for unfinished HTTP requests and gRPC calls, unless you raise this key above `60s`. In an
+  # upgrade of mqedge, the deadline limits how long the old process keeps connections that it could not hand over.
   deadline: 60s
   # Sends MQTT 5 clients a DISCONNECT packet before mqedge closes their connections, as in a drain or shutdown. Some client libraries do not
   # reconnect after this packet.
@@ -92,13 +92,13 @@ listeners:
     # WebSocket, HTTP and gRPC on one port.
     protocol: mqtt
     upstream: emqx                  # The upstream for all clients that match no route. Without it, mqedge refuses these clients.
-    # A client takes the first route whose conditions all match. In names and paths, `*` matches any characters. An empty condition, such as
-    # `client_id: []`, is ignored with a warning.
+    # Rules that send different clients to different upstreams. A client takes the first route whose conditions all match. In a condition on
+    # a name or a path, `*` matches any characters. An empty condition, such as `client_id: []`, is ignored with a warning.
     #routes:
       #- upstream: emqx             # The upstream for the matching clients. Required unless the route has `redirect` or `refuse`.
         #protocol: ""               # Matches the detected protocol. Only for listeners with `protocol: auto`.
         # Matches the client's IP address, such as `10.0.0.0/8`. Behind a load balancer in `proxy_protocol.trust` or
-        # `websocket.trust_forwarded`, this is the address that it passes on.
+        # `websocket.trust_forwarded`, this is the client address that the load balancer passes on.
         #source: []
         # A file with more `source` values, one per line. Changes apply without a reload. If the file becomes invalid, the previous values
         # stay in use.
@@ -116,10 +116,12 @@ listeners:
         #host: []                   # Matches the host of an HTTP, WebSocket or gRPC request, without the port.
         #host_file: ""              # A file with more `host` values, one per line. Changes apply without a reload.
         #path: []                   # Matches HTTP, WebSocket and gRPC requests for this path or below it: `/mqtt` also matches `/mqtt/x`.
-        # Matches requests for exactly this path: `/mqtt` does not match `/mqtt/x`. If the route also has `path`, one match is enough.
+        # Matches requests for exactly this path: `/mqtt` does not match `/mqtt/x`. If the route also has `path`, a request needs to match
+        # only one of the two keys.
         #exact_path: []
         # Matches this percentage of the clients, as in a canary rollout. They are selected by client id, so every edge selects the same
-        # ones. Routes that have otherwise the same conditions take different clients: 10% and 20% take 30% together.
+        # ones. If several routes have otherwise the same conditions, their shares do not overlap, so 10% and 20% take 30% of the clients
+        # together.
         #share: 100%
         # Redirects the matching requests to the same URL with `https://`. The listener needs `protocol: http` or `auto`, and no `tls`.
         #redirect: ""
@@ -128,8 +130,8 @@ listeners:
         # `/emqx/`.
         #strip_path: false
         #add_path: ""               # A prefix for each request's path: `/v2` turns `/api` into `/v2/api`. It is added after `strip_path`.
-        # Headers to set in addition to the listener's `request_headers`, such as `{X-Tenant: blue}`. Values can use the same variables,
-        # such as `$remote_addr`.
+        # Headers to set in addition to the listener's `request_headers`, such as `{X-Tenant: blue}`. The values can use the same variables
+        # as the listener's headers, such as `$remote_addr`.
         #request_headers: {}
     # Headers to set in HTTP, WebSocket and gRPC requests, replacing the client's headers of the same name. The value `""` removes a header.
     # Values can use `$remote_addr $remote_port $server_addr $server_port $scheme $host $http_host $request_uri $proxy_add_x_forwarded_for
@@ -150,7 +152,8 @@ listeners:
         #email: ""                  # The address to which the CA reports problems.
         # The CA's ACME directory. The default is Let's Encrypt's production service.
         #directory: https://acme-v02.api.letsencrypt.org/directory
-        # A PEM file with the CAs to trust for the `directory` URL, as a private ACME CA needs. By default, the system's CAs are trusted.
+        # A PEM file with the CAs to trust for the `directory` URL. You need it for a private ACME CA. By default, the system's CAs are
+        # trusted.
         #ca_file: ""
         # How the CA verifies your host names: `tls-alpn-01` at a TLS listener on port 443, or `http-01` at an HTTP listener on port 80.
         # `auto` can use either, depending on your listeners.
@@ -178,7 +181,7 @@ listeners:
       client_crl_file: ""
       client_expiry_grace: 0s       # How long a client certificate is still accepted after it has expired. Any value above 0 is insecure.
       # The certificate field that identifies a device in routes, logs and the PROXY header, by default the common name. If you choose a
-      # field, even `cn`, mqedge refuses clients that do not have exactly one value in it.
+      # field, even `cn`, mqedge refuses clients whose certificates do not have exactly one value in that field.
       identity: ""
       # The accepted ALPN protocols in order of preference, such as `[mqtt]`. A client that offers only other protocols is refused, unless
       # the list is empty or has the item `any`. Clients without ALPN are always accepted.
@@ -199,7 +202,8 @@ listeners:
         # How many clients can wait for a full handshake. Beyond that, clients are refused with the reason `handshake_rate`. If you omit
         # this key, up to `per_second` clients wait. If you write 0, none do.
         #queue: 0
-        wait: 0s                    # How long a client can wait for a full handshake, in addition to `handshake_timeout`. 0 means no limit.
+        # How long a client can wait for a full handshake. 0 means no limit. The wait does not count towards `handshake_timeout`.
+        wait: 0s
       # Accepts SHA-1, RSA key exchange and other outdated TLS features that old devices need. This is insecure.
       legacy: false
       # Which code encrypts the traffic after the handshake: mqedge's own, or Go's crypto/tls. `go` needs more memory, and makes clients
@@ -218,11 +222,12 @@ listeners:
     # The time limit for a client's TLS handshake. It also limits the request headers on an `http` listener, and the HTTP/2 preface on a
     # `grpc` listener.
     handshake_timeout: 60s
-    # Closes a connection on which neither side has sent anything for this long. An MQTT client with a keepalive is disconnected when the
-    # client itself is silent for this long, or for 1.5 keepalives if that is longer. Does not apply to gRPC.
+    # Closes a connection on which neither side has sent anything for this long. For an MQTT client with a keepalive, only the client's own
+    # silence counts, and the limit is at least 1.5 times its keepalive. Does not apply to gRPC.
     idle_timeout: 600s
     # The allowlist: only clients from these addresses may connect. Behind a load balancer in `proxy_protocol.trust` or
-    # `websocket.trust_forwarded`, mqedge checks the address that it passes on. An empty list allows all clients, with a warning.
+    # `websocket.trust_forwarded`, mqedge checks the client address that the load balancer passes on. Without this key, all clients may
+    # connect. An empty list also allows all clients, with a warning.
     #allow: []
     # A file with more `allow` addresses, one per line. Changes apply to new connections without a reload. An empty file is an error.
     #allow_file: ""
@@ -238,15 +243,15 @@ listeners:
     # How the kernel detects clients that have vanished. Changes apply only to new connections.
     tcp:
       # How long a connection is idle before the kernel sends TCP keepalive probes, in whole seconds. 0 means no probes. If you omit this
-      # key, only gRPC connections are probed, after 30 s, because MQTT has its own keepalive.
+      # key, only gRPC connections are probed, after 30 s. MQTT clients have their own keepalive.
       #keepalive: 0s
       # How long data sent to a client can stay unacknowledged before the kernel closes the connection (TCP_USER_TIMEOUT). `auto` means
-      # about 15 minutes, or for gRPC the longer of 60 s and twice `tcp.keepalive`. Make a value above 0 longer than `tcp.keepalive`. Linux
-      # only.
+      # about 15 minutes, or for gRPC the longer of 60 s and twice `tcp.keepalive`. If you write a duration above 0, make it longer than
+      # `tcp.keepalive`. Linux only.
       user_timeout: auto
     # The maximum number of half-open clients. A client is half-open until an endpoint serves it. At the limit, mqedge closes a slow
-    # half-open client, or the new connection if none is slow. 0 and `auto` mean no limit, because a fixed limit also refuses real devices
-    # when a fleet reconnects.
+    # half-open client, or the new connection if none is slow. 0 and `auto` mean no limit. A fixed limit can also refuse real devices when a
+    # whole fleet reconnects.
     max_half_open: auto
     # Limits the rate of new connections. Excess clients wait in a queue, which admits one client from each IP network in turn, so that a
     # flood from one network cannot hold up the others.
@@ -281,9 +286,9 @@ listeners:
       trust_forwarded: []
       # A path such as `/health`, at which the listener answers a load balancer's health checks, as the admin server does at `/readyz`.
       health_path: ""
-      # Unwraps the WebSocket and sends plain MQTT to the upstream, which must list EMQX's TCP ports, such as 1883. The clients can then
-      # move live like TCP clients. EMQX applies its TCP listener's authentication, zone and limits, and sees no origin, cookies, headers or
-      # path. Needs Linux, and the protocol `mqtt_ws` or `auto`.
+      # Unwraps the WebSocket and sends plain MQTT to the upstream, which must list EMQX's TCP ports, such as 1883. Live moves then work for
+      # these clients as for TCP clients. EMQX applies the authentication, zone and limits of its TCP listener to them, and does not see the
+      # origin, cookies, headers or path of their requests. Needs Linux, and the protocol `mqtt_ws` or `auto`.
       terminate: false
   # A listener for EMQX's hooks or any other gRPC service. In EMQX, set the url of the ExHook server to http://127.0.0.1:9000.
   #hooks:
@@ -296,21 +301,23 @@ upstreams:
   emqx:
     # How a new client's endpoint is chosen. `least_conn` picks the one with the fewest connections, and `round_robin` takes turns.
     # `random_two` picks the less loaded of two random endpoints, which suits sites with several edges. `hash` sends clients with the same
-    # `hash_key` to the same endpoint on every edge (sticky sessions). `first` picks the first working endpoint that is below its
-    # `max_connections`, and is the only method to ignore weights.
+    # `hash_key` to the same endpoint on every edge (sticky sessions). `first` picks the first endpoint in the list that works and is below
+    # its `max_connections`, and is the only method to ignore weights.
     balance: least_conn
-    # What `balance: hash` hashes. If a client lacks this property, its IP address is used. `source_net` is the client's /24 in IPv4, or /64
-    # in IPv6. Behind a load balancer in `proxy_protocol.trust`, the address and `sni` can come from the PROXY header.
+    # The property of a client by which `balance: hash` chooses the endpoint. If a client lacks this property, its IP address is used.
+    # `source_net` is the client's /24 in IPv4, or /64 in IPv6. Behind a load balancer in `proxy_protocol.trust`, the address and `sni` can
+    # come from the PROXY header.
     hash_key: client_id
-    # With `true`, `balance: hash` skips a client's endpoint only if it fails, is drained or is at its `max_connections`. With `false`, it
-    # also skips an endpoint that has far more than its share of the clients, is limited by `slow_start`, or is slow to accept. Use `true`
-    # for brokers that do not form a cluster.
+    # How strictly `balance: hash` keeps to the endpoint that the hash selects. With `true`, a client goes elsewhere only if that endpoint
+    # fails, is drained or has reached its `max_connections`. With `false`, the client also goes elsewhere if that endpoint has far more
+    # than its share of the clients, is limited by `slow_start`, or is slow to accept a connection. Use `true` for brokers that do not form
+    # a cluster.
     hash_strict: false
-    # With `balance: hash`, gRPC calls that have the same value in this header go to the same endpoint. EMQX's hook calls are hashed on the
-    # client id instead.
+    # The name of a gRPC metadata header. With `balance: hash`, calls that have the same value in this header go to the same endpoint.
+    # EMQX's hook calls are hashed on the client id instead.
     hash_metadata: ""
-    # The `:authority` header (host name) of gRPC calls and `grpc` checks, for an ingress that routes by host. By default, it is
-    # `tls.server_name` or else the endpoint's host, with the endpoint's port.
+    # The `:authority` header (host name) of gRPC calls and `grpc` checks, for an ingress that routes by host. By default, mqedge sends the
+    # endpoint's host and port, but uses `tls.server_name` as the host if that key is set.
     authority: ""
     # Sends each client's real address to the endpoint, in this version of the PROXY protocol. EMQX's listener then needs `proxy_protocol =
     # true`. Does not apply to gRPC.
@@ -332,24 +339,24 @@ upstreams:
     # How long mqedge tries to connect to one endpoint before it tries the next. This includes the TLS handshake, and sending the PROXY
     # header and CONNECT.
     connect_timeout: 3s
-    # How long mqedge waits for an endpoint's CONNACK before it tries the next. If you omit this key, mqedge waits up to 120 s when no other
-    # endpoint is left, or when logins are slow there too. A written value is a fixed limit, so allow for a hanging database or hook server,
-    # which can delay EMQX's CONNACK by up to 25 s.
+    # How long mqedge waits for an endpoint's CONNACK before it tries the next endpoint. If you omit this key, mqedge extends the 30 s to at
+    # most 120 s when no other endpoint is left to try, or when logins are slow at the other endpoints too. A value that you write, even
+    # `30s`, is never extended. So leave time for slow logins: a hanging database or hook server can delay EMQX's CONNACK by up to 25 s.
     #connack_timeout: 30s
     # The port on each endpoint's host to which a listener with `protocol: auto` sends WebSocket clients. EMQX uses 8083, or 8084 with TLS.
     websocket_port: 8083
     # How long mqedge waits for the response headers after it has sent a whole HTTP request. 0 means no limit.
     response_timeout: 2m
-    # The maximum number of endpoints to try for one connection or request. 0 means all. Some failed attempts do not count, such as most
-    # that find a closed port.
+    # The maximum number of endpoints to try for one connection or request. 0 means all. Some failed attempts do not count. For example, a
+    # closed port usually does not.
     tries: 3
     # How the kernel detects endpoints that have vanished.
     tcp:
       # The longest time that a connection is idle before the kernel sends TCP keepalive probes, in whole seconds. 0 means no probes.
       keepalive: 30s
       # How long an endpoint can go without acknowledging or reading data before the kernel closes the connection (TCP_USER_TIMEOUT). `auto`
-      # means about 15 minutes, or for gRPC the longer of 60 s and twice `tcp.keepalive`. With `auto`, mqedge closes unacknowledged
-      # connections sooner if their endpoint is down and another works.
+      # means about 15 minutes, or for gRPC the longer of 60 s and twice `tcp.keepalive`. With `auto`, if one endpoint is down and another
+      # works, mqedge does not wait that long to close the connections on which the failed endpoint has stopped acknowledging data.
       user_timeout: auto
     # The local addresses for connections and health checks to the endpoints. Each has its own ephemeral ports, so more addresses allow more
     # connections. By default, the kernel chooses.
@@ -373,15 +380,17 @@ upstreams:
     # Changes clients' packets so that more kinds of clients can stay connected with `move: live`. New settings apply only to new
     # connections. Do not use this section with durable sessions in EMQX 5, because EMQX would publish wills up to 10 minutes late.
     live_move:
-      # The minimum time for which EMQX keeps the session and delays the will of an MQTT 5 or translated client, so that both survive a live
-      # move. It is rounded up to whole seconds. For EMQX 6, write `1s`. For EMQX 4 or 5, write `"off"`, which prolongs no session, but
-      # still delays the wills of persistent sessions by 1 s. `0s` means no grace, or `1s` with `translate`.
+      # The minimum time for which EMQX keeps a client's session and delays its will after a connection ends, so that a live move neither
+      # ends the session nor publishes the will. It applies to MQTT 5 clients and to those that `translate` converts, and is rounded up to
+      # whole seconds. For EMQX 6, write `1s`. For EMQX 4 or 5, write `"off"`, which prolongs no session, but still delays the wills of
+      # persistent sessions by 1 s. The default `0s` means no grace time, but counts as `1s` if `translate` is on.
       grace: 0s
       # Translates MQTT 3.1 and 3.1.1 to MQTT 5 for the clients that need it for a live move. Also set `grace`, which otherwise becomes
       # `1s`, the value for EMQX 6. WebSocket clients are translated only with `websocket.terminate`.
       translate: false
-      # The session expiry for translated clients with a persistent session. Without it, these clients are not translated. Write the value
-      # of EMQX's `mqtt.session_expiry_interval`, because EMQX does not apply that setting to them.
+      # The session expiry that mqedge requests from EMQX when `translate` converts an MQTT 3 client with a persistent session. Without this
+      # key, such clients are not translated. Write the value of EMQX's `mqtt.session_expiry_interval`, because EMQX does not apply that
+      # setting to translated clients.
       session_expiry: 0s
     # Whether a client finds its persistent session on every endpoint, as in an EMQX cluster. With `true`, a drain or rebalance pauses if
     # moved clients lose their sessions, and `mqedge drain --wait` fails. Write `false` for independent brokers, such as Mosquitto.
@@ -399,7 +408,8 @@ upstreams:
         # reason `no_endpoint`, but a gRPC call waits for room until its deadline.
         max_connections: 0
         backup: false               # A backup gets clients only while no other endpoint is available.
-        check_port: 0               # Replaces `health.active.port` for this endpoint. Set it if several nodes share a host.
+        # The port for this endpoint's active health check, in place of `health.active.port`. Set it if several nodes share a host.
+        check_port: 0
     # Adds the endpoints that gossip agents announce under this service name, such as `emqx`. Needs the top-level `gossip` section.
     gossip: ""
     # Discovers endpoints in DNS. If a lookup fails or returns no records, the endpoints stay as they were. If an address is also in
@@ -413,8 +423,8 @@ upstreams:
       # The approximate time between DNS lookups. While no endpoint works, mqedge looks the name up every second.
       #interval: 10s
       #resolver: ""                 # The DNS server to query, such as `10.0.0.2:53`. By default, the system's resolver is used.
-    # Discovers the pods of a Kubernetes Service, and moves the clients of a terminating pod within `drain.over`. mqedge must run in a pod
-    # whose service account may list and watch EndpointSlices.
+    # Discovers the pods of a Kubernetes Service, and gradually moves the clients of a terminating pod, over the time in `drain.over`.
+    # mqedge must run in a pod whose service account may list and watch EndpointSlices.
     #kubernetes:
       #service: emqx-headless       # The name of the Service. `""` turns Kubernetes discovery off.
       # The name of a port of the Service, or the port number on the pods. Optional if the Service has only one port.
@@ -441,7 +451,7 @@ upstreams:
         username: ""
         password: ""                # The password for the `mqtt` check. `${file:/path}` reads it from a file.
         authorization: ""           # The Authorization header for the `http` or `emqx` check, such as `"Basic a2V5OnNlY3JldA=="`.
-      # Passive checks eject an endpoint if too many connections of real clients fail. It then gets no new clients.
+      # Passive checks eject an endpoint if too many connections of real clients fail. An ejected endpoint gets no new clients.
       passive:
         max_fails: 3                # How many failed connections within `fail_timeout` eject an endpoint. 0 means never.
         # The time within which `max_fails` failures eject an endpoint. It is also the interval at which mqedge tests an ejected endpoint.
@@ -450,8 +460,9 @@ upstreams:
       # acknowledges TCP packets. `close` disconnects them gradually, within `drain.over`.
       on_down: keep
       # How to treat an EMQX node that has lost its `client.authenticate` or `client.authorize` hook, and so accepts every client. With
-      # `avoid`, it gets new clients only if no other node works. With `refuse`, it gets none. `use` treats it like any other node. Its
-      # connected clients always stay. mqedge finds such nodes through ExHook and, except with `use`, by test logins with a wrong password.
+      # `avoid`, the node gets new clients only if no other node works. With `refuse`, it never gets new clients. With `use`, it gets
+      # clients like any other node. Clients that are already on the node stay connected in each case. mqedge learns of such a node from the
+      # node's ExHook calls. With `avoid` or `refuse`, mqedge also makes test logins with a wrong password.
       without_hooks: avoid
       # The delivery check finds EMQX nodes that accept clients but are cut off from their cluster (split brain). Once a second, it
       # publishes a test message on each node, and watches for it on the others. If EMQX needs no login, `delivery: {}` is enough.
@@ -472,8 +483,8 @@ upstreams:
     # Marks the endpoints as hook servers, which EMQX calls through ExHook. `exhook: {}` is enough.
     #exhook:
       # Hooks that EMQX calls even if no hook server was up when the node started, in addition to those that your servers register. If no
-      # server has registered a listed hook, mqedge answers its calls with IGNORE ("no opinion"). While a server is down, these calls can
-      # fail instead. For `client.authenticate`, IGNORE can make EMQX refuse logins.
+      # server has registered a listed hook, mqedge answers its calls with IGNORE ("no opinion"). For `client.authenticate`, IGNORE can make
+      # EMQX refuse logins. While a hook server is down, the calls of an unregistered hook can fail instead.
       #hooks:
         # The hook's name in EMQX 5.
         #- name: client.authenticate
@@ -481,27 +492,27 @@ upstreams:
       # The file that keeps the registered hooks and the known EMQX nodes across restarts. It contains no passwords. Each upstream needs its
       # own file, in a writable directory.
       #state_file: ""
-      # How long mqedge waits for a hook server's response. With 0, it stops just before EMQX's `request_timeout`, by 250 ms or 10%,
-      # whichever is less. With a shorter time, even a brief pause of your hook servers can make logins fail.
+      # How long mqedge waits for a hook server's response. With 0, mqedge stops waiting just before EMQX's `request_timeout` ends, with a
+      # margin of 250 ms or 10%, whichever is less. If you set a shorter time, even a brief pause of your hook servers can make logins fail.
       #timeout: 0s
-      # How many other hook servers to try if one becomes unavailable during a `client.authenticate` or `client.authorize` call. A call that
-      # was certainly not processed is sent again without counting.
+      # How many other hook servers to try if one becomes unavailable during a `client.authenticate` or `client.authorize` call. If a server
+      # has certainly not processed a call, mqedge sends the call again, and does not count that retry.
       #retries: 1
       # Repeats a call that a hook server answers with CANCELLED after announcing its shutdown (GOAWAY), as Python's grpcio does for
-      # unprocessed calls. Write `false` if your code can return CANCELLED after processing a call, or your servers could get a message
-      # twice.
+      # unprocessed calls. Write `false` if your code can return CANCELLED after processing a call. Otherwise your servers could get a
+      # message twice.
       #retry_cancelled: true
       # If a `client.authenticate` or `client.authorize` call has no response after this time, mqedge also sends it to a second hook server
       # with spare capacity (hedging). `200ms` is a good value. 0 turns hedging off.
       #hedge_after: 0s
-      # What mqedge answers to EMQX, for each hook, if no hook server responds in time. `error` sends a gRPC error. `deny` also applies if a
-      # hook server returns any error status, such as PERMISSION_DENIED.
+      # What mqedge answers to EMQX, for each hook, if no hook server responds in time. `error` sends a gRPC error. With `deny`, EMQX also
+      # gets a denial if a hook server returns any error status, such as PERMISSION_DENIED.
       #on_failure:
         # The answer to a login if no hook server responds in time. `allow` accepts the client without a password check, and `deny` refuses
-        # it. With `ignore`, EMQX's own authentication decides, and with `error`, its `failed_action`.
+        # it. With `ignore`, EMQX's own authentication decides. With `error`, EMQX's setting `failed_action` decides.
         #client.authenticate: error
         # The answer to a request to publish or subscribe if no hook server responds in time. `allow` permits the request, and `deny`
-        # refuses it. With `ignore`, EMQX's own rules decide, and with `error`, its `failed_action`.
+        # refuses it. With `ignore`, EMQX's own authorization rules decide. With `error`, EMQX's setting `failed_action` decides.
         #client.authorize: error
         # The answer to a `message.ingress` call if no hook server responds in time. EMQX 6.3 and later ask this hook whether to accept a
         # message, and `deny` rejects the message.
@@ -516,14 +527,15 @@ upstreams:
       # How many `early_ack` calls can wait. The queue also holds at most 64 MiB, or twice `max_message_size` if that is more. Further calls
       # are dropped, and counted in the metrics.
       #early_ack_queue: 65536
-      # Hides `client.disconnected` calls with the reason `takenover` from the hook servers. EMQX makes these calls after a device has
-      # reconnected, so they can make it look offline. Set this key if a hook server tracks which devices are online.
+      # Hides `client.disconnected` calls with the reason `takenover` from the hook servers. EMQX makes such a call for a device's old
+      # connection after the device has reconnected, so the call can make a connected device look offline. Set this key if a hook server
+      # tracks which devices are online.
       #hide_takeovers: false
       # The ExHook version in which mqedge calls the hook servers. By default, it negotiates with each server, and prefers EMQX's version.
       # The v1 calls of EMQX 4 are never converted.
       #call_as: ""
-      # Limits the concurrent calls of each kind to one hook server. For a single limit, set the endpoint's `max_connections` instead.
-      # Excess calls wait in queues of up to 16,384 calls each, and get the `on_failure` answer if they time out.
+      # Limits the concurrent calls of each kind to one hook server. For one limit on all kinds together, set the endpoint's
+      # `max_connections` instead. Excess calls wait in queues of up to 16,384 calls each, and get the `on_failure` answer if they time out.
       #in_flight:
         # The maximum number of concurrent `client.authenticate` and `client.authorize` calls to one hook server.
         #deciding: 16384
