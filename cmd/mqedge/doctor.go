@@ -29,8 +29,8 @@ func newDoctor() *cobra.Command {
 		SuggestFor: []string{"diagnose"},
 		Long: `Check whether this host is suitable for a configuration: open files, listeners' ports
 and port conflicts, ephemeral ports, kernel queues, connection tracking, memory, the
-configured files and the endpoints. Each finding shows the command that corrects it.
-doctor itself changes nothing.
+configured files and the endpoints. Each finding shows the command that corrects the
+problem. doctor itself changes nothing.
 
 ` + defaultConfigHelp + `
 If neither exists, or with -c "", only the host's general settings are checked.
@@ -38,8 +38,9 @@ If neither exists, or with -c "", only the host's general settings are checked.
 As root, doctor also names the process that uses a port, and checks whether the mqedge
 service or process that runs FILE may open its files.
 
-doctor makes a short MQTT connection to each endpoint. To find a split brain, it also
-publishes a few messages on each node, below the topic mqedge/delivery.
+doctor makes a short MQTT connection to each endpoint. To find nodes that are cut off
+from their cluster, it also publishes a few messages on each node, below the topic
+mqedge/delivery.
 
 Exit codes:
   0  no errors or warnings

@@ -21,9 +21,9 @@ import (
 
 // Other commands have these flags too.
 const (
-	overUsage          = "spread the drain over this `TIME`, such as 30s, instead of drain.over; live moves may take longer"
+	overUsage          = "spread the drain over this `TIME`, such as 30s, instead of the time in drain.over; live moves may take longer"
 	timeoutUsage       = "with --wait, give up waiting after this `TIME`"
-	returnTimeoutUsage = "after the last client has left, wait up to this `TIME` for the moved clients to reconnect; with 0, only a lost session fails the command"
+	returnTimeoutUsage = "after the last client has left, wait up to this `TIME` for the moved clients to reconnect; with 0, do not wait for them, but still fail if a client has lost its session"
 	dryRunUsage        = "change nothing, and say how many clients would stay connected, and why the others would reconnect"
 )
 
@@ -39,22 +39,28 @@ func newDrain() *cobra.Command {
 		Short: "Move clients away from a node, an endpoint or a host",
 		Long: `Empty a node or an endpoint before maintenance. mqedge sends it no new clients, and
 gradually disconnects its clients, so that they reconnect to the other endpoints. With
-move: live, a client stays connected instead if that is safe for it (a live move). The
-drain lasts until you run mqedge enable.
+move: live, a client stays connected instead if that is safe for it (a live move). To
+end the drain, run mqedge enable.
 
 NODE means all endpoints of that EMQX node, in all upstreams. ENDPOINT is the address
-or name of one endpoint. HOST is an IP address, a host name, or the name of an endpoint
-or a node. With a name, --host also drains the unnamed endpoints at the same address,
-unless another named node is there too.
+or name of one endpoint. You can omit UPSTREAM if only one upstream has that endpoint.
 
-A drain pauses if the other endpoints refuse the moved clients, or if these clients
-lose their sessions. But the last endpoint of an upstream is drained without a pause.
-Only in a terminal does the command ask first, so add --unless-last in scripts.
+HOST is an IP address, a host name from an endpoint's address, or the name of an
+endpoint or a node. If you name an endpoint or a node, --host also drains the unnamed
+endpoints on the same host, unless another named node is on that host too.
 
---wait also waits until the moved clients with persistent sessions have reconnected. In
-a large fleet, some device has always just lost power or coverage and stays absent, so
-add --max-absent-percent 2 in scripts. The sessions of offline devices stay on the
-node. Only EMQX's own node evacuation can move them.
+A drain pauses if the other endpoints do not accept the moved clients, or if these
+clients lose their sessions. To continue anyway, repeat the command with --force.
+
+If all other endpoints of the upstream are already drained, the drain disconnects all
+clients without pausing. The command asks for confirmation only in a terminal, so add
+--unless-last in scripts.
+
+--wait waits until the endpoint is empty and the moved clients with persistent sessions
+have reconnected. By default, it fails if even one of them stays absent. In a large
+fleet, some device has always just gone offline, so add --max-absent-percent 2 in
+scripts. The sessions of offline devices stay on the node, and are lost when it stops.
+Only EMQX's own node evacuation can move them.
 
 Check with mqedge members that all edges are alive before you drain. An edge that is
 already unreachable may keep clients on the node, but the command only warns about that

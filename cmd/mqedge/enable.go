@@ -34,7 +34,8 @@ check), and shows no sign that it lacks its ExHook hooks. Checks that you have n
 configured are skipped. A node is not fit if it accepts a wrong password that the other
 nodes refuse.
 
-A hook server is fit once it is connected and has answered OnProviderLoaded.
+A hook server is fit once it is connected and has answered OnProviderLoaded, the call
+in which a server registers its hooks.
 
 The exit codes are the same as for mqedge drain.`,
 		Example:           "  mqedge enable emqx node2\n  mqedge enable node2 --wait --timeout 5m\n  mqedge enable --host 10.0.0.12",

@@ -19,7 +19,7 @@ const importNotes = `Each line that needs your decision gets a note on stderr:
 
 The severity is "information", "stricter than before" or "looser than before". Looser
 means that mqedge might admit clients or requests that FILE refuses. A listener with
-such a note is left out, unless you accept the risk with --accept-looser.
+such a note is left out, unless you accept the risk with --accept-looser=FILE:LINE.
 
 The import then checks the new configuration, and ends with a table that says whether
 mqedge serves each port of FILE as before, differently or not at all.
@@ -29,9 +29,10 @@ Otherwise it gets tcp, which works for any traffic.
 
 Exit codes:
   0  success
-  1  a listener with a looser note was left out, or a server that might proxy
-     clients to an MQTT broker
-  2  there is nothing to import, or FILE is not a configuration of this proxy`
+  1  the import left out a listener with a looser note, or a server that might
+     proxy clients to an MQTT broker (see --accept-left-out)
+  2  there is nothing to import, or FILE is not a configuration of the proxy
+     that the command names`
 
 func newImport() *cobra.Command {
 	cmd := &cobra.Command{
@@ -111,9 +112,9 @@ directories, name all of them in the same order.
 
 func importFlags(cmd *cobra.Command, o *convert.Options, verbose *bool) {
 	cmd.Flags().BoolVar(verbose, "verbose", false, "also print repeated notes, and notes that need no decision")
-	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener although the directive at `FILE:LINE` is marked as looser; can be repeated; without a value, accepts all such directives")
+	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener although the directive at `FILE:LINE` is marked as looser, so that mqedge may admit clients that your current proxy refuses; can be repeated; without a value, accepts all such directives")
 	cmd.Flags().Lookup(convert.AcceptFlag).NoOptDefVal = convert.AcceptAll
-	cmd.Flags().StringArrayVar(&o.AcceptLeftOut, convert.AcceptLeftOutFlag, nil, "succeed without the server at `FILE:LINE`, although it may serve MQTT clients; can be repeated; without a value, accepts all such servers")
+	cmd.Flags().StringArrayVar(&o.AcceptLeftOut, convert.AcceptLeftOutFlag, nil, "let the import succeed without the server at `FILE:LINE`, although that server may serve MQTT clients; can be repeated; without a value, accepts all such servers")
 	cmd.Flags().Lookup(convert.AcceptLeftOutFlag).NoOptDefVal = convert.AcceptAll
 	cmd.Flags().StringVar(&o.Protocol, "protocol", "", "the protocol for all listeners (`mqtt|tcp`), instead of a guess for each")
 	cmd.RegisterFlagCompletionFunc("protocol", cobra.FixedCompletions([]string{"mqtt", "tcp"}, cobra.ShellCompDirectiveNoFileComp))

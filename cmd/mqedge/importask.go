@@ -14,10 +14,10 @@ import (
 )
 
 const importAsking = `The import contacts no server unless you add --ask, or a flag that implies it:
---live-moves, --username or --password-file. It then tests the endpoints that may be
-MQTT brokers, as mqedge init does, and writes the protocol, checks and node names that
-have passed. The tests publish a few messages, and cause at most one failed login on
-each host.`
+--live-moves, --username or --password-file. With --ask, the import tests the endpoints
+that may be MQTT brokers, as mqedge init does. It writes the protocol, health checks
+and node names that these tests confirm. The tests publish a few messages, and cause at
+most one failed login on each host.`
 
 // askFlags are the flags with which an import asks the endpoints.
 type askFlags struct {

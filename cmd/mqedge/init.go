@@ -31,26 +31,28 @@ HOST or HOST:PORT, and the default port is 1883. A single NODE can also be a DNS
 that resolves to all nodes. Without --cert, init creates a self-signed test certificate
 in cert.pem and key.pem. init never overwrites a file, and writes nothing if it fails.
 
-init tests whether the nodes expect the PROXY protocol, whether 2 to 30 nodes form one
-cluster (the delivery check, which publishes a few messages), and with --live-moves
-whether they take over each other's sessions. It writes only the settings that pass,
-and says what to change in EMQX for the others. If EMQX needs a login, add --username
-and --password-file.
+init tests whether the nodes expect the PROXY protocol. With 2 to 30 nodes, it tries
+the delivery check, which publishes a few messages to see whether they form one
+cluster. With --live-moves, it tests whether they take over each other's sessions. init
+writes a setting only if its test succeeds, and otherwise says what to change in EMQX.
+If EMQX needs a login, add --username and --password-file.
 
 With --gossip, --docker or --offline, init tests no node. It then writes the delivery
-check, which --fast-failover needs, only if you give a login.
+check, which --fast-failover needs, only if you give --username and --password-file.
 
 --gossip also writes agent.yaml for the agent on each EMQX host, and the key file
 gossip.keys unless it exists. The arguments are then the MQTT ports of the nodes on a
 host. Join several ports of one node with +, as in 1883+8883. With --docker as well,
 each agent finds the containers on its own host.
 
-If the nodes are not on this host, --hooks also writes sidecar.yaml for a mqedge on
-each node's host. With --gossip, the agents balance the hook calls instead.
+If the nodes are not on this host, --hooks also writes sidecar.yaml. Run mqedge with
+that file on each node's host, to balance the node's hook calls. With --gossip, the
+agents balance these calls instead.
 
 --from FILE adds what your flags ask for to an existing configuration, writes the
-result to FILE.new, and shows a diff. With --gossip, init writes or extends an agent
-file for each host in FILE, and needs no PORT if EMQX reports its node names.
+result to FILE.new, and shows a diff. With both --from and --gossip, init writes or
+extends an agent file for each host in FILE, and needs no PORT if EMQX reports its node
+names.
 
 Exit codes:
   0  success

@@ -29,8 +29,9 @@ directly; use EMQX's list of banned clients for those.
 
 To disconnect a group from all edges, give the filters of mqedge connections. The
 command counts the matching connections and asks for confirmation, so a script needs
---yes. To block a group, use exactly one of --username, --address, --client-id-prefix
-and --client-id. A warning names any edge that gossip does not reach.
+--yes. To block a group with --for, use exactly one of --username, --address,
+--client-id-prefix and --client-id. The kick misses an edge that gossip cannot reach,
+and a warning names that edge.
 
 A listener with protocol tcp reads no client ids or user names, so block its clients
 with --address. A client id must match exactly: * is not a wildcard. Write -- before an

@@ -45,29 +45,24 @@ func leaves(cmd *cobra.Command) []*cobra.Command {
 // commandsAsMarkdown returns the help of the commands. A flag that several of them have with the same meaning is explained once.
 func commandsAsMarkdown(commands []*cobra.Command) string {
 	const header = "\n| flag | meaning |\n|---|---|\n"
-	users := make(map[string]int) // The number of commands that have a flag, by the flag's row.
+	users := make(map[string][]string) // The commands that have a flag, by the flag's row.
 	for _, cmd := range commands {
 		for _, row := range flagRows(cmd) {
-			users[row]++
+			users[row] = append(users[row], "`"+strings.TrimPrefix(cmd.CommandPath(), "mqedge ")+"`")
 		}
 	}
 	var b strings.Builder
-	b.WriteString("\n## Common flags\n" + header)
-	for _, row := range slices.Sorted(maps.Keys(users)) {
-		if users[row] > 1 {
-			b.WriteString(row)
-		}
-	}
+	b.WriteString("\n## Common flags\n" + header + commonFlagRows(users))
 	var previous *cobra.Command
 	for _, cmd := range commands {
 		b.WriteString(helpAsMarkdown(cmd, previous))
 		previous = cmd
 		var own, common []string
 		for _, row := range flagRows(cmd) {
-			if users[row] == 1 {
+			if len(users[row]) == 1 {
 				own = append(own, row)
 			} else {
-				common = append(common, "`"+regexp.MustCompile(`--[a-z-]+`).FindString(row)+"`")
+				common = append(common, "`"+flagOfRow(row)+"`")
 			}
 		}
 		if len(own) > 0 {
@@ -79,6 +74,26 @@ func commandsAsMarkdown(commands []*cobra.Command) string {
 	}
 	return b.String()
 }
+
+// commonFlagRows returns the rows that several commands have. If a flag has two such rows, a row names its commands unless
+// it has more of them than the other row.
+func commonFlagRows(users map[string][]string) string {
+	rows := slices.DeleteFunc(slices.Sorted(maps.Keys(users)), func(row string) bool { return len(users[row]) == 1 })
+	var b strings.Builder
+	for _, row := range rows {
+		hasWiderUse := func(other string) bool {
+			return other != row && flagOfRow(other) == flagOfRow(row) && len(users[other]) >= len(users[row])
+		}
+		if slices.ContainsFunc(rows, hasWiderUse) {
+			b.WriteString(strings.Replace(row, "` | ", "` | in "+strings.Join(users[row], ", ")+": ", 1))
+		} else {
+			b.WriteString(row)
+		}
+	}
+	return b.String()
+}
+
+func flagOfRow(row string) string { return regexp.MustCompile(`--[a-z-]+`).FindString(row) }
 
 // helpAsMarkdown returns the heading, the help and the examples of a command. A subcommand omits the paragraphs that its previous sibling
 // has too, and a usage line is omitted if it only repeats the heading.

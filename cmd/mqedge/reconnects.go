@@ -24,8 +24,9 @@ func newReconnects() *cobra.Command {
 likely cause, such as two devices with the same id. The command also lists IP addresses
 that make many short connections with changing ids. CLIENT_ID is short for --client-id.
 
-An id is listed for an hour when 10 of its connections end within 5 minutes. Refused
-connections and those that mqedge has closed do not count. Nobody is blocked.
+If 10 connections of a client id end within 5 minutes, the id is listed for an hour.
+Refused connections and those that mqedge has closed do not count. mqedge only reports
+these clients, and does not block them.
 
 Each edge knows only its own connections, so run the command on every edge.`,
 		Example: `  mqedge reconnects

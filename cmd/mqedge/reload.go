@@ -22,7 +22,7 @@ causes only a warning.
 
 mqedge always reloads the file that it was started with; -c only supplies the admin
 address and the token. If you have changed these, give the previous ones with --admin
-and --token-file, because they apply until the reload.
+and --token-file, because mqedge keeps using them until the reload.
 
 Exit codes: 0 reloaded, 1 mqedge did not respond or the configuration has errors.`,
 		SuggestFor: []string{"hup", "refresh"},

@@ -33,9 +33,9 @@ node has restarted and passes the checks of mqedge enable --wait. The upstream n
 the delivery check (health.delivery), which tests whether the nodes form one cluster.
 
 COMMAND runs on this host, without a shell, and must exit with 0. Each {} in COMMAND is
-replaced by the node's VALUE, or else by its name. A name such as node1 is no host for
-ssh, so write NODE=HOST. Without arguments, rolling-restart prints an example with the
-nodes of your edge.
+replaced by the node's VALUE, or else by its name. ssh cannot log in to a node name such
+as node1, so write NODE=HOST for ssh. Without arguments, rolling-restart prints an
+example with the nodes of your edge.
 
 When a node stops, the offline devices whose sessions are on it lose these sessions. So
 do drained clients that have not reconnected. By default, rolling-restart continues if

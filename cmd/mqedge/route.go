@@ -19,16 +19,18 @@ func newRoute() *cobra.Command {
 		Use:        "route LISTENER [UPSTREAM SHARE]",
 		Short:      "Show a listener's routes, or set a route's share of clients",
 		SuggestFor: []string{"routes", "split"},
-		Long: `Without UPSTREAM, show the routes of a listener, with the number of clients that each
-upstream has and that still have to move.
+		Long: `Without UPSTREAM, show the routes of a listener, how many clients each upstream has,
+and how many clients still have to move after a change.
 
 With UPSTREAM and SHARE, set the percentage of clients for the route to that upstream,
 on all edges that gossip reaches. Clients that now belong to another upstream are
 disconnected gradually, over the time in drain.over. The share overrides the
-configuration file until you change it in the file, or give the word "file" as SHARE.
+configuration file until you change that route's share in the file. To return to the
+configured share, write the word "file" as SHARE.
 
-If the new upstream does not accept the clients, mqedge pauses. Then set the previous
-share again, or continue with mqedge route LISTENER --force.`,
+If the new upstream does not accept the clients, mqedge stops disconnecting them. To
+cancel the change, set the previous share again. To continue anyway, run
+mqedge route LISTENER --force.`,
 		Example: "  mqedge route front\n  mqedge route front emqx-new 20%\n  mqedge route front emqx-new file",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 && len(args) != 3 {

@@ -42,9 +42,9 @@ Reloads and upgrades read the file chosen at startup. mqedge handles these signa
   SIGUSR2           upgrade without downtime, as with mqedge upgrade
   SIGTERM, SIGINT   graceful shutdown; a second signal exits at once
 
-A container that starts beside a running one waits for its connections if both have
-the same state_file, the same network and a listener address in common. The old
-container hands them over when it gets SIGUSR2 or SIGTERM.
+To upgrade a container, start a second one with the same state_file, the same network
+and at least one of the same listener addresses. The new container waits until the old
+one gets SIGUSR2 or SIGTERM, and then takes over its connections.
 
 Exit codes: 0 ended by a signal, 1 could not start, 2 invalid command line or configuration.`,
 		Example: "  mqedge run /etc/mqedge/mqedge.yaml",
