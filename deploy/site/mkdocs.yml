@@ -5,7 +5,7 @@ docs_dir: ../../docs
 site_dir: ../../dist/site
 strict: true
 use_directory_urls: false # guides/dns.md becomes guides/dns.html, which any web server can serve.
-hooks: [render.py, check.py]
+hooks: [render.py, tables.py, check.py]
 
 # The key repo_url is not used, because it makes every page ask GitHub's API for the number of stars.
 extra:
@@ -13,6 +13,7 @@ extra:
 
 theme:
   name: material
+  custom_dir: theme
   font: false # The default fonts come from Google.
   logo: icon.svg
   favicon: icon.svg
@@ -22,7 +23,7 @@ extra_css: [site.css]
 
 plugins:
   - search:
-      separator: '[\s\-_./,:=()`]+' # A search for "timeout" then finds idle_timeout.
+      separator: '[\s\-./,:=()]+' # A search for idle_timeout then finds listeners.NAME.idle_timeout.
 
 markdown_extensions:
   - pymdownx.highlight

@@ -9,8 +9,7 @@ from mkdocs.structure.files import File, Files
 
 log = logging.getLogger("mkdocs.site")  # A warning fails the build, because mkdocs.yml sets strict.
 
-HERE = Path(__file__).resolve().parent
-ASSETS = [HERE / "site.css", HERE / "../../edge/admin/ui/icon.svg"]
+DASHBOARD_FILES = Path(__file__).resolve().parents[2] / "edge/admin/ui"
 
 # The other files below docs are tests, and the sources of diagrams.
 PUBLISHED_SUFFIXES = {".md", ".svg", ".png", ".proto"}
@@ -30,8 +29,8 @@ def github_anchor(heading, separator):
 
 def on_files(files, config):
     published = [file for file in files if is_published(file, config)]
-    assets = [File(asset.name, str(asset.parent), config["site_dir"], config["use_directory_urls"]) for asset in ASSETS]
-    return Files(published + assets)
+    icon = File("icon.svg", str(DASHBOARD_FILES), config["site_dir"], config["use_directory_urls"])
+    return Files([*published, icon])
 
 
 def is_published(file, config):

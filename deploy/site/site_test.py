@@ -11,7 +11,8 @@ SETTINGS = f"""
 INHERIT: {HERE}/mkdocs.yml
 docs_dir: docs
 site_dir: site
-hooks: [{HERE}/render.py, {HERE}/check.py]
+hooks: [{HERE}/render.py, {HERE}/tables.py, {HERE}/check.py]
+theme: {{custom_dir: {HERE}/theme}}
 extra: {{repository: "https://code.example.com/main"}}
 nav: [README.md, guides/dns.md]
 """
@@ -58,6 +59,10 @@ class SiteTest(unittest.TestCase):
 
     def test_headings_have_the_anchors_that_github_gives_them(self):
         self.assert_renders("[a](../README.md#drain---wait--more)", 'href="../index.html#drain---wait--more"')
+
+    def test_a_cell_names_its_column_and_shows_a_pipe_without_its_backslash(self):
+        table = "| flag | **value** |\n|---|---|\n| a | b |\n| c | `mqtt\\|tcp` |"
+        self.assert_renders(table, '<td data-column="value"><code>mqtt|tcp</code></td>')
 
     def test_a_link_to_a_missing_page_fails(self):
         self.assert_fails("[a](missing.md)", "missing.md")
