@@ -29,6 +29,7 @@ markdown_extensions:
   - pymdownx.highlight
   - pymdownx.superfences
   - sane_lists
+  - pymdownx.tasklist: {custom_checkbox: true}
   - toc: {permalink: true, toc_depth: 3}
 
 nav:

@@ -12,7 +12,7 @@ log = logging.getLogger("mkdocs.site")  # A warning fails the build, because mkd
 DASHBOARD_FILES = Path(__file__).resolve().parents[2] / "edge/admin/ui"
 
 # The other files below docs are tests, and the sources of diagrams.
-PUBLISHED_SUFFIXES = {".md", ".svg", ".png", ".proto"}
+PUBLISHED_SUFFIXES = {".md", ".svg", ".png", ".jpg", ".gif", ".proto"}
 
 LINK_OR_CODE_BLOCK = re.compile(r"^```.*?^```$|\]\((?P<path>\.\./[^)#\s]*)(?P<anchor>#[^)\s]*)?\)", re.MULTILINE | re.DOTALL)
 
@@ -43,7 +43,10 @@ def is_published(file, config):
 
 def is_pointer(path):
     """A pointer is a page of one line that says where its content has moved. Only paths in the repository lead to it."""
-    return path.suffix == ".md" and path.read_text(encoding="utf-8").count("\n") == 1
+    if path.suffix != ".md":
+        return False
+    text = path.read_text(encoding="utf-8")
+    return text.count("\n") == 1 and "](" in text
 
 
 def on_page_markdown(markdown, page, config, files):

@@ -54,6 +54,14 @@ class SiteTest(unittest.TestCase):
         self.assert_renders("[a](../docs_test.go)", 'href="https://code.example.com/main/docs/docs_test.go"')
         self.assertFalse((self.root / "site/docs_test.go").exists())
 
+    def test_a_pointer_is_not_published(self):
+        self.write("docs/install.md", "See [DNS](guides/dns.md).\n")
+        self.assert_renders("Text.", "Text.")
+        self.assertFalse((self.root / "site/install.html").exists())
+
+    def test_a_checklist_has_check_boxes(self):
+        self.assert_renders("- [ ] Test a reload.", 'type="checkbox"')
+
     def test_a_code_block_is_not_rewritten(self):
         self.assert_renders("```text\n[a](../../missing.md)\n```", "[a](../../missing.md)")
 
@@ -77,7 +85,7 @@ class SiteTest(unittest.TestCase):
         self.assert_fails("![a](https://pictures.example.com/a.png)", "from another host")
 
     def test_a_page_without_a_menu_entry_fails(self):
-        self.write("docs/guides/gossip.md", "# Gossip\n\nText.\n")
+        self.write("docs/guides/gossip.md", "# Gossip\n")
         self.assert_fails("Text.", "guides/gossip.md has no menu entry")
 
 
