@@ -25,15 +25,18 @@ class SiteTest(unittest.TestCase):
         self.root = Path(directory.name)
         self.write("mkdocs.yml", SETTINGS)
         self.write("CONTRIBUTING.md", "# Contributing\n\n## Release\n")
-        self.write("docs/README.md", "# Manual\n\n## `drain --wait` & more\n")
+        self.write_in_docs("README.md", "# Manual\n\n## `drain --wait` & more\n")
 
     def write(self, name, text):
         path = self.root / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text)
 
+    def write_in_docs(self, name, text):
+        self.write(Path("docs", name), text)
+
     def build(self, guide):
-        self.write("docs/guides/dns.md", f"# DNS\n\n{guide}\n")
+        self.write_in_docs("guides/dns.md", f"# DNS\n\n{guide}\n")
         return subprocess.run(["mkdocs", "build"], cwd=self.root, capture_output=True, text=True)
 
     def assert_renders(self, guide, expected):
@@ -50,12 +53,12 @@ class SiteTest(unittest.TestCase):
         self.assert_renders("[a](../../CONTRIBUTING.md#release)", 'href="https://code.example.com/main/CONTRIBUTING.md#release"')
 
     def test_a_test_of_the_manual_is_linked_and_not_published(self):
-        self.write("docs/docs_test.go", "package docs_test\n")
+        self.write_in_docs("docs_test.go", "package docs_test\n")
         self.assert_renders("[a](../docs_test.go)", 'href="https://code.example.com/main/docs/docs_test.go"')
         self.assertFalse((self.root / "site/docs_test.go").exists())
 
     def test_a_pointer_is_not_published(self):
-        self.write("docs/install.md", "See [DNS](guides/dns.md).\n")
+        self.write_in_docs("install.md", "See [DNS](guides/dns.md).\n")
         self.assert_renders("Text.", "Text.")
         self.assertFalse((self.root / "site/install.html").exists())
 
@@ -85,8 +88,8 @@ class SiteTest(unittest.TestCase):
         self.assert_fails("![a](https://pictures.example.com/a.png)", "from another host")
 
     def test_a_page_without_a_menu_entry_fails(self):
-        self.write("docs/guides/gossip.md", "# Gossip\n")
-        self.assert_fails("Text.", "guides/gossip.md has no menu entry")
+        self.write_in_docs("guides/new.md", "# New\n")
+        self.assert_fails("Text.", "guides/new.md has no menu entry")
 
 
 if __name__ == "__main__":
