@@ -24,7 +24,7 @@ access_log:
   # the file.
   path: "-"
   # `json` writes one JSON object per line, and `nginx` the default format of nginx's stream module. Any other value is a template like
-  # nginx's `log_format`. These variables are also the fields of `json`: `$remote_addr $remote_port $proxy_protocol_addr $forwarded_addr
+  # nginx's `log_format`. Both templates and `json` have these variables: `$remote_addr $remote_port $proxy_protocol_addr $forwarded_addr
   # $time_local $time_iso8601 $protocol $status $bytes_sent $bytes_received $session_time $upstream_addr $upstream_bytes_sent
   # $upstream_bytes_received $upstream_connect_time $endpoint_name $listener $ssl_protocol $ssl_cipher $ssl_server_name $ssl_client_s_dn_cn
   # $mqtt_client_id $mqtt_username $mqtt_version $mqtt_keepalive $connack_code $disconnect_by $disconnect_code $reason $error`. HTTP
@@ -62,16 +62,18 @@ drain:
   # How long a drain takes to empty an endpoint. Writing this key, even as `30s`, also makes a shutdown spread its disconnects over this
   # time.
   #over: 30s
-  # How long after `drain.delay` a shutdown closes all remaining connections. It must be at least `drain.over`. A quick shutdown, without
-  # `drain.over` or `drain.delay`, waits only 10 s for unfinished HTTP requests and gRPC calls, unless you raise this key above `60s`. In an
-  # upgrade of mqedge, the deadline limits how long the old process keeps connections that it could not hand over.
+  # The time limit for a shutdown, counted from the end of `drain.delay`. mqedge then closes all remaining connections. The limit must be at
+  # least `drain.over`. A quick shutdown, without `drain.over` or `drain.delay`, waits only 10 s for unfinished HTTP requests and gRPC
+  # calls, unless you raise this key above `60s`. In an upgrade of mqedge, the deadline limits how long the old process keeps connections
+  # that it could not hand over.
   deadline: 60s
   # Sends MQTT 5 clients a DISCONNECT packet before mqedge closes their connections, as in a drain or shutdown. Some client libraries do not
   # reconnect after this packet.
   send_disconnect: false
 
-# The file that keeps drains, changed shares of routes and blocked clients across restarts. By default, it is in `$STATE_DIRECTORY`, which
-# systemd sets, or else at the path in `gossip.state_file` with `.records` appended. If neither is set, mqedge saves nothing.
+# The file that keeps drains, blocked clients and the shares set with `mqedge route` across restarts. By default, it is in
+# `$STATE_DIRECTORY`, which systemd sets. Without that variable, its path is `gossip.state_file` with `.records` appended. If neither is
+# set, mqedge saves nothing.
 state_file: ""
 
 # Reloads the configuration file once it has changed and then stayed the same for 2 s (hot reload). If the new file is invalid, the running
@@ -97,7 +99,7 @@ listeners:
     #routes:
       #- upstream: emqx             # The upstream for the matching clients. Required unless the route has `redirect` or `refuse`.
         #protocol: ""               # Matches the detected protocol. Only for listeners with `protocol: auto`.
-        # Matches the client's IP address, such as `10.0.0.0/8`. Behind a load balancer in `proxy_protocol.trust` or
+        # Matches the client's IP address, such as `10.0.0.0/8`. Behind a load balancer listed in `proxy_protocol.trust` or
         # `websocket.trust_forwarded`, this is the client address that the load balancer passes on.
         #source: []
         # A file with more `source` values, one per line. Changes apply without a reload. If the file becomes invalid, the previous values
@@ -120,8 +122,7 @@ listeners:
         # only one of the two keys.
         #exact_path: []
         # Matches this percentage of the clients, as in a canary rollout. They are selected by client id, so every edge selects the same
-        # ones. If several routes have otherwise the same conditions, their shares do not overlap, so 10% and 20% take 30% of the clients
-        # together.
+        # ones. Routes whose other conditions are the same take different clients, so 10% and 20% take 30% of the clients together.
         #share: 100%
         # Redirects the matching requests to the same URL with `https://`. The listener needs `protocol: http` or `auto`, and no `tls`.
         #redirect: ""
@@ -167,8 +168,8 @@ listeners:
         #state_dir: /var/lib/mqedge/acme
       min_version: "1.2"            # The oldest accepted TLS version. `"1.0"` and `"1.1"` are insecure, so use them only for old devices.
       max_version: ""               # The newest accepted TLS version, by default 1.3.
-      # The accepted cipher suites for TLS 1.2 and older. Those of TLS 1.3 are always enabled. An empty list, or the item `default`, stands
-      # for all secure suites. The item `legacy` stands for the insecure suites with RSA key exchange, or with CBC and SHA-256.
+      # The accepted cipher suites for TLS 1.2 and older. The suites of TLS 1.3 are always enabled. An empty list, or the item `default`,
+      # stands for all secure suites. The item `legacy` stands for the insecure suites with RSA key exchange, or with CBC and SHA-256.
       cipher_suites: []
       # The accepted key exchange groups, by default all. The post-quantum (MLKEM) groups work only in TLS 1.3, so also list a classical
       # group such as `x25519` for older devices.
@@ -192,8 +193,8 @@ listeners:
       # Allows TLS session resumption, which spares returning clients the expensive full handshake. Write `false` only if session tickets
       # make your devices fail.
       session_tickets: true
-      # A file with the keys for TLS session tickets, so that clients can resume after a restart, and on other edges with the same file.
-      # mqedge creates a missing file with mode 0600. By default, the keys are only in memory.
+      # A file with the keys for TLS session tickets, so that clients can resume their TLS sessions after mqedge restarts, and on other
+      # edges with the same file. mqedge creates a missing file with mode 0600. By default, the keys are only in memory.
       ticket_keys_file: ""
       # Limits the rate of full TLS handshakes, which cost much CPU time. Resumed sessions do not count.
       full_handshakes:
@@ -206,7 +207,7 @@ listeners:
         wait: 0s
       # Accepts SHA-1, RSA key exchange and other outdated TLS features that old devices need. This is insecure.
       legacy: false
-      # Which code encrypts the traffic after the handshake: mqedge's own, or Go's crypto/tls. `go` needs more memory, and makes clients
+      # Which code encrypts the traffic after the handshake: mqedge's own, or Go's crypto/tls. `go` needs more memory, and forces clients to
       # reconnect when you upgrade mqedge or drain their node.
       record_layer: mqedge
     # Reads each client's real address from the PROXY header that a load balancer in front of mqedge sends.
@@ -219,13 +220,13 @@ listeners:
     redirect: ""
     # The port in the URL to which the listener or its routes redirect. With 0, the URL has no port, so clients use 443.
     redirect_port: 0
-    # The time limit for a client's TLS handshake. It also limits the request headers on an `http` listener, and the HTTP/2 preface on a
-    # `grpc` listener.
+    # The time limit for a client's TLS handshake. It also applies to receiving the request headers on an `http` listener, and the HTTP/2
+    # preface on a `grpc` listener.
     handshake_timeout: 60s
     # Closes a connection on which neither side has sent anything for this long. For an MQTT client with a keepalive, only the client's own
     # silence counts, and the limit is at least 1.5 times its keepalive. Does not apply to gRPC.
     idle_timeout: 600s
-    # The allowlist: only clients from these addresses may connect. Behind a load balancer in `proxy_protocol.trust` or
+    # The allowlist: only clients from these addresses may connect. Behind a load balancer listed in `proxy_protocol.trust` or
     # `websocket.trust_forwarded`, mqedge checks the client address that the load balancer passes on. Without this key, all clients may
     # connect. An empty list also allows all clients, with a warning.
     #allow: []
@@ -239,25 +240,26 @@ listeners:
     max_connections_wait: 30s       # How long a new client can wait at `max_connections` before it is refused.
     # The maximum number of connections from one IP address. Clients behind one NAT address share this limit. 0 means no limit.
     max_connections_per_ip: 0
-    unlimited: []                   # Clients that are exempt from `max_connections_per_ip` and `connect_rate`.
+    unlimited: []                   # The addresses of clients that are exempt from `max_connections_per_ip` and `connect_rate`.
     # How the kernel detects clients that have vanished. Changes apply only to new connections.
     tcp:
       # How long a connection is idle before the kernel sends TCP keepalive probes, in whole seconds. 0 means no probes. If you omit this
-      # key, only gRPC connections are probed, after 30 s. MQTT clients have their own keepalive.
+      # key, only gRPC connections are probed, after 30 s. MQTT needs no probes, because it has its own keepalive.
       #keepalive: 0s
       # How long data sent to a client can stay unacknowledged before the kernel closes the connection (TCP_USER_TIMEOUT). `auto` means
       # about 15 minutes, or for gRPC the longer of 60 s and twice `tcp.keepalive`. If you write a duration above 0, make it longer than
       # `tcp.keepalive`. Linux only.
       user_timeout: auto
-    # The maximum number of half-open clients. A client is half-open until an endpoint serves it. At the limit, mqedge closes a slow
-    # half-open client, or the new connection if none is slow. 0 and `auto` mean no limit. A fixed limit can also refuse real devices when a
-    # whole fleet reconnects.
+    # The maximum number of clients that have connected, but that no endpoint serves yet (half-open). At the limit, mqedge makes room by
+    # disconnecting a slow one, such as one that has sent nothing for 5 s. If none is slow, it refuses the new client. 0 and `auto` mean no
+    # limit. A fixed limit can also refuse real devices when a whole fleet reconnects.
     max_half_open: auto
     # Limits the rate of new connections. Excess clients wait in a queue, which admits one client from each IP network in turn, so that a
     # flood from one network cannot hold up the others.
     connect_rate:
       per_second: 0                 # The maximum number of new connections per second. 0 means no limit.
-      # How many connections are accepted at once after a quiet period. 0 means `per_second`. A value below 1% of `per_second` counts as 1%.
+      # How many connections are accepted at once after a quiet period. 0 means `per_second`. The burst is always at least 1% of
+      # `per_second`.
       burst: 0
       # How many clients can wait for their turn to connect. Beyond that, clients are refused. If you omit this key, up to `per_second`
       # clients wait. If you write 0, none do.
@@ -287,8 +289,8 @@ listeners:
       # A path such as `/health`, at which the listener answers a load balancer's health checks, as the admin server does at `/readyz`.
       health_path: ""
       # Unwraps the WebSocket and sends plain MQTT to the upstream, which must list EMQX's TCP ports, such as 1883. Live moves then work for
-      # these clients as for TCP clients. EMQX applies the authentication, zone and limits of its TCP listener to them, and does not see the
-      # origin, cookies, headers or path of their requests. Needs Linux, and the protocol `mqtt_ws` or `auto`.
+      # WebSocket clients as for TCP clients. EMQX applies its TCP listener's authentication, zone and limits to these clients, and does not
+      # see the origin, cookies, headers or path of their requests. Needs Linux, and the protocol `mqtt_ws` or `auto`.
       terminate: false
   # A listener for EMQX's hooks or any other gRPC service. In EMQX, set the url of the ExHook server to http://127.0.0.1:9000.
   #hooks:
@@ -305,8 +307,8 @@ upstreams:
     # its `max_connections`, and is the only method to ignore weights.
     balance: least_conn
     # The property of a client by which `balance: hash` chooses the endpoint. If a client lacks this property, its IP address is used.
-    # `source_net` is the client's /24 in IPv4, or /64 in IPv6. Behind a load balancer in `proxy_protocol.trust`, the address and `sni` can
-    # come from the PROXY header.
+    # `source_net` is the client's /24 in IPv4, or /64 in IPv6. Behind a load balancer listed in `proxy_protocol.trust`, the client's
+    # address and `sni` can come from the PROXY header.
     hash_key: client_id
     # How strictly `balance: hash` keeps to the endpoint that the hash selects. With `true`, a client goes elsewhere only if that endpoint
     # fails, is drained or has reached its `max_connections`. With `false`, the client also goes elsewhere if that endpoint has far more
@@ -314,7 +316,7 @@ upstreams:
     # a cluster.
     hash_strict: false
     # The name of a gRPC metadata header. With `balance: hash`, calls that have the same value in this header go to the same endpoint.
-    # EMQX's hook calls are hashed on the client id instead.
+    # EMQX's hook calls ignore this key, and are hashed on the MQTT client id.
     hash_metadata: ""
     # The `:authority` header (host name) of gRPC calls and `grpc` checks, for an ingress that routes by host. By default, mqedge sends the
     # endpoint's host and port, but uses `tls.server_name` as the host if that key is set.
@@ -339,9 +341,9 @@ upstreams:
     # How long mqedge tries to connect to one endpoint before it tries the next. This includes the TLS handshake, and sending the PROXY
     # header and CONNECT.
     connect_timeout: 3s
-    # How long mqedge waits for an endpoint's CONNACK before it tries the next endpoint. If you omit this key, mqedge extends the 30 s to at
-    # most 120 s when no other endpoint is left to try, or when logins are slow at the other endpoints too. A value that you write, even
-    # `30s`, is never extended. So leave time for slow logins: a hanging database or hook server can delay EMQX's CONNACK by up to 25 s.
+    # How long mqedge waits for an endpoint's CONNACK before it tries the next endpoint. If you omit this key, mqedge waits 30 s, but up to
+    # 120 s if no other endpoint is left to try or logins are slow at the others too. A value that you write, even `30s`, is a fixed limit,
+    # so leave time for slow logins: a hanging database or hook server can delay EMQX's CONNACK by up to 25 s.
     #connack_timeout: 30s
     # The port on each endpoint's host to which a listener with `protocol: auto` sends WebSocket clients. EMQX uses 8083, or 8084 with TLS.
     websocket_port: 8083
@@ -355,14 +357,14 @@ upstreams:
       # The longest time that a connection is idle before the kernel sends TCP keepalive probes, in whole seconds. 0 means no probes.
       keepalive: 30s
       # How long an endpoint can go without acknowledging or reading data before the kernel closes the connection (TCP_USER_TIMEOUT). `auto`
-      # means about 15 minutes, or for gRPC the longer of 60 s and twice `tcp.keepalive`. With `auto`, if one endpoint is down and another
-      # works, mqedge does not wait that long to close the connections on which the failed endpoint has stopped acknowledging data.
+      # means about 15 minutes, or for gRPC the longer of 60 s and twice `tcp.keepalive`. With `auto`, mqedge closes a connection sooner if
+      # its endpoint is down and has stopped acknowledging data, provided that another endpoint works.
       user_timeout: auto
-    # The local addresses for connections and health checks to the endpoints. Each has its own ephemeral ports, so more addresses allow more
-    # connections. By default, the kernel chooses.
+    # The local addresses for connections and health checks to the endpoints. Each address has its own ephemeral ports, so more addresses
+    # allow more connections. By default, the kernel chooses.
     source_addresses: []
-    # Limits the rate of new connections to a new or recovered endpoint. Excess clients go to other endpoints. If none can take them, the
-    # limit does not apply.
+    # Limits the rate of new connections to a new or recovered endpoint. Excess clients go to other endpoints. If no other endpoint can take
+    # them, the limit does not apply.
     slow_start:
       connects_per_second: 0        # The maximum number of new connections per second to an endpoint in slow start. 0 turns slow start off.
       for: 0s                       # How long slow start lasts after an endpoint has appeared or recovered.
@@ -373,27 +375,28 @@ upstreams:
       disconnects_per_second: 0
       # By how many percent an endpoint can exceed its fair share before a rebalance moves clients away from it.
       threshold_percent: 10
-    # How MQTT clients move in a drain or rebalance, or when discovery removes their endpoint. `reconnect` disconnects them. `live` keeps a
-    # client connected if that is safe for it. `live` requires all endpoints to be in one EMQX cluster, and keeps each CONNECT packet in
-    # memory, including the password.
+    # How MQTT clients move in a drain or rebalance, or when discovery removes their endpoint. `reconnect` disconnects them. `live` moves a
+    # client without disconnecting it, except that a client that cannot be moved safely must reconnect. `live` requires all endpoints to be
+    # in one EMQX cluster, and keeps each CONNECT packet in memory, including the password.
     move: reconnect
-    # Changes clients' packets so that more kinds of clients can stay connected with `move: live`. New settings apply only to new
-    # connections. Do not use this section with durable sessions in EMQX 5, because EMQX would publish wills up to 10 minutes late.
+    # Lets more clients stay connected with `move: live`, such as MQTT 3.1.1 clients with a clean session, by changing the packets that they
+    # send. New settings apply only to new connections. Do not use this section if EMQX 5 has `durable_sessions` enabled, because EMQX would
+    # publish wills up to 10 minutes late.
     live_move:
-      # The minimum time for which EMQX keeps a client's session and delays its will after a connection ends, so that a live move neither
-      # ends the session nor publishes the will. It applies to MQTT 5 clients and to those that `translate` converts, and is rounded up to
-      # whole seconds. For EMQX 6, write `1s`. For EMQX 4 or 5, write `"off"`, which prolongs no session, but still delays the wills of
-      # persistent sessions by 1 s. The default `0s` means no grace time, but counts as `1s` if `translate` is on.
+      # The minimum time for which EMQX keeps a client's session and delays its will after a connection ends, rounded up to whole seconds.
+      # This keeps a live move from ending the session or publishing the will. It applies to MQTT 5 clients and to those that `translate`
+      # converts. For EMQX 6, write `1s`. For EMQX 4 or 5, write `"off"`, which prolongs no session, but still delays the wills of
+      # persistent sessions by 1 s. The default `0s` prolongs no session and delays no will, but counts as `1s` if `translate` is on.
       grace: 0s
-      # Translates MQTT 3.1 and 3.1.1 to MQTT 5 for the clients that need it for a live move. Also set `grace`, which otherwise becomes
-      # `1s`, the value for EMQX 6. WebSocket clients are translated only with `websocket.terminate`.
+      # Translates MQTT 3.1 and 3.1.1 to MQTT 5 for the clients that need MQTT 5 for a live move. Also set `grace`, because it otherwise
+      # becomes `1s`, which is meant for EMQX 6. WebSocket clients are translated only with `websocket.terminate`.
       translate: false
       # The session expiry that mqedge requests from EMQX when `translate` converts an MQTT 3 client with a persistent session. Without this
       # key, such clients are not translated. Write the value of EMQX's `mqtt.session_expiry_interval`, because EMQX does not apply that
       # setting to translated clients.
       session_expiry: 0s
-    # Whether a client finds its persistent session on every endpoint, as in an EMQX cluster. With `true`, a drain or rebalance pauses if
-    # moved clients lose their sessions, and `mqedge drain --wait` fails. Write `false` for independent brokers, such as Mosquitto.
+    # Whether a client finds its persistent session on every endpoint, as in an EMQX cluster. With `true`, if moved clients lose their
+    # sessions, the drain or rebalance pauses and `mqedge drain --wait` fails. Write `false` for independent brokers, such as Mosquitto.
     shared_sessions: true
     # The backend servers. Required unless `gossip`, `dns` or `kubernetes` discovers them. An item can be just an address, as in
     # `[10.0.0.11:1883, 10.0.0.12:1883]`.
@@ -412,13 +415,13 @@ upstreams:
         check_port: 0
     # Adds the endpoints that gossip agents announce under this service name, such as `emqx`. Needs the top-level `gossip` section.
     gossip: ""
-    # Discovers endpoints in DNS. If a lookup fails or returns no records, the endpoints stay as they were. If an address is also in
-    # `endpoints`, the settings there take precedence.
+    # Discovers endpoints in DNS. If a lookup fails or returns no records, the endpoints stay as they were. A discovered address that is
+    # also listed in `endpoints` keeps the settings from that list.
     #dns:
       #name: emqx.example.com       # The DNS name to look up. `""` turns DNS discovery off.
       #port: 1883                   # The port of the discovered endpoints. Required with `type: a`.
-      # With `a`, each IPv4 and IPv6 address of the name becomes an endpoint. With `srv`, each SRV record does, with its port and weight.
-      # The records with the lowest priority number are the primary endpoints, and the others become backups.
+      # With `a`, each IPv4 and IPv6 address of the name becomes an endpoint. With `srv`, each SRV record becomes an endpoint with the
+      # record's port and weight. The records with the lowest priority number are the primary endpoints, and the others become backups.
       #type: a
       # The approximate time between DNS lookups. While no endpoint works, mqedge looks the name up every second.
       #interval: 10s
@@ -442,10 +445,12 @@ upstreams:
         timeout: 2s                 # How long a check can take before it fails.
         rise: 2                     # How many checks in a row must succeed to mark an endpoint as up.
         fall: 3                     # How many checks in a row must fail to mark an endpoint as down.
-        # The port to check. 0 means 18083 for the `emqx` check, and otherwise the endpoint's own port. On a port other than the endpoint's
-        # own, only `mqtt` and `tcp` checks use the upstream's `send_proxy`, and only `mqtt` and `grpc` checks use its `tls`.
+        # The port to check. 0 means 18083 for the `emqx` check, and otherwise the endpoint's own port. If you check a port other than the
+        # endpoint's own, the upstream's `send_proxy` applies only to `mqtt` and `tcp` checks, and its `tls` only to `mqtt` and `grpc`
+        # checks.
         port: 0
-        # The path to request. By default, the `http` check requests `/`, and the `emqx` check requests `availability_check` in EMQX's API.
+        # The path to request. By default, the `http` check requests `/`, and the `emqx` check requests
+        # `/api/v5/load_rebalance/availability_check`.
         path: ""
         # The user name for the `mqtt` check. It is optional, because an endpoint that refuses the login still counts as healthy.
         username: ""
@@ -456,13 +461,13 @@ upstreams:
         max_fails: 3                # How many failed connections within `fail_timeout` eject an endpoint. 0 means never.
         # The time within which `max_fails` failures eject an endpoint. It is also the interval at which mqedge tests an ejected endpoint.
         fail_timeout: 10s
-      # What happens to an endpoint's clients when an active check marks it as down. With `keep`, they stay connected as long as its host
-      # acknowledges TCP packets. `close` disconnects them gradually, within `drain.over`.
+      # What happens to an endpoint's clients when an active check marks it as down. With `keep`, they stay connected as long as the
+      # endpoint's host acknowledges TCP packets. `close` disconnects them gradually, within `drain.over`.
       on_down: keep
       # How to treat an EMQX node that has lost its `client.authenticate` or `client.authorize` hook, and so accepts every client. With
       # `avoid`, the node gets new clients only if no other node works. With `refuse`, it never gets new clients. With `use`, it gets
-      # clients like any other node. Clients that are already on the node stay connected in each case. mqedge learns of such a node from the
-      # node's ExHook calls. With `avoid` or `refuse`, mqedge also makes test logins with a wrong password.
+      # clients like any other node. Clients that are already on the node stay connected in each case. mqedge detects such a node from its
+      # ExHook calls and, with `avoid` or `refuse`, also by test logins with a wrong password.
       without_hooks: avoid
       # The delivery check finds EMQX nodes that accept clients but are cut off from their cluster (split brain). Once a second, it
       # publishes a test message on each node, and watches for it on the others. If EMQX needs no login, `delivery: {}` is enough.
@@ -482,31 +487,32 @@ upstreams:
       #- address: 127.0.0.1:9001
     # Marks the endpoints as hook servers, which EMQX calls through ExHook. `exhook: {}` is enough.
     #exhook:
-      # Hooks that EMQX calls even if no hook server was up when the node started, in addition to those that your servers register. If no
-      # server has registered a listed hook, mqedge answers its calls with IGNORE ("no opinion"). For `client.authenticate`, IGNORE can make
-      # EMQX refuse logins. While a hook server is down, the calls of an unregistered hook can fail instead.
+      # Hooks that mqedge tells EMQX to call, in addition to those that your hook servers register. A node then calls them even if no hook
+      # server was up when it started. If no server has registered a listed hook, mqedge answers that hook's calls with IGNORE ("no
+      # opinion"), which for `client.authenticate` can make EMQX refuse logins. While any hook server is down, these calls can fail instead,
+      # because that server might handle the hook.
       #hooks:
-        # The hook's name in EMQX 5.
+        # The hook's name, as EMQX 5 spells it.
         #- name: client.authenticate
           #topics: []               # The topic filters for a message hook such as `message.publish`. An empty list matches every topic.
       # The file that keeps the registered hooks and the known EMQX nodes across restarts. It contains no passwords. Each upstream needs its
       # own file, in a writable directory.
       #state_file: ""
-      # How long mqedge waits for a hook server's response. With 0, mqedge stops waiting just before EMQX's `request_timeout` ends, with a
-      # margin of 250 ms or 10%, whichever is less. If you set a shorter time, even a brief pause of your hook servers can make logins fail.
+      # How long mqedge waits for a hook server's response. With 0, mqedge waits for EMQX's `request_timeout` minus a margin of 250 ms or
+      # 10%, whichever is less. If you make it wait less than that, even a brief pause of your hook servers can make logins fail.
       #timeout: 0s
-      # How many other hook servers to try if one becomes unavailable during a `client.authenticate` or `client.authorize` call. If a server
-      # has certainly not processed a call, mqedge sends the call again, and does not count that retry.
+      # How many other hook servers to try if one becomes unavailable during a `client.authenticate` or `client.authorize` call. If mqedge
+      # is certain that a server has not processed a call, it sends the call again, without counting towards this limit.
       #retries: 1
-      # Repeats a call that a hook server answers with CANCELLED after announcing its shutdown (GOAWAY), as Python's grpcio does for
-      # unprocessed calls. Write `false` if your code can return CANCELLED after processing a call. Otherwise your servers could get a
+      # Repeats a call if a hook server announces its shutdown (GOAWAY) and then answers CANCELLED. Python's grpcio answers unprocessed
+      # calls this way. Write `false` if your code can return CANCELLED after processing a call, because your servers could then get a
       # message twice.
       #retry_cancelled: true
       # If a `client.authenticate` or `client.authorize` call has no response after this time, mqedge also sends it to a second hook server
       # with spare capacity (hedging). `200ms` is a good value. 0 turns hedging off.
       #hedge_after: 0s
-      # What mqedge answers to EMQX, for each hook, if no hook server responds in time. `error` sends a gRPC error. With `deny`, EMQX also
-      # gets a denial if a hook server returns any error status, such as PERMISSION_DENIED.
+      # What mqedge answers to EMQX, for each hook, if no hook server responds in time. `error` sends a gRPC error. `deny` sends a denial,
+      # and does so also if a hook server returns any error status, such as PERMISSION_DENIED.
       #on_failure:
         # The answer to a login if no hook server responds in time. `allow` accepts the client without a password check, and `deny` refuses
         # it. With `ignore`, EMQX's own authentication decides. With `error`, EMQX's setting `failed_action` decides.
@@ -518,7 +524,7 @@ upstreams:
         # message, and `deny` rejects the message.
         #message.ingress: error
         # The answer to a `message.publish` call if no hook server responds in time. With `deny`, EMQX 4.4 and later drop the message. With
-        # `ignore` or `error`, EMQX publishes it, except that `error` drops it on EMQX 6.3 with both the security profile `hardened` and
+        # `ignore` or `error`, EMQX publishes it. But with `error`, EMQX 6.3 drops it if EMQX has both the security profile `hardened` and
         # `failed_action = deny`.
         #message.publish: error
       # Hooks that mqedge acknowledges at once, so that EMQX does not wait. mqedge queues the calls and delivers them afterwards, in order
@@ -531,11 +537,12 @@ upstreams:
       # connection after the device has reconnected, so the call can make a connected device look offline. Set this key if a hook server
       # tracks which devices are online.
       #hide_takeovers: false
-      # The ExHook version in which mqedge calls the hook servers. By default, it negotiates with each server, and prefers EMQX's version.
-      # The v1 calls of EMQX 4 are never converted.
+      # The ExHook version in which mqedge calls the hook servers. By default, mqedge negotiates with each server, and prefers the version
+      # that EMQX uses. EMQX 4 uses v1, which mqedge never converts to another version.
       #call_as: ""
-      # Limits the concurrent calls of each kind to one hook server. For one limit on all kinds together, set the endpoint's
-      # `max_connections` instead. Excess calls wait in queues of up to 16,384 calls each, and get the `on_failure` answer if they time out.
+      # Limits the concurrent calls to one hook server, separately for three kinds of hooks. For one limit on all kinds together, set the
+      # endpoint's `max_connections` instead. Excess calls wait in queues of up to 16,384 calls each, and get the `on_failure` answer if
+      # they time out.
       #in_flight:
         # The maximum number of concurrent `client.authenticate` and `client.authorize` calls to one hook server.
         #deciding: 16384
@@ -543,16 +550,16 @@ upstreams:
         # The maximum number of concurrent calls to one hook server for hooks that only report an event, such as `client.connected`.
         #notifying: 16384
       # The maximum size of a hook's request or response, including the MQTT payload. For a larger one, EMQX gets the `on_failure` answer.
-      # If you raise it, also raise your hook servers' limit, which is 4 MiB in most gRPC libraries.
+      # If you raise this key, also raise your hook servers' limit, which is 4 MiB in most gRPC libraries.
       #max_message_size: 4MiB
 
-# Makes this process a member of a gossip cluster, in which mqedge processes discover endpoints and share state without a central server. To
-# turn gossip on, give at least one of its keys a value other than the default.
+# Makes this process a member of a gossip cluster, in which mqedge processes discover endpoints and share state without a central server.
+# Gossip is on once any key in this section, such as `join`, differs from its default.
 #gossip:
   #name: ""                         # This member's name, by default the host name. mqedge appends the start time of the process.
   #bind: 0.0.0.0:7946               # The address on which this member listens for gossip, with TCP and UDP.
-  # The address at which other members reach this one, for example through NAT. By default, it is the address in `bind`, or for a wildcard
-  # such as `0.0.0.0`, the local address from which this host reaches the other members.
+  # The address at which other members reach this one, for example through NAT. By default, it is the address in `bind`. If `bind` is a
+  # wildcard such as `0.0.0.0`, it is the local address from which this host reaches the other members.
   #advertise: ""
   # The members to contact in order to join the cluster. Two or three are enough. Host names are resolved again for every attempt.
   #join: []
@@ -566,8 +573,8 @@ upstreams:
   # A file that saves the endpoints learned through gossip, so that they are known at once after a restart.
   #state_file: ""
   # What this edge shares with other edges, besides endpoints. `drains` shares the effects of commands such as `mqedge drain` and `mqedge
-  # kick --for`. `health` shares its observations of endpoints. `tickets` shares the keys for TLS session tickets. `certificates` shares the
-  # certificates from `tls.acme`, including their private keys.
+  # kick --for`. `health` shares what the edge has observed about the endpoints' health. `tickets` shares the keys for TLS session tickets.
+  # `certificates` shares the certificates from `tls.acme`, including their private keys.
   #share: [drains, health, tickets, certificates]
   # The endpoints on this host that this member announces to the edges.
   #announce:
@@ -579,11 +586,11 @@ upstreams:
       #node: ""                     # The EMQX node that the endpoint belongs to. Each node needs a different name, even on different hosts.
       #weight: 1                    # An endpoint with weight 2 gets twice as many connections as one with weight 1.
       #tags: {}                     # Labels of your choice for operators, such as `{zone: b}`.
-      # The PROXY protocol version that the endpoint expects, which this member's check then sends. An edge logs a warning if its upstream's
-      # `send_proxy` differs. By default, the version is unknown.
+      # The PROXY protocol version that the endpoint expects. This member's health check sends a header of that version. An edge logs a
+      # warning if its upstream's `send_proxy` differs from a version that you write here.
       #send_proxy: ""
       # This member's health check of the endpoint. The endpoint is first announced when a check succeeds. From then on, the announcement
-      # says whether it is up, draining or down.
+      # says whether the endpoint is up, draining or down.
       #check:
         # The type of check, as in an upstream's `health.active.type`, but never with TLS. With `none`, the endpoint is announced at once.
         #type: none
