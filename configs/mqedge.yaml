@@ -341,9 +341,9 @@ upstreams:
     # How long mqedge tries to connect to one endpoint before it tries the next. This includes the TLS handshake, and sending the PROXY
     # header and CONNECT.
     connect_timeout: 3s
-    # How long mqedge waits for an endpoint's CONNACK before it tries the next endpoint. If you omit this key, mqedge waits 30 s, but up to
-    # 120 s if no other endpoint is left to try or logins are slow at the others too. A value that you write, even `30s`, is a fixed limit,
-    # so leave time for slow logins: a hanging database or hook server can delay EMQX's CONNACK by up to 25 s.
+    # How long mqedge waits for an endpoint's CONNACK before it tries the next endpoint. If you omit this key, mqedge waits 30 s. It waits
+    # up to 120 s if this is the last endpoint to try, or if logins are slow at the remaining endpoints too. A value that you write, even
+    # `30s`, is a fixed limit, so leave time for slow logins: a hanging database or hook server can delay EMQX's CONNACK by up to 25 s.
     #connack_timeout: 30s
     # The port on each endpoint's host to which a listener with `protocol: auto` sends WebSocket clients. EMQX uses 8083, or 8084 with TLS.
     websocket_port: 8083
