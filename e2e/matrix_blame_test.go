@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"sync/atomic"
 
+	"github.com/mqedge/mqedge/internal/heldport"
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
@@ -36,7 +37,7 @@ func (r *rig) serveAllergic(address, client string) *allergic {
 			}
 		})
 	}
-	a.application = serveApplication(r.t, must.Value(net.Listen("tcp", address))(r.t), p)
+	a.application = serveApplication(r.t, must.Value(heldport.Listen(address))(r.t), p)
 	return a
 }
 
@@ -59,11 +60,15 @@ func (l filteredListener) Accept() (net.Conn, error) {
 // oneClientEjectsNoEndpoint has the strictest passive health, and an endpoint that fails one client again and again.
 func oneClientEjectsNoEndpoint(r *rig) {
 	r.startApplication()
-	address := fmt.Sprint("127.6.0.2:", portOf(r.t, r.app.Addr().String())) // websocket_port is the same for all endpoints
+	// The second endpoint needs the application's port, because websocket_port is the same for all endpoints. Its IP address is derived
+	// from that port, so that no parallel test listens there.
+	port := portOf(r.t, r.app.Addr().String())
+	ip := fmt.Sprintf("127.6.%d.%d", port/256, port%256)
+	address := fmt.Sprint(ip, ":", port)
 	node := r.serveAllergic(address, alice)
 	if r.way == viaAuto && r.name == "mqtt_ws" {
 		// With websocket_port, the endpoint's own address is its MQTT port, and mqedge probes that one.
-		mqttPort := must.Value(net.Listen("tcp", "127.6.0.2:0"))(r.t)
+		mqttPort := must.Value(heldport.Listen(ip + ":0"))(r.t)
 		serveApplication(r.t, mqttPort, protocol{serve: (*application).serveMQTT})
 		address = mqttPort.Addr().String()
 	}
