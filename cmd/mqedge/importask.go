@@ -34,7 +34,7 @@ type importFunc func(convert.Options) (*convert.Result, error)
 func (f *askFlags) add(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.ask, "ask", false, "test the endpoints that may be MQTT brokers, to choose health checks and node names")
 	cmd.Flags().BoolVar(&f.liveMoves, "live-moves", false, "configure live moves, which keep devices connected while their node is drained; implies --ask")
-	cmd.Flags().StringVar(&f.sessionExpiry, "session-expiry", "", "the `DURATION` in EMQX's setting mqtt.session_expiry_interval, such as 2h; without this value, a drain has to disconnect some MQTT 3 clients with persistent sessions")
+	cmd.Flags().StringVar(&f.sessionExpiry, "session-expiry", "", sessionExpiryUsage)
 	cmd.Flags().Var(&f.nodePorts, "node-ports", "say which `PORTS` of a host belong to the same node, if EMQX does not report its node names; 1883+8883,1884+8884 means two nodes with two ports each; can be repeated")
 	f.credentials.add(cmd)
 }

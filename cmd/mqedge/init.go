@@ -16,6 +16,9 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
+const sessionExpiryUsage = "the `DURATION` in EMQX's setting mqtt.session_expiry_interval, such as 2h; " +
+	"without this value, a drain has to disconnect some MQTT 3 clients with persistent sessions"
+
 func newInit() *cobra.Command {
 	var s starter.Setup
 	var offline bool
@@ -121,7 +124,7 @@ Exit codes:
 	cmd.Flags().StringVar(&s.Cert, "cert", "", "the `FILE` with the server certificate, followed by its intermediate certificates")
 	cmd.Flags().StringVar(&s.Key, "key", "", "the `FILE` with the private key for the certificate in --cert")
 	cmd.Flags().BoolVar(&s.LiveMoves, "live-moves", false, "configure live moves, which keep devices connected while their node is drained")
-	cmd.Flags().StringVar(&s.SessionExpiry, "session-expiry", "", "the `DURATION` in EMQX's setting mqtt.session_expiry_interval, such as 2h; without this value, a drain has to disconnect some MQTT 3 clients with persistent sessions")
+	cmd.Flags().StringVar(&s.SessionExpiry, "session-expiry", "", sessionExpiryUsage)
 	cmd.Flags().BoolVar(&s.FastFailover, "fast-failover", false, "disconnect the devices of a node that hangs or is cut off from its cluster, so that they reconnect elsewhere")
 	cmd.Flags().StringSliceVar(&s.Hooks, "hooks", nil, "balance EMQX's hooks over the hook servers at these `ADDRESSES`, separated by commas")
 	cmd.Flags().StringSliceVar(&s.Edges, "gossip", nil, "let agents on the EMQX hosts announce the nodes to the edges at these `ADDRESSES`, separated by commas")
