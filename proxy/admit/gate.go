@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// MaxPerSecond is the maximum rate. A token takes a microsecond then, which times can still represent.
+// MaxPerSecond is the maximum rate. At this rate a token is added every microsecond, which a time.Duration still represents well.
 const MaxPerSecond = 1_000_000
 
 // Limit configures a gate. The zero value admits everybody at once.
 type Limit struct {
 	PerSecond int           // 0 = no limit; at most MaxPerSecond
-	Burst     int           // how many may be admitted at once after a pause; 0 = as many as in one second. It is at least as many as in 10 ms
-	Queue     int           // how many may wait; 0 = none
+	Burst     int           // the size of the token bucket; 0 = PerSecond. It is raised to at least PerSecond/100.
+	Queue     int           // how many arrivals may wait; 0 = none
 	Wait      time.Duration // how long each may wait; 0 = without a limit
 }
 
@@ -43,47 +43,46 @@ type Entry[T any] struct {
 	outcome   Outcome
 	entered   time.Time
 	network   *network[T]
-	inArrival *list.Element // of gate.arrivals
-	inNetwork *list.Element // of network.entries
+	inArrival *list.Element // its element in Gate.arrivals
+	inNetwork *list.Element // its element in network.entries
 }
 
 // Outcome returns the outcome. It must not be called concurrently with methods of the gate.
 func (e *Entry[T]) Outcome() Outcome { return e.outcome }
 
-// Gate admits arrivals according to a [Limit]. The zero value has no limit. The cost of each method does not depend
-// on how many wait. A Gate must not be used concurrently.
+// Gate admits arrivals, such as new connections, according to a [Limit]. Its queue serves their networks round-robin. The zero value has
+// no limit. The cost of a method does not depend on the length of the queue. A Gate must not be used concurrently.
 type Gate[T any] struct {
 	limit  Limit
 	bucket bucket
 
 	arrivals list.List // all waiting *Entry, the oldest first
 	networks map[netip.Prefix]*network[T]
-	turns    list.List    // the same networks, in the order of their next turn
-	bySize   []*list.List // the same networks, by how many entries wait
+	turns    list.List    // the same networks, in round-robin order
+	bySize   []*list.List // bySize[n] lists the networks that have n waiting entries
 	maxSize  int          // index of the last list in bySize that is not empty
 }
 
 // network is a network with waiting entries.
 type network[T any] struct {
 	prefix  netip.Prefix
-	entries list.List // *Entry, the oldest first
-	inTurns *list.Element
-	inSize  *list.Element // of bySize[entries.Len()]
+	entries list.List     // *Entry, the oldest first
+	inTurns *list.Element // its element in Gate.turns
+	inSize  *list.Element // its element in Gate.bySize[entries.Len()]
 }
 
-// NetworkOf returns the network of an address. Its size is what usually belongs to one site or customer (for IPv6 see
-// RFC 6177).
+// NetworkOf returns the /24 or /56 network of an address. That size usually belongs to one site or customer (for IPv6 see RFC 6177).
 func NetworkOf(a netip.Addr) netip.Prefix {
 	a = a.Unmap()
 	bits := 24
 	if a.Is6() {
 		bits = 56
 	}
-	p, _ := a.Prefix(bits) // of the zero Addr: the zero Prefix
+	p, _ := a.Prefix(bits) // The zero Addr gives the zero Prefix.
 	return p
 }
 
-// Configure applies l, also to waiting entries. They stay even if the queue is shorter now. Used tokens are not
+// Configure applies l, also to waiting entries. They stay queued even if l.Queue is smaller than their number. Used tokens are not
 // restored. Call [Gate.Admit] afterwards.
 func (g *Gate[T]) Configure(l Limit, now time.Time) {
 	old := g.limit
@@ -117,12 +116,12 @@ func (g *Gate[T]) Enter(e *Entry[T], from netip.Addr, now time.Time) (displaced 
 	prefix := NetworkOf(from)
 	n := g.networks[prefix]
 	if g.Len() >= g.limit.Queue {
-		if n.size()+1 >= g.maxSize {
+		if n.size()+1 >= g.maxSize { // With e, its own network would be among the largest.
 			e.outcome = Refused
 			return nil
 		}
-		crowd := g.bySize[g.maxSize].Front().Value.(*network[T])
-		displaced = crowd.entries.Back().Value.(*Entry[T])
+		largest := g.bySize[g.maxSize].Front().Value.(*network[T])
+		displaced = largest.entries.Back().Value.(*Entry[T])
 		g.settle(displaced, Refused)
 	}
 	if n == nil {
@@ -139,8 +138,7 @@ func (g *Gate[T]) Enter(e *Entry[T], from netip.Addr, now time.Time) (displaced 
 	return displaced
 }
 
-// Admit admits the entries whose turn has come, then refuses those that have waited too long, and appends both to
-// settled.
+// Admit admits as many entries as the rate allows, and then refuses the entries that have waited too long. It appends both to settled.
 func (g *Gate[T]) Admit(now time.Time, settled []*Entry[T]) []*Entry[T] {
 	for g.Len() > 0 && g.take(now) {
 		n := g.turns.Front().Value.(*network[T])
@@ -186,7 +184,7 @@ func (g *Gate[T]) Cancel(e *Entry[T]) {
 
 func (g *Gate[T]) oldest() *Entry[T] { return g.arrivals.Front().Value.(*Entry[T]) }
 
-// settle removes e, which waits, from the queue.
+// settle removes a waiting entry from the queue, and sets its outcome.
 func (g *Gate[T]) settle(e *Entry[T], o Outcome) {
 	n := e.network
 	g.arrivals.Remove(e.inArrival)
