@@ -2,7 +2,8 @@ package served
 
 import "time"
 
-// Obstacles and reasons for fallbacks, in addition to those of package takeover. They are part of the API and the metrics.
+// A live move gives a connected MQTT client another endpoint without a reconnect. These constants, and the reasons of package takeover, say
+// why a client cannot move (its obstacle) or why a move has failed. They are part of the API and the metrics.
 const (
 	NotMQTT     = "not_mqtt"         // mqedge does not read MQTT on this connection.
 	NotEnabled  = "not_enabled"      // The upstream does not move clients live.
@@ -11,7 +12,7 @@ const (
 	Busy        = "busy"             // The connection is being set up, moved, closed or passed to another process.
 	NoEndpoint  = "no_endpoint"      // No other endpoint is available.
 	LocalLimit  = "local_limit"      // This process is short of memory or open files.
-	MidPacket   = "mid_packet"       // A long packet is passing. No endpoint has got the client's CONNECT, so a later attempt may succeed.
+	MidPacket   = "mid_packet"       // A long packet is in transit. No endpoint has got CONNECT, so a later attempt may succeed.
 
 	// TerminateChanged says that websocket.terminate was turned on or off after the client had connected.
 	TerminateChanged = "terminate_changed"
@@ -19,21 +20,22 @@ const (
 	InternalError = "internal_error" // The move has run into a bug, and the connection was closed.
 )
 
-// Reasons of package takeover that decide what follows a move.
+// These repeat the reasons of package takeover on which callers of [Conn].Move act.
 const (
-	Refused        = "refused"         // The endpoints that have got the client's CONNECT have refused it.
+	Refused        = "refused"         // Every endpoint that got the client's CONNECT has refused it.
 	Unreachable    = "unreachable"     // No endpoint has got the client's CONNECT.
-	SlowClient     = "slow_client"     // The old endpoint's response waits behind data that the client has yet to take.
-	SessionMissing = "session_missing" // No endpoint has taken the client, and at least one has not found its session.
+	SlowClient     = "slow_client"     // The old endpoint's response waits behind data that the client has not read yet.
+	SessionMissing = "session_missing" // No endpoint has accepted the client, and at least one has not found its session.
 	SessionEnded   = "session_ended"   // The takeover has ended a session with expiry 0, as it does in EMQX 6.
 	OldNodeSilent  = "old_node_silent" // The old endpoint has not responded.
 )
 
-// Prospect is what decides about the live move of a client in addition to its obstacle.
+// Prospect supplements a client's obstacle. It says whether a live move would put the session at risk, and which change of the
+// configuration would help.
 type Prospect struct {
-	// Transient is set if the client could move, but its endpoint knows its session with expiry 0. See [SessionEnded].
+	// Transient is set if the client could move, but its session has expiry 0 at the endpoint, so a move may end it. See [SessionEnded].
 	Transient bool
-	// Remedy removes the obstacle, or makes the session one that is not transient.
+	// Remedy would remove the obstacle, or give a transient session an expiry.
 	Remedy Remedy
 	// Termination is what websocket.terminate would do for the client. It is independent of Remedy: either may be enough.
 	Termination Termination
@@ -44,13 +46,14 @@ type Termination uint8
 
 // The effects of websocket.terminate.
 const (
-	TerminationUseless        Termination = iota
-	TerminationSuffices                   // The keys of live_move that the upstream has would do the rest.
-	TerminationMakesTransient             // The same, but the session would be transient, as in [Prospect].
-	TerminationNeedsKeys                  // The upstream also lacks a key of live_move.
+	TerminationUseless        Termination = iota // It would not help.
+	TerminationSuffices                          // The client could move, with the upstream's current live_move settings.
+	TerminationMakesTransient                    // The client could move, but its session would be transient; see [Prospect].
+	TerminationNeedsKeys                         // The upstream would also need a further key of live_move.
 )
 
-// Remedy is what a client lacks to move live. Most are keys of live_move, of which each needs or implies those before it.
+// Remedy is what a client needs to move live. Grace, Translate and SessionExpiry name configuration keys under the upstream's live_move.
+// Each of these keys needs or implies the keys before it.
 type Remedy uint8
 
 // The remedies.
@@ -72,24 +75,24 @@ const (
 	Ended                     // Its connection has ended.
 )
 
-// MoveResult is the result of [Conn].Move. An endpoint's failure counts against that endpoint and leads to the next one, so there is a
-// Reason only if none has taken the client.
+// MoveResult is the result of [Conn].Move. If an endpoint fails, the move tries the next endpoint, so Reason is set only if no endpoint has
+// accepted the client.
 type MoveResult struct {
 	Outcome  MoveOutcome
 	Reason   string // Why the client did not move; empty if it did.
 	Endpoint string // The address of the new endpoint, if the client moved or the reason is [SessionMissing].
-	// LeftEmpty is set if the attempt has left an empty session on that endpoint, which only MQTT 5 can discard.
+	// LeftEmpty is set if the attempt has left an empty session on Endpoint. mqedge can discard such a session only with MQTT 5.
 	LeftEmpty bool
 	Pause     time.Duration // How long the client's packets were held.
 }
 
-// Immovable has the methods Obstacle, Prospect and Move of a [Conn] that is not an MQTT connection.
+// Immovable implements Obstacle, Prospect and Move. Embed it in a [Conn] that is not an MQTT connection.
 type Immovable struct{}
 
 // Obstacle returns [NotMQTT].
 func (Immovable) Obstacle() string { return NotMQTT }
 
-// Prospect returns none.
+// Prospect returns the zero value.
 func (Immovable) Prospect() Prospect { return Prospect{} }
 
 // Move reports that the connection stays.

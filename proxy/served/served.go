@@ -11,34 +11,34 @@ import (
 	"github.com/mqedge/mqedge/proxy/group"
 )
 
-// Conn is a client's connection, or one endless response on an HTTP connection. It stays valid after the connection has ended, and its methods
-// may be called from any goroutine.
+// Conn is a client's connection, or one HTTP response or gRPC call that may never end, such as an event stream. It stays valid after the
+// connection has ended, and its methods may be called from any goroutine.
 type Conn interface {
 	// Info describes the connection as it is now. It does not allocate, because it is called for a million connections at a time.
 	Info() Info
-	// Traits returns what filters and bans compare of the client. It has no address if the connection is that of a load balancer and carries the
-	// requests of many clients. It is zero for a response or a call that its connection stands for.
+	// Traits returns the values that filters and blocks match on. A load balancer's connection that carries many clients' requests has no
+	// address. A response or call has at most the client address that a load balancer has named, because its connection has the rest.
 	Traits() group.Client
-	// Destination returns the upstream that the client would reach if it connected again now, and whether a share takes part in that decision,
-	// or did when the client connected or at an earlier call. The upstream is empty if the client would be refused, if its listener has been
-	// removed, or if Info has no upstream.
+	// Destination returns the upstream that the client would reach if it reconnected now. That is empty if the client would be refused, if
+	// its listener has been removed, or if Info has no upstream. routedByShare says whether a route with a share (a percentage of clients)
+	// applies to the client, or did so when it connected or at an earlier call of Destination.
 	Destination() (upstream string, routedByShare bool)
-	// Misplaced reports whether the client might reach another endpoint of its upstream if it connected again now. It is false if its hash key
-	// belongs to the endpoint that it has.
+	// Misplaced reports whether the client might reach another endpoint of its upstream if it reconnected now. It is false if the client's
+	// hash key maps to its current endpoint.
 	Misplaced() bool
 	// Revoked reports whether the listener's CRLs name the client's certificate or a CA above it. It is false if the certificate is not known.
 	Revoked() bool
-	// Close ends the connection at the next packet boundary, with one of the reasons of package reason. An unfinished exchange may take the given
-	// time. A revoked client is closed at once. Close does not wait.
+	// Close ends the connection at the next packet boundary, with one of the reasons of package reason. An unfinished QoS 2 exchange or
+	// request may take the given time. If Close is called several times, the earliest deadline applies. A client whose certificate is
+	// revoked is closed at once. Close does not wait.
 	//
-	// A live move counts as such an exchange, and tries no further endpoint. When the time is up, which is after half a second at least,
-	// its outstanding login is reset, and then the client is disconnected.
-	// The earliest time of several calls counts.
+	// A live move in progress gets the same time, but at least half a second, and tries no further endpoint. After that, its pending login
+	// is reset, and then the client is disconnected.
 	Close(reason string, within time.Duration)
-	// Obstacle returns why the client cannot move to another endpoint without reconnecting, or "" if it can. If its upstream does not move clients
-	// live, the result is what it would otherwise be, as far as that is known.
+	// Obstacle returns why the client cannot move live, that is, to another endpoint without reconnecting. It returns "" if the client can.
+	// If live moves are off for the upstream, it returns the obstacle that would remain if they were on, as far as that is known.
 	Obstacle() string
-	// Prospect says what else decides whether the client can move.
+	// Prospect says whether a live move would put the session at risk, and which setting would help.
 	Prospect() Prospect
 	// Move tries to give the client another endpoint of its upstream while it stays connected. It does not wait, and calls done once, possibly
 	// before it returns. done must not block. If the attempt costs the client its connection, the access log has the given reason.
@@ -61,12 +61,12 @@ type Info struct {
 	Listener string
 	Since    time.Time // When the connection was accepted.
 
-	// Upstream and Endpoint, an address, are empty while the connection is being set up, and if each of its requests or calls has its own.
+	// Endpoint is an address. Both are empty while the connection is being set up, and if each request or call is balanced separately.
 	Upstream, Endpoint string
-	// Calls is set for gRPC connections, which a process that stops keeps until all others have ended.
+	// Calls is set for gRPC connections. A shutdown keeps them until all other connections have ended.
 	Calls bool
-	// Orphaned is set if the endpoint has closed an MQTT connection, which only waits for its client to notice. It is also set
-	// if the client has neither sent nor taken anything for so long that the endpoint must have tried to.
+	// Orphaned is set if the endpoint has closed an MQTT connection, but the client has not noticed yet. It is also set if the client has
+	// neither sent nor read anything for so long that the endpoint must have tried to close it.
 	Orphaned bool
 	// Opaque is set if mqedge does not read what the connection carries, and so cannot know whether it has an MQTT session.
 	Opaque bool
@@ -94,12 +94,13 @@ type Arrival struct {
 	Session    Session
 }
 
-// Session is what an endpoint has told a client that asked for its persistent session. The values pass between processes and edges.
+// Session says whether an endpoint has resumed a client's persistent session, according to Session Present in its CONNACK. The numeric
+// values are sent to other processes and edges, so they must not change.
 type Session uint8
 
-// An endpoint says nothing to a client that asks for a clean start, or that speaks MQTT 3.1. An adopted connection is Untold too.
+// The values of Session.
 const (
-	Untold Session = iota
+	Untold Session = iota // Unknown: the client asked for no session, speaks MQTT 3.1, was refused, or was adopted in an upgrade.
 	Resumed
 	Missing
 )
