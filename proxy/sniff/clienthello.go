@@ -1,18 +1,18 @@
 package sniff
 
-// ClientHello collects the ClientHello at the start of a stream. It may be spread over several records (RFC 8446 section 5.1).
+// ClientHello reassembles the TLS ClientHello at the start of a stream, which may span several records (RFC 8446 section 5.1).
 type ClientHello struct {
-	Message []byte // so far; at the end nil if the stream begins with something else
-	next    int    // where the next record begins
+	Message []byte // The handshake message so far. It is nil if Add has found that the stream begins with something else.
+	next    int    // The offset of the next record in the stream.
 }
 
-// Add reads the new records of b, which is the stream so far. It returns true if no more are needed.
+// Add reads the new records in b, which is the whole stream so far. It returns true once Message is complete, or there is no ClientHello.
 func (h *ClientHello) Add(b []byte) (done bool) {
 	const handshake, clientHello = 22, 1
 	for {
-		record := b[h.next:]
+		record := b[h.next:] // Its header has 5 bytes: type (1), version (2) and length (2).
 		switch {
-		case len(record) > 0 && record[0] != handshake, len(record) > 1 && record[1] != 3: // the major version, also of TLS 1.3
+		case len(record) > 0 && record[0] != handshake, len(record) > 1 && record[1] != 3: // All TLS has major version 3.
 			h.Message = nil
 			return true
 		case len(record) < 5:
@@ -28,7 +28,7 @@ func (h *ClientHello) Add(b []byte) (done bool) {
 			h.Message = nil
 			return true
 		}
-		if len(h.Message) < 4 {
+		if len(h.Message) < 4 { // The message header has type (1) and length (3).
 			continue
 		}
 		if size := int(h.Message[1])<<16 | int(h.Message[2])<<8 | int(h.Message[3]); len(h.Message) >= 4+size {

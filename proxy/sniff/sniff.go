@@ -24,7 +24,7 @@ const (
 	TLS
 )
 
-// Of returns what a stream that starts with b speaks.
+// Of returns the protocol of a stream that starts with b.
 func Of(b []byte) Opening {
 	const handshake = 22 // RFC 8446 section 5.1
 	switch {
@@ -34,7 +34,7 @@ func Of(b []byte) Opening {
 		return MQTT
 	case b[0] == handshake:
 		return TLS
-	case b[0] < 'A' || b[0] > 'Z':
+	case b[0] < 'A' || b[0] > 'Z': // HTTP begins with a method in capitals.
 		return Unknown
 	case bytes.HasPrefix(b, []byte("PRI ")):
 		return HTTP2
@@ -46,24 +46,27 @@ func Of(b []byte) Opening {
 
 // Head finds the end of the head of an HTTP/1 request.
 type Head struct {
-	Max      int // no more bytes than this are awaited
-	searched int
-	started  bool // the request line is complete
+	Max            int // Complete gives up beyond this many bytes
+	searched       int
+	hasRequestLine bool
 }
 
-// Complete reports whether b, the stream so far, has the whole head, or enough to show that it is no valid one.
+// Complete reports whether b, the stream so far, has the whole head, or enough to show that the head is invalid or too long.
 func (h *Head) Complete(b []byte) bool {
 	if len(b) == 0 {
 		return false
 	}
-	from := max(h.searched-2, 0) // so that a client that sends single bytes does not cause quadratic work
+	// Search only the new bytes, or a client that sends single bytes would cause quadratic work. "\n\r\n" may begin 2 bytes before them.
+	from := max(h.searched-2, 0)
 	h.searched = len(b)
-	if !h.started {
+	if !h.hasRequestLine {
 		end := bytes.IndexByte(b[from:], '\n')
-		if b[0] <= ' ' || b[0] >= 0x7f || end >= 0 && !bytes.Contains(b[:from+end], []byte(" HTTP/")) {
+		badFirstByte := b[0] <= ' ' || b[0] >= 0x7f
+		lacksVersion := end >= 0 && !bytes.Contains(b[:from+end], []byte(" HTTP/"))
+		if badFirstByte || lacksVersion {
 			return true
 		}
-		h.started = end >= 0
+		h.hasRequestLine = end >= 0
 	}
 	return len(b) > h.Max || bytes.Contains(b[from:], []byte("\n\r\n")) || bytes.Contains(b[from:], []byte("\n\n"))
 }

@@ -73,7 +73,7 @@ func FuzzStartOf(f *testing.F) {
 	testfuzz.Fuzz(f, func(t *testing.T, frames []byte) {
 		stream := append([]byte(Preface), frames...)
 		whole := StartOf(stream)
-		if whole.Call && !whole.Known || whole.Ack+frameHeader > len(stream) {
+		if whole.Call && !whole.Known || whole.Ack+frameHeaderSize > len(stream) {
 			t.Fatalf("%+v", whole)
 		}
 		for _, pieces := range testfuzz.Splits(stream) {
