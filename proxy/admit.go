@@ -80,18 +80,17 @@ func (s *setup) admitClient(fields *forwarded.Fields) error {
 	if err := s.identify(fields); err != nil {
 		return err
 	}
-	limitApplies := s.settings.MaxConnectionsPerIP != 0 && s.settings.Limits(s.client.from().Addr())
+	limitApplies := s.settings.MaxConnectionsPerIP != 0 && s.settings.Limits(s.client.realAddr().Addr())
 	needsSlot := limitApplies && s.countedIn&perIPLimit == 0 // A resumed connection may have one already.
 	if needsSlot && !s.acquireSlot(perIPLimit) {
-		return &refusal{reason: reason.MaxPerIP, status: 503, limit: true}
+		return &refusal{reason: reason.MaxPerIP, status: 503, overLimit: true}
 	}
 	return nil
 }
 
-// admitHalfOpen applies MaxHalfOpen.
 func (s *setup) admitHalfOpen() error {
 	if !s.acquireSlot(halfOpenLimit) {
-		// The refusal does not set limit, so [setup.readBeforeRefusing] does not keep the connection half-open to tell the client why.
+		// The refusal does not set overLimit, so [setup.readBeforeRefusing] does not keep the connection half-open to tell the client why.
 		return &refusal{reason: reason.MaxHalfOpen, status: 503}
 	}
 	return nil
@@ -124,17 +123,15 @@ func (s *setup) reclaimSlot(needed slots) (ok bool) {
 	return ok
 }
 
-// releaseSlots releases the slots that the setup holds in any of the given limits.
 func (s *setup) releaseSlots(limits limitSet) {
 	s.listener.limiter.release(slotsOf(&s.client, s.countedIn&limits))
 	s.countedIn &^= limits
 }
 
-// waitForSlot waits in the queue of MaxConnections until the connection has a slot.
 func (s *setup) waitForSlot() error {
 	if err := s.listener.limiter.total.await(s.stream.tcp, s.settings.MaxWaiting, s.settings.MaxWait, s.mayHalfClose()); err != nil {
-		r := notPassed(err, reason.MaxConnections)
-		r.limit = err == errTooMany
+		r := queueRefusal(err, reason.MaxConnections)
+		r.overLimit = err == errTooMany
 		return r
 	}
 	s.countedIn |= listenerLimit
@@ -142,15 +139,14 @@ func (s *setup) waitForSlot() error {
 	return nil
 }
 
-// waitForConnectRate waits until ConnectRate admits the connection.
 func (s *setup) waitForConnectRate() error {
-	if s.settings.ConnectRate.PerSecond == 0 || !s.settings.Limits(s.client.from().Addr()) {
+	if s.settings.ConnectRate.PerSecond == 0 || !s.settings.Limits(s.client.realAddr().Addr()) {
 		return nil
 	}
-	if err := s.listener.connectPacer.pass(s.stream.tcp, s.client.from().Addr(), s.mayHalfClose()); err != nil {
-		r := notPassed(err, reason.ConnectRate)
+	if err := s.listener.connectPacer.wait(s.stream.tcp, s.client.realAddr().Addr(), s.mayHalfClose()); err != nil {
+		r := queueRefusal(err, reason.ConnectRate)
 		// A TLS client is not told why it is refused, because that would cost the handshake that the rate limit is meant to prevent.
-		r.limit = err == errTooMany && s.settings.TLS == nil
+		r.overLimit = err == errTooMany && s.settings.TLS == nil
 		return r
 	}
 	s.renewSettings()

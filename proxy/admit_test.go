@@ -127,7 +127,7 @@ func TestMaxConnectionsHoldsInABurstAndPlacesAreReleased(t *testing.T) {
 		for _, c := range served {
 			c.Close()
 		}
-		testwait.Until(t, "all places free", func() bool { return r.limiter.total.taken.Load() == 0 })
+		testwait.Until(t, "all places free", func() bool { return r.limiter.total.inUse.Load() == 0 })
 		r.lines(t, (round+1)*clients)
 	}
 	for _, l := range r.lines(t, 3*clients) {
@@ -169,7 +169,7 @@ func TestMaxConnectionsPerIPGoesByTheAddressInTheHeader(t *testing.T) {
 		testwait.Until(t, "all places free", func() bool {
 			r.limiter.perIP.mu.Lock()
 			defer r.limiter.perIP.mu.Unlock()
-			return len(r.limiter.perIP.by) == 0
+			return len(r.limiter.perIP.byAddr) == 0
 		})
 	}
 	for _, l := range r.lines(t, 40) {
@@ -199,5 +199,5 @@ func TestALimitThatComesWithAReloadHoldsForNewConnections(t *testing.T) {
 	}
 	r.Configure(before) // the places taken under the limits are still given back
 	served[0].Close()
-	testwait.Until(t, "its place is given back", func() bool { return r.limiter.total.taken.Load() == 4 })
+	testwait.Until(t, "its place is given back", func() bool { return r.limiter.total.inUse.Load() == 4 })
 }

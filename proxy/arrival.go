@@ -7,18 +7,17 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// arrival is a connection whose setup has not begun. It can be listed and closed already. In a storm thousands of them wait for the turn
-// of their handshake, so the much larger [setup] is only taken when it begins.
+// arrival is an accepted connection whose [setup] has not begun. It can already be listed and closed. In a reconnect storm, thousands of
+// connections queue for their TLS handshakes, so the much larger setup is allocated only when the relay starts to work on a connection.
 type arrival struct {
 	conn    *conn
 	pending pendingPair
 }
 
-// newArrival adds a new connection to the table of l.
 func newArrival(l *Listener, tcp *relay.Conn) *arrival {
 	a := new(arrival)
 	a.pending.relay, a.pending.tcp = l.relay, tcp
-	a.conn = &conn{listener: l, id: l.lastID.Add(1), accepted: time.Since(l.began), pair: &a.pending}
+	a.conn = &conn{listener: l, id: l.lastID.Add(1), acceptOffset: time.Since(l.created), pair: &a.pending}
 	peer := access.NewPeer(tcp)
 	a.conn.client = newClient(peer.Addr())
 	a.conn.client.protocolIndex = protocolIndexOf(l.settings.Load().Protocol)
@@ -26,5 +25,5 @@ func newArrival(l *Listener, tcp *relay.Conn) *arrival {
 	return a
 }
 
-// setUp is the function for [relay.Relay.Go].
+// setUp runs the connection's setup. It is passed to [relay.Relay.Go].
 func (a *arrival) setUp() { newSetup(a).run() }

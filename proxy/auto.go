@@ -14,11 +14,12 @@ import (
 	"github.com/mqedge/mqedge/proxy/sniff"
 )
 
-// firstRequestWait is how long an HTTP/2 client may take for its first request, if only that can tell whether it makes gRPC calls.
-// Its settings are not acknowledged meanwhile, which EMQX tolerates for 5 s.
+// firstRequestWait is how long to wait for an HTTP/2 client's first request, if only that request can tell gRPC from plain HTTP/2. The
+// client's SETTINGS frame is not acknowledged meanwhile, which EMQX tolerates for 5 s.
 const firstRequestWait = 2 * time.Second
 
-// autoHandler finds out which protocol the client speaks, and leaves the rest to the handler of that.
+// autoHandler is the [handler] of listeners with protocol auto. It detects the client's protocol, and then switches to that protocol's
+// handler.
 type autoHandler struct{ silent }
 
 func (h autoHandler) read(s *setup) error {
@@ -33,9 +34,10 @@ func (h autoHandler) read(s *setup) error {
 // serve is not reached, because read changes the handler.
 func (autoHandler) serve(*setup) error { return &refusal{reason: reason.UnknownProtocol, status: 400} }
 
-// beginsWithoutTLS reports whether the client speaks a protocol that is served, but without the TLS that the listener has.
+// beginsWithoutTLS reports whether the client of a TLS listener sends plain MQTT or HTTP. It ignores a read error, because the handshake
+// will get the same error.
 func beginsWithoutTLS(s *setup) bool {
-	first, _ := s.stream.peek(s.settings.HandshakeTimeout, func(b []byte) bool { return len(b) > 0 }) // the handshake will have the same error
+	first, _ := s.stream.peek(s.settings.HandshakeTimeout, func(b []byte) bool { return len(b) > 0 })
 	found := sniff.Of(first)
 	return len(first) > 0 && found != sniff.Unknown && found != sniff.TLS
 }
@@ -45,10 +47,10 @@ func (h autoHandler) detect(s *setup) (Protocol, error) {
 		return h.detectHTTP2(s)
 	}
 	first, err := s.stream.peek(s.settings.ConnectTimeout, func(b []byte) bool { return sniff.Of(b) != sniff.Incomplete })
-	missing := s.settings.TLS != nil && s.client.tls() == nil
+	lacksTLS := s.settings.TLS != nil && s.client.tls() == nil
 	switch found := sniff.Of(first); {
 	case err != nil:
-		return "", incomplete(first, err, reason.ConnectTimeout)
+		return "", peekRefusal(first, err, reason.ConnectTimeout)
 	case proxyheader.Resembles(first):
 		return "", &refusal{reason: reason.UnknownProtocol, status: 400, err: proxyheader.ErrUnexpected}
 	case found == sniff.TLS:
@@ -56,9 +58,9 @@ func (h autoHandler) detect(s *setup) (Protocol, error) {
 	case found == sniff.Unknown:
 		return "", &refusal{reason: reason.UnknownProtocol, status: 400, err: fmt.Errorf("the first byte is %#02x, which is neither MQTT nor HTTP", first[0])}
 	case found == sniff.HTTP1:
-		s.http.redirect = missing
+		s.http.redirect = lacksTLS
 		return h.detectHTTP1(s)
-	case missing:
+	case lacksTLS:
 		return "", &refusal{reason: reason.TLSRequired, status: 400, err: errors.New("the client does not use TLS, which this listener requires")}
 	case found == sniff.HTTP2:
 		return h.detectHTTP2(s)
@@ -66,11 +68,10 @@ func (h autoHandler) detect(s *setup) (Protocol, error) {
 	return MQTT, nil
 }
 
-// detectHTTP1 takes a client for one of HTTP, unless its first request asks for MQTT over WebSocket.
 func (autoHandler) detectHTTP1(s *setup) (Protocol, error) {
 	head, err := s.http.readHead(s)
 	if err != nil {
-		s.setProtocol(HTTP) // so that the client is answered
+		s.setProtocol(HTTP) // so that the refusal is sent as an HTTP response
 		return "", err
 	}
 	s.renewSettings()
@@ -81,15 +82,15 @@ func (autoHandler) detectHTTP1(s *setup) (Protocol, error) {
 	return HTTP, nil
 }
 
-// detectHTTP2 returns what a client does with HTTP/2. It makes gRPC calls if it has a route for them, and else sends requests. If
-// that depends on the call, the first request decides, or the peer's own routes if none comes soon.
+// detectHTTP2 returns GRPC if the client's route leads to a gRPC upstream, and otherwise HTTP. If the route depends on the request, the
+// content type of the first request decides. If no request comes in time, the routes for the peer's own address decide.
 func (h autoHandler) detectHTTP2(s *setup) (Protocol, error) {
 	s.renewSettings()
 	s.http.http2 = true
-	switch calls, varies := s.settings.callsOf(&s.peer, s.isForwarder()); {
+	switch calls, perCall := s.settings.grpcUpstreamFor(&s.peer, s.isForwarder()); {
 	case calls == nil:
 		return HTTP, nil
-	case !varies:
+	case !perCall:
 		return GRPC, nil
 	}
 	first, err := s.stream.peekPreface(s.settings.HandshakeTimeout)
@@ -97,24 +98,24 @@ func (h autoHandler) detectHTTP2(s *setup) (Protocol, error) {
 		return "", err
 	}
 	start := sniff.StartOf(first)
-	prompted := !start.Known && !start.Invalid
-	if prompted { // HAProxy and most gRPC libraries wait for the server's settings
-		s.stream.write([]byte(sniff.EmptySettings)) // the next read has the same error
+	sendsSettings := !start.Known && !start.Invalid
+	if sendsSettings { // HAProxy and most gRPC libraries send no request before the server's SETTINGS frame.
+		s.stream.write([]byte(sniff.EmptySettings)) // After an error, the next read fails too.
 		s.stream.peek(firstRequestWait, func(b []byte) bool {
 			start = sniff.StartOf(b)
 			return start.Known || start.Invalid
 		})
 	}
-	if own, _ := s.settings.callsOf(&s.peer, false); start.Call || !start.Known && own != nil {
+	if peerUpstream, _ := s.settings.grpcUpstreamFor(&s.peer, false); start.Call || !start.Known && peerUpstream != nil {
 		return GRPC, nil
 	}
-	if prompted {
+	if sendsSettings {
 		return HTTP, h.dropAck(s)
 	}
 	return HTTP, nil
 }
 
-// dropAck removes the acknowledgement of the settings that detectHTTP2 has sent. net/http would take it for a protocol error.
+// dropAck removes the client's ACK of detectHTTP2's SETTINGS frame from the stream. net/http would take that ACK for a protocol error.
 func (autoHandler) dropAck(s *setup) error {
 	var start sniff.HTTP2Start
 	_, err := s.stream.peekRequest(s.settings.HandshakeTimeout, func(b []byte) bool {
@@ -127,7 +128,7 @@ func (autoHandler) dropAck(s *setup) error {
 	case start.Ack == 0:
 		return &refusal{reason: reason.BadRequest, status: 400, err: errors.New("the client did not acknowledge the HTTP/2 SETTINGS frame")}
 	}
-	taken := make([]byte, start.Ack+len(sniff.EmptySettings))
+	taken := make([]byte, start.Ack+len(sniff.EmptySettings)) // An ACK has the same length as an empty SETTINGS frame.
 	if _, err := io.ReadFull(s.stream.conn, taken); err != nil {
 		return err
 	}

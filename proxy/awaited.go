@@ -7,7 +7,7 @@ import (
 )
 
 // awaitedClient times a step in which a setup waits for its client to send something, such as a PROXY header, a TLS handshake or CONNECT.
-// A client can be closed as slow only during such a step, because a wait for a rate limit or an endpoint is not its fault.
+// The [reclaimer] closes a client as slow only during such a step, because a wait for a rate limit or an endpoint is not its fault.
 //
 // It is part of the setup, and has its own list links, so that waiting allocates nothing.
 type awaitedClient struct {
@@ -17,10 +17,10 @@ type awaitedClient struct {
 	tcp       *relay.Conn
 
 	// These do not change between begin and end.
-	headerSize int // Bytes of the PROXY header, which a load balancer also sends for a silent client.
-	holds      slots
+	headerSize int   // Bytes of the PROXY header, which a load balancer also sends for a silent client.
+	holds      slots // The slots in the listener's limits that closing this client would free.
 
-	// The reclaimer's lock guards these.
+	// The reclaimer's mutex guards these.
 	older, newer *awaitedClient
 	since        time.Time  // When the step began. It is zero unless the client is in the list.
 	candidate    *candidate // It is nil unless the client was ranked as slow during this step.
@@ -38,7 +38,6 @@ type awaitedList struct {
 	n              int64
 }
 
-// push appends a client whose step begins now.
 func (a *awaitedList) push(c *awaitedClient, now time.Time) {
 	c.older, c.since = a.latest, now
 	if a.latest == nil {
@@ -50,7 +49,7 @@ func (a *awaitedList) push(c *awaitedClient, now time.Time) {
 	a.n++
 }
 
-// remove takes c off the list, if it is listed, and invalidates its entries in the ranking.
+// remove takes c off the list, if it is listed, and invalidates its entries in the [slowRanking].
 func (a *awaitedList) remove(c *awaitedClient) {
 	if c.since.IsZero() {
 		return

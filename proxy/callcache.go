@@ -42,5 +42,5 @@ func (c *callCache) add(s *Settings, from *sender, h *grpcrelay.Header, a grpcre
 // allowsCachedDecisions reports whether an earlier admission of the sender under these settings is still valid. It is checked for every
 // call, because address lists, blocks and the validity of a certificate can change without a reload.
 func (s *Settings) allowsCachedDecisions(from *sender) bool {
-	return s.Upholds(&from.peer) && s.admitsHandshake(from.handshake) == nil
+	return s.Upholds(&from.peer) && s.checkHandshake(from.handshake) == nil
 }

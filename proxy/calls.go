@@ -12,25 +12,25 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// callGate decides about the calls of one connection. It implements [grpcrelay.Gate], and so runs in the event loop.
+// callGate makes the access decision for each call on one gRPC connection. It implements [grpcrelay.Gate], and so runs in the event loop.
 type callGate struct {
 	sender
-	conn    *conn
-	home    Calls
-	counted bool // the connection has counted as a client of its route, so its calls do not
+	conn         *conn
+	carrier      Calls // The upstream that carries the connection. It passes calls for other upstreams on.
+	routeCounted bool  // The route's statistics have counted the connection, so they do not count each call.
 
 	cache callCache
 }
 
-// callsPair is the pair of a gRPC connection, with what its gate knows of the peer.
+// callsPair is the conn.pair of a gRPC connection. It gives access to the gate, which knows the peer.
 type callsPair struct {
 	relay.Pair
 	gate *callGate
 }
 
-// serve calls add, which gives the connection to g.home, and counts it as a caller until it ends.
+// serve calls add, which gives the connection to g.carrier. The connection counts in Listener.grpcConns until it ends.
 func (g *callGate) serve(add func(done func(relay.Result)) (relay.Pair, error)) (relay.Pair, error) {
-	callers := &g.conn.listener.callers
+	callers := &g.conn.listener.grpcConns
 	callers.Add(1)
 	pair, err := add(func(res relay.Result) {
 		callers.Add(-1)
@@ -69,19 +69,21 @@ func (g *callGate) decide(s *Settings, h *grpcrelay.Header) grpcrelay.Admission 
 	fields := h.Forwarded()
 	request := &access.Request{Protocol: string(GRPC), Forwarded: &fields, Host: h.Authority(), Target: h.Path()}
 	d, release, refused := g.conn.listener.decideRequest(s, &g.sender, request)
-	if why := g.needsHandshake(s, &d.Client, refused); why != "" && g.endsForHandshake(h.Path(), refused) && !g.conn.closing.Swap(true) {
-		go g.conn.closeGracefully(why, 0) // A gate must not call its upstream.
+	closeReason := g.reasonToReconnect(s, &d.Client, refused)
+	mustReconnect := closeReason != "" && g.mayForceReconnect(h.Path(), refused)
+	if mustReconnect && !g.conn.closing.Swap(true) {
+		go g.conn.closeGracefully(closeReason, 0) // The close calls the upstream, which a gate must not do synchronously.
 	}
-	if !g.counted {
-		g.conn.listener.taken.add(d.Choice)
+	if !g.routeCounted {
+		g.conn.listener.routed.add(d.Choice)
 	}
 	if refused == nil && (d.Upstream() == nil || d.Upstream().Calls == nil) {
-		refused = refusalOf(access.ErrNoRoute)
+		refused = accessRefusal(access.ErrNoRoute)
 	}
 	a := grpcrelay.Admission{Source: g.peer.Addr().Addr(), Release: release}
 	if refused != nil {
-		a.Code, a.Text = statusOf(refused.reason), "mqedge: "+refused.text()
-		if refused.reason == reason.NoRoute { // The caller has its text already, because only operators are told about the routes.
+		a.Code, a.Text = grpcStatusOf(refused.reason), "mqedge: "+refused.text()
+		if refused.reason == reason.NoRoute { // This detail is added after a.Text is set, because only operators may learn about the routes.
 			refused.err = s.missingServerName(&g.conn.client, &g.peer, request)
 		}
 		g.conn.logRequest(accesslog.Record{
@@ -94,14 +96,13 @@ func (g *callGate) decide(s *Settings, h *grpcrelay.Header) grpcrelay.Admission 
 	if d.Client.Forwarded() {
 		a.ForwardedFor, a.Source = d.Client.ForwardedFor(), d.Client.Named().Addr()
 	}
-	if to := d.Upstream().Calls; to != g.home {
+	if to := d.Upstream().Calls; to != g.carrier {
 		a.Destination = to
 	}
 	return a
 }
 
-// statusOf returns the status of a call that is refused for a reason.
-func statusOf(why string) codes.Code {
+func grpcStatusOf(why string) codes.Code {
 	switch why {
 	case reason.Denied, reason.Blocked, reason.NoIdentity, reason.TLSOutdated:
 		return codes.PermissionDenied

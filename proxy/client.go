@@ -17,67 +17,67 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// client is what is known about a client. It is compact, because there may be a million. It is a value without a lock: the setup changes
-// its own copy, and publishes that.
+// client is what is known about a client. It is compact, because there may be a million. It has no lock: the [setup] changes its own copy,
+// and then copies that to the conn.
 type client struct {
 	connect       packedConnect
 	extra         *extra // Never nil. Copies and other clients share it, so it is replaced instead of changed.
 	peerIP        [16]byte
 	peerPort      uint16
-	keepAlive     uint16 // seconds, as agreed with the endpoint; 0 for none
-	connackCode   int16  // sent to the client; -1 for none
+	keepAlive     uint16 // in seconds, from CONNECT or the endpoint's Server Keep Alive; 0 for none
+	connackCode   int16  // the code in the CONNACK that the client got: 0 = accepted, above 0 = refused, -1 = no CONNACK
 	protocolIndex byte   // index into protocols
 	tlsVersion    tlsVersion
 }
 
-// extra is what only clients with TLS and a few others need.
+// extra has the fields of a [client] that most clients without TLS do not need.
 type extra struct {
 	proxied  netip.AddrPort // the client according to the PROXY header; zero without one
-	reported *reported      // nil for most
-	zone     *string        // of the peer's address; nil for most
+	reported *reported      // nil unless a load balancer or a passed-through ClientHello describes the client
+	zone     *string        // the IPv6 zone of the peer's address, or nil
 	tls      tlsInfo
-	chains   *certs.Chains      // nil without a client certificate, and for some connections of older versions
-	request  *request           // nil unless a route depends on it
+	chains   *certs.Chains      // nil without a client certificate, and for some connections adopted from older versions
+	request  *routedRequest     // nil unless a route depends on it
 	details  *accesslog.Details // nil unless the format of the access log needs them
 }
 
-// noExtra is shared by all clients that need nothing of it.
+// noExtra is shared by all clients whose extra is empty.
 var noExtra = new(extra)
 
 // reported is what trusted load balancers say about the client, in addition to its address in a PROXY header.
 type reported struct {
 	client     netip.AddrPort // according to X-Forwarded-For or Forwarded; zero without them
-	commonName string         // of the client's verified certificate; "" if it has none, whatever the peer's is
-	serverName string         // that the client asked for, in the TLS connection to the first of them
+	commonName string         // from the client's verified certificate, or ""; never from the load balancer's own
+	serverName string         // the SNI that the client has sent to the first load balancer
 }
 
-// request is what routes have compared of the HTTP request with which a connection began.
-type request struct{ host, path string }
+// routedRequest has the host and path that routes have matched in the HTTP request with which a connection began.
+type routedRequest struct{ host, path string }
 
 func newClient(peer netip.AddrPort) client {
 	c := client{extra: noExtra, peerIP: peer.Addr().As16(), peerPort: peer.Port(), connackCode: -1}
 	if zone := peer.Addr().Zone(); zone != "" {
-		c.edit().zone = new(zone)
+		c.editExtra().zone = new(zone)
 	}
 	return c
 }
 
-// edit replaces extra with a copy, and returns that for changing.
-func (c *client) edit() *extra {
+// editExtra replaces c.extra with a private copy (copy on write), which the caller may change.
+func (c *client) editExtra() *extra {
 	c.extra = new(*c.extra)
 	return c.extra
 }
 
 // setExtra replaces extra. It allocates only if x cannot be shared.
 func (c *client) setExtra(x extra, shared *tlsExtras) {
-	if c.tlsVersion == withoutTLS { // else a load balancer has named that of the client
+	if c.tlsVersion == withoutTLS { // Otherwise a load balancer has reported the client's version, which stays.
 		c.tlsVersion = tlsVersionOf(x.tls.version)
 	}
 	switch {
 	case x == extra{}:
 		c.extra = noExtra
 	case x == extra{tls: x.tls} && x.tls.clientCN == "":
-		c.extra = shared.of(x.tls)
+		c.extra = shared.intern(x.tls)
 	default:
 		c.extra = new(x)
 	}
@@ -90,18 +90,18 @@ func (c *client) setTLS(t tlsInfo, chains *certs.Chains, shared *tlsExtras) {
 	c.setExtra(x, shared)
 }
 
-// applyConnack stores what an endpoint's response changes of the values in CONNECT.
+// applyConnack stores the code of an endpoint's CONNACK, and any client id, session expiry and keepalive that it overrides.
 func (c *client) applyConnack(r *reach.Response) {
-	g := &c.connect
-	if c.keepAlive = g.keepAlive; !r.Complete {
+	packed := &c.connect
+	if c.keepAlive = packed.keepAlive; !r.Complete {
 		return
 	}
 	c.connackCode = int16(r.ReasonCode)
-	if id := r.AssignedClientID; g.idSize == 0 && id != "" {
-		g.names, g.idSize, g.flags = id+g.names, uint16(len(id)), g.flags|assignedID
+	if id := r.AssignedClientID; packed.idSize == 0 && id != "" {
+		packed.names, packed.idSize, packed.flags = id+packed.names, uint16(len(id)), packed.flags|assignedID
 	}
 	if r.HasSessionExpiry { // MQTT 5.0 section 3.2.2.3.2
-		g.expiry = packExpiry(r.SessionExpiry)
+		packed.expiry = packExpiry(r.SessionExpiry)
 	}
 	if r.HasServerKeepAlive { // MQTT-3.2.2-21
 		c.keepAlive = r.ServerKeepAlive
@@ -118,7 +118,7 @@ func (c *client) tls() *tlsInfo {
 	return nil
 }
 
-// cipher returns the cipher suite of the client's own TLS connection, or 0 if that does not end here.
+// cipher returns the cipher suite of the client's own TLS connection, or 0 unless mqedge terminates that connection.
 func (c *client) cipher() uint16 {
 	if c.extra.reported != nil { // It is the cipher of a load balancer.
 		return 0
@@ -135,8 +135,8 @@ func (c *client) peer() netip.AddrPort {
 	return netip.AddrPortFrom(addr, c.peerPort)
 }
 
-// from returns the address of the client: according to its request, its PROXY header, or that of the peer.
-func (c *client) from() netip.AddrPort {
+// realAddr returns the client's address: from X-Forwarded-For or Forwarded, else from the PROXY header, else the TCP peer's.
+func (c *client) realAddr() netip.AddrPort {
 	switch x := c.extra; {
 	case x.reported != nil && x.reported.client.IsValid():
 		return x.reported.client
@@ -146,7 +146,6 @@ func (c *client) from() netip.AddrPort {
 	return c.peer()
 }
 
-// commonName returns the common name of the client's verified certificate.
 func (c *client) commonName() string {
 	if r := c.extra.reported; r != nil {
 		return r.commonName
@@ -154,7 +153,7 @@ func (c *client) commonName() string {
 	return c.extra.tls.clientCN
 }
 
-// serverName returns the name that the client asked for in TLS, wherever that ends.
+// serverName returns the client's SNI, whoever terminates TLS.
 func (c *client) serverName() string {
 	if r := c.extra.reported; r != nil {
 		return r.serverName
@@ -168,11 +167,11 @@ func (c *client) serverName() string {
 // isPersistent reports whether the client can return to its MQTT session.
 func (c *client) isPersistent() bool { return c.connect.expiry > 0 && c.connect.chosenID() != "" }
 
-// resumes reports whether the client asks for its MQTT session when it connects.
+// resumes reports whether the client asks to resume its MQTT session when it connects.
 func (c *client) resumes() bool { return c.isPersistent() && c.connect.flags&cleanStart == 0 }
 
-// sessionIn returns what a response, which has been applied, says about the client's session.
-func (c *client) sessionIn(r *reach.Response) served.Session {
+// sessionStatus returns whether the endpoint has resumed the client's session. applyConnack must have been called with r.
+func (c *client) sessionStatus(r *reach.Response) served.Session {
 	switch {
 	case c.connackCode != 0, !c.resumes(), c.connect.level == mqtt.Level31: // MQTT 3.1 has no Session Present.
 		return served.Untold
@@ -182,18 +181,18 @@ func (c *client) sessionIn(r *reach.Response) served.Session {
 	return served.Missing
 }
 
-// key identifies a client that chose its own id; it is 0 for others.
-func (c *client) key() balancer.Key { return balancer.KeyOf(c.connect.chosenID()) }
+// idHash returns a hash of the client id, or 0 unless the client chose its id.
+func (c *client) idHash() balancer.Key { return balancer.KeyOf(c.connect.chosenID()) }
 
-// identity returns the Key of [served.Info].
-func (c *client) identity() uint64 {
-	if key := c.key(); key != 0 {
+// reconnectKey returns a hash that recognises the client when it reconnects; see [served.Info].Key.
+func (c *client) reconnectKey() uint64 {
+	if key := c.idHash(); key != 0 {
 		return uint64(key)
 	}
-	return uint64(balancer.KeyOfAddr(c.from().Addr()))
+	return uint64(balancer.KeyOfAddr(c.realAddr().Addr()))
 }
 
-// hashKey returns the key by which the pool keeps clients together; see [Route].HashKey.
+// hashKey returns the key for hash balancing. by is [Route].HashKey. If the client lacks that value, its IP address is used.
 func (c *client) hashKey(by string) balancer.Key {
 	var key string
 	switch by {
@@ -206,18 +205,18 @@ func (c *client) hashKey(by string) balancer.Key {
 	case "sni":
 		key = c.serverName()
 	case "source_net":
-		return balancer.KeyOfNetwork(c.from().Addr())
+		return balancer.KeyOfNetwork(c.realAddr().Addr())
 	}
 	if key == "" {
-		key = c.from().Addr().String()
+		key = c.realAddr().Addr().String()
 	}
 	return balancer.KeyOf(key)
 }
 
-// forRoutes returns what routes know of the client.
+// forRoutes returns the values that routes can match on.
 func (c *client) forRoutes() route.Client {
 	client := route.Client{
-		Protocol: string(c.protocol().name), Source: c.from().Addr(), ServerName: c.serverName(), CommonName: c.commonName(),
+		Protocol: string(c.protocol().name), Source: c.realAddr().Addr(), ServerName: c.serverName(), CommonName: c.commonName(),
 		ClientID: c.connect.chosenID(), Username: c.connect.unpack().Username,
 	}
 	if r := c.extra.request; r != nil {
@@ -226,10 +225,10 @@ func (c *client) forRoutes() route.Client {
 	return client
 }
 
-// refusedEntry describes the client, which was not served. Attempts are the endpoints that were tried for it.
+// refusedEntry describes a client that was not served, for [Listener.Refused]. attempts are the endpoints that were tried for it.
 func (c *client) refusedEntry(listener, why string, x refused.Explanation, attempts ...accesslog.Attempt) refused.Entry {
 	e := refused.Entry{
-		Time: time.Now(), Listener: listener, Protocol: string(c.protocol().name), Address: c.from().Addr().WithZone(""),
+		Time: time.Now(), Listener: listener, Protocol: string(c.protocol().name), Address: c.realAddr().Addr().WithZone(""),
 		CommonName: c.commonName(), ServerName: c.serverName(), TLSVersion: c.tlsVersion.String(), TLSCipher: cipherName(c.cipher()),
 		Reason: why, Error: x.What, Remedy: x.Remedy,
 	}
@@ -245,13 +244,13 @@ func (c *client) refusedEntry(listener, why string, x refused.Explanation, attem
 	return e
 }
 
-// packedConnect is the content of a CONNECT packet.
+// packedConnect is a compact form of the CONNECT fields that a connection keeps.
 type packedConnect struct {
-	names     string // client id and user name, 65,535 bytes each at most
-	idSize    uint16
+	names     string // the client id, directly followed by the user name
+	idSize    uint16 // the length of the client id in names
 	keepAlive uint16
-	expiry    uint16 // seconds for which the session outlives the connection, as the client asked for or the CONNACK says
-	level     byte   // 0 without CONNECT
+	expiry    uint16 // the session expiry in seconds, from CONNECT or CONNACK; see noExpiry
+	level     byte   // the MQTT protocol level; 0 without CONNECT
 	flags     byte
 }
 
@@ -261,69 +260,66 @@ const (
 	assignedID // the endpoint chose the client id in its CONNACK
 )
 
-// noExpiry stands for an expiry that is unknown, or longer than the 18 hours that fit, which nobody waits for.
+// noExpiry stands for a session expiry that is unknown, or longer than the 18 hours that fit into 16 bits. Nothing waits that long for a
+// session to expire.
 const noExpiry = math.MaxUint16
 
 func packExpiry(seconds uint32) uint16 { return uint16(min(seconds, noExpiry)) }
 
-func (g *packedConnect) assigned() bool { return g.flags&assignedID != 0 }
+func (packed *packedConnect) assigned() bool { return packed.flags&assignedID != 0 }
 
-// expiresAfter returns the Expiry of [served.Info].
-func (g *packedConnect) expiresAfter() time.Duration {
-	if g.expiry == noExpiry {
+func (packed *packedConnect) expiresAfter() time.Duration {
+	if packed.expiry == noExpiry {
 		return 0
 	}
-	return time.Duration(g.expiry) * time.Second
+	return time.Duration(packed.expiry) * time.Second
 }
 
-// chosenID returns the client id if the client chose it, and otherwise "".
-func (g *packedConnect) chosenID() string {
-	if g.assigned() {
+func (packed *packedConnect) chosenID() string {
+	if packed.assigned() {
 		return ""
 	}
-	return g.names[:g.idSize]
+	return packed.names[:packed.idSize]
 }
 
 func packConnect(c mqtt.Connect) packedConnect {
-	g := packedConnect{names: c.ClientID + c.Username, idSize: uint16(len(c.ClientID)), keepAlive: c.KeepAlive, level: c.Level}
+	packed := packedConnect{names: c.ClientID + c.Username, idSize: uint16(len(c.ClientID)), keepAlive: c.KeepAlive, level: c.Level}
 	if c.CleanStart {
-		g.flags = cleanStart
+		packed.flags = cleanStart
 	}
 	if c.Persistent() {
-		g.expiry = cmp.Or(packExpiry(c.SessionExpiry), noExpiry)
+		packed.expiry = cmp.Or(packExpiry(c.SessionExpiry), noExpiry)
 	}
-	return g
+	return packed
 }
 
-func (g *packedConnect) unpack() mqtt.Connect {
+func (packed *packedConnect) unpack() mqtt.Connect {
 	return mqtt.Connect{
-		ClientID: g.names[:g.idSize], Username: g.names[g.idSize:],
-		KeepAlive: g.keepAlive, Level: g.level, CleanStart: g.flags&cleanStart != 0,
+		ClientID: packed.names[:packed.idSize], Username: packed.names[packed.idSize:],
+		KeepAlive: packed.keepAlive, Level: packed.level, CleanStart: packed.flags&cleanStart != 0,
 	}
 }
 
-// tlsExtras hold the extra of connections that have nothing in it but TLS. Most clients of a listener use the same
-// server name, version and cipher suite, so they share one, which saves 200 bytes for each.
+// tlsExtras interns the extras that have nothing but TLS data. Most clients of a listener use the same server name, version and cipher
+// suite, so they share one extra, which saves 200 bytes per connection.
 type tlsExtras struct {
-	mu sync.Mutex
-	by map[tlsInfo]*extra
+	mu     sync.Mutex
+	byInfo map[tlsInfo]*extra
 }
 
-// maxTLSExtras limits the map, because clients choose the server names. Connections keep what they have when it is
-// emptied.
+// maxTLSExtras limits the map, because clients choose the server names. A full map is cleared, and connections keep their extras.
 const maxTLSExtras = 256
 
-// of returns the extra to share for t.
-func (e *tlsExtras) of(t tlsInfo) *extra {
+func (e *tlsExtras) intern(t tlsInfo) *extra {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	x := e.by[t]
+	x := e.byInfo[t]
 	if x == nil {
-		if e.by == nil || len(e.by) >= maxTLSExtras {
-			e.by = make(map[tlsInfo]*extra)
+		if e.byInfo == nil || len(e.byInfo) >= maxTLSExtras {
+			e.byInfo = make(map[tlsInfo]*extra)
 		}
 		x = &extra{tls: t}
-		e.by[t] = x
+		e.byInfo[t] = x
 	}
 	return x
 }

@@ -11,10 +11,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// qos2Wait is the minimum time that an open QoS 2 exchange gets if nothing is wrong with the client's endpoint.
+// qos2Wait is the minimum time that a graceful close waits for an open QoS 2 exchange if the client is only rebalanced or rerouted, so that
+// nothing is wrong with its endpoint.
 const qos2Wait = 10 * time.Second
 
-// qos2WaitAtShutdown is that time when the process ends. It is shorter, because one silent client delays the restart for all others, and
+// qos2WaitAtShutdown is the same minimum for a shutdown. It is shorter, because one silent client delays the restart for all others, and
 // Docker kills a process after 10 s.
 const qos2WaitAtShutdown = 5 * time.Second
 
@@ -44,29 +45,32 @@ func (c *conn) Close(why string, within time.Duration) {
 	}
 }
 
-// closeForShutdown does not wait for the CONNECT of a client that would get no response to it.
+// closeForShutdown closes the connection gracefully. An MQTT client that has not sent CONNECT yet is closed at once, unless
+// TemporaryConnack promises it a CONNACK.
 func (c *conn) closeForShutdown(maxWait time.Duration) {
 	s := c.listener.settings.Load()
 	getsNoResponse := s.Protocol == MQTT && !s.TemporaryConnack
-	if !getsNoResponse || !c.closeBefore(phaseOpened, reason.Shutdown) {
+	if !getsNoResponse || !c.closeBefore(phaseFirstMessage, reason.Shutdown) {
 		c.closeGracefully(reason.Shutdown, maxWait)
 	}
 }
 
-// closeKicked does not wait for requests, or for the calls of a blocked client, because the client can keep them open. Other calls may be
-// EMQX's hooks, which must not fail only because a filter was wide.
+// closeKicked closes a connection that an operator has kicked. HTTP connections, and gRPC connections from a blocked address, are closed at
+// once, because the client could keep a request open for ever. Other gRPC connections finish their calls: these may be EMQX's hooks, which
+// must not fail only because the kick's filter was too wide.
 func (c *conn) closeKicked(maxWait time.Duration) {
 	t := c.Traits()
-	if t.Protocol == string(HTTP) || t.Protocol == string(GRPC) && c.listener.settings.Load().Bans("", "", t.Address) {
+	isBlockedGRPC := t.Protocol == string(GRPC) && c.listener.settings.Load().Bans("", "", t.Address)
+	if t.Protocol == string(HTTP) || isBlockedGRPC {
 		c.closeNow(reason.Kicked)
 		return
 	}
 	c.closeSoon(reason.Kicked, maxWait)
 }
 
-// closeSoon is closeGracefully, except that a client which has not been answered yet is closed without a packet.
+// closeSoon is like closeGracefully, but closes a client at once if it is neither served nor has got its CONNACK.
 func (c *conn) closeSoon(why string, maxWait time.Duration) {
-	if !c.closeBefore(phaseAnswered, why) {
+	if !c.closeBefore(phaseConnackSent, why) {
 		c.closeGracefully(why, maxWait)
 	}
 }
@@ -74,7 +78,7 @@ func (c *conn) closeSoon(why string, maxWait time.Duration) {
 // closeNow ends the connection without a final packet.
 func (c *conn) closeNow(why string) { c.closeBefore(math.MaxUint8, why) }
 
-// closeBefore is closeNow for a connection that has not reached a phase. It reports whether it has closed the connection.
+// closeBefore is like closeNow, but does nothing if the connection has reached phase p. It reports whether it has closed the connection.
 func (c *conn) closeBefore(p phase, why string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -106,8 +110,8 @@ func (c *conn) closePair(why string, maxWait time.Duration) {
 	c.pair.CloseGracefully(relay.Reason(why), c.finalPacket(why), maxWait)
 }
 
-// finalPacket returns the last bytes for a client that is closed gracefully, or nil. Only MQTT 5 has a DISCONNECT for servers (section
-// 3.14.2.1). c.mu is held.
+// finalPacket returns the last bytes for a client that is closed gracefully: a DISCONNECT, a WebSocket close frame, both or nil. Only
+// MQTT 5 lets a server send DISCONNECT (section 3.14.2.1). c.mu is held.
 func (c *conn) finalPacket(why string) []byte {
 	f := c.client.protocol().framing
 	if f == nil {
@@ -122,8 +126,8 @@ func (c *conn) finalPacket(why string) []byte {
 	return f.frameLast(packet, ws.CloseGoingAway)
 }
 
-// disconnectCode returns the reason code of DISCONNECT. "Use another server" is temporary, unlike "Server moved": the client should connect
-// here again. No client acts on a Server Reference, so none is sent.
+// disconnectCode returns the reason code of DISCONNECT. The default is "Use another server", which is temporary, unlike "Server moved", so
+// the client should reconnect to the same address. No client acts on a Server Reference, so none is sent.
 func disconnectCode(why string) byte {
 	switch why {
 	case reason.Shutdown:

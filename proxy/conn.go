@@ -12,26 +12,26 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// conn is one client connection, from accept to the line in the access log. There may be a million for days, so it has only what a served
-// connection needs. A [setup] has the rest until then, and publishes here what it finds out.
+// conn is one client connection, from its accept to its line in the access log. A million of them may stay open for days, so conn has only
+// what a served connection needs. Until the client is served, a [setup] holds all other state, and copies its results to the conn.
 type conn struct {
-	listener   *Listener
-	next, prev *conn // links of the listener's table
-	id         uint64
-	accepted   time.Duration // since listener.began
-	packets    mqtt.Follower // unless the endpoint speaks WebSocket; here, because alone it takes three times its size in memory
-	closing    atomic.Bool   // it was told to end, has ended, or was handed over to another process
+	listener     *Listener
+	next, prev   *conn // links in the listener's [table]
+	id           uint64
+	acceptOffset time.Duration // the time of the accept, relative to listener.created
+	packets      mqtt.Follower // Unused if the endpoint speaks WebSocket. As a separate allocation it would take three times its size.
+	closing      atomic.Bool   // The connection is being closed, has ended, or was handed over to another process.
 
-	// mu guards the remaining fields. Once the connection is served, client and the counts are constant and may be read without it, and
-	// countedIn belongs to whoever ends the connection. A live move changes endpoint, but never after the end.
+	// mu guards the remaining fields. Once the connection is served, client and the byte counts are constant and may be read without mu,
+	// and only the code that ends the connection uses countedIn. A live move changes endpoint, but never after the connection has ended.
 	mu            sync.Mutex
 	phase         phase
-	countedIn     limitSet
+	countedIn     limitSet        // the limits in which the connection holds a slot
 	moveObstacle  takeover.Reason // why its CONNECT and CONNACK keep an MQTT client from moving live
-	routedByShare bool            // a route with a share decides the client's upstream, or once did
-	received      uint32          // bytes from the client during setup
-	answered      uint32          // bytes to the client during setup
-	pair          relay.Pair      // never nil; a [pendingPair] or a live move stands in for it
+	routedByShare bool            // a route with a share (a percentage of clients) decides the client's upstream, or once did
+	setupBytesIn  uint32          // from the client
+	setupBytesOut uint32          // to the client
+	pair          relay.Pair      // The relayed sockets. Never nil: it is a [pendingPair] in the setup, and the move during a live move.
 	client        client
 	endpoint      endpointLink
 }
@@ -40,15 +40,14 @@ type conn struct {
 type phase byte
 
 const (
-	phaseAccepted phase = iota
-	phaseOpened         // Its first message has come, while the listener still took such clients.
-	phaseAnswered       // The client has got an endpoint's CONNACK.
+	phaseAccepted     phase = iota
+	phaseFirstMessage       // The client's first message has arrived, and a shutdown has not refused it.
+	phaseConnackSent        // An endpoint's CONNACK was sent to the client.
 	phaseServed
 	phaseMoving // It is served, and a live move is in progress.
 )
 
-// since returns when the connection was accepted.
-func (c *conn) since() time.Time { return c.listener.began.Add(c.accepted) }
+func (c *conn) acceptedAt() time.Time { return c.listener.created.Add(c.acceptOffset) }
 
 func (c *conn) isServed() bool {
 	c.mu.Lock()
@@ -56,7 +55,7 @@ func (c *conn) isServed() bool {
 	return c.phase >= phaseServed
 }
 
-func (c *conn) enter(p phase) {
+func (c *conn) setPhase(p phase) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.phase = p
@@ -66,25 +65,24 @@ func (c *conn) enter(p phase) {
 func (c *conn) serve(pending *pendingPair, add func() (relay.Pair, error)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	closing, aborted := pending.state()
+	closeReason, aborted := pending.state()
 	if aborted {
 		return &refusal{status: 503}
 	}
-	c.count(1) // first, because the connection may end at once
+	c.countServed(1) // This comes before add, because the connection may end at once.
 	pair, err := add()
 	if err != nil {
-		c.count(-1)
-		return notTaken(err)
+		c.countServed(-1)
+		return serveRefusal(err)
 	}
 	c.pair, c.phase = pair, phaseServed
-	if closing != "" { // It was closed meanwhile, too late for a refusal.
-		c.closePair(closing, 0)
+	if closeReason != "" { // A graceful close was requested during the setup, too late for a refusal.
+		c.closePair(closeReason, 0)
 	}
 	return nil
 }
 
-// refused ends a connection that was never served.
-func (c *conn) refused(rec accesslog.Record) {
+func (c *conn) finishRefused(rec accesslog.Record) {
 	c.mu.Lock()
 	c.pair = noPair // The pending pair would keep the closed socket in memory.
 	c.mu.Unlock()
@@ -101,37 +99,36 @@ func (c *conn) done(res relay.Result) {
 	why, status := c.countEnd(res)
 	end := c.recordEnd(res, why)
 	c.trackReconnect(&end)
-	c.noteEnd(res)
+	c.recordLoginEnd(res)
 	c.finish(accesslog.Record{
-		Status: status, Reason: why, Error: c.rememberEnd(res, &end),
+		Status: status, Reason: why, Error: c.recordFailure(res, &end),
 		DisconnectBy: end.Disconnect.Sender.String(), DisconnectCode: end.Disconnect.Code,
 		BytesReceived: res.FromClient, BytesSent: res.ToClient,
-		UpstreamBytesSent: uint64(c.endpoint.sent) + res.ToUpstream, UpstreamBytesReceived: uint64(c.answered) + res.FromUpstream,
+		UpstreamBytesSent: uint64(c.endpoint.setupBytesSent) + res.ToUpstream, UpstreamBytesReceived: uint64(c.setupBytesOut) + res.FromUpstream,
 	})
 }
 
-// count adds n to the census of served connections.
-func (c *conn) count(n int) {
-	c.listener.census.change(usageOf(&c.client, c.endpoint.lease.Upstream()), n)
+// countServed adds n, which is 1 or -1, to the listener's gauges of served connections.
+func (c *conn) countServed(n int) {
+	c.listener.servedByUsage.change(usageOf(&c.client, c.endpoint.lease.Upstream()), n)
 	if chains := c.client.extra.chains; chains != nil {
 		c.listener.issuers.change(chains.Issuer(), n)
 	}
 }
 
-// release returns what a connection holds because it is served.
 func (c *conn) release(outcome balancer.Outcome) {
 	c.endpoint.release(outcome)
-	c.count(-1)
+	c.countServed(-1)
 }
 
-// finish is the common end of refused and done. It adds the bytes of the setup to those in rec.
+// finish unregisters a refused or served connection, and writes rec to the access log. It adds the setup's bytes to rec's byte counts.
 func (c *conn) finish(rec accesslog.Record) {
 	l := c.listener
-	c.leave()
+	c.unregister()
 	r := l.records.Get().(*pooledRecord)
 	*r = pooledRecord{Record: rec}
-	r.BytesReceived += uint64(c.received)
-	r.BytesSent += uint64(c.answered)
+	r.BytesReceived += uint64(c.setupBytesIn)
+	r.BytesSent += uint64(c.setupBytesOut)
 	c.describe(r)
 	l.accessLog.Load().Log(&r.Record)
 	*r = pooledRecord{} // keep no references to the connection
@@ -139,8 +136,7 @@ func (c *conn) finish(rec accesslog.Record) {
 	l.serving.Done()
 }
 
-// leave takes the connection out of the listener's table and limits.
-func (c *conn) leave() {
+func (c *conn) unregister() {
 	l := c.listener
 	c.closing.Store(true)
 	l.conns.remove(c)

@@ -12,41 +12,42 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// Connection describes a live connection.
+// Connection describes an open connection, for the admin API.
 type Connection struct {
 	ID         uint64         `json:"id"`
 	Listener   string         `json:"listener"`
-	Protocol   string         `json:"protocol"` // "" while auto finds out
+	Protocol   string         `json:"protocol"` // "" until a listener with protocol auto has detected it
 	Client     netip.AddrPort `json:"client"`   // the real client, from a PROXY header where one was trusted
-	Peer       netip.AddrPort `json:"peer"`     // of the TCP connection
+	Peer       netip.AddrPort `json:"peer"`     // the remote address of the TCP connection
 	Since      time.Time      `json:"since"`
 	Upstream   string         `json:"upstream"` // "" before there is an endpoint
 	Endpoint   string         `json:"endpoint"`
 	Name       string         `json:"endpoint_name,omitempty"`
 	Node       string         `json:"endpoint_node,omitempty"`
-	TLSVersion string         `json:"tls_version"` // of the client's own TLS connection, such as 1.2; "" without one
-	TLSCipher  string         `json:"tls_cipher"`  // "" if its TLS connection ends at a load balancer
+	TLSVersion string         `json:"tls_version"` // such as 1.2; the client's own, not a load balancer's; "" without TLS
+	TLSCipher  string         `json:"tls_cipher"`  // "" if a load balancer terminates TLS
 	ServerName string         `json:"server_name"`
-	CommonName string         `json:"common_name"`  // of the client's verified certificate, or the field that tls.identity names
+	CommonName string         `json:"common_name"`  // from the verified client certificate; tls.identity can select another field
 	ClientID   string         `json:"client_id"`    // MQTT
 	Username   string         `json:"username"`     // MQTT
 	Version    string         `json:"mqtt_version"` // MQTT
 	KeepAlive  uint16         `json:"keepalive"`    // MQTT, seconds
 	BytesIn    uint64         `json:"bytes_in"`
 	BytesOut   uint64         `json:"bytes_out"`
-	CanMove    bool           `json:"can_move"`      // to another endpoint, without reconnecting
-	Obstacle   string         `json:"move_obstacle"` // why it cannot; "" if it can
+	CanMove    bool           `json:"can_move"`      // whether a live move to another endpoint is possible
+	Obstacle   string         `json:"move_obstacle"` // what prevents a live move; "" if nothing does
 
 	Edge string `json:"edge,omitempty"` // Only a search on all edges sets it.
 }
 
-// connectionJSON is a [Connection] without its methods. A client id is any bytes, and JSON is UTF-8: for one that is not,
-// client_id is an approximation and client_id_base64 has the bytes.
+// connectionJSON is the JSON form of a [Connection]. A client id can be any bytes, but JSON strings are UTF-8. For an id that is not valid
+// UTF-8, client_id is an approximation, and client_id_base64 has the exact bytes.
 type connectionJSON struct {
 	plainConnection
 	ClientIDBase64 []byte `json:"client_id_base64,omitempty"`
 }
 
+// plainConnection lacks the JSON methods of Connection, which would otherwise call themselves.
 type plainConnection Connection
 
 // MarshalJSON implements json.Marshaler.
@@ -71,7 +72,7 @@ func (c *Connection) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// Traits returns what filters compare of a listed connection.
+// Traits returns the values that filters match on.
 func (c *Connection) Traits() *group.Client {
 	return &group.Client{
 		ClientID: c.ClientID, Username: c.Username, MQTTVersion: c.Version, Address: c.Client.Addr().Unmap().WithZone(""),
@@ -80,9 +81,9 @@ func (c *Connection) Traits() *group.Client {
 	}
 }
 
-// Connections returns the number of live connections that match, and up to limit of them. A small limit is cheap,
-// however many connections there are.
-func (l *Listener) Connections(f group.Filter, limit int) (total int, some iter.Seq[Connection]) {
+// Connections returns how many open connections match f, and up to limit of them. A small limit is cheap, however many connections there
+// are.
+func (l *Listener) Connections(f group.Filter, limit int) (total int, conns iter.Seq[Connection]) {
 	var found []*conn
 	all := f == group.Filter{}
 	for c := range l.conns.each {
@@ -107,7 +108,7 @@ func (l *Listener) Connections(f group.Filter, limit int) (total int, some iter.
 	}
 }
 
-// Clients returns what filters compare of each live connection. The value is valid until the loop body ends, which runs without a lock.
+// Clients yields the traits of each open connection. A value is valid only until the loop body ends, which runs without a lock.
 func (l *Listener) Clients() iter.Seq[*group.Client] {
 	return func(yield func(*group.Client) bool) {
 		var traits group.Client
@@ -123,7 +124,7 @@ func (c *conn) matches(f *group.Filter) bool {
 	return f.Matches(&traits)
 }
 
-// traits agrees with the list of connections, which shows a load balancer's own address for its HTTP and gRPC connections.
+// traits is like [conn.Traits], but a load balancer's HTTP and gRPC connections keep its own address, as in [Connection].
 func (c *conn) traits() group.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -132,12 +133,13 @@ func (c *conn) traits() group.Client {
 
 // traitsLocked does not allocate, because it is called for a million connections at a time.
 func (c *conn) traitsLocked() group.Client {
-	lease, own := c.traffic().lease()
+	lease, dedicated := c.traffic().lease()
 	p, connect := c.client.protocol(), c.client.connect.unpack()
+	mayCarryMQTT := dedicated || !p.requests && !p.calls // An upgraded HTTP connection has a dedicated endpoint, and may carry anything.
 	t := group.Client{
 		ClientID: connect.ClientID, Username: connect.Username, MQTTVersion: connect.Version(),
-		Unidentified: connect.Level == 0 && (own || !p.requests && !p.calls),
-		Address:      c.client.from().Addr().WithZone(""), TLSVersion: tlsVersions[c.client.tlsVersion],
+		Unidentified: connect.Level == 0 && mayCarryMQTT,
+		Address:      c.client.realAddr().Addr().WithZone(""), TLSVersion: tlsVersions[c.client.tlsVersion],
 		Listener: c.listener.name, Protocol: string(p.name), Upstream: lease.Upstream(),
 		Endpoint: lease.Addr(), EndpointName: lease.Name(), Node: lease.Node(),
 	}
@@ -147,21 +149,21 @@ func (c *conn) traitsLocked() group.Client {
 	return t
 }
 
-// snapshot describes the connection.
 func (c *conn) snapshot() Connection {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	lease, _ := c.traffic().lease()
 	connect := c.client.connect.unpack()
 	d := Connection{
-		ID: c.id, Listener: c.listener.name, Peer: c.client.peer(), Client: c.client.from(), Since: c.since(), Upstream: lease.Upstream(), Endpoint: lease.Addr(), Name: lease.Name(),
-		Node:     lease.Node(),
+		ID: c.id, Listener: c.listener.name, Peer: c.client.peer(), Client: c.client.realAddr(), Since: c.acceptedAt(),
+		Upstream: lease.Upstream(), Endpoint: lease.Addr(), Name: lease.Name(), Node: lease.Node(),
 		ClientID: connect.ClientID, Username: connect.Username,
 		Version: connect.Version(), KeepAlive: connect.KeepAlive, TLSVersion: c.client.tlsVersion.String(),
 	}
 	d.Obstacle = c.obstacle()
 	lacksMoveLive := c.client.protocol().mqtt() && c.phase >= phaseServed && c.liveRoute() == nil
-	// A change of websocket.terminate usually gives the listener another upstream. The client's own has no route then, even with move: live.
+	// TerminateChanged takes precedence. Changing websocket.terminate usually gives the listener another upstream, so no route leads to the
+	// client's upstream any more, and lacksMoveLive is true even if that upstream has move: live.
 	if lacksMoveLive && d.Obstacle != served.TerminateChanged {
 		d.Obstacle = served.NotEnabled
 	}
@@ -171,7 +173,7 @@ func (c *conn) snapshot() Connection {
 	}
 	if c.phase >= phaseServed {
 		in, out := c.pair.Bytes()
-		d.BytesIn, d.BytesOut = uint64(c.received)+in, uint64(c.answered)+out
+		d.BytesIn, d.BytesOut = uint64(c.setupBytesIn)+in, uint64(c.setupBytesOut)+out
 		d.CommonName, d.ServerName = c.client.commonName(), c.client.serverName()
 		d.TLSCipher = cipherName(c.client.cipher())
 	}

@@ -20,7 +20,7 @@ func newFullRig(t *testing.T, s *Settings, queue int, wait time.Duration) (r *ri
 		send(t, served, []byte("x"))
 		receive(t, served, 1)
 	}
-	testwait.Until(t, "the place is taken", func() bool { return r.limiter.total.taken.Load() == 1 })
+	testwait.Until(t, "the place is taken", func() bool { return r.limiter.total.inUse.Load() == 1 })
 	return r, served
 }
 
@@ -45,8 +45,8 @@ func TestClientsBeyondMaxConnectionsWaitInTheOrderOfArrival(t *testing.T) {
 		r.awaitPlaces(t, len(waiting)-1-i)
 		last = next
 	}
-	if s := r.Stats(); len(s.Refused) != 0 || r.limiter.total.taken.Load() != 1 {
-		t.Errorf("%d places are taken, refused %v", r.limiter.total.taken.Load(), s.Refused)
+	if s := r.Stats(); len(s.Refused) != 0 || r.limiter.total.inUse.Load() != 1 {
+		t.Errorf("%d places are taken, refused %v", r.limiter.total.inUse.Load(), s.Refused)
 	}
 }
 

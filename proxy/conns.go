@@ -10,8 +10,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// Conns returns the live connections, and the HTTP responses that may never end. Those that begin during the iteration may be missed, and
-// those that have just ended may be included. No lock is held while the loop body runs.
+// Conns returns the open connections, and the HTTP responses that may never end. Entries that begin during the iteration may be missed, and
+// entries that have just ended may be included. No lock is held while the loop body runs.
 func (l *Listener) Conns() iter.Seq[served.Conn] {
 	return func(yield func(served.Conn) bool) {
 		l.conns.each(func(c *conn) bool {
@@ -25,16 +25,16 @@ func (l *Listener) Conns() iter.Seq[served.Conn] {
 	}
 }
 
-// traffic says where the traffic of a connection goes. A pair implements it if its protocol picks an endpoint for each request. The methods
-// are called with the connection's lock held.
+// traffic says which endpoints a connection uses. [requests] implements it for HTTP, which picks an endpoint for each request, and
+// [oneEndpoint] for all other protocols. The methods are called with conn.mu held.
 type traffic interface {
-	// lease returns the lease of the latest endpoint. own means that the whole connection is served by it.
+	// lease returns the lease of the latest endpoint. dedicated means that this endpoint serves the whole connection, not just one request.
 	lease() (l balancer.Lease, own bool)
-	// destination implements [served.Conn].Destination for a connection with an endpoint of its own, under the given settings.
+	// destination implements [served.Conn].Destination for a connection with a dedicated endpoint, under the given settings.
 	destination(s *Settings) (upstream string, routedByShare bool)
 	// responses returns the responses in progress that may never end.
 	responses() []served.Conn
-	// closeIfIdle closes the connection if the client would lose nothing but the connection.
+	// closeIfIdle closes an HTTP connection as soon as no request is in progress.
 	closeIfIdle(why string)
 }
 
@@ -58,11 +58,11 @@ func (c *conn) Info() served.Info {
 	defer c.mu.Unlock()
 	p, connect := c.client.protocol(), &c.client.connect
 	info := served.Info{
-		Listener: c.listener.name, Since: c.since(), Calls: c.mayCall(), Opaque: p.opaque,
-		ClientID: connect.unpack().ClientID, Assigned: connect.assigned(), Persistent: c.client.isPersistent(), Key: c.client.identity(),
+		Listener: c.listener.name, Since: c.acceptedAt(), Calls: c.mayCall(), Opaque: p.opaque,
+		ClientID: connect.unpack().ClientID, Assigned: connect.assigned(), Persistent: c.client.isPersistent(), Key: c.client.reconnectKey(),
 		Expiry: connect.expiresAfter(),
 	}
-	if lease, own := c.traffic().lease(); own {
+	if lease, dedicated := c.traffic().lease(); dedicated {
 		info.Upstream, info.Endpoint, info.Opaque = lease.Upstream(), lease.Addr(), !p.mqtt()
 	}
 	info.Orphaned = p.mqtt() && c.isOrphaned()
@@ -81,7 +81,7 @@ func (c *conn) Traits() group.Client {
 	t := c.traitsLocked()
 	switch p := c.pair.(type) {
 	case *requests:
-		if address, forwards := p.named(p.Upgrade()); forwards {
+		if address, isForwarder := p.forwardedAddr(p.Upgrade()); isForwarder {
 			t.Address = address
 		}
 	case *callsPair:
@@ -96,8 +96,8 @@ func (c *conn) Traits() group.Client {
 func (c *conn) Destination() (upstream string, routedByShare bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s, t := c.listener.nextSettings(), c.traffic()
-	if _, own := t.lease(); !own || s == nil {
+	s, t := c.listener.settingsOnReconnect(), c.traffic()
+	if _, dedicated := t.lease(); !dedicated || s == nil {
 		return "", false
 	}
 	return t.destination(s)
@@ -126,20 +126,23 @@ func (c *conn) Revoked() bool {
 	if chains == nil {
 		return false
 	}
-	s := cmp.Or(c.listener.nextSettings(), c.listener.settings.Load())
+	s := cmp.Or(c.listener.settingsOnReconnect(), c.listener.settings.Load())
 	return s.Certificates != nil && s.Certificates.Revoked(chains)
 }
 
-// reportArrival calls [Settings].Arrived. The lease is zero if the upstream has not accepted the client. A CONNACK with an error is
-// relayed, and counts as that too.
-func (c *conn) reportArrival(upstream string, lease balancer.Lease, found served.Session) {
+// reportArrival calls [Settings].Arrived. lease is zero if the upstream has not accepted the client. A client that got a refusing CONNACK
+// has a lease, because that CONNACK is relayed, but is reported as refused too.
+func (c *conn) reportArrival(upstream string, lease balancer.Lease, session served.Session) {
 	arrived := c.listener.settings.Load().Arrived
 	if arrived == nil {
 		return
 	}
-	a := served.Arrival{Key: c.client.identity(), HasID: c.client.connect.chosenID() != "", Persistent: c.client.isPersistent(), At: c.since(), Upstream: upstream}
+	a := served.Arrival{
+		Key: c.client.reconnectKey(), HasID: c.client.connect.chosenID() != "", Persistent: c.client.isPersistent(),
+		At: c.acceptedAt(), Upstream: upstream,
+	}
 	if c.client.connackCode <= 0 {
-		a.Endpoint, a.Name, a.Session = lease.Addr(), cmp.Or(lease.Node(), lease.Name()), found
+		a.Endpoint, a.Name, a.Session = lease.Addr(), cmp.Or(lease.Node(), lease.Name()), session
 	}
 	arrived(a)
 }
@@ -160,12 +163,14 @@ func (t oneEndpoint) destination(s *Settings) (upstream string, routedByShare bo
 	case s.Routes == nil:
 		return s.Route.Name, c.routedByShare
 	case c.client.protocol().forwardable && c.client.extra.request == nil && s.Routes.Table.ReadsRequests():
-		return c.endpoint.lease.Upstream(), false // no route compared its request when it connected
+		// The routes now match on host or path. None did when the client connected, so its request was not kept. Assume no change.
+		return c.endpoint.lease.Upstream(), false
 	}
 	if choice := s.Routes.ChoiceOf(&client); choice.Upstream != "" && choice.Route.Upstream != nil {
 		upstream = choice.Upstream
 	}
-	// Removing a route with a share is a change of that share too, and afterwards the routes cannot tell which clients it applied to.
+	// routedByShare is never cleared. Removing a route with a share also changes that share, but afterwards the routes cannot tell which
+	// clients the share applied to.
 	c.routedByShare = c.routedByShare || s.Routes.Table.Splits(&client)
 	return upstream, c.routedByShare
 }

@@ -12,19 +12,19 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// decide gets the access decision for a connection that has one upstream for all its life, by the current configuration. It prepares
-// the login.
+// decide gets the access decision for an MQTT or TCP connection, which has one upstream for all its life. It uses the listener's current
+// settings. If the client is allowed, decide prepares s.login, which will connect to an endpoint.
 func (s *setup) decide(r *access.Request) error {
 	s.renewSettings()
-	if refused := s.settings.admitsHandshake(s.client.extra); refused != nil {
+	if refused := s.settings.checkHandshake(s.client.extra); refused != nil {
 		return refused
 	}
 	r.Protocol = string(s.client.protocol().name)
 	d, err := s.settings.Decide(&s.peer, r)
 	s.setClient(&d.Client)
-	s.listener.taken.add(d.Choice)
+	s.listener.routed.add(d.Choice)
 	if err == nil && (d.Upstream() == nil || d.Upstream().Upstream == nil) {
-		err = access.ErrNoRoute // the route is only for requests or calls
+		err = access.ErrNoRoute // the route serves only HTTP or gRPC
 	}
 	if errors.Is(err, access.ErrUnknownPath) {
 		return &refusal{reason: reason.NoRoute, status: 403, err: fmt.Errorf("%w, but %w", describePath(r.Target), err)}
@@ -33,10 +33,10 @@ func (s *setup) decide(r *access.Request) error {
 		return s.noRoute(r)
 	}
 	if err != nil {
-		return refusalOf(err)
+		return accessRefusal(err)
 	}
 	if d.Host != "" || d.Path != "" {
-		s.client.edit().request = &request{d.Host, d.Path}
+		s.client.editExtra().request = &routedRequest{d.Host, d.Path}
 	}
 	s.decision, s.login = d, d.Upstream().login(&s.client)
 	s.login.Caller, s.login.Timeout, s.login.OneEndpoint = s.pending, d.Upstream().ConnackTimeout, s.settings.OneEndpoint
@@ -48,7 +48,6 @@ func (s *setup) decide(r *access.Request) error {
 	return nil
 }
 
-// noRoute returns the refusal of a connection that no route admits.
 func (s *setup) noRoute(r *access.Request) *refusal {
 	detail := s.settings.missingServerName(&s.client, &s.peer, r)
 	if detail == nil && r.Target != "" {
@@ -57,7 +56,7 @@ func (s *setup) noRoute(r *access.Request) *refusal {
 	return &refusal{reason: reason.NoRoute, status: 403, err: detail}
 }
 
-// describePath returns the detail for a WebSocket client without a route. It omits the query, which may have secrets.
+// describePath returns the error detail for a WebSocket client without a route. It omits the query, which may contain secrets.
 func describePath(target string) error {
 	const maxPath = 256
 	if end := strings.IndexAny(target, "?#"); end >= 0 {
@@ -71,64 +70,67 @@ func (s *setup) identify(fields *forwarded.Fields) error {
 	client, err := s.settings.Identify(&s.peer, fields)
 	s.setClient(&client)
 	if err != nil {
-		return refusalOf(err)
+		return accessRefusal(err)
 	}
 	return nil
 }
 
-// setClient keeps what the access log and the list of connections need of a client, where that differs from its peer.
+// setClient stores the client's address, common name and server name for the access log and the admin API, if package access has found
+// values that differ from the peer's.
 func (s *setup) setClient(client *access.Client) {
-	if !client.Forwarded() && client.ServerName() == s.client.serverName() && client.Addr() == s.client.from() {
+	if !client.Forwarded() && client.ServerName() == s.client.serverName() && client.Addr() == s.client.realAddr() {
 		return
 	}
 	if client.Forwarded() && !s.peer.Offloaded() {
-		s.client.tlsVersion = unknownTLS // only the load balancer's own is known
+		s.client.tlsVersion = unknownTLS // only the load balancer's TLS version is known
 	}
-	before := s.client.from().Addr()
-	s.client.edit().reported = &reported{client: client.Named(), commonName: client.CommonName(), serverName: client.ServerName()}
+	oldAddr := s.client.realAddr().Addr()
+	s.client.editExtra().reported = &reported{client: client.Named(), commonName: client.CommonName(), serverName: client.ServerName()}
 	s.publish()
-	if now := s.client.from().Addr(); s.countedIn&perIPLimit != 0 && now != before { // a reload has changed trust_forwarded
-		s.listener.limiter.perIP.release(before)
-		s.listener.limiter.perIP.forceAcquire(now)
+	// If a reload has changed trust_forwarded, the client may hold its per-IP slot under another address.
+	if newAddr := s.client.realAddr().Addr(); s.countedIn&perIPLimit != 0 && newAddr != oldAddr {
+		s.listener.limiter.perIP.release(oldAddr)
+		s.listener.limiter.perIP.forceAcquire(newAddr)
 	}
 }
 
-// sender is who sends the requests or calls of a connection.
+// sender describes the peer of an HTTP or gRPC connection. It outlives the [setup], because each request or call gets its own decision.
 type sender struct {
 	peer      access.Peer
-	handshake *extra // nil if the requests are only redirected to TLS
+	handshake *extra // has the result of the TLS handshake; nil if the requests are only redirected to https
 	handshakeRules
 }
 
-// handshakeRules are the settings at the time of a handshake that a later decision needs.
+// handshakeRules are the TLS settings as they were during a connection's handshake. A reload may have changed them since.
 type handshakeRules struct {
-	identity certs.Identity
-	asked    bool // The client was asked for a certificate.
+	identity      certs.Identity
+	certRequested bool // The client was asked for a certificate.
 }
 
 func (s *Settings) handshakeRules() handshakeRules {
 	return handshakeRules{s.Identity, s.Certificates != nil && s.Certificates.AsksForCertificate()}
 }
 
-// detachSender returns the sender of a connection with many requests or calls. A load balancer's certificate is no longer shown.
+// detachSender returns the sender of an HTTP or gRPC connection. If the peer is a load balancer that names its clients, the connection no
+// longer shows the load balancer's certificate as the client's.
 func (s *setup) detachSender() sender {
 	if s.isForwarder() {
-		client, _ := s.settings.Identify(&s.peer, new(forwarded.Fields)) // each request is decided by itself
+		client, _ := s.settings.Identify(&s.peer, new(forwarded.Fields)) // Each request gets its own decision, and its own error.
 		s.setClient(&client)
 	}
 	s.peer.Detach()
 	return sender{s.peer, s.client.extra, s.settings.handshakeRules()}
 }
 
-// decideRequest gets the access decision for one HTTP request or gRPC call. Behind a load balancer the request counts as a
-// connection of its client until release is called. release is nil if there is nothing to release.
+// decideRequest gets the access decision for one HTTP request or gRPC call. If a load balancer names the client, the request counts towards
+// that client's MaxConnectionsPerIP until release is called. release is nil if there is nothing to release.
 func (l *Listener) decideRequest(s *Settings, from *sender, r *access.Request) (d access.Decision[Route], release func(), refused *refusal) {
 	d, err := s.Decide(&from.peer, r)
 	if from.handshake != nil {
-		refused = s.admitsHandshake(from.handshake)
+		refused = s.checkHandshake(from.handshake)
 	}
 	if refused == nil && err != nil {
-		refused = refusalOf(err)
+		refused = accessRefusal(err)
 	}
 	if refused != nil {
 		return d, nil, refused
@@ -143,8 +145,7 @@ func (l *Listener) decideRequest(s *Settings, from *sender, r *access.Request) (
 	return d, func() { l.limiter.perIP.release(client) }, nil
 }
 
-// refusalOf translates an error of package access.
-func refusalOf(err error) *refusal {
+func accessRefusal(err error) *refusal {
 	switch {
 	case errors.Is(err, access.ErrDenied):
 		return &refusal{reason: reason.Denied, status: 403}

@@ -12,13 +12,16 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// details returns the client's details for changing, or nil if the access log does not print this group of them.
-func (s *setup) details(group accesslog.Need) *accesslog.Details {
+// This file collects optional values for the access log during a [setup]. They cost memory, so a group of values is kept only if the log's
+// format prints it.
+
+// editDetails returns a private copy of the client's details for the caller to fill in, or nil if the access log does not need this group.
+func (s *setup) editDetails(group accesslog.Need) *accesslog.Details {
 	if !s.listener.accessLog.Load().Needs(group) {
 		return nil
 	}
-	x, d := s.client.edit(), new(accesslog.Details)
-	if x.details != nil { // They may have been published.
+	x, d := s.client.editExtra(), new(accesslog.Details)
+	if x.details != nil { // Other goroutines may be reading the old details.
 		*d = *x.details
 	}
 	x.details = d
@@ -26,23 +29,22 @@ func (s *setup) details(group accesslog.Need) *accesslog.Details {
 }
 
 func (s *setup) keepLocal() {
-	if s.resumed {
+	if s.resumed { // The connection's first setup has done this.
 		return
 	}
-	if d := s.details(accesslog.NeedLocal); d != nil {
+	if d := s.editDetails(accesslog.NeedLocal); d != nil {
 		d.Local = s.stream.tcp.Local()
 	}
 }
 
 func (s *setup) keepDestination(destination netip.AddrPort) {
-	if d := s.details(accesslog.NeedProxyHeader); d != nil {
+	if d := s.editDetails(accesslog.NeedProxyHeader); d != nil {
 		d.Destination = destination
 	}
 }
 
-// keepHandshake keeps the details of a handshake that has ended with err.
 func (s *setup) keepHandshake(state *tls.ConnectionState, err error) {
-	d := s.details(accesslog.NeedHandshake | accesslog.NeedCertificate)
+	d := s.editDetails(accesslog.NeedHandshake | accesslog.NeedCertificate)
 	if d == nil {
 		return
 	}
@@ -62,11 +64,11 @@ func (s *setup) keepHandshake(state *tls.ConnectionState, err error) {
 }
 
 func (s *setup) keepClientHello(hello []byte) {
-	d := s.details(accesslog.NeedClientHello)
+	d := s.editDetails(accesslog.NeedClientHello)
 	if d == nil {
 		return
 	}
-	// The connection keeps these texts, and a client can make each of them 64 KiB long.
+	// Truncate the strings, because the connection keeps them, and a client can make each of them 64 KiB long.
 	const maxText = 255
 	bounded := func(text string) string { return strings.Clone(text[:min(len(text), maxText)]) }
 	version, alpn := relay.Offers(hello)
@@ -76,18 +78,18 @@ func (s *setup) keepClientHello(hello []byte) {
 	}
 }
 
-// keepUpstreamTimes must be called as soon as the login has returned its response.
+// keepUpstreamTimes must be called as soon as s.login.Run has returned.
 func (s *setup) keepUpstreamTimes(r *reach.Response) {
-	if d := s.details(accesslog.NeedUpstreamTimes); d != nil {
+	if d := s.editDetails(accesslog.NeedUpstreamTimes); d != nil {
 		started := s.login.Started()
-		d.UpstreamAfter = max(started.Sub(s.conn.since()), 1) // 0 would mean unknown.
+		d.UpstreamAfter = max(started.Sub(s.conn.acceptedAt()), 1) // 0 would mean unknown.
 		if len(r.Bytes) > 0 {
 			d.FirstByteTime = max(time.Since(started), 1)
 		}
 	}
 }
 
-// curveName returns the name of a group for key exchange as OpenSSL writes it, or "" for 0.
+// curveName returns the name of a key exchange group as OpenSSL writes it, or "" for 0.
 func curveName(id tls.CurveID) string {
 	switch id {
 	case 0:

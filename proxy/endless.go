@@ -9,7 +9,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/web"
 )
 
-// endlessResponse implements [served.Conn] for one response of an HTTP connection. Only drains, failed endpoints, kicks and a shutdown evict it.
+// endlessResponse is an HTTP response without a Content-Length, such as an event stream. It may never end by itself, so it implements
+// [served.Conn], through which it can be closed without its connection. Only drains, failed endpoints, kicks and a shutdown do that.
 type endlessResponse struct {
 	served.Immovable
 	requests *requests
@@ -19,7 +20,7 @@ type endlessResponse struct {
 func (e *endlessResponse) Info() served.Info {
 	info := served.Info{
 		State: served.Open, Listener: e.requests.conn.listener.name, Since: e.response.Since,
-		Upstream: e.response.Upstream, Endpoint: e.response.Endpoint, Key: e.requests.conn.client.identity(),
+		Upstream: e.response.Upstream, Endpoint: e.response.Endpoint, Key: e.requests.conn.client.reconnectKey(),
 	}
 	if e.response.Closing() {
 		info.State = served.Closing
@@ -27,21 +28,23 @@ func (e *endlessResponse) Info() served.Info {
 	return info
 }
 
-// Traits has the address of a client behind a load balancer, whose connection must stay open for the others.
+// Traits has only the client address that a load balancer has named, if any. A kick can then end this client's response, while the load
+// balancer's connection stays open for its other clients.
 func (e *endlessResponse) Traits() group.Client {
-	address, _ := e.requests.named(e.response.Request)
+	address, _ := e.requests.forwardedAddr(e.response.Request)
 	return group.Client{Address: address}
 }
 
 func (e *endlessResponse) Destination() (upstream string, routedByShare bool) {
-	return e.requests.upstreamFor(e.requests.conn.listener.nextSettings(), e.response.Request), false
+	return e.requests.upstreamFor(e.requests.conn.listener.settingsOnReconnect(), e.response.Request), false
 }
 
 func (e *endlessResponse) Misplaced() bool { return false }
 
-// Revoked is false, because the response ends with its connection.
+// Revoked returns false, because a revoked certificate closes the whole connection, which also ends the response.
 func (e *endlessResponse) Revoked() bool { return false }
 
+// Close ends the response. In a shutdown, it allows at least the time that [SpareResponses] has set.
 func (e *endlessResponse) Close(why string, within time.Duration) {
 	if until := e.requests.conn.listener.responsesUntil.Load(); until != nil && why == reason.Shutdown {
 		within = max(within, time.Until(*until))

@@ -10,23 +10,23 @@ import (
 	"github.com/mqedge/mqedge/proxy/reach"
 )
 
-// endpointLink is what a connection holds of its endpoint. The zero value is for connections without one.
+// endpointLink has the resources and statistics of a client's connection to its endpoint. It is zero if the client has no endpoint.
 type endpointLink struct {
-	lease       balancer.Lease
-	extra       *endpointExtra // nil for most
-	connectTime micros
-	sent        uint32 // bytes to the first endpoint during setup
+	lease          balancer.Lease
+	extra          *endpointExtra // nil if it would be empty
+	connectTime    micros
+	setupBytesSent uint32 // bytes to the first endpoint during setup
 }
 
-// endpointExtra is what few connections need of an endpointLink.
+// endpointExtra has the fields of an endpointLink that few connections need.
 type endpointExtra struct {
 	source  ports.Use            // The source port, if the upstream has source addresses.
-	earlier *[]accesslog.Attempt // It may be nil. As a slice it would double the size.
+	earlier *[]accesslog.Attempt // It may be nil. A plain slice would double the struct's size.
 }
 
-// linkTo returns the link to an endpoint. earlier are the attempts before it, failed ones and those that a live move has left.
+// linkTo returns the link to an endpoint. earlier lists the endpoints that failed before, or that the client has left in a live move.
 func linkTo(e *reach.Endpoint, earlier []accesslog.Attempt) endpointLink {
-	link := endpointLink{lease: e.Lease, connectTime: microsOf(e.ConnectTime), sent: uint32(e.Sent)}
+	link := endpointLink{lease: e.Lease, connectTime: microsOf(e.ConnectTime), setupBytesSent: uint32(e.Sent)}
 	if len(earlier) > 0 {
 		link.extra = &endpointExtra{e.Source, new(earlier)}
 	} else if e.Source.Source().IsValid() {
@@ -49,19 +49,19 @@ func (e *endpointLink) earlier() []accesslog.Attempt {
 	return *e.extra.earlier
 }
 
-// attempt describes the present endpoint for the access log.
+// attempt describes the current endpoint for the access log.
 func (e *endpointLink) attempt() accesslog.Attempt {
 	return accesslog.Attempt{Addr: e.lease.Addr(), Name: e.lease.Name(), Node: e.lease.Node(), ConnectTime: e.connectTime.duration()}
 }
 
-// release returns the lease and the source port, and must be called once. It works on copies, because others may still read the link.
+// release frees the lease and the source port, and must be called once. It works on copies, because other goroutines may still read e.
 func (e *endpointLink) release(outcome balancer.Outcome) {
 	source, lease := e.source(), e.lease
 	source.Release()
 	lease.Done(outcome)
 }
 
-// micros is a duration of up to an hour, in microseconds.
+// micros is a duration in microseconds. It saturates at about 71 minutes.
 type micros uint32
 
 func microsOf(d time.Duration) micros { return micros(min(d/time.Microsecond, math.MaxUint32)) }

@@ -10,14 +10,14 @@ import (
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
-// refusal is the reason why a connection was not served.
+// refusal is the error for a connection, request or call that is not served.
 type refusal struct {
-	reason string // of package reason, since it is a metric label
-	status int    // for the access log, as in nginx
-	err    error  // details for operators; may be nil
-	limit  bool   // The client is over a limit, and should be told so; see [setup.readBeforeRefusing].
+	reason    string // A constant of package reason, because it is a metric label. If mqedge has closed the connection, [setup.refuse] sets it.
+	status    int    // an HTTP-style status for the access log, as in nginx
+	err       error  // details for operators; may be nil
+	overLimit bool   // The client is over a limit, and should be told so; see [setup.readBeforeRefusing].
 
-	commonName string // of a client's certificate that was not accepted
+	commonName string // from the client's certificate, if the handshake has failed
 }
 
 func (r *refusal) Error() string {
@@ -29,16 +29,15 @@ func (r *refusal) Error() string {
 
 func (r *refusal) Unwrap() error { return r.err }
 
-// isGone reports whether the peer closed or reset its connection.
 func isGone(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
 }
 
-// text returns the details.
+// text describes the refusal in words, for a response to the client.
 func (r *refusal) text() string { return refused.Text(r.reason, r.err) }
 
-// notTaken returns the refusal for a connection that the relay or a server has not taken.
-func notTaken(err error) *refusal {
+// serveRefusal returns the refusal for an error in passing a connection to the relay, the HTTP server or a gRPC upstream.
+func serveRefusal(err error) *refusal {
 	if dial.IsLocal(err) {
 		return &refusal{reason: reason.LocalLimit, status: 500, err: err}
 	}

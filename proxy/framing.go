@@ -8,17 +8,18 @@ import (
 
 // framing is how MQTT packets travel in a connection: as they are, or in the frames of a WebSocket.
 type framing interface {
-	// split separates CONNECT, a packet of size bytes, from what the client sent after it.
+	// split separates CONNECT, a packet of size bytes, from what the client sent after it. That rest is held until an endpoint accepts.
 	split(received []byte, size int) (connect, held []byte)
 	// nextByte returns the first byte of the first packet in held.
 	nextByte(held []byte) (first byte, ok bool)
-	// newFollower returns what finds the boundaries of the packets. It may be spare, which must be zero.
+	// newFollower returns a follower, which tracks the packet boundaries in the stream. To save an allocation it may return spare, which
+	// must point to a zero value.
 	newFollower(spare *mqtt.Follower) livemove.Packets
-	// packets returns the MQTT bytes in the first bytes of the client, or else of the endpoint.
+	// packets strips any framing from b, which is the start of the client's stream if fromClient is set, and otherwise of the endpoint's.
 	packets(b []byte, ofClient bool) []byte
-	// frameFirst returns a CONNECT packet as the endpoint expects it.
+	// frameFirst frames a CONNECT packet for the endpoint.
 	frameFirst(packet []byte) []byte
-	// frameLast returns the last packet of a connection, which may be nil, as the client expects it. closeCode is for WebSocket.
+	// frameLast frames the last packet for the client. packet may be nil. A WebSocket also gets a close frame with closeCode.
 	frameLast(packet []byte, closeCode uint16) []byte
 }
 
@@ -55,8 +56,8 @@ func (webSocketFraming) nextByte(held []byte) (byte, bool) { return ws.NextByte(
 
 func (webSocketFraming) newFollower(*mqtt.Follower) livemove.Packets { return new(ws.Follower) }
 
-func (webSocketFraming) packets(b []byte, ofClient bool) []byte {
-	payload, _, _ := ws.NewDecoder(ofClient).Decode(b)
+func (webSocketFraming) packets(b []byte, fromClient bool) []byte {
+	payload, _, _ := ws.NewDecoder(fromClient).Decode(b)
 	return payload
 }
 

@@ -27,31 +27,31 @@ func (grpcHandler) read(s *setup) error {
 }
 
 func (grpcHandler) serve(s *setup) error {
-	if s.pending.Canceled() {
+	if s.pending.Canceled() { // mqedge is closing the connection, and [setup.refuse] fills in the reason.
 		return &refusal{status: 503}
 	}
 	rules := s.settings.handshakeRules()
 	s.renewSettings()
 	l := s.listener
-	// home is the upstream that carries the connection. If the route can differ from call to call, for example because it matches on the
+	// carrier is the upstream that gets the connection. If the route can differ from call to call, for example because it matches on the
 	// path, only the gate can decide. Otherwise one decision here can refuse the whole connection.
-	home, varies := s.settings.callsOf(&s.peer, s.isForwarder())
-	if !varies || home == nil {
+	carrier, perCall := s.settings.grpcUpstreamFor(&s.peer, s.isForwarder())
+	if !perCall || carrier == nil {
 		request := &access.Request{Protocol: string(GRPC)}
 		d, err := s.settings.Decide(&s.peer, request)
-		l.taken.add(d.Choice)
+		l.routed.add(d.Choice)
 		if err != nil && !errors.Is(err, access.ErrNoRoute) {
-			return refusalOf(err)
+			return accessRefusal(err)
 		}
-		if err != nil || home == nil {
+		if err != nil || carrier == nil {
 			return s.noRoute(request)
 		}
 	}
 	s.stream.tcp.SetOptions(s.settings.CallerTCP)
-	gate, client := &callGate{conn: s.conn, sender: s.detachSender(), home: home, counted: !varies}, s.stream.conn
+	gate, client := &callGate{conn: s.conn, sender: s.detachSender(), carrier: carrier, routeCounted: !perCall}, s.stream.conn
 	gate.handshakeRules = rules // The gate needs the rules of the handshake, which a reload may have changed since.
 	return s.serve(func() (relay.Pair, error) {
 		client.SetDeadline(time.Time{})
-		return gate.serve(func(done func(relay.Result)) (relay.Pair, error) { return home.Add(client, gate, &l.bytes, done) })
+		return gate.serve(func(done func(relay.Result)) (relay.Pair, error) { return carrier.Add(client, gate, &l.bytes, done) })
 	})
 }

@@ -15,20 +15,21 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// handshake terminates TLS if the listener has it.
+// handshake performs the TLS handshake, if the listener has TLS. Afterwards s.stream.conn is the TLS connection.
 func (s *setup) handshake() error {
 	settings, stream, p := s.settings, s.stream.tcp, s.client.protocol()
+	// A resumed setup continues an HTTP connection, whose handshake is done.
 	if settings.TLS == nil || s.resumed || p.name == Auto && beginsWithoutTLS(s) {
 		return nil
 	}
 	start := time.Now()
-	t := handshakeGate{setup: s, expires: start.Add(settings.HandshakeTimeout)}
-	stream.SetDeadline(t.expires)
-	var full func() error
+	gate := handshakeGate{setup: s, deadline: start.Add(settings.HandshakeTimeout)}
+	stream.SetDeadline(gate.deadline)
+	var beforeFullHandshake func() error
 	if settings.FullHandshakes.PerSecond > 0 {
-		full = t.pass
+		beforeFullHandshake = gate.wait
 	}
-	if p.mqtt() || p.name == Auto { // the CONNACK, at least, will be written
+	if p.mqtt() || p.name == Auto { // The session ticket can go out with the next write, because at least a CONNACK will follow.
 		stream.DelayTicket()
 	}
 	stream.LimitRecords(settings.MaxRecordSize)
@@ -36,15 +37,15 @@ func (s *setup) handshake() error {
 		stream.UseStdRecords()
 	}
 	s.stream.awaited.begin()
-	secure, state, err := s.listener.relay.Handshake(stream, settings.TLS, full)
+	secure, state, err := s.listener.relay.Handshake(stream, settings.TLS, beforeFullHandshake)
 	s.stream.awaited.end()
-	if t.refused != nil {
-		return t.refused
+	if gate.refused != nil {
+		return gate.refused
 	}
 	if errors.Is(err, certs.ErrNoAnswer) {
 		return &refusal{reason: reason.Challenge, status: 400, err: err}
 	}
-	took := time.Since(start) - t.waited
+	took := time.Since(start) - gate.waited
 	s.keepHandshake(&state, err)
 	if err != nil {
 		s.listener.countHandshake(handshakeFailed, took)
@@ -55,7 +56,8 @@ func (s *setup) handshake() error {
 		case isGone(err):
 			why = reason.ClientGone
 		}
-		s.client.setTLS(tlsInfo{version: state.Version, serverName: state.ServerName}, nil, &s.listener.tlsExtras) // as far as they are known
+		// Keep what the failed handshake has revealed, for the logs.
+		s.client.setTLS(tlsInfo{version: state.Version, serverName: state.ServerName}, nil, &s.listener.tlsExtras)
 		if failed, ok := errors.AsType[*relay.HandshakeError](err); ok && settings.Certificates != nil {
 			err = settings.Certificates.WithSuiteList(err, failed.Hello, state.Version)
 		}
@@ -67,16 +69,16 @@ func (s *setup) handshake() error {
 	}
 	s.listener.countHandshake(result, took)
 	if state.NegotiatedProtocol == certs.ChallengeProtocol {
-		return &refusal{reason: reason.Challenge, status: 200} // the handshake was the answer
+		return &refusal{reason: reason.Challenge, status: 200} // In ACME's TLS-ALPN-01 challenge, the CA needs only the handshake.
 	}
 	info := tlsInfo{version: state.Version, cipher: state.CipherSuite, serverName: state.ServerName, alpn: state.NegotiatedProtocol}
 	_, info.stdRecords = secure.(*relay.StdTLS)
-	var unidentified error
+	var identityErr error
 	if len(state.VerifiedChains) > 0 || settings.ClientsVerified && len(state.PeerCertificates) > 0 {
 		info.verified = true
-		info.clientCN, unidentified = settings.Identity.Of(state.PeerCertificates[0])
+		info.clientCN, identityErr = settings.Identity.Of(state.PeerCertificates[0])
 	}
-	var chains *certs.Chains // What later CRLs and client CAs need to know of the certificate.
+	var chains *certs.Chains // They are kept to check the certificate against later CRLs and client CAs.
 	if store := settings.Certificates; store != nil {
 		chains, err = store.Chains(state)
 	}
@@ -86,14 +88,13 @@ func (s *setup) handshake() error {
 	s.peer.UseTLS(proxyheader.TLS{
 		ALPN: info.alpn, ServerName: info.serverName, Version: info.versionName(), Cipher: cipherName(info.cipher),
 		CommonName: info.clientCN, Verified: info.verified,
-	}, unidentified)
+	}, identityErr)
 	if err != nil {
 		return &refusal{reason: reason.TLSFailed, status: 400, err: err}
 	}
 	return nil
 }
 
-// rejectedName returns the common name in the certificate of a client whose handshake failed, or "".
 func rejectedName(state tls.ConnectionState, err error) string {
 	if cert := sentCertificate(&state, err); cert != nil {
 		return cert.Subject.CommonName
@@ -101,7 +102,7 @@ func rejectedName(state tls.ConnectionState, err error) string {
 	return ""
 }
 
-// sentCertificate returns the client's certificate in a handshake that has ended with err, or nil.
+// sentCertificate returns the client's certificate, even if the handshake has failed with err, or nil.
 func sentCertificate(state *tls.ConnectionState, err error) *x509.Certificate {
 	sent := state.PeerCertificates
 	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
@@ -113,7 +114,6 @@ func sentCertificate(state *tls.ConnectionState, err error) *x509.Certificate {
 	return sent[0]
 }
 
-// explainHandshake adds to an error of crypto/tls what it means, if that is not obvious.
 func explainHandshake(err error) error {
 	if record, ok := errors.AsType[tls.RecordHeaderError](err); ok && proxyheader.Resembles(record.RecordHeader[:]) {
 		return proxyheader.ErrUnexpected
@@ -128,29 +128,29 @@ func explainHandshake(err error) error {
 	return certs.Explain(err)
 }
 
-// handshakeGate makes a full handshake wait for its turn.
+// handshakeGate applies the rate limit [Settings].FullHandshakes to one handshake.
 type handshakeGate struct {
-	setup   *setup
-	expires time.Time     // deadline of the handshake, without waited
-	waited  time.Duration // time spent waiting, which extends the deadline
-	refused *refusal      // if set, replaces the error of the handshake
+	setup    *setup
+	deadline time.Time     // the original deadline of the handshake
+	waited   time.Duration // time spent in the rate limit's queue, which extends the deadline
+	refused  *refusal      // if set, replaces the error of the handshake
 }
 
-// pass is called by [relay.Relay.Handshake] before a full handshake. On error it has closed the stream, because no
-// TLS alert tells a client to try again later.
-func (t *handshakeGate) pass() error {
-	s, began, err := t.setup, time.Now(), errTooMany
-	if !s.refusing { // it would take the turn of a client that can be served
+// wait blocks until the rate limit allows a full handshake. [relay.Relay.Handshake] calls it if the client resumes no TLS session. After
+// an error the socket is closed, because no TLS alert tells a client to try again later.
+func (g *handshakeGate) wait() error {
+	s, began, err := g.setup, time.Now(), errTooMany
+	if !s.refusing { // A client that will be refused anyway must not use up a token, so it fails with errTooMany.
 		s.stream.awaited.end()
-		err = s.listener.handshakePacer.pass(s.stream.tcp, s.client.from().Addr(), false)
+		err = s.listener.handshakePacer.wait(s.stream.tcp, s.client.realAddr().Addr(), false)
 		s.stream.awaited.begin()
 	}
-	t.waited = time.Since(began)
+	g.waited = time.Since(began)
 	if err != nil {
-		t.refused = notPassed(err, reason.HandshakeRate)
+		g.refused = queueRefusal(err, reason.HandshakeRate)
 		s.stream.tcp.Close()
 		return err
 	}
-	s.stream.tcp.SetDeadline(t.expires.Add(t.waited))
+	s.stream.tcp.SetDeadline(g.deadline.Add(g.waited))
 	return nil
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// recordEnd counts and remembers how the connection of an accepted MQTT client has ended. For other connections it returns the zero value.
+// recordEnd adds the end of an accepted MQTT client's connection to the device history, [Settings].Devices, and counts its DISCONNECT. It
+// returns the entry, or the zero value for all other connections.
 func (c *conn) recordEnd(res relay.Result, why string) device.End {
 	if !c.client.protocol().mqtt() || c.client.connackCode != 0 {
 		return device.End{}
@@ -27,32 +28,31 @@ func (c *conn) recordEnd(res relay.Result, why string) device.End {
 	if frames := c.followedFrames(); end.By == mqtt.Client && frames != nil && frames.ClosedByServer() {
 		end.By = mqtt.Broker // MQTT 3 has no DISCONNECT from the broker, so its close frame is the only evidence.
 	}
-	if end.By != mqtt.Nobody { // After a DISCONNECT both sides close, and either may be faster.
+	if end.By != mqtt.Nobody { // After a DISCONNECT either side may close first, so the sender of the DISCONNECT takes precedence.
 		end.By = cmp.Or(end.Disconnect.Sender, end.By)
 	}
 	c.listener.settings.Load().Devices.Add(c.client.connect.chosenID(), end)
 	return end
 }
 
-// brokerSpokeMQTT3 reports whether a connection that has ended was that of an MQTT 3 client which mqedge did not translate.
+// brokerSpokeMQTT3 reports whether the client spoke MQTT 3, and mqedge did not translate it to MQTT 5. The connection must have ended.
 func (c *conn) brokerSpokeMQTT3() bool {
 	return c.client.connect.level < mqtt.Level5 && livemove.RewritersOf(c.followerAtEnd()).Translator == nil
 }
 
-// recordMove remembers that the client is leaving its endpoint in a live move.
+// recordMove adds a live move to the device history. It must be called while c.endpoint is still the old endpoint.
 func (c *conn) recordMove(why string) {
 	end := c.describeEnd(why)
 	end.Moved = true
 	c.listener.settings.Load().Devices.Add(c.client.connect.chosenID(), end)
 }
 
-// describeEnd returns what an end and a live move have in common.
 func (c *conn) describeEnd(why string) device.End {
 	now, lease := time.Now(), c.endpoint.lease
 	return device.End{
 		Labels: device.Labels{
 			Listener: c.listener.name, Upstream: lease.Upstream(), Endpoint: lease.Addr(), Node: cmp.Or(lease.Node(), lease.Name()), Reason: why,
 		},
-		Time: now, Lasted: now.Sub(c.since()), Address: c.client.from().Addr(), KeepAlive: c.client.keepAlive,
+		Time: now, Lasted: now.Sub(c.acceptedAt()), Address: c.client.realAddr().Addr(), KeepAlive: c.client.keepAlive,
 	}
 }

@@ -42,22 +42,23 @@ func (h *httpHandler) serve(s *setup) error {
 		r.handshake = nil
 	}
 	s.stream.conn.SetDeadline(time.Time{})
-	own, err := relay.Independent(s.stream.conn)
+	netConn, err := relay.Independent(s.stream.conn)
 	if err != nil {
-		return notTaken(err)
+		return serveRefusal(err)
 	}
 	// Package net has just turned on its own keepalive probes, which would wake a device's radio every 15 s.
 	s.stream.tcp.SetOptions(s.settings.TCP)
-	r.own = own
+	r.netConn = netConn
 	if h.http2 {
 		r.awaited = new(s.stream.awaited)
 		r.awaited.begin()
 	}
-	// The half-open slot passes to r, because an HTTP/2 client may wait for the server's settings before its first request.
+	// The connection counts towards MaxHalfOpen until its first request. An HTTP/2 client may send that only after the server's SETTINGS
+	// frame, so r takes the slot over, and releases it in Begun.
 	r.halfOpen = s.countedIn&halfOpenLimit != 0
 	s.countedIn &^= halfOpenLimit
 	err = s.serve(func() (relay.Pair, error) {
-		r.Conn = s.listener.web.Serve(web.Client{Conn: own, HTTP2: h.http2, Counters: &s.listener.bytes, Owner: r})
+		r.Conn = s.listener.web.Serve(web.Client{Conn: netConn, HTTP2: h.http2, Counters: &s.listener.bytes, Owner: r})
 		return r, nil
 	})
 	if err != nil {

@@ -22,12 +22,11 @@ type slots struct {
 	address netip.Addr // Each address has its own slots in perIPLimit. Without that limit, the address is zero.
 }
 
-// slotsOf returns a client's slots in the given limits.
 func slotsOf(c *client, limits limitSet) slots {
 	if limits&perIPLimit == 0 {
 		return slots{limits: limits}
 	}
-	return slots{limits, c.from().Addr()}
+	return slots{limits, c.realAddr().Addr()}
 }
 
 // include reports whether s has the needed slot, which names at most one limit.
@@ -68,7 +67,6 @@ func (l *limiter) forceAcquire(needed slots) {
 	}
 }
 
-// release frees all the given slots.
 func (l *limiter) release(held slots) {
 	if held.limits&halfOpenLimit != 0 {
 		l.halfOpen.Add(-1)

@@ -21,23 +21,23 @@ import (
 // survive [Listener.Configure].
 type Listener struct {
 	name      string
-	began     time.Time
+	created   time.Time
 	relay     *relay.Relay
 	log       *slog.Logger
 	metrics   *Metrics
 	settings  atomic.Pointer[Settings]
 	retired   atomic.Bool              // see Retire
-	successor atomic.Pointer[Listener] // of a retired one; nil without any
+	successor atomic.Pointer[Listener] // replaces a retired listener; may be nil
 	accessLog atomic.Pointer[accesslog.Log]
 
 	conns   table
-	serving sync.WaitGroup // connections, from accept to the access log
+	serving sync.WaitGroup // counts each connection from its accept until it is logged
 	lastID  atomic.Uint64
 
 	limiter        limiter
 	reclaimer      reclaimer
-	callers        atomic.Int64 // connections for gRPC calls that are served
-	onlyCalls      atomic.Bool  // the process is stopping, and accepts connections only for them
+	grpcConns      atomic.Int64 // counts only served connections
+	onlyGRPC       atomic.Bool  // the process is shutting down, and refuses all other protocols
 	connectPacer   *pacer       // for ConnectRate
 	handshakePacer *pacer       // for FullHandshakes
 	refusing       atomic.Int32 // connections over a limit that are being refused; see maxRefusing
@@ -48,39 +48,39 @@ type Listener struct {
 
 	accepted       atomic.Uint64
 	served         atomic.Uint64
-	adopted        atomic.Uint64 // from another process
-	handedOver     atomic.Uint64 // to another process
+	adopted        atomic.Uint64 // from the previous process, in an upgrade
+	handedOver     atomic.Uint64 // to the next process
 	acceptErrors   atomic.Uint64
-	refused        tally[string]
-	closed         tally[string]
-	declined       tally[string] // by the name of the code in an endpoint's CONNACK
-	disconnects    tally[mqtt.Disconnect]
-	failedRequests tally[string]
+	refused        counterMap[string] // by reason
+	closed         counterMap[string] // by reason
+	declined       counterMap[string] // logins that endpoints have refused, by the name of the CONNACK code
+	disconnects    counterMap[mqtt.Disconnect]
+	failedRequests counterMap[string]
 	closedEarly    atomic.Uint64
 	bytes          relay.Counters
-	taken          routeTally
-	handshakes     [handshakeResults]atomic.Uint64
-	connacks       [256]atomic.Uint64
+	routed         routeCounts
+	handshakes     [numHandshakeResults]atomic.Uint64
+	connacks       [256]atomic.Uint64 // by reason code
 	lastRefusal    atomic.Pointer[string]
-	unserved       refused.History
+	refusedHistory refused.History
 	logins         logins.Log
 	outdated       outdatedClients
-	issuers        tally[certs.Issuer] // Of the certificates of the served connections.
-	census         tally[usage]        // The served connections, so that a scrape need not visit each of them.
+	issuers        counterMap[certs.Issuer] // Served connections, by the issuer of the client certificate.
+	servedByUsage  counterMap[usage]        // Served connections, counted so that a scrape need not visit each of them.
 
-	stageTimeout time.Duration // Of live moves; 0 means the default. Tests change it.
+	moveStageTimeout time.Duration // 0 means the default of package livemove. Only tests set it.
 
 	responsesUntil atomic.Pointer[time.Time] // See [SpareResponses].
 }
 
-// NewListener returns a listener with the settings s. The relay must run while it serves.
+// NewListener returns a listener with the settings s. The relay must be running while the listener serves clients.
 func NewListener(name string, r *relay.Relay, m *Metrics, log *slog.Logger, s *Settings) *Listener {
-	l := &Listener{name: name, began: time.Now(), relay: r, metrics: m, log: log.With("listener", name)}
-	l.limiter.perIP.by = make(map[netip.Addr]int)
+	l := &Listener{name: name, created: time.Now(), relay: r, metrics: m, log: log.With("listener", name)}
+	l.limiter.perIP.byAddr = make(map[netip.Addr]int)
 	l.reclaimer.budget, l.reclaimer.connLimit = r.Budget(), &l.limiter.total
 	l.web = web.NewServer(l.log, r.Budget(), r.Guard())
-	l.use(s)
-	l.lastID.Store(uint64(l.began.UnixMicro())) // so that ids stay unique when connections of another process come
+	l.storeSettings(s)
+	l.lastID.Store(uint64(l.created.UnixMicro())) // so that new ids do not collide with those of adopted connections
 	l.records.New = func() any { return new(pooledRecord) }
 	l.connectPacer, l.handshakePacer = newPacer(&l.serving, s.ConnectRate), newPacer(&l.serving, s.FullHandshakes)
 	return l
@@ -89,23 +89,23 @@ func NewListener(name string, r *relay.Relay, m *Metrics, log *slog.Logger, s *S
 // Name returns the listener's name in the configuration.
 func (l *Listener) Name() string { return l.name }
 
-// Configure applies s to connections accepted from now on, and its limits also to those that wait. The caller must not
-// change s afterwards.
+// Configure applies s to new connections. The limits in s also apply to connections that wait in a queue. The caller must not change s
+// afterwards.
 func (l *Listener) Configure(s *Settings) {
-	l.use(s)
+	l.storeSettings(s)
 	l.connectPacer.configure(s.ConnectRate)
 	l.handshakePacer.configure(s.FullHandshakes)
 }
 
-// Retire records that the listener was removed from the configuration. If its clients connect again, they reach the successor, or nothing if
-// that is nil. Configure undoes it.
+// Retire records that the listener was removed from the configuration. successor is the listener that its clients reach if they reconnect,
+// or nil if there is none. Configure undoes Retire.
 func (l *Listener) Retire(successor *Listener) {
 	l.successor.Store(successor)
 	l.retired.Store(true)
 }
 
-// nextSettings returns the settings that a client of the listener would meet if it connected again, or nil if it could not.
-func (l *Listener) nextSettings() *Settings {
+// settingsOnReconnect returns the settings that would apply if a client of the listener reconnected, or nil if no listener would take it.
+func (l *Listener) settingsOnReconnect() *Settings {
 	if l.retired.Load() {
 		if l = l.successor.Load(); l == nil {
 			return nil
@@ -114,7 +114,7 @@ func (l *Listener) nextSettings() *Settings {
 	return l.settings.Load()
 }
 
-func (l *Listener) use(s *Settings) {
+func (l *Listener) storeSettings(s *Settings) {
 	l.settings.Store(s)
 	l.retired.Store(false)
 	l.web.Configure(web.Settings{
@@ -127,17 +127,18 @@ func (l *Listener) use(s *Settings) {
 // LogTo sets the access log for all connections that end from now on, also for those accepted before; nil means none.
 func (l *Listener) LogTo(log *accesslog.Log) { l.accessLog.Store(log) }
 
-// Wait returns when the last connection has ended. No more may be accepted.
+// Wait returns when the last connection has ended. The caller must have stopped accepting connections.
 func (l *Listener) Wait() { l.serving.Wait() }
 
 // Refused returns the clients that were not served, the latest first.
-func (l *Listener) Refused(f refused.Filter) []refused.Entry { return l.unserved.Find(f) }
+func (l *Listener) Refused(f refused.Filter) []refused.Entry { return l.refusedHistory.Find(f) }
 
 // RestoreRefused adds the clients that the previous process did not serve.
-func (l *Listener) RestoreRefused(entries []refused.Entry) { l.unserved.Restore(entries) }
+func (l *Listener) RestoreRefused(entries []refused.Entry) { l.refusedHistory.Restore(entries) }
 
-// countCode counts a refusal by the name of its code. That is in lower case, because MQTT 3.1.1 and MQTT 5 capitalise the same names differently.
-func (l *Listener) countCode(level, code byte) {
+// countDeclinedCode counts an endpoint's refusal by the name of its CONNACK code. The name is in lower case, because MQTT 3.1.1 and MQTT 5
+// capitalise the same names differently.
+func (l *Listener) countDeclinedCode(level, code byte) {
 	l.declined.add(strings.ToLower(refused.ConnackName(level, code)))
 }
 

@@ -51,7 +51,7 @@ func newClusterRig(t *testing.T, v standin.Version, login testmqtt.Login) *clust
 	t.Cleanup(func() { <-verified })
 	s.Route.Name, s.Route.Upstream, s.Route.MoveLive, s.Route.Dialer.Proxy = "test", pool, true, 2
 	r.rig = newRig(t, s)
-	r.pool, r.stageTimeout = pool, testTimeout
+	r.pool, r.moveStageTimeout = pool, testTimeout
 	r.client = r.dial(t)
 	send(t, r.client, login.Packet())
 	r.next(r.client)
@@ -228,7 +228,7 @@ func TestAClientMovesToANodeThatBeginsToStateReceiveMaximum(t *testing.T) {
 func TestAClientGetsItsPingsAnsweredDuringASlowLogin(t *testing.T) {
 	t.Parallel()
 	l := newLiveRig(t, liveTransport{webSocket: true})
-	l.stageTimeout = 6 * time.Second
+	l.moveStageTimeout = 6 * time.Second
 	l.connect(connects("device")["5"])
 	next := l.beginMove()
 	send(t, l.client, slices.Concat(message("held"), pingreq))

@@ -12,6 +12,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
+// A live move gives a connected MQTT client another endpoint; see package livemove. An obstacle names whatever prevents that.
+
 // Obstacle implements [served.Conn].
 func (c *conn) Obstacle() string {
 	c.mu.Lock()
@@ -21,7 +23,7 @@ func (c *conn) Obstacle() string {
 
 // obstacle is Obstacle with c.mu held.
 func (c *conn) obstacle() string {
-	switch _, kept := livemove.Unwrap(relay.FollowerOf(c.pair)); {
+	switch _, moveState := livemove.Unwrap(relay.FollowerOf(c.pair)); {
 	case !c.client.protocol().mqtt():
 		return served.NotMQTT
 	case c.phase != phaseServed || c.closing.Load():
@@ -30,8 +32,8 @@ func (c *conn) obstacle() string {
 		return served.Unsupported
 	case c.terminateChanged():
 		return served.TerminateChanged
-	case kept != nil:
-		return kept.Obstacle().String()
+	case moveState != nil:
+		return moveState.Obstacle().String()
 	case c.moveObstacle != takeover.None:
 		return c.moveObstacle.String()
 	case c.liveRoute() != nil:
@@ -61,7 +63,7 @@ func (c *conn) Move(why string, done func(served.MoveResult)) {
 	}
 }
 
-// beginMove returns the attempt, or nil and why there is none.
+// beginMove returns a move for the caller to run, or else nil and the obstacle.
 func (c *conn) beginMove(why string, done func(served.MoveResult)) (*livemove.Move, string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -72,7 +74,7 @@ func (c *conn) beginMove(why string, done func(served.MoveResult)) (*livemove.Mo
 	login := route.login(&c.client)
 	login.Timeout, login.MaxResponse = route.ConnackTimeout, l.settings.Load().MaxConnectSize
 	m, obstacle := livemove.New(livemove.Options{
-		Relay: l.relay, Counters: &l.bytes, StageTimeout: l.stageTimeout, MaxStall: c.maxStall(),
+		Relay: l.relay, Counters: &l.bytes, StageTimeout: l.moveStageTimeout, MaxStall: c.maxStall(),
 		Pair: c.pair, From: c.endpoint.lease, Login: login, Resumes: c.client.resumes(), CommonName: c.client.commonName(),
 		Reason: relay.Reason(why), FinalPacket: c.finalPacket(why), Done: c.done,
 		Replace: func(next reach.Endpoint, sent, received uint64) reach.Endpoint {
@@ -95,38 +97,41 @@ func (c *conn) beginMove(why string, done func(served.MoveResult)) (*livemove.Mo
 	return m, obstacle
 }
 
-// continueKeepAlive closes a client that stays silent when its endpoint would have done so without the move, whose packets have restarted the
-// endpoint's keepalive. c.mu is held.
+// continueKeepAlive enforces the client's original keepalive deadline after a live move. The move's own packets have restarted the
+// endpoint's keepalive timer, so the endpoint would notice a dead client too late. silence is how long the client has sent nothing, or 0 if
+// the timer was not restarted. c.mu is held.
 func (c *conn) continueKeepAlive(silence time.Duration) {
 	limit := keepAlives(c.client.keepAlive, brokerMultiplier)
-	// EMQX checks only now and then. If it has tolerated more than that explains, the keepalive was lengthened through its API. With a
-	// multiplier, the pair keeps the time itself.
-	if silence == 0 || silence > limit*3/2 || c.listener.settings.Load().KeepAliveMultiplier != 0 {
+	// EMQX checks keepalives only periodically. If it has tolerated even more silence, the keepalive was lengthened through its API.
+	lengthenedByEMQX := silence > limit*3/2
+	enforcedByRelay := c.listener.settings.Load().KeepAliveMultiplier != 0
+	if silence == 0 || lengthenedByEMQX || enforcedByRelay {
 		return
 	}
-	before, _ := c.pair.Bytes()
-	time.AfterFunc(max(limit-silence, time.Second), func() { // The pair needs a moment to read what has waited.
+	bytesBefore, _ := c.pair.Bytes()
+	time.AfterFunc(max(limit-silence, time.Second), func() { // The relay needs a moment to read what arrived during the move.
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if now, _ := c.pair.Bytes(); now == before && c.phase == phaseServed {
+		if bytesNow, _ := c.pair.Bytes(); bytesNow == bytesBefore && c.phase == phaseServed {
 			c.pair.Close(relay.IdleTimeout)
 		}
 	})
 }
 
-// replaceEndpoint implements [livemove.Options].Replace.
+// replaceEndpoint makes next the connection's endpoint, and returns the previous one. sent and received are the byte counts of all earlier
+// endpoints together. The previous endpoint's part is kept for the access log.
 func (c *conn) replaceEndpoint(next reach.Endpoint, sent, received uint64) reach.Endpoint {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	old := c.endpoint
 	a := old.attempt()
-	a.BytesSent, a.BytesReceived = uint64(old.sent)+sent, uint64(c.answered)+received
+	a.BytesSent, a.BytesReceived = uint64(old.setupBytesSent)+sent, uint64(c.setupBytesOut)+received
 	for _, earlier := range old.earlier() {
 		a.BytesSent -= earlier.BytesSent
 		a.BytesReceived -= earlier.BytesReceived
 	}
 	c.endpoint = linkTo(&next, append(old.earlier(), a))
-	c.endpoint.sent = old.sent // The pair counts all later bytes, also those that opened next.
+	c.endpoint.setupBytesSent = old.setupBytesSent // The pair counts all later bytes, including the login at next.
 	return reach.Endpoint{Lease: old.lease, Source: old.source()}
 }
 
@@ -143,8 +148,8 @@ func (c *conn) liveRoute() *Route {
 	return nil
 }
 
-// relayCanMove reports whether the relay can take a client's side out of its pair, and join it with a new endpoint of route, which may be
-// nil. Neither is possible where crypto/tls handles the records.
+// relayCanMove reports whether the relay can separate a client's socket from its endpoint, and join it with a new endpoint of route. That
+// needs event loops, and is impossible if crypto/tls handles the TLS records of either side. route may be nil.
 func relayCanMove(r *relay.Relay, c *client, route *Route) bool {
 	stdToClient := c.tls() != nil && c.tls().stdRecords
 	stdToEndpoint := route != nil && route.Dialer.StdRecords

@@ -162,7 +162,7 @@ func TestAClientStaysIfNoOtherNodeCanBeReached(t *testing.T) {
 func TestAClientThatNeverCompletesItsPacketStays(t *testing.T) {
 	t.Parallel()
 	l := plainLiveRig(t)
-	l.stageTimeout = time.Millisecond
+	l.moveStageTimeout = time.Millisecond
 	send(t, l.client, message("slow")[:3])
 	l.expect(l.old, message("slow")[:3])
 	l.startMove()
@@ -178,7 +178,7 @@ func TestAClientThatNeverCompletesItsPacketStays(t *testing.T) {
 func TestAMoveFromASilentNodeSendsNoConnect(t *testing.T) {
 	t.Parallel()
 	l := plainLiveRig(t)
-	l.stageTimeout = time.Millisecond
+	l.moveStageTimeout = time.Millisecond
 	l.startMove()
 	next := l.accept()
 	if got := receiveEnd(t, next); len(got) > 0 {

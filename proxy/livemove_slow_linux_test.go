@@ -20,7 +20,7 @@ import (
 func TestASlowClientsTimeDoesNotCountAgainstItsNode(t *testing.T) {
 	t.Parallel()
 	l := plainLiveRig(t)
-	l.stageTimeout = time.Second
+	l.moveStageTimeout = time.Second
 	l.startMove()
 	next := l.accept()
 	l.expect(l.old, pingreq)
@@ -33,7 +33,7 @@ func TestASlowClientsTimeDoesNotCountAgainstItsNode(t *testing.T) {
 	next.Close()
 	send(t, l.client, message("progress")) // The node would give up a client that it does not hear.
 	l.expect(l.old, message("progress"))
-	<-time.After(4 * l.stageTimeout) // A node gets three times that for its PINGRESP.
+	<-time.After(4 * l.moveStageTimeout) // A node gets three times that for its PINGRESP.
 	_, err := io.CopyN(io.Discard, l.client, int64(firmwareParts*len(firmwarePart())))
 	must.Succeed(t, err)
 	testwait.Until(t, "the connection can move again", func() bool { return l.conn().Obstacle() == "" })
@@ -105,7 +105,7 @@ func TestAClientThatVanishesDuringADownloadIsOrphaned(t *testing.T) {
 func TestAClientThatStallsDuringItsMoveIsClosed(t *testing.T) {
 	t.Parallel()
 	l := impatientLiveRig(t)
-	l.stageTimeout = time.Second
+	l.moveStageTimeout = time.Second
 	l.startMove()
 	next := l.accept()
 	l.expect(l.old, pingreq)

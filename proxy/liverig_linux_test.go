@@ -113,7 +113,7 @@ func prepareLiveRig(t *testing.T, tr liveTransport) *liveRig {
 
 func (l *liveRig) use(r *rig) {
 	l.rig = r
-	r.stageTimeout = testTimeout
+	r.moveStageTimeout = testTimeout
 }
 
 // connect connects the client, which the first node accepts.

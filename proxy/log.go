@@ -10,8 +10,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
-// pooledRecord is a record with space for one attempt, which is the usual number. Every connection borrows one when
-// it ends.
+// pooledRecord is an access log record with space for one attempt to reach an endpoint, which is the usual number. A connection takes one
+// from Listener.records when it ends.
 type pooledRecord struct {
 	accesslog.Record
 	attempt [1]accesslog.Attempt
@@ -20,7 +20,7 @@ type pooledRecord struct {
 // describe fills in the fields that do not depend on how the connection ended.
 func (c *conn) describe(r *pooledRecord) {
 	r.Time = time.Now()
-	r.SessionTime = r.Time.Sub(c.since())
+	r.SessionTime = r.Time.Sub(c.acceptedAt())
 	r.Listener, r.ID, r.Details = c.listener.name, c.id, c.client.extra.details
 	r.RemoteAddr = c.client.peer()
 	r.ProxyProtocolAddr, r.ProxyProtocolPort = c.client.extra.proxied.Addr(), c.client.extra.proxied.Port()
@@ -39,39 +39,40 @@ func (c *conn) describe(r *pooledRecord) {
 	connect := c.client.connect.unpack()
 	r.MQTTClientID, r.MQTTUsername = connect.ClientID, connect.Username
 	if c.client.connect.assigned() {
-		r.MQTTClientID = "" // the log has the client id of the CONNECT
+		r.MQTTClientID = "" // The log shows the client id in CONNECT, which was empty.
 	}
 	r.MQTTVersion, r.MQTTKeepalive = connect.Version(), connect.KeepAlive
 	r.ConnackCode = int(c.client.connackCode)
 }
 
-// logRequest writes the access log line for a request, or for a call that is refused.
+// logRequest writes the access log line for an HTTP request, or for a refused gRPC call. err has details for operators, and may be nil.
 func (c *conn) logRequest(request accesslog.Record, err error) {
 	r := pooledRecord{Record: request}
 	c.describe(&r)
 	r.SessionTime, r.Attempts, r.ForwardedAddr = request.SessionTime, request.Attempts, request.ForwardedAddr
-	r.Error = c.rememberRequest(&request, err)
+	r.Error = c.recordFailedRequest(&request, err)
 	c.listener.accessLog.Load().Log(&r.Record)
 	if err == nil {
 		return
 	}
-	c.listener.log.Debug("request not served", "client", c.client.from(), "reason", request.Reason, "error", err)
+	c.listener.log.Debug("request not served", "client", c.client.realAddr(), "reason", request.Reason, "error", err)
 	if reason.ForOperators(request.Reason) {
 		text := withDetail(request.Reason, err.Error())
 		c.listener.lastRefusal.Store(&text)
 	}
 }
 
-// rememberRequest keeps why an HTTP request or a gRPC call was not served, and returns it as text, or "".
-func (c *conn) rememberRequest(r *accesslog.Record, err error) string {
+// recordFailedRequest counts an HTTP request or gRPC call that was not served, and adds it to [Listener.Refused]. It returns the error
+// text for the access log, or "" if the request has not failed.
+func (c *conn) recordFailedRequest(r *accesslog.Record, err error) string {
 	if r.Reason == "" || r.Reason == reason.HealthCheck || r.Status < http.StatusBadRequest {
 		return ""
 	}
-	client := cmp.Or(r.ForwardedAddr, c.client.from().Addr())
+	client := cmp.Or(r.ForwardedAddr, c.client.realAddr().Addr())
 	x := refused.ExplainRequest(r, err, c.listener.settings.Load().facts(client))
 	e := c.client.refusedEntry(c.listener.name, r.Reason, x, r.Attempts...)
 	e.Address = client.WithZone("")
 	c.listener.failedRequests.add(r.Reason)
-	c.listener.unserved.Add(e)
+	c.listener.refusedHistory.Add(e)
 	return x.String()
 }

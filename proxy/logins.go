@@ -11,18 +11,20 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// maxRefusal is the size up to which a response is too short to have served a client whose protocol is unknown.
-const maxRefusal = 16
+// This file records the result of each login in the listener's [logins.Log], which detects that devices can no longer log in.
 
-// Logins returns how recent clients have fared.
+// maxRefusalSize applies to protocols other than MQTT. An endpoint that closes after at most this many bytes cannot have served the client.
+const maxRefusalSize = 16
+
+// Logins returns the log of recent logins.
 func (l *Listener) Logins() *logins.Log { return &l.logins }
 
 func (c *client) forLogins() logins.Client {
-	return logins.Client{Name: uint64(c.key()), Address: uint64(balancer.KeyOfAddr(c.from().Addr())), Port: c.from().Port()}
+	return logins.Client{Name: uint64(c.idHash()), Address: uint64(balancer.KeyOfAddr(c.realAddr().Addr())), Port: c.realAddr().Port()}
 }
 
-// attempt describes the setup as far as it has come.
-func (s *setup) attempt(f *logins.Failure) logins.Attempt {
+// loginAttempt describes the login, with the upstream and the endpoint if the setup has got that far. f is nil for a success.
+func (s *setup) loginAttempt(f *logins.Failure) logins.Attempt {
 	a := logins.Attempt{Client: s.client.forLogins(), Failure: f}
 	a.Client.Peer = uint64(balancer.KeyOfAddr(s.stream.tcp.Peer().Addr()))
 	if to := s.decision.Upstream(); to != nil {
@@ -34,19 +36,20 @@ func (s *setup) attempt(f *logins.Failure) logins.Attempt {
 	return a
 }
 
-// noteRelayed records a connection that is about to be relayed. The endpoint may have refused the client.
-func (s *setup) noteRelayed() {
+// recordRelayedLogin records a connection that is about to be relayed. The endpoint may have refused the client.
+func (s *setup) recordRelayedLogin() {
 	var f *logins.Failure
 	if s.client.connackCode > 0 {
 		x := refused.ExplainConnack(s.endpoint.lease.Addr(), s.client.connect.level, byte(s.client.connackCode))
 		f = &logins.Failure{Reason: reason.UpstreamDeclined, What: x.What, Remedy: x.Remedy}
 	}
-	s.listener.logins.Begin(s.conn.id, s.attempt(f), time.Now())
+	s.listener.logins.Begin(s.conn.id, s.loginAttempt(f), time.Now())
 }
 
-// noteRefusal records a refusal as a failed login, unless an operator wants it or the client has not tried to log in.
-func (s *setup) noteRefusal(r *refusal, x refused.Explanation, f refused.Facts) {
-	device := f.Progress >= refused.SentConnect || r.commonName != "" || reason.ForOperators(r.reason) || refused.RejectsServer(r.err)
+// recordRefusedLogin records a refusal as a failed login. It skips refusals that an operator has asked for, and probable health checks. A
+// client that shows no sign of being a device is marked as a possible port scanner.
+func (s *setup) recordRefusedLogin(r *refusal, x refused.Explanation, f refused.Facts) {
+	looksLikeDevice := f.Progress >= refused.SentConnect || r.commonName != "" || reason.ForOperators(r.reason) || refused.RejectsServer(r.err)
 	switch r.reason {
 	case reason.Blocked:
 		s.listener.logins.Block(s.client.forLogins())
@@ -58,21 +61,21 @@ func (s *setup) noteRefusal(r *refusal, x refused.Explanation, f refused.Facts) 
 			return
 		}
 	case reason.ClientGone:
-		// A device that rejects the certificate after the handshake cannot be told from a check that only shakes hands.
+		// A device that rejects the certificate after the handshake looks like a health check that only performs the handshake.
 		mayBeHealthCheck := f.Progress == refused.SentNothing || f.Progress == refused.AfterHandshake
 		if mayBeHealthCheck {
 			return
 		}
-		if failed := s.login.Failed(); len(failed) > 0 { // If most clients do that, it is not their impatience.
+		if failed := s.login.Failed(); len(failed) > 0 { // If most clients give up, the endpoint is to blame, so name it.
 			x = refused.Explanation{What: "the client gave up waiting for " + failed[len(failed)-1].Addr, Remedy: "check whether that endpoint hangs, or what it waits for"}
 		}
 	}
 	if refused.IsProxyMismatch(r.reason, r.err) {
-		device = true
+		looksLikeDevice = true
 		x.Remedy = "make the PROXY protocol of the load balancer agree with proxy_protocol.trust of the listener"
 	}
-	a := s.attempt(&logins.Failure{Reason: r.reason, What: x.What, Remedy: x.Remedy})
-	if !device {
+	a := s.loginAttempt(&logins.Failure{Reason: r.reason, What: x.What, Remedy: x.Remedy})
+	if !looksLikeDevice {
 		a.Failure.Doubt = logins.MayBeScanner
 	}
 	// The name in a rejected certificate tells apart devices that share an address.
@@ -80,8 +83,7 @@ func (s *setup) noteRefusal(r *refusal, x refused.Explanation, f refused.Facts) 
 	s.listener.logins.Fail(a, time.Now())
 }
 
-// noteEnd records the end of a relayed connection.
-func (c *conn) noteEnd(res relay.Result) {
+func (c *conn) recordLoginEnd(res relay.Result) {
 	if c.client.connackCode > 0 {
 		c.listener.logins.Cancel(c.id)
 		return
@@ -89,8 +91,8 @@ func (c *conn) noteEnd(res relay.Result) {
 	c.listener.logins.End(c.id, c.client.forLogins(), c.loginFailure(res), time.Now())
 }
 
-// loginFailure returns the failure of a connection that its endpoint has ended, or nil. [logins.Log.End] applies it only if the connection has not
-// lasted. The log of logins also takes doubtful failures, so it gets more of them than [conn.rememberEnd] keeps.
+// loginFailure returns the failure to record if the endpoint has ended the connection, or nil. [logins.Log.End] applies it only to a
+// short-lived connection. Unlike [conn.recordFailure], it includes doubtful cases, and marks them as such.
 func (c *conn) loginFailure(res relay.Result) *logins.Failure {
 	if !endedByEndpoint(res.Reason) {
 		return nil
@@ -110,7 +112,7 @@ func (c *conn) loginFailure(res relay.Result) *logins.Failure {
 			x := refused.ExplainDisconnect("the endpoint", packets.Disconnect().Code)
 			f.What, f.Remedy = x.What, x.Remedy
 		}
-	case res.FromUpstream > maxRefusal:
+	case res.FromUpstream > maxRefusalSize:
 		f.Doubt = logins.MayBeComplete
 	default:
 		f.Doubt = logins.MayBeScanner

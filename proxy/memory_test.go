@@ -42,7 +42,7 @@ func TestConnectionsShareWhatTheyKnowOfTLSUntilOneKnowsMore(t *testing.T) {
 	if a.extra != b.extra {
 		t.Error("each has its own")
 	}
-	a.edit().proxied = peer
+	a.editExtra().proxied = peer
 	if b.extra.proxied.IsValid() || a.tls().serverName != "edge.test" {
 		t.Errorf("got %+v and %+v", a.extra, b.extra)
 	}

@@ -15,20 +15,20 @@ const (
 	handshakeFull = iota
 	handshakeResumed
 	handshakeFailed
-	handshakeResults
+	numHandshakeResults
 )
 
-// setupBuckets are for times in the setup of a connection, in seconds.
+// setupBuckets are the histogram buckets for the durations of handshakes and logins, in seconds.
 var setupBuckets = []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10}
 
-var handshakeNames = [handshakeResults]string{"full", "resumed", "failed"}
+var handshakeNames = [numHandshakeResults]string{"full", "resumed", "failed"}
 
 // Metrics exports the counters of the listeners to Prometheus.
 type Metrics struct {
-	listeners func() []*Listener
-	seconds   *prometheus.HistogramVec
-	connack   *prometheus.HistogramVec
-	parts     *prometheus.HistogramVec // of connack
+	listeners          func() []*Listener
+	handshakeSeconds   *prometheus.HistogramVec
+	connackSeconds     *prometheus.HistogramVec
+	connackPartSeconds *prometheus.HistogramVec
 
 	accepted, active, halfOpen, waiting, refused, closed, bytes, acceptErrors, handshakes, connacks, messages, routed, requests *prometheus.Desc
 
@@ -40,16 +40,16 @@ func NewMetrics(listeners func() []*Listener) *Metrics {
 	desc := func(name, help string, labels ...string) *prometheus.Desc {
 		return prometheus.NewDesc(name, help, append([]string{"listener"}, labels...), nil)
 	}
-	answers := append(slices.Clone(setupBuckets), 30)
+	connackBuckets := append(slices.Clone(setupBuckets), 30)
 	return &Metrics{
 		listeners: listeners,
-		connack: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "mqedge_connack_seconds", Help: "Time from accepting a client until an endpoint's CONNACK arrives.", Buckets: answers,
+		connackSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+			Name: "mqedge_connack_seconds", Help: "Time from accepting a client until an endpoint's CONNACK arrives.", Buckets: connackBuckets,
 		}, []string{"listener"}),
-		parts: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "mqedge_connack_part_seconds", Help: "Time from accepting a client until its CONNACK, split into three parts: client (waiting for the client), emqx (waiting for EMQX) and edge (spent in mqedge itself).", Buckets: answers,
+		connackPartSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+			Name: "mqedge_connack_part_seconds", Help: "Time from accepting a client until its CONNACK, split into three parts: client (waiting for the client), emqx (waiting for EMQX) and edge (spent in mqedge itself).", Buckets: connackBuckets,
 		}, []string{"listener", "part"}),
-		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		handshakeSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "mqedge_tls_handshake_seconds", Help: "Duration of TLS handshakes with clients. It includes the wait for the client's first byte, but not the time in a rate limit's queue.",
 			Buckets: setupBuckets,
 		}, []string{"listener", "result"}),
@@ -78,7 +78,7 @@ func NewMetrics(listeners func() []*Listener) *Metrics {
 
 // Describe implements prometheus.Collector.
 func (m *Metrics) Describe(out chan<- *prometheus.Desc) {
-	for _, h := range []*prometheus.HistogramVec{m.seconds, m.connack, m.parts} {
+	for _, h := range []*prometheus.HistogramVec{m.handshakeSeconds, m.connackSeconds, m.connackPartSeconds} {
 		h.Describe(out)
 	}
 	for _, d := range []*prometheus.Desc{
@@ -91,7 +91,7 @@ func (m *Metrics) Describe(out chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (m *Metrics) Collect(out chan<- prometheus.Metric) {
-	for _, h := range []*prometheus.HistogramVec{m.seconds, m.connack, m.parts} {
+	for _, h := range []*prometheus.HistogramVec{m.handshakeSeconds, m.connackSeconds, m.connackPartSeconds} {
 		h.Collect(out)
 	}
 	for _, l := range m.listeners() {
@@ -111,7 +111,7 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 		counter(m.acceptErrors, s.AcceptErrors)
 		counter(m.bytes, s.BytesIn, "in")
 		counter(m.bytes, s.BytesOut, "out")
-		for key, n := range l.taken.byKind(l.settings.Load().Routes) {
+		for key, n := range l.routed.byKind(l.settings.Load().Routes) {
 			counter(m.routed, n, key.kind, key.upstream)
 		}
 		byLabel(counter, m.refused, s.Refused)
@@ -142,7 +142,6 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// byLabel emits a series for each key of values.
 func byLabel[N any](emit func(*prometheus.Desc, N, ...string), d *prometheus.Desc, values map[string]N) {
 	for label, n := range values {
 		emit(d, n, label)
@@ -151,21 +150,21 @@ func byLabel[N any](emit func(*prometheus.Desc, N, ...string), d *prometheus.Des
 
 // Forget deletes the series of a listener that no longer exists.
 func (m *Metrics) Forget(listener string) {
-	for _, h := range []*prometheus.HistogramVec{m.seconds, m.connack, m.parts} {
+	for _, h := range []*prometheus.HistogramVec{m.handshakeSeconds, m.connackSeconds, m.connackPartSeconds} {
 		h.DeletePartialMatch(prometheus.Labels{"listener": listener})
 	}
 }
 
-// observeConnack counts how long the client has waited for its CONNACK, and for whom.
+// observeConnack records the time from accept to CONNACK, and how much of it was spent on the client, on EMQX and in mqedge.
 func (l *Listener) observeConnack(total time.Duration, waits relay.Waits) {
 	m, name := l.metrics, l.name
-	m.connack.WithLabelValues(name).Observe(total.Seconds())
-	m.parts.WithLabelValues(name, "client").Observe(waits.Peer.Seconds())
-	m.parts.WithLabelValues(name, "emqx").Observe(waits.Dialled.Seconds())
-	m.parts.WithLabelValues(name, "edge").Observe(max(total-waits.Peer-waits.Dialled, 0).Seconds())
+	m.connackSeconds.WithLabelValues(name).Observe(total.Seconds())
+	m.connackPartSeconds.WithLabelValues(name, "client").Observe(waits.Peer.Seconds())
+	m.connackPartSeconds.WithLabelValues(name, "emqx").Observe(waits.Dialled.Seconds())
+	m.connackPartSeconds.WithLabelValues(name, "edge").Observe(max(total-waits.Peer-waits.Dialled, 0).Seconds())
 }
 
 func (l *Listener) countHandshake(result int, took time.Duration) {
 	l.handshakes[result].Add(1)
-	l.metrics.seconds.WithLabelValues(l.name, handshakeNames[result]).Observe(took.Seconds())
+	l.metrics.handshakeSeconds.WithLabelValues(l.name, handshakeNames[result]).Observe(took.Seconds())
 }

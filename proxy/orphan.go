@@ -6,11 +6,13 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// maxStallWithoutKeepAlive leaves a device the time to pass a tunnel, or to write firmware to its flash.
+// maxStallWithoutKeepAlive is long enough for a device to drive through a tunnel, or to write firmware to its flash.
 const maxStallWithoutKeepAlive = 3 * time.Minute
 
-// isOrphaned reports whether the endpoint has given an MQTT client up. For a stalled client that has to be inferred, because the endpoint's
-// close waits behind the bytes that the client does not take. c.mu is held.
+// isOrphaned reports whether the endpoint has closed an MQTT connection, or must be assumed to have. c.mu is held.
+//
+// A client is stalled while data waits for it, and it neither reads nor sends. The endpoint's FIN is then stuck behind that data, so a
+// stall of maxStall counts as a close.
 func (c *conn) isOrphaned() bool {
 	if relay.EndedByUpstream(c.pair) {
 		return true
@@ -19,7 +21,7 @@ func (c *conn) isOrphaned() bool {
 	return stall > 0 && stall >= c.maxStall() // A connection that is being set up has no stall, and no keepalive yet.
 }
 
-// maxStall returns how long a stalled MQTT client may hold up a drain. c.mu is held.
+// maxStall returns how long an MQTT client may be stalled before it counts as dead, and no longer holds up a drain. c.mu is held.
 func (c *conn) maxStall() time.Duration {
 	if c.client.keepAlive == 0 {
 		return maxStallWithoutKeepAlive

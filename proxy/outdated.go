@@ -15,8 +15,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// admitsHandshake applies the current TLS settings to a handshake that may have had other ones. x is of the connection.
-func (s *Settings) admitsHandshake(x *extra) *refusal {
+// A connection is outdated if the listener's TLS settings have changed since its handshake, and would refuse that handshake now.
+
+// checkHandshake returns a refusal if the current TLS settings would not admit the handshake that x describes, and otherwise nil.
+func (s *Settings) checkHandshake(x *extra) *refusal {
 	if s.Certificates == nil {
 		return nil
 	}
@@ -26,9 +28,9 @@ func (s *Settings) admitsHandshake(x *extra) *refusal {
 	return nil
 }
 
-// needsHandshake returns why a request or call should be the last of its connection, or "". Only a new handshake can show a certificate for
-// which the client was not asked, or another field of it. refused is nil if the request is served.
-func (from *sender) needsHandshake(s *Settings, client *access.Client, refused *refusal) (why string) {
+// reasonToReconnect returns the reason to close the connection after this request or call, or "" to keep it open. Only a new handshake can
+// supply a certificate that was not requested before, or a different identity field. refused is nil if the request is served.
+func (from *sender) reasonToReconnect(s *Settings, client *access.Client, refused *refusal) (why string) {
 	switch {
 	case refused != nil && (refused.reason == reason.TLSOutdated || refused.reason == reason.NoIdentity && !client.Forwarded()):
 		return refused.reason
@@ -38,31 +40,33 @@ func (from *sender) needsHandshake(s *Settings, client *access.Client, refused *
 	return ""
 }
 
-// endsForHandshake reports whether the connection of a call is closed when it needs a new handshake. After a failed handshake, EMQX does not
-// connect again until its exhook is restarted. So its connection stays if that would fail, and works again once the settings are restored.
-func (from *sender) endsForHandshake(path string, refused *refusal) bool {
-	return !isHookCall(path) || refused == nil || !from.asked
+// mayForceReconnect reports whether a gRPC connection that needs a new handshake may be closed. It may not if it carries EMQX's hooks and
+// the handshake would fail, because EMQX then does not reconnect until its exhook is restarted. Left open, the connection works again once
+// the settings are restored. The handshake is expected to fail if the call is refused although EMQX was asked for a certificate.
+func (from *sender) mayForceReconnect(path string, refused *refusal) bool {
+	return !isHookCall(path) || refused == nil || !from.certRequested
 }
 
 // isHookCall reports whether the path of a call belongs to EMQX's ExHook, even if its version or its method is unknown.
 func isHookCall(path string) bool { return strings.HasPrefix(path, "/emqx.exhook.v") }
 
-// recountOutdated is how often outdated clients are counted while there are any. Each count visits all connections.
-const recountOutdated = 5 * time.Second
+// outdatedRecountInterval applies while there are outdated clients. Each count visits all connections.
+const outdatedRecountInterval = 5 * time.Second
 
-// outdatedClients is the latest count of the connected clients that the TLS settings would no longer admit. They stay connected, because one
-// wrong file would otherwise take a fleet offline.
+// outdatedClients caches the result of [Listener.Problem]. Outdated clients stay connected, because one wrong file would otherwise take a
+// fleet offline.
 type outdatedClients struct {
-	mu      sync.Mutex
-	basis   outdatedBasis
-	counted time.Time
-	problem error // nil if there are none
+	mu        sync.Mutex
+	key       outdatedCacheKey
+	countedAt time.Time
+	problem   error // nil if no client is outdated
 }
 
-// outdatedBasis has what can make a connection outdated.
-type outdatedBasis struct {
-	settings         *Settings
-	version, adopted uint64
+// outdatedCacheKey changes whenever further connections may have become outdated.
+type outdatedCacheKey struct {
+	settings     *Settings
+	certsVersion uint64 // from [certs.Store.Version]
+	adopted      uint64 // the number of connections adopted from the previous process
 }
 
 // Problem returns a [problem.Problem] while the listener has clients that could not connect again with the same handshake, or else nil.
@@ -73,9 +77,10 @@ func (l *Listener) Problem() error {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	basis := outdatedBasis{s, s.Certificates.Version(), l.adopted.Load()}
-	if basis != o.basis || o.problem != nil && time.Since(o.counted) >= recountOutdated {
-		o.basis, o.counted, o.problem = basis, time.Now(), l.countOutdated(s)
+	key := outdatedCacheKey{s, s.Certificates.Version(), l.adopted.Load()}
+	recountDue := o.problem != nil && time.Since(o.countedAt) >= outdatedRecountInterval
+	if key != o.key || recountDue {
+		o.key, o.countedAt, o.problem = key, time.Now(), l.countOutdated(s)
 	}
 	return o.problem
 }
@@ -106,17 +111,17 @@ func (l *Listener) countOutdated(s *Settings) error {
 	return problem.New(problem.ClientsOutdated, problem.ListenerSubject(l.name), text)
 }
 
-// outdatedBy returns why the settings would refuse the client's handshake, or "". HTTP connections count only once they carry a WebSocket,
-// because they are short otherwise.
+// outdatedBy returns why the settings would refuse the client's handshake, or "". HTTP connections are short-lived, so they count only once
+// they carry a WebSocket.
 func (c *conn) outdatedBy(s *Settings) (cause string, calls bool) {
 	c.mu.Lock()
-	_, own := c.traffic().lease()
+	_, dedicated := c.traffic().lease()
 	p, x, served := c.client.protocol(), c.client.extra, c.phase >= phaseServed
 	c.mu.Unlock()
-	if !served || p.requests && !own || c.closing.Load() {
+	if !served || p.requests && !dedicated || c.closing.Load() {
 		return "", false
 	}
-	if r := s.admitsHandshake(x); r != nil {
+	if r := s.checkHandshake(x); r != nil {
 		return r.err.Error(), p.calls
 	}
 	if s.NeedsIdentity && !x.tls.verified && x.reported == nil {
@@ -125,7 +130,7 @@ func (c *conn) outdatedBy(s *Settings) (cause string, calls bool) {
 	return "", false
 }
 
-// HasClientsOf reports whether a connected client has a certificate of the CA that expires.
+// HasClientsOf reports whether a connected client has the given expiring CA in its certificate chain.
 func (l *Listener) HasClientsOf(ca certs.Expiry) bool {
 	for issuer, clients := range l.issuers.snapshot() {
 		if clients > 0 && issuer.DependsOn(ca) {

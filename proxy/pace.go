@@ -21,7 +21,8 @@ var (
 	errLeftQueue = errors.New("the client closed the connection while it waited")
 )
 
-// pacer makes connections wait for a rate limit, which its gate implements. While any wait, a goroutine wakes each one at its turn.
+// pacer makes connections wait for a rate limit, which [admit.Gate] implements. While connections are queued, a goroutine wakes each of
+// them when the gate admits or refuses it.
 type pacer struct {
 	serving *sync.WaitGroup // The listener's wait group, to which the goroutine is added.
 
@@ -45,17 +46,16 @@ func (p *pacer) configure(l admit.Limit) {
 	p.notify()
 }
 
-// waiting returns how many connections wait.
 func (p *pacer) waiting() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.gate.Len()
 }
 
-// pass blocks until the rate limit admits a connection. from is the client's address. Only the setup of stream may call it. It returns
-// errTooMany if the gate refuses the client, and net.ErrClosed if the stream is aborted. It returns errLeftQueue if the client closes the
-// connection, unless halfClose says that a client may close its side after its request.
-func (p *pacer) pass(stream *relay.Conn, from netip.Addr, halfClose bool) error {
+// wait blocks until the rate limit admits a connection. from is the client's address. Only the [setup] of stream may call it. It returns
+// errTooMany if the gate refuses the client, and net.ErrClosed if the stream is aborted. It returns errLeftQueue if the client closes its
+// side, unless mayHalfClose says that the protocol allows that after a request.
+func (p *pacer) wait(stream *relay.Conn, from netip.Addr, mayHalfClose bool) error {
 	p.mu.Lock()
 	if p.gate.Pass(time.Now()) {
 		p.mu.Unlock()
@@ -63,7 +63,7 @@ func (p *pacer) pass(stream *relay.Conn, from netip.Addr, halfClose bool) error 
 	}
 	e := &admit.Entry[*relay.Conn]{Value: stream}
 	displaced := p.gate.Enter(e, from, time.Now())
-	p.run()
+	p.startIfNeeded()
 	p.mu.Unlock()
 	if displaced != nil {
 		displaced.Value.Wake()
@@ -73,7 +73,7 @@ func (p *pacer) pass(stream *relay.Conn, from netip.Addr, halfClose bool) error 
 			return err
 		}
 		err := stream.Park()
-		if err == nil && !halfClose && stream.PeerClosed() {
+		if err == nil && !mayHalfClose && stream.PeerClosed() {
 			err = errLeftQueue
 		}
 		if err != nil {
@@ -107,9 +107,9 @@ func (p *pacer) notify() {
 	beat.Wake(p.changed)
 }
 
-// run starts the goroutine if any connection waits and it does not run yet. The caller holds p.mu. It must itself be counted in p.serving,
-// so that the wait group cannot have reached zero.
-func (p *pacer) run() {
+// startIfNeeded starts the goroutine if a connection waits and the goroutine is not running. The caller holds p.mu. The caller must itself
+// be counted in p.serving, so that the wait group cannot have reached zero.
+func (p *pacer) startIfNeeded() {
 	if p.running || p.gate.Len() == 0 {
 		return
 	}
@@ -117,7 +117,7 @@ func (p *pacer) run() {
 	p.serving.Go(p.admitWaiting)
 }
 
-// admitWaiting wakes connections when their turn has come or they are refused, until none waits.
+// admitWaiting wakes the connections that the gate admits or refuses, until the queue is empty.
 func (p *pacer) admitWaiting() {
 	t := time.NewTimer(0)
 	defer t.Stop()
@@ -144,8 +144,8 @@ func (p *pacer) admitWaiting() {
 	}
 }
 
-// notPassed returns the refusal for an error of [pacer.pass] or [connectionLimit.await]. why is the reason to give for errTooMany.
-func notPassed(err error, why string) *refusal {
+// queueRefusal returns the refusal for an error of [pacer.wait] or [connectionLimit.await]. why is the reason to give for errTooMany.
+func queueRefusal(err error, why string) *refusal {
 	switch {
 	case err == errTooMany:
 		return &refusal{reason: why, status: 503}

@@ -328,7 +328,7 @@ func TestARefusedClientDoesNotUseUpTheHandshakeRate(t *testing.T) {
 	s.MaxConnections, s.FullHandshakes = 1, admit.Limit{PerSecond: 1000, Queue: 100}
 	r := newRig(t, s, e.addr)
 	r.dial(t)
-	testwait.Until(t, "the place is taken", func() bool { return r.limiter.total.taken.Load() == 1 })
+	testwait.Until(t, "the place is taken", func() bool { return r.limiter.total.inUse.Load() == 1 })
 	if err := tls.Client(r.dial(t), clientTLS(t)).Handshake(); err == nil {
 		t.Error("a full handshake was made only to say that there is no place")
 	}

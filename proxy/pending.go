@@ -10,15 +10,15 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// pendingPair stands in for the pair of a connection that is being set up, so that it can be closed like any other. It implements
-// [relay.Pair]. It is also the [reach.Caller] of the setup, because a close ends the search for an endpoint.
+// pendingPair implements [relay.Pair] for a connection that is still in its [setup], so that other goroutines can close it like a relayed
+// connection. It also implements [reach.Caller], because a close must cancel the search for an endpoint.
 type pendingPair struct {
 	relay *relay.Relay
 	tcp   *relay.Conn
 
 	mu      sync.Mutex
-	reason  string // Why the connection is to end; "" if it is not.
-	aborted bool   // It was ended at once.
+	reason  string // The reason of the first Close or CloseGracefully; "" before that.
+	aborted bool   // Close was called.
 }
 
 // noPair is the pair of the connections that have ended without being served. Closing it has no effect.
@@ -26,7 +26,7 @@ var noPair = &pendingPair{reason: reason.Shutdown, aborted: true}
 
 func (p *pendingPair) Bytes() (fromClient, toClient uint64) { return 0, 0 }
 
-// Close ends all waits of the setup.
+// Close aborts the socket, which makes every blocking call of the setup fail.
 func (p *pendingPair) Close(why relay.Reason) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -36,7 +36,7 @@ func (p *pendingPair) Close(why relay.Reason) {
 	}
 }
 
-// CloseGracefully lets the setup continue until it can tell the client.
+// CloseGracefully only records the reason. The setup continues until it can send the client a refusal.
 func (p *pendingPair) CloseGracefully(why relay.Reason, _ []byte, _ time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -36,7 +36,7 @@ const mqttLinger = 5 * time.Second
 type protocol struct {
 	name        Protocol
 	framing     framing // How the client frames MQTT packets, or nil if the protocol carries no MQTT.
-	terminated  bool    // The WebSocket ends in mqedge, and the endpoint gets plain MQTT.
+	terminated  bool    // mqedge terminates the WebSocket, and the endpoint gets plain MQTT.
 	forwardable bool    // A load balancer can name the client in a header field, such as X-Forwarded-For.
 	answers     bool    // The first message of a client over a limit is read, so that the refusal can answer it.
 	opaque      bool    // The client may wait for the server to speak first, and may half-close after its request.
@@ -55,9 +55,9 @@ var protocols = [...]protocol{
 	terminatedWebSocket: {name: MQTTOverWebSocket, framing: webSocketFraming{}, terminated: true, forwardable: true, answers: true},
 }
 
-// terminatedWebSocket is the index in protocols for a client of [MQTTOverWebSocket] whose WebSocket ends in mqedge. The entry has no name
-// of its own, because routes, filters, logs and metrics describe what the client speaks. So [protocolIndexOf] cannot find the entry by
-// name, and the entry has this fixed index after all other entries.
+// terminatedWebSocket is the index in protocols for a client of [MQTTOverWebSocket] whose WebSocket mqedge terminates. The entry has no
+// name of its own, because routes, filters, logs and metrics describe what the client speaks. So [protocolIndexOf] cannot find the entry
+// by name, and the entry has this fixed index after all other entries.
 const terminatedWebSocket = 6
 
 // endpointFraming returns how MQTT packets travel between mqedge and the endpoint, or nil if the protocol carries none.

@@ -10,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// readProxyHeader reads the header of a peer that must send one, unless that has been done.
+// readProxyHeader reads the PROXY protocol header if the peer is in proxy_protocol.trust. A second call does nothing.
 func (s *setup) readProxyHeader() error {
 	if s.headerRead {
 		return nil
@@ -32,14 +32,14 @@ func (s *setup) readProxyHeader() error {
 		return &refusal{reason: reason.ClientGone, status: 400}
 	case err != nil:
 		return &refusal{reason: reason.ProxyInvalid, status: 400, err: err}
-	case !h.Source.IsValid():
+	case !h.Source.IsValid(): // The header names no client, so the peer is the client.
 		return nil
 	}
 	s.peer.UseHeader(h, s.settings.TLS != nil)
 	s.keepDestination(h.Destination)
-	x := s.client.edit()
+	x := s.client.editExtra()
 	x.proxied = h.Source
-	if s.peer.Offloaded() {
+	if s.peer.Offloaded() { // The load balancer has terminated TLS, and describes it in the header.
 		s.client.tlsVersion = tlsVersionNamed(h.TLS.Version)
 		x.reported = &reported{commonName: h.TLS.CommonName, serverName: h.TLS.ServerName}
 	}
@@ -47,26 +47,27 @@ func (s *setup) readProxyHeader() error {
 	return nil
 }
 
-// refuseProxyHeader makes sure that a header from an untrusted peer does not reach an endpoint. TLS and MQTT reject it themselves.
-// With other protocols the first bytes are checked, so the peer has to send first.
+// refuseProxyHeader makes sure that a PROXY header from an untrusted peer does not reach an endpoint. The parsers of TLS and plain MQTT
+// reject such a header anyway. For other protocols it peeks at the first bytes, so the client has to send before the server does.
 func (s *setup) refuseProxyHeader() error {
 	settings, p := s.settings, s.client.protocol()
-	if settings.Trust == nil || settings.SendsHeader(s.client.peer().Addr()) || settings.TLS != nil || p.mqtt() && !p.forwardable {
+	isPlainMQTT := p.mqtt() && !p.forwardable
+	if settings.Trust == nil || settings.SendsHeader(s.client.peer().Addr()) || settings.TLS != nil || isPlainMQTT {
 		return nil
 	}
-	timeout, why := settings.ConnectTimeout, reason.ConnectTimeout
+	timeout, timeoutReason := settings.ConnectTimeout, reason.ConnectTimeout
 	if p.opaque {
-		timeout, why = settings.IdleTimeout, string(relay.IdleTimeout)
+		timeout, timeoutReason = settings.IdleTimeout, string(relay.IdleTimeout)
 	}
-	var begins bool
+	var beginsWithHeader bool
 	first, err := s.stream.peek(timeout, func(b []byte) (known bool) {
-		begins, known = proxyheader.Begins(b)
+		beginsWithHeader, known = proxyheader.Begins(b)
 		return known
 	})
 	switch {
 	case err != nil:
-		return incomplete(first, err, why)
-	case begins:
+		return peekRefusal(first, err, timeoutReason)
+	case beginsWithHeader:
 		return &refusal{reason: reason.ProxyUntrusted, status: 400, err: fmt.Errorf("%s is not in proxy_protocol.trust", s.client.peer().Addr())}
 	}
 	return nil

@@ -11,7 +11,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// reach runs the login that decide has prepared. Unless there is an error, s.upstream is connected afterwards.
+// reach runs the login that [setup.decide] has prepared: it tries endpoints until one accepts the client. For MQTT it returns that
+// endpoint's response to CONNECT. Unless there is an error, s.upstream is connected afterwards.
 func (s *setup) reach() (reach.Response, error) {
 	l := &s.login
 	l.Header = l.Dialer.AppendHeader(s.stream.scratch[:0], &s.decision.Client)
@@ -22,13 +23,12 @@ func (s *setup) reach() (reach.Response, error) {
 	if err == nil {
 		return response, nil
 	}
-	return response, notReached(err)
+	return response, loginRefusal(err)
 }
 
-// notReached returns the refusal for an error of [reach.Login.Run].
-func notReached(err error) *refusal {
+func loginRefusal(err error) *refusal {
 	switch _, declined := errors.AsType[*reach.Declined](err); {
-	case err == reach.ErrCanceled:
+	case err == reach.ErrCanceled: // mqedge is closing the connection, and [setup.refuse] fills in the reason.
 		return &refusal{status: 503}
 	case err == reach.ErrClientLeft, err == reach.ErrClientSilent:
 		return &refusal{reason: reason.ClientGone, status: 400, err: err}
@@ -42,7 +42,7 @@ func notReached(err error) *refusal {
 	return &refusal{reason: reason.UpstreamFailed, status: 502, err: err}
 }
 
-// relay gives both connections to the relay.
+// relay ends the setup by giving the sockets of the client and the endpoint to the relay.
 func (s *setup) relay(o relay.Options) error {
 	client, upstream := s.stream.conn, s.upstream
 	o.Counters = &s.listener.bytes
@@ -58,7 +58,7 @@ func (s *setup) relay(o relay.Options) error {
 	return nil
 }
 
-// releaseEndpoint ends the connection to the endpoint, if one has accepted a client that is not served after all.
+// releaseEndpoint closes the connection to the endpoint, if there is one. It is for a client that is refused after an endpoint accepted it.
 func (s *setup) releaseEndpoint() {
 	if s.upstream == nil {
 		return

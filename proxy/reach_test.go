@@ -245,13 +245,13 @@ func TestErrorsOfThisHostAreNotBlamedOnTheEndpoint(t *testing.T) {
 		return fmt.Errorf("10.0.0.1:1883: %w", &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", errno)})
 	}
 	for _, errno := range []syscall.Errno{syscall.EADDRNOTAVAIL, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM} {
-		if err := dialError(errno); !dial.IsLocal(err) || notReached(err).reason != "local_limit" || notReached(err).status != 500 {
-			t.Errorf("%v: %+v", err, notReached(err))
+		if err := dialError(errno); !dial.IsLocal(err) || loginRefusal(err).reason != "local_limit" || loginRefusal(err).status != 500 {
+			t.Errorf("%v: %+v", err, loginRefusal(err))
 		}
 	}
 	for _, errno := range []syscall.Errno{syscall.ECONNREFUSED, syscall.ETIMEDOUT, syscall.EHOSTUNREACH, syscall.ENETUNREACH, syscall.ECONNRESET} {
-		if err := dialError(errno); dial.IsLocal(err) || notReached(err).reason != "upstream_failed" || notReached(err).status != 502 {
-			t.Errorf("%v: %+v", err, notReached(err))
+		if err := dialError(errno); dial.IsLocal(err) || loginRefusal(err).reason != "upstream_failed" || loginRefusal(err).status != 502 {
+			t.Errorf("%v: %+v", err, loginRefusal(err))
 		}
 	}
 	if dial.IsLocal(errors.New("no idea")) || dial.IsLocal(nil) {

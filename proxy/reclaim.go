@@ -12,14 +12,14 @@ import (
 const (
 	// sweepInterval is the minimum time between two sweeps.
 	sweepInterval = 100 * time.Millisecond
-	// While the budget is exhausted, a sweep closes up to minClosed clients plus one in closedDivisor of the awaited ones. It does not
-	// close all slow clients at once, because the next sweep may find that this was enough.
+	// While memory or open files are exhausted, a sweep closes up to minClosed + awaited/closedDivisor slow clients. It does not close
+	// them all at once, because the next sweep may find that this was enough.
 	minClosed, closedDivisor = 4, 8
 )
 
-// reclaimer closes a listener's slow clients when other connections need their slots. Devices on mobile networks may need the whole timeout
-// for a handshake or for CONNECT, so a slow client is left alone while there is capacity. But a flood of clients that send nothing must not
-// lock those devices out.
+// reclaimer closes a listener's slow clients (slow.go) when other connections need their slots in its limits. Devices on mobile networks
+// may need the whole timeout for a handshake or for CONNECT, so a slow client is left alone while there is capacity. But a flood of clients
+// that send nothing must not lock those devices out.
 //
 // A new connection that finds a limit full calls [reclaimer.reclaim]. For connections that already wait, a timer calls [reclaimer.sweep].
 type reclaimer struct {
@@ -28,14 +28,13 @@ type reclaimer struct {
 	budget     *budget.Budget
 
 	mu      sync.Mutex
-	awaited awaitedList
+	awaited awaitedList // The clients whose setups are waiting for them to send something.
 	ranking slowRanking
-	// timer calls sweep, and is nil once that has found no awaited client. That last call does nothing, so the listener need not
-	// wait for it.
+	// timer calls sweep. It becomes nil when a sweep finds no awaited client. Such a sweep closes nothing, so the listener need not wait
+	// for the timer when it stops.
 	timer *time.Timer
 }
 
-// watch begins the wait for a client that holds the given slots.
 func (r *reclaimer) watch(c *awaitedClient, holds slots) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -46,15 +45,14 @@ func (r *reclaimer) watch(c *awaitedClient, holds slots) {
 	}
 }
 
-// unwatch ends the wait for a client, if there is one.
 func (r *reclaimer) unwatch(c *awaitedClient) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.awaited.remove(c)
 }
 
-// reclaim closes the first slow client in the ranking that holds the needed slot, if there is one. It returns all slots of that client,
-// which releases them itself when its setup has noticed the close.
+// reclaim closes the first slow client in the ranking that holds the needed slot, if there is one. It returns all slots of that client.
+// They become free only when the client's setup has noticed the close.
 func (r *reclaimer) reclaim(needed slots, now time.Time) (freed slots, ok bool) {
 	r.mu.Lock()
 	if now.Sub(r.ranking.made) >= rankingLifetime {
@@ -87,7 +85,6 @@ func (r *reclaimer) countAwaited() int64 {
 	return r.awaited.n
 }
 
-// reclaimUpTo closes at most n slow clients that hold the needed slot.
 func (r *reclaimer) reclaimUpTo(n int64, needed slots, now time.Time) {
 	for range n {
 		if _, ok := r.reclaim(needed, now); !ok {
@@ -108,8 +105,8 @@ func (r *reclaimer) beyondBudget(awaited int64) int64 {
 	}
 }
 
-// scheduleSweep sets the timer to the earliest time at which a client can be slow. Nearly all setups end before then, so they do not each
-// wake a thread.
+// scheduleSweep sets the timer to the earliest time at which a client can be slow. Nearly all setups end before then, so the timer rarely
+// wakes a thread.
 func (r *reclaimer) scheduleSweep(previous time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -18,37 +18,37 @@ import (
 )
 
 const (
-	// maxRefusing limits how many connections over a limit are read up to their first message, for at most refuseTimeout,
-	// so that they can be told why. The others are closed.
-	maxRefusing   = 64
+	// maxRefusing limits how many connections are kept open only to be told why they are refused. Further connections are just closed.
+	maxRefusing = 64
+	// refuseTimeout limits each step of reading such a connection: the PROXY header, the TLS handshake and the first message.
 	refuseTimeout = 3 * time.Second
 )
 
 // readBeforeRefusing reads the first message of a client that is over a limit, so that the refusal can answer it.
 func (s *setup) readBeforeRefusing(err error) {
-	if r, ok := errors.AsType[*refusal](err); !ok || !r.limit || !s.client.protocol().answers {
+	if r, ok := errors.AsType[*refusal](err); !ok || !r.overLimit || !s.client.protocol().answers {
 		return
 	}
 	defer s.listener.refusing.Add(-1)
 	if s.listener.refusing.Add(1) > maxRefusing {
 		return
 	}
-	s.hurry(refuseTimeout)
+	s.shortenTimeouts(refuseTimeout)
 	if s.readProxyHeader() == nil && s.handshake() == nil {
-		s.handler.read(s) // whatever happens here, the limit is the reason
+		s.handler.read(s) // Even after an error, the limit stays the reason.
 	}
 }
 
-// hurry limits each further step of a connection that is read only to be refused.
-func (s *setup) hurry(timeout time.Duration) {
+// shortenTimeouts caps the timeout of each remaining step, and marks the connection as one that is read only to be refused.
+func (s *setup) shortenTimeouts(timeout time.Duration) {
 	short := *s.settings
 	short.HandshakeTimeout, short.ConnectTimeout = min(short.HandshakeTimeout, timeout), min(short.ConnectTimeout, timeout)
 	short.ProxyTimeout = min(short.ProxyTimeout, timeout)
 	s.settings, s.refusing = &short, true
 }
 
-// sendRefusal sends the last bytes, if there are any. A client may read them only after its upload, so that is discarded. Meanwhile the
-// connection counts towards maxRefusing instead of the limits for clients.
+// sendRefusal sends the response to a refused client, unless it is nil. An HTTP client may read the response only after it has sent its
+// whole body, so the body is read and discarded. Meanwhile the connection counts towards maxRefusing instead of the listener's limits.
 func (s *setup) sendRefusal(answer []byte) {
 	if answer == nil || !s.http.uploads() {
 		s.stream.sendFinal(answer)
@@ -65,17 +65,17 @@ func (s *setup) sendRefusal(answer []byte) {
 	}
 }
 
-// refuse closes a connection that is not served. The client is told why, if its protocol can do that.
+// refuse closes, counts and logs a connection whose [setup] has failed with err. The client is told why, if its protocol can do that.
 func (s *setup) refuse(err error) {
 	s.releaseEndpoint()
-	closing, aborted := s.pending.state()
+	closeReason, aborted := s.pending.state()
 	r := &refusal{reason: reason.ClientGone, status: 400, err: err}
 	errors.As(err, &r)
-	if errors.Is(r.err, budget.ErrUsedUp) { // whichever step was reading
+	if errors.Is(r.err, budget.ErrUsedUp) { // Any step's read can fail with this error.
 		r = &refusal{reason: reason.LocalLimit, status: 503, err: budget.ErrUsedUp}
 	}
-	if closing != "" { // the error is only a consequence
-		r = &refusal{reason: closing, status: 503}
+	if closeReason != "" { // mqedge has closed the connection, and err is only a consequence.
+		r = &refusal{reason: closeReason, status: 503}
 	}
 	s.guarded(func() {
 		if !aborted {
@@ -101,45 +101,45 @@ func (s *setup) refuse(err error) {
 		s.reportRefusal(r.reason)
 	}
 	if d, ok := errors.AsType[*reach.Declined](r.err); ok {
-		l.countCode(d.Level, d.Code)
+		l.countDeclinedCode(d.Level, d.Code)
 	}
-	l.log.Debug("refused", "client", s.client.from(), "peer", s.client.peer(), "reason", r.reason, "error", r.err)
+	l.log.Debug("refused", "client", s.client.realAddr(), "peer", s.client.peer(), "reason", r.reason, "error", r.err)
 	s.publish()
 	record := accesslog.Record{Status: r.status, Reason: r.reason}
-	if !s.guarded(func() { record.Error = s.remember(r) }) {
-		s.guarded(func() { l.unserved.Add(s.client.refusedEntry(l.name, r.reason, refused.Explanation{What: text})) })
+	if !s.guarded(func() { record.Error = s.recordRefusal(r) }) { // After a panic, record the refusal without an explanation.
+		s.guarded(func() { l.refusedHistory.Add(s.client.refusedEntry(l.name, r.reason, refused.Explanation{What: text})) })
 	}
-	s.conn.refused(record)
+	s.conn.finishRefused(record)
 }
 
-// reportRefusal tells those who follow evicted clients that one may have been refused, for whatever reason. A limit may refuse a client before
-// its route is known, and that counts for the listener's own upstream.
+// reportRefusal reports a refusal to [Settings].Arrived, which tracks whether evicted clients manage to reconnect. If a limit refuses the
+// client before its route is known, the refusal is attributed to the listener's default upstream.
 func (s *setup) reportRefusal(why string) {
-	if why == reason.Blocked { // The operator does not expect it back.
+	if why == reason.Blocked { // A blocked client is not expected to reconnect.
 		return
 	}
 	upstream := cmp.Or(s.decision.Upstream(), &s.settings.Route)
 	s.conn.reportArrival(upstream.Name, balancer.Lease{}, served.Untold)
 }
 
-// remember keeps why a connection was refused, and returns it as text.
-func (s *setup) remember(r *refusal) string {
+// recordRefusal adds the client to [Listener.Refused] and [Listener.Logins]. It returns the error text for the access log, or "" for a
+// health check or an ACME challenge that was answered.
+func (s *setup) recordRefusal(r *refusal) string {
 	if r.reason == reason.HealthCheck || r.reason == reason.Challenge && r.err == nil {
 		return ""
 	}
 	f := s.facts(r)
 	x := s.explain(r, f)
-	s.noteRefusal(r, x, f)
+	s.recordRefusedLogin(r, x, f)
 	e := s.client.refusedEntry(s.listener.name, r.reason, x, s.endpoint.earlier()...)
 	e.CommonName = cmp.Or(r.commonName, e.CommonName)
 	if to := s.decision.Upstream(); to != nil {
 		e.Upstream = to.Name
 	}
-	s.listener.unserved.Add(e)
+	s.listener.refusedHistory.Add(e)
 	return x.String()
 }
 
-// explain explains a refusal.
 func (s *setup) explain(r *refusal, f refused.Facts) refused.Explanation {
 	if r.reason == reason.NoEndpoint {
 		return refused.Explanation{What: "upstream " + s.decision.Upstream().Name + " has no endpoint that accepts new clients", Remedy: refused.RemedyNoEndpoint}
@@ -147,20 +147,19 @@ func (s *setup) explain(r *refusal, f refused.Facts) refused.Explanation {
 	if errors.Is(r.err, access.ErrUnknownPath) {
 		return refused.Explanation{What: r.err.Error(), Remedy: "check the client's path, or add a route that leads this path to a broker"}
 	}
-	if e, tried := errors.AsType[*reach.Error](r.err); tried && r.reason != reason.LocalLimit { // whose error has a remedy
+	if e, tried := errors.AsType[*reach.Error](r.err); tried && r.reason != reason.LocalLimit { // A LocalLimit error has its own remedy.
 		return e.Explain()
 	}
 	return refused.Explain(r.reason, r.err, f)
 }
 
-// facts returns what is known of a client that is refused.
 func (s *setup) facts(r *refusal) refused.Facts {
-	f, t := s.settings.facts(s.client.from().Addr()), s.client.tls()
+	f, t := s.settings.facts(s.client.realAddr().Addr()), s.client.tls()
 	f.Progress = s.progress(r)
 	if t != nil {
 		f.TLSVersion = t.version
-		mayHaveRejected := !t.complete() || f.Progress == refused.AfterHandshake
-		if store := s.settings.Certificates; store != nil && mayHaveRejected {
+		mayHaveRejectedCert := !t.complete() || f.Progress == refused.AfterHandshake
+		if store := s.settings.Certificates; store != nil && mayHaveRejectedCert {
 			f.Invalid, f.LacksName = store.Invalid(t.serverName, time.Now()), store.LacksName(t.serverName)
 		}
 		if failed, ok := errors.AsType[*relay.HandshakeError](r.err); ok {
@@ -170,7 +169,6 @@ func (s *setup) facts(r *refusal) refused.Facts {
 	return f
 }
 
-// progress returns how far a client that is refused had come.
 func (s *setup) progress(r *refusal) refused.Progress {
 	t := s.client.tls()
 	beganHandshake := s.settings.TLS != nil && t != nil
@@ -181,7 +179,7 @@ func (s *setup) progress(r *refusal) refused.Progress {
 		return refused.SentConnect
 	case beganHandshake && !t.complete():
 		return refused.InHandshake
-	case s.stream.received > 0 && (s.settings.TLS == nil || t != nil):
+	case s.stream.bytesIn > 0 && (s.settings.TLS == nil || t != nil):
 		return refused.InFirstPacket
 	case beganHandshake && !s.resumed:
 		return refused.AfterHandshake

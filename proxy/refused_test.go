@@ -176,6 +176,6 @@ func BenchmarkRefusalsAreRemembered(b *testing.B) {
 	b.ReportAllocs()
 	for n := range b.N {
 		c := &setup{listener: l, settings: s, client: newClient(netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, byte(n >> 16), byte(n >> 8), byte(n)}), 1))}
-		c.remember(&refusal{reason: reason.Denied})
+		c.recordRefusal(&refusal{reason: reason.Denied})
 	}
 }

@@ -16,21 +16,23 @@ import (
 	"github.com/mqedge/mqedge/proxy/web"
 )
 
-// nextRequest is the minimum time that an idle HTTP connection gets for another request, whose answer says that the connection
-// ends. Without it, a request that comes just then would be lost. [EndIdle] does not wait.
-const nextRequest = 5 * time.Second
+// nextRequestWait is the minimum time that a graceful close waits for one more request on an idle HTTP connection. The response to that
+// request announces the close. Without the wait, a request that is already on its way would be lost. [EndIdle] does not wait.
+const nextRequestWait = 5 * time.Second
 
-// requests is the pair of a connection that the HTTP server has. It implements [web.Owner] and [traffic].
+// requests represents a connection while the HTTP server of package web serves it. It is that connection's conn.pair. It implements
+// [web.Owner], through which the server gets a decision for each request, and [traffic].
 type requests struct {
 	*web.Conn
 	sender
 	conn     *conn
-	own      net.Conn
+	netConn  net.Conn       // The socket outside the event loop, from [relay.Independent].
 	redirect bool           // the client sends HTTP where TLS is required
 	halfOpen bool           // It holds a slot in halfOpenLimit until Begun.
-	awaited  *awaitedClient // It is set only for an HTTP/2 client, until Begun.
+	awaited  *awaitedClient // It lets the [reclaimer] close an HTTP/2 client that sends no request. It is nil after Begun.
 }
 
+// Begun is called when the first request has arrived, or before Done if there was none.
 func (c *requests) Begun() {
 	if c.awaited != nil {
 		c.awaited.end()
@@ -47,7 +49,7 @@ func (c *requests) Decide(r *http.Request) web.Action {
 		return web.Action{Take: c.continueWithMQTT}
 	}
 	d, release, refused := c.conn.listener.decideRequest(s, &c.sender, requestOf(s.protocolOf(r), r))
-	if why := c.needsHandshake(s, &d.Client, refused); why != "" {
+	if why := c.reasonToReconnect(s, &d.Client, refused); why != "" {
 		c.conn.closeGracefully(why, 0)
 	}
 	action := web.Action{Client: d.Client, Outgoing: d.Outgoing, Release: release}
@@ -65,23 +67,23 @@ func (c *requests) Decide(r *http.Request) web.Action {
 	default:
 		action.Upstream = d.Upstream().Requests
 	}
-	c.conn.listener.taken.add(d.Choice)
+	c.conn.listener.routed.add(d.Choice)
 	return action
 }
 
 func (c *requests) Log(request accesslog.Record, err error) { c.conn.logRequest(request, err) }
 
-// Done does not write to the access log, which has lines for the requests.
+// Done writes no line to the access log, because each request has its own.
 func (c *requests) Done(res relay.Result) {
 	c.conn.listener.closed.add(string(res.Reason))
-	c.conn.count(-1)
-	c.conn.leave()
+	c.conn.countServed(-1)
+	c.conn.unregister()
 	c.conn.listener.serving.Done()
 }
 
 // CloseGracefully gives an idle connection time for another request.
 func (c *requests) CloseGracefully(why relay.Reason, final []byte, maxWait time.Duration) {
-	c.Conn.CloseGracefully(why, final, max(maxWait, nextRequest))
+	c.Conn.CloseGracefully(why, final, max(maxWait, nextRequestWait))
 }
 
 func (c *requests) closeIfIdle(why string) { c.CloseWhenIdle(relay.Reason(why)) }
@@ -99,18 +101,18 @@ func (c *requests) responses() (all []served.Conn) {
 	return all
 }
 
-// named returns the client that a load balancer names in a request, which may be nil. The address is zero if there is none. forwards says
-// whether the peer is such a load balancer.
-func (c *requests) named(r *http.Request) (address netip.Addr, forwards bool) {
+// forwardedAddr returns the client address that a load balancer names in r, or the zero address. r may be nil. isForwarder says whether the
+// peer is a load balancer that is trusted to name clients.
+func (c *requests) forwardedAddr(r *http.Request) (address netip.Addr, isForwarder bool) {
 	s := c.conn.listener.settings.Load()
-	if forwards = s.Forwards(&c.peer); forwards && r != nil {
+	if isForwarder = s.Forwards(&c.peer); isForwarder && r != nil {
 		client, _ := s.Identify(&c.peer, requestOf(HTTP, r).Forwarded) // A refused client has an address too.
 		address = client.Named().Addr().WithZone("")
 	}
-	return address, forwards
+	return address, isForwarder
 }
 
-// upstreamFor returns the upstream that would get a request under some settings, or "" if none would. s may be nil.
+// upstreamFor returns the upstream that would get r under the settings s, or "" if none would. s may be nil.
 func (c *requests) upstreamFor(s *Settings, r *http.Request) string {
 	if s == nil {
 		return ""
@@ -122,11 +124,11 @@ func (c *requests) upstreamFor(s *Settings, r *http.Request) string {
 	return ""
 }
 
-// continueWithMQTT sets up a connection for MQTT over WebSocket on one that has carried requests, as load balancers keep them. The
-// listener has a new connection from then on, since much of what is known of one never changes. It keeps the previous one's slots, and
-// does not count as another accepted connection.
+// continueWithMQTT switches an HTTP connection to MQTT over WebSocket, because a load balancer may send the upgrade on a reused connection.
+// The socket returns to the event loop with a new [setup] and a new conn, because much of a served conn must never change. The new conn
+// takes over the previous conn's slots in the limits, and does not count as accepted again.
 func (c *requests) continueWithMQTT(unread []byte) (web.Successor, error) {
-	client, tcp, err := relay.Dependent(c.own, unread)
+	client, tcp, err := relay.Dependent(c.netConn, unread)
 	if err != nil {
 		return nil, err
 	}
@@ -137,13 +139,13 @@ func (c *requests) continueWithMQTT(unread []byte) (web.Successor, error) {
 	s.setProtocol(MQTTOverWebSocket)
 	s.forwards = s.isForwarder()
 	next := successor{s.conn}
-	previous.count(-1)
-	previous.leave()
+	previous.countServed(-1)
+	previous.unregister()
 	previous.listener.relay.Go(tcp, s.run)
 	return next, nil
 }
 
-// successor implements [web.Successor].
+// successor lets the HTTP server pass a close on to the conn that continueWithMQTT has created. It implements [web.Successor].
 type successor struct{ conn *conn }
 
 func (s successor) Close(why relay.Reason) { s.conn.closeNow(string(why)) }

@@ -152,9 +152,9 @@ func (r *rig) checkNothingIsLeft(t testing.TB) {
 	}
 	r.limiter.perIP.mu.Lock()
 	defer r.limiter.perIP.mu.Unlock()
-	taken := r.limiter.total.taken.Load()
-	if s.Active != 0 || taken != 0 || len(r.limiter.perIP.by) != 0 || s.HalfOpen != 0 || s.Waiting != 0 || s.WaitingFull != 0 {
-		t.Errorf("%d active, %d places taken, by address %v, after the end: %+v", s.Active, taken, r.limiter.perIP.by, s)
+	taken := r.limiter.total.inUse.Load()
+	if s.Active != 0 || taken != 0 || len(r.limiter.perIP.byAddr) != 0 || s.HalfOpen != 0 || s.Waiting != 0 || s.WaitingFull != 0 {
+		t.Errorf("%d active, %d places taken, by address %v, after the end: %+v", s.Active, taken, r.limiter.perIP.byAddr, s)
 	}
 	if set := r.settings.Load().Route.Dialer.Sources; set != nil {
 		for _, p := range set.Pairs() {

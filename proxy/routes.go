@@ -2,8 +2,8 @@ package proxy
 
 // RouteStats say how many clients took a route.
 type RouteStats struct {
-	Name     string  `json:"name"`     // its conditions; "" for clients that meet none
-	Share    float64 `json:"share"`    // of the clients that meet the other conditions, in percent
+	Name     string  `json:"name"`     // the route's conditions; "" for the clients that match no route
+	Share    float64 `json:"share"`    // the percentage of the matching clients that the route takes
 	Upstream string  `json:"upstream"` // "" if the clients are refused or redirected
 	Redirect string  `json:"redirect,omitempty"`
 	Clients  uint64  `json:"clients_total"`
@@ -12,28 +12,30 @@ type RouteStats struct {
 	Connections int `json:"connections"`
 }
 
-func keyOf(c *Choice) takenKey { return takenKey{c.Name, c.Kind, c.Upstream} }
+func routeKeyOf(c *Choice) routeKey { return routeKey{c.Name, c.Kind, c.Upstream} }
 
-// routeTally counts clients by the route that they took. A reload keeps the numbers of routes that it does not change.
-type routeTally struct{ counts tally[takenKey] }
+// routeCounts counts clients by the route that they took. A reload keeps the numbers of routes that it does not change.
+type routeCounts struct{ counts counterMap[routeKey] }
 
-type takenKey struct{ name, kind, upstream string }
+// routeKey identifies a route. name has its conditions, such as "client_id gw-1", and kind only their keys, such as "client_id".
+type routeKey struct{ name, kind, upstream string }
 
-// add counts a client of c, which is nil without routes.
-func (t *routeTally) add(c *Choice) {
+// add counts a client that took route c. c is nil if the listener has no routes.
+func (t *routeCounts) add(c *Choice) {
 	if c != nil {
-		t.counts.add(keyOf(c))
+		t.counts.add(routeKeyOf(c))
 	}
 }
 
-// byKind returns the numbers for the kinds and upstreams of r, with those of routes that are gone: a counter must not decrease.
-func (t *routeTally) byKind(r *Routes) map[takenKey]uint64 {
+// byKind returns the counts for the metrics, summed by the kinds and upstreams that occur in r. A sum includes routes that a reload has
+// removed, because a Prometheus counter must not decrease.
+func (t *routeCounts) byKind(r *Routes) map[routeKey]uint64 {
 	if r == nil {
 		return nil
 	}
-	sums := make(map[takenKey]uint64)
+	sums := make(map[routeKey]uint64)
 	for _, c := range r.Choices {
-		sums[takenKey{"", c.Kind, c.Upstream}] = 0
+		sums[routeKey{"", c.Kind, c.Upstream}] = 0
 	}
 	for key, n := range t.counts.snapshot() {
 		key.name = ""
@@ -44,14 +46,13 @@ func (t *routeTally) byKind(r *Routes) map[takenKey]uint64 {
 	return sums
 }
 
-// stats returns the numbers of the routes, or nil without any.
-func (t *routeTally) stats(r *Routes) []RouteStats {
+func (t *routeCounts) stats(r *Routes) []RouteStats {
 	if r == nil {
 		return nil
 	}
 	all, counts := make([]RouteStats, len(r.Choices)), t.counts.snapshot()
 	for i, c := range r.Choices {
-		all[i] = RouteStats{Name: c.Name, Upstream: c.Upstream, Redirect: c.Redirect, Share: c.Share.Percent(), Clients: counts[keyOf(&c)]}
+		all[i] = RouteStats{Name: c.Name, Upstream: c.Upstream, Redirect: c.Redirect, Share: c.Share.Percent(), Clients: counts[routeKeyOf(&c)]}
 	}
 	return all
 }

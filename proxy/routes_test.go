@@ -110,7 +110,7 @@ func TestNewRoutesApplyToNewConnectionsAndKeepTheNumbersOfOthers(t *testing.T) {
 }
 
 func TestTheMetricsOfRoutesNameNoClientsAndNeverDecrease(t *testing.T) {
-	var counts routeTally
+	var counts routeCounts
 	before := &Routes{Choices: []Choice{
 		{Name: "client_id gw-1", Kind: "client_id", Upstream: "a"}, {Name: "client_id gw-2", Kind: "client_id", Upstream: "a"}, {Kind: "rest", Upstream: "b"},
 	}}

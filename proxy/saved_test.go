@@ -32,7 +32,7 @@ func TestAllThatIsKnownOfAConnectionIsHandedOver(t *testing.T) {
 	lease := pool.AdoptConnection("10.0.0.9:1883", "", "")
 	defer lease.Done(balancer.Served)
 	c := &conn{
-		listener: l, id: 7, accepted: -time.Hour, moveObstacle: takeover.TopicAliases, routedByShare: true, received: 10, answered: 11,
+		listener: l, id: 7, acceptOffset: -time.Hour, moveObstacle: takeover.TopicAliases, routedByShare: true, setupBytesIn: 10, setupBytesOut: 11,
 		client: client{
 			connect: packConnect(mqtt.Connect{Level: 5, CleanStart: true, SessionExpiry: 60, KeepAlive: 60, ClientID: "\xff", Username: "ann"}),
 			extra: &extra{
@@ -41,7 +41,7 @@ func TestAllThatIsKnownOfAConnectionIsHandedOver(t *testing.T) {
 				zone:     new("eth0"),
 				details:  &accesslog.Details{Local: at("10.0.0.1:8883"), Subject: "CN=device", NotAfter: time.Unix(1<<31, 0).UTC()},
 				tls:      tlsInfo{version: 0x303, cipher: 0xc02f, verified: true, serverName: "edge.test", alpn: "mqtt", clientCN: "balancer"},
-				request:  &request{"edge.test", "/mqtt"},
+				request:  &routedRequest{"edge.test", "/mqtt"},
 				chains:   (&certs.SavedChains{Serial: []byte("serial"), Issuer: []byte("issuer")}).Restore(),
 			},
 			peerIP: netip.MustParseAddr("fe80::1").As16(), peerPort: 3,
@@ -80,10 +80,12 @@ func TestAllThatIsKnownOfAConnectionIsHandedOver(t *testing.T) {
 	if !reflect.DeepEqual(got.endpoint, c.endpoint) {
 		t.Errorf("got %+v, want %+v", got.endpoint, c.endpoint)
 	}
-	if d := (got.accepted - c.accepted).Abs(); d > time.Since(began) { // The clock is read twice during the handover.
+	if d := (got.acceptOffset - c.acceptOffset).Abs(); d > time.Since(began) { // The clock is read twice during the handover.
 		t.Errorf("it is %v older or younger", d)
 	}
-	of := func(c *conn) [5]any { return [5]any{c.id, c.moveObstacle, c.routedByShare, c.received, c.answered} }
+	of := func(c *conn) [5]any {
+		return [5]any{c.id, c.moveObstacle, c.routedByShare, c.setupBytesIn, c.setupBytesOut}
+	}
 	if of(got) != of(c) {
 		t.Errorf("got %v, want %v", of(got), of(c))
 	}

@@ -9,14 +9,15 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// missingServerName returns a [refused.NoServerName] if a client without a route would have one with a server name, and otherwise nil.
+// missingServerName explains why a client matches no route, if the cause is that it has no TLS server name (SNI). The result is a
+// [refused.NoServerName] that says why the name is missing, or nil if a name would not have helped.
 func (s *Settings) missingServerName(c *client, peer *access.Peer, r *access.Request) error {
 	if !s.LacksServerName(peer, r) {
 		return nil
 	}
-	endsAtBalancer := peer.Offloaded() || s.Forwards(peer)
+	terminatedByBalancer := peer.Offloaded() || s.Forwards(peer)
 	switch {
-	case endsAtBalancer:
+	case terminatedByBalancer:
 		return refused.NameNotForwarded
 	case c.tlsVersion != withoutTLS:
 		return refused.NameNotSent
@@ -28,8 +29,8 @@ func (s *Settings) missingServerName(c *client, peer *access.Peer, r *access.Req
 	return nil // This listener does not look for a name, so sending one would not help.
 }
 
-// intendedRequest returns what the client of an HTTP request has meant to ask for. A listener with [Auto] serves MQTT over WebSocket
-// and gRPC as plain HTTP if no route takes them.
+// intendedRequest describes an HTTP request with the protocol that its client meant to use, for missingServerName. That may not be HTTP,
+// because a listener with [Auto] treats MQTT over WebSocket and gRPC as plain HTTP if no route takes them.
 func (s *Settings) intendedRequest(r *http.Request) *access.Request {
 	isCall := r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")
 	switch {

@@ -23,42 +23,42 @@ import (
 	"github.com/mqedge/mqedge/proxy/web"
 )
 
-// brokerMultiplier is after how many keep alives a broker closes a silent client (MQTT-3.1.2-22).
+// brokerMultiplier is the number of keepalive intervals after which a broker closes a silent client (MQTT-3.1.2-22).
 const brokerMultiplier = 1.5
 
 // Upstream picks endpoints.
 type Upstream = balancer.Picker
 
-// Calls serves the connections whose protocol is GRPC.
+// Calls is an upstream for gRPC. It takes whole connections, and balances the calls on them.
 type Calls interface {
-	// Add takes ownership of client, unless it returns an error. It asks the gate about each call, adds the bytes that move to
+	// Add takes ownership of client, unless it returns an error. It asks the gate whether to admit each call, adds the transferred bytes to
 	// the counters, and calls done once when the connection is closed. It must not block.
 	Add(client net.Conn, gate grpcrelay.Gate, counters *relay.Counters, done func(relay.Result)) (relay.Pair, error)
 	// Adopt is like Add, for a connection of another process. It takes ownership of the descriptor, also if it returns an error.
 	Adopt(s relay.SavedStream, fd int, gate grpcrelay.Gate, counters *relay.Counters, done func(relay.Result)) (relay.Pair, error)
 }
 
-// Route configures where connections go, and how. With Auto, only one of Calls, Requests and Upstream is set.
+// Route configures which upstream clients go to, and how they reach it. With Auto, only one of Calls, Requests and Upstream is set.
 type Route struct {
-	Name           string        // of the upstream
-	Calls          Calls         // for GRPC, which uses no other field
-	Requests       *web.Upstream // for HTTP, which uses no other field; may be nil with RedirectHTTPS
-	Upstream       Upstream
+	Name           string             // the upstream's name
+	Calls          Calls              // for GRPC, which uses no other field
+	Requests       *web.Upstream      // for HTTP, which uses no other field; may be nil with RedirectHTTPS
+	Upstream       Upstream           // for MQTT, MQTTOverWebSocket and TCP
 	Dialer         dial.Dialer        // how the endpoints of Upstream are reached
-	WebSocketPort  int                // with Auto: of the endpoints, for MQTTOverWebSocket; 0 = the port in their address
-	ConnackTimeout time.Duration      // for the answer to CONNECT; it also limits how long further endpoints are tried
+	WebSocketPort  int                // with Auto: the endpoints' port for MQTTOverWebSocket; 0 = the port in their address
+	ConnackTimeout time.Duration      // for the response to CONNECT; it also limits how long further endpoints are tried
 	MaxConnackWait time.Duration      // if longer, it replaces ConnackTimeout while no other endpoint would be faster; not for live moves
-	Tries          int                // different endpoints tried for one connection; 0 = all
-	HashKey        string             // by what the pool keeps clients together: client_id, username, source_ip, source_net, sni; "" = nothing
+	Tries          int                // the maximum number of endpoints to try for one connection; 0 = all
+	HashKey        string             // what the pool hashes on: client_id, username, source_ip, source_net or sni; "" = no hashing
 	MoveLive       bool               // MQTT: CONNECT is kept, so that clients can move to another endpoint while they stay connected
-	LiveMove       translate.Settings // with MoveLive: how clients are changed that could not move otherwise
+	LiveMove       translate.Settings // with MoveLive: how to rewrite the packets of clients that could not move otherwise
 }
 
-// login returns the search for a client's endpoint, without the parts for WebSocket and CONNECT.
+// login prepares the search for a client's endpoint. The caller adds the timeouts, CONNECT and any WebSocket request.
 func (r *Route) login(c *client) reach.Login {
 	return reach.Login{
 		Upstream: r.Upstream, Search: balancer.Search{Key: c.hashKey(r.HashKey), Tries: r.Tries}, Dialer: &r.Dialer,
-		From: c.from(), WebSocketPort: r.WebSocketPort, ClientKey: c.key(),
+		From: c.realAddr(), WebSocketPort: r.WebSocketPort, ClientKey: c.idHash(),
 	}
 }
 
@@ -68,12 +68,12 @@ type (
 	Policy = access.Policy[Route]
 	// Routes are the routes of a listener.
 	Routes = access.Routes[Route]
-	// Choice is what happens to the clients that meet one rule of Routes.
+	// Choice is what happens to the clients that match one rule of Routes.
 	Choice = access.Choice[Route]
 )
 
-// Settings are the settings that may change while a listener works. Each CONNECT, request and call is decided by the current
-// Policy. Otherwise a connection keeps the settings with which it was served.
+// Settings are the settings of a listener that a reload may change. The current Policy decides about each CONNECT, request and call. Apart
+// from that, a connection keeps the settings with which it was served.
 type Settings struct {
 	Protocol Protocol
 	Policy
@@ -81,23 +81,23 @@ type Settings struct {
 	TCP              relay.TCP      // for connections from clients; applied by [Socket.Assign]
 	CallerTCP        relay.TCP      // It replaces TCP once a connection turns out to be for gRPC.
 	TLS              *tls.Config    // nil = plain TCP from clients
-	Certificates     *certs.Store   // the source of TLS, whose rules also apply to open connections; may be nil
-	ClientsVerified  bool           // TLS verifies all client certificates itself, so that VerifiedChains may be empty
-	Identity         certs.Identity // the field of a client certificate that takes the place of its common name; as in the options of TLS
+	Certificates     *certs.Store   // supplies the field TLS; its rules, such as CRLs, also apply to open connections; may be nil
+	ClientsVerified  bool           // the TLS configuration verifies all client certificates itself, so VerifiedChains may be empty
+	Identity         certs.Identity // the field of a client certificate that is used instead of its common name (tls.identity)
 	MaxRecordSize    int            // The maximum payload of TLS records to clients; 0 means the default of the relay.
 	StdRecords       bool           // crypto/tls handles the TLS records of clients instead of the relay.
-	HandshakeTimeout time.Duration  // TLS; then until the head of a request or the preface of HTTP/2 is complete
+	HandshakeTimeout time.Duration  // for the TLS handshake, and again for the head of a request or the HTTP/2 preface
 
-	ProxyTimeout time.Duration // until the PROXY header of a peer in Trust is complete
+	ProxyTimeout time.Duration // for the PROXY header of a peer in Policy.Trust
 
-	// RedirectHTTPS answers requests with a redirect to https; with HTTP.
+	// RedirectHTTPS makes an HTTP listener redirect all requests to https.
 	RedirectHTTPS bool
 	// RedirectPort is the port in redirects by RedirectHTTPS and by routes. 0 means the default port of https.
 	RedirectPort int
-	// HealthPath is where load balancers ask for the health; "" = nowhere. With MQTTOverWebSocket and HTTP.
+	// HealthPath is the URL path for load balancers' health checks, or "" for none. It applies to MQTTOverWebSocket and HTTP.
 	HealthPath string
-	Ready      func() bool // the answer to them; it must not block
-	// Challenge returns the answer to an authority that asks for a token over HTTP (RFC 8555 section 8.3). It must not block; nil = none.
+	Ready      func() bool // returns the result of those health checks; it must not block
+	// Challenge returns the response to a CA's ACME HTTP-01 challenge (RFC 8555 section 8.3). It must not block, and may be nil.
 	Challenge func(token string) (answer string, ok bool)
 
 	ConnectTimeout time.Duration // MQTT: until the CONNECT packet is complete
@@ -105,7 +105,7 @@ type Settings struct {
 	OneEndpoint    bool          // MQTT: try no other endpoint after one that may have received CONNECT
 	IdleTimeout    time.Duration // time without bytes; for MQTT with a keep alive, see keepAliveTimeout
 
-	KeepAliveMultiplier float64 // MQTT: how many keep alives a client may be silent; 0 = the broker decides
+	KeepAliveMultiplier float64 // MQTT: for how many keepalive intervals a client may be silent; 0 = the broker decides
 	TemporaryConnack    bool    // MQTT: a client that mqedge cannot serve at the moment gets a CONNACK before the close
 	SendDisconnect      bool    // MQTT 5: evictions and a shutdown end with a DISCONNECT, like a kick; applies to open connections too
 
@@ -113,8 +113,10 @@ type Settings struct {
 	MaxWaiting          int           // how many connections beyond MaxConnections wait for others to end; 0 = none
 	MaxWait             time.Duration // how long each of them waits
 	MaxConnectionsPerIP int           // 0 = no limit
-	MaxHalfOpen         int           // connections that are not relayed yet; 0 = no limit
-	SlowClients         int           // slow clients are closed while more are awaited, or while the budget is short; 0 = never
+	MaxHalfOpen         int           // the maximum of connections that are not served yet; 0 = no limit
+	// SlowClients is how many setups may be waiting for their clients to send something. Beyond that, or while memory or open files are
+	// short, the [reclaimer] closes slow clients. 0 turns both rules off.
+	SlowClients int
 
 	ConnectRate    admit.Limit // for new connections
 	FullHandshakes admit.Limit // for full TLS handshakes
@@ -122,9 +124,9 @@ type Settings struct {
 	// Arrived is called when an endpoint has accepted an MQTT client or a TCP connection, when the upstream has refused one, and for each
 	// connection that is adopted from the previous process. It runs in the event loop and must not block. It may be nil.
 	Arrived func(served.Arrival)
-	// Reconnects is told about the MQTT connections that end. All listeners of a process share it. It may be nil.
+	// Reconnects records the MQTT connections that end. All listeners of a process share it. It may be nil.
 	Reconnects *reconnect.Tracker
-	// Devices remembers how they ended. It is shared too, and may be nil.
+	// Devices records how each MQTT client's connections have ended. It is shared too, and may be nil.
 	Devices *device.History
 }
 
@@ -144,8 +146,8 @@ func (s *Settings) routeTo(upstream string) *Route {
 	return nil
 }
 
-// keepAliveTimeout returns how long a client with that keep alive, in seconds, may be silent. EMQX can lengthen the keep alive of a
-// connected client without sending a packet, so by default this is only a last resort.
+// keepAliveTimeout returns how long a client may be silent, given its keepalive in seconds. Without KeepAliveMultiplier it is at least
+// IdleTimeout, and so only a last resort, because EMQX can lengthen a connected client's keepalive without sending a packet.
 func (s *Settings) keepAliveTimeout(keepAlive uint16) time.Duration {
 	if s.KeepAliveMultiplier != 0 {
 		return keepAlives(keepAlive, s.KeepAliveMultiplier)
@@ -161,26 +163,25 @@ func (s *Settings) facts(client netip.Addr) refused.Facts {
 	return refused.Facts{InDeny: s.Deny != nil && s.Deny.Match(client), MaxConnections: s.MaxConnections, MaxConnectionsPerIP: s.MaxConnectionsPerIP}
 }
 
-// callsOf returns the upstream that carries a peer's gRPC connection, or nil if no call can get anywhere. varies means that the
-// decision depends on the call. Calls to other upstreams take a detour, so the most general route counts.
-func (s *Settings) callsOf(peer *access.Peer, forwarder bool) (home Calls, varies bool) {
+// grpcUpstreamFor returns the upstream that carries a peer's gRPC connection, or nil if no route leads its calls anywhere. perCall means
+// that the route can differ from call to call. The carrier then has to pass some calls on to other upstreams, so it is taken from the last
+// reachable route, which is the most general. forwarder says that the peer is a load balancer that names its clients.
+func (s *Settings) grpcUpstreamFor(peer *access.Peer, forwarder bool) (carrier Calls, perCall bool) {
 	reachable := s.Reachable(peer, string(GRPC), forwarder)
 	for _, r := range reachable {
 		if r != nil && r.Calls != nil {
-			home = r.Calls
+			carrier = r.Calls
 		}
 	}
-	return home, len(reachable) > 1 || forwarder
+	return carrier, len(reachable) > 1 || forwarder
 }
 
-// servesCalls reports whether any client can make gRPC calls.
 func (s *Settings) servesCalls() bool {
 	return s.Protocol == GRPC ||
 		s.Protocol == Auto && s.Routes != nil && slices.ContainsFunc(s.Routes.Choices, func(c Choice) bool { return c.Route.Calls != nil })
 }
 
-// anyCalls returns one of the listener's upstreams for gRPC, or nil if it has none.
-func (s *Settings) anyCalls() Calls {
+func (s *Settings) anyGRPCUpstream() Calls {
 	if s.Route.Calls != nil || s.Routes == nil {
 		return s.Route.Calls
 	}

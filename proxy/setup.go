@@ -135,7 +135,7 @@ func (s *setup) steps() error {
 	if err := s.handler.read(s); err != nil { // With Auto, this detects the protocol and changes the handler.
 		return err
 	}
-	if !s.conn.open() {
+	if !s.conn.markFirstMessage() {
 		return &refusal{reason: reason.Shutdown, status: 503}
 	}
 	if err := s.checkReserve(); err != nil {
@@ -152,7 +152,7 @@ func (s *setup) publish() {
 	defer c.mu.Unlock()
 	c.client, c.endpoint, c.moveObstacle, c.routedByShare = s.client, s.endpoint, s.moveObstacle, s.routedByShare
 	c.countedIn = s.countedIn &^ halfOpenLimit // The conn releases these slots when it ends. The half-open slot is released earlier.
-	c.received, c.answered = s.stream.received, s.stream.answered
+	c.setupBytesIn, c.setupBytesOut = s.stream.bytesIn, s.stream.bytesOut
 }
 
 func (s *setup) setProtocol(p Protocol) {
@@ -176,9 +176,9 @@ func (s *setup) setProtocol(p Protocol) {
 // settings if the reload has changed the protocol or turned TLS on or off, because the client has begun under the old settings. A client
 // that is read only to be refused also keeps its settings, which have shorter timeouts.
 func (s *setup) renewSettings() {
-	now := s.listener.settings.Load()
-	if !s.refusing && now.Protocol == s.settings.Protocol && (now.TLS == nil) == (s.settings.TLS == nil) {
-		s.settings = now
+	current := s.listener.settings.Load()
+	if !s.refusing && current.Protocol == s.settings.Protocol && (current.TLS == nil) == (s.settings.TLS == nil) {
+		s.settings = current
 	}
 }
 
@@ -186,7 +186,7 @@ func (s *setup) renewSettings() {
 func (s *setup) serve(add func() (relay.Pair, error)) error {
 	s.releaseSlots(halfOpenLimit)
 	s.publish()
-	s.noteRelayed() // This comes before add, because the connection may end as soon as it is relayed.
+	s.recordRelayedLogin() // This comes before add, because the connection may end as soon as it is relayed.
 	err := s.conn.serve(s.pending, add)
 	if err != nil {
 		s.listener.logins.Cancel(s.conn.id)

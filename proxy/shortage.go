@@ -10,32 +10,34 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// A health check waits in the kernel's queue behind all other clients, and only a few of them are read at a time. So each gets little time.
+// While memory or open files are exhausted, a few connections at a time are still accepted, so that a load balancer's health check gets a
+// response. The check waits in the kernel's accept queue behind all other clients, so each connection gets only short timeouts.
 const (
-	// firstByteInShortage suffices at any distance, because the first bytes follow the TCP handshake at once.
-	firstByteInShortage = 100 * time.Millisecond
-	stepInShortage      = time.Second
+	// shortageFirstByteTimeout suffices at any distance, because the first bytes follow the TCP handshake at once.
+	shortageFirstByteTimeout = 100 * time.Millisecond
+	// shortageStepTimeout applies to each of the PROXY header, the TLS handshake and the request.
+	shortageStepTimeout = time.Second
 )
 
-// answerShortage responds with 503 to a connection that was accepted only because it may be a health check; see [budget.OnlyToAnswer]. It
-// returns the refusal.
+// answerShortage replaces the steps of the [setup] for such a connection; see [budget.OnlyToAnswer]. It responds to an HTTP/1.1 request
+// with 503, and always returns a refusal.
 func (s *setup) answerShortage() error {
-	short := &refusal{reason: reason.LocalLimit, status: http.StatusServiceUnavailable, err: budget.ErrUsedUp}
-	s.hurry(stepInShortage)
-	if _, err := s.stream.peek(firstByteInShortage, func(b []byte) bool { return len(b) > 0 }); err != nil {
-		return short
+	shortage := &refusal{reason: reason.LocalLimit, status: http.StatusServiceUnavailable, err: budget.ErrUsedUp}
+	s.shortenTimeouts(shortageStepTimeout)
+	if _, err := s.stream.peek(shortageFirstByteTimeout, func(b []byte) bool { return len(b) > 0 }); err != nil {
+		return shortage
 	}
 	if s.readProxyHeader() != nil || !s.isForwarder() && s.identify(nil) != nil || s.handshake() != nil {
-		return short
+		return shortage
 	}
-	s.stream.conn.SetReadDeadline(time.Now().Add(stepInShortage))
+	s.stream.conn.SetReadDeadline(time.Now().Add(shortageStepTimeout))
 	_, _, err := ws.ReadRequest(s.stream.conn, ws.MaxUpgrade, s.settings.HealthPath)
 	switch bad, refused := errors.AsType[*ws.RefusalError](err); {
 	case err == ws.ErrHealthCheck:
 		s.stream.send(ws.AppendHealth(nil, false))
-		return &refusal{reason: reason.HealthCheck, status: short.status}
-	case err == nil, refused && bad.Status != http.StatusBadRequest: // It speaks HTTP/1.1.
-		s.stream.send(ws.AppendRefusal(nil, short.status, "the proxy is overloaded"))
+		return &refusal{reason: reason.HealthCheck, status: shortage.status}
+	case err == nil, refused && bad.Status != http.StatusBadRequest: // The client has sent some other valid HTTP/1.1 request.
+		s.stream.send(ws.AppendRefusal(nil, shortage.status, "the proxy is overloaded"))
 	}
-	return short
+	return shortage
 }

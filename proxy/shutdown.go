@@ -9,10 +9,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// When a process stops, EMQX needs its hooks until the last client is gone. So there are two kinds of connections, whatever
-// listener they have: callers, which are or may become gRPC connections, and clients, which are all others.
+// This file has the steps that package edge takes to end a process's connections, in a shutdown or after an upgrade.
+//
+// EMQX needs its hooks, which are gRPC calls, until the last client is gone. So this file distinguishes two kinds of connections, on any
+// listener: callers are or may become gRPC connections, and clients are all others. Callers are closed last.
 
-// pollInterval is the interval of checks while the end of a process waits for connections.
 const pollInterval = 20 * time.Millisecond
 
 // Split returns the listeners that are only for gRPC, and the others.
@@ -20,34 +21,35 @@ func Split(listeners []*Listener) (calls, others []*Listener) {
 	return split(listeners, func(s *Settings) bool { return s.Protocol.properties().calls })
 }
 
-// KeepCalls makes the listeners that can have gRPC connections refuse all others from now on. It returns them, and the rest.
+// KeepCalls makes the listeners that can serve gRPC refuse all other protocols from now on. It returns those listeners, and the others.
 func KeepCalls(listeners []*Listener) (calls, others []*Listener) {
 	calls, others = split(listeners, (*Settings).servesCalls)
 	for _, l := range calls {
-		l.onlyCalls.Store(true)
+		l.onlyGRPC.Store(true)
 	}
 	return calls, others
 }
 
-func split(listeners []*Listener, is func(*Settings) bool) (those, others []*Listener) {
+func split(listeners []*Listener, match func(*Settings) bool) (matching, others []*Listener) {
 	for _, l := range listeners {
-		if is(l.settings.Load()) {
-			those = append(those, l)
+		if match(l.settings.Load()) {
+			matching = append(matching, l)
 		} else {
 			others = append(others, l)
 		}
 	}
-	return those, others
+	return matching, others
 }
 
-// open records that the client's first message has come. It returns false if the listener is only open for calls, and the client makes none.
-func (c *conn) open() bool {
+// markFirstMessage records that the client's first message has arrived. It returns false if the client must be refused because of
+// [KeepCalls].
+func (c *conn) markFirstMessage() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.listener.onlyCalls.Load() && !c.client.protocol().calls {
+	if c.listener.onlyGRPC.Load() && !c.client.protocol().calls {
 		return false
 	}
-	c.phase = phaseOpened
+	c.phase = phaseFirstMessage
 	return true
 }
 
@@ -61,12 +63,12 @@ func (c *conn) isCaller() bool { return !c.isClient() }
 
 // mayCall reports whether the connection is a caller. c.mu is held.
 func (c *conn) mayCall() bool {
-	undecided := c.phase < phaseOpened && c.listener.onlyCalls.Load() // it will make calls or be refused
+	undecided := c.phase < phaseFirstMessage && c.listener.onlyGRPC.Load() // It will turn out to be gRPC, or be refused.
 	return c.client.protocol().calls || undecided
 }
 
-// Settle waits until all connections of the listeners are served or closed, or ctx ends. No more may be accepted. It
-// is for clients that reached the old process during an upgrade.
+// Settle waits until all connections of the listeners are served or closed, or ctx ends. It is for clients that reached the old process
+// during an upgrade. The listeners must no longer accept connections.
 func Settle(ctx context.Context, listeners []*Listener) {
 	poll(ctx, func() bool { return isEmpty(connsOf(listeners, func(c *conn) bool { return !c.isServed() })) })
 }
@@ -79,7 +81,7 @@ func Unserved(listeners []*Listener) (n int) {
 	return n
 }
 
-// SpareResponses keeps a shutdown from cutting HTTP responses without a length before a time, however quickly it closes other clients.
+// SpareResponses lets HTTP responses without a Content-Length run until the given time, however quickly the shutdown closes other clients.
 // Event streams are not spared.
 func SpareResponses(listeners []*Listener, until time.Time) {
 	for _, l := range listeners {
@@ -87,8 +89,8 @@ func SpareResponses(listeners []*Listener, until time.Time) {
 	}
 }
 
-// FinishDrain is the last step of closing clients over time, because the process ends. It closes the remaining clients and endless responses
-// gracefully, with their minimum waits. Clients that are not served yet are closed without a packet. It does not wait.
+// FinishDrain ends the gradual drain of a shutdown. It closes the remaining clients and endless responses gracefully, with only their
+// minimum grace periods. Clients that are not served yet are closed without a packet. FinishDrain does not wait.
 func FinishDrain(listeners []*Listener) {
 	for c := range connsOf(listeners, (*conn).isClient) {
 		c.closeSoon(reason.Shutdown, 0)
@@ -136,9 +138,8 @@ func CloseClients(listeners []*Listener) (closed int) {
 	return closed
 }
 
-// DrainCalls closes each gRPC connection at the first moment without a call. No more may be accepted. A client that has just
-// connected has a call to make, so connections in setup are served first, unless ctx ends. DrainCalls does not wait until all are
-// closed.
+// DrainCalls closes each gRPC connection as soon as it has no call in flight. A peer that has just connected has a call to make, so
+// DrainCalls first lets its setup finish, unless ctx ends. It does not wait until all are closed. The listeners must no longer accept.
 func DrainCalls(ctx context.Context, listeners []*Listener) {
 	poll(ctx, func() bool {
 		waiting := false
@@ -156,8 +157,8 @@ func DrainCalls(ctx context.Context, listeners []*Listener) {
 	}
 }
 
-// EndIdle closes the HTTP connections that have no request in progress. Others end after their answer, except
-// for those that were upgraded to another protocol.
+// EndIdle closes the HTTP connections that have no request in progress. The other HTTP connections end after their responses, unless they
+// were upgraded to another protocol.
 func EndIdle(listeners []*Listener) {
 	for c := range connsOf(listeners, nil) {
 		c.mu.Lock()
@@ -166,19 +167,18 @@ func EndIdle(listeners []*Listener) {
 	}
 }
 
-// CloseAll closes the live connections of the listeners at once.
+// CloseAll closes all connections of the listeners at once.
 func CloseAll(listeners []*Listener, reason string) {
 	for c := range connsOf(listeners, nil) {
 		c.closeNow(reason)
 	}
 }
 
-// connsOf returns the live connections of the listeners for which is returns true, or all if is is nil.
-func connsOf(listeners []*Listener, is func(*conn) bool) iter.Seq[*conn] {
+func connsOf(listeners []*Listener, match func(*conn) bool) iter.Seq[*conn] {
 	return func(yield func(*conn) bool) {
 		for _, l := range listeners {
 			for c := range l.conns.each {
-				if (is == nil || is(c)) && !yield(c) {
+				if (match == nil || match(c)) && !yield(c) {
 					return
 				}
 			}

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// This file decides which clients are slow, and which of them the [reclaimer] closes first. Every client gets a grace period. Without one,
-// each device in a reconnect storm would be closed for the next one, and none would finish.
+// This file decides which clients are slow, and which of them the [reclaimer] closes first to free a slot in one of the listener's limits.
+// Every client gets a grace period for each step of its setup; see [awaitedClient]. Without one, each device in a reconnect storm would be
+// closed for the next device, and none would finish.
 
 const (
 	// silentAfter is how long a client may take for its first byte. That byte follows the TCP handshake at once, at any distance, so this
@@ -19,7 +20,7 @@ const (
 	rankingLifetime = 250 * time.Millisecond
 )
 
-// isSilent reports whether an awaited client has sent nothing of its own, and has had enough time for its first byte.
+// isSilent reports whether an awaited client has sent nothing but a PROXY header, and has had enough time for its first byte.
 func (c *awaitedClient) isSilent(now time.Time) bool {
 	return c.tcp.Received() <= c.headerSize && now.Sub(c.since) >= silentAfter
 }
@@ -66,7 +67,7 @@ func rankSlowClients(oldest *awaitedClient, now time.Time) slowRanking {
 	return r
 }
 
-// pop removes and returns the first client that holds the needed slot, or nil. It checks each client again, because that may have finished
+// pop removes and returns the first client that holds the needed slot, or nil. It checks again, because a client may have finished
 // its step or sent its first byte since the ranking was made.
 func (r *slowRanking) pop(needed slots, now time.Time) *awaitedClient {
 	queue := r.queues[needed]

@@ -121,7 +121,7 @@ func TestASoakOfMixedConnectionsLeavesNothingBehind(t *testing.T) {
 				r.list("", 3)
 			}
 			for _, c := range slices.Collect(rigs[2].conns.each) { // these have no client id
-				if time.Since(c.since()) > 100*time.Millisecond {
+				if time.Since(c.acceptedAt()) > 100*time.Millisecond {
 					c.closeNow(reason.Kicked)
 				}
 			}

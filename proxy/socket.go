@@ -20,8 +20,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// Socket is a listening socket. It survives reloads: a new configuration assigns it to a listener again, and no
-// connection is refused meanwhile.
+// Socket is a listening socket. It survives reloads: the new configuration assigns it to a [Listener] again, so no connection is refused
+// during a reload.
 type Socket struct {
 	addr     net.Addr
 	acceptor *relay.Acceptor
@@ -30,9 +30,8 @@ type Socket struct {
 	closing  sync.Once
 }
 
-// Bind listens on addr, host:port, with the options of tcp. The kernel queues connections from now on; [Socket.Serve]
-// accepts them. The queue is as long as the host permits (net.core.somaxconn). All listeners of a socket must have
-// the same relay.
+// Bind listens on addr, host:port, with the options of tcp. The kernel queues connections from now on, up to net.core.somaxconn, and
+// [Socket.Serve] accepts them. Every listener that the socket is assigned to must use the relay r.
 func Bind(addr string, r *relay.Relay, tcp relay.TCP, log *slog.Logger) (*Socket, error) {
 	ln, err := Listen(addr)
 	if err != nil {
@@ -68,7 +67,7 @@ func Adopt(ln *net.TCPListener, r *relay.Relay, tcp relay.TCP, log *slog.Logger)
 // Listen listens on addr, host:port, without TCP keep-alive probes. Its errors tell operators what to do.
 func Listen(addr string) (*net.TCPListener, error) { return listen(addr, noDelay) }
 
-// ListenFreebind is like [Listen], but the host need not have the address. Clients can connect whenever it has.
+// ListenFreebind is like [Listen], but also works if the host does not have the address yet (IP_FREEBIND).
 func ListenFreebind(addr string) (*net.TCPListener, error) {
 	return listen(addr, func(network, address string, c syscall.RawConn) (err error) {
 		if cerr := c.Control(func(fd uintptr) { err = freebind.Set(int(fd)) }); cerr != nil {
@@ -130,8 +129,8 @@ func (s *Socket) Addr() net.Addr { return s.addr }
 // File returns a duplicate of the socket, for another process. The caller closes it.
 func (s *Socket) File() (*os.File, error) { return s.acceptor.File() }
 
-// Assign makes l the listener that gets the connections from now on. Later connections have the options of its
-// [Settings].TCP. Call it again when they change.
+// Assign makes l the listener that gets the connections from now on, and applies its [Settings].TCP to them. Call it again when those
+// options change.
 func (s *Socket) Assign(l *Listener) {
 	s.owner.Store(l)
 	if err := s.acceptor.Configure(l.settings.Load().TCP); err != nil {
@@ -139,11 +138,12 @@ func (s *Socket) Assign(l *Listener) {
 	}
 }
 
-// Expect says who connects to the socket, which decides how much of the budget's reserve for hooks they get. At first they get none.
+// Expect declares whether EMQX's hooks connect to the socket. That decides whether its connections may use the memory and open files that
+// the budget reserves for hooks. By default they may not.
 func (s *Socket) Expect(c budget.Clients) { s.acceptor.Expect(c) }
 
-// Pause stops accepting until [Socket.Resume]. Connections wait in the kernel's queue, where the next process finds them if
-// it has the socket, too. One that is being accepted may still be served.
+// Pause stops accepting until [Socket.Resume]. Connections wait in the kernel's queue, from which the next process can accept them if it
+// shares the socket. A connection that is just being accepted may still be served.
 func (s *Socket) Pause() { s.acceptor.Suspend() }
 
 // Resume ends Pause.
@@ -152,26 +152,23 @@ func (s *Socket) Resume() { s.acceptor.Continue() }
 // Close stops accepting. Connections in the kernel's queue are reset, at the latest when Serve returns.
 func (s *Socket) Close() { s.closing.Do(s.acceptor.Close) }
 
-// Finish is like Close, but first accepts the connections in the kernel's queue. It is for a socket that no other
-// process has. Otherwise that process would serve them.
+// Finish is like Close, but first accepts the connections in the kernel's queue. Use Close instead if another process shares the socket,
+// because that process will accept them.
 func (s *Socket) Finish() { s.closing.Do(s.acceptor.Finish) }
 
 // Serve accepts connections until [Socket.Close] or [Socket.Finish]. A listener must be assigned before, and the
 // relay must be running.
 func (s *Socket) Serve() { s.acceptor.Run(s.accept) }
 
-// accept accepts connections for Serve.
-//
-// When the process has no file descriptors left (EMFILE), connections wait in the kernel's queue. It tries again
-// after a pause that grows to a quarter of a second.
+// accept is the accept loop. After an error such as EMFILE, it retries with exponential backoff.
 func (s *Socket) accept() {
-	const firstPause, longestPause, logEvery = 5 * time.Millisecond, 250 * time.Millisecond, 10 * time.Second
-	pause := firstPause
+	const minBackoff, maxBackoff, logEvery = 5 * time.Millisecond, 250 * time.Millisecond, 10 * time.Second
+	backoff := minBackoff
 	var logged time.Time
 	for {
 		conn, err := s.acceptor.Accept()
 		if err == nil {
-			pause = firstPause
+			backoff = minBackoff
 			l := s.owner.Load()
 			l.accepted.Add(1)
 			l.serving.Add(1)
@@ -196,7 +193,7 @@ func (s *Socket) accept() {
 			}
 			s.log.Error("cannot accept connections; they wait in the kernel's queue", "address", s.Addr(), "error", err, "remedy", remedy)
 		}
-		s.acceptor.Pause(pause)
-		pause = min(2*pause, longestPause)
+		s.acceptor.Pause(backoff)
+		backoff = min(2*backoff, maxBackoff)
 	}
 }

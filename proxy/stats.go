@@ -11,13 +11,13 @@ import (
 // Stats are a listener's counters at one moment.
 type Stats struct {
 	Active       int               `json:"active"`
-	ActiveGRPC   int               `json:"active_grpc"`             // of Active: for gRPC calls, such as EMQX's hooks
-	HalfOpen     int               `json:"half_open"`               // of Active: not served by an endpoint yet
-	Waiting      int               `json:"waiting"`                 // of Active: waiting because of MaxConnections, ConnectRate or FullHandshakes
-	WaitingFull  int               `json:"waiting_full_handshakes"` // of Waiting: because of FullHandshakes
-	WaitingPlace int               `json:"waiting_max_connections"` // of Waiting: because of MaxConnections
-	Accepted     uint64            `json:"accepted_total"`          // by this process; with Adopted, all that it ever had
-	Served       uint64            `json:"served_total"`            // Those of Accepted that neither mqedge nor the endpoint has refused.
+	ActiveGRPC   int               `json:"active_grpc"`             // part of Active: gRPC connections, such as for EMQX's hooks
+	HalfOpen     int               `json:"half_open"`               // part of Active: not served by an endpoint yet
+	Waiting      int               `json:"waiting"`                 // part of Active: queued for MaxConnections, ConnectRate or FullHandshakes
+	WaitingFull  int               `json:"waiting_full_handshakes"` // part of Waiting: queued for FullHandshakes
+	WaitingPlace int               `json:"waiting_max_connections"` // part of Waiting: queued for MaxConnections
+	Accepted     uint64            `json:"accepted_total"`          // by this process; it does not include Adopted
+	Served       uint64            `json:"served_total"`            // part of Accepted: refused neither by mqedge nor by the endpoint
 	Adopted      uint64            `json:"adopted_total"`           // handed over by the previous process, during an upgrade
 	HandedOver   uint64            `json:"moved_total"`             // handed over to the next process, during an upgrade
 	AcceptErrors uint64            `json:"accept_errors_total"`
@@ -28,18 +28,18 @@ type Stats struct {
 	MessagesIn   uint64            `json:"messages_in"`      // PUBLISH packets from clients; only with MQTT
 	MessagesOut  uint64            `json:"messages_out"`     // PUBLISH packets to clients; only with MQTT
 	Requests     map[string]uint64 `json:"requests"`         // HTTP requests by status: 2xx, 3xx, 4xx, 5xx, and 1xx for upgrades; never nil
-	LastRefusal  string            `json:"last_refusal"`     // as text, of a client that did not simply disconnect; "" for none
-	TLSVersions  map[string]int    `json:"tls_versions"`     // of Active, those that are served, by TLS version: none, 1.0 to 1.3, unknown
+	LastRefusal  string            `json:"last_refusal"`     // "reason: details" of the latest refusal other than client_gone, or ""
+	TLSVersions  map[string]int    `json:"tls_versions"`     // served open connections by TLS version: none, 1.0 to 1.3, unknown
 	MQTTVersions map[string]int    `json:"mqtt_versions"`    // the same by MQTT version: 3.1, 3.1.1, 5
-	TLSCiphers   map[string]int    `json:"tls_ciphers"`      // the same by cipher suite, where TLS ends here
+	TLSCiphers   map[string]int    `json:"tls_ciphers"`      // the same by cipher suite, if mqedge terminates TLS
 	Protocols    map[string]int    `json:"protocols"`        // the same by protocol
-	Routes       []RouteStats      `json:"routes,omitempty"` // in the order of the file, the listener's own upstream last; nil without routes
+	Routes       []RouteStats      `json:"routes,omitempty"` // in configuration order, with the default upstream last; nil without routes
 
 	// Declined splits the refusals with the reason upstream_declined by the lower-case name of the code in the endpoint's CONNACK.
 	Declined map[string]uint64 `json:"declined,omitempty"`
 	// RefusedRequests counts, by reason, the HTTP requests that were not served and the gRPC calls that the listener refused.
 	RefusedRequests map[string]uint64 `json:"refused_requests,omitempty"`
-	// ClosedEarly counts the closed connections that their endpoint ended without an answer, or just after it had accepted the client.
+	// ClosedEarly counts the connections that their endpoint closed without a response, or just after it had accepted the client.
 	ClosedEarly uint64 `json:"closed_early_total,omitempty"`
 }
 
@@ -61,11 +61,11 @@ func (l *Listener) Stats() Stats {
 	return s
 }
 
-// counters returns the counters as the metrics have them. See countDeclined for how they differ from Stats.
+// counters returns the counters for the metrics. Unlike Stats, it counts some upstream_declined as closed; see [conn.countDeclined].
 func (l *Listener) counters() Stats {
 	s := Stats{
 		Active:       l.conns.len(),
-		ActiveGRPC:   int(l.callers.Load()),
+		ActiveGRPC:   int(l.grpcConns.Load()),
 		HalfOpen:     int(l.limiter.halfOpen.Load()),
 		WaitingFull:  l.handshakePacer.waiting(),
 		WaitingPlace: int(l.limiter.total.queueLength()),
@@ -80,12 +80,12 @@ func (l *Listener) counters() Stats {
 		BytesOut:     l.bytes.ToClient.Load(),
 		MessagesIn:   l.bytes.MessagesFromClient.Load(),
 		MessagesOut:  l.bytes.MessagesToClient.Load(),
-		Routes:       l.taken.stats(l.settings.Load().Routes),
+		Routes:       l.routed.stats(l.settings.Load().Routes),
 		Requests:     make(map[string]uint64),
 
 		Declined: l.declined.snapshot(), RefusedRequests: l.failedRequests.snapshot(), ClosedEarly: l.closedEarly.Load(),
 	}
-	s.addCensus(l.census.snapshot())
+	s.addUsage(l.servedByUsage.snapshot())
 	for digit, n := range l.web.Requests() {
 		if n > 0 {
 			s.Requests[strconv.Itoa(digit)+"xx"] = n
@@ -98,9 +98,9 @@ func (l *Listener) counters() Stats {
 	return s
 }
 
-// usage is what a served client uses. It has only values that mqedge has agreed to, which bounds the census.
+// usage is the key by which served connections are counted. A client cannot choose its values freely, so the number of keys is bounded.
 type usage struct {
-	cipher     uint16 // 0 unless the client's TLS ends here
+	cipher     uint16 // 0 unless mqedge terminates the client's TLS
 	tlsVersion tlsVersion
 	mqttLevel  byte // 0 without MQTT
 	protocol   Protocol
@@ -111,14 +111,14 @@ func usageOf(c *client, upstream string) usage {
 	return usage{c.cipher(), c.tlsVersion, min(c.connect.level, mqtt.Level5), c.protocol().name, upstream}
 }
 
-// addCensus sets the maps of versions, ciphers and protocols, and the connections of the routes. Unused versions are included.
-func (s *Stats) addCensus(census map[usage]uint64) {
+// addUsage fills in the maps of versions, ciphers and protocols, and the connections of the routes. Unused versions are listed with 0.
+func (s *Stats) addUsage(servedByUsage map[usage]uint64) {
 	s.TLSVersions, s.TLSCiphers, s.Protocols = map[string]int{}, map[string]int{}, map[string]int{}
 	s.MQTTVersions = map[string]int{"3.1": 0, "3.1.1": 0, "5": 0}
 	for _, name := range tlsVersions {
 		s.TLSVersions[name] = 0
 	}
-	for u, count := range census {
+	for u, count := range servedByUsage {
 		n := int(count)
 		s.TLSVersions[tlsVersions[u.tlsVersion]] += n
 		s.Protocols[string(u.protocol)] += n

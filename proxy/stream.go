@@ -12,21 +12,20 @@ import (
 	"github.com/mqedge/mqedge/proxy/sniff"
 )
 
-// finalPacketTimeout is how long a client may take to read what the setup sends it.
-const finalPacketTimeout = 2 * time.Second
+// setupWriteTimeout is how long a client may take to read what the setup sends it.
+const setupWriteTimeout = 2 * time.Second
 
-// clientStream is the socket of a client during the setup. It counts the bytes that the relay will not see.
+// clientStream is a client's socket during its [setup]. It counts the bytes of the setup, which the relay never sees.
 type clientStream struct {
-	conn     net.Conn // tcp, or the TLS over it
+	conn     net.Conn // tcp, or the TLS connection over tcp
 	tcp      *relay.Conn
 	counters *relay.Counters
 	awaited  awaitedClient
 
-	received, answered uint32
-	scratch            [768]byte // For peek, then for the PROXY header, and for further packets once no other endpoint can be tried.
+	bytesIn, bytesOut uint32
+	scratch           [768]byte // Used in turn by peek, for the outgoing PROXY header, and for the packets after CONNECT once no other endpoint can be tried.
 }
 
-// receive reads with a deadline, and counts the bytes.
 func (s *clientStream) receive(buf []byte, until time.Time) ([]byte, error) {
 	s.conn.SetReadDeadline(until)
 	n, err := s.conn.Read(buf)
@@ -35,20 +34,19 @@ func (s *clientStream) receive(buf []byte, until time.Time) ([]byte, error) {
 }
 
 func (s *clientStream) countReceived(n int) {
-	s.received += uint32(n)
+	s.bytesIn += uint32(n)
 	s.counters.FromClient.Add(uint64(n))
 }
 
-// write does not count the bytes.
+// write writes with a deadline. Unlike send, it does not count the bytes.
 func (s *clientStream) write(b []byte) (int, error) {
-	s.conn.SetWriteDeadline(time.Now().Add(finalPacketTimeout))
+	s.conn.SetWriteDeadline(time.Now().Add(setupWriteTimeout))
 	return s.conn.Write(b)
 }
 
-// send writes and counts the bytes.
 func (s *clientStream) send(b []byte) error {
 	n, err := s.write(b)
-	s.answered += uint32(n)
+	s.bytesOut += uint32(n)
 	s.counters.ToClient.Add(uint64(n))
 	return err
 }
@@ -61,10 +59,10 @@ func (s *clientStream) sendFinal(packet []byte) {
 	}
 	s.closeWrite()
 	s.tcp.CloseWrite()
-	awaitClose(s.tcp, finalPacketTimeout/4)
+	awaitClose(s.tcp, setupWriteTimeout/4)
 }
 
-// closeWrite sends close_notify, if there is TLS.
+// closeWrite half-closes the connection: with close_notify if it has TLS, and otherwise with FIN.
 func (s *clientStream) closeWrite() {
 	if t, ok := s.conn.(interface{ CloseWrite() error }); ok {
 		t.CloseWrite()
@@ -74,7 +72,7 @@ func (s *clientStream) closeWrite() {
 // unread makes b the next bytes to be read. All connections that the relay returns can do that.
 func (s *clientStream) unread(b []byte) { s.conn.(interface{ Unread([]byte) }).Unread(b) }
 
-// peek reads until enough returns true. What it has read stays to be read. A timeout of 0 means none.
+// peek reads until enough returns true for the bytes so far. It returns them, but does not consume them. A timeout of 0 means none.
 func (s *clientStream) peek(timeout time.Duration, enough func([]byte) bool) ([]byte, error) {
 	if timeout > 0 {
 		s.conn.SetReadDeadline(time.Now().Add(timeout))
@@ -87,7 +85,7 @@ func (s *clientStream) peek(timeout time.Duration, enough func([]byte) bool) ([]
 		n, err := s.conn.Read(buf[len(buf):cap(buf)])
 		buf = buf[:len(buf)+n]
 		if done := enough(buf); done || err != nil {
-			buf = bytes.Clone(buf) // the connection may keep it for longer than the setup
+			buf = bytes.Clone(buf) // The connection keeps buf, possibly after the setup and its scratch buffer are reused.
 			s.unread(buf)
 			if done {
 				err = nil
@@ -100,31 +98,30 @@ func (s *clientStream) peek(timeout time.Duration, enough func([]byte) bool) ([]
 	}
 }
 
-// peekRequest is peek for the beginning of HTTP. Its error is a refusal.
+// peekRequest is peek for the first bytes of HTTP or gRPC. Its error is a [refusal].
 func (s *clientStream) peekRequest(timeout time.Duration, enough func([]byte) bool) ([]byte, error) {
 	first, err := s.peek(timeout, enough)
 	if err == nil {
 		return first, nil
 	}
 	s.countReceived(len(first))
-	r := incomplete(first, err, reason.ClientTimeout)
+	r := peekRefusal(first, err, reason.ClientTimeout)
 	if r.reason == reason.ClientTimeout {
 		r.status = http.StatusRequestTimeout
 	}
 	return first, r
 }
 
-// peekPreface waits for the beginning of HTTP/2, and returns what has come.
+// peekPreface waits for the HTTP/2 preface, and returns the bytes received so far.
 func (s *clientStream) peekPreface(timeout time.Duration) ([]byte, error) {
-	s.tcp.Write(nil) // sends the session ticket, which waits for the next write
+	s.tcp.Write(nil) // flushes a TLS session ticket that [relay.Conn.DelayTicket] has held back
 	return s.peekRequest(timeout, sniff.PrefaceComplete)
 }
 
-// incomplete returns the refusal after peek has failed. timeout is the reason if the time was up.
-func incomplete(received []byte, err error, timeout string) *refusal {
+func peekRefusal(received []byte, err error, timeoutReason string) *refusal {
 	r := &refusal{reason: reason.ClientGone, status: 400, err: err}
 	if dial.IsTimeout(err) {
-		r.reason = timeout
+		r.reason = timeoutReason
 	}
 	if len(received) == 0 {
 		r.err = nil // a port scan, or the health check of a load balancer
@@ -132,7 +129,7 @@ func incomplete(received []byte, err error, timeout string) *refusal {
 	return r
 }
 
-// awaitClose discards what a peer sends until it closes, for a limited time and amount.
+// awaitClose discards what a peer sends until the peer closes, the timeout has passed, or at most 32 KiB are read.
 func awaitClose(c net.Conn, timeout time.Duration) {
 	c.SetReadDeadline(time.Now().Add(timeout))
 	buf := make([]byte, 512)

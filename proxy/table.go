@@ -8,8 +8,8 @@ import (
 // tableShards is the number of locks, so that connections on different cores rarely wait for each other.
 const tableShards = 16
 
-// table holds the live connections of a listener. The lists are linked through the connections, because a map needs a
-// hundred bytes for each.
+// table holds the open connections of a listener. Each shard is an intrusive doubly linked list, because a map would need a hundred bytes
+// per connection.
 type table struct {
 	n      atomic.Int64
 	shards [tableShards]shard
@@ -18,7 +18,7 @@ type table struct {
 type shard struct {
 	mu   sync.Mutex
 	head *conn
-	_    [48]byte // fills a cache line
+	_    [48]byte // pads the shard to a cache line, against false sharing
 }
 
 func (t *table) add(c *conn) {
@@ -43,22 +43,22 @@ func (t *table) remove(c *conn) {
 
 func (t *table) len() int { return int(t.n.Load()) }
 
-// tableBatch is how many connections each reads per lock. It is small, so that others do not wait noticeably.
+// tableBatch is how many connections [table.each] copies while it holds a lock. It is small, so that add and remove hardly have to wait.
 const tableBatch = 256
 
-// each calls f with the live connections until it returns false. Connections that are added meanwhile may be missed,
-// and f may get connections that have just ended. No lock is held while f runs.
+// each calls f with the open connections until f returns false. Connections that are added meanwhile may be missed, and f may get
+// connections that have just ended. No lock is held while f runs, so a dummy conn in the list, the bookmark, keeps the position.
 func (t *table) each(f func(*conn) bool) {
-	var some [tableBatch]*conn
+	var batch [tableBatch]*conn
 	bookmark := new(conn)
 	for i := range t.shards {
 		s := &t.shards[i]
 		for more := true; more; {
 			var n int
-			n, more = s.take(some[:], bookmark)
-			for _, c := range some[:n] {
+			n, more = s.nextBatch(batch[:], bookmark)
+			for _, c := range batch[:n] {
 				if !f(c) {
-					s.forget(bookmark)
+					s.removeBookmark(bookmark)
 					return
 				}
 			}
@@ -66,9 +66,9 @@ func (t *table) each(f func(*conn) bool) {
 	}
 }
 
-// take fills some with the connections after the bookmark, or the first ones if the bookmark is not in the list. If
-// there are more, it puts the bookmark after them.
-func (s *shard) take(some []*conn, bookmark *conn) (n int, more bool) {
+// nextBatch fills batch with the connections after the bookmark, or from the head if the bookmark is not in the list. If more connections
+// follow, it inserts the bookmark before them.
+func (s *shard) nextBatch(batch []*conn, bookmark *conn) (n int, more bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := s.head
@@ -76,9 +76,9 @@ func (s *shard) take(some []*conn, bookmark *conn) (n int, more bool) {
 		c = bookmark.next
 		s.unlink(bookmark)
 	}
-	for ; c != nil && n < len(some); c = c.next {
-		if c.listener != nil { // Otherwise it is the bookmark of another call.
-			some[n] = c
+	for ; c != nil && n < len(batch); c = c.next {
+		if c.listener != nil { // Otherwise c is the bookmark of a concurrent iteration.
+			batch[n] = c
 			n++
 		}
 	}
@@ -107,8 +107,7 @@ func (s *shard) unlink(c *conn) {
 	c.next, c.prev = nil, nil
 }
 
-// forget removes the bookmark when each stops early.
-func (s *shard) forget(bookmark *conn) {
+func (s *shard) removeBookmark(bookmark *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.has(bookmark) {

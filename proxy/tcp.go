@@ -50,7 +50,7 @@ func (tcpHandler) serve(s *setup) error {
 	if err := s.decide(&access.Request{}); err != nil {
 		return err
 	}
-	s.stream.tcp.ExpectMore() // No response follows the end of a TLS handshake here, so acknowledge the client's last bytes now.
+	s.stream.tcp.ExpectMore() // Send the TCP ACK for the end of the TLS handshake now, because no response follows that could carry it.
 	if _, err := s.reach(); err != nil {
 		return err
 	}

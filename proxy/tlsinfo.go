@@ -10,10 +10,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/group"
 )
 
-// tlsVersion is the version of a client's own TLS connection, which may end at a load balancer. It is an index into tlsVersions.
+// tlsVersion is the version of a client's own TLS connection, even if a load balancer terminates it. It is an index into tlsVersions.
 type tlsVersion byte
 
-// tlsVersions are also the values of a label.
+// tlsVersions are the names of the versions. They are also the values of a metric label.
 var tlsVersions = [...]string{group.NoTLS, "1.0", "1.1", "1.2", "1.3", "unknown"}
 
 const (
@@ -29,7 +29,6 @@ func (v tlsVersion) String() string {
 	return tlsVersions[v]
 }
 
-// tlsVersionOf returns a version by its number in the protocol.
 func tlsVersionOf(number uint16) tlsVersion {
 	switch {
 	case number == 0:
@@ -40,7 +39,7 @@ func tlsVersionOf(number uint16) tlsVersion {
 	return tlsVersion(number - tls.VersionTLS10 + 1)
 }
 
-// tlsVersionNamed returns a version by its name in a PROXY header, such as TLSv1.2. OpenSSL writes TLSv1 for 1.0.
+// tlsVersionNamed parses a version's name in a PROXY header, such as TLSv1.2. OpenSSL writes TLSv1 for 1.0.
 func tlsVersionNamed(name string) tlsVersion {
 	name = strings.TrimPrefix(name, "TLSv")
 	if name == "1" {
@@ -84,8 +83,7 @@ func cipherName(id uint16) string {
 	return strings.ToUpper(tls.CipherSuiteName(id))
 }
 
-// cipherNames returns the names of all cipher suites. crypto/tls makes a list of them for every lookup, which costs
-// 0.7 KB a connection.
+// cipherNames caches the names of all cipher suites. tls.CipherSuiteName builds a list for every lookup, which costs 0.7 KB per connection.
 var cipherNames = sync.OnceValue(func() map[uint16]string {
 	names := make(map[uint16]string)
 	for _, s := range append(tls.CipherSuites(), tls.InsecureCipherSuites()...) {

@@ -13,37 +13,39 @@ import (
 )
 
 const (
-	// vanishedAfter is how long an acknowledgement may be overdue: ten rounds. With the time to find an endpoint down, that makes a minute.
+	// vanishedAfter is how long a TCP ACK may be overdue: ten rounds. With the time to find the endpoint down, that makes about a minute.
 	vanishedAfter = 38 * time.Second
-	// testKeepAlive lets several probes fit into vanishedAfter. It is below half of the default keepalive, so it replaces every such schedule.
-	testKeepAlive = 14 * time.Second
-	// A round visits the connections in hostBatches parts, so that neither their probes nor their ends come in one burst.
-	hostRound, hostBatches = 4 * time.Second, 200
-	// maxHostBatch is half of the default net.core.netdev_max_backlog. Beyond 100,000 connections the rounds get longer.
-	maxHostBatch = 500
+	// fastKeepAlive is the TCP keepalive time while an endpoint is down. Several probes fit into vanishedAfter. It is below half of the
+	// default, and so shorter than any socket's randomised default schedule.
+	fastKeepAlive = 14 * time.Second
+	// A round starts every roundInterval. It visits the connections in batches, so that neither probes nor resets come in one burst.
+	roundInterval, batchesPerRound = 4 * time.Second, 200
+	// maxProbeBatch is half of the default net.core.netdev_max_backlog. Beyond 100,000 connections the rounds get longer.
+	maxProbeBatch = 500
 )
 
-// HostWatch ends the connections to an upstream's endpoints whose hosts have vanished. While an endpoint is down, the kernel probes its
-// connections more often, and those that get no acknowledgement are ended if another endpoint works.
+// HostWatch ends the connections to an upstream's endpoints whose hosts have vanished without closing them. While an endpoint is down, it
+// makes the kernel send TCP keepalive probes more often on that endpoint's connections. It resets the connections that get no ACK, provided
+// that another endpoint works.
 //
-// The kernel's own limit stays as long as it was. A short one would also hit an endpoint that merely reads nothing, and would remain in force
-// after a handover to a process that does not know of it.
+// It does not shorten TCP_USER_TIMEOUT instead. That would also hit an endpoint that merely reads nothing, and would stay in force after a
+// handover to a process that does not know of it.
 type HostWatch struct {
 	pool      *balancer.Pool
 	listeners func() []*Listener
 	tcp       atomic.Pointer[relay.TCP]
 
 	round, limit time.Duration // Tests shorten them.
-	tests        map[*conn]*ackTest
+	trackers     map[*conn]*ackTracker
 }
 
 // NewHostWatch returns a watch for the connections that the listeners have to the endpoints of a pool.
 func NewHostWatch(pool *balancer.Pool, listeners func() []*Listener) *HostWatch {
-	return &HostWatch{pool: pool, listeners: listeners, round: hostRound, limit: vanishedAfter}
+	return &HostWatch{pool: pool, listeners: listeners, round: roundInterval, limit: vanishedAfter}
 }
 
-// Configure sets the options of the upstream's connections, and must be called before Run. The watch acts only if they have a ProbeFor,
-// because otherwise the operator has chosen when to give up.
+// Configure sets the TCP options of the upstream's connections, and must be called before Run. The watch acts only if t.ProbeFor is set,
+// which means tcp.user_timeout: auto. Otherwise the operator has chosen when to give up.
 func (w *HostWatch) Configure(t relay.TCP) { w.tcp.Store(&t) }
 
 // Run watches until ctx ends. It visits no connection while all endpoints are up.
@@ -60,87 +62,87 @@ func (w *HostWatch) Run(ctx context.Context) {
 	}
 }
 
-// check is one round.
+// check runs one round. Connections that are no longer suspect get their usual probes back.
 func (w *HostWatch) check(ctx context.Context) {
 	usual := *w.tcp.Load()
 	var down []balancer.EndpointID
 	if usual.ProbeFor > 0 {
 		down = w.pool.MayHaveVanished()
 	}
-	tested, finished := w.selectTests(down)
-	w.inBatches(ctx, finished, func(batch []*conn) { relay.ProbeEndpoints(pairsOf(batch), usual) })
+	suspects, cleared := w.updateTrackers(down)
+	w.inBatches(ctx, cleared, func(batch []*conn) { relay.ProbeEndpoints(pairsOf(batch), usual) })
 
 	frequent := usual
-	frequent.KeepAlive = min(usual.KeepAlive, testKeepAlive)
-	w.inBatches(ctx, tested, func(batch []*conn) { w.test(batch, frequent) })
+	frequent.KeepAlive = min(usual.KeepAlive, fastKeepAlive)
+	w.inBatches(ctx, suspects, func(batch []*conn) { w.checkBatch(batch, frequent) })
 }
 
-// selectTests gives a test to exactly the connections to these endpoints. It returns them, in the same order in every round, and
-// those that no longer have a test.
-func (w *HostWatch) selectTests(down []balancer.EndpointID) (tested, finished []*conn) {
-	before := w.tests
-	w.tests = make(map[*conn]*ackTest, len(before))
+// updateTrackers makes w.trackers contain exactly the connections to the given endpoints. It returns those suspects, in the same order in
+// every round, and the connections that are no longer suspect.
+func (w *HostWatch) updateTrackers(down []balancer.EndpointID) (suspects, cleared []*conn) {
+	previous := w.trackers
+	w.trackers = make(map[*conn]*ackTracker, len(previous))
 	if len(down) > 0 {
-		for c := range connsOf(w.listeners(), func(c *conn) bool { return c.isAt(w.pool, down) }) {
-			test := before[c]
-			if test == nil {
-				test = new(ackTest)
+		for c := range connsOf(w.listeners(), func(c *conn) bool { return c.leadsTo(w.pool, down) }) {
+			tracker := previous[c]
+			if tracker == nil {
+				tracker = new(ackTracker)
 			}
-			w.tests[c] = test
-			tested = append(tested, c)
-			delete(before, c)
+			w.trackers[c] = tracker
+			suspects = append(suspects, c)
+			delete(previous, c)
 		}
 	}
-	return tested, slices.Collect(maps.Keys(before))
+	return suspects, slices.Collect(maps.Keys(previous))
 }
 
 // inBatches passes all connections to visit, with pauses in between, unless ctx ends.
 func (w *HostWatch) inBatches(ctx context.Context, conns []*conn, visit func([]*conn)) {
-	for batch := range slices.Chunk(conns, min(len(conns)/hostBatches+1, maxHostBatch)) {
+	for batch := range slices.Chunk(conns, min(len(conns)/batchesPerRound+1, maxProbeBatch)) {
 		visit(batch)
-		if !beat.Sleep(ctx, w.round/hostBatches) {
+		if !beat.Sleep(ctx, w.round/batchesPerRound) {
 			return
 		}
 	}
 }
 
-// test continues the tests of some connections, and ends those that fail.
-func (w *HostWatch) test(batch []*conn, t relay.TCP) {
+// checkBatch applies the TCP options t to a batch of suspect connections, and resets the connections whose ACK is overdue.
+func (w *HostWatch) checkBatch(batch []*conn, t relay.TCP) {
 	pairs := pairsOf(batch)
 	for i, acks := range relay.ProbeEndpoints(pairs, t) {
-		test := w.tests[batch[i]]
+		tracker := w.trackers[batch[i]]
 		switch {
-		case !acks.Known: // The next round finds it again, for example after a live move has failed.
-		case acks.Unanswered == 0, !w.pool.SeenWorking():
-			*test = ackTest{}
-		case test.fails(acks, time.Now(), w.limit):
+		case !acks.Known: // For example during a live move. The next round checks again.
+		case acks.Unanswered == 0, !w.pool.SeenWorking(): // If no endpoint works, this host's own network may be down.
+			*tracker = ackTracker{}
+		case tracker.overdue(acks, time.Now(), w.limit):
 			relay.ResetEndpoint(pairs[i])
 		}
 	}
 }
 
-// ackTest follows a connection that waits for an acknowledgement. The zero value is for one that does not.
-type ackTest struct {
-	since      time.Time // When it was first seen to wait.
-	unanswered int       // The kernel's attempts until then.
-	repeated   bool      // Whether an earlier round has seen a further attempt, which has therefore had time for its response.
+// ackTracker tracks how long a connection has waited for an ACK. The zero value means that it is not waiting.
+type ackTracker struct {
+	since      time.Time // When a round first saw the connection waiting.
+	unanswered int       // The unanswered probes and retransmissions at that time.
+	retried    bool      // An earlier round saw a further probe or retransmission, whose ACK has had time to arrive by now.
 }
 
-// fails records that the connection waits, and reports whether it has done so for too long. Time alone shows nothing, because after an
-// outage or with a closed window the kernel pauses for up to two minutes between its attempts.
-func (t *ackTest) fails(acks relay.Acks, now time.Time, limit time.Duration) bool {
+// overdue records that the connection is waiting, and reports whether it has waited longer than limit although the kernel has retried. Time
+// alone proves nothing, because after an outage or with a zero window the kernel backs off for up to two minutes between its attempts.
+func (t *ackTracker) overdue(acks relay.Acks, now time.Time, limit time.Duration) bool {
 	waited := now.Sub(t.since)
-	if t.since.IsZero() || acks.Silence < waited {
-		*t = ackTest{since: now, unanswered: acks.Unanswered}
+	ackedMeanwhile := acks.Silence < waited
+	if t.since.IsZero() || ackedMeanwhile {
+		*t = ackTracker{since: now, unanswered: acks.Unanswered}
 		return false
 	}
-	failed := t.repeated && waited >= limit
-	t.repeated = t.repeated || acks.Unanswered != t.unanswered
+	failed := t.retried && waited >= limit
+	t.retried = t.retried || acks.Unanswered != t.unanswered
 	return failed
 }
 
-// isAt reports whether the connection leads to one of these endpoints of a pool.
-func (c *conn) isAt(pool *balancer.Pool, endpoints []balancer.EndpointID) bool {
+func (c *conn) leadsTo(pool *balancer.Pool, endpoints []balancer.EndpointID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	lease := &c.endpoint.lease

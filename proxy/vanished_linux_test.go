@@ -144,7 +144,7 @@ func socketUnder(c net.Conn) *net.TCPConn {
 
 func TestAConnectionFailsOnlyAfterAnAttemptDuringItsTest(t *testing.T) {
 	t.Parallel()
-	var test ackTest
+	var test ackTracker
 	began := time.Now()
 	for _, step := range []struct {
 		at, silence time.Duration // in seconds
@@ -160,7 +160,7 @@ func TestAConnectionFailsOnlyAfterAnAttemptDuringItsTest(t *testing.T) {
 		{139, 43, 7, true},
 	} {
 		acks := relay.Acks{Known: true, Silence: step.silence * time.Second, Unanswered: step.unanswered}
-		if got := test.fails(acks, began.Add(step.at*time.Second), vanishedAfter); got != step.fails {
+		if got := test.overdue(acks, began.Add(step.at*time.Second), vanishedAfter); got != step.fails {
 			t.Errorf("after %d s: fails is %v", step.at, got)
 		}
 	}

@@ -22,7 +22,7 @@ func TestAWebSocketClientWithoutARouteIsListedWithItsPathButNotItsQuery(t *testi
 	must.Succeed(t, err)
 	must.Succeed(t, client.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
 	r.wantRefused(t, "no_route", 403)
-	if got := r.unserved.Find(refused.Filter{}); len(got) != 1 || !strings.HasSuffix(got[0].Error, `path is "/app/socket"`) {
+	if got := r.refusedHistory.Find(refused.Filter{}); len(got) != 1 || !strings.HasSuffix(got[0].Error, `path is "/app/socket"`) {
 		t.Errorf("refused clients = %+v, want one with its path", got)
 	}
 }

@@ -48,7 +48,7 @@ var scopes = map[string]scope{
 	"proxy.(*reclaimer).":       shared,
 	"proxy.(*shard).":           shared,
 	"proxy.(*table).":           shared,
-	"proxy.(*tally[...]).":      shared,
+	"proxy.(*counterMap[...]).": shared,
 	"proxy.(*tlsExtras).":       shared,
 
 	"proxy.(*requests).continueWithMQTT": shared,
