@@ -9,8 +9,8 @@ import (
 // Alert is the error after an alert has ended the connection.
 type Alert struct {
 	Code   tls.AlertError
-	Sent   bool   // by us, not by the peer
-	Reason string // why we sent it
+	Sent   bool   // This side sent the alert, not the peer.
+	Reason string // Why this side sent it.
 }
 
 func (a *Alert) Error() string {
@@ -21,7 +21,7 @@ func (a *Alert) Error() string {
 	return "record: peer sent alert: " + name
 }
 
-// Alerts of section 6 that this package sends or distinguishes.
+// Alerts of RFC 8446 section 6 that this package sends or distinguishes.
 const (
 	alertCloseNotify       = 0
 	alertUnexpectedMessage = 10
@@ -37,7 +37,7 @@ const (
 	levelFatal   = 2
 )
 
-// fault is the reason why reading has ended, in one byte. The values are part of [Saved].
+// fault is the reason why reading has ended, in one byte. [Saved] passes the values to other versions, so they must not change.
 type fault uint8
 
 const (
@@ -50,7 +50,7 @@ const (
 	faultPlainTooLong
 	faultNoType
 	faultType
-	faultUseless
+	faultTooManyIgnored
 	faultEmpty
 	faultAlertLen
 	faultInterleaved
@@ -76,7 +76,7 @@ func (f fault) alert() (code uint8, reason string) {
 		return alertUnexpectedMessage, "record has no content type"
 	case faultType:
 		return alertUnexpectedMessage, "content type is not known"
-	case faultUseless:
+	case faultTooManyIgnored:
 		return alertUnexpectedMessage, "too many ignored records"
 	case faultEmpty:
 		return alertUnexpectedMessage, "alert or handshake record is empty"

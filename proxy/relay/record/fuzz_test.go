@@ -86,7 +86,7 @@ func play(client *State, ops []byte) (stream []byte) {
 		case 5:
 			if n&1 == 0 {
 				stream = client.CloseNotify(stream)
-				client.mute = false
+				client.writeClosed = false
 			} else {
 				client.updateWrite() // as after a KeyUpdate in pieces
 			}
@@ -98,13 +98,13 @@ func play(client *State, ops []byte) (stream []byte) {
 // checkReply checks that the peer understands the reply, and is told the alert.
 func checkReply(t *testing.T, peer *State, reply []byte, err error) {
 	t.Helper()
-	peer.useless = 0
-	peer.mute = false
+	peer.ignoredRecords = 0
+	peer.writeClosed = false
 	var told error
 	for len(reply) > 0 {
 		n := HeaderLen + BodyLen(reply)
 		_, told = peer.Open(nil, reply[:n], new(Work))
-		reply, peer.useless = reply[n:], 0
+		reply, peer.ignoredRecords = reply[n:], 0
 	}
 	var alert *Alert
 	if err == nil || errors.Is(err, io.EOF) || errors.As(err, &alert) && !alert.Sent {
@@ -139,11 +139,11 @@ func FuzzRoundTrip(f *testing.F) {
 		if err != io.EOF || !bytes.Equal(plain, text) {
 			t.Fatalf("%d bytes and %v, want %d and EOF", len(plain), err, len(text))
 		}
-		sender.useless = 0
+		sender.ignoredRecords = 0
 		for reply := work.Reply; len(reply) > 0; {
 			n := HeaderLen + BodyLen(reply)
 			mustOpen(t, sender, reply[:n])
-			reply, sender.useless = reply[n:], 0
+			reply, sender.ignoredRecords = reply[n:], 0
 		}
 	})
 }

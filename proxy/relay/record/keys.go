@@ -24,7 +24,7 @@ type suite struct {
 	cipher uint8
 }
 
-// The values are part of [Saved].
+// The values of suite.cipher. [Saved] passes them to other versions, so they must not change.
 const (
 	aes128   = iota // AES-128-GCM with SHA-256
 	aes256          // AES-256-GCM with SHA-384
@@ -65,7 +65,7 @@ func (s suite) keyLen() int {
 	return 16
 }
 
-// expand is HKDF-Expand-Label with an empty context (section 7.1).
+// expand is HKDF-Expand-Label with an empty context (RFC 8446 section 7.1).
 func (s suite) expand(secret *[maxSecretLen]byte, label string, n int) []byte {
 	info := string([]byte{0, byte(n), byte(len("tls13 ") + len(label))}) + "tls13 " + label + "\x00"
 	out, err := hkdf.Expand(s.hash(), secret[:s.secretLen()], info, n)
@@ -75,15 +75,15 @@ func (s suite) expand(secret *[maxSecretLen]byte, label string, n int) []byte {
 	return out
 }
 
-// half is one direction.
+// half has the secret and the sequence number of one direction.
 type half struct {
-	secret [maxSecretLen]byte // in TLS 1.2 the key
-	iv     [nonceLen]byte     // kept, because deriving it again would be half of the cost of the first record; in TLS 1.2 the salt
-	limit  uint16             // of the payload of a record that is sent; here, because it needs no memory between these fields
-	seq    uint64             // of the next record
+	secret [maxSecretLen]byte // the traffic secret; in TLS 1.2 the key
+	iv     [nonceLen]byte     // survives DropKeys, because deriving it is half the cost of the next record; in TLS 1.2 the salt
+	limit  uint16             // the maximum payload of a sent record; it is here because it fits into padding
+	seq    uint64             // the sequence number of the next record
 }
 
-func (h *half) use(s suite, secret []byte) {
+func (h *half) setSecret(s suite, secret []byte) {
 	copy(h.secret[:], secret)
 	copy(h.iv[:], s.expand(&h.secret, "iv", nonceLen))
 	h.seq = 0
@@ -91,10 +91,10 @@ func (h *half) use(s suite, secret []byte) {
 
 // update switches to the next secret (section 7.2).
 func (h *half) update(s suite) {
-	h.use(s, s.expand(&h.secret, "traffic upd", s.secretLen()))
+	h.setSecret(s, s.expand(&h.secret, "traffic upd", s.secretLen()))
 }
 
-// keys are what a State can derive again; see DropKeys.
+// keys are the ciphers of both directions. They are derived on demand, and freed by [State.DropKeys].
 type keys struct {
 	read, write protection
 }
@@ -103,9 +103,9 @@ type keys struct {
 type protection struct {
 	aead cipher.AEAD // nil until needed
 	// Scratch buffers: on the stack, each call would allocate them, as they are passed to an interface.
-	nonce [nonceLen]byte
-	added [additionalLen]byte // in TLS 1.2
-	suite suite
+	nonce          [nonceLen]byte
+	additionalData [additionalLen]byte // only in TLS 1.2
+	suite          suite
 }
 
 func (p *protection) open(dst []byte, h *half, record []byte) ([]byte, error) {
@@ -144,23 +144,23 @@ func (p *protection) derive(s suite, h *half) {
 	}
 }
 
-func (s *State) reading() *protection {
-	p := &s.derived().read
+func (s *State) readCipher() *protection {
+	p := &s.ensureKeys().read
 	if p.aead == nil {
 		p.derive(s.suite, &s.read)
 	}
 	return p
 }
 
-func (s *State) writing() *protection {
-	p := &s.derived().write
+func (s *State) writeCipher() *protection {
+	p := &s.ensureKeys().write
 	if p.aead == nil {
 		p.derive(s.suite, &s.write)
 	}
 	return p
 }
 
-func (s *State) derived() *keys {
+func (s *State) ensureKeys() *keys {
 	if s.keys == nil {
 		s.keys = new(keys)
 	}
@@ -169,10 +169,10 @@ func (s *State) derived() *keys {
 
 func (s *State) updateRead() {
 	s.read.update(s.suite)
-	s.derived().read.aead = nil
+	s.ensureKeys().read.aead = nil
 }
 
 func (s *State) updateWrite() {
 	s.write.update(s.suite)
-	s.derived().write.aead = nil
+	s.ensureKeys().write.aead = nil
 }

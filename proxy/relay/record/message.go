@@ -1,56 +1,57 @@
 package record
 
-// Handshake messages that may follow the handshake.
+// The types of handshake messages that may arrive after the handshake. Sections are those of RFC 8446, unless another RFC is named.
 const (
 	typeHelloRequest  = 0  // TLS 1.2, to a client: RFC 5246 section 7.4.1.1
-	typeClientHello   = 1  // TLS 1.2, to a server, which asks for renegotiation
+	typeClientHello   = 1  // TLS 1.2, to a server: a request for renegotiation
 	typeSessionTicket = 4  // TLS 1.3, to a client: section 4.6.1
 	typeKeyUpdate     = 24 // TLS 1.3: section 4.6.3
 
 	messageHeaderLen = 4 // type, length: section 4
 )
 
-// handshake handles a piece of a handshake message. It reports whether the peer requested a key update or renegotiation.
-func (s *State) handshake(content []byte) (answer bool) {
+// parseHandshake parses the content of a handshake record byte by byte, because a message may span records and is not buffered. It acts on
+// KeyUpdate, and skips other expected messages. It reports whether the peer requested a key update or renegotiation.
+func (s *State) parseHandshake(content []byte) (replyNeeded bool) {
 	if len(content) == 0 { // section 5.4
 		s.fault = faultEmpty
 		return false
 	}
 	for i, c := range content {
-		switch s.message {
-		case 0:
+		switch s.messageHeaderRead {
+		case 0: // the type
 			if !s.expects(c) {
 				s.fault = faultMessage
 				return false
 			}
 			s.messageType = c
-		case 1:
+		case 1: // the first of three length bytes
 			if c > 0 { // 64 KiB or more
 				s.fault = faultMessageLen
 				return false
 			}
 		case 2:
-			s.missing = uint16(c) << 8
+			s.messageBodyLeft = uint16(c) << 8
 		case 3:
-			s.missing |= uint16(c)
-			if s.messageType == typeKeyUpdate && s.missing != 1 {
+			s.messageBodyLeft |= uint16(c)
+			if s.messageType == typeKeyUpdate && s.messageBodyLeft != 1 {
 				s.fault = faultMessageLen
 				return false
 			}
-		default:
+		default: // the body
 			if s.messageType == typeKeyUpdate {
-				return s.keyUpdated(c, content[i+1:])
+				return s.handleKeyUpdate(c, content[i+1:])
 			}
-			s.missing--
+			s.messageBodyLeft--
 		}
-		s.message = min(s.message+1, messageHeaderLen)
-		if s.message == messageHeaderLen && s.missing == 0 {
-			s.message = 0
-			s.ignored()
-			answer = s.suite.tls12
+		s.messageHeaderRead = min(s.messageHeaderRead+1, messageHeaderLen)
+		if s.messageHeaderRead == messageHeaderLen && s.messageBodyLeft == 0 {
+			s.messageHeaderRead = 0
+			s.countIgnored()
+			replyNeeded = s.suite.tls12 // In TLS 1.2, every expected message requests renegotiation.
 		}
 	}
-	return answer
+	return replyNeeded
 }
 
 func (s *State) expects(messageType byte) bool {
@@ -58,15 +59,16 @@ func (s *State) expects(messageType byte) bool {
 	case typeHelloRequest, typeClientHello:
 		return s.suite.tls12
 	case typeSessionTicket:
-		return s.tickets
+		return s.acceptsTickets
 	case typeKeyUpdate:
 		return !s.suite.tls12
 	}
 	return false
 }
 
-func (s *State) keyUpdated(request byte, rest []byte) (answer bool) {
-	s.message = 0
+// handleKeyUpdate switches to the peer's next key. request is the message's only byte, and rest is what follows it in the record.
+func (s *State) handleKeyUpdate(request byte, rest []byte) (replyNeeded bool) {
+	s.messageHeaderRead = 0
 	switch {
 	case request > 1:
 		s.fault = faultKeyUpdateValue
@@ -75,7 +77,7 @@ func (s *State) keyUpdated(request byte, rest []byte) (answer bool) {
 		s.fault = faultKeyUpdateNotLast
 		return false
 	}
-	s.ignored()
+	s.countIgnored()
 	s.updateRead()
 	return request == 1
 }

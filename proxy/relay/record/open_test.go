@@ -209,7 +209,7 @@ func checkEnded(t *testing.T, s *State) {
 func TestUselessRecordsAreCountedFromTheLastPayload(t *testing.T) {
 	server, client := newPeers(t, tls.TLS_AES_128_GCM_SHA256)
 	for range 3 {
-		for range maxUseless / 2 {
+		for range maxIgnoredRecords / 2 {
 			mustOpen(t, server, forge(client, typeApplicationData))
 			mustOpen(t, server, client.KeyUpdate(nil, false))
 		}

@@ -11,8 +11,7 @@ type Work struct {
 }
 
 const (
-	// Longer records are collected in reusable buffers, because every read of a bulk transfer ends with an incomplete
-	// one.
+	// From bulkLen bytes on, an incomplete record gets a reusable buffer, because most reads of a bulk transfer end within a record.
 	bulkLen = 4 << 10
 	// maxFree limits the buffers that a Work keeps, to 1 MiB.
 	maxFree = 64
@@ -23,9 +22,9 @@ type partial struct {
 	record []byte // what has been received; the capacity suffices for the whole
 }
 
-// next returns the next record and what follows it in b. If there is no complete record yet, it stores the rest of b,
-// or sets a fault.
-func (s *State) next(b []byte, work *Work) (record, rest []byte) {
+// nextRecord returns the next complete record and what follows it in b. It returns nil if the record is incomplete, and then stores the
+// bytes, or if its header is invalid, and then sets s.fault.
+func (s *State) nextRecord(b []byte, work *Work) (record, rest []byte) {
 	if s.partial == nil {
 		if s.headerLen == 0 && len(b) >= HeaderLen {
 			n := HeaderLen + BodyLen(b)
@@ -38,12 +37,12 @@ func (s *State) next(b []byte, work *Work) (record, rest []byte) {
 		}
 	}
 	p := s.partial
-	missing := min(HeaderLen+BodyLen(p.record)-len(p.record), len(b))
-	p.record = append(p.record, b[:missing]...)
+	n := min(HeaderLen+BodyLen(p.record)-len(p.record), len(b))
+	p.record = append(p.record, b[:n]...)
 	if len(p.record) < HeaderLen+BodyLen(p.record) {
 		return nil, nil
 	}
-	return p.record, b[missing:]
+	return p.record, b[n:]
 }
 
 // gatherHeader creates a partial as soon as its header is complete, and returns what follows the header in b.
@@ -59,18 +58,18 @@ func (s *State) gatherHeader(b []byte, work *Work) (rest []byte) {
 	if !s.checkHeader(header[:]) {
 		return nil
 	}
-	s.partial = work.partial(HeaderLen + BodyLen(header[:]))
+	s.partial = work.newPartial(HeaderLen + BodyLen(header[:]))
 	s.partial.record = append(s.partial.record, header[:]...)
 	return b[n:]
 }
 
-// checkHeader refuses invalid records before they are complete. It ignores the version (section 5.1), which is
+// checkHeader refuses invalid records before they are complete. It ignores the version (RFC 8446 section 5.1), which is
 // authenticated like the rest of the header.
 func (s *State) checkHeader(header []byte) bool {
 	switch {
 	case s.suite.tls12 && (header[0] < typeAlert || header[0] > typeApplicationData):
 		s.fault = faultType
-	case !s.suite.tls12 && header[0] != typeApplicationData: // section 5; change_cipher_spec too, after the handshake
+	case !s.suite.tls12 && header[0] != typeApplicationData: // after the handshake, even change_cipher_spec is invalid (section 5)
 		s.fault = faultOuterType
 	case BodyLen(header) > maxCiphertext:
 		s.fault = faultTooLong
@@ -90,7 +89,7 @@ func (s *State) dropPartial(work *Work) {
 	s.partial = nil
 }
 
-func (w *Work) partial(size int) *partial {
+func (w *Work) newPartial(size int) *partial {
 	if size < bulkLen {
 		return &partial{record: make([]byte, 0, size)}
 	}
@@ -111,7 +110,7 @@ func (s *State) Buffered() int {
 	return cap(s.partial.record)
 }
 
-// Missing returns how many bytes complete the record that was received in part, or its header. It is 0 between records.
+// Missing returns how many bytes the incomplete record lacks, or its header if that is incomplete too. It is 0 between records.
 func (s *State) Missing() int {
 	switch {
 	case s.partial != nil:
@@ -122,7 +121,7 @@ func (s *State) Missing() int {
 	return 0
 }
 
-// Whole returns the size of the complete records with which b begins. Only the first of them may end beyond limit.
+// Whole returns the total size of the complete records at the start of b that fit into limit bytes. The first record may exceed limit.
 func Whole(b []byte, limit int) (size int) {
 	for len(b)-size >= HeaderLen {
 		end := size + HeaderLen + BodyLen(b[size:])

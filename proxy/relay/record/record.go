@@ -27,7 +27,7 @@ type Secrets struct {
 	Read, Write []byte // traffic secrets: the client's and the server's for a server, the reverse for a client
 }
 
-// State is the state of one connection. It must not be used concurrently.
+// State is the record layer of one TLS connection. It must not be used concurrently.
 //
 // It may be copied by assignment, if only the copy is used afterwards.
 type State struct {
@@ -35,19 +35,19 @@ type State struct {
 	keys        *keys    // nil after DropKeys
 	partial     *partial // nil unless a record is incomplete
 
-	suite     suite
-	header    [HeaderLen - 1]byte // of a record whose header is incomplete
-	headerLen uint8
-	useless   uint8 // records since the last payload
-	fault     fault // why reading has ended
-	peerAlert uint8 // when fault is faultPeer
-	mute      bool  // nothing more may be sent
-	tickets   bool  // the peer may send session tickets
+	suite          suite
+	header         [HeaderLen - 1]byte // the first headerLen bytes of an incomplete record header
+	headerLen      uint8
+	ignoredRecords uint8 // consecutive records without payload
+	fault          fault // why reading has ended
+	peerAlert      uint8 // when fault is faultPeer
+	writeClosed    bool
+	acceptsTickets bool
 
-	// Of an incomplete handshake message:
-	message     uint8  // bytes received of its header
-	messageType uint8  // if message > 0
-	missing     uint16 // bytes after the header that were not received
+	// The parser's position in an incomplete handshake message:
+	messageHeaderRead uint8  // bytes received of its header
+	messageType       uint8  // valid if messageHeaderRead > 0
+	messageBodyLeft   uint16 // bytes after the header that were not received
 }
 
 var errFIPS = errors.New("record: AES-GCM with own nonces is refused by fips140=only; leave the connection to crypto/tls")
@@ -71,8 +71,8 @@ func New(secrets Secrets) (*State, error) {
 		return nil, fmt.Errorf("record: traffic secrets of %d and %d bytes, want %d for %s",
 			len(secrets.Read), len(secrets.Write), n, tls.CipherSuiteName(secrets.Suite))
 	}
-	s.read.use(s.suite, secrets.Read)
-	s.write.use(s.suite, secrets.Write)
+	s.read.setSecret(s.suite, secrets.Read)
+	s.write.setSecret(s.suite, secrets.Write)
 	return s, nil
 }
 
@@ -81,25 +81,24 @@ func (s *State) LimitPayload(n int) {
 	s.write.limit = uint16(n)
 }
 
-// SkipWritten finds out how many records the handshake implementation has encrypted with the write secret, continues
-// after them, and returns their number. It needs the bytes that were written last: any number of complete records,
-// which may include those of the handshake.
+// SkipWritten sets the write sequence number to the number of records that crypto/tls has encrypted with the write secret, and returns that
+// number. written is what crypto/tls wrote last: any number of complete records, which may include those of the handshake.
 //
-// It tries the last record as one of the first nine, and returns 0 if it is none of them or is incomplete. That does not
-// prove that nothing was written. Without other proof s must not be used then, because nonces could repeat.
-func (s *State) SkipWritten(last []byte) int {
+// It tries to decrypt the last record with the sequence numbers 0 to 8, and returns 0 if none fits or the record is incomplete. That does
+// not prove that nothing was written. Without other proof, such as [EndsInHandshake], s must not be used then, because nonces could repeat.
+func (s *State) SkipWritten(written []byte) int {
 	var record []byte
-	for len(last) >= HeaderLen {
-		n := HeaderLen + BodyLen(last)
-		if len(last) < n {
+	for len(written) >= HeaderLen {
+		n := HeaderLen + BodyLen(written)
+		if len(written) < n {
 			break
 		}
-		record, last = last[:n], last[n:]
+		record, written = written[:n], written[n:]
 	}
-	if len(record) == 0 || len(last) > 0 {
+	if len(record) == 0 || len(written) > 0 {
 		return 0
 	}
-	p, scratch := s.writing(), make([]byte, 0, len(record))
+	p, scratch := s.writeCipher(), make([]byte, 0, len(record))
 	for s.write.seq = range uint64(9) {
 		if _, err := p.open(scratch, &s.write, record); err == nil {
 			s.write.seq++
@@ -119,26 +118,26 @@ func EndsInHandshake(suiteID uint16, handshakeSecret, written []byte) bool {
 		return false
 	}
 	s := State{suite: suite} // New would also derive the keys for reading.
-	s.write.use(suite, handshakeSecret)
+	s.write.setSecret(suite, handshakeSecret)
 	return s.SkipWritten(written) > 0
 }
 
-// ContinueClient continues a TLS 1.3 client's connection after the handshake implementation has received and sent that
-// many records under the secrets of s. It reports whether last, the record that was received last, is payload under these
-// secrets; otherwise s must not be used. Session tickets that follow are ignored.
+// ContinueClient takes over a TLS 1.3 client's connection, after crypto/tls has received and sent the given numbers of records under the
+// secrets of s. It reports whether last, the record received last, decrypts to payload. If not, s must not be used. Session tickets that
+// follow are ignored.
 func (s *State) ContinueClient(received, sent uint64, last []byte) bool {
-	s.read.seq, s.write.seq, s.tickets = received-1, sent, true
+	s.read.seq, s.write.seq, s.acceptsTickets = received-1, sent, true
 	payload, _ := s.open(nil, last)
 	return len(payload) > 0
 }
 
-// Partial reports whether a record was received in part. If the peer's stream ends then, or before [State.Open]
-// returned io.EOF, it was truncated.
+// Partial reports whether a record was received in part. The peer's stream is truncated if it ends then, or before [State.Open] has
+// returned io.EOF.
 func (s *State) Partial() bool {
 	return s.headerLen > 0 || s.partial != nil
 }
 
-// DropKeys frees most of a State's memory. The next record derives it again.
+// DropKeys frees the ciphers, which are most of a State's memory. They are derived again for the next record.
 func (s *State) DropKeys() {
 	s.keys = nil
 }

@@ -142,12 +142,12 @@ func TestTheMessagesOfAHandshakeAreDivided(t *testing.T) {
 		var got []byte
 		for len(divided) > 0 {
 			size := HeaderLen + BodyLen(divided)
-			plain, err := receiver.reading().open(nil, &receiver.read, divided[:size])
+			plain, err := receiver.readCipher().open(nil, &receiver.read, divided[:size])
 			if err != nil || len(plain) > 512 {
 				t.Fatalf("a record of %d bytes, %v", size, err)
 			}
 			receiver.read.seq++
-			typ, content := receiver.inner(plain)
+			typ, content := receiver.splitInner(plain)
 			if typ != typeHandshake {
 				t.Errorf("type %d", typ)
 			}

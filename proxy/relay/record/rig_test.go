@@ -64,7 +64,7 @@ func forge(s *State, inner ...byte) []byte {
 	}
 	n := len(inner) + tagLen
 	header := []byte{typeApplicationData, 3, 3, byte(n >> 8), byte(n)}
-	p := s.writing()
+	p := s.writeCipher()
 	record := p.aead.Seal(header, p.nonceOf(&s.write), inner, header)
 	s.write.seq++
 	return record

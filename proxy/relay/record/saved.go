@@ -6,32 +6,32 @@ import (
 	"slices"
 )
 
-// Saved is a [State] on its way to another process. It contains secrets. Fields are only ever added, because the other
+// Saved is a copy of a [State] for the next process in an upgrade. It contains secrets. Fields are only ever added, because the other
 // process may be another version.
 type Saved struct {
 	TLS12       bool // otherwise it is TLS 1.3
 	Cipher      uint8
 	Read, Write SavedKey
-	MaxPayload  uint16 // of the records that are sent
+	MaxPayload  uint16 // the limit for sent records
 	Mute        bool   // nothing more may be sent
 	Tickets     bool   // the peer may send session tickets
 
 	Record  []byte // what was received of an incomplete record
-	Useless uint8  // records since the last payload
+	Useless uint8  // consecutive records without payload
 	Fault   uint8  // why reading has ended; 0 while it has not
-	Alert   uint8  // that the peer sent
+	Alert   uint8  // the code of the peer's fatal alert
 
-	// Of an incomplete handshake message:
+	// The parser's position in an incomplete handshake message:
 	Message        uint8  // bytes received of its header
 	MessageType    uint8  // if Message > 0
 	MessageMissing uint16 // bytes after the header that were not received
 }
 
-// SavedKey is what protects one direction.
+// SavedKey is the encryption state of one direction.
 type SavedKey struct {
 	Secret   []byte // the traffic secret; in TLS 1.2 the key
 	IV       []byte // in TLS 1.2 with AES-GCM the salt, followed by zeros
-	Sequence uint64 // of the next record
+	Sequence uint64 // the next record's sequence number
 }
 
 // Save returns a copy of s. At most one of s and the State that is restored from it may be used afterwards, because
@@ -39,9 +39,9 @@ type SavedKey struct {
 func (s *State) Save() Saved {
 	v := Saved{
 		TLS12: s.suite.tls12, Cipher: s.suite.cipher, Read: s.read.save(s.suite), Write: s.write.save(s.suite),
-		MaxPayload: s.write.limit, Mute: s.mute, Tickets: s.tickets,
-		Record: slices.Clone(s.header[:s.headerLen]), Useless: s.useless, Fault: uint8(s.fault), Alert: s.peerAlert,
-		Message: s.message, MessageType: s.messageType, MessageMissing: s.missing,
+		MaxPayload: s.write.limit, Mute: s.writeClosed, Tickets: s.acceptsTickets,
+		Record: slices.Clone(s.header[:s.headerLen]), Useless: s.ignoredRecords, Fault: uint8(s.fault), Alert: s.peerAlert,
+		Message: s.messageHeaderRead, MessageType: s.messageType, MessageMissing: s.messageBodyLeft,
 	}
 	if s.partial != nil {
 		v.Record = slices.Clone(s.partial.record)
@@ -61,12 +61,13 @@ func Restore(v Saved) (*State, error) {
 		return nil, errFIPS
 	}
 	if v.Cipher > chacha20 || v.MaxPayload == 0 || v.MaxPayload > MaxPayload ||
-		v.Fault > uint8(faultSequence) || v.Useless > maxUseless+1 {
+		v.Fault > uint8(faultSequence) || v.Useless > maxIgnoredRecords+1 {
 		return nil, errSaved
 	}
 	s := &State{
-		suite: suite{tls12: v.TLS12, cipher: v.Cipher}, write: half{limit: v.MaxPayload}, mute: v.Mute, tickets: v.Tickets,
-		useless: v.Useless, peerAlert: v.Alert, message: v.Message, messageType: v.MessageType, missing: v.MessageMissing,
+		suite: suite{tls12: v.TLS12, cipher: v.Cipher}, write: half{limit: v.MaxPayload}, writeClosed: v.Mute, acceptsTickets: v.Tickets,
+		ignoredRecords: v.Useless, peerAlert: v.Alert,
+		messageHeaderRead: v.Message, messageType: v.MessageType, messageBodyLeft: v.MessageMissing,
 	}
 	if !s.read.restore(s.suite, v.Read) || !s.write.restore(s.suite, v.Write) || !s.messageValid() || !s.restoreRecord(v.Record) {
 		return nil, errSaved
@@ -93,20 +94,20 @@ func (s suite) storedLen() int {
 	return s.secretLen()
 }
 
-// messageValid reports whether s could have received such a part of a handshake message.
+// messageValid reports whether the restored position in a handshake message is one that [State.parseHandshake] can reach.
 func (s *State) messageValid() bool {
 	switch {
-	case s.message == 0:
+	case s.messageHeaderRead == 0:
 		return true
-	case s.message > messageHeaderLen || !s.expects(s.messageType):
+	case s.messageHeaderRead > messageHeaderLen || !s.expects(s.messageType):
 		return false
-	case s.message < messageHeaderLen:
+	case s.messageHeaderRead < messageHeaderLen:
 		return true
 	}
-	return s.missing > 0 && (s.messageType != typeKeyUpdate || s.missing == 1)
+	return s.messageBodyLeft > 0 && (s.messageType != typeKeyUpdate || s.messageBodyLeft == 1)
 }
 
-// restoreRecord stores the beginning of a record.
+// restoreRecord stores b as the beginning of an incomplete record. It returns false if b is invalid or complete.
 func (s *State) restoreRecord(b []byte) bool {
 	if len(b) < HeaderLen {
 		s.headerLen = uint8(copy(s.header[:], b))

@@ -2,20 +2,20 @@ package record
 
 import "slices"
 
-// maxSealed is the number of records after which the write key changes. AES-GCM permits 2^24.5 (section 5.5).
+// maxSealed is the number of records after which the write key changes. AES-GCM permits 2^24.5 (RFC 8446 section 5.5).
 const maxSealed = 1 << 24
 
 // Seal appends payload to dst as encrypted records. dst must not overlap payload.
 //
 // It appends nothing after [State.CloseNotify], or after an alert has ended the connection.
 func (s *State) Seal(dst, payload []byte) []byte {
-	if s.mute {
+	if s.writeClosed {
 		return dst
 	}
 	limit := int(s.write.limit)
 	records := (len(payload) + limit - 1) / limit
 	dst = slices.Grow(dst, len(payload)+records*Overhead)
-	for len(payload) > 0 && !s.mute {
+	for len(payload) > 0 && !s.writeClosed {
 		if s.write.seq >= maxSealed {
 			dst = s.KeyUpdate(dst, false)
 		}
@@ -26,27 +26,27 @@ func (s *State) Seal(dst, payload []byte) []byte {
 	return dst
 }
 
-// Divide appends the content of a TLS 1.3 record in records of at most the payload of [State.LimitPayload]. The record was
-// encrypted with the write secret of s, which must also be its read secret, and must not be sent itself, because nonces
-// would repeat. So give it every record of that secret, in order. It returns false, and appends nothing, if the record was
-// encrypted with another secret.
+// Divide decrypts a TLS 1.3 record that crypto/tls has written, and appends its content as smaller records; see [State.LimitPayload]. s
+// must have the record's secret for both reading and writing. It returns false, and appends nothing, if the record has another secret.
+//
+// The new records reuse the nonces of the originals. So pass every record of that secret to Divide, in order, and never send an original.
 func (s *State) Divide(dst, record []byte) ([]byte, bool) {
-	plain, err := s.reading().open(nil, &s.read, record)
+	plain, err := s.readCipher().open(nil, &s.read, record)
 	if err != nil {
 		return dst, false
 	}
 	s.read.seq++
-	typ, content := s.inner(plain)
+	typ, content := s.splitInner(plain)
 	for piece := range slices.Chunk(content, int(s.write.limit)) {
 		dst = s.seal(dst, typ, piece)
 	}
 	return dst, true
 }
 
-// KeyUpdate appends the message that the next records use the next key. If request is set, the peer has to change its
+// KeyUpdate appends a KeyUpdate message, and switches to the next write key. If request is set, the peer has to change its
 // own key too. In TLS 1.2, which has no such message, it appends nothing.
 func (s *State) KeyUpdate(dst []byte, request bool) []byte {
-	if s.mute || s.suite.tls12 {
+	if s.writeClosed || s.suite.tls12 {
 		return dst
 	}
 	message := [...]byte{typeKeyUpdate, 0, 0, 1, 0} // the length is 1
@@ -65,10 +65,10 @@ func (s *State) CloseNotify(dst []byte) []byte {
 
 // sealLast appends an alert, after which nothing may be sent.
 func (s *State) sealLast(dst []byte, level, code byte) []byte {
-	if s.mute {
+	if s.writeClosed {
 		return dst
 	}
-	s.mute = true
+	s.writeClosed = true
 	return s.seal(dst, typeAlert, []byte{level, code})
 }
 
@@ -85,7 +85,7 @@ func (s *State) seal(dst []byte, typ byte, content []byte) []byte {
 	body := len(dst)
 	dst = append(dst, content...)
 	dst = append(dst, typ)
-	p := s.writing()
+	p := s.writeCipher()
 	dst = p.aead.Seal(dst[:body], p.nonceOf(&s.write), dst[body:], dst[start:body])
 	s.write.seq++
 	return dst

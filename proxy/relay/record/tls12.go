@@ -20,7 +20,7 @@ const (
 	// The nonce of AES-GCM is a salt of 4 bytes, which is part of the keys, and 8 bytes in each record, for which the
 	// sequence number is used (RFC 5288 section 3).
 	saltLen     = 4
-	explicitLen = 8 // of ChaCha20-Poly1305 there is none, and the nonce is as in TLS 1.3 (RFC 7905 section 2)
+	explicitLen = 8 // ChaCha20-Poly1305 has no explicit part, and its nonce is as in TLS 1.3 (RFC 7905 section 2)
 
 	additionalLen = 8 + HeaderLen // section 6.2.3.3: sequence number, type, version, length of the payload
 )
@@ -34,7 +34,7 @@ type Secrets12 struct {
 }
 
 // New12 returns the State of a TLS 1.2 connection that has neither received nor sent a record under its keys. The last
-// records of the handshake are under them: see [State.SkipWritten] and [State.SkipRead].
+// records of the handshake already use these keys, so call [State.SkipWritten] and [State.SkipRead].
 func New12(secrets Secrets12) (*State, error) {
 	suite, ok := suite12(secrets.Suite)
 	if !ok {
@@ -97,8 +97,7 @@ func prf(hash func() hash.Hash, out, secret []byte, label string, seeds ...[]byt
 	}
 }
 
-// SkipRead continues after the n records that the handshake implementation has received since the peer's
-// change_cipher_spec.
+// SkipRead sets the read sequence number to n, the number of records that crypto/tls has received since the peer's change_cipher_spec.
 func (s *State) SkipRead(n int) {
 	s.read.seq = uint64(n)
 }
@@ -117,12 +116,12 @@ func (p *protection) open12(dst []byte, h *half, record []byte) ([]byte, error) 
 	return p.aead.Open(dst, p.nonce[:], sealed, p.additional(h.seq, record, len(sealed)-tagLen))
 }
 
-// additional returns what is authenticated besides a payload of n bytes.
+// additional returns the AEAD's additional data for a record with n bytes of payload.
 func (p *protection) additional(seq uint64, header []byte, n int) []byte {
-	binary.BigEndian.PutUint64(p.added[:], seq)
-	copy(p.added[8:], header[:3])
-	binary.BigEndian.PutUint16(p.added[11:], uint16(n))
-	return p.added[:]
+	binary.BigEndian.PutUint64(p.additionalData[:], seq)
+	copy(p.additionalData[8:], header[:3])
+	binary.BigEndian.PutUint16(p.additionalData[11:], uint16(n))
+	return p.additionalData[:]
 }
 
 var errShort = errors.New("record: too short for a nonce and a tag")
@@ -131,7 +130,7 @@ var errShort = errors.New("record: too short for a nonce and a tag")
 // used to end the connection.
 func (s *State) seal12(dst []byte, typ byte, content []byte) []byte {
 	if s.write.seq == math.MaxUint64 {
-		s.mute = true
+		s.writeClosed = true
 		typ, content = typeAlert, []byte{levelFatal, alertInternalError}
 	}
 	n := len(content) + tagLen
@@ -140,9 +139,9 @@ func (s *State) seal12(dst []byte, typ byte, content []byte) []byte {
 	}
 	start := len(dst)
 	dst = append(dst, typ, 3, 3, byte(n>>8), byte(n))
-	p := s.writing()
+	p := s.writeCipher()
 	if s.suite.cipher == chacha20 {
-		p.nonceOf(&s.write)
+		p.nonceOf(&s.write) // sets p.nonce
 	} else {
 		dst = binary.BigEndian.AppendUint64(dst, s.write.seq)
 		copy(p.nonce[:], s.write.iv[:saltLen])
@@ -155,7 +154,7 @@ func (s *State) seal12(dst []byte, typ byte, content []byte) []byte {
 
 // refuseRenegotiation appends a warning, after which the peer may continue without a new handshake (section 7.2.2).
 func (s *State) refuseRenegotiation(dst []byte) []byte {
-	if s.mute {
+	if s.writeClosed {
 		return dst
 	}
 	return s.seal(dst, typeAlert, []byte{levelWarning, alertNoRenegotiation})

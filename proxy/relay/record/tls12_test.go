@@ -179,7 +179,7 @@ func TestRenegotiationIsRefusedAndTheConnectionGoesOn(t *testing.T) {
 		if want := HeaderLen + explicitLen + 2 + tagLen; len(work.Reply) != want {
 			t.Errorf("%s: reply of %d bytes, want one alert of %d", name, len(work.Reply), want)
 		}
-		alert, err := client.reading().open(nil, &client.read, work.Reply)
+		alert, err := client.readCipher().open(nil, &client.read, work.Reply)
 		if err != nil || !bytes.Equal(alert, []byte{levelWarning, alertNoRenegotiation}) {
 			t.Errorf("%s: answered with alert %v, %v", name, alert, err)
 		}
@@ -209,7 +209,7 @@ func TestTheLastSequenceNumberOfTLS12EndsTheConnection(t *testing.T) {
 	}
 	first := HeaderLen + BodyLen(records)
 	mustOpen(t, client, records[:first])
-	alert, err := client.reading().open(nil, &client.read, records[first:])
+	alert, err := client.readCipher().open(nil, &client.read, records[first:])
 	if err != nil || !bytes.Equal(alert, []byte{levelFatal, alertInternalError}) {
 		t.Errorf("the last record is %v, %v", alert, err)
 	}
