@@ -11,21 +11,22 @@ import (
 	"github.com/mqedge/mqedge/internal/beat"
 )
 
-// Acceptor accepts the connections of a listening socket for its relay.
+// Acceptor accepts the connections of a listening socket for its relay. With event loops it does so in a coroutine of the first loop, and
+// otherwise with a net.TCPListener.
 type Acceptor struct {
 	relay  *Relay
 	ln     *net.TCPListener // nil with loops
-	listen *Conn            // of a loop
-	storm  bool             // a whole batch was accepted since the queue was last empty; only the loop uses it
+	listen *Conn            // nil without loops
+	storm  bool             // a reconnect storm: acceptBatch was reached since the queue was last empty; only the loop uses it
 
-	mu        sync.Mutex
-	running   bool
-	finishing bool // Close first accepts the queued connections; constant after Close
-	late      int  // connections accepted after Close
-	closed    chan struct{}
-	woken     chan struct{} // capacity 1; only without loops
-	suspended atomic.Bool
-	clients   atomic.Uint32 // a budget.Clients
+	mu                 sync.Mutex
+	running            bool
+	finishing          bool // Close first accepts the queued connections; constant after Close
+	acceptedAfterClose int
+	closed             chan struct{}
+	woken              chan struct{} // capacity 1; only without loops
+	suspended          atomic.Bool
+	clients            atomic.Uint32 // a budget.Clients
 }
 
 // Acceptor returns an acceptor that takes ownership of ln. Its connections have the TCP_NODELAY option of ln, and the
@@ -46,7 +47,7 @@ func (r *Relay) Acceptor(ln *net.TCPListener) (*Acceptor, error) {
 }
 
 // Configure sets the options of connections that are accepted from now on. On Linux they inherit all of them from the
-// listening socket; elsewhere only whether they are probed. It does nothing after Close.
+// listening socket; elsewhere only whether TCP keepalive is on. It does nothing after Close.
 func (a *Acceptor) Configure(t TCP) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -56,14 +57,14 @@ func (a *Acceptor) Configure(t TCP) error {
 	default:
 	}
 	if a.listen != nil {
-		return t.listen(a.listen.socket.fd)
+		return t.setOptions(a.listen.socket.fd)
 	}
 	raw, err := a.ln.SyscallConn()
 	if err != nil {
 		return err
 	}
 	var failed error
-	if err := raw.Control(func(fd uintptr) { failed = t.listen(int(fd)) }); err != nil {
+	if err := raw.Control(func(fd uintptr) { failed = t.setOptions(int(fd)) }); err != nil {
 		return err
 	}
 	return failed
@@ -85,7 +86,7 @@ func (a *Acceptor) File() (*os.File, error) {
 	return fileOf(a.ln)
 }
 
-// Run runs f and returns after it. f may block only by Accept and Pause. Run is called once.
+// Run runs f, the caller's accept loop, and waits for it. f may block only in Accept and Pause. Call Run only once.
 func (a *Acceptor) Run(f func()) {
 	a.mu.Lock()
 	select {
@@ -101,7 +102,7 @@ func (a *Acceptor) Run(f func()) {
 		return
 	}
 	done := make(chan struct{})
-	// Go counts this as a connection, which it is not.
+	// Relay.Go counts f as a connection that is being set up. Undo that.
 	a.relay.budget.AddStarting(-1)
 	defer a.relay.budget.AddStarting(1)
 	a.relay.Go(a.listen, func() {
@@ -138,7 +139,7 @@ func (a *Acceptor) Finish() {
 }
 
 // Suspend leaves connections in the kernel's queue, for this process or another one, until [Acceptor.Continue]. Accept may
-// still return the one that it is accepting.
+// still return a connection that it is just accepting.
 func (a *Acceptor) Suspend() {
 	a.suspended.Store(true)
 	if a.ln != nil {
@@ -162,7 +163,7 @@ func (a *Acceptor) Accept() (*Conn, error) {
 		return a.acceptInLoop()
 	}
 	tcp, err := a.ln.AcceptTCP()
-	for errors.Is(err, os.ErrDeadlineExceeded) { // by Suspend
+	for errors.Is(err, os.ErrDeadlineExceeded) { // Suspend has set the deadline.
 		for a.suspended.Load() && a.park() == nil {
 		}
 		tcp, err = a.ln.AcceptTCP()
@@ -170,7 +171,7 @@ func (a *Acceptor) Accept() (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	admission, err := a.admitted()
+	admission, err := a.awaitAdmission()
 	if err != nil {
 		tcp.Close()
 		return nil, err
@@ -196,10 +197,10 @@ func (a *Acceptor) Pause(d time.Duration) bool {
 	}
 }
 
-// park waits for wake. It returns net.ErrClosed after Close, and may also return nil without a cause.
+// park waits for wake. It returns net.ErrClosed after Close, and may also return nil spuriously.
 func (a *Acceptor) park() error {
 	if a.listen != nil {
-		return a.listen.socket.rest()
+		return a.listen.socket.waitForWake()
 	}
 	select {
 	case <-a.closed:

@@ -10,10 +10,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// acceptBatch is how many connections are accepted before other coroutines get a turn.
+// How an [Acceptor] accepts in an event loop, as one of the loop's coroutines.
+
+// acceptBatch is how many connections are accepted before the other coroutines may run.
 const acceptBatch = 64
 
-// listenInLoop makes the first loop accept, since loops are filled in order.
+// listenInLoop gives a duplicate of the listening socket to the first loop, which is also the first to get connections.
 func (r *Relay) listenInLoop(raw syscall.RawConn) (*Conn, error) {
 	fd, err := duplicate(raw)
 	if err != nil {
@@ -34,16 +36,17 @@ func onlyAddress(fd int) *netip.AddrPort {
 	return &bound
 }
 
+// acceptInLoop implements [Acceptor.Accept]. After [Acceptor.Finish] it accepts at most one full queue, because clients may keep coming.
 func (a *Acceptor) acceptInLoop() (*Conn, error) {
 	s := &a.listen.socket
 	for {
 		closed := s.coroutine.aborted
-		if closed && (!a.finishing || a.late > queueSize(s.fd)) { // new ones may keep coming
+		if closed && (!a.finishing || a.acceptedAfterClose > queueSize(s.fd)) {
 			return nil, net.ErrClosed
 		}
 		if s.batch++; s.batch > acceptBatch { // let other coroutines run
 			s.batch, a.storm = 0, true
-			s.coroutine.ready()
+			s.coroutine.makeRunnable()
 			s.coroutine.yield(struct{}{})
 			continue
 		}
@@ -51,19 +54,19 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 			a.park()
 			continue
 		}
-		admission, err := a.admitted()
+		admission, err := a.awaitAdmission()
 		if err != nil {
 			if closed {
 				return nil, err
 			}
-			continue // closed meanwhile; more may be allowed now
+			continue // Closed during the wait for the budget. Finish may still allow accepts.
 		}
 		fd, from, err := s.accept()
 		switch {
 		case err == nil:
 			a.chargeAccepted(admission)
 			if closed {
-				a.late++
+				a.acceptedAfterClose++
 			}
 			l := a.relay.chooseForCoroutine(a.storm)
 			return &Conn{socket: socket{fd: fd, slot: -1, peer: from, bound: s.bound, acceptor: a, loop: l}, admission: admission}, nil
@@ -91,7 +94,7 @@ func (s *socket) accept() (fd int, from netip.AddrPort, err error) {
 	return rawAccept(s.fd)
 }
 
-// queueSize returns the length limit of the queue of a listening socket, less one (tcp_get_info in Linux).
+// queueSize returns the backlog of a listening socket, which Linux reports in Sacked (tcp_get_info). The queue holds one connection more.
 func queueSize(fd int) int {
 	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
 	if err != nil {
@@ -121,11 +124,11 @@ func (s *socket) file() (*os.File, error) {
 	return os.NewFile(uintptr(fd), "listener"), nil
 }
 
-// rest yields until the coroutine is resumed by something other than the socket.
-func (s *socket) rest() error { return s.coroutine.wait(0) }
+// waitForWake yields until the coroutine is resumed by something other than the socket.
+func (s *socket) waitForWake() error { return s.coroutine.wait(0) }
 
 func (s *socket) pause(d time.Duration) bool {
-	for by := s.deadline(time.Now().Add(d)); s.coroutine.wait(by) == nil; {
+	for deadline := s.deadlineTick(time.Now().Add(d)); s.coroutine.wait(deadline) == nil; {
 	}
 	return !s.coroutine.aborted
 }

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ProbeEndpoints makes the kernel probe the endpoints of the pairs as often as t says, and returns how each has responded so far. It waits
-// for the event loops, so it must not be called in one.
+// ProbeEndpoints applies the TCP keepalive schedule of t to each pair's connection to its endpoint, and returns how each endpoint has
+// responded so far. It waits for the event loops, so it must not be called in a loop.
 func ProbeEndpoints(pairs []Pair, t TCP) []Acks {
 	acks := make([]Acks, len(pairs))
 	var visits sync.WaitGroup
@@ -39,10 +39,10 @@ func visitEndpoint(pair Pair, visit func(fd int), done func()) {
 	case *portablePair:
 		p.upstream.conn.raw.Control(func(fd uintptr) { visit(int(fd)) }) // It fails only if the pair has ended.
 	case *loopPair:
-		l := p.at()
+		l := p.owner()
 		posted := l.post(message{call: func() {
 			if l.carries(p) {
-				l.startProbes(p) // A later sweep would otherwise replace the schedule that visit sets.
+				l.startProbes(p) // Postponed keepalive settings would otherwise overwrite those of visit later.
 				visit(int(p.sides[upstream].fd))
 			}
 			done()

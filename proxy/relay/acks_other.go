@@ -2,7 +2,7 @@
 
 package relay
 
-// ProbeEndpoints knows nothing, because only Linux reports acknowledgements.
+// ProbeEndpoints returns a zero [Acks] for each pair, because only Linux reports TCP acknowledgements.
 func ProbeEndpoints(pairs []Pair, _ TCP) []Acks { return make([]Acks, len(pairs)) }
 
 // ResetEndpoint ends a pair with [UpstreamReset].

@@ -7,43 +7,43 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// How the sockets of a new pair are given to a loop.
-
+// addToLoop implements [Relay.Add] for event loops. It takes the sockets from the client c and the endpoint u, and gives them to a loop as
+// a new pair.
 func (r *Relay) addToLoop(c, u end, o Options, done func(Result)) (Pair, error) {
 	l := r.chooseAfterSetup(c.conn.socket.loop)
 	p := &loopPair{follow: o.Follow}
 	p.pairState = newPairState(o, done)
-	p.window.queue.add() // the setup has written to the client
+	p.window.queue.noteWrite() // the kernel may still hold what the setup wrote to the client
 	m := message{pair: p, postponed: u.conn.socket.postponed.take()}
 	for i, e := range [...]end{c, u} {
-		fd, err := e.conn.fd()
+		fd, err := e.conn.fdForLoop()
 		if err != nil {
 			if i > 0 && c.conn.tcp != nil {
-				unix.Close(int(p.sides[0].fd))
+				unix.Close(int(p.sides[0].fd)) // the client's duplicate
 			}
 			return nil, err
 		}
 		p.sides[i].fd = int32(fd)
 	}
-	begun := c.conn.coroutineIn(l)
-	if begun && u.conn.tcp == nil {
-		m.settled = l.inheritSlot(p, [2]*socket{&c.conn.socket, &u.conn.socket})
+	callerInLoop := c.conn.coroutineIn(l)
+	if callerInLoop && u.conn.tcp == nil {
+		m.epollUnchanged = l.inheritSlot(p, [2]*socket{&c.conn.socket, &u.conn.socket})
 	}
 	for i, e := range [...]end{c.switchRecords(), u.switchRecords()} {
 		p.sides[i].tls = e.tlsSide()
-		// crypto/tls may hold payload that leftOver cannot see, so such a side always gets a first read.
-		if rest := e.leftOver(); e.tls != nil || !rest.isEmpty() {
-			if m.rest == nil {
-				m.rest = new([2]leftOver)
+		// crypto/tls may hold decrypted bytes that leftOver cannot see. Setting m.leftOver makes the loop read from it at once.
+		if rest := e.leftOver(); e.std != nil || !rest.isEmpty() {
+			if m.leftOver == nil {
+				m.leftOver = new([2]leftOver)
 			}
-			m.rest[i] = rest
+			m.leftOver[i] = rest
 		}
-		m.registered[i] = e.conn.release(l)
+		m.registered[i] = e.conn.releaseTo(l)
 	}
 	l.countPairs(1)
-	r.pairs.Add(1)
+	r.active.Add(1)
 	p.loop.Store(l)
-	if begun {
+	if callerInLoop {
 		l.added = append(l.added, m)
 		return p, nil
 	}
@@ -51,13 +51,14 @@ func (r *Relay) addToLoop(c, u end, o Options, done func(Result)) (Pair, error) 
 	return p, nil
 }
 
-// coroutineIn reports whether c has a coroutine in l, which is then the caller.
+// coroutineIn reports whether the setup of c is running as a coroutine of l. If so, the caller is that coroutine, and may touch l.
 func (c *Conn) coroutineIn(l *loop) bool {
 	return c.tcp == nil && c.socket.loop == l && c.socket.coroutine != nil
 }
 
-// fd returns the descriptor for a loop. It first sets up postponed probes, unless the caller has taken that task over.
-func (c *Conn) fd() (int, error) {
+// fdForLoop returns the socket's descriptor, or a duplicate if Go's netpoller owns it. It first applies any [postponedProbes] that the
+// caller has not taken.
+func (c *Conn) fdForLoop() (int, error) {
 	if c.tcp == nil {
 		c.socket.postponed.start(c.socket.fd)
 		return c.socket.fd, nil
@@ -65,8 +66,8 @@ func (c *Conn) fd() (int, error) {
 	return duplicate(c.raw)
 }
 
-// release makes l the only user of the socket. It reports whether l watches it already.
-func (c *Conn) release(l *loop) (registered bool) {
+// releaseTo gives up the socket, so that l is its only user. It reports whether the socket is in l's epoll instance already.
+func (c *Conn) releaseTo(l *loop) (registered bool) {
 	c.relayed = true
 	if c.tcp != nil {
 		c.tcp.Close() // this descriptor belongs to Go's netpoller; the loop has the duplicate

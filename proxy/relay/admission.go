@@ -2,11 +2,12 @@ package relay
 
 import "github.com/mqedge/mqedge/proxy/budget"
 
-// Budget returns the budget that the relay charges for connections and backlogs. It is unlimited until it gets measurements. Those who take
-// connections from the relay charge it as well.
+// Budget returns the budget of memory and open files, which the relay charges for connections and unsent bytes. It is unlimited until it is
+// given measurements of the process. Code that takes connections out of the relay charges it too.
 func (r *Relay) Budget() *budget.Budget { return r.budget }
 
-// Expect says who connects to the socket, which decides whether the acceptor may use the reserve for hooks. At first it may not.
+// Expect says which kind of clients connect to the socket. That decides whether the acceptor may use the part of the budget that is
+// reserved for EMQX's hook connections. By default it may not.
 func (a *Acceptor) Expect(c budget.Clients) {
 	if budget.Clients(a.clients.Swap(uint32(c))) == c {
 		return
@@ -18,7 +19,7 @@ func (a *Acceptor) Expect(c budget.Clients) {
 	}
 }
 
-// Admission returns on which terms the budget has let c be accepted.
+// Admission returns the budget's decision when c was accepted, which may restrict how c is served.
 func (c *Conn) Admission() budget.Admission { return c.admission }
 
 // waiter implements [budget.Waiter].
@@ -26,10 +27,10 @@ type waiter struct{ acceptor *Acceptor }
 
 func (w waiter) Wake() { w.acceptor.wake() }
 
-// admitted waits until the budget has room for a connection. It returns net.ErrClosed after Close.
+// awaitAdmission waits until the budget has capacity for a connection. It returns net.ErrClosed after Close.
 //
 // In the portable implementation each acceptor may hold one accepted connection while it waits.
-func (a *Acceptor) admitted() (budget.Admission, error) {
+func (a *Acceptor) awaitAdmission() (budget.Admission, error) {
 	b := a.relay.budget
 	for {
 		if admission := b.Admit(budget.Clients(a.clients.Load()), waiter{a}); admission != budget.Wait {

@@ -73,8 +73,8 @@ func BenchmarkShow(b *testing.B) {
 			var f Follower = new(mqtt.Follower)
 			b.ReportAllocs()
 			for b.Loop() {
-				show(f, nil, client, message)
-				show(f, nil, upstream, message)
+				showFollower(f, nil, client, message)
+				showFollower(f, nil, upstream, message)
 			}
 		})
 		b.Run(fmt.Sprint(size, " guarded"), func(b *testing.B) {
@@ -83,8 +83,8 @@ func BenchmarkShow(b *testing.B) {
 			guard := panics.NewGuard(slog.Default())
 			b.ReportAllocs()
 			for b.Loop() {
-				guard.Run(inFollower, func() { show(f, nil, client, message) })
-				guard.Run(inFollower, func() { show(f, nil, upstream, message) })
+				guard.Run(inFollower, func() { showFollower(f, nil, client, message) })
+				guard.Run(inFollower, func() { showFollower(f, nil, upstream, message) })
 			}
 		})
 	}

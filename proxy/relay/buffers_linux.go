@@ -3,18 +3,18 @@ package relay
 import "github.com/mqedge/mqedge/proxy/relay/record"
 
 const (
-	// minRead is the size of reads until a connection has shown that its reads are full and its writes are accepted. If a
-	// peer stops reading, so much is left in memory.
+	// minRead is a connection's initial read size. The size doubles after a read that fills the buffer and is forwarded completely. It
+	// starts small, because up to one read stays in memory if the receiving peer stops reading.
 	minRead = 16 << 10
-	// maxGrade is how often that size can double.
-	maxGrade = 4
+	// maxDoublings is how often that size can double.
+	maxDoublings = 4
 	// maxRead is the size of the largest read. It is large, because the cost of bulk transfers is in the system
 	// calls, and all pairs of a loop share the buffer.
-	maxRead = minRead << maxGrade
+	maxRead = minRead << maxDoublings
 )
 
-// scratch is a buffer that all connections of a loop share. It grows when needed, because most loops of a large host never carry bulk
-// data, and Go counts untouched memory towards its limit.
+// scratch is a buffer that all connections of an event loop share. It grows on demand, because most loops of a large host never carry bulk
+// data, and even untouched memory counts towards GOMEMLIMIT.
 type scratch []byte
 
 // take returns n bytes, which are valid until the next call.
@@ -25,9 +25,10 @@ func (s *scratch) take(n int) []byte {
 	return (*s)[:n]
 }
 
-// decrypt returns the payload of the records that b completes. It is valid until the next call.
+// decrypt returns the payload of the TLS records that b completes, which is valid until the next call. It charges the budget for an
+// incomplete record.
 func (l *loop) decrypt(t *tlsSide, b []byte) ([]byte, error) {
-	plain, err := t.own.Open(l.plain.take(t.own.Buffered() + len(b))[:0], b, &l.work)
-	l.charge(&t.charged, t.own.Buffered())
+	plain, err := t.records.Open(l.plain.take(t.records.Buffered() + len(b))[:0], b, &l.work)
+	l.charge(&t.charged, t.records.Buffered())
 	return plain, err
 }

@@ -29,10 +29,10 @@ func carried(t *testing.T, l *loop, before func(client, server *net.TCPConn)) (p
 		must.Succeed(t, tcp.Close())
 		p.sides[i] = side{fd: int32(fd)}
 	}
-	l.relay.pairs.Add(1)
+	l.relay.active.Add(1)
 	l.carry(&message{pair: p})
 	t.Cleanup(func() {
-		if !p.gone {
+		if !p.finished {
 			p.setReason(ClientClosed, nil)
 			p.finish()
 		}
@@ -99,7 +99,7 @@ func TestAFullSocketIsWrittenToWhenItAcceptsMore(t *testing.T) {
 		n, _ := io.Copy(io.Discard, server)
 		got <- n
 	}()
-	for deadline := time.Now().Add(patience); !p.sides[upstream].shut; turn(l, 10*time.Millisecond) {
+	for deadline := time.Now().Add(patience); !p.sides[upstream].writeEnded; turn(l, 10*time.Millisecond) {
 		l.continueReads()
 		if time.Now().After(deadline) {
 			t.Fatal("the loop never saw the socket become writable")

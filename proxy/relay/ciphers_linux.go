@@ -2,10 +2,10 @@ package relay
 
 import "time"
 
-// How long a silent TLS connection keeps its ciphers.
+// How long an idle TLS connection keeps its ciphers, which are the AEAD objects derived from its secrets.
 //
-// They are more than half of its memory, and can be derived again. But for a device that sends now and then, deriving and collecting them
-// is a tenth of the CPU time. So they are kept while memory is plentiful, and are the first thing to go when it is not.
+// The ciphers are more than half of the connection's memory, and can be derived again. But for a device that sends now and then, deriving
+// and garbage-collecting them is a tenth of the CPU time. So they are kept while memory is plentiful, and released early otherwise.
 
 const (
 	// keepCiphersLong covers a keepalive of two minutes. A device that sends more rarely costs little CPU time anyway.
@@ -16,18 +16,18 @@ const (
 	cipherMemory = 4 << 10
 )
 
-// cipherLifetime returns after how many ticks of silence a pair releases its ciphers. It asks for the memory of all pairs, because the
-// budget's measurements find new ciphers only after the next garbage collection.
+// cipherLifetime returns after how many ticks of silence a pair releases its ciphers. It asks the budget for the ciphers of all pairs, as
+// if none existed yet, because the budget's measurements include new ciphers only after the next garbage collection.
 func (r *Relay) cipherLifetime() int64 {
-	if r.budget.CanSpare(r.live.Load() * cipherMemory) {
+	if r.budget.CanSpare(r.livePairs.Load() * cipherMemory) {
 		return keepCiphersLong
 	}
 	return keepCiphersShort
 }
 
-// releaseCiphers releases the ciphers of a pair that has been silent for so many ticks.
-func (p *loopPair) releaseCiphers(after int64) {
-	if p.at().now-int64(p.lastActive()) < after {
+// releaseCiphers releases the ciphers if the pair has been silent for at least lifetime ticks.
+func (p *loopPair) releaseCiphers(lifetime int64) {
+	if p.owner().now-int64(p.lastActive()) < lifetime {
 		return
 	}
 	for i := range p.sides {
@@ -37,7 +37,7 @@ func (p *loopPair) releaseCiphers(after int64) {
 
 // releaseCiphers does nothing if t is nil, or if crypto/tls handles the records.
 func (t *tlsSide) releaseCiphers() {
-	if t != nil && t.own != nil {
-		t.own.DropKeys()
+	if t != nil && t.records != nil {
+		t.records.DropKeys()
 	}
 }

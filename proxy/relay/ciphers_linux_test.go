@@ -16,7 +16,7 @@ func (m *rigged) addCiphers() {
 	for _, p := range m.pairs {
 		rec := must.Value(record.New(record.Secrets{Suite: tls.TLS_AES_128_GCM_SHA256, Read: secret, Write: secret}))(m.t)
 		rec.Seal(nil, []byte("hello"))
-		p.(*loopPair).sides[client].tls = newOwnSide(rec)
+		p.(*loopPair).sides[client].tls = newRecordSide(rec)
 	}
 }
 
@@ -24,7 +24,7 @@ func (m *rigged) expectCiphers(when string, want int) {
 	m.t.Helper()
 	got := 0
 	for _, p := range m.pairs {
-		rec := p.(*loopPair).sides[client].tls.own
+		rec := p.(*loopPair).sides[client].tls.records
 		released := *rec
 		released.DropKeys()
 		if *rec != released {
@@ -57,7 +57,7 @@ func TestSilentPairsKeepTheirCiphersOnlyWhileMemoryIsPlentiful(t *testing.T) {
 			m.Relay.budget.Update(func() budget.Measurement {
 				return budget.Measurement{Limit: budget.Amount{Memory: limit, Files: 1000}, Free: c.free}
 			})
-			m.Pass(span(int64(sweepTicks)))
+			m.Pass(ticksToDuration(int64(sweepTicks)))
 			m.expectCiphers("after one sweep with "+name, c.kept)
 
 			m.Pass(time.Minute)

@@ -14,8 +14,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// errNoData is returned by a read within a relay when the bytes at hand are used up. crypto/tls resumes after errors
-// that are Temporary, also within a record.
+// errNoData is returned by a read of a relayed Conn when Conn.unread is used up. It is Temporary, so crypto/tls can continue after it, even
+// within a record.
 var errNoData net.Error = noDataError{}
 
 type noDataError struct{}
@@ -24,26 +24,28 @@ func (noDataError) Error() string   { return "relay: no data yet" }
 func (noDataError) Timeout() bool   { return true }
 func (noDataError) Temporary() bool { return true }
 
-// Conn is a TCP connection that a [Relay] can carry, alone or under TLS. Until it is given to [Relay.Add] it is an
-// ordinary blocking [net.Conn] for the function given to [Relay.Go]. Afterwards only the relay may use it.
+// Conn is a TCP connection that a [Relay] can carry, alone or under TLS. It is an ordinary blocking [net.Conn] for its setup, which is the
+// function given to [Relay.Go]. After [Relay.Add], only the relay may use it.
+//
+// If tcp is nil, the connection belongs to an event loop and uses socket. Otherwise it waits in Go's netpoller.
 type Conn struct {
 	unread    []byte      // received but not yet consumed
-	handshake *transcript // during a handshake, and until the record switch
+	handshake *transcript // set during a TLS handshake, and until package record takes over from crypto/tls
 
-	socket     socket         // with loops
-	ticket     *delayedTicket // nil = not delayed
-	maxPayload uint16         // See LimitRecords.
-	stdRecords bool           // See UseStdRecords.
-	quickReads uint8          // The reads since the connection last waited in the netpoller.
+	socket         socket
+	ticket         *delayedTicket // See DelayTicket.
+	maxPayload     uint16         // See LimitRecords.
+	stdRecords     bool           // See UseStdRecords.
+	readsSinceWait uint8          // The reads since the connection last waited in the netpoller.
 
 	// For a connection of Go's netpoller, which may be passed to a loop:
-	tcp     *net.TCPConn // nil if socket is used
+	tcp     *net.TCPConn
 	raw     syscall.RawConn
-	ctx     context.Context // ends what is dialled through it
+	ctx     context.Context // cancelled by Abort, which also closes the connections dialled through this one
 	cancel  context.CancelFunc
 	woken   chan struct{} // capacity 1
-	waits   *Waits        // of the function that sets it up; nil if nobody asks
-	dialled bool          // by that function
+	waits   *Waits        // the setup's waiting times; nil without a setup
+	dialled bool          // the setup has dialled this connection
 
 	resetting sync.Mutex // held during a Reset of tcp
 
@@ -55,8 +57,8 @@ type Conn struct {
 
 	// From Add on:
 	relayed  bool
-	end      error     // returned by reads when unread is used up, instead of errNoData
-	portable *receiver // of the portable implementation
+	readErr  error     // if set, reads return it instead of errNoData
+	portable *receiver // only in the portable implementation
 	staged   *[]byte   // buffer of the loop that collects what crypto/tls writes
 }
 
@@ -90,8 +92,8 @@ func (c *Conn) Unread(b []byte) {
 	c.unread = b
 }
 
-// ExpectMore acknowledges what has been read, unless more has come already. A read does that by itself before it waits, so this is for a
-// setup that leaves the next read to the relay. It has no effect in the portable implementation.
+// ExpectMore sends the TCP ACK for what has been read without the usual delay, unless more has come already. A read does that itself before
+// it waits, so this is for a setup that leaves the next read to the relay. It has no effect in the portable implementation.
 func (c *Conn) ExpectMore() {
 	if c.tcp == nil && len(c.unread) == 0 {
 		c.socket.acknowledge()
@@ -129,7 +131,7 @@ func (c *Conn) noteReceived(n int) {
 
 // Peer is the remote address.
 func (c *Conn) Peer() netip.AddrPort {
-	if c.tcp == nil || c.socket.peer.IsValid() { // after a reset, a connection that has left its loop cannot ask the kernel
+	if c.tcp == nil || c.socket.peer.IsValid() { // for a connection that has left its loop, getpeername fails after a reset
 		return c.socket.peer
 	}
 	return c.tcp.RemoteAddr().(*net.TCPAddr).AddrPort()
@@ -156,17 +158,17 @@ func (c *Conn) Read(p []byte) (int, error) {
 	switch {
 	case !c.relayed:
 		return c.receive(p)
-	case c.end != nil:
-		return 0, c.end
+	case c.readErr != nil:
+		return 0, c.readErr
 	}
 	return 0, errNoData
 }
 
-// ahead returns the next bytes, which are valid until c is used again. No buffer is held while it waits.
-func (c *Conn) ahead() (b []byte, err error) {
+// readChunk waits for the next bytes from the socket, which are valid until c is used again. In a loop it needs no buffer of its own.
+func (c *Conn) readChunk() (b []byte, err error) {
 	defer func() { c.noteReceived(len(b)) }()
 	if c.tcp == nil {
-		return c.socket.ahead()
+		return c.socket.readChunk()
 	}
 	defer c.waitedSince(time.Now())
 	buf := make([]byte, 4<<10)
@@ -202,7 +204,7 @@ func (c *Conn) write(p []byte) (int, error) {
 		*c.staged = append(*c.staged, p...)
 		return len(p), nil
 	case c.tcp == nil:
-		return c.socket.write(c.ticket.pass(p))
+		return c.socket.write(c.ticket.filter(p))
 	case c.portable != nil:
 		return c.writeOrTry(p)
 	}
@@ -226,8 +228,7 @@ func (c *Conn) CloseWrite() error {
 func (c *Conn) LocalAddr() net.Addr  { return net.TCPAddrFromAddrPort(c.Local()) }
 func (c *Conn) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(c.Peer()) }
 
-// SetDeadline, like the other two, has a resolution of 100 ms in a relay with loops. After the deadline, Read still returns
-// what has arrived.
+// SetDeadline sets both deadlines. In an event loop, their resolution is 100 ms. After the deadline, Read still returns what has arrived.
 func (c *Conn) SetDeadline(t time.Time) error {
 	if err := c.SetReadDeadline(t); err != nil {
 		return err
@@ -237,11 +238,11 @@ func (c *Conn) SetDeadline(t time.Time) error {
 
 func (c *Conn) SetReadDeadline(t time.Time) error {
 	if c.tcp == nil {
-		c.socket.readBy = c.socket.deadline(t)
+		c.socket.readDeadline = c.socket.deadlineTick(t)
 		return nil
 	}
 	if soon := time.Now().Add(time.Millisecond); !t.IsZero() && t.Before(soon) && !c.independent {
-		t = soon // to read what has arrived, as a loop does; a net.Conn would not even try
+		t = soon // With an expired deadline, a net.Conn would not even read what has arrived.
 	}
 	return c.tcp.SetReadDeadline(t)
 }
@@ -251,17 +252,17 @@ func (c *Conn) SetWriteDeadline(t time.Time) error {
 	case c.staged != nil:
 		return nil // crypto/tls sets one for its close_notify; staging never blocks
 	case c.tcp == nil:
-		c.socket.writeBy = c.socket.deadline(t)
+		c.socket.writeDeadline = c.socket.deadlineTick(t)
 		return nil
 	}
 	return c.tcp.SetWriteDeadline(t)
 }
 
-// end is one side of a pair: a Conn, alone or under TLS.
+// end is one connection of a pair or a stream, split into its layers. With TLS, one of std and switched is set.
 type end struct {
-	conn *Conn
-	tls  *StdTLS // nil for plain TCP, and if ours is set
-	ours *TLS    // only with loops
+	conn     *Conn
+	std      *StdTLS // if crypto/tls handles the records
+	switched *TLS    // if package record handles them; only with loops
 }
 
 func newEnd(c net.Conn) (end, bool) {
@@ -269,12 +270,12 @@ func newEnd(c net.Conn) (end, bool) {
 	case *Conn:
 		return end{conn: c}, true
 	case *TLS:
-		return end{conn: c.Conn, ours: c}, true
+		return end{conn: c.Conn, switched: c}, true
 	case *tls.Conn:
 		return newEnd(&StdTLS{Conn: c, limit: record.MaxPayload})
 	case *StdTLS:
 		if inner, ok := c.NetConn().(*Conn); ok {
-			return end{conn: inner, tls: c}, true
+			return end{conn: inner, std: c}, true
 		}
 	}
 	return end{}, false

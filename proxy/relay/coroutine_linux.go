@@ -13,35 +13,35 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// coroutine runs blocking code in a loop, and yields wherever it has to wait. It needs neither a goroutine switch nor
-// Go's netpoller. Coroutines are reused, with the stacks that they have grown.
+// coroutine runs the setup of a connection (see [Relay.Go]) in an event [loop], and yields to the loop wherever the setup has to wait. It
+// is built on iter.Pull, so it needs neither Go's scheduler nor the netpoller. Coroutines are reused, with the stacks that they have grown.
 type coroutine struct {
 	loop  *loop
 	next  func() (struct{}, bool)
 	yield func(struct{}) bool
 	stop  func()
 
-	conn *Conn // the connection that it sets up
-	run  func()
-	turn *handshakeQueue // whose turn it has until it yields; nil for none
+	conn          *Conn // the connection that it sets up
+	run           func()
+	handshakeTurn *handshakeQueue // the queue that has let it run its TLS handshake until it next yields; or nil
 
-	onWheel    timer[*coroutine]
-	due        int64 // tick at which the current wait times out; 0 for never
-	idleSince  int64 // tick at which its last setup ended
-	queued     bool  // in loop.runnable
-	aborted    bool
-	helperDone bool // the goroutine of runOutside has ended
+	onWheel     timer[*coroutine]
+	deadline    int64 // tick at which the current wait times out; 0 for never
+	idleSince   int64 // tick at which its last setup ended
+	queued      bool  // in loop.runnable
+	aborted     bool
+	outsideDone bool // the goroutine of runOutside has ended
 
-	received   int64 // from conn
-	discarding bool  // what it receives now is not kept, and so not charged
+	received   int64 // bytes read from conn
+	discarding bool  // input is dropped now, and so not charged to the budget
 
 	waits   Waits
-	readyAt time.Time // when what it waited for had come
+	readyAt time.Time // when it last became runnable
 }
 
 const (
-	// Connected clients come before those that connect. So coroutines get half as much time in a turn as everything else has taken,
-	// within these bounds; the last one may exceed it. A full handshake takes 0.2 ms, with an RSA key 1 ms.
+	// Connected clients have priority over new ones. So in each turn of the loop, coroutines get half as much time as the other work has
+	// taken, within these bounds. The last coroutine may overrun. A full handshake takes 0.2 ms, with an RSA key 1 ms.
 	minCoroutineShare = 100 * time.Microsecond
 	maxCoroutineShare = 2 * time.Millisecond
 	// maxIdleCoroutines is how many coroutines a loop keeps for reuse.
@@ -56,23 +56,23 @@ func (l *loop) abort(c *Conn) {
 	}
 	if co := c.socket.coroutine; co != nil {
 		co.aborted = true
-		co.ready()
+		co.makeRunnable()
 	}
 }
 
-// helperDone resumes the coroutine of c after runOutside.
-func (l *loop) helperDone(c *Conn) {
+// outsideDone resumes the coroutine of c after runOutside.
+func (l *loop) outsideDone(c *Conn) {
 	co := c.socket.coroutine
-	co.helperDone = true
-	co.ready()
+	co.outsideDone = true
+	co.makeRunnable()
 }
 
 // start runs f as a coroutine for c.
 func (l *loop) start(c *Conn, f func()) {
 	var co *coroutine
-	if n := len(l.idle); n > 0 {
-		co = l.idle[n-1]
-		l.idle = l.idle[:n-1]
+	if n := len(l.idleCoroutines); n > 0 {
+		co = l.idleCoroutines[n-1]
+		l.idleCoroutines = l.idleCoroutines[:n-1]
 	} else {
 		co = &coroutine{loop: l}
 		co.next, co.stop = iter.Pull(co.body)
@@ -80,7 +80,7 @@ func (l *loop) start(c *Conn, f func()) {
 	co.conn, co.run, co.aborted, co.waits = c, f, c.socket.aborted, Waits{}
 	c.socket.coroutine = co
 	l.coroutines++
-	co.ready()
+	co.makeRunnable()
 }
 
 func (co *coroutine) body(yield func(struct{}) bool) {
@@ -99,11 +99,11 @@ func (co *coroutine) body(yield func(struct{}) bool) {
 	}
 }
 
-// end makes the coroutine available for another connection.
+// end releases what the finished setup was charged, and makes the coroutine available for another connection.
 func (co *coroutine) end() {
 	l := co.loop
 	co.conn.socket.coroutine = nil
-	co.conn, co.run, co.aborted, co.due = nil, nil, false, 0
+	co.conn, co.run, co.aborted, co.deadline = nil, nil, false, 0
 	if cost := setupCost(co.received); cost > 0 {
 		l.relay.budget.Release(budget.Connection, budget.Amount{Memory: cost})
 	}
@@ -112,8 +112,8 @@ func (co *coroutine) end() {
 	l.running.Add(-1)
 	l.relay.budget.AddStarting(-1)
 	co.idleSince = l.now
-	l.idle = append(l.idle, co)
-	l.relay.pairs.Done()
+	l.idleCoroutines = append(l.idleCoroutines, co)
+	l.relay.active.Done()
 }
 
 // setupCost returns the memory for what a client has sent during its setup, as far as it was not charged when the client was accepted. A
@@ -131,10 +131,10 @@ func (co *coroutine) chargeReceived(n int) bool {
 	return true
 }
 
-// ready queues the coroutine to be resumed.
-func (co *coroutine) ready() {
+// makeRunnable queues the coroutine to be resumed.
+func (co *coroutine) makeRunnable() {
 	if !co.queued {
-		co.queued, co.readyAt = true, co.loop.awake
+		co.queued, co.readyAt = true, co.loop.wokeAt
 		co.loop.runnable = append(co.loop.runnable, co)
 	}
 }
@@ -146,62 +146,61 @@ func (l *loop) runCoroutines() {
 		return
 	}
 	began := time.Now()
-	share, took := min(max(began.Sub(l.awake)/2, minCoroutineShare), maxCoroutineShare), time.Duration(0)
+	share, took := min(max(began.Sub(l.wokeAt)/2, minCoroutineShare), maxCoroutineShare), time.Duration(0)
 	resumed := 0
 	for ; resumed < len(l.runnable) && took <= share; took = time.Since(began) {
 		co := l.runnable[resumed]
 		resumed++
 		co.queued = false
 		co.next()
-		co.endTurn()
+		co.endHandshakeTurn()
 		l.giveTurns()
 	}
 	l.runnable = slices.Delete(l.runnable, 0, resumed) // This keeps the memory, which the next connections need.
 	l.settingUp += took
-	for len(l.idle) > maxIdleCoroutines {
+	for len(l.idleCoroutines) > maxIdleCoroutines {
 		l.stopIdle()
 	}
 }
 
-// stopUnused ends the coroutines that no connection has needed for a beat. It is called once a tick.
+// stopUnused ends the coroutines that have been idle for idleWakeTicks. It is called once a tick.
 func (l *loop) stopUnused() {
-	for len(l.idle) > 0 && l.now-l.idle[0].idleSince >= beatTicks {
+	for len(l.idleCoroutines) > 0 && l.now-l.idleCoroutines[0].idleSince >= idleWakeTicks {
 		l.stopIdle()
 	}
 }
 
 // stopIdle ends the coroutine that has been idle for longest.
 func (l *loop) stopIdle() {
-	l.idle[0].stop()
-	l.idle = slices.Delete(l.idle, 0, 1)
+	l.idleCoroutines[0].stop()
+	l.idleCoroutines = slices.Delete(l.idleCoroutines, 0, 1)
 }
 
 func (co *coroutine) timer() *timer[*coroutine] { return &co.onWheel }
 
 // check implements timed.
-func (co *coroutine) check(now int64) (again int64) {
-	if co.due != 0 && now >= co.due {
-		co.ready()
+func (co *coroutine) check(now int64) (nextCheck int64) {
+	if co.deadline != 0 && now >= co.deadline {
+		co.makeRunnable()
 		return 0
 	}
-	return co.due
+	return co.deadline
 }
 
-// wait yields until the coroutine is resumed, at tick by at the latest (0 for never). The caller has to check why it
-// was resumed.
-func (co *coroutine) wait(by int64) error {
-	if err := co.over(by); err != nil {
+// wait yields until anything resumes the coroutine, so the caller has to check its own condition. deadline is a tick, or 0 for none.
+func (co *coroutine) wait(deadline int64) error {
+	if err := co.abortOrTimeout(deadline); err != nil {
 		return err
 	}
-	if co.due = by; by != 0 {
-		co.loop.deadlines.put(co, by)
+	if co.deadline = deadline; deadline != 0 {
+		co.loop.deadlines.schedule(co, deadline)
 	}
 	co.yield(struct{}{})
-	co.due = 0
-	return co.over(by)
+	co.deadline = 0
+	return co.abortOrTimeout(deadline)
 }
 
-// waitedFor adds the time of a wait for a socket. The time until the coroutine was resumed is this host's.
+// waitedFor adds a wait for s to co.waits. It leaves out the time in which the coroutine was runnable, because the peer did not cause that.
 func (co *coroutine) waitedFor(s *socket, began time.Time) {
 	d := max(co.readyAt.Sub(began), 0)
 	if s == &co.conn.socket {
@@ -211,11 +210,11 @@ func (co *coroutine) waitedFor(s *socket, began time.Time) {
 	co.waits.Dialled += d
 }
 
-func (co *coroutine) over(by int64) error {
+func (co *coroutine) abortOrTimeout(deadline int64) error {
 	switch {
 	case co.aborted:
 		return net.ErrClosed
-	case by != 0 && co.loop.now >= by:
+	case deadline != 0 && co.loop.now >= deadline:
 		return os.ErrDeadlineExceeded
 	}
 	return nil
@@ -227,15 +226,15 @@ func (co *coroutine) runOutside(f func(context.Context)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	l, c := co.loop, co.conn
-	co.helperDone = false
+	co.outsideDone = false
 	go func() {
 		f(ctx)
-		l.post(message{conn: c, helperDone: true})
+		l.post(message{conn: c, outsideDone: true})
 	}()
-	for !co.helperDone {
+	for !co.outsideDone {
 		if co.wait(0) != nil {
-			cancel()
-			if !co.helperDone {
+			cancel() // Aborted. wait no longer yields, but f has to end first.
+			if !co.outsideDone {
 				co.yield(struct{}{})
 			}
 		}

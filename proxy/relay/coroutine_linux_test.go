@@ -226,7 +226,7 @@ func TestAbortAtTheEndOfRunOutsideDoesNotWaitAgain(t *testing.T) {
 	l := r.loops[0]
 	c := &Conn{socket: socket{fd: -1, slot: -1, loop: l}}
 	ended := make(chan struct{})
-	r.pairs.Add(1)
+	r.active.Add(1)
 	l.running.Add(1)
 	proceed := make(chan struct{})
 	l.start(c, func() {
@@ -248,7 +248,7 @@ func TestAbortAtTheEndOfRunOutsideDoesNotWaitAgain(t *testing.T) {
 	default:
 		t.Error("the coroutine waits for ever")
 	}
-	for len(l.idle) > 0 {
+	for len(l.idleCoroutines) > 0 {
 		l.stopIdle()
 	}
 }

@@ -14,8 +14,8 @@ type Counters struct {
 	MessagesFromClient, MessagesToClient Counter
 }
 
-// Counter is a sum to which all loops add for each message. Each loop has its own part, because a shared cache line would move from
-// core to core every time. The zero value is ready, and the methods may be called concurrently.
+// Counter is a sharded atomic sum, to which all event loops add for each message. Each loop has its own part, because a shared cache line
+// would bounce between the cores. The zero value is ready, and the methods may be called concurrently.
 type Counter struct {
 	parts [1 + counterParts]struct {
 		n atomic.Uint64
@@ -26,13 +26,12 @@ type Counter struct {
 // sharedPart is the part of a counter for all code that does not know its loop.
 const sharedPart = 0
 
-// partOf returns the part of a counter for the loop with an index.
+// partOf returns the index in Counter.parts that a loop uses.
 func partOf(loop int) int { return 1 + loop%counterParts }
 
-// Add adds n.
 func (c *Counter) Add(n uint64) { c.addTo(sharedPart, n) }
 
-// Load returns the sum.
+// Load returns the sum of all parts.
 func (c *Counter) Load() (sum uint64) {
 	for i := range c.parts {
 		sum += c.parts[i].n.Load()

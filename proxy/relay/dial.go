@@ -26,7 +26,7 @@ func Dial(ctx context.Context, to netip.AddrPort, o DialOptions) (*Conn, error) 
 	return c, err
 }
 
-// Dial connects to an address from the function given to [Relay.Go] for c. [Conn.Abort] of c ends it.
+// Dial connects to an address on behalf of c. Call it from the function given to [Relay.Go] for c. Aborting c cancels it.
 func (c *Conn) Dial(to netip.AddrPort, o DialOptions) (*Conn, error) {
 	if c.tcp == nil && to.Addr().Zone() == "" { // finding the interface of a zone would block the loop
 		return c.socket.dial(to, o)
@@ -34,8 +34,8 @@ func (c *Conn) Dial(to netip.AddrPort, o DialOptions) (*Conn, error) {
 	return c.DialWith(func(ctx context.Context) (*Conn, error) { return Dial(ctx, to, o) })
 }
 
-// DialWith is [Conn.Dial] by a function that may block, for example to resolve a name. That function gets its
-// connection from [Dial], and must return soon after its context ends.
+// DialWith is like [Conn.Dial], but connects by calling dial, which may block, for example to resolve a name. dial must get its connection
+// from [Dial], and return soon after its context ends.
 func (c *Conn) DialWith(dial func(context.Context) (*Conn, error)) (*Conn, error) {
 	if c.tcp == nil {
 		return c.socket.dialOutside(dial)
@@ -59,8 +59,8 @@ func (c *Conn) DialWith(dial func(context.Context) (*Conn, error)) (*Conn, error
 	return d, nil
 }
 
-// Commit marks a dialled connection as one whose bytes must arrive. Until then, [Conn.Abort] of the connection that
-// it was dialled through may reset it.
+// Commit marks a dialled connection as one whose written bytes must be delivered. Until then, aborting the connection that it was dialled
+// for may reset it instead of closing it.
 func (c *Conn) Commit() { c.committed.Store(true) }
 
 // Reset closes the connection with RST. Bytes that were not sent yet are dropped, and the peer's socket fails at once,

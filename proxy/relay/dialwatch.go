@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// DialWatch may end an attempt to connect before its deadline.
+// DialWatch lets the caller of [Dial] cancel an attempt to connect before its deadline, if the peer does not respond.
 type DialWatch interface {
 	// Unanswered is called about ten times a second while the peer has not answered SYN. An error ends the attempt with that error. It
 	// must not block.
@@ -32,7 +32,7 @@ func dialWatched(ctx context.Context, dialer net.Dialer, addr string, watch Dial
 	}
 	c, err := dialer.DialContext(watched, "tcp", addr)
 	if failed, ok := errors.AsType[*net.OpError](err); ok && watched.Err() != nil && ctx.Err() == nil {
-		failed.Err = context.Cause(watched)
+		failed.Err = context.Cause(watched) // The watch has cancelled the attempt, so report its error.
 	}
 	return c, err
 }

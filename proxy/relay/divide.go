@@ -6,24 +6,24 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// divider puts the messages of a server's handshake into records that are no larger than the client asked for. crypto/tls
-// makes them as large as the messages.
+// divider fragments the TLS handshake that mqedge sends as a server, for a client that has asked for small records (max_fragment_length or
+// record_size_limit). crypto/tls ignores those extensions, and makes records as large as the messages.
 type divider struct {
-	size    int           // that the client asked for; 0 before anything is sent
-	sealed  *record.State // for the encrypted messages of TLS 1.3; nil before the first
-	changed bool          // change_cipher_spec was sent
-	done    bool          // what follows stays as it is
+	maxSize        int           // the record size that the client asked for; 0 before the first write
+	records        *record.State // re-encrypts the handshake records of TLS 1.3; nil until needed
+	cipherSpecSent bool
+	done           bool // all further records pass unchanged
 }
 
-// divide returns what to send instead of b, which is complete records of the handshake.
+// divide returns the records to send instead of b, the complete records that crypto/tls has written.
 func (t *transcript) divide(b []byte) []byte {
 	d := &t.divider
-	if d.size == 0 {
-		d.size = record.MaxPayload
-		if t.received.joinsMessages() {
-			d.size = t.received.askedSize() // a client sends before it has received anything, so it divides nothing
+	if d.maxSize == 0 {
+		d.maxSize = record.MaxPayload
+		if t.received.acceptsFragments() {
+			d.maxSize = t.received.askedSize() // As a TLS client, mqedge has received nothing yet, and gets the maximum.
 		}
-		d.done = d.size == record.MaxPayload
+		d.done = d.maxSize == record.MaxPayload
 	}
 	if t.later != nil || d.done {
 		return b
@@ -40,25 +40,25 @@ func (t *transcript) divide(b []byte) []byte {
 func (t *transcript) divideRecord(out, b []byte) []byte {
 	d := &t.divider
 	switch typ := b[0]; {
-	case typ == typeHandshake && !d.changed: // in clear text
-		for piece := range slices.Chunk(b[len(t.header):], d.size) {
+	case typ == typeHandshake && !d.cipherSpecSent: // in clear text
+		for piece := range slices.Chunk(b[len(t.header):], d.maxSize) {
 			out = append(out, typ, b[1], b[2], byte(len(piece)>>8), byte(len(piece)))
 			out = append(out, piece...)
 		}
 		return out
 	case typ == typeChangeCipherSpec:
-		d.changed = true
+		d.cipherSpecSent = true
 	case typ == typeApplicationData:
-		if d.sealed == nil {
-			d.sealed = t.secrets.ofHandshake(t.sent.suite())
+		if d.records == nil {
+			d.records = t.secrets.handshakeRecords(t.sent.suite())
 		}
-		if d.sealed != nil {
-			d.sealed.LimitPayload(d.size - 1) // the encrypted type counts as well
-			if divided, ok := d.sealed.Divide(out, b); ok {
+		if d.records != nil {
+			d.records.LimitPayload(d.maxSize - 1) // the encrypted content type byte counts towards the limit
+			if divided, ok := d.records.Divide(out, b); ok {
 				return divided
 			}
 		}
-		d.done = true
+		d.done = true // The handshake secret is unknown, or no longer in use.
 	}
 	return append(out, b...)
 }

@@ -39,7 +39,7 @@ func FuzzHello(f *testing.F) {
 			t.Errorf("the random has %d bytes", len(random))
 		}
 		h.suite()
-		h.joinsMessages()
+		h.acceptsFragments()
 	})
 }
 

@@ -2,7 +2,7 @@ package relay
 
 import "golang.org/x/sys/unix"
 
-// generations tells the events of a socket from those of an earlier one in the same slot.
+// generations detects stale epoll events. An event names its socket by a slot, which is an index into the loop's tables and is reused.
 //
 // A closed socket stays in epoll until all its copies are closed too (epoll(7)), and a child process has a copy of every socket between
 // fork and exec, as in an upgrade. Removing each socket explicitly would cost a system call. Instead, an event carries the generation of
@@ -12,7 +12,7 @@ import "golang.org/x/sys/unix"
 // slot while it tries one endpoint after another.
 type generations [][streamEvent + 1]uint16
 
-// The Pad of an event has the kind in its lowest bits, and the generation above them.
+// The Pad field of a unix.EpollEvent has the kind in its lowest bits, and the generation above them.
 const (
 	kindBits = 2
 	kindMask = 1<<kindBits - 1
@@ -26,7 +26,7 @@ func (g *generations) renew(slot, kind int32) {
 	(*g)[slot][kind]++
 }
 
-// encode returns the Pad for the events of the socket that has a slot now.
+// encode returns the Pad for the events of the slot's current socket.
 func (g generations) encode(slot, kind int32) int32 {
 	return int32(g[slot][kind])<<kindBits | kind
 }

@@ -39,7 +39,7 @@ func checkUnaffected(t *testing.T, c *Conn, slot slotSide, hangUp func()) {
 	hangUp()
 	c.Write([]byte("?"))
 	awaitEvent(t, c)
-	if c.socket.ended || c.socket.failed {
+	if c.socket.peerEnded || c.socket.failed {
 		t.Error("the end of the closed socket was taken for that of the new one")
 	}
 }

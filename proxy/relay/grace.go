@@ -2,17 +2,17 @@ package relay
 
 import "time"
 
-// graceTimes limit how long the end of a pair or a stream may take. They are not configurable. A relay has its own copy, so that a test on a
-// busy host does not race against those that it does not examine.
+// graceTimes limit how long closing a [Pair] or a [Stream] may take. They are not configurable. They are fields instead of constants so
+// that a test on a busy host can lengthen the limits that it does not examine.
 type graceTimes struct {
-	// abort is how long a pair that is closed may take to finish the current write.
+	// abort is how long a pair may take to finish its current write after Close.
 	abort time.Duration
 	// backlog replaces abort if a graceful close finds bytes of the client that the endpoint has not accepted yet. An endpoint that is
 	// busy, or limits the client's rate, often pauses for more than a second.
 	backlog time.Duration
 	// afterError is how long one direction may go on after the other broke, so that what a peer sent before still arrives.
 	afterError time.Duration
-	// stream is how long a stream that is closed, or whose peer has ended, may take to send what is queued and to wait for the peer's end.
+	// stream is how long a stream may take, after Close or the peer's EOF, to send its queued bytes and to see that EOF.
 	stream time.Duration
 }
 

@@ -5,17 +5,16 @@ import (
 	"time"
 )
 
-// Follower finds a moment at which a stream can be ended, and counts messages. It knows where the packets of both
-// sides begin and end, which are messages, and which exchange they belong to. Its methods are called one at a time,
-// in the order in which bytes are sent. They must not block or keep what they are shown.
+// Follower parses the packets that a [Pair] relays, which the relay itself cannot do. It counts messages, and tells [Pair.CloseGracefully]
+// when a final packet can be inserted. Its methods are called one at a time, in the order in which bytes are sent. They must not block or
+// keep the bytes that they are shown.
 type Follower interface {
-	// FromClient is shown the next bytes from the client, and FromServer those from the endpoint. They return how
-	// many messages began in them, counting each once. False means that this stream cannot be followed any more: no
-	// more of it is shown.
+	// FromClient is shown the next bytes from the client, and FromServer those from the endpoint. They return how many messages began in p.
+	// If ok is false, the follower cannot parse that direction any more, and is shown no more of it.
 	FromClient(p []byte) (messages int, ok bool)
 	FromServer(p []byte) (messages int, ok bool)
-	// ClientSkippable and ServerSkippable return how many of the next bytes need not be shown. SkipClient and
-	// SkipServer account for bytes that were not.
+	// ClientSkippable and ServerSkippable return how many of the next bytes need not be shown. SkipClient and SkipServer account for bytes
+	// that were skipped.
 	ClientSkippable() int
 	SkipClient(n int)
 	ServerSkippable() int
@@ -30,11 +29,12 @@ type Follower interface {
 // inFollower says in the log where a follower or a rewriter has panicked.
 const inFollower = "following or translating the packets of a connection"
 
-// gracefulClose is a graceful close that waits for its moment.
+// gracefulClose is a pending [Pair.CloseGracefully]. It first waits for a packet boundary without an open QoS 2 exchange, and after the
+// deadline briefly for any packet boundary.
 type gracefulClose struct {
 	final        []byte
-	deadline     int64 // tick at which to stop waiting for QoS 2 exchanges, and with boundaryOnly for the packet boundary too
-	boundaryOnly bool  // QoS 2 exchanges are no longer waited for
+	deadline     int64 // the tick at which the current phase ends
+	boundaryOnly bool  // the second phase has begun
 }
 
 func (r *Relay) newGracefulClose(final []byte, maxWait time.Duration, now int64) *gracefulClose {
@@ -43,17 +43,17 @@ func (r *Relay) newGracefulClose(final []byte, maxWait time.Duration, now int64)
 		g.stopWaiting(now, r.grace.abort)
 		return g
 	}
-	g.deadline = now + ticks(min(maxWait, math.MaxInt64-tick))
+	g.deadline = now + timeoutTicks(min(maxWait, math.MaxInt64-tick))
 	return g
 }
 
 // stopWaiting ends the wait for QoS 2 exchanges, and limits the wait for the packet boundary to grace.
 func (g *gracefulClose) stopWaiting(now int64, grace time.Duration) {
 	g.boundaryOnly = true
-	g.deadline = now + ticks(grace)
+	g.deadline = now + timeoutTicks(grace)
 }
 
-// shorten uses the deadline of a later graceful close if it is earlier.
+// shorten merges a repeated request into g, if that request ends the wait sooner.
 func (g *gracefulClose) shorten(later *gracefulClose) {
 	if later.boundaryOnly && !g.boundaryOnly || later.deadline < g.deadline {
 		g.boundaryOnly, g.deadline = g.boundaryOnly || later.boundaryOnly, later.deadline
@@ -65,10 +65,9 @@ func (g *gracefulClose) due(f Follower) bool {
 	return f.AtServerBoundary() && (g.boundaryOnly || !f.QoS2Open())
 }
 
-// show passes what a side sent to f, and returns the part of it to forward: less than b only if g, which may be
-// nil, becomes due before its end. It also returns how many messages began, and false if the stream cannot be
-// followed any more.
-func show(f Follower, g *gracefulClose, side int, b []byte) (passed []byte, messages int, ok bool) {
+// showFollower passes what a side sent to f, and returns the part of b to forward, with f's results. That part is all of b, unless the
+// graceful close g becomes due within b. g may be nil.
+func showFollower(f Follower, g *gracefulClose, side int, b []byte) (passed []byte, messages int, ok bool) {
 	switch {
 	case side == client:
 		messages, ok = f.FromClient(b)
@@ -77,7 +76,7 @@ func show(f Follower, g *gracefulClose, side int, b []byte) (passed []byte, mess
 		messages, ok = f.FromServer(b)
 		return b, messages, ok
 	}
-	// Go packet by packet: every read of a busy stream may end within one.
+	// Look for a boundary inside b, because every read of a busy stream may end in the middle of a packet.
 	n := 0
 	for n < len(b) && !g.due(f) {
 		step := min(max(f.ServerSkippable(), 1), len(b)-n)

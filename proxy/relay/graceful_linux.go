@@ -6,7 +6,7 @@ import (
 	"github.com/mqedge/mqedge/internal/panics"
 )
 
-// How an event loop closes pairs gracefully.
+// How an event loop implements [Pair.CloseGracefully]. The pair's [Follower] finds the packet boundary at which to send the final packet.
 
 // CloseGracefully implements Pair.
 func (p *loopPair) CloseGracefully(why Reason, final []byte, maxWait time.Duration) {
@@ -21,13 +21,13 @@ func (p *loopPair) CloseGracefully(why Reason, final []byte, maxWait time.Durati
 
 // startGraceful closes the pair now if it can, and otherwise at the first moment that it can.
 func (p *loopPair) startGraceful(g *gracefulClose) {
-	if p.ended {
+	if p.forwardingEnded {
 		return
 	}
 	p.setGraceful(g)
-	p.settle()
+	p.advanceClose()
 	if p.closing != nil {
-		p.at().wheel.put(p, p.next())
+		p.owner().wheel.schedule(p, p.nextDeadline())
 	}
 }
 
@@ -40,33 +40,33 @@ func (p *loopPair) setGraceful(g *gracefulClose) {
 }
 
 // guarded calls f, which uses the follower or the rewriter. If that panics, guarded stops the pair, and neither is used again. It does not
-// call finish, because its callers still use the pair.
+// close the sockets ([loopPair.finish]), because its callers still use the pair.
 func (p *loopPair) guarded(f func()) {
-	if p.at().relay.options.Guard.Run(inFollower, f) {
+	if p.owner().relay.options.Guard.Run(inFollower, f) {
 		return
 	}
-	p.lost = [2]bool{true, true}
+	p.unfollowed = [2]bool{true, true}
 	p.setReason(InternalError, panics.ErrRecovered)
 	p.stop()
 }
 
-// show passes what side i sent to the follower, and returns the part of it to forward.
-func (p *loopPair) show(i int, b []byte) (passed []byte) {
-	if p.lost[i] {
+// showFollower passes what side i sent to the follower, and returns the part of it to forward.
+func (p *loopPair) showFollower(i int, b []byte) (passed []byte) {
+	if p.unfollowed[i] {
 		return b
 	}
 	var messages int
 	var followed bool
-	p.guarded(func() { passed, messages, followed = show(p.follow, p.closing, i, b) })
-	p.lost[i] = !followed
-	p.options.counters.addMessages(partOf(p.at().index), i, messages)
+	p.guarded(func() { passed, messages, followed = showFollower(p.follow, p.closing, i, b) })
+	p.unfollowed[i] = !followed
+	p.options.counters.addMessages(partOf(p.owner().index), i, messages)
 	return passed
 }
 
-// skip tells the follower of n bytes of side i that it was not shown.
-func (p *loopPair) skip(i, n int) {
+// skipFollower tells the follower that n bytes of side i were spliced past it.
+func (p *loopPair) skipFollower(i, n int) {
 	switch {
-	case p.follow == nil || p.lost[i]:
+	case p.follow == nil || p.unfollowed[i]:
 	case i == client:
 		p.guarded(func() { p.follow.SkipClient(n) })
 	default:
@@ -80,38 +80,37 @@ func (p *loopPair) isDue(g *gracefulClose) (due bool) {
 	return due
 }
 
-// tryClose ends the client's stream if a graceful close is due. It does not call finish, because its callers still
-// use the pair.
+// tryClose sends the final packet and ends the client's stream if the pending graceful close is due. Like guarded, it closes no socket.
 func (p *loopPair) tryClose() {
 	g, s := p.closing, &p.sides[client]
-	g.boundaryOnly = g.boundaryOnly || p.sides[upstream].over // no exchange can be finished any more
+	g.boundaryOnly = g.boundaryOnly || p.sides[upstream].readEnded // without the endpoint, no QoS 2 exchange can finish
 	switch b := s.backlog; {
-	case s.shut || s.notified:
+	case s.writeEnded || s.closeNotifySent:
 		p.stop() // nothing can be sent any more
-	case b != nil && b.pipe != nil && b.pipe.n > 0: // final would overtake it
+	case b != nil && b.pipe != nil && b.pipe.n > 0: // Wait, because final would overtake the spliced bytes in the pipe.
 	case p.isDue(g):
 		if b != nil && b.pipe != nil {
 			p.endSplice(upstream)
 		}
-		if last := p.lastBytes(g.final); len(last) > 0 {
+		if last := p.rewriteFinal(g.final); len(last) > 0 {
 			p.deliver(s, last)
 		}
-		p.end(p.at().relay.grace.afterFinal(p.sides[upstream].blocked()))
-	case p.sides[upstream].over:
-		p.stop() // within a packet
+		p.endForwarding(p.owner().relay.grace.afterFinal(p.sides[upstream].blocked()))
+	case p.sides[upstream].readEnded:
+		p.stop() // The endpoint has ended within a packet, so no boundary will come.
 	}
 }
 
-// checkDeadline is called at the deadline of a graceful close.
+// checkDeadline handles the deadline of a graceful close. The first deadline ends the wait for QoS 2 exchanges, and the second aborts.
 func (p *loopPair) checkDeadline() {
 	g := p.closing
 	if g.boundaryOnly {
 		p.abort()
 		return
 	}
-	g.stopWaiting(p.at().now, p.at().relay.grace.abort)
-	p.settle()
+	g.stopWaiting(p.owner().now, p.owner().relay.grace.abort)
+	p.advanceClose()
 	if p.closing != nil {
-		p.at().wheel.put(p, p.next())
+		p.owner().wheel.schedule(p, p.nextDeadline())
 	}
 }

@@ -109,11 +109,11 @@ func TestAnEmptyPipeDoesNotDelayTheFinalPacket(t *testing.T) {
 	g := newRig(t, variant{loops: 1}, Options{Follow: anywhere{}})
 	p, final := g.pair.(*loopPair), stream(1, 0, 900<<10)
 	ready := make(chan struct{})
-	p.at().runIn(func() {
+	p.owner().runIn(func() {
 		defer close(ready)
 		s := &p.sides[client]
 		rawSetInt(int(s.fd), unix.SOL_SOCKET, unix.SO_SNDBUF, 64<<10)
-		s.backlog = &backlog{pipe: p.at().borrowPipe()} // as when a turn ends behind a splice
+		s.backlog = &backlog{pipe: p.owner().borrowPipe()} // as when a turn ends behind a splice
 	})
 	<-ready
 	g.pair.CloseGracefully("drained", final, 0)
@@ -191,7 +191,7 @@ func TestTheEndFollowsTheFinalPacketAsSoonAsTheClientAcceptsIt(t *testing.T) {
 						return
 					}
 					p.setReason("drained", nil)
-					p.startGraceful(g.relay.newGracefulClose([]byte(bye), 0, p.at().now)) // CloseGracefully, while the final packet has to wait
+					p.startGraceful(g.relay.newGracefulClose([]byte(bye), 0, p.owner().now)) // CloseGracefully, while the final packet has to wait
 					begun <- true
 				})
 				return <-begun
@@ -209,7 +209,7 @@ func TestTheEndFollowsTheFinalPacketAsSoonAsTheClientAcceptsIt(t *testing.T) {
 
 // runIn runs f in loop l.
 func (l *loop) runIn(f func()) {
-	l.relay.pairs.Add(1)
+	l.relay.active.Add(1)
 	l.running.Add(1)
 	l.post(message{conn: &Conn{socket: socket{fd: -1, slot: -1, loop: l}}, run: f})
 }

@@ -7,19 +7,19 @@ import (
 	"github.com/mqedge/mqedge/internal/panics"
 )
 
-// How the portable implementation closes pairs gracefully. Only the goroutine that writes to the client may send the
-// final packet. So whoever finds that the moment has come makes that goroutine stop reading.
+// How the portable implementation, which has a goroutine for each direction, implements [Pair.CloseGracefully]. Only the goroutine that
+// writes to the client may send the final packet. So whoever finds that the close is due interrupts that goroutine's read.
 
 // gracefulState is what a portable pair with a follower needs to be closed gracefully.
 type gracefulState struct {
-	mu      sync.Mutex
-	follow  Follower
-	lost    [2]bool
-	waiting *gracefulClose
-	final   []byte    // to be sent
-	ended   bool      // nothing more is forwarded
-	over    bool      // the client was sent the end of its stream
-	by      time.Time // once ended, the end of everything
+	mu              sync.Mutex
+	follow          Follower
+	unfollowed      [2]bool // sides whose bytes are no longer shown to the follower
+	pending         *gracefulClose
+	final           []byte    // the final packet, from when the close is due until it is sent
+	forwardingEnded bool      // the close is due, or the follower has panicked
+	clientEnding    bool      // the stream to the client is ending, so no close can become due any more
+	closeBy         time.Time // the deadline for the remaining reads and writes, once forwarding has ended
 }
 
 // CloseGracefully implements Pair.
@@ -28,7 +28,7 @@ func (p *portablePair) CloseGracefully(why Reason, final []byte, maxWait time.Du
 		p.Close(why)
 		return
 	}
-	p.relay.wheel.put(p, p.next())
+	p.relay.wheel.schedule(p, p.nextDeadline())
 }
 
 // startGraceful closes the pair now or at the first moment that it can. It returns false if nothing can be sent to
@@ -37,17 +37,17 @@ func (p *portablePair) startGraceful(g *gracefulClose, why Reason) bool {
 	t := p.gracefulState
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.over && !t.ended {
+	if t.clientEnding && !t.forwardingEnded {
 		return false
 	}
 	p.setReason(why, nil)
 	switch {
-	case t.ended:
+	case t.forwardingEnded:
 		return true
-	case t.waiting != nil:
-		t.waiting.shorten(g)
+	case t.pending != nil:
+		t.pending.shorten(g)
 	default:
-		t.waiting = g
+		t.pending = g
 	}
 	p.tryClose()
 	return true
@@ -56,10 +56,10 @@ func (p *portablePair) startGraceful(g *gracefulClose, why Reason) bool {
 // tryClose ends the client's stream if a graceful close is due. The caller holds the lock.
 func (p *portablePair) tryClose() {
 	t := p.gracefulState
-	if g := t.waiting; g != nil && p.isDue(g) {
-		t.waiting, t.final, t.ended = nil, g.final, true
-		t.by = time.Now().Add(p.relay.grace.afterFinal(p.fromClient.Load() > p.toUpstream.Load()))
-		p.interrupt(t.by)
+	if g := t.pending; g != nil && p.isDue(g) {
+		t.pending, t.final, t.forwardingEnded = nil, g.final, true
+		t.closeBy = time.Now().Add(p.relay.grace.afterFinal(p.fromClient.Load() > p.toUpstream.Load()))
+		p.interrupt(t.closeBy)
 	}
 }
 
@@ -75,40 +75,40 @@ func (p *portablePair) guarded(f func()) {
 		return
 	}
 	p.setReason(InternalError, panics.ErrRecovered)
-	p.gracefulState.ended = true
-	p.gracefulState.by = time.Now()
+	p.gracefulState.forwardingEnded = true
+	p.gracefulState.closeBy = time.Now()
 	p.giveUp()
 }
 
 // giveUp closes the pair without a final packet. The caller holds the lock.
 func (p *portablePair) giveUp() {
-	p.gracefulState.waiting, p.gracefulState.over = nil, true
+	p.gracefulState.pending, p.gracefulState.clientEnding = nil, true
 	p.interrupt(time.Now().Add(p.relay.grace.abort))
 }
 
-// show passes what a side sent to the follower, and returns the part of it to forward.
-func (p *portablePair) show(from int, b []byte) (passed []byte) {
+// showFollower passes what a side sent to the follower, and returns the part of it to forward.
+func (p *portablePair) showFollower(from int, b []byte) (passed []byte) {
 	t := p.gracefulState
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.ended {
+	if t.forwardingEnded {
 		return nil
 	}
-	if t.lost[from] {
+	if t.unfollowed[from] {
 		passed = b
 	} else {
 		var messages int
 		var followed bool
-		p.guarded(func() { passed, messages, followed = show(t.follow, t.waiting, from, b) })
-		t.lost[from] = !followed
+		p.guarded(func() { passed, messages, followed = showFollower(t.follow, t.pending, from, b) })
+		t.unfollowed[from] = !followed
 		p.options.counters.addMessages(sharedPart, from, messages)
 	}
 	p.tryClose()
 	return passed
 }
 
-// closeAtEnd is called before a direction sends its end. The direction to the client sends the final packet. It
-// reports whether the pair is being closed gracefully.
+// closeAtEnd is called before f half-closes its destination. If that is the client, it sends the final packet. It reports whether the pair
+// is being closed gracefully.
 func (p *portablePair) closeAtEnd(f *flow) bool {
 	t := p.gracefulState
 	if t == nil {
@@ -117,16 +117,16 @@ func (p *portablePair) closeAtEnd(f *flow) bool {
 	t.mu.Lock()
 	if f.from() == client {
 		defer t.mu.Unlock()
-		return t.ended
+		return t.forwardingEnded
 	}
-	if t.waiting != nil { // the endpoint has ended, so no exchange can be finished any more
-		t.waiting.boundaryOnly = true
-		if p.tryClose(); !t.ended {
+	if t.pending != nil { // the endpoint has ended, so no QoS 2 exchange can finish
+		t.pending.boundaryOnly = true
+		if p.tryClose(); !t.forwardingEnded {
 			p.giveUp()
 		}
 	}
-	t.over = true
-	final, ended := t.final, t.ended
+	t.clientEnding = true
+	final, ended := t.final, t.forwardingEnded
 	t.final = nil
 	t.mu.Unlock()
 	if len(final) > 0 {
@@ -135,11 +135,11 @@ func (p *portablePair) closeAtEnd(f *flow) bool {
 	return ended
 }
 
-// drain reads and drops what src still sends.
+// drain reads and drops what src still sends, because closing a socket with unread bytes would reset it.
 func (f *flow) drain() {
 	c, t := f.src.conn, f.pair.gracefulState
 	t.mu.Lock()
-	c.SetReadDeadline(t.by) // under the lock, so that it cannot replace the deadline of a later Close
+	c.SetReadDeadline(t.closeBy) // under the lock, so that it cannot replace the deadline of a later Close
 	t.mu.Unlock()
 	for {
 		_, err := c.portable.receive()
@@ -158,7 +158,7 @@ func (p *portablePair) checkDeadline(now int64) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	switch g := t.waiting; {
+	switch g := t.pending; {
 	case g == nil || now < g.deadline:
 	case g.boundaryOnly:
 		p.giveUp()
@@ -168,19 +168,19 @@ func (p *portablePair) checkDeadline(now int64) {
 	}
 }
 
-// deadline returns the deadline of the graceful close that waits, or 0.
+// deadline returns the tick at which the pending graceful close times out, or 0.
 func (t *gracefulState) deadline() int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.waiting == nil {
+	if t.pending == nil {
 		return 0
 	}
-	return t.waiting.deadline
+	return t.pending.deadline
 }
 
-// forget cancels a graceful close, as the pair is closed.
-func (t *gracefulState) forget() {
+// cancel drops a pending graceful close, because Close was called.
+func (t *gracefulState) cancel() {
 	t.mu.Lock()
-	t.waiting, t.over, t.by = nil, true, time.Now()
+	t.pending, t.clientEnding, t.closeBy = nil, true, time.Now()
 	t.mu.Unlock()
 }

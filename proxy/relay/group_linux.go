@@ -7,40 +7,40 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// streamSet is the state of a loop for streams.
+// streamSet has the streams of one event [loop], and their groups. See [Stream] and [Group].
 type streamSet struct {
-	groups []*loopGroup
-	bySlot []*loopStream // nil where free
-	free   []int32       // slots
-	again  []*loopStream // have more to read than fits in one turn
-	swept  int           // slot that was checked last
-	spare  [][]byte      // buffers for queues, for reuse
-	kept   int           // bytes in spare
+	groups       []*loopGroup
+	bySlot       []*loopStream // by the slot that epoll events carry; nil where free
+	free         []int32       // slots for reuse
+	moreToRead   []*loopStream // streams to read again without a new event
+	lastSwept    int           // the slot that sweepStreams checked last
+	spareBuffers [][]byte      // for the output queues
+	spareBytes   int           // the capacity of spareBuffers
 }
 
-// loopGroup is a group in a loop. All of it belongs to the loop's goroutine.
+// loopGroup implements [Group] in an event loop. Only the loop's goroutine changes it.
 type loopGroup struct {
-	loop    *loop
-	options GroupOptions
-	touched bool          // had an event in this turn
-	dirty   []*loopStream // have something to send, or are ending
-	leaving []*loopStream // are ending, and have a deadline
+	loop     *loop
+	options  GroupOptions
+	hadEvent bool          // a handler or a function from Do has run in this turn, so options.Turn is due
+	dirty    []*loopStream // streams that have something to send, or are ending
+	ending   []*loopStream // streams with a deadline for their close
 
-	streams  int
-	released bool
-	listed   bool // in the groups of the loop
+	streams    int
+	released   bool
+	registered bool // in streamSet.groups
 }
 
 func (r *Relay) newLoopGroup(o GroupOptions) Group {
 	g := &loopGroup{loop: r.loops[o.Loop%len(r.loops)], options: o}
-	g.Do(g.list)
+	g.Do(g.register)
 	return g
 }
 
-// list makes the loop serve the group.
-func (g *loopGroup) list() {
-	if !g.listed {
-		g.listed, g.loop.streams.groups = true, append(g.loop.streams.groups, g)
+// register makes the loop serve the group.
+func (g *loopGroup) register() {
+	if !g.registered {
+		g.registered, g.loop.streams.groups = true, append(g.loop.streams.groups, g)
 	}
 }
 
@@ -56,36 +56,35 @@ func (g *loopGroup) Add(c net.Conn, begin func(Stream) Handler) error {
 	if !ok {
 		return errNotRelayConn
 	}
-	fd, err := e.conn.fd()
+	fd, err := e.conn.fdForLoop()
 	if err != nil {
 		return err
 	}
 	e = e.switchRecords()
 	s := &loopStream{group: g, fd: int32(fd), tls: e.tlsSide()}
 	rest := e.leftOver()
-	registered := e.conn.release(g.loop)
-	g.loop.relay.pairs.Add(1)
+	registered := e.conn.releaseTo(g.loop)
+	g.loop.relay.active.Add(1)
 	if !g.Do(func() { s.begin(begin, rest, registered) }) {
 		rawClose(fd)
-		g.loop.relay.pairs.Done()
+		g.loop.relay.active.Done()
 		return net.ErrClosed
 	}
 	return nil
 }
 
-// endTurn ends the turn of all groups.
-func (l *loop) endTurn() {
+func (l *loop) endGroupTurns() {
 	for _, g := range l.streams.groups {
 		g.endTurn()
 	}
 }
 
-// endTurn repeats until there are no more events, because sending may end streams, and their handlers may write to
-// others.
+// endTurn calls options.Turn and sends the streams' output. It repeats until nothing is left, because sending may end streams, whose
+// handlers may then write to other streams.
 func (g *loopGroup) endTurn() {
-	for g.touched || len(g.dirty) > 0 {
-		if g.touched {
-			g.touched = false
+	for g.hadEvent || len(g.dirty) > 0 {
+		if g.hadEvent {
+			g.hadEvent = false
 			if g.options.Turn != nil {
 				g.options.Turn()
 			}
@@ -94,7 +93,7 @@ func (g *loopGroup) endTurn() {
 		g.dirty = nil
 		for i, s := range dirty {
 			s.dirty, dirty[i] = false, nil
-			s.settle()
+			s.flushAndAdvance()
 		}
 		if g.dirty == nil {
 			g.dirty = dirty[:0]
@@ -102,61 +101,61 @@ func (g *loopGroup) endTurn() {
 	}
 }
 
-// needsTicks reports whether the loop must not leave out ticks.
-func (g *loopGroup) needsTicks() bool { return g.options.Tick != nil || len(g.leaving) > 0 }
+// needsTicks reports whether the loop must wake up for every tick (100 ms), even without events.
+func (g *loopGroup) needsTicks() bool { return g.options.Tick != nil || len(g.ending) > 0 }
 
-// tickGroups is called after some ticks, usually one.
-func (l *loop) tickGroups(ticks int64) {
+// tickGroups does the periodic work of the groups, and drops released groups without streams. elapsedTicks is usually 1.
+func (l *loop) tickGroups(elapsedTicks int64) {
 	if len(l.streams.groups) == 0 {
 		return
 	}
 	for _, g := range l.streams.groups {
 		g.endOverdue()
 		if g.options.Tick != nil {
-			g.touched = true
+			g.hadEvent = true
 			g.options.Tick()
 		}
 	}
-	l.sweepStreams(ticks)
-	l.endTurn()
+	l.sweepStreams(elapsedTicks)
+	l.endGroupTurns()
 	l.streams.groups = slices.DeleteFunc(l.streams.groups, func(g *loopGroup) bool {
-		g.listed = !g.released || g.streams > 0
-		return !g.listed
+		g.registered = !g.released || g.streams > 0
+		return !g.registered
 	})
 }
 
 func (g *loopGroup) endOverdue() {
-	leaving := g.leaving
-	g.leaving = nil
-	for _, s := range leaving {
+	ending := g.ending
+	g.ending = nil
+	for _, s := range ending {
 		switch {
-		case s.gone:
-		case g.loop.now >= s.until && !s.detached:
+		case s.finished:
+		case g.loop.now >= s.closeBy && !s.detached:
 			s.finish()
 		default:
-			g.leaving = append(g.leaving, s)
+			g.ending = append(g.ending, s)
 		}
 	}
 }
 
 func (l *loop) continueStreams() {
-	turn := l.streams.again
-	l.streams.again = nil
-	for _, s := range turn {
+	batch := l.streams.moreToRead
+	l.streams.moreToRead = nil
+	for _, s := range batch {
 		s.queued = false
 		s.pump()
 	}
 }
 
-// sweepStreams is sweep for streams.
-func (l *loop) sweepStreams(ticks int64) {
+// sweepStreams checks a share of the streams, and releases the ciphers of idle ones. Every sweepTicks it also frees the spare buffers.
+func (l *loop) sweepStreams(elapsedTicks int64) {
 	all := &l.streams
-	if l.now%int64(sweepTicks) < ticks { // spare buffers are not charged, so a past flood must not leave them behind
-		all.spare, all.kept = nil, 0
+	if l.now%int64(sweepTicks) < elapsedTicks { // They are not charged to the budget, so they must not outlast a burst.
+		all.spareBuffers, all.spareBytes = nil, 0
 	}
-	for range sweepShare(len(all.bySlot), ticks) {
-		all.swept = (all.swept + 1) % len(all.bySlot)
-		if s := all.bySlot[all.swept]; s != nil && l.now-s.last >= keepCiphersShort {
+	for range sweepShare(len(all.bySlot), elapsedTicks) {
+		all.lastSwept = (all.lastSwept + 1) % len(all.bySlot)
+		if s := all.bySlot[all.lastSwept]; s != nil && l.now-s.lastReceived >= keepCiphersShort {
 			s.tls.releaseCiphers()
 		}
 	}
@@ -173,8 +172,8 @@ func (l *loop) handleStream(slot int32, events uint32) {
 		s.readable = true
 		s.readFully = s.readFully || events&(unix.EPOLLPRI|ends) != 0 // see side.readFully
 	}
-	if s.full && events&(unix.EPOLLOUT|unix.EPOLLHUP|unix.EPOLLERR) != 0 {
-		s.resume()
+	if s.socketFull && events&(unix.EPOLLOUT|unix.EPOLLHUP|unix.EPOLLERR) != 0 {
+		s.resumeWriting()
 	}
 	s.pump()
 }

@@ -9,10 +9,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// How a pair is handed over to the relay of the next process. Only event loops can do that.
+// How an upgrade hands a [Pair] over to the next process: the old process calls [Relay.Detach], and the new one [Relay.Adopt]. Only event
+// loops can do that.
 
-// Saved is a pair on its way to another process, without what the callers of [Relay.Add] know themselves. It contains
-// secrets. Fields are only ever added, because the other process may be another version.
+// Saved is the relay's state of a pair, for another process. The caller of [Relay.Add] has to pass its own state separately. Saved contains
+// TLS secrets. Fields are only ever added, because the other process may be another version.
 type Saved struct {
 	Client, Upstream SavedSide
 
@@ -23,7 +24,7 @@ type Saved struct {
 	IdleClient bool
 	Linger     time.Duration
 
-	// SuspendedUserTimeout is what the client's socket must get back when its receive window opens; 0 if nothing is suspended.
+	// SuspendedUserTimeout is the TCP_USER_TIMEOUT to restore when the client's receive window opens; 0 if the option is not suspended.
 	SuspendedUserTimeout time.Duration
 
 	LingerLeft time.Duration  // how long the pair may still go on after a direction has ended; 0 if that is not limited
@@ -36,20 +37,20 @@ type Saved struct {
 type SavedSide struct {
 	TLS       *record.Saved // nil for plain TCP
 	Unsent    []byte        // what the socket has not accepted yet, with TLS as records
-	Uncounted uint64        // payload in Unsent
+	Uncounted uint64        // bytes of payload in Unsent, which are not counted as sent yet
 	Silence   time.Duration // since bytes last came
 
 	Ended       bool // the peer has ended its stream
-	CloseNotify bool // was sent
+	CloseNotify bool // close_notify was sent
 	Finished    bool // FIN was sent
 	Unfollowed  bool // Options.Follow is not shown this stream any more
 }
 
-// SavedGraceful is a graceful close that waits for its moment.
+// SavedGraceful is a pending [Pair.CloseGracefully].
 type SavedGraceful struct {
 	Final        []byte
-	Left         time.Duration
-	BoundaryOnly bool // QoS 2 exchanges are no longer waited for
+	Left         time.Duration // until its deadline
+	BoundaryOnly bool          // QoS 2 exchanges are no longer waited for
 }
 
 // Stay says why a pair cannot be detached.
@@ -57,14 +58,14 @@ type Stay string
 
 const (
 	StaysTLS    Stay = "tls"    // crypto/tls handles its records
-	StaysEnding Stay = "ending" // it ends soon; one that has just begun a graceful close can be detached a moment later
+	StaysEnding Stay = "ending" // it is closing; if a graceful close has only just been requested, a retry may succeed
 	StaysSystem Stay = "system" // its relay has no event loops, which only Linux has
 )
 
-// DetachResult is what [Relay.Detach] did with a pair. The zero value means that it has ended.
+// DetachResult is what [Relay.Detach] did with a pair. The zero value means that the pair has ended, or is detached already.
 type DetachResult struct {
 	Detached *Detached // nil if the pair stays
-	Stays    Stay      // why
+	Stays    Stay      // why it stays
 }
 
 // Detached is a pair that the relay has stopped carrying: nothing is read or written. Exactly one of Resume, Release, Split and
@@ -72,7 +73,7 @@ type DetachResult struct {
 type Detached struct {
 	// Saved shares memory with the pair, so do not use it after Resume.
 	Saved Saved
-	// Follow is that of Options. It may be used until Resume.
+	// Follow is the pair's Options.Follow. It may be used until Resume.
 	Follow Follower
 	// Client and Upstream are the descriptors. They still belong to the relay.
 	Client, Upstream int
@@ -84,7 +85,7 @@ type Detached struct {
 // take effect now.
 func (d *Detached) Resume() { d.pair.resume() }
 
-// Release forgets the pair, which another process has. It closes the descriptors without ending the streams. The done
+// Release forgets a pair that another process has adopted. It closes the descriptors without ending the connections. The done
 // callback is not called. Close and CloseGracefully have no effect on the pair any more.
 func (d *Detached) Release() { d.pair.release() }
 
@@ -96,27 +97,27 @@ func (d *Detached) Close(why Reason) { d.pair.closeSockets(why) }
 // from one.
 func (r *Relay) Detach(pairs []Pair) []DetachResult {
 	results := make([]DetachResult, len(pairs))
-	var answers sync.WaitGroup
-	answers.Add(len(pairs))
+	var pending sync.WaitGroup
+	pending.Add(len(pairs))
 	for i, p := range pairs {
-		r.detach(p, &detaching{&results[i], &answers})
+		r.detach(p, &detachRequest{&results[i], &pending})
 	}
-	answers.Wait()
+	pending.Wait()
 	return results
 }
 
-// detaching is a request to detach a pair.
-type detaching struct {
+// detachRequest is a request to detach a pair.
+type detachRequest struct {
 	result  *DetachResult
-	answers *sync.WaitGroup
+	pending *sync.WaitGroup
 }
 
-func (d *detaching) done(res DetachResult) {
+func (d *detachRequest) done(res DetachResult) {
 	*d.result = res
-	d.answers.Done()
+	d.pending.Done()
 }
 
-// Adopt carries a pair that another process has detached and releases. Of o only Counters and Follow are used. Like
+// Adopt carries a pair that another process has detached and will release. Of o only Counters and Follow are used. Like
 // [Relay.Add] it calls done exactly once, unless it returns an error. It takes ownership of the descriptors; after an error
 // they are closed.
 func (r *Relay) Adopt(s Saved, client, upstream int, o Options, done func(Result)) (Pair, error) {
@@ -128,8 +129,10 @@ var (
 	errSaved   = errors.New("relay: the saved connection state is invalid, or has an unsupported version")
 )
 
-// span converts ticks to the form in which they travel.
-func span(ticks int64) time.Duration { return time.Duration(min(max(ticks, 0), math.MaxInt32)) * tick }
+// ticksToDuration converts a number of ticks (100 ms each). Negative numbers give 0.
+func ticksToDuration(ticks int64) time.Duration {
+	return time.Duration(min(max(ticks, 0), math.MaxInt32)) * tick
+}
 
-// fromSpan is the inverse of span. It limits invalid values so that no deadline overflows.
-func fromSpan(d time.Duration) int64 { return min(max(int64(d/tick), 0), math.MaxInt32/2) }
+// durationToTicks is the inverse. It clamps invalid values so that no deadline overflows.
+func durationToTicks(d time.Duration) int64 { return min(max(int64(d/tick), 0), math.MaxInt32/2) }

@@ -10,7 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func (r *Relay) detach(pair Pair, d *detaching) {
+// How event loops implement [Relay.Detach] and [Relay.Adopt], which pass a pair and its sockets to the next process in an upgrade.
+
+func (r *Relay) detach(pair Pair, d *detachRequest) {
 	p, ok := pair.(*loopPair)
 	switch {
 	case !ok:
@@ -20,7 +22,7 @@ func (r *Relay) detach(pair Pair, d *detaching) {
 	}
 }
 
-// detach answers m. Until a detached pair is resumed, only messages to it reach the loop.
+// detach handles a request to detach a pair. A detached pair gets no epoll events, but still gets messages such as Close.
 func (l *loop) detach(m *message) {
 	p := m.pair
 	if at := p.loop.Load(); at != l { // another loop has the pair now
@@ -29,15 +31,15 @@ func (l *loop) detach(m *message) {
 		}
 		return
 	}
-	if p.gone || p.detached {
+	if p.finished || p.detached {
 		m.detach.done(DetachResult{})
 		return
 	}
-	if why := p.stays(); why != "" {
+	if why := p.whyStays(); why != "" {
 		m.detach.done(DetachResult{Stays: why})
 		return
 	}
-	p.unthrottle(client) // the next process would not know of it
+	p.unthrottle(client) // Saved does not record throttling, so undo its socket options.
 	p.unthrottle(upstream)
 	l.remove(p)
 	p.detached = true
@@ -46,25 +48,25 @@ func (l *loop) detach(m *message) {
 	}})
 }
 
-// stays returns why the pair cannot be detached, or "".
-func (p *loopPair) stays() Stay {
+// whyStays returns why the pair cannot be detached, or "". It first empties the splice pipes, which may fail and end the pair.
+func (p *loopPair) whyStays() Stay {
 	for i := range p.sides {
 		p.emptyPipe(i)
 	}
-	if p.ended || p.sides[client].broken || p.sides[upstream].broken || p.closeAnnounced() {
+	if p.forwardingEnded || p.sides[client].broken || p.sides[upstream].broken || p.hasUnsavableEnding() {
 		return StaysEnding
 	}
 	for i := range p.sides {
-		if t := p.sides[i].tls; t != nil && t.own == nil {
+		if t := p.sides[i].tls; t != nil && t.records == nil {
 			return StaysTLS
 		}
 	}
 	return ""
 }
 
-// closeAnnounced reports whether there is a reason for the end that does not follow from the state of the pair: an error,
-// or a call of Close or CloseGracefully whose message has not come yet.
-func (p *loopPair) closeAnnounced() bool {
+// hasUnsavableEnding reports whether the pair ends for a reason that [Saved] cannot express: an error, or a call of Close or
+// CloseGracefully whose message has not reached the loop yet. A half-close and a pending graceful close can be saved.
+func (p *loopPair) hasUnsavableEnding() bool {
 	e := p.ending.Load()
 	switch {
 	case e == nil:
@@ -75,14 +77,14 @@ func (p *loopPair) closeAnnounced() bool {
 		return false
 	}
 	for i := range p.sides {
-		if p.sides[i].over && e.reason == closedBy(i) {
+		if p.sides[i].readEnded && e.reason == closedBy(i) {
 			return false
 		}
 	}
 	return true
 }
 
-// emptyPipe takes what is in the pipe of side i into memory.
+// emptyPipe moves the unsent bytes in the splice pipe of side i to the side's backlog in memory.
 func (p *loopPair) emptyPipe(i int) {
 	s := &p.sides[i]
 	if s.backlog == nil || s.backlog.pipe == nil {
@@ -112,22 +114,23 @@ func (p *loopPair) emptyPipe(i int) {
 }
 
 func (p *loopPair) save() Saved {
-	o, now := &p.options, p.at().now
+	o, now := &p.options, p.owner().now
 	s := Saved{
 		Client: p.saveSide(client), Upstream: p.saveSide(upstream),
 		FromClient: p.fromClient.Load(), ToUpstream: p.toUpstream.Load(),
 		FromUpstream: p.fromUpstream.Load(), ToClient: p.toClient.Load(),
-		Idle: span(max(int64(o.idle), -int64(o.idle)) - 1), IdleClient: o.idle < 0, Linger: span(int64(o.linger) - 1), // see ticks
-		SuspendedUserTimeout: time.Duration(p.window.suspended) * time.Millisecond, Loop: p.at().index,
+		// timeoutTicks has added one tick to idle and to linger.
+		Idle: ticksToDuration(max(int64(o.idle), -int64(o.idle)) - 1), IdleClient: o.idle < 0, Linger: ticksToDuration(int64(o.linger) - 1),
+		SuspendedUserTimeout: time.Duration(p.window.suspended) * time.Millisecond, Loop: p.owner().index,
 	}
-	if p.linger != 0 {
-		s.LingerLeft = span(max(int64(p.linger)-now, 1))
+	if p.lingerUntil != 0 {
+		s.LingerLeft = ticksToDuration(max(int64(p.lingerUntil)-now, 1))
 	}
 	if e := p.ending.Load(); e != nil {
 		s.Reason = e.reason
 	}
 	if g := p.closing; g != nil {
-		s.Graceful = &SavedGraceful{Final: g.final, Left: span(g.deadline - now), BoundaryOnly: g.boundaryOnly}
+		s.Graceful = &SavedGraceful{Final: g.final, Left: ticksToDuration(g.deadline - now), BoundaryOnly: g.boundaryOnly}
 	}
 	return s
 }
@@ -135,11 +138,11 @@ func (p *loopPair) save() Saved {
 func (p *loopPair) saveSide(i int) SavedSide {
 	s := &p.sides[i]
 	v := SavedSide{
-		Silence: span(p.at().now - int64(s.last)),
-		Ended:   s.over, CloseNotify: s.notified, Finished: s.shut, Unfollowed: p.lost[i],
+		Silence: ticksToDuration(p.owner().now - int64(s.lastReceived)),
+		Ended:   s.readEnded, CloseNotify: s.closeNotifySent, Finished: s.writeEnded, Unfollowed: p.unfollowed[i],
 	}
 	if s.tls != nil {
-		rec := s.tls.own.Save()
+		rec := s.tls.records.Save()
 		v.TLS = &rec
 	}
 	if s.backlog != nil {
@@ -148,7 +151,7 @@ func (p *loopPair) saveSide(i int) SavedSide {
 	return v
 }
 
-func (p *loopPair) resume() { p.loop.Load().post(message{pair: p, carried: true}) }
+func (p *loopPair) resume() { p.loop.Load().post(message{pair: p, wasRelayed: true}) }
 
 func (p *loopPair) release() {
 	l := p.loop.Load()
@@ -156,7 +159,7 @@ func (p *loopPair) release() {
 		l.kernel.close(int(p.sides[i].fd))
 	}
 	l.countPairs(-1)
-	l.relay.pairs.Done()
+	l.relay.active.Done()
 }
 
 func (p *loopPair) closeSockets(why Reason) {
@@ -164,10 +167,10 @@ func (p *loopPair) closeSockets(why Reason) {
 	p.loop.Load().post(message{pair: p, close: true, abandon: true})
 }
 
-// closeDetached stores what has to be done when the pair is resumed. g is nil for Close.
+// closeDetached records a close of a detached pair, which takes effect if the pair is resumed. g is nil for Close.
 func (p *loopPair) closeDetached(g *gracefulClose) {
 	if g == nil {
-		p.ended = true
+		p.forwardingEnded = true
 		return
 	}
 	p.setGraceful(g)
@@ -185,13 +188,13 @@ func (r *Relay) adopt(s Saved, clientFD, upstreamFD int, o Options, done func(Re
 	return p, nil
 }
 
-// carryRestored keeps the pair in the loop that it had, since the load may have spread the pairs. The bound applies nevertheless,
-// because the other process may have had fewer loops, or a version without a bound.
+// carryRestored gives the pair to the loop with its former index, to keep a distribution that the load has led to. A loop at
+// [Relay.maxPairsPerLoop] is passed over, because the other process may have had fewer loops, or a version without that limit.
 func (r *Relay) carryRestored(p *loopPair, loop int) {
 	l := r.prefer(r.loops[uint(loop)%uint(len(r.loops))])
 	l.countPairs(1)
-	r.pairs.Add(1)
-	l.post(message{pair: p, carried: true})
+	r.active.Add(1)
+	l.post(message{pair: p, wasRelayed: true})
 }
 
 // restore returns a pair without descriptors.
@@ -205,7 +208,7 @@ func (r *Relay) restore(s Saved, o Options, done func(Result)) (*loopPair, error
 	}
 	p := &loopPair{follow: o.Follow}
 	p.window.suspended = int32(min(max(s.SuspendedUserTimeout.Milliseconds(), 0), math.MaxInt32))
-	p.window.queue.add()
+	p.window.queue.noteWrite()
 	p.pairState = newPairState(Options{
 		Idle: min(s.Idle, math.MaxInt32*tick), IdleClient: s.IdleClient, Linger: min(s.Linger, math.MaxInt32*tick), Counters: o.Counters,
 	}, done)
@@ -218,10 +221,10 @@ func (r *Relay) restore(s Saved, o Options, done func(Result)) (*loopPair, error
 	}
 	now := r.tick(time.Now())
 	if s.LingerLeft > 0 {
-		p.linger = int32(now + max(fromSpan(s.LingerLeft), 1))
+		p.lingerUntil = int32(now + max(durationToTicks(s.LingerLeft), 1))
 	}
 	if g := s.Graceful; g != nil {
-		p.closing = &gracefulClose{final: g.Final, deadline: now + fromSpan(g.Left), boundaryOnly: g.BoundaryOnly}
+		p.closing = &gracefulClose{final: g.Final, deadline: now + durationToTicks(g.Left), boundaryOnly: g.BoundaryOnly}
 	}
 	for i, v := range [...]*SavedSide{&s.Client, &s.Upstream} {
 		if err := p.restoreSide(i, v, now); err != nil {
@@ -232,12 +235,12 @@ func (r *Relay) restore(s Saved, o Options, done func(Result)) (*loopPair, error
 }
 
 func (p *loopPair) restoreSide(i int, v *SavedSide, now int64) error {
-	silence := fromSpan(v.Silence)
-	if idle := int64(p.options.idle); idle != 0 { // a time that is over during the handover ends after that
+	silence := durationToTicks(v.Silence)
+	if idle := int64(p.options.idle); idle != 0 { // An idle timeout that has expired during the handover fires one tick from now.
 		silence = min(silence, max(idle, -idle)-1)
 	}
-	p.sides[i] = side{last: int32(now - silence), over: v.Ended, notified: v.CloseNotify, shut: v.Finished}
-	p.lost[i] = v.Unfollowed
+	p.sides[i] = side{lastReceived: int32(now - silence), readEnded: v.Ended, closeNotifySent: v.CloseNotify, writeEnded: v.Finished}
+	p.unfollowed[i] = v.Unfollowed
 	if len(v.Unsent) > 0 {
 		p.sides[i].backlog = &backlog{pending: v.Unsent, uncounted: v.Uncounted}
 		p.watchWrites[i] = true
@@ -249,6 +252,6 @@ func (p *loopPair) restoreSide(i int, v *SavedSide, now int64) error {
 	if err != nil {
 		return err
 	}
-	p.sides[i].tls = newOwnSide(rec)
+	p.sides[i].tls = newRecordSide(rec)
 	return nil
 }

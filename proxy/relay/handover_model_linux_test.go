@@ -153,7 +153,7 @@ func (w *handoverWorld) step(l *loop, wait time.Duration) bool {
 	l.now = l.relay.tick(time.Now())
 	n := turn(l, wait)
 	l.mu.Lock()
-	n += len(l.inbox) + len(l.again)
+	n += len(l.inbox) + len(l.moreToRead)
 	l.mu.Unlock()
 	l.readInbox()
 	l.continueReads()
@@ -239,7 +239,7 @@ func (w *handoverWorld) detach() DetachResult {
 	answers.Add(1)
 	p := w.current()
 	states := w.states(p)
-	w.relays[w.at].detach(w.pair, &detaching{&res, &answers})
+	w.relays[w.at].detach(w.pair, &detachRequest{&res, &answers})
 	for range 2 {
 		for _, l := range w.relays[w.at].loops {
 			l.readInbox()
@@ -266,11 +266,11 @@ func (w *handoverWorld) states(p *loopPair) (all []string) {
 	}
 	for i := range p.sides {
 		s := &p.sides[i]
-		add("partial record", s.tls != nil && s.tls.own.Partial())
+		add("partial record", s.tls != nil && s.tls.records.Partial())
 		add("unsent bytes", s.backlog != nil && len(s.backlog.pending) > 0)
 		add("bytes in a pipe", s.backlog != nil && s.backlog.pipe != nil && s.backlog.pipe.n > 0)
-		add("half-closed", s.over)
-		add("half-closed by the relay", s.shut)
+		add("half-closed", s.readEnded)
+		add("half-closed by the relay", s.writeEnded)
 	}
 	add("graceful close", p.closing != nil)
 	add("reads to do", p.queued)

@@ -7,7 +7,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// How a stream is handed over to the relay of the next process. Only event loops can do that.
+// How an upgrade hands a [Stream], such as a gRPC connection, over to the next process. Only event loops can do that.
 
 // SavedStream is a stream on its way to another process. It contains secrets. Fields are only ever added, because the other
 // process may be another version.
@@ -17,11 +17,11 @@ type SavedStream struct {
 	Handler []byte        // the state of the handler, in a format of its own
 }
 
-// StreamPair is a [Pair] that is the handler of a stream, and can be handed over to the next process.
+// StreamPair is a [Pair] that another package implements on top of a stream, and that can be handed over to the next process.
 type StreamPair interface {
 	Pair
-	// Detach waits up to within for a moment at which the handler can be saved, and then calls done once, with the detached stream
-	// or with the reason why it stays. Both are zero if the stream has ended. Detach does not block, and done must not.
+	// Detach waits at most the time within until the stream's [Handler] can be saved. It then calls done once, with the detached stream or
+	// the reason why it stays in this process. Both are zero if the stream has ended. Detach does not block, and done must not block.
 	Detach(within time.Duration, done func(*DetachedStream, Stay))
 }
 
@@ -44,7 +44,7 @@ type DetachedStream struct {
 // Resume makes the relay carry the stream again. What was written meanwhile is sent now.
 func (d *DetachedStream) Resume() { d.resume() }
 
-// Release forgets the stream, which another process has. It closes the descriptor without ending the connection.
+// Release forgets a stream that another process has adopted. It closes the descriptor without ending the connection.
 func (d *DetachedStream) Release() { d.end(ErrReleased) }
 
 // Close ends the stream without sending anything, since another process may have continued it.
@@ -52,8 +52,8 @@ func (d *DetachedStream) Close() { d.end(errAbandoned) }
 
 var errAbandoned = errors.New("the new process failed during the handover of the connection")
 
-// DetachStream stops carrying a stream, or returns why it stays. It is called within an event of the stream's group. resumed
-// is the first event after [DetachedStream.Resume].
+// DetachStream stops carrying a stream, or returns why it stays. Call it within an event of the stream's [Group]. After
+// [DetachedStream.Resume], resumed is called before any other event of the stream.
 func DetachStream(s Stream, resumed func()) (*DetachedStream, Stay) {
 	detachable, ok := s.(interface {
 		detach(resumed func()) (*DetachedStream, Stay)
@@ -64,8 +64,8 @@ func DetachStream(s Stream, resumed func()) (*DetachedStream, Stay) {
 	return detachable.detach(resumed)
 }
 
-// AdoptStream adds a stream to g that another process has detached and releases. begin is called as by [Group].Add. It takes
-// ownership of the descriptor, and closes it after an error, unless the relay has no event loops.
+// AdoptStream adds a stream that another process has detached to g. begin is called as by [Group].Add. AdoptStream takes ownership of the
+// descriptor, and closes it after an error, unless the relay has no event loops.
 func AdoptStream(g Group, s SavedStream, fd int, begin func(Stream) Handler) error {
 	loop, ok := g.(interface {
 		adopt(s SavedStream, fd int, begin func(Stream) Handler) error

@@ -9,8 +9,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
+// detach implements [DetachStream], with which an upgrade passes a stream to the next process.
 func (s *loopStream) detach(resumed func()) (*DetachedStream, Stay) {
-	if why := s.stays(); why != "" {
+	if why := s.whyStays(); why != "" {
 		return nil, why
 	}
 	g := s.group
@@ -20,27 +21,27 @@ func (s *loopStream) detach(resumed func()) (*DetachedStream, Stay) {
 			g.Do(func() {
 				s.detached = false
 				resumed()
-				s.mark()
+				s.markDirty()
 				s.readLater()
 			})
 		},
-		end: func(err error) { g.Do(func() { s.forget(err) }) },
+		end: func(err error) { g.Do(func() { s.closeDetached(err) }) },
 	}
 	d.Saved.Unsent = s.detachOutput()
 	if s.tls != nil {
-		records := s.tls.own.Save()
+		records := s.tls.records.Save()
 		d.Saved.TLS = &records
 	}
 	return d, ""
 }
 
-// stays sends what the socket accepts, and returns why the stream cannot be detached, or "".
-func (s *loopStream) stays() Stay {
+// whyStays sends what the socket accepts, and returns why the stream cannot be detached, or "".
+func (s *loopStream) whyStays() Stay {
 	s.flush()
 	switch {
-	case s.gone || s.err != nil:
+	case s.finished || s.err != nil:
 		return StaysEnding
-	case s.tls != nil && s.tls.own == nil:
+	case s.tls != nil && s.tls.records == nil:
 		return StaysTLS
 	}
 	return ""
@@ -48,29 +49,30 @@ func (s *loopStream) stays() Stay {
 
 // detachOutput stops reads and writes. It returns a copy of what the socket has not accepted, with TLS as records.
 func (s *loopStream) detachOutput() []byte {
-	if n := s.text.size(); n > 0 {
-		s.wire.add(s.group.loop, s.tls.own.Seal(nil, s.text.rest()))
-		s.text.drop(s.group.loop, n)
+	if n := s.plain.size(); n > 0 {
+		s.wire.add(s.group.loop, s.tls.records.Seal(nil, s.plain.unsent()))
+		s.plain.drop(s.group.loop, n)
 	}
 	s.detached = true
-	return slices.Clone(s.wire.rest())
+	return slices.Clone(s.wire.unsent())
 }
 
-// continueWith adds a stream to its loop whose socket was served elsewhere.
-func (s *loopStream) continueWith(unsent []byte, begin func(Stream) Handler) {
+// beginWithUnsent is like begin, for a socket from another process or from a split pair. unsent is sent first.
+func (s *loopStream) beginWithUnsent(unsent []byte, begin func(Stream) Handler) {
 	s.wire.add(s.group.loop, unsent)
-	s.mark()
+	s.markDirty()
 	s.begin(begin, leftOver{}, false)
 }
 
-// forget closes the descriptor of a detached stream.
-func (s *loopStream) forget(err error) {
+// closeDetached closes the descriptor of a detached stream without sending anything, and passes err to Handler.Ended.
+func (s *loopStream) closeDetached(err error) {
 	// Closing does not remove a socket from epoll while another process has it open.
 	unix.EpollCtl(s.group.loop.poller.epoll, unix.EPOLL_CTL_DEL, int(s.fd), nil)
 	s.err = err
 	s.finish()
 }
 
+// adopt implements [AdoptStream].
 func (g *loopGroup) adopt(saved SavedStream, fd int, begin func(Stream) Handler) error {
 	s := &loopStream{group: g, fd: int32(fd)}
 	if saved.TLS != nil {
@@ -79,12 +81,12 @@ func (g *loopGroup) adopt(saved SavedStream, fd int, begin func(Stream) Handler)
 			rawClose(fd)
 			return err
 		}
-		s.tls = newOwnSide(records)
+		s.tls = newRecordSide(records)
 	}
-	g.loop.relay.pairs.Add(1)
-	if !g.Do(func() { s.continueWith(saved.Unsent, begin) }) {
+	g.loop.relay.active.Add(1)
+	if !g.Do(func() { s.beginWithUnsent(saved.Unsent, begin) }) {
 		rawClose(fd)
-		g.loop.relay.pairs.Done()
+		g.loop.relay.active.Done()
 		return net.ErrClosed
 	}
 	return nil

@@ -9,8 +9,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// secrets collects the secrets of a connection during its handshake. crypto/tls gives them only to Config.KeyLogWriter.
-// They leave this process only in an upgrade, except for the master secret, which every encrypted session ticket contains.
+// After a TLS handshake, package record takes the encryption over from crypto/tls (the record switch). This file collects the keys and
+// sequence numbers that it needs, which crypto/tls does not expose.
+
+// secrets collects the secrets of a connection, as its tls.Config.KeyLogWriter. They leave this process only in an upgrade, except for the
+// master secret, which every encrypted session ticket contains.
 type secrets struct {
 	handshake      []byte // secret of TLS 1.3 with which this side encrypts its handshake
 	client, server []byte // traffic secrets of TLS 1.3
@@ -44,8 +47,8 @@ func (s *secrets) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// ofHandshake returns the record layer of this side's encrypted messages, or nil if there is none.
-func (s *secrets) ofHandshake(suite uint16) *record.State {
+// handshakeRecords returns a record layer for this side's encrypted TLS 1.3 handshake messages, or nil if their secret is unknown.
+func (s *secrets) handshakeRecords(suite uint16) *record.State {
 	if s == nil {
 		return nil
 	}
@@ -57,13 +60,13 @@ func (s *secrets) ofHandshake(suite uint16) *record.State {
 }
 
 // switchRecords returns the record layer of a connection after its handshake, or nil if crypto/tls has to keep the records.
-func (s *secrets) switchRecords(state tls.ConnectionState, t *transcript, client bool) *record.State {
+func (s *secrets) switchRecords(state tls.ConnectionState, t *transcript, isClient bool) *record.State {
 	if state.Version == tls.VersionTLS13 {
 		rec, err := record.New(record.Secrets{Suite: state.CipherSuite, Read: s.client, Write: s.server})
 		if err != nil {
 			return nil
 		}
-		sequenceKnown := rec.SkipWritten(t.written) > 0 || record.EndsInHandshake(state.CipherSuite, s.handshake, t.written)
+		sequenceKnown := rec.SkipWritten(t.lastSentRecord) > 0 || record.EndsInHandshake(state.CipherSuite, s.handshake, t.lastSentRecord)
 		if !sequenceKnown {
 			return nil // A guess could repeat a nonce.
 		}
@@ -72,34 +75,34 @@ func (s *secrets) switchRecords(state tls.ConnectionState, t *transcript, client
 	if state.Version != tls.VersionTLS12 {
 		return nil
 	}
-	ofClient, ofServer := t.received, t.sent
-	if client {
-		ofClient, ofServer = ofServer, ofClient
+	clientHello, serverHello := t.received, t.sent
+	if isClient {
+		clientHello, serverHello = serverHello, clientHello
 	}
 	rec, err := record.New12(record.Secrets12{
-		Suite: state.CipherSuite, Master: s.master, ClientRandom: ofClient.random(), ServerRandom: ofServer.random(), Client: client,
+		Suite: state.CipherSuite, Master: s.master, ClientRandom: clientHello.random(), ServerRandom: serverHello.random(), Client: isClient,
 	})
-	if err != nil || rec.SkipWritten(t.written) != 1 { // our own Finished, which proves that the keys are right
+	if err != nil || rec.SkipWritten(t.lastSentRecord) != 1 { // Decrypting this side's Finished proves that the keys are right.
 		return nil
 	}
-	rec.SkipRead(t.protected)
+	rec.SkipRead(t.encryptedRecords)
 	return rec
 }
 
 // transcript collects what package record needs of the bytes of a handshake. It gives crypto/tls at most one record at a
 // time, so that crypto/tls holds no bytes that follow the handshake.
 type transcript struct {
-	header [record.HeaderLen]byte
-	have   int // bytes of the header that were read
-	left   int // bytes of the record that were not
+	header     [record.HeaderLen]byte
+	headerRead int // bytes of the current record's header
+	bodyLeft   int // unread bytes of the current record
 
-	sent, received hello
-	written        []byte       // The record that was sent last.
-	protected      int          // records received since change_cipher_spec, or since the handshake if later is set
-	later          *laterSwitch // nil during the handshake
+	sent, received   hello
+	lastSentRecord   []byte
+	encryptedRecords int          // received since change_cipher_spec, or since the handshake if later is set
+	later            *laterSwitch // set after the handshake if the record switch has to wait
 
-	hooks   *hooks   // The hooks are nil if this side is the client.
-	secrets *secrets // nil if they are not collected
+	hooks   *handshakeHooks // nil if this side is the client
+	secrets *secrets        // nil if they are not collected
 	divider divider
 }
 
@@ -109,10 +112,10 @@ const (
 	typeApplicationData  = 23
 )
 
-// readRecord receives what there is, and returns at most one record of it.
+// readRecord is Read for crypto/tls while c has a transcript. It never reads past the end of the current record.
 func (c *Conn) readRecord(p []byte) (int, error) {
 	if len(c.unread) == 0 {
-		b, err := c.ahead()
+		b, err := c.readChunk()
 		if err != nil {
 			return 0, err
 		}
@@ -125,28 +128,28 @@ func (c *Conn) readRecord(p []byte) (int, error) {
 
 // read copies the next bytes of a record from b to p, and returns how many.
 func (t *transcript) read(p, b []byte) int {
-	if t.left == 0 {
-		if t.have == len(t.header) {
-			t.have = 0 // the previous record was empty
+	if t.bodyLeft == 0 {
+		if t.headerRead == len(t.header) {
+			t.headerRead = 0 // the previous record was empty
 		}
-		n := copy(p, b[:min(len(b), len(t.header)-t.have)])
-		t.later.received(p[:n], t.have == 0)
-		t.have += copy(t.header[t.have:], b[:n])
-		if t.have == len(t.header) {
-			t.left = record.BodyLen(t.header[:])
-			if t.protected++; t.header[0] == typeChangeCipherSpec {
-				t.protected = 0
+		n := copy(p, b[:min(len(b), len(t.header)-t.headerRead)])
+		t.later.received(p[:n], t.headerRead == 0)
+		t.headerRead += copy(t.header[t.headerRead:], b[:n])
+		if t.headerRead == len(t.header) {
+			t.bodyLeft = record.BodyLen(t.header[:])
+			if t.encryptedRecords++; t.header[0] == typeChangeCipherSpec {
+				t.encryptedRecords = 0
 			}
 		}
 		return n
 	}
-	n := copy(p, b[:min(len(b), t.left)])
+	n := copy(p, b[:min(len(b), t.bodyLeft)])
 	t.later.received(p[:n], false)
 	if t.header[0] == typeHandshake {
 		t.received.add(p[:n])
 	}
-	if t.left -= n; t.left == 0 {
-		t.have = 0
+	if t.bodyLeft -= n; t.bodyLeft == 0 {
+		t.headerRead = 0
 	}
 	return n
 }
@@ -160,7 +163,7 @@ func (t *transcript) wrote(b []byte) {
 	if t.sent == nil && len(b) > len(t.header) {
 		t.sent.add(b[len(t.header):])
 	}
-	t.written = append(t.written[:0], b[startOfLastRecord(b):]...)
+	t.lastSentRecord = append(t.lastSentRecord[:0], b[startOfLastRecord(b):]...)
 }
 
 // startOfLastRecord returns where the last of the records in b begins. That record may be incomplete.

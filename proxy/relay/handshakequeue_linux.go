@@ -12,13 +12,13 @@ import (
 // This file decides in which order a loop begins TLS handshakes. That matters in a reconnect storm, when clients arrive faster than the
 // loop can compute their handshakes.
 //
-// A handshake needs a turn from a queue before it does its first cryptography. A queue gives out one turn at a time, which lasts until the
-// coroutine yields. Setups that are past this point and the acceptors need no turn, so they never wait behind a whole storm.
+// A handshake needs a turn from a queue before it does its first cryptography. (This turn is a permit, not the turn of the event loop.) A
+// queue gives out one turn at a time, which lasts until the coroutine yields. Each connection's setup, the code given to [Relay.Go], runs
+// in a coroutine. Setups that are past this point and the acceptors need no turn, so they never wait behind a whole storm.
 //
-// A queue is young while its oldest client has waited at most maxYoungWait, and is then served in order of arrival. In an older queue, the
-// newest client comes first. The oldest client is probably about to give up, and the work for it would be lost. For example, a client that
-// gives up after 10 s and has waited 9.9 s will leave before its login is complete. The older clients get their turn as soon as clients
-// arrive more slowly than the loop serves them.
+// A queue is served FIFO while its oldest client has waited at most maxFIFOWait, and otherwise LIFO. The oldest client is then probably
+// about to give up, and the work for it would be lost. For example, a client that gives up after 10 s and has waited 9.9 s will leave
+// before its login is complete. The older clients get their turn as soon as clients arrive more slowly than the loop serves them.
 //
 // Most connections wait before their setup begins, and so without a coroutine, because the stacks of thousands of coroutines would slow the
 // garbage collector down. For the same reason, a connection that has sent nothing gets a turn only when no other connection needs the turn,
@@ -31,9 +31,9 @@ import (
 // only discards clients that have left.
 
 const (
-	// maxYoungWait is how long the oldest client may have waited before a queue serves the newest client first. It is far less than any
+	// maxFIFOWait is how long the oldest client may have waited before a queue serves the newest client first. It is far less than any
 	// device waits for its CONNACK.
-	maxYoungWait = 250 * time.Millisecond
+	maxFIFOWait = 250 * time.Millisecond
 
 	// A loop that has at least manyCoroutines waits up to maxSilentWait for a client's first bytes before it begins the setup. Waiting has
 	// a price, because the listener's limits apply only once the setup begins. With fewer coroutines, the garbage collector would gain too
@@ -65,16 +65,15 @@ type waitingHandshake struct {
 	setup func() // Nil if the setup has begun.
 	queue *handshakeQueue
 
-	list  *list.List // The list that the connection is in: queue.ready or queue.silent.
-	place *list.Element
-	since time.Time // When the connection joined that list.
+	list    *list.List // The list that the connection is in: queue.ready or queue.silent.
+	element *list.Element
+	since   time.Time // When the connection joined that list.
 }
 
 // handshakeQueues are the queues of a loop. A queue exists only while it is in use.
 type handshakeQueues []*handshakeQueue
 
-// of returns the queue of a source, and creates the queue if necessary.
-func (all *handshakeQueues) of(source handshakeSource) *handshakeQueue {
+func (all *handshakeQueues) findOrCreate(source handshakeSource) *handshakeQueue {
 	for _, q := range *all {
 		if q.source == source {
 			return q
@@ -92,9 +91,9 @@ func (l *loop) giveTurns() {
 		if q.turnTaken {
 			continue
 		}
-		if next := q.choose(l.awake); !l.postpones(next) {
+		if next := q.choose(l.wokeAt); !l.postpones(next) {
 			co := next.resume()
-			co.turn, q.turnTaken = q, true
+			co.handshakeTurn, q.turnTaken = q, true
 		}
 	}
 }
@@ -102,10 +101,10 @@ func (l *loop) giveTurns() {
 // postpones reports whether w must wait for its first bytes although the turn is free.
 //
 // Connections are postponed only while the budget is ample, because only a setup can refuse a client. Otherwise waiting clients that are
-// going to be refused could exhaust the budget, and slow devices would be closed to make room for them.
+// going to be refused could exhaust the budget, and slow devices would be closed to free capacity for them.
 func (l *loop) postpones(w *waitingHandshake) bool {
 	crowded := l.coroutines >= manyCoroutines
-	maySendSoon := w.isSilent() && l.awake.Sub(w.since) < maxSilentWait
+	maySendSoon := w.isSilent() && l.wokeAt.Sub(w.since) < maxSilentWait
 	return crowded && maySendSoon && l.relay.budget.Ample()
 }
 
@@ -120,7 +119,7 @@ func (q *handshakeQueue) choose(now time.Time) *waitingHandshake {
 	}
 	oldest := q.ready.Front().Value.(*waitingHandshake)
 	newest := q.ready.Back().Value.(*waitingHandshake)
-	if isYoung := now.Sub(oldest.since) <= maxYoungWait; isYoung {
+	if isFIFO := now.Sub(oldest.since) <= maxFIFOWait; isFIFO {
 		return oldest
 	}
 	return newest
@@ -131,15 +130,15 @@ func (w *waitingHandshake) isSilent() bool { return w.list == &w.queue.silent }
 // join appends the connection to a list of its queue, as the newest entry.
 func (w *waitingHandshake) join(to *list.List) {
 	s := &w.conn.socket
-	w.list, w.since = to, s.loop.awake
-	w.place = to.PushBack(w)
+	w.list, w.since = to, s.loop.wokeAt
+	w.element = to.PushBack(w)
 	s.waiting = w
 }
 
 // remove takes the connection out of its queue. w may be nil.
 func (w *waitingHandshake) remove() {
 	if w != nil {
-		w.list.Remove(w.place)
+		w.list.Remove(w.element)
 		w.conn.socket.waiting = nil
 	}
 }
@@ -165,15 +164,15 @@ func (w *waitingHandshake) resume() *coroutine {
 	if w.setup != nil {
 		s.loop.start(w.conn, w.setup)
 	}
-	s.coroutine.ready()
+	s.coroutine.makeRunnable()
 	return s.coroutine
 }
 
-// endTurn returns the coroutine's turn to its queue, if the coroutine has a turn. It is called when the coroutine has yielded.
-func (co *coroutine) endTurn() {
-	if co.turn != nil {
-		co.turn.turnTaken = false
-		co.turn = nil
+// endHandshakeTurn returns the coroutine's turn to its queue, if the coroutine has a turn. It is called when the coroutine has yielded.
+func (co *coroutine) endHandshakeTurn() {
+	if co.handshakeTurn != nil {
+		co.handshakeTurn.turnTaken = false
+		co.handshakeTurn = nil
 	}
 }
 
@@ -190,7 +189,7 @@ func (l *loop) startInTurn(c *Conn, setup func()) {
 		l.start(c, setup)
 		return
 	}
-	q := l.handshakes.of(handshakeSource{acceptor: s.acceptor})
+	q := l.handshakes.findOrCreate(handshakeSource{acceptor: s.acceptor})
 	w := &waitingHandshake{conn: c, setup: setup, queue: q}
 	w.join(&q.silent) // The next events report what has arrived already.
 }
@@ -208,16 +207,16 @@ func (s *socket) waitsBeforeSetup() bool {
 func (s *socket) awaitTurn(http2 bool) error {
 	co := s.coroutine
 	defer func() { s.waiting.remove() }()
-	for co.turn == nil {
-		if s.ended {
+	for co.handshakeTurn == nil {
+		if s.peerEnded {
 			return io.EOF
 		}
 		if s.waiting == nil {
-			q := s.loop.handshakes.of(handshakeSource{s.acceptor, http2})
+			q := s.loop.handshakes.findOrCreate(handshakeSource{s.acceptor, http2})
 			w := &waitingHandshake{conn: co.conn, queue: q}
 			w.join(&q.ready)
 		}
-		if err := s.parkUntil(s.readBy); err != nil {
+		if err := s.parkUntil(s.readDeadline); err != nil {
 			return err
 		}
 	}

@@ -19,7 +19,7 @@ import (
 )
 
 // stormHandshakeTime is how long a handshake takes on the clock of a stormRig. A queue is old after three of them.
-const stormHandshakeTime = maxYoungWait * 2 / 5
+const stormHandshakeTime = maxFIFOWait * 2 / 5
 
 var errHandshakeBegun = errors.New("the handshake has begun")
 
@@ -49,7 +49,7 @@ func newStormRig(t *testing.T, early bool) *stormRig {
 	r := newRelay(t, 1)
 	t.Cleanup(r.Close)
 	l := r.loops[0]
-	l.awake = r.began
+	l.wokeAt = r.began
 	return &stormRig{
 		t: t, loop: l, devices: new(Acceptor), early: early, timeout: time.Minute,
 		errors: make(map[string]error), during: make(map[string]func()),
@@ -91,7 +91,7 @@ func (g *stormRig) setUp(c *Conn, name string) {
 		c.ExpectHandshake()
 	}
 	g.open++
-	deadline := g.loop.awake.Add(g.timeout)
+	deadline := g.loop.wokeAt.Add(g.timeout)
 	g.loop.relay.Go(c, func() {
 		c.SetDeadline(deadline)
 		_, _, err := g.loop.relay.Handshake(c, &tls.Config{GetCertificate: g.begin}, nil)
@@ -107,7 +107,7 @@ func (g *stormRig) setUp(c *Conn, name string) {
 // begin stands for the cryptography of a handshake.
 func (g *stormRig) begin(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	g.events = append(g.events, hello.ServerName)
-	g.loop.awake = g.loop.awake.Add(stormHandshakeTime)
+	g.loop.wokeAt = g.loop.wokeAt.Add(stormHandshakeTime)
 	if f := g.during[hello.ServerName]; f != nil {
 		f()
 	}
@@ -194,7 +194,7 @@ func TestASetupThatIsAlwaysRunnableDoesNotStopHandshakes(t *testing.T) {
 		ended := false
 		g.loop.relay.Go(c, func() {
 			for g.open > 0 {
-				c.socket.coroutine.ready()
+				c.socket.coroutine.makeRunnable()
 				c.Park()
 			}
 			c.Close()

@@ -60,7 +60,7 @@ func TestASilentClientInAStormDelaysNobodyAndIsServedWhenItSends(t *testing.T) {
 func TestThePostponedSetupOfASilentClientBegins(t *testing.T) {
 	t.Parallel()
 	for name, happen := range map[string]func(g *stormRig, endStorm func()){
-		"after the maximum wait":         func(g *stormRig, _ func()) { g.loop.awake = g.loop.awake.Add(maxSilentWait) },
+		"after the maximum wait":         func(g *stormRig, _ func()) { g.loop.wokeAt = g.loop.wokeAt.Add(maxSilentWait) },
 		"before the budget is exhausted": func(g *stormRig, _ func()) { allow(g.loop.relay, 100) },
 		"when the storm is over":         func(_ *stormRig, endStorm func()) { endStorm() },
 	} {

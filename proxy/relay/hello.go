@@ -9,8 +9,7 @@ import (
 	"golang.org/x/crypto/cryptobyte"
 )
 
-// hello is a ClientHello or ServerHello, as far as it has come: type, length, version, random and more (RFC 5246
-// section 7.4.1).
+// hello is a TLS ClientHello or ServerHello, possibly incomplete. It begins with type, length, version and random (RFC 5246 section 7.4.1).
 type hello []byte
 
 const (
@@ -19,7 +18,7 @@ const (
 	maxHello       = helloHeaderLen + 1<<16 // crypto/tls refuses longer ones
 )
 
-// add appends what belongs to the message.
+// add appends b, up to the end of the message.
 func (h *hello) add(b []byte) {
 	if *h == nil { // A hello usually comes in one piece, which then needs one allocation.
 		*h = make(hello, 0, min(len(b), hello(b).size()))
@@ -64,7 +63,7 @@ const (
 	supportedVersions = 43 // RFC 8446 section 4.2.1
 )
 
-// ServerName returns the server name in a ClientHello, from its type on, or "".
+// ServerName returns the server name (SNI) in a ClientHello, or "". The message must have no record header.
 func ServerName(clientHello []byte) string {
 	const hostName = 0
 	s := cryptobyte.String(hello(clientHello).extension(serverName))
@@ -76,7 +75,7 @@ func ServerName(clientHello []byte) string {
 	return string(name)
 }
 
-// Offers returns the newest version of TLS and the ALPN names in a ClientHello, from its type on.
+// Offers returns the newest version of TLS and the ALPN names in a ClientHello. The message must have no record header.
 func Offers(clientHello []byte) (version uint16, alpn []string) {
 	const applicationProtocols = 16 // RFC 7301 section 3.1
 	s := cryptobyte.String(hello(clientHello).extension(applicationProtocols))
@@ -99,7 +98,7 @@ func (h hello) newestVersion() (newest uint16) {
 		return uint16(h[helloHeaderLen])<<8 | uint16(h[helloHeaderLen+1])
 	}
 	for version := uint16(0); offered.ReadUint16(&version); {
-		if version <= tls.VersionTLS13 { // others are there to test servers (RFC 8701)
+		if version <= tls.VersionTLS13 { // higher values are GREASE (RFC 8701)
 			newest = max(newest, version)
 		}
 	}
@@ -118,7 +117,7 @@ const (
 	minRecordSize        = 64 // a client must not ask for less
 )
 
-// maxPayload returns how much payload a record to the client that sent h may have. configured may be 0.
+// maxPayload returns how much payload a record to the client that sent h may have. If configured is 0, devicePayload applies.
 func (h hello) maxPayload(version, configured uint16) int {
 	asked := h.askedSize()
 	if version == tls.VersionTLS13 {
@@ -142,10 +141,10 @@ func (h hello) askedSize() int {
 	return size
 }
 
-// joinsMessages reports whether the client understands a handshake message that continues in the next record. Mbed TLS
-// does not before version 3.6.3. It always has room for a whole message, whatever it asks for. Its hello cannot be told
-// from that of wolfSSL, which understands both.
-func (h hello) joinsMessages() bool {
+// acceptsFragments reports whether the client understands a handshake message that continues in the next record. Mbed TLS does not before
+// version 3.6.3, but always has room for a whole message, whatever size it asks for. It is recognised by the two extensions below. They
+// also match wolfSSL, which accepts both whole and fragmented messages.
+func (h hello) acceptsFragments() bool {
 	return h.extension(extendedMasterSecret) == nil || !bytes.Equal(h.extension(pointFormats), []byte{1, 0})
 }
 

@@ -10,16 +10,16 @@ import (
 	"slices"
 )
 
-// hooks extend a handshake of crypto/tls: they make it wait for its turn, end it if the client has left, collect its keys, and call a
-// function before a full handshake.
-type hooks struct {
-	conn    *Conn
-	config  *tls.Config  // The caller's configuration, or what its GetConfigForClient has chosen. It is never changed.
-	secrets *secrets     // nil = not wanted
-	full    func() error // see [Relay.Handshake]; nil = none
+// handshakeHooks are the callbacks that [Relay.Handshake] adds to a tls.Config. They make the handshake wait in its [handshakeQueue], end
+// it if the client has left, collect its secrets, and call beforeFull. They have nothing to do with EMQX's hooks.
+type handshakeHooks struct {
+	conn       *Conn
+	config     *tls.Config  // The caller's configuration, or what its GetConfigForClient has chosen. It is never changed.
+	secrets    *secrets     // nil if crypto/tls keeps the records
+	beforeFull func() error // called once if no session is resumed; may be nil
 
-	called bool  // full was called
-	result error // what it returned
+	beforeFullCalled bool
+	beforeFullErr    error
 
 	// The arguments and the result of GetCertificate, once it has chosen a certificate.
 	hello *tls.ClientHelloInfo
@@ -36,16 +36,16 @@ type HandshakeError struct {
 func (e *HandshakeError) Error() string { return e.Err.Error() }
 func (e *HandshakeError) Unwrap() error { return e.Err }
 
-// withChoice returns the error of a handshake as a [*HandshakeError] if a certificate was chosen.
-func (h *hooks) withChoice(err error) error {
+// withCertificate returns the error of a handshake as a [*HandshakeError] if a certificate was chosen.
+func (h *handshakeHooks) withCertificate(err error) error {
 	if h.hello == nil {
 		return err
 	}
 	return &HandshakeError{Err: err, Hello: h.hello, Chain: h.chain}
 }
 
-// newServerConfig returns the configuration with which every handshake of a server begins. It only finds the hooks of the connection, which
-// then make the configuration in force. So a handshake needs one copy of a tls.Config instead of two.
+// newServerConfig returns the configuration with which every handshake of a server begins. It only finds the connection's hooks, which then
+// supply the real configuration. So a handshake needs one copy of a tls.Config instead of two.
 func newServerConfig() *tls.Config {
 	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		return hello.Conn.(*Conn).handshake.hooks.configFor(hello)
@@ -53,7 +53,7 @@ func newServerConfig() *tls.Config {
 }
 
 // configFor waits for the turn of the handshake, and returns the configuration for it.
-func (h *hooks) configFor(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+func (h *handshakeHooks) configFor(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	if err := h.awaitTurn(hello); err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func (h *hooks) configFor(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		h.config = cmp.Or(chosen, h.config)
 	}
 	if !mayResume(hello, h.config) {
-		if err := h.callFull(); err != nil {
+		if err := h.callBeforeFull(); err != nil {
 			return nil, err
 		}
 	}
@@ -73,14 +73,14 @@ func (h *hooks) configFor(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 }
 
 // awaitTurn returns nil when the cryptography for hello may begin, and io.EOF if the client has left. Only loops have a queue for that.
-func (h *hooks) awaitTurn(hello *tls.ClientHelloInfo) error {
+func (h *handshakeHooks) awaitTurn(hello *tls.ClientHelloInfo) error {
 	if inLoop := h.conn.tcp == nil; inLoop {
 		offersHTTP2 := slices.Contains(hello.SupportedProtos, "h2")
 		if err := h.conn.socket.awaitTurn(offersHTTP2); err != nil {
 			return err
 		}
 	}
-	// An overloaded edge finds the hellos of clients that have given up. Answering those would make the next ones too late as well.
+	// Under overload, many clients have given up by now. Responding to them would delay the next clients until they give up too.
 	if h.conn.PeerClosed() {
 		return io.EOF
 	}
@@ -88,35 +88,35 @@ func (h *hooks) awaitTurn(hello *tls.ClientHelloInfo) error {
 }
 
 // hookedConfig returns a copy of h.config that calls the hooks.
-func (h *hooks) hookedConfig() *tls.Config {
-	own := h.config.Clone()
-	own.WrapSession, own.UnwrapSession = h.wrapSession, h.unwrapSession
+func (h *handshakeHooks) hookedConfig() *tls.Config {
+	hooked := h.config.Clone()
+	hooked.WrapSession, hooked.UnwrapSession = h.wrapSession, h.unwrapSession
 	if h.secrets != nil {
-		own.KeyLogWriter = h.secrets
+		hooked.KeyLogWriter = h.secrets
 	}
-	if own.GetCertificate != nil {
-		own.GetCertificate = h.getCertificate
+	if hooked.GetCertificate != nil {
+		hooked.GetCertificate = h.getCertificate
 	}
-	own.Certificates = slices.Clone(own.Certificates)
-	for i, c := range own.Certificates {
-		own.Certificates[i] = h.guard(c)
+	hooked.Certificates = slices.Clone(hooked.Certificates)
+	for i, c := range hooked.Certificates {
+		hooked.Certificates[i] = h.withHookedKey(c)
 	}
-	return own
+	return hooked
 }
 
-// getCertificate implements tls.Config.GetCertificate. It notes the choice, and guards the key.
-func (h *hooks) getCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+// getCertificate implements tls.Config.GetCertificate. It notes the choice, and wraps the key.
+func (h *handshakeHooks) getCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	c, err := h.config.GetCertificate(hello)
 	if err != nil || c == nil {
 		return c, err
 	}
 	h.hello, h.chain = hello, c.Certificate
-	return new(h.guard(*c)), nil
+	return new(h.withHookedKey(*c)), nil
 }
 
 // wrapSession implements tls.Config.WrapSession. It tells the connection that a ticket follows, and stores the master secret of TLS 1.2 in
 // the ticket.
-func (h *hooks) wrapSession(state tls.ConnectionState, session *tls.SessionState) ([]byte, error) {
+func (h *handshakeHooks) wrapSession(state tls.ConnectionState, session *tls.SessionState) ([]byte, error) {
 	h.conn.ticket.expect(state.Version)
 	if h.secrets != nil && state.Version == tls.VersionTLS12 {
 		h.secrets.addTo(session)
@@ -128,7 +128,7 @@ func (h *hooks) wrapSession(state tls.ConnectionState, session *tls.SessionState
 }
 
 // unwrapSession implements tls.Config.UnwrapSession. It gets the master secret of TLS 1.2 from the ticket.
-func (h *hooks) unwrapSession(ticket []byte, state tls.ConnectionState) (*tls.SessionState, error) {
+func (h *handshakeHooks) unwrapSession(ticket []byte, state tls.ConnectionState) (*tls.SessionState, error) {
 	unwrap := h.config.UnwrapSession
 	if unwrap == nil {
 		unwrap = h.config.DecryptTicket
@@ -141,17 +141,16 @@ func (h *hooks) unwrapSession(ticket []byte, state tls.ConnectionState) (*tls.Se
 	return session, err
 }
 
-// callFull calls full once, if there is one.
-func (h *hooks) callFull() error {
-	if h.full != nil && !h.called {
-		h.called, h.result = true, h.full()
+// callBeforeFull calls beforeFull at most once, and always returns the result of that call.
+func (h *handshakeHooks) callBeforeFull() error {
+	if h.beforeFull != nil && !h.beforeFullCalled {
+		h.beforeFullCalled, h.beforeFullErr = true, h.beforeFull()
 	}
-	return h.result
+	return h.beforeFullErr
 }
 
-// mayResume reports whether the client could resume a session, according to its ClientHello. If it cannot, full is
-// called before anything is computed. Otherwise its ticket may still be unknown or forged, so full is called when a
-// key is used.
+// mayResume reports whether the client could resume a session, according to its ClientHello. If not, beforeFull is called before anything
+// is computed. Otherwise the ticket may still be unknown or forged, so a [hookedKey] calls beforeFull when the private key is used.
 func mayResume(hello *tls.ClientHelloInfo, config *tls.Config) bool {
 	const sessionTicket, preSharedKey = 35, 41 // RFC 5077 and 8446; the first may be empty
 	if slices.Contains(hello.Extensions, preSharedKey) {
@@ -161,29 +160,29 @@ func mayResume(hello *tls.ClientHelloInfo, config *tls.Config) bool {
 	return !is13 && slices.Contains(hello.Extensions, sessionTicket)
 }
 
-// guard returns c with a [guardedKey]. Only full handshakes use the key.
-func (h *hooks) guard(c tls.Certificate) tls.Certificate {
+// withHookedKey returns c with a [hookedKey]. Only full handshakes use the key.
+func (h *handshakeHooks) withHookedKey(c tls.Certificate) tls.Certificate {
 	signer, ok := c.PrivateKey.(crypto.Signer)
 	if !ok {
 		return c
 	}
-	key := guardedKey{signer, h}
+	key := hookedKey{signer, h}
 	c.PrivateKey = key
 	if decrypter, ok := signer.(crypto.Decrypter); ok { // crypto/tls expects this of RSA keys only
-		c.PrivateKey = guardedRSA{key, decrypter}
+		c.PrivateKey = hookedRSAKey{key, decrypter}
 	}
 	return c
 }
 
-// guardedKey calls prepare before the key signs.
-type guardedKey struct {
+// hookedKey calls prepare before the key signs.
+type hookedKey struct {
 	crypto.Signer
-	hooks *hooks
+	hooks *handshakeHooks
 }
 
-// prepare is called before each use of the key.
-func (k guardedKey) prepare() error {
-	if err := k.hooks.callFull(); err != nil {
+// prepare runs before each use of the key. It also keeps a slow signature from holding up other event loops.
+func (k hookedKey) prepare() error {
+	if err := k.hooks.callBeforeFull(); err != nil {
 		return err
 	}
 	if isSlow(k.Public()) {
@@ -192,7 +191,7 @@ func (k guardedKey) prepare() error {
 	return nil
 }
 
-func (k guardedKey) Sign(rand io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
+func (k hookedKey) Sign(rand io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
 	if err := k.prepare(); err != nil {
 		return nil, err
 	}
@@ -210,13 +209,13 @@ func isSlow(key crypto.PublicKey) bool {
 	return false
 }
 
-// guardedRSA also supports the RSA key exchange, which exists before TLS 1.3.
-type guardedRSA struct {
-	guardedKey
+// hookedRSAKey also supports the RSA key exchange, which exists before TLS 1.3.
+type hookedRSAKey struct {
+	hookedKey
 	decrypter crypto.Decrypter
 }
 
-func (k guardedRSA) Decrypt(rand io.Reader, msg []byte, opts crypto.DecrypterOpts) ([]byte, error) {
+func (k hookedRSAKey) Decrypt(rand io.Reader, msg []byte, opts crypto.DecrypterOpts) ([]byte, error) {
 	if err := k.prepare(); err != nil {
 		return nil, err
 	}

@@ -3,32 +3,33 @@ package relay
 // maxIdleInbox is the capacity up to which an empty inbox is reused.
 const maxIdleInbox = 256
 
-// message is a request to a loop. One with a pair makes the loop carry it, unless close or detach is set.
+// message is a request from any goroutine to an event [loop]. Which fields are set decides what it means; see [loop.readInbox]. A message
+// with a pair makes the loop start relaying that pair, unless close or detach is set.
 type message struct {
-	pair       *loopPair
-	rest       *[2]leftOver    // bytes that were received already; nil for none
-	registered [2]bool         // sides whose sockets the loop watches already
-	settled    [2]bool         // sides for which epoll needs no change; see inheritSlot
-	postponed  postponedProbes // The probes that the endpoint's socket still lacks.
-	carried    bool            // a loop has carried the pair before, in this process or the previous one
-	close      bool            // close the pair
-	graceful   *gracefulClose  // nil closes it at once
-	detach     *detaching      // nil unless the pair is to be detached
-	abandon    bool            // close the sockets of a detached pair
+	pair           *loopPair
+	leftOver       *[2]leftOver    // bytes that were received already; nil for none
+	registered     [2]bool         // sides whose sockets the loop watches already
+	epollUnchanged [2]bool         // sides for which epoll needs no change; see inheritSlot
+	postponed      postponedProbes // TCP keepalive settings that the endpoint's socket still lacks
+	wasRelayed     bool            // the pair was relayed before, possibly by the previous process, so its idle time continues
+	close          bool
+	graceful       *gracefulClose // with close: nil closes the pair at once
+	detach         *detachRequest // nil unless the pair is to be detached
+	abandon        bool           // with close: close the sockets of a detached pair without sending anything
 
-	call  func()     // is simply called in the loop
-	group *loopGroup // run is an event of this group
+	call  func()     // a function to call in the loop
+	group *loopGroup // if set, run is called as an event of this group
 
 	// For a coroutine:
-	conn       *Conn
-	run        func() // starts a coroutine for conn
-	abort      bool   // end the waits of conn's coroutine
-	helperDone bool   // see coroutine.runOutside
-	woken      bool   // resume conn's coroutine, if it has one
+	conn        *Conn
+	run         func() // the setup of conn, to be started as a coroutine
+	abort       bool   // end the waits of conn's coroutine
+	outsideDone bool   // see coroutine.runOutside
+	wake        bool   // resume conn's coroutine, if it has one
 }
 
-// post sends a message to the loop and wakes it if it sleeps. A pair belongs to the loop from then on, so that a
-// Close cannot overtake the message with the pair. It returns false if the loop has ended or is about to.
+// post sends a message to the loop, and wakes the loop if it sleeps. It returns false if the loop has ended or is about to. A pair that is
+// to be relayed gets l as its owner under the same lock, so that a Close cannot overtake this message.
 func (l *loop) post(m message) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -54,7 +55,7 @@ func (l *loop) stop() {
 	l.mu.Unlock()
 }
 
-// prepareSleep marks the loop as asleep, unless there is a message.
+// prepareSleep marks the loop as asleep. It returns false instead if there is a message, or if the loop is stopping.
 func (l *loop) prepareSleep() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -64,35 +65,35 @@ func (l *loop) prepareSleep() bool {
 
 // readInbox handles the next messages. It reports whether the loop has to end.
 func (l *loop) readInbox() (end bool) {
-	if len(l.unread) == 0 {
-		if cap(l.read) > maxIdleInbox {
-			l.read = nil
+	if len(l.unhandled) == 0 {
+		if cap(l.inboxBatch) > maxIdleInbox {
+			l.inboxBatch = nil
 		}
 		l.mu.Lock()
 		l.asleep = false
-		l.inbox, l.read = l.read[:0], l.inbox
+		l.inbox, l.inboxBatch = l.inboxBatch[:0], l.inbox
 		end = l.stopping
 		l.mu.Unlock()
-		l.unread = l.read
+		l.unhandled = l.inboxBatch
 	}
-	messages := takeFirst(&l.unread, perTurn)
+	messages := takeFirst(&l.unhandled, perTurn)
 	for i := range messages {
 		m := &messages[i]
 		switch {
 		case m.call != nil:
 			m.call()
 		case m.group != nil:
-			m.group.touched = true
+			m.group.hadEvent = true
 			m.run()
 		case m.run != nil:
 			l.startInTurn(m.conn, m.run)
 		case m.abort:
 			l.abort(m.conn)
-		case m.helperDone:
-			l.helperDone(m.conn)
-		case m.woken:
+		case m.outsideDone:
+			l.outsideDone(m.conn)
+		case m.wake:
 			if co := m.conn.socket.coroutine; co != nil && co.run != nil {
-				co.ready()
+				co.makeRunnable()
 			}
 		case m.detach != nil:
 			l.detach(m)
@@ -100,7 +101,7 @@ func (l *loop) readInbox() (end bool) {
 			l.carry(m)
 		case m.pair.loop.Load() != l:
 			m.pair.loop.Load().post(*m) // another loop has the pair now
-		case m.pair.gone:
+		case m.pair.finished:
 		case m.abandon:
 			m.pair.finish()
 		case m.pair.detached:
@@ -112,7 +113,7 @@ func (l *loop) readInbox() (end bool) {
 		}
 	}
 	clear(messages)
-	return end && len(l.unread) == 0
+	return end && len(l.unhandled) == 0
 }
 
 // carryAdded carries the pairs that coroutines have added in this turn.

@@ -10,9 +10,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// Independent takes a connection out of the relay. It returns an ordinary [net.Conn] of Go's netpoller, which continues
-// with what c has not read yet, has exact deadlines, and allows reads and writes at the same time. c is as for [Relay.Add],
-// and must only be closed afterwards. Call Independent from the function given to [Relay.Go]. After an error c is closed.
+// Independent takes a connection out of its event loop, for code such as net/http that has its own goroutines. The result is an ordinary
+// [net.Conn] in Go's netpoller. It continues with c's unread bytes, has exact deadlines, and allows concurrent reads and writes.
+//
+// Call Independent from the function given to [Relay.Go]. c is as for [Relay.Add], and afterwards the caller may only close it. After an
+// error c is closed.
 func Independent(c net.Conn) (net.Conn, error) {
 	e, ok := newEnd(c)
 	if !ok {
@@ -23,16 +25,16 @@ func Independent(c net.Conn) (net.Conn, error) {
 	}
 	e.conn.independent, e.conn.handshake = true, nil
 	switch {
-	case e.ours != nil:
-		return &independentTLS{TLS: e.ours}, nil
-	case e.tls != nil:
-		return e.tls, nil
+	case e.switched != nil:
+		return &independentTLS{TLS: e.switched}, nil
+	case e.std != nil:
+		return e.std, nil
 	}
 	return e.conn, nil
 }
 
-// Dependent gives back a connection that [Independent] returned, with what was read from it but not used. It takes ownership
-// of both. The first result replaces c, and the second is the TCP connection in it, for [Relay.Go]. After an error c is closed.
+// Dependent reverses [Independent]. unread has the bytes that were read from c but not used. Dependent takes ownership of both. The first
+// result replaces c, and the second is the underlying TCP connection, for [Relay.Go]. After an error c is closed.
 func Dependent(c net.Conn, unread []byte) (net.Conn, *Conn, error) {
 	if t, ok := c.(*independentTLS); ok {
 		plain, err := t.release()
@@ -70,17 +72,17 @@ var errBacklog = errors.New("the peer keeps requesting TLS responses without rea
 type independentTLS struct {
 	*TLS
 	received []byte
-	opened   []byte // the buffer of plain, which reads shorten from the front
+	opened   []byte // the buffer for decrypted bytes; TLS.plain is its unread tail
 
-	writing sync.Mutex // held from the encryption of a record until it is sent, so that records leave in order
-	mu      sync.Mutex // guards rec, replies, sender and released; taken after writing
-	replies []byte     // records that must be sent before others
-	sender  bool       // a goroutine will send replies
+	writing        sync.Mutex // held from the encryption of a record until it is sent, so that records leave in order
+	mu             sync.Mutex // guards rec, replies, sendingReplies and released; taken after writing
+	replies        []byte     // TLS's own responses, such as to a key update; they are sent before other records
+	sendingReplies bool       // sendReplies is running
 
 	released bool
 }
 
-// release sends the replies that wait, and returns the connection for a single user. A write started by open may still run after release.
+// release sends the pending replies, and returns the connection as a [TLS] without locks. A sendReplies that is still running then fails.
 func (t *independentTLS) release() (*TLS, error) {
 	t.writing.Lock()
 	defer t.writing.Unlock()
@@ -116,7 +118,7 @@ func (t *independentTLS) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// open decrypts b. Another goroutine sends the replies, because a peer that sends may not read.
+// open decrypts b. Another goroutine sends the replies, so that a peer that does not read cannot block Read.
 func (t *independentTLS) open(b []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -127,8 +129,8 @@ func (t *independentTLS) open(b []byte) {
 		t.err = errBacklog
 	}
 	t.work.Reply = t.work.Reply[:0]
-	if len(t.replies) > 0 && !t.sender {
-		t.sender = true
+	if len(t.replies) > 0 && !t.sendingReplies {
+		t.sendingReplies = true
 		go t.sendReplies()
 	}
 }
@@ -139,7 +141,7 @@ func (t *independentTLS) sendReplies() {
 		_, err := t.Write(nil)
 		t.mu.Lock()
 		more = err == nil && len(t.replies) > 0
-		t.sender = more
+		t.sendingReplies = more
 		t.mu.Unlock()
 	}
 }
@@ -199,7 +201,7 @@ func (t *independentTLS) CloseWrite() error {
 
 // Close sends close_notify, unless a write is under way.
 func (t *independentTLS) Close() (err error) {
-	defer func() { err = t.Conn.Close() }() // also if the records have run into a bug
+	defer func() { err = t.Conn.Close() }() // deferred, so that it also runs after a panic
 	if t.writing.TryLock() {
 		defer t.writing.Unlock()
 		t.Conn.SetWriteDeadline(time.Now().Add(closeNotifyTimeout))

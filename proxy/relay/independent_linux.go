@@ -7,11 +7,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// independentUnsent is how many unsent bytes the kernel accepts from an independent connection. No loop can throttle it, and the send buffer
-// of a slow download would otherwise take megabytes of the control group's memory.
+// independentUnsent is TCP_NOTSENT_LOWAT for a connection from [Independent]: how many unsent bytes the kernel accepts. No event loop can
+// throttle such a connection, and the send buffer of a slow download would otherwise take megabytes of the cgroup's memory.
 const independentUnsent = 128 << 10
 
-// leaveLoop gives the socket to Go's netpoller. On error it is closed.
+// leaveLoop moves the socket from its event loop to Go's netpoller. On error the socket is closed.
 func (c *Conn) leaveLoop() error {
 	if c.tcp != nil {
 		return nil
@@ -20,8 +20,8 @@ func (c *Conn) leaveLoop() error {
 	if s.fd < 0 {
 		return net.ErrClosed
 	}
-	if c.ticket != nil {
-		if _, err := s.write(c.ticket.pass(nil)); err != nil {
+	if c.ticket != nil { // Send a TLS session ticket that was held back.
+		if _, err := s.write(c.ticket.filter(nil)); err != nil {
 			s.close()
 			return err
 		}
@@ -56,7 +56,7 @@ func (c *Conn) joinLoop() error {
 	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, 0) // the host's default
 	c.tcp.Close()
 	c.tcp, c.raw = nil, nil
-	s.fd, s.readBy, s.writeBy = fd, 0, 0
+	s.fd, s.readDeadline, s.writeDeadline = fd, 0, 0
 	s.loop.running.Add(1) // the coroutine that [Relay.Go] will start
 	return nil
 }

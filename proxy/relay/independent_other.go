@@ -2,7 +2,7 @@
 
 package relay
 
-// leaveLoop does nothing, because there are no loops.
+// leaveLoop and joinLoop do nothing, because only Linux has event loops.
 func (c *Conn) leaveLoop() error { return nil }
 
 func (c *Conn) joinLoop() error { return nil }

@@ -2,8 +2,8 @@ package relay
 
 import "golang.org/x/sys/unix"
 
-// kernel has the system calls that a loop makes for every pair in its life. No test host can open two million sockets, so the
-// simulation in scale_linux_test.go puts a model in its place.
+// kernel abstracts the system calls that an event loop makes for every relayed connection. No test host can open two million sockets, so
+// the simulation in scale_linux_test.go replaces it with a fake.
 type kernel interface {
 	control(epoll, op, fd int, ev unix.EpollEvent) error
 	read(fd int, b []byte) (int, error)
@@ -13,7 +13,7 @@ type kernel interface {
 	close(fd int)
 }
 
-// hostKernel is the real one.
+// hostKernel makes the real system calls.
 type hostKernel struct{}
 
 func (hostKernel) control(epoll, op, fd int, ev unix.EpollEvent) error {

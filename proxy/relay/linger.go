@@ -12,11 +12,12 @@ const (
 	lingerSilence = 5 * time.Second
 )
 
-// Linger ends the output of c, and discards its input until the peer closes it or the time is up. Closing a socket that still receives makes
-// the kernel reset the connection, and a peer that sends all it has before it reads would never see its response (RFC 9112 section 9.6).
+// Linger half-closes c, and discards its input until the peer closes or the time is up. Closing a socket that still receives makes the
+// kernel reset the connection. A peer that sends its whole request before it reads would then never see the response (RFC 9112 section
+// 9.6).
 //
-// c is a connection that is being set up, or one from [Independent]. It must only be closed afterwards. TLS records are not opened, so
-// the memory does not depend on what the peer sends.
+// c is a connection that is being set up, or one from [Independent]. Afterwards the caller may only close it. TLS records are not
+// decrypted, so the memory does not depend on what the peer sends.
 func Linger(c net.Conn) {
 	under := c
 	if t, ok := c.(*independentTLS); ok {
@@ -26,7 +27,7 @@ func Linger(c net.Conn) {
 	if !ok {
 		return
 	}
-	c.(interface{ CloseWrite() error }).CloseWrite() // It may have been called before.
+	c.(interface{ CloseWrite() error }).CloseWrite() // With TLS, this sends close_notify. It may have been called before.
 	e.conn.CloseWrite()
 	discard := e.conn.socket.discard
 	if tcp := e.conn.tcp; tcp != nil {

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// loop is the event loop, which only Linux has.
+// Only Linux has event loops. These stubs let the shared code compile on other systems, which use portable.go.
 type loop struct{}
 
 func (*loop) run()              {}
@@ -25,7 +25,7 @@ type message struct {
 	conn  *Conn
 	run   func()
 	abort bool
-	woken bool
+	wake  bool
 }
 
 func (*Relay) openLoops(int) error { return nil }
@@ -45,7 +45,7 @@ func (*loopPair) split(Group, [2]func(Stream) Handler) {}
 
 func (*Relay) join([2]Stream, Saved, Options, func(Result)) Pair { return nil }
 
-func (*Relay) detach(_ Pair, d *detaching) { d.done(DetachResult{Stays: StaysSystem}) }
+func (*Relay) detach(_ Pair, d *detachRequest) { d.done(DetachResult{Stays: StaysSystem}) }
 
 func (*Relay) adopt(_ Saved, client, upstream int, _ Options, _ func(Result)) (Pair, error) {
 	syscall.Close(client)
@@ -60,21 +60,21 @@ func (*Acceptor) acceptInLoop() (*Conn, error)             { return nil, errors.
 func fileOf(ln *net.TCPListener) (*os.File, error)         { return ln.File() }
 func (*socket) file() (*os.File, error)                    { return nil, errors.ErrUnsupported }
 func (*socket) pause(time.Duration) bool                   { return false }
-func (*socket) rest() error                                { return errors.ErrUnsupported }
+func (*socket) waitForWake() error                         { return errors.ErrUnsupported }
 
 // socket is the part of a Conn that event loops use.
 type socket struct {
-	loop            *loop
-	fd              int
-	peer            netip.AddrPort
-	readBy, writeBy int64
+	loop                        *loop
+	fd                          int
+	peer                        netip.AddrPort
+	readDeadline, writeDeadline int64
 
 	expectsHandshake bool
 }
 
 func (*socket) read([]byte) (int, error)                        { return 0, errors.ErrUnsupported }
 func (*socket) write([]byte) (int, error)                       { return 0, errors.ErrUnsupported }
-func (*socket) ahead() ([]byte, error)                          { return nil, errors.ErrUnsupported }
+func (*socket) readChunk() ([]byte, error)                      { return nil, errors.ErrUnsupported }
 func (*socket) dial(netip.AddrPort, DialOptions) (*Conn, error) { return nil, errors.ErrUnsupported }
 func (*socket) discard() error                                  { return errors.ErrUnsupported }
 func (*socket) reset() error                                    { return errors.ErrUnsupported }
@@ -83,7 +83,7 @@ func (*socket) awaitTurn(bool) error                            { return errors.
 func (*socket) close() error                                    { return errors.ErrUnsupported }
 func (*socket) acknowledge()                                    {}
 func (*socket) closeWrite() error                               { return errors.ErrUnsupported }
-func (*socket) deadline(time.Time) int64                        { return 0 }
+func (*socket) deadlineTick(time.Time) int64                    { return 0 }
 func (*socket) beginLongWork()                                  {}
 func (*socket) waits() Waits                                    { return Waits{} }
 func (*socket) local() netip.AddrPort                           { return netip.AddrPort{} }
@@ -92,7 +92,7 @@ func (*socket) dialOutside(func(context.Context) (*Conn, error)) (*Conn, error) 
 	return nil, errors.ErrUnsupported
 }
 
-// peerClosed cannot be determined here without reading.
+// peerClosed is always false, because only a read could tell on these systems.
 func peerClosed(int) bool { return false }
 
 func (*Relay) stuck(*loop) time.Duration { return 0 }

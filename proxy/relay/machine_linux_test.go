@@ -221,7 +221,7 @@ func (c *core) turn() {
 		}
 	}
 	c.calls += waitCost + time.Duration(len(events))*eventCost
-	c.loop.awake = c.Relay.began.Add(c.Now)
+	c.loop.wokeAt = c.Relay.began.Add(c.Now)
 	c.loop.turn(events)
 	for began := c.calls; len(c.coroutines) > 0 && c.calls-began <= maxCoroutineShare; {
 		takeFirst(&c.coroutines, 1)[0]()

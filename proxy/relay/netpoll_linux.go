@@ -12,7 +12,7 @@ import (
 )
 
 // Reads and writes of a connection that waits in Go's netpoller, as those of HTTP do. They behave like the methods of net.TCPConn, but use
-// the system calls of raw_linux.go, which do not wake the scheduler's monitor thread.
+// the system calls of raw_linux.go, which do not wake sysmon, the Go runtime's monitor thread.
 
 func (c *Conn) readPolled(p []byte) (int, error) {
 	if len(p) == 0 {
@@ -35,20 +35,21 @@ func (c *Conn) readPolled(p []byte) (int, error) {
 	return got.n, err
 }
 
-// yieldAfter is the number of reads without a wait after which a goroutine yields, which is about once a millisecond. A fast transfer
-// may have taken the netpoller's thread or the last free processor, and would then hold up all quiet loops; see poller_linux.go.
+// yieldAfter is the number of reads without a wait after which a goroutine yields, which is about once a millisecond. A fast transfer may
+// have taken the netpoller's thread or the last free processor (P). It would then hold up all event loops that wait in the netpoller; see
+// poller_linux.go.
 //
-// If other programs fill the cores, quiet loops still wait until the kernel runs that thread again. Direct waits would avoid that, but
-// even idle loops would then keep their processors, and leave only two for all HTTP traffic of a large host.
+// If other programs fill the cores, those loops still wait until the kernel runs that thread again. Waiting directly in epoll would avoid
+// that, but even idle loops would then keep their processors, and leave only two for all HTTP traffic of a large host.
 const yieldAfter = 32
 
 func (c *Conn) countRead(err error) {
-	c.quickReads++
+	c.readsSinceWait++
 	switch {
 	case err == unix.EAGAIN:
-		c.quickReads = 0
-	case c.quickReads >= yieldAfter:
-		c.quickReads = 0
+		c.readsSinceWait = 0
+	case c.readsSinceWait >= yieldAfter:
+		c.readsSinceWait = 0
 		yieldToNetpoller()
 	}
 }
@@ -74,7 +75,7 @@ func (c *Conn) writePolled(p []byte) (int, error) {
 }
 
 // polledError returns the error of the wait or else that of the system call, in the form that package net gives it. net/http
-// recognizes the errors of a closed connection by their Op.
+// recognises the errors of a closed connection by their Op.
 func (c *Conn) polledError(op string, waitErr, callErr error) error {
 	if failed, ok := errors.AsType[*net.OpError](waitErr); ok {
 		failed.Op = op

@@ -2,8 +2,8 @@
 
 package relay
 
-// The race detector needs the methods of package net. Only they tell it which buffers the kernel touches, and that a read follows the write
-// of its bytes.
+// Outside Linux, and with the race detector, these use package net instead of raw system calls. Only package net tells the detector which
+// buffers the kernel touches, and that a read happens after the write of its bytes.
 
 func (c *Conn) readPolled(p []byte) (int, error)  { return c.tcp.Read(p) }
 func (c *Conn) writePolled(p []byte) (int, error) { return c.tcp.Write(p) }

@@ -6,22 +6,22 @@ import (
 	"time"
 )
 
-// TCP says how the kernel detects peers that vanish without closing. With the zero value it retransmits
-// unacknowledged bytes for a quarter of an hour, and never gives up on a silent peer.
+// TCP has the keepalive and timeout options with which the kernel detects peers that vanish without closing. With the zero value, the
+// kernel retransmits unacknowledged bytes for a quarter of an hour, and never gives up on a silent peer.
 type TCP struct {
 	// KeepAlive is the longest silence after which the peer is probed, in whole seconds; zero means never.
 	KeepAlive time.Duration
-	// UserTimeout is how long sent bytes may remain unacknowledged, and how long a peer may keep its receive window
-	// closed. Once a probe is unanswered, it counts from the beginning of the silence. Linux only. Event
-	// loops exempt the client of a pair from the limit for the window while it shows signs of life.
+	// UserTimeout is TCP_USER_TIMEOUT (Linux only): how long sent bytes may remain unacknowledged, and how long a peer may keep its receive
+	// window closed. For unanswered keepalive probes, it counts from the beginning of the silence. Event loops suspend it for a client that
+	// has closed its window but seems alive.
 	UserTimeout time.Duration
-	// ProbeFor is how long after KeepAlive a peer that answers no probe is given up, unless there is a UserTimeout. Zero means
-	// as long as KeepAlive, but at most a minute.
+	// ProbeFor is how long unanswered probes continue after KeepAlive before the connection is dropped, unless there is a UserTimeout. Zero
+	// means as long as KeepAlive, but at most a minute.
 	ProbeFor time.Duration
 }
 
-// Apply replaces the options that a connected socket has inherited. A socket that refuses them is closed already, which its owner will notice.
-func (t TCP) Apply(fd int) { _ = t.listen(fd) }
+// Apply replaces the options that a connected socket has inherited. It ignores errors: the socket is then closed, as its owner will notice.
+func (t TCP) Apply(fd int) { _ = t.setOptions(fd) }
 
 // DialOptions say how to reach an endpoint.
 type DialOptions struct {
@@ -35,7 +35,7 @@ type DialOptions struct {
 const (
 	// minProbes is how many probes must be lost before a peer is given up.
 	minProbes = 3
-	// maxProbes is the most that Linux counts (MAX_TCP_KEEPCNT).
+	// maxProbes is the maximum that Linux accepts (MAX_TCP_KEEPCNT).
 	maxProbes = 127
 )
 
@@ -46,24 +46,25 @@ type probes struct {
 	count    int // how many may remain unanswered; the kernel ignores it if there is a user timeout
 }
 
-// latestProbes returns the schedule for sockets that cannot have their own, because they inherit it from a listening socket.
-func (t TCP) latestProbes() probes { return t.probes(func(longest int) int { return longest }) }
+// fixedProbes returns the schedule without jitter, which all accepted sockets inherit from their listening socket.
+func (t TCP) fixedProbes() probes { return t.probes(func(longest int) int { return longest }) }
 
-// spreadProbes returns a schedule for one socket. Linux rounds long timers, so the connections of a fleet that fell silent together would be
-// probed in one burst. Loopback and veth drop what exceeds net.core.netdev_max_backlog, and every repetition would be such a burst again.
-func (t TCP) spreadProbes() probes {
+// jitteredProbes returns a schedule for one socket, with times that are randomly shortened by up to half. Linux rounds long timers, so
+// connections that fell silent together would otherwise be probed in one burst. Loopback and veth drop what exceeds
+// net.core.netdev_max_backlog, and every retry would be such a burst again.
+func (t TCP) jitteredProbes() probes {
 	return t.probes(func(longest int) int { return longest - rand.IntN(longest/2+1) })
 }
 
-// probes returns a schedule that ends when the peer is to be given up. choose returns a time that is at most its argument.
-func (t TCP) probes(choose func(longest int) int) probes {
-	idle := choose(seconds(t.KeepAlive))
+// probes returns a schedule that ends when the peer is to be given up. jitter may shorten a number of seconds.
+func (t TCP) probes(jitter func(longest int) int) probes {
+	idle := jitter(seconds(t.KeepAlive))
 	span := max(seconds(t.maxSilence())-idle, 1)
 	interval := divideUp(span, minProbes)
 	// With a user timeout the kernel gives up at the first probe that is due after it (tcp_keepalive_timer), so the interval must divide
 	// the span. Without one, the count makes up for any interval.
 	if t.UserTimeout == 0 {
-		interval = max(choose(min(interval, seconds(t.KeepAlive))), divideUp(span, maxProbes))
+		interval = max(jitter(min(interval, seconds(t.KeepAlive))), divideUp(span, maxProbes))
 	}
 	return probes{idle: idle, interval: interval, count: max(divideUp(span, interval), minProbes)}
 }

@@ -19,7 +19,7 @@ const everyPort = 1
 // them.
 func (o *DialOptions) prepare(fd int) {
 	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1)
-	rawSetInt(fd, unix.IPPROTO_IP, unix.IP_LOCAL_PORT_RANGE, everyPort) // doctor warns of kernels that ignore it
+	rawSetInt(fd, unix.IPPROTO_IP, unix.IP_LOCAL_PORT_RANGE, everyPort) // mqedge doctor warns of kernels that ignore it
 	o.TCP.startProbes(fd)
 	if o.TCP.UserTimeout > 0 {
 		rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, milliseconds(o.TCP.UserTimeout))
@@ -31,10 +31,10 @@ func (o *DialOptions) prepare(fd int) {
 	}
 }
 
-// startProbes turns the probes of a socket on, if there are to be any.
+// startProbes turns TCP keepalive on for a socket, unless t.KeepAlive is 0.
 func (t TCP) startProbes(fd int) {
 	if t.KeepAlive > 0 {
-		t.setProbes(fd, t.spreadProbes())
+		t.setProbes(fd, t.jitteredProbes())
 	}
 }
 
@@ -57,14 +57,15 @@ func (t TCP) adjustProbes(fd int) {
 	if suits := longest/2 <= idle && idle <= longest; err != nil || suits {
 		return
 	}
-	// The kernel goes on counting, so the many probes of a faster schedule could end the connection just when its peer returns.
-	p := t.spreadProbes()
+	// The kernel keeps its count of unanswered probes, which a faster schedule may have run up. Add that count to the limit, or the
+	// connection could end just when its peer returns.
+	p := t.jitteredProbes()
 	p.count = min(p.count+acksOf(fd).Unanswered, maxProbes)
 	t.setProbes(fd, p)
 }
 
-// Adopt applies t to a socket of another process, unless t has a user timeout. Older versions set a user timeout by default, the other
-// process may have been testing the endpoint with frequent probes, and a connection may live through many upgrades.
+// Adopt applies t to a socket that was inherited in an upgrade, unless t has a user timeout. The socket may still have the user timeout
+// that older versions set by default, even many upgrades ago, or the frequent probes with which the previous process tested the endpoint.
 func (t TCP) Adopt(fd int) {
 	if t.UserTimeout > 0 {
 		return
@@ -73,12 +74,12 @@ func (t TCP) Adopt(fd int) {
 		t.adjustProbes(fd)
 		return
 	}
-	t.startProbes(fd) // The number of probes counts from now on.
+	t.startProbes(fd) // Without the user timeout, the kernel uses TCP_KEEPCNT.
 	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, 0)
 }
 
-// listen sets the options of a listening socket. Accepted connections inherit them without system calls of their own.
-func (t TCP) listen(fd int) error {
+// setOptions sets all options of t, usually on a listening socket. Accepted connections inherit them without system calls of their own.
+func (t TCP) setOptions(fd int) error {
 	set := func(level, option, value int) error {
 		return os.NewSyscallError("setsockopt", unix.SetsockoptInt(fd, level, option, value))
 	}
@@ -86,7 +87,7 @@ func (t TCP) listen(fd int) error {
 	if t.KeepAlive == 0 {
 		return errors.Join(append(errs, set(unix.SOL_SOCKET, unix.SO_KEEPALIVE, 0))...)
 	}
-	p := t.latestProbes()
+	p := t.fixedProbes()
 	return errors.Join(append(errs,
 		set(unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, p.idle),
 		set(unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, p.interval),

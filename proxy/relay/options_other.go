@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// listen turns probes on or off for accepted connections; the system determines their times.
-func (t TCP) listen(fd int) error {
+// setOptions turns TCP keepalive on or off, usually on a listening socket. The system determines the timing of the probes.
+func (t TCP) setOptions(fd int) error {
 	on := 0
 	if t.KeepAlive > 0 {
 		on = 1
@@ -24,7 +24,7 @@ func (TCP) Adopt(int) {}
 func (o DialOptions) dialer() net.Dialer {
 	d := net.Dialer{Deadline: o.Deadline, KeepAlive: -1}
 	if o.TCP.KeepAlive > 0 {
-		p := o.TCP.spreadProbes()
+		p := o.TCP.jitteredProbes()
 		d.KeepAliveConfig = net.KeepAliveConfig{
 			Enable: true, Idle: time.Duration(p.idle) * time.Second, Interval: time.Duration(p.interval) * time.Second, Count: p.count,
 		}
@@ -35,5 +35,5 @@ func (o DialOptions) dialer() net.Dialer {
 	return d
 }
 
-// awaitsSynAck reports whether a socket that is not known to be connected still waits for the peer's answer. Only Linux can tell otherwise.
+// awaitsSynAck reports whether a connecting socket still waits for SYN-ACK. Only Linux can tell, so here the result is always true.
 func awaitsSynAck(int) bool { return true }

@@ -20,7 +20,7 @@ func TestEverySpreadScheduleGivesUpAtTheConfiguredTime(t *testing.T) {
 		{TCP{KeepAlive: 2 * time.Hour}, 7260},
 	} {
 		for range 1000 {
-			p := c.tcp.spreadProbes()
+			p := c.tcp.jitteredProbes()
 			lastProbe, end := p.idle+(p.count-1)*p.interval, p.idle+p.count*p.interval
 			if lastProbe >= c.want || end < c.want {
 				t.Fatalf("%+v: %+v sends its last probe after %d s and ends after %d s, want %d s between them", c.tcp, p, lastProbe, end, c.want)
@@ -37,7 +37,7 @@ func TestProbesAndTheirRepetitionsAreSpread(t *testing.T) {
 	tcp := TCP{KeepAlive: 30 * time.Second, ProbeFor: 15 * time.Minute}
 	first, together := make(map[int]int), make(map[probes]int)
 	for range connections {
-		p := tcp.spreadProbes()
+		p := tcp.jitteredProbes()
 		first[p.idle]++
 		together[p]++
 	}

@@ -6,19 +6,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// How a loop sends, and keeps what a socket does not accept.
+// How an event loop writes to the two sockets of a [loopPair], and buffers what a socket does not accept.
 
-// backlog holds what a socket has not accepted yet. Until it is empty the other side is not read.
+// backlog holds what a socket has not accepted yet. Until it is empty, the other side is not read (backpressure).
 type backlog struct {
-	pending   []byte // not accepted yet
+	pending   []byte
 	pipe      *pipe  // nil unless data is spliced
 	uncounted uint64 // bytes of payload that are not counted as sent yet
-	charged   int32  // to the loop's meter, for pending
+	charged   int32  // bytes charged to the memory budget for pending
 }
 
-// maxBacklog is never reached by payload, because the other side is not read meanwhile. Only replies of TLS can add
-// to the backlog. Without a limit they would pile up for a peer that requests key updates (RFC 8446 section 4.6.3)
-// and never reads.
+// maxBacklog limits the TLS replies that pile up for a peer that requests key updates (RFC 8446 section 4.6.3) and never reads. Payload
+// never reaches the limit, because of the backpressure.
 const maxBacklog = 4 * maxRead
 
 // blocked reports whether the socket has not accepted everything yet.
@@ -35,7 +34,7 @@ func (p *loopPair) countSent(s *side, n uint64) {
 	}
 	p.toClient.Add(n)
 	if c := p.options.counters; c != nil {
-		c.ToClient.addTo(partOf(p.at().index), n)
+		c.ToClient.addTo(partOf(p.owner().index), n)
 	}
 }
 
@@ -50,9 +49,9 @@ func (p *loopPair) countWritten(s *side, left int) {
 	p.countSent(s, n)
 }
 
-// send writes the staged records to s; payload is how much of them to count.
-func (p *loopPair) send(s *side, payload uint64) {
-	l := p.at()
+// sendStaged writes the TLS records in loop.staged to s. payload is the number of plaintext bytes in them.
+func (p *loopPair) sendStaged(s *side, payload uint64) {
+	l := p.owner()
 	p.write(s, l.staged, payload)
 	if cap(l.staged) > 2*maxRead {
 		l.staged = nil
@@ -60,14 +59,14 @@ func (p *loopPair) send(s *side, payload uint64) {
 	l.staged = l.staged[:0]
 }
 
-// sendCloseNotify ends the TLS stream to s. It reports whether the kernel may be holding the alert back, so that it shares a packet with
-// the FIN: a device that has closed its socket answers each packet with a reset. An abort holds nothing back, because it may end in a reset.
+// sendCloseNotify ends the TLS stream to s, and reports whether it used MSG_MORE. That flag holds the alert back to share a packet with the
+// FIN, because a device that has closed its socket answers each packet with a reset. An abort sends at once, because it may end in a reset.
 func (p *loopPair) sendCloseNotify(s *side) (heldBack bool) {
-	l := p.at()
-	s.notified = true
+	l := p.owner()
+	s.closeNotifySent = true
 	s.tls.closeNotify(l)
-	if aborted := p.ended && s.over; aborted {
-		p.send(s, 0)
+	if aborted := p.forwardingEnded && s.readEnded; aborted {
+		p.sendStaged(s, 0)
 		return false
 	}
 	p.writeWithFlags(s, l.staged, 0, unix.MSG_MORE)
@@ -75,16 +74,16 @@ func (p *loopPair) sendCloseNotify(s *side) (heldBack bool) {
 	return true
 }
 
-// write sends b, and keeps what the socket does not accept.
+// write sends b, and adds the rest to the backlog if the socket is full. payload is how many bytes of b count as payload.
 func (p *loopPair) write(s *side, b []byte, payload uint64) { p.writeWithFlags(s, b, payload, 0) }
 
 // writeWithFlags is write with flags of send(2). They do not apply to what has to wait in the backlog.
 func (p *loopPair) writeWithFlags(s *side, b []byte, payload uint64, flags uintptr) {
-	if s.broken || s.shut {
+	if s.broken || s.writeEnded {
 		return
 	}
 	if !s.blocked() {
-		n, err := p.at().kernel.writeSome(int(s.fd), b, flags)
+		n, err := p.owner().kernel.writeSome(int(s.fd), b, flags)
 		if err != nil {
 			p.writeFailed(s, err)
 			return
@@ -103,25 +102,25 @@ func (p *loopPair) writeWithFlags(s *side, b []byte, payload uint64, flags uintp
 	}
 	s.backlog.pending = append(s.backlog.pending, b...)
 	s.backlog.uncounted += payload
-	p.at().charge(&s.backlog.charged, cap(s.backlog.pending))
+	p.owner().charge(&s.backlog.charged, cap(s.backlog.pending))
 	p.watchWritable(s)
 }
 
-// watchWritable makes the loop watch for s becoming writable. It does not from the start, because every new socket is
-// writable, and the event would cost a turn.
+// watchWritable subscribes to EPOLLOUT for s. That is not done from the start, because every new socket is writable, and the event would
+// wake the loop for nothing.
 func (p *loopPair) watchWritable(s *side) {
-	i := p.number(s)
+	i := p.indexOf(s)
 	if p.watchWrites[i] {
 		return
 	}
 	p.watchWrites[i] = true
-	if err := p.at().watch(unix.EPOLL_CTL_MOD, int(s.fd), true, p.slot, i); err != nil {
+	if err := p.owner().watch(unix.EPOLL_CTL_MOD, int(s.fd), true, p.slot, i); err != nil {
 		p.writeFailed(s, os.NewSyscallError("epoll_ctl", err))
 	}
 }
 
-// number returns the index of s.
-func (p *loopPair) number(s *side) int32 {
+// indexOf returns the index of s in p.sides.
+func (p *loopPair) indexOf(s *side) int32 {
 	if s == &p.sides[upstream] {
 		return upstream
 	}
@@ -135,14 +134,14 @@ func (p *loopPair) flush(s *side) {
 		p.drainPipe(s)
 		return
 	}
-	n, err := p.at().kernel.writeSome(int(s.fd), b.pending, 0)
+	n, err := p.owner().kernel.writeSome(int(s.fd), b.pending, 0)
 	if err != nil {
 		p.writeFailed(s, err)
 		return
 	}
 	if b.pending = b.pending[n:]; len(b.pending) == 0 {
 		p.countWritten(s, 0)
-		p.at().charge(&b.charged, 0)
+		p.owner().charge(&b.charged, 0)
 		s.backlog = nil // an idle pair holds no buffer
 	}
 }
@@ -169,11 +168,11 @@ func writeSome(fd int, b []byte, flags uintptr) (n int, err error) {
 
 // writeFailed drops all output to s. The other side, and what s sent before it broke, can still end normally.
 func (p *loopPair) writeFailed(s *side, err error) {
-	p.setEnding(ending{reason: sideBroke(int(p.number(s))), err: err, silence: p.silences()})
+	p.setEnding(ending{reason: resetBy(int(p.indexOf(s))), err: err, silence: p.silences()})
 	if b := s.backlog; b != nil {
-		p.at().returnPipe(b.pipe)
-		p.at().charge(&b.charged, 0)
+		p.owner().returnPipe(b.pipe)
+		p.owner().charge(&b.charged, 0)
 	}
-	s.broken, s.shut, s.backlog = true, true, nil // how much of it arrived is not known
-	p.lingerFor(int32(ticks(p.at().relay.grace.afterError)))
+	s.broken, s.writeEnded, s.backlog = true, true, nil // the backlog is not counted, since it may not have arrived
+	p.lingerFor(int32(timeoutTicks(p.owner().relay.grace.afterError)))
 }

@@ -10,7 +10,7 @@ import (
 
 func TestALoopKeepsItsPaceForOneTick(t *testing.T) {
 	t.Parallel()
-	var p pace
+	var p turnRate
 	for _, c := range []struct {
 		tick        int64
 		turns, want int
@@ -36,12 +36,12 @@ func fewestDirectTurns(r *rests, now time.Duration) (turns int) {
 func TestAllButRestlessLoopsRestAfterAnInterruption(t *testing.T) {
 	t.Parallel()
 	var r rests
-	if got := fewestDirectTurns(&r, time.Second); got != livelyTurns {
-		t.Errorf("before an interruption, loops wait directly from %d turns, want %d", got, livelyTurns)
+	if got := fewestDirectTurns(&r, time.Second); got != minDirectTurns {
+		t.Errorf("before an interruption, loops wait directly from %d turns, want %d", got, minDirectTurns)
 	}
 	r.interrupted(time.Second)
-	r.interrupted(time.Second + restFor/2) // Another loop does not prolong the rest.
-	for after, want := range map[time.Duration]int{0: restlessTurns, restFor - 1: restlessTurns, restFor: livelyTurns} {
+	r.interrupted(time.Second + backoffTime/2) // Another loop does not prolong the backoff.
+	for after, want := range map[time.Duration]int{0: alwaysDirectTurns, backoffTime - 1: alwaysDirectTurns, backoffTime: minDirectTurns} {
 		if got := fewestDirectTurns(&r, time.Second+after); got != want {
 			t.Errorf("%v after an interruption, loops wait directly from %d turns, want %d", after, got, want)
 		}
@@ -55,7 +55,7 @@ func TestLoopsHardlyRestIfTheInterruptionsNeverEnd(t *testing.T) {
 	var r rests
 	var suspended, nextInterruption time.Duration
 	for now := time.Duration(0); now < milliseconds*time.Millisecond; now += time.Millisecond {
-		if r.resting(now) {
+		if r.backingOff(now) {
 			nextInterruption = now + 20*time.Millisecond
 		} else if now >= nextInterruption {
 			r.interrupted(now)
@@ -75,12 +75,12 @@ func TestRestsGoOnIfSomeBringPeace(t *testing.T) {
 	var r rests
 	now := time.Second
 	for i := range 100 {
-		if r.interrupted(now); !r.resting(now) {
+		if r.interrupted(now); !r.backingOff(now) {
 			t.Fatalf("interruption %d begins no rest", i)
 		}
-		now += restFor
-		if i%maxInVain == maxInVain-1 {
-			now += minPeace
+		now += backoffTime
+		if i%maxFailedBackoffs == maxFailedBackoffs-1 {
+			now += minUninterrupted
 		}
 	}
 }
@@ -90,17 +90,17 @@ func TestAnInterruptedLoopWaitsInTheNetpoller(t *testing.T) {
 	r := must.Value(New(RelayOptions{Loops: 2}))(t)
 	defer r.Close()
 	interrupted, other := r.loops[0], r.loops[1]
-	interrupted.pace.previous = livelyTurns
-	for limit := time.Now().Add(patience); other.rests.until.Load() == 0; {
+	interrupted.turnRate.previous = minDirectTurns
+	for limit := time.Now().Add(patience); other.backoff.until.Load() == 0; {
 		if time.Now().After(limit) {
 			t.Fatal("no interruption has begun a rest")
 		}
 		go runtime.GC() // A collection interrupts threads with the same signal as the monitor thread.
-		interrupted.awake, interrupted.pace.current = time.Now(), 0
+		interrupted.wokeAt, interrupted.turnRate.current = time.Now(), 0
 		interrupted.wait()
 	}
-	restEnds := r.began.Add(time.Duration(other.rests.until.Load()))
-	other.awake, other.pace.previous = restEnds.Add(-time.Millisecond), livelyTurns
+	restEnds := r.began.Add(time.Duration(other.backoff.until.Load()))
+	other.wokeAt, other.turnRate.previous = restEnds.Add(-time.Millisecond), minDirectTurns
 	other.poller.gate.setDeadline(time.Now()) // A wait in the netpoller ends at once, and clears this deadline.
 	if other.wait(); !other.poller.gate.deadline.IsZero() {
 		t.Error("another loop has waited directly during the rest")

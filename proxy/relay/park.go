@@ -7,13 +7,12 @@ import (
 	"github.com/mqedge/mqedge/internal/beat"
 )
 
-// parkInterval is how often a parked goroutine of the portable implementation continues, so that its caller can check
-// the peer.
+// parkInterval is how often Park returns outside an event loop, where it gets no socket events, so that its caller can check the peer.
 const parkInterval = time.Second
 
-// Park waits for [Conn.Wake] or for any event of the connection, such as that the peer closes it. It is for the
-// function given to [Relay.Go] for c. It may also return nil without a cause, so the caller has to check. After
-// [Conn.Abort] it returns net.ErrClosed. Deadlines of c do not apply.
+// Park waits for [Conn.Wake] or for any event of the connection, such as the peer's close. Only the function given to [Relay.Go] for c may
+// call it. It may return nil spuriously, so the caller has to check its condition. After [Conn.Abort] it returns net.ErrClosed. The
+// deadlines of c do not apply.
 func (c *Conn) Park() error {
 	if c.tcp == nil {
 		return c.socket.park()
@@ -33,7 +32,7 @@ func (c *Conn) Park() error {
 // any time, also when c is closed or relayed.
 func (c *Conn) Wake() {
 	if c.woken == nil {
-		c.socket.loop.post(message{conn: c, woken: true})
+		c.socket.loop.post(message{conn: c, wake: true})
 		return
 	}
 	beat.Wake(c.woken)

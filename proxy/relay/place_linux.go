@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// This file decides which loop carries a connection.
+// This file decides which event loop carries a connection. A pair is a relayed client with its endpoint, and a tick is 100 ms.
 //
 // With small messages, most of the CPU time goes into waking up. One loop that is awake anyway carries such messages more cheaply than two
 // loops that sleep in between. So the loops are filled in order: on a calm edge with 3,000 devices, the first loop has 2,048 pairs, the
@@ -30,7 +30,7 @@ const (
 
 	// maxShed is how many pairs a loop gives away in one tick. Each pair costs two system calls in each of the two loops.
 	maxShed = 1024
-	// regatherTicks is how long a small edge must be calm before its pairs return to the first loop.
+	// regatherTicks is how long an edge must have few pairs and little load before its pairs return to the first loop.
 	regatherTicks = int64(time.Second / tick)
 )
 
@@ -48,23 +48,23 @@ type occupancy struct {
 // countPairs changes the number of pairs of the loop and of its relay.
 func (l *loop) countPairs(n int32) {
 	l.assigned.Add(n)
-	l.relay.live.Add(int64(n))
+	l.relay.livePairs.Add(int64(n))
 }
 
-// bound returns how many pairs a loop may have: a quarter more than the average, but at least gatherPairs. For example, with 40,000 pairs
-// in four loops, the bound is 12,500. The margin keeps ordinary connects and disconnects from causing transfers between loops.
-func (r *Relay) bound() int32 {
-	return max(gatherPairs, int32(r.live.Load()*5/4/int64(len(r.loops))))
+// maxPairsPerLoop is a quarter more than the average, but at least gatherPairs. For example, with 40,000 pairs in four loops, it is 12,500.
+// The margin keeps ordinary connects and disconnects from causing transfers between loops.
+func (r *Relay) maxPairsPerLoop() int32 {
+	return max(gatherPairs, int32(r.livePairs.Load()*5/4/int64(len(r.loops))))
 }
 
 // chooseBelow returns the loop that should get more pairs, among the loops whose load is below the given load. That is the first such loop
-// with fewer than gatherPairs pairs, or else the loop with the fewest pairs. The result is nil if every loop is too busy or has reached the
-// bound.
-func (r *Relay) chooseBelow(load int32) (best *loop) {
-	fewest := r.bound()
+// with fewer than gatherPairs pairs, or else the loop with the fewest pairs. The result is nil if every loop is too busy or has reached
+// maxPairsPerLoop.
+func (r *Relay) chooseBelow(loadLimit int32) (best *loop) {
+	fewest := r.maxPairsPerLoop()
 	for _, l := range r.loops {
 		switch n := l.assigned.Load(); {
-		case l.load.Load() >= load:
+		case l.load.Load() >= loadLimit:
 		case n < gatherPairs:
 			return l
 		case n < fewest:
@@ -74,14 +74,14 @@ func (r *Relay) chooseBelow(load int32) (best *loop) {
 	return best
 }
 
-// choose returns the loop for a new pair.
+// choose returns the loop for a new pair. If chooseBelow finds none, that is the least loaded loop below maxPairsPerLoop.
 func (r *Relay) choose() *loop {
 	if l := r.chooseBelow(busyLoad); l != nil {
 		return l
 	}
-	least, bound := r.loops[0], r.bound()
+	least, maxPairs := r.loops[0], r.maxPairsPerLoop()
 	for _, l := range r.loops {
-		if l.assigned.Load() < bound && (least.assigned.Load() >= bound || l.load.Load() < least.load.Load()) {
+		if l.assigned.Load() < maxPairs && (least.assigned.Load() >= maxPairs || l.load.Load() < least.load.Load()) {
 			least = l
 		}
 	}
@@ -113,36 +113,36 @@ func (r *Relay) chooseAfterSetup(l *loop) *loop {
 	return r.prefer(l)
 }
 
-// prefer returns l, or another loop if l has reached the bound.
+// prefer returns l, or another loop if l has reached maxPairsPerLoop.
 func (r *Relay) prefer(l *loop) *loop {
-	if l.assigned.Load() < r.bound() {
+	if l.assigned.Load() < r.maxPairsPerLoop() {
 		return l
 	}
 	return r.choose()
 }
 
-// shedSurplus transfers idle pairs to a loop with spare capacity, if l has more pairs than the bound. It is called once a tick.
+// shedSurplus transfers idle pairs to a loop with spare capacity, if l exceeds maxPairsPerLoop. It is called once a tick.
 func (l *loop) shedSurplus() {
 	r := l.relay
-	n := l.assigned.Load() - r.bound()
+	n := l.assigned.Load() - r.maxPairsPerLoop()
 	if n <= 0 {
 		return
 	}
 	to := r.chooseBelow(spareLoad)
 	if to != nil && to != l {
-		l.transferSome(min(n, r.bound()-to.assigned.Load()), to, l.now-1)
+		l.transferSome(min(n, r.maxPairsPerLoop()-to.assigned.Load()), to, l.now-1)
 	}
 }
 
 // regather returns the pairs of l to the first loop, once the first loop could easily carry all pairs of the relay. Otherwise a single
 // burst would leave a small edge spread over several loops, which costs more wake-ups. It is called once a tick.
-func (l *loop) regather(ticks int64) {
+func (l *loop) regather(elapsedTicks int64) {
 	r := l.relay
 	if l.index == 0 || l.assigned.Load() == 0 || r.Live() > gatherPairs || r.totalLoad() >= spareLoad {
 		l.calmFor = 0
 		return
 	}
-	if l.calmFor += ticks; l.calmFor >= regatherTicks {
+	if l.calmFor += elapsedTicks; l.calmFor >= regatherTicks {
 		l.transferSome(maxShed, r.loops[0], math.MaxInt64)
 	}
 }
@@ -170,12 +170,12 @@ func (l *loop) transferSome(n int32, to *loop, silentSince int64) {
 func (l *loop) transfer(p *loopPair, to *loop) {
 	if p.queued { // The other loop gets an event for what is left to read.
 		p.queued = false
-		l.again = slices.DeleteFunc(l.again, func(q *loopPair) bool { return q == p })
+		l.moreToRead = slices.DeleteFunc(l.moreToRead, func(q *loopPair) bool { return q == p })
 	}
 	l.remove(p)
 	l.assigned.Add(-1)
 	to.assigned.Add(1)
-	to.post(message{pair: p, carried: true})
+	to.post(message{pair: p, wasRelayed: true})
 }
 
 func (l *loop) stats() LoopStats {

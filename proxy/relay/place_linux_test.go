@@ -162,7 +162,7 @@ func TestAPairThatGetsBytesWhileItWaitsForItsTimeoutLivesOn(t *testing.T) {
 		for range 4 * perTurn {
 			m.adopt(0)
 		}
-		for len(m.Relay.loops[0].over) == 0 {
+		for len(m.Relay.loops[0].overdue) == 0 {
 			m.step(time.Hour)
 		}
 		m.Broadcast([]byte("late"))

@@ -68,10 +68,10 @@ func awaitAnyhow(p *poller, random *rand.Rand) bool {
 		case 1:
 			events = p.pending()
 		case 2:
-			events = p.waitQuiet(time.Now().Add(time.Duration(random.IntN(100)) * time.Microsecond))
+			events = p.waitInNetpoller(time.Now().Add(time.Duration(random.IntN(100)) * time.Microsecond))
 		default:
 			p.gate.setDeadline(limit) // An earlier one would hide a loss.
-			events = p.waitQuiet(limit)
+			events = p.waitInNetpoller(limit)
 		}
 		if len(events) > 0 {
 			return true
@@ -88,7 +88,7 @@ func TestAQuietWaitEndsAtTheEarliestDeadline(t *testing.T) {
 	p.gate.setDeadline(time.Now().Add(time.Hour))
 	for range 2 {
 		deadline := time.Now().Add(5 * time.Millisecond)
-		if events := p.waitQuiet(deadline); len(events) > 0 || time.Now().Before(deadline) {
+		if events := p.waitInNetpoller(deadline); len(events) > 0 || time.Now().Before(deadline) {
 			t.Fatalf("the wait has ended %v after its deadline, with %d events", time.Since(deadline), len(events))
 		}
 	}
@@ -134,8 +134,8 @@ func TestAHandshakeLeavesTheNetpollerOnlyForASlowKey(t *testing.T) {
 	} {
 		l := &loop{poller: openPoller(t)}
 		l.poller.gate.wait(time.Now(), l.poller.hasEvents) // This opens the gate.
-		h := hooks{conn: &Conn{socket: socket{loop: l, coroutine: new(coroutine)}}}
-		key := h.guard(tls.Certificate{PrivateKey: c.key}).PrivateKey.(crypto.Signer)
+		h := handshakeHooks{conn: &Conn{socket: socket{loop: l, coroutine: new(coroutine)}}}
+		key := h.withHookedKey(tls.Certificate{PrivateKey: c.key}).PrivateKey.(crypto.Signer)
 		must.Value(key.Sign(cryptorand.Reader, make([]byte, crypto.SHA256.Size()), crypto.SHA256))(t)
 		if left := !l.poller.gate.isOpen; left != c.leaves {
 			t.Errorf("%s: the loop has left the netpoller = %v, want %v", name, left, c.leaves)

@@ -44,16 +44,16 @@ func (r *Relay) addPortable(c, u end, o Options, done func(Result)) *portablePai
 		e.conn.portable = newReceiver(e.conn.raw)
 	}
 	if o.Idle > 0 {
-		r.wheel.put(p, now+ticks(o.Idle))
+		r.wheel.schedule(p, now+timeoutTicks(o.Idle))
 	}
 	p.up = flow{
 		pair: p, src: c, dst: u,
-		last: &p.lastClient, in: &p.fromClient, out: &p.toUpstream,
+		lastReceived: &p.lastClient, in: &p.fromClient, out: &p.toUpstream,
 		closed: ClientClosed, srcBroke: ClientReset, dstBroke: UpstreamReset,
 	}
 	p.down = flow{
 		pair: p, src: u, dst: c,
-		last: &p.lastUpstream, in: &p.fromUpstream, out: &p.toClient,
+		lastReceived: &p.lastUpstream, in: &p.fromUpstream, out: &p.toClient,
 		closed: UpstreamClosed, srcBroke: UpstreamReset, dstBroke: ClientReset,
 	}
 	if o.Counters != nil {
@@ -63,8 +63,8 @@ func (r *Relay) addPortable(c, u end, o Options, done func(Result)) *portablePai
 		p.gracefulState = &gracefulState{follow: o.Follow}
 	}
 	p.running.Store(2)
-	r.live.Add(1)
-	r.pairs.Add(1)
+	r.livePairs.Add(1)
+	r.active.Add(1)
 	go p.run(&p.up)
 	go p.run(&p.down)
 	return p
@@ -74,7 +74,7 @@ func (r *Relay) addPortable(c, u end, o Options, done func(Result)) *portablePai
 func (p *portablePair) Close(why Reason) {
 	p.setReason(why, nil)
 	if p.gracefulState != nil {
-		p.gracefulState.forget()
+		p.gracefulState.cancel()
 	}
 	p.interrupt(time.Now().Add(p.relay.grace.abort))
 }
@@ -96,40 +96,40 @@ func (p *portablePair) run(f *flow) {
 	p.relay.wheel.remove(p)
 	p.client.close(!p.down.discard)
 	p.upstream.close(!p.up.discard)
-	p.relay.live.Add(-1)
+	p.relay.livePairs.Add(-1)
 	p.done(p.result(p.silences()))
-	p.relay.pairs.Done()
+	p.relay.active.Done()
 }
 
-// linger limits how long the pair may go on once a direction has ended.
-func (p *portablePair) linger(span int32) {
-	if span == 0 {
+// linger closes the pair after at most limit ticks, once a direction has ended. With 0 it does nothing.
+func (p *portablePair) linger(limit int32) {
+	if limit == 0 {
 		return
 	}
-	until := p.relay.clock.Load() + int64(span)
+	until := p.relay.clock.Load() + int64(limit)
 	if old := p.lingerUntil.Load(); old != 0 && old <= until {
 		return
 	}
 	p.lingerUntil.Store(until)
-	p.relay.wheel.put(p, p.next())
+	p.relay.wheel.schedule(p, p.nextDeadline())
 }
 
 func (p *portablePair) timer() *timer[*portablePair] { return &p.onWheel }
 
 // check implements timed.
-func (p *portablePair) check(now int64) (again int64) {
-	due := p.due(p.lastClient.Load(), p.lastUpstream.Load(), p.lingerUntil.Load())
+func (p *portablePair) check(now int64) (nextCheck int64) {
+	due := p.expiryTick(p.lastClient.Load(), p.lastUpstream.Load(), p.lingerUntil.Load())
 	if due != 0 && now >= due {
 		p.Close(IdleTimeout) // If the pair is lingering, it keeps the reason that it has already.
 		return 0
 	}
 	p.checkDeadline(now)
-	return p.next()
+	return p.nextDeadline()
 }
 
-// next returns the tick at which to check the pair, or 0 for never.
-func (p *portablePair) next() int64 {
-	due := p.due(p.lastClient.Load(), p.lastUpstream.Load(), p.lingerUntil.Load())
+// nextDeadline returns the tick of the pair's earliest timeout, or 0 if it has none.
+func (p *portablePair) nextDeadline() int64 {
+	due := p.expiryTick(p.lastClient.Load(), p.lastUpstream.Load(), p.lingerUntil.Load())
 	if p.gracefulState != nil {
 		due = earlier(due, p.gracefulState.deadline())
 	}
@@ -198,14 +198,14 @@ func (r *receiver) release() {
 
 // flow is one direction of a pair.
 type flow struct {
-	pair     *portablePair
-	src, dst end
-	last     *atomic.Int64
-	in, out  *atomic.Uint64
+	pair         *portablePair
+	src, dst     end
+	lastReceived *atomic.Int64
+	in, out      *atomic.Uint64
 
 	sharedIn, sharedOut *Counter // Nil without Options.Counters.
 
-	closed, srcBroke, dstBroke Reason
+	closed, srcBroke, dstBroke Reason // The pair's reason if src ends, if src fails, and if dst fails.
 
 	// discard is set when a write to dst has failed. The flow then reads and drops what src still sends, so that src can end normally.
 	discard bool
@@ -231,7 +231,7 @@ func (f *flow) run() {
 	case isTimeout(err): // Close has interrupted the read, and has set the reason.
 	default:
 		p.setEnding(ending{reason: f.srcBroke, err: err, silence: p.silences()})
-		p.linger(int32(ticks(p.relay.grace.afterError)))
+		p.linger(int32(timeoutTicks(p.relay.grace.afterError)))
 	}
 	ended := p.closeAtEnd(f)
 	if !f.discard {
@@ -245,37 +245,37 @@ func (f *flow) run() {
 // copy forwards bytes until src ends, and returns the error that has ended src. It never returns nil.
 func (f *flow) copy() error {
 	c := f.src.conn
-	if err := f.take(); err != nil {
+	if err := f.forwardReceived(); err != nil {
 		return err
 	}
 	for {
 		b, err := c.portable.receive()
-		c.unread, c.end = b, err
+		c.unread, c.readErr = b, err
 		if isTimeout(err) {
 			return err
 		}
-		if err := f.take(); err != nil {
+		if err := f.forwardReceived(); err != nil {
 			return err
 		}
 		c.portable.release()
 	}
 }
 
-// take forwards the bytes that have been received so far, after decrypting them if src has TLS. The first call also forwards bytes that
-// arrived together with the handshake.
-func (f *flow) take() error {
+// forwardReceived forwards the bytes that have been received so far, after decrypting them if src has TLS. The first call also forwards
+// bytes that arrived together with the handshake.
+func (f *flow) forwardReceived() error {
 	c := f.src.conn
-	if f.src.tls == nil {
+	if f.src.std == nil {
 		if len(c.unread) > 0 {
 			f.forward(c.unread)
 			c.unread = nil
 		}
-		return c.end
+		return c.readErr
 	}
 	buf := buffers.Get().(*[bufferSize]byte)
 	defer buffers.Put(buf)
 	for {
-		n, err := f.src.tls.Read(buf[:])
+		n, err := f.src.std.Read(buf[:])
 		if n > 0 {
 			f.forward(buf[:n])
 		}
@@ -299,11 +299,11 @@ func streamEnd(err error) error {
 
 func (f *flow) forward(b []byte) {
 	if f.pair.gracefulState != nil {
-		if b = f.pair.show(f.from(), b); len(b) == 0 {
+		if b = f.pair.showFollower(f.from(), b); len(b) == 0 {
 			return
 		}
 	}
-	f.last.Store(f.pair.relay.clock.Load())
+	f.lastReceived.Store(f.pair.relay.clock.Load())
 	f.in.Add(uint64(len(b)))
 	if f.sharedIn != nil {
 		f.sharedIn.Add(uint64(len(b)))
@@ -327,7 +327,7 @@ func (f *flow) deliver(b []byte) {
 	f.discard = true
 	if !isTimeout(err) {
 		f.pair.setEnding(ending{reason: f.dstBroke, err: err, silence: f.pair.silences()})
-		f.pair.linger(int32(ticks(f.pair.relay.grace.afterError)))
+		f.pair.linger(int32(timeoutTicks(f.pair.relay.grace.afterError)))
 	}
 }
 
@@ -353,16 +353,16 @@ func (c *Conn) writeOrTry(p []byte) (int, error) {
 func isTimeout(err error) bool { return errors.Is(err, os.ErrDeadlineExceeded) }
 
 func (e end) Write(p []byte) (int, error) {
-	if e.tls != nil {
-		return e.tls.Write(p)
+	if e.std != nil {
+		return e.std.Write(p)
 	}
 	return e.conn.Write(p)
 }
 
 // closeWrite ends the stream: with close_notify if there is TLS (RFC 8446 section 6.1), then FIN.
 func (e end) closeWrite() {
-	if e.tls != nil {
-		e.tls.CloseWrite()
+	if e.std != nil {
+		e.std.CloseWrite()
 	}
 	e.conn.CloseWrite()
 }
@@ -373,8 +373,8 @@ func (e end) close(complete bool) {
 	switch {
 	case !complete:
 		e.conn.Reset()
-	case e.tls != nil:
-		e.tls.Close()
+	case e.std != nil:
+		e.std.Close()
 	default:
 		e.conn.Close()
 	}
@@ -382,9 +382,9 @@ func (e end) close(complete bool) {
 
 func (p *portablePair) silences() silences {
 	now := p.relay.clock.Load()
-	s := silences{client: span(now - p.lastClient.Load())}
+	s := silences{client: ticksToDuration(now - p.lastClient.Load())}
 	if clientIsBehind := p.fromUpstream.Load() > p.toClient.Load(); !clientIsBehind {
-		s.upstream = span(now - p.lastUpstream.Load())
+		s.upstream = ticksToDuration(now - p.lastUpstream.Load())
 	}
 	return s
 }

@@ -5,18 +5,18 @@ import "math"
 // When the TCP keepalive probes of an endpoint's socket are set up.
 //
 // Setting them up takes four system calls, which are about 5 % of the CPU time of a connection without TLS. The first probe is not due for
-// many seconds, so a login leaves those calls to the loop's next sweep, which comes within about five seconds. A device that connects,
+// many seconds, so a login leaves those calls to [loop.sweep], which visits every pair about every five seconds. A device that connects,
 // publishes and closes usually never causes them, and in a reconnect storm most of them come after the logins. The first probe is not
 // delayed, because Linux counts the silence from the last packet and not from the call.
 //
-// Only a loop's sweep makes up for the calls. So a socket that goes anywhere else, such as to another loop, to the next process or to a
+// Only the original loop knows the schedule. So a socket that goes anywhere else, such as to another loop, to the next process or to a
 // live move, gets its probes at that moment.
 
 // minPostponedIdle is the shortest silence before the first probe, in seconds, for which the setup of the probes is postponed. It leaves
 // time for two sweeps.
 const minPostponedIdle = 10
 
-// postponedProbes is a schedule of [probes] that a socket does not have yet. It is small, because a loop has one for each slot. The zero
+// postponedProbes is a schedule of [probes] that a socket does not have yet. It is small, because a loop stores one for each pair. The zero
 // value means that nothing is postponed.
 type postponedProbes struct{ idle, interval, count uint16 }
 
@@ -26,7 +26,7 @@ func (t TCP) postponeProbes() postponedProbes {
 	if t.KeepAlive == 0 || t.UserTimeout > 0 {
 		return postponedProbes{}
 	}
-	p := t.spreadProbes()
+	p := t.jitteredProbes()
 	if p.idle < minPostponedIdle || max(p.idle, p.interval) > math.MaxUint16 {
 		return postponedProbes{}
 	}
@@ -49,5 +49,5 @@ func (p *postponedProbes) start(fd int) {
 
 // startProbes sets up the probes to the endpoint of a pair that the loop carries, if that was postponed.
 func (l *loop) startProbes(p *loopPair) {
-	l.postponed[p.slot].start(int(p.sides[upstream].fd))
+	l.postponedProbes[p.slot].start(int(p.sides[upstream].fd))
 }

@@ -71,9 +71,9 @@ func TestTheSweepSetsUpPostponedProbes(t *testing.T) {
 // inLoop runs f in the pair's loop, so that no sweep can come between its steps.
 func (p postponedPair) inLoop(f func(*loop, *loopPair)) {
 	pair, done := p.pair.(*loopPair), make(chan struct{})
-	pair.at().post(message{call: func() {
+	pair.owner().post(message{call: func() {
 		defer close(done)
-		f(pair.at(), pair)
+		f(pair.owner(), pair)
 	}})
 	<-done
 }
@@ -81,7 +81,7 @@ func (p postponedPair) inLoop(f func(*loop, *loopPair)) {
 // postponeAgain undoes what a sweep may have done already.
 func (p postponedPair) postponeAgain(l *loop, pair *loopPair) {
 	rawSetInt(p.endpoint.socket.fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 0)
-	l.postponed[pair.slot] = usualProbes.postponeProbes()
+	l.postponedProbes[pair.slot] = usualProbes.postponeProbes()
 }
 
 func TestAPairThatLeavesItsLoopGetsItsProbes(t *testing.T) {
@@ -127,7 +127,7 @@ func TestASocketThatJoinsAGroupGetsItsProbes(t *testing.T) {
 	defer ln.Close()
 	dialledWith(t, 1, ln.Addr().String(), DialOptions{TCP: usualProbes}, func(u *Conn, err error) {
 		if err == nil {
-			_, err = u.fd() // A group gets the socket of a stream in this way.
+			_, err = u.fdForLoop() // A group gets the socket of a stream in this way.
 		}
 		if err != nil {
 			t.Error(err)

@@ -7,13 +7,14 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// laterSwitch is for a TLS 1.3 connection to an endpoint. Session tickets follow the handshake, and only crypto/tls can
-// store them. So it handles the records until the first payload, such as the endpoint's CONNACK.
+// laterSwitch is the state of a TLS 1.3 connection to an endpoint until the record switch, at which package record takes over from
+// crypto/tls. Session tickets follow the handshake, and only crypto/tls can store them. So the switch waits for the first payload, such as
+// the endpoint's CONNACK.
 type laterSwitch struct {
-	secrets record.Secrets
-	sent    uint64 // records since the handshake
-	last    []byte // the record that was received last
-	tries   int
+	secrets            record.Secrets
+	sent               uint64 // the number of records sent since the handshake
+	lastReceivedRecord []byte
+	tries              int
 }
 
 // maxTries limits the attempts to switch. None can succeed if the endpoint has changed its keys.
@@ -21,7 +22,7 @@ const maxTries = 8
 
 // switchLater returns what the connection needs for a later switch, or nil if crypto/tls has to keep the records.
 func (s *secrets) switchLater(state tls.ConnectionState, t *transcript) *transcript {
-	if !record.EndsInHandshake(state.CipherSuite, s.handshake, t.written) {
+	if !record.EndsInHandshake(state.CipherSuite, s.handshake, t.lastSentRecord) {
 		return nil // Counting the sent records from zero could repeat a nonce.
 	}
 	return &transcript{later: &laterSwitch{
@@ -29,26 +30,26 @@ func (s *secrets) switchLater(state tls.ConnectionState, t *transcript) *transcr
 	}}
 }
 
-// received stores bytes of a record. first is set for those that begin it.
-func (l *laterSwitch) received(b []byte, first bool) {
+// received collects the bytes of the latest record. l may be nil.
+func (l *laterSwitch) received(b []byte, beginsRecord bool) {
 	if l == nil {
 		return
 	}
-	if first {
-		l.last = l.last[:0]
+	if beginsRecord {
+		l.lastReceivedRecord = l.lastReceivedRecord[:0]
 	}
-	l.last = append(l.last, b...)
+	l.lastReceivedRecord = append(l.lastReceivedRecord, b...)
 }
 
-// switchRecords returns the record layer that replaces c's tls.Conn, or nil. If it does, the tls.Conn must not be used any more,
-// except to read the payload that it has decrypted already.
+// switchRecords returns the record layer that replaces c's tls.Conn, or nil if the switch is not possible now. After a switch, the tls.Conn
+// must not be used any more, except to read the payload that it has decrypted already.
 func (c *Conn) switchRecords() *record.State {
 	t := c.handshake
-	if t == nil || t.have > 0 || t.left > 0 || t.protected == 0 { // inside a record, or before the first
+	if t == nil || t.headerRead > 0 || t.bodyLeft > 0 || t.encryptedRecords == 0 { // inside a record, or before the first
 		return nil
 	}
 	rec, err := record.New(t.later.secrets)
-	if err == nil && rec.ContinueClient(uint64(t.protected), t.later.sent, t.later.last) {
+	if err == nil && rec.ContinueClient(uint64(t.encryptedRecords), t.later.sent, t.later.lastReceivedRecord) {
 		c.handshake = nil
 		return rec
 	}
@@ -58,10 +59,10 @@ func (c *Conn) switchRecords() *record.State {
 	return nil
 }
 
-// switchRecords returns e with the record layer that replaces its tls.Conn, if that has received payload. c belongs to a relay
-// from then on.
+// switchRecords returns e with its tls.Conn replaced by package record if that is possible now, and otherwise unchanged. After a switch,
+// only the relay may read e.conn.
 func (e end) switchRecords() end {
-	if e.tls == nil {
+	if e.std == nil {
 		return e
 	}
 	c := e.conn
@@ -70,12 +71,12 @@ func (e end) switchRecords() end {
 		return e
 	}
 	unread := c.unread
-	c.unread, c.relayed = nil, true // reads end with errNoData
-	plain, err := io.ReadAll(e.tls)
+	c.unread, c.relayed = nil, true // ReadAll gets only what crypto/tls has buffered, and then errNoData.
+	plain, err := io.ReadAll(e.std)
 	if c.unread = unread; err == errNoData {
 		err = nil
 	}
-	return end{conn: c, ours: &TLS{Conn: c, rec: rec, plain: plain, err: err}}
+	return end{conn: c, switched: &TLS{Conn: c, rec: rec, plain: plain, err: err}}
 }
 
 func countRecords(b []byte) (n uint64) {

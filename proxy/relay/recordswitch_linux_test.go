@@ -117,7 +117,7 @@ func TestALoopSwitchesTheRecordsOfATLS13Endpoint(t *testing.T) {
 				t.Fatalf("%q came back, %v", got, err)
 			}
 			g.do(t, func() {
-				if ours := h.Stream.(*loopStream).tls.own != nil; ours != (i > 0) {
+				if ours := h.Stream.(*loopStream).tls.records != nil; ours != (i > 0) {
 					t.Errorf("round %d, after %q: switched: %v", round, text, ours)
 				}
 			})
@@ -161,7 +161,7 @@ func TestAnEndpointOfTLS13ThatHasAnsweredTheSetupNeedsNoCryptoTLS(t *testing.T) 
 		must.Succeed(t, err)
 		expect(t, device, ", and more")
 		r.loops[0].runIn(func() {
-			if pair.(*loopPair).sides[upstream].tls.own == nil {
+			if pair.(*loopPair).sides[upstream].tls.records == nil {
 				t.Errorf("round %d: crypto/tls still handles the records", round)
 			}
 		})

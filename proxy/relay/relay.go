@@ -15,11 +15,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// tick is the resolution of idle times and timestamps.
+// tick is the unit of the relay's timestamps and timeouts. A timestamp is the number of ticks since Relay.began.
 const tick = 100 * time.Millisecond
 
-// beatTicks is the interval of work that can wait. Its multiples are the moments at which the rest of an idle process wakes.
-const beatTicks = int64(beat.IdleInterval / tick)
+// idleWakeTicks is the interval of work that can wait. At its multiples, the rest of an idle process wakes up too; see package beat.
+const idleWakeTicks = int64(beat.IdleInterval / tick)
 
 // Reason says why a pair ended.
 type Reason string
@@ -33,16 +33,14 @@ const (
 	InternalError  Reason = "internal_error"  // code that works only for this connection has panicked
 )
 
-// Options say how one pair is relayed. The zero value relays until both ends
-// have closed.
+// Options say how one [Pair] is relayed. The zero value relays until both ends have closed.
 type Options struct {
 	// Idle is how long the pair may carry nothing; zero means for ever. Its resolution is 100 ms.
 	Idle time.Duration
 	// IdleClient makes only bytes from the client count against Idle, as MQTT 5.0 section 3.1.2.10 requires of a
 	// server.
 	IdleClient bool
-	// Linger bounds how long one direction may outlive the other; zero means
-	// as long as Idle allows, which is what half-close needs.
+	// Linger limits how long one direction may continue after the other has ended. Zero leaves only Idle, as half-close requires.
 	Linger time.Duration
 	// Follow, if not nil, is shown the bytes of both directions before they are sent, in that order.
 	// [Pair.CloseGracefully] and the counting of messages need it. Only the pair may use it until done is called.
@@ -51,20 +49,20 @@ type Options struct {
 	Counters *Counters
 }
 
-// Result is what became of a pair.
+// Result describes a pair that has ended.
 type Result struct {
 	Reason Reason
 	Err    error // what broke, for ClientReset and UpstreamReset
 	// ClientSilence is how long the client had sent nothing when a side ended, or else when the pair was closed. Its resolution is 100 ms.
 	ClientSilence time.Duration
-	// UpstreamSilence is the same for the endpoint. It is 0 if bytes were waiting for the client, because the endpoint may not be read then.
+	// UpstreamSilence is the same for the endpoint. It is 0 if bytes were waiting for the client, because backpressure then stops reads.
 	UpstreamSilence time.Duration
 
 	FromClient, ToUpstream uint64 // bytes of payload, client to endpoint
 	FromUpstream, ToClient uint64 // bytes of payload, endpoint to client; the final packet of a graceful close counts as ToClient
 }
 
-// Pair is a client and its endpoint while they are relayed.
+// Pair is a client's connection and the connection to its endpoint, while the relay copies bytes between them.
 type Pair interface {
 	// Bytes returns how many bytes of payload came from the client and how many
 	// went to it so far.
@@ -72,24 +70,23 @@ type Pair interface {
 	// Close ends the pair for the given reason. A write in progress may take another second. Close does not wait;
 	// done is called when both ends are closed. Only the first reason counts.
 	//
-	// However a pair ends, an end that has not accepted all bytes that were taken for it is reset.
+	// Whenever a pair ends with unsent bytes for a peer, that peer gets a TCP reset.
 	Close(why Reason)
-	// CloseGracefully ends the pair for the given reason, and sends final (nil for nothing) as the last bytes to the
-	// client. It does so as soon as the endpoint's stream is between two packets and no QoS 2 exchange is open. It
-	// waits for an open exchange until maxWait is over or the endpoint has closed, and then for at most another
-	// second for the packet boundary. After that the pair is closed without final, which is never sent within a
-	// packet. Both ends get close_notify and FIN. What they send afterwards is read and dropped for at most a second,
-	// because closing a socket with unread bytes would destroy final on its way. If the endpoint has not yet accepted
-	// what the client sent before, it gets five seconds to do so.
+	// CloseGracefully ends the pair for the given reason, and sends final (nil for nothing) as the last bytes to the client. It does so as
+	// soon as the endpoint's stream is between two packets and no QoS 2 exchange is open. It waits for an open exchange until maxWait is
+	// over or the endpoint has closed, and then at most another second for the packet boundary. After that it closes without final.
 	//
-	// CloseGracefully does not wait; done is called as with Close. The first call of it or of Close determines the
-	// reason, also if an end closes meanwhile. The first call of it determines final, which must not change until
-	// done is called; many pairs may share it. The shortest maxWait counts. Close ends a graceful close at once. The
-	// resolution of time is 100 ms. Without Options.Follow it is the same as Close.
+	// Both peers get close_notify and FIN. What they send afterwards is read and dropped for at most a second, because closing a socket
+	// with unread bytes sends a reset, which could destroy final. An endpoint that has not yet accepted all of the client's bytes gets five
+	// seconds to do so.
+	//
+	// CloseGracefully does not wait; done is called as with Close. With repeated calls, the first reason, the first final and the earliest
+	// deadline count. The reason stays even if a peer closes meanwhile. Close cuts a graceful close short. final must not change until done
+	// is called; many pairs may share it. The resolution of time is 100 ms. Without Options.Follow, CloseGracefully is the same as Close.
 	CloseGracefully(why Reason, final []byte, maxWait time.Duration)
 }
 
-// The sides of a pair.
+// The indexes of the two sides of a pair. upstream is the endpoint's side.
 const (
 	client   = 0
 	upstream = 1
@@ -97,12 +94,12 @@ const (
 
 // Relay carries pairs of connections. Create it with [New]; it works while [Relay.Run] runs.
 type Relay struct {
-	options RelayOptions
-	began   time.Time
-	grace   graceTimes
-	loops   []*loop        // empty in the portable implementation
-	pairs   sync.WaitGroup // and streams, and what Go runs
-	live    atomic.Int64
+	options   RelayOptions
+	began     time.Time
+	grace     graceTimes
+	loops     []*loop        // empty in the portable implementation
+	active    sync.WaitGroup // counts pairs, streams and setups; Run waits for it
+	livePairs atomic.Int64
 
 	budget *budget.Budget
 
@@ -117,9 +114,9 @@ type Relay struct {
 // RelayOptions configure a relay.
 type RelayOptions struct {
 	// Loops is the number of event loops on Linux. Zero selects the portable implementation, which is the only one
-	// elsewhere. GOMAXPROCS should be greater, because a loop with much traffic keeps its processor while it waits.
+	// elsewhere. GOMAXPROCS should exceed Loops, because a busy loop keeps its Go processor (P) while it waits.
 	Loops int
-	// OnStall is called once for each turn of a loop that takes longer than a second, while it still lasts.
+	// OnStall is called once for each turn (iteration) of a loop that takes longer than a second, while that turn still lasts.
 	OnStall func(loop int, since time.Duration)
 	// Guard recovers the panics of a pair's [Follower] and [Rewriter], and the pair then ends with [InternalError]. With nil they end the
 	// process.
@@ -170,7 +167,7 @@ func (r *Relay) Run(ctx context.Context) error {
 		case <-done:
 			done = nil
 			go func() {
-				r.pairs.Wait()
+				r.active.Wait()
 				close(drained)
 			}()
 		case <-drained:
@@ -190,7 +187,7 @@ func (r *Relay) Guard() *panics.Guard { return r.options.Guard }
 // tick converts a time to the unit of all timestamps and deadlines.
 func (r *Relay) tick(now time.Time) int64 { return int64(now.Sub(r.began) / tick) }
 
-// Stuck returns how long a loop has been in a turn that takes too long, or zero.
+// Stuck returns the duration of the longest current turn of any loop, or zero if that is below one second.
 func (r *Relay) Stuck() time.Duration {
 	longest := time.Duration(0)
 	for _, l := range r.loops {
@@ -200,7 +197,7 @@ func (r *Relay) Stuck() time.Duration {
 }
 
 // Live returns how many pairs are carried. Streams do not count.
-func (r *Relay) Live() int { return int(r.live.Load()) }
+func (r *Relay) Live() int { return int(r.livePairs.Load()) }
 
 // LoopStats describe an event loop.
 type LoopStats struct {
@@ -219,15 +216,15 @@ func (r *Relay) LoopStats() []LoopStats {
 
 var errNotRelayConn = errors.New("relay: the connection is neither a *relay.Conn nor a *relay.TLS or *tls.Conn over one")
 
-// Go runs f, which sets up a connection before [Relay.Add] or [Group.Add]. It may block only by reading and writing c
-// and what it dials through c. [Conn.Abort] ends such waits.
+// Go starts f, the setup of a connection, which is the code that runs before [Relay.Add] or [Group.Add]. f may run in an event loop, so it
+// may block only in the methods of c and of connections that it dials through c. [Conn.Abort] ends such waits.
 func (r *Relay) Go(c *Conn, f func()) {
-	r.pairs.Add(1)
+	r.active.Add(1)
 	r.budget.AddStarting(1)
 	if c.tcp != nil {
 		c.waits = new(Waits)
 		go func() {
-			defer r.pairs.Done()
+			defer r.active.Done()
 			defer r.budget.AddStarting(-1)
 			f()
 		}()
@@ -251,7 +248,7 @@ func (r *Relay) Add(client, upstream net.Conn, o Options, done func(Result)) (Pa
 	return r.addPortable(c, u, o, done), nil
 }
 
-// pairState is what both implementations keep of a pair.
+// pairState is the part of a pair that the event loops and the portable implementation have in common.
 type pairState struct {
 	options pairOptions
 	done    func(Result)
@@ -259,37 +256,37 @@ type pairState struct {
 	fromClient, toUpstream atomic.Uint64
 	fromUpstream, toClient atomic.Uint64
 
-	ending atomic.Pointer[ending] // the first that applies
+	ending atomic.Pointer[ending] // why the pair ends; only the first value is stored
 }
 
 // pairOptions are Options in a compact form, since each pair has them.
 type pairOptions struct {
 	counters     *Counters
-	idle, linger int32 // ticks; 0 means for ever; idle is negative if only the client's bytes count
+	idle, linger int32 // in ticks; 0 means no limit; idle is negated for Options.IdleClient
 }
 
 type ending struct {
 	reason  Reason
 	err     error
-	silence silences // The client's may be unknownSilence, and then neither is known.
+	silence silences // If silence.client is unknownSilence, neither value is known.
 }
 
 // silences has the ClientSilence and the UpstreamSilence of a [Result].
 type silences struct{ client, upstream time.Duration }
 
-// unknownSilence is for endings that are set where the times of the pair cannot be read.
+// unknownSilence marks an ending that was stored without reading the pair's timestamps, as by Close from another goroutine.
 const unknownSilence = -1
 
 func newPairState(o Options, done func(Result)) pairState {
 	t := pairOptions{counters: o.Counters}
 	if o.Idle > 0 {
-		t.idle = int32(min(ticks(o.Idle), math.MaxInt32))
+		t.idle = int32(min(timeoutTicks(o.Idle), math.MaxInt32))
 		if o.IdleClient {
 			t.idle = -t.idle
 		}
 	}
 	if o.Linger > 0 {
-		t.linger = int32(min(ticks(o.Linger), math.MaxInt32))
+		t.linger = int32(min(timeoutTicks(o.Linger), math.MaxInt32))
 	}
 	return pairState{options: t, done: done}
 }
@@ -322,7 +319,7 @@ func (l *pairState) setEnding(e ending) {
 	}
 }
 
-// result takes the silences until now, which count unless the ending has its own.
+// result returns the Result of a pair that has ended. It uses silence only if the ending has no silences of its own.
 func (l *pairState) result(silence silences) Result {
 	e := l.ending.Load()
 	if e.silence.client != unknownSilence {
@@ -335,18 +332,18 @@ func (l *pairState) result(silence silences) Result {
 	}
 }
 
-// ticks rounds up and adds one, since part of the current tick is over.
-func ticks(d time.Duration) int64 { return int64((d+tick-1)/tick) + 1 }
+// timeoutTicks converts a timeout to ticks. It rounds up and adds one, since part of the current tick is over.
+func timeoutTicks(d time.Duration) int64 { return int64((d+tick-1)/tick) + 1 }
 
-// due returns the tick at which the idle time or the linger time ends, or 0 for never.
-func (l *pairState) due(lastClient, lastUpstream, linger int64) int64 {
+// expiryTick returns the tick at which the idle timeout or the linger time ends, or 0 for never. The arguments are ticks too.
+func (l *pairState) expiryTick(lastClient, lastUpstream, lingerUntil int64) int64 {
 	switch idle := int64(l.options.idle); {
 	case idle > 0:
-		return earlier(linger, max(lastClient, lastUpstream)+idle)
+		return earlier(lingerUntil, max(lastClient, lastUpstream)+idle)
 	case idle < 0:
-		return earlier(linger, lastClient-idle)
+		return earlier(lingerUntil, lastClient-idle)
 	}
-	return linger
+	return lingerUntil
 }
 
 // earlier returns the earlier of two ticks, where 0 means never.

@@ -7,10 +7,12 @@ import (
 	"golang.org/x/crypto/cryptobyte"
 )
 
-// A resumed TLS 1.2 session keeps its master secret, but crypto/tls logs the secret only in full handshakes. So it is also
-// stored in SessionState.Extra: in the ticket of a client, and in the cache for endpoints. Sessions from earlier builds
-// and from connections with Go's record layer lack that entry, so their secret is read from the encoded session. The entry
-// still comes first and is always written, because Go may change its encoding, and released versions read only the entry.
+// Package record needs the master secret to take over a TLS 1.2 connection. A resumed session keeps its master secret, but crypto/tls logs
+// it only in full handshakes. So mqedge adds the secret to SessionState.Extra, both in clients' tickets and in the cache for endpoints.
+//
+// Sessions from earlier builds, and from connections that stayed with crypto/tls, lack that entry. Their secret is read from Go's encoding
+// of the session instead. The entry is still preferred and always written, because Go may change its encoding, and released versions of
+// mqedge read only the entry.
 
 // masterEntry is the prefix of the entry in SessionState.Extra, which may have other entries.
 const masterEntry = "mqedge tls12 "
@@ -22,7 +24,7 @@ func (s *secrets) addTo(session *tls.SessionState) {
 	}
 }
 
-// takeFrom gets the master secret from a session that may be resumed. If it is not resumed, another one is logged.
+// takeFrom gets the master secret from a session that may be resumed. If it is not resumed, the key log replaces the secret.
 func (s *secrets) takeFrom(session *tls.SessionState) {
 	s.offered = session
 	for _, entry := range session.Extra {
@@ -55,7 +57,7 @@ func encodedMaster(session *tls.SessionState) []byte {
 	return master
 }
 
-// sessionCache is a cache as one connection to an endpoint uses it. It stores the master secret in sessions.
+// sessionCache wraps the shared cache for one connection to an endpoint. It stores the master secret in sessions, and reads it back.
 type sessionCache struct {
 	tls.ClientSessionCache
 	secrets *secrets

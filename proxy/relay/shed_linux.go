@@ -6,13 +6,13 @@ import (
 	"slices"
 )
 
-// This file decides how a full loop shares its work with other loops.
+// This file decides how a full event loop, one whose load has reached fullLoad, transfers some of its pairs (see [Pair]) to other loops.
 //
 // A few pairs often cause most of the load, such as the consumers of a back end among thousands of quiet devices. Moving arbitrary pairs
 // would then hardly help. So a full loop measures the work of each pair for one tick, and then divides the pairs by their work between
 // itself and the loop with the least load.
 //
-// The busiest pair stays, and its neighbours leave instead. Otherwise a client that fills a core by itself would be passed from loop to
+// The busiest pair stays, and other pairs leave instead. Otherwise a client that fills a core by itself would be passed from loop to
 // loop forever.
 
 const (
@@ -42,10 +42,10 @@ func (s *workSample) countStream(bytes int) {
 	}
 }
 
-// leavers returns the pairs that a full loop should give to a loop whose load is otherLoad, the busiest first. It visits the pairs from the
-// busiest down, and gives each pair to the loop that has less work so far. For example, if the other loop is idle and the pairs have the
-// work 500, 300, 200 and 100, the pairs with 300 and 200 leave.
-func (s *workSample) leavers(otherLoad int32) (leavers []*loopPair) {
+// pairsToShed returns the pairs that a full loop should give to a loop whose load is otherLoad (in thousandths), the busiest first. It
+// visits the pairs from the busiest down, and gives each pair to the loop that has less work so far. For example, if the other loop is idle
+// and the pairs have the work 500, 300, 200 and 100, the pairs with 300 and 200 leave.
+func (s *workSample) pairsToShed(otherLoad int32) (leaving []*loopPair) {
 	total := s.streams
 	for _, work := range s.pairs {
 		total += work
@@ -62,9 +62,9 @@ func (s *workSample) leavers(otherLoad int32) (leavers []*loopPair) {
 			continue
 		}
 		there += work
-		leavers = append(leavers, p)
+		leaving = append(leaving, p)
 	}
-	return leavers
+	return leaving
 }
 
 // shedWork is called once a tick. If l is full and a different loop has spare capacity, one call begins a sample, and the next call
@@ -75,24 +75,24 @@ func (l *loop) shedWork() {
 	if l.load.Load() < fullLoad {
 		return
 	}
-	to := l.relay.chooseHelper(l.now)
+	to := l.relay.chooseLeastLoaded(l.now)
 	if to == nil {
 		return
 	}
 	maps.DeleteFunc(sample.pairs, func(p *loopPair, _ int) bool { return !l.carries(p) })
-	leavers := sample.leavers(to.load.Load())
-	if len(leavers) == 0 || !to.claim(l.now) {
+	leaving := sample.pairsToShed(to.load.Load())
+	if len(leaving) == 0 || !to.claim(l.now) {
 		l.sample.pairs = make(map[*loopPair]int)
 		return
 	}
-	for _, p := range takeFirst(&leavers, maxShed) {
+	for _, p := range takeFirst(&leaving, maxShed) {
 		l.transfer(p, to)
 	}
 }
 
-// chooseHelper returns the unclaimed loop with the least load, or nil if no loop has spare capacity. It ignores how many pairs a loop has,
-// because a loop with too many pairs passes idle pairs on in shedSurplus.
-func (r *Relay) chooseHelper(now int64) (best *loop) {
+// chooseLeastLoaded returns the unclaimed loop with the least load, or nil if no loop has spare capacity. It ignores how many pairs a loop
+// has, because a loop with too many pairs passes idle pairs on in shedSurplus.
+func (r *Relay) chooseLeastLoaded(now int64) (best *loop) {
 	least := int32(spareLoad)
 	for _, l := range r.loops {
 		if load := l.load.Load(); load < least && now >= l.claimedUntil.Load() {

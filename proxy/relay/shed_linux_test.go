@@ -35,7 +35,7 @@ func (m *rigged) chatter(random *rand.Rand, n int) {
 
 func loopsOf(pairs []Pair) (indexes []int) {
 	for _, p := range pairs {
-		indexes = append(indexes, p.(*loopPair).at().index)
+		indexes = append(indexes, p.(*loopPair).owner().index)
 	}
 	return indexes
 }
@@ -123,7 +123,7 @@ func TestOnlyBusierStreamsDisplaceTheBusiestPair(t *testing.T) {
 	t.Parallel()
 	for streams, want := range map[int]int{0: 0, 1000: 0, 9000: 1} {
 		sample := workSample{pairs: map[*loopPair]int{new(loopPair): 5000}, streams: streams}
-		if got := len(sample.leavers(0)); got != want {
+		if got := len(sample.pairsToShed(0)); got != want {
 			t.Errorf("beside streams with the work %d, %d pairs leave, want %d", streams, got, want)
 		}
 	}

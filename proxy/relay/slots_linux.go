@@ -6,20 +6,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// How a loop finds the owner of an event.
+// How an event loop finds the owner of an epoll event.
 //
-// An event carries a slot of loop.pairs and a side. The sockets of a coroutine already get the slot and the sides that their pair will
-// have, so that epoll need not be told when the setup is over. Until then the slot is reserved: it is neither free nor has a pair.
+// An event carries a slot, which is an index into loop.pairs, and a side, which is client or upstream. While a coroutine sets a connection
+// up, its sockets already get the slot and the sides that their [Pair] will have. That saves calls of epoll_ctl when the setup is over.
+// Until then the slot is reserved: it is not free, but has no pair.
 
-// slotSide is what an event says about its socket.
 type slotSide struct{ slot, side int32 }
 
-// takeSlot returns a slot that is no longer free.
+// takeSlot reserves a free slot, or adds a new one.
 func (l *loop) takeSlot() int32 {
 	n := len(l.free)
 	if n == 0 {
 		l.pairs = append(l.pairs, nil)
-		l.postponed = append(l.postponed, postponedProbes{})
+		l.postponedProbes = append(l.postponedProbes, postponedProbes{})
 		return int32(len(l.pairs) - 1)
 	}
 	slot := l.free[n-1]
@@ -28,7 +28,7 @@ func (l *loop) takeSlot() int32 {
 }
 
 // register makes the loop watch s. It watches for writes only if someone waits for them: a new socket is writable,
-// and the event would cost the loop a turn.
+// and the event would wake the loop for nothing.
 func (l *loop) register(s *socket, watchWrites bool) error {
 	op := unix.EPOLL_CTL_MOD
 	if s.slot < 0 {
@@ -45,15 +45,15 @@ func (l *loop) register(s *socket, watchWrites bool) error {
 
 // reserveSlot gives s its slot and side. A dialled socket shares the slot of its client if it can.
 func (l *loop) reserveSlot(s *socket) {
-	accepted := s // It has no coroutine while it waits for the turn of its handshake.
+	clientSocket := s // A client's socket has no coroutine while it waits in a handshakeQueue.
 	if s.coroutine != nil {
-		accepted = &s.coroutine.conn.socket
+		clientSocket = &s.coroutine.conn.socket
 	}
 	switch {
-	case s == accepted:
+	case s == clientSocket:
 		s.slot, s.side = l.takeSlot(), client
-	case accepted.slot >= 0 && l.sockets[slotSide{accepted.slot, upstream}] == nil:
-		s.slot, s.side = accepted.slot, upstream
+	case clientSocket.slot >= 0 && l.sockets[slotSide{clientSocket.slot, upstream}] == nil:
+		s.slot, s.side = clientSocket.slot, upstream
 	default:
 		s.slot, s.side = l.takeSlot(), upstream
 	}
@@ -61,7 +61,7 @@ func (l *loop) reserveSlot(s *socket) {
 	l.generations.renew(s.slot, s.side)
 }
 
-// forget removes s from the loop's table. It reports whether the loop still watches the socket.
+// forget removes s from loop.sockets, and frees its slot if nothing else uses it. It reports whether the socket is still in epoll.
 func (s *socket) forget() (registered bool) {
 	s.drained = false
 	if s.slot < 0 {
@@ -76,25 +76,25 @@ func (s *socket) forget() (registered bool) {
 	return true
 }
 
-// inheritSlot gives a new pair the slot of its sockets, if they have one for themselves. It reports for which sides the pair will get
-// the right events without a call of epoll_ctl. That call also repeats the event for bytes, or an end, that the setup has left unread.
-func (l *loop) inheritSlot(p *loopPair, sockets [2]*socket) (settled [2]bool) {
+// inheritSlot gives a new pair the slot of its sockets, unless a third socket shares that slot. It reports which sides need no call of
+// epoll_ctl. A socket that may have unread bytes or an EOF needs the call, which makes epoll report them again.
+func (l *loop) inheritSlot(p *loopPair, sockets [2]*socket) (epollUnchanged [2]bool) {
 	first := sockets[client]
 	if first.slot < 0 {
 		first = sockets[upstream]
 	}
 	if first.slot < 0 || first.loop != l {
-		return settled
+		return epollUnchanged
 	}
 	for i, s := range sockets {
 		switch l.sockets[slotSide{first.slot, int32(i)}] {
 		case nil:
 		case s:
-			settled[i] = s.drained && !s.watchWrites
+			epollUnchanged[i] = s.drained && !s.watchWrites
 		default: // The coroutine has another socket open.
 			return [2]bool{}
 		}
 	}
 	p.slot, l.pairs[first.slot] = first.slot, p
-	return settled
+	return epollUnchanged
 }

@@ -12,29 +12,29 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// socket is the TCP socket of a Conn that a coroutine uses. Reads and writes are tried at once, and wait in the loop
-// only if they have to.
+// socket is the non-blocking TCP socket of a [Conn] during its setup, which runs as a [coroutine] of an event loop. Reads and writes are
+// tried at once. If they would block, the coroutine yields until epoll reports the socket.
 type socket struct {
 	fd          int // -1 if closed or given to a pair
 	loop        *loop
 	coroutine   *coroutine // nil before and after the setup
-	slot        int32      // reserved in loop.pairs, from the first wait on; otherwise -1
-	side        int32      // Which side of that slot the socket is.
-	ready       uint32     // events that came since the last wait for them
+	slot        int32      // the index in loop.pairs that its epoll events carry; -1 until the first wait
+	side        int32      // client or upstream
+	ready       uint32     // events that have come and that no wait has consumed
 	awaits      uint32     // events that the coroutine waits for; 0 if none
 	watchWrites bool       // the loop also gets an event when the socket becomes writable
 	drained     bool       // a read would find nothing, unless an event is on its way
-	owesAck     bool       // bytes were read, and nothing has been sent since
+	ackPending  bool       // bytes were read, and no write has carried their ACK yet
 	readFully   bool       // there may be more after a short read
 	failed      bool       // the kernel reported an error
-	ended       bool       // the kernel reported that the peer has closed or reset the connection
+	peerEnded   bool       // the kernel reported that the peer has closed or reset the connection
 	aborted     bool       // Conn.Abort was called
-	batch       int        // connections accepted without a pause
+	batch       int        // of a listening socket: accepts since its coroutine last yielded
 
-	readBy, writeBy int64 // ticks; 0 means never
-	peer            netip.AddrPort
-	bound           *netip.AddrPort // the local address, if the listening socket determines it; otherwise nil
-	postponed       postponedProbes // The probes that a dialled socket still lacks.
+	readDeadline, writeDeadline int64 // ticks; 0 means never
+	peer                        netip.AddrPort
+	bound                       *netip.AddrPort // the local address, if the listening socket determines it; otherwise nil
+	postponed                   postponedProbes // The TCP keepalive settings that a dialled socket still lacks.
 
 	acceptor         *Acceptor         // nil if it was dialled
 	waiting          *waitingHandshake // nil unless it is in a queue of handshakes
@@ -46,8 +46,8 @@ const (
 	toWrite = unix.EPOLLOUT
 )
 
-// wait yields until the socket is ready for what the caller wants to do.
-func (s *socket) wait(want uint32, by int64) error {
+// wait yields until the socket is ready for want, which is toRead or toWrite. deadline is a tick, or 0 for none.
+func (s *socket) wait(want uint32, deadline int64) error {
 	if s.fd < 0 {
 		return net.ErrClosed
 	}
@@ -62,7 +62,7 @@ func (s *socket) wait(want uint32, by int64) error {
 		defer s.coroutine.waitedFor(s, time.Now())
 	}
 	for s.ready&want == 0 {
-		err := s.coroutine.wait(by)
+		err := s.coroutine.wait(deadline)
 		if err != nil && (s.coroutine.aborted || s.ready&want == 0) { // an event that came in time counts, even if the coroutine is resumed late
 			return err
 		}
@@ -71,18 +71,18 @@ func (s *socket) wait(want uint32, by int64) error {
 	return nil
 }
 
-// park yields until the coroutine is resumed, also by an event of the socket.
+// park yields until anything resumes the coroutine, such as [Conn.Wake] or an event of the socket.
 func (s *socket) park() error { return s.parkUntil(0) }
 
-// parkUntil is like park, but ends at tick by at the latest (0 for never).
-func (s *socket) parkUntil(by int64) error {
+// parkUntil is like park with a deadline, which is a tick, or 0 for none.
+func (s *socket) parkUntil(deadline int64) error {
 	if s.fd >= 0 && s.slot < 0 {
 		if err := s.loop.register(s, false); err != nil {
 			return err
 		}
 	}
 	s.awaits = toRead | toWrite
-	err := s.coroutine.wait(by)
+	err := s.coroutine.wait(deadline)
 	s.awaits = 0
 	return err
 }
@@ -95,13 +95,13 @@ func (s *socket) handle(events uint32) {
 	s.failed = s.failed || events&(unix.EPOLLHUP|unix.EPOLLERR) != 0
 	s.readFully = s.readFully || events&(unix.EPOLLPRI|endEvents) != 0
 	if events&endEvents != 0 {
-		s.ended = true
+		s.peerEnded = true
 		events |= toRead | toWrite
 	}
 	s.drained = s.drained && events&(toRead|unix.EPOLLPRI) == 0
 	s.ready |= events & (toRead | toWrite)
 	if events&s.awaits != 0 {
-		s.coroutine.ready()
+		s.coroutine.makeRunnable()
 	}
 }
 
@@ -110,9 +110,9 @@ func (s *socket) read(p []byte) (int, error) {
 		if s.fd < 0 || s.coroutine.aborted {
 			return 0, net.ErrClosed
 		}
-		if s.drained && s.coroutine.over(s.readBy) == nil { // After the deadline, a read still returns what has just arrived.
+		if s.drained && s.coroutine.abortOrTimeout(s.readDeadline) == nil { // After the deadline, a read still returns what has just arrived.
 			s.acknowledge()
-			if err := s.wait(toRead, s.readBy); err != nil {
+			if err := s.wait(toRead, s.readDeadline); err != nil {
 				return 0, err
 			}
 		}
@@ -123,7 +123,7 @@ func (s *socket) read(p []byte) (int, error) {
 		switch {
 		case err == unix.EINTR:
 		case err == unix.EAGAIN:
-			if err := s.coroutine.over(s.readBy); err != nil {
+			if err := s.coroutine.abortOrTimeout(s.readDeadline); err != nil {
 				return 0, err
 			}
 		case err != nil:
@@ -131,26 +131,26 @@ func (s *socket) read(p []byte) (int, error) {
 		case n == 0 && len(p) > 0:
 			return 0, io.EOF
 		case s == &s.coroutine.conn.socket && !s.coroutine.discarding && !s.coroutine.chargeReceived(n):
-			return 0, budget.ErrUsedUp
+			return 0, budget.ErrUsedUp // Only bytes that come from the client and are kept are charged.
 		default:
-			s.owesAck = true
+			s.ackPending = true
 			return n, nil
 		}
 	}
 }
 
-// acknowledge sends the ACK that the kernel would hold back for 40 ms or more, in the hope of a response to carry it. A peer with Nagle's
-// algorithm sends nothing more until then.
+// acknowledge sends a delayed ACK now. The kernel would hold it back for 40 ms or more, and a peer with Nagle's algorithm sends nothing
+// more until then.
 func (s *socket) acknowledge() {
 	const onlyThisAck = 2 // After an even value, later ACKs travel with the responses again (__tcp_sock_set_quickack in Linux).
-	if s.owesAck {
-		s.owesAck = false
+	if s.ackPending {
+		s.ackPending = false
 		rawSetInt(s.fd, unix.IPPROTO_TCP, unix.TCP_QUICKACK, onlyThisAck)
 	}
 }
 
-// ahead returns the next bytes in the loop's buffer. They are valid until the coroutine yields.
-func (s *socket) ahead() ([]byte, error) {
+// readChunk reads into the loop's shared buffer. The bytes are valid until the coroutine yields.
+func (s *socket) readChunk() ([]byte, error) {
 	in := s.loop.in.take(minRead) // The loop may replace its buffer while the read waits.
 	n, err := s.read(in)
 	return in[:n], err
@@ -159,9 +159,9 @@ func (s *socket) ahead() ([]byte, error) {
 // discard drops the next bytes. It lets the rest of the loop run first, because a fast peer would never make it wait.
 func (s *socket) discard() error {
 	s.coroutine.discarding = true
-	s.coroutine.ready()
+	s.coroutine.makeRunnable()
 	s.coroutine.yield(struct{}{})
-	_, err := s.ahead()
+	_, err := s.readChunk()
 	return err
 }
 
@@ -174,14 +174,14 @@ func (s *socket) write(p []byte) (n int, err error) {
 		switch {
 		case err == unix.EINTR:
 		case err == unix.EAGAIN:
-			if err := s.wait(toWrite, s.writeBy); err != nil {
+			if err := s.wait(toWrite, s.writeDeadline); err != nil {
 				return n, err
 			}
 		case err != nil:
 			return n, os.NewSyscallError("write", err)
 		default:
 			n += m
-			s.owesAck = false
+			s.ackPending = false
 		}
 	}
 	return n, nil
@@ -208,8 +208,8 @@ func (s *socket) closeWrite() error {
 	return os.NewSyscallError("shutdown", unix.Shutdown(s.fd, unix.SHUT_WR))
 }
 
-// deadline converts t to ticks.
-func (s *socket) deadline(t time.Time) int64 {
+// deadlineTick rounds t up to a tick. The zero time gives 0, which means no deadline.
+func (s *socket) deadlineTick(t time.Time) int64 {
 	if t.IsZero() {
 		return 0
 	}
@@ -259,7 +259,9 @@ func (s *socket) dial(to netip.AddrPort, o DialOptions) (*Conn, error) {
 	if err != nil {
 		return nil, dialError(to, o, os.NewSyscallError("socket", err))
 	}
-	c := &Conn{socket: socket{fd: fd, slot: -1, loop: s.loop, coroutine: s.coroutine, peer: to, writeBy: s.deadline(o.Deadline), drained: true}}
+	c := &Conn{socket: socket{
+		fd: fd, slot: -1, loop: s.loop, coroutine: s.coroutine, peer: to, writeDeadline: s.deadlineTick(o.Deadline), drained: true,
+	}}
 	if err := c.socket.connect(o); err != nil {
 		c.Close()
 		return nil, dialError(to, o, err)
@@ -312,8 +314,8 @@ func (s *socket) connect(o DialOptions) error {
 // waitConnected waits for the result of connect, and consults watch at each tick. watch may be nil.
 func (s *socket) waitConnected(watch DialWatch) error {
 	for began := time.Now(); watch != nil; {
-		next := max(s.deadline(time.Now()), s.loop.now+1)
-		if s.writeBy != 0 && next >= s.writeBy {
+		next := max(s.deadlineTick(time.Now()), s.loop.now+1)
+		if s.writeDeadline != 0 && next >= s.writeDeadline {
 			break
 		}
 		if err := s.wait(toWrite, next); err != os.ErrDeadlineExceeded {
@@ -326,17 +328,17 @@ func (s *socket) waitConnected(watch DialWatch) error {
 			return err
 		}
 	}
-	return s.wait(toWrite, s.writeBy)
+	return s.wait(toWrite, s.writeDeadline)
 }
 
-// beginLongWork is called before a computation that other loops must not wait for.
+// beginLongWork must precede a slow computation, so that it does not hold up other loops; see [poller.leaveNetpoller].
 func (s *socket) beginLongWork() {
 	if s.coroutine != nil {
 		s.loop.poller.leaveNetpoller()
 	}
 }
 
-// waits returns what [Conn.Waited] does.
+// waits implements [Conn.Waited].
 func (s *socket) waits() Waits {
 	if s.coroutine == nil {
 		return Waits{}

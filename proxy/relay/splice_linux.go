@@ -9,25 +9,24 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Bulk data without TLS goes from socket to socket through a pipe, without being copied into this process. A pipe
-// needs two descriptors, so a direction borrows one after some full reads, and returns it when there is nothing left
-// to read.
+// An event loop relays bulk data without TLS by splice(2), from socket to socket through a pipe, without copying it into this process. A
+// pipe needs two descriptors, so a direction of a pair borrows one after several full reads, and returns it when nothing is left to read.
 const (
-	spliceAfter  = 4       // consecutive full reads of maxRead
-	minSplice    = maxRead // bytes that the follower need not see; for fewer, reading is faster
+	spliceAfter  = 4       // consecutive reads that have filled maxRead bytes
+	minSplice    = maxRead // if the [Follower] can skip fewer bytes, reading is faster
 	pipeSize     = 1 << 20 // bytes, if the host allows it
 	maxIdlePipes = 4       // kept by a loop for reuse
 )
 
 type pipe struct {
 	r, w int
-	n    int // bytes in it
+	n    int // bytes in the pipe
 }
 
-// pipeCost is what a borrowed pipe is charged. It may be full at any time.
+// pipeCost is what the budget is charged for a borrowed pipe, which may be full at any time.
 func pipeCost() budget.Amount { return budget.Amount{Memory: pipeSize, Files: 2} }
 
-// borrowPipe returns nil if there is none; then bytes are copied.
+// borrowPipe returns nil if the budget or the kernel refuses a pipe. The caller then copies the bytes.
 func (l *loop) borrowPipe() *pipe {
 	if !l.relay.budget.Take(budget.Backlog, pipeCost()) {
 		return nil
@@ -63,22 +62,23 @@ func (p *pipe) close() {
 	unix.Close(p.w)
 }
 
-// splices reports whether the next bytes of side i are to bypass this process.
-func (p *loopPair) splices(i int) bool {
+// prepareSplice reports whether to splice the next bytes of side i. It borrows or returns the pipe accordingly.
+func (p *loopPair) prepareSplice(i int) bool {
 	src, dst := &p.sides[i], &p.sides[1-i]
 	if dst.backlog != nil && dst.backlog.pipe != nil {
 		if p.skippable(i) >= minSplice {
 			return true
 		}
-		streak := src.streak
+		fullReads := src.fullReads
 		p.endSplice(i)
-		src.streak = streak // the bulk transfer goes on
+		src.fullReads = fullReads // undoes endSplice's reset, because the bulk transfer goes on
 		return false
 	}
-	if src.tls != nil || dst.tls != nil || src.streak < maxGrade+spliceAfter || dst.broken || dst.shut || p.skippable(i) < minSplice {
+	if src.tls != nil || dst.tls != nil || src.fullReads < maxDoublings+spliceAfter ||
+		dst.broken || dst.writeEnded || p.skippable(i) < minSplice {
 		return false
 	}
-	borrowed := p.at().borrowPipe()
+	borrowed := p.owner().borrowPipe()
 	if borrowed == nil {
 		return false
 	}
@@ -86,12 +86,12 @@ func (p *loopPair) splices(i int) bool {
 	return true
 }
 
-// skippable returns how many of the next bytes of side i nobody here has to see.
+// skippable returns how many of the next bytes of side i may bypass the follower and the rewriter.
 func (p *loopPair) skippable(i int) (n int) {
 	switch {
-	case p.ended, p.rewriting() != nil:
+	case p.forwardingEnded, p.rewriting() != nil:
 		return 0
-	case p.follow == nil || p.lost[i]:
+	case p.follow == nil || p.unfollowed[i]:
 		return math.MaxInt
 	case i == client:
 		p.guarded(func() { n = p.follow.ClientSkippable() })
@@ -117,22 +117,22 @@ func (p *loopPair) splice(i int) (n int, ok bool) {
 		return 0, false
 	case n == 0:
 		p.endSplice(i)
-		p.take(i, nil, io.EOF)
+		p.handleInput(i, nil, io.EOF)
 		return 0, false
 	}
 	dst.backlog.pipe.n = n
 	dst.backlog.uncounted += uint64(n)
-	p.skip(i, n)
+	p.skipFollower(i, n)
 	p.countReceived(i, uint64(n))
 	p.drainPipe(dst)
 	return n, true
 }
 
-// endSplice returns the empty pipe.
+// endSplice stops splicing from side i, and gives the empty pipe back.
 func (p *loopPair) endSplice(i int) {
 	src, dst := &p.sides[i], &p.sides[1-i]
-	src.streak = min(src.streak, maxGrade)
-	p.at().returnPipe(dst.backlog.pipe)
+	src.fullReads = min(src.fullReads, maxDoublings)
+	p.owner().returnPipe(dst.backlog.pipe)
 	dst.backlog = nil
 }
 

@@ -4,6 +4,7 @@ import "golang.org/x/sys/unix"
 
 func (p *loopPair) follower() Follower { return p.follow }
 
+// split implements [Detached.Split]: it turns each side of a detached pair into a stream of group, for a live move.
 func (p *loopPair) split(group Group, begin [2]func(Stream) Handler) {
 	g := group.(*loopGroup)
 	r := g.loop.relay
@@ -17,16 +18,17 @@ func (p *loopPair) split(group Group, begin [2]func(Stream) Handler) {
 				c.ToClient.Add(b.uncounted)
 			}
 		}
-		r.pairs.Add(1)
-		g.Do(func() { s.continueWith(unsent, begin[i]) }) // The relay cannot have ended, because it waits for the pair.
+		r.active.Add(1)
+		g.Do(func() { s.beginWithUnsent(unsent, begin[i]) }) // The relay cannot have ended, because it waits for the pair.
 	}
-	p.at().countPairs(-1)
-	r.pairs.Done()
+	p.owner().countPairs(-1)
+	r.active.Done()
 }
 
+// join implements [Relay.Join], the reverse of split. It returns nil, and leaves the streams as they are, if they cannot be joined.
 func (r *Relay) join(streams [2]Stream, saved Saved, o Options, done func(Result)) Pair {
 	for _, stream := range streams {
-		if s, ok := stream.(*loopStream); !ok || s.stays() != "" {
+		if s, ok := stream.(*loopStream); !ok || s.whyStays() != "" {
 			return nil
 		}
 	}
@@ -44,8 +46,8 @@ func (r *Relay) join(streams [2]Stream, saved Saved, o Options, done func(Result
 		if s.tls != nil {
 			l.charge(&s.tls.charged, 0)
 		}
-		side.fd, side.tls, s.fd, s.tls = s.fd, s.tls, -1, nil
-		s.group.Do(func() { s.forget(ErrReleased) })
+		side.fd, side.tls, s.fd, s.tls = s.fd, s.tls, -1, nil // The pair owns the socket now, so ending the stream does not close it.
+		s.group.Do(func() { s.closeDetached(ErrReleased) })
 	}
 	r.carryRestored(p, saved.Loop)
 	return p

@@ -2,9 +2,9 @@ package relay
 
 import "time"
 
-// A peer is stalled while bytes wait for it, and it neither takes any nor sends any. A peer that is only idle or slow is not.
+// A peer is stalled while bytes are queued for it, and it neither accepts any of them nor sends anything. An idle or slow peer is not.
 
-// ClientStall returns how long the client of a pair had been stalled a few seconds ago. Outside event loops it is 0.
+// ClientStall returns how long the client of a pair has been stalled, as sampled about every five seconds. Outside event loops it is 0.
 func ClientStall(p Pair) time.Duration {
 	if p, ok := p.(interface{ clientStall() time.Duration }); ok {
 		return p.clientStall()

@@ -8,20 +8,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// minStalledTries is how often the kernel must have repeated a segment or probed a closed window. Without that, a peer that has long been
-// idle would seem stalled for one round trip after each packet.
+// minStalledTries is how many retransmissions or zero-window probes it takes before a peer counts as stalled; see stall.go. Without this
+// minimum, a peer that has long been idle would seem stalled for one round trip after each packet.
 const minStalledTries = 3
 
-// sendQueue says whether the kernel may have bytes for a client, and how long that client has been stalled. Both share a number, because a
-// pair has no space for more. Only the loop changes it.
+// sendQueue records whether the kernel's send queue may have bytes for a client, and how long that client has been stalled. Both are packed
+// into one number to keep [loopPair] small. Only the event loop changes it.
 type sendQueue struct {
 	state atomic.Uint32 // It is 0 without bytes, and otherwise 1 plus the stall in milliseconds.
 }
 
 func (q *sendQueue) hasBytes() bool { return q.state.Load() != 0 }
 
-// add is called for every write, so it avoids the cost of a store.
-func (q *sendQueue) add() {
+// noteWrite records that the queue may have bytes. It is called for every write, so it stores only if the state changes.
+func (q *sendQueue) noteWrite() {
 	if !q.hasBytes() {
 		q.setStall(0)
 	}
@@ -47,14 +47,16 @@ func (s *loopStream) stall() time.Duration {
 	return stallOf(&info)
 }
 
-// bytesWait reports whether the kernel has bytes that the peer has not acknowledged, sent or not.
-func bytesWait(info *unix.TCPInfo) bool { return info.Notsent_bytes > 0 || info.Unacked > 0 }
+// hasQueuedBytes reports whether the kernel has bytes that the peer has not acknowledged, sent or not.
+func hasQueuedBytes(info *unix.TCPInfo) bool { return info.Notsent_bytes > 0 || info.Unacked > 0 }
 
+// stallOf returns how long the peer has neither accepted nor sent data although bytes are queued for it, or 0.
 func stallOf(info *unix.TCPInfo) time.Duration {
-	if !bytesWait(info) || max(info.Retransmits, info.Backoff) < minStalledTries {
+	if !hasQueuedBytes(info) || max(info.Retransmits, info.Backoff) < minStalledTries {
 		return 0
 	}
-	// A peer that has vanished is sent data again and again. One with a closed window acknowledges probes, but is sent no data.
-	tookNothing := max(info.Last_ack_recv, info.Last_data_sent)
-	return time.Duration(min(tookNothing, info.Last_data_recv)) * time.Millisecond
+	// Either timer alone would miss a case. A vanished peer keeps getting retransmissions, and a peer with a closed window keeps
+	// acknowledging probes.
+	msWithoutProgress := max(info.Last_ack_recv, info.Last_data_sent)
+	return time.Duration(min(msWithoutProgress, info.Last_data_recv)) * time.Millisecond
 }

@@ -2,13 +2,11 @@ package relay
 
 import "net"
 
-// Group is a set of streams whose events never overlap: the methods of their handlers, the functions given to Do,
-// Turn and Tick. So what they share needs no lock. None of them may block.
-// A group lives as long as its relay, unless it is released.
+// Group is a set of streams that share state without locks, because their events never overlap. An event is a call of a [Handler] method,
+// of a function given to Do, or of GroupOptions.Turn or Tick. No event may block. A group lives until its relay ends or it is released.
 type Group interface {
-	// Add takes ownership of c, a [*Conn], or a [*TLS] or *tls.Conn over one with its handshake complete. It is
-	// called from the function given to [Relay.Go] for c or for the connection that c was dialled through; or, for a
-	// connection wrapped by [NewConn], from any goroutine, also within the group's events. It does not block.
+	// Add makes a stream of c and takes ownership of it. c is as for [Relay.Add]. Call Add from the function given to [Relay.Go] for c, or
+	// for the connection that c was dialled through. If c comes from [NewConn], any goroutine or event may call it. It does not block.
 	//
 	// begin is the first event of the stream. It returns the handler, and may use the stream. Bytes that were read
 	// from c before are received next.
@@ -28,7 +26,7 @@ type Group interface {
 type GroupOptions struct {
 	// Loop is the index of the loop that carries the group, modulo the number of loops.
 	Loop int
-	// Turn, if not nil, is called at the end of every turn of the loop in which the group had an event. What it
+	// Turn, if not nil, is called at the end of every turn (iteration) of the event loop in which the group had an event. What it
 	// writes is sent in the same turn.
 	Turn func()
 	// Tick, if not nil, is called about every 100 ms while the relay runs.
@@ -42,14 +40,14 @@ type Stream interface {
 	// sent sooner. There is no limit, so the writer has to watch Backlog. After Close, or when the connection broke,
 	// b is dropped.
 	Write(b []byte)
-	// Backlog is how many bytes the peer has not taken yet; encrypted bytes count as such. While it is not 0, a call
-	// of Drained follows, unless the stream ends.
+	// Backlog is how many queued bytes the socket has not accepted yet, with TLS partly counted as ciphertext. While it is not 0, a call of
+	// Drained follows, unless the stream ends.
 	Backlog() int
-	// Pause stops reading while on. Bytes that were read from the socket before may still be received. The others,
-	// and the peer's end or reset, are received when Pause is off again.
+	// Pause stops or resumes reading. Bytes that were already read from the socket may still be received. Further bytes, and the peer's EOF
+	// or reset, are received after Pause(false).
 	Pause(on bool)
 	// Close stops receiving, sends what is queued and the end of the stream (close_notify, FIN), and waits for the
-	// peer's end, for at most 5 s in total.
+	// peer's EOF, for at most 5 s in total.
 	Close()
 	// Abort drops what is queued and closes the connection at the end of the turn.
 	Abort()
@@ -61,9 +59,11 @@ type Handler interface {
 	Receive(b []byte)
 	// Drained is called when the whole backlog has been sent.
 	Drained()
-	// Ended is called once, as the last event: with io.EOF after the peer's end, when what was queued by then has
-	// been sent or took too long; with net.ErrClosed after Close and Abort; else with the error that broke the
-	// connection. A FIN without close_notify is an ordinary end, so the payload must show where it is complete.
+	// Ended is called once, as the last event. err is one of:
+	//   - io.EOF after the peer has closed, once the queued bytes have been sent or have timed out. A FIN without close_notify counts too,
+	//     so the protocol itself has to detect truncation.
+	//   - net.ErrClosed after Close or Abort.
+	//   - the error that broke the connection.
 	Ended(err error)
 }
 

@@ -12,36 +12,37 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// loopStream is a stream in a loop, and belongs to the loop's goroutine. Only settle and endOverdue close sockets and
-// call Ended, so callers of a handler need not expect that a stream is gone afterwards.
+// loopStream implements [Stream] in an event [loop], and belongs to the loop's goroutine. Close and Abort only set flags, so a stream is
+// still usable when a call of its handler returns. The loop closes the socket and calls Ended later, usually at the end of its turn (one
+// iteration).
 type loopStream struct {
-	group   *loopGroup
-	handler Handler
-	tls     *tlsSide // nil for plain TCP
-	text    queue    // with TLS: payload that is not encrypted yet
-	wire    queue    // what goes to the socket next
-	err     error    // why the stream ends; nil while it does not
-	last    int64    // tick at which bytes last came
-	until   int64    // tick at which the stream is closed at the latest; 0 for never
-	fd      int32
-	slot    int32
-	charged int32 // to the loop's meter, for text and wire
-	grade   uint8 // determines the size of the next read, minRead << grade
+	group        *loopGroup
+	handler      Handler
+	tls          *tlsSide // nil for plain TCP
+	plain        queue    // with TLS: payload that is not encrypted yet
+	wire         queue    // what goes to the socket next
+	err          error    // why the stream ends; nil while it does not
+	lastReceived int64    // in ticks (100 ms)
+	closeBy      int64    // tick at which the stream is closed at the latest; 0 for never
+	fd           int32
+	slot         int32
+	charged      int32 // bytes charged to the memory budget for plain and wire
+	doublings    uint8 // the size of the next read is minRead << doublings
 
-	readable  bool // a read may bring something
-	readFully bool // read until EAGAIN, since there may be more after a short read
-	paused    bool
-	queued    bool // in streamSet.again
-	dirty     bool // in loopGroup.dirty
-	full      bool // the socket did not accept everything; an event comes when it does
-	over      bool // the peer has ended its stream
-	closed    bool // Close or Abort was called: nothing more is received
-	broken    bool // a write failed: the rest is dropped
-	notified  bool // close_notify was sent
-	shut      bool // FIN was sent
-	hangUp    bool // close the socket at the end of the turn
-	detached  bool // it is being handed over or joined: nothing is read or written
-	gone      bool // closed, and Ended was called
+	readable        bool // epoll has reported input that may not be read yet
+	readFully       bool // read until EAGAIN, since there may be more after a short read
+	paused          bool
+	queued          bool // in streamSet.moreToRead
+	dirty           bool // in loopGroup.dirty
+	socketFull      bool // the socket did not accept everything; an event comes when it does
+	peerEnded       bool
+	closed          bool // Close or Abort was called: nothing more is received
+	broken          bool // a write failed: the rest is dropped
+	closeNotifySent bool
+	finSent         bool
+	mustClose       bool // close the socket at the end of the turn
+	detached        bool // it is being handed over or joined: nothing is read or written
+	finished        bool // closed, and Ended was called
 }
 
 // begin adds s to the loop.
@@ -49,7 +50,7 @@ func (s *loopStream) begin(begin func(Stream) Handler, rest leftOver, registered
 	l := s.group.loop
 	set := &l.streams
 	s.group.streams++
-	s.group.list() // It may have been released while the stream was on its way.
+	s.group.register() // It may have been released while the stream was on its way.
 	if n := len(set.free); n > 0 {
 		s.slot = set.free[n-1]
 		set.free = set.free[:n-1]
@@ -61,7 +62,7 @@ func (s *loopStream) begin(begin func(Stream) Handler, rest leftOver, registered
 	if s.tls != nil {
 		s.tls.useBuffersOf(l)
 	}
-	s.last = l.now
+	s.lastReceived = l.now
 	s.handler = begin(s)
 	op := unix.EPOLL_CTL_ADD
 	if registered {
@@ -69,7 +70,7 @@ func (s *loopStream) begin(begin func(Stream) Handler, rest leftOver, registered
 	}
 	l.generations.renew(s.slot, streamEvent)
 	if err := l.watch(op, int(s.fd), true, s.slot, streamEvent); err != nil {
-		s.lost(os.NewSyscallError("epoll_ctl", err))
+		s.closeSoon(os.NewSyscallError("epoll_ctl", err))
 		return
 	}
 	s.readable = true // bytes may have come before the loop watched the socket
@@ -77,7 +78,7 @@ func (s *loopStream) begin(begin func(Stream) Handler, rest leftOver, registered
 		s.receive(rest.plain)
 	}
 	if rest.err != nil || len(rest.bytes) > 0 || s.tls != nil {
-		s.take(rest.bytes, rest.err)
+		s.handleInput(rest.bytes, rest.err)
 	}
 	s.pump()
 }
@@ -85,7 +86,7 @@ func (s *loopStream) begin(begin func(Stream) Handler, rest leftOver, registered
 // Pause implements Stream.
 func (s *loopStream) Pause(on bool) {
 	if s.paused = on; on {
-		s.grade = 0
+		s.doublings = 0
 		return
 	}
 	s.readLater()
@@ -93,42 +94,42 @@ func (s *loopStream) Pause(on bool) {
 
 // Close implements Stream.
 func (s *loopStream) Close() {
-	if s.gone {
+	if s.finished {
 		return
 	}
 	s.closed = true
-	s.fail(net.ErrClosed)
+	s.beginEnding(net.ErrClosed)
 	s.endWithin(s.group.loop.relay.grace.stream)
-	s.readLater() // to see the peer's end, also while paused
+	s.readLater() // to see the peer's EOF, also while paused
 }
 
 // Abort implements Stream.
 func (s *loopStream) Abort() {
-	if s.gone {
+	if s.finished {
 		return
 	}
 	s.closed, s.broken = true, true
-	s.drop()
-	s.lost(net.ErrClosed)
+	s.dropOutput()
+	s.closeSoon(net.ErrClosed)
 }
 
 // readLater continues reading in the next turn, or later in this one.
 func (s *loopStream) readLater() {
-	if s.readable && !s.queued && !s.gone {
+	if s.readable && !s.queued && !s.finished {
 		s.queued = true
-		s.group.loop.streams.again = append(s.group.loop.streams.again, s)
+		s.group.loop.streams.moreToRead = append(s.group.loop.streams.moreToRead, s)
 	}
 }
 
-// pump receives what has arrived, up to its share of a turn.
+// pump reads from the socket and calls the handler, for at most turnShare bytes.
 func (s *loopStream) pump() {
 	l := s.group.loop
-	for share := turnShare; s.reads(); {
+	for share := turnShare; s.mayRead(); {
 		if share <= 0 {
 			s.readLater()
 			return
 		}
-		size := minRead << s.grade
+		size := minRead << s.doublings
 		n, err := rawRead(int(s.fd), l.in.take(size))
 		switch {
 		case err == unix.EINTR:
@@ -137,10 +138,10 @@ func (s *loopStream) pump() {
 			s.readable = false
 			return
 		case err != nil:
-			s.lost(os.NewSyscallError("read", err))
+			s.closeSoon(os.NewSyscallError("read", err))
 			return
 		case n == 0:
-			s.take(nil, io.EOF)
+			s.handleInput(nil, io.EOF)
 			return
 		}
 		share -= n
@@ -148,45 +149,46 @@ func (s *loopStream) pump() {
 		if n < size && !s.readFully {
 			s.readable = false // see loopPair.pump
 		}
-		if n == size && s.grade < maxGrade {
-			s.grade++
+		if n == size && s.doublings < maxDoublings {
+			s.doublings++
 		}
-		s.take(l.in[:n], nil)
+		s.handleInput(l.in[:n], nil)
 	}
 }
 
-func (s *loopStream) reads() bool {
-	return s.readable && !s.over && !s.hangUp && !s.gone && !s.detached && (!s.paused || s.closed)
+func (s *loopStream) mayRead() bool {
+	return s.readable && !s.peerEnded && !s.mustClose && !s.finished && !s.detached && (!s.paused || s.closed)
 }
 
-// take gives the handler the payload of the bytes that came; end is the error that follows them.
-func (s *loopStream) take(b []byte, end error) {
+// handleInput gives the handler the payload in b, which was read from the socket. readErr is the error or io.EOF that follows b, or nil.
+func (s *loopStream) handleInput(b []byte, readErr error) {
 	switch {
-	case s.closed: // only the end matters
+	case s.closed: // b is dropped
 	case s.tls == nil:
 		if len(b) > 0 {
 			s.receive(b)
 		}
-	case s.tls.own != nil:
-		end = s.open(b, end)
+	case s.tls.records != nil:
+		readErr = s.open(b, readErr)
 	default:
-		end = s.openStd(b, end)
+		readErr = s.openStd(b, readErr)
 	}
 	switch {
-	case end == nil:
-	case errors.Is(end, io.EOF):
-		s.over = true
-		s.fail(io.EOF)
+	case readErr == nil:
+	case errors.Is(readErr, io.EOF):
+		s.peerEnded = true
+		s.beginEnding(io.EOF)
 		s.endWithin(s.group.loop.relay.grace.stream)
 	default:
-		s.lost(end)
+		s.closeSoon(readErr)
 	}
 }
 
-func (s *loopStream) open(b []byte, end error) error {
+// open decrypts b with package record, and openStd with crypto/tls. Both return the error that follows the payload.
+func (s *loopStream) open(b []byte, readErr error) error {
 	l := s.group.loop
 	plain, err := l.decrypt(s.tls, b)
-	s.answer(l.work.Reply)
+	s.queueTLSReply(l.work.Reply)
 	l.work.Reply = l.work.Reply[:0]
 	if len(plain) > 0 {
 		s.receive(plain)
@@ -194,15 +196,15 @@ func (s *loopStream) open(b []byte, end error) error {
 	if err != nil {
 		return err
 	}
-	return end
+	return readErr
 }
 
-func (s *loopStream) openStd(b []byte, end error) error {
+func (s *loopStream) openStd(b []byte, readErr error) error {
 	l, t := s.group.loop, s.tls
-	t.under.unread, t.under.end = b, end
+	t.under.unread, t.under.readErr = b, readErr
 	for {
 		n, err := t.std.Read(l.plain.take(record.MaxPayload))
-		s.answer(l.staged)
+		s.queueTLSReply(l.staged)
 		l.staged = l.staged[:0]
 		if n > 0 {
 			s.receive(l.plain[:n])
@@ -219,55 +221,55 @@ func (s *loopStream) openStd(b []byte, end error) error {
 }
 
 func (s *loopStream) receive(b []byte) {
-	s.last = s.group.loop.now
+	s.lastReceived = s.group.loop.now
 	if s.closed {
 		return
 	}
-	s.group.touched = true
+	s.group.hadEvent = true
 	s.handler.Receive(b)
 }
 
-// fail stores why the stream ends, unless that is known already.
-func (s *loopStream) fail(err error) {
+// beginEnding stores why the stream ends, unless that is known already.
+func (s *loopStream) beginEnding(err error) {
 	if s.err == nil {
 		s.err = err
 	}
-	s.mark()
+	s.markDirty()
 }
 
-// lost closes the stream at the end of this turn.
-func (s *loopStream) lost(err error) {
-	s.hangUp = true
-	s.fail(err)
+// closeSoon closes the stream at the end of this turn.
+func (s *loopStream) closeSoon(err error) {
+	s.mustClose = true
+	s.beginEnding(err)
 }
 
-// endWithin limits how long the end of the stream may take.
+// endWithin closes the stream after d at the latest.
 func (s *loopStream) endWithin(d time.Duration) {
-	until := s.group.loop.now + ticks(d)
-	if s.until == 0 {
-		s.group.leaving = append(s.group.leaving, s)
-		s.until = until
+	until := s.group.loop.now + timeoutTicks(d)
+	if s.closeBy == 0 {
+		s.group.ending = append(s.group.ending, s)
+		s.closeBy = until
 	}
-	s.until = min(s.until, until)
+	s.closeBy = min(s.closeBy, until)
 }
 
-// settle sends what is queued, and continues the end of the stream.
-func (s *loopStream) settle() {
-	if s.gone || s.detached {
+// flushAndAdvance sends what is queued. If the stream is ending, it then takes the next step: close_notify, FIN, or closing the socket.
+func (s *loopStream) flushAndAdvance() {
+	if s.finished || s.detached {
 		return
 	}
 	s.flush()
 	switch {
 	case s.err == nil:
 		return
-	case s.hangUp, s.broken && (s.over || s.closed || s.paused):
+	case s.mustClose, s.broken && (s.peerEnded || s.closed || s.paused):
 		s.finish()
 		return
 	case s.broken: // keep receiving what the peer sent before
 		return
 	}
-	if s.tls != nil && !s.notified && s.text.size() == 0 {
-		s.notified = true
+	if s.tls != nil && !s.closeNotifySent && s.plain.size() == 0 {
+		s.closeNotifySent = true
 		l := s.group.loop
 		s.tls.closeNotify(l)
 		s.wire.add(l, l.staged)
@@ -276,10 +278,10 @@ func (s *loopStream) settle() {
 	}
 	switch {
 	case s.unsent() > 0:
-	case s.over:
+	case s.peerEnded:
 		s.finish()
-	case !s.shut:
-		s.shut = true
+	case !s.finSent:
+		s.finSent = true
 		rawShutdown(int(s.fd))
 	}
 }
@@ -287,9 +289,9 @@ func (s *loopStream) settle() {
 // finish closes the socket and calls Ended.
 func (s *loopStream) finish() {
 	g, l := s.group, s.group.loop
-	s.gone = true
+	s.finished = true
 	g.streams--
-	s.drop()
+	s.dropOutput()
 	rawClose(int(s.fd)) // This removes it from epoll, unless a copy is open; see generations.
 	l.streams.bySlot[s.slot] = nil
 	l.streams.free = append(l.streams.free, s.slot)
@@ -297,7 +299,7 @@ func (s *loopStream) finish() {
 		l.charge(&s.tls.charged, 0)
 	}
 	s.tls = nil // to free memory, because the handler may keep the stream
-	g.touched = true
+	g.hadEvent = true
 	s.handler.Ended(s.err)
-	l.relay.pairs.Done()
+	l.relay.active.Done()
 }

@@ -91,15 +91,15 @@ func TestStreamsLeaveNoDescriptorsAndNoBuffersBehind(t *testing.T) {
 	}
 	g.do(t, func() {
 		set := &r.loops[0].streams
-		if len(set.bySlot) > 3 || len(set.free) != len(set.bySlot) || len(set.again) > 0 {
+		if len(set.bySlot) > 3 || len(set.free) != len(set.bySlot) || len(set.moreToRead) > 0 {
 			t.Errorf("%d slots, %d of them free", len(set.bySlot), len(set.free))
 		}
 		kept := 0
-		for _, b := range set.spare {
+		for _, b := range set.spareBuffers {
 			kept += cap(b)
 		}
-		if kept != set.kept || len(set.spare) > 4 {
-			t.Errorf("%d spare buffers of %d bytes, counted as %d", len(set.spare), kept, set.kept)
+		if kept != set.spareBytes || len(set.spareBuffers) > 4 {
+			t.Errorf("%d spare buffers of %d bytes, counted as %d", len(set.spareBuffers), kept, set.spareBytes)
 		}
 	})
 }
@@ -116,7 +116,7 @@ func TestAnIdleStreamDerivesItsKeysAgain(t *testing.T) {
 		must.Succeed(t, err)
 		g.do(t, func() {
 			s := h.Stream.(*loopStream)
-			s.last -= keepCiphersShort
+			s.lastReceived -= keepCiphersShort
 			for range 2 {
 				s.group.loop.sweepStreams(1)
 			}
@@ -135,7 +135,7 @@ func TestRepliesOfTLSDoNotPileUpInAStream(t *testing.T) {
 	s := &loopStream{group: &loopGroup{loop: r.loops[0]}, fd: int32(fds[0])}
 	answer := make([]byte, 100<<10)
 	for range 100 {
-		s.answer(answer)
+		s.queueTLSReply(answer)
 		s.flush()
 	}
 	if !s.broken || s.unsent() > 0 || s.err != errBacklog {
@@ -160,7 +160,7 @@ func TestAQueueIsFirstInFirstOutAndReturnsItsBuffer(t *testing.T) {
 				q.drop(l, n)
 				want = want[n:]
 			}
-			if !bytes.Equal(q.rest(), want) || q.size() != len(want) || len(want) == 0 && q.b != nil {
+			if !bytes.Equal(q.unsent(), want) || q.size() != len(want) || len(want) == 0 && q.b != nil {
 				t.Fatalf("%d bytes, want %d", q.size(), len(want))
 			}
 			if cap(q.b) > 4*100*3000 {
@@ -169,8 +169,8 @@ func TestAQueueIsFirstInFirstOutAndReturnsItsBuffer(t *testing.T) {
 		}
 		q.drop(l, q.size())
 	}
-	if len(l.streams.spare) == 0 || l.streams.kept > maxSpare {
-		t.Errorf("%d buffers of %d bytes are kept", len(l.streams.spare), l.streams.kept)
+	if len(l.streams.spareBuffers) == 0 || l.streams.spareBytes > maxSpare {
+		t.Errorf("%d buffers of %d bytes are kept", len(l.streams.spareBuffers), l.streams.spareBytes)
 	}
 }
 
@@ -190,7 +190,7 @@ func TestALoopDoesNotWaitWhileAStreamHasMoreToRead(t *testing.T) {
 		if !l.hasWork() {
 			t.Error("the loop waits although a stream has more to read")
 		}
-		l.streams.again = nil
+		l.streams.moreToRead = nil
 	}
 }
 

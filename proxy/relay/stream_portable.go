@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// The portable implementation of streams: a lock for each group, a reader and a
-// writer for each stream.
+// [Group] and [Stream] for systems without event loops. Each group has a lock, and each stream a reading and a writing goroutine.
 
 // portableGroups are the groups of a relay.
 type portableGroups struct {
@@ -33,7 +32,7 @@ func (gs *portableGroups) tick() {
 	gs.mu.Unlock()
 	for _, g := range all {
 		if g.options.Tick != nil {
-			g.event(g.options.Tick)
+			g.runEvent(g.options.Tick)
 		}
 	}
 }
@@ -54,11 +53,11 @@ func (gs *portableGroups) end() {
 type portableGroup struct {
 	relay   *Relay
 	options GroupOptions
-	mu      sync.Mutex // of the group's events
+	mu      sync.Mutex // held during each of the group's events
 
-	inboxMu  sync.Mutex // may be taken within mu
-	inbox    []func()
-	working  bool
+	inboxMu  sync.Mutex // guards the fields below; may be taken within mu
+	inbox    []func()   // from Do
+	working  bool       // readInbox is running
 	ended    bool
 	streams  int
 	released bool
@@ -71,8 +70,8 @@ func (r *Relay) newPortableGroup(o GroupOptions) Group {
 	return g
 }
 
-// event runs f as a turn of its own. Its output is sent afterwards, since writers need the lock.
-func (g *portableGroup) event(f func()) {
+// runEvent runs f and then GroupOptions.Turn under the group's lock. The writing goroutines need that lock, so they send only afterwards.
+func (g *portableGroup) runEvent(f func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	f()
@@ -132,7 +131,7 @@ func (g *portableGroup) readInbox() {
 		if len(todo) == 0 {
 			return
 		}
-		g.event(func() {
+		g.runEvent(func() {
 			for _, f := range todo {
 				f()
 			}
@@ -148,20 +147,20 @@ func (g *portableGroup) Add(c net.Conn, begin func(Stream) Handler) error {
 	}
 	s := &portableStream{group: g, conn: c, end: e}
 	s.changed.L = &g.mu
-	g.relay.pairs.Add(1)
+	g.relay.active.Add(1)
 	if !g.Do(func() {
 		g.countStreams(1)
 		s.handler = begin(s)
 		go s.run()
 	}) {
 		e.conn.Close()
-		g.relay.pairs.Done()
+		g.relay.active.Done()
 		return net.ErrClosed
 	}
 	return nil
 }
 
-// portableStream is a stream. The lock of its group guards everything but the connection.
+// portableStream implements [Stream]. The lock of its group guards everything but the connection.
 type portableStream struct {
 	group   *portableGroup
 	handler Handler
@@ -169,19 +168,19 @@ type portableStream struct {
 	end     end       // conn, unwrapped
 	changed sync.Cond // signals changes of the fields below
 
-	out     []byte
-	sending int   // bytes of the current write
-	err     error // why the stream ends; nil while it does not
-	paused  bool
-	closed  bool // Close or Abort was called: nothing more is received
-	broken  bool // nothing more is sent
-	shut    bool // the end was sent
-	gone    bool
+	out      []byte
+	sending  int   // bytes of the current write
+	err      error // why the stream ends; nil while it does not
+	paused   bool
+	closed   bool // Close or Abort was called: nothing more is received
+	broken   bool // nothing more is sent
+	shut     bool // close_notify and FIN are being sent, or have been
+	finished bool
 }
 
 // Write implements Stream.
 func (s *portableStream) Write(b []byte) {
-	if s.closed || s.broken || s.shut || s.gone {
+	if s.closed || s.broken || s.shut || s.finished {
 		return
 	}
 	s.out = append(s.out, b...)
@@ -199,34 +198,34 @@ func (s *portableStream) Pause(on bool) {
 
 // Close implements Stream.
 func (s *portableStream) Close() {
-	if s.gone {
+	if s.finished {
 		return
 	}
 	s.closed = true
-	s.fail(net.ErrClosed)
+	s.beginEnding(net.ErrClosed)
 	s.end.conn.SetDeadline(time.Now().Add(s.group.relay.grace.stream))
 }
 
 // Abort implements Stream.
 func (s *portableStream) Abort() {
-	if s.gone {
+	if s.finished {
 		return
 	}
 	s.closed = true
-	s.breakOff(net.ErrClosed)
+	s.markBroken(net.ErrClosed)
 	s.end.conn.Close()
 }
 
-func (s *portableStream) fail(err error) {
+func (s *portableStream) beginEnding(err error) {
 	if s.err == nil {
 		s.err = err
 	}
 	s.changed.Broadcast()
 }
 
-func (s *portableStream) breakOff(err error) {
+func (s *portableStream) markBroken(err error) {
 	s.broken, s.out = true, nil
-	s.fail(err)
+	s.beginEnding(err)
 }
 
 func (s *portableStream) run() {
@@ -235,12 +234,12 @@ func (s *portableStream) run() {
 	s.read()
 	writing.Wait()
 	s.end.conn.Close()
-	s.group.event(func() {
-		s.gone = true
+	s.group.runEvent(func() {
+		s.finished = true
 		s.handler.Ended(s.err)
 	})
 	s.group.countStreams(-1)
-	s.group.relay.pairs.Done()
+	s.group.relay.active.Done()
 }
 
 // read receives until the peer has ended or nothing more may be received.
@@ -255,7 +254,8 @@ func (s *portableStream) read() {
 	}
 }
 
-func (s *portableStream) received(b []byte, end error) (ok bool) {
+// received passes the result of a read to the handler, as soon as the stream is not paused. It reports whether to read on.
+func (s *portableStream) received(b []byte, readErr error) (readOn bool) {
 	g := s.group
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -266,23 +266,23 @@ func (s *portableStream) received(b []byte, end error) (ok bool) {
 		s.handler.Receive(b)
 		g.endTurn()
 	}
-	if end == nil && s.paused && s.broken {
-		end = s.err // what the peer sent before is not wanted any more
+	if readErr == nil && s.paused && s.broken {
+		readErr = s.err // what the peer sent before is not wanted any more
 	}
-	switch end = streamEnd(end); {
-	case end == nil:
+	switch readErr = streamEnd(readErr); {
+	case readErr == nil:
 		return true
-	case errors.Is(end, io.EOF):
-		s.fail(io.EOF)
+	case errors.Is(readErr, io.EOF):
+		s.beginEnding(io.EOF)
 		s.end.conn.SetWriteDeadline(time.Now().Add(s.group.relay.grace.stream))
 	default:
-		s.breakOff(end)
+		s.markBroken(readErr)
 		s.end.conn.Close()
 	}
 	return false
 }
 
-// write sends what is queued until the stream ends, and then the end.
+// write sends what is queued until the stream ends, and then half-closes the connection.
 func (s *portableStream) write() {
 	g := s.group
 	g.mu.Lock()
@@ -301,7 +301,7 @@ func (s *portableStream) write() {
 		g.mu.Lock()
 		s.sending = 0
 		if err != nil {
-			s.breakOff(err)
+			s.markBroken(err)
 			s.end.conn.SetReadDeadline(time.Now().Add(s.group.relay.grace.afterError))
 			return
 		}

@@ -1,25 +1,25 @@
 package relay
 
-// How a loop sends the output of streams.
+// How an event loop sends the output of a [loopStream]. Writes are queued, and sent together at the end of the loop's turn (iteration).
 
-// queue holds bytes on their way to a socket. An empty one has no buffer.
+// queue holds bytes on their way to a socket. An empty queue has no buffer.
 type queue struct {
 	b    []byte
-	sent int // of b
+	sent int // bytes at the front of b
 }
 
 const (
 	minQueueCap = 4 << 10
 	// maxSpare is how many bytes of buffers a loop keeps for reuse.
 	maxSpare = 2 << 20
-	// maxQueued is the amount that is sent before the end of the turn. More would cost memory without making it
-	// faster, and the writer has to learn that a socket is full.
+	// maxQueued is how many queued bytes make Write send at once. Queueing more would cost memory without gaining speed, and the writer has
+	// to learn that the socket is full.
 	maxQueued = maxRead
 )
 
 func (q *queue) size() int { return len(q.b) - q.sent }
 
-func (q *queue) rest() []byte { return q.b[q.sent:] }
+func (q *queue) unsent() []byte { return q.b[q.sent:] }
 
 func (q *queue) add(l *loop, b []byte) {
 	switch {
@@ -27,8 +27,8 @@ func (q *queue) add(l *loop, b []byte) {
 		return
 	case q.b == nil:
 		q.b = l.borrowBuffer()
-	case len(q.b)+len(b) > cap(q.b) && q.sent >= len(q.b)/2: // this copies no more than was sent already
-		q.b = q.b[:copy(q.b, q.rest())]
+	case len(q.b)+len(b) > cap(q.b) && q.sent >= len(q.b)/2: // compact instead of growing; this copies no more than was sent
+		q.b = q.b[:copy(q.b, q.unsent())]
 		q.sent = 0
 	}
 	q.b = append(q.b, b...)
@@ -44,36 +44,36 @@ func (q *queue) drop(l *loop, n int) {
 
 func (l *loop) borrowBuffer() []byte {
 	set := &l.streams
-	last := len(set.spare) - 1
+	last := len(set.spareBuffers) - 1
 	if last < 0 {
 		return make([]byte, 0, minQueueCap)
 	}
-	b := set.spare[last]
-	set.spare[last] = nil
-	set.spare = set.spare[:last]
-	set.kept -= cap(b)
+	b := set.spareBuffers[last]
+	set.spareBuffers[last] = nil
+	set.spareBuffers = set.spareBuffers[:last]
+	set.spareBytes -= cap(b)
 	return b
 }
 
 func (l *loop) returnBuffer(b []byte) {
 	set := &l.streams
-	if cap(b) > 0 && set.kept+cap(b) <= maxSpare {
-		set.spare = append(set.spare, b[:0])
-		set.kept += cap(b)
+	if cap(b) > 0 && set.spareBytes+cap(b) <= maxSpare {
+		set.spareBuffers = append(set.spareBuffers, b[:0])
+		set.spareBytes += cap(b)
 	}
 }
 
 // Write implements Stream.
 func (s *loopStream) Write(b []byte) {
-	if s.closed || s.broken || s.notified || s.gone {
+	if s.closed || s.broken || s.closeNotifySent || s.finished {
 		return
 	}
 	if s.tls != nil {
-		s.text.add(s.group.loop, b)
+		s.plain.add(s.group.loop, b)
 	} else {
 		s.wire.add(s.group.loop, b)
 	}
-	s.mark()
+	s.markDirty()
 	if n := s.unsent(); n >= maxQueued || n >= throttledUnsent && s.group.loop.backlogs.Scarce() {
 		s.flush()
 	}
@@ -81,25 +81,25 @@ func (s *loopStream) Write(b []byte) {
 
 // Backlog implements Stream.
 func (s *loopStream) Backlog() int {
-	if !s.full {
+	if !s.socketFull {
 		return 0
 	}
 	return s.unsent()
 }
 
-func (s *loopStream) unsent() int { return s.text.size() + s.wire.size() }
+func (s *loopStream) unsent() int { return s.plain.size() + s.wire.size() }
 
-// mark makes endTurn call settle.
-func (s *loopStream) mark() {
+// markDirty schedules flushAndAdvance for the end of the turn.
+func (s *loopStream) markDirty() {
 	if !s.dirty {
 		s.dirty = true
 		s.group.dirty = append(s.group.dirty, s)
 	}
 }
 
-// answer queues records that TLS sends on its own.
-func (s *loopStream) answer(records []byte) {
-	if len(records) == 0 || s.broken || s.notified {
+// queueTLSReply queues records that TLS itself sends, such as the response to a key update.
+func (s *loopStream) queueTLSReply(records []byte) {
+	if len(records) == 0 || s.broken || s.closeNotifySent {
 		return
 	}
 	if s.wire.size()+len(records) > maxBacklog {
@@ -107,32 +107,32 @@ func (s *loopStream) answer(records []byte) {
 		return
 	}
 	s.wire.add(s.group.loop, records)
-	s.mark()
+	s.markDirty()
 }
 
 // flush sends what is queued, as far as the socket accepts it.
 func (s *loopStream) flush() {
 	l := s.group.loop
-	for !s.full && !s.broken && !s.detached && s.unsent() > 0 {
+	for !s.socketFull && !s.broken && !s.detached && s.unsent() > 0 {
 		if s.wire.size() > 0 {
-			s.wire.drop(l, s.send(s.wire.rest()))
+			s.wire.drop(l, s.send(s.wire.unsent()))
 		} else {
-			s.sendText()
+			s.sendPlain()
 		}
 	}
-	l.charge(&s.charged, cap(s.text.b)+cap(s.wire.b))
+	l.charge(&s.charged, cap(s.plain.b)+cap(s.wire.b))
 }
 
-// sendText encrypts and sends the next piece of payload.
-func (s *loopStream) sendText() {
+// sendPlain encrypts and sends the next piece of payload.
+func (s *loopStream) sendPlain() {
 	l := s.group.loop
-	piece := s.text.rest()
+	piece := s.plain.unsent()
 	piece = piece[:min(len(piece), maxRead)]
 	if err := s.tls.seal(l, piece); err != nil {
 		s.writeFailed(err)
 		return
 	}
-	s.text.drop(l, len(piece))
+	s.plain.drop(l, len(piece))
 	if n := s.send(l.staged); n < len(l.staged) && !s.broken {
 		s.wire.add(l, l.staged[n:])
 	}
@@ -149,20 +149,20 @@ func (s *loopStream) send(b []byte) (n int) {
 		return 0
 	}
 	s.group.loop.backlogs.Pass(n)
-	s.full = n < len(b)
+	s.socketFull = n < len(b)
 	return n
 }
 
-// resume continues when a full socket accepts more.
-func (s *loopStream) resume() {
-	s.full = false
+// resumeWriting continues when a full socket accepts more.
+func (s *loopStream) resumeWriting() {
+	s.socketFull = false
 	s.flush()
 	switch {
-	case s.full:
+	case s.socketFull:
 	case s.err != nil:
-		s.mark()
+		s.markDirty()
 	default:
-		s.group.touched = true
+		s.group.hadEvent = true
 		s.handler.Drained()
 	}
 }
@@ -170,14 +170,14 @@ func (s *loopStream) resume() {
 // writeFailed drops all output. What the peer sent before is still received, for a limited time.
 func (s *loopStream) writeFailed(err error) {
 	s.broken = true
-	s.drop()
-	s.fail(err)
+	s.dropOutput()
+	s.beginEnding(err)
 	s.endWithin(s.group.loop.relay.grace.afterError)
 }
 
-func (s *loopStream) drop() {
-	s.full = false
-	s.text.drop(s.group.loop, s.text.size())
+func (s *loopStream) dropOutput() {
+	s.socketFull = false
+	s.plain.drop(s.group.loop, s.plain.size())
 	s.wire.drop(s.group.loop, s.wire.size())
 	s.group.loop.charge(&s.charged, 0)
 }

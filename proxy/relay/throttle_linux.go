@@ -9,13 +9,13 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// How a loop keeps its backlogs within the budget.
+// How an event loop keeps its backlogs, the bytes that sockets have not accepted yet, within the memory budget.
 //
 // A pair normally reads first, and keeps what the other socket does not accept. Once backlogs have used up their share, each direction is
-// throttled: it reads a small piece, and only when the other socket will accept it. The rest stays with the sender, whom TCP holds back.
+// throttled: it reads a small piece, and only when the other socket will accept it. TCP flow control keeps the rest with the sender.
 //
-// A throttled direction waits for its own two sockets and never for the budget. So peers that do not read cannot hold up others, and
-// there is no queue in which to be unfair.
+// A throttled direction waits for its own two sockets and never for the budget. So peers that do not read cannot hold up others, and no
+// fair queue is needed.
 
 const (
 	// throttledRead is the size of a throttled read, unless one TLS record is larger.
@@ -25,7 +25,7 @@ const (
 	throttledUnsent = 2 * throttledRead
 )
 
-// charge changes what is charged for one buffer.
+// charge sets the budget's charge for one buffer to size bytes. *charged holds the buffer's current charge.
 func (l *loop) charge(charged *int32, size int) {
 	if more := size - int(*charged); more != 0 {
 		*charged = int32(size)
@@ -43,8 +43,8 @@ func (l *loop) chargeBuffers(p *loopPair) {
 		if s.backlog != nil {
 			l.charge(&s.backlog.charged, cap(s.backlog.pending))
 		}
-		if s.tls != nil && s.tls.own != nil {
-			l.charge(&s.tls.charged, s.tls.own.Buffered())
+		if s.tls != nil && s.tls.records != nil {
+			l.charge(&s.tls.charged, s.tls.records.Buffered())
 		}
 	}
 }
@@ -65,45 +65,45 @@ func (l *loop) releaseBuffers(p *loopPair) {
 	}
 }
 
-// throttledSize returns how much to read from side i while memory is scarce. After 0, an event of one of the sockets follows.
+// throttledSize throttles side i, and returns how many bytes to read from it. 0 means to wait for the next epoll event of either socket.
 func (p *loopPair) throttledSize(i int) int {
 	src, dst := &p.sides[i], &p.sides[1-i]
 	if dst.backlog != nil && dst.backlog.pipe != nil {
 		p.endSplice(i)
 	}
 	if !src.throttled {
-		src.throttled, src.streak = true, 0
+		src.throttled, src.fullReads = true, 0
 		rawSetInt(int(dst.fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, throttledUnsent)
-		// The receive buffer must not grow. If it shrank, the kernel would drop what it has offered room for. This needs Linux 5.14.
+		// Freeze the size of the receive buffer (Linux 5.14). Shrinking it would drop data that the advertised window has allowed.
 		rawSetInt(int(src.fd), unix.SOL_SOCKET, unix.SO_BUF_LOCK, unix.SOCK_RCVBUF_LOCK)
 	}
-	if !dst.shut && !p.ended && !writable(int(dst.fd)) { // otherwise the bytes are dropped
-		p.at().backlogs.CountRefusal()
+	if !dst.writeEnded && !p.forwardingEnded && !writable(int(dst.fd)) { // Bytes that will be dropped need not wait for dst.
+		p.owner().backlogs.CountRefusal()
 		p.watchWritable(dst)
 		return 0
 	}
-	if src.tls == nil || src.tls.own == nil {
+	if src.tls == nil || src.tls.records == nil {
 		return throttledRead
 	}
-	return p.wholeRecords(src)
+	return p.wholeRecordsSize(src)
 }
 
-// wholeRecords returns how much to read from s without beginning a large TLS record whose end has not arrived. Its beginning would need
-// a buffer for as long as the peer takes.
-func (p *loopPair) wholeRecords(s *side) int {
-	if missing := s.tls.own.Missing(); missing > 0 {
+// wholeRecordsSize returns how many bytes to read from s so that the read ends between two TLS records, or 0 to wait. A partial record
+// would need a buffer for as long as the peer takes to complete it.
+func (p *loopPair) wholeRecordsSize(s *side) int {
+	if missing := s.tls.records.Missing(); missing > 0 {
 		return missing
 	}
-	in := p.at().in.take(record.MaxRecord)
+	in := p.owner().in.take(record.MaxRecord)
 	n, err := rawPeek(int(s.fd), in)
 	if err != nil && err != unix.EAGAIN && err != unix.EINTR { // the kernel reports an error only once
-		p.sideFailed(int(p.number(s)), os.NewSyscallError("read", err))
+		p.sideFailed(int(p.indexOf(s)), os.NewSyscallError("read", err))
 		return 0
 	}
 	if size := record.Whole(in[:n], throttledRead); size > 0 {
 		return size
 	}
-	// The end of the stream, an invalid record, or a full socket: the rest would never come.
+	// Read a partial record if its rest would never come: at EOF, with an oversized record, or if the receive window may be closed.
 	if err != unix.EAGAIN && (n == 0 || n == len(in) || s.readFully || !receivesMore(int(s.fd))) {
 		return max(n, 1)
 	}
@@ -136,7 +136,7 @@ func (p *loopPair) resumeThrottled() {
 		if p.sides[i].throttled {
 			p.unthrottle(i)
 			p.sides[i].readable = true
-			p.queue()
+			p.readLater()
 		}
 	}
 }

@@ -205,7 +205,7 @@ func TestAnIncompleteTLSRecordIsChargedOrStaysInTheKernel(t *testing.T) {
 		s := &pair.(*loopPair).sides[client]
 		untilInLoop(t, r, "the loop waits for more", func() bool { return !s.readable })
 		inFirstLoop(r, func() {
-			if buffered := s.tls.own.Buffered(); (buffered == 0) != (free == 0) || int(s.tls.charged) != buffered {
+			if buffered := s.tls.records.Buffered(); (buffered == 0) != (free == 0) || int(s.tls.charged) != buffered {
 				t.Errorf("with %d bytes free, %d are buffered and %d charged", free, buffered, s.tls.charged)
 			}
 		})

@@ -5,18 +5,20 @@ import (
 	"time"
 )
 
-// What a loop does once a tick. The parts that grow with the number of pairs are spread over as many turns as they need.
+// The periodic work of an event [loop], which is due once a tick (100 ms). Work that grows with the number of pairs is spread over several
+// turns (iterations) of the loop. An idle loop skips ticks.
 
 const (
-	// sweepTicks is how many ticks it takes to check all pairs.
+	// sweepTicks is how many ticks [loop.sweep] takes to visit all pairs.
 	sweepTicks = int(5 * time.Second / tick)
-	// maxIdleTicks is more ticks than an idle loop with pairs ever skips.
-	maxIdleTicks = 2 * beatTicks
+	// maxIdleTicks limits how many skipped ticks the sweep catches up on. An idle loop with pairs never skips so many.
+	maxIdleTicks = 2 * idleWakeTicks
 )
 
 // wakeTime returns when the loop needs a turn even without an event, or the zero time if it never does.
 func (l *loop) wakeTime() time.Time {
-	upToDate := l.load.Load() == 0 && l.backlogs.Settled() // Others see neither past load nor past charges.
+	// Only a tick updates the load and the budget charges that other goroutines see, so they must be up to date before the ticks stop.
+	upToDate := l.load.Load() == 0 && l.backlogs.Settled()
 	if l.isEmpty() && upToDate {
 		return time.Time{}
 	}
@@ -24,43 +26,44 @@ func (l *loop) wakeTime() time.Time {
 }
 
 func (l *loop) isEmpty() bool {
-	return len(l.pairs) == len(l.free) && l.running.Load() == 0 && len(l.idle) == 0 && len(l.streams.groups) == 0
+	return len(l.pairs) == len(l.free) && l.running.Load() == 0 && len(l.idleCoroutines) == 0 && len(l.streams.groups) == 0
 }
 
-// nextDue returns the next tick at which something must be done. The sweep can wait for the next beat.
+// nextDue returns the next tick at which something must be done. The sweep can wait for the next multiple of idleWakeTicks.
 func (l *loop) nextDue() int64 {
 	setupsNeedTicks := len(l.handshakes) > 0
 	if setupsNeedTicks || l.load.Load() >= spareLoad || l.backlogs.Scarce() || slices.ContainsFunc(l.streams.groups, (*loopGroup).needsTicks) {
 		return l.now + 1
 	}
-	untilBeat := beatTicks - l.now%beatTicks
-	return earlier(l.now+untilBeat, earlier(l.wheel.next(untilBeat), l.deadlines.next(untilBeat)))
+	untilIdleWake := idleWakeTicks - l.now%idleWakeTicks
+	return earlier(l.now+untilIdleWake, earlier(l.wheel.next(untilIdleWake), l.deadlines.next(untilIdleWake)))
 }
 
-// beginTick also makes up for the ticks that a loop without work has left out.
+// beginTick starts the work of the current tick, and of any ticks that were skipped.
 func (l *loop) beginTick() {
-	ticks := l.now - l.lastTick
+	elapsedTicks := l.now - l.lastTick
 	l.wheelBehind = true
-	l.unswept = sweepShare(len(l.pairs), ticks)
+	l.sweepLeft = sweepShare(len(l.pairs), elapsedTicks)
 	l.deadlines.advance(l.now)
 	l.backlogs.Settle()
-	l.tickGroups(ticks)
+	l.tickGroups(elapsedTicks)
 	l.stopUnused()
-	// Setups do not count as load. They give way to the pairs and are soon over, but pairs that were spread because of them would stay so.
-	l.load.Store(int32(max(l.busy-l.settingUp, 0) * 1000 / (time.Duration(ticks) * tick)))
+	// The load is in thousandths. Setting up connections does not count: it has a lower priority and is soon over, but pairs that it had
+	// pushed to other loops would stay there.
+	l.load.Store(int32(max(l.busy-l.settingUp, 0) * 1000 / (time.Duration(elapsedTicks) * tick)))
 	l.worked.Add(int64(l.busy))
 	l.busy, l.settingUp, l.lastTick = 0, 0, l.now
 	l.shedWork()
 	l.shedSurplus()
-	l.regather(ticks)
+	l.regather(elapsedTicks)
 }
 
-// sweepShare returns how many of n slots are to be checked after some ticks.
-func sweepShare(n int, ticks int64) int {
-	return min((n/sweepTicks+1)*int(min(ticks, maxIdleTicks)), n)
+// sweepShare returns how many of n slots the sweep has to visit after elapsedTicks.
+func sweepShare(n int, elapsedTicks int64) int {
+	return min((n/sweepTicks+1)*int(min(elapsedTicks, maxIdleTicks)), n)
 }
 
-func (l *loop) tickContinues() bool { return l.wheelBehind || len(l.over) > 0 || l.unswept > 0 }
+func (l *loop) tickContinues() bool { return l.wheelBehind || len(l.overdue) > 0 || l.sweepLeft > 0 }
 
 func (l *loop) continueTick() {
 	if l.wheelBehind {
@@ -70,25 +73,26 @@ func (l *loop) continueTick() {
 	l.sweep()
 }
 
-// endOverdue closes the next pairs that the wheel found, because the wheel must not be called while it advances.
+// endOverdue handles the next pairs whose timeout the timer wheel has reported. The wheel's callback cannot close them itself, because it
+// must not call the wheel.
 func (l *loop) endOverdue() {
-	turn := takeFirst(&l.over, perTurn)
-	for _, p := range turn {
+	batch := takeFirst(&l.overdue, perTurn)
+	for _, p := range batch {
 		if l.carries(p) { // Otherwise it has ended, or gets onto a wheel when it is carried again.
 			p.endIfDue()
 		}
 	}
-	clear(turn)
+	clear(batch)
 }
 
 // endIfDue checks the times again, because bytes may have come since the wheel found the pair.
 func (p *loopPair) endIfDue() {
-	l := p.at()
-	switch due := p.next(); {
+	l := p.owner()
+	switch due := p.nextDeadline(); {
 	case due == 0:
 	case l.now < due:
-		l.wheel.put(p, due)
-	case p.linger != 0 && l.now >= int64(p.linger):
+		l.wheel.schedule(p, due)
+	case p.lingerUntil != 0 && l.now >= int64(p.lingerUntil):
 		p.finish()
 	case p.closing != nil && l.now >= p.closing.deadline:
 		p.checkDeadline()
@@ -98,16 +102,17 @@ func (p *loopPair) endIfDue() {
 	}
 }
 
-// sweep checks the next of the loop's pairs for postponed probes, for idle ones, and for clients that accept no data.
+// sweep visits the next batch of pairs. It applies postponed TCP keepalive settings, releases idle TLS ciphers, checks for clients that
+// accept no data, and ends throttling once memory is no longer scarce.
 func (l *loop) sweep() {
-	if l.unswept == 0 {
+	if l.sweepLeft == 0 {
 		return
 	}
 	cipherLifetime := l.relay.cipherLifetime()
-	for range min(l.unswept, perTurn) {
-		l.unswept--
-		l.swept = (l.swept + 1) % len(l.pairs)
-		if p := l.pairs[l.swept]; p != nil {
+	for range min(l.sweepLeft, perTurn) {
+		l.sweepLeft--
+		l.lastSwept = (l.lastSwept + 1) % len(l.pairs)
+		if p := l.pairs[l.lastSwept]; p != nil {
 			l.startProbes(p)
 			p.releaseCiphers(cipherLifetime)
 			p.watchWindow()

@@ -38,8 +38,8 @@ func TestTheSweepMakesUpForTicksThatWereLeftOut(t *testing.T) {
 		m.trickle(1000)
 		l := m.Relay.loops[0]
 		l.now = l.lastTick + int64(sweepTicks)/2
-		if l.beginTick(); l.unswept < 500 || l.unswept > 600 {
-			t.Errorf("after half of the time it checks %d of 1000 pairs", l.unswept)
+		if l.beginTick(); l.sweepLeft < 500 || l.sweepLeft > 600 {
+			t.Errorf("after half of the time it checks %d of 1000 pairs", l.sweepLeft)
 		}
 	})
 }
@@ -65,9 +65,9 @@ func TestCoroutinesGiveWayToPairs(t *testing.T) {
 					resumed++
 					time.Sleep(300 * time.Microsecond)
 					return struct{}{}, true
-				}}).ready()
+				}}).makeRunnable()
 			}
-			l.awake = time.Now().Add(-relayed)
+			l.wokeAt = time.Now().Add(-relayed)
 			if l.runCoroutines(); resumed != want || len(l.runnable) != 20-want {
 				t.Errorf("after %v for pairs, %d handshakes ran and %d wait; want %d to run", relayed, resumed, len(l.runnable), want)
 			}
@@ -79,7 +79,7 @@ func TestTheTimeoutsOfActiveClientsDoNotWakeALoopBetweenBeats(t *testing.T) {
 	t.Parallel()
 	onMachine(t, 1, func(t *testing.T, m *rigged) {
 		m.idle = 15 * time.Second
-		for range beatTicks {
+		for range idleWakeTicks {
 			m.adopt(0)
 			m.Pass(tick)
 		}
@@ -88,7 +88,7 @@ func TestTheTimeoutsOfActiveClientsDoNotWakeALoopBetweenBeats(t *testing.T) {
 				m.Broadcast([]byte("ping"))
 			}
 			m.Pass(tick)
-			if due := m.Relay.loops[0].nextDue(); due%beatTicks != 0 {
+			if due := m.Relay.loops[0].nextDue(); due%idleWakeTicks != 0 {
 				t.Fatalf("the loop wakes at tick %d", due)
 			}
 		}
@@ -129,7 +129,7 @@ func TestAnIdleCoroutineIsKeptForABeatWithoutWakingItsLoop(t *testing.T) {
 	}
 	setUp := func() (used *coroutine) {
 		c := &Conn{socket: socket{fd: -1, slot: -1, loop: l}}
-		r.pairs.Add(1)
+		r.active.Add(1)
 		l.running.Add(1)
 		l.start(c, func() { used = c.socket.coroutine })
 		l.runCoroutines()
@@ -137,16 +137,16 @@ func TestAnIdleCoroutineIsKeptForABeatWithoutWakingItsLoop(t *testing.T) {
 	}
 	first := setUp()
 	for range 4 {
-		pass(beatTicks / 2)
+		pass(idleWakeTicks / 2)
 		if setUp() != first {
 			t.Errorf("the setup at tick %d needed a new coroutine", l.now)
 		}
-		if due := l.nextDue(); due%beatTicks != 0 {
+		if due := l.nextDue(); due%idleWakeTicks != 0 {
 			t.Errorf("the loop wakes at tick %d, which is no beat", due)
 		}
 	}
-	pass(beatTicks)
-	if len(l.idle) > 0 {
-		t.Errorf("%d coroutines are left after a beat without setups", len(l.idle))
+	pass(idleWakeTicks)
+	if len(l.idleCoroutines) > 0 {
+		t.Errorf("%d coroutines are left after a beat without setups", len(l.idleCoroutines))
 	}
 }

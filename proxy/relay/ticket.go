@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// delayedTicket is the session ticket of a TLS 1.3 client while it is held back. crypto/tls sends it in the handshake, but
-// OpenSSL reads it only with what comes after. A device that sends a message and closes without reading anything would
-// leave it unread. Its kernel then resets the connection, and discards what it has not sent yet.
+// delayedTicket holds back the session ticket for a TLS 1.3 client. crypto/tls sends the ticket in the handshake, but OpenSSL reads it only
+// together with later data. A device that sends a message and closes without reading would leave the ticket unread. Its kernel would then
+// reset the connection, and discard what it has not sent yet.
 type delayedTicket struct {
-	next   bool   // the next write ends with the ticket
-	record []byte // not sent yet
+	expected bool   // the next write ends with the ticket
+	record   []byte // the ticket's TLS record, while it is held back
 }
 
 // DelayTicket makes [Relay.Handshake] hold back the session ticket of TLS 1.3 until the first write after it, which must
@@ -24,17 +24,17 @@ func (c *Conn) DelayTicket() {
 // expect says that crypto/tls has made a ticket for this version of TLS, and is about to write it.
 func (t *delayedTicket) expect(version uint16) {
 	if t != nil {
-		t.next = version == tls.VersionTLS13
+		t.expected = version == tls.VersionTLS13
 	}
 }
 
-// pass returns what to send instead of b, which is complete records.
-func (t *delayedTicket) pass(b []byte) []byte {
+// filter returns what to send instead of the complete records in b. It cuts the ticket off one write, and puts it in front of the next.
+func (t *delayedTicket) filter(b []byte) []byte {
 	switch {
 	case t == nil:
-	case t.next:
+	case t.expected:
 		last := startOfLastRecord(b)
-		t.next, t.record = false, slices.Clone(b[last:])
+		t.expected, t.record = false, slices.Clone(b[last:])
 		return b[:last]
 	case t.record != nil:
 		b = append(t.record, b...)

@@ -9,14 +9,14 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// TLS is a TLS connection after its handshake, without the tls.Conn that made it, which would hold 4 KiB for as long as
-// the connection lives. Like a [Conn] it is blocking until it is given to [Relay.Add]. Reads and writes must not overlap.
+// TLS is a TLS connection whose records package record handles after the handshake. It replaces the tls.Conn, which would hold 4 KiB for as
+// long as the connection lives. Like a [Conn] it is blocking until it is given to [Relay.Add]. Reads and writes must not overlap.
 type TLS struct {
 	*Conn
 	rec   *record.State
 	work  record.Work
 	plain []byte // received and decrypted, not read yet
-	err   error  // what follows plain
+	err   error  // the read error or EOF after plain
 }
 
 // LimitRecords sets the maximum payload of the records that are sent after [Relay.Handshake], up to [record.MaxPayload]. A client can ask
@@ -27,32 +27,34 @@ func (c *Conn) LimitRecords(payload int) { c.maxPayload = uint16(payload) }
 // [Relay.Handshake] or [Relay.ClientHandshake]. A pair or stream with such a connection cannot be detached.
 func (c *Conn) UseStdRecords() { c.stdRecords = true }
 
-// ExpectHandshake says that the setup of c, which comes from [Acceptor.Accept], will call [Relay.Handshake]. A loop then lets c wait for the
-// turn of its handshake before the setup begins, which costs less than within it. It must be called before [Relay.Go].
+// ExpectHandshake says that the setup of c, which comes from [Acceptor.Accept], will call [Relay.Handshake]. An event loop then queues c
+// for its handshake before the setup begins, which saves a waiting coroutine. It must be called before [Relay.Go].
 func (c *Conn) ExpectHandshake() { c.socket.expectsHandshake = true }
 
-// Handshake performs the server's part of a TLS handshake over c, within the deadline of c. The returned connection
-// replaces c: a [*TLS] if the relay has loops and package record supports the cipher suite. Otherwise, and after
-// [Conn.UseStdRecords], it is a [*StdTLS]. Its records are as small as the client needs them. After an error, the state has
-// the server name that the client asked for, and its newest version if none was agreed on. The error may be a [*HandshakeError].
+// Handshake performs the server's part of a TLS handshake over c, within the deadline of c. The returned connection replaces c. It is a
+// [*TLS] if the relay has loops and package record supports the cipher suite. Otherwise, and after [Conn.UseStdRecords], it is a [*StdTLS].
+// Either obeys the client's limit on the record size.
+//
+// After an error, which may be a [*HandshakeError], the state has the server name that the client asked for. If no version was agreed on,
+// it has the client's newest version.
 //
 // The ticket keys are those of the configuration in use, which is config or what its GetConfigForClient returns.
 //
-// If full is not nil, it is called once if the handshake resumes no session, before the expensive step: a signature,
-// or the decryption of a key. It may wait with [Conn.Park] and set another deadline. Its error ends the handshake.
-func (r *Relay) Handshake(c *Conn, config *tls.Config, full func() error) (net.Conn, tls.ConnectionState, error) {
-	h := &hooks{conn: c, config: config, full: full}
+// If beforeFull is not nil, it is called once if the handshake resumes no session, before the expensive step: a signature, or the
+// decryption of a key. It may wait with [Conn.Park] and set another deadline. Its error ends the handshake.
+func (r *Relay) Handshake(c *Conn, config *tls.Config, beforeFull func() error) (net.Conn, tls.ConnectionState, error) {
+	h := &handshakeHooks{conn: c, config: config, beforeFull: beforeFull}
 	if len(r.loops) > 0 && !c.stdRecords {
 		h.secrets = new(secrets)
 	}
 	std := tls.Server(c, r.serverConfig)
 	t := &transcript{hooks: h, secrets: h.secrets}
-	err := c.shake(std, t)
+	err := c.runHandshake(std, t)
 	state := std.ConnectionState()
 	if err != nil {
 		state.Version = cmp.Or(state.Version, t.received.newestVersion())
 		state.ServerName = cmp.Or(state.ServerName, ServerName(t.received))
-		return std, state, h.withChoice(err)
+		return std, state, h.withCertificate(err)
 	}
 	h.hello = nil // A StdTLS keeps the hooks through its configuration, and would keep the whole ClientHello for as long as it lives.
 	limit := t.received.maxPayload(state.Version, c.maxPayload)
@@ -67,7 +69,7 @@ func (r *Relay) Handshake(c *Conn, config *tls.Config, full func() error) (net.C
 
 // ClientHandshake performs the client's part of a TLS handshake over c, like [Relay.Handshake]. With TLS 1.3 it returns
 // a *tls.Conn, which [Relay.Add] and [Group] replace as soon as it has received payload. After [Conn.UseStdRecords]
-// it always returns one, which is never replaced.
+// it always returns a *tls.Conn, which is never replaced.
 func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 	if len(r.loops) == 0 {
 		std := tls.Client(c, config)
@@ -75,7 +77,7 @@ func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 	}
 	if c.stdRecords {
 		std := tls.Client(c, config)
-		return std, c.shake(std, new(transcript))
+		return std, c.runHandshake(std, new(transcript))
 	}
 	s := &secrets{toEndpoint: true}
 	config = config.Clone()
@@ -85,7 +87,7 @@ func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 	}
 	std := tls.Client(c, config)
 	t := &transcript{secrets: s}
-	if err := c.shake(std, t); err != nil {
+	if err := c.runHandshake(std, t); err != nil {
 		return std, err
 	}
 	state := std.ConnectionState()
@@ -100,8 +102,8 @@ func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 	return std, nil
 }
 
-// shake performs the handshake of std, which is over c, and notes in t what passes.
-func (c *Conn) shake(std *tls.Conn, t *transcript) error {
+// runHandshake performs the handshake of std, which wraps c, and lets t see the bytes in both directions.
+func (c *Conn) runHandshake(std *tls.Conn, t *transcript) error {
 	c.handshake = t
 	err := std.Handshake()
 	c.handshake = nil
@@ -125,14 +127,14 @@ func (t *TLS) Read(p []byte) (int, error) {
 // Unread makes b the next payload to be read, before other payload that was unread already. The connection owns the slice.
 func (t *TLS) Unread(b []byte) { t.plain = append(b, t.plain...) }
 
-// receive waits for bytes and decrypts the records that they complete. After an error that it returns, reading may go
-// on.
+// receive waits for bytes and decrypts the records that they complete. It returns only timeouts, after which reading may go on.
+// Other errors are final, and are stored in t.err.
 func (t *TLS) receive() error {
 	b := t.Conn.unread
 	t.Conn.unread = nil
 	if len(b) == 0 {
 		var err error
-		b, err = t.Conn.ahead()
+		b, err = t.Conn.readChunk()
 		switch {
 		case isTimeout(err):
 			return err

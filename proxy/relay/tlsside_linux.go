@@ -2,33 +2,34 @@ package relay
 
 import "github.com/mqedge/mqedge/proxy/relay/record"
 
-// tlsSide is the TLS state of a socket in a loop. Package record handles TLS 1.2 and 1.3, but not CBC. Otherwise, and after
-// [Conn.UseStdRecords], it is crypto/tls, which reads until there is no data and can resume, and whose writes are staged.
+// tlsSide is the TLS state of a socket in an event loop. Package record handles TLS 1.2 and 1.3, except for CBC suites. Otherwise, and
+// after [Conn.UseStdRecords], crypto/tls handles the records, but never touches the socket. It reads the bytes that the loop puts into
+// under.unread until it gets errNoData. Either way, encrypted output is staged in loop.staged, and the caller sends it.
 type tlsSide struct {
-	own   *record.State // nil if crypto/tls handles the records
-	std   *StdTLS
-	under *Conn // of std
+	records *record.State // nil if crypto/tls handles the records
+	std     *StdTLS
+	under   *Conn // the connection that std wraps
 
-	charged int32 // to the loop's meter, for an incomplete record
+	charged int32 // bytes charged to the memory budget for an incomplete record
 }
 
-// newOwnSide returns a side whose records are handled by a copy of rec, which must not be used any more. Both are allocated
-// at once: tlsSide alone is so small that it would lie between the garbage of handshakes, and take three times its size.
-func newOwnSide(rec *record.State) *tlsSide {
+// newRecordSide returns a side with a copy of rec, which must not be used any more. Side and copy share one allocation. A tlsSide alone is
+// so small that it would be scattered among the garbage of handshakes, and fragmentation would triple its cost.
+func newRecordSide(rec *record.State) *tlsSide {
 	both := &struct {
 		side  tlsSide
 		state record.State
 	}{state: *rec}
-	both.side.own = &both.state
+	both.side.records = &both.state
 	return &both.side
 }
 
 func (e end) tlsSide() *tlsSide {
 	switch {
-	case e.ours != nil:
-		return newOwnSide(e.ours.rec)
-	case e.tls != nil:
-		return &tlsSide{std: e.tls, under: e.conn}
+	case e.switched != nil:
+		return newRecordSide(e.switched.rec)
+	case e.std != nil:
+		return &tlsSide{std: e.std, under: e.conn}
 	}
 	return nil
 }
@@ -36,26 +37,26 @@ func (e end) tlsSide() *tlsSide {
 func (e end) leftOver() leftOver {
 	rest := leftOver{bytes: e.conn.unread}
 	e.conn.unread = nil
-	if e.ours != nil {
-		rest.plain, rest.err = e.ours.plain, e.ours.err
+	if e.switched != nil {
+		rest.plain, rest.err = e.switched.plain, e.switched.err
 	}
 	return rest
 }
 
-// useBuffersOf makes the side use the buffers of l.
+// useBuffersOf makes crypto/tls stage its output in l.
 func (t *tlsSide) useBuffersOf(l *loop) {
 	if t.under != nil {
 		t.under.staged = &l.staged
 	}
 }
 
-// open decrypts b, the bytes that side i sent, and forwards the payload in as few writes as possible; end is the
+// open decrypts b, the bytes that side i sent, and forwards the payload in as few writes as possible. readErr is the
 // error that follows b. It returns the error that follows the payload.
-func (p *loopPair) open(src *side, i int, b []byte, end error) error {
-	if src.tls.own == nil {
-		return p.openStd(src, i, b, end)
+func (p *loopPair) open(src *side, i int, b []byte, readErr error) error {
+	if src.tls.records == nil {
+		return p.openStd(src, i, b, readErr)
 	}
-	l := p.at()
+	l := p.owner()
 	plain, err := l.decrypt(src.tls, b)
 	if len(l.work.Reply) > 0 { // the reply to a KeyUpdate, or an alert
 		p.write(src, l.work.Reply, 0)
@@ -67,17 +68,18 @@ func (p *loopPair) open(src *side, i int, b []byte, end error) error {
 	if err != nil {
 		return err
 	}
-	return end
+	return readErr
 }
 
-func (p *loopPair) openStd(src *side, i int, b []byte, end error) error {
-	t, plain, n := src.tls, p.at().plain.take(len(b)+record.MaxRecord), 0
-	t.under.unread, t.under.end = b, end
+// openStd is open for crypto/tls.
+func (p *loopPair) openStd(src *side, i int, b []byte, readErr error) error {
+	t, plain, n := src.tls, p.owner().plain.take(len(b)+record.MaxRecord), 0
+	t.under.unread, t.under.readErr = b, readErr
 	for {
 		m, err := t.std.Read(plain[n:])
 		n += m
-		if len(p.at().staged) > 0 { // a reply, for example to a KeyUpdate
-			p.send(src, 0)
+		if len(p.owner().staged) > 0 { // a reply, for example to a KeyUpdate
+			p.sendStaged(src, 0)
 		}
 		if n > 0 && (err != nil || len(plain)-n < 16<<10) {
 			p.forward(i, plain[:n])
@@ -94,17 +96,17 @@ func (p *loopPair) openStd(src *side, i int, b []byte, end error) error {
 	}
 }
 
-// switchRecords replaces crypto/tls if possible.
+// switchRecords replaces crypto/tls with package record if that is possible now; see [laterSwitch].
 func (t *tlsSide) switchRecords() {
 	if rec := t.under.switchRecords(); rec != nil {
-		*t = tlsSide{own: rec}
+		*t = tlsSide{records: rec}
 	}
 }
 
 // seal stages payload as records.
 func (t *tlsSide) seal(l *loop, payload []byte) (err error) {
-	if t.own != nil {
-		l.staged = t.own.Seal(l.staged, payload)
+	if t.records != nil {
+		l.staged = t.records.Seal(l.staged, payload)
 		return nil
 	}
 	_, err = t.std.Write(payload)
@@ -113,10 +115,10 @@ func (t *tlsSide) seal(l *loop, payload []byte) (err error) {
 
 // closeNotify stages a close_notify alert.
 func (t *tlsSide) closeNotify(l *loop) {
-	if t.own != nil {
-		l.staged = t.own.CloseNotify(l.staged)
+	if t.records != nil {
+		l.staged = t.records.CloseNotify(l.staged)
 		return
 	}
-	t.under.handshake = nil // a record switch could send more
+	t.under.handshake = nil // Prevent switchRecords, because package record would not know that the stream has ended.
 	t.std.CloseWrite()
 }

@@ -2,10 +2,11 @@ package relay
 
 import "time"
 
-// Waits is how long a function given to [Relay.Go] has waited for others. The rest of its time was spent on this host.
+// Waits is how long the setup of a connection, the function given to [Relay.Go], has waited for the network. The rest of its time was spent
+// on this host.
 type Waits struct {
-	Peer    time.Duration // for the peer of its connection
-	Dialled time.Duration // for the peers that it has dialled
+	Peer    time.Duration // waiting for the client
+	Dialled time.Duration // waiting for endpoints that the setup has dialled
 }
 
 // Waited returns how long the function given to [Relay.Go] for c has waited so far. Only that function may call it.
@@ -19,7 +20,7 @@ func (c *Conn) Waited() Waits {
 	return *c.waits
 }
 
-// waitedSince adds the time since then, in the portable implementation.
+// waitedSince adds the time since began to c.waits. Event loops use [coroutine.waitedFor] instead.
 func (c *Conn) waitedSince(began time.Time) {
 	switch {
 	case c.waits == nil:

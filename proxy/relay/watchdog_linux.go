@@ -6,23 +6,24 @@ import (
 	"github.com/mqedge/mqedge/internal/beat"
 )
 
-// stallAfter is how long a turn of a loop may take. A turn is a few milliseconds of work at most, so a loop that
+// stallAfter is how long a turn (one iteration) of an event loop may take. A turn is a few milliseconds of work at most, so a loop that
 // needs longer is stuck, and all its pairs with it.
 const stallAfter = time.Second
 
 // watchdog checks the loops from another goroutine.
 type watchdog struct {
 	relay    *Relay
-	reported []int64 // by loop: the last turn that was reported
+	reported []int64 // by loop: the start time of the last turn that was reported
 }
 
-// check reports the loops that have got stuck. It returns the time after which the next one can be stuck, or more if all are idle.
-func (w *watchdog) check() (again time.Duration) {
+// check calls OnStall once for each stuck turn. It returns when to check again: as soon as another loop can be stuck, or less often while
+// all loops are idle.
+func (w *watchdog) check() (nextCheck time.Duration) {
 	if w.reported == nil {
 		w.reported = make([]int64, len(w.relay.loops))
 	}
-	if again = beat.Until(stallAfter); w.relay.totalLoad() == 0 {
-		again = beat.Until(beat.IdleInterval)
+	if nextCheck = beat.Until(stallAfter); w.relay.totalLoad() == 0 {
+		nextCheck = beat.Until(beat.IdleInterval)
 	}
 	for i, l := range w.relay.loops {
 		since, d := l.currentTurn()
@@ -30,7 +31,7 @@ func (w *watchdog) check() (again time.Duration) {
 			continue
 		}
 		if d < stallAfter {
-			again = min(again, stallAfter-d)
+			nextCheck = min(nextCheck, stallAfter-d)
 			continue
 		}
 		w.reported[i] = since
@@ -38,7 +39,7 @@ func (w *watchdog) check() (again time.Duration) {
 			f(i, d)
 		}
 	}
-	return again
+	return nextCheck
 }
 
 // stuck returns how long a loop has been in its turn if that is too long, else zero.

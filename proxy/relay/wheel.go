@@ -5,17 +5,16 @@ import (
 	"sync"
 )
 
-// slots times tick is the range of the wheel, 102 s. Later times are checked once on the way.
-const slots = 1024
+// wheelSlots gives the wheel a range of 102 s, with one slot for each tick of 100 ms. A later deadline is checked early and rescheduled.
+const wheelSlots = 1024
 
-// wheel is a coarse timer wheel: one ticker for all pairs instead of a timer for each. A pair is filed under the
-// first time at which it could be due. If it was active meanwhile it is filed again, so activity itself costs
-// nothing.
+// wheel is a coarse timer wheel, which replaces a timer for each connection. An element is scheduled for the earliest tick at which it
+// could time out. If it has been active meanwhile, its check schedules it again, so activity itself costs nothing.
 type wheel[P timed[P]] struct {
-	mu   sync.Mutex
-	now  int64
-	done int64    // the latest tick whose elements have all been checked
-	slot [slots]P // heads of doubly linked lists
+	mu           sync.Mutex
+	now          int64
+	checkedUntil int64         // the latest tick whose elements have all been checked
+	slot         [wheelSlots]P // heads of doubly linked lists
 }
 
 // timed is an element of a wheel; its zero value means none.
@@ -29,13 +28,13 @@ type timed[P any] interface {
 
 // timer is the state of an element. Only the wheel uses it.
 type timer[P any] struct {
-	next, prev   P
-	slot         int32
-	filed, ended bool
+	next, prev      P
+	slot            int32
+	linked, removed bool // It is in a slot's list; it must never be scheduled again.
 }
 
-// put schedules a check of p at a tick, or earlier if that is distant.
-func (w *wheel[P]) put(p P, at int64) {
+// schedule sets the tick at which p is checked, replacing any previous one. If that tick is distant, the check may come earlier.
+func (w *wheel[P]) schedule(p P, at int64) {
 	w.mu.Lock()
 	w.link(p, at)
 	w.mu.Unlock()
@@ -43,17 +42,17 @@ func (w *wheel[P]) put(p P, at int64) {
 
 func (w *wheel[P]) link(p P, at int64) {
 	t := p.timer()
-	if t.ended {
+	if t.removed {
 		return
 	}
 	w.unlink(p)
-	at = max(min(at, w.done+slots-1), w.now+1)
-	if isDistant := at > w.now+2*beatTicks; isDistant {
-		// Most distant times never come due, because their pair is active before. So they are checked early, when a loop wakes anyway.
-		at -= at % beatTicks
+	at = max(min(at, w.checkedUntil+wheelSlots-1), w.now+1)
+	if isDistant := at > w.now+2*idleWakeTicks; isDistant {
+		// Most distant deadlines never expire, because activity postpones them. So round down to a tick at which an idle loop wakes anyway.
+		at -= at % idleWakeTicks
 	}
-	t.slot = int32(at % slots)
-	t.filed = true
+	t.slot = int32(at % wheelSlots)
+	t.linked = true
 	var none P
 	head := w.slot[t.slot]
 	t.next, t.prev = head, none
@@ -65,7 +64,7 @@ func (w *wheel[P]) link(p P, at int64) {
 
 func (w *wheel[P]) unlink(p P) {
 	t := p.timer()
-	if !t.filed {
+	if !t.linked {
 		return
 	}
 	var none P
@@ -77,11 +76,11 @@ func (w *wheel[P]) unlink(p P) {
 	if t.next != none {
 		t.next.timer().prev = t.prev
 	}
-	t.next, t.prev, t.filed = none, none, false
+	t.next, t.prev, t.linked = none, none, false
 }
 
-// take removes p from the wheel; it may be put on another.
-func (w *wheel[P]) take(p P) {
+// unschedule removes p from the wheel; it may be put on another.
+func (w *wheel[P]) unschedule(p P) {
 	w.mu.Lock()
 	w.unlink(p)
 	w.mu.Unlock()
@@ -91,7 +90,7 @@ func (w *wheel[P]) take(p P) {
 func (w *wheel[P]) remove(p P) {
 	w.mu.Lock()
 	w.unlink(p)
-	p.timer().ended = true
+	p.timer().removed = true
 	w.mu.Unlock()
 }
 
@@ -100,8 +99,8 @@ func (w *wheel[P]) next(n int64) int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var none P
-	for at := w.done + 1; at <= w.done+n; at++ {
-		if w.slot[at%slots] != none {
+	for at := w.checkedUntil + 1; at <= w.checkedUntil+n; at++ {
+		if w.slot[at%wheelSlots] != none {
 			return at
 		}
 	}
@@ -117,16 +116,16 @@ func (w *wheel[P]) advanceSome(now int64, n int) (more bool) {
 	defer w.mu.Unlock()
 	var none P
 	w.now = now
-	// After a long pause one slot is left out, so that the elements have one to go to. It is that of the next tick.
-	for w.done = max(w.done, now-slots+1); w.done < now; w.done++ {
-		for head := &w.slot[(w.done+1)%slots]; *head != none; n-- {
+	// After a pause longer than the wheel's range, visit every slot except that of the next tick, which takes the rescheduled elements.
+	for w.checkedUntil = max(w.checkedUntil, now-wheelSlots+1); w.checkedUntil < now; w.checkedUntil++ {
+		for head := &w.slot[(w.checkedUntil+1)%wheelSlots]; *head != none; n-- {
 			if n == 0 {
 				return true
 			}
 			p := *head
 			w.unlink(p)
-			if again := p.check(now); again > 0 {
-				w.link(p, again)
+			if nextCheck := p.check(now); nextCheck > 0 {
+				w.link(p, nextCheck)
 			}
 		}
 	}

@@ -27,9 +27,9 @@ func TestAWheelThatFallsBehindOrPausesMissesNothing(t *testing.T) {
 	var now int64
 	for range 300 {
 		for range 10 {
-			a := &alarm{due: now + 1 + random.Int64N(3*slots)}
+			a := &alarm{due: now + 1 + random.Int64N(3*wheelSlots)}
 			alarms = append(alarms, a)
-			w.put(a, a.due)
+			w.schedule(a, a.due)
 		}
 		now += random.Int64N(1 << random.IntN(13))
 		if w.advanceSome(now, random.IntN(60)) {

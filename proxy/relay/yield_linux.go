@@ -6,8 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// yieldToNetpoller returns after Go has polled the network, and so has found the quiet loops that have events. runtime.Gosched would not
-// do, because the scheduler polls only when nothing is runnable. Without a free descriptor, it returns at once.
+// yieldToNetpoller blocks until Go's netpoller has run, which wakes the event loops that wait there and have events. runtime.Gosched would
+// not do, because the scheduler polls the network only when nothing is runnable. So this function waits for an eventfd that it signals
+// itself. Without a free descriptor, it returns at once.
 func yieldToNetpoller() {
 	fd, err := unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK)
 	if err != nil {
@@ -20,7 +21,7 @@ func yieldToNetpoller() {
 		return
 	}
 	signalled := false
-	raw.Read(func(uintptr) (done bool) { // Read forgets earlier events, so the event must come from here.
+	raw.Read(func(uintptr) (done bool) { // Read discards earlier readiness, so signal from within its callback.
 		if signalled {
 			return true
 		}

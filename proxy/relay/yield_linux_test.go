@@ -18,7 +18,7 @@ func TestAQuietLoopRunsWhileAYieldingTransferHasTheOnlyProcessor(t *testing.T) {
 	go func() {
 		defer close(done)
 		for range rounds {
-			p.waitQuiet(time.Time{})
+			p.waitInNetpoller(time.Time{})
 			p.clearWake()
 			woken.Add(1)
 		}
