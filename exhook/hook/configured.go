@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// Problem is a mistake in a configured list of specs.
+// Problem is a mistake in the hooks that the operator has listed under exhook.hooks.
 type Problem struct {
 	Spec  int // index in the list
 	Topic int // index of the topic filter; -1: the mistake is in the name or concerns all topics
@@ -41,7 +41,7 @@ func CheckSpecs(specs []Spec) []Problem {
 	return problems
 }
 
-// Configured returns specs that CheckSpecs accepted, merged as Merge does, with the names of a version.
+// Configured translates specs that CheckSpecs has accepted to the hook names of version v, and normalises them with [Merge].
 func Configured(v Version, specs []Spec) []Spec {
 	translated := make([]Spec, 0, len(specs))
 	for _, s := range specs {
@@ -65,8 +65,8 @@ func unknownHook(name string) string {
 	if name == "" {
 		return "a hook needs a name, such as client.authenticate"
 	}
-	if like := suggest(name, []Version{V3, V1}); like != "" {
-		return fmt.Sprintf("there is no hook %q: did you mean %q?", shortened(name), like)
+	if similar := suggest(name, []Version{V3, V1}); similar != "" {
+		return fmt.Sprintf("there is no hook %q: did you mean %q?", shortened(name), similar)
 	}
 	var names []string
 	for h := ClientConnect; h < hookCount; h++ {

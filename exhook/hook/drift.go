@@ -2,39 +2,39 @@ package hook
 
 import "slices"
 
-// Drift is the difference between the hooks that EMQX was told and those registered now.
+// Drift is the difference between the hooks that an EMQX node has loaded and the hooks that the providers register now.
 type Drift struct {
-	// Unknown hooks are registered by a provider but were not told to EMQX. EMQX does not call them until it loads the
+	// Unknown hooks are registered by a provider but are not in EMQX's list. EMQX does not call them until it loads the
 	// hooks again, which it does when the exhook is disabled and enabled there.
 	Unknown []Spec
 	// Unserved hooks are called by EMQX but registered by no provider. They get the neutral response.
 	Unserved []Spec
 }
 
-// Compare compares two results of Merge for the same version: the hooks told to EMQX, and those registered now. A filter
-// is known if a filter of the other side covers it. Without differences the result is the zero Drift.
+// Compare compares two results of Merge for the same version: the hooks that EMQX has loaded, and those registered now. A topic filter is
+// no difference if a filter on the other side matches all its topics. Without differences the result is the zero Drift.
 func Compare(known, registered []Spec) Drift {
 	return Drift{Unknown: missingFrom(registered, known), Unserved: missingFrom(known, registered)}
 }
 
 // missingFrom returns the specs of a that b does not cover.
 func missingFrom(a, b []Spec) []Spec {
-	var more []Spec
+	var missing []Spec
 	for _, s := range a {
 		other, ok := find(b, s.Name)
 		switch {
 		case !ok:
-			more = append(more, s)
+			missing = append(missing, s)
 		case len(other.Topics) == 0:
 		case len(s.Topics) == 0:
-			more = append(more, s)
+			missing = append(missing, s)
 		default:
 			if topics := uncoveredTopics(s.Topics, other.Topics); len(topics) > 0 {
-				more = append(more, Spec{s.Name, topics})
+				missing = append(missing, Spec{s.Name, topics})
 			}
 		}
 	}
-	return more
+	return missing
 }
 
 func find(specs []Spec, name string) (Spec, bool) {

@@ -9,19 +9,18 @@ import (
 // Filters match topic names against MQTT topic filters, in the same way as EMQX's emqx_topic:match. They are immutable
 // and safe for concurrent use. The zero value matches every name.
 //
-// "+" matches one level. "#" at the end matches any rest and the level above. Neither matches a first level that
-// begins with "$". Elsewhere both are ordinary characters. "$share/…" needs no special case, as no topic name begins
-// with it.
+// "+" matches one level. A final "#" matches any remaining levels, including none. Neither matches a first level that begins with "$".
+// Anywhere else, both are ordinary characters. A filter that begins with "$share/" needs no special case, as no topic name does.
 type Filters struct {
-	levels []level // a tree; the first is the root
+	levels []level // The nodes of a trie. The first is the root.
 }
 
-// level has what may follow a path of levels. Numbers are indexes in Filters.levels; 0: none.
+// level is a node of the trie. It refers to its children by their index in Filters.levels.
 type level struct {
-	words []word // sorted
-	plus  int32
-	hash  bool // "#" follows, which matches any rest, including none
-	end   bool // a filter ends here
+	words []word // The children for literal topic levels, sorted by text.
+	plus  int32  // The child for "+", or 0.
+	hash  bool   // "#" follows, which matches any rest, including none
+	end   bool   // a filter ends here
 }
 
 type word struct {
@@ -49,20 +48,20 @@ func (f *Filters) Match(name []byte) bool {
 	return f.match(0, name, len(name) > 0 && name[0] == '$')
 }
 
-// match matches the rest of a name. system is set if rest is the first level and wildcards must not match it.
+// match matches the rest of a name from the node at. system is set if rest is a whole name that begins with "$".
 func (f *Filters) match(at int32, rest []byte, system bool) bool {
 	l := &f.levels[at]
 	if l.hash && !system {
 		return true
 	}
 	text, rest, more := bytes.Cut(rest, slash)
-	if i, ok := l.find(text); ok && f.after(l.words[i].next, rest, more) {
+	if i, ok := l.find(text); ok && f.matchChild(l.words[i].next, rest, more) {
 		return true
 	}
-	return l.plus != 0 && !system && f.after(l.plus, rest, more)
+	return l.plus != 0 && !system && f.matchChild(l.plus, rest, more)
 }
 
-func (f *Filters) after(at int32, rest []byte, more bool) bool {
+func (f *Filters) matchChild(at int32, rest []byte, more bool) bool {
 	if more {
 		return f.match(at, rest, false)
 	}
@@ -85,28 +84,28 @@ func (f *Filters) add(filter []byte) {
 			f.levels[at].hash = true
 			return
 		}
-		at = f.step(at, text)
+		at = f.child(at, text)
 	}
 	f.levels[at].end = true
 }
 
-// step returns the level after a word, and adds it if necessary.
-func (f *Filters) step(at int32, text []byte) int32 {
-	l, fresh := &f.levels[at], int32(len(f.levels))
+// child returns the child of a node for one level of a filter, and adds it if necessary.
+func (f *Filters) child(at int32, text []byte) int32 {
+	l, newIndex := &f.levels[at], int32(len(f.levels))
 	if string(text) == "+" {
 		if l.plus != 0 {
 			return l.plus
 		}
-		l.plus = fresh
+		l.plus = newIndex
 	} else {
 		i, ok := l.find(text)
 		if ok {
 			return l.words[i].next
 		}
-		l.words = slices.Insert(l.words, i, word{text, fresh})
+		l.words = slices.Insert(l.words, i, word{text, newIndex})
 	}
 	f.levels = append(f.levels, level{})
-	return fresh
+	return newIndex
 }
 
 // covers reports whether filter a matches every name that filter b matches.

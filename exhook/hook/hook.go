@@ -2,7 +2,7 @@ package hook
 
 import "google.golang.org/protobuf/encoding/protowire"
 
-// Version is a version of the protocol. The zero value is none.
+// Version is a version of EMQX's ExHook protocol. The zero value is none.
 type Version uint8
 
 const (
@@ -14,7 +14,7 @@ const (
 // Hook is a call of the protocol, independent of its name in a version. The zero value is none.
 type Hook uint8
 
-// The order of hooks in a merged response.
+// [Merge] lists hooks in this order.
 const (
 	None Hook = iota
 	ProviderLoaded
@@ -49,7 +49,7 @@ type Class uint8
 const (
 	Notifying Class = iota // EMQX waits for it, but ignores its content
 	Deciding               // EMQX acts on it
-	Loading                // it lists the hooks that EMQX calls
+	Loading                // OnProviderLoaded, whose response lists the hooks to call, and OnProviderUnloaded
 )
 
 // subject is the type of field 1 of a request.
@@ -61,10 +61,10 @@ const (
 	message           // Message
 )
 
-// properties of a hook. v1 has other names for some. message and meta are field numbers of the request; 0: none.
+// properties describe a hook. message and meta are the field numbers of Message and RequestMeta in its request, or 0 if there is none.
 type properties struct {
 	name, rpc     string
-	nameV1, rpcV1 string // if different
+	nameV1, rpcV1 string // Only set if they differ in v1.
 	class         Class
 	subject       subject
 	message, meta protowire.Number
@@ -151,7 +151,7 @@ func (h Hook) Class() Class { return h.properties().class }
 // Topics reports whether topic filters apply to the hook.
 func (h Hook) Topics() bool { return h.properties().message != 0 }
 
-// Valued reports whether the response is a ValuedResponse.
+// Valued reports whether the response is of the protobuf type ValuedResponse, which carries a decision.
 func (h Hook) Valued() bool { return h.Class() == Deciding }
 
 func (h Hook) properties() *properties {

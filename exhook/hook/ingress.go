@@ -11,7 +11,7 @@ import (
 
 func (h Hook) existsIn(v Version) bool { return h != MessageIngress || v == V3 }
 
-// Known returns the specs whose hooks the node knows. It does not change specs.
+// Known returns the specs whose hooks the node's EMQX release supports. It does not change specs.
 func (b Broker) Known(specs []Spec) []Spec {
 	if b.knowsIngress() {
 		return specs
@@ -20,8 +20,8 @@ func (b Broker) Known(specs []Spec) []Spec {
 	return older
 }
 
-// Complete adds to a provider's response to this node the previous specs that the node does not know. A provider that also works
-// without mqedge leaves those out for an older node, but still wants them from newer ones.
+// Complete returns a provider's response to this node's OnProviderLoaded, plus message.ingress from the provider's previous list if the
+// node is too old for that hook. A provider that also works without mqedge omits the hook for such a node, but wants it from newer nodes.
 func (b Broker) Complete(response, previous []Spec) []Spec {
 	if _, ingress := splitIngress(response); len(ingress) > 0 || b.knowsIngress() {
 		return response

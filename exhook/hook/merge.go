@@ -16,7 +16,7 @@ type Warning struct {
 	Provider, Hook, Text string
 }
 
-// Merge merges responses to OnProviderLoaded: it returns every registered hook with the topic filters of all providers.
+// Merge combines the hook lists of several providers: it returns every registered hook with the topic filters of all providers.
 // A provider without filters wants every topic, so the result has no filters either. As in EMQX, the first of two specs
 // for one hook counts, and topics count for message hooks only. Unknown names are left out, because EMQX would refuse
 // the whole response and run without any hook.
@@ -25,12 +25,12 @@ type Warning struct {
 // Warnings have the order of the answers. The specs share no memory with the answers.
 func Merge(v Version, answers []Answer) ([]Spec, []Warning) {
 	var all [hookCount]registration
-	var notes []Warning
+	var warnings []Warning
 	for _, a := range answers {
-		one, remarks := registrations(v, a)
-		notes = append(notes, remarks...)
-		for h := range one {
-			all[h].add(one[h])
+		hooks, answerWarnings := registrations(v, a)
+		warnings = append(warnings, answerWarnings...)
+		for h := range hooks {
+			all[h].add(hooks[h])
 		}
 	}
 	var specs []Spec
@@ -39,35 +39,35 @@ func Merge(v Version, answers []Answer) ([]Spec, []Warning) {
 			specs = append(specs, Spec{Hook(h).Name(v), all[h].sortedTopics()})
 		}
 	}
-	return specs, notes
+	return specs, warnings
 }
 
-// registration of one hook.
+// registration says whether a hook is registered, and for which topics.
 type registration struct {
 	registered, allTopics bool
 	topics                []string
 }
 
 // registrations reads an answer as EMQX does, except that it skips unknown names.
-func registrations(v Version, a Answer) (hooks [hookCount]registration, notes []Warning) {
-	note := func(name, text string) { notes = append(notes, Warning{a.Provider, name, text}) }
+func registrations(v Version, a Answer) (hooks [hookCount]registration, warnings []Warning) {
+	warn := func(name, text string) { warnings = append(warnings, Warning{a.Provider, name, text}) }
 	for _, s := range a.Specs {
 		h, ok := Named(v, s.Name)
 		switch {
 		case !ok:
-			note(s.Name, unknownName(v, s.Name)+"; the hook is skipped, because EMQX would otherwise reject all hooks")
+			warn(s.Name, unknownName(v, s.Name)+"; the hook is skipped, because EMQX would otherwise reject all hooks")
 		case hooks[h].registered:
-			note(s.Name, "the hook is registered twice: only the first registration is used")
+			warn(s.Name, "the hook is registered twice: only the first registration is used")
 		case h.Topics():
 			hooks[h] = registration{registered: true, allTopics: len(s.Topics) == 0, topics: s.Topics}
 		default:
 			hooks[h] = registration{registered: true, allTopics: true}
 			if len(s.Topics) > 0 {
-				note(s.Name, "only message hooks take topics: the topics are ignored")
+				warn(s.Name, "only message hooks take topics: the topics are ignored")
 			}
 		}
 	}
-	return hooks, notes
+	return hooks, warnings
 }
 
 func (w *registration) add(other registration) {
@@ -92,8 +92,8 @@ func unknownName(v Version, name string) string {
 			return fmt.Sprintf("%s: that version calls it %q", text, h.Name(v))
 		}
 	}
-	if like := suggest(name, []Version{v}); like != "" {
-		return fmt.Sprintf("%s: did you mean %q?", text, like)
+	if similar := suggest(name, []Version{v}); similar != "" {
+		return fmt.Sprintf("%s: did you mean %q?", text, similar)
 	}
 	return text
 }

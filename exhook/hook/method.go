@@ -13,7 +13,7 @@ type Method struct {
 	Hook    Hook
 }
 
-// paths is never written to.
+// paths has the gRPC paths by version and hook. It is never written to.
 var paths = allPaths()
 
 // ParseMethod parses the path of a gRPC request. If it returns false for an RPC that only a newer EMQX has, the version
@@ -24,7 +24,7 @@ func ParseMethod(path string) (Method, bool) {
 		return Method{}, false
 	}
 	v := Version(rest[0] - '0')
-	for h := hookCount - 1; h > None; h-- { // the hooks of messages, which are called most, come last
+	for h := hookCount - 1; h > None; h-- { // Backwards, because the message hooks are last and are called most.
 		if path == paths[v][h] && h.existsIn(v) {
 			return Method{v, h}, true
 		}

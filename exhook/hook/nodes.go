@@ -11,11 +11,11 @@ import (
 const (
 	maxNodes         = 1000
 	maxLoadedRequest = 64 << 10 // EMQX sends about 200 bytes
-	brokerInfo       = 1        // in the request of OnProviderLoaded: BrokerInfo{version=1, sysdescr=2, …}
+	brokerInfo       = 1        // Field numbers in the request of OnProviderLoaded.
 	loadedMeta       = 2
-	brokerVersion    = 1
+	brokerVersion    = 1 // Field numbers in BrokerInfo.
 	brokerDescr      = 2
-	maxBrokerField   = 1 << 10
+	maxBrokerField   = 1 << 10 // bytes
 )
 
 // Broker describes an EMQX node.
@@ -26,19 +26,19 @@ type Broker struct {
 	Description string // "EMQX"
 }
 
-// Loaded is an OnProviderLoaded of EMQX.
+// Loaded is the saved state of an EMQX node: its OnProviderLoaded request, with which it asked which hooks to call, and what came of that.
 type Loaded struct {
 	Version Version
 	Broker  Broker
 	Request []byte // forwarded to providers unchanged; read-only
 	Problem string // why the node may run without its hooks; "": it has them
 
-	Since    time.Time  // when that was last seen; zero if it is unknown
-	Source   netip.Addr // that the node calls from; zero if it is unknown
+	Since    time.Time  // When this state was last observed, or zero.
+	Source   netip.Addr // The address that the node calls from, or zero.
 	Unloaded bool       // the node has sent OnProviderUnloaded since
 	Stopped  bool       `json:",omitempty"` // A probe has found it stopped after that.
 
-	// Hooks are those that the node was told, if they differ from [Answers].Known because another node has loaded its hooks later.
+	// Hooks is the list that the node got, if that differs from [Answers].Known because another node has loaded its hooks later.
 	Hooks []Spec `json:",omitempty"`
 }
 
@@ -105,7 +105,7 @@ func AppendLoadedRequest(dst []byte, b Broker) []byte {
 // All returns the nodes, oldest first.
 func (n *Nodes) All() []Loaded { return slices.Clone(n.all) }
 
-// Put adds or replaces a node. The version may differ after an upgrade of EMQX. It keeps l.Request.
+// Put adds a node, or replaces the node with the same name and cluster, in any protocol version. It does not copy l.Request.
 func (n *Nodes) Put(l Loaded) {
 	n.all = slices.DeleteFunc(n.all, func(old Loaded) bool {
 		return old.Broker.Node == l.Broker.Node && old.Broker.Cluster == l.Broker.Cluster
@@ -116,7 +116,7 @@ func (n *Nodes) Put(l Loaded) {
 	n.all = append(n.all, l)
 }
 
-// readStrings reads fields of a message. Missing ones stay unchanged. It returns false if the message is malformed or a field too long.
+// readStrings stores the fields of a message that into has a pointer for. It returns false if the message is malformed or a field too long.
 func readStrings(b []byte, into map[protowire.Number]*[]byte) bool {
 	return eachBytes(b, func(f field) bool {
 		to := into[f.num]

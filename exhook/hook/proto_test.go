@@ -39,7 +39,7 @@ func TestTheExampleProtoAgreesWithWhatIsReadHere(t *testing.T) {
 	for name, want := range map[string]map[string]protowire.Number{
 		"ClientInfo":     {"node": clientNode, "clientid": clientID},
 		"ConnInfo":       {"node": clientNode, "clientid": clientID},
-		"Message":        {"node": messageNode, "from": messageFrom, "topic": messageTopic, "headers": headers},
+		"Message":        {"node": messageNode, "from": messageFrom, "topic": messageTopic, "headers": messageHeaders},
 		"RequestMeta":    {"node": metaNode, "version": metaVersion, "sysdescr": metaDescr, "cluster_name": metaCluster},
 		"BrokerInfo":     {"version": brokerVersion, "sysdescr": brokerDescr},
 		"ValuedResponse": {"CONTINUE": typeContinue, "IGNORE": typeIgnore, "STOP_AND_RETURN": typeStopAndReturn, "type": 1, "bool_result": 3, "message": 4},

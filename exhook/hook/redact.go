@@ -12,8 +12,9 @@ import (
 // less than three bytes stay, as they would match everywhere.
 func Redact(m Method, request []byte, text string) string {
 	const minLength = 3
-	what := m.Hook.properties()
+	props := m.Hook.properties()
 	var secrets []string
+	// collect adds the fields of a nested message to secrets, except for the name of the EMQX node.
 	collect := func(message []byte, node protowire.Number) {
 		eachBytes(message, func(f field) bool {
 			if f.num != node && len(f.value) >= minLength && len(f.value) <= len(text) {
@@ -24,17 +25,17 @@ func Redact(m Method, request []byte, text string) string {
 	}
 	eachBytes(request, func(f field) bool {
 		switch f.num {
-		case what.meta:
-		case what.message:
+		case props.meta: // It describes only the node.
+		case props.message:
 			collect(f.value, messageNode)
-		case 1:
+		case 1: // ClientInfo or ConnInfo
 			collect(f.value, clientNode)
 		default: // topics and properties
 			secrets = append(secrets, string(f.value))
 		}
 		return true
 	})
-	slices.SortFunc(secrets, func(a, b string) int { return cmp.Compare(len(b), len(a)) }) // one may contain another
+	slices.SortFunc(secrets, func(a, b string) int { return cmp.Compare(len(b), len(a)) }) // Longest first: one may contain another.
 	for _, s := range secrets {
 		if len(s) >= minLength {
 			text = strings.ReplaceAll(text, s, "…")

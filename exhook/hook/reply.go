@@ -7,8 +7,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// EmptySuccess is the response to notifications: a message of length 0. EMQX treats a response without any message as an
-// error.
+// EmptySuccess is the response to a [Notifying] hook: a message of length 0. EMQX treats a response without any message as an error.
 const EmptySuccess = ""
 
 // Values of ValuedResponse.type. EMQX 4.3.0 to 4.3.2 swaps the first two: see the package documentation.
@@ -18,6 +17,7 @@ const (
 	typeStopAndReturn = 2 // STOP_AND_RETURN: use the value, and ask nobody else
 )
 
+// Encoded protobuf for ValuedResponse.
 const (
 	replyIgnore       = "\x08\x01"                                   // type=IGNORE
 	replyAllow        = "\x18\x01"                                   // bool_result=true; type is CONTINUE
@@ -96,19 +96,20 @@ func AppendFallback(dst []byte, h Hook, f Fallback, request []byte, payload bool
 
 func appendDenied(dst []byte, request []byte, payload bool) ([]byte, bool) {
 	size := len(denyPublishHeader)
-	found, ok := eachOfMessage(request, payload, func(raw []byte) { size += len(raw) })
+	found, ok := eachMessageField(request, payload, func(raw []byte) { size += len(raw) })
 	if !ok || !found {
 		return dst, false
 	}
 	dst = append(dst, replyStop...)
-	dst = protowire.AppendTag(dst, 4, protowire.BytesType)
+	dst = protowire.AppendTag(dst, 4, protowire.BytesType) // ValuedResponse.message
 	dst = protowire.AppendVarint(dst, uint64(size))
-	eachOfMessage(request, payload, func(raw []byte) { dst = append(dst, raw...) })
+	eachMessageField(request, payload, func(raw []byte) { dst = append(dst, raw...) })
 	return append(dst, denyPublishHeader...), true
 }
 
-// eachOfMessage visits the fields of the request's message except its headers. EMQX uses only allow_publish of those.
-func eachOfMessage(request []byte, payload bool, visit func(raw []byte)) (found, ok bool) {
+// eachMessageField visits the fields of the MQTT message in a publish request, and reports whether there is such a message. It skips the
+// headers, of which EMQX reads back only allow_publish, and the payload unless payload is true.
+func eachMessageField(request []byte, payload bool, visit func(raw []byte)) (found, ok bool) {
 	for len(request) > 0 {
 		f, rest, ok := nextField(request)
 		if !ok {
@@ -123,7 +124,7 @@ func eachOfMessage(request []byte, payload bool, visit func(raw []byte)) (found,
 			if f, b, ok = nextField(b); !ok {
 				return false, false
 			}
-			if f.num != headers && (payload || f.num != messagePayload) {
+			if f.num != messageHeaders && (payload || f.num != messagePayload) {
 				visit(f.raw)
 			}
 		}
@@ -139,7 +140,7 @@ var (
 )
 
 // CheckReply returns why EMQX will not act on a provider's response, or nil. After ErrNoValue EMQX logs a warning and
-// continues as after IGNORE. In v1, where the number of IGNORE varies, a value may be missing in both cases. Nested
+// continues as after IGNORE. In v1, CONTINUE may lack a value too, because some releases use its number for IGNORE. Nested
 // messages are checked for valid field lengths only.
 func CheckReply(m Method, reply []byte) error {
 	switch {
@@ -157,8 +158,9 @@ func CheckReply(m Method, reply []byte) error {
 	return nil
 }
 
+// checkValued checks ValuedResponse{type=1, oneof value{bool_result=3, message=4}}.
 func checkValued(m Method, reply []byte) error {
-	kind, value := int32(typeContinue), protowire.Number(0) // the last member of the oneof
+	kind, valueField := int32(typeContinue), protowire.Number(0) // If the oneof occurs repeatedly, the last field counts.
 	for len(reply) > 0 {
 		f, rest, ok := nextField(reply)
 		if !ok {
@@ -169,26 +171,26 @@ func checkValued(m Method, reply []byte) error {
 		case f.num == 1 && f.typ == protowire.VarintType:
 			kind = int32(f.varint())
 		case f.num == 3 && f.typ == protowire.VarintType:
-			value = f.num
+			valueField = f.num
 		case f.num == 4 && f.typ == protowire.BytesType:
-			value = f.num
+			valueField = f.num
 			if !wellFormed(f.value) {
 				return ErrMalformed
 			}
 		}
 	}
-	want := protowire.Number(3)
+	wantField := protowire.Number(3)
 	if m.Hook == MessagePublish {
-		want = 4
+		wantField = 4
 	}
 	switch {
 	case kind < typeContinue || kind > typeStopAndReturn:
 		return ErrType
-	case kind == typeIgnore, value == want:
+	case kind == typeIgnore, valueField == wantField:
 		return nil
 	case m.Hook == MessageIngress: // it takes a message or false, and EMQX itself rejects the message after any other value
 		return nil
-	case kind == typeContinue && value == 0 && m.Version == V1:
+	case kind == typeContinue && valueField == 0 && m.Version == V1:
 		return nil
 	}
 	return ErrNoValue

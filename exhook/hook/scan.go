@@ -7,27 +7,27 @@ import (
 // Fields identify the client and the topic of a request. They are slices of the request. Missing ones are empty.
 type Fields struct {
 	ClientID []byte // for published and dropped messages: the sender
-	Topic    []byte // of the message
+	Topic    []byte // only for message hooks
 	Node     []byte // the calling EMQX node
 }
 
 // Field numbers in ClientInfo and ConnInfo, Message, and RequestMeta.
 const (
-	clientNode, clientID                                            = 1, 2
-	messageNode, messageFrom, messageTopic, messagePayload, headers = 1, 4, 5, 6, 8
-	metaNode, metaVersion, metaDescr, metaCluster                   = 1, 2, 3, 4
+	clientNode, clientID                                                   = 1, 2
+	messageNode, messageFrom, messageTopic, messagePayload, messageHeaders = 1, 4, 5, 6, 8
+	metaNode, metaVersion, metaDescr, metaCluster                          = 1, 2, 3, 4
 )
 
-// Scan reads a request without allocating, in time linear in its number of fields. It returns false for unknown methods
-// and malformed protobuf. As in protobuf, the last of repeated fields counts, and repeated messages are merged. Strings
+// Scan extracts the Fields of a hook's request without allocating, in time linear in its number of fields. It returns false for unknown
+// methods and malformed protobuf. As in protobuf, the last of repeated fields counts, and repeated messages are merged. Strings
 // are not checked for UTF-8.
 func Scan(m Method, request []byte) (Fields, bool) {
-	what := m.Hook.properties()
-	if what.rpc == "" {
+	props := m.Hook.properties()
+	if props.rpc == "" {
 		return Fields{}, false
 	}
-	var who, msg sender
-	var meta []byte
+	var origin, msg sender
+	var nodeInMeta []byte
 	for len(request) > 0 {
 		f, rest, ok := nextField(request)
 		if !ok {
@@ -38,23 +38,23 @@ func Scan(m Method, request []byte) (Fields, bool) {
 			continue
 		}
 		switch {
-		case f.num == what.message:
+		case f.num == props.message:
 			ok = msg.readMessage(f.value)
-		case f.num == 1 && what.subject == client:
-			ok = who.readClient(f.value)
-		case f.num == what.meta:
-			meta, ok = lastValue(f.value, metaNode, meta)
+		case f.num == 1 && props.subject == client:
+			ok = origin.readClient(f.value)
+		case f.num == props.meta:
+			nodeInMeta, ok = lastValue(f.value, metaNode, nodeInMeta)
 		}
 		if !ok {
 			return Fields{}, false
 		}
 	}
-	if what.subject == message {
-		who = msg
+	if props.subject == message {
+		origin = msg
 	}
-	out := Fields{ClientID: who.id, Topic: msg.topic, Node: meta}
-	if len(meta) == 0 { // EMQX 4.3.0 to 4.3.13 and 4.4.0 to 4.4.2
-		out.Node = who.node
+	out := Fields{ClientID: origin.id, Topic: msg.topic, Node: nodeInMeta}
+	if len(nodeInMeta) == 0 { // EMQX 4.3.0 to 4.3.13 and 4.4.0 to 4.4.2 send no RequestMeta.
+		out.Node = origin.node
 	}
 	return out, true
 }
@@ -99,7 +99,7 @@ func (p *sender) readMessage(b []byte) bool {
 			p.id = f.value
 		case messageTopic:
 			p.topic = f.value
-		case headers:
+		case messageHeaders:
 			ok = wellFormed(f.value)
 		}
 		if !ok {
@@ -118,27 +118,27 @@ type field struct {
 
 // nextField splits the first field off a message.
 func nextField(b []byte) (f field, rest []byte, ok bool) {
-	// Fast path for short strings with a low field number, which nearly all fields are. It halves the time.
+	// Fast path for a length-delimited field whose tag and length have one byte each, as nearly all fields do. It halves the time.
 	if len(b) > 1 && b[0] > 7 && b[0] < 0x80 && b[0]&7 == byte(protowire.BytesType) && b[1] < 0x80 && int(b[1]) <= len(b)-2 {
 		end := 2 + int(b[1])
 		return field{protowire.Number(b[0] >> 3), protowire.BytesType, b[2:end], b[:end]}, b[end:], true
 	}
-	num, typ, tag := protowire.ConsumeTag(b)
-	if tag < 0 || num > protowire.MaxValidNumber {
+	num, typ, tagLen := protowire.ConsumeTag(b)
+	if tagLen < 0 || num > protowire.MaxValidNumber {
 		return field{}, nil, false
 	}
 	f = field{num: num, typ: typ}
 	var n int
 	if typ == protowire.BytesType {
-		f.value, n = protowire.ConsumeBytes(b[tag:])
+		f.value, n = protowire.ConsumeBytes(b[tagLen:])
 	} else {
-		n = protowire.ConsumeFieldValue(num, typ, b[tag:])
+		n = protowire.ConsumeFieldValue(num, typ, b[tagLen:])
 	}
 	if n < 0 {
 		return field{}, nil, false
 	}
-	f.raw = b[:tag+n]
-	return f, b[tag+n:], true
+	f.raw = b[:tagLen+n]
+	return f, b[tagLen+n:], true
 }
 
 // eachBytes visits the length-delimited fields of a message until visit returns false. It reports whether it has reached the end of a
@@ -156,22 +156,22 @@ func eachBytes(b []byte, visit func(field) bool) bool {
 
 // varint returns the value of a varint field.
 func (f field) varint() uint64 {
-	_, _, tag := protowire.ConsumeTag(f.raw)
-	v, _ := protowire.ConsumeVarint(f.raw[tag:])
+	_, _, tagLen := protowire.ConsumeTag(f.raw)
+	v, _ := protowire.ConsumeVarint(f.raw[tagLen:])
 	return v
 }
 
-// lastValue returns the last value of a field, or before if there is none.
-func lastValue(b []byte, num protowire.Number, before []byte) ([]byte, bool) {
+// lastValue returns the last value of a field, or fallback if there is none. The boolean is false if the message is malformed.
+func lastValue(b []byte, num protowire.Number, fallback []byte) ([]byte, bool) {
 	for len(b) > 0 {
 		f, rest, ok := nextField(b)
 		if !ok {
 			return nil, false
 		}
 		if f.num == num && f.typ == protowire.BytesType {
-			before = f.value
+			fallback = f.value
 		}
 		b = rest
 	}
-	return before, true
+	return fallback, true
 }

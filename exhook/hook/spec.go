@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Limits for a LoadedResponse. EMQX compares every message with every filter in turn.
+// Limits for a response to OnProviderLoaded. More filters would be slow, because EMQX compares every message with each filter in turn.
 const (
 	maxSpecs  = 1000
 	maxTopics = 100_000
@@ -30,7 +30,7 @@ func DecodeLoaded(response []byte) ([]Spec, error) {
 			return nil, errNotProtobuf
 		}
 		response = rest
-		if f.num != 1 || f.typ != protowire.BytesType {
+		if f.num != 1 || f.typ != protowire.BytesType { // LoadedResponse{hooks=1}
 			continue
 		}
 		s, err := decodeSpec(f.value)
@@ -57,6 +57,7 @@ func AppendLoaded(dst []byte, specs []Spec) []byte {
 
 var errNotProtobuf = errors.New("not a protobuf message")
 
+// decodeSpec decodes HookSpec{name=1, topics=2}.
 func decodeSpec(b []byte) (Spec, error) {
 	var s Spec
 	for len(b) > 0 {

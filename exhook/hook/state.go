@@ -21,7 +21,8 @@ const (
 	maxStateSize = 32 << 20 // bytes
 )
 
-// State must survive a restart, because EMQX does not send OnProviderLoaded again.
+// State is the content of the state file: the lists of hooks, and the EMQX nodes. It must survive a restart of mqedge, because a running
+// node does not ask for its hooks (OnProviderLoaded) again.
 type State struct {
 	Versions map[Version]Answers
 	Nodes    Nodes
@@ -30,7 +31,7 @@ type State struct {
 // Answers are the hooks of one version.
 type Answers struct {
 	Merged []Spec `json:"merged"` // registered by all providers
-	Known  []Spec `json:"known"`  // told to EMQX, which calls them
+	Known  []Spec `json:"known"`  // last sent to EMQX, which calls them
 }
 
 // StateError names an unusable state file and the remedy.
@@ -58,7 +59,7 @@ type stateFile struct {
 	Unloaded []stateNode `json:"unloaded,omitempty"`
 }
 
-// stateNode is a Loaded. Node is for readers only; parsing uses Request.
+// stateNode is a [Loaded] in the file. Node is only for people who read the file; ParseState takes the name from Request.
 type stateNode struct {
 	Version string     `json:"version"`
 	Node    string     `json:"node"`
@@ -181,9 +182,9 @@ func ParseState(data []byte) (State, error) {
 
 // canonical returns specs in the form of Merge, or an error if any is invalid.
 func canonical(v Version, specs []Spec) ([]Spec, error) {
-	specs, notes := Merge(v, []Answer{{Specs: specs}})
-	if len(notes) > 0 {
-		return nil, fmt.Errorf("%q: %s", notes[0].Hook, notes[0].Text)
+	specs, warnings := Merge(v, []Answer{{Specs: specs}})
+	if len(warnings) > 0 {
+		return nil, fmt.Errorf("%q: %s", warnings[0].Hook, warnings[0].Text)
 	}
 	return specs, nil
 }

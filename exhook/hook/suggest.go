@@ -6,13 +6,13 @@ import (
 	"github.com/mqedge/mqedge/internal/editdistance"
 )
 
-// suggest returns the hook that a misspelled name probably means, or "". The first version with a similar name counts.
+// suggest returns the hook that a misspelled name probably means, or "". In a tie, the earlier of versions wins.
 func suggest(name string, versions []Version) string {
 	const longest = 64
 	if name == "" || len(name) > longest {
 		return ""
 	}
-	word := letters(name)
+	word := normaliseName(name)
 	best, distance := "", max(1, len(word)/4)+1
 	for _, v := range versions {
 		for h := ClientConnect; h < hookCount; h++ {
@@ -20,11 +20,11 @@ func suggest(name string, versions []Version) string {
 				continue
 			}
 			candidate := h.Name(v)
-			method := letters(Method{v, h}.RPC())
+			method := normaliseName(Method{v, h}.RPC())
 			if word == method || "on"+word == method {
 				return candidate
 			}
-			if d := editdistance.Between(word, letters(candidate)); d < distance {
+			if d := editdistance.Between(word, normaliseName(candidate)); d < distance {
 				best, distance = candidate, d
 			}
 		}
@@ -32,7 +32,6 @@ func suggest(name string, versions []Version) string {
 	return best
 }
 
-// letters removes case and separators.
-func letters(name string) string {
+func normaliseName(name string) string {
 	return strings.ToLower(strings.NewReplacer(".", "", "-", "", "_", "", " ", "").Replace(name))
 }

@@ -6,21 +6,22 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// RepairTruncated makes a valid request of the first bytes of one that was too large to keep. It drops incomplete
-// fields. For a message that is the payload, because EMQX writes the identifying fields first.
-func RepairTruncated(cut []byte) []byte {
-	whole := completeFields(cut)
-	num, typ, tag := protowire.ConsumeTag(cut[len(whole):])
-	if tag < 0 || num != 1 || typ != protowire.BytesType {
-		return whole
+// RepairTruncated turns the beginning of an oversized request into valid protobuf by dropping the incomplete field. If that is field 1,
+// which describes the client or the MQTT message, its complete subfields are kept. So a published message loses its payload, but keeps the
+// identifying fields, which EMQX writes first.
+func RepairTruncated(truncated []byte) []byte {
+	complete := completeFields(truncated)
+	num, typ, tagLen := protowire.ConsumeTag(truncated[len(complete):])
+	if tagLen < 0 || num != 1 || typ != protowire.BytesType {
+		return complete
 	}
-	rest := cut[len(whole)+tag:]
-	_, size := protowire.ConsumeVarint(rest)
-	if size < 0 {
-		return whole
+	rest := truncated[len(complete)+tagLen:]
+	_, lengthLen := protowire.ConsumeVarint(rest)
+	if lengthLen < 0 {
+		return complete
 	}
-	whole = protowire.AppendTag(slices.Clip(whole), 1, protowire.BytesType)
-	return protowire.AppendBytes(whole, completeFields(rest[size:]))
+	complete = protowire.AppendTag(slices.Clip(complete), 1, protowire.BytesType)
+	return protowire.AppendBytes(complete, completeFields(rest[lengthLen:]))
 }
 
 // completeFields returns the part of a message before its first incomplete field.
