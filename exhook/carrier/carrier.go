@@ -25,7 +25,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// Carrier serves the client connections of one upstream. Its relay forgets it after Run has returned and its connections have ended.
+// Carrier serves the client connections of one upstream. The relay releases it once Run has returned and its connections have ended.
 type Carrier struct {
 	*exhook.Upstream
 	budget    *budget.Budget
@@ -33,13 +33,13 @@ type Carrier struct {
 	streams   relay.Group
 	clients   map[*downstream]bool            // belongs to the loop
 	handovers map[*downstream]pendingHandover // belongs to the loop
-	shutdowns []chan struct{}                 // closed when no client is left; not nil: draining. Belongs to the loop
+	shutdowns []chan struct{}                 // Closed when no client is left. Non-nil from Shutdown on. Belongs to the loop.
 	pacer     *beat.Pacer
 	ticking   bool // A tick was requested since the last one. Belongs to the loop
 }
 
-// tickEvery is the interval for deadlines while there are calls. The loop's own ticks are too coarse: EMQX would miss
-// the response.
+// tickEvery is the interval at which deadlines are checked while there are calls. With the loop's own, slower ticks, the response to an
+// expired call would reach EMQX too late.
 const tickEvery = 20 * time.Millisecond
 
 // New makes a carrier in the loop with this index. Its calls are charged to the budget of r. It starts nothing; call Run.
@@ -67,15 +67,15 @@ func (c *Carrier) keepTicking() {
 	}
 }
 
-// Run runs the upstream, and ticks its calls, until ctx ends. Meanwhile clients leave a reserve in the budget.
+// Run runs the upstream and checks the deadlines of its calls, until ctx ends. Meanwhile a part of the memory budget is reserved for hooks.
 func (c *Carrier) Run(ctx context.Context) {
 	defer c.streams.Release()
 	defer c.budget.ReserveForHooks()()
 	var ticking sync.WaitGroup
 	defer ticking.Wait()
-	within, stop := context.WithCancel(context.Background())
+	tickCtx, stop := context.WithCancel(context.Background())
 	defer stop()
-	ticking.Go(func() { c.pacer.Run(within, func() { c.streams.Do(c.tick) }) })
+	ticking.Go(func() { c.pacer.Run(tickCtx, func() { c.streams.Do(c.tick) }) })
 	c.Upstream.Run(ctx)
 }
 
@@ -88,20 +88,19 @@ func (c *Carrier) Shutdown(ctx context.Context) error {
 		for d := range c.clients {
 			d.client.Drain()
 		}
-		c.clientsLeft()
+		c.notifyIfNoClients()
 	}) {
 		return nil
 	}
 	select {
-	case <-closed: // before the upstream is drained, because calls may have crossed the GOAWAY
+	case <-closed: // Clients close first, because they may have sent calls before they saw GOAWAY.
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	return c.Upstream.Drain(ctx)
 }
 
-// clientsLeft releases Shutdown if there is no client.
-func (c *Carrier) clientsLeft() {
+func (c *Carrier) notifyIfNoClients() {
 	if len(c.clients) > 0 {
 		return
 	}
@@ -132,33 +131,33 @@ func (e events) Do(f func(*grpcrelay.Group)) bool {
 
 // AddProvider implements [exhook.Loop]. nc is what [dial.Dialer.DialHTTP2] returned.
 func (e events) AddProvider(nc net.Conn, o grpcrelay.ProviderOptions, begun func(*grpcrelay.Provider)) error {
-	u := new(upstream)
+	conn := new(providerConn)
 	if dialled, ok := nc.(*dial.Conn); ok {
-		nc, u.source = dialled.Commit()
+		nc, conn.source = dialled.Commit()
 	}
 	err := e.carrier.streams.Add(nc, func(s relay.Stream) relay.Handler {
-		u.Provider = e.carrier.calls.Provider(s, o)
-		begun(u.Provider)
-		return u
+		conn.Provider = e.carrier.calls.Provider(s, o)
+		begun(conn.Provider)
+		return conn
 	})
 	if err != nil {
 		nc.Close()
-		u.source.Release()
+		conn.source.Release()
 	}
 	return err
 }
 
-// upstream is a connection to a provider, for the loop.
-type upstream struct {
+// providerConn is the [relay.Handler] of a connection to a provider.
+type providerConn struct {
 	*grpcrelay.Provider
-	source ports.Use
+	source ports.Use // The local port.
 }
 
 // Drained implements [relay.Handler].
-func (u *upstream) Drained() { u.Resume() }
+func (u *providerConn) Drained() { u.Resume() }
 
 // Ended implements [relay.Handler].
-func (u *upstream) Ended(err error) {
+func (u *providerConn) Ended(err error) {
 	u.source.Release()
 	u.Provider.Ended(err)
 }

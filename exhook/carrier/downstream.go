@@ -12,8 +12,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// downstream is the connection of a client. It is a [relay.Pair] for the caller of Add and a [relay.Handler] for the
-// loop.
+// downstream is the connection of a gRPC client, such as an EMQX node. It is a [relay.Pair] for the caller of [Carrier.Add], and a
+// [relay.Handler] for the event loop.
 type downstream struct {
 	carrier  *Carrier
 	stream   grpcrelay.Writer
@@ -30,7 +30,7 @@ type downstream struct {
 	ended  bool
 }
 
-// begin is the first event of the connection.
+// begin starts serving a new connection. It runs in the loop.
 func (d *downstream) begin(s grpcrelay.Writer) relay.Handler {
 	d.serve(s, d.carrier.calls.Client(output{d}))
 	return d
@@ -44,12 +44,12 @@ func (d *downstream) serve(s grpcrelay.Writer, client *grpcrelay.Client) {
 		d.client.SetGate(d)
 	}
 	c.clients[d] = true
-	if c.shutdowns != nil { // accepted before Shutdown
+	if c.shutdowns != nil { // Shutdown has begun since the connection was accepted.
 		d.client.Drain()
 	}
 }
 
-// Admit implements [grpcrelay.Gate]. It replaces another upstream by the link to it.
+// Admit implements [grpcrelay.Gate]. If the route chooses another upstream, the call's destination becomes the [link] to it.
 func (d *downstream) Admit(h *grpcrelay.Header) grpcrelay.Admission {
 	a := d.gate.Admit(h)
 	if a.Destination != nil {
@@ -83,7 +83,7 @@ func (d *downstream) Ended(err error) {
 		l.provider.Close()
 	}
 	delete(d.carrier.clients, d)
-	d.carrier.clientsLeft()
+	d.carrier.notifyIfNoClients()
 	d.mu.Lock()
 	d.ended = true
 	result := relay.Result{Reason: d.reason, FromClient: d.fromClient.Load(), ToClient: d.toClient.Load()}
@@ -108,26 +108,26 @@ func (d *downstream) Bytes() (fromClient, toClient uint64) {
 }
 
 // Close implements [relay.Pair]. It cancels calls in progress.
-func (d *downstream) Close(why relay.Reason) {
-	if d.setReason(why) {
+func (d *downstream) Close(reason relay.Reason) {
+	if d.setReason(reason) {
 		d.carrier.streams.Do(func() { d.client.Close() })
 	}
 }
 
 // CloseGracefully implements [relay.Pair]. It closes the connection in the next pause between calls, without a time limit: EMQX
 // waits for its whole timeout if a call is cut off, and calls have deadlines of their own. Use Close to close at once.
-func (d *downstream) CloseGracefully(why relay.Reason, _ []byte, _ time.Duration) {
-	if d.setReason(why) {
-		d.carrier.streams.Do(func() { d.client.Drain() }) // after Add, in the order of the loop
+func (d *downstream) CloseGracefully(reason relay.Reason, _ []byte, _ time.Duration) {
+	if d.setReason(reason) {
+		d.carrier.streams.Do(func() { d.client.Drain() }) // d.client is set by then, because the loop runs Add's event first.
 	}
 }
 
 // setReason keeps the first reason for the end of the connection. It returns false if the connection has ended.
-func (d *downstream) setReason(why relay.Reason) bool {
+func (d *downstream) setReason(reason relay.Reason) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.reason == "" {
-		d.reason = why
+		d.reason = reason
 	}
 	return !d.ended
 }

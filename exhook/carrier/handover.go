@@ -12,18 +12,18 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// saved is the state of a client's connection on its way to another process. Fields are only ever added, because that may be
-// another version.
+// saved is the state of a client's connection that an upgrade passes to the next process. Fields may only be added, because that
+// process may be another version.
 type saved struct {
 	HTTP2                grpcrelay.SavedClient
 	Nodes                []hook.Loaded
 	FromClient, ToClient uint64
 }
 
-// pendingHandover is a call of Detach that waits for the open calls.
+// pendingHandover is a Detach that waits until the connection has no open gRPC calls.
 type pendingHandover struct {
-	until time.Time
-	done  func(*relay.DetachedStream, relay.Stay)
+	deadline time.Time
+	done     func(*relay.DetachedStream, relay.Stay)
 }
 
 // Detach implements [relay.StreamPair].
@@ -37,14 +37,14 @@ func (d *downstream) Detach(within time.Duration, done func(*relay.DetachedStrea
 	}
 }
 
-// endTurn sends what the turn has produced, and then detaches the connections that can be handed over.
+// endTurn runs after each turn of the event loop. It flushes the output, and then detaches the connections that can be handed over.
 func (c *Carrier) endTurn() {
 	c.calls.Flush()
 	c.keepTicking()
 	if len(c.handovers) == 0 {
 		return
 	}
-	for d, m := range c.handovers {
+	for d, pending := range c.handovers {
 		var detached *relay.DetachedStream
 		stays := relay.StaysBusy
 		switch d.client.HandoverState() {
@@ -53,18 +53,18 @@ func (c *Carrier) endTurn() {
 		case grpcrelay.HandoverClosing:
 			stays = relay.StaysEnding
 		case grpcrelay.HandoverWaiting:
-			if time.Now().Before(m.until) {
+			if time.Now().Before(pending.deadline) {
 				continue
 			}
-		case grpcrelay.HandoverStreaming:
+		case grpcrelay.HandoverStreaming: // A stream may never end, so the connection stays in this process.
 		}
 		if detached == nil {
 			d.client.CancelHandover()
 		}
 		delete(c.handovers, d)
-		m.done(detached, stays)
+		pending.done(detached, stays)
 	}
-	c.calls.Flush() // for the calls that were held back in vain
+	c.calls.Flush() // CancelHandover has resumed the calls that were held back.
 }
 
 // detach saves a connection without open calls.
@@ -76,15 +76,15 @@ func (d *downstream) detach() (*relay.DetachedStream, relay.Stay) {
 	if err != nil {
 		return nil, relay.StaysBusy
 	}
-	detached, stays := relay.DetachStream(d.stream.(relay.Stream), d.client.CancelHandover) // only links have no stream, and they are never handed over
+	// The type assertion is safe: only a link has no relay.Stream, and links are never handed over.
+	detached, stays := relay.DetachStream(d.stream.(relay.Stream), d.client.CancelHandover)
 	if detached != nil {
 		detached.Saved.Handler = state.Bytes()
 	}
 	return detached, stays
 }
 
-// Adopt is like Add, for a connection that another process has detached. It takes ownership of the descriptor; after an error
-// that is closed.
+// Adopt is like Add, for a connection that another process has detached. It takes ownership of fd, and closes it on error.
 func (c *Carrier) Adopt(s relay.SavedStream, fd int, gate grpcrelay.Gate, counters *relay.Counters, done func(relay.Result)) (relay.Pair, error) {
 	var state saved
 	if err := gob.NewDecoder(bytes.NewReader(s.Handler)).Decode(&state); err != nil {

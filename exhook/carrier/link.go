@@ -25,7 +25,7 @@ type Destination interface{ Carrier() *Carrier }
 type link struct {
 	provider *grpcrelay.Provider
 	waiting  []*grpcrelay.Call // These calls wait until the destination's HTTP/2 SETTINGS have arrived.
-	spent    bool              // The link takes no more calls, because the destination is shutting down.
+	closing  bool              // The link takes no more calls, because the destination is shutting down.
 }
 
 // linkTo returns this connection's link to the other upstream. The first call for that upstream creates the link.
@@ -36,12 +36,12 @@ func (d *downstream) linkTo(other *Carrier) *link {
 	l := new(link)
 	near, far := newPipe(d.carrier.streams, other.streams)
 	l.provider = d.carrier.calls.Provider(near, grpcrelay.ProviderOptions{Changed: func(p *grpcrelay.Provider) {
-		if l.spent = !p.Ready(); l.spent && d.links[other] == l {
+		if l.closing = !p.Ready(); l.closing && d.links[other] == l {
 			delete(d.links, other) // The next call gets a new link. This link closes when its open calls have ended.
 		}
 		l.sendWaiting()
 	}})
-	near.handler = &upstream{Provider: l.provider}
+	near.handler = &providerConn{Provider: l.provider}
 	// The far end gets its handler in the destination's loop. That happens before the first bytes arrive there, because the near end
 	// writes only at the end of this turn.
 	other.streams.Do(func() {
@@ -54,9 +54,9 @@ func (d *downstream) linkTo(other *Carrier) *link {
 	return l
 }
 
-// send forwards a call through the link, or keeps the call until the link is ready. If the link is spent, the call fails.
+// send forwards a call through the link, or keeps the call until the link is ready. If the link is closing, the call fails.
 func (l *link) send(c *grpcrelay.Call) {
-	if !l.provider.Ready() && !l.spent {
+	if !l.provider.Ready() && !l.closing {
 		l.waiting = append(l.waiting, c)
 	} else if c.Forward(l.provider, grpcrelay.ForwardOptions{}) != nil {
 		c.Fail(codes.Unavailable, "the upstream of this call is not accepting calls")

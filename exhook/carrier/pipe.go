@@ -8,14 +8,15 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// pipe is one end of a connection in memory between two groups. Its fields and methods belong to the events of its own group.
+// pipe is one end of the in-memory connection of a [link]. The two ends may be in different event loops, so each end is used only in the
+// events of its own relay.Group, and reaches the other end through Group.Do.
 type pipe struct {
 	group   relay.Group
 	other   *pipe
 	handler relay.Handler
-	backlog int // written, and not yet received at the other end
-	closed  bool
-	ended   bool
+	backlog int  // written, and not yet received at the other end
+	closed  bool // It neither sends nor receives.
+	ended   bool // handler.Ended has been called.
 }
 
 func newPipe(a, b relay.Group) (near, far *pipe) {
