@@ -2,20 +2,21 @@ package exhook
 
 import "time"
 
-// baseline knows how long a provider needs for each hook without a queue.
+// baseline estimates a provider's response time for each hook without queueing: shortest plus accepted. [limit] treats any time beyond that
+// as queueing delay.
 type baseline struct {
-	shortest    [hookSlots]time.Duration // It is 0 until the first response.
-	accepted    [hookSlots]time.Duration // How much slower the provider has become since.
-	latestDelay time.Duration            // It is more recent than any round, but varies with the work of a single call.
+	shortest    [hookSlots]time.Duration // The shortest response time so far; 0 before the first response.
+	accepted    [hookSlots]time.Duration // A slowdown that is not caused by queueing; see accept.
+	latestDelay time.Duration            // The delay of the latest call. It is more recent than a [round], but noisier.
 }
 
-// delayOf learns from a call, and returns how much longer it took than it would have without a queue.
+// delayOf updates the baseline with a call, and returns by how much the call exceeded it.
 func (b *baseline) delayOf(s sample) time.Duration {
 	shortest, accepted := &b.shortest[s.hook], &b.accepted[s.hook]
 	switch {
 	case s.expired:
 		b.latestDelay = s.took - *shortest - *accepted
-	case *shortest == 0: // The first call of a hook has stood in the same queue as the others.
+	case *shortest == 0: // This first call of the hook has probably been delayed as much as the previous call.
 		*shortest = max(s.took-b.latestDelay, 1)
 	default:
 		usual := min(*shortest+*accepted, s.took)
@@ -26,7 +27,7 @@ func (b *baseline) delayOf(s sample) time.Duration {
 	return s.took - *shortest - *accepted
 }
 
-// accept makes a delay part of the time that each hook needs, until one of its calls is quicker.
+// accept raises the baseline of every hook by delay. A faster call lowers its hook's baseline again.
 func (b *baseline) accept(delay time.Duration) {
 	for h := range b.accepted {
 		b.accepted[h] += delay

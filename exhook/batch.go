@@ -10,15 +10,15 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// After an upgrade the old process passes its acknowledged notifications to the new one, except those in flight. The new process
-// sends nothing for a client as long as the old one has a notification of that client. So they stay in order.
+// After an upgrade, the old process passes its notifications (early-acknowledged hook calls) to the new process, except those in flight.
+// The new process sends nothing for an MQTT client while the old process still has a notification of that client, so they stay in order.
 
-// PassedNotifications are on their way to the next process. Fields are only ever added, because that may be another version.
+// PassedNotifications is one batch for the next process. Fields may only be added, because that process may be another version.
 type PassedNotifications struct {
 	Headers       []grpcrelay.SavedHeader
 	Notifications []SavedNotification // those of one client follow each other, oldest first
-	Pending       []balancer.Key      // the clients of which more notifications may follow, sorted
-	AllPending    bool                // more may follow of any client
+	Pending       []balancer.Key      // The clients for which a later batch may have more, sorted.
+	AllPending    bool                // A later batch may have more for any client.
 }
 
 // SavedNotification is one of [PassedNotifications].
@@ -32,7 +32,7 @@ type SavedNotification struct {
 // hold says which notifications must not be sent, because of an upgrade.
 type hold struct {
 	all        bool                  // the previous process has not said yet which clients it has notifications of
-	clients    map[balancer.Key]bool // it has notifications of these
+	clients    map[balancer.Key]bool // the previous process still has notifications of these clients
 	handedOver bool                  // the next process sends them all
 }
 
@@ -55,7 +55,7 @@ func (ns *notificationQueue) takeBatch() PassedNotifications {
 				headers[n.header] = len(batch.Headers)
 				batch.Headers = append(batch.Headers, n.header.Save())
 			}
-			batch.Notifications = append(batch.Notifications, SavedNotification{headers[n.header], slices.Clone(n.message), n.acknowledged, n.attempts})
+			batch.Notifications = append(batch.Notifications, SavedNotification{headers[n.header], slices.Clone(n.message), n.acknowledgedAt, n.attempts})
 			size += len(n.message) + notificationOverhead
 			*next = n.next
 			ns.release(n)
@@ -69,7 +69,7 @@ func (ns *notificationQueue) takeBatch() PassedNotifications {
 	}
 	batch.Pending = slices.AppendSeq(slices.Collect(maps.Keys(ns.byClient)), maps.Keys(ns.hold.clients))
 	slices.Sort(batch.Pending)
-	ns.relist()
+	ns.rebuildLists()
 	return batch
 }
 
@@ -85,25 +85,25 @@ func (ns *notificationQueue) addBatch(batch PassedNotifications, pending map[bal
 	ns.merge(batch)
 }
 
-// merge adds a batch to the queues. Both processes may have acknowledged notifications of a client in turn, because
-// EMQX has several connections, so they are merged by time. The limits of the queue do not apply: nothing may be dropped.
+// merge adds a batch to the queues, ordered by time of acknowledgement. EMQX has several connections, so both processes may have
+// acknowledged a client's notifications alternately. The limits of the queue do not apply: nothing may be dropped.
 func (ns *notificationQueue) merge(batch PassedNotifications) {
 	headers := make([]*grpcrelay.Header, len(batch.Headers))
 	for i, h := range batch.Headers {
 		headers[i] = grpcrelay.NewHeader(h.Path, h.Fields...)
 	}
 	var q *clientQueue
-	var at **notification // where the search for the next place in q continues
+	var at **notification // Where the search for the next insertion point in q continues.
 	for _, s := range batch.Notifications {
 		m, _ := hook.ParseMethod(headers[s.Header].Path()) // the previous process has checked it and the message
 		ns.memory.Add(len(s.Message) + notificationOverhead)
 		n := ns.newNotification(headers[s.Header], m, s.Message)
-		n.attempts, n.acknowledged = s.Attempts, s.Acknowledged
+		n.attempts, n.acknowledgedAt = s.Attempts, s.Acknowledged
 		if q == nil || q.key != n.key {
 			q = ns.queueOf(n.key)
 			at = q.firstWaiting()
 		}
-		for *at != nil && (*at).acknowledged <= n.acknowledged {
+		for *at != nil && (*at).acknowledgedAt <= n.acknowledgedAt {
 			at = &(*at).next
 		}
 		if n.queue, n.next, *at = q, *at, n; n.next == nil {
@@ -111,7 +111,7 @@ func (ns *notificationQueue) merge(batch PassedNotifications) {
 		}
 		at = &n.next
 	}
-	ns.relist()
+	ns.rebuildLists()
 }
 
 // firstWaiting returns the link to the first notification that is not in flight.
@@ -122,8 +122,8 @@ func (q *clientQueue) firstWaiting() **notification {
 	return &q.first
 }
 
-// relist makes all queues ready that have no notification in flight, after queues were added or removed.
-func (ns *notificationQueue) relist() {
+// rebuildLists rebuilds ns.ready and ns.paused after queues were added or removed. tick decides which queues are ready.
+func (ns *notificationQueue) rebuildLists() {
 	ns.ready, ns.paused = queueList{}, nil
 	for _, q := range ns.byClient {
 		if q.next = nil; !q.inFlight {

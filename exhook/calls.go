@@ -10,8 +10,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// dispatcher takes each call of a client from its arrival to its end. It is the [grpcrelay.Handler] of an upstream, and belongs to
-// the loop.
+// dispatcher handles each gRPC call from its arrival to its end: it forwards the call to a provider, queues it, or answers it. It is the
+// [grpcrelay.Handler] of an upstream, and belongs to the event loop.
 type dispatcher struct {
 	rules         *rules
 	log           *eventLog
@@ -23,65 +23,65 @@ type dispatcher struct {
 	long          *longCalls
 	turnEnded     func()
 
-	calls         int // in progress
-	waiting       [priorities]callQueue
-	shareTurn     priority // The account that has last had its turn in sendShares.
-	longLogins    bool     // See order.
-	lateLogins    lateLogins
-	freeCalls     []*call
-	endedCalls    []*call   // reused after the turn
-	scratch       []byte    // for responses made here
-	refusalLogged time.Time // last time; once a minute
+	calls           int // in progress
+	waiting         [priorities]callQueue
+	lastShareGroup  priority // The round-robin position of sendShares.
+	longLogins      bool     // The cached result of hasLongLogins.
+	lateLogins      lateLogins
+	freeCalls       []*call
+	endedCalls      []*call // They move to freeCalls in EndTurn.
+	scratch         []byte  // Buffer for fallback responses.
+	refusalLoggedAt time.Time
 }
 
 // call is the state of a client's call, from dispatcher.Call to dispatcher.Ended.
 type call struct {
 	requirements
-	rpc        *grpcrelay.Call
-	method     hook.Method // zero: not a hook
-	attempts   [2]attempt
-	sends      sends
-	hedgeAfter time.Duration // when a second provider is asked as well; 0: never
-	winnerTook time.Duration // The time of the attempt that succeeded.
-	rechecking bool          // it is queued until the result of a recheck is known
-	exhausted  bool          // it fails unless the recheck finds an outage
-	hedged     bool
-	timedOut   bool       // by Hooks.Timeout, which is shorter than the client's
-	won        bool       // one attempt succeeded
-	code       codes.Code // of the latest failure; OK: none yet
-	text       string
+	rpc           *grpcrelay.Call
+	method        hook.Method // zero: not a hook
+	attempts      [2]attempt
+	sends         sends
+	hedgeAfter    time.Duration // The delay until a second provider gets the call too; 0: never.
+	winnerTook    time.Duration // The duration of the attempt that succeeded.
+	awaitsRecheck bool          // It is queued until a provider has answered OnProviderLoaded again; see recheck.go.
+	exhausted     bool          // It has no retry left, and fails unless the recheck finds an outage.
+	hedged        bool
+	timedOut      bool       // Hooks.Timeout has expired, before the client's own deadline.
+	won           bool       // one attempt succeeded
+	code          codes.Code // With text, the status of the latest failure. OK if there was none.
+	text          string
 
 	versionCheck versionCheck // It is set while the call waits for a recheck of the version, rather than of an outage.
 
-	truncated []byte // the request, if it was too large to keep
+	truncated []byte // The beginning of a request that was too large to keep, or nil.
 
-	mayBeLong bool      // it is not a hook, whether or not the upstream knows hooks
-	long      *longCall // nil unless it is listed; see LongCalls
+	mayBeLong bool      // Its path is not that of a hook, so it may be a stream.
+	long      *longCall // Its entry in [Upstream.LongCalls], or nil.
 
 	queued     bool
-	waited     bool // It is queued, or has been.
+	wasQueued  bool // It is queued, or has been.
 	next, prev *call
 }
 
-// attempt is a call at one provider.
+// attempt is one forwarding of a call to a provider. A hedged call has two at once.
 type attempt struct {
 	call      *call
 	provider  *provider
 	lease     balancer.Lease
 	sentAs    hook.Version
-	load      int           // See sample.
-	sentAfter time.Duration // The age of the call when it was sent. It is only set if it may be hedged.
+	load      int           // The provider's hook calls in flight when it was sent, including itself.
+	sentAfter time.Duration // The age of the call when it was sent. Only set if the call may be hedged.
 }
 
 // Call implements grpcrelay.Handler.
 func (d *dispatcher) Call(rpc *grpcrelay.Call) {
 	if d.providers.woken {
-		d.sendWaiting(false) // they came earlier
+		d.sendWaiting(false) // Queued calls go before this new call.
 	}
 	d.providers.pacer.RequestTick()
 	c := d.newCall(rpc)
 	d.calls++
-	if !rpc.Buffered() {
+	if !rpc.Buffered() { // An ordinary gRPC call. Only hooks are buffered.
 		c.class, c.priority, c.path = general, priorityGeneral, rpc.Method()
 		_, isHook := hook.ParseMethod(c.path)
 		c.mayBeLong = !isHook
@@ -108,14 +108,14 @@ func (d *dispatcher) Call(rpc *grpcrelay.Call) {
 	c.hook, c.version, c.class = c.method.Hook, d.rules.versionFor(c.method), classOf(c.method.Hook)
 	switch c.hook {
 	case hook.ProviderLoaded:
-		d.loader.loadedCalled(rpc, c.method.Version)
+		d.loader.handleProviderLoaded(rpc, c.method.Version)
 		return
 	case hook.ProviderUnloaded:
-		d.loader.unloadedCalled(rpc, c.method, fields.Node)
+		d.loader.handleProviderUnloaded(rpc, c.method, fields.Node)
 		return
 	}
 	var added bool
-	if c.node, added = d.nodes.caller(c.method, fields.Node, rpc.Message()); added {
+	if c.node, added = d.nodes.findOrAdd(c.method, fields.Node, rpc.Message()); added {
 		d.loader.loadNode(c.node)
 	}
 	if c.node != nil {
@@ -125,7 +125,7 @@ func (d *dispatcher) Call(rpc *grpcrelay.Call) {
 		rpc.Reply([]byte(hook.EmptySuccess))
 		return
 	}
-	if d.rules.early[c.hook] {
+	if d.rules.earlyAck[c.hook] {
 		d.notifications.add(rpc.Header(), c.method, rpc.Message())
 		rpc.Reply([]byte(hook.EmptySuccess))
 		return
@@ -161,7 +161,7 @@ func (d *dispatcher) send(c *call) {
 				return
 			}
 		case state == busy:
-			if c.rechecking = d.recheckTried(c); !d.enqueue(c) {
+			if c.awaitsRecheck = d.recheckTried(c); !d.enqueue(c) {
 				d.fail(c, codes.Unavailable, "too many calls are waiting for a server")
 			}
 			return
@@ -179,10 +179,10 @@ func (d *dispatcher) send(c *call) {
 	}
 }
 
-// enqueue lets the call wait. It returns false if the queue is full.
+// enqueue returns false if the queue is full.
 func (d *dispatcher) enqueue(c *call) bool {
 	q := &d.waiting[c.priority]
-	if q.length >= d.rules.waiting {
+	if q.length >= d.rules.maxWaiting {
 		return false
 	}
 	q.push(c)
@@ -196,14 +196,14 @@ func (d *dispatcher) forward(c *call, p *provider, lease balancer.Lease) bool {
 	if a.call != nil {
 		a = &c.attempts[1]
 	}
-	p.begin(&c.requirements)
+	p.beginCall(&c.requirements)
 	*a = attempt{call: c, provider: p, lease: lease, sentAs: p.versions.calledAs(c.version), load: p.hookCalls}
 	o := grpcrelay.ForwardOptions{Data: a}
 	if c.hook != hook.None && a.sentAs != c.method.Version {
 		o.Path = hook.Method{Version: a.sentAs, Hook: c.hook}.Path()
 	}
 	if err := c.rpc.Forward(p.conn, o); err != nil {
-		d.providers.ended(p, &c.requirements)
+		d.providers.endCall(p, &c.requirements)
 		a.lease.Done(balancer.Broken)
 		*a = attempt{}
 		c.tried = append(c.tried, p.id)
@@ -225,7 +225,7 @@ func (d *dispatcher) forward(c *call, p *provider, lease balancer.Lease) bool {
 	return true
 }
 
-// setTimer schedules the hedge, or the end of Hooks.Timeout if that is earlier.
+// setTimer sets the call's only timer to fire after the given delay, or when Hooks.Timeout expires if that is earlier.
 func (d *dispatcher) setTimer(c *call, after time.Duration) {
 	if d.rules.timeout > 0 {
 		after = min(after, max(d.rules.timeout-c.rpc.Took(), time.Millisecond))
@@ -245,7 +245,7 @@ func (d *dispatcher) allowedTime(c *call) time.Duration {
 	return allowed
 }
 
-// TimerExpired implements grpcrelay.Handler.
+// TimerExpired implements grpcrelay.Handler. The timer's meaning depends on the call; for most hooks it is Hooks.Timeout or the hedge.
 func (d *dispatcher) TimerExpired(rpc *grpcrelay.Call) {
 	c := rpc.Data.(*call)
 	if c.mayBeLong {
@@ -276,13 +276,13 @@ func (d *dispatcher) TimerExpired(rpc *grpcrelay.Call) {
 func (d *dispatcher) DeadlineExceeded(rpc *grpcrelay.Call) {
 	c := rpc.Data.(*call)
 	if c.hook == hook.ProviderLoaded {
-		d.loader.answerLoading(rpc, true)
+		d.loader.answerLoad(rpc, true)
 		return
 	}
 	d.expire(c, "no server answered in time")
 }
 
-// expire fails a call whose time is up. If it has waited through an outage, the status names that instead.
+// expire fails a call whose time is up. If the call was queued because of an outage, the status is UNAVAILABLE.
 func (d *dispatcher) expire(c *call, text string) {
 	if c.queued && d.providers.inOutage(&c.requirements) {
 		d.fail(c, codes.Unavailable, noProvider)
@@ -298,18 +298,18 @@ func (d *dispatcher) Ended(rpc *grpcrelay.Call, e grpcrelay.End) {
 	if c.queued {
 		d.waiting[c.priority].remove(c)
 	}
-	if c.waited && c.hook == hook.None && c.ranOutOfTime(e) { // A hook may end with a fallback instead; see fail.
-		d.waiting[c.priority].markOld()
+	if c.wasQueued && c.hook == hook.None && c.ranOutOfTime(e) { // fail handles hooks, because a fallback hides their expiry from e.
+		d.waiting[c.priority].switchToNewestFirst()
 		d.stats.expiredOthers.Add(1)
 	}
 	if c.hook == hook.ProviderLoaded {
-		d.loader.loadedEnded(rpc, e)
+		d.loader.providerLoadedEnded(rpc, e)
 	}
 	d.stats.called(c.method.Hook, e)
 	d.endedCalls = append(d.endedCalls, c)
 }
 
-// EndTurn implements grpcrelay.Handler. The group calls it after every event, so work that events share belongs here.
+// EndTurn implements grpcrelay.Handler. At the end of each turn of the loop, it sends queued calls and recycles those that have ended.
 func (d *dispatcher) EndTurn() {
 	if d.providers.woken {
 		d.sendWaiting(false)

@@ -15,16 +15,17 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// dialRequest asks Run for a connection.
+// dialRequest asks [Upstream.Run] to dial a provider, because the event loop must not block.
 type dialRequest struct {
 	provider *provider
 	lease    balancer.Lease
-	settings *Settings // in force when it was made
+	settings *Settings // The settings at the time of the request.
 }
 
-// maintain connects a provider when that is due, and reports whether it has a connection that stays.
+// maintain dials a provider when its backoff has passed, and drains a connection whose :authority is outdated. It reports whether the
+// provider has a ready connection that remains in use.
 func (s *providerSet) maintain(p *provider, now time.Time) bool {
-	s.shortenPauses(p, now)
+	s.shortenBackoff(p, now)
 	switch {
 	case p.conn == nil && !now.Before(p.dialAt):
 		s.connect(p)
@@ -65,7 +66,7 @@ func (s *providerSet) connect(p *provider) {
 	if p.dialling || s.stopping {
 		return
 	}
-	lease, _ := s.pool.Take(p.id) // fails for an endpoint that is drained manually, which is connected all the same
+	lease, _ := s.pool.Take(p.id) // This fails for a manually drained endpoint, which is dialled all the same.
 	select {
 	case s.dials <- dialRequest{p, lease, s.rules.Settings}:
 		p.dialling = true
@@ -74,18 +75,18 @@ func (s *providerSet) connect(p *provider) {
 	}
 }
 
-// maxUrgentPause is the longest pause between attempts to reach a provider that no other can replace. With a tick before and after
-// it, a provider that is back gets calls within a second.
-const maxUrgentPause = 400 * time.Millisecond
+// maxUrgentBackoff caps the backoff for a provider that no other can replace. Even with a tick of delay before and after it, a provider
+// that is back gets calls within a second.
+const maxUrgentBackoff = 400 * time.Millisecond
 
-// shortenPauses brings the next attempt to connect, or to send OnProviderLoaded, forward if calls depend on this provider.
-func (s *providerSet) shortenPauses(p *provider, now time.Time) {
-	latest := now.Add(maxUrgentPause)
+// shortenBackoff applies maxUrgentBackoff to the provider's next dial and to its retries of OnProviderLoaded.
+func (s *providerSet) shortenBackoff(p *provider, now time.Time) {
+	latest := now.Add(maxUrgentBackoff)
 	if p.conn == nil && p.dialAt.After(latest) && !s.replaceable(p) {
 		p.dialAt = latest
 	}
 	for i := range p.loads {
-		if l := &p.loads[i]; l.state == failed && l.retryAt.After(latest) && !s.replaceable(p) {
+		if l := &p.loads[i]; l.state == loadFailed && l.retryAt.After(latest) && !s.replaceable(p) {
 			l.retryAt = latest
 		}
 	}
@@ -94,11 +95,14 @@ func (s *providerSet) shortenPauses(p *provider, now time.Time) {
 // replaceable reports whether another provider works and takes all the calls that p is known to take.
 func (s *providerSet) replaceable(p *provider) bool {
 	return slices.ContainsFunc(s.all, func(other *provider) bool {
-		if other == p || !other.ready || len(other.unimplemented) > 0 || slices.ContainsFunc(other.loads, func(l load) bool { return l.problem != "" }) {
+		hasProblem := func(l load) bool { return l.problem != "" }
+		if other == p || !other.ready || len(other.unimplemented) > 0 || slices.ContainsFunc(other.loads, hasProblem) {
 			return false
 		}
 		for v := hook.V1; v <= hook.V3; v++ {
-			if p.serves(v) && !slices.EqualFunc(p.specs[v], other.specs[v], sameSpec) || p.implements(v) && other.versions.isSubstitute(v) {
+			hooksDiffer := p.serves(v) && !slices.EqualFunc(p.specs[v], other.specs[v], sameSpec)
+			needsConversion := p.implements(v) && other.versions.isSubstitute(v)
+			if hooksDiffer || needsConversion {
 				return false
 			}
 		}
@@ -106,7 +110,7 @@ func (s *providerSet) replaceable(p *provider) bool {
 	})
 }
 
-// connectionOpened takes a dialled connection.
+// connectionOpened makes a dialled connection the provider's current one. It takes no calls until it is ready.
 func (s *providerSet) connectionOpened(d dialRequest, conn *grpcrelay.Provider, took time.Duration) {
 	p := d.provider
 	p.dialling = false
@@ -120,11 +124,10 @@ func (s *providerSet) connectionOpened(d dialRequest, conn *grpcrelay.Provider, 
 	p.settings, p.used = d.settings, false
 }
 
-// dialFailed records that an endpoint could not be connected to.
 func (s *providerSet) dialFailed(d dialRequest, err error) {
 	outcome := dial.Outcome(err)
 	if tlserror.Of(err).Has(tlserror.NoApplicationProtocol) {
-		// The cause is not wrapped, because the views would shorten the error to it, and lose the remedy.
+		// The cause is not wrapped, because the status would then show only the cause, without the remedy.
 		err = fmt.Errorf("the endpoint offers only HTTP/1.1, but gRPC needs HTTP/2 (%s): enable HTTP/2 in it, or use its gRPC port",
 			balancer.Describe(err))
 	}
@@ -133,7 +136,7 @@ func (s *providerSet) dialFailed(d dialRequest, err error) {
 	s.backOff(d.provider, err)
 }
 
-// connectionChanged is called when a connection becomes ready, stops taking calls or is closed. It reports the first of these.
+// connectionChanged is called when a connection becomes ready, stops taking calls or is closed.
 func (s *providerSet) connectionChanged(p *provider, conn *grpcrelay.Provider) (becameReady bool) {
 	s.wake()
 	if conn.Closed() {
@@ -153,7 +156,7 @@ func (s *providerSet) connectionChanged(p *provider, conn *grpcrelay.Provider) (
 }
 
 func (s *providerSet) connected(p *provider) {
-	p.ready, p.since, p.err = true, time.Now(), nil
+	p.ready, p.readyChangedAt, p.err = true, time.Now(), nil
 	p.lease.Established(p.dialTime)
 	p.lease.Done(balancer.Broken) // ends the lease; Established has reported the success
 	if !p.renewing {              // nginx ends a connection every 1,000 calls, which is not worth a log line
@@ -162,8 +165,9 @@ func (s *providerSet) connected(p *provider) {
 	p.renewing = false
 }
 
+// disconnected reports the end of a connection to the pool, and reconnects: at once after GOAWAY, and otherwise with backoff.
 func (s *providerSet) disconnected(p *provider, conn *grpcrelay.Provider) {
-	lasted, wasReady := time.Since(p.since), p.ready
+	lasted, wasReady := time.Since(p.readyChangedAt), p.ready
 	p.conn, p.ready, p.nodesLoaded = nil, false, false
 	clear(p.loads)
 	clear(p.unimplemented)
@@ -179,7 +183,7 @@ func (s *providerSet) disconnected(p *provider, conn *grpcrelay.Provider) {
 	case !wasReady:
 		p.lease.DoneError(balancer.ConnectFailed, err)
 	case !graceful:
-		if lease, ok := s.pool.Take(p.id); ok == nil {
+		if lease, takeErr := s.pool.Take(p.id); takeErr == nil {
 			lease.DoneError(balancer.Unserved, err) // One call may be the cause. If the provider is gone, the next attempt to connect fails.
 		}
 	}
@@ -190,14 +194,14 @@ func (s *providerSet) disconnected(p *provider, conn *grpcrelay.Provider) {
 		s.backOff(p, err)
 		return
 	}
-	p.since = time.Now()
+	p.readyChangedAt = time.Now()
 	if graceful && (p.used || lasted > renewAfter) {
-		p.renewing, p.attempts, p.dialAt = true, 0, p.since
+		p.renewing, p.dialAttempts, p.dialAt = true, 0, p.readyChangedAt
 		s.connect(p)
 		return
 	}
 	if lasted > stableAfter {
-		p.attempts = 0
+		p.dialAttempts = 0
 	}
 	s.logLost(p, err)
 	s.backOff(p, err)
@@ -210,14 +214,14 @@ func (s *providerSet) logLost(p *provider, err error) {
 var errGoAway = errors.New("the hook server closed the connection gracefully (GOAWAY)")
 
 const (
-	// stableAfter is how long a connection must have lasted for the pauses between attempts to start again from the shortest.
+	// stableAfter is how long a connection must have lasted for the backoff to be reset.
 	stableAfter = 10 * time.Second
 	// renewAfter is how long a connection without calls must have lasted to be replaced at once after GOAWAY. Without this limit, a
 	// provider that sends GOAWAY on every new connection would be dialled in a tight loop.
 	renewAfter = 500 * time.Millisecond
 )
 
-// backOff sets the time of the next attempt to connect.
+// backOff schedules the next dial, with exponential backoff and jitter.
 func (s *providerSet) backOff(p *provider, err error) {
 	if p.renewing {
 		p.renewing = false
@@ -225,13 +229,13 @@ func (s *providerSet) backOff(p *provider, err error) {
 	}
 	p.err = err
 	const first, longest = 100 * time.Millisecond, 5 * time.Second
-	pause := min(first<<min(p.attempts, 10), longest)
-	if p.attempts == 0 {
-		pause /= 2
+	backoff := min(first<<min(p.dialAttempts, 10), longest)
+	if p.dialAttempts == 0 {
+		backoff /= 2
 	}
-	p.attempts++
-	p.dialAt = time.Now().Add(pause/2 + rand.N(pause/2))
-	if p.attempts == 4 {
+	p.dialAttempts++
+	p.dialAt = time.Now().Add(backoff/2 + rand.N(backoff/2))
+	if p.dialAttempts == 4 {
 		s.log.add(slog.LevelWarn, "cannot connect to a hook server", "endpoint", p.addr, "reason", fmt.Sprint(err))
 	}
 }

@@ -27,9 +27,9 @@
 // Upstream itself only connects its parts, which its struct lists. calls.go has the life of a call, and forwarded.go handles the end of
 // each attempt. retry.go decides whether a call is sent again. connection.go has the life of a connection to a provider.
 //
-// All parts run in one event loop, so they need no lock. A method that the loop calls for an event only records what has happened. The loop
-// ends each turn with EndTurn in calls.go, which sends the calls that can be sent now. Work that may block runs in the goroutines of
-// [Upstream.Run]: dialling, writing the state file, and logging.
+// All parts run in one event loop, so they need no lock. A new call is sent at once if a provider can take it. The loop ends each turn with
+// EndTurn in calls.go, which sends the queued calls that can be sent now. Work that may block runs in the goroutines of [Upstream.Run]:
+// dialling, writing the state file, and logging.
 //
 // Requests contain passwords and payloads, so no part of a request is logged, not even the client id.
 //
@@ -71,7 +71,7 @@
 // A provider that hangs is ejected at its third timeout in a row. When the provider responds again, it is on trial: it gets one call at a
 // time until ten calls have succeeded (trial.go).
 //
-// A provider that fails OnProviderLoaded is asked again after pauses that double up to 30 s (load.go). If no other provider can replace it,
+// A provider that fails OnProviderLoaded is retried with exponential backoff up to 30 s (load.go). If no other provider can replace it,
 // the provider is asked about twice a second for each node, because calls are waiting for it (connection.go). UNIMPLEMENTED counts as such
 // a failure, and never as "this provider wants no hooks". A proxy responds with UNIMPLEMENTED while it has no route to the provider, and
 // skipping that provider could let clients in without a password check.

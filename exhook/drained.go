@@ -2,8 +2,8 @@ package exhook
 
 import "time"
 
-// syncDrains copies the manual drains from the pool if that has changed. A call that follows a command at once must already see it, so this
-// cannot be left to the next tick.
+// syncDrains copies from the pool which providers an operator has drained, if the pool has changed. It runs for every pick, and not only at
+// ticks, so that a drain or enable command affects the very next call.
 func (s *providerSet) syncDrains() {
 	changed := s.pool.Changed()
 	if changed == s.poolChanged {
@@ -19,9 +19,9 @@ func (s *providerSet) syncDrains() {
 	}
 }
 
-// enable records the end of a drain. If the provider is away, its outage begins now, so the pauses between attempts start again too.
+// enable records the end of a drain. If the provider is unreachable, its outage counts from now, so the backoff is reset too.
 func (p *provider) enable(now time.Time) {
-	p.enabledAt, p.dialAt, p.attempts = now, now, 0
+	p.enabledAt, p.dialAt, p.dialAttempts = now, now, 0
 	for i := range p.loads {
 		p.loads[i].retryAt = now
 	}

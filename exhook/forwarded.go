@@ -13,7 +13,7 @@ import (
 func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	a := o.Data.(*attempt)
 	c, p := a.call, a.provider
-	d.providers.ended(p, &c.requirements)
+	d.providers.endCall(p, &c.requirements)
 	d.long.unlist(c)
 
 	// A call that no handler has processed is safe to repeat. The relay cannot recognise two such cases. In the first, a provider that is
@@ -49,7 +49,7 @@ func (d *dispatcher) recordAttempt(a *attempt, o *grpcrelay.Outcome, res *result
 	if c.hook != hook.None {
 		p.measure(c.rpc.Now(), sample{hook: c.hook, load: a.load, took: o.Took, allowed: d.allowedTime(c)}, *res)
 	} else if res.kind == resultOK {
-		p.paces[hook.None].answeredAt = c.rpc.Now() // The duration of the call says nothing, because it may be a stream.
+		p.paces[hook.None].answeredAt = c.rpc.Now() // The duration is not recorded, because the call may be a stream.
 	}
 	redacted := res.redacted(d.rules, c.method, c.rpc.Message())
 	p.record(c.hook, redacted, o.Took, &a.lease)

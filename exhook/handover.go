@@ -9,7 +9,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// What an upstream needs for the handover of its connections to the next process.
+// In an upgrade of mqedge, these methods pass an upstream's state and its notifications (early-acknowledged hook calls) from the previous
+// process to the next.
 
 // State returns the content of the state file for the next process. It is nil if the upstream does not handle hooks, or
 // if ctx ends first.
@@ -24,7 +25,7 @@ func (u *Upstream) State(ctx context.Context) []byte {
 	return content
 }
 
-// Restore adds what [Upstream.State] of the previous process returned after this one had started with an earlier state.
+// Restore applies a later result of the previous process's [Upstream.State], with the changes since [Options].State.
 func (u *Upstream) Restore(state []byte) {
 	if s, err := hook.ParseState(state); err == nil {
 		u.do(func() { u.applyState(s) })
@@ -51,18 +52,18 @@ func (u *Upstream) AddNotifications(batch PassedNotifications) {
 	u.do(func() { u.notifications.addBatch(batch, pending) })
 }
 
-// NodesOf returns the nodes that got the response to their OnProviderLoaded on a connection, and have not called a hook since. If
-// such a node closes the connection, it has not received the response. NodesOf is called within the group.
+// NodesOf returns the EMQX nodes that were sent the response to OnProviderLoaded on a connection, and have not called a hook since. The
+// next process watches the connection, because a close shows that the response came too late. NodesOf must be called in the event loop.
 func (u *Upstream) NodesOf(client *grpcrelay.Client) (nodes []hook.Loaded) {
 	for _, n := range u.nodes.all {
-		if n.client == client {
+		if n.loadConn == client {
 			nodes = append(nodes, n.saved())
 		}
 	}
 	return nodes
 }
 
-// AdoptNodes restores the result of NodesOf in the next process. It is called within the group.
+// AdoptNodes restores the result of NodesOf in the next process. It must be called in the event loop.
 func (u *Upstream) AdoptNodes(client *grpcrelay.Client, nodes []hook.Loaded) {
 	if !u.hooksAware {
 		return
@@ -70,13 +71,13 @@ func (u *Upstream) AdoptNodes(client *grpcrelay.Client, nodes []hook.Loaded) {
 	for _, saved := range nodes {
 		u.loader.restoreNode(saved) // it may have loaded its hooks during the upgrade
 		if n := u.nodes.byName[saved.Version][saved.Broker.Node]; n != nil && n.hooks == HooksUnconfirmed {
-			n.client = client
+			n.loadConn = client
 		}
 	}
 }
 
 // AwaitUnloads waits until providers have responded to every OnProviderUnloaded, or ctx ends. Otherwise the node's next
-// OnProviderLoaded could overtake it through the next process.
+// OnProviderLoaded, sent by the next process, could reach a provider first.
 func (u *Upstream) AwaitUnloads(ctx context.Context) {
 	u.await(ctx, func() bool { return !u.providers.unloading() })
 }
@@ -94,8 +95,8 @@ func (u *Upstream) WorkingProviders(ctx context.Context) []string {
 	return working
 }
 
-// AwaitProviders waits until this process can serve calls as well as the previous one, whose WorkingProviders are given: all of
-// them that are endpoints here take calls, and at least one provider does. It returns false if ctx ends first.
+// AwaitProviders waits until this process can serve calls as well as the previous one. working is that process's WorkingProviders. Each of
+// them that is still an endpoint must take calls, and so must at least one provider. It returns false if ctx ends first.
 func (u *Upstream) AwaitProviders(ctx context.Context, working []string) bool {
 	awaited := func(p *provider) bool { return !u.takesCalls(p) && slices.Contains(working, p.addr) }
 	return len(working) == 0 || u.await(ctx, func() bool {
@@ -103,8 +104,8 @@ func (u *Upstream) AwaitProviders(ctx context.Context, working []string) bool {
 	})
 }
 
-// takesCalls reports whether a provider is connected, and has responded to OnProviderLoaded of every node. A denial counts, because the
-// provider may be there only for the nodes of another version, or for another service.
+// takesCalls reports whether a provider is connected, and has responded to OnProviderLoaded of every node. UNIMPLEMENTED counts, because
+// the provider may be there only for the nodes of another version, or for another service.
 func (u *Upstream) takesCalls(p *provider) bool {
-	return p.ready && !slices.ContainsFunc(u.nodes.all, func(n *node) bool { return p.loadState(n) != answered && !p.denies(n) })
+	return p.ready && !slices.ContainsFunc(u.nodes.all, func(n *node) bool { return p.loadState(n) != loadSucceeded && !p.lacksVersionOf(n) })
 }

@@ -6,13 +6,16 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// hedgeRetry is how often a call that is due for a hedge looks for spare capacity.
+// To hedge is to send a slow authenticate or authorize call to a second provider as well. The first response wins.
+
+// hedgeRetry is the interval at which a hedge is tried again while no provider can take it.
 const hedgeRetry = 50 * time.Millisecond
 
-// hedgeDelay returns how long p has for an idempotent hook before a second provider is asked as well. 0 means that none is.
+// hedgeDelay returns how long p may take before the call is hedged, or 0 for never. If p is on [trial], the call is hedged even without
+// Hooks.HedgeAfter.
 func (d *dispatcher) hedgeDelay(c *call, p *provider) time.Duration {
-	if d.rules.hedge > 0 || !p.trial.active {
-		return d.rules.hedge
+	if d.rules.hedgeAfter > 0 || !p.trial.active {
+		return d.rules.hedgeAfter
 	}
 	delay := minTrialHedge + 2*p.latency
 	if left, ok := c.rpc.TimeLeft(); ok {
@@ -31,7 +34,7 @@ func (d *dispatcher) hedge(c *call) {
 		first = &c.attempts[1]
 	}
 	sentAt := time.Now().Add(first.sentAfter - c.rpc.Took())
-	tried := len(c.tried)
+	tried := len(c.tried) // The loop extends c.tried only to keep pick from the unsuitable providers.
 	for _, p := range d.providers.all {
 		if p == first.provider || !p.wouldHaveAnswered(c.hook, time.Since(sentAt)) || !p.takesHedge(sentAt.Add(c.hedgeAfter/2)) {
 			c.tried = append(c.tried, p.id)
@@ -51,8 +54,8 @@ func (p *provider) wouldHaveAnswered(h hook.Hook, within time.Duration) bool {
 	return p.paces[h].average*3/2 < within
 }
 
-// takesHedge reports whether the provider has spare capacity, and is idle or has answered a call that was sent after the given time. One
-// that has not overtaken the first provider is no faster, and a hedge would only double the work.
+// takesHedge reports whether the provider is idle, or has spare capacity and has answered a call that was sent after the given time.
+// That shows that it is faster than the first provider. Otherwise a hedge would only double the work.
 func (p *provider) takesHedge(after time.Time) bool {
-	return p.hookCalls == 0 || p.hasSpareCapacity() && p.progress.After(after)
+	return p.hookCalls == 0 || p.hasSpareCapacity() && p.answeredCallSentAt.After(after)
 }

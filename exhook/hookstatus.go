@@ -9,26 +9,26 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// HookStatus is what is known of the calls of one hook.
+// HookStatus has the call counts of one hook.
 type HookStatus struct {
-	Name         string  `json:"name"`      // as in EMQX 5; "other" for calls that are none of a hook
-	Providers    int     `json:"providers"` // that registered it
+	Name         string  `json:"name"`      // The name in EMQX 5, or "other" for calls that are not hooks.
+	Providers    int     `json:"providers"` // How many providers have registered the hook.
 	Calls        uint64  `json:"calls"`
-	Errors       uint64  `json:"errors"`        // calls that ended with another status than OK
-	Seconds      float64 `json:"seconds"`       // that all of them took together
-	Fallbacks    uint64  `json:"fallbacks"`     // calls that no provider answered in time
-	EarlyQueued  uint64  `json:"early_queued"`  // notifications answered before their delivery
-	EarlyDropped uint64  `json:"early_dropped"` // of those, never delivered
+	Errors       uint64  `json:"errors"`        // Calls that ended with a status other than OK.
+	Seconds      float64 `json:"seconds"`       // The total duration of all calls.
+	Fallbacks    uint64  `json:"fallbacks"`     // Calls for which no provider gave a usable response.
+	EarlyQueued  uint64  `json:"early_queued"`  // Calls that were acknowledged early and queued for delivery.
+	EarlyDropped uint64  `json:"early_dropped"` // Calls that were acknowledged early and dropped, queued or not.
 }
 
-// hooks lists those that were called or that a provider registered, by name.
+// hooks lists the hooks that were called or registered, sorted by name.
 func (s *stats) hooks(providers []ProviderStatus) []HookStatus {
 	byName := make(map[string]HookStatus)
 	for i := range providers {
 		for name := range providers[i].registered() {
-			one := byName[name]
-			one.Providers++
-			byName[name] = one
+			status := byName[name]
+			status.Providers++
+			byName[name] = status
 		}
 	}
 	for h := range hook.Hook(hookSlots) {
@@ -36,32 +36,32 @@ func (s *stats) hooks(providers []ProviderStatus) []HookStatus {
 		if h == hook.None {
 			name = "other"
 		}
-		one := byName[name]
-		one.Fallbacks, one.EarlyQueued, one.EarlyDropped = s.fallbacks[h].Load(), s.earlyQueued[h].Load(), s.earlyDropped[h].Load()
+		status := byName[name]
+		status.Fallbacks, status.EarlyQueued, status.EarlyDropped = s.fallbacks[h].Load(), s.earlyQueued[h].Load(), s.earlyDropped[h].Load()
 		for code := range s.calls[h] {
 			if calls := s.calls[h][code].Load(); calls != nil {
 				c := calls.read(name, codes.Code(code))
-				one.Calls += c.Count
-				one.Seconds += c.Seconds
+				status.Calls += c.Count
+				status.Seconds += c.Seconds
 				if c.Code != codes.OK {
-					one.Errors += c.Count
+					status.Errors += c.Count
 				}
 			}
 		}
-		if one != (HookStatus{}) {
-			byName[name] = one
+		if status != (HookStatus{}) {
+			byName[name] = status
 		}
 	}
 	all := make([]HookStatus, 0, len(byName))
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		one := byName[name]
-		one.Name = name
-		all = append(all, one)
+		status := byName[name]
+		status.Name = name
+		all = append(all, status)
 	}
 	return all
 }
 
-// registered are the names in EMQX 5 of the hooks that the provider wants.
+// registered returns the provider's hooks by their names in EMQX 5.
 func (p *ProviderStatus) registered() map[string]bool {
 	names := make(map[string]bool)
 	for v, specs := range p.specs {
@@ -79,10 +79,9 @@ func (p *ProviderStatus) registered() map[string]bool {
 // OtherCalls counts the calls that are not handled as hooks, which are all calls of an upstream without [Hooks].
 type OtherCalls struct {
 	Ended   uint64
-	Expired uint64 // They ran out of time after they had waited in the queue.
+	Expired uint64 // Calls that reached their deadline after they had been queued.
 }
 
-// OtherCalls returns their counts.
 func (s *Status) OtherCalls() OtherCalls {
 	counts := OtherCalls{Expired: s.expiredOthers}
 	for _, h := range s.Hooks {

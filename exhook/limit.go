@@ -6,38 +6,38 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// limit finds out how many hook calls a provider can have in flight before they queue there.
+// limit is an adaptive concurrency limit. It estimates the load (hook calls in flight) that a provider can take before calls queue there.
 //
 // Slow responses alone do not show a queue, because some calls need more work than others. But a queue delays every call. So the limit
-// looks at a round of calls, and takes the smallest delay among them for the time in the queue. That time is proportional to the load,
-// which gives the load at which the queue would be short. The queue is not meant to be empty, because workers would then be idle.
+// looks at a [round] of calls, and takes their smallest delay beyond the [baseline] as the queueing time. That time is proportional to the
+// load, which gives the load at which the queue would be short. The queue is not meant to be empty, because workers would then be idle.
 //
-// A provider can also become slower without a queue, and a queue can be harmless. So no call for which EMQX waits is held back until
-// the delay has cost a login or left a message unfiltered. Until then, calls fare as they do behind a plain proxy.
+// A provider can also become slower without a queue, and a queue can be harmless. So the limit is enforced only once the delay does harm:
+// calls expire, and so logins fail or messages pass unfiltered. Until then, no call for which EMQX waits is held back.
 type limit struct {
 	size int
 	// enforced is set while the provider is known to be overloaded. Otherwise size is only the capacity that it has shown so far, which
 	// restricts the work that can wait without harm: hedges and acknowledged notifications.
 	enforced  bool
-	neededAt  time.Time // When it last held back calls.
+	neededAt  time.Time // When the limit last held back calls.
 	reducedAt time.Time // When an enforced limit was last reduced.
 
 	base     baseline
-	spread   time.Duration // A moving average, because the calls of one round may be alike by chance.
+	spread   time.Duration // The moving average of measurement.spread, because the calls of one round may be alike by chance.
 	round    round
 	previous measurement // The round before.
 	onset    measurement // The round with which the present congestion began, or zero if there is none.
 }
 
 const (
-	firstLimit = 24 // A single thread that needs a second for each notification responds within deliveryTimeout.
-	minLimit   = 2
+	initialLimit = 24 // Low enough that a single thread with one second per notification meets deliveryTimeout.
+	minLimit     = 2
 	// minGrowth is the factor by which the limit stays ahead of a load that causes no queue.
 	minGrowth = 1.25
-	// enforcedFor is how long a limit that holds back no calls stays in force.
-	enforcedFor = 5 * time.Second
-	// fewerFactor is more than the rate of one process varies by chance while it shares a provider with others.
-	fewerFactor = 4
+	// liftAfter is how long a limit stays enforced without holding back any call.
+	liftAfter = 5 * time.Second
+	// throughputDropFactor is the threshold of throughputFell. Throughput varies less than that by chance, even at a shared provider.
+	throughputDropFactor = 4
 	// harmlessAfter is how long a delay must have done no harm to count as the provider's normal time.
 	harmlessAfter = 30 * time.Second
 )
@@ -47,14 +47,14 @@ type sample struct {
 	hook    hook.Hook
 	load    int // The hook calls in flight when it was sent, including itself.
 	took    time.Duration
-	allowed time.Duration // The time that such a call has in all.
+	allowed time.Duration // The call's total time from arrival to expiry.
 	expired bool
 }
 
 // add records a call, and adjusts the limit if that completes a round.
 func (l *limit) add(now time.Time, s sample) {
 	delay := l.base.delayOf(s)
-	if l.enforced && s.took > now.Sub(l.reducedAt) { // Only later calls show the effect of the reduction.
+	if l.enforced && s.took > now.Sub(l.reducedAt) { // The call was sent before the reduction, and cannot show its effect.
 		return
 	}
 	l.round.add(now, s, delay)
@@ -76,12 +76,12 @@ func (l *limit) adjust(now time.Time, m measurement) {
 		l.grow(m)
 	case !l.enforced && l.showsOverload(m):
 		l.enforce(now, m)
-	case l.loadIsInnocent(now, m):
+	case l.delayIsInherent(now, m):
 		l.acceptDelay(m)
 	default:
 		l.reduce(now, m)
 	}
-	if m.harmful { // A delay that was accepted as harmless may have been the beginning of this queue.
+	if m.mostExpired { // A delay that was accepted as harmless may have been the beginning of this queue.
 		l.base.reset()
 	}
 	l.previous = m
@@ -90,19 +90,19 @@ func (l *limit) adjust(now time.Time, m measurement) {
 // congested reports whether the latest round has found a queue.
 func (l *limit) congested() bool { return l.onset.load > 0 }
 
-// delayed reports whether the latest round or the latest call has lost time.
-func (l *limit) delayed() bool { return l.congested() || l.base.latestDelay > queueTime }
+// delayed reports whether the latest round or the latest call shows queueing.
+func (l *limit) delayed() bool { return l.congested() || l.base.latestDelay > toleratedDelay }
 
-// showsOverload reports whether a queue has done harm. Calls also expire in a pause, after which a provider catches up without help. So the
-// delay must have grown before, or must also have affected calls that were sent after the first ones had expired.
+// showsOverload reports whether a queue has made most calls expire. A mere pause of the provider does that too, but needs no limit. So the
+// congestion must have begun before calls expired, or must have lasted longer than one call takes.
 func (l *limit) showsOverload(m measurement) bool {
-	if !m.harmful || !l.congested() {
+	if !m.mostExpired || !l.congested() {
 		return false
 	}
-	return !l.onset.harmful || m.began.Sub(l.onset.began) > m.took
+	return !l.onset.mostExpired || m.began.Sub(l.onset.began) > m.took
 }
 
-// grow follows a round without a queue. After a disturbance, it returns to the previous rate in one step.
+// grow raises the limit after a round without a queue. After congestion, it restores the earlier throughput in one step.
 func (l *limit) grow(m measurement) {
 	possible := max(m.loadFor(m.workTime()+m.tolerance()), m.load*minGrowth)
 	if l.congested() {
@@ -112,46 +112,46 @@ func (l *limit) grow(m measurement) {
 	l.onset = measurement{}
 }
 
-// enforce follows the first round that shows overload.
 func (l *limit) enforce(now time.Time, m measurement) {
 	l.enforced, l.neededAt, l.onset = true, now, m
 	l.reduce(now, m)
 }
 
-// reduce follows a round with a queue.
+// reduce sets the limit, after a round with a queue, to the load at which the queue would be short.
 func (l *limit) reduce(now time.Time, m measurement) {
-	l.size = max(int(m.loadFor(m.relievedTime()))+1, minLimit)
+	l.size = max(int(m.loadFor(m.targetTime()))+1, minLimit)
 	l.reducedAt = now
 	if !l.congested() {
 		l.onset = m
 	}
 }
 
-// loadIsInnocent reports whether a delay is the provider's own. That takes two rounds, because other processes that share the provider may
-// still be reducing their load.
-func (l *limit) loadIsInnocent(now time.Time, m measurement) bool {
-	if m.harmful || !l.congested() {
+// delayIsInherent reports whether the provider is simply slower now: a lower load has cost throughput without shortening the delay, or the
+// delay has long been harmless. The first case needs two rounds, because other processes may still be reducing their load on the provider.
+func (l *limit) delayIsInherent(now time.Time, m measurement) bool {
+	if m.mostExpired || !l.congested() {
 		return false
 	}
 	delayStays := m.delay > l.previous.delay*3/4
-	onlySlow := delayStays && l.completesFewer(l.previous) && l.completesFewer(m)
+	onlySlow := delayStays && l.throughputFell(l.previous) && l.throughputFell(m)
 	return onlySlow || now.Sub(l.onset.began) > harmlessAfter
 }
 
-// completesFewer reports whether a lower load has cost throughput. A provider that has a queue completes as many calls as before.
-func (l *limit) completesFewer(m measurement) bool {
-	return !m.harmful && m.rate() < l.onset.rate()/fewerFactor
+// throughputFell reports whether throughput is far below that at the onset. With a real queue, a lower load would not reduce it.
+func (l *limit) throughputFell(m measurement) bool {
+	return !m.mostExpired && m.rate() < l.onset.rate()/throughputDropFactor
 }
 
-// acceptDelay follows a round whose delay is not caused by the calls of this process, so that holding them back would only harm them.
+// acceptDelay adds an inherent delay to the baseline and raises the limit again, because holding calls back would not shorten that delay.
 func (l *limit) acceptDelay(m measurement) {
 	l.base.accept(m.delay)
 	l.size = max(l.size, int(min(l.onset.loadFor(m.took), l.onset.load)*minGrowth)+1)
 	l.onset = measurement{}
 }
 
-// refused records that a call which was sent at this load got RESOURCE_EXHAUSTED. It reports whether the load may explain that.
-func (l *limit) refused(load int) bool {
+// reduceAfterRefusal lowers the limit below the load at which a call got RESOURCE_EXHAUSTED. It returns false if that load was too low to
+// be the cause.
+func (l *limit) reduceAfterRefusal(load int) bool {
 	if load <= minLimit {
 		return false
 	}
@@ -165,7 +165,7 @@ func (l *limit) tick(now time.Time, holdsBack bool) {
 	if holdsBack {
 		l.neededAt = now
 	}
-	if now.Sub(l.neededAt) > enforcedFor {
+	if now.Sub(l.neededAt) > liftAfter {
 		l.enforced = false
 	}
 }

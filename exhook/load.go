@@ -11,8 +11,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// loader tells providers about EMQX nodes: it sends them each OnProviderLoaded and OnProviderUnloaded, and responds to those of EMQX.
-// It belongs to the loop.
+// loader handles OnProviderLoaded, with which an EMQX node asks which hooks to call, and OnProviderUnloaded. It sends these calls to every
+// provider (hook server), and responds to EMQX itself. It belongs to the event loop.
 type loader struct {
 	rules     *rules
 	log       *eventLog
@@ -20,70 +20,71 @@ type loader struct {
 	hooks     *hookTable
 	providers *providerSet
 
-	loading map[*grpcrelay.Call]*loading
+	pending map[*grpcrelay.Call]*pendingLoad
 }
 
-// loading is an OnProviderLoaded of EMQX in progress.
-type loading struct {
-	node    *node
-	waited  bool   // waitTime has passed
-	problem string // why it has failed
+// pendingLoad is an OnProviderLoaded from EMQX that has not ended yet.
+type pendingLoad struct {
+	node     *node
+	waitOver bool   // The wait for slow providers, at most shortWait, is over.
+	problem  string // why it has failed
 }
 
 // load is the state of one node's OnProviderLoaded on one connection to a provider.
 type load struct {
-	state    loadState
-	attempts int
-	retryAt  time.Time // if it failed
-	problem  string
-	denied   bool // The latest attempt got UNIMPLEMENTED in every version that was offered.
+	state        loadState
+	attempts     int // Failed attempts in a row.
+	retryAt      time.Time
+	problem      string
+	lacksVersion bool // The latest attempt got UNIMPLEMENTED in every version that was offered.
 }
 
+// loadState is ordered: the states after loadInFlight have a result.
 type loadState uint8
 
 const (
-	notAsked loadState = iota
-	asked              // in flight
-	failed             // will be repeated
-	answered
+	loadNotSent loadState = iota
+	loadInFlight
+	loadFailed // will be retried
+	loadSucceeded
 )
 
-// loadState returns the state of a node's OnProviderLoaded. For an unknown node it is that of all nodes together.
+// loadState returns the state of a node's OnProviderLoaded. For an unknown or unloaded node, it summarises all nodes.
 func (p *provider) loadState(n *node) loadState {
 	switch {
 	case n != nil && n.slot >= 0 && n.unloadedAt.IsZero():
 		return p.loads[n.slot].state
 	case p.nodesLoaded:
-		return answered
+		return loadSucceeded
 	}
-	return asked
+	return loadInFlight
 }
 
-// denies reports whether the provider has responded that it has no version for a node's calls.
-func (p *provider) denies(n *node) bool { return n.slot >= 0 && p.loads[n.slot].denied }
+// lacksVersionOf reports whether the provider has answered a node's OnProviderLoaded with UNIMPLEMENTED.
+func (p *provider) lacksVersionOf(n *node) bool { return n.slot >= 0 && p.loads[n.slot].lacksVersion }
 
-// allDeny reports whether there are providers, and none has a version for a node's calls.
-func (s *providerSet) allDeny(n *node) bool {
-	return len(s.all) > 0 && !slices.ContainsFunc(s.all, func(p *provider) bool { return !p.denies(n) })
+// allLackVersionOf reports whether there are providers, and lacksVersionOf is true for each.
+func (s *providerSet) allLackVersionOf(n *node) bool {
+	return len(s.all) > 0 && !slices.ContainsFunc(s.all, func(p *provider) bool { return !p.lacksVersionOf(n) })
 }
 
-// loadedCalled handles OnProviderLoaded of EMQX: it goes to every provider.
-func (l *loader) loadedCalled(rpc *grpcrelay.Call, v hook.Version) {
+// handleProviderLoaded sends EMQX's OnProviderLoaded to every provider. answerLoad responds to EMQX later.
+func (l *loader) handleProviderLoaded(rpc *grpcrelay.Call, v hook.Version) {
 	request := slices.Clone(rpc.Message())
 	b, ok := hook.ParseLoaded(request)
 	if !ok {
 		rpc.Fail(codes.InvalidArgument, "the request is not a valid OnProviderLoaded request")
 		return
 	}
-	n := l.nodes.loading(rpc, v, b, request)
-	l.loading[rpc] = &loading{node: n}
-	wait := waitTime
+	n := l.nodes.addLoading(rpc, v, b, request)
+	l.pending[rpc] = &pendingLoad{node: n}
+	wait := shortWait
 	if left, ok := rpc.TimeLeft(); ok {
 		wait = min(wait, left/2)
 	}
 	rpc.SetTimer(max(wait, time.Millisecond))
 	l.loadNode(n)
-	l.checkLoading()
+	l.answerReadyLoads()
 }
 
 // restoreNode applies what the state file or the previous process knew of a node.
@@ -96,22 +97,22 @@ func (l *loader) restoreNode(saved hook.Loaded) {
 // loadNode sends a node's OnProviderLoaded to all connected providers.
 func (l *loader) loadNode(n *node) {
 	for _, p := range l.providers.all {
-		if p.ready && p.loads[n.slot].state != asked {
-			l.load(p, n)
+		if p.ready && p.loads[n.slot].state != loadInFlight {
+			l.sendLoad(p, n)
 		}
 	}
 }
 
-// loadAll sends a provider each OnProviderLoaded that it has not responded to.
+// loadAll sends a provider each node's OnProviderLoaded that is unsent or due for a retry.
 func (l *loader) loadAll(p *provider, now time.Time) {
 	l.sendUnloads(p, now)
 	loaded := true
 	for _, n := range l.nodes.all {
-		s := &p.loads[n.slot]
-		if n.unloadedAt.IsZero() && (s.state == notAsked || s.state == failed && !now.Before(s.retryAt)) {
-			l.load(p, n)
+		entry := &p.loads[n.slot]
+		if n.unloadedAt.IsZero() && (entry.state == loadNotSent || entry.state == loadFailed && !now.Before(entry.retryAt)) {
+			l.sendLoad(p, n)
 		}
-		loaded = loaded && (s.state > asked || !n.unloadedAt.IsZero())
+		loaded = loaded && (entry.state > loadInFlight || !n.unloadedAt.IsZero())
 	}
 	p.nodesLoaded = p.nodesLoaded || loaded
 }
@@ -127,12 +128,12 @@ func (l *loader) reloadAll() {
 	l.hooks.merge(l.providers.all)
 }
 
-func (l *loader) load(p *provider, n *node) {
-	if p.conn == nil || p.unloads[n.broker.Node] != nil { // the end of the unload calls loadAll
+func (l *loader) sendLoad(p *provider, n *node) {
+	if p.conn == nil || p.unloads[n.broker.Node] != nil { // OnProviderUnloaded goes first. Its response triggers loadAll.
 		return
 	}
 	if err := l.negotiate(p, n, l.rules.loadedAs(n.version)); err == nil {
-		p.loads[n.slot].state = asked
+		p.loads[n.slot].state = loadInFlight
 	}
 }
 
@@ -153,9 +154,9 @@ func (l *loader) callIn(p *provider, m hook.Method, request []byte, done func(gr
 	})
 }
 
-// loadAnswered handles a provider's response to OnProviderLoaded.
-func (l *loader) loadAnswered(p *provider, n *node, offered hook.Version, r grpcrelay.Response) {
-	as := l.rules.loadedAs(n.version)
+// handleLoadResponse handles a provider's response to OnProviderLoaded, which was sent in the offered version.
+func (l *loader) handleLoadResponse(p *provider, n *node, offered hook.Version, r grpcrelay.Response) {
+	version := l.rules.loadedAs(n.version)
 	var specs []hook.Spec
 	var err error
 	if r.Code == codes.OK {
@@ -164,74 +165,74 @@ func (l *loader) loadAnswered(p *provider, n *node, offered hook.Version, r grpc
 		}
 	}
 	if r.Code == codes.OK {
-		p.loads[n.slot] = load{state: answered}
-		l.recordVersion(p, as, offered)
-		l.registered(p, as, n.broker.Complete(specs, p.specs[as]))
+		p.loads[n.slot] = load{state: loadSucceeded}
+		l.recordVersion(p, version, offered)
+		l.recordHooks(p, version, n.broker.Complete(specs, p.specs[version]))
 	} else {
-		l.loadFailed(p, n, r)
+		l.handleLoadFailure(p, n, r)
 	}
 	l.loadAll(p, time.Now())
-	l.checkLoading()
+	l.answerReadyLoads()
 	l.providers.wake()
 }
 
-// loadFailed schedules the next attempt. UNIMPLEMENTED is a failure like any other, because a proxy responds with it while it has no route
+// handleLoadFailure schedules a retry. UNIMPLEMENTED is a failure like any other, because a proxy responds with it while it has no route
 // to the provider. Concluding that the provider wants no hooks would let clients in unchecked.
-func (l *loader) loadFailed(p *provider, n *node, r grpcrelay.Response) {
+func (l *loader) handleLoadFailure(p *provider, n *node, r grpcrelay.Response) {
 	const first, longest = 500 * time.Millisecond, 30 * time.Second
-	s := &p.loads[n.slot]
-	wasDenied := s.denied
-	pause := min(first<<min(s.attempts, 10), longest)
-	*s = load{state: failed, attempts: s.attempts + 1, retryAt: time.Now().Add(pause), denied: r.Code == codes.Unimplemented}
-	if s.denied {
+	entry := &p.loads[n.slot]
+	lackedVersion := entry.lacksVersion
+	backoff := min(first<<min(entry.attempts, 10), longest)
+	*entry = load{state: loadFailed, attempts: entry.attempts + 1, retryAt: time.Now().Add(backoff), lacksVersion: r.Code == codes.Unimplemented}
+	if entry.lacksVersion {
 		protocol := l.rules.loadedAs(n.version).String()
-		s.problem = "it does not serve " + protocol + "; see exhook.call_as"
-		if !wasDenied {
+		entry.problem = "it does not serve " + protocol + "; see exhook.call_as"
+		if !lackedVersion {
 			l.log.add(slog.LevelWarn, "a hook server does not support the ExHook protocol version of an EMQX node",
 				"endpoint", p.addr, "protocol", protocol, "node", n.broker.Node)
 		}
 		return
 	}
-	s.problem = "OnProviderLoaded: " + failure{r.Code, r.Text}.Error()
-	if s.attempts == 1 {
+	entry.problem = "OnProviderLoaded: " + failure{r.Code, r.Text}.Error()
+	if entry.attempts == 1 {
 		l.log.add(slog.LevelWarn, "OnProviderLoaded failed on a hook server",
 			"endpoint", p.addr, "node", n.broker.Node, "code", r.Code.String(), "reason", printable(r.Text))
 	}
 }
 
-// registered records which hooks a provider registered.
-func (l *loader) registered(p *provider, as hook.Version, specs []hook.Spec) {
-	if p.serves(as) && slices.EqualFunc(p.specs[as], specs, sameSpec) {
+// recordHooks records which hooks a provider has registered for a version.
+func (l *loader) recordHooks(p *provider, version hook.Version, specs []hook.Spec) {
+	if p.serves(version) && slices.EqualFunc(p.specs[version], specs, sameSpec) {
 		return
 	}
-	p.interests[as], p.specs[as] = hook.NewInterest(p.versions.calledAs(as), specs), specs
-	_, warnings := hook.Merge(p.versions.calledAs(as), []hook.Answer{{Provider: p.addr, Specs: specs}})
-	for _, r := range warnings {
-		l.log.add(slog.LevelWarn, "a hook server registered an invalid hook", "endpoint", r.Provider, "hook", r.Hook, "reason", r.Text)
+	p.interests[version], p.specs[version] = hook.NewInterest(p.versions.calledAs(version), specs), specs
+	_, warnings := hook.Merge(p.versions.calledAs(version), []hook.Answer{{Provider: p.addr, Specs: specs}})
+	for _, w := range warnings {
+		l.log.add(slog.LevelWarn, "a hook server registered an invalid hook", "endpoint", w.Provider, "hook", w.Hook, "reason", w.Text)
 	}
 	l.hooks.merge(l.providers.all)
 }
 
 func sameSpec(a, b hook.Spec) bool { return a.Name == b.Name && slices.Equal(a.Topics, b.Topics) }
 
-// checkLoading responds to each OnProviderLoaded of EMQX that need not wait any longer.
-func (l *loader) checkLoading() {
-	for rpc, o := range l.loading {
-		if l.settled(o) {
-			l.answerLoading(rpc, false)
+// answerReadyLoads responds to each OnProviderLoaded of EMQX that need not wait any longer.
+func (l *loader) answerReadyLoads() {
+	for rpc, pending := range l.pending {
+		if l.doneWaiting(pending) {
+			l.answerLoad(rpc, false)
 		}
 	}
 }
 
-// settled reports whether every provider that may respond soon has. Others are waited for until waitTime has passed.
-func (l *loader) settled(o *loading) bool {
+// doneWaiting reports whether EMQX can be answered: the wait is over, or every provider has responded or has long been disconnected.
+func (l *loader) doneWaiting(pending *pendingLoad) bool {
 	if len(l.providers.all) == 0 {
-		return o.waited // endpoints may be discovered soon
+		return pending.waitOver // endpoints may be discovered soon
 	}
 	for _, p := range l.providers.all {
 		switch {
-		case p.ready && p.loadState(o.node) > asked:
-		case o.waited, !p.ready && p.reconnecting(waitTime) == unavailable:
+		case p.ready && p.loadState(pending.node) > loadInFlight:
+		case pending.waitOver, !p.ready && p.availabilityWhileUnready(shortWait) == unavailable:
 		default:
 			return false
 		}
@@ -240,34 +241,34 @@ func (l *loader) settled(o *loading) bool {
 }
 
 func (l *loader) timerExpired(rpc *grpcrelay.Call) {
-	l.loading[rpc].waited = true
-	l.answerLoading(rpc, false)
+	l.pending[rpc].waitOver = true
+	l.answerLoad(rpc, false)
 }
 
-// answerLoading responds to EMQX. If no hooks are known it waits on, unless this is the last moment.
-func (l *loader) answerLoading(rpc *grpcrelay.Call, last bool) {
-	o := l.loading[rpc]
-	if last || !slices.ContainsFunc(l.providers.all, func(p *provider) bool { return p.ready }) {
-		l.hooks.assumeCompatibleHooks(o.node.version)
+// answerLoad sends EMQX the list of hooks. If no hooks are known, the call keeps waiting, or fails if it is at its deadline.
+func (l *loader) answerLoad(rpc *grpcrelay.Call, atDeadline bool) {
+	pending := l.pending[rpc]
+	if atDeadline || !slices.ContainsFunc(l.providers.all, func(p *provider) bool { return p.ready }) {
+		l.hooks.assumeCompatibleHooks(pending.node.version)
 	}
-	specs, ok := l.hooks.loadedResponse(o.node.version)
+	specs, ok := l.hooks.loadedResponse(pending.node.version)
 	switch {
 	case ok:
-		l.hooks.nodeAnswered(o.node, specs, l.providers.all)
-		rpc.Reply(hook.AppendLoaded(nil, o.node.sent))
-	case last:
-		o.problem = noAnswer
-		if l.providers.allDeny(o.node) {
-			o.problem = "no provider serves " + l.rules.loadedAs(o.node.version).String() + ": see exhook.call_as"
+		l.hooks.recordResponse(pending.node, specs, l.providers.all)
+		rpc.Reply(hook.AppendLoaded(nil, pending.node.sentHooks))
+	case atDeadline:
+		pending.problem = noAnswer
+		if l.providers.allLackVersionOf(pending.node) {
+			pending.problem = "no provider serves " + l.rules.loadedAs(pending.node.version).String() + ": see exhook.call_as"
 		}
-		rpc.Fail(codes.Unavailable, o.problem)
+		rpc.Fail(codes.Unavailable, pending.problem)
 	}
 }
 
-// loadedEnded is called at the end of each OnProviderLoaded of EMQX, even an invalid one.
-func (l *loader) loadedEnded(rpc *grpcrelay.Call, e grpcrelay.End) {
-	if o := l.loading[rpc]; o != nil {
-		delete(l.loading, rpc)
-		l.nodes.loadEnded(o.node, rpc, e, o.problem)
+// providerLoadedEnded is called at the end of each OnProviderLoaded from EMQX, even an invalid one.
+func (l *loader) providerLoadedEnded(rpc *grpcrelay.Call, e grpcrelay.End) {
+	if pending := l.pending[rpc]; pending != nil {
+		delete(l.pending, rpc)
+		l.nodes.loadEnded(pending.node, rpc, e, pending.problem)
 	}
 }

@@ -16,7 +16,7 @@ type eventLog struct {
 	upstream string
 	pool     *balancer.Pool
 	lines    chan logLine
-	dropped  atomic.Uint64 // because lines was full
+	dropped  atomic.Uint64 // Lines dropped because the channel was full.
 }
 
 type logLine struct {
@@ -34,7 +34,7 @@ func (l *eventLog) add(level slog.Level, text string, attrs ...any) {
 	}
 }
 
-// write writes a line at once. It may block. A line that begins with an endpoint gets the node of that, unless it names an EMQX node.
+// write writes a line at once, and may block. If the first attribute is "endpoint" and there is no "node", it adds the endpoint's node.
 func (l *eventLog) write(level slog.Level, text string, attrs ...any) {
 	if len(attrs) > 1 && attrs[0] == "endpoint" && !slices.Contains(attrs, "node") {
 		attrs = append(attrs, "node", balancer.LogName(l.pool.NodeOf(fmt.Sprint(attrs[1]))))
@@ -46,8 +46,8 @@ func (l *eventLog) write(level slog.Level, text string, attrs ...any) {
 func (l *eventLog) run(finished <-chan struct{}) {
 	for {
 		select {
-		case n := <-l.lines:
-			l.write(n.level, n.text, n.attrs...)
+		case line := <-l.lines:
+			l.write(line.level, line.text, line.attrs...)
 			if lost := l.dropped.Swap(0); lost > 0 {
 				l.write(slog.LevelWarn, fmt.Sprintf("%d log lines were dropped", lost))
 			}

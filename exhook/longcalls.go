@@ -18,8 +18,8 @@ const (
 	// longAfter is how long a call that is not a hook runs at a provider before it is taken for a stream that may never end. On the wire,
 	// a stream does not differ from a slow unary call.
 	longAfter = time.Second
-	// minFinish is the minimum time that such a call gets to finish by itself after Close.
-	minFinish = 5 * time.Second
+	// minCloseGrace is the minimum time that such a call gets to finish by itself after Close.
+	minCloseGrace = 5 * time.Second
 )
 
 // LongCalls returns the calls that have been at their provider for more than a second, such as streams. Closing one ends it with the
@@ -35,7 +35,7 @@ type longCalls struct {
 	all map[served.Conn]struct{}
 }
 
-// longCall implements [served.Conn] for the attempt of a call at one provider.
+// longCall presents a long call at one provider as a [served.Conn], so that a drain of the provider can close it like a connection.
 type longCall struct {
 	served.Immovable
 	list     *longCalls
@@ -44,8 +44,8 @@ type longCall struct {
 	closing  atomic.Bool
 
 	// These belong to the loop.
-	call  *call     // nil once the attempt has ended
-	cutAt time.Time // zero before Close
+	call    *call     // nil once the attempt has ended
+	abortAt time.Time // zero before Close
 }
 
 func (l *longCall) Info() served.Info {
@@ -56,22 +56,22 @@ func (l *longCall) Info() served.Info {
 	return info
 }
 
-// Traits is zero, because the call ends with its connection.
+// Traits is zero. Kicks and blocks match the client's connection instead, and closing that ends the call.
 func (l *longCall) Traits() group.Client { return group.Client{} }
 
 func (l *longCall) Destination() (upstream string, routedByShare bool) { return l.list.upstream, false }
 
 func (l *longCall) Misplaced() bool { return false }
 
-// Revoked is false, because the call ends with its connection.
+// Revoked is false for the same reason as Traits is zero.
 func (l *longCall) Revoked() bool { return false }
 
 func (l *longCall) Close(_ string, within time.Duration) {
 	l.closing.Store(true)
-	within = max(within, minFinish)
+	within = max(within, minCloseGrace)
 	l.list.do(func() {
-		if at := time.Now().Add(within); l.call != nil && (l.cutAt.IsZero() || at.Before(l.cutAt)) {
-			l.cutAt = at
+		if at := time.Now().Add(within); l.call != nil && (l.abortAt.IsZero() || at.Before(l.abortAt)) {
+			l.abortAt = at
 			l.call.rpc.SetTimer(within)
 		}
 	})
@@ -83,7 +83,7 @@ func (s *longCalls) snapshot() []served.Conn {
 	return slices.Collect(maps.Keys(s.all))
 }
 
-// timerExpired lists a call that is not a hook when it has run for longAfter, and ends it when the time of its Close is over.
+// timerExpired handles both timers of a call that is not a hook. After longAfter it lists the call, and after Close it aborts the call.
 func (s *longCalls) timerExpired(c *call) {
 	switch p := c.attempts[0].provider; {
 	case c.long != nil:

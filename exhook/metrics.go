@@ -11,22 +11,22 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// bounds are the buckets of the histogram. They are never written to.
-var bounds = [...]time.Duration{
+// bucketBounds are the upper bounds of the histogram of call durations. They are never written to.
+var bucketBounds = [...]time.Duration{
 	500 * time.Microsecond, time.Millisecond, 2500 * time.Microsecond, 5 * time.Millisecond, 10 * time.Millisecond, 25 * time.Millisecond,
 	50 * time.Millisecond, 100 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond,
 	time.Second, 2500 * time.Millisecond, 5 * time.Second, 10 * time.Second,
 }
 
-// series is a histogram of the calls of one method and code. Only the group's loop writes it.
+// series is a histogram of the calls of one method and code. Only the event loop writes it.
 type series struct {
-	counts [len(bounds) + 1]atomic.Uint64
+	counts [len(bucketBounds) + 1]atomic.Uint64
 	nanos  atomic.Int64
 }
 
 const codeSlots = int(codes.Unauthenticated) + 1
 
-// stats may be read from any goroutine.
+// stats has the counters of an upstream, mostly by hook. Any goroutine may read them.
 type stats struct {
 	calls         [hookSlots][codeSlots]atomic.Pointer[series]
 	expiredOthers atomic.Uint64 // See OtherCalls.
@@ -40,23 +40,23 @@ func (s *stats) called(h hook.Hook, e grpcrelay.End) {
 	if code >= codeSlots {
 		code = int(codes.Unknown)
 	}
-	at := &s.calls[h][code]
-	one := at.Load()
-	if one == nil {
-		one = &series{}
-		at.Store(one)
+	entry := &s.calls[h][code]
+	histogram := entry.Load()
+	if histogram == nil {
+		histogram = &series{}
+		entry.Store(histogram)
 	}
 	i := 0
-	for i < len(bounds) && e.Took > bounds[i] {
+	for i < len(bucketBounds) && e.Took > bucketBounds[i] {
 		i++
 	}
-	one.counts[i].Add(1)
-	one.nanos.Add(int64(e.Took))
+	histogram.counts[i].Add(1)
+	histogram.nanos.Add(int64(e.Took))
 }
 
 // CallStats has the durations of the calls of one method that ended with one code.
 type CallStats struct {
-	Method  string // in the newest version of ExHook; "other" for calls that are not hooks
+	Method  string // the RPC's name in the newest version of ExHook; "other" for calls that are not hooks
 	Code    codes.Code
 	Count   uint64
 	Seconds float64 // total
@@ -66,7 +66,7 @@ type CallStats struct {
 // Stats are counted since the upstream was made. [Status] has the counts of each hook.
 type Stats struct {
 	Calls []CallStats
-	Nodes map[string]uint64 // calls of hooks by EMQX node; "other" for those without one of the 64 labels
+	Nodes map[string]uint64 // Hook calls by EMQX node. Nodes beyond maxNodeLabels count as "other".
 }
 
 // Stats is cheap enough for every scrape.
@@ -78,8 +78,8 @@ func (u *Upstream) Stats() Stats {
 			method = hook.Method{Version: hook.V3, Hook: h}.RPC()
 		}
 		for code := range codeSlots {
-			if one := u.stats.calls[h][code].Load(); one != nil {
-				s.Calls = append(s.Calls, one.read(method, codes.Code(code)))
+			if histogram := u.stats.calls[h][code].Load(); histogram != nil {
+				s.Calls = append(s.Calls, histogram.read(method, codes.Code(code)))
 			}
 		}
 	}
@@ -88,11 +88,11 @@ func (u *Upstream) Stats() Stats {
 
 // read makes the counts cumulative, as Prometheus expects.
 func (s *series) read(method string, code codes.Code) CallStats {
-	c := CallStats{Method: method, Code: code, Seconds: time.Duration(s.nanos.Load()).Seconds(), Buckets: make(map[float64]uint64, len(bounds))}
+	c := CallStats{Method: method, Code: code, Seconds: time.Duration(s.nanos.Load()).Seconds(), Buckets: make(map[float64]uint64, len(bucketBounds))}
 	for i := range s.counts {
 		c.Count += s.counts[i].Load()
-		if i < len(bounds) {
-			c.Buckets[bounds[i].Seconds()] = c.Count
+		if i < len(bucketBounds) {
+			c.Buckets[bucketBounds[i].Seconds()] = c.Count
 		}
 	}
 	return c

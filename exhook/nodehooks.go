@@ -13,8 +13,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// NodeHooks tells whether an EMQX node has loaded its hooks. Without them EMQX accepts every client, whatever its
-// failed_action is, and reports nothing.
+// NodeHooks tells whether an EMQX node has loaded its hooks, which it does by calling OnProviderLoaded. Without them EMQX accepts every
+// client, whatever its failed_action is, and reports nothing.
 type NodeHooks string
 
 const (
@@ -25,12 +25,14 @@ const (
 )
 
 const (
-	// A node that received the response too late closes its connections. After this time there are other reasons.
-	confirmTime = 30 * time.Second
-	// EMQX does not announce its end if its hooks are missing, so a node that is not known to run may be gone for good.
-	missingFor = 24 * time.Hour
+	// closeWatchTime is how long a node's connection is watched after the response to OnProviderLoaded. A node that got the response too
+	// late closes its connections. A later close has other reasons.
+	closeWatchTime = 30 * time.Second
+	// forgetMissingAfter is how long a node without hooks is remembered unless it is known to run. Such a node makes no call when it stops.
+	forgetMissingAfter = 24 * time.Hour
 )
 
+// The values of node.problem.
 const (
 	noAnswer       = "no hook server answered OnProviderLoaded, and no hooks are remembered or configured: start a hook server, or list the hooks under exhook.hooks"
 	answeredLate   = "OnProviderLoaded was not answered in time"
@@ -40,23 +42,23 @@ const (
 	noHooks        = "no hook server registers a hook that EMQX knows, and no hooks are configured: list them under exhook.hooks"
 )
 
-// loadEnded records the end of an OnProviderLoaded of EMQX. Only this tells whether EMQX can have received the response.
+// loadEnded updates a node's state when its OnProviderLoaded ends. Only then is it known whether EMQX can have received the response.
 func (r *nodeRegistry) loadEnded(n *node, rpc *grpcrelay.Call, e grpcrelay.End, problem string) {
-	if n.asking != rpc {
+	if n.loadCall != rpc {
 		return // the node has sent another one since
 	}
-	n.asking = nil
+	n.loadCall = nil
 	switch {
 	case e.Cancelled:
-		r.hooksMissing(n, connectionLost)
+		r.setHooksMissing(n, connectionLost)
 	case e.Code != codes.OK:
-		r.hooksMissing(n, cmp.Or(problem, answeredLate))
-	case len(n.sent) == 0:
-		r.hooksMissing(n, noHooks)
+		r.setHooksMissing(n, cmp.Or(problem, answeredLate))
+	case len(n.sentHooks) == 0:
+		r.setHooksMissing(n, noHooks)
 	default:
-		r.hooksAre(n, HooksUnconfirmed, "")
-		if n.broker.Node != "" { // otherwise its calls name another node
-			n.client = rpc.Client()
+		r.setHooks(n, HooksUnconfirmed, "")
+		if n.broker.Node != "" { // A nameless node's later calls have a name, and so could never confirm this entry.
+			n.loadConn = rpc.Client()
 		}
 	}
 }
@@ -64,32 +66,32 @@ func (r *nodeRegistry) loadEnded(n *node, rpc *grpcrelay.Call, e grpcrelay.End, 
 // hookCalled records a call of a hook, which proves that the node has its hooks unless it has just unloaded them.
 func (r *nodeRegistry) hookCalled(n *node, source netip.Addr) {
 	n.calls.Add(1)
-	n.lastCall, n.source = r.ticks, source
+	n.lastCallTick, n.source = r.ticks, source
 	if n.hooks != HooksLoaded && n.unloadedAt.IsZero() {
-		r.hooksAre(n, HooksLoaded, "")
+		r.setHooks(n, HooksLoaded, "")
 	}
 }
 
 // hooksUnloaded records an OnProviderUnloaded.
 func (r *nodeRegistry) hooksUnloaded(n *node, source netip.Addr) {
-	n.unloadedAt, n.source, n.asking = time.Now(), source, nil
-	n.sent = nil // It may load other hooks through another process.
-	r.hooksAre(n, HooksMissing, unloadedHooks)
+	n.unloadedAt, n.source, n.loadCall = time.Now(), source, nil
+	n.sentHooks = nil // It may load other hooks through another process.
+	r.setHooks(n, HooksMissing, unloadedHooks)
 }
 
-func (r *nodeRegistry) hooksMissing(n *node, why string) {
-	if n.hooks != HooksMissing || n.problem != why {
-		r.log.add(slog.LevelError, "an EMQX node runs without its hooks and may accept every client", "node", n.broker.Node, "reason", why)
+func (r *nodeRegistry) setHooksMissing(n *node, problem string) {
+	if n.hooks != HooksMissing || n.problem != problem {
+		r.log.add(slog.LevelError, "an EMQX node runs without its hooks and may accept every client", "node", n.broker.Node, "reason", problem)
 	}
-	r.hooksAre(n, HooksMissing, why)
+	r.setHooks(n, HooksMissing, problem)
 }
 
-func (r *nodeRegistry) hooksAre(n *node, state NodeHooks, problem string) {
+func (r *nodeRegistry) setHooks(n *node, state NodeHooks, problem string) {
 	if n.hooks == HooksMissing && state != HooksMissing {
 		r.log.add(slog.LevelInfo, "an EMQX node has loaded its hooks", "node", n.broker.Node)
 	}
 	changed := problem != n.problem
-	n.hooks, n.problem, n.since, n.client, n.stopped = state, problem, time.Now(), nil, false
+	n.hooks, n.problem, n.observedAt, n.loadConn, n.stopped = state, problem, time.Now(), nil, false
 	if changed {
 		r.hooksChanged = true
 		r.stateChanged()
@@ -100,17 +102,19 @@ func (r *nodeRegistry) hooksAre(n *node, state NodeHooks, problem string) {
 func (r *nodeRegistry) tick(now time.Time) {
 	r.ticks++
 	for _, n := range slices.Clone(r.all) {
+		longUnseen := now.Sub(n.observedAt) > forgetMissingAfter && now.Sub(n.seenRunningAt) > forgetMissingAfter
 		switch {
-		case n.hooks == HooksLoaded && n.lastCall == r.ticks-1:
-			// Another process may have got the node's OnProviderUnloaded, so the latest calls prove nothing.
-			if proven := now.Add(-lateCalls); proven.After(n.since) {
-				n.since = proven
+		case n.hooks == HooksLoaded && n.lastCallTick == r.ticks-1:
+			// The node has called since the previous tick. That proves only that it had its hooks lateCallWindow ago, because another
+			// process may have got its OnProviderUnloaded since.
+			if proven := now.Add(-lateCallWindow); proven.After(n.observedAt) {
+				n.observedAt = proven
 			}
-		case n.client != nil && now.Sub(n.since) > confirmTime:
-			n.client = nil
-		case n.client != nil && n.client.ClosedByPeer():
-			r.hooksMissing(n, answerLost)
-		case n.hooks == HooksMissing && now.Sub(n.since) > missingFor && now.Sub(n.ranAt) > missingFor && n.asking == nil:
+		case n.loadConn != nil && now.Sub(n.observedAt) > closeWatchTime:
+			n.loadConn = nil
+		case n.loadConn != nil && n.loadConn.ClosedByPeer():
+			r.setHooksMissing(n, answerLost)
+		case n.hooks == HooksMissing && longUnseen && n.loadCall == nil:
 			r.log.add(slog.LevelWarn, "forgetting an EMQX node that has no hooks and has made no call for a day", "node", n.broker.Node)
 			r.drop(n)
 		}
@@ -123,11 +127,13 @@ func (r *nodeRegistry) tick(now time.Time) {
 // the node if providers need its OnProviderLoaded.
 func (r *nodeRegistry) restore(saved hook.Loaded) *node {
 	n := r.byName[saved.Version][saved.Broker.Node]
-	if n == nil && len(r.all) >= maxNodes || n != nil && (n.asking != nil || !saved.Since.After(n.since)) {
+	tooMany := n == nil && len(r.all) >= maxNodes
+	knowsNewer := n != nil && (n.loadCall != nil || !saved.Since.After(n.observedAt))
+	if tooMany || knowsNewer {
 		return nil
 	}
 	if n != nil && n.problem == saved.Problem {
-		n.since = saved.Since
+		n.observedAt = saved.Since
 		return nil
 	}
 	n = r.add(saved.Version, saved.Broker, saved.Request)
@@ -136,12 +142,12 @@ func (r *nodeRegistry) restore(saved hook.Loaded) *node {
 		r.hooksUnloaded(n, saved.Source)
 		n.unloadedAt, n.stopped = saved.Since, saved.Stopped
 	case saved.Problem != "":
-		r.hooksMissing(n, saved.Problem)
+		r.setHooksMissing(n, saved.Problem)
 	default:
-		r.hooksAre(n, HooksUnconfirmed, "")
+		r.setHooks(n, HooksUnconfirmed, "")
 	}
 	if n.source = saved.Source; !saved.Since.IsZero() || saved.Problem == "" { // older versions did not save the time
-		n.since = saved.Since
+		n.observedAt = saved.Since
 	}
 	if saved.Unloaded {
 		return nil
@@ -149,8 +155,8 @@ func (r *nodeRegistry) restore(saved hook.Loaded) *node {
 	return n
 }
 
-// observed returns the node of an observation in each version.
-func (r *nodeRegistry) observed(o Observation) (nodes []*node) {
+// matching returns the entries, at most one per protocol version, for the node that an observation names.
+func (r *nodeRegistry) matching(o Observation) (nodes []*node) {
 	for _, byName := range r.byName {
 		if n := byName[o.Node]; n != nil && n.broker.Cluster == o.Cluster {
 			nodes = append(nodes, n)
@@ -159,15 +165,15 @@ func (r *nodeRegistry) observed(o Observation) (nodes []*node) {
 	return nodes
 }
 
-// lacking returns the node of an observation in each version in which its hooks are still missing.
-func (r *nodeRegistry) lacking(o Observation) []*node {
-	return slices.DeleteFunc(r.observed(o), func(n *node) bool { return n.hooks != HooksMissing })
+// matchingWithoutHooks is like matching, but returns only the entries whose hooks are missing.
+func (r *nodeRegistry) matchingWithoutHooks(o Observation) []*node {
+	return slices.DeleteFunc(r.matching(o), func(n *node) bool { return n.hooks != HooksMissing })
 }
 
-// gone implements [Upstream.NodeGone].
-func (r *nodeRegistry) gone(o Observation, at time.Time) {
-	for _, n := range r.observed(o) {
-		if at.After(n.since) && n.asking == nil {
+// forgetGone implements [Upstream.NodeGone].
+func (r *nodeRegistry) forgetGone(o Observation, at time.Time) {
+	for _, n := range r.matching(o) {
+		if at.After(n.observedAt) && n.loadCall == nil {
 			r.log.add(slog.LevelInfo, "forgetting an EMQX node that has stopped or been replaced", "node", n.broker.Node)
 			r.drop(n)
 		}
@@ -176,8 +182,8 @@ func (r *nodeRegistry) gone(o Observation, at time.Time) {
 
 // loadedElsewhere implements [Upstream.NodeLoadedElsewhere].
 func (r *nodeRegistry) loadedElsewhere(o Observation, at time.Time) {
-	for _, n := range r.lacking(o) {
-		if at.After(n.since) && n.asking == nil {
+	for _, n := range r.matchingWithoutHooks(o) {
+		if at.After(n.observedAt) && n.loadCall == nil {
 			r.log.add(slog.LevelInfo, "an EMQX node has loaded its hooks through another mqedge process", "node", n.broker.Node)
 			r.missedLoad(n.version)
 			r.drop(n)
@@ -185,15 +191,15 @@ func (r *nodeRegistry) loadedElsewhere(o Observation, at time.Time) {
 	}
 }
 
-// running implements [Upstream.NodeRuns].
-func (r *nodeRegistry) running(o Observation, runs bool) {
-	for _, n := range r.lacking(o) {
+// setRunning implements [Upstream.NodeRuns].
+func (r *nodeRegistry) setRunning(o Observation, runs bool) {
+	for _, n := range r.matchingWithoutHooks(o) {
 		if stopped := !runs && o.Unloaded; stopped != n.stopped {
 			n.stopped = stopped
 			r.stateChanged()
 		}
 		if runs {
-			n.ranAt = time.Now()
+			n.seenRunningAt = time.Now()
 		}
 	}
 }

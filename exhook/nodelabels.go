@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// maxNodeLabels bounds a label whose values come from EMQX.
+	// maxNodeLabels limits the cardinality of the metric label "node". Further nodes are counted under otherNodes.
 	maxNodeLabels = 64
 	// labelKeptFor is how long a silent node keeps a label that another node needs. A node that dies does not unload its hooks, so only its
 	// silence shows that it is gone.
@@ -16,7 +16,7 @@ const (
 	otherNodes   = "other"
 )
 
-// nodeLabels decides which nodes have their own series in the metrics. A call stays in the series in which it was first counted, so no
+// nodeLabels decides which EMQX nodes have their own series in the metrics. A call stays in the series in which it was first counted, so no
 // counter falls when a label passes to another node. It belongs to the loop.
 type nodeLabels struct {
 	byName map[string]*nodeSeries // Nodes of several clusters may share a name.
@@ -27,8 +27,8 @@ type nodeLabels struct {
 type nodeSeries struct {
 	name      string
 	labelled  bool
-	calls     uint64 // Those that were made while it had a label.
-	uncounted uint64
+	calls     uint64 // The calls that were made while it had a label.
+	uncounted uint64 // New calls, which update has yet to add to calls or to nodeLabels.other.
 	calledAt  time.Time
 	present   bool // The update in progress has found its node.
 }
@@ -55,7 +55,7 @@ func (l *nodeLabels) update(now time.Time, nodes []*node) map[string]uint64 {
 	return totals
 }
 
-// seriesOf returns the series of the nodes with their new calls, and forgets all others.
+// seriesOf returns the series of the given nodes, with their new calls in uncounted. It deletes all other series.
 func (l *nodeLabels) seriesOf(now time.Time, nodes []*node) (all []*nodeSeries) {
 	if l.byName == nil {
 		l.byName = make(map[string]*nodeSeries)
@@ -79,7 +79,7 @@ func (l *nodeLabels) seriesOf(now time.Time, nodes []*node) (all []*nodeSeries) 
 	return all
 }
 
-// assignLabels hands out the free labels. Nodes that call then take those of the nodes that have been silent longest.
+// assignLabels hands out the free labels. If none is left, active nodes take the labels of the nodes that have been silent longest.
 func assignLabels(now time.Time, all []*nodeSeries) {
 	free := maxNodeLabels
 	for _, s := range all {

@@ -11,30 +11,31 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// node is an EMQX node in one version of the protocol.
+// node is an EMQX node that calls this upstream, in one version of ExHook. A node loads its hooks by calling OnProviderLoaded, whose
+// response lists the hooks to call, and unloads them with OnProviderUnloaded.
 type node struct {
-	version    hook.Version
-	broker     hook.Broker
-	request    []byte // its OnProviderLoaded, or one derived from its other calls
-	slot       int    // index in provider.loads
-	unloadedAt time.Time
-	lastCall   int64      // in ticks
-	source     netip.Addr // The address that its latest call came from.
-	ranAt      time.Time  // when it was last known to run without its hooks
-	stopped    bool       // it has unloaded its hooks, and its endpoints do not respond
+	version       hook.Version
+	broker        hook.Broker
+	request       []byte     // Its OnProviderLoaded request, or one derived from its other calls.
+	slot          int        // Its index in provider.loads, or -1 once it is dropped.
+	unloadedAt    time.Time  // Zero unless it has unloaded its hooks.
+	lastCallTick  int64      // nodeRegistry.ticks at its latest call.
+	source        netip.Addr // The address that its latest call came from.
+	seenRunningAt time.Time  // when it was last known to run without its hooks
+	stopped       bool       // it has unloaded its hooks, and its endpoints do not respond
 
 	answeredAt   time.Time   // zero if this process has not answered its OnProviderLoaded
-	sent         []hook.Spec // The hooks in the latest response, also of an earlier process. It is empty if they are unknown.
-	unregistered []*provider // providers whose hooks were unknown then
+	sentHooks    []hook.Spec // The list that it last got, perhaps from an earlier process. Empty if unknown.
+	unregistered []*provider // The providers whose hooks were unknown at answeredAt.
 
-	hooks   NodeHooks
-	problem string            // why the hooks are missing
-	since   time.Time         // when hooks was last seen to be true; zero if it is only assumed
-	asking  *grpcrelay.Call   // its OnProviderLoaded in progress
-	client  *grpcrelay.Client // the connection of the latest response, while EMQX may not have received it
+	hooks      NodeHooks
+	problem    string            // why the hooks are missing
+	observedAt time.Time         // When the state in hooks was last observed; zero if it is only assumed.
+	loadCall   *grpcrelay.Call   // its OnProviderLoaded in progress
+	loadConn   *grpcrelay.Client // The connection of the latest response, until the node calls a hook or closeWatchTime passes.
 
-	addedAt    time.Time // When this process learned of the node.
-	savedSince time.Time // The value of since that last caused the state file to be written.
+	addedAt         time.Time // When this process learned of the node.
+	savedObservedAt time.Time // observedAt at the latest save by saveLastCalls.
 
 	calls        atomic.Uint64
 	countedCalls uint64 // The part of calls that nodeLabels has seen.
@@ -57,39 +58,39 @@ type nodeRegistry struct {
 	hooksChanged bool // a node has lost or regained its hooks in this turn
 }
 
-// maxNodes bounds the known nodes. Calls of others are served without OnProviderLoaded.
+// maxNodes limits the known nodes. Calls from further nodes are forwarded without an OnProviderLoaded before them.
 const maxNodes = 1000
 
 // find returns nil for an unknown node.
 func (r *nodeRegistry) find(v hook.Version, name []byte) *node { return r.byName[v][string(name)] }
 
-// caller returns the node that sent a request, or nil if there are too many. An unknown node is added, because EMQX up to 5.8 does
+// findOrAdd returns the node that sent a request, or nil if there are too many. An unknown node is added, because EMQX up to 5.8 does
 // not repeat OnProviderLoaded after a restart of this process. If added is true, providers need the node's OnProviderLoaded.
-func (r *nodeRegistry) caller(m hook.Method, name, request []byte) (n *node, added bool) {
+func (r *nodeRegistry) findOrAdd(m hook.Method, name, request []byte) (n *node, added bool) {
 	switch n = r.find(m.Version, name); {
 	case n == nil:
 		n = r.addCaller(m, name, request)
 		return n, n != nil
-	case !n.unloadedAt.IsZero() && time.Since(n.unloadedAt) > lateCalls: // it has loaded its hooks at another process
+	case !n.unloadedAt.IsZero() && time.Since(n.unloadedAt) > lateCallWindow: // It calls again, so it has loaded its hooks through another process.
 		r.missedLoad(n.version)
 		return r.add(n.version, n.broker, n.request), true
 	}
 	return n, false
 }
 
-// loading adds or renews the node that has sent an OnProviderLoaded. If there are too many, the one that was silent longest goes.
-func (r *nodeRegistry) loading(rpc *grpcrelay.Call, v hook.Version, b hook.Broker, request []byte) *node {
+// addLoading adds or updates the node that has sent an OnProviderLoaded. At maxNodes, it drops the node that has been silent longest.
+func (r *nodeRegistry) addLoading(rpc *grpcrelay.Call, v hook.Version, b hook.Broker, request []byte) *node {
 	for other, byName := range r.byName { // the node may have been upgraded
 		if old := byName[b.Node]; old != nil && hook.Version(other) != v && old.broker.Cluster == b.Cluster {
 			r.drop(old)
 		}
 	}
 	if r.byName[v][b.Node] == nil && len(r.all) >= maxNodes {
-		r.drop(slices.MinFunc(r.all, func(a, b *node) int { return int(a.lastCall - b.lastCall) }))
+		r.drop(slices.MinFunc(r.all, func(a, b *node) int { return int(a.lastCallTick - b.lastCallTick) }))
 	}
 	n := r.add(v, b, request)
 	n.calls.Add(1)
-	n.lastCall, n.source, n.asking = r.ticks, rpc.Source(), rpc
+	n.lastCallTick, n.source, n.loadCall = r.ticks, rpc.Source(), rpc
 	r.log.add(slog.LevelInfo, "an EMQX node is loading its hooks", "node", b.Node, "version", b.Version, "protocol", v.String())
 	r.stateChanged()
 	return n
@@ -113,8 +114,8 @@ func (r *nodeRegistry) addCaller(m hook.Method, name, request []byte) *node {
 	return n
 }
 
-// shown returns the nodes for the status. EMQX before 4.3.14 and 4.4.3 omits its name in OnProviderLoaded only. So
-// a node without a name is left out once named ones are known, unless its hooks are missing.
+// shown returns the nodes for the status. EMQX before 4.3.14 and 4.4.3 omits its name in OnProviderLoaded, but not in other calls, and so
+// appears twice. The nameless entry is skipped once named ones are known, unless its hooks are missing.
 func (r *nodeRegistry) shown() []*node {
 	return slices.DeleteFunc(slices.Clone(r.all), func(n *node) bool {
 		return n.stopped || n.broker.Node == "" && n.hooks != HooksMissing && len(r.byName[n.version]) > 1
@@ -125,7 +126,7 @@ func (r *nodeRegistry) shown() []*node {
 func (r *nodeRegistry) add(v hook.Version, b hook.Broker, request []byte) *node {
 	n := r.byName[v][b.Node]
 	if n == nil {
-		n = &node{version: v, slot: slices.Index(r.slots, false), lastCall: r.ticks, hooks: HooksUnconfirmed, addedAt: time.Now()}
+		n = &node{version: v, slot: slices.Index(r.slots, false), lastCallTick: r.ticks, hooks: HooksUnconfirmed, addedAt: time.Now()}
 		if n.slot < 0 {
 			n.slot, r.slots = len(r.slots), append(r.slots, true)
 		}
@@ -149,6 +150,6 @@ func (r *nodeRegistry) drop(n *node) {
 func (n *node) saved() hook.Loaded {
 	return hook.Loaded{
 		Version: n.version, Broker: n.broker, Request: n.request, Problem: n.problem,
-		Since: n.since, Source: n.source, Unloaded: !n.unloadedAt.IsZero(), Stopped: n.stopped,
+		Since: n.observedAt, Source: n.source, Unloaded: !n.unloadedAt.IsZero(), Stopped: n.stopped,
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// notificationQueue delivers the notifications that were acknowledged to EMQX early. Each client has a queue of its own with one
-// notification in flight, so they arrive in order. It belongs to the loop.
+// notificationQueue delivers notifications: hook calls that mqedge has already acknowledged to EMQX (Hooks.EarlyAck). Each MQTT client has
+// its own queue with at most one notification in flight, so they arrive in order. It belongs to the event loop.
 type notificationQueue struct {
 	rules     *rules
 	stats     *stats
@@ -18,17 +18,17 @@ type notificationQueue struct {
 	providers *providerSet
 	loader    *loader
 
-	byClient   map[balancer.Key]*clientQueue
-	ready      queueList      // queues whose first notification can be sent
-	paused     []*clientQueue // queues that wait before a retry, or because of hold
-	length     int            // all notifications, including those in flight
-	bytes      int
-	memory     budget.Meter // is charged for bytes
-	free       []*notification
-	hold       hold
-	outages    outages
-	progressed time.Time // when a notification was last delivered, or was added to an empty queue
-	overflowed bool      // A notification has found no room, and none has left since.
+	byClient     map[balancer.Key]*clientQueue
+	ready        queueList      // queues whose first notification can be sent
+	paused       []*clientQueue // queues that wait for a retry, or for the end of an upgrade
+	length       int            // all notifications, including those in flight
+	bytes        int
+	memory       budget.Meter // is charged for bytes
+	free         []*notification
+	hold         hold
+	outages      outages
+	progressedAt time.Time // when a notification was last delivered, or was added to an empty queue
+	overflowed   bool      // A new notification was dropped, and no capacity has been freed since.
 }
 
 // queueList is a linked list of the queues of clients.
@@ -55,23 +55,22 @@ type clientQueue struct {
 	inFlight    bool // first is at a provider
 }
 
-// notification is one acknowledged call.
 type notification struct {
 	requirements
 	queue    *clientQueue
 	header   *grpcrelay.Header
 	message  []byte
-	attempts int
+	attempts int  // The failed attempts that count towards maxDeliveries.
 	refusals int  // The attempts that a full provider has refused.
 	failed   bool // An attempt of this process has failed, whether or not it has counted.
-	load     int  // See sample.
+	load     int  // The provider's hook calls in flight when it was sent.
 	provider *provider
 	lease    balancer.Lease
 	sentAs   hook.Version
 	done     func(grpcrelay.Response)
 	next     *notification
 
-	acknowledged int64 // Unix time in nanoseconds
+	acknowledgedAt int64 // Unix time in nanoseconds
 }
 
 const (
@@ -89,15 +88,15 @@ func (ns *notificationQueue) allSent() bool { return ns.ready.first == nil && le
 // add copies a notification for its delivery, or counts it as dropped if there is no capacity.
 func (ns *notificationQueue) add(header *grpcrelay.Header, m hook.Method, message []byte) {
 	size := len(message) + notificationOverhead
-	full := ns.length >= ns.rules.maxNotifications && !ns.hold.all // the wait for the previous process must not cost notifications
-	if ns.providers.stopping || full || ns.bytes+size > ns.rules.maxNotificationBytes || !ns.take(size) {
+	full := ns.length >= ns.rules.maxNotifications && !ns.hold.all // Holding them for an upgrade must not cause drops.
+	if ns.providers.stopping || full || ns.bytes+size > ns.rules.maxNotificationBytes || !ns.chargeBudget(size) {
 		ns.stats.earlyDropped[m.Hook].Add(1)
 		ns.overflowed = true
 		return
 	}
 	ns.stats.earlyQueued[m.Hook].Add(1)
 	n := ns.newNotification(header, m, message)
-	n.attempts, n.acknowledged = 0, time.Now().UnixNano()
+	n.attempts, n.acknowledgedAt = 0, time.Now().UnixNano()
 	q := ns.queueOf(n.key)
 	n.queue = q
 	if q.first == nil {
@@ -109,8 +108,8 @@ func (ns *notificationQueue) add(header *grpcrelay.Header, m hook.Method, messag
 	q.last.next, q.last = n, n
 }
 
-// take charges the budget for a notification, and reports whether it fits.
-func (ns *notificationQueue) take(size int) bool {
+// chargeBudget reports whether the memory budget has accepted size bytes.
+func (ns *notificationQueue) chargeBudget(size int) bool {
 	fits := ns.memory.Take(size)
 	if !fits {
 		ns.memory.CountRefusal()
@@ -128,33 +127,34 @@ func (ns *notificationQueue) queueOf(client balancer.Key) *clientQueue {
 	return q
 }
 
-// newNotification counts a notification, whose memory the caller has charged, and copies its message. That must be valid.
+// newNotification makes a notification with a copy of message, and adds it to the totals. The caller must have validated the message and
+// charged the budget.
 func (ns *notificationQueue) newNotification(header *grpcrelay.Header, m hook.Method, message []byte) (n *notification) {
 	if last := len(ns.free) - 1; last >= 0 {
 		n, ns.free = ns.free[last], ns.free[:last]
 	} else {
 		made := new(notification)
-		n, made.done = made, func(r grpcrelay.Response) { ns.answered(made, r) }
+		n, made.done = made, func(r grpcrelay.Response) { ns.handleResponse(made, r) }
 	}
 	n.header, n.message = header, append(n.message[:0], message...)
 	fields, _ := hook.Scan(m, n.message)
 	n.hook, n.version, n.class, n.priority = m.Hook, ns.rules.versionFor(m), classOf(m.Hook), priorityAcknowledged
 	n.failed, n.refusals = false, 0
 	n.key, n.topic = balancer.KeyOfBytes(fields.ClientID), fields.Topic
-	n.node = ns.nodes.find(m.Version, fields.Node) // not caller: an old call from a handover does not show that the node has its hooks
+	n.node = ns.nodes.find(m.Version, fields.Node) // No node is added: an old call from a handover does not show that it has its hooks.
 	if ns.idle() {
-		ns.progressed = time.Now()
+		ns.progressedAt = time.Now()
 	}
 	ns.length++
 	ns.bytes += len(message) + notificationOverhead
 	return n
 }
 
-// send sends as many as providers take. Queues that must wait go to the end, so that those for a busy provider do not hold up
-// the others. With all it tries them even if no provider has capacity.
-func (ns *notificationQueue) send(all bool) {
+// send sends as many notifications as the providers take. Queues that must wait go to the end, so that a busy provider does not hold up
+// the other queues. With tryAll it tries even if no provider has capacity.
+func (ns *notificationQueue) send(tryAll bool) {
 	var waiting queueList
-	for misses := 0; ns.ready.first != nil && misses < maxMisses && (all || ns.providers.hasCapacity(priorityAcknowledged)); {
+	for misses := 0; ns.ready.first != nil && misses < maxMisses && (tryAll || ns.providers.hasCapacity(priorityAcknowledged)); {
 		q := ns.ready.first
 		if ns.ready.first, q.next = q.next, nil; ns.sendNext(q) {
 			misses = 0
@@ -166,7 +166,8 @@ func (ns *notificationQueue) send(all bool) {
 	ns.ready.join(waiting)
 }
 
-// sendNext sends the first notification of a queue. It returns false if that must wait.
+// sendNext sends the first notification of a queue, drops it if no provider wants it, or pauses the queue during an upgrade. It returns
+// false if the queue must wait for a provider.
 func (ns *notificationQueue) sendNext(q *clientQueue) bool {
 	if ns.hold.applies(q.key) {
 		ns.paused = append(ns.paused, q)
@@ -182,7 +183,7 @@ func (ns *notificationQueue) sendNext(q *clientQueue) bool {
 	case busy:
 		return false
 	default:
-		n.tried = n.tried[:0] // they may do better next time
+		n.tried = n.tried[:0] // No other provider is left, so allow the failed ones again.
 		return false
 	}
 	return ns.sendTo(q, p, lease)
@@ -192,14 +193,14 @@ func (ns *notificationQueue) sendNext(q *clientQueue) bool {
 func (ns *notificationQueue) sendTo(q *clientQueue, p *provider, lease balancer.Lease) bool {
 	n := q.first
 	n.provider, n.lease, q.inFlight = p, lease, true
-	p.begin(&n.requirements)
+	p.beginCall(&n.requirements)
 	n.load, n.sentAs = p.hookCalls, p.versions.calledAs(n.version)
 	err := p.conn.Call(grpcrelay.OwnCall{
 		Header: n.header, Path: hook.Method{Version: n.sentAs, Hook: n.hook}.Path(), Message: n.message, Timeout: deliveryTimeout, Done: n.done,
 	})
 	if err != nil {
 		q.inFlight = false
-		ns.providers.ended(p, &n.requirements)
+		ns.providers.endCall(p, &n.requirements)
 		n.lease.Done(balancer.Broken)
 		return false
 	}
@@ -230,7 +231,7 @@ func (ns *notificationQueue) release(n *notification) {
 	}
 }
 
-// dropAll counts what is not delivered when the upstream ends.
+// dropAll discards the undelivered notifications when the upstream stops, and counts them as dropped.
 func (ns *notificationQueue) dropAll() {
 	for _, q := range ns.byClient {
 		for n := q.first; n != nil; n = n.next {
@@ -240,7 +241,7 @@ func (ns *notificationQueue) dropAll() {
 	ns.byClient, ns.ready, ns.paused = make(map[balancer.Key]*clientQueue), queueList{}, nil
 }
 
-// releaseAll ends the charge for the notifications that dropAll has dropped.
+// releaseAll returns the memory of the notifications that dropAll has dropped to the budget.
 func (ns *notificationQueue) releaseAll() {
 	ns.memory.Add(-ns.bytes)
 	ns.memory.Settle()

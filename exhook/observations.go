@@ -7,19 +7,20 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// Observation is what an upstream has seen of the hooks of an EMQX node. It has no guesses: a node that has only closed its connection
-// after the answer to OnProviderLoaded counts as loaded here, because it could not disprove the guess without getting clients.
+// Observation is what an upstream has seen of whether an EMQX node has loaded its hooks. Package hookgate uses it to keep clients away from
+// nodes without hooks. So it has no guesses: a node that has merely closed its connection after the response to OnProviderLoaded does not
+// count as Missing, because without clients it could never disprove that by calling a hook.
 type Observation struct {
 	Node, Cluster  string
 	Source         netip.Addr // The address that the node calls from. It is zero if that is unknown.
-	At             time.Time  // When the state was last seen. It is zero if the node is only remembered from an older version.
+	At             time.Time  // When this state was last observed. It is zero if it comes from an older version's state file.
 	LoadedAt       time.Time  // When this process last sent it the hooks of all providers. It is zero if the latest list was partial.
 	Missing        bool       // The node has no hooks.
-	Unloaded       bool       // They are missing because it has unloaded them, and not because it failed to load them.
+	Unloaded       bool       // The hooks are missing because it has unloaded them, and not because it failed to load them.
 	Stopped        bool       // It has stopped since it unloaded them; see [Upstream.NodeRuns].
 	HooksKnown     bool       // The upstream knows which hooks the node should have.
-	ChecksClients  bool       // They include client.authenticate or client.authorize.
-	OnlyAuthorizes bool       // They include client.authorize, but not client.authenticate.
+	ChecksClients  bool       // Those hooks include client.authenticate or client.authorize.
+	OnlyAuthorizes bool       // Those hooks include client.authorize, but not client.authenticate.
 
 	Load        Load        // The hooks that the node is known to have, and when this process last sent it any.
 	CurrentList hook.ListID // The hooks that the node would get if it loaded them here now.
@@ -52,7 +53,7 @@ func (u *Upstream) NodeLoadedElsewhere(o Observation, at time.Time) {
 // it would get here, because any other list may belong to another of the node's exhook entries.
 func (u *Upstream) NodeGotList(o Observation, l Load) {
 	u.do(func() {
-		for _, n := range u.nodes.observed(o) {
+		for _, n := range u.nodes.matching(o) {
 			u.hooks.answeredElsewhere(n, l)
 		}
 	})
@@ -60,12 +61,12 @@ func (u *Upstream) NodeGotList(o Observation, l Load) {
 
 // NodeGone forgets a node that has stopped or been replaced at the given time, unless it has been seen since.
 func (u *Upstream) NodeGone(o Observation, at time.Time) {
-	u.do(func() { u.nodes.gone(o, at) })
+	u.do(func() { u.nodes.forgetGone(o, at) })
 }
 
-// NodeRuns tells whether a node without hooks still runs. Its calls cannot show that, because EMQX sends the same OnProviderUnloaded
-// when it stops and when its exhook is disabled. A node that runs is never forgotten. One that has unloaded its hooks and stopped leaves
-// the status until it runs again.
+// NodeRuns records whether a node without hooks still runs. Its calls cannot show that, because EMQX sends the same OnProviderUnloaded
+// when it stops and when its exhook is disabled. A running node is never forgotten. A node that has unloaded its hooks and stopped is
+// hidden from the status until it runs again.
 func (u *Upstream) NodeRuns(o Observation, runs bool) {
-	u.do(func() { u.nodes.running(o, runs) })
+	u.do(func() { u.nodes.setRunning(o, runs) })
 }

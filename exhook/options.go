@@ -13,7 +13,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// Loop runs one grpcrelay group: all of its events, one at a time.
+// Loop is the event loop of an upstream. It runs the events of one [grpcrelay.Group], one at a time. Package carrier implements it.
 type Loop interface {
 	// Do runs f as an event of the group, and then sends what f queued. It may return before f has run. It returns
 	// false, and drops f, when the loop has ended. It must not be called from within the group.
@@ -29,13 +29,13 @@ type Options struct {
 	Name   string // for logs and the status
 	Pool   *balancer.Pool
 	Logger *slog.Logger // nil: none
-	// Budget is charged for calls and for notifications that wait. Nil: no bounds.
+	// Budget is charged for the memory of calls and queued notifications. Nil: no limit.
 	Budget *budget.Budget
 	// State is what [Upstream.State] of the previous process returned. It replaces the state file. Nil: there is none.
 	State []byte
 	// Observed is called in the loop when [Upstream.Observations] shows that a node has lost or regained its hooks. It may be nil.
 	Observed func()
-	// HoldNotifications keeps acknowledged notifications until [Upstream.AddNotifications], because the previous process may have older ones.
+	// HoldNotifications delays all notifications until [Upstream.AddNotifications], because the previous process may have older ones.
 	HoldNotifications bool
 	Settings
 }
@@ -47,11 +47,11 @@ type Settings struct {
 	TLS  bool // Dial returns TLS connections; only sets the :scheme of requests
 	// Authority returns the :authority of the calls to an endpoint. Nil: its address.
 	Authority func(addr string) string
-	// Calls has the headers of the upstream's own calls. With Hooks, all calls get its common headers and its prefix.
+	// Calls has the headers for the calls that mqedge makes itself. With Hooks, every call also gets its Common headers and its AddPath.
 	Calls forwarded.Calls
-	// HashHeader names the metadata field (lower case) that keeps calls together if the pool hashes. Hooks use the client id instead.
+	// HashHeader names the metadata field (lower case) that the pool hashes on. For hooks, it hashes on the client id instead.
 	HashHeader string
-	// Retries is how many other providers are tried. Hooks that a provider did not process do not count, nor do calls that crossed a GOAWAY.
+	// Retries is how many other providers a failed call may try. Resending an unprocessed hook, or after GOAWAY, does not count.
 	Retries int
 	// Hooks enables the handling of ExHook. Nil: all calls are treated alike.
 	Hooks *Hooks
@@ -63,18 +63,19 @@ type Hooks struct {
 	Configured []hook.Spec
 	// StateFile keeps the merged response and the EMQX nodes over a restart. "": no file.
 	StateFile string
-	// Timeout bounds a call. 0: EMQX's own deadline, less a margin.
+	// Timeout is the time limit of a call. 0: EMQX's own deadline, less a margin.
 	Timeout time.Duration
-	// HedgeAfter is when a second provider is asked as well, for authenticate and authorize only. 0: never.
+	// HedgeAfter is the time after which an authenticate or authorize call is also sent to a second provider. 0: never.
 	HedgeAfter time.Duration
-	// RetryCancelled treats a hook as unprocessed if the provider abandoned it; see [grpcrelay.Outcome].
+	// RetryCancelled retries a hook that a stopping provider has cancelled; see [grpcrelay.Outcome].Abandoned.
 	RetryCancelled bool
 	// OnFailure is the response when no provider gave one. hook.ParseFallback checks which are allowed.
 	OnFailure map[hook.Hook]hook.Fallback
-	// EarlyAck lists the notifications that are acknowledged before delivery. EarlyAckQueue bounds how many may wait. Default 65536.
+	// EarlyAck lists the hooks whose calls are acknowledged to EMQX at once, and delivered later as notifications.
+	// EarlyAckQueue is the maximum number of undelivered notifications. Default 65536.
 	EarlyAck      []hook.Hook
 	EarlyAckQueue int
-	// HideTakeovers keeps the calls for which [hook.ReportsTakeover] holds from the providers.
+	// HideTakeovers answers the calls that [hook.ReportsTakeover] matches, without forwarding them.
 	HideTakeovers bool
 	// CallAs is the protocol version in which providers are called, where hook.Method.In can convert. 0: it is negotiated.
 	CallAs hook.Version
@@ -83,76 +84,78 @@ type Hooks struct {
 	Limits     Limits
 }
 
-// Limits are upper bounds for the limit that follows each provider's capacity. In addition, a quarter of a provider's
-// MAX_CONCURRENT_STREAMS is reserved for deciding calls.
+// Limits are fixed maximums, which apply in addition to each provider's automatic [limit]. Also, a quarter of a provider's
+// MAX_CONCURRENT_STREAMS is reserved for authenticate and authorize.
 type Limits struct {
 	// Deciding (authenticate, authorize), Publish (message.publish, message.ingress) and Notifying (the rest) bound the calls in flight
-	// of a class at each provider. The default is 16384, because a bound that is reached reorders calls before any has expired.
+	// at each provider. The default is high, 16384, because reaching a maximum reorders calls by priority even if none has expired.
 	Deciding, Publish, Notifying int
 	// Waiting bounds how many calls of each priority may wait for a provider. Default 16384.
 	Waiting int
 }
 
 func (l Limits) withDefaults() Limits {
-	set(&l.Deciding, 16384)
-	set(&l.Publish, 16384)
-	set(&l.Notifying, 16384)
-	set(&l.Waiting, 16384)
+	setDefault(&l.Deciding, 16384)
+	setDefault(&l.Publish, 16384)
+	setDefault(&l.Notifying, 16384)
+	setDefault(&l.Waiting, 16384)
 	return l
 }
 
-func set(p *int, value int) {
+func setDefault(p *int, value int) {
 	if *p <= 0 {
 		*p = value
 	}
 }
 
 const (
-	// margin is how long before EMQX's deadline a call ends, at most a tenth of it. EMQX's deadline starts before the request is sent.
-	margin = 250 * time.Millisecond
-	// loadTimeout bounds OnProviderLoaded and OnProviderUnloaded at a provider.
+	// deadlineMargin is how long before EMQX's deadline a call expires, because EMQX starts its timer before it sends the request.
+	// grpcrelay caps it at a tenth of the call's timeout.
+	deadlineMargin = 250 * time.Millisecond
+	// loadTimeout is the timeout for OnProviderLoaded and OnProviderUnloaded at a provider.
 	loadTimeout = 5 * time.Second
-	// waitTime is how long after the loss of a provider calls still wait for it, and how long EMQX's OnProviderLoaded
-	// waits for providers when there is a response without them.
-	waitTime = time.Second
-	// outageTime replaces waitTime for hooks whose response EMQX acts on; each of these calls waits until its deadline. EMQX
+	// shortWait is how long after the loss of a provider calls are still queued for it. It is also how long EMQX's OnProviderLoaded
+	// waits for slow providers if a list of hooks is already known.
+	shortWait = time.Second
+	// outageWait replaces shortWait for hooks whose response EMQX acts on; each of these calls waits until its deadline. EMQX
 	// caches a failed client.authorize as "deny" for a minute, so a short outage must not fail it. After this time the outage
 	// is not short, and a quick failure serves clients better than a slow one.
-	outageTime = 30 * time.Second
-	// unloadedFor is how long OnProviderUnloaded waits for a provider.
-	unloadedFor = 10 * time.Second
-	// lateCalls is how long calls that a node began before its OnProviderUnloaded may still arrive.
-	lateCalls = time.Second
-	// deliveryTimeout bounds one attempt to deliver an acknowledged notification. It is long because nobody waits for
+	outageWait = 30 * time.Second
+	// unloadWait is how long an OnProviderUnloaded waits to be sent to a provider before it is dropped.
+	unloadWait = 10 * time.Second
+	// lateCallWindow is how long calls that a node began before its OnProviderUnloaded may still arrive.
+	lateCallWindow = time.Second
+	// deliveryTimeout is the timeout for one attempt to deliver a notification. It is long because nobody waits for
 	// it, and a retry may deliver it twice.
 	deliveryTimeout = 30 * time.Second
 	tickEvery       = 100 * time.Millisecond
 )
 
-// rules are settings prepared for use by every call. The parts of an upstream share them, and only Configure replaces their content.
+// rules are the Settings with defaults applied, in a form for fast lookups. All parts of an upstream share one rules value, which
+// [Upstream.Configure] overwrites in the loop.
 type rules struct {
-	*Settings            // They never change, so other goroutines may read them.
+	*Settings            // Immutable, so other goroutines may read them.
 	timeout              time.Duration
-	hedge                time.Duration
+	hedgeAfter           time.Duration
 	callAs               hook.Version
 	onFailure            [hookSlots]hook.Fallback
-	early                [hookSlots]bool
+	earlyAck             [hookSlots]bool
 	hideTakeovers        bool
 	maxNotifications     int
-	maxNotificationBytes int // of all notifications that wait
+	maxNotificationBytes int // For all undelivered notifications together.
 	maxMessage           int
-	limits               [classes]int
-	waiting              int
-	specs                []hook.Spec
+	maxInFlight          [classes]int
+	maxWaiting           int
+	configuredHooks      []hook.Spec
 	stateFile            string
-	ownHeader            *grpcrelay.Header // of OnProviderLoaded and OnProviderUnloaded, each of which brings its own path
+	ownHeader            *grpcrelay.Header // For OnProviderLoaded and OnProviderUnloaded. Each call sets its own path.
 }
 
-// hookSlots is larger than any hook.Hook.
+// hookSlots is the length of arrays that are indexed by hook.Hook.
 const hookSlots = 32
 
 func newRules(s Settings) *rules {
-	r := &rules{Settings: &s, waiting: Limits{}.withDefaults().Waiting, maxMessage: 4 << 20}
+	r := &rules{Settings: &s, maxWaiting: Limits{}.withDefaults().Waiting, maxMessage: 4 << 20}
 	r.Retries = max(r.Retries, 0)
 	if r.Authority == nil {
 		r.Authority = func(addr string) string { return addr }
@@ -163,25 +166,26 @@ func newRules(s Settings) *rules {
 	}
 	r.ownHeader = grpcrelay.NewHeader("").With(s.Calls.Own)
 	limits := h.Limits.withDefaults()
-	r.timeout, r.hedge, r.callAs = h.Timeout, h.HedgeAfter, h.CallAs
-	r.waiting, r.maxNotifications, r.specs, r.stateFile = limits.Waiting, h.EarlyAckQueue, h.Configured, h.StateFile
+	r.timeout, r.hedgeAfter, r.callAs = h.Timeout, h.HedgeAfter, h.CallAs
+	r.maxWaiting, r.maxNotifications, r.configuredHooks, r.stateFile = limits.Waiting, h.EarlyAckQueue, h.Configured, h.StateFile
 	r.hideTakeovers = h.HideTakeovers
-	set(&r.maxNotifications, 65536)
+	setDefault(&r.maxNotifications, 65536)
 	if h.MaxMessage > 0 {
 		r.maxMessage = h.MaxMessage
 	}
 	r.maxNotificationBytes = max(64<<20, 2*r.maxMessage)
-	r.limits = [classes]int{deciding: limits.Deciding, publish: limits.Publish, notifying: limits.Notifying}
+	r.maxInFlight = [classes]int{deciding: limits.Deciding, publish: limits.Publish, notifying: limits.Notifying}
 	for name, f := range h.OnFailure {
 		r.onFailure[name] = f
 	}
 	for _, name := range h.EarlyAck {
-		r.early[name] = name.Class() == hook.Notifying
+		r.earlyAck[name] = name.Class() == hook.Notifying
 	}
 	return r
 }
 
-// rewrite is applied when a call is sent. A notification may have waited since before a reload or an upgrade that has changed a token.
+// rewrite adds the configured headers and path prefix to a call. That happens only when the call is sent, because a reload or an upgrade
+// may change a token while a notification is queued.
 func (r *rules) rewrite(h *grpcrelay.Header, path string) (*grpcrelay.Header, string) {
 	return h.With(r.Calls.Common), r.Calls.AddPath + path
 }
@@ -196,12 +200,12 @@ func (r *rules) versionFor(m hook.Method) hook.Version {
 	return m.Version
 }
 
-// loadedAs returns the version in which providers get OnProviderLoaded.
+// loadedAs returns the version in which providers get OnProviderLoaded from a node of version v.
 func (r *rules) loadedAs(v hook.Version) hook.Version {
 	return r.versionFor(hook.Method{Version: v, Hook: hook.ProviderLoaded})
 }
 
-// class is the unit of Limits.
+// class is a group of calls that share one maximum in [Limits].
 type class uint8
 
 const (

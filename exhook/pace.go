@@ -9,7 +9,7 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// pace is how a provider has recently handled one hook. Providers are compared hook by hook, because each may get another mix.
+// pace is a provider's recent response time for one hook. Providers are compared hook by hook, because each may get a different mix.
 type pace struct {
 	average    time.Duration // A moving average, which includes the calls that have expired.
 	answeredAt time.Time
@@ -30,8 +30,8 @@ func movingAverage(average, took time.Duration) time.Duration {
 	return average + (took-average)/16
 }
 
-// measure learns from the end of an attempt how fast the provider is. Errors say nothing about that, and neither does a call that has
-// expired because it was sent late.
+// measure feeds the duration of an attempt into the provider's pace and concurrency limit. It skips errors, and calls that have expired
+// because they were sent late, since neither shows the provider's speed.
 func (p *provider) measure(now time.Time, s sample, res result) {
 	s.expired = res.code == codes.DeadlineExceeded && s.took >= s.allowed/2
 	if res.kind != resultOK && !s.expired {
@@ -42,7 +42,7 @@ func (p *provider) measure(now time.Time, s sample, res result) {
 	pace.average = movingAverage(pace.average, s.took)
 	if res.kind == resultOK {
 		pace.answeredAt = now
-		p.progress = now.Add(-s.took)
+		p.answeredCallSentAt = now.Add(-s.took)
 	}
 }
 
@@ -50,18 +50,18 @@ func (p *provider) answeredWithin(h hook.Hook, d time.Duration) bool {
 	return time.Since(p.paces[h].answeredAt) < d
 }
 
-// responsive reports whether the provider has just answered any hook in good time. A failure that has harmed no client is then no reason to
-// take it from the hooks that work.
-func (p *provider) responsive() bool { return time.Since(p.progress) < recentAnswer }
+// responsive reports whether the provider has answered any hook call that was sent within recentAnswer. If so, a failure that has harmed
+// no client is no reason to eject it.
+func (p *provider) responsive() bool { return time.Since(p.answeredCallSentAt) < recentAnswer }
 
 // outpaced reports whether a much faster provider can take the call. The slow one still gets one call at a time, which shows its recovery.
 func (s *providerSet) outpaced(p *provider, need *requirements) bool {
-	own := p.paces[need.hook].average
-	if own <= slowMargin || p.hookCalls == 0 {
+	average := p.paces[need.hook].average
+	if average <= slowMargin || p.hookCalls == 0 {
 		return false
 	}
 	for _, other := range s.all {
-		muchFaster := slowFactor*other.paces[need.hook].average+slowMargin < own
+		muchFaster := slowFactor*other.paces[need.hook].average+slowMargin < average
 		works := muchFaster && !other.trial.active && other.answeredWithin(need.hook, recentAnswer)
 		if works && other.hasSpareCapacity() && s.availability(other, need) == available {
 			return true
@@ -75,44 +75,44 @@ func (p *provider) hasSpareCapacity() bool {
 	return !p.limit.delayed() && p.hookCalls < p.limit.size
 }
 
-// merelyBusy reports whether load explains why a provider has failed a call after this time. An ejection would then overload the others.
+// merelyBusy reports whether overload explains why a provider has failed a call. An ejection would then overload the other providers.
 func (s *providerSet) merelyBusy(p *provider, h hook.Hook, code codes.Code, took time.Duration) bool {
 	switch code {
 	case codes.ResourceExhausted:
 		return h != hook.None && p.answeredWithin(h, recentAnswer)
 	case codes.DeadlineExceeded:
 		if s.othersStalled(p, h, took) {
-			s.stalledAt = time.Now() // They do not all recover at the same moment.
+			s.stalledAt = time.Now() // The stall is remembered, because providers do not all recover at the same moment.
 		}
-		return p.answeredWithin(h, max(took, s.busyMemory(p))) || time.Since(s.stalledAt) < recentAnswer
+		return p.answeredWithin(h, max(took, s.busyGracePeriod(p))) || time.Since(s.stalledAt) < recentAnswer
 	default:
 		return false
 	}
 }
 
-// busyMemory returns how long a response of p excuses calls that were too slow.
-func (s *providerSet) busyMemory(p *provider) time.Duration {
+// busyGracePeriod returns for how long after its latest response p's timeouts are put down to overload.
+func (s *providerSet) busyGracePeriod(p *provider) time.Duration {
 	othersOverloaded := slices.ContainsFunc(s.all, func(other *provider) bool {
 		return other != p && (other.limit.enforced || other.limit.delayed())
 	})
 	if othersOverloaded { // Other processes may have filled p, and need a while to reduce their limits.
 		return 15 * time.Second
 	}
-	return 4500 * time.Millisecond // With EMQX's default timeout, the first calls that expire at a provider that hangs already count.
+	return 4500 * time.Millisecond // Just below EMQX's default timeout, so that the first timeouts of a provider that hangs already count.
 }
 
 // othersStalled reports whether the other providers have calls too, and none has answered the hook in this time. They probably wait for a
 // common database, and all of them will be needed when it is back.
-func (s *providerSet) othersStalled(p *provider, h hook.Hook, d time.Duration) bool {
+func (s *providerSet) othersStalled(p *provider, h hook.Hook, within time.Duration) bool {
 	stalled := false
 	for _, other := range s.all {
 		if other == p {
 			continue
 		}
-		if other.answeredWithin(h, max(d, recentAnswer)) {
+		if other.answeredWithin(h, max(within, recentAnswer)) {
 			return false
 		}
-		stalled = stalled || other.byAccount[priorityOf(h).account()] > 0
+		stalled = stalled || other.byShareGroup[priorityOf(h).shareGroup()] > 0
 	}
 	return stalled
 }

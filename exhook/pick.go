@@ -8,19 +8,19 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// requirements are what a provider must meet to get a call.
+// requirements are the properties of a call by which [providerSet.pick] chooses a provider (gRPC server) for it.
 type requirements struct {
-	hook     hook.Hook    // None: not a hook
-	version  hook.Version // in which the provider is called, unless it is a substitute
-	class    class
-	priority priority
-	key      balancer.Key
-	topic    []byte
-	node     *node                 // the caller; nil: unknown
-	tried    []balancer.EndpointID // have failed this call
-	rivals   int                   // The number of waiting calls while this one claims its share, or else 0. See pickOwing.
+	hook           hook.Hook    // None: not a hook
+	version        hook.Version // The version to call in. For a substitute (see versions.go), the call is converted.
+	class          class
+	priority       priority
+	key            balancer.Key
+	topic          []byte
+	node           *node                 // The calling EMQX node, or nil if it is unknown.
+	tried          []balancer.EndpointID // The providers that have failed this call.
+	competingCalls int                   // The number of queued calls in pickForShare, and otherwise 0.
 
-	path        string // of a call that is not a hook
+	path        string // Only set if the call is not a hook.
 	anyProvider bool   // no provider is known to implement path, so try any
 }
 
@@ -29,28 +29,28 @@ type availability uint8
 
 const (
 	notWanted   availability = iota // it did not register the hook, or does not implement the method
-	unavailable                     // it did, but is drained, is not connected or has failed the call
+	unavailable                     // it wants the call, but is drained, is not connected or has failed the call
 	busy                            // it is at a limit, or about to be connected
 	available
 )
 
 // pick chooses a provider and takes a lease of its endpoint. If none is available, it returns the best availability
-// found. With lastResort it also takes a provider that the pool would not pick, if there is no other.
+// found. With lastResort it takes even an unhealthy provider, unless a healthy one is worth waiting for.
 func (s *providerSet) pick(need *requirements, lastResort bool) (*provider, balancer.Lease, availability) {
 	s.syncDrains()
 	best := notWanted
 	switch {
-	case len(s.all) == 0 && time.Since(s.emptySince) < need.patience():
+	case len(s.all) == 0 && time.Since(s.emptySince) < need.maxWait():
 		best = busy
 	case len(s.all) == 0:
 		best = unavailable
 	}
 	s.unfit = s.unfit[:0]
-	soon := false // a provider that works will have capacity soon
+	capacitySoon := false // a provider that works will have capacity soon
 	for _, p := range s.all {
 		state := s.availability(p, need)
 		best = max(best, state)
-		soon = soon || state == busy && (p.ready || p.renewing) && !p.trial.active && p.lastLoadState(need.node) != failed
+		capacitySoon = capacitySoon || state == busy && (p.ready || p.renewing) && !p.trial.active && p.lastLoadState(need.node) != loadFailed
 		if state != available {
 			s.unfit = append(s.unfit, p.id)
 		}
@@ -62,28 +62,29 @@ func (s *providerSet) pick(need *requirements, lastResort bool) (*provider, bala
 	if best != available {
 		return nil, balancer.Lease{}, best
 	}
-	unfit := len(s.unfit)
+	// First try without the providers that are on trial after an ejection, or much slower than another.
+	unavailableCount := len(s.unfit)
 	for _, p := range s.all {
 		if !p.trialAdmits(need) || s.outpaced(p, need) {
 			s.unfit = append(s.unfit, p.id)
 		}
 	}
 	p, lease, state := s.pickFromPool(need)
-	if state == unavailable && !soon && len(s.unfit) > unfit {
-		s.unfit = s.unfit[:unfit] // A provider that is slow or on trial is better than none.
+	if state == unavailable && !capacitySoon && len(s.unfit) > unavailableCount {
+		s.unfit = s.unfit[:unavailableCount] // A provider that is slow or on trial is better than none.
 		p, lease, state = s.pickFromPool(need)
 	}
 	switch {
 	case state != unavailable || !lastResort:
 		return p, lease, state
-	case soon || s.anyAtMaxConnections(need):
+	case capacitySoon || s.anyAtMaxConnections(need):
 		return nil, balancer.Lease{}, busy
 	}
 	return s.takeAny()
 }
 
-// anyAtMaxConnections reports whether a provider could take the call as soon as one of its calls ends. The pool knows that before
-// the provider does after a reload, and it also counts the calls from before an endpoint left and returned.
+// anyAtMaxConnections reports whether only MaxConnections keeps some provider from taking the call. It asks the pool, which has a reloaded
+// limit before provider.maxCalls does, and which also counts the calls from before an endpoint was removed and added again.
 func (s *providerSet) anyAtMaxConnections(need *requirements) bool {
 	return slices.ContainsFunc(s.all, func(p *provider) bool { return s.pool.Full(p.id) && s.availability(p, need) == available })
 }
@@ -105,8 +106,8 @@ func (s *providerSet) pickFromPool(need *requirements) (*provider, balancer.Leas
 	}
 }
 
-// takeAny takes the available provider with the fewest calls, whatever its health: its connection works, and no other
-// may have registered the hook.
+// takeAny takes the available provider with the fewest calls, even if the pool considers it unhealthy. Its connection works, and it may be
+// the only provider that has registered the hook.
 func (s *providerSet) takeAny() (*provider, balancer.Lease, availability) {
 	for {
 		var chosen *provider
@@ -125,36 +126,36 @@ func (s *providerSet) takeAny() (*provider, balancer.Lease, availability) {
 	}
 }
 
-// availability of one provider for a call.
 func (s *providerSet) availability(p *provider, need *requirements) availability {
-	if need.hook != hook.None && !s.hooks.mayWant(p, need) || need.hook == hook.None && p.unimplemented[need.path] && !need.anyProvider {
+	isHook := need.hook != hook.None
+	if isHook && !s.hooks.mayWant(p, need) || !isHook && p.unimplemented[need.path] && !need.anyProvider {
 		return notWanted
 	}
 	switch {
 	case len(need.tried) > 0 && slices.Contains(need.tried, p.id), s.onStandby(p, need):
 		return unavailable
-	case p.conn == nil || !p.ready: // Even a drained one is awaited, because it is usually enabled as soon as it has restarted.
-		return p.reconnecting(need.patience())
+	case p.conn == nil || !p.ready: // Calls wait even for a drained provider, which is usually enabled as soon as it has restarted.
+		return p.availabilityWhileUnready(need.maxWait())
 	case p.drained:
 		return unavailable
-	case need.hook == hook.None && !p.nodesLoaded:
+	case !isHook && !p.nodesLoaded:
 		return busy
-	case need.hook != hook.None && (p.loadState(need.node) != answered || !p.serves(need.version)):
-		if p.loadState(need.node) <= asked {
+	case isHook && (p.loadState(need.node) != loadSucceeded || !p.serves(need.version)):
+		if p.loadState(need.node) <= loadInFlight { // The node's OnProviderLoaded has no result yet.
 			return busy
 		}
-		return p.reconnecting(need.patience())
+		return p.availabilityWhileUnready(need.maxWait())
 	case p.conn.FreeStreams() == 0 || s.full(p, need):
 		return busy
-	case need.rivals > 0 && !s.owesShare(p, need.priority, need.rivals):
+	case need.competingCalls > 0 && !s.belowShare(p, need.priority, need.competingCalls):
 		return busy
 	}
 	return available
 }
 
-// markUnimplemented records that a provider does not implement a method. It returns false if no provider does.
+// markUnimplemented records that a provider does not implement a method. It reports whether another provider may implement it.
 func (s *providerSet) markUnimplemented(p *provider, path string) bool {
-	const maxNames = 256 // bounds what callers can make up
+	const maxNames = 256 // Clients can invent any number of paths.
 	if len(p.unimplemented) >= maxNames {
 		clear(p.unimplemented)
 	}
@@ -165,32 +166,33 @@ func (s *providerSet) markUnimplemented(p *provider, path string) bool {
 	return slices.ContainsFunc(s.all, func(p *provider) bool { return !p.unimplemented[path] })
 }
 
-// patience returns for how long after the loss of a provider such calls wait for its return.
-func (need *requirements) patience() time.Duration {
+// maxWait returns for how long after the loss of a provider such calls are queued for it.
+func (need *requirements) maxWait() time.Duration {
 	if need.hook.Class() == hook.Deciding {
-		return outageTime
+		return outageWait
 	}
-	return waitTime
+	return shortWait
 }
 
-// inOutage reports whether a call waits for providers that are away, rather than for one that is at its limit.
+// inOutage reports whether a call waits because no provider is reachable, rather than because a provider is at its limit.
 func (s *providerSet) inOutage(need *requirements) bool {
 	return !slices.ContainsFunc(s.all, func(p *provider) bool {
-		return p.ready && p.lastLoadState(need.node) != failed && s.availability(p, need) >= busy
+		return p.ready && p.lastLoadState(need.node) != loadFailed && s.availability(p, need) >= busy
 	})
 }
 
-// reconnecting tells whether a provider that is not ready is worth waiting for.
-func (p *provider) reconnecting(patience time.Duration) availability {
-	if min(time.Since(p.since), time.Since(p.recheckedAt), time.Since(p.enabledAt)) < patience {
+// availabilityWhileUnready returns busy, so that calls wait, if the provider has connected, disconnected, been rechecked or been enabled
+// within maxWait. Otherwise it returns unavailable.
+func (p *provider) availabilityWhileUnready(maxWait time.Duration) availability {
+	if min(time.Since(p.readyChangedAt), time.Since(p.recheckedAt), time.Since(p.enabledAt)) < maxWait {
 		return busy
 	}
 	return unavailable
 }
 
 // hasCapacity reports whether any provider takes calls of a priority.
-func (s *providerSet) hasCapacity(of priority) bool {
-	need := &requirements{class: of.class(), priority: of}
+func (s *providerSet) hasCapacity(prio priority) bool {
+	need := &requirements{class: prio.class(), priority: prio}
 	for _, p := range s.all {
 		if p.ready && p.conn.FreeStreams() > 0 && !s.full(p, need) {
 			return true
@@ -199,10 +201,10 @@ func (s *providerSet) hasCapacity(of priority) bool {
 	return false
 }
 
-// atLimit reports whether the provider's limit holds back calls of a priority.
-func (p *provider) atLimit(of priority) bool {
-	applies := p.limit.enforced || of == priorityAcknowledged
-	return applies && p.hookCalls >= p.limit.size && p.byAccount[of.account()] >= of.share(p.limit.size)
+// atLimit reports whether the provider's automatic limit holds back calls of a priority. A priority below its guaranteed share is exempt.
+func (p *provider) atLimit(prio priority) bool {
+	applies := p.limit.enforced || prio == priorityAcknowledged
+	return applies && p.hookCalls >= p.limit.size && p.byShareGroup[prio.shareGroup()] >= prio.share(p.limit.size)
 }
 
 // full reports whether a provider is at its limit for such calls.
@@ -214,12 +216,13 @@ func (s *providerSet) full(p *provider, need *requirements) bool {
 	if c == general {
 		return false
 	}
-	if p.calls[c] >= s.rules.limits[c] || p.atLimit(need.priority) {
+	if p.byClass[c] >= s.rules.maxInFlight[c] || p.atLimit(need.priority) {
 		return true
 	}
 	if c == deciding {
 		return false
 	}
-	all := p.conn.InFlight() + p.conn.FreeStreams()
-	return p.calls[publish]+p.calls[notifying] >= max(all/4*3, 1)
+	// A quarter of the streams is reserved for authenticate and authorize.
+	streams := p.conn.InFlight() + p.conn.FreeStreams()
+	return p.byClass[publish]+p.byClass[notifying] >= max(streams/4*3, 1)
 }

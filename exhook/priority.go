@@ -8,7 +8,7 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// priority names the queue in which a call waits. [order] says which queue goes first.
+// priority names the queue in which a call waits while no provider can take it. [order] says which queue goes first.
 type priority uint8
 
 const (
@@ -19,7 +19,7 @@ const (
 	priorityLateLogin // See lateLogins.
 	priorityPublish
 	priorityEvent        // The other hooks that EMQX waits for.
-	priorityAcknowledged // These wait in the notificationQueue.
+	priorityAcknowledged // Early-acknowledged calls, which wait in the notificationQueue.
 	priorityGeneral      // Calls that are not hooks. They do not compete for the limit.
 
 	priorities
@@ -27,8 +27,9 @@ const (
 
 // order returns the priorities in the order in which their calls are sent.
 //
-// Only a late authentication refuses a device, so authentications go before the other hooks of a login. But each of those that expires
-// costs the device a whole timeout. If a login is long, the device would give up, so providers first finish the logins that they have begun.
+// Of a login's hooks, only an expired authentication refuses the device, so authentications normally go before the others. But each other
+// hook that expires delays the CONNACK by a whole timeout. With several such hooks (longLogins) the device would give up, so
+// prioritySession then goes first, to finish the logins that have begun.
 func order(longLogins bool) [priorities]priority {
 	var all [priorities]priority
 	for p := range priorities {
@@ -79,8 +80,8 @@ func (p priority) String() string {
 	return [priorities]string{"session", "authorize", "authenticate", "connect", "late_logins", "publish", "events", "early_ack", "other"}[p]
 }
 
-// share returns how many calls a provider with this limit gets even if other calls fill it. So no priority starves, and none is blocked by
-// a hook that hangs.
+// share returns how many calls in flight are guaranteed to a priority at a provider with this limit, even if other calls fill the limit.
+// So no priority starves, and none is blocked by a hook that hangs.
 func (p priority) share(limit int) int {
 	switch p {
 	case prioritySession, priorityAuthenticate, priorityConnect:
@@ -94,15 +95,14 @@ func (p priority) share(limit int) int {
 	}
 }
 
-// account returns the priority whose share the calls use. The steps of a login have one together, so that their order holds within it.
-func (p priority) account() priority {
+// shareGroup returns the priority whose share the calls use. The steps of a login use one share, so that [order] still applies among them.
+func (p priority) shareGroup() priority {
 	if p == prioritySession || p == priorityConnect {
 		return priorityAuthenticate
 	}
 	return p
 }
 
-// class returns the unit of Limits that the calls belong to.
 func (p priority) class() class {
 	switch p {
 	case priorityAuthorize, priorityAuthenticate, priorityLateLogin:
@@ -116,10 +116,11 @@ func (p priority) class() class {
 	}
 }
 
-// lateLogins remembers the logins of which a call has just expired in a queue. EMQX goes on to the next hook of such a login, although it
-// has failed or its device is about to give up. In a storm, those calls would take most of the capacity from logins that can succeed.
+// lateLogins remembers the logins whose latest call has expired after queueing. EMQX still calls the next hook of such a login, although
+// the login has failed or its device is about to give up. That call gets priorityLateLogin, because in a reconnect storm such calls would
+// take most of the capacity from logins that can succeed.
 type lateLogins struct {
-	current, previous map[loginStep]bool
+	current, previous map[loginStep]bool // The expected next calls, in two generations.
 	rotatedAt         time.Time
 }
 
@@ -131,7 +132,7 @@ type loginStep struct {
 // lateLoginMemory is how long the next call of a login is expected. It also bounds the maps, because only queued calls are added.
 const lateLoginMemory = time.Second
 
-// expired records a call that has waited in vain.
+// expired records which call will follow the expired one.
 func (l *lateLogins) expired(client balancer.Key, h hook.Hook) {
 	if l.current == nil {
 		l.current = make(map[loginStep]bool)

@@ -9,28 +9,28 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// providerSet keeps a connection to each endpoint of a pool, and picks the provider for a call. It belongs to the loop.
+// providerSet keeps a connection to each endpoint of a pool, and picks the provider (gRPC server) for a call. It belongs to the event loop.
 type providerSet struct {
 	rules *rules
 	log   *eventLog
 	pool  *balancer.Pool
 	hooks *hookTable
-	dials chan dialRequest // for [Upstream.Run]
+	dials chan dialRequest // [Upstream.Run] receives them and dials.
 	pacer *beat.Pacer      // It decides when [Upstream.tick] runs.
 
 	endpoints   []balancer.Member
 	all         []*provider // in the order of endpoints
-	emptySince  time.Time   // when all last became empty
+	emptySince  time.Time   // When the pool lost its last endpoint.
 	byID        map[balancer.EndpointID]*provider
 	connections map[*grpcrelay.Provider]struct{} // including those of removed providers that still have calls
-	unfit       []balancer.EndpointID            // scratch of pick
-	stalledAt   time.Time                        // See othersStalled.
-	poolChanged <-chan struct{}                  // It identifies the state of the pool that syncDrains has copied.
+	unfit       []balancer.EndpointID            // Scratch buffer of pick: the providers to skip.
+	stalledAt   time.Time                        // When othersStalled was last true.
+	poolChanged <-chan struct{}                  // The result of pool.Changed at the latest syncDrains.
 	stopping    bool
 	woken       bool // see wake
 }
 
-// provider is an endpoint of the pool and its connection. A connection that was replaced finishes its calls.
+// provider is an endpoint of the pool with its current connection. Earlier connections stay open until their calls have ended.
 type provider struct {
 	id      balancer.EndpointID
 	addr    string
@@ -39,85 +39,85 @@ type provider struct {
 	drained   bool      // It is drained manually, so it gets no calls.
 	enabledAt time.Time // When its latest drain ended.
 
-	conn        *grpcrelay.Provider // nil: there is none that takes calls
-	ready       bool                // conn takes calls
-	nodesLoaded bool                // OnProviderLoaded of every node was handled on this connection
-	dialling    bool
-	renewing    bool           // the connection ended with GOAWAY, and its replacement is neither ready nor has it failed
-	used        bool           // conn has carried a call
-	settings    *Settings      // with which conn was dialled or last compared
-	lease       balancer.Lease // of the connection until it is ready
-	dialTime    time.Duration
-	failures    uint64 // calls
-	attempts    int    // to connect, since the last stable connection
-	dialAt      time.Time
-	since       time.Time // of the current state of ready
-	recheckedAt time.Time // when it last got OnProviderLoaded because it had answered UNAVAILABLE or UNIMPLEMENTED
-	err         error     // why it is not connected
+	conn           *grpcrelay.Provider // Nil while disconnected.
+	ready          bool                // conn takes calls
+	nodesLoaded    bool                // Every EMQX node's OnProviderLoaded has succeeded or failed on conn.
+	dialling       bool
+	renewing       bool           // It is reconnecting after GOAWAY, and that attempt is still in progress.
+	used           bool           // conn has carried a call
+	settings       *Settings      // Those with which conn was dialled, or to which maintain last compared it.
+	lease          balancer.Lease // Reports the result of connecting to the pool.
+	dialTime       time.Duration
+	failedCalls    uint64
+	dialAttempts   int // Since the last stable connection; sets the backoff.
+	dialAt         time.Time
+	readyChangedAt time.Time
+	recheckedAt    time.Time // See [loader.recheck].
+	err            error     // why it is not connected
 
-	// Responses to OnProviderLoaded: loads on this connection, the others on any.
+	// The results of OnProviderLoaded. loads is reset with the connection. interests and specs, the registered hooks by version, are not.
 	loads     []load // by node.slot
 	interests [hook.V3 + 1]*hook.Interest
 	specs     [hook.V3 + 1][]hook.Spec
 
 	versions versionState
 
-	unloads map[string]*unload // OnProviderUnloaded that it has not responded to, by the name of the node
+	unloads map[string]*unload // Unanswered OnProviderUnloaded calls, by node name.
 
-	unimplemented map[string]bool // methods that are not hooks, on this connection
+	unimplemented map[string]bool // The paths, other than hooks, that got UNIMPLEMENTED on conn.
 
 	// The calls in flight.
-	calls     [classes]int
-	byAccount [priorities]int
-	hookCalls int
+	byClass      [classes]int
+	byShareGroup [priorities]int
+	hookCalls    int
 
-	maxCalls int // The endpoint's MaxConnections, or 0.
-	limit    limit
-	paces    [hookSlots]pace
-	progress time.Time // When the hook call that it has last answered was sent.
+	maxCalls           int // The endpoint's MaxConnections, or 0.
+	limit              limit
+	paces              [hookSlots]pace
+	answeredCallSentAt time.Time // When the most recently answered hook call was sent.
 
-	total       uint64
-	latency     time.Duration // moving average
-	consecutive [hookSlots]uint8
-	lastFailure callFailure
-	trial       trial
-	repeating   *node // whose OnProviderLoaded is in flight for the trial
+	totalCalls    uint64
+	latency       time.Duration // moving average
+	failuresInRow [hookSlots]uint8
+	lastFailure   callFailure
+	trial         trial
+	trialNode     *node // The node whose OnProviderLoaded is in flight as the trial's first step, or nil.
 
-	valueless [hookSlots]bool // a response without a value was logged for this hook
+	loggedNoValue [hookSlots]bool // See invalidResponse.
 }
 
 // serves reports whether the provider has registered hooks for the calls of a version, on this connection or an earlier one.
 func (p *provider) serves(v hook.Version) bool { return p.interests[v] != nil }
 
-func (p *provider) begin(need *requirements) {
-	p.count(need, 1)
-	p.total++
+func (p *provider) beginCall(need *requirements) {
+	p.addInFlight(need, 1)
+	p.totalCalls++
 	p.used = true
 }
 
-func (p *provider) count(need *requirements, change int) {
-	p.calls[need.class] += change
-	p.byAccount[need.priority.account()] += change
+func (p *provider) addInFlight(need *requirements, change int) {
+	p.byClass[need.class] += change
+	p.byShareGroup[need.priority.shareGroup()] += change
 	if need.class != general {
 		p.hookCalls += change
 	}
 }
 
-// wake notes that calls or notifications that wait may find a provider now. They are tried before the turn ends.
+// wake has the queued calls and notifications tried again before this turn of the loop ends.
 func (s *providerSet) wake() {
 	s.woken = true
 	s.pacer.RequestTick()
 }
 
-// ended removes a call, so that others may be sent.
-func (s *providerSet) ended(p *provider, need *requirements) {
-	p.count(need, -1)
+// endCall undoes the in-flight counts of beginCall, which may let a queued call through.
+func (s *providerSet) endCall(p *provider, need *requirements) {
+	p.addInFlight(need, -1)
 	s.wake()
 }
 
-func (p *provider) inFlight() int { return p.hookCalls + p.calls[general] }
+func (p *provider) inFlight() int { return p.hookCalls + p.byClass[general] }
 
-// syncEndpoints adds and removes providers as the pool's endpoints change. slots is the number of node slots.
+// syncEndpoints adds and removes providers as the pool's endpoints change. slots is the length for provider.loads.
 func (s *providerSet) syncEndpoints(now time.Time, slots int) {
 	members := s.pool.Members()
 	if sameEndpoints(members, s.endpoints) {
@@ -127,18 +127,18 @@ func (s *providerSet) syncEndpoints(now time.Time, slots int) {
 	if len(members) == 0 {
 		s.emptySince = now
 	}
-	before := s.byID
+	previous := s.byID
 	s.all, s.byID = nil, make(map[balancer.EndpointID]*provider, len(members))
 	for _, m := range members {
-		p := before[m.ID]
+		p := previous[m.ID]
 		if p == nil {
-			p = &provider{id: m.ID, addr: m.Addr, since: now, dialAt: now, loads: make([]load, slots), limit: limit{size: firstLimit}}
+			p = &provider{id: m.ID, addr: m.Addr, readyChangedAt: now, dialAt: now, loads: make([]load, slots), limit: limit{size: initialLimit}}
 			p.drained = s.pool.Drained(m.ID)
 		}
 		p.maxCalls = m.MaxConnections
 		s.all, s.byID[m.ID] = append(s.all, p), p
 	}
-	for id, p := range before {
+	for id, p := range previous {
 		if s.byID[id] != nil {
 			continue
 		}
@@ -157,14 +157,14 @@ func sameEndpoints(a, b []balancer.Member) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }
 
-// resetSlot forgets what providers know of the node in a slot. An OnProviderLoaded in flight still counts unless the slot is freed.
-func (s *providerSet) resetSlot(at int, freed bool) {
+// resetSlot clears one node's entry in every provider's loads. An OnProviderLoaded in flight is kept, unless the node is gone (freed).
+func (s *providerSet) resetSlot(slot int, freed bool) {
 	for _, p := range s.all {
-		for len(p.loads) <= at {
+		for len(p.loads) <= slot {
 			p.loads = append(p.loads, load{})
 		}
-		if freed || p.loads[at].state != asked {
-			p.loads[at] = load{}
+		if freed || p.loads[slot].state != loadInFlight {
+			p.loads[slot] = load{}
 		}
 	}
 }

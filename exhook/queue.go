@@ -13,16 +13,16 @@ import (
 type callQueue struct {
 	first, last *call
 	length      int
-	// old is set from the first call that has waited too long until the queue is empty. The newest call then goes first, because the oldest
-	// would expire at the provider. Doing so earlier would sacrifice calls while the providers are catching up after a pause.
-	old bool
+	// newestFirst switches from FIFO to LIFO, because under overload the oldest call would expire at the provider. It is set when a call
+	// expires after queueing, until the queue is empty. Switching earlier would sacrifice calls while providers catch up after a pause.
+	newestFirst bool
 }
 
-func (q *callQueue) markOld() { q.old = q.length > 0 }
+func (q *callQueue) switchToNewestFirst() { q.newestFirst = q.length > 0 }
 
 // head returns the call whose turn it is.
 func (q *callQueue) head() *call {
-	if q.old {
+	if q.newestFirst {
 		return q.last
 	}
 	return q.first
@@ -30,14 +30,14 @@ func (q *callQueue) head() *call {
 
 // after returns the call whose turn follows that of c.
 func (q *callQueue) after(c *call) *call {
-	if q.old {
+	if q.newestFirst {
 		return c.prev
 	}
 	return c.next
 }
 
 func (q *callQueue) push(c *call) {
-	c.queued, c.waited, c.prev = true, true, q.last
+	c.queued, c.wasQueued, c.prev = true, true, q.last
 	if q.last != nil {
 		q.last.next = c
 	} else {
@@ -60,34 +60,34 @@ func (q *callQueue) remove(c *call) {
 	}
 	c.queued, c.next, c.prev = false, nil, nil
 	q.length--
-	q.old = q.old && q.length > 0
+	q.newestFirst = q.newestFirst && q.length > 0
 }
 
-// maxMisses is how many calls in a row are tried in vain in one turn.
+// maxMisses ends a pass over a queue when this many calls in a row have found no provider.
 const maxMisses = 256
 
-// sendWaiting tries the calls and notifications that wait, by priority. A queue for which no provider has capacity is left alone, unless
-// all is true, as it is at every tick.
-func (d *dispatcher) sendWaiting(all bool) {
+// sendWaiting tries to send the queued calls and notifications, by priority. A queue for which no provider has capacity is skipped, unless
+// tryAll is true, as it is at every tick.
+func (d *dispatcher) sendWaiting(tryAll bool) {
 	d.providers.woken = false
 	d.sendShares()
 	for _, p := range order(d.longLogins) {
 		switch {
 		case p == priorityAcknowledged:
-			d.notifications.send(all)
+			d.notifications.send(tryAll)
 		case d.waiting[p].length > 0:
-			d.sendQueue(p, all)
+			d.sendQueue(p, tryAll)
 		}
 	}
 }
 
-// sendQueue passes over the calls that must wait on, so that those for a busy provider do not hold up the others.
-func (d *dispatcher) sendQueue(p priority, all bool) {
+// sendQueue skips the calls that must keep waiting, so that calls for a busy provider do not hold up the others.
+func (d *dispatcher) sendQueue(p priority, tryAll bool) {
 	q := &d.waiting[p]
 	misses := 0
 	c := q.head()
 	for range q.length {
-		worthTrying := all || misses < maxMisses && d.providers.hasCapacity(p)
+		worthTrying := tryAll || misses < maxMisses && d.providers.hasCapacity(p)
 		if c == nil || !c.queued || !worthTrying {
 			return
 		}
@@ -101,9 +101,9 @@ func (d *dispatcher) sendQueue(p priority, all bool) {
 	}
 }
 
-// resume sends or answers a call that waits. It returns false if the call must wait on.
+// resume sends or answers a call that waits. It returns false if the call must keep waiting.
 func (d *dispatcher) resume(q *callQueue, c *call) bool {
-	if c.rechecking {
+	if c.awaitsRecheck {
 		return d.resumeRechecked(q, c)
 	}
 	p, lease, state := d.providers.pick(&c.requirements, true)
@@ -114,7 +114,7 @@ func (d *dispatcher) resume(q *callQueue, c *call) bool {
 		d.forwardQueued(c, p, lease)
 	default:
 		q.remove(c)
-		d.send(c) // answers it
+		d.send(c) // No provider will take the call, so send answers it.
 	}
 	return true
 }
@@ -143,17 +143,16 @@ func (c *call) ranOutOfTime(e grpcrelay.End) bool {
 	return e.Code == codes.DeadlineExceeded || e.Cancelled && nearDeadline
 }
 
-// hooksWait reports whether EMQX waits for a call that is queued.
-func (d *dispatcher) hooksWait() bool {
+func (d *dispatcher) hasQueuedHooks() bool {
 	return slices.ContainsFunc(d.waiting[:priorityGeneral], func(q callQueue) bool { return q.length > 0 })
 }
 
-// expireForHandover ends the calls that newer ones have passed, if their connection is about to be handed over. They would only wait for
-// their deadline, and a connection that always has such a call could never move.
+// expireForHandover fails the old calls in newestFirst queues early, if their connection is about to be handed over in an upgrade. They
+// would only wait for their deadline, and a connection that always has such a call could never be handed over.
 func (d *dispatcher) expireForHandover() {
 	for p := range d.waiting {
 		q := &d.waiting[p]
-		for c := q.first; q.old && c != nil; {
+		for c := q.first; q.newestFirst && c != nil; {
 			next := c.next
 			if c.queued && c.rpc.Client().AwaitsHandover() && c.rpc.Took() > d.allowedTime(c)/5 {
 				d.expire(c, "the servers are overloaded")

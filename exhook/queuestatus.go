@@ -13,7 +13,7 @@ type QueueStatus struct {
 // Acknowledged reports whether the queue has the notifications of early_ack, for which EMQX does not wait.
 func (q QueueStatus) Acknowledged() bool { return q.Name == priorityAcknowledged.String() }
 
-// backlog is a measurement of the notificationQueue.
+// backlog is the cached status of the early_ack queue.
 type backlog struct {
 	QueueStatus
 	measuredAt time.Time
@@ -48,16 +48,16 @@ func (ns *notificationQueue) backlog(now time.Time, previous backlog) backlog {
 	oldest := now.UnixNano()
 	for _, q := range ns.byClient {
 		n := q.first
-		// Only a success ends an outage, so one whose notifications have all been dropped must not count.
+		// An outage counts only while a failed notification is queued. Only a success ends it, so it can outlast all its notifications.
 		if n.failed && !s.Failing {
-			s.Failing = ns.outages.affect(now, n.hook)
+			s.Failing = ns.outages.active(now, n.hook)
 		}
 		if q.inFlight {
 			s.Waiting--
 			n = n.next
 		}
 		if n != nil {
-			oldest = min(oldest, n.acknowledged)
+			oldest = min(oldest, n.acknowledgedAt)
 		}
 	}
 	s.OldestSeconds = now.Sub(time.Unix(0, oldest)).Seconds()

@@ -9,17 +9,17 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// A proxy in front of a provider keeps its connection while the provider is away, and answers UNAVAILABLE. A provider that runs can
-// answer the same, so the status alone does not show an outage. Before a call fails or waits after it, its providers therefore get
-// OnProviderLoaded again. One that fails that too is away: calls wait for it as for one that has lost its connection.
+// A proxy in front of a provider keeps its connection open while the provider is unreachable, and answers UNAVAILABLE. A running provider
+// can answer the same, so the status alone does not show an outage. Therefore the providers that gave a call this status are rechecked:
+// they get OnProviderLoaded again. If that fails too, it is an outage, and calls wait as they do after a lost connection.
 
-// recheckEvery limits how often a provider that runs, but answers UNAVAILABLE, gets OnProviderLoaded again.
+// recheckEvery is the minimum time between two rechecks of a provider.
 const recheckEvery = time.Second
 
-// giveUp fails a call that has no attempt left, unless it has met an outage that it can wait for.
+// giveUp fails a call that has no retry left, or first queues it for a recheck if an outage may be the cause.
 func (d *dispatcher) giveUp(c *call) {
 	c.exhausted = true
-	if c.rechecking = d.recheckTried(c); !c.rechecking || !d.enqueue(c) {
+	if c.awaitsRecheck = d.recheckTried(c); !c.awaitsRecheck || !d.enqueue(c) {
 		d.fail(c, c.code, c.text)
 	}
 }
@@ -31,11 +31,11 @@ func (d *dispatcher) recheckTried(c *call) bool {
 	}
 	for _, id := range c.tried {
 		if p := d.providers.byID[id]; p != nil {
-			d.loader.recheck(p) // even if this call cannot be repeated, so that the next ones wait
+			d.loader.recheck(p) // Even if this call cannot be retried, so that later calls wait out the outage.
 		}
 	}
-	_, ifAway := retry(c.sends, failedSend{cause: causeOutage, providers: len(d.providers.all)})
-	return ifAway.again && d.triedIs(c, asked, failed)
+	_, ifOutage := retry(c.sends, failedSend{cause: causeOutage, providers: len(d.providers.all)})
+	return ifOutage.again && d.anyTriedIn(c, loadInFlight, loadFailed)
 }
 
 // recheck repeats the OnProviderLoaded of every node, because the provider behind a proxy may also have lost what it knew of them.
@@ -44,9 +44,9 @@ func (l *loader) recheck(p *provider) {
 		return
 	}
 	for _, n := range l.nodes.all {
-		if n.unloadedAt.IsZero() && p.loads[n.slot].state == answered && p.repeating != n {
+		if n.unloadedAt.IsZero() && p.loads[n.slot].state == loadSucceeded && p.trialNode != n {
 			p.recheckedAt = time.Now()
-			l.load(p, n)
+			l.sendLoad(p, n)
 		}
 	}
 }
@@ -56,14 +56,14 @@ func (d *dispatcher) resumeRechecked(q *callQueue, c *call) bool {
 	if c.versionCheck.pending() {
 		return d.resumeAfterVersionCheck(q, c)
 	}
-	away := d.triedIs(c, failed)
-	if !away && d.triedIs(c, asked) {
+	inOutage := d.anyTriedIn(c, loadFailed)
+	if !inOutage && d.anyTriedIn(c, loadInFlight) {
 		return false
 	}
 	q.remove(c)
-	c.rechecking = false
-	if away {
-		c.sends, _ = retry(c.sends, failedSend{cause: causeOutage}) // recheckTried has asked for the decision
+	c.awaitsRecheck = false
+	if inOutage {
+		c.sends, _ = retry(c.sends, failedSend{cause: causeOutage}) // Only for the counts. recheckTried has checked that a retry is allowed.
 		c.tried, c.exhausted = c.tried[:0], false
 	}
 	if c.exhausted {
@@ -74,17 +74,17 @@ func (d *dispatcher) resumeRechecked(q *callQueue, c *call) bool {
 	return true
 }
 
-// triedIs reports whether the OnProviderLoaded of the calling node is in one of the states at a provider that has failed the call.
-func (d *dispatcher) triedIs(c *call, states ...loadState) bool {
+// anyTriedIn reports whether, at any provider that has failed the call, the calling node's OnProviderLoaded is in one of the states.
+func (d *dispatcher) anyTriedIn(c *call, states ...loadState) bool {
 	return slices.ContainsFunc(d.providers.all, func(p *provider) bool {
 		return p.ready && slices.Contains(c.tried, p.id) && slices.Contains(states, p.lastLoadState(c.node))
 	})
 }
 
-// lastLoadState is like loadState, but a failed OnProviderLoaded stays failed while it is repeated.
+// lastLoadState is like loadState, but a failed OnProviderLoaded still counts as failed while its retry is in flight.
 func (p *provider) lastLoadState(n *node) loadState {
 	if n != nil && n.slot >= 0 && p.loads[n.slot].attempts > 0 {
-		return failed
+		return loadFailed
 	}
 	return p.loadState(n)
 }

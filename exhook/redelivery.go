@@ -10,23 +10,25 @@ import (
 )
 
 const (
-	firstRetryDelay = 200 * time.Millisecond
-	// outageRetries is how many notifications are sent again at each tick of an outage, to find its end.
+	// baseRetryDelay is doubled for each counted attempt.
+	baseRetryDelay = 200 * time.Millisecond
+	// outageRetries is how many notifications of a hook are retried per tick during an outage (see [outages]), to detect its end.
 	outageRetries = 2
 )
 
-// answered handles the provider's response.
-func (ns *notificationQueue) answered(n *notification, r grpcrelay.Response) {
+// handleResponse ends an attempt to deliver a notification, which is a hook call that mqedge has already acknowledged to EMQX. The
+// notification is removed after a success, and otherwise scheduled for a retry or dropped.
+func (ns *notificationQueue) handleResponse(n *notification, r grpcrelay.Response) {
 	p, now := n.provider, time.Now()
 	n.queue.inFlight = false
-	ns.providers.ended(p, &n.requirements)
+	ns.providers.endCall(p, &n.requirements)
 	r.Unprocessed = r.Unprocessed || ns.loader.checkVersion(now, p, &n.requirements, n.sentAs, r.Code)
 	res := ns.classify(now, n, r).redacted(ns.rules, hook.Method{Version: n.version, Hook: n.hook}, n.message)
 	p.measure(now, sample{hook: n.hook, load: n.load, took: r.Took, allowed: deliveryTimeout}, res)
 	p.record(n.hook, res, r.Took, &n.lease)
 	if res.kind == resultOK {
-		ns.progressed = now
-		ns.outages.delivered(now, n.hook)
+		ns.progressedAt = now
+		ns.outages.recordDelivery(now, n.hook)
 		ns.remove(n)
 		return
 	}
@@ -42,11 +44,11 @@ func (ns *notificationQueue) answered(n *notification, r grpcrelay.Response) {
 		ns.remove(n)
 		return
 	}
-	n.queue.retryAt = now.Add(firstRetryDelay << n.attempts)
+	n.queue.retryAt = now.Add(baseRetryDelay << n.attempts)
 	ns.paused = append(ns.paused, n.queue)
 }
 
-// classify turns a response into a result.
+// classify decides how a response affects the provider's health.
 func (ns *notificationQueue) classify(now time.Time, n *notification, r grpcrelay.Response) result {
 	p := n.provider
 	res := result{kind: resultRejected, code: r.Code, text: r.Text}
@@ -58,8 +60,8 @@ func (ns *notificationQueue) classify(now time.Time, n *notification, r grpcrela
 		res.kind = resultInconclusive
 	default:
 		res.fromProvider = isHandlerError(r.Code) || r.Code == codes.ResourceExhausted
-		// The retries of an outage have no end, and must not eject the provider for the hooks that work.
-		probesOutage := n.failed && ns.outages.affect(now, n.hook)
+		// Retries during an outage are unlimited, so they must not eject a provider whose other hooks work.
+		probesOutage := n.failed && ns.outages.active(now, n.hook)
 		if probesOutage || p.responsive() || ns.providers.merelyBusy(p, n.hook, r.Code, r.Took) {
 			res.kind = resultTolerated
 		} else if transient(r.Code) {
@@ -72,27 +74,27 @@ func (ns *notificationQueue) classify(now time.Time, n *notification, r grpcrela
 	return res
 }
 
-// recordFailedSend tells the limit and the outages of a failed attempt, and returns its cause.
+// recordFailedSend updates the provider's limit and ns.outages after a failed attempt, and returns its cause.
 func (ns *notificationQueue) recordFailedSend(now time.Time, n *notification, r grpcrelay.Response) cause {
 	switch {
 	case r.Unprocessed:
 		return causeUnsent
-	case r.Code == codes.ResourceExhausted && n.refusals < maxUnprocessed && n.provider.limit.refused(n.load):
-		n.refusals++ // The same status can also mean that the message is too large.
+	case r.Code == codes.ResourceExhausted && n.refusals < maxUnprocessed && n.provider.limit.reduceAfterRefusal(n.load):
+		n.refusals++ // Refusals are limited, because this status can also mean that the message is too large.
 		return causeRefused
 	case !transient(r.Code):
 		return causeStatus
 	}
-	ns.outages.failed(now, n.hook, r.Code, !n.failed)
+	ns.outages.recordFailure(now, n.hook, r.Code, !n.failed)
 	n.failed = true
-	// A queue that is full of notifications which can never succeed must make room for one that can.
-	if ns.outages.affect(now, n.hook) && !ns.overflowed {
+	// After an overflow, failures count even in an outage. Otherwise notifications that can never succeed could fill the queue for ever.
+	if ns.outages.active(now, n.hook) && !ns.overflowed {
 		return causeOutage
 	}
 	return causeStatus
 }
 
-// tick makes queues ready whose retry is due.
+// tick moves the queues whose retry is due from ns.paused to ns.ready.
 func (ns *notificationQueue) tick(now time.Time) {
 	ns.memory.Settle()
 	var retries [hookSlots]int
@@ -100,7 +102,7 @@ func (ns *notificationQueue) tick(now time.Time) {
 	for _, q := range ns.paused {
 		n := q.first
 		due := !now.Before(q.retryAt)
-		if due && n.failed && ns.outages.affect(now, n.hook) {
+		if due && n.failed && ns.outages.active(now, n.hook) {
 			retries[n.hook]++
 			due = retries[n.hook] <= outageRetries
 		}

@@ -9,22 +9,23 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// refuse responds to a call over a limit. It is logged once a minute.
+// refuse answers a hook call that exceeds a size or memory limit (see [grpcrelay.Call.Refused]), of which only the beginning was kept. The
+// call gets its fallback, or is acknowledged and dropped if its hook is in Hooks.EarlyAck. It logs at most one warning a minute.
 func (d *dispatcher) refuse(c *call) {
 	c.hook, c.class = c.method.Hook, classOf(c.method.Hook)
 	c.truncated = hook.RepairTruncated(c.rpc.Message())
 	fields, _ := hook.Scan(c.method, c.truncated)
 	c.node = d.nodes.find(c.method.Version, fields.Node)
-	why := c.rpc.Refused()
-	if now := time.Now(); now.Sub(d.refusalLogged) >= time.Minute {
-		d.refusalLogged = now
+	reason := c.rpc.Refused()
+	if now := time.Now(); now.Sub(d.refusalLoggedAt) >= time.Minute {
+		d.refusalLoggedAt = now
 		d.log.add(slog.LevelWarn, "a call exceeds a limit and is not forwarded to a hook server",
-			"method", c.rpc.Method(), "reason", why, "max_message_size", d.rules.maxMessage)
+			"method", c.rpc.Method(), "reason", reason, "max_message_size", d.rules.maxMessage)
 	}
-	if d.rules.early[c.hook] {
+	if d.rules.earlyAck[c.hook] {
 		d.stats.earlyDropped[c.hook].Add(1)
 		c.rpc.Reply([]byte(hook.EmptySuccess))
 		return
 	}
-	d.fail(c, codes.ResourceExhausted, why)
+	d.fail(c, codes.ResourceExhausted, reason)
 }

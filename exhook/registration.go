@@ -10,22 +10,24 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// registration has the hooks that providers registered in one version, and those that EMQX was told.
+// registration has, for one protocol version, the hooks that providers have registered and the list that was last sent to EMQX. Both come
+// from responses to OnProviderLoaded, with which an EMQX node asks which hooks to call.
 type registration struct {
-	known       bool        // a provider registered its hooks, perhaps before a restart
-	merged      []hook.Spec // of all providers
+	known       bool        // merged is valid: a provider has registered its hooks, perhaps before a restart.
+	merged      []hook.Spec // The union of all providers' hooks.
 	complete    bool        // every provider responded in this process
-	implemented bool        // a provider has the version itself, and is not a substitute
-	sent        []hook.Spec // to EMQX, in the latest response
-	answered    bool
-	restored    bool           // from the state file
-	assumed     *hook.Interest // for providers that have not responded yet
+	implemented bool        // Some provider takes this version without conversion.
+	lastSent    []hook.Spec // The hooks in the latest response to any node.
+	hasLastSent bool
+	restored    bool           // merged was restored from a saved state.
+	assumed     *hook.Interest // The hooks assumed for a provider that has not responded yet.
 
 	loggedDrift          string
 	loggedSubstituteOnly []hook.Spec
 }
 
-// hookTable merges the hooks that providers have registered, and compares them with those that EMQX was told. It belongs to the loop.
+// hookTable merges the hooks that providers have registered, and finds drift: differences from the lists that the EMQX nodes have loaded.
+// It belongs to the event loop.
 type hookTable struct {
 	rules        *rules
 	log          *eventLog
@@ -35,31 +37,31 @@ type hookTable struct {
 	versions [hook.V3 + 1]registration
 }
 
-// merge merges the hooks of all providers. While one has not responded, the previous result stays part of it.
+// merge recomputes the union of all providers' hooks. While any provider has not responded, the previous union stays included.
 func (t *hookTable) merge(providers []*provider) {
 	changed := false
 	for v := hook.V1; v <= hook.V3; v++ {
-		m := &t.versions[v]
-		m.implemented = slices.ContainsFunc(providers, func(p *provider) bool { return p.implements(v) })
+		reg := &t.versions[v]
+		reg.implemented = slices.ContainsFunc(providers, func(p *provider) bool { return p.implements(v) })
 		var answers []hook.Answer
 		for _, p := range providers {
 			if p.serves(v) {
 				answers = append(answers, hook.Answer{Provider: p.addr, Specs: p.hooksFor(v)})
 			}
 		}
-		m.complete = len(providers) > 0 && len(answers) == len(providers)
+		reg.complete = len(providers) > 0 && len(answers) == len(providers)
 		if len(answers) == 0 {
 			continue
 		}
 		t.logSubstituteOnlyHooks(v, providers)
-		wasKnown := m.known
-		if !m.complete {
+		wasKnown := reg.known
+		if !reg.complete {
 			t.assumeCompatibleHooks(v)
-			answers = append(answers, hook.Answer{Specs: m.merged})
+			answers = append(answers, hook.Answer{Specs: reg.merged})
 		}
 		merged, _ := hook.Merge(v, answers)
-		if !wasKnown || !slices.EqualFunc(merged, m.merged, sameSpec) {
-			m.known, m.merged, changed = true, merged, true
+		if !wasKnown || !slices.EqualFunc(merged, reg.merged, sameSpec) {
+			reg.known, reg.merged, changed = true, merged, true
 		}
 	}
 	if changed {
@@ -70,12 +72,12 @@ func (t *hookTable) merge(providers []*provider) {
 }
 
 // assumeCompatibleHooks uses the hooks of the compatible version if none are known for version v. Otherwise a node that is upgraded while
-// the provider that checks passwords is away would accept every client.
+// the provider that checks passwords is unreachable would accept every client.
 func (t *hookTable) assumeCompatibleHooks(v hook.Version) {
 	other, negotiable := t.rules.alternative(v)
-	if m, from := &t.versions[v], &t.versions[other]; negotiable && from.known && !m.known {
-		m.known = true
-		m.merged, _ = hook.Merge(v, []hook.Answer{{Specs: from.merged}})
+	if reg, from := &t.versions[v], &t.versions[other]; negotiable && from.known && !reg.known {
+		reg.known = true
+		reg.merged, _ = hook.Merge(v, []hook.Answer{{Specs: from.merged}})
 	}
 }
 
@@ -83,7 +85,7 @@ func (t *hookTable) assumeCompatibleHooks(v hook.Version) {
 // Assuming none would let EMQX skip a provider's decision.
 func (t *hookTable) assumeInterests() {
 	for v := hook.V1; v <= hook.V3; v++ {
-		specs := everything(v)
+		specs := allHooks(v)
 		if t.versions[v].restored {
 			specs, _ = t.loadedResponse(v)
 		}
@@ -91,17 +93,17 @@ func (t *hookTable) assumeInterests() {
 	}
 }
 
-// mayWant reports whether a provider has registered the hook of a call. If it has not registered any yet, that is assumed from the other
-// information. One that denies the node's version may want any hook, because released versions have saved the hooks without its own.
+// mayWant reports whether a provider has registered the hook of a call, or is assumed to if it has not registered any yet. A provider that
+// lacks the node's version may want any hook, because earlier releases of mqedge saved the state without such a provider's hooks.
 func (t *hookTable) mayWant(p *provider, need *requirements) bool {
 	if i := p.interests[need.version]; i != nil {
 		return i.Wants(need.hook, need.topic)
 	}
-	deniesVersion := need.node != nil && p.denies(need.node)
-	return deniesVersion || t.versions[need.version].assumed.Wants(need.hook, need.topic)
+	lacksVersion := need.node != nil && p.lacksVersionOf(need.node)
+	return lacksVersion || t.versions[need.version].assumed.Wants(need.hook, need.topic)
 }
 
-func everything(v hook.Version) []hook.Spec {
+func allHooks(v hook.Version) []hook.Spec {
 	var specs []hook.Spec
 	for h := hook.ClientConnect; h <= hook.MessageDropped; h++ {
 		specs = append(specs, hook.Spec{Name: h.Name(v)})
@@ -111,15 +113,15 @@ func everything(v hook.Version) []hook.Spec {
 
 // loadedResponse returns the hooks for a response to OnProviderLoaded, and false if nothing is known.
 func (t *hookTable) loadedResponse(v hook.Version) ([]hook.Spec, bool) {
-	m := &t.versions[t.rules.loadedAs(v)]
-	configured := hook.Configured(v, t.rules.specs)
-	specs, _ := hook.Merge(v, []hook.Answer{{Specs: m.merged}, {Specs: configured}})
-	return specs, m.known || len(configured) > 0
+	reg := &t.versions[t.rules.loadedAs(v)]
+	configured := hook.Configured(v, t.rules.configuredHooks)
+	specs, _ := hook.Merge(v, []hook.Answer{{Specs: reg.merged}, {Specs: configured}})
+	return specs, reg.known || len(configured) > 0
 }
 
-// nodeAnswered records the hooks for a response to EMQX. The node gets those of them that it knows.
-func (t *hookTable) nodeAnswered(n *node, specs []hook.Spec, providers []*provider) {
-	n.answeredAt, n.sent, n.unregistered = time.Now(), n.broker.Known(specs), t.unregistered(t.rules.loadedAs(n.version), providers)
+// recordResponse records that a node is being sent specs, less the hooks that its EMQX release does not know.
+func (t *hookTable) recordResponse(n *node, specs []hook.Spec, providers []*provider) {
+	n.answeredAt, n.sentHooks, n.unregistered = time.Now(), n.broker.Known(specs), t.withUnknownHooks(t.rules.loadedAs(n.version), providers)
 	if len(n.unregistered) > 0 {
 		t.log.add(slog.LevelWarn, "an EMQX node is loading its hooks before all hook servers have registered theirs; it will not call the missing hooks",
 			"node", n.broker.Node, "endpoints", addresses(n.unregistered))
@@ -133,36 +135,36 @@ func (t *hookTable) answeredElsewhere(n *node, l Load) {
 	current := n.broker.Known(specs)
 	isLatest := n.hooks != HooksMissing && l.At.After(n.answeredAt)
 	if isLatest && l.List == hook.IDOf(current) {
-		n.sent = current
+		n.sentHooks = current
 		t.setLatestResponse(n.version, specs)
 	}
 }
 
 func (t *hookTable) setLatestResponse(v hook.Version, specs []hook.Spec) {
-	t.versions[v].answered, t.versions[v].sent = true, specs
+	t.versions[v].hasLastSent, t.versions[v].lastSent = true, specs
 	t.stateChanged()
 	t.reportDrift()
 }
 
-// forgetLatestResponse stops assuming that the nodes whose hooks are unknown have those that this process sent last.
+// forgetLatestResponse clears lastSent, which driftOf would otherwise assume for every node whose list is unknown.
 func (t *hookTable) forgetLatestResponse(v hook.Version) {
-	t.versions[v].answered, t.versions[v].sent = false, nil
+	t.versions[v].hasLastSent, t.versions[v].lastSent = false, nil
 	t.stateChanged()
 }
 
-// unregistered returns the providers whose hooks are unknown: from themselves, the state file and the configuration.
-func (t *hookTable) unregistered(v hook.Version, providers []*provider) []*provider {
-	if t.versions[v].restored || len(t.rules.specs) > 0 {
+// withUnknownHooks returns the providers that have not registered their hooks, or nil if saved or configured hooks stand in for them.
+func (t *hookTable) withUnknownHooks(v hook.Version, providers []*provider) []*provider {
+	if t.versions[v].restored || len(t.rules.configuredHooks) > 0 {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(providers), func(p *provider) bool { return p.serves(v) })
 }
 
-// hooksOf returns the state of a node's hooks, with the reason, for the status.
-func (t *hookTable) hooksOf(n *node) (NodeHooks, string) {
+// hookStateOf returns the state of a node's hooks, with the reason, for the status.
+func (t *hookTable) hookStateOf(n *node) (NodeHooks, string) {
 	if n.hooks != HooksMissing && len(n.unregistered) > 0 {
-		as := t.rules.loadedAs(n.version)
-		silent := slices.DeleteFunc(slices.Clone(n.unregistered), func(p *provider) bool { return p.removed || p.serves(as) })
+		version := t.rules.loadedAs(n.version)
+		silent := slices.DeleteFunc(slices.Clone(n.unregistered), func(p *provider) bool { return p.removed || p.serves(version) })
 		if len(silent) > 0 {
 			return HooksPartial, "the node loaded its hooks before these hook servers had registered theirs: " + addresses(silent)
 		}
@@ -178,21 +180,21 @@ func addresses(providers []*provider) string {
 	return strings.Join(all, ", ")
 }
 
-// driftOf compares the hooks that a node was told with those registered now.
+// driftOf compares the hooks that a node has loaded with those registered now.
 func (t *hookTable) driftOf(n *node) hook.Drift {
-	// A node that is only remembered may be gone for good, and would then never load the current hooks.
+	// A node that is known only from the saved state may be gone for good, so its own list would show drift for ever.
 	onlyRemembered := n.answeredAt.IsZero() && n.hooks != HooksLoaded
-	sent, answered := n.sent, true
+	sent, sentKnown := n.sentHooks, true
 	if onlyRemembered || len(sent) == 0 {
-		sent, answered = t.versions[n.version].sent, t.versions[n.version].answered
+		sent, sentKnown = t.versions[n.version].lastSent, t.versions[n.version].hasLastSent
 	}
-	m := &t.versions[t.rules.loadedAs(n.version)]
-	if n.hooks == HooksMissing || !answered || !m.known {
+	reg := &t.versions[t.rules.loadedAs(n.version)]
+	if n.hooks == HooksMissing || !sentKnown || !reg.known {
 		return hook.Drift{}
 	}
-	d := hook.Compare(n.broker.Known(sent), n.broker.Known(m.merged))
-	if !m.complete {
-		d.Unserved = nil // perhaps by a provider that has not responded
+	d := hook.Compare(n.broker.Known(sent), n.broker.Known(reg.merged))
+	if !reg.complete {
+		d.Unserved = nil // A provider that has not responded may still register them.
 	}
 	return d
 }
@@ -201,21 +203,21 @@ func (t *hookTable) driftOf(n *node) hook.Drift {
 func (t *hookTable) reportDrift() {
 	var texts [hook.V3 + 1]string
 	for _, n := range t.nodes.shown() {
-		if text := names(t.driftOf(n).Unknown); text != "" && !strings.Contains(texts[n.version], text) {
+		if text := hookNames(t.driftOf(n).Unknown); text != "" && !strings.Contains(texts[n.version], text) {
 			texts[n.version] += text + " at " + n.broker.Node + "; "
 		}
 	}
 	for v := range texts {
-		m := &t.versions[v]
-		if texts[v] != m.loggedDrift && texts[v] != "" {
+		reg := &t.versions[v]
+		if texts[v] != reg.loggedDrift && texts[v] != "" {
 			t.log.add(slog.LevelWarn, "providers registered hooks that EMQX does not know of: disable and enable the exhook there",
 				"hooks", strings.TrimSuffix(texts[v], "; "), "caution", "a node admits every client while its exhook is disabled")
 		}
-		m.loggedDrift = texts[v]
+		reg.loggedDrift = texts[v]
 	}
 }
 
-func names(specs []hook.Spec) string {
+func hookNames(specs []hook.Spec) string {
 	var all []string
 	for _, s := range specs {
 		text := s.Name
@@ -253,12 +255,12 @@ func (t *hookTable) observations() (all []Observation, checks clientChecks) {
 				continue
 			}
 			o := Observation{
-				Node: name, Cluster: n.broker.Cluster, Source: n.source, At: n.since, HooksKnown: known,
+				Node: name, Cluster: n.broker.Cluster, Source: n.source, At: n.observedAt, HooksKnown: known,
 				ChecksClients: authenticates || authorizes, OnlyAuthorizes: authorizes && !authenticates,
 				Missing: n.hooks == HooksMissing && n.problem != answerLost, Unloaded: n.problem == unloadedHooks, Stopped: n.stopped,
-				Load: Load{At: n.answeredAt.Round(0), List: hook.IDOf(n.sent)}, CurrentList: hook.IDOf(n.broker.Known(specs)),
+				Load: Load{At: n.answeredAt.Round(0), List: hook.IDOf(n.sentHooks)}, CurrentList: hook.IDOf(n.broker.Known(specs)),
 			}
-			if state, _ := t.hooksOf(n); state != HooksPartial {
+			if state, _ := t.hookStateOf(n); state != HooksPartial {
 				o.LoadedAt = n.answeredAt
 			}
 			all = append(all, o)
@@ -271,14 +273,14 @@ func (t *hookTable) observations() (all []Observation, checks clientChecks) {
 func (t *hookTable) state() hook.State {
 	s := hook.State{Versions: make(map[hook.Version]hook.Answers)}
 	for v := hook.V1; v <= hook.V3; v++ {
-		if m := &t.versions[v]; m.known || m.answered {
-			s.Versions[v] = hook.Answers{Merged: m.merged, Known: m.sent}
+		if reg := &t.versions[v]; reg.known || reg.hasLastSent {
+			s.Versions[v] = hook.Answers{Merged: reg.merged, Known: reg.lastSent}
 		}
 	}
 	for _, n := range t.nodes.all {
 		saved := n.saved()
-		if !slices.EqualFunc(n.sent, t.versions[n.version].sent, sameSpec) {
-			saved.Hooks = n.sent
+		if !slices.EqualFunc(n.sentHooks, t.versions[n.version].lastSent, sameSpec) {
+			saved.Hooks = n.sentHooks
 		}
 		s.Nodes.Put(saved)
 	}
@@ -291,28 +293,28 @@ func (t *hookTable) restore(versions map[hook.Version]hook.Answers) {
 		if v < hook.V1 || v > hook.V3 {
 			continue
 		}
-		m := &t.versions[v]
-		if !m.known && len(a.Merged) > 0 {
-			m.known, m.restored, m.merged = true, true, a.Merged
+		reg := &t.versions[v]
+		if !reg.known && len(a.Merged) > 0 {
+			reg.known, reg.restored, reg.merged = true, true, a.Merged
 		}
-		if !m.answered && len(a.Known) > 0 {
-			m.answered, m.sent = true, a.Known
+		if !reg.hasLastSent && len(a.Known) > 0 {
+			reg.hasLastSent, reg.lastSent = true, a.Known
 		}
 	}
 	t.assumeInterests()
 }
 
-// restoreSent uses the saved hooks of the nodes that have not loaded theirs in this process. A node that lacks a hook must stay reported
-// when another one loads it.
+// restoreSent restores the saved list of each node that has not loaded its hooks through this process. With only the latest list, a node's
+// drift would vanish as soon as another node loaded the current hooks.
 func (t *hookTable) restoreSent(s hook.State) {
 	for _, saved := range s.Nodes.All() {
 		n := t.nodes.byName[saved.Version][saved.Broker.Node]
 		if n == nil || !n.answeredAt.IsZero() || n.hooks == HooksMissing {
 			continue
 		}
-		n.sent = saved.Hooks
-		if len(n.sent) == 0 {
-			n.sent = s.Versions[n.version].Known
+		n.sentHooks = saved.Hooks
+		if len(n.sentHooks) == 0 {
+			n.sentHooks = s.Versions[n.version].Known
 		}
 	}
 }

@@ -32,8 +32,8 @@ func (s *versionState) needsRecheck(now, recheckedAt time.Time, h hook.Hook, sen
 	return !s.rechecked[h] || confirmedAgo >= confirmationTime
 }
 
-// checkVersion learns from a provider's status about its version, and starts a recheck if one is needed. It reports whether the call may
-// have been sent in the wrong version, in which case no handler has seen it.
+// checkVersion records what the status of a call shows about the provider's version, and starts a recheck if one is needed. It reports
+// whether the call may have been sent in the wrong version, in which case no handler has seen it.
 func (l *loader) checkVersion(now time.Time, p *provider, need *requirements, sentAs hook.Version, code codes.Code) (mayBeWrong bool) {
 	if code == codes.OK {
 		p.versions.succeededAt[sentAs] = now
@@ -50,7 +50,7 @@ func (l *loader) checkVersion(now time.Time, p *provider, need *requirements, se
 		l.recheck(p)
 	}
 	// Rechecks are rate-limited, and another call may have started one. So what counts is whether OnProviderLoaded is in flight.
-	if p.loadState(need.node) != asked {
+	if p.loadState(need.node) != loadInFlight {
 		return false
 	}
 	p.versions.rechecked[need.hook] = true
@@ -59,7 +59,7 @@ func (l *loader) checkVersion(now time.Time, p *provider, need *requirements, se
 
 // awaitVersionCheck queues a call until the provider's version is known. The call fails if the queue is full.
 func (d *dispatcher) awaitVersionCheck(c *call, check versionCheck) {
-	c.versionCheck, c.rechecking = check, true
+	c.versionCheck, c.awaitsRecheck = check, true
 	if !d.enqueue(c) {
 		d.fail(c, c.code, c.text)
 	}
@@ -69,12 +69,12 @@ func (d *dispatcher) awaitVersionCheck(c *call, check versionCheck) {
 func (d *dispatcher) resumeAfterVersionCheck(q *callQueue, c *call) bool {
 	p := c.versionCheck.provider
 	connected := p.ready && !p.removed
-	if connected && p.loadState(c.node) == asked {
+	if connected && p.loadState(c.node) == loadInFlight {
 		return false
 	}
-	confirmed := connected && p.loadState(c.node) == answered && p.versions.calledAs(c.version) == c.versionCheck.sentAs
+	confirmed := connected && p.loadState(c.node) == loadSucceeded && p.versions.calledAs(c.version) == c.versionCheck.sentAs
 	q.remove(c)
-	c.versionCheck, c.rechecking = versionCheck{}, false
+	c.versionCheck, c.awaitsRecheck = versionCheck{}, false
 	switch {
 	case !confirmed:
 		d.send(c)

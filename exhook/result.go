@@ -14,7 +14,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// result is what the end of an attempt tells about the provider.
+// result is the classified outcome of one attempt to call a provider. It decides how the attempt affects the provider's health.
 type result struct {
 	kind         resultKind
 	fromProvider bool // The status came from the provider, not from the relay.
@@ -29,7 +29,7 @@ type resultKind uint8
 const (
 	// resultInconclusive says nothing about the provider, for example because the attempt was cancelled or never processed.
 	resultInconclusive resultKind = iota
-	// resultOK is a response that the client can have.
+	// resultOK is a valid response, which can be passed to the client.
 	resultOK
 	// resultRejected is an error status about the request, such as INVALID_ARGUMENT. It shows that the provider works.
 	resultRejected
@@ -43,8 +43,8 @@ const (
 // failed reports whether the provider has failed, even if that is tolerated.
 func (res result) failed() bool { return res.kind == resultFailed || res.kind == resultTolerated }
 
-// redacted returns the result without tokens and without what the request says about a client, for logs.
-// Texts of other services are removed.
+// redacted returns the result for logs, without configured tokens and the request's values in its text. If the call is not a hook, the
+// request cannot be parsed, so the provider's text is removed entirely.
 func (res result) redacted(r *rules, m hook.Method, request []byte) result {
 	switch {
 	case res.kind == resultOK || res.text == "":
@@ -61,13 +61,14 @@ func (d *dispatcher) classify(c *call, p *provider, o *grpcrelay.Outcome) result
 	res := result{kind: resultInconclusive, code: o.Code, text: o.Text, fromProvider: o.FromProvider}
 	switch {
 	case o.Cancelled && c.won:
-		// The other attempt was answered first. That is to be expected if it was also sent first.
+		// The call was hedged, and the other attempt has won. That counts against p only if p got the call first.
 		overtaken := o.Took > c.winnerTook && o.Took >= c.hedgeAfter
 		if overtaken && !p.responsive() {
 			res.kind = resultFailed
 		}
 		res.code, res.text = codes.DeadlineExceeded, "a hedged call to another hook server was answered first"
-	case o.FromProvider && o.Code == codes.DeadlineExceeded && c.waited: // The provider's timer for the deadline may be ahead of the relay's.
+	case o.FromProvider && o.Code == codes.DeadlineExceeded && c.wasQueued:
+		// The provider's deadline timer may fire before the relay's, although the call has spent its time in the queue.
 		res.kind = c.classifyTimeout(o.Took)
 	case !o.FromProvider && (o.Code == codes.DeadlineExceeded || o.Cancelled && c.timedOut):
 		res.kind = c.classifyTimeout(o.Took)
@@ -77,8 +78,8 @@ func (d *dispatcher) classify(c *call, p *provider, o *grpcrelay.Outcome) result
 	case o.Code == codes.OK:
 		res.kind = resultOK
 		if c.hook != hook.None {
-			if why := d.invalidResponse(c, p, o); why != "" {
-				res = result{kind: resultFailed, code: codes.Unavailable, text: why}
+			if problem := d.invalidResponse(c, p, o); problem != "" {
+				res = result{kind: resultFailed, code: codes.Unavailable, text: problem}
 			}
 		}
 	case o.Provider.Closed() && !o.FromProvider, o.Unprocessed:
@@ -96,7 +97,7 @@ func (d *dispatcher) classify(c *call, p *provider, o *grpcrelay.Outcome) result
 	return res
 }
 
-// attributeFailure notes in a result whether the load or a single client may have caused the failure. Neither should eject a provider.
+// attributeFailure notes in a result whether overload or a single client may have caused the failure. Neither should eject a provider.
 func (d *dispatcher) attributeFailure(c *call, p *provider, res *result, took time.Duration) {
 	switch {
 	case d.providers.merelyBusy(p, c.hook, res.code, took):
@@ -108,7 +109,7 @@ func (d *dispatcher) attributeFailure(c *call, p *provider, res *result, took ti
 	}
 }
 
-// isProviderFailure reports whether a status tells of trouble at the provider, not of the request.
+// isProviderFailure reports whether a status blames the provider rather than the request.
 func isProviderFailure(c codes.Code) bool {
 	switch c {
 	case codes.Unavailable, codes.ResourceExhausted, codes.Internal, codes.Unknown, codes.DeadlineExceeded:
@@ -121,7 +122,7 @@ func isProviderFailure(c codes.Code) bool {
 // isHandlerError reports whether gRPC libraries use a status for an exception in a handler.
 func isHandlerError(c codes.Code) bool { return c == codes.Unknown || c == codes.Internal }
 
-// minBlameTime is how long a provider must have had to be blamed for not responding.
+// minBlameTime is the minimum duration of an attempt for its timeout to count against the provider.
 const minBlameTime = 500 * time.Millisecond
 
 // classifyTimeout blames the provider for a timeout only if its attempt had most of the call's time. Otherwise the deadline was too short,
@@ -133,7 +134,8 @@ func (c *call) classifyTimeout(took time.Duration) resultKind {
 	return resultInconclusive
 }
 
-// invalidResponse returns why EMQX must not get a response. EMQX takes a response without a value for IGNORE, so that is only logged.
+// invalidResponse returns why a response must not be passed to EMQX, or "" if it may be. A response without a value is passed on, with one
+// warning, because EMQX treats it as IGNORE.
 func (d *dispatcher) invalidResponse(c *call, p *provider, o *grpcrelay.Outcome) string {
 	if o.Compressed {
 		return "the hook server's response is compressed, which EMQX cannot read"
@@ -144,32 +146,32 @@ func (d *dispatcher) invalidResponse(c *call, p *provider, o *grpcrelay.Outcome)
 		return ""
 	case err != hook.ErrNoValue:
 		return "the provider's answer is wrong: " + err.Error()
-	case !p.valueless[c.hook]:
-		p.valueless[c.hook] = true
+	case !p.loggedNoValue[c.hook]:
+		p.loggedNoValue[c.hook] = true
 		d.log.add(slog.LevelWarn, "a hook server responded without a value, which EMQX treats as IGNORE", "endpoint", p.addr, "hook", c.hook.String())
 	}
 	return ""
 }
 
-// fail responds to a call that no provider answered.
+// fail responds to a call that no provider answered. A hook gets its fallback (Hooks.OnFailure) if it has one, or else an error status.
 func (d *dispatcher) fail(c *call, code codes.Code, text string) {
 	if c.hook == hook.None || c.rpc.Answered() {
 		c.rpc.Fail(code, text)
 		return
 	}
 	d.stats.fallbacks[c.hook].Add(1)
-	if code == codes.DeadlineExceeded && c.waited {
-		d.waiting[c.priority].markOld()
+	if code == codes.DeadlineExceeded && c.wasQueued {
+		d.waiting[c.priority].switchToNewestFirst()
 		d.lateLogins.expired(c.key, c.hook)
 	}
 	request := c.rpc.Message()
 	if c.truncated != nil {
 		request = c.truncated
 	}
-	// EMQX 4.3 publishes denied messages as well, so it needs the payload.
-	whole := c.method.Version == hook.V1 && (c.node == nil || !strings.HasPrefix(c.node.broker.Version, "4.4"))
-	answer, ok := hook.AppendFallback(d.scratch[:0], c.hook, d.rules.onFailure[c.hook], request, whole)
-	if whole && c.truncated != nil && c.hook == hook.MessagePublish {
+	// EMQX 4.3 ignores a denial and publishes the message in the response, so that message needs its payload.
+	needsPayload := c.method.Version == hook.V1 && (c.node == nil || !strings.HasPrefix(c.node.broker.Version, "4.4"))
+	answer, ok := hook.AppendFallback(d.scratch[:0], c.hook, d.rules.onFailure[c.hook], request, needsPayload)
+	if needsPayload && c.truncated != nil && c.hook == hook.MessagePublish {
 		ok = false // the payload was not kept
 	}
 	if !ok {
@@ -187,17 +189,17 @@ func (d *dispatcher) fail(c *call, code codes.Code, text string) {
 
 const maxScratch = 64 << 10
 
-// record reports the end of an attempt to the pool and to the status.
+// record updates the provider's counters and health with the result of an attempt, and ends the attempt's lease.
 func (p *provider) record(h hook.Hook, res result, took time.Duration, lease *balancer.Lease) {
-	row := &p.consecutive[h]
+	inRow := &p.failuresInRow[h]
 	switch res.kind {
 	case resultInconclusive:
 		lease.Done(balancer.Broken)
 	case resultTolerated:
-		p.failures++
+		p.failedCalls++
 		lease.Done(balancer.Broken)
 	case resultOK, resultRejected:
-		*row = 0
+		*inRow = 0
 		if h != hook.None { // other calls may be long streams
 			p.latency = movingAverage(p.latency, took)
 			lease.Answered(took)
@@ -205,19 +207,21 @@ func (p *provider) record(h hook.Hook, res result, took time.Duration, lease *ba
 		}
 		lease.Done(balancer.Served)
 	case resultFailed:
-		p.failures++
-		if *row < maxConsecutive {
-			*row++
+		p.failedCalls++
+		if *inRow < maxConsecutive {
+			*inRow++
 		}
-		// Timeouts take so long that few fit into the pool's FailTimeout, and each of them may refuse a device.
-		hangs := *row == maxConsecutive && res.code == codes.DeadlineExceeded && took >= minBlameTime
+		// A provider that hangs is ejected directly, because timeouts take so long that few fit into the pool's FailTimeout, and each of
+		// them may refuse a device.
+		hangs := *inRow == maxConsecutive && res.code == codes.DeadlineExceeded && took >= minBlameTime
 		if h != hook.None && (hangs || p.trial.includes(took)) {
 			p.trial.begin()
 			lease.Eject(failure{res.code, res.text})
 			return
 		}
-		// A single kind of request that a provider cannot handle must not eject it, however often it comes.
-		if (res.fromProvider && res.code != codes.Unavailable || res.code == codes.DeadlineExceeded) && *row < maxConsecutive {
+		// A single kind of request that a provider cannot handle must not eject it, so such failures count only if they come in a row.
+		mayDependOnRequest := res.fromProvider && res.code != codes.Unavailable || res.code == codes.DeadlineExceeded
+		if mayDependOnRequest && *inRow < maxConsecutive {
 			lease.Done(balancer.Broken)
 			return
 		}
@@ -232,10 +236,10 @@ func (p *provider) record(h hook.Hook, res result, took time.Duration, lease *ba
 	}
 }
 
-// maxConsecutive is how many failures in a row of one hook count against a provider.
+// maxConsecutive is the number of failures in a row, of one hook, from which every further failure counts against a provider.
 const maxConsecutive = 3
 
-// failure is an error for operators. Its text is only made when it is read.
+// failure is a gRPC status as an error for operators. It is formatted only when needed.
 type failure struct {
 	code codes.Code
 	text string
@@ -267,17 +271,18 @@ func printable(text string) string {
 type callFailure struct {
 	method string
 	failure
-	count  int // since it was last logged
-	logged time.Time
+	count    int // since it was last logged
+	loggedAt time.Time
 }
 
-// recordFailure keeps the failure for the status and logs one a minute. EMQX's own log names neither the provider nor, for most hooks, the reason.
+// recordFailure keeps the failure for the status, and logs at most one per minute and provider. EMQX's own log names neither the provider
+// nor, for most hooks, the reason.
 func (s *providerSet) recordFailure(p *provider, method string, res result) {
 	f := &p.lastFailure
 	f.method, f.failure = method, failure{res.code, res.text}
 	f.count++
-	if now := time.Now(); now.Sub(f.logged) >= time.Minute {
+	if now := time.Now(); now.Sub(f.loggedAt) >= time.Minute {
 		s.log.add(slog.LevelWarn, "a call to a hook server failed", "endpoint", p.addr, "method", method, "reason", f.Error(), "failed", f.count)
-		f.count, f.logged = 0, now
+		f.count, f.loggedAt = 0, now
 	}
 }

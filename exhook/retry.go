@@ -8,19 +8,19 @@ import (
 )
 
 const (
-	// maxUnprocessed is how often a call is sent again because it was not processed. It ends the loop with a provider that takes no call
-	// on any connection. It is high because a burst needs many connections if the provider takes only a few calls on each.
+	// maxUnprocessed limits the resends of a call that no provider has processed, in case a provider refuses every call on every
+	// connection. It is high because a burst needs many connections if the provider takes only a few calls on each.
 	maxUnprocessed = 64
-	// maxOutages is how often a call is sent again because of an outage. The request itself may be what crashes providers.
+	// maxOutages limits the resends of a call because of an outage. The request itself may be what crashes providers.
 	maxOutages = 3
-	// maxDeliveries is how often an acknowledged notification may fail while others succeed.
+	// maxDeliveries limits the failed attempts of a notification (an early-acknowledged call) outside an outage.
 	maxDeliveries = 3
 )
 
-// sends counts how often a call was sent. A send adds one to counted, and [retry] takes that back if the send is free.
+// sends counts how often a call was sent. Each send increments counted, and [retry] undoes that if the send does not use up a retry.
 type sends struct {
 	counted     int  // The sends that use up Settings.Retries, including a hedge.
-	unprocessed int  // The free sends that no provider has processed.
+	unprocessed int  // The uncounted sends that no provider has processed.
 	outages     int  // How often the call has started again because of an outage.
 	repeatable  bool // The hook is idempotent, or no provider has processed the latest send.
 }
@@ -36,7 +36,7 @@ const (
 	causeUnsent                     // The provider has not processed the call, because the connection was ending or the version was wrong.
 	causeOverBudget                 // There was no memory for the response.
 	causeUnimplemented              // The provider does not implement a method that is not a hook.
-	causeOutage                     // The providers are away; see recheck.go, and outage.go for acknowledged notifications.
+	causeOutage                     // The providers have an outage; see recheck.go, and outage.go for notifications.
 )
 
 func causeOf(h hook.Hook, o *grpcrelay.Outcome, res *result) cause {
@@ -87,9 +87,9 @@ func retry(s sends, f failedSend) (sends, retryDecision) {
 		}
 		worthwhile := unprocessed || transient(f.code)
 		return s, retryDecision{again: worthwhile && s.counted < maxDeliveries, avoid: !unprocessed}
-	case f.cause == causeUnimplemented: // The provider is avoided by all calls of the method.
+	case f.cause == causeUnimplemented: // avoid is not needed, because markUnimplemented excludes the provider for this method.
 		return s, retryDecision{again: f.replaceable}
-	case f.cause == causeOutage: // The call starts again. It may have to find out for each provider that it is away.
+	case f.cause == causeOutage: // The call gets its retries back. It may discover the outage once at each provider.
 		s.counted = 0
 		s.outages++
 		return s, retryDecision{again: s.repeatable && s.outages <= maxOutages+f.providers}
@@ -110,7 +110,7 @@ func retry(s sends, f failedSend) (sends, retryDecision) {
 		s.counted--
 		s.outages++
 		return s, retryDecision{again: s.counted <= f.retries}
-	case f.failedTrial: // The client must not pay for the trial.
+	case f.failedTrial: // Testing an ejected provider must not cost the client a retry.
 		s.counted--
 		return s, retryDecision{again: true, avoid: true}
 	}

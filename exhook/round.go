@@ -2,32 +2,33 @@ package exhook
 
 import "time"
 
-// round collects the samples for one adjustment of a [limit].
+// round collects the calls that a provider has finished, for one adjustment of its concurrency [limit]. A call's delay is its time beyond
+// the provider's [baseline]. Its load is the number of hook calls in flight when it was sent.
 type round struct {
-	began      time.Time
-	calls      int
-	totalLoad  int
-	totalTime  time.Duration
-	minDelay   time.Duration
-	minAllowed time.Duration
-	decisive   int // The calls whose response EMQX acts on.
-	lost       int // Those of them that have expired.
-	minTime    time.Duration
+	began            time.Time
+	calls            int
+	totalLoad        int
+	totalTime        time.Duration
+	minDelay         time.Duration
+	minAllowed       time.Duration // The shortest timeout of a call.
+	decidingCalls    int           // The calls whose response EMQX acts on.
+	expiredCalls     int           // Those of them that have expired.
+	leastDelayedTime time.Duration // The duration of the call with minDelay.
 }
 
 const (
-	// A round needs so many calls that one of them is likely to be quick, and so much time that a short stall does not delay them all.
+	// A round needs enough calls that one of them is likely to be quick, and enough time that a short stall does not delay them all.
 	roundCalls = 12
 	roundTime  = 100 * time.Millisecond
-	// A small limit lets few calls pass, so a shorter round must do to correct it.
-	urgentRoundCalls = 3
-	urgentRoundTime  = time.Second
-	// Calls expire in clusters, so a round in which some have expired needs this time to show their share.
-	harmTime = time.Second
+	// An enforced limit may let few calls pass, so after enforcedRoundTime fewer calls are enough.
+	enforcedRoundCalls = 3
+	enforcedRoundTime  = time.Second
+	// Calls expire in clusters, so a round in which some have expired lasts at least this long to measure their proportion.
+	expiryRoundTime = time.Second
 
-	// queueTime is the delay at a provider that is tolerated. A login meets it up to five times.
-	queueTime    = 250 * time.Millisecond
-	minQueueTime = 50 * time.Millisecond
+	// toleratedDelay is the normal value of [measurement.tolerance]. Each of a login's up to five calls may be delayed that much.
+	toleratedDelay    = 250 * time.Millisecond
+	minToleratedDelay = 50 * time.Millisecond
 )
 
 func (r *round) add(now time.Time, s sample, delay time.Duration) {
@@ -38,74 +39,75 @@ func (r *round) add(now time.Time, s sample, delay time.Duration) {
 	r.totalLoad += s.load
 	r.totalTime += s.took
 	if delay <= r.minDelay {
-		r.minDelay, r.minTime = delay, s.took
+		r.minDelay, r.leastDelayedTime = delay, s.took
 	}
 	r.minAllowed = min(r.minAllowed, s.allowed)
 	if classOf(s.hook) == notifying {
 		return
 	}
-	r.decisive++
+	r.decidingCalls++
 	if s.expired {
-		r.lost++
+		r.expiredCalls++
 	}
 }
 
-func (r *round) complete(now time.Time, urgent bool) bool {
+func (r *round) complete(now time.Time, enforced bool) bool {
 	age := now.Sub(r.began)
-	if urgent && age >= urgentRoundTime {
-		return r.calls >= urgentRoundCalls
+	if enforced && age >= enforcedRoundTime {
+		return r.calls >= enforcedRoundCalls
 	}
-	if r.lost > 0 && age < harmTime {
+	if r.expiredCalls > 0 && age < expiryRoundTime {
 		return false
 	}
 	if r.calls < roundCalls || age < roundTime {
 		return false
 	}
-	return urgent || age >= r.measure().workTime()/2 // Slow calls vary more.
+	return enforced || age >= r.measure().workTime()/2 // Slow calls vary more, and so need a longer round.
 }
 
 func (r *round) measure() measurement {
 	return measurement{
-		began:   r.began,
-		load:    float64(r.totalLoad) / float64(r.calls),
-		took:    max(r.totalTime/time.Duration(r.calls), time.Millisecond),
-		delay:   max(r.minDelay, 0),
-		allowed: r.minAllowed,
-		harmful: 2*r.lost > r.decisive,
-		spread:  r.totalTime/time.Duration(r.calls) - r.minTime,
+		began:       r.began,
+		load:        float64(r.totalLoad) / float64(r.calls),
+		took:        max(r.totalTime/time.Duration(r.calls), time.Millisecond),
+		delay:       max(r.minDelay, 0),
+		allowed:     r.minAllowed,
+		mostExpired: 2*r.expiredCalls > r.decidingCalls,
+		spread:      r.totalTime/time.Duration(r.calls) - r.leastDelayedTime,
 	}
 }
 
 // measurement is the result of a round.
 type measurement struct {
-	began   time.Time
-	load    float64       // The average number of calls in flight.
-	took    time.Duration // The average time of a call.
-	delay   time.Duration // The part of that time which every call has lost.
-	allowed time.Duration // The time that a call may take.
-	harmful bool          // Most of the calls whose response EMQX acts on have expired.
-	spread  time.Duration // How much longer the average call took than the one with the least delay.
+	began       time.Time
+	load        float64       // The average number of calls in flight.
+	took        time.Duration // The average duration of a call.
+	delay       time.Duration // The smallest delay, which is taken as the queueing time.
+	allowed     time.Duration // The shortest timeout of a call.
+	mostExpired bool          // Most of the calls whose response EMQX acts on have expired.
+	spread      time.Duration // How much longer the average call took than the one with the least delay.
 }
 
 // workTime is the average time of a call without the queue.
 func (m measurement) workTime() time.Duration { return m.took - m.delay }
 
-// tolerance is the longest delay that is not congestion. Slow calls vary more, but half of the time that they can spare must remain.
+// tolerance is the longest delay that does not count as congestion. It is higher for slow or widely varying calls. It is capped at half of
+// the time between workTime and the timeout, or at minToleratedDelay if that is more.
 func (m measurement) tolerance() time.Duration {
 	spare := m.allowed - m.workTime()
-	return min(max(queueTime, m.workTime()/2, m.spread*3/2), max(spare/2, minQueueTime))
+	return min(max(toleratedDelay, m.workTime()/2, m.spread*3/2), max(spare/2, minToleratedDelay))
 }
 
-// relievedTime is the time of a call that a reduced limit aims at. For slow calls it is less than workTime. That corrects a base time which
-// was measured while other processes kept a queue at the provider.
-func (m measurement) relievedTime() time.Duration {
-	return m.workTime()*7/8 + min(queueTime, m.tolerance())/2
+// targetTime is the call duration that a reduced limit aims at. It uses only 7/8 of workTime, so for slow calls it is less than workTime.
+// That corrects a baseline which was measured while other processes kept a queue at the provider.
+func (m measurement) targetTime() time.Duration {
+	return m.workTime()*7/8 + min(toleratedDelay, m.tolerance())/2
 }
 
-// loadFor returns the load at which calls would take the given time, if the provider completes as many as now (Little's law).
+// loadFor returns the load at which calls would take the given time, at the current throughput (Little's law).
 func (m measurement) loadFor(took time.Duration) float64 {
 	return m.load * float64(took) / float64(m.took)
 }
 
-// rate returns the calls that the provider completes in a second.
+// rate returns the throughput in calls per second.
 func (m measurement) rate() float64 { return m.loadFor(time.Second) }

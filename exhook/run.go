@@ -19,7 +19,7 @@ func (u *Upstream) Run(ctx context.Context) {
 	finished := make(chan struct{})
 	writing.Go(func() { u.log.run(finished) })
 	writing.Go(func() { u.stateFile.run(finished) })
-	u.loadState()
+	u.restoreState()
 
 	pacer, changed := u.providers.pacer, u.providers.pool.Changed()
 	u.do(u.tick)
@@ -46,51 +46,53 @@ func (u *Upstream) Run(ctx context.Context) {
 	writing.Wait()
 }
 
-// tick runs every 100 ms after a call or a change, and until everything is settled. Otherwise it runs rarely.
+// tick does the periodic work: it connects providers, runs retries and timeouts, and publishes the status. It runs every 100 ms after a
+// call or a change until the upstream is settled, and otherwise at [beat.IdleInterval].
 func (u *Upstream) tick() {
 	now := time.Now()
 	u.group.LimitMessages(u.rules.maxMessage)
 	u.providers.syncEndpoints(now, len(u.nodes.slots))
 	u.providers.syncDrains()
 	for _, p := range u.providers.all {
-		full := p.hookCalls >= p.limit.size // Calls then need not wait, if other providers take them.
-		p.limit.tick(now, full || u.dispatcher.hooksWait())
+		full := p.hookCalls >= p.limit.size // The limit is then at work even without a queue, by diverting calls to other providers.
+		p.limit.tick(now, full || u.dispatcher.hasQueuedHooks())
 		u.loader.sendUnloads(p, now)
 		if u.providers.maintain(p, now) {
-			u.loader.loadAll(p, now) // repeats those that have failed
+			u.loader.loadAll(p, now) // Retries each OnProviderLoaded that has failed.
 			u.loader.beginTrial(p)
 		}
 	}
 	if !u.providers.stopping {
 		u.nodes.tick(now)
 	}
-	u.loader.checkLoading()
+	u.loader.answerReadyLoads()
 	u.notifications.tick(now)
 	u.dispatcher.expireForHandover()
 	u.dispatcher.longLogins = u.providers.hasLongLogins()
 	u.dispatcher.lateLogins.tick(now)
 	u.saveState()
-	u.publish(now)
+	u.publishStatus(now)
 	u.dispatcher.sendWaiting(true)
 	if !u.settled() {
 		u.providers.pacer.RequestTick()
 	}
 }
 
-// settled reports whether nothing waits for a time to come.
+// settled reports whether ticks may slow down: there are no calls or notifications, every provider has answered OnProviderLoaded, and no
+// node's connection is being watched (see node.loadConn).
 func (u *Upstream) settled() bool {
 	return u.dispatcher.calls == 0 && u.notifications.length == 0 &&
 		!slices.ContainsFunc(u.status.Load().Providers, func(p ProviderStatus) bool { return !p.Loaded }) &&
-		!slices.ContainsFunc(u.nodes.all, func(n *node) bool { return n.client != nil })
+		!slices.ContainsFunc(u.nodes.all, func(n *node) bool { return n.loadConn != nil })
 }
 
 // stop closes the connections and opens no more.
 func (u *Upstream) stop() {
 	u.notifications.dropAll()
 	u.providers.close()
-	u.notifications.releaseAll() // after those in flight have ended
+	u.notifications.releaseAll() // Only now, because close ends the notifications in flight.
 	u.saveState()
-	u.publish(time.Now())
+	u.publishStatus(time.Now())
 }
 
 // dial opens a connection and hands it to the loop.
@@ -115,10 +117,10 @@ func (u *Upstream) dial(ctx context.Context, d dialRequest) {
 	}
 }
 
-// loadState uses the state of the previous process, or else the state file.
-func (u *Upstream) loadState() {
-	if data := u.inherited; data != nil {
-		u.inherited = nil
+// restoreState restores the hooks and EMQX nodes from the previous process, or else from the state file.
+func (u *Upstream) restoreState() {
+	if data := u.inheritedState; data != nil {
+		u.inheritedState = nil
 		if state, err := hook.ParseState(data); err == nil {
 			u.do(func() { u.applyState(state) })
 			return
@@ -135,8 +137,8 @@ func (u *Upstream) loadState() {
 	u.do(func() { u.applyState(state) })
 }
 
-// applyState uses a saved state where nothing newer is known. The previous process may have handled hooks in an upstream that
-// balances plain calls here, and so has no use for its state.
+// applyState applies a saved state where nothing newer is known. The state is ignored if the upstream handled hooks in the previous
+// process, but no longer does.
 func (u *Upstream) applyState(s hook.State) {
 	if !u.hooksAware {
 		return
@@ -157,8 +159,8 @@ func (u *Upstream) saveState() {
 	}
 }
 
-// Deliver waits until no acknowledged notification waits for a provider; some may still be in flight. Calls are served
-// meanwhile. It returns ctx's error if that ends earlier.
+// Deliver waits until every notification (an early-acknowledged call) has been sent; some may still be in flight. Calls are served
+// meanwhile. It returns ctx's error if ctx ends first.
 func (u *Upstream) Deliver(ctx context.Context) error {
 	if u.await(ctx, u.notifications.allSent) {
 		return nil
@@ -166,11 +168,11 @@ func (u *Upstream) Deliver(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// Backlog returns the number of acknowledged notifications that are not delivered yet, and how long they have waited without any delivery.
+// Backlog returns the number of undelivered notifications, and for how long their delivery has made no progress.
 func (u *Upstream) Backlog() (notifications int, stall time.Duration) {
 	notifications, _ = query(context.Background(), u, func() int {
 		if !u.notifications.idle() {
-			stall = time.Since(u.notifications.progressed)
+			stall = time.Since(u.notifications.progressedAt)
 		}
 		return u.notifications.length
 	})

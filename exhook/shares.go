@@ -2,47 +2,48 @@ package exhook
 
 import "github.com/mqedge/mqedge/balancer"
 
-// A share may exceed the limit that mqedge has found. But it cannot exceed a provider's places, which its streams, its MaxConnections and
-// Limits set. So the priorities that are below their share get the free places first, before the first queue has taken them all.
+// Each queue of calls is guaranteed a share of a provider's calls in flight ([priority.share]), so that higher priorities cannot starve it.
+// A share may exceed the provider's automatic [limit], but not its fixed capacity, which HTTP/2 streams, MaxConnections and [Limits] set.
+// So when capacity is scarce, the queues below their share are served first, before the top queue uses it up.
 
-// places is how many calls a provider can have in flight, and how many more it can take.
-type places struct{ all, free int }
+// capacity is how many calls a provider can have in flight, and how many more it can take.
+type capacity struct{ total, free int }
 
-func (p places) within(bound, used int) places {
-	return places{all: min(p.all, bound), free: min(p.free, bound-used)}
+func (p capacity) cappedBy(bound, used int) capacity {
+	return capacity{total: min(p.total, bound), free: min(p.free, bound-used)}
 }
 
-// places returns those of a provider that is ready, for a class of calls.
-func (s *providerSet) places(p *provider, c class) places {
-	room := places{all: p.conn.InFlight() + p.conn.FreeStreams(), free: p.conn.FreeStreams()}
+// capacity returns the fixed capacity of a ready provider for a class of calls.
+func (s *providerSet) capacity(p *provider, c class) capacity {
+	fixed := capacity{total: p.conn.InFlight() + p.conn.FreeStreams(), free: p.conn.FreeStreams()}
 	if p.maxCalls > 0 {
-		room = room.within(p.maxCalls, p.inFlight())
+		fixed = fixed.cappedBy(p.maxCalls, p.inFlight())
 	}
 	if c != general {
-		room = room.within(s.rules.limits[c], p.calls[c])
+		fixed = fixed.cappedBy(s.rules.maxInFlight[c], p.byClass[c])
 	}
-	return room
+	return fixed
 }
 
-// owesShare reports whether a provider has fewer calls of a priority than their share, and free places that the waiting calls could use up.
-func (s *providerSet) owesShare(p *provider, to priority, waiting int) bool {
+// belowShare reports whether a priority has less than its share at a provider whose free capacity the waiting calls could use up.
+func (s *providerSet) belowShare(p *provider, prio priority, waiting int) bool {
 	if !p.ready {
 		return false
 	}
-	room := s.places(p, to.class())
+	usable := s.capacity(p, prio.class())
 	if p.limit.enforced {
-		room.all = min(room.all, p.limit.size)
+		usable.total = min(usable.total, p.limit.size)
 	}
-	contested := room.free > 0 && room.free <= waiting
-	return contested && p.byAccount[to.account()] < to.share(room.all)
+	contested := usable.free > 0 && usable.free <= waiting
+	return contested && p.byShareGroup[prio.shareGroup()] < prio.share(usable.total)
 }
 
-// sendShares sends the calls that providers owe to their priorities. The accounts take turns, because a provider with few places cannot
-// hold all shares at once.
+// sendShares sends queued calls of the priorities that are below their share. It serves the share groups round-robin, because a provider
+// with little capacity cannot hold all shares at once.
 func (d *dispatcher) sendShares() {
 	for misses := 0; misses < int(priorities) && d.waitingCalls() > 0; {
-		d.shareTurn = (d.shareTurn + 1) % priorities
-		if d.sendShare(d.shareTurn) {
+		d.lastShareGroup = (d.lastShareGroup + 1) % priorities
+		if d.sendForGroup(d.lastShareGroup) {
 			misses = 0
 		} else {
 			misses++
@@ -50,27 +51,27 @@ func (d *dispatcher) sendShares() {
 	}
 }
 
-// sendShare reports whether it has taken a call from one of the queues of an account.
-func (d *dispatcher) sendShare(account priority) bool {
+// sendForGroup sends one call from the queues of a share group, and reports whether it has done so.
+func (d *dispatcher) sendForGroup(group priority) bool {
 	for _, p := range order(d.longLogins) {
-		if p.account() == account && d.sendOwed(p) {
+		if p.shareGroup() == group && d.sendForShare(p) {
 			return true
 		}
 	}
 	return false
 }
 
-// sendOwed offers the next call of a priority to the providers that owe it a share, and reports whether one of them has got it.
-func (d *dispatcher) sendOwed(to priority) bool {
-	if to == priorityAcknowledged {
-		return d.notifications.sendOwed(d.waitingCalls())
+// sendForShare sends the next call of a priority to a provider at which that priority is below its share. It reports success.
+func (d *dispatcher) sendForShare(prio priority) bool {
+	if prio == priorityAcknowledged {
+		return d.notifications.sendForShare(d.waitingCalls())
 	}
-	q := &d.waiting[to]
+	q := &d.waiting[prio]
 	c := q.head()
-	if c == nil || c.rechecking {
+	if c == nil || c.awaitsRecheck {
 		return false
 	}
-	p, lease, state := d.providers.pickOwing(&c.requirements, d.waitingCalls())
+	p, lease, state := d.providers.pickForShare(&c.requirements, d.waitingCalls())
 	if state != available {
 		return false
 	}
@@ -78,13 +79,13 @@ func (d *dispatcher) sendOwed(to priority) bool {
 	return true
 }
 
-// sendOwed is like [dispatcher.sendOwed], for the next acknowledged notification.
-func (ns *notificationQueue) sendOwed(waiting int) bool {
+// sendForShare is like [dispatcher.sendForShare], for the next early-acknowledged notification.
+func (ns *notificationQueue) sendForShare(waiting int) bool {
 	q := ns.ready.first
 	if q == nil || ns.hold.applies(q.key) {
 		return false
 	}
-	p, lease, state := ns.providers.pickOwing(&q.first.requirements, waiting)
+	p, lease, state := ns.providers.pickForShare(&q.first.requirements, waiting)
 	if state != available {
 		return false
 	}
@@ -96,9 +97,9 @@ func (ns *notificationQueue) sendOwed(waiting int) bool {
 	return sent
 }
 
-// pickOwing is like pick, but providers that do not owe the call's share count as busy.
-func (s *providerSet) pickOwing(need *requirements, waiting int) (*provider, balancer.Lease, availability) {
+// pickForShare is like pick, but a provider counts as busy unless belowShare is true for it.
+func (s *providerSet) pickForShare(need *requirements, waiting int) (*provider, balancer.Lease, availability) {
 	claim := *need
-	claim.rivals = waiting
+	claim.competingCalls = waiting
 	return s.pick(&claim, true)
 }

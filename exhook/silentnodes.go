@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A node sends no OnProviderUnloaded when it crashes, and may send it to another process when it stops. Only its silence then shows that
-// it is gone. If it still runs, its next call adds it again, but does not tell which hooks it has.
+// An EMQX node sends no OnProviderUnloaded when it crashes, and may send it to another process when it stops. So nodes that make no calls
+// are eventually forgotten. If such a node still runs, its next call adds it again, but its list of hooks is then unknown.
 
 const (
 	// maxSilence is how long a node is remembered without a call.
@@ -16,28 +16,28 @@ const (
 	saveCallsEvery = time.Hour
 )
 
-// silentSince returns when the node last loaded or called its hooks. The state files of older versions do not have that time.
+// silentSince returns when the node last loaded or called its hooks. Older state files lack that time, so addedAt stands in.
 func (n *node) silentSince() time.Time {
-	if n.since.IsZero() {
+	if n.observedAt.IsZero() {
 		return n.addedAt
 	}
-	return n.since
+	return n.observedAt
 }
 
 // saveLastCalls keeps the state file current enough that a busy node does not seem silent after a restart.
 func (r *nodeRegistry) saveLastCalls() {
-	outdated := slices.ContainsFunc(r.all, func(n *node) bool { return n.since.Sub(n.savedSince) > saveCallsEvery })
+	outdated := slices.ContainsFunc(r.all, func(n *node) bool { return n.observedAt.Sub(n.savedObservedAt) > saveCallsEvery })
 	if !outdated {
 		return
 	}
 	for _, n := range r.all {
-		n.savedSince = n.since
+		n.savedObservedAt = n.observedAt
 	}
 	r.stateChanged()
 }
 
 // forgetSilent drops the nodes that have made no call for maxSilence. A node that lacks its hooks stays, because it cannot call them. So
-// does the last one with hooks, because providers register theirs only in response to a node's OnProviderLoaded.
+// does the most recently active node with hooks, because providers register their hooks only in response to a node's OnProviderLoaded.
 func (r *nodeRegistry) forgetSilent(now time.Time) {
 	withHooks := slices.DeleteFunc(slices.Clone(r.all), func(n *node) bool { return n.hooks == HooksMissing })
 	if len(withHooks) == 0 {
@@ -45,7 +45,7 @@ func (r *nodeRegistry) forgetSilent(now time.Time) {
 	}
 	last := slices.MaxFunc(withHooks, func(a, b *node) int { return a.silentSince().Compare(b.silentSince()) })
 	for _, n := range withHooks {
-		isSilent := n.asking == nil && now.Sub(n.silentSince()) > maxSilence
+		isSilent := n.loadCall == nil && now.Sub(n.silentSince()) > maxSilence
 		if isSilent && n != last {
 			r.log.add(slog.LevelInfo, "forgetting an EMQX node that has made no call for a week", "node", n.broker.Node)
 			r.drop(n)

@@ -5,12 +5,12 @@ import "time"
 // StallTime is how long calls must wait without any progress until [Status].Stalled is set.
 const StallTime = 30 * time.Second
 
-// stall notices that calls wait while none begins or ends at any provider, as when streams fill max_connections. It does not use the age
-// of the oldest call, because callers may give up after a few seconds and try again.
+// stall detects that calls are queued while no call begins or ends at any provider, as when streams fill max_connections. The age of the
+// oldest call would not show that, because clients may give up after a few seconds and retry.
 type stall struct {
-	sent                uint64
+	sent                uint64 // With inFlight, the totals over all providers at the latest progress.
 	inFlight            int
-	firstWait, lastWait time.Time // When calls were seen to wait since the latest progress.
+	firstWait, lastWait time.Time // When queued calls were first and last seen since then.
 }
 
 // observe takes each new status, and reports whether the upstream is stalled.

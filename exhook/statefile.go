@@ -23,7 +23,7 @@ type unsavedState struct {
 	state hook.State
 }
 
-// save replaces what is to be written. Without a file it ends the attempts to write one that is no longer configured.
+// save schedules a write, which replaces any pending one. If file is "", it only cancels the pending write and its retries.
 func (w *stateWriter) save(file string, state hook.State) {
 	w.unsaved.Store(&unsavedState{file, state})
 	beat.Wake(w.wake)
@@ -32,7 +32,7 @@ func (w *stateWriter) save(file string, state hook.State) {
 // run writes at most once a second, and a last time when finished is closed.
 func (w *stateWriter) run(finished <-chan struct{}) {
 	var pause <-chan time.Time
-	failed := ""
+	lastError := ""
 	write := func() {
 		s := w.unsaved.Swap(nil)
 		if s == nil {
@@ -46,11 +46,11 @@ func (w *stateWriter) run(finished <-chan struct{}) {
 		text := ""
 		if w.problem.Set(err) != nil {
 			w.unsaved.CompareAndSwap(nil, s) // The state may not change again for months, so try again after the pause.
-			if text = err.Error(); text != failed {
+			if text = err.Error(); text != lastError {
 				w.log.write(slog.LevelError, text)
 			}
 		}
-		failed = text
+		lastError = text
 	}
 	for {
 		select {

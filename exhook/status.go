@@ -11,21 +11,22 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// Status is an upstream as people and machines read it, at most 100 ms old. It must not be changed. Its lists are never nil.
+// Status is a snapshot of an upstream for the API and the metrics. It is refreshed every 100 ms unless the upstream is idle. It must not be
+// changed. Its lists are never nil, except Unserved. A provider is a gRPC server, and it registers the hooks that it wants to get.
 type Status struct {
 	Name         string           `json:"-"`
-	Providers    []ProviderStatus `json:"-"`             // the API has each with its endpoint
-	Nodes        []NodeStatus     `json:"nodes"`         // that call
-	Hooks        []HookStatus     `json:"hooks"`         // that were called, or that providers registered
-	Drift        []DriftStatus    `json:"drift"`         // where EMQX was told of other hooks than providers register now
+	Providers    []ProviderStatus `json:"-"`             // The API shows each provider with its endpoint.
+	Nodes        []NodeStatus     `json:"nodes"`         // The EMQX nodes that call this upstream.
+	Hooks        []HookStatus     `json:"hooks"`         // The hooks that were called or registered.
+	Drift        []DriftStatus    `json:"drift"`         // The nodes whose loaded hooks differ from the registered ones.
 	Waiting      int              `json:"waiting"`       // calls that wait for a provider
-	EarlyWaiting int              `json:"early_waiting"` // notifications that are answered and not delivered yet
+	EarlyWaiting int              `json:"early_waiting"` // calls that are acknowledged early and not delivered yet
 	Queues       []QueueStatus    `json:"queues"`        // by priority; a large early_ack queue is measured once a second
 
-	Relay grpcrelay.Stats `json:"-"` // what was wrong with connections and calls of clients
+	Relay grpcrelay.Stats `json:"-"` // Counts of refused calls and of clients' protocol errors.
 	// Stalled is true if calls have waited for [StallTime], and none has begun or ended at a provider meanwhile.
 	Stalled bool `json:"-"`
-	// Unserved has the configured deciding hooks that no provider registers. It may be nil.
+	// Unserved has the configured hooks whose response EMQX acts on, but that no provider registers.
 	Unserved []hook.Hook `json:"-"`
 
 	expiredOthers uint64
@@ -35,23 +36,22 @@ type Status struct {
 	checks        clientChecks
 }
 
-// ProviderStatus is one provider.
 type ProviderStatus struct {
 	Address   string   `json:"-"`
 	Connected bool     `json:"connected"`
 	Loaded    bool     `json:"loaded"` // it has answered OnProviderLoaded of all nodes
-	Nodes     []string `json:"nodes"`  // whose OnProviderLoaded it has answered
-	Hooks     []string `json:"hooks"`  // that it registered
+	Nodes     []string `json:"nodes"`  // The nodes whose OnProviderLoaded it has answered.
+	Hooks     []string `json:"hooks"`  // The hooks that it has registered.
 	InFlight  int      `json:"in_flight"`
 	Limit     int      `json:"limit"` // The limit for hook calls in flight. It is 0 unless the provider is overloaded.
 	Calls     uint64   `json:"calls"`
 	Failures  uint64   `json:"failures"`
-	Seconds   float64  `json:"seconds"`    // what its answers take, averaged over the latest
-	Reason    string   `json:"reason"`     // why it gets no calls, or not all; beside what the pool says
-	LastError string   `json:"last_error"` // the latest call that it failed, and what it said
+	Seconds   float64  `json:"seconds"`    // The moving average of its response time for hooks.
+	Reason    string   `json:"reason"`     // Why it gets no calls or only some, apart from its state in the pool.
+	LastError string   `json:"last_error"` // The method and status of its latest failed call.
 
-	Since time.Time `json:"-"` // of the present state of Connected
-	// ConnectError is the error of the failed connection that Reason describes, in the words of the pool, or "".
+	Since time.Time `json:"-"` // When Connected last changed.
+	// ConnectError is why it is not connected, formatted by [balancer.Describe], or "".
 	ConnectError string `json:"-"`
 	// LacksService is true if it responds to a node's OnProviderLoaded with UNIMPLEMENTED or 404.
 	LacksService bool `json:"-"`
@@ -59,13 +59,12 @@ type ProviderStatus struct {
 	specs [hook.V3 + 1][]hook.Spec // what Hooks describes, by version
 }
 
-// NodeStatus is one EMQX node.
 type NodeStatus struct {
 	Node     string `json:"name"`
 	Version  string `json:"version"`
 	Cluster  string `json:"cluster"`
-	Protocol string `json:"protocol"`  // the package of its calls
-	CalledAs string `json:"called_as"` // the package in which providers get them
+	Protocol string `json:"protocol"`  // The ExHook version of its calls, such as "emqx.exhook.v2".
+	CalledAs string `json:"called_as"` // The version in which providers get those calls.
 	Calls    uint64 `json:"calls"`
 
 	Hooks  NodeHooks `json:"hooks"`
@@ -79,7 +78,6 @@ type DriftStatus struct {
 	Unserved []string `json:"unserved"` // no provider wants them: they get the neutral answer
 }
 
-// Status describes the upstream.
 func (u *Upstream) Status() *Status {
 	s := *u.status.Load()
 	s.Hooks = u.stats.hooks(s.Providers)
@@ -91,8 +89,8 @@ func newStatus(name string) *Status {
 	return &Status{Name: name, Providers: []ProviderStatus{}, Nodes: []NodeStatus{}, Drift: []DriftStatus{}, Queues: []QueueStatus{}}
 }
 
-// publish replaces the status.
-func (u *Upstream) publish(now time.Time) {
+// publishStatus builds a new snapshot for other goroutines. It runs in the event loop.
+func (u *Upstream) publishStatus(now time.Time) {
 	s, nodes := newStatus(u.name), u.nodes.shown()
 	if u.group != nil { // A call can arrive, and change a node's hooks, before the first event of Run.
 		s.Relay = u.group.Stats()
@@ -103,20 +101,20 @@ func (u *Upstream) publish(now time.Time) {
 	s.Queues = u.dispatcher.queues(s.backlog.QueueStatus)
 	s.observations, s.checks = u.hooks.observations()
 	s.callsByLabel = u.nodes.labels.update(now, nodes)
-	loading := slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return !n.unloadedAt.IsZero() })
+	notUnloaded := slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return !n.unloadedAt.IsZero() })
 	for _, p := range u.providers.all {
-		status := p.status(loading, now)
-		status.addReason(u.providers.standbyReason(p, loading))
+		status := p.status(notUnloaded, now)
+		status.addReason(u.providers.standbyReason(p, notUnloaded))
 		s.Providers = append(s.Providers, status)
 	}
 	for _, n := range nodes {
-		hooks, why := u.hooks.hooksOf(n)
+		hooks, reason := u.hooks.hookStateOf(n)
 		s.Nodes = append(s.Nodes, NodeStatus{
 			Node: n.broker.Node, Version: n.broker.Version, Cluster: n.broker.Cluster, Protocol: n.version.String(),
-			CalledAs: u.providers.versionInUse(n).String(), Calls: n.calls.Load(), Hooks: hooks, Reason: why,
+			CalledAs: u.providers.versionInUse(n).String(), Calls: n.calls.Load(), Hooks: hooks, Reason: reason,
 		})
 		if d := u.hooks.driftOf(n); len(d.Unknown)+len(d.Unserved) > 0 {
-			s.Drift = append(s.Drift, DriftStatus{n.broker.Node, described(d.Unknown), described(d.Unserved)})
+			s.Drift = append(s.Drift, DriftStatus{n.broker.Node, describeHooks(d.Unknown), describeHooks(d.Unserved)})
 		}
 	}
 	s.Unserved = u.hooks.unserved(nodes)
@@ -126,8 +124,8 @@ func (u *Upstream) publish(now time.Time) {
 
 func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 	s := ProviderStatus{
-		Address: p.addr, Connected: p.ready, InFlight: p.inFlight(), Calls: p.total, Failures: p.failures, Seconds: p.latency.Seconds(),
-		Nodes: []string{}, Hooks: []string{}, Reason: p.reason(now), Since: p.since,
+		Address: p.addr, Connected: p.ready, InFlight: p.inFlight(), Calls: p.totalCalls, Failures: p.failedCalls, Seconds: p.latency.Seconds(),
+		Nodes: []string{}, Hooks: []string{}, Reason: p.reason(now), Since: p.readyChangedAt,
 	}
 	if p.limit.enforced {
 		s.Limit = p.limit.size
@@ -139,13 +137,13 @@ func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 		s.ConnectError = balancer.Describe(p.err)
 	}
 	for _, n := range nodes {
-		at := p.loads[n.slot]
-		if at.state == answered {
+		nodeLoad := p.loads[n.slot]
+		if nodeLoad.state == loadSucceeded {
 			s.Nodes = append(s.Nodes, n.broker.Node)
 		}
-		s.addReason(at.problem)
-		s.LacksService = s.LacksService || at.denied
-		if at.state == asked {
+		s.addReason(nodeLoad.problem)
+		s.LacksService = s.LacksService || nodeLoad.lacksVersion
+		if nodeLoad.state == loadInFlight {
 			s.addReason(waitsForLoaded)
 		}
 	}
@@ -153,7 +151,7 @@ func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 	for v := hook.V1; v <= hook.V3; v++ {
 		if p.serves(v) {
 			s.specs[v] = p.specs[v]
-			for _, name := range described(p.specs[v]) {
+			for _, name := range describeHooks(p.specs[v]) {
 				if text := p.versions.calledAs(v).String() + " " + name; !slices.Contains(s.Hooks, text) {
 					s.Hooks = append(s.Hooks, text)
 				}
@@ -163,8 +161,7 @@ func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 	return s
 }
 
-// addReason adds a text to the reason unless that has it already, because most nodes have the same trouble with a provider. The text may
-// be empty.
+// addReason appends text, which may be empty, to Reason. It skips duplicates, because most nodes have the same trouble with a provider.
 func (p *ProviderStatus) addReason(text string) {
 	switch {
 	case p.Reason == "":
@@ -176,7 +173,7 @@ func (p *ProviderStatus) addReason(text string) {
 
 const waitsForLoaded = "has not answered OnProviderLoaded yet"
 
-// reason returns why a provider has no connection.
+// reason returns why a provider is not connected, or the progress of its [trial], or "".
 func (p *provider) reason(now time.Time) string {
 	switch {
 	case p.ready:
@@ -193,7 +190,7 @@ func (p *provider) reason(now time.Time) string {
 	return "not connected yet"
 }
 
-func described(specs []hook.Spec) []string {
+func describeHooks(specs []hook.Spec) []string {
 	all := make([]string, 0, len(specs))
 	for _, s := range specs {
 		text := s.Name

@@ -7,9 +7,9 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// A substitute is a provider that has only the version that is compatible with a node's own; see versions.go. It works like a backup
-// server: it gets only the calls that no provider of the node's own version can take. That is decided for each call, so there is no moment
-// at which a whole pool switches. A substitute's hooks are kept under the node's version, where calls look them up.
+// A substitute is a provider that lacks an EMQX node's version of ExHook, but has the compatible one (v2 for v3, or the reverse); see
+// versions.go. It works like a backup server: it gets only the calls that no provider of the node's own version can take. That is decided
+// for each call, so a pool never switches as a whole. A substitute's hooks are kept under the node's version, where calls look them up.
 
 // implements reports whether the provider takes the calls of a version without conversion.
 func (p *provider) implements(v hook.Version) bool { return p.serves(v) && !p.versions.isSubstitute(v) }
@@ -30,8 +30,8 @@ func (s *providerSet) onStandby(p *provider, need *requirements) bool {
 // a new connection after GOAWAY, is no reason to send calls to a substitute.
 func (s *providerSet) inServiceFor(p *provider, n *node) bool {
 	state := p.lastLoadState(n)
-	resuming := (p.ready || p.renewing) && state <= asked && p.reconnecting(waitTime) == busy
-	return (state == answered || resuming) && s.pool.InUse(p.id)
+	resuming := (p.ready || p.renewing) && state <= loadInFlight && p.availabilityWhileUnready(shortWait) == busy
+	return (state == loadSucceeded || resuming) && s.pool.InUse(p.id)
 }
 
 // versionInUse returns the version in which providers get the calls of a node. If both are in use, it is the node's own.
@@ -44,7 +44,7 @@ func (s *providerSet) versionInUse(n *node) hook.Version {
 	return v.Compatible()
 }
 
-// standbyReason tells the status why a substitute gets few calls or none. It is "" for other providers.
+// standbyReason explains, for the status, why a substitute gets few calls or none. It is "" for other providers.
 func (s *providerSet) standbyReason(p *provider, nodes []*node) string {
 	for _, n := range nodes {
 		isBackup := p.versions.isSubstitute(n.version) && s.hooks.versions[n.version].implemented
@@ -68,8 +68,8 @@ func (p *provider) hooksFor(v hook.Version) []hook.Spec {
 // logSubstituteOnlyHooks warns once about each hook that only substitutes have registered in a pool with both versions. Those providers may
 // be meant for another cluster, and yet they get every call of that hook.
 func (t *hookTable) logSubstituteOnlyHooks(v hook.Version, providers []*provider) {
-	m := &t.versions[v]
-	if !m.implemented {
+	reg := &t.versions[v]
+	if !reg.implemented {
 		return
 	}
 	var own, substitutes []hook.Answer
@@ -81,16 +81,16 @@ func (t *hookTable) logSubstituteOnlyHooks(v hook.Version, providers []*provider
 		}
 	}
 	if len(substitutes) == 0 {
-		m.loggedSubstituteOnly = nil
+		reg.loggedSubstituteOnly = nil
 		return
 	}
 	ownHooks, _ := hook.Merge(v, own)
 	substituteHooks, _ := hook.Merge(v, substitutes)
 	substituteOnly := hook.Compare(ownHooks, substituteHooks).Unknown
-	for _, name := range described(hook.Compare(m.loggedSubstituteOnly, substituteOnly).Unknown) {
+	for _, name := range describeHooks(hook.Compare(reg.loggedSubstituteOnly, substituteOnly).Unknown) {
 		t.log.add(slog.LevelWarn, "EMQX nodes get a hook that only hook servers of another protocol version have registered",
 			"hook", name, "protocol", v.String(), "called_as", v.Compatible().String(),
 			"advice", "if those servers are for another cluster, give each cluster its own upstream")
 	}
-	m.loggedSubstituteOnly = substituteOnly
+	reg.loggedSubstituteOnly = substituteOnly
 }

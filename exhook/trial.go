@@ -19,11 +19,11 @@ import (
 //  2. It answers idempotent hooks, one at a time. If it fails or is slow, another provider answers the client.
 //  3. It answers any hooks, one at a time.
 //
-// A single failure ejects it again. The limits do not apply to calls that no other provider can take.
+// A single failure ejects it again. These restrictions do not apply to calls that no other provider can take.
 type trial struct {
 	active   bool
 	began    time.Time
-	answered int // calls
+	answered int
 }
 
 const (
@@ -31,7 +31,7 @@ const (
 	trialCalls           = 10 // The calls of steps 2 and 3 together.
 	// maxIdempotentWait ends step 2 if too few clients log in or are authorized.
 	maxIdempotentWait = 10 * time.Second
-	// minTrialHedge is how long a provider on trial has for an idempotent hook, in addition to twice its usual time.
+	// minTrialHedge plus twice the provider's latency is the time after which an idempotent hook is also sent to a second provider.
 	minTrialHedge = 200 * time.Millisecond
 )
 
@@ -57,9 +57,9 @@ func (t *trial) reason() string {
 	return fmt.Sprintf("on trial after an ejection: %d of %d calls answered", t.answered, trialCalls)
 }
 
-// beginTrial takes the first step if the pool offers it, which it does at most once per fail_timeout.
+// beginTrial runs step 1 if the pool says that a trial is due, which happens at most once per fail_timeout.
 func (l *loader) beginTrial(p *provider) {
-	if l.rules.Hooks == nil || p.repeating != nil || p.conn.FreeStreams() == 0 {
+	if l.rules.Hooks == nil || p.trialNode != nil || p.conn.FreeStreams() == 0 {
 		return
 	}
 	lease, due := l.providers.pool.TakeTrial(p.id)
@@ -73,9 +73,9 @@ func (l *loader) beginTrial(p *provider) {
 		return
 	}
 	n := l.nodes.all[at]
-	p.repeating = n
+	p.trialNode = n
 	err := l.call(p, n, hook.ProviderLoaded, n.request, func(r grpcrelay.Response) {
-		p.repeating = nil
+		p.trialNode = nil
 		p.releaseUnload(n)
 		p.trial.begin()
 		if r.Code == codes.OK || r.Code == codes.Unimplemented {
@@ -85,7 +85,7 @@ func (l *loader) beginTrial(p *provider) {
 		lease.DoneError(balancer.Refused, fmt.Errorf("OnProviderLoaded: %w", failure{r.Code, r.Text}))
 	})
 	if err != nil {
-		p.repeating = nil
+		p.trialNode = nil
 		lease.Done(balancer.Broken)
 	}
 }
@@ -101,6 +101,7 @@ func (p *provider) trialAdmits(need *requirements) bool {
 	case idempotent(need.hook) || t.answered >= idempotentTrialCalls || time.Since(t.began) > maxIdempotentWait:
 		return true
 	}
+	// A provider without idempotent hooks skips step 2.
 	return !slices.ContainsFunc(p.specs[need.version], func(s hook.Spec) bool {
 		h, _ := hook.Named(need.version, s.Name)
 		return idempotent(h)

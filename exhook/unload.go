@@ -9,7 +9,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// unload is an OnProviderUnloaded that EMQX has a response to, on its way to one provider.
+// unload is an OnProviderUnloaded that mqedge has already answered, and has yet to deliver to one provider.
 //
 // A provider handles calls concurrently, so sending them in order is not enough. The unload waits for the response to the
 // node's previous OnProviderLoaded, and the next OnProviderLoaded waits for the response to the unload.
@@ -21,9 +21,9 @@ type unload struct {
 	inFlight bool
 }
 
-// unloadedCalled handles OnProviderUnloaded of EMQX. The response must not wait for any provider: a stopping node has removed
-// its hooks by now, and accepts every password until it has the response.
-func (l *loader) unloadedCalled(rpc *grpcrelay.Call, m hook.Method, name []byte) {
+// handleProviderUnloaded answers EMQX at once, and then forwards the call to the providers that know the node. The response must not wait:
+// a stopping node has removed its hooks by now, and accepts every password until it has the response.
+func (l *loader) handleProviderUnloaded(rpc *grpcrelay.Call, m hook.Method, name []byte) {
 	request := slices.Clone(rpc.Message())
 	n := l.nodes.find(m.Version, name)
 	if n == nil { // it loaded its hooks before this process started
@@ -42,47 +42,47 @@ func (l *loader) unloadedCalled(rpc *grpcrelay.Call, m hook.Method, name []byte)
 	l.log.add(slog.LevelInfo, "an EMQX node is unloading its hooks", "node", n.broker.Node)
 	for _, p := range l.providers.all {
 		// A provider that is reconnecting may have got OnProviderLoaded on its previous connection.
-		knowsNode := p.loads[n.slot].state != notAsked || !p.ready && p.serves(l.rules.loadedAs(n.version))
+		knowsNode := p.loads[n.slot].state != loadNotSent || !p.ready && p.serves(l.rules.loadedAs(n.version))
 		if !knowsNode || p.unloads[n.broker.Node] != nil {
 			continue
 		}
 		if p.unloads == nil {
 			p.unloads = make(map[string]*unload)
 		}
-		held := p.loads[n.slot].state == asked || p.repeating == n
-		p.unloads[n.broker.Node] = &unload{node: n, request: request, expires: now.Add(unloadedFor), held: held}
+		held := p.loads[n.slot].state == loadInFlight || p.trialNode == n
+		p.unloads[n.broker.Node] = &unload{node: n, request: request, expires: now.Add(unloadWait), held: held}
 		l.sendUnloads(p, now)
 	}
 }
 
 // releaseUnload is called when the node's OnProviderLoaded has ended at the provider.
 func (p *provider) releaseUnload(n *node) {
-	if o := p.unloads[n.broker.Node]; o != nil {
-		o.held = false
+	if u := p.unloads[n.broker.Node]; u != nil {
+		u.held = false
 	}
 }
 
-// sendUnloads sends each OnProviderUnloaded whose turn has come, and drops those that have waited too long for the provider.
+// sendUnloads sends each OnProviderUnloaded that is not held, and drops those that have waited too long for the provider.
 func (l *loader) sendUnloads(p *provider, now time.Time) {
-	for name, o := range p.unloads {
+	for name, u := range p.unloads {
 		switch {
-		case o.inFlight:
-		case now.After(o.expires):
+		case u.inFlight:
+		case now.After(u.expires):
 			delete(p.unloads, name)
 			l.log.add(slog.LevelWarn, "cannot deliver OnProviderUnloaded to a hook server", "endpoint", p.addr, "node", name)
-		case p.ready && !o.held:
-			l.sendUnload(p, name, o)
+		case p.ready && !u.held:
+			l.sendUnload(p, name, u)
 		}
 	}
 }
 
-func (l *loader) sendUnload(p *provider, name string, o *unload) {
-	if o.node.slot >= 0 {
-		p.loads[o.node.slot] = load{}
+func (l *loader) sendUnload(p *provider, name string, u *unload) {
+	if u.node.slot >= 0 {
+		p.loads[u.node.slot] = load{}
 	}
-	o.inFlight = true
-	err := l.call(p, o.node, hook.ProviderUnloaded, o.request, func(r grpcrelay.Response) {
-		if o.inFlight = false; r.Unprocessed {
+	u.inFlight = true
+	err := l.call(p, u.node, hook.ProviderUnloaded, u.request, func(r grpcrelay.Response) {
+		if u.inFlight = false; r.Unprocessed {
 			return // the next tick sends it again
 		}
 		delete(p.unloads, name)
@@ -91,7 +91,7 @@ func (l *loader) sendUnload(p *provider, name string, o *unload) {
 		}
 	})
 	if err != nil {
-		o.inFlight = false
+		u.inFlight = false
 	}
 }
 

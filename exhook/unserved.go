@@ -6,8 +6,8 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// unserved returns the configured deciding hooks that no provider registers. It returns nothing until all providers have registered,
-// because the last one may register any hook. Topics are not compared.
+// unserved returns the hooks in Hooks.Configured whose response EMQX acts on, but that no provider registers. It returns nil until all
+// providers have registered, because the last one may register any hook. Topics are not compared.
 func (t *hookTable) unserved(nodes []*node) []hook.Hook {
 	var registered, listed []hook.Hook
 	for _, n := range nodes {
@@ -16,7 +16,7 @@ func (t *hookTable) unserved(nodes []*node) []hook.Hook {
 			return nil
 		}
 		registered = append(registered, decidingHooks(n, m.merged)...)
-		listed = append(listed, decidingHooks(n, t.rules.specs)...)
+		listed = append(listed, decidingHooks(n, t.rules.configuredHooks)...)
 	}
 	slices.Sort(listed)
 	return slices.DeleteFunc(slices.Compact(listed), func(h hook.Hook) bool { return slices.Contains(registered, h) })

@@ -15,17 +15,17 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// Upstream sends the calls of one grpcrelay group to the endpoints of one pool. It connects the parts that do the work, and brings
-// other goroutines into their loop. Its exported methods may be called from any goroutine, but not from within the group.
+// Upstream balances gRPC calls across the endpoints of one pool. Its parts do the work, as events of one [grpcrelay.Group] in an event
+// loop. Except for NodesOf and AdoptNodes, its exported methods may be called from any goroutine, but not from within the group.
 type Upstream struct {
-	name       string
-	hooksAware bool
-	loop       Loop
-	budget     *budget.Budget
-	observed   func() // see Options.Observed
-	inherited  []byte // state of the previous process; used by Run only
+	name           string
+	hooksAware     bool
+	loop           Loop
+	budget         *budget.Budget
+	observed       func() // see Options.Observed
+	inheritedState []byte // Options.State; used by Run only
 
-	// These belong to the loop. A part knows only those before it.
+	// These belong to the loop. Each part refers only to the parts above it.
 	group         *grpcrelay.Group // nil before Run
 	rules         *rules
 	nodes         *nodeRegistry
@@ -51,7 +51,7 @@ func New(o Options, loop Loop) *Upstream {
 	r := newRules(o.Settings)
 	log := &eventLog{logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), upstream: o.Name, pool: o.Pool, lines: make(chan logLine, 256)}
 	u := &Upstream{
-		name: o.Name, hooksAware: o.Hooks != nil, loop: loop, budget: cmp.Or(o.Budget, budget.New()), observed: o.Observed, inherited: o.State,
+		name: o.Name, hooksAware: o.Hooks != nil, loop: loop, budget: cmp.Or(o.Budget, budget.New()), observed: o.Observed, inheritedState: o.State,
 		rules: r, log: log, stateFile: &stateWriter{log: log, wake: make(chan struct{}, 1)},
 	}
 	changed := func() { u.stateChanged = true }
@@ -66,7 +66,7 @@ func New(o Options, loop Loop) *Upstream {
 	u.nodes.missedLoad = u.hooks.forgetLatestResponse
 	u.loader = &loader{
 		rules: r, log: log, nodes: u.nodes, hooks: u.hooks, providers: u.providers,
-		loading: make(map[*grpcrelay.Call]*loading),
+		pending: make(map[*grpcrelay.Call]*pendingLoad),
 	}
 	u.notifications = &notificationQueue{
 		rules: r, stats: &u.stats, nodes: u.nodes, providers: u.providers, loader: u.loader,
@@ -86,8 +86,9 @@ func New(o Options, loop Loop) *Upstream {
 
 // Relay returns the options for the group of this upstream. Unset options may be added.
 func (u *Upstream) Relay() grpcrelay.Options {
-	// EMQX 4.3 to 5.0 overlook a trailers-only response, and wait for their whole timeout. Their calls can reach any upstream.
-	o := grpcrelay.Options{Handler: u.dispatcher, Margin: margin, Budget: u.budget, Essential: isEssential, NeedsHeader: hook.InService}
+	// NeedsHeader is set because EMQX 4.3 to 5.0 overlook a trailers-only response, and wait for their whole timeout. Their calls can
+	// reach an upstream without Hooks too.
+	o := grpcrelay.Options{Handler: u.dispatcher, Margin: deadlineMargin, Budget: u.budget, Essential: isEssential, NeedsHeader: hook.InService}
 	if u.hooksAware {
 		o.Buffered = func(path string) bool {
 			_, known := hook.ParseMethod(path)
@@ -97,8 +98,8 @@ func (u *Upstream) Relay() grpcrelay.Options {
 	return o
 }
 
-// isEssential reports whether EMQX needs a method to decide about clients. It also applies to upstreams that are not for hooks, because
-// they may pass calls on to one that is.
+// isEssential reports whether a method may use the memory that the budget reserves for hooks, because EMQX needs it to admit or authorize
+// clients. That also applies in an upstream without Hooks, which may pass calls on to an upstream with Hooks.
 func isEssential(path string) bool {
 	m, known := hook.ParseMethod(path)
 	return known && (classOf(m.Hook) == deciding || m.Hook.Class() == hook.Loading)
@@ -121,7 +122,8 @@ func (u *Upstream) Configure(s Settings) {
 		if r.stateFile == "" && old.stateFile != "" {
 			u.stateFile.save("", hook.State{})
 		}
-		if r.callAs != old.callAs || u.hooksAware && !r.Calls.Equal(old.Calls) { // A provider may respond differently now.
+		requestsDiffer := r.callAs != old.callAs || u.hooksAware && !r.Calls.Equal(old.Calls)
+		if requestsDiffer { // A provider may now respond differently to OnProviderLoaded.
 			u.loader.reloadAll()
 		}
 	})
@@ -166,7 +168,7 @@ func query[T any](ctx context.Context, u *Upstream, f func() T) (value T, ok boo
 	}
 }
 
-// await returns true as soon as done does, which runs as an event of the group. It returns false if the group or ctx ends first.
+// await polls done, as an event of the group, until done returns true. It returns false if the group or ctx ends first.
 func (u *Upstream) await(ctx context.Context, done func() bool) bool {
 	const interval = 10 * time.Millisecond
 	for {
@@ -179,9 +181,9 @@ func (u *Upstream) await(ctx context.Context, done func() bool) bool {
 
 // endTurn is called at the end of each turn of the loop.
 func (u *Upstream) endTurn() {
-	if u.nodes.hooksChanged { // clients must not go to the node until the next tick
+	if u.nodes.hooksChanged { // Do not wait for the next tick, because clients would reach a node without hooks meanwhile.
 		u.nodes.hooksChanged = false
-		if u.publish(time.Now()); u.observed != nil {
+		if u.publishStatus(time.Now()); u.observed != nil {
 			u.observed()
 		}
 	}

@@ -45,7 +45,7 @@ func (r *rules) alternative(v hook.Version) (hook.Version, bool) {
 
 // negotiate sends a node's OnProviderLoaded to a provider in the offered version, and does not wait for the response. Callers offer the
 // preferred version, which is the node's own unless Hooks.CallAs replaces it. If the provider lacks that, negotiate calls itself once more
-// with the alternative. Only the final response is passed to loadAnswered, and releases an OnProviderUnloaded that waits for it.
+// with the alternative. Only the final response is passed to handleLoadResponse, and releases a held OnProviderUnloaded.
 func (l *loader) negotiate(p *provider, n *node, offered hook.Version) error {
 	conn, preferred, callAs := p.conn, l.rules.loadedAs(n.version), l.rules.callAs
 	return l.callIn(p, hook.Method{Version: offered, Hook: hook.ProviderLoaded}, n.request, func(r grpcrelay.Response) {
@@ -64,7 +64,7 @@ func (l *loader) negotiate(p *provider, n *node, offered hook.Version) error {
 			r.Code, r.Text = codes.Unavailable, err.Error()
 		}
 		p.releaseUnload(n)
-		l.loadAnswered(p, n, offered, r)
+		l.handleLoadResponse(p, n, offered, r)
 	})
 }
 
