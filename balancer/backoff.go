@@ -2,13 +2,13 @@ package balancer
 
 import "time"
 
-// backoffTime is how long an endpoint that failed gets no retries while there is an alternative, unless it works again earlier. When several
-// endpoints die together, none is ejected yet and all have the fewest connections: without backoff, least_conn would send a client from one
-// dead endpoint to the next.
+// backoffTime is how long retried clients avoid an endpoint that has failed, unless it works again earlier or there is no alternative.
+// When several endpoints die together, none is ejected yet and all have the fewest connections. Without backoff, least_conn would send a
+// client from one dead endpoint to the next.
 const backoffTime = time.Second
 
-// refusedFlag is a flag in endpointState.backoff: the endpoint accepted the connection but did not serve it. Accepting another connection
-// does not end the backoff then.
+// refusedFlag is the lowest bit of endpointState.backoff, which otherwise holds the end of the backoff. It is set if the endpoint accepted
+// the connection but did not serve the client.
 const refusedFlag = 1
 
 // beginBackoff begins or prolongs a backoff. Ejected endpoints do not need one.
@@ -24,8 +24,8 @@ func (e *endpointState) beginBackoff(o Outcome) {
 	e.backoff.Store(until)
 }
 
-// endBackoff is called when the endpoint has accepted or served a connection. Serving one ends any backoff. Only accepting one does not end
-// a backoff that began with a refusal.
+// endBackoff is called when the endpoint has accepted a connection, or has also served its client. A backoff that has refusedFlag ends only
+// if served is true.
 func (e *endpointState) endBackoff(served bool) {
 	until := e.backoff.Load()
 	if until == 0 {
@@ -37,8 +37,8 @@ func (e *endpointState) endBackoff(served bool) {
 	}
 }
 
-// avoidsBackoff reports whether the query skips the endpoint because it is in backoff. Only retries do. First attempts find out whether the
-// endpoint works, and have other tries left.
+// avoidsBackoff reports whether this pick skips the endpoint because it is in backoff. Only retries skip it: a first attempt finds out
+// whether the endpoint works again, and its client still has other tries left.
 func (q *query) avoidsBackoff(e *endpointState) bool {
 	until := time.Duration(e.backoff.Load())
 	if until == 0 || q.ignoreBackoff {

@@ -5,35 +5,39 @@ import (
 	"time"
 )
 
+// An endpoint is busy if it works, but closes some new connections without a response, as EMQX does above its max_conn_rate. Such a close
+// does not count against its health.
 const (
-	// maxBusyTime is how long an accepted login excuses closed connections. A port forwarder in front of a dead node closes them too.
+	// maxBusyTime is how long after an accepted login a close counts as busy. The limit is needed because a port forwarder in front of a
+	// dead node also closes connections.
 	maxBusyTime = 10 * time.Second
-	// probeGrace is how long the probe that restores an endpoint excuses them. It may have taken the last place that the endpoint's rate allowed.
+	// probeGrace is the same limit after a probe has restored the endpoint. The probe itself may have used up the endpoint's rate.
 	probeGrace = 2 * time.Second
-	// A busy spell ends after maxBusyGap without a close, or when fewer than minBusyPercent of its connections were closed.
+	// A busyPeriod ends after maxBusyGap without a close, or when fewer than minBusyPercent of its connections were closed.
 	maxBusyGap     = 20 * time.Second
 	minBusyPercent = 10
 )
 
-// busySpell is a time in which an endpoint keeps closing new connections. It is only for views.
-type busySpell struct {
-	first, latest      time.Duration // The pool times of its closes.
-	connects, failures uint64        // The endpoint's totals at the first one.
+// busyPeriod is a time in which an endpoint keeps closing new connections. Only the status uses it.
+type busyPeriod struct {
+	first, latest      time.Duration // The first and the latest close, on the clock of [Pool.now].
+	connects, failures uint64        // The endpoint's totals at the first close.
 }
 
-// noteBusy records a close that no client can have caused: that of a probe, or of a client that another endpoint has accepted.
+// noteBusy begins or extends a busyPeriod. Call it only for a close that no client can have caused: the endpoint has closed a probe, or a
+// client that another endpoint then accepted.
 func (e *endpointState) noteBusy() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	now := e.pool.now()
-	if !e.inBusySpell(now) {
-		e.busy = busySpell{first: now, connects: e.connects.Load(), failures: e.failures.Load()}
+	if !e.inBusyPeriod(now) {
+		e.busy = busyPeriod{first: now, connects: e.connects.Load(), failures: e.failures.Load()}
 	}
 	e.busy.latest = now
 }
 
-// inBusySpell reports whether the latest spell still lasts. e.mu is held.
-func (e *endpointState) inBusySpell(now time.Duration) bool {
+// inBusyPeriod reports whether the latest busyPeriod still lasts. e.mu is held.
+func (e *endpointState) inBusyPeriod(now time.Duration) bool {
 	if e.busy.latest == 0 || now-e.busy.latest > maxBusyGap {
 		return false
 	}
@@ -42,8 +46,7 @@ func (e *endpointState) inBusySpell(now time.Duration) bool {
 	return 100*failures >= minBusyPercent*connects
 }
 
-// isBusy reports whether a failure only shows that the endpoint limits its new connections, as EMQX does with max_conn_rate. Taking it out of
-// use would waste its capacity just when most clients need it.
+// isBusy reports whether err only shows that the endpoint is busy. Ejecting it would waste its capacity just when most clients need it.
 func (e *endpointState) isBusy(err error) bool {
 	if !errors.Is(err, ErrUnanswered) {
 		return false
@@ -55,8 +58,8 @@ func (e *endpointState) isBusy(err error) bool {
 	return at != 0 && e.pool.now()-at <= min(e.pool.current.Load().FailTimeout, maxBusyTime)
 }
 
-// NoteLogin records that the endpoint at addr, if the pool has one, has accepted the login of a check. That login may have taken the last
-// place that the endpoint's rate allowed, so it counts like a client's.
+// NoteLogin records that the endpoint at addr, if it is in the pool, has accepted the login of a check. That login may have used up the
+// endpoint's rate, so it counts like a client's.
 func (p *Pool) NoteLogin(addr string) {
 	for _, m := range p.current.Load().members {
 		if m.Addr == addr {
@@ -65,8 +68,8 @@ func (p *Pool) NoteLogin(addr string) {
 	}
 }
 
-// noteLogin records that the endpoint has accepted a client. If logins are slow, it closes connections before it accepts the first one, and
-// is ejected for that. The login shows that it was only busy, although it began before the ejection.
+// noteLogin records that the endpoint has accepted a login, and ends an ejection for closed connections. If logins are slow, a busy
+// endpoint can be ejected before its first CONNACK arrives. So even a login that began before the ejection shows that it was only busy.
 func (e *endpointState) noteLogin() {
 	e.loggedInAt.Store(timestamp(e.pool.now()))
 	if !e.ejected() {
@@ -76,6 +79,6 @@ func (e *endpointState) noteLogin() {
 	ejection, wasBusy := e.ejections.Load(), e.unanswered
 	e.mu.Unlock()
 	if wasBusy {
-		e.restore(ejection, serves, "a connection succeeded")
+		e.restore(ejection, servedClient, "a connection succeeded")
 	}
 }

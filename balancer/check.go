@@ -41,13 +41,13 @@ func IsInconclusive(err error) bool {
 	return is
 }
 
-// CheckOptions are the settings of [Pool.Check]. Values of 0 or less mean the default.
+// CheckOptions are the settings of [Pool.Check], the active health check. Values of 0 or less mean the default.
 type CheckOptions struct {
 	Prober   Prober
-	Interval time.Duration // 5 s
-	Timeout  time.Duration // of one probe; 2 s
-	Rise     int           // successes in a row that restore an endpoint; 2
-	Fall     int           // failures in a row that take it down; 3
+	Interval time.Duration // between two probes of an endpoint; default 5 s
+	Timeout  time.Duration // for one probe; default 2 s
+	Rise     int           // successes in a row that restore an endpoint; default 2
+	Fall     int           // failures in a row that take it down; default 3
 
 	// OnLate is called at most once a minute while there are too many endpoints for the interval, with the time between two probes of one
 	// endpoint. It must not block. May be nil.
@@ -115,34 +115,35 @@ func (p *Pool) Check(ctx context.Context, o CheckOptions) {
 type checker struct {
 	CheckOptions
 	slots    chan struct{} // holds one element for each running probe
-	reported atomic.Int64  // the pool time of the latest call of OnLate
+	onLateAt atomic.Int64  // when OnLate was last called, on the clock of [Pool.now]
 }
 
-// noteWait records how long a probe waited for its turn, if that was at least the interval. It then calls OnLate, at most once a minute.
+// noteWait is given the time that a probe has waited for a free slot. If that is an Interval or more, it records the real interval for the
+// status, and calls OnLate.
 func (c *checker) noteWait(e *endpointState, waited time.Duration) {
 	if waited < c.Interval {
-		e.checkedEvery.Store(0)
+		e.lateInterval.Store(0)
 		return
 	}
 	between := c.Interval + waited
-	e.checkedEvery.Store(int64(between))
+	e.lateInterval.Store(int64(between))
 	now := int64(e.pool.now())
-	reported := c.reported.Load()
+	reported := c.onLateAt.Load()
 	reportedRecently := reported != 0 && now-reported <= int64(time.Minute)
 	if c.OnLate == nil || reportedRecently {
 		return
 	}
-	if c.reported.CompareAndSwap(reported, now) {
+	if c.onLateAt.CompareAndSwap(reported, now) {
 		c.OnLate(between)
 	}
 }
 
-// watch probes one endpoint until the context ends. It begins at a random time within the interval, which varies by a tenth, so that neither
-// endpoints nor edges synchronise.
+// watch probes one endpoint until the context ends. The first probe comes at a random time, and the interval has a jitter of 10 %, so that
+// neither endpoints nor edges synchronise.
 func (c *checker) watch(ctx context.Context, e *endpointState) {
 	next := time.NewTimer(rand.N(c.Interval))
 	defer next.Stop()
-	defer e.checkedEvery.Store(0)
+	defer e.lateInterval.Store(0)
 	for {
 		select {
 		case <-ctx.Done():
@@ -174,11 +175,11 @@ func (c *checker) watch(ctx context.Context, e *endpointState) {
 	}
 }
 
-// errBusy is the error of a probe whose answer may have arrived in time, but this process had no CPU time to read it.
-var errBusy = errors.New("mqedge did not get enough CPU time to read the response")
+// errStarved is the error of a probe whose response may have arrived in time, while this process had no CPU time to read it.
+var errStarved = errors.New("mqedge did not get enough CPU time to read the response")
 
-// ownDelay is how much longer than its timeout a probe may take before the delay is attributed to this process.
-const ownDelay = 250 * time.Millisecond
+// maxProbeOverrun is how much longer than its timeout a probe may take before the delay is attributed to this process.
+const maxProbeOverrun = 250 * time.Millisecond
 
 // ProbeWithin runs one probe with a time limit. A timeout that is noticed much too late is inconclusive, because this process was stalled.
 func ProbeWithin(ctx context.Context, limit time.Duration, prober Prober, addr string) error {
@@ -193,8 +194,8 @@ func ProbeWithin(ctx context.Context, limit time.Duration, prober Prober, addr s
 	if !timedOut {
 		return err
 	}
-	if time.Since(began) > limit+ownDelay {
-		return Inconclusive{errBusy}
+	if time.Since(began) > limit+maxProbeOverrun {
+		return Inconclusive{errStarved}
 	}
 	return fmt.Errorf("no answer within %v", limit)
 }
@@ -205,10 +206,10 @@ func isAlive(err error) bool {
 	return err == nil || drains
 }
 
-// recordCheck records the result of a probe that began at that pool time.
+// recordCheck records the result of a probe of Check. began is when the probe started.
 //
-// The check may use another port, so its success does not end an ejection. But after Rise successes [Pool.Verify] probes at once, if the
-// endpoint was ejected because it could not be reached.
+// The check may use another port than clients, so its success does not end an ejection. But if the endpoint was ejected as unreachable,
+// rise successes make [Pool.Verify] probe it at once.
 func (e *endpointState) recordCheck(err error, began time.Duration, rise, fall int) {
 	e.mu.Lock()
 	if !e.present.Load() {
@@ -220,7 +221,7 @@ func (e *endpointState) recordCheck(err error, began time.Duration, rise, fall i
 	e.check = e.check.After(err, rise, fall)
 	e.check.began = began
 	recovered := before == failing && e.check.status != failing
-	portIsClosed := errors.Is(err, syscall.ECONNREFUSED) // A quick restart is over before the check fails.
+	portIsClosed := errors.Is(err, syscall.ECONNREFUSED) // The node may be restarting, too quickly for the check to fail.
 	if recovered || portIsClosed {
 		e.forgetFailedLogins()
 	}
@@ -228,7 +229,7 @@ func (e *endpointState) recordCheck(err error, began time.Duration, rise, fall i
 	ejectedAsUnreachable := retryAt != 0 && e.wasUnreachable()
 	if ejectedAsUnreachable && e.check.rises == rise {
 		e.retryAt.CompareAndSwap(retryAt, min(retryAt, int64(e.pool.now())))
-		e.pool.requestProbes()
+		e.pool.wakeVerify()
 	}
 	changed := e.publishCheckStatus(before)
 	reason := e.check.reason
@@ -258,15 +259,15 @@ func (e *endpointState) publishCheckStatus(before checkStatus) bool {
 		return false
 	}
 	if status == passing {
-		e.startSlowly() // first, so that no pick comes in between
+		e.startSlowly() // before the status changes, so that no pick bypasses the slow start
 	}
 	e.checkStatus.Store(uint32(status))
 	e.noteUpOrDown()
 	return true
 }
 
-// notifyCheck reports a change of the check: that the endpoint fails, with the reason, or that it is restored, if nothing else keeps it out
-// of use.
+// notifyCheck calls OnChange after the status of the check has changed. If failure is not empty, the endpoint is out of use for that
+// reason. Otherwise it is reported as restored, with success as the reason, unless it is still ejected.
 func (e *endpointState) notifyCheck(failure, success string) {
 	switch {
 	case failure != "":

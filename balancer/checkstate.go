@@ -23,7 +23,7 @@ type CheckState struct {
 	falls  int    // failures in a row
 	reason string // why the latest probe did not succeed; empty if the endpoint is passing
 
-	began time.Duration // the pool time at which the latest probe began; 0 if the status does not come from a probe of Check
+	began time.Duration // when the latest probe began (see [Pool.now]); 0 if the status does not come from [Pool.Check]
 }
 
 // FailingCheck returns the state of an endpoint that is known to fail, for example from the previous process.
@@ -38,13 +38,13 @@ func (c CheckState) Failing() bool { return c.status == failing }
 // Leaving reports whether the endpoint wants no new connections.
 func (c CheckState) Leaving() bool { return c.status == leaving }
 
-// probeCount matches the end of the reason of a failed check.
+// probeCount matches the suffix that afterFailure gives a reason, such as " (2 of 3)".
 var probeCount = regexp.MustCompile(` \(\d+ of \d+\)$`)
 
-// cause returns the reason without the number of probes. It is not stored, because the previous process passes on only the reason.
+// cause returns the reason without that suffix. It is derived from the reason, because an upgrade passes on only the reason.
 func (c CheckState) cause() string { return probeCount.ReplaceAllString(c.reason, "") }
 
-// After returns the state after one more probe. Draining is the endpoint's own statement, so it takes effect at the first answer.
+// After returns the state after one more probe, whose result is err. A [Draining] is the endpoint's own statement, so it applies at once.
 func (c CheckState) After(err error, rise, fall int) CheckState {
 	if IsInconclusive(err) {
 		return c
@@ -71,7 +71,7 @@ func (c CheckState) afterSuccess(rise int) CheckState {
 	return c
 }
 
-// afterFailure returns the state after a failed probe. An endpoint is failing after fall failures in a row. Until then, one that is leaving
+// afterFailure returns the state after a failed probe. An endpoint is failing after fall failures in a row. Until then, a leaving endpoint
 // keeps the reason that it has stated.
 func (c CheckState) afterFailure(err error, fall int) CheckState {
 	c.rises = 0

@@ -2,11 +2,11 @@ package balancer
 
 import "time"
 
-// failuresThatShow is how many attempts in a row must fail to show that an endpoint that has worked cannot be reached any more.
-const failuresThatShow = 3
+// minFailuresToReport is how many connects in a row must fail before an endpoint that has worked gets a ConnectError.
+const minFailuresToReport = 3
 
-// Contact is what connections and probes have shown of an endpoint, whether or not that has ejected it. It is only for views: no pick
-// depends on it. The zero value is that of a checked endpoint that works.
+// Contact says whether this edge can connect to an endpoint, independently of ejection. It is only for the status: no pick depends on it.
+// The zero value describes a working endpoint with an active check.
 type Contact struct {
 	NeverReached bool // It has not accepted a connection or passed a probe yet.
 	Unchecked    bool // It has no active check, so nothing notices a change while it gets no clients.
@@ -15,21 +15,21 @@ type Contact struct {
 	PassedAgo time.Duration
 
 	// ConnectError says why the latest attempts to connect have failed. It is empty if the endpoint has worked since, or if it has worked
-	// before and only few have failed.
+	// before and fewer than three attempts have failed.
 	ConnectError string
 	FailingSince time.Time // The time of the first of these attempts.
-	ProbeError   string    // Why the latest probe of [Pool.Revisit] has failed since.
+	ProbeError   string    // The error of the latest probe of [Pool.Revisit] since FailingSince.
 }
 
-// connectFailures are consecutive attempts to connect that have failed.
+// connectFailures is a series of failed attempts to connect. Its times are on the clock of [Pool.now].
 type connectFailures struct {
 	count        int
-	first        time.Duration // a pool time
-	cause        string        // of the last one
-	latestWorked int64         // The endpoint's workedAt during these attempts. A success changes that, and need not take a lock to end them.
+	firstAt      time.Duration
+	cause        string // why the latest attempt failed
+	latestWorked int64  // A copy of the endpoint's workedAt. A success changes the original, and so ends the series without a lock.
 
-	probeError string        // of the latest probe of Revisit
-	probeAt    time.Duration // the pool time from which Revisit may probe the endpoint again
+	probeError string        // as in [Contact]
+	probeAt    time.Duration // when Revisit may probe the endpoint again
 }
 
 // noteConnectFailure records that no connection could be established.
@@ -38,11 +38,11 @@ func (e *endpointState) noteConnectFailure(err error) {
 	defer e.mu.Unlock()
 	now := e.pool.now()
 	if e.currentFailures().count == 0 {
-		e.connectFailures = connectFailures{first: now, latestWorked: e.workedAt.Load()}
+		e.connectFailures = connectFailures{firstAt: now, latestWorked: e.workedAt.Load()}
 	}
 	e.connectFailures.count++
-	e.connectFailures.cause = cause(ConnectFailed, err)
-	e.pool.requestRevisit()
+	e.connectFailures.cause = describeOutcome(ConnectFailed, err)
+	e.pool.wakeRevisit()
 }
 
 // noteReached records a successful probe of [Pool.Reach] or [Pool.Revisit], which does not count for the health of the endpoint.
@@ -61,7 +61,7 @@ func (e *endpointState) currentFailures() connectFailures {
 	return e.connectFailures
 }
 
-// contact needs e.mu.
+// contact describes the endpoint for the status. e.mu is held.
 func (e *endpointState) contact(now time.Duration) Contact {
 	reached := e.reached || e.hasWorked() || e.otherPort.acceptedAt.Load() != 0
 	c := Contact{NeverReached: !reached, Unchecked: !e.pool.checked.Load()}
@@ -69,22 +69,22 @@ func (e *endpointState) contact(now time.Duration) Contact {
 		c.PassedAgo = now - e.check.began
 	}
 	failures := e.currentFailures()
-	mayBeChance := reached && failures.count < failuresThatShow
-	if failures.count == 0 || mayBeChance {
+	tooFewToReport := reached && failures.count < minFailuresToReport
+	if failures.count == 0 || tooFewToReport {
 		return c
 	}
 	c.ConnectError = failures.cause
-	c.FailingSince = time.Now().Add(failures.first - now)
+	c.FailingSince = time.Now().Add(failures.firstAt - now)
 	c.ProbeError = failures.probeError
 	return c
 }
 
-// adoptContact continues with the failed attempts of the previous process. e.mu is held.
+// adoptContact restores the series of failures that the previous process has passed on in an upgrade. e.mu is held.
 func (e *endpointState) adoptContact(h HealthState) {
 	if h.ConnectError == "" {
 		return
 	}
 	now := e.pool.now()
-	e.connectFailures = connectFailures{count: failuresThatShow, first: now - max(h.FailingFor, 0), cause: h.ConnectError}
-	e.pool.requestRevisit()
+	e.connectFailures = connectFailures{count: minFailuresToReport, firstAt: now - max(h.FailingFor, 0), cause: h.ConnectError}
+	e.pool.wakeRevisit()
 }

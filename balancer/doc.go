@@ -22,13 +22,14 @@
 //  2. It applies the policy to the available backup endpoints.
 //  3. It repeats steps 1 and 2, ignoring slow start.
 //  4. It repeats steps 1 to 3, ignoring backoff and silence.
-//  5. It tries the unhealthy endpoints, if there are no healthy endpoints. A wrong diagnosis must not become an outage.
+//  5. It tries the impaired endpoints, and then the terminating ones; see [Endpoint].
+//  6. It tries the unhealthy endpoints, if there are no healthy endpoints. A wrong diagnosis must not become an outage.
 //
-// An endpoint is never picked, not even in step 5, if an operator has drained it, if it has reached its MaxConnections, or if the caller
+// An endpoint is never picked, not even in step 6, if an operator has drained it, if it has reached its MaxConnections, or if the caller
 // asks to avoid it. In step 1, an endpoint is also unavailable if it is unhealthy, silent, at the limit of its slow start, or in backoff
 // while the client is being retried.
 //
-// [Pool.Exclude] keeps endpoints out of all five steps, for example a node that is outside its EMQX cluster. The [Firmness] of the
+// [Pool.Exclude] keeps endpoints out of all six steps, for example a node that is outside its EMQX cluster. The [Firmness] of the
 // exclusion says whether it still holds when no other endpoint is left.
 //
 // [Pool.WantLogin] lets chosen endpoints get every eighth client before step 1, so that the caller can see whether they accept a login.

@@ -6,33 +6,35 @@ import (
 )
 
 // Takes reports whether a new client would get a healthy endpoint that is neither drained, excluded, impaired, leaving nor full.
-func (p *Pool) Takes() bool { return p.current.Load().takes() }
+func (p *Pool) Takes() bool { return p.current.Load().takesClients() }
 
-func (s *snapshot) takes() bool {
+func (s *snapshot) takesClients() bool {
 	for _, m := range s.members {
-		if m.takes() {
+		if m.takesClients() {
 			return true
 		}
 	}
 	return false
 }
 
-// Down returns the addresses of the endpoints that fail their check, in the order of Update. It leaves out an endpoint whose latest probe
-// succeeded. It also leaves out one whose latest probe began before another endpoint worked, because all endpoints may have recovered at
-// once, and this one is only probed later.
+// Down returns the addresses of the endpoints that fail their active check, in the order of Update, so that the caller can close their
+// clients (on_down). It omits an endpoint that may have recovered:
+//
+//   - Its latest probe succeeded.
+//   - Its latest probe began before any of the working endpoints came up. All endpoints may have recovered at once.
 //
 // If no endpoint works, Down lists the failing ones although their clients have nowhere to go. Call [Pool.Takes] first to find that out.
 func (p *Pool) Down() []string {
 	s := p.current.Load()
 	var down []string
 	var since time.Duration
-	sinceIsKnown := false // It takes the lock of every endpoint, so it is computed only if one fails.
+	sinceIsKnown := false // earliestUpAt locks every endpoint, so it is called only when needed.
 	for _, m := range s.members {
 		if m.state.checkResult() != failing {
 			continue
 		}
 		if !sinceIsKnown {
-			since = s.takingSince()
+			since = s.earliestUpAt()
 			sinceIsKnown = true
 		}
 		if m.state.failedProbeSince(since) {
@@ -42,28 +44,28 @@ func (p *Pool) Down() []string {
 	return down
 }
 
-// takes reports whether the endpoint has a share and is not full.
-func (m *member) takes() bool { return m.hasShare() && !m.state.full(m.state.active.Load()) }
+// takesClients reports whether the endpoint can get a new client now, other than as a last resort.
+func (m *member) takesClients() bool { return m.hasShare() && !m.state.full(m.state.active.Load()) }
 
-// hasShare reports whether the endpoint serves, and is neither excluded nor impaired.
-func (m *member) hasShare() bool { return m.serves() && m.excluded == "" && m.Impaired == "" }
+// hasShare reports whether the endpoint is meant to get its share of new clients, even if it is full at the moment.
+func (m *member) hasShare() bool { return m.serves() && m.exclusionReason == "" && m.Impaired == "" }
 
 // serves reports whether the endpoint is healthy, and neither drained nor terminating.
 func (m *member) serves() bool { return !m.draining && !m.Terminating && !m.state.unhealthy() }
 
-// outOnPurpose reports whether the endpoint, with this status of its check, is drained: by a command, because its pod is terminating, or
-// because it asked for it when checked.
+// outOnPurpose reports whether the endpoint is drained: by a command, because its pod is terminating, or because it has told its active
+// check so. status is the result of that check.
 func (m *member) outOnPurpose(status checkStatus) bool {
 	return m.draining || m.Terminating || status == leaving
 }
 
-// takingSince returns the earliest pool time since which one of the endpoints that take clients has been up, or 0 if none takes clients.
-func (s *snapshot) takingSince() time.Duration {
+// earliestUpAt returns when the first of the endpoints that take clients came up, on the clock of [Pool.now], or 0 if none takes clients.
+func (s *snapshot) earliestUpAt() time.Duration {
 	const never = time.Duration(math.MaxInt64)
 	since := never
 	for _, m := range s.members {
 		m.state.mu.Lock()
-		if m.takes() {
+		if m.takesClients() {
 			since = min(since, time.Duration(m.state.upAt.Load()))
 		}
 		m.state.mu.Unlock()
@@ -74,7 +76,7 @@ func (s *snapshot) takingSince() time.Duration {
 	return since
 }
 
-// failedProbeSince reports whether the endpoint fails its check, and its latest probe failed and began no earlier than the given pool time.
+// failedProbeSince reports whether the endpoint fails its check, and its latest probe failed and began no earlier than since.
 func (e *endpointState) failedProbeSince(since time.Duration) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -5,16 +5,17 @@ import "time"
 // Endpoint is an address that connections may be sent to, from the configuration or from discovery.
 type Endpoint struct {
 	Addr           string // host:port; identifies the endpoint
-	Name           string // for people; "" = none. Endpoints that were discovered may share one
+	Name           string // optional, for display; discovered endpoints may share a name
 	Weight         uint32 // relative to the other endpoints; 0 means 1
 	MaxConnections int    // 0 or less means no limit
-	Backup         bool   // used only when no endpoint without it is available
-	Source         string // where it comes from, for people: "static"
+	Backup         bool   // used only when no primary endpoint is available
+	Source         string // where the endpoint was found, for display, such as "static"
 
-	// Node is the server that the endpoint belongs to. Its other ports have the same Node, in any upstream. "" means that the endpoint is its own node.
+	// Node names the EMQX node that the endpoint belongs to. The node's other ports have the same Node, in any upstream. If it is empty,
+	// the endpoint counts as a node by itself.
 	Node string `json:",omitempty"`
 
-	// EMQXName is what the source knows of the name that EMQX gives itself there: NAME@HOST, only NAME, or "". The pool only passes it on.
+	// EMQXName is EMQX's own node name, as far as the source knows it: NAME@HOST, only NAME, or "". The pool only copies it to the status.
 	EMQXName string `json:",omitempty"`
 
 	// Terminating means that the endpoint still works but is about to end. It is picked only if no other endpoint can be, not even a backup.
@@ -48,15 +49,15 @@ const (
 type Options struct {
 	Policy      Policy        // empty or unknown means LeastConn
 	MaxFails    int           // failures within FailTimeout that eject an endpoint; 0 or less turns passive health off
-	FailTimeout time.Duration // both the window of MaxFails and the time between probes of an ejected endpoint; 0 or less means 10 s, as in nginx
+	FailTimeout time.Duration // the window of MaxFails, and the probe interval while ejected; 0 or less means 10 s, as in nginx
 
-	// MaxEjected is the maximum percentage of endpoints that may be out of use when one is ejected for refusing connections or for failing
-	// its probes. Both are also signs of overload, which fewer endpoints would make worse. Endpoints that cannot be reached are ejected
-	// regardless, and so are those that fail their probes while another endpoint answers. 0 or less means 50.
+	// MaxEjected limits ejections for refused connections or failed probes: afterwards, at most this percentage of the endpoints may be out
+	// of use. Both are also signs of overload, which fewer endpoints would make worse. The limit does not protect an endpoint that cannot
+	// be reached, or that fails its probes while another endpoint responds. 0 or less means 50.
 	MaxEjected int
 
-	// BalanceFactor is how many times its fair share of the connections an endpoint may have before Hash skips it. Small shares may be
-	// exceeded by more, within the limits of chance: at 1.25 by 64 connections. Values up to 1 mean 1.25.
+	// BalanceFactor is how many times its fair share of the connections an endpoint may have before Hash skips it. Small shares vary more
+	// by chance, so there is also a minimum margin, which is 64 connections at 1.25. Values up to 1 mean 1.25.
 	BalanceFactor float64
 
 	// Strict makes Hash keep a key on its endpoint for as long as that works and has capacity. BalanceFactor, SlowStart, backoff and
@@ -78,9 +79,9 @@ type Options struct {
 type Change struct {
 	Upstream string
 	Address  string
-	Name     string // of the endpoint; "" = none
-	Node     string // of the endpoint; "" = none
-	Up       bool   // it is in use
+	Name     string // as in [Endpoint]
+	Node     string // as in [Endpoint]
+	Up       bool   // The endpoint is in use again.
 	Leaving  bool   // It works, but has told its check that it wants no new connections.
 	Drained  bool   // It is drained by a command, or its pod is terminating.
 	Reason   string

@@ -5,66 +5,69 @@ import (
 	"sync/atomic"
 )
 
-// endpointState is the state of an endpoint. It survives updates of the pool, and lives until its last lease is done. Pick only reads atomics.
+// endpointState is the mutable state of an endpoint. It survives updates of the pool, and lives until its last lease is done. Pick reads
+// only its atomics.
+//
+// Fields that end in At or Until, and backoff, are times on the clock of [Pool.now]. 0 means that there is no such time.
 type endpointState struct {
-	active      atomic.Int64  // connections, reserved ones included
-	limit       atomic.Int64  // the maximum of active; 0 means no limit
-	retryAt     atomic.Int64  // the pool time of the next probe if the endpoint is ejected; else 0
-	slowUntil   atomic.Int64  // the pool time at which the slow start ends; else 0
-	spent       atomic.Int64  // connections given in slow start, see SlowStart.next
-	backoff     atomic.Int64  // the pool time until which retries avoid the endpoint; else 0. See refusedFlag
-	checkStatus atomic.Uint32 // copy of check.status for picks
+	active          atomic.Int64  // connections, reserved ones included
+	limit           atomic.Int64  // the maximum of active; 0 means no limit
+	retryAt         atomic.Int64  // when Verify next probes the ejected endpoint; 0 means that it is not ejected
+	slowUntil       atomic.Int64  // the end of the slow start
+	slowStartBucket atomic.Int64  // the token bucket of the slow start; see [SlowStart.next]
+	backoff         atomic.Int64  // until when retried clients avoid the endpoint; see refusedFlag
+	checkStatus     atomic.Uint32 // copy of check.status for picks
 
-	silentUntil atomic.Int64 // the pool time until which picks avoid the endpoint, because a client left it for its silence; else 0
+	silentUntil atomic.Int64 // until when picks avoid the endpoint, because it has not answered a SYN
 
-	checkedEvery atomic.Int64 // time between the last two probes of Check if that was too long; else 0
+	lateInterval atomic.Int64 // the real time between two probes of Check while it cannot keep its interval; else 0
 
-	translation atomic.Int64 // the pool time of Lease.SetTranslation, with the sign of its value
+	translation atomic.Int64 // the time of [Lease.SetTranslation], negated for Untranslated
 
-	connects   atomic.Uint64
-	failures   atomic.Uint64
-	retries    atomic.Uint64
-	ejections  atomic.Uint32 // counts ejections, so that a lease can tell which one it ended
-	present    atomic.Bool   // in the current set of endpoints
-	suspected  atomic.Bool   // a probe is needed
-	verifying  atomic.Bool   // a probe is running
-	trialDue   atomic.Bool   // see Pool.TakeTrial
-	connect    atomic.Int64  // duration of the latest connect
-	answer     atomic.Int64  // median of answers; 0 while there are too few
-	answeredAt atomic.Int64  // the pool time of the latest answer to a client; 0 before
-	loggedInAt atomic.Int64  // the pool time of the latest accepted MQTT login; 0 before
-	admittedAt atomic.Int64  // the pool time at which the latest accepted login of a client began; 0 before
-	restoredAt atomic.Int64  // the pool time at which a probe last ended an ejection for refusing clients; 0 before
-	passedAt   atomic.Int64  // the pool time of the latest successful probe of Verify; 0 before
+	connects       atomic.Uint64
+	failures       atomic.Uint64
+	retries        atomic.Uint64
+	ejections      atomic.Uint32 // numbers the ejections, so that an old lease or probe cannot end a newer ejection
+	present        atomic.Bool   // in the current set of endpoints
+	probeRequested atomic.Bool   // Verify is to probe the endpoint
+	verifying      atomic.Bool   // a probe of Verify is running
+	trialDue       atomic.Bool   // see Pool.TakeTrial
+	connectTime    atomic.Int64  // duration of the latest connect
+	medianResponse atomic.Int64  // the median of responseTimes; 0 while there are too few
+	answeredAt     atomic.Int64  // the latest response to a client
+	loggedInAt     atomic.Int64  // the latest accepted MQTT login, of a client or a check
+	admittedAt     atomic.Int64  // when the latest accepted login of a client began
+	restoredAt     atomic.Int64  // when a probe last ended an ejection for refusing clients
+	passedAt       atomic.Int64  // the latest successful probe of Verify
 
 	outages        outages
 	refusals       refusals
-	loginOverdueAt atomic.Int64 // the pool time at which a login was last overdue; 0 after a timely response or an outage
+	loginOverdueAt atomic.Int64 // the latest [Lease.LoginOverdue]; a timely response or an outage clears it
 
-	ownPort, otherPort portState
-	reachAt            atomic.Int64 // the pool time from which Reach may probe the endpoint
+	ownPort, otherPort portState    // see [Lease.UseOtherPort]
+	reachAt            atomic.Int64 // when [Pool.Reach] may next probe the endpoint
 
 	id    EndpointID
 	addr  string
-	label atomic.Pointer[label] // nil = none
+	label atomic.Pointer[label] // its name and node; may be nil
 	seed  uint64                // a hash of addr
 	pool  *Pool
 
-	workedAt atomic.Int64 // the pool time at which it last worked; 0 before
-	failedAt atomic.Int64 // the pool time at which it last failed; 0 before
-	upAt     atomic.Int64 // the pool time at which it joined the pool or last came up again
+	workedAt atomic.Int64 // the latest successful connect or probe
+	failedAt atomic.Int64 // the latest failed connection or probe
+	upAt     atomic.Int64 // when it joined the pool or last came up again
 
-	// What the previous process knew; see [endpointState.neverWorked].
+	// Inherited from the previous process in an upgrade; see [endpointState.neverWorked].
 	workedBefore, failedBefore atomic.Bool
 
 	mu sync.Mutex // guards the fields below, checkStatus, and every change of retryAt except to an earlier time
-	passive
+	passiveHealth
 	check  CheckState
-	downAt int64 // the pool time since when it is not up; 0 while it is
+	downAt int64 // when it went down; 0 while it is up
 
 	// These are only for [Contact].
 	connectFailures connectFailures
-	reached         bool
+	reached         bool // a probe of Reach or Revisit has succeeded
 }
 
 // unrestricted reports whether neither health, backoff, silence nor slow start limits the endpoint. It is the fast path of most picks.

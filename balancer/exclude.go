@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// Exclusion keeps new connections from endpoints that work. They keep the connections that they have. The zero value excludes nothing.
+// Exclusion withholds new connections from endpoints that are up but should not be used, such as a node that is outside its EMQX cluster.
+// They keep the connections that they have. The zero value excludes nothing.
 type Exclusion struct {
 	// Reason returns the text that Status shows, or "" if the endpoint is not excluded. It also applies to endpoints that appear later, before
 	// they get their first connection. It is called with a lock of the pool held.
@@ -13,7 +14,8 @@ type Exclusion struct {
 	Holds  Firmness
 }
 
-// Firmness says when an excluded endpoint is used as a last resort. An endpoint that is full, or has refused one client, never causes that.
+// Firmness says when an excluded endpoint is still used as a last resort. It is not enough that the other endpoints are full, or have
+// refused one client.
 type Firmness uint8
 
 const (
@@ -22,13 +24,14 @@ const (
 	Always                           // It is never used.
 )
 
-// excluded is the firmest exclusion of an endpoint.
-type excluded struct {
+// appliedExclusion is the firmest of the exclusions that apply to one endpoint.
+type appliedExclusion struct {
 	reason string
 	holds  Firmness
 }
 
-// Exclude replaces the exclusion of one owner. An endpoint is excluded as long as any owner says so.
+// Exclude replaces the exclusion of one owner, which is any name that identifies the caller. An endpoint is excluded as long as any owner
+// excludes it.
 func (p *Pool) Exclude(owner string, e Exclusion) {
 	p.mu.Lock()
 	if e.Reason == nil {
@@ -37,7 +40,7 @@ func (p *Pool) Exclude(owner string, e Exclusion) {
 		p.exclusions[owner] = e
 	}
 	before := p.excluded
-	after := p.exclude(p.current.Load().members)
+	after := p.applyExclusions(p.current.Load().members)
 	var changes []Change
 	if !maps.Equal(before, after) {
 		p.excluded = after
@@ -47,10 +50,10 @@ func (p *Pool) Exclude(owner string, e Exclusion) {
 	p.notify(changes)
 }
 
-// exclude returns the firmest exclusion of each member that has one. Among equally firm ones, the owner whose name sorts first gives the
-// reason. p.mu is held.
-func (p *Pool) exclude(members []member) map[string]excluded {
-	all := make(map[string]excluded)
+// applyExclusions returns the firmest exclusion of each excluded member, by address. In a tie, the owner whose name sorts first wins. p.mu
+// is held.
+func (p *Pool) applyExclusions(members []member) map[string]appliedExclusion {
+	all := make(map[string]appliedExclusion)
 	for _, owner := range slices.Sorted(maps.Keys(p.exclusions)) {
 		e := p.exclusions[owner]
 		for _, m := range members {
@@ -58,28 +61,28 @@ func (p *Pool) exclude(members []member) map[string]excluded {
 				continue
 			}
 			if reason := e.Reason(m.Endpoint); reason != "" {
-				all[m.Addr] = excluded{reason, e.Holds}
+				all[m.Addr] = appliedExclusion{reason, e.Holds}
 			}
 		}
 	}
 	return all
 }
 
-// inUse returns the snapshot whose exclusions hold now. While there is no alternative to the excluded endpoints, the weakest exclusions are
-// dropped.
-func (s *snapshot) inUse() *snapshot {
+// effective returns the snapshot to pick from. That is s, unless only excluded endpoints are left. It then follows lastResort, where each
+// step drops the least firm exclusions.
+func (s *snapshot) effective() *snapshot {
 	for s.lastResort != nil && !s.hasAlternative() {
 		s = s.lastResort
 	}
 	return s
 }
 
-// hasAlternative reports whether an endpoint that is not excluded lets the weakest exclusions hold. That endpoint has to be up, and for
-// [WhileOthersServe] it must not be drained or terminating either.
+// hasAlternative reports whether there is an endpoint to use instead of those with the least firm exclusions. It must be up and not
+// excluded. For [WhileOthersServe], it must not be drained or terminating either.
 func (s *snapshot) hasAlternative() bool {
 	for i := range s.members {
 		m := &s.members[i]
-		if m.excluded != "" || !m.state.up() {
+		if m.exclusionReason != "" || !m.state.up() {
 			continue
 		}
 		if s.weakest == WhileOthersAreUp || m.serves() {
@@ -89,7 +92,7 @@ func (s *snapshot) hasAlternative() bool {
 	return false
 }
 
-// keepsOut reports whether an exclusion keeps new connections from a member now.
-func (s *snapshot) keepsOut(m member) bool {
-	return m.excluded != "" && s.inUse().member(m.state.id).excluded != ""
+// withholds reports whether a member is excluded, and is not being used as a last resort.
+func (s *snapshot) withholds(m member) bool {
+	return m.exclusionReason != "" && s.effective().member(m.state.id).exclusionReason != ""
 }

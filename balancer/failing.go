@@ -2,12 +2,13 @@ package balancer
 
 import "github.com/mqedge/mqedge/internal/beat"
 
-// failuresInARow is how many endpoints of a larger pool must fail, without a success of any other in between, until the rest are doubted too.
-// It is the default number of tries of a client.
+// failuresInARow is how many different endpoints must fail, with no success in between, before the untried endpoints are doubted too. It
+// equals the default number of tries of a client.
 const failuresInARow = 3
 
-// Failing reports whether no endpoint is known to work, so that discovery should look for others. That is so if each one is drained, out
-// of use or failed when it was last tried, or if several have failed since any worked. Backups count only if there are no others.
+// Failing reports whether no endpoint is known to work, so that discovery should look for others. That is so if each endpoint is drained,
+// is out of use or failed its latest attempt, or if three endpoints have failed since any worked. Backups count only if there are no
+// primary endpoints.
 func (p *Pool) Failing() bool {
 	s := p.current.Load()
 	if len(s.tiers) == 0 {
@@ -24,16 +25,16 @@ func (p *Pool) Failing() bool {
 			anyUsable = true
 		}
 	}
-	failedSince := 0
+	failedSinceSuccess := 0
 	for _, c := range candidates {
 		if c.endpoint.failedAt.Load() > latestSuccess {
-			failedSince++
+			failedSinceSuccess++
 		}
 	}
-	return !anyUsable || failedSince >= failuresInARow
+	return !anyUsable || failedSinceSuccess >= failuresInARow
 }
 
-// Failures receives a value when [Pool.Failing] may have become true. It is for one receiver.
+// Failures receives a value when [Pool.Failing] may have become true. Only one goroutine may receive from it.
 func (p *Pool) Failures() <-chan struct{} { return p.failures }
 
 func (p *Pool) signalFailure() { beat.Wake(p.failures) }

@@ -1,8 +1,9 @@
 package balancer
 
-// ranking is a picker that gives a query the same order of candidates every time.
+// ranking is a picker that always prefers the candidates in the same order for a given key, as the policies [First] and [Hash] do.
+// [Lease.Misplaced] uses it to find out where a client belongs.
 type ranking interface {
-	// first returns the first candidate that is available and, if bounded, not overloaded. It reserves nothing.
+	// first returns the first available candidate, or nil, and reserves nothing. If bounded is true, Hash skips overloaded candidates.
 	first(q *query, bounded bool) *endpointState
 }
 

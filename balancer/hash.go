@@ -45,11 +45,11 @@ func KeyOfAddr(a netip.Addr) Key {
 	return KeyOfBytes(ip[:])
 }
 
-// rendezvous is highest random weight hashing (Thaler and Ravishankar 1998) in its logarithmic form for weights (Schindelhauer and Schomaker
-// 2005): for a key, every candidate draws u in (0,1) by a hash of both, and the lowest -ln(u)/weight wins. So each candidate wins the share
-// of the keys that its weight gives it, and the relative order of candidates is the same on every edge.
+// rendezvous is the picker of [Hash]. It is highest random weight hashing (Thaler and Ravishankar 1998) in its logarithmic form for weights
+// (Schindelhauer and Schomaker 2005): the key and each candidate are hashed to a number u in (0,1), and the lowest -ln(u)/weight wins. So
+// each candidate wins the share of the keys that its weight gives it, and the order of the candidates is the same on every edge.
 type rendezvous struct {
-	endpoints []*endpointState // by weight and address
+	endpoints []*endpointState // sorted by weight and address
 	seeds     []uint64         // The seeds of the endpoints are in a separate slice, because a pick mostly reads only them.
 	groups    []group
 	keyless   *randomTwo
@@ -99,8 +99,8 @@ func (r *rendezvous) pick(q query) *endpointState {
 	}
 }
 
-// first returns the first candidate in the key's order that is available and, if bounded, not overloaded. It only checks candidates that
-// would win.
+// first returns the first candidate in the key's order that is available and, if bounded, not overloaded. To save time, it checks that
+// only for a candidate whose hash is the highest of its group so far.
 func (r *rendezvous) first(q *query, bounded bool) *endpointState {
 	var best *endpointState
 	var bestScore float64 // The lowest score wins.
@@ -136,9 +136,10 @@ func (r *rendezvous) first(q *query, bounded bool) *endpointState {
 	return best
 }
 
-// deviations is how far chance alone may take an endpoint above its fair share, in standard deviations: 4 is 1 in 30,000. With a share of n
-// connections one deviation is √n, so a margin of (factor-1)·n covers 4 of them from n = (4/(factor-1))² on. All smaller shares have the
-// same margin in connections. For a factor of 1.25 it is 64, for shares of up to 256.
+// deviations is how many standard deviations an endpoint may always be above its fair share. Chance exceeds 4 only once in 30,000 times.
+//
+// For a share of n connections, one deviation is √n. So BalanceFactor's margin of (factor-1)·n is enough once n ≥ (4/(factor-1))². Smaller
+// shares get the margin of that n: with a factor of 1.25, shares of up to 256 connections get a margin of 64.
 const deviations = 4
 
 // overloaded reports whether a candidate would have more connections than BalanceFactor allows. share is the fair share of one unit of
@@ -156,8 +157,8 @@ func (r *rendezvous) overloaded(q *query, share *float64, weight float64, connec
 	return float64(connections) > fair+max(margin, fair*excess)
 }
 
-// fairShare spreads the connections of the candidates that accept more over their weights. Full and unhealthy candidates would distort it,
-// because the others must carry their load. The same applies to one in slow start.
+// fairShare returns the average number of connections per unit of weight. It omits candidates that are full, unhealthy or in slow start,
+// because the others must carry their load.
 func (r *rendezvous) fairShare(q *query) float64 {
 	connections := int64(1) // The connection that is being placed.
 	weights := 0.0
@@ -181,7 +182,7 @@ func (r *rendezvous) fairShare(q *query) float64 {
 }
 
 // takesFullShare reports whether neither health nor slow start keeps connections from the endpoint.
-func (q *query) takesFullShare(e *endpointState) bool { return q.healthy(e) && !q.slow(e) }
+func (q *query) takesFullShare(e *endpointState) bool { return q.healthy(e) && !q.inSlowStart(e) }
 
 // mix is the finalizer of SplitMix64 (Stafford's variant 13): every bit of x changes half of the bits of the result.
 func mix(x uint64) uint64 {

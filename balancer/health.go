@@ -6,30 +6,31 @@ import (
 	"time"
 )
 
-// passive is the health of an endpoint as seen by connections and by the probes of Verify.
-type passive struct {
-	recent       []failure // the latest failures; of an ejected endpoint, those that ejected it
-	why          Outcome   // the latest failure
-	cause        string    // why the latest connection failed, in words
-	unanswered   bool      // the latest failure was an ErrUnanswered
-	failedProbes int       // probes of Verify that failed in a row
-	probeError   string    // why the latest probe failed, if the endpoint is ejected
-	answers      answers
-	overdue      overdueLogins
-	busy         busySpell
+// passiveHealth is the health of an endpoint as seen by clients' connections and by the probes of [Pool.Verify]. Too many failures eject
+// the endpoint, which then gets no new clients until it is restored. endpointState.mu guards it.
+type passiveHealth struct {
+	recentFailures []failure // while the endpoint is ejected, the failures that ejected it
+	lastOutcome    Outcome   // the kind of the latest failure
+	cause          string    // why the latest connection failed, in words
+	unanswered     bool      // the latest failure was an ErrUnanswered
+	failedProbes   int       // probes of Verify that failed in a row
+	probeError     string    // why the latest probe failed, if the endpoint is ejected
+	responseTimes  responseTimes
+	overdue        overdueLogins
+	busy           busyPeriod
 }
 
-// failure is one that counts against an endpoint.
+// failure is a failed connection that counts towards an endpoint's MaxFails.
 type failure struct {
-	at       time.Duration
-	client   Key  // the client that was refused; 0 if that does not matter
-	decisive bool // it ejects the endpoint without any others
+	at       time.Duration // see [Pool.now]
+	client   Key           // the client that was refused; 0 if no client can be the cause
+	decisive bool          // this failure alone ejects the endpoint
 }
 
 // threshold is how many failures eject an endpoint. A refusal may be the client's fault, for example if it reconnects faster than EMQX
 // cleans up. So a single client never ejects an endpoint, not even with a MaxFails of 1.
-func (p *passive) threshold(maxFails int) int {
-	latestIsRefusal := len(p.recent) > 0 && p.recent[len(p.recent)-1].client != 0
+func (p *passiveHealth) threshold(maxFails int) int {
+	latestIsRefusal := len(p.recentFailures) > 0 && p.recentFailures[len(p.recentFailures)-1].client != 0
 	if latestIsRefusal {
 		return max(maxFails, 2)
 	}
@@ -38,29 +39,31 @@ func (p *passive) threshold(maxFails int) int {
 
 // wasUnreachable reports whether the latest failure was that no connection could be established. Otherwise the endpoint accepted a
 // connection and did not serve it, or failed its probes.
-func (p *passive) wasUnreachable() bool { return p.why == ConnectFailed }
+func (p *passiveHealth) wasUnreachable() bool { return p.lastOutcome == ConnectFailed }
 
 // ejectedForRefusals reports whether an ejection is for clients that the endpoint did not serve. An ejection by probes or by a trial
 // leaves no recent failures.
-func (p *passive) ejectedForRefusals() bool { return p.why == Refused && len(p.recent) > 0 }
+func (p *passiveHealth) ejectedForRefusals() bool {
+	return p.lastOutcome == Refused && len(p.recentFailures) > 0
+}
 
-// add counts a failure. Only the latest one of each client counts.
-func (p *passive) add(f failure, s *snapshot) {
-	kept := p.recent[:0]
-	for _, earlier := range within(p.recent, f.at, s.FailTimeout) {
+// add appends a failure, and drops those that have expired or are about the same client.
+func (p *passiveHealth) add(f failure, s *snapshot) {
+	kept := p.recentFailures[:0]
+	for _, earlier := range failuresWithin(p.recentFailures, f.at, s.FailTimeout) {
 		sameClient := f.client != 0 && earlier.client == f.client
 		if !sameClient {
 			kept = append(kept, earlier)
 		}
 	}
-	p.recent = append(kept, f)
-	beyondThreshold := max(0, len(p.recent)-p.threshold(s.MaxFails))
-	p.recent = p.recent[beyondThreshold:]
+	p.recentFailures = append(kept, f)
+	beyondThreshold := max(0, len(p.recentFailures)-p.threshold(s.MaxFails))
+	p.recentFailures = p.recentFailures[beyondThreshold:]
 }
 
 // forgetRefusals is called when the endpoint serves a client: then the clients that it refused were probably at fault.
-func (p *passive) forgetRefusals() {
-	p.recent = slices.DeleteFunc(p.recent, func(f failure) bool { return f.client != 0 })
+func (p *passiveHealth) forgetRefusals() {
+	p.recentFailures = slices.DeleteFunc(p.recentFailures, func(f failure) bool { return f.client != 0 })
 }
 
 // fail counts a failure and ejects the endpoint if it reached the threshold.
@@ -72,24 +75,24 @@ func (e *endpointState) fail(f failure, o Outcome, err error) {
 	if o == ConnectFailed {
 		e.noteConnectFailure(err)
 	}
-	if reason, ejected := e.judge(f, o, err); ejected {
+	if reason, ejected := e.countAndEject(f, o, err); ejected {
 		e.pool.notify([]Change{e.change(false, reason)})
 	}
 }
 
-// judge adds a failure to those of the endpoint, and ejects the endpoint if it has failed often enough and the pool can do without it. It
-// reports whether this failure ejected the endpoint, and why.
-func (e *endpointState) judge(f failure, o Outcome, err error) (reason string, ejected bool) {
+// countAndEject counts a failure, and ejects the endpoint if it has failed often enough and the pool can do without it. It reports whether
+// this failure ejected the endpoint, and why.
+func (e *endpointState) countAndEject(f failure, o Outcome, err error) (reason string, ejected bool) {
 	e.pool.ejecting.Lock()
 	defer e.pool.ejecting.Unlock()
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	s := e.pool.current.Load() // read under the lock: what publish has just restored must not be ejected by older options
+	s := e.pool.current.Load() // Read under the lock, or outdated options could eject an endpoint that publish has just restored.
 	if !s.countsFailuresOf(e) {
 		return "", false
 	}
-	e.why = o
-	e.cause = cause(o, err)
+	e.lastOutcome = o
+	e.cause = describeOutcome(o, err)
 	e.unanswered = errors.Is(err, ErrUnanswered)
 	if e.ejected() {
 		return "", false
@@ -97,12 +100,12 @@ func (e *endpointState) judge(f failure, o Outcome, err error) (reason string, e
 	now := e.pool.now()
 	f.at = now
 	e.add(f, s)
-	failedOftenEnough := f.decisive || len(e.recent) >= e.threshold(s.MaxFails)
+	failedOftenEnough := f.decisive || len(e.recentFailures) >= e.threshold(s.MaxFails)
 	if !failedOftenEnough || !s.mayEjectFor(o) {
 		return "", false
 	}
 	if f.decisive {
-		e.recent = nil // the reason would show a count below the threshold
+		e.recentFailures = nil // the reason would show a count below the threshold
 	}
 	e.eject(now, s.FailTimeout)
 	return e.reason(s, now), true
@@ -112,26 +115,26 @@ func (e *endpointState) judge(f failure, o Outcome, err error) (reason string, e
 func (e *endpointState) eject(now, failTimeout time.Duration) {
 	e.probeError = ""
 	e.trialDue.Store(false)
-	e.check.rises = 0 // only later probes can restore it sooner
+	e.check.rises = 0 // Only checks that pass after the ejection may shorten it.
 	e.slowUntil.Store(0)
 	e.backoff.Store(0)
 	e.ejections.Add(1)
 	e.retryAt.Store(int64(now + failTimeout))
 	e.noteUpOrDown()
-	e.pool.requestProbes()
+	e.pool.wakeVerify()
 }
 
 // proof is evidence that an endpoint works.
 type proof uint8
 
 const (
-	connects proof = iota // it accepts a connection
-	probes                // it passes a probe, which does not test all that a client does
-	serves                // it serves a client
+	acceptedConnection proof = iota
+	passedProbe              // A probe does not test all that a client does.
+	servedClient
 )
 
 // restore ends an ejection as [endpointState.endEjection] allows, and reports the change if the endpoint is then in use.
-func (e *endpointState) restore(ejection uint32, p proof, why string) {
+func (e *endpointState) restore(ejection uint32, p proof, reason string) {
 	allWereOut := e.pool.current.Load().allUnhealthy()
 	if !e.endEjection(ejection, p) {
 		return
@@ -140,12 +143,13 @@ func (e *endpointState) restore(ejection uint32, p proof, why string) {
 		e.pool.probeEjectedNow() // the others may work again too
 	}
 	if !e.unhealthy() {
-		e.pool.notify([]Change{e.change(true, why)})
+		e.pool.notify([]Change{e.change(true, reason)})
 	}
 }
 
-// endEjection ends an ejection if it is still the same one and the proof is sufficient, and reports whether it did. An endpoint that was
-// ejected for refusing clients has to do more than accept a connection. If it has only passed a probe, its next failure ejects it again.
+// endEjection ends the ejection with the given number, if it still lasts and the proof is sufficient, and reports whether it did. An
+// endpoint that was ejected for refusing clients has to do more than accept a connection. If it has only passed a probe, its next failure
+// ejects it again.
 func (e *endpointState) endEjection(ejection uint32, p proof) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -154,32 +158,32 @@ func (e *endpointState) endEjection(ejection uint32, p proof) bool {
 		return false
 	}
 	refusedClients := !e.wasUnreachable()
-	if refusedClients && p == connects {
+	if refusedClients && p == acceptedConnection {
 		return false
 	}
-	// Probes can pass while logins hang. But if one has failed since the ejection, the endpoint was away as well.
+	// An endpoint that has passed all probes since its ejection has probably not restarted, so its logins may still fail or hang.
 	onlyLoginsFailed := e.ejectedForRefusals() && e.probeError == ""
 	if !onlyLoginsFailed {
 		e.forgetFailedLogins()
 	}
-	e.startSlowly() // first, so that no pick comes between
+	e.startSlowly() // before retryAt is cleared, so that no pick bypasses the slow start
 	e.retryAt.Store(0)
 	e.noteUpOrDown()
 	e.failedProbes = 0
-	if refusedClients && p == probes {
+	if refusedClients && p == passedProbe {
 		e.keepAllButOneFailure()
 		e.restoredAt.Store(timestamp(e.pool.now()))
 	} else {
-		e.recent = nil
+		e.recentFailures = nil
 	}
 	return true
 }
 
 // keepAllButOneFailure drops the oldest of the failures that ejected the endpoint, and counts the others as new. e.mu is held.
 func (e *endpointState) keepAllButOneFailure() {
-	e.recent = e.recent[min(1, len(e.recent)):]
-	for i := range e.recent {
-		e.recent[i].at = e.pool.now()
+	e.recentFailures = e.recentFailures[min(1, len(e.recentFailures)):]
+	for i := range e.recentFailures {
+		e.recentFailures[i].at = e.pool.now()
 	}
 }
 
@@ -192,14 +196,14 @@ func (e *endpointState) reinstate() bool {
 	if wasEjected {
 		e.retryAt.Store(0)
 		e.noteUpOrDown()
-		e.recent = nil
+		e.recentFailures = nil
 		e.failedProbes = 0
 	}
 	return wasEjected
 }
 
-// forget resets the health of an endpoint that leaves the pool: it may be different when the endpoint returns.
-func (e *endpointState) forget() {
+// resetHealth resets the health of an endpoint that leaves the pool: it may be different when the endpoint returns.
+func (e *endpointState) resetHealth() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.retryAt.Store(0)
@@ -207,16 +211,16 @@ func (e *endpointState) forget() {
 	e.slowUntil.Store(0)
 	e.backoff.Store(0)
 	e.silentUntil.Store(0)
-	e.suspected.Store(false)
+	e.probeRequested.Store(false)
 	e.forgetFailedLogins()
-	e.answer.Store(0)
+	e.medianResponse.Store(0)
 	e.loggedInAt.Store(0)
 	e.restoredAt.Store(0)
 	e.workedAt.Store(0)
 	e.failedAt.Store(0)
 	e.workedBefore.Store(false)
 	e.failedBefore.Store(false)
-	e.passive = passive{}
+	e.passiveHealth = passiveHealth{}
 	e.check = CheckState{}
 	e.downAt = 0
 	e.connectFailures = connectFailures{}

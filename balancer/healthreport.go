@@ -2,7 +2,7 @@ package balancer
 
 import "time"
 
-// HealthReport is what this edge has recently observed of an endpoint itself. At most one of Good and Bad is true.
+// HealthReport is what this edge tells other edges about an endpoint, from its recent observations. At most one of Good and Bad is true.
 type HealthReport struct {
 	Addr string
 	Good bool // it worked, and is in use
@@ -33,7 +33,7 @@ func (e *endpointState) healthReport(now, within time.Duration) HealthReport {
 	return HealthReport{Addr: e.addr, Good: !down && workedLast, Bad: down && failedLast}
 }
 
-// recordProbe records the result of a probe for health reports.
+// recordProbe notes the time of a probe as the endpoint's latest success or failure.
 func (e *endpointState) recordProbe(err error) {
 	now := timestamp(e.pool.now())
 	if isAlive(err) {
@@ -44,10 +44,12 @@ func (e *endpointState) recordProbe(err error) {
 	}
 }
 
-// Corroborate records a probe of an endpoint that other edges report as down. It returns whether that took the endpoint out of use. A single
-// failure is enough then: it counts as a failed check while Check runs, and otherwise as an ejection. It does not if passive health is off
-// and Check does not run, for the only endpoint, or if more than MaxEjected percent would be out of use. The endpoint is restored as after
-// any other failure.
+// Corroborate records the result of the caller's probe of an endpoint that other edges report as down, and returns whether that took the
+// endpoint out of use. Because of those reports, a single failed probe is enough. It counts as a failed check while [Pool.Check] runs, and
+// otherwise as an ejection. The endpoint is restored as after any other failure.
+//
+// The endpoint stays in use if it is the only one, if more than MaxEjected percent would be out of use, or if both passive health and Check
+// are off.
 func (p *Pool) Corroborate(addr string, err error) bool {
 	if IsInconclusive(err) {
 		return false
@@ -76,8 +78,7 @@ func (e *endpointState) corroborate(err error) bool {
 	return out
 }
 
-// confirmDown takes an endpoint that is in use out of use, if the pool can do without it. That is a failed check while Check runs, and
-// otherwise an ejection.
+// confirmDown takes the endpoint out of use, within the limits that [Pool.Corroborate] describes.
 func (e *endpointState) confirmDown(cause string) (reason string, out bool) {
 	e.pool.ejecting.Lock()
 	defer e.pool.ejecting.Unlock()
@@ -102,9 +103,9 @@ func (e *endpointState) confirmDown(cause string) (reason string, out bool) {
 		return "", false
 	}
 	now := e.pool.now()
-	e.why = ConnectFailed
+	e.lastOutcome = ConnectFailed
 	e.cause = ConnectFailed.String() + ": " + cause
-	e.recent = nil
+	e.recentFailures = nil
 	e.eject(now, s.FailTimeout)
 	return e.reason(s, now), true
 }

@@ -2,14 +2,14 @@ package balancer
 
 import "time"
 
-// HealthState is the health of an endpoint. It is passed to the pool of the next process, which would otherwise send
-// clients to a dead endpoint until it finds out by itself. Manual drains are not part of it; see [Pool.SetDrains].
+// HealthState is the health of an endpoint, as an upgrade passes it to the next process. That process would otherwise send clients to a
+// dead endpoint until it finds out by itself. Manual drains are not part of it; see [Pool.SetDrains].
 type HealthState struct {
 	Addr string `json:"addr"`
 
 	Failing bool   `json:"failing,omitempty"` // its check fails
 	Leaving bool   `json:"leaving,omitempty"` // it wants no new connections
-	Check   string `json:"check,omitempty"`   // the reason for either
+	Check   string `json:"check,omitempty"`   // the reason for Failing or Leaving
 
 	Ejected     bool          `json:"ejected,omitempty"`
 	Unreachable bool          `json:"unreachable,omitempty"` // it was ejected because it could not be reached
@@ -18,17 +18,17 @@ type HealthState struct {
 
 	DownFor time.Duration `json:"down_for,omitempty"` // 0 if it is not known
 
-	// Neither of these is set by an older version, whose unhealthy endpoints are assumed to have worked.
+	// An older version sets neither of these. Its unhealthy endpoints are assumed to have worked.
 	Worked      bool `json:"worked,omitempty"`       // it has worked at some time
 	NeverWorked bool `json:"never_worked,omitempty"` // it has been tried, and has only ever failed
 
 	ConnectError string        `json:"connect_error,omitempty"` // as in [Contact]
-	FailingFor   time.Duration `json:"failing_for,omitempty"`   // since the first of these attempts
+	FailingFor   time.Duration `json:"failing_for,omitempty"`   // since [Contact].FailingSince
 
-	// Its recent unplanned outages. An older version sets none of these.
+	// Its recent unplanned outages, for detecting a crash loop; see [outages]. An older version sets none of these.
 	InOutage    bool          `json:"in_outage,omitempty"`
-	FailedAgain bool          `json:"failed_again,omitempty"` // the latest one began soon after the one before
-	StableIn    time.Duration `json:"stable_in,omitempty"`    // until they are forgotten
+	FailedAgain bool          `json:"failed_again,omitempty"` // the latest outage began soon after the previous outage
+	StableIn    time.Duration `json:"stable_in,omitempty"`    // until the outages are forgotten
 }
 
 // HealthStates returns the health of the endpoints that have been tried.
@@ -63,7 +63,7 @@ func (e *endpointState) healthState(now time.Duration) HealthState {
 		h.DownFor = max(now-time.Duration(e.downAt), 0)
 	}
 	if c := e.contact(now); c.ConnectError != "" {
-		h.ConnectError, h.FailingFor = c.ConnectError, now-e.connectFailures.first
+		h.ConnectError, h.FailingFor = c.ConnectError, now-e.connectFailures.firstAt
 	}
 	if e.outages.ongoing || e.outages.areRecent(now) {
 		h.InOutage = e.outages.ongoing
@@ -73,9 +73,10 @@ func (e *endpointState) healthState(now time.Duration) HealthState {
 	return h
 }
 
-// Adopt applies the health states of another process's pool to the endpoints that this pool has, as far as its options allow. Results of
-// checks are only applied if this pool is checked, because nothing else would restore the endpoint. It does not call OnChange, since nothing
-// has changed for observers. Call it before the first Pick.
+// Adopt applies the health states of the previous process to this pool's endpoints, as far as its options allow. Call it before the first
+// Pick. It does not call OnChange, since nothing has changed for observers.
+//
+// checked says whether [Pool.Check] will run. If not, the results of checks are ignored, because nothing would restore the endpoint.
 func (p *Pool) Adopt(states []HealthState, checked bool) {
 	for _, h := range states {
 		p.mu.Lock()
@@ -91,8 +92,7 @@ func (p *Pool) Adopt(states []HealthState, checked bool) {
 	}
 }
 
-// adopt applies a health state. It takes over the result of the check only if this pool is checked, and an ejection only if this pool
-// ejects endpoints. e.mu is held.
+// adopt is [Pool.Adopt] for one endpoint. e.mu is held.
 func (e *endpointState) adopt(h HealthState, checked bool, s *snapshot) {
 	if h.Worked {
 		e.pool.worked.Store(true)
@@ -113,7 +113,7 @@ func (e *endpointState) adopt(h HealthState, checked bool, s *snapshot) {
 	e.noteUpOrDown()
 	e.adoptOutages(h)
 	if e.downAt != 0 {
-		e.downAt -= int64(max(h.DownFor, 0)) // before this pool, so it may be negative
+		e.downAt -= int64(max(h.DownFor, 0)) // This may be negative, because times count from the creation of this pool.
 	}
 }
 
@@ -132,13 +132,13 @@ func (e *endpointState) adoptCheck(h HealthState) {
 
 // adoptEjection continues an ejection. The next probe is due when it was in the other process, but within failTimeout. e.mu is held.
 func (e *endpointState) adoptEjection(h HealthState, failTimeout time.Duration) {
-	e.why = Refused
+	e.lastOutcome = Refused
 	if h.Unreachable {
-		e.why = ConnectFailed
+		e.lastOutcome = ConnectFailed
 	}
 	e.cause = h.Cause
 	e.ejections.Add(1)
 	retryIn := min(max(h.RetryIn, 0), failTimeout)
 	e.retryAt.Store(timestamp(e.pool.now() + retryIn))
-	e.pool.requestProbes()
+	e.pool.wakeVerify()
 }

@@ -2,28 +2,28 @@ package balancer
 
 import "slices"
 
-// pickImpaired picks an impaired endpoint. It follows the policy, because all endpoints may be impaired at once, and keys must then stay
-// where they are.
+// pickImpaired picks one of the endpoints that discovery reports as doubtful ([Endpoint].Impaired), after no other endpoint was available.
+// It follows the policy, because all endpoints may be impaired at once, and hashed clients must then stay on their endpoints.
 //
-// It picks none if the caller has ruled out an endpoint that works. For example, a call should wait for a busy server instead of going to
-// one that is paused.
+// It returns nil if a working endpoint is in [PickInfo].Unfit. For example, a gRPC call should wait for a busy server instead of going to a
+// paused container.
 func (s *snapshot) pickImpaired(q query) *endpointState {
-	impaired := s.tiers[s.unimpaired:]
+	impaired := s.tiers[s.unimpairedTiers:]
 	if len(impaired) == 0 {
 		return nil
 	}
 	for i := range s.members {
-		if m := &s.members[i]; m.takes() && slices.Contains(q.Unfit, m.state.id) {
+		if m := &s.members[i]; m.takesClients() && slices.Contains(q.Unfit, m.state.id) {
 			return nil
 		}
 	}
 	return s.pickAmong(impaired, q)
 }
 
-// spares reports whether a member is impaired, and another one takes the new clients.
-func (s *snapshot) spares(m member) bool { return m.Impaired != "" && s.takes() }
+// avoidsImpaired reports whether a member is impaired and gets no new clients, because another endpoint can take them.
+func (s *snapshot) avoidsImpaired(m member) bool { return m.Impaired != "" && s.takesClients() }
 
-// startRecoveredSlowly begins the slow start of the next members that are impaired in this snapshot, and no longer will be.
+// startRecoveredSlowly begins a slow start for each endpoint that is impaired in s, but not in next, the members of the next snapshot.
 func (s *snapshot) startRecoveredSlowly(next []member) {
 	wasImpaired := make(map[*endpointState]bool)
 	for _, m := range s.members {

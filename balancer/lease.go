@@ -6,7 +6,7 @@ import "time"
 // The zero Lease belongs to no endpoint, and its methods do nothing.
 type Lease struct {
 	endpoint  *endpointState
-	ejection  uint32 // the ejection that this connection may end; 0 if the endpoint was not ejected when picked
+	ejection  uint32 // the number of the ejection during which the endpoint was picked, or 0; a success ends only that ejection
 	done      bool
 	backedOff bool // the endpoint was in backoff when picked
 	otherPort bool // see UseOtherPort
@@ -37,8 +37,8 @@ const (
 	// Unserved: the endpoint accepted the connection but did not serve it, and the client may be the cause. [Pool.Verify] probes the
 	// endpoint to find out.
 	Unserved
-	// Silent: the attempt to connect ended with [ErrSilent]. It is no failure, as the endpoint may only be slow. Picks avoid the endpoint
-	// for a while, and [Pool.Verify] probes it.
+	// Silent: the endpoint did not answer the SYN, and the attempt ended early with [ErrSilent]. It is no failure, as the endpoint may only
+	// be slow. Picks avoid the endpoint for a while, and [Pool.Verify] probes it.
 	Silent
 )
 
@@ -84,8 +84,8 @@ func (l *Lease) ID() EndpointID {
 	return l.endpoint.id
 }
 
-// UseOtherPort declares that the connection goes to another port of the endpoint's host. It still counts as a connection of the endpoint,
-// but neither its failure nor its success changes the endpoint's health. A failure only requests a probe of the endpoint's own port.
+// UseOtherPort declares that the connection goes to another port of the endpoint's host, such as its WebSocket port. It still counts as a
+// connection of the endpoint, but does not change the endpoint's health. A failure only requests a probe of the endpoint's own port.
 func (l *Lease) UseOtherPort() { l.otherPort = true }
 
 // Established reports that the endpoint accepted the connection, and how long that took. It restores an endpoint that was ejected because it
@@ -100,11 +100,11 @@ func (l *Lease) Established(took time.Duration) {
 		l.endpoint.pool.worked.Store(true)
 		return
 	}
-	l.endpoint.connect.Store(int64(took))
+	l.endpoint.connectTime.Store(int64(took))
 	l.endpoint.noteWorked(now)
 	l.endpoint.silentUntil.Store(0)
 	l.endpoint.endBackoff(false)
-	l.succeed(connects)
+	l.succeed(acceptedConnection)
 }
 
 // Answered reports that the endpoint serves the connection, for MQTT by its CONNACK, and how long the answer took. It restores an endpoint
@@ -122,14 +122,14 @@ func (l *Lease) Answered(took time.Duration) {
 	}
 	e.answeredAt.Store(timestamp(e.pool.now()))
 	e.mu.Lock()
-	e.answer.Store(int64(e.answers.add(max(took, 1))))
+	e.medianResponse.Store(int64(e.responseTimes.add(max(took, 1))))
 	if took < timelyResponse {
 		e.overdue = overdueLogins{}
 	}
 	e.forgetRefusals()
 	e.mu.Unlock()
 	e.endBackoff(true)
-	l.succeed(serves)
+	l.succeed(servedClient)
 }
 
 // AnsweredWithin reports whether the endpoint has served any connection within that time.
@@ -144,7 +144,7 @@ func (l *Lease) AnsweredWithin(d time.Duration) bool {
 // Suspect requests a probe of an endpoint that should have answered by now. Done must still be called.
 func (l *Lease) Suspect() {
 	if l.endpoint != nil {
-		l.endpoint.suspect()
+		l.endpoint.requestProbe()
 	}
 }
 
@@ -176,8 +176,9 @@ func (l *Lease) DoneError(o Outcome, err error) {
 	l.end(o, 0, err)
 }
 
-// RefusedTo is Done for an endpoint that seems to be at fault for not serving a client. All refusals of one client count as one failure, and
-// none counts once the endpoint has served a client. So it takes several clients in a row to eject an endpoint, or the probes that this requests.
+// RefusedTo is Done with [Refused] for a refusal that the client may still have caused. All refusals of one client count as one failure,
+// and they are forgotten when the endpoint serves any client. So the endpoint is ejected only if it refuses several clients in a row, or
+// fails the probes that RefusedTo requests.
 func (l *Lease) RefusedTo(client Key, err error) {
 	l.end(Refused, client, err)
 	needsProbe := l.endpoint != nil && !l.Ejected() && !l.endpoint.isBusy(err)
@@ -195,12 +196,12 @@ func (l *Lease) end(o Outcome, client Key, err error) {
 	if l.otherPort {
 		failed := o != Served && o != Broken
 		if failed {
-			l.endpoint.suspect()
+			l.endpoint.requestProbe()
 		}
 		l.endpoint.release()
 		return
 	}
-	if l.endpoint.isBusy(err) {
+	if l.endpoint.isBusy(err) { // The endpoint only limits its connection rate, which must not eject it.
 		l.endpoint.failures.Add(1)
 		if o != Unserved {
 			l.endpoint.noteBusy()
@@ -216,16 +217,16 @@ func (l *Lease) end(o Outcome, client Key, err error) {
 	case Unserved:
 		l.endpoint.failures.Add(1)
 		l.endpoint.beginBackoff(o)
-		l.endpoint.suspect()
+		l.endpoint.requestProbe()
 	case Silent:
 		l.endpoint.beginSilence()
-		l.endpoint.suspect()
+		l.endpoint.requestProbe()
 	case Served:
 		// A connection that was picked before the backoff began does not show that the endpoint works again.
 		if l.backedOff {
 			l.endpoint.endBackoff(true)
 		}
-		l.succeed(serves)
+		l.succeed(servedClient)
 	}
 	l.endpoint.release()
 }

@@ -8,13 +8,13 @@ import (
 // leastConn takes the candidate whose (connections + 1) / weight is lowest.
 type leastConn struct {
 	candidates []candidate
-	turns      *atomic.Uint64
+	turns      *atomic.Uint64 // counts the picks, so that the candidates take turns at winning a tie
 }
 
 func (l *leastConn) pick(q query) *endpointState {
-	first := l.candidates[l.turns.Add(1)%uint64(len(l.candidates))]
+	preferred := l.candidates[l.turns.Add(1)%uint64(len(l.candidates))]
 	for {
-		e, active := l.lowest(&q, first)
+		e, active := l.lowest(&q, preferred)
 		if e == nil {
 			return nil
 		}
@@ -22,25 +22,25 @@ func (l *leastConn) pick(q query) *endpointState {
 		if !e.active.CompareAndSwap(active, active+1) {
 			continue
 		}
-		if q.keep(e) {
+		if q.confirm(e) {
 			return e
 		}
 	}
 }
 
-// lowest returns the candidate to take and its number of connections. Among equals, first wins, so that they take turns. If first is not
-// among them, the choice is random, so that the turns of an unavailable candidate do not all go to its neighbour.
-func (l *leastConn) lowest(q *query, first candidate) (*endpointState, int64) {
+// lowest returns the least loaded available candidate and its number of connections, or nil. preferred wins a tie. Other ties are broken at
+// random, so that the turns of an unavailable candidate do not all go to its neighbour.
+func (l *leastConn) lowest(q *query, preferred candidate) (*endpointState, int64) {
 	var best candidate
 	var bestActive int64
-	if active := first.endpoint.active.Load(); q.available(first.endpoint, active) {
-		best = first
+	if active := preferred.endpoint.active.Load(); q.available(preferred.endpoint, active) {
+		best = preferred
 		bestActive = active
 	}
 	equals := uint32(1)
 	for _, c := range l.candidates {
 		active := c.endpoint.active.Load()
-		if c.endpoint == first.endpoint || !q.available(c.endpoint, active) {
+		if c.endpoint == preferred.endpoint || !q.available(c.endpoint, active) {
 			continue
 		}
 		// Each load is multiplied by the other's weight, which saves dividing it by its own.
@@ -51,7 +51,7 @@ func (l *leastConn) lowest(q *query, first candidate) (*endpointState, int64) {
 			best = c
 			bestActive = active
 			equals = 1
-		case load == bestLoad && best.endpoint != first.endpoint:
+		case load == bestLoad && best.endpoint != preferred.endpoint:
 			equals++
 			if rand.Uint32N(equals) == 0 {
 				best = c

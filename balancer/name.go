@@ -14,7 +14,7 @@ func (l *Lease) Name() string {
 	return l.endpoint.nameOrNone()
 }
 
-// Node returns the endpoint's node, or "" if it is its own. It stays valid after Done.
+// Node returns the endpoint's [Endpoint].Node, which may be empty. It stays valid after Done.
 func (l *Lease) Node() string {
 	if l.endpoint == nil {
 		return ""
@@ -40,7 +40,7 @@ func (e *endpointState) setLabel(l label) {
 	}
 }
 
-// NodeOf returns the node of the endpoint at addr, or "" if it is its own or is unknown.
+// NodeOf returns the node of the endpoint at addr, or "" if the endpoint has none or is unknown.
 func (p *Pool) NodeOf(addr string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -50,7 +50,7 @@ func (p *Pool) NodeOf(addr string) string {
 	return ""
 }
 
-// LogName returns the name of an endpoint as a value for the log. Handlers leave it out if there is none.
+// LogName returns the name of an endpoint as a value for the log. An empty name becomes an empty group, which slog handlers omit.
 func LogName(name string) slog.Value {
 	if name == "" {
 		return slog.GroupValue()
@@ -58,18 +58,18 @@ func LogName(name string) slog.Value {
 	return slog.StringValue(name)
 }
 
-// IsOnHost reports whether an address has this host, which is an IP address in any notation, or a name.
+// IsOnHost reports whether the host part of addr is host, which may be a name or an IP address in any notation.
 func IsOnHost(addr, host string) bool {
-	own := addr
+	addrHost := addr
 	if i := strings.LastIndexByte(addr, ':'); i >= 0 {
-		own = addr[:i]
+		addrHost = addr[:i]
 	}
-	own = strings.Trim(own, "[]")
+	addrHost = strings.Trim(addrHost, "[]")
 	host = strings.Trim(host, "[]")
-	if own == "" {
+	if addrHost == "" {
 		return false
 	}
-	return strings.EqualFold(own, host) || isSameIP(own, host)
+	return strings.EqualFold(addrHost, host) || isSameIP(addrHost, host)
 }
 
 // isSameIP reports whether both texts are notations of one IP address.

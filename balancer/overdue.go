@@ -5,24 +5,26 @@ import (
 	"time"
 )
 
+// A login is overdue while the endpoint has kept a client waiting for its CONNACK for several seconds.
 const (
-	// overdueTime is how long an overdue login shows that its endpoint is slow.
+	// overdueTime is how long an endpoint counts as slow after an overdue login.
 	overdueTime = 30 * time.Second
-	// timelyResponse is the limit for a response that shows the opposite: a client would gain by starting again at that endpoint.
+	// A response within timelyResponse ends that at once: a client that waits elsewhere would gain by starting again at this endpoint.
 	timelyResponse = 15 * time.Second
-	// hangShownFor is how long hanging logins are shown without a new one. An endpoint that is avoided gets a client only now and then.
+	// hangShownFor is how long the status reports hanging logins after the latest one. It is long, as a slow endpoint gets few clients.
 	hangShownFor = 5 * time.Minute
 )
 
-// overdueLogins are those since an endpoint's last timely response or outage. They are only for views. They are kept apart from its
-// answers, because an endpoint that is avoided gets too few clients to move the median.
+// overdueLogins are the overdue logins since an endpoint's last timely response or outage. Only the status uses them. They are kept apart
+// from responseTimes, because a slow endpoint gets too few clients to move the median.
 type overdueLogins struct {
-	clients []Key         // Up to minSamples different ones, because a single client may hang for its own reasons.
-	waited  time.Duration // How long the one that was reported last had waited.
+	clients []Key         // Up to minSamples different clients, because a single client may hang for its own reasons.
+	waited  time.Duration // The wait in the latest report.
 }
 
-// LoginOverdue is called every few seconds while the endpoint owes a response to CONNECT. Each call costs turns as a refusal does, because an
-// endpoint whose clients give up gains no connections either. key is that of the pick, and client identifies the client.
+// LoginOverdue is called every few seconds while the client waits for a response to CONNECT. Each call makes the policy skip the endpoint
+// as a refusal does (see [refusals]), because an endpoint whose clients give up also stays empty and would attract more clients. key is
+// the [PickInfo].Key of the pick, and client identifies the client.
 func (l *Lease) LoginOverdue(key, client Key, waited time.Duration) {
 	if l.endpoint == nil {
 		return
@@ -51,14 +53,14 @@ func (e *endpointState) hangTime(now time.Duration) time.Duration {
 	return e.overdue.waited
 }
 
-// isOnlySlow reports whether the endpoint has overdue logins, but has not kept failing while others accepted clients. In a storm that is true
-// of all endpoints, and the policy spreads the clients more evenly than chance.
+// isOnlySlow reports whether the endpoint has overdue logins, but has not failed again and again while others accepted clients. In a
+// reconnect storm that is true of all endpoints, so [tier.pickInstead] keeps the policy's choice, which is more even than a random one.
 func (e *endpointState) isOnlySlow(now time.Duration) bool {
 	return isRecent(&e.loginOverdueAt, now, overdueTime) && e.refusals.doublings.Load() <= maxDoublings
 }
 
-// HasPromptAlternative reports whether the search could go from the latest lease to an endpoint whose logins are not overdue. An idle endpoint
-// is assumed to be prompt. Backups count only if no primary endpoint is left, since the search would not reach them otherwise.
+// HasPromptAlternative reports whether the search could leave l, its latest lease, for an endpoint without recent overdue logins, which
+// includes idle endpoints. Backups count only if no primary endpoint is left, since the search would not reach them otherwise.
 func (s *Search) HasPromptAlternative(l *Lease) bool {
 	if l.endpoint == nil {
 		return false
@@ -66,16 +68,16 @@ func (s *Search) HasPromptAlternative(l *Lease) bool {
 	p := l.endpoint.pool
 	q := query{
 		PickInfo: PickInfo{Avoid: s.picked, Unfit: s.Unfit},
-		pool:     p, snapshot: p.current.Load().inUse(), ignoreSlowStart: true, ignoreBackoff: true,
+		pool:     p, snapshot: p.current.Load().effective(), ignoreSlowStart: true, ignoreBackoff: true,
 	}
-	isLeft := func(c candidate) bool {
+	isUntried := func(c candidate) bool {
 		return c.endpoint != l.endpoint && q.available(c.endpoint, c.endpoint.active.Load())
 	}
 	isPrompt := func(c candidate) bool {
-		return isLeft(c) && !isRecent(&c.endpoint.loginOverdueAt, q.now(), overdueTime)
+		return isUntried(c) && !isRecent(&c.endpoint.loginOverdueAt, q.now(), overdueTime)
 	}
 	for _, t := range q.snapshot.tiers {
-		if slices.ContainsFunc(t.candidates, isLeft) {
+		if slices.ContainsFunc(t.candidates, isUntried) {
 			return slices.ContainsFunc(t.candidates, isPrompt)
 		}
 	}

@@ -19,7 +19,7 @@ type candidate struct {
 	seed     uint64 // for Hash
 }
 
-// newPicker returns a picker for candidates. The count of turns outlives the pool's snapshots.
+// newPicker returns a picker for candidates. turns is the position in the rotation, which the pool keeps when it replaces its pickers.
 type newPicker func(candidates []candidate, turns *atomic.Uint64) picker
 
 // constructor is the only list of policies. It returns nil for an unknown one.
@@ -44,16 +44,16 @@ type query struct {
 	PickInfo
 	pool            *Pool
 	snapshot        *snapshot
-	own             *endpointState // It has the connection that the query is about, so it has capacity for it.
+	clientEndpoint  *endpointState // Only for [Lease.Misplaced]: the client's present endpoint, which never counts as full.
 	ignoreSlowStart bool
-	ignoreBackoff   bool // Silence is then ignored as well.
+	ignoreBackoff   bool // Also allows silent endpoints; see [Watch].
 	ignoreHealth    bool
-	avoidRefusing   bool          // Endpoints that lose their turn for refused logins are skipped.
-	avoidProbation  bool          // Endpoints on probation are skipped.
-	at              time.Duration // the time of this query, read when first needed
+	avoidRefusing   bool          // Skip endpoints that have refused logins; see [refusals].
+	avoidProbation  bool          // Skip endpoints in a crash loop; see [outages].
+	at              time.Duration // Caches now.
 }
 
-// now reads the clock at most once. Only queries that meet an endpoint in backoff or slow start need it.
+// now returns [Pool.now], and reads that clock at most once. Most picks never need it.
 func (q *query) now() time.Duration {
 	if q.at == 0 {
 		q.at = q.pool.now()
@@ -64,10 +64,9 @@ func (q *query) now() time.Duration {
 // isRetry reports whether the connection has already failed at another endpoint.
 func (q *query) isRetry() bool { return len(q.Avoid) > 0 }
 
-// available reports whether the endpoint, with that many connections, may be picked: it has capacity, none of its restrictions applies to
-// this query, it is not skipped for refused logins or a probation, and the caller has not ruled it out. It reserves nothing.
+// available reports whether this query may pick the endpoint, which has active connections. It reserves nothing.
 func (q *query) available(e *endpointState, active int64) bool {
-	if e.full(active) && e != q.own {
+	if e.full(active) && e != q.clientEndpoint {
 		return false
 	}
 	if !e.unrestricted() && q.isRestricted(e) {
@@ -85,23 +84,23 @@ func (q *query) available(e *endpointState, active int64) bool {
 
 // isRestricted reports whether health, backoff, silence or slow start keeps this query from the endpoint.
 func (q *query) isRestricted(e *endpointState) bool {
-	return !q.healthy(e) || q.avoidsBackoff(e) || q.avoidsSilent(e) || q.paced(e)
+	return !q.healthy(e) || q.avoidsBackoff(e) || q.avoidsSilent(e) || q.rateLimited(e)
 }
 
 // healthy reports whether the endpoint's health allows it for this query.
 func (q *query) healthy(e *endpointState) bool { return q.ignoreHealth || !e.unhealthy() }
 
-// take reserves a connection on an available endpoint. It fails if another pick took the last one.
+// take reserves a connection on an available endpoint. It fails if a concurrent pick has used up its capacity or its slow start rate.
 func (q *query) take(e *endpointState) bool {
 	if !e.acquire() {
 		return false
 	}
-	return q.keep(e)
+	return q.confirm(e)
 }
 
-// keep completes a reservation on an endpoint that may be in slow start. If it fails, the reservation is undone.
-func (q *query) keep(e *endpointState) bool {
-	if q.spend(e) {
+// confirm charges a reserved connection to the endpoint's slow start, if it has one. If the rate is used up, it undoes the reservation.
+func (q *query) confirm(e *endpointState) bool {
+	if q.takeToken(e) {
 		return true
 	}
 	e.release()

@@ -12,39 +12,40 @@ import (
 	"github.com/mqedge/mqedge/internal/beat"
 )
 
-// Pool is the endpoints of one upstream. Its methods may be called concurrently.
+// Pool holds the endpoints of one upstream with their state, and picks one for each connection. Its methods may be called concurrently.
 type Pool struct {
 	name    string
-	started time.Time // the origin of all times within the pool
+	started time.Time // the zero of the pool's clock; see [Pool.now]
 	current atomic.Pointer[snapshot]
 
-	// turns is the position of the rotation of each tier. It is not in the pickers, so that frequent updates do not restart the rotation.
+	// turns is the round-robin position of each tier: primary, backup and impaired endpoints. It is not in the pickers, so that frequent
+	// updates do not restart the rotation.
 	turns [3]atomic.Uint64
 	// wantedTurns counts the new clients since [Pool.WantLogin] last changed the wanted endpoints.
 	wantedTurns atomic.Uint64
 
-	probationsUntil atomic.Int64 // the pool time after which no endpoint is on probation; 0 if none is
+	probationsUntil atomic.Int64 // when the last probation ends (see [outages]); 0 if there is none
 
-	accepted atomic.Uint64 // logins; see Lease.LoginAccepted
-	worked   atomic.Bool   // see HasWorked
-	checked  atomic.Bool   // Check is running
-	updated  chan struct{} // signals Check that endpoints appeared or disappeared
-	ejecting sync.Mutex    // makes MaxEjected hold for endpoints that fail at the same time; taken before endpointState.mu
+	acceptedLogins atomic.Uint64 // see Lease.LoginAccepted
+	worked         atomic.Bool   // see HasWorked
+	checked        atomic.Bool   // Check is running
+	updated        chan struct{} // signals Check that endpoints appeared or disappeared
+	ejecting       sync.Mutex    // makes MaxEjected hold for endpoints that fail at the same time; taken before endpointState.mu
 
 	probeRequests chan struct{} // signals Verify that an endpoint needs a probe
 	revisits      chan struct{} // wakes Revisit
 	failures      chan struct{} // see Failures
 
-	mu     sync.Mutex                // serializes the building of snapshots
-	known  map[string]*endpointState // by address; also endpoints that left and still have connections or a drain
-	rule   DrainRule                 // nil if nothing is drained manually
-	drains map[string]string         // its reasons for the known endpoints, by address
-	lastID EndpointID
-	began  time.Duration // when it got its first endpoints; 0 before
+	mu               sync.Mutex                // serializes the building of snapshots
+	known            map[string]*endpointState // by address; also endpoints that left and still have connections or a drain
+	drainRule        DrainRule                 // nil if nothing is drained manually
+	drains           map[string]string         // why each drained endpoint is drained, by address
+	lastID           EndpointID
+	firstEndpointsAt time.Duration // 0 until the pool gets its first endpoints
 
-	exclusions map[string]Exclusion // by owner
-	excluded   map[string]excluded  // what they say of the endpoints, by address
-	wanted     []string             // the addresses of WantLogin, sorted
+	exclusions map[string]Exclusion        // by owner
+	excluded   map[string]appliedExclusion // the result of the exclusions, by address
+	wanted     []string                    // the addresses of WantLogin, sorted
 }
 
 // PickInfo is the input of a policy for one connection. The zero value accepts any endpoint.
@@ -54,7 +55,7 @@ type PickInfo struct {
 	// Unfit are endpoints that cannot take this connection for reasons that only the caller knows. They are never picked, but picking
 	// another one is not a retry.
 	Unfit []EndpointID
-	// Harmless means that a refusal would cost the client nothing, so endpoints lose no turn for earlier ones.
+	// Harmless means that a refused login would cost the client nothing, as in a live move. The pick then ignores earlier refusals.
 	Harmless bool
 	// NoRetry means that the client gets no other endpoint if this one accepts the connection and then closes it.
 	NoRetry bool
@@ -101,7 +102,7 @@ func (p *Pool) Pick(info PickInfo) (Lease, error) {
 }
 
 // Take reserves a connection to an endpoint that the caller chose, regardless of its health and slow start. It is for callers that pool
-// connections themselves and report how they fare. The caller must call [Lease.Done] once. The error is ErrNoEndpoint if the endpoint has
+// connections themselves and report their outcomes. The caller must call [Lease.Done] once. The error is ErrNoEndpoint if the endpoint has
 // left the pool, is drained manually, or has its MaxConnections.
 func (p *Pool) Take(id EndpointID) (Lease, error) {
 	m := p.current.Load().member(id)
@@ -133,9 +134,8 @@ func (p *Pool) Full(id EndpointID) bool {
 	return m != nil && m.serves() && m.state.full(m.state.active.Load())
 }
 
-// AdoptConnection counts a connection to the endpoint at addr that another process made, regardless of limits. The endpoint may have left the
-// pool, or not be in it yet; then it gets the name and the node that it had in the other process. The caller must call
-// [Lease.Done] once.
+// AdoptConnection counts a connection that the previous process has handed over, regardless of limits. If the endpoint at addr is not in
+// the pool, it gets the given name and node. The caller must call [Lease.Done] once.
 func (p *Pool) AdoptConnection(addr, name, node string) Lease {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -156,17 +156,17 @@ func (p *Pool) Members() []Member {
 	return p.current.Load().public
 }
 
-// Update replaces the set of endpoints. Connections, counters and health of an endpoint with the same Addr are kept; of several with one
-// Addr the first counts. An endpoint that disappears leaves Status and the metrics at once, but its leases stay valid. The pool remembers it
-// while it has connections (see [Pool.Absent]; MaxConnections holds when it returns) or is drained manually.
+// Update replaces the set of endpoints. An endpoint whose Addr stays keeps its connections, counters and health. If an Addr is repeated,
+// the first one counts. An endpoint that disappears leaves Status and the metrics at once, but its leases stay valid. The pool remembers it
+// while it is drained manually or has connections (see [Pool.Absent]), so that MaxConnections still holds if it returns.
 //
-// A new endpoint starts slowly, except within SlowStart.For after the pool got its first endpoints: limiting those that discovery finds last
-// would overload those that it finds first.
+// A new endpoint gets a slow start, except within SlowStart.For after the pool got its first endpoints. Otherwise the endpoints that
+// discovery finds first would be overloaded.
 func (p *Pool) Update(endpoints []Endpoint) {
 	p.mu.Lock()
-	members, present := p.admit(endpoints)
-	p.drains = p.drained()
-	p.excluded = p.exclude(members)
+	members, present := p.buildMembers(endpoints)
+	p.drains = p.applyDrainRule()
+	p.excluded = p.applyExclusions(members)
 	p.markPresent(present)
 	p.current.Load().startRecoveredSlowly(members)
 	changes := p.publish(p.current.Load().Options, members)
@@ -175,13 +175,13 @@ func (p *Pool) Update(endpoints []Endpoint) {
 	p.notify(changes)
 }
 
-// admit returns one member for each address among the endpoints, and the set of these addresses. Endpoints that join the pool start slowly,
-// unless the pool itself has only just begun. p.mu is held.
-func (p *Pool) admit(endpoints []Endpoint) (members []member, present map[string]bool) {
-	if p.began == 0 && len(endpoints) > 0 {
-		p.began = max(p.now(), 1)
+// buildMembers returns one member for each address among the endpoints, and the set of these addresses. Endpoints that join the pool start
+// slowly, unless the pool itself is new. p.mu is held.
+func (p *Pool) buildMembers(endpoints []Endpoint) (members []member, present map[string]bool) {
+	if p.firstEndpointsAt == 0 && len(endpoints) > 0 {
+		p.firstEndpointsAt = max(p.now(), 1)
 	}
-	poolIsNew := p.now()-p.began < p.current.Load().SlowStart.For
+	poolIsNew := p.now()-p.firstEndpointsAt < p.current.Load().SlowStart.For
 	members = make([]member, 0, len(endpoints))
 	present = make(map[string]bool, len(endpoints))
 	for _, spec := range endpoints {
@@ -213,7 +213,7 @@ func (p *Pool) markPresent(present map[string]bool) {
 			continue
 		}
 		e.present.Store(false)
-		e.forget()
+		e.resetHealth()
 		_, drained := p.drains[addr]
 		stillNeeded := e.active.Load() != 0 || drained || e.outages.areRecent(p.now())
 		if !stillNeeded {
@@ -222,7 +222,7 @@ func (p *Pool) markPresent(present map[string]bool) {
 	}
 }
 
-// stateOf returns the state of the endpoint at addr, also if it is new. p.mu is held.
+// stateOf returns the state of the endpoint at addr, and creates it if necessary. p.mu is held.
 func (p *Pool) stateOf(addr string) *endpointState {
 	e := p.known[addr]
 	if e == nil {
@@ -249,9 +249,9 @@ type DrainRule func(addr, name, node string) (reason string, drained bool)
 // applies to endpoints that appear later, before they get their first connection.
 func (p *Pool) SetDrains(rule DrainRule) {
 	p.mu.Lock()
-	p.rule = rule
+	p.drainRule = rule
 	var changes []Change
-	if drains := p.drained(); !maps.Equal(drains, p.drains) {
+	if drains := p.applyDrainRule(); !maps.Equal(drains, p.drains) {
 		before := p.drains
 		p.drains = drains
 		changes = republish(p, before, drains)
@@ -267,27 +267,28 @@ func (p *Pool) SetDrains(rule DrainRule) {
 func (p *Pool) DrainOf(e Endpoint) (reason string, drained bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.rule == nil {
+	if p.drainRule == nil {
 		return "", false
 	}
-	return p.rule(e.Addr, e.Name, e.Node)
+	return p.drainRule(e.Addr, e.Name, e.Node)
 }
 
-// drained applies the rule to the known endpoints. p.mu is held.
-func (p *Pool) drained() map[string]string {
-	if p.rule == nil {
+// applyDrainRule returns the reason of each drained endpoint, by address. p.mu is held.
+func (p *Pool) applyDrainRule() map[string]string {
+	if p.drainRule == nil {
 		return nil
 	}
 	drains := make(map[string]string)
 	for addr, e := range p.known {
-		if reason, drained := p.rule(addr, e.nameOrNone(), e.labelOrNone().node); drained {
+		if reason, drained := p.drainRule(addr, e.nameOrNone(), e.labelOrNone().node); drained {
 			drains[addr] = reason
 		}
 	}
 	return drains
 }
 
-// republish makes a new snapshot after the drains or the exclusions have changed. The endpoints that return start slowly. p.mu is held.
+// republish makes a new snapshot after the drains or the exclusions have changed. Endpoints that are in before but not in after return to
+// service, with a slow start. p.mu is held.
 func republish[T any](p *Pool, before, after map[string]T) []Change {
 	for addr := range before {
 		if _, still := after[addr]; still {
@@ -312,7 +313,7 @@ func (p *Pool) Connections(addr string) int64 {
 	return 0
 }
 
-// Changed returns a channel that is closed at the next change of the endpoints or of their availability.
+// Changed returns a channel that is closed at the next change of the endpoints, options, drains or exclusions, but not of health.
 func (p *Pool) Changed() <-chan struct{} { return p.current.Load().replaced }
 
 // publish makes a new snapshot the current one. If that snapshot allows no ejections, publish restores the ejected endpoints, and returns
@@ -355,12 +356,12 @@ func (p *Pool) notify(changes []Change) {
 	}
 }
 
-// now returns the time since the pool was created. It is monotonic and fits into an atomic.
+// now is the pool's clock: the time since the pool was created. It is monotonic and fits into an atomic.
 func (p *Pool) now() time.Duration {
 	return time.Since(p.started)
 }
 
-// timestamp returns a pool time as it is stored in an atomic. It is never 0, which means that the event has not happened.
+// timestamp converts a result of [Pool.now] for an atomic. It is never 0, because 0 means that the event has not happened.
 func timestamp(now time.Duration) int64 { return max(int64(now), 1) }
 
 // timeOf converts the result of [timestamp] to the time of day. It returns zero for an event that has not happened.

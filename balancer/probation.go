@@ -10,22 +10,23 @@ import (
 // stableAfter is how long an endpoint must stay up until its outages are forgotten.
 const stableAfter = 5 * time.Minute
 
-// outages is the recent history of an endpoint's unplanned outages. One that has failed again soon after its return is on probation: it is
-// the emptiest after each crash, so a policy that counts connections would refill it for the next one.
+// outages is the recent history of an endpoint's unplanned outages. An endpoint that has failed again soon after its return is on
+// probation, which means that picks prefer the other endpoints. It is the emptiest after each crash, so a policy that counts connections
+// would otherwise refill it just in time for the next crash.
 //
 // Changes need endpointState.mu.
 type outages struct {
-	ongoing  bool         // The endpoint has not returned from the latest one.
-	repeated atomic.Bool  // The latest one began before the endpoint was stable.
-	stableAt atomic.Int64 // The pool time at which they are forgotten; 0 if there are none.
+	ongoing  bool         // The endpoint is still down.
+	repeated atomic.Bool  // The latest outage began before the previous outage was forgotten.
+	stableAt atomic.Int64 // When the outages are forgotten (see [Pool.now]); 0 if there are none.
 }
 
 func (o *outages) areRecent(now time.Duration) bool { return now < time.Duration(o.stableAt.Load()) }
 
 func (o *outages) onProbation(now time.Duration) bool { return o.repeated.Load() && o.areRecent(now) }
 
-// NoteOutage records that a source is about to remove its endpoint for being down, which the pool may not have noticed yet. It does nothing
-// if the pool has that address from another source, and so keeps it.
+// NoteOutage records that a discovery source is about to remove an endpoint because it is down, which the pool may not have noticed yet. It
+// does nothing if the pool has that address from another source, and so keeps it.
 func (p *Pool) NoteOutage(down Endpoint) {
 	for _, m := range p.current.Load().members {
 		if m.Addr == down.Addr && m.Source == down.Source {
@@ -36,7 +37,7 @@ func (p *Pool) NoteOutage(down Endpoint) {
 	}
 }
 
-// beginOutage records that the endpoint has gone down. That does not count if it is drained or has yet to start. e.mu is held.
+// beginOutage records that the endpoint has gone down. That does not count if it is drained or has never worked. e.mu is held.
 func (e *endpointState) beginOutage() {
 	if e.outages.ongoing { // Both the pool and the endpoint's source have noticed it.
 		return
@@ -67,7 +68,7 @@ func (e *endpointState) endOutage() {
 	}
 }
 
-// becomeStableAt sets the end of a probation, and makes picks look for probations until then.
+// becomeStableAt sets when the outages are forgotten. If the endpoint is on probation, it also makes picks look for probations.
 func (e *endpointState) becomeStableAt(at time.Duration) {
 	e.outages.stableAt.Store(int64(at))
 	if e.outages.repeated.Load() {
@@ -94,18 +95,18 @@ func (e *endpointState) adoptOutages(h HealthState) {
 // prefersEmpty reports whether the policy refills an empty endpoint. The others need no probation.
 func (s *snapshot) prefersEmpty() bool { return s.Policy == LeastConn || s.Policy == RandomTwo }
 
-// holdsBack reports whether the endpoint is in service, but is used last because of its probation.
-func (s *snapshot) holdsBack(e *endpointState, now time.Duration) bool {
+// avoidsForProbation reports whether the endpoint is in service, but is picked last because it is on probation.
+func (s *snapshot) avoidsForProbation(e *endpointState, now time.Duration) bool {
 	if !s.prefersEmpty() || !e.outages.onProbation(now) {
 		return false
 	}
-	s = s.inUse()
+	s = s.effective()
 	m := s.member(e.id)
 	return !m.Backup && m.hasShare() && s.tiers[0].appliesProbation(now)
 }
 
-// appliesProbation reports whether these are the primary endpoints, and those on probation are a minority of the ones in service.
-// Otherwise a single stable node could end up with most of the fleet. For the same reason, the ports of one node are no majority.
+// appliesProbation reports whether picks in this tier respect probations. It must be the primary tier, and of its healthy endpoints, the
+// stable ones must be the majority and belong to at least two nodes. Otherwise a single node could end up with most of the clients.
 func (t *tier) appliesProbation(now time.Duration) bool {
 	if !t.primary {
 		return false
@@ -127,14 +128,14 @@ func (t *tier) appliesProbation(now time.Duration) bool {
 	return severalNodes && onProbation < others
 }
 
-// isOnNodeOf reports whether two endpoints belong to one node. An endpoint without a node is its own.
+// isOnNodeOf reports whether two endpoints belong to one node. An endpoint without a Node is a node by itself.
 func (e *endpointState) isOnNodeOf(other *endpointState) bool {
 	node := e.labelOrNone().node
 	return e == other || node != "" && node == other.labelOrNone().node
 }
 
-// mayMeetProbation reports whether any endpoint may be on probation. It notes when all are over, so that later picks need no clock.
-func (q *query) mayMeetProbation() bool {
+// anyMayBeOnProbation is a cheap test before appliesProbation. It notes when all probations are over, so that later picks need no clock.
+func (q *query) anyMayBeOnProbation() bool {
 	until := q.pool.probationsUntil.Load()
 	if until == 0 || !q.snapshot.prefersEmpty() {
 		return false
@@ -153,9 +154,9 @@ func (t *tier) waivesProbation(q *query) bool {
 	return q.NoRetry && rand.N(shareDivisor*len(t.candidates)) == 0
 }
 
-// choose applies the policy. An endpoint that a probation holds back takes part only if the tier has no other one to offer.
+// choose applies the policy, and takes an endpoint on probation only if no other endpoint of the tier is available.
 func (t *tier) choose(q query) *endpointState {
-	if q.mayMeetProbation() && t.appliesProbation(q.now()) && !t.waivesProbation(&q) {
+	if q.anyMayBeOnProbation() && t.appliesProbation(q.now()) && !t.waivesProbation(&q) {
 		limited := q
 		limited.avoidProbation = true
 		if e := t.picker.pick(limited); e != nil {

@@ -8,8 +8,8 @@ type randomTwo struct {
 	table      []aliasCell
 }
 
-// aliasCell is a cell of an alias table (Walker 1977, Vose 1991). All cells are equally likely. A cell stands for its own candidate up to
-// the threshold and for another one above it.
+// aliasCell is a cell of an alias table (Walker 1977, Vose 1991), which makes a weighted draw in constant time. All cells are equally
+// likely. Cell i yields candidate i if a second random number is below threshold, and otherwise candidate alias.
 type aliasCell struct {
 	threshold uint32
 	alias     uint32
@@ -66,7 +66,7 @@ func newAliasTable(candidates []candidate) []aliasCell {
 	for _, c := range candidates {
 		sum += uint64(c.weight)
 	}
-	// In units of 1/n of a weight every cell holds exactly sum. A candidate's excess fills the cells of others.
+	// The weights are multiplied by n, so that each cell holds exactly sum. The excess of heavy candidates fills the cells of light ones.
 	left := make([]uint64, n)
 	var small, large []uint32
 	for i, c := range candidates {

@@ -25,9 +25,9 @@ func (p *Pool) NeverWorked() bool {
 	return len(members) > 0 && !p.HasWorked()
 }
 
-// Reach probes one endpoint after the other until [Pool.HasWorked] or the context ends. It follows Update, and does not wait for a
-// probe that hangs. A probe may take as long as timeout, and its failure does not count against the endpoint. Reach passes each
-// failure to onFailure, which may be called concurrently. When it returns, all goroutines that it started have ended.
+// Reach probes one endpoint after the other until [Pool.HasWorked] or the context ends, so that a new edge can become ready without a
+// client. It follows Update, and does not wait for a probe that hangs. A failed probe does not count against the endpoint, but is passed to
+// onFailure, which may be called concurrently. timeout limits each probe. When Reach returns, all goroutines that it started have ended.
 func (p *Pool) Reach(ctx context.Context, prober Prober, timeout time.Duration, onFailure func(addr string, err error)) {
 	var probes sync.WaitGroup
 	defer probes.Wait()
@@ -74,7 +74,7 @@ func (p *Pool) nextToReach() *endpointState {
 // noteWorked records that the endpoint has accepted a connection or passed a probe.
 func (e *endpointState) noteWorked(now time.Duration) {
 	e.workedAt.Store(timestamp(now))
-	if !e.pool.worked.Load() { // reading is cheaper than writing for what all connections share
+	if !e.pool.worked.Load() { // All connections share this flag, so avoid needless writes.
 		e.pool.worked.Store(true)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// reason describes the failures that still count. e.mu is held.
+// reason describes the endpoint's passive health for the status and the log, or returns "" if no failures count. e.mu is held.
 func (e *endpointState) reason(s *snapshot, now time.Duration) string {
 	retryAt := time.Duration(e.retryAt.Load())
 	if retryAt == 0 {
@@ -21,7 +21,7 @@ func (e *endpointState) reason(s *snapshot, now time.Duration) string {
 
 // reasonInUse describes the recent failures of an endpoint that is not ejected. If they are enough to eject it, it says why they have not.
 func (e *endpointState) reasonInUse(s *snapshot, now time.Duration) string {
-	count := len(within(e.recent, now, s.FailTimeout))
+	count := len(failuresWithin(e.recentFailures, now, s.FailTimeout))
 	if count == 0 {
 		return ""
 	}
@@ -35,20 +35,22 @@ func (e *endpointState) reasonInUse(s *snapshot, now time.Duration) string {
 	return text + ", in use because too many others are out"
 }
 
-// reasonEjected says why an endpoint was ejected and when it is probed next. It adds the error of the latest probe if that is news.
+// reasonEjected says why an endpoint was ejected and when it is probed next. It adds the error of the latest probe if it differs from the
+// cause.
 func (e *endpointState) reasonEjected(s *snapshot, untilProbe time.Duration) string {
 	next := "now"
 	if untilProbe > 0 {
 		next = "in " + max(untilProbe.Round(time.Second), time.Second).String()
 	}
-	text := e.describeFailures(len(e.recent), s) + ", next try " + next
+	text := e.describeFailures(len(e.recentFailures), s) + ", next try " + next
 	if !strings.Contains(e.cause, e.probeError) {
 		text += ", the last probe failed: " + e.probeError
 	}
 	return text
 }
 
-// describeFailures returns the cause and, unless the endpoint was ejected for something else, the number of failures.
+// describeFailures returns the cause with the number of failures. That number is 0, and omitted, if a probe or a single failure has ejected
+// the endpoint.
 func (e *endpointState) describeFailures(failures int, s *snapshot) string {
 	if failures == 0 {
 		return e.cause
@@ -56,8 +58,8 @@ func (e *endpointState) describeFailures(failures int, s *snapshot) string {
 	return fmt.Sprintf("%s (%d of %d within %v)", e.cause, failures, e.threshold(s.MaxFails), s.FailTimeout)
 }
 
-// within returns the failures that are not older than the window. It does not change the slice.
-func within(failures []failure, now, window time.Duration) []failure {
+// failuresWithin returns the failures that are not older than the window. It does not change the slice.
+func failuresWithin(failures []failure, now, window time.Duration) []failure {
 	first := slices.IndexFunc(failures, func(f failure) bool { return now-f.at <= window })
 	if first < 0 {
 		return nil
@@ -65,14 +67,14 @@ func within(failures []failure, now, window time.Duration) []failure {
 	return failures[first:]
 }
 
-func cause(o Outcome, err error) string {
+func describeOutcome(o Outcome, err error) string {
 	if err == nil {
 		return o.String()
 	}
 	return o.String() + ": " + Describe(err)
 }
 
-// maxDescription limits what one failure may add to every status answer.
+// maxDescription limits the text of one error, in bytes, because every status response repeats it.
 const maxDescription = 200
 
 // Describe returns the text of an error without the address and the system call, which the reader knows already.

@@ -9,23 +9,25 @@ const (
 	// maxDoublings limits what one refusal costs to 32 turns. An endpoint that refuses everybody still gets some clients, which is how its
 	// recovery is noticed.
 	maxDoublings = 5
-	// maxTurnsLost limits what the logins that were in flight together can cost.
+	// maxTurnsLost caps the total, because many logins that were in flight together may all be refused.
 	maxTurnsLost = 256
 )
 
-// refusals make an endpoint lose turns for the logins that it has refused or kept waiting since it last accepted one or was away.
+// refusals is an endpoint's penalty for the logins that it has refused or kept waiting since it last accepted one or restarted. An endpoint
+// that refuses everybody stays empty, so a policy that counts connections would otherwise send it all new clients.
 //
-// They are counted in turns and not in time, because a device may try again after a second or after some minutes. They are not added to the
-// connections, because a restarted node can be 100,000 connections behind the others.
+// The penalty is a number of lost turns: that many times, another endpoint gets the client that the policy chose this one for. It is not a
+// time, because a device may try again after a second or after some minutes. Nor is it added to the connection count, because a restarted
+// node can be 100,000 connections behind the others.
 type refusals struct {
-	doublings atomic.Uint32
-	accepted  atomic.Uint64 // The logins that the pool had accepted at the latest refusal.
+	doublings atomic.Uint32 // How often the cost of a refusal has doubled.
+	accepted  atomic.Uint64 // The pool's acceptedLogins at the latest refusal.
 	turnsLost atomic.Int32
-	keys      atomic.Uint64 // One bit for each refused Key, so that hashing keeps the other clients where they belong.
+	keys      atomic.Uint64 // A Bloom filter of the refused keys, so that Hash still sends other keys to this endpoint.
 }
 
 // LoginRefused reports that the endpoint has refused a client for a reason that may be the client's, such as its password. That does not
-// affect the endpoint's health. key is that of the pick.
+// affect the endpoint's health. key is the [PickInfo].Key of the pick.
 func (l *Lease) LoginRefused(key Key) {
 	if l.endpoint != nil {
 		l.endpoint.loseTurns(key)
@@ -36,8 +38,9 @@ func (l *Lease) LoginRefused(key Key) {
 func (e *endpointState) loseTurns(key Key) {
 	r := &e.refusals
 	turns := int32(1)
-	// While all endpoints refuse, none is worse than another. The first to recover would otherwise get the whole fleet.
-	accepted := e.pool.accepted.Load()
+	// The cost doubles only if another endpoint has accepted a login meanwhile. If all endpoints refuse, they must not pile up penalties,
+	// or the first to recover would get all clients.
+	accepted := e.pool.acceptedLogins.Load()
 	acceptedAtLastRefusal := r.accepted.Swap(accepted)
 	if anotherAccepted := accepted != acceptedAtLastRefusal; anotherAccepted {
 		doublings := r.doublings.Add(1) - 1
@@ -53,7 +56,7 @@ func (l *Lease) LoginAccepted(took time.Duration) {
 	if l.endpoint == nil {
 		return
 	}
-	l.endpoint.pool.accepted.Add(1)
+	l.endpoint.pool.acceptedLogins.Add(1)
 	l.endpoint.refusals.forget()
 	if !l.otherPort {
 		l.endpoint.admittedAt.Store(timestamp(l.endpoint.pool.now() - took))
@@ -61,8 +64,8 @@ func (l *Lease) LoginAccepted(took time.Duration) {
 	}
 }
 
-// forgetFailedLogins clears the lost turns and the overdue logins of an endpoint that may have been restarted. An outage does so at its
-// end, because the logins that still wait keep costing turns. e.mu is held.
+// forgetFailedLogins clears the lost turns and the overdue logins of an endpoint that may have been restarted. It is called at the end
+// of an outage, because logins that still wait keep costing turns until then. e.mu is held.
 func (e *endpointState) forgetFailedLogins() {
 	e.refusals.forget()
 	e.overdue = overdueLogins{}
@@ -106,10 +109,11 @@ func (t *tier) pick(q query) *endpointState {
 	return other
 }
 
-// pickInstead picks among the endpoints that lose no turn. If all do, it picks at random, or returns nil if the policy's first choice is
-// only slow. Each endpoint that had a turn to lose has one fewer afterwards.
+// pickInstead picks a replacement for first among the endpoints without lost turns, and takes one lost turn off each of the others. If all
+// have lost turns, it picks at random, or returns nil to keep first if that endpoint is only slow.
 //
-// It ignores probations. Endpoints that refuse everybody would otherwise pass their turns to each other, and never to one that works.
+// It ignores probations (see [outages]). Otherwise endpoints that refuse everybody could pass their clients to each other, and never to a
+// working endpoint on probation.
 func (t *tier) pickInstead(q query, first *endpointState) *endpointState {
 	notRefusing := q
 	notRefusing.avoidRefusing = true

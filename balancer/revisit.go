@@ -13,14 +13,16 @@ import (
 const (
 	// revisitEvery is the time between two rounds of Revisit. A closed port is probed in each round, which costs its server nothing.
 	revisitEvery = time.Second
-	// revisitPause is the time after any other failure, which may have taken long or caused a line in the endpoint's log.
+	// revisitPause is the wait after a probe has failed in any other way. Such a probe may be slow, or cause a line in the endpoint's log.
 	revisitPause = 5 * time.Second
 )
 
-// Revisit probes the endpoints whose [Contact] has a ConnectError until the context ends, because no client may ever go there again. It
-// skips those that Verify or Check will restore. The first success ends the error and the probes. The results change nothing but the
-// Contact, so Revisit also works if MaxFails is 0, and does not share the rounds of Verify, whose timing decides about ejections. When it
-// returns, all goroutines that it started have ended. Only one Revisit may run at a time.
+// Revisit keeps the status of unreachable endpoints current, until the context ends. It probes each endpoint whose [Contact] has a
+// ConnectError until a probe succeeds, because no client may ever be sent there to clear the error. It skips endpoints that are ejected or
+// fail their check, since Verify or Check probes them.
+//
+// The results change only the Contact. So Revisit also works if MaxFails is 0, and is separate from Verify, whose timing decides about
+// ejections. When it returns, all goroutines that it started have ended. Only one Revisit may run at a time.
 func (p *Pool) Revisit(ctx context.Context, prober Prober) {
 	for {
 		select {
@@ -35,8 +37,8 @@ func (p *Pool) Revisit(ctx context.Context, prober Prober) {
 	}
 }
 
-// requestRevisit makes Revisit look for endpoints that need a probe.
-func (p *Pool) requestRevisit() { beat.Wake(p.revisits) }
+// wakeRevisit makes Revisit look for endpoints that need a probe.
+func (p *Pool) wakeRevisit() { beat.Wake(p.revisits) }
 
 // revisitRound runs the probes that are due, and requests another round if any endpoint has a ConnectError.
 func (p *Pool) revisitRound(ctx context.Context, prober Prober) {
@@ -46,7 +48,7 @@ func (p *Pool) revisitRound(ctx context.Context, prober Prober) {
 	for _, m := range p.current.Load().members {
 		fails, due := m.state.needsRevisit()
 		if fails {
-			p.requestRevisit()
+			p.wakeRevisit()
 		}
 		if !due || ctx.Err() != nil {
 			continue

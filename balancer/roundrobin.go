@@ -26,11 +26,11 @@ func newRoundRobin(candidates []candidate, turns *atomic.Uint64) *roundRobin {
 	return &roundRobin{candidates, newCycle(slotsOf(candidates)), turns}
 }
 
-// pick skips unavailable candidates by taking further turns of the shared rotation. So their share spreads over all others; taking the next
-// candidate instead would double the share of a neighbour.
+// pick skips an unavailable candidate by advancing the shared position again. So that candidate's share spreads over all others; taking the
+// next candidate without advancing would double the share of a neighbour.
 //
-// A retry takes no turn. Otherwise, with one of two endpoints dead, the retries would take all turns of the live one, and nearly every
-// connection would begin with the dead one.
+// A retry picks at random and does not advance. Otherwise, with one of two endpoints dead, the retries would use up all turns of the live
+// one, and nearly every connection would begin with the dead one.
 func (r *roundRobin) pick(q query) *endpointState {
 	if q.isRetry() {
 		return q.takeAny(r.candidates)
@@ -45,7 +45,7 @@ func (r *roundRobin) pick(q query) *endpointState {
 	return q.takeAny(r.candidates)
 }
 
-// newCycle spreads each candidate's slots evenly over the cycle. They are shifted by the candidate's place in the list, so that those of
+// newCycle spreads the slots[i] slots of each candidate i evenly over the cycle. They are shifted according to i, so that candidates of
 // equal weight alternate.
 func newCycle(slots []uint32) []uint32 {
 	type slot struct {

@@ -14,15 +14,18 @@ type Picker interface {
 // Search goes through the endpoints for one connection or request, until one of them serves it. Set the exported fields, and then call
 // [Search.Next] for each attempt and [Search.Failed] after each one that failed.
 //
-// An endpoint that was left because it was silent does not use up a try: it may only be slow. If the other endpoints fail, the search
-// returns to it, and then waits for as long as the caller allows. Nor does an endpoint to which this host has no route use up a try: half of
-// all endpoints may be of an IP version that it lacks. The same goes for a closed port; see [Search.isFree].
+// Three kinds of failure do not use up a try:
+//
+//   - The endpoint was silent, which means that it did not answer the SYN soon; see [Watch]. It may only be slow. So if the other endpoints
+//     fail, the search returns to it, and then waits for as long as the caller allows.
+//   - This host has no route to the endpoint. Half of all endpoints may be of an IP version that the host lacks.
+//   - The port was closed; see [Search.costsNoTry].
 type Search struct {
 	Key      Key          // as in [PickInfo]
 	Unfit    []EndpointID // as in [PickInfo]
 	Harmless bool         // as in [PickInfo]
 	NoRetry  bool         // as in [PickInfo]
-	Tries    int          // how many endpoints may fail, and how many may be skipped; 0 means all
+	Tries    int          // how many endpoints may fail, and how many silent ones may be skipped; 0 means all
 
 	picked   []EndpointID
 	skipped  []*endpointState // silent endpoints to return to
@@ -56,15 +59,17 @@ func (s *Search) Failed(l *Lease, err error) {
 	switch {
 	case errors.Is(err, ErrSilent):
 		s.skipped = append(s.skipped, l.endpoint)
-	case !s.isFree(l, err):
+	case !s.costsNoTry(l, err):
 		s.failures++
 	}
 }
 
-// isFree reports whether a failed attempt uses up no try. A closed port has seen nothing of the client and has cost no time, and a node that
-// dies leaves several of them. But a search with a single try wants no other endpoint. And an ejected endpoint is picked only if all are
-// down, when each client of a storm would otherwise dial the whole pool.
-func (s *Search) isFree(l *Lease, err error) bool {
+// costsNoTry reports whether a failed attempt does not count towards Tries.
+//
+// A closed port normally does not: it has seen nothing of the client and has cost no time, and a dead node leaves several closed ports. It
+// does count if Tries is 1, which asks for no other endpoint. It also counts at an ejected endpoint, which is picked only if all are down:
+// each client of a reconnect storm would otherwise dial the whole pool.
+func (s *Search) costsNoTry(l *Lease, err error) bool {
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		knownToBeDown := l.ejection != 0
 		return s.Tries != 1 && !knownToBeDown
@@ -72,8 +77,8 @@ func (s *Search) isFree(l *Lease, err error) bool {
 	return errors.Is(err, ErrNoRoute)
 }
 
-// Watch returns what decides whether the attempt with the latest lease leaves a silent endpoint. It may not if the search has a single try,
-// has skipped as many endpoints as it has tries, or has returned to the skipped ones.
+// Watch returns the [Watch] for the attempt with the latest lease. That attempt may not leave a silent endpoint if the search has a single
+// try, has skipped as many endpoints as it has tries, or has returned to the skipped ones.
 func (s *Search) Watch(l *Lease) Watch {
 	maySkipMore := s.Tries != 1 && s.withinTries(len(s.skipped))
 	return Watch{

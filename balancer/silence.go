@@ -6,44 +6,46 @@ import (
 	"time"
 )
 
+// An attempt to connect is overdue if its SYN has had no answer for [portState.synWait]. If a [Watch] then gives up on the endpoint, the
+// endpoint is silent, and picks avoid it for a while.
 const (
-	// minPatience is how long an attempt to connect waits before another endpoint is considered (as in RFC 8305 section 5).
-	minPatience = 250 * time.Millisecond
-	// maxPatience is that time for a distant endpoint. It leaves time to reach another endpoint within a second.
-	maxPatience = 700 * time.Millisecond
-	// backupPatience is that time if only a backup is left. The kernel sends SYN again after a second (RFC 6298 section 2.1), so a single
+	// minSynWait is the minimum wait before another endpoint is considered (as in RFC 8305 section 5).
+	minSynWait = 250 * time.Millisecond
+	// maxSynWait is the wait for a distant endpoint. It leaves time to reach another endpoint within a second.
+	maxSynWait = 700 * time.Millisecond
+	// backupSynWait is the wait if only a backup is left. The kernel sends SYN again after a second (RFC 6298 section 2.1), so a single
 	// lost packet does not send a client to a backup.
-	backupPatience = time.Second + minPatience
-	// congestionTime is how long after an overdue attempt an endpoint is no reason to leave another one.
+	backupSynWait = time.Second + minSynWait
+	// congestionTime is how long an endpoint does not count as an alternative after an attempt to connect to it was overdue.
 	congestionTime = time.Second
-	// silenceTime is how long picks avoid a silent endpoint, unless it works earlier. It is longer than a probe, whose failure prolongs it.
+	// silenceTime is how long picks avoid a silent endpoint, unless it works earlier. It outlasts a probe, whose failure renews it.
 	silenceTime = verifyTimeout + time.Second
 )
 
-// portState is how one port of an endpoint answers attempts to connect. The times are those of the pool, and 0 before the first event.
+// portState records how one port of an endpoint answers attempts to connect. The times come from [Pool.now], and are 0 at first.
 type portState struct {
-	acceptedAt atomic.Int64
-	overdueAt  atomic.Int64 // when an attempt was last seen to have waited longer than the patience
-	took       atomic.Int64 // duration of the latest connect, or of the probe that ended a silence
+	acceptedAt  atomic.Int64
+	overdueAt   atomic.Int64 // when an attempt was last overdue
+	connectTime atomic.Int64 // duration of the latest connect, or of the probe that ended a silence
 }
 
 func (p *portState) accepted(now, took time.Duration) {
 	p.acceptedAt.Store(timestamp(now))
-	p.took.Store(int64(took))
+	p.connectTime.Store(int64(took))
 }
 
-// patience returns how long an attempt may wait before it is overdue.
-func (p *portState) patience() time.Duration {
-	return min(max(2*time.Duration(p.took.Load()), minPatience), maxPatience)
+// synWait returns how long an attempt may wait before it is overdue.
+func (p *portState) synWait() time.Duration {
+	return min(max(2*time.Duration(p.connectTime.Load()), minSynWait), maxSynWait)
 }
 
-// isRecent reports whether the event at that pool time was less than d ago.
+// isRecent reports whether the time in at is set, and was less than d ago.
 func isRecent(at *atomic.Int64, now, d time.Duration) bool {
 	t := time.Duration(at.Load())
 	return t != 0 && now-t < d
 }
 
-// port returns the state of the endpoint's own port, or of the one of [Lease.UseOtherPort].
+// port returns the state of the endpoint's own port, or of its other port; see [Lease.UseOtherPort].
 func (e *endpointState) port(other bool) *portState {
 	if other {
 		return &e.otherPort
@@ -62,16 +64,17 @@ type Watch struct {
 
 // Unanswered is called several times a second while the endpoint has not answered SYN. It returns ErrSilent if the attempt should end.
 //
-// That requires that the endpoint accepts no other connections either, and that another endpoint has no overdue attempts. A full accept
-// queue also drops SYN, and in a reconnect storm clients that go from one full queue to the next would only add to the load.
+// That requires that the endpoint accepts no other connections either, and that some other endpoint has no overdue attempts. The reason is
+// that a full accept queue also drops SYN: in a reconnect storm, clients that go from one full queue to the next would only add to the
+// load.
 func (w Watch) Unanswered(waited time.Duration) error {
 	if w.endpoint == nil {
 		return nil
 	}
 	port := w.endpoint.port(w.otherPort)
 	now := w.endpoint.pool.now()
-	patience := port.patience()
-	if waited < patience {
+	synWait := port.synWait()
+	if waited < synWait {
 		return nil
 	}
 	port.overdueAt.Store(timestamp(now))
@@ -79,7 +82,7 @@ func (w Watch) Unanswered(waited time.Duration) error {
 	if mustStay {
 		return nil
 	}
-	acceptsOthers := isRecent(&port.acceptedAt, now, patience)
+	acceptsOthers := isRecent(&port.acceptedAt, now, synWait)
 	if acceptsOthers || !w.hasAlternative(waited, now) {
 		return nil
 	}
@@ -87,11 +90,11 @@ func (w Watch) Unanswered(waited time.Duration) error {
 }
 
 // hasAlternative reports whether another endpoint can be expected to accept the connection at once. A backup is an alternative to a primary
-// endpoint only after backupPatience.
+// endpoint only after backupSynWait.
 func (w Watch) hasAlternative(waited, now time.Duration) bool {
 	isAlternative := func(c candidate) bool { return w.isAlternative(c.endpoint, now) }
 	isWatched := func(c candidate) bool { return c.endpoint == w.endpoint }
-	tooEarlyForBackup := waited < backupPatience
+	tooEarlyForBackup := waited < backupSynWait
 	for _, t := range w.endpoint.pool.current.Load().tiers {
 		if slices.ContainsFunc(t.candidates, isAlternative) {
 			return true
@@ -129,7 +132,7 @@ func (e *endpointState) probedInSilence(alive bool, took time.Duration) {
 	switch {
 	case e.silentUntil.Load() == 0: // The endpoint is not silent.
 	case alive:
-		e.ownPort.took.Store(int64(took))
+		e.ownPort.connectTime.Store(int64(took))
 		e.silentUntil.Store(0)
 	default:
 		e.beginSilence()

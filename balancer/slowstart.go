@@ -9,15 +9,15 @@ type SlowStart struct {
 	For               time.Duration
 }
 
-// burst limits how many connections may come at once, as the time that they take at the rate. It is at least one connection.
+// burst is the size of the token bucket: it holds the connections that the rate allows in this time, but at least one.
 const burst = 100 * time.Millisecond
 
 func (s SlowStart) on() bool {
 	return s.ConnectsPerSecond > 0 && s.For > 0
 }
 
-// next takes a connection from the bucket. spent is its whole state: the time until which the connections given so far use up the rate. This
-// is the generic cell rate algorithm (ITU-T I.371), a token bucket in a single number.
+// next takes a token for one connection, and returns the new state of the bucket and whether there was a token. spent is the whole state:
+// the time until which earlier connections have used up the rate. This is the generic cell rate algorithm (ITU-T I.371).
 func (s SlowStart) next(spent, now time.Duration) (after time.Duration, ok bool) {
 	step := time.Second / time.Duration(s.ConnectsPerSecond)
 	after = max(spent, now) + step
@@ -30,12 +30,12 @@ func (e *endpointState) startSlowly() {
 	if !s.on() {
 		return
 	}
-	e.spent.Store(0)
+	e.slowStartBucket.Store(0)
 	e.slowUntil.Store(int64(e.pool.now() + s.For))
 }
 
-// slow reports whether the endpoint is in slow start. It ends a slow start that is over, so that later picks need no clock.
-func (q *query) slow(e *endpointState) bool {
+// inSlowStart reports whether the endpoint is in slow start. It ends a slow start that is over, so that later picks need no clock.
+func (q *query) inSlowStart(e *endpointState) bool {
 	until := e.slowUntil.Load()
 	if until == 0 || q.ignoreSlowStart {
 		return false
@@ -47,24 +47,24 @@ func (q *query) slow(e *endpointState) bool {
 	return false
 }
 
-// paced reports whether slow start allows no connection to the endpoint at the moment.
-func (q *query) paced(e *endpointState) bool {
-	if !q.slow(e) {
+// rateLimited reports whether slow start allows no connection to the endpoint at the moment.
+func (q *query) rateLimited(e *endpointState) bool {
+	if !q.inSlowStart(e) {
 		return false
 	}
-	_, ok := q.snapshot.SlowStart.next(time.Duration(e.spent.Load()), q.now())
+	_, ok := q.snapshot.SlowStart.next(time.Duration(e.slowStartBucket.Load()), q.now())
 	return !ok
 }
 
-// spend takes a connection from the endpoint's slow start. It fails if none is left.
-func (q *query) spend(e *endpointState) bool {
-	for q.slow(e) {
-		spent := e.spent.Load()
+// takeToken charges one connection to the endpoint's slow start, if it has one. It fails if no token is left.
+func (q *query) takeToken(e *endpointState) bool {
+	for q.inSlowStart(e) {
+		spent := e.slowStartBucket.Load()
 		after, ok := q.snapshot.SlowStart.next(time.Duration(spent), q.now())
 		if !ok {
 			return false
 		}
-		if e.spent.CompareAndSwap(spent, int64(after)) {
+		if e.slowStartBucket.CompareAndSwap(spent, int64(after)) {
 			break
 		}
 	}

@@ -5,7 +5,8 @@ import (
 	"sync/atomic"
 )
 
-// snapshot is the state of a pool at one moment. It is immutable, except for the endpoints that it points to.
+// snapshot is the endpoints and options of a pool at one moment, which Pick reads without a lock. It is immutable, except for the endpoint
+// states that it points to.
 type snapshot struct {
 	Options
 	members []member // in the order of Update
@@ -15,21 +16,21 @@ type snapshot struct {
 
 	replaced chan struct{} // closed when another snapshot becomes the current one
 
-	unimpaired  int         // how many of the tiers come before that of the impaired endpoints
-	terminating []candidate // not in the tiers; see [Endpoint.Terminating]
-	wanted      []candidate // part of the primary tier; see [Pool.WantLogin]
+	unimpairedTiers int         // how many tiers precede the impaired tier; see [Endpoint.Impaired]
+	terminating     []candidate // not in the tiers; see [Endpoint.Terminating]
+	wanted          []candidate // part of the primary tier; see [Pool.WantLogin]
 
-	weakest    Firmness  // the lowest firmness among the exclusions
-	lastResort *snapshot // the same without the weakest exclusions; nil if all of them always hold
+	weakest    Firmness  // the lowest firmness among the exclusions; see [Pool.Exclude]
+	lastResort *snapshot // this snapshot without the weakest exclusions; nil if all exclusions always hold
 }
 
 // member is an endpoint with the properties that may change from one snapshot to the next.
 type member struct {
 	Endpoint
-	state    *endpointState
-	draining bool
-	drained  string // the reason, if draining
-	excluded string // the reason; "" if it is not excluded
+	state           *endpointState
+	draining        bool // drainReason manually
+	drainReason     string
+	exclusionReason string // "" if it is not excluded
 }
 
 // tier is a set of candidates that is only used if the tiers before it have none available.
@@ -55,10 +56,10 @@ func snapshotFrom(minimum Firmness, p *Pool, o Options, members []member) *snaps
 		weakest:  Always,
 	}
 	for i, m := range members {
-		m.drained, m.draining = p.drains[m.Addr]
-		m.excluded = ""
+		m.drainReason, m.draining = p.drains[m.Addr]
+		m.exclusionReason = ""
 		if exclusion, found := p.excluded[m.Addr]; found && exclusion.holds >= minimum {
-			m.excluded = exclusion.reason
+			m.exclusionReason = exclusion.reason
 			s.weakest = min(s.weakest, exclusion.holds)
 		}
 		s.members[i] = m
@@ -75,7 +76,7 @@ func snapshotFrom(minimum Firmness, p *Pool, o Options, members []member) *snaps
 func (s *snapshot) buildTiers(p *Pool) {
 	var primary, backup, impaired []candidate
 	for _, m := range s.members {
-		if m.draining || m.excluded != "" {
+		if m.draining || m.exclusionReason != "" {
 			continue
 		}
 		c := candidate{endpoint: m.state, weight: m.Weight, seed: m.state.seed}
@@ -98,7 +99,7 @@ func (s *snapshot) buildTiers(p *Pool) {
 	}
 	s.addTier(tier{candidates: primary, primary: true}, &p.turns[0])
 	s.addTier(tier{candidates: backup}, &p.turns[1])
-	s.unimpaired = len(s.tiers)
+	s.unimpairedTiers = len(s.tiers)
 	s.addTier(tier{candidates: impaired}, &p.turns[2])
 }
 
@@ -119,15 +120,15 @@ func (s *snapshot) member(id EndpointID) *member {
 	return nil
 }
 
-// pick reserves a connection on an endpoint, or returns nil. While it finds none, it gives up one preference after the other: slow start,
-// then backoff and silence, then sparing the impaired and terminating endpoints, and, if all endpoints are unhealthy, health.
+// pick reserves a connection on an endpoint, or returns nil. It tries the primary and backup endpoints, then the impaired and the
+// terminating ones, and, only if all endpoints are unhealthy, ignores health. The package comment explains the steps.
 func (s *snapshot) pick(q query) *endpointState {
-	s = s.inUse()
+	s = s.effective()
 	q.snapshot = s
 	if e := s.pickWanted(q); e != nil {
 		return e
 	}
-	if e := s.pickAmong(s.tiers[:s.unimpaired], q); e != nil {
+	if e := s.pickAmong(s.tiers[:s.unimpairedTiers], q); e != nil {
 		return e
 	}
 	if e := s.pickImpaired(q); e != nil {
@@ -162,8 +163,8 @@ func (s *snapshot) pickAmong(tiers []tier, q query) *endpointState {
 	return nil
 }
 
-// pickUnhealthy picks regardless of health. A connection with a fixed order of endpoints keeps that order. For any other the choice is
-// random, since dead endpoints have the fewest connections and a policy would prefer them.
+// pickUnhealthy picks regardless of health. Hash and First keep their order of endpoints. Otherwise the choice is random, since dead
+// endpoints have the fewest connections and the policy would prefer them.
 func (s *snapshot) pickUnhealthy(q query) *endpointState {
 	q.ignoreHealth = true
 	if s.ranks(q.Key) {
@@ -180,13 +181,13 @@ func (s *snapshot) pickUnhealthy(q query) *endpointState {
 // hasFixedOrder reports whether a client gets its endpoint regardless of load and of refused logins.
 func (s *snapshot) hasFixedOrder() bool { return s.Strict || s.Policy == First }
 
-// ranks reports whether the pickers have a fixed order of endpoints for a connection with this key; see [ranking].
+// ranks reports whether the policy orders the endpoints for this key, so that the pickers implement [ranking].
 func (s *snapshot) ranks(key Key) bool {
 	hashesKey := s.Policy == Hash && key != 0
 	return s.Policy == First || hashesKey
 }
 
-// byPolicy tries one tier after the other. A first attempt does not use a backup only because all primaries are in backoff or silent.
+// byPolicy tries one tier after the other. A client's first attempt prefers a primary endpoint that is in backoff or silent to a backup.
 func byPolicy(tiers []tier, q query) *endpointState {
 	for i, t := range tiers {
 		if e := t.pick(q); e != nil {
@@ -206,7 +207,7 @@ func byPolicy(tiers []tier, q query) *endpointState {
 	return nil
 }
 
-// allUnhealthy reports whether health keeps every endpoint out of use that is neither drained manually nor excluded.
+// allUnhealthy reports whether no endpoint in any tier is healthy.
 func (s *snapshot) allUnhealthy() bool {
 	for _, t := range s.tiers {
 		for _, c := range t.candidates {

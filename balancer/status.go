@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Status is a pool as people and machines read it.
+// Status describes a pool for the admin API and the commands.
 type Status struct {
 	Name      string           `json:"name"`
 	Policy    Policy           `json:"policy"`
@@ -40,7 +40,7 @@ type EndpointStatus struct {
 	// be in its cluster.
 	Excluded bool `json:"excluded,omitempty"`
 
-	// Refusing means that it is down only because it has refused new clients, as a full node does. It may still serve those that it has.
+	// Refusing means that it is down only because it has refused new clients, as a full node does. It may still serve connected clients.
 	Refusing bool `json:"-"`
 
 	// BusyFor is how long it has kept closing new connections without a response, while it accepted others.
@@ -60,13 +60,13 @@ type EndpointStatus struct {
 	Connections    int64   `json:"connections"`
 	MaxConnections int     `json:"max_connections"`
 	ConnectsTotal  uint64  `json:"connects_total"`            // connections attempted
-	FailuresTotal  uint64  `json:"failures_total"`            // of those, the ones that failed or were refused
-	RetriesTotal   uint64  `json:"retries_total"`             // of those, the ones that another endpoint failed before
+	FailuresTotal  uint64  `json:"failures_total"`            // attempts that failed or were refused
+	RetriesTotal   uint64  `json:"retries_total"`             // attempts that followed a failure at another endpoint
 	ConnectSeconds float64 `json:"connect_seconds,omitempty"` // how long the latest successful connect took
-	AnswerSeconds  float64 `json:"answer_seconds,omitempty"`  // the median of the latest answers; 0 while too few are known
+	AnswerSeconds  float64 `json:"answer_seconds,omitempty"`  // the median of the latest response times; 0 while too few are known
 }
 
-// Status describes the pool. Counters go on changing while it is made, so they may be apart by connections under way.
+// Status describes the pool. The counters are read one by one, so they may disagree by the connections that are in flight.
 func (p *Pool) Status() Status {
 	s := p.current.Load()
 	status := Status{Name: p.name, Policy: s.Policy, Endpoints: make([]EndpointStatus, 0, len(s.members))}
@@ -128,7 +128,7 @@ func (s *snapshot) observe(m member, now time.Duration) observation {
 	}
 	o.refusing = o.ejected && e.ejectedForRefusals() && o.check.status != failing
 	o.hangTime = e.hangTime(now)
-	if e.inBusySpell(now) {
+	if e.inBusyPeriod(now) {
 		o.busyFor = e.busy.latest - e.busy.first
 	}
 	if e.downAt != 0 {
@@ -136,7 +136,7 @@ func (s *snapshot) observe(m member, now time.Duration) observation {
 	}
 	e.mu.Unlock()
 	o.active = e.active.Load()
-	o.excluded = s.keepsOut(m) || s.spares(m)
+	o.excluded = s.withholds(m) || s.avoidsImpaired(m)
 	return o
 }
 
@@ -145,12 +145,12 @@ func (s *snapshot) reasons(m member, o observation) []string {
 	e := m.state
 	var reasons []string
 	if m.draining {
-		reasons = append(reasons, m.drained)
+		reasons = append(reasons, m.drainReason)
 	}
 	if m.Terminating {
 		reasons = append(reasons, "pod is terminating")
 	}
-	for _, why := range []string{m.excluded, m.Impaired} {
+	for _, why := range []string{m.exclusionReason, m.Impaired} {
 		switch {
 		case why == "":
 		case o.excluded || m.draining:
@@ -162,7 +162,7 @@ func (s *snapshot) reasons(m member, o observation) []string {
 	if o.check.reason != "" {
 		reasons = append(reasons, o.check.reason)
 	}
-	if between := time.Duration(e.checkedEvery.Load()); between != 0 {
+	if between := time.Duration(e.lateInterval.Load()); between != 0 {
 		reasons = append(reasons, fmt.Sprintf("checked only every %v: there are too many endpoints for health.active.interval", between.Round(time.Second)))
 	}
 	if o.failures != "" {
@@ -177,7 +177,7 @@ func (s *snapshot) reasons(m member, o observation) []string {
 		slowFor = max(slowFor.Round(time.Second), time.Second)
 		reasons = append(reasons, fmt.Sprintf("slow start: %d connections/s for %v", s.SlowStart.ConnectsPerSecond, slowFor))
 	}
-	if s.holdsBack(e, o.now) {
+	if s.avoidsForProbation(e, o.now) {
 		reasons = append(reasons, "on probation: it has failed repeatedly, so stable endpoints are preferred")
 	}
 	if e.full(o.active) {
@@ -219,7 +219,7 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 		ConnectsTotal:  e.connects.Load(),
 		FailuresTotal:  e.failures.Load(),
 		RetriesTotal:   e.retries.Load(),
-		ConnectSeconds: time.Duration(e.connect.Load()).Seconds(),
-		AnswerSeconds:  max(time.Duration(e.answer.Load()), o.hangTime).Seconds(),
+		ConnectSeconds: time.Duration(e.connectTime.Load()).Seconds(),
+		AnswerSeconds:  max(time.Duration(e.medianResponse.Load()), o.hangTime).Seconds(),
 	}
 }

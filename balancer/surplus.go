@@ -5,19 +5,19 @@ import (
 	"math"
 )
 
-// Surplus returns by how many connections each endpoint exceeds its fair share, if that is more than threshold percent. The fair share is
-// the part of the connections that its weight gives it. A backup has no share while there are primary endpoints. With [Hash], the key of a
-// connection decides where it belongs; see [Lease.Misplaced]. With [Options].Strict there are no shares, and every connection counts as
-// surplus: a rebalance that stopped at a share would leave some connections of a key behind.
+// Surplus tells a rebalance how many connections to move away from each endpoint, by address. That is the excess over the endpoint's fair
+// share, if it is more than threshold percent. The fair share is the part of all connections that its weight gives it. A backup has no
+// share while there are primary endpoints. With [Hash], [Lease.Misplaced] says which connections to move. With [Options].Strict, every
+// connection counts as surplus, because a rebalance that stopped at a share would leave some connections of a key behind.
 //
-// Endpoints that have failed and never worked are ignored. With all, every other endpoint has to be in use. Without it, those that are
-// drained, excluded, impaired or unhealthy are ignored too, with their connections.
+// Endpoints that have only ever failed are ignored. Unless requireAll is true, so are those that are drained, excluded, impaired or
+// unhealthy, with their connections.
 //
-// There is no surplus while an endpoint that counts could not take its share: because it is not in use, starts slowly, is on probation,
-// or is full. Then waitsFor is a sentence that names this endpoint.
-func (p *Pool) Surplus(threshold int, all bool) (surplus map[string]int, waitsFor string) {
+// If any other endpoint cannot take its share, because it is out of use, in slow start, on probation (see [outages]) or full, there is no
+// surplus. waitsFor is then a sentence that names this endpoint.
+func (p *Pool) Surplus(threshold int, requireAll bool) (surplus map[string]int, waitsFor string) {
 	s := p.current.Load()
-	counted, waitsFor := p.balanced(s, all)
+	counted, waitsFor := p.countedMembers(s, requireAll)
 	if waitsFor != "" {
 		return nil, waitsFor
 	}
@@ -31,7 +31,7 @@ func (p *Pool) Surplus(threshold int, all bool) (surplus map[string]int, waitsFo
 		}
 		belowShare := float64(connections) < math.Floor(share)
 		if belowShare && m.state.full(connections) {
-			return nil, m.sentence("is full")
+			return nil, m.describe("is full")
 		}
 		excess := float64(connections) - math.Ceil(share)
 		tolerated := share * float64(threshold) / 100
@@ -71,8 +71,8 @@ func (t totals) shareOf(m *member) float64 {
 	return 0
 }
 
-// balanced returns the endpoints over which Surplus spreads the connections, or the one for which it has to wait.
-func (p *Pool) balanced(s *snapshot, all bool) (counted []*member, waitsFor string) {
+// countedMembers returns the endpoints over which Surplus spreads the connections, or else Surplus's waitsFor.
+func (p *Pool) countedMembers(s *snapshot, requireAll bool) (counted []*member, waitsFor string) {
 	counted = make([]*member, 0, len(s.members))
 	q := query{pool: p, snapshot: s}
 	for i := range s.members {
@@ -80,22 +80,22 @@ func (p *Pool) balanced(s *snapshot, all bool) (counted []*member, waitsFor stri
 		if m.state.neverWorked() {
 			continue
 		}
-		if !m.hasShare() && !all {
+		if !m.hasShare() && !requireAll {
 			continue
 		}
 		switch {
-		case m.excluded != "":
-			return nil, m.sentence("is withheld: " + m.excluded)
+		case m.exclusionReason != "":
+			return nil, m.describe("is withheld: " + m.exclusionReason)
 		case m.Impaired != "":
-			return nil, m.sentence("is only a last resort: " + m.Impaired)
+			return nil, m.describe("is only a last resort: " + m.Impaired)
 		case m.outOnPurpose(m.state.checkResult()):
-			return nil, m.sentence("is drained")
+			return nil, m.describe("is drained")
 		case m.state.unhealthy():
-			return nil, m.sentence("is down")
-		case q.slow(m.state):
-			return nil, m.sentence("is in slow start")
-		case s.holdsBack(m.state, q.now()):
-			return nil, m.sentence("is on probation after repeated failures; drain and enable it if it is repaired")
+			return nil, m.describe("is down")
+		case q.inSlowStart(m.state):
+			return nil, m.describe("is in slow start")
+		case s.avoidsForProbation(m.state, q.now()):
+			return nil, m.describe("is on probation after repeated failures; drain and enable it if it is repaired")
 		default:
 			counted = append(counted, m)
 		}
@@ -103,7 +103,7 @@ func (p *Pool) balanced(s *snapshot, all bool) (counted []*member, waitsFor stri
 	return counted, ""
 }
 
-func (m *member) sentence(predicate string) string {
+func (m *member) describe(predicate string) string {
 	if m.Node != "" {
 		return fmt.Sprintf("%s (%s) %s", m.Node, m.Addr, predicate)
 	}
@@ -113,8 +113,8 @@ func (m *member) sentence(predicate string) string {
 	return fmt.Sprintf("endpoint %s (%s) %s", m.Name, m.Addr, predicate)
 }
 
-// Misplaced reports whether the key belongs to another endpoint than that of l, and that one has capacity. Without a key, and for policies that
-// have no order, all endpoints are equal, and it returns true.
+// Misplaced reports whether a rebalance may move the connection of l. With [First], and with [Hash] and a key, that is so if the policy
+// prefers another endpoint that has capacity. In all other cases, any connection may move, and it returns true.
 func (l *Lease) Misplaced(key Key) bool {
 	if l.endpoint == nil {
 		return true
@@ -124,13 +124,13 @@ func (l *Lease) Misplaced(key Key) bool {
 	if !s.ranks(key) || len(s.tiers) == 0 {
 		return true
 	}
-	q := query{PickInfo: PickInfo{Key: key}, pool: p, snapshot: s, own: l.endpoint}
-	for _, t := range s.tiers[:s.unimpaired] {
+	q := query{PickInfo: PickInfo{Key: key}, pool: p, snapshot: s, clientEndpoint: l.endpoint}
+	for _, t := range s.tiers[:s.unimpairedTiers] {
 		r, ok := t.picker.(ranking)
 		if !ok {
 			break
 		}
-		// The search ignores load, since the client's own endpoint may be overloaded by its surplus.
+		// Ignore load at first, or a client would look misplaced only because its own endpoint has a surplus.
 		home := r.first(&q, false)
 		if home == nil {
 			continue

@@ -2,42 +2,42 @@ package balancer
 
 import "time"
 
-// translationMemory is how long a [Translation] is remembered. The endpoint may get another version or configuration.
-const translationMemory = 10 * time.Minute
+// translationTTL is how long a [Translation] is cached, because the endpoint may get another version or configuration.
+const translationTTL = 10 * time.Minute
 
-// Translation is what an endpoint has stated in a CONNACK about whether it treats older clients alike when they are translated to MQTT 5.
-// A close, a timeout or a refusal for another reason states nothing about that.
+// Translation says whether an endpoint can serve MQTT 3 clients whose packets mqedge translates to MQTT 5, which live moves need. Only a
+// CONNACK shows that. A close, a timeout or a refusal for another reason does not.
 type Translation int64
 
 const (
-	Untried      Translation = 0  // The endpoint has stated nothing.
-	Translated   Translation = 1  // It has accepted a translated client.
-	Untranslated Translation = -1 // It has refused the protocol version, or has set its own keepalive.
+	Untried      Translation = 0  // Nothing is known.
+	Translated   Translation = 1  // The endpoint has accepted a translated client.
+	Untranslated Translation = -1 // It has refused MQTT 5, or has set its own keepalive, which MQTT 3 cannot pass on.
 )
 
-// Translation returns what was last found out about the endpoint, unless that was long ago or before it was down.
+// Translation returns the endpoint's latest SetTranslation, or Untried if that has expired or the endpoint has been down since.
 func (l *Lease) Translation() Translation {
 	e := l.endpoint
-	statedAt := e.translation.Load()
-	if statedAt == 0 {
+	setAt := e.translation.Load()
+	if setAt == 0 {
 		return Untried
 	}
-	stated := Translated
-	if statedAt < 0 {
-		stated = Untranslated
-		statedAt = -statedAt
+	result := Translated
+	if setAt < 0 {
+		result = Untranslated
+		setAt = -setAt
 	}
-	wasDownSince := statedAt < e.upAt.Load()
+	wasDownSince := setAt < e.upAt.Load()
 	if wasDownSince {
 		return Untried
 	}
-	if age := e.pool.now() - time.Duration(statedAt); age > translationMemory {
+	if age := e.pool.now() - time.Duration(setAt); age > translationTTL {
 		return Untried
 	}
-	return stated
+	return result
 }
 
-// SetTranslation remembers what the endpoint has stated.
+// SetTranslation caches what the endpoint's CONNACK has shown. It stores the current time, with t as its sign.
 func (l *Lease) SetTranslation(t Translation) {
 	l.endpoint.translation.Store(int64(t) * timestamp(l.endpoint.pool.now()))
 }

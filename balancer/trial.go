@@ -1,7 +1,8 @@
 package balancer
 
-// TakeTrial reserves a connection to an ejected endpoint whose probe has succeeded since the last call; see [Options].Trials. The
-// caller tests the endpoint and calls [Lease.Done] once. With [Served] that restores the endpoint.
+// TakeTrial reserves a connection for a trial: the caller's own test of an endpoint that was ejected for refusing connections. With
+// [Options].Trials, a probe does not restore such an endpoint, but makes one trial due. The caller must call [Lease.Done] once if due is
+// true, and [Served] then restores the endpoint.
 func (p *Pool) TakeTrial(id EndpointID) (lease Lease, due bool) {
 	m := p.current.Load().member(id)
 	if m == nil {
@@ -15,7 +16,7 @@ func (p *Pool) TakeTrial(id EndpointID) (lease Lease, due bool) {
 	return newLease(m.state), true
 }
 
-// Eject is DoneError with [Refused] for an endpoint on trial: this one failure ejects it, as far as the pool's options allow any ejection.
+// Eject is like DoneError with [Refused], but this one failure ejects the endpoint, as far as the pool's options allow any ejection.
 func (l *Lease) Eject(err error) {
 	if l.endpoint == nil || l.done {
 		return
@@ -25,7 +26,7 @@ func (l *Lease) Eject(err error) {
 	l.endpoint.release()
 }
 
-// offerTrial is called after a successful probe. It reports whether the endpoint needs a trial to be restored.
+// offerTrial is called after a successful probe. If only a trial can restore the endpoint, it makes one due, and returns true.
 func (e *endpointState) offerTrial() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -2,8 +2,9 @@ package balancer
 
 import "time"
 
-// worksFor is how long a success shows that an endpoint works. A probe is requested after a third of it, which leaves time for the result.
-const worksFor = 15 * time.Second
+// successTTL is how long a successful connect or probe counts for [Pool.SeenWorking]. A new probe is requested after a third of that time,
+// so that its result arrives before the success expires.
+const successTTL = 15 * time.Second
 
 // MayHaveVanished returns the endpoints that have connections although their hosts may be gone: those that are down, and those that
 // discovery has removed or reports as impaired. An endpoint leaves the list with its first success, before it is in use again.
@@ -23,8 +24,9 @@ func (p *Pool) MayHaveVanished() []EndpointID {
 	return ids
 }
 
-// SeenWorking reports whether an endpoint in use has worked just now. Being up is not enough, because an endpoint that nobody tries stays up
-// when this host loses its network. So SeenWorking requests the probes that a caller needs who asks every few seconds.
+// SeenWorking reports whether any endpoint in use has worked recently, which shows that this host's own network is intact. Being up is not
+// enough, because an endpoint that nobody tries stays up. SeenWorking requests probes to keep its result fresh, so call it every few
+// seconds.
 func (p *Pool) SeenWorking() bool {
 	s := p.current.Load()
 	seen := false
@@ -37,15 +39,15 @@ func (p *Pool) SeenWorking() bool {
 			seen = seen || m.state.workedLast()
 			continue
 		}
-		age := worksFor
+		age := successTTL
 		if at := m.state.workedAt.Load(); at != 0 {
 			age = p.now() - time.Duration(at)
 		}
-		if age < worksFor/3 {
+		if age < successTTL/3 {
 			return true
 		}
-		m.state.suspect()
-		seen = seen || age < worksFor
+		m.state.requestProbe()
+		seen = seen || age < successTTL
 	}
 	return seen
 }

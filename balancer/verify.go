@@ -10,16 +10,16 @@ import (
 )
 
 const (
-	verifyTimeout = 2 * time.Second // of one probe
+	verifyTimeout = 2 * time.Second // for one probe
 	maxVerifying  = 64              // concurrent probes
 	// failedProbesThatEject is how many probes in a row must fail. Together with the client that was not served, that is enough to tell a
 	// hung endpoint from a lost packet.
 	failedProbesThatEject = 2
 )
 
-// Verify probes endpoints until the context ends: those that did not serve a client, if the client may be the cause, and each ejected one
-// once per FailTimeout. If there are none, it opens no connections. When it returns, all goroutines that it started have ended. Only one
-// Verify may run at a time.
+// Verify runs the probes of the passive health check until the context ends. It probes an endpoint that did not serve a client, to find out
+// whether the endpoint or the client was at fault, and ejects it if it fails. It also probes each ejected endpoint once per FailTimeout, to
+// restore it. When it returns, all goroutines that it started have ended. Only one Verify may run at a time.
 func (p *Pool) Verify(ctx context.Context, prober Prober) {
 	v := verifier{pool: p, prober: prober, slots: make(chan struct{}, maxVerifying)}
 	defer v.probes.Wait()
@@ -30,7 +30,7 @@ func (p *Pool) Verify(ctx context.Context, prober Prober) {
 		case <-p.probeRequests:
 		}
 		v.round(ctx)
-		if !beat.Sleep(ctx, p.current.Load().verifyEvery()) { // clients cannot cause more than one probe a second
+		if !beat.Sleep(ctx, p.current.Load().verifyEvery()) { // The pause limits how many probes clients can cause.
 			return
 		}
 	}
@@ -41,29 +41,30 @@ func (s *snapshot) verifyEvery() time.Duration {
 	return max(min(time.Second, s.FailTimeout/4), 10*time.Millisecond)
 }
 
-// requestProbes makes Verify look for endpoints that need a probe.
-func (p *Pool) requestProbes() { beat.Wake(p.probeRequests) }
+// wakeVerify makes Verify look for endpoints that need a probe.
+func (p *Pool) wakeVerify() { beat.Wake(p.probeRequests) }
 
 // probeEjectedNow makes Verify probe every ejected endpoint at once.
 func (p *Pool) probeEjectedNow() {
 	for _, m := range p.current.Load().members {
-		m.state.retryNow()
+		m.state.makeProbeDue()
 	}
-	p.requestProbes()
+	p.wakeVerify()
 }
 
-// Recheck makes Verify probe some endpoints at once, because another check has seen them stop or start. The probes decide.
+// Recheck makes Verify probe the endpoints that changed selects at once, because another check has seen them stop or start. Only the probes
+// change their health.
 func (p *Pool) Recheck(changed func(Endpoint) bool) {
 	for _, m := range p.current.Load().members {
 		if changed(m.Endpoint) {
-			m.state.retryNow()
-			m.state.suspect()
+			m.state.makeProbeDue()
+			m.state.requestProbe()
 		}
 	}
 }
 
-// retryNow makes the next probe of an ejected endpoint due.
-func (e *endpointState) retryNow() {
+// makeProbeDue makes the next probe of an ejected endpoint due.
+func (e *endpointState) makeProbeDue() {
 	now := timestamp(e.pool.now())
 	if at := e.retryAt.Load(); at > now {
 		e.retryAt.CompareAndSwap(at, now)
@@ -79,8 +80,8 @@ type verifier struct {
 	next   int // index of the member with which the next round begins
 }
 
-// round starts the probes that are due, and requests another round if any endpoint needs one. If there are too many, the next round begins
-// with those that had no turn.
+// round starts the probes that are due, and requests another round if any endpoint needs one. If the slots run out, the next round begins
+// where this round stopped.
 func (v *verifier) round(ctx context.Context) {
 	s := v.pool.current.Load()
 	nextRound := v.pool.now() + s.verifyEvery()
@@ -89,11 +90,11 @@ func (v *verifier) round(ctx context.Context) {
 		at := (first + i) % len(s.members)
 		e := s.members[at].state
 		retryAt := time.Duration(e.retryAt.Load())
-		needsProbe := retryAt != 0 || e.suspected.Load()
+		needsProbe := retryAt != 0 || e.probeRequested.Load()
 		if !needsProbe {
 			continue
 		}
-		v.pool.requestProbes()
+		v.pool.wakeVerify()
 		if retryAt > nextRound { // A later round is early enough.
 			continue
 		}
@@ -119,12 +120,12 @@ func (v *verifier) round(ctx context.Context) {
 func (v *verifier) verify(ctx context.Context, e *endpointState) {
 	began := v.pool.now()
 	ejection := e.ejections.Load()
-	e.suspected.Store(false)
+	e.probeRequested.Store(false)
 	err := ProbeWithin(ctx, verifyTimeout, v.prober, e.addr)
 	switch {
 	case ctx.Err() != nil, IsInconclusive(err): // the result says nothing, so the probe is still needed
-		e.suspect()
-	case e.isBusy(err): // Further probes would only take the places of clients.
+		e.requestProbe()
+	case e.isBusy(err): // The endpoint limits its connection rate, and further probes would only compete with clients.
 		e.noteBusy()
 	case isAlive(err):
 		e.probedInSilence(true, v.pool.now()-began)
@@ -138,17 +139,17 @@ func (v *verifier) verify(ctx context.Context, e *endpointState) {
 	}
 }
 
-// suspect requests a probe. For the only endpoint of a pool the probe has no effect, but its result may explain why clients are not served.
-func (e *endpointState) suspect() {
+// requestProbe makes Verify probe the endpoint. A pool's only endpoint is never ejected, but the result may still explain its failures.
+func (e *endpointState) requestProbe() {
 	if !e.pool.current.Load().countsFailuresOf(e) {
 		return
 	}
-	if e.suspected.CompareAndSwap(false, true) {
-		e.pool.requestProbes()
+	if e.probeRequested.CompareAndSwap(false, true) {
+		e.pool.wakeVerify()
 	}
 }
 
-// probeSucceeded records a successful probe that began during that ejection, if there was one.
+// probeSucceeded records a successful probe. ejection is the endpoint's count of ejections when the probe began.
 func (e *endpointState) probeSucceeded(ejection uint32) {
 	e.mu.Lock()
 	e.failedProbes = 0
@@ -157,11 +158,11 @@ func (e *endpointState) probeSucceeded(ejection uint32) {
 	e.passedAt.Store(timestamp(e.pool.now()))
 	e.endBackoff(true)
 	if !e.offerTrial() {
-		e.restore(ejection, probes, "a probe succeeded")
+		e.restore(ejection, passedProbe, "a probe succeeded")
 	}
 }
 
-// probeFailed counts a failed probe that began at that time. It reports whether that ejected the endpoint, and why. Two failures in a row
+// probeFailed counts a failed probe, which started at began. It reports whether that ejected the endpoint, and why. Two failures in a row
 // eject an endpoint unless it is the only one. Beyond MaxEjected they do so only if another endpoint is seen to work.
 func (e *endpointState) probeFailed(err error, began time.Duration) (reason string, ejected bool) {
 	e.pool.ejecting.Lock()
@@ -179,40 +180,40 @@ func (e *endpointState) probeFailed(err error, began time.Duration) (reason stri
 	}
 	e.failedProbes++
 	if e.failedProbes < failedProbesThatEject {
-		e.suspect()
+		e.requestProbe()
 		return "", false
 	}
 	if s.single {
 		return "", false
 	}
 	previousRound := began - verifyTimeout // The other endpoints may have been probed then.
-	if s.atMaxEjected() && !s.anotherReacted(e, previousRound) {
+	if s.atMaxEjected() && !s.anotherResponded(e, previousRound) {
 		e.failedProbes-- // the next failure decides
-		e.suspect()
+		e.requestProbe()
 		return "", false
 	}
 	e.failedProbes = 0
-	e.why = Refused
+	e.lastOutcome = Refused
 	e.cause = "probe failed: " + Describe(err)
 	e.unanswered = errors.Is(err, ErrUnanswered)
-	e.recent = nil
+	e.recentFailures = nil
 	e.eject(began, s.FailTimeout)
 	return e.reason(s, e.pool.now()), true
 }
 
-// anotherReacted reports whether an endpoint in use, other than e, has served a client or passed a probe since that time. If so, e hangs,
-// and not this host or something that all endpoints depend on. If none has, they are probed to find out.
-func (s *snapshot) anotherReacted(e *endpointState, since time.Duration) bool {
+// anotherResponded reports whether an endpoint in use, other than e, has served a client or passed a probe since the given time. If so, the
+// fault is in e, and not in this host or in something that all endpoints depend on. It requests probes of those that have not.
+func (s *snapshot) anotherResponded(e *endpointState, since time.Duration) bool {
 	for _, t := range s.tiers {
 		for _, c := range t.candidates {
 			if c.endpoint == e || c.endpoint.unhealthy() {
 				continue
 			}
-			reactedAt := time.Duration(max(c.endpoint.answeredAt.Load(), c.endpoint.passedAt.Load()))
-			if reactedAt > since {
+			respondedAt := time.Duration(max(c.endpoint.answeredAt.Load(), c.endpoint.passedAt.Load()))
+			if respondedAt > since {
 				return true
 			}
-			c.endpoint.suspect()
+			c.endpoint.requestProbe()
 		}
 	}
 	return false

@@ -2,12 +2,13 @@ package balancer
 
 import "slices"
 
-// The wanted endpoints get at least one of every wantedEvery new clients. They may be refusing everybody, so that share is well below
-// the third that round robin gives each of three nodes.
+// The endpoints of [Pool.WantLogin] get at least one of every wantedEvery new clients. They may be refusing everybody, so that share is
+// well below the third that round robin gives each of three nodes.
 const wantedEvery = 8
 
 // WantLogin sends the next new client, and then every eighth, to one of the primary endpoints with these addresses, whatever their load and
-// their refused logins. The addresses replace those of the previous call. A pool with a fixed order of endpoints ignores them.
+// their refused logins. The caller uses it to see whether they accept a real client's login. The addresses replace those of the previous
+// call. A pool with [Options].Strict or the policy [First] ignores them.
 func (p *Pool) WantLogin(addrs []string) {
 	addrs = slices.Sorted(slices.Values(addrs))
 	p.mu.Lock()
