@@ -14,8 +14,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// Conn is a connection to an endpoint, and the source port that it holds. Its owner ends it with Close, Reset, Fail or
-// Commit. Further calls of these do no harm, but they must not be concurrent, and must be made on the same copy.
+// Conn is a connection to an endpoint, with the source port that it holds. Its owner ends it with Close, Reset, Fail or Commit. Further
+// calls of these do no harm, but they must not be concurrent, and must be made on the same copy.
 type Conn struct {
 	net.Conn // tcp, or TLS over it
 	tcp      *relay.Conn
@@ -29,7 +29,7 @@ func (c *Conn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseWrite ends the direction to the endpoint.
+// CloseWrite half-closes the connection.
 func (c *Conn) CloseWrite() error {
 	return c.Conn.(interface{ CloseWrite() error }).CloseWrite()
 }
@@ -66,8 +66,8 @@ func (c *Conn) Commit() (net.Conn, ports.Use) {
 	return c.Conn, source
 }
 
-// start sends the header and performs the TLS handshake, if d has TLS. If r is not nil, the connection is
-// prepared for that relay.
+// start sends the PROXY header, if any, and performs the TLS handshake, if d has TLS. If r is not nil, that relay does the handshake, so
+// that it can carry the connection later.
 func (c *Conn) start(d *Dialer, r *relay.Relay, header []byte) error {
 	if len(header) > 0 {
 		if _, err := c.tcp.Write(header); err != nil {

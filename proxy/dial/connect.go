@@ -14,33 +14,33 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// nextAddress is the delay after which the next address of a name is tried as well (RFC 8305 section 5).
-const nextAddress = 250 * time.Millisecond
+// attemptDelay is the delay after which the next address of a name is tried as well (Happy Eyeballs, RFC 8305 section 5).
+const attemptDelay = 250 * time.Millisecond
 
 // dialFunc opens one socket, in an event loop or in a goroutine.
 type dialFunc func(netip.AddrPort, relay.DialOptions) (*relay.Conn, error)
 
-// connectFor makes the TCP connection from the function that sets up a client. It stays in the event loop if there is
-// just one address and no need to wait for the resolver.
+// connectFor makes the TCP connection from the coroutine that sets up a client. It stays in the client's event loop if there is just one
+// address and no need to wait for the resolver.
 func (d *Dialer) connectFor(client *relay.Conn, addr string, deadline time.Time) (Conn, error) {
-	if to, ok := d.Names.only(addr); ok {
+	if to, ok := d.Names.soleAddress(addr); ok {
 		c, err := d.connectAddress(client.Dial, to, deadline)
 		if err == nil || !d.Names.mayHaveAlternatives(addr, err) {
 			c.addr = addr
 			return c, err
 		}
-		return d.outside(client, deadline, func(ctx context.Context) (Conn, error) {
-			return d.connectNew(ctx, addr, []netip.AddrPort{to}, err)
+		return d.connectOffLoop(client, deadline, func(ctx context.Context) (Conn, error) {
+			return d.connectUntried(ctx, addr, []netip.AddrPort{to}, err)
 		})
 	}
-	return d.outside(client, deadline, func(ctx context.Context) (Conn, error) { return d.connect(ctx, addr) })
+	return d.connectOffLoop(client, deadline, func(ctx context.Context) (Conn, error) { return d.connect(ctx, addr) })
 }
 
-// outside runs connect outside of the client's event loop, and moves its connection into the loop.
-func (d *Dialer) outside(client *relay.Conn, deadline time.Time, connect func(context.Context) (Conn, error)) (Conn, error) {
+// connectOffLoop runs connect, which may block, in a goroutine, and moves the new connection into the client's event loop.
+func (d *Dialer) connectOffLoop(client *relay.Conn, deadline time.Time, connect func(context.Context) (Conn, error)) (Conn, error) {
 	var c Conn
 	tcp, err := client.DialWith(func(ctx context.Context) (_ *relay.Conn, err error) {
-		ctx, cancel := until(ctx, deadline)
+		ctx, cancel := withDeadline(ctx, deadline)
 		defer cancel()
 		c, err = connect(ctx)
 		return c.tcp, err
@@ -61,36 +61,36 @@ func (d *Dialer) connect(ctx context.Context, addr string) (Conn, error) {
 		defer once.Names.Close()
 		return once.connect(ctx, addr)
 	}
-	all, err := d.Names.addresses(ctx, addr, nameFresh)
+	all, err := d.Names.addresses(ctx, addr, cacheTTL)
 	if err != nil {
 		return Conn{}, &net.OpError{Op: "dial", Net: "tcp", Err: err}
 	}
 	c, err := d.race(ctx, all)
 	if err != nil {
-		return d.connectNew(ctx, addr, all, err)
+		return d.connectUntried(ctx, addr, all, err)
 	}
 	c.addr = addr
 	return c, err
 }
 
-// connectNew resolves a name again after all its known addresses have failed, and tries those that are new. If there
-// are none, it returns the error of the known ones.
-func (d *Dialer) connectNew(ctx context.Context, addr string, tried []netip.AddrPort, failed error) (Conn, error) {
-	all := d.Names.alternatives(ctx, addr, failed)
+// connectUntried is called after all known addresses of a name have failed. It resolves the name again, and tries the addresses that are
+// new. If there are none, it returns firstErr.
+func (d *Dialer) connectUntried(ctx context.Context, addr string, tried []netip.AddrPort, firstErr error) (Conn, error) {
+	all := d.Names.alternatives(ctx, addr, firstErr)
 	all = slices.DeleteFunc(all, func(to netip.AddrPort) bool { return slices.Contains(tried, to) })
 	if len(all) == 0 || ctx.Err() != nil {
-		return Conn{}, failed
+		return Conn{}, firstErr
 	}
 	c, err := d.race(ctx, all)
 	if err != nil {
-		return Conn{}, moreTelling(failed, err)
+		return Conn{}, moreUseful(firstErr, err)
 	}
 	c.addr = addr
 	return c, nil
 }
 
-// race connects to the first of the addresses that accepts. An address that does not answer delays the next one by
-// nextAddress only.
+// race connects to the first of the addresses that accepts. It starts each attempt attemptDelay after the previous one, or as soon as an
+// attempt fails.
 func (d *Dialer) race(ctx context.Context, all []netip.AddrPort) (Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -102,10 +102,10 @@ func (d *Dialer) race(ctx context.Context, all []netip.AddrPort) (Conn, error) {
 		conn Conn
 		err  error
 	}
-	results, waiting := make(chan result), 0
+	results, inFlight := make(chan result), 0
 	defer func() {
 		cancel()
-		for ; waiting > 0; waiting-- {
+		for ; inFlight > 0; inFlight-- {
 			if late := <-results; late.err == nil {
 				late.conn.Close()
 			}
@@ -113,8 +113,8 @@ func (d *Dialer) race(ctx context.Context, all []netip.AddrPort) (Conn, error) {
 	}()
 	next := time.NewTimer(0)
 	defer next.Stop()
-	var failed error
-	for len(all) > 0 || waiting > 0 {
+	var bestErr error
+	for len(all) > 0 || inFlight > 0 {
 		select {
 		case <-next.C:
 			if len(all) == 0 {
@@ -122,28 +122,28 @@ func (d *Dialer) race(ctx context.Context, all []netip.AddrPort) (Conn, error) {
 			}
 			to := all[0]
 			all = all[1:]
-			waiting++
-			next.Reset(nextAddress)
+			inFlight++
+			next.Reset(attemptDelay)
 			go func() {
 				c, err := d.connectAddress(dial, to, time.Time{})
 				results <- result{c, err}
 			}()
 		case got := <-results:
-			waiting--
+			inFlight--
 			if got.err == nil {
 				return got.conn, nil
 			}
-			failed = moreTelling(failed, got.err)
+			bestErr = moreUseful(bestErr, got.err)
 			next.Reset(0)
 		}
 	}
-	return Conn{}, failed
+	return Conn{}, bestErr
 }
 
-// moreTelling returns the more useful of the errors of two addresses, or the later one if they are alike. before may be nil.
-func moreTelling(before, err error) error {
-	if before != nil && usefulness(before) > usefulness(err) {
-		return before
+// moreUseful returns the error that helps an operator more, or err if both are equally useful. previous may be nil.
+func moreUseful(previous, err error) error {
+	if previous != nil && usefulness(previous) > usefulness(err) {
+		return previous
 	}
 	return err
 }
@@ -183,6 +183,6 @@ func (d *Dialer) connectAddress(dial dialFunc, to netip.AddrPort, deadline time.
 			source.Release()
 			return Conn{}, explain(err, to)
 		}
-		source.Failed(err, time.Now()) // so that the others are taken first
+		source.Failed(err, time.Now()) // Take now skips this source address for a while.
 	}
 }

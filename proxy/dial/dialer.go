@@ -14,7 +14,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// shortTimeout is the longest Timeout that is not worth ending earlier for a silent endpoint.
+// With a Timeout of up to shortTimeout, [Dialer.Watched] has no effect, because ending an attempt early would gain little.
 const shortTimeout = 500 * time.Millisecond
 
 // Dialer says how the endpoints of an upstream are reached. It may be copied and used concurrently. The zero value
@@ -25,24 +25,24 @@ type Dialer struct {
 	TCP     relay.TCP
 	Proxy   byte                          // version of the PROXY header: 1, 2, or 0 for none
 	TLS     func(host string) *tls.Config // nil = plain TCP
-	Timeout time.Duration                 // for the name, TCP and TLS together; 0 = none
+	Timeout time.Duration                 // for the DNS lookup, TCP and TLS together; 0 = none
 
-	StdRecords bool // With TLS: crypto/tls handles the records, even if the connection is for a relay.
+	StdRecords bool // Keep the TLS record layer of crypto/tls, instead of switching to the relay's own.
 
 	Authority string          // The :authority of gRPC calls; "" = see [Dialer.AuthorityOf]
-	Calls     forwarded.Calls // What gRPC calls carry, even if mqedge makes them itself.
+	Calls     forwarded.Calls // Changes to the headers and path of gRPC calls, including those that mqedge makes itself.
 
-	watch relay.DialWatch // nil = TCP may take the whole Timeout
+	watch relay.DialWatch // set by Watched; nil = the TCP connect may take the whole Timeout
 }
 
-// Watched returns the dialler for one attempt of a [balancer.Search]. It fails with [balancer.ErrSilent] if the endpoint does not answer
-// and the client is better off at another one. w must not change while the returned dialler connects.
+// Watched returns the dialler for one attempt of a [balancer.Search]. It fails early with [balancer.ErrSilent] if the endpoint does not
+// answer the SYN and w prefers another endpoint. w must not change while the returned dialler connects.
 func (d *Dialer) Watched(w *balancer.Watch) Dialer {
-	own := *d
+	dialer := *d
 	if d.Timeout == 0 || d.Timeout > shortTimeout {
-		own.watch = w
+		dialer.watch = w
 	}
-	return own
+	return dialer
 }
 
 // ProxyVersion returns [Dialer].Proxy for a value of send_proxy.
@@ -61,11 +61,11 @@ func (d *Dialer) AppendHeader(dst []byte, h Header) []byte {
 	return h.AppendProxyHeader(dst, d.Proxy)
 }
 
-// Open connects for a client of r, from the function given to [relay.Relay.Go] for that client. It starts no goroutine
-// for an IP address, or for a name with one recently resolved address.
+// Open connects to addr for a client of r. Call it only from that client's coroutine, the function given to [relay.Relay.Go]. It starts no
+// goroutine for an IP address, or for a name with one recently resolved address.
 //
-// Without TLS the header is returned as unsent, so that it leaves in one write with the client's first bytes. The
-// connection keeps the deadline of Timeout for that write.
+// header is the PROXY header, if any. Without TLS it is returned as unsent, so that the caller can send it in one write with the client's
+// first bytes. The connection keeps the deadline of Timeout for that write.
 func (d *Dialer) Open(r *relay.Relay, client *relay.Conn, addr string, header []byte) (c Conn, unsent []byte, err error) {
 	deadline := d.deadline()
 	if c, err = d.connectFor(client, addr, deadline); err != nil {
@@ -82,34 +82,33 @@ func (d *Dialer) Open(r *relay.Relay, client *relay.Conn, addr string, header []
 	return c, nil, nil
 }
 
-// Dial returns a connection for ordinary goroutines, on which the header has been sent. The context only limits the
-// dial.
+// Dial returns a connection for use outside the event loops, on which the PROXY header has been sent. The context only limits the dial.
 func (d *Dialer) Dial(ctx context.Context, addr string, header []byte) (*Conn, error) {
 	return d.dial(ctx, nil, addr, header)
 }
 
-// DialFor is Dial for a connection that will be given to a group of r.
+// DialFor is Dial for a connection that the caller will add to a [relay.Group] of r.
 func (d *Dialer) DialFor(ctx context.Context, r *relay.Relay, addr string, header []byte) (*Conn, error) {
 	return d.dial(ctx, r, addr, header)
 }
 
-// DialHTTP2 is Dial for a connection that will be given to a group of r, and that carries calls of many clients.
+// DialHTTP2 is DialFor for HTTP/2. It sends no PROXY header, because the connection carries the calls of many clients.
 func (d *Dialer) DialHTTP2(ctx context.Context, r *relay.Relay, addr string) (*Conn, error) {
-	own := d.ForHTTP2()
-	return own.dial(ctx, r, addr, nil)
+	dialer := d.ForHTTP2()
+	return dialer.dial(ctx, r, addr, nil)
 }
 
 // ForHTTP2 returns the dialler whose TLS handshakes ask for HTTP/2 (RFC 9113 section 3.2).
 func (d *Dialer) ForHTTP2() Dialer {
-	own := *d
+	dialer := *d
 	if base := d.TLS; base != nil {
-		own.TLS = func(host string) *tls.Config {
+		dialer.TLS = func(host string) *tls.Config {
 			config := base(host).Clone()
 			config.NextProtos = []string{"h2"}
 			return config
 		}
 	}
-	return own
+	return dialer
 }
 
 // AuthorityOf returns the :authority of gRPC calls to an endpoint. Unless Authority is set, that is the endpoint's address.
@@ -127,9 +126,9 @@ func (d *Dialer) AuthorityOf(addr string) string {
 
 // Plain returns the dialler for another service on the endpoints' hosts, which has neither PROXY protocol nor TLS.
 func (d *Dialer) Plain() Dialer {
-	own := *d
-	own.Proxy, own.TLS = 0, nil
-	return own
+	dialer := *d
+	dialer.Proxy, dialer.TLS = 0, nil
+	return dialer
 }
 
 // Connect is the first step of Dial: it makes the TCP connection. It is for probes, which report each step separately
@@ -146,13 +145,13 @@ func (d *Dialer) Connect(ctx context.Context, addr string) (*Conn, error) {
 	return &c, nil
 }
 
-// Start sends the header and performs the TLS handshake, if there is one, within the deadline of c. After an error
-// the caller still has to end c.
+// Start sends the PROXY header and performs the TLS handshake, if any, within the deadline of c. After an error the caller must still end
+// c.
 func (d *Dialer) Start(c *Conn, header []byte) error { return c.start(d, nil, header) }
 
-// dial returns a connection for r, or for ordinary goroutines if r is nil.
+// dial implements DialFor, and Dial if r is nil.
 func (d *Dialer) dial(ctx context.Context, r *relay.Relay, addr string, header []byte) (*Conn, error) {
-	ctx, cancel := until(ctx, d.deadline())
+	ctx, cancel := withDeadline(ctx, d.deadline())
 	defer cancel()
 	c, err := d.Connect(ctx, addr)
 	if err != nil {
@@ -177,8 +176,8 @@ func (d *Dialer) deadline() time.Time {
 	return time.Now().Add(d.Timeout)
 }
 
-// until is context.WithDeadline, except that a zero deadline means none.
-func until(ctx context.Context, deadline time.Time) (context.Context, context.CancelFunc) {
+// withDeadline is context.WithDeadline, except that a zero deadline means none.
+func withDeadline(ctx context.Context, deadline time.Time) (context.Context, context.CancelFunc) {
 	if deadline.IsZero() {
 		return ctx, func() {}
 	}

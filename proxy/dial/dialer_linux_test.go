@@ -75,7 +75,7 @@ func TestTheLastKnownAddressIsUsedWhileTheResolverFails(t *testing.T) {
 		for range 3 {
 			n.mustReach(t, reach)
 			n.dns.set(false, errors.New("server misbehaving"))
-			n.age(nameFresh)
+			n.age(cacheTTL)
 		}
 	})
 }
@@ -88,7 +88,7 @@ func TestANameIsResolvedAgainWhenItsAddressesFail(t *testing.T) {
 				t.Fatalf("before the update: %v", err)
 			}
 			n.dns.set(false, nil, working)
-			n.age(nameRetry)
+			n.age(failureTTL)
 			n.mustReach(t, reach)
 		})
 	}
@@ -106,14 +106,14 @@ func TestTheTimeoutEndsADialAndCountsAgainstTheEndpoint(t *testing.T) {
 	eachWay(t, func(t *testing.T, reach reachFunc) {
 		n := newNamed(t, "127.0.0.23")
 		testport.Silent(t, "127.0.0.23:"+n.port)
-		_, err := n.Names.lookup(t.Context(), host, nameFresh) // so that the resolver cannot be too slow
+		_, err := n.Names.lookup(t.Context(), host, cacheTTL) // so that the resolver cannot be too slow
 		must.Succeed(t, err)
 		n.Timeout = 50 * time.Millisecond
 		for _, addr := range []string{"127.0.0.23:" + n.port, n.addr} {
 			if _, _, err := reach(n.Dialer, addr); err == nil || Outcome(err) != balancer.ConnectFailed {
 				t.Errorf("%s: %v", addr, err)
 			}
-			n.age(nameFresh)
+			n.age(cacheTTL)
 		}
 	})
 }
@@ -173,7 +173,7 @@ func TestWithoutLoopsAnAbortResetsOnlyAConnectionThatIsNotCommitted(t *testing.T
 func TestOpenAllocatesNoMoreThanTheRelay(t *testing.T) {
 	n := newNamed(t, working)
 	to := netip.MustParseAddrPort(working + ":" + n.port)
-	_, err := n.Names.lookup(t.Context(), host, nameFresh)
+	_, err := n.Names.lookup(t.Context(), host, cacheTTL)
 	must.Succeed(t, err)
 	n.age(-time.Hour) // the answer stays fresh
 	setups(t, 1)(func(r *relay.Relay, client *relay.Conn) {

@@ -24,29 +24,29 @@ const (
 // HandshakeError is the failure of a TLS handshake with an endpoint.
 type HandshakeError struct {
 	Err error
-	// afterHeader means that the endpoint closed the connection after a PROXY header. It may refuse just the client that the header names.
+	// afterHeader means that the endpoint closed the connection after a PROXY header. It may be refusing only the client in that header.
 	afterHeader bool
 }
 
 func (e *HandshakeError) Error() string { return "TLS: " + e.Err.Error() }
 func (e *HandshakeError) Unwrap() error { return e.Err }
 
-// IsLocal reports whether an endpoint is not to blame for an error: this host lacks a resource, the resolver does not
-// answer, or the attempt was canceled. Every endpoint would fail in the same way, and ejecting them would move their
-// load to the remaining ones. An endpoint of an IP version that this host or its source addresses lack does count as down,
-// because others can serve its clients. For the other errors see [Outcome].
+// IsLocal reports whether an error is not the endpoint's fault: this host lacks a resource, the resolver does not answer, or the attempt
+// was canceled. Every endpoint would fail in the same way, so ejecting some would only move their load to the rest.
+//
+// It is false if this host or its source addresses lack the endpoint's IP version, because other endpoints can serve those clients.
 func IsLocal(err error) bool {
 	if lookup, failed := errors.AsType[*net.DNSError](err); failed {
 		return !lookup.IsNotFound
 	}
 	return isAborted(err) || isAny(err,
 		syscall.EMFILE, syscall.ENFILE, syscall.EADDRNOTAVAIL, syscall.ENOBUFS, syscall.ENOMEM,
-		syscall.ENOSPC, // of epoll_ctl
+		syscall.ENOSPC, // epoll_ctl returns it at the limit of watched files.
 		ports.ErrNone, budget.ErrUsedUp,
 	)
 }
 
-// Outcome returns how to end the lease of an endpoint that could not be reached because of err.
+// Outcome tells the balancer what a failure to connect means for the endpoint's health. Pass the result to [balancer.Lease.DoneError].
 func Outcome(err error) balancer.Outcome {
 	switch handshake, failed := errors.AsType[*HandshakeError](err); {
 	case failed && handshake.afterHeader:
@@ -85,7 +85,7 @@ func IsClosedByPeer(err error) bool {
 // Unanswered marks an error as a [balancer.ErrUnanswered], and keeps its text.
 func Unanswered(err error) error { return markedError{err, balancer.ErrUnanswered} }
 
-// markedError also matches a sentinel error, which is not part of its text.
+// markedError wraps an error so that errors.Is also matches mark, without changing the text.
 type markedError struct {
 	error
 	mark error

@@ -46,7 +46,7 @@ func TestTheErrorOfANameIsThatOfAnAddressThatCouldBeTried(t *testing.T) {
 		{nil, family, family}, {family, refused, refused}, {refused, family, refused}, {refused, noPort, refused}, {noPort, family, noPort},
 		{family, noPort, noPort},
 	} {
-		if got := moreTelling(c.before, c.err); got != c.want {
+		if got := moreUseful(c.before, c.err); got != c.want {
 			t.Errorf("%v, then %v: %v", c.before, c.err, got)
 		}
 	}

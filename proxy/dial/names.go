@@ -14,53 +14,51 @@ import (
 )
 
 const (
-	// nameFresh is how long the addresses of a name are used without another query.
-	nameFresh = time.Second
-	// nameRetry replaces nameFresh if no address of a name works, or none is known. It limits the queries of a storm
-	// of clients.
-	nameRetry = 250 * time.Millisecond
-	// nameWait is how long connections wait for an answer if older addresses are known. Otherwise a resolver that is
+	// cacheTTL is how long the addresses of a name are used without another query.
+	cacheTTL = time.Second
+	// failureTTL replaces cacheTTL if no address of a name works, or none is known. It limits the queries during a reconnect storm.
+	failureTTL = 250 * time.Millisecond
+	// staleWait is how long connections wait for an answer if older addresses are known. Otherwise a resolver that is
 	// down would use up the whole connect timeout.
-	nameWait = 500 * time.Millisecond
-	// nameTimeout limits one query.
-	nameTimeout = 10 * time.Second
+	staleWait    = 500 * time.Millisecond
+	queryTimeout = 10 * time.Second
 )
 
-// Names resolves the names of endpoints. If the resolver fails, a name keeps the addresses that it had last. All
-// diallers of a process share one, so that this also holds across reloads.
+// Names is a DNS cache for the host names of endpoints. If the resolver fails, a name keeps its last addresses. All diallers of a process
+// share one Names, so the addresses also survive a reload.
 type Names struct {
 	resolve  resolve.QueryFunc            // nil means the system's resolver
 	onChange func(name string, err error) // may be nil
 
 	ctx     context.Context // canceled by Close
-	end     context.CancelFunc
+	cancel  context.CancelFunc
 	queries sync.WaitGroup
 
 	mu    sync.Mutex
-	known map[string]*name // as many as the configuration names
+	known map[string]*cacheEntry // by host; never evicted, because the hosts come from the configuration
 }
 
-type name struct {
+type cacheEntry struct {
 	source    *resolve.Name
 	addresses []netip.Addr
 	queried   time.Time     // when the last query ended
-	err       error         // of that query
+	err       error         // from the last query
 	pending   chan struct{} // closed when the current query ends; nil if there is none
-	began     time.Time     // of the current query
+	began     time.Time     // when the current query began
 }
 
 // NewNames returns an empty cache. onChange may be nil. It is called when a name can no longer be resolved, so that
 // its last known addresses are used, and with a nil error when it can be resolved again.
 func NewNames(onChange func(name string, err error)) *Names {
-	n := &Names{onChange: onChange, known: make(map[string]*name)}
-	n.ctx, n.end = context.WithCancel(context.Background())
+	n := &Names{onChange: onChange, known: make(map[string]*cacheEntry)}
+	n.ctx, n.cancel = context.WithCancel(context.Background())
 	return n
 }
 
 // Close cancels the open queries, and returns when they have ended. No further queries are made.
 func (n *Names) Close() {
 	n.mu.Lock()
-	n.end()
+	n.cancel()
 	all := slices.Collect(maps.Values(n.known))
 	n.mu.Unlock()
 	n.queries.Wait()
@@ -100,7 +98,7 @@ func (n *Names) Stale(host string) error {
 	if e == nil || len(e.addresses) == 0 {
 		return nil
 	}
-	if e.err != nil && time.Since(e.queried) >= nameFresh && n.ctx.Err() == nil {
+	if e.err != nil && time.Since(e.queried) >= cacheTTL && n.ctx.Err() == nil {
 		n.beginQuery(host, e)
 	}
 	return e.err
@@ -117,8 +115,8 @@ func (n *Names) Restore(known map[string][]netip.Addr) {
 }
 
 // add creates the entry of a host. n.mu is held.
-func (n *Names) add(host string, known []netip.Addr) *name {
-	e := &name{addresses: known}
+func (n *Names) add(host string, known []netip.Addr) *cacheEntry {
+	e := &cacheEntry{addresses: known}
 	e.source = resolve.New(host, resolve.Options{Query: n.resolve, Known: known, OnLate: func() { n.store(host, e) }})
 	n.known[host] = e
 	return e
@@ -135,7 +133,7 @@ func (n *Names) lookup(ctx context.Context, host string, maxAge time.Duration) (
 	switch age := time.Since(e.queried); {
 	case len(e.addresses) > 0 && age < maxAge:
 		return e.addresses, nil
-	case len(e.addresses) == 0 && age < nameRetry:
+	case len(e.addresses) == 0 && age < failureTTL:
 		return nil, e.err
 	case n.ctx.Err() != nil:
 		return nil, net.ErrClosed
@@ -144,10 +142,10 @@ func (n *Names) lookup(ctx context.Context, host string, maxAge time.Duration) (
 	pending := e.pending
 	if len(e.addresses) > 0 {
 		if e.err != nil {
-			return e.addresses, nil // the last query failed, and this one may take as long again
+			return e.addresses, nil // Do not wait: the last query failed, so this one may well time out.
 		}
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, e.began.Add(nameWait))
+		ctx, cancel = context.WithDeadline(ctx, e.began.Add(staleWait))
 		defer cancel()
 	}
 	n.mu.Unlock()
@@ -166,7 +164,7 @@ func (n *Names) lookup(ctx context.Context, host string, maxAge time.Duration) (
 }
 
 // beginQuery starts a query unless one is pending. n.mu is held.
-func (n *Names) beginQuery(host string, e *name) {
+func (n *Names) beginQuery(host string, e *cacheEntry) {
 	if e.pending == nil {
 		e.pending, e.began = make(chan struct{}), time.Now()
 		n.queries.Go(func() { n.query(host, e) })
@@ -174,8 +172,8 @@ func (n *Names) beginQuery(host string, e *name) {
 }
 
 // query resolves host and stores the answer in e.
-func (n *Names) query(host string, e *name) {
-	ctx, cancel := context.WithTimeout(n.ctx, nameTimeout)
+func (n *Names) query(host string, e *cacheEntry) {
+	ctx, cancel := context.WithTimeout(n.ctx, queryTimeout)
 	defer cancel()
 	e.source.Lookup(ctx)
 	n.store(host, e)
@@ -185,15 +183,15 @@ func (n *Names) query(host string, e *name) {
 	e.queried, e.pending = time.Now(), nil
 }
 
-// store copies the current answer to e, and reports if its addresses have become stale or fresh.
-func (n *Names) store(host string, e *name) {
+// store copies the current answer to e. It calls onChange if queries for a name with addresses have begun to fail, or work again.
+func (n *Names) store(host string, e *cacheEntry) {
 	n.mu.Lock()
-	before := e.err
+	previousErr := e.err
 	addresses, err := e.source.Current()
 	e.addresses, e.err = addresses, err
-	kept := len(e.addresses) > 0
+	hasAddresses := len(e.addresses) > 0
 	n.mu.Unlock()
-	if n.onChange != nil && n.ctx.Err() == nil && kept && (err == nil) != (before == nil) {
+	if n.onChange != nil && n.ctx.Err() == nil && hasAddresses && (err == nil) != (previousErr == nil) {
 		n.onChange(host, err)
 	}
 }
@@ -206,8 +204,8 @@ func (n *Names) addresses(ctx context.Context, addr string, maxAge time.Duration
 		return nil, err
 	}
 	var found []netip.Addr
-	switch ip, notIP := netip.ParseAddr(host); {
-	case notIP == nil:
+	switch ip, parseErr := netip.ParseAddr(host); {
+	case parseErr == nil:
 		found = []netip.Addr{ip}
 	default:
 		found, err = n.lookup(ctx, host, maxAge)
@@ -218,32 +216,32 @@ func (n *Names) addresses(ctx context.Context, addr string, maxAge time.Duration
 	return withPort(found, port), nil
 }
 
-// alternatives returns the addresses of addr after those that were tried have failed with err. They may include new ones, because the name
-// has changed, or because one address family is answered later than the other.
+// alternatives returns all addresses of addr, after the ones that were tried have failed with err. There may be new ones, because the DNS
+// record has changed, or because the answer for one address family has arrived late.
 func (n *Names) alternatives(ctx context.Context, addr string, err error) []netip.AddrPort {
-	e, port := n.recall(addr)
+	e, port := n.cached(addr)
 	if len(e.addresses) == 0 {
 		return nil
 	}
 	if n.isOutdated(addr, err) {
-		n.addresses(ctx, addr, nameRetry) // After a failure the known addresses remain.
+		n.addresses(ctx, addr, failureTTL) // After a failure the known addresses remain.
 	}
 	return withPort(e.source.AwaitLate(ctx), port)
 }
 
 // mayHaveAlternatives reports, without waiting, whether it is worth calling alternatives. n may be nil.
 func (n *Names) mayHaveAlternatives(addr string, err error) bool {
-	e, _ := n.recall(addr)
+	e, _ := n.cached(addr)
 	return n.isOutdated(addr, err) || e.source != nil && e.source.ExpectsLate()
 }
 
-// only returns the address of addr if it has just one, and that is known without a query. n may be nil.
-func (n *Names) only(addr string) (netip.AddrPort, bool) {
+// soleAddress returns the address of addr if it has exactly one, and no query is needed to know it. n may be nil.
+func (n *Names) soleAddress(addr string) (netip.AddrPort, bool) {
 	if to, err := netip.ParseAddrPort(addr); err == nil {
 		return netip.AddrPortFrom(to.Addr().Unmap(), to.Port()), true
 	}
-	e, port := n.recall(addr)
-	if len(e.addresses) != 1 || time.Since(e.queried) >= nameFresh {
+	e, port := n.cached(addr)
+	if len(e.addresses) != 1 || time.Since(e.queried) >= cacheTTL {
 		return netip.AddrPort{}, false
 	}
 	return netip.AddrPortFrom(e.addresses[0].Unmap(), port), true
@@ -252,22 +250,22 @@ func (n *Names) only(addr string) (netip.AddrPort, bool) {
 // isOutdated reports whether addr is a name that should be resolved again, because its addresses failed with err. n
 // may be nil.
 func (n *Names) isOutdated(addr string, err error) bool {
-	e, _ := n.recall(addr)
-	return len(e.addresses) > 0 && time.Since(e.queried) >= nameRetry && !IsLocal(err)
+	e, _ := n.cached(addr)
+	return len(e.addresses) > 0 && time.Since(e.queried) >= failureTTL && !IsLocal(err)
 }
 
-// recall returns a copy of what is known about the host of addr, and the port. n may be nil.
-func (n *Names) recall(addr string) (name, uint16) {
+// cached returns a copy of the entry for the host of addr, or a zero entry, and the port. n may be nil.
+func (n *Names) cached(addr string) (cacheEntry, uint16) {
 	host, port, err := split(addr)
 	if n == nil || err != nil {
-		return name{}, 0
+		return cacheEntry{}, 0
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if e := n.known[host]; e != nil {
 		return *e, port
 	}
-	return name{}, 0
+	return cacheEntry{}, 0
 }
 
 func withPort(ips []netip.Addr, port uint16) []netip.AddrPort {

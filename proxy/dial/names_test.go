@@ -70,11 +70,11 @@ func TestANameKeepsItsLastAddressesWhileTheResolverFails(t *testing.T) {
 			check := func(want string) {
 				t.Helper()
 				began := time.Now()
-				got, err := n.lookup(t.Context(), "emqx.", nameFresh)
+				got, err := n.lookup(t.Context(), "emqx.", cacheTTL)
 				if err != nil || !slices.Equal(got, []netip.Addr{netip.MustParseAddr(want)}) {
 					t.Errorf("%s: %v %v, want %s", what, got, err, want)
 				}
-				if took := time.Since(began); took > nameWait {
+				if took := time.Since(began); took > staleWait {
 					t.Errorf("%s: it took %v", what, took)
 				}
 			}
@@ -85,8 +85,8 @@ func TestANameKeepsItsLastAddressesWhileTheResolverFails(t *testing.T) {
 				check("10.0.0.1")
 			}
 			d.set(false, nil, "10.0.0.2")
-			time.Sleep(2 * nameTimeout)
-			n.lookup(t.Context(), "emqx.", nameFresh) // has it asked for
+			time.Sleep(2 * queryTimeout)
+			n.lookup(t.Context(), "emqx.", cacheTTL) // has it asked for
 			synctest.Wait()
 			check("10.0.0.2")
 			if len(d.changes) != 2 || d.changes[0] == nil || d.changes[1] != nil {
@@ -107,13 +107,13 @@ func TestAnUnknownNameIsAnErrorAndConcurrentLookupsShareAQuery(t *testing.T) {
 		var all sync.WaitGroup
 		for range 100 {
 			all.Go(func() {
-				if got, err := n.lookup(ctx, "emqx.", nameFresh); err == nil {
+				if got, err := n.lookup(ctx, "emqx.", cacheTTL); err == nil {
 					t.Errorf("got %v", got)
 				}
 			})
 		}
 		all.Wait()
-		time.Sleep(nameTimeout)
+		time.Sleep(queryTimeout)
 		synctest.Wait()
 		if d.asked != 1 {
 			t.Errorf("it was asked %d times", d.asked)
@@ -136,7 +136,7 @@ func TestCloseEndsTheOpenQueries(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := n.addresses(ctx, "emqx:1883", nameFresh); err == nil {
+		if _, err := n.addresses(ctx, "emqx:1883", cacheTTL); err == nil {
 			t.Error("the name was resolved")
 		}
 		n.Close()
@@ -153,10 +153,10 @@ func TestAStormOfClientsCausesFewQueries(t *testing.T) {
 			d.set(false, nil, addresses...)
 			n := d.names()
 			for range 1000 {
-				n.lookup(t.Context(), "emqx.", nameRetry)
+				n.lookup(t.Context(), "emqx.", failureTTL)
 				time.Sleep(time.Millisecond)
 			}
-			if want := int(time.Second / nameRetry); d.asked != want {
+			if want := int(time.Second / failureTTL); d.asked != want {
 				t.Errorf("%s: %d queries in a second, want %d", name, d.asked, want)
 			}
 		})
@@ -168,7 +168,7 @@ func TestRestoredAddressesAreOnlyUsedIfTheResolverFails(t *testing.T) {
 	d.set(false, nil, "192.0.2.1")
 	old := d.names()
 	defer old.Close()
-	if _, err := old.lookup(t.Context(), "emqx.test", nameFresh); err != nil {
+	if _, err := old.lookup(t.Context(), "emqx.test", cacheTTL); err != nil {
 		t.Fatal(err)
 	}
 	for want, change := range map[string]func(){
@@ -180,7 +180,7 @@ func TestRestoredAddressesAreOnlyUsedIfTheResolverFails(t *testing.T) {
 			next := d.names()
 			defer next.Close()
 			next.Restore(old.Known())
-			if got, err := next.lookup(t.Context(), "emqx.test", nameFresh); err != nil || got[0].String() != want {
+			if got, err := next.lookup(t.Context(), "emqx.test", cacheTTL); err != nil || got[0].String() != want {
 				t.Errorf("got %v, %v; want %s", got, err, want)
 			}
 		})
@@ -193,15 +193,15 @@ func TestANameStopsBeingStaleWithoutANewConnection(t *testing.T) {
 		n := d.names()
 		defer n.Close()
 		d.set(false, nil, "10.0.0.1")
-		n.lookup(t.Context(), "emqx.", nameFresh)
+		n.lookup(t.Context(), "emqx.", cacheTTL)
 		d.set(false, outage)
-		time.Sleep(nameFresh)
-		n.lookup(t.Context(), "emqx.", nameFresh)
+		time.Sleep(cacheTTL)
+		n.lookup(t.Context(), "emqx.", cacheTTL)
 		if err := n.Stale("emqx."); !errors.Is(err, outage) {
 			t.Errorf("during the outage: %v", err)
 		}
 		d.set(false, nil, "10.0.0.1")
-		time.Sleep(nameFresh)
+		time.Sleep(cacheTTL)
 		n.Stale("emqx.")
 		synctest.Wait()
 		if err := n.Stale("emqx."); err != nil {
@@ -224,7 +224,7 @@ func TestALateFamilyIsTriedAfterTheFirstHasFailed(t *testing.T) {
 		}
 		const addr = "emqx.:1883"
 		refused := errors.New("connection refused")
-		if first, err := n.addresses(t.Context(), addr, nameFresh); len(first) != 1 || !n.mayHaveAlternatives(addr, refused) {
+		if first, err := n.addresses(t.Context(), addr, cacheTTL); len(first) != 1 || !n.mayHaveAlternatives(addr, refused) {
 			t.Fatalf("got %v, %v; want one address, and more to come", first, err)
 		}
 		all := n.alternatives(t.Context(), addr, refused)

@@ -12,18 +12,18 @@ import (
 	"github.com/mqedge/mqedge/proxy/ports"
 )
 
-// errNoAddress replaces the kernel's error, which would read like a lack of ports.
+// errNoAddress replaces the kernel's error, such as EADDRNOTAVAIL, which an operator would mistake for a lack of ports.
 var errNoAddress = errors.New("this host has no address from which to reach the endpoint; IPv6 may be turned off")
 
 // noRoute marks an error as a [balancer.ErrNoRoute], and keeps its text.
 func noRoute(err error) error { return markedError{err, balancer.ErrNoRoute} }
 
-// explain returns the error to report after the connection to an address has failed with err. It tells a lack of ports from a lack of
-// addresses, for both of which the kernel says EADDRNOTAVAIL.
+// explain adds a remedy to the error of a failed connect, and marks it with noRoute if this host cannot reach the address at all. The
+// kernel returns EADDRNOTAVAIL both for a lack of ports and for a lack of source addresses, so explain has to tell them apart.
 func explain(err error, to netip.AddrPort) error {
-	withSources := errors.Is(err, ports.ErrNone)
-	noPortOrAddress := !withSources && errors.Is(err, syscall.EADDRNOTAVAIL)
-	sourceIsGone := withSources && isBindError(err)
+	sourcesExhausted := errors.Is(err, ports.ErrNone)
+	noPortOrAddress := !sourcesExhausted && errors.Is(err, syscall.EADDRNOTAVAIL)
+	sourceIsGone := sourcesExhausted && isBindError(err)
 	noSourceFits := errors.Is(err, ports.ErrFamily)
 	mayLackAddress := noPortOrAddress || sourceIsGone || noSourceFits
 	switch {
@@ -35,7 +35,7 @@ func explain(err error, to netip.AddrPort) error {
 		return noRoute(withRemedy(err, remedyFamily))
 	case sourceIsGone:
 		return noRoute(withRemedy(err, remedyAddress))
-	case withSources:
+	case sourcesExhausted:
 		return withRemedy(err, remedyPorts)
 	case noPortOrAddress:
 		return withRemedy(err, remedyNoSource)
@@ -49,7 +49,7 @@ func isBindError(err error) bool {
 }
 
 // lacksAddressFor reports whether the kernel finds no source address for a destination. Connecting a UDP socket makes it search for one,
-// but sends nothing, does not wait, and needs no TCP port. Without a UDP port it fails with another error.
+// but sends nothing, does not wait, and needs no TCP port. A lack of UDP ports causes a different error.
 func lacksAddressFor(to netip.AddrPort) bool {
 	c, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(to))
 	if err == nil {
