@@ -20,26 +20,26 @@ type Response struct {
 	Complete bool   // Connack is valid. A packet that exceeds the maximum is passed on without being parsed.
 	Bytes    []byte // All that was read, for the client.
 
-	Translated bool // The endpoint has got [Login].Translated, so Bytes are MQTT 5.
+	Translated bool // The endpoint was sent [Login].Translated, so Bytes are MQTT 5.
 }
 
-// attempt is the connection to the endpoint that is being tried.
+// attempt is one try of a [Login] at one endpoint.
 type attempt struct {
-	conn    dial.Conn
-	lease   balancer.Lease
-	login   *Login
-	connect []byte        // The CONNECT that the endpoint gets.
-	level   byte          // The protocol level in connect.
-	took    time.Duration // The time until CONNECT was sent, or that failed. It does not include held.
-	held    time.Duration // How long [Takeover].Hold was awaited.
-	asked   bool          // The endpoint may have received CONNECT.
-	sent    int
-	unread  []byte    // as in [Endpoint]
-	askedAt time.Time // When the wait for the next packet began.
+	conn         dial.Conn
+	lease        balancer.Lease
+	login        *Login
+	connect      []byte        // The CONNECT that the endpoint gets.
+	level        byte          // The protocol level in connect.
+	connectTime  time.Duration // How long it took to connect and send CONNECT, or to fail at that, without holdTime.
+	holdTime     time.Duration // How long a live move waited in [Takeover].Hold.
+	connectSent  bool          // The endpoint may have received CONNECT.
+	sent         int           // In bytes.
+	unread       []byte        // as in [Endpoint]
+	waitingSince time.Time     // When the wait for the next packet began.
 }
 
-// awaitConnack reads the endpoint's response to CONNECT, after any exchange of AUTH packets. The client does not get it while another endpoint
-// may accept.
+// awaitConnack reads the endpoint's response to CONNECT, after any exchange of AUTH packets. A refusal after which another endpoint should
+// be tried is returned as an error.
 func (l *Login) awaitConnack() (Response, error) {
 	a := &l.current
 	if len(a.connect) == 0 {
@@ -47,7 +47,7 @@ func (l *Login) awaitConnack() (Response, error) {
 	}
 	r, err := l.readConnack()
 	for errors.Is(err, mqtt.ErrAuthFirst) {
-		a.lease.Answered(time.Since(a.askedAt))
+		a.lease.Answered(time.Since(a.waitingSince))
 		l.authenticating = true
 		err = l.Client.Authenticate(a, r.Bytes)
 		if err != nil {
@@ -68,7 +68,7 @@ func (l *Login) awaitConnack() (Response, error) {
 }
 
 // judgeConnack returns a CONNACK that the client is to get, or an error if the attempt has failed. A live move fails unless the endpoint
-// accepts the client and has found its session. Any other login fails only at a refusal that another endpoint may not repeat, and only if
+// accepts the client and has found its session. Any other login fails only at a retryable refusal, such as "server busy", and only if
 // another endpoint may be tried.
 func (l *Login) judgeConnack(r Response) (Response, error) {
 	a := &l.current
@@ -85,7 +85,7 @@ func (l *Login) judgeConnack(r Response) (Response, error) {
 		if !boundToEndpoint {
 			return Response{}, declined
 		}
-		if isBlameOpen(declined) {
+		if isCauseAmbiguous(declined) {
 			a.lease.Suspect()
 		}
 		return r, nil
@@ -97,7 +97,7 @@ func (l *Login) judgeConnack(r Response) (Response, error) {
 // recordResponse tells the pool that the endpoint has answered, and whether it has accepted the login.
 func (l *Login) recordResponse(reasonCode byte) {
 	lease := &l.current.lease
-	took := time.Since(l.current.askedAt)
+	took := time.Since(l.current.waitingSince)
 	lease.Answered(took)
 	if reasonCode == 0 {
 		lease.LoginAccepted(took)
@@ -108,13 +108,13 @@ func (l *Login) recordResponse(reasonCode byte) {
 
 // endedWaiting reports whether mqedge has stopped waiting for CONNACK although the endpoint's connection was still open.
 func endedWaiting(err error) bool {
-	return err == errSilent || err == errEjected || isClientGone(err)
+	return err == errConnackTimeout || err == errEjected || isClientGone(err)
 }
 
 // readConnack reads the next packet of the endpoint, which should be CONNACK.
 func (l *Login) readConnack() (r Response, err error) {
 	a := &l.current
-	a.askedAt = time.Now()
+	a.waitingSince = time.Now()
 	if l.Upgrade == nil {
 		r.Connack, r.Bytes, err = mqtt.ReadConnack(a, l.Buffer, a.level, l.MaxResponse)
 	} else {
@@ -125,22 +125,22 @@ func (l *Login) readConnack() (r Response, err error) {
 	return r, err
 }
 
-// Read waits for the response to CONNECT. While there is none, the endpoint is probed and loses turns. The wait ends early if the probes eject
-// the endpoint, or if the client leaves.
+// Read waits for the response to CONNECT. Every few seconds without one, it tells the pool, which probes the endpoint and sends it fewer
+// clients. The wait ends at the login's timeout, or earlier if the probes eject the endpoint or the client leaves.
 func (a *attempt) Read(b []byte) (int, error) {
 	for {
-		a.conn.SetReadDeadline(time.Now().Add(a.login.untilNextLook()))
+		a.conn.SetReadDeadline(time.Now().Add(a.login.nextReadTimeout()))
 		n, err := a.conn.Read(b)
 		if n > 0 || !dial.IsTimeout(err) {
 			return n, err
 		}
 		a.lease.Suspect()
-		a.lease.LoginOverdue(a.login.Search.Key, a.login.refusedClient(), time.Since(a.askedAt))
+		a.lease.LoginOverdue(a.login.Search.Key, a.login.refusedClient(), time.Since(a.waitingSince))
 		switch {
 		case a.login.Client.Left():
 			return 0, ErrClientLeft
 		case !a.login.keepsWaiting():
-			return 0, errSilent
+			return 0, errConnackTimeout
 		case a.lease.Ejected():
 			return 0, errEjected
 		}
@@ -158,7 +158,7 @@ func (a *attempt) Write(b []byte) (int, error) {
 
 // sendConnect writes CONNECT, if there is one, after the part of the PROXY header that is still unsent.
 func (a *attempt) sendConnect(unsent []byte) error {
-	a.asked = true
+	a.connectSent = true
 	_, err := a.Write(append(unsent, a.connect...))
 	if err != nil && len(a.connect) > 0 { // CONNECT may be the cause.
 		return closedEarly(err)
@@ -166,7 +166,8 @@ func (a *attempt) sendConnect(unsent []byte) error {
 	return err
 }
 
-// abandon ends an attempt that failed. No message is lost by a reset, because those after CONNECT are still held.
+// abandon ends an attempt that failed. If the endpoint has not responded, it resets the connection, so that a hung node does not process
+// the CONNECT later. That loses no message, because the client's packets after CONNECT have not been forwarded yet.
 func (a *attempt) abandon(err error) {
 	if hasAnswered(err) {
 		a.conn.Close() // EMQX logs a warning for a reset.
@@ -175,10 +176,10 @@ func (a *attempt) abandon(err error) {
 	a.conn.Reset()
 }
 
-// commit passes the connection and the lease on to the owner of the result.
+// commit ends a successful attempt. The returned Endpoint owns the connection and the lease.
 func (a *attempt) commit() Endpoint {
 	conn, source := a.conn.Commit()
-	e := Endpoint{Conn: conn, Lease: a.lease, Source: source, ConnectTime: a.took, Sent: a.sent, Unread: a.unread}
+	e := Endpoint{Conn: conn, Lease: a.lease, Source: source, ConnectTime: a.connectTime, Sent: a.sent, Unread: a.unread}
 	*a = attempt{}
 	return e
 }

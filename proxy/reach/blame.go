@@ -10,65 +10,65 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// suspect is an endpoint that received CONNECT, or the request for a WebSocket, and did not serve the client. Its lease is kept until it is known
-// whether another endpoint accepts the client.
+// suspect is an endpoint that received CONNECT, or the request for a WebSocket, and did not serve the client. Either of them may be at
+// fault, so the [Login] keeps the lease until it knows whether another endpoint accepts the client.
 type suspect struct {
 	lease  balancer.Lease
 	client balancer.Key
 	err    error
 	waited time.Duration // Until the response or the error.
-	// stalled means that the next endpoint had not served anybody meanwhile either. A single hung node keeps a whole EMQX
-	// cluster from accepting clients: the others refuse them after 15 s, or answer only when it runs again.
-	stalled bool
+	// clusterStalled means that the next endpoint was not serving anybody either, so the suspect may be innocent. A single hung node keeps
+	// a whole EMQX cluster from accepting clients: the other nodes refuse them after 15 s, or answer only when it runs again.
+	clusterStalled bool
 }
 
-// compare is called before the next endpoint gets the client. If the suspect was slow or silent, and the next endpoint has served nobody in
-// the second half of that time either, the whole cluster has stalled.
-func (s *suspect) compare(next *balancer.Lease) {
-	wasSlow := s.waited > probeAfter || s.err == errSilent
+// checkForStall is called before the next endpoint gets the client. If the suspect was slow or timed out, and the next endpoint has served
+// nobody in the second half of that wait either, the whole cluster has stalled.
+func (s *suspect) checkForStall(next *balancer.Lease) {
+	wasSlow := s.waited > probeAfter || s.err == errConnackTimeout
 	if wasSlow {
-		s.stalled = !next.AnsweredWithin(s.waited / 2)
+		s.clusterStalled = !next.AnsweredWithin(s.waited / 2)
 	}
 }
 
-// settle counts a failure of the endpoint if another one accepted the client and the cluster had not stalled. Otherwise a probe decides.
+// settle ends the lease. The failure counts against the endpoint if another endpoint accepted the client and the cluster had not stalled.
+// Otherwise the pool probes the endpoint.
 func (s *suspect) settle(accepted bool) {
-	if accepted && !s.stalled {
+	if accepted && !s.clusterStalled {
 		s.lease.RefusedTo(s.client, s.err)
 		return
 	}
 	s.lease.DoneError(balancer.Unserved, s.err)
 }
 
-// blameOrDefer deals with the lease of the current attempt, which has failed after that time. If it is open whether the endpoint or the MQTT
-// client is to blame, the endpoint becomes a suspect until the search ends. Otherwise the lease ends at once.
+// blameOrDefer ends the lease of the current attempt, which has failed with err. But if either the endpoint or the MQTT client may be to
+// blame, it keeps the lease as a suspect until the search ends.
 func (l *Login) blameOrDefer(err error, lasted time.Duration) {
 	a := &l.current
 	isMQTT := len(l.Connect) > 0
 	if isMQTT && !l.authenticating && dial.IsClosedByPeer(err) {
 		err = dial.Unanswered(err)
 	}
-	if !isMQTT || !isBlameOpen(err) {
+	if !isMQTT || !isCauseAmbiguous(err) {
 		a.lease.DoneError(outcomeOf(err), err)
 		return
 	}
-	l.suspects = append(l.suspects, suspect{lease: a.lease, client: l.refusedClient(), err: err, waited: lasted - a.took - a.held})
+	l.suspects = append(l.suspects, suspect{lease: a.lease, client: l.refusedClient(), err: err, waited: lasted - a.connectTime - a.holdTime})
 	a.lease = balancer.Lease{}
 }
 
-// refusedClient identifies the client that the current endpoint has not served. An id counts only if the endpoint has seen it, because
-// browsers make up a new one for each attempt.
+// refusedClient identifies the client, so that the pool counts its repeated failures only once. Until CONNECT is sent, it uses the IP
+// address instead of the client id, because browsers make up a new id for each attempt.
 func (l *Login) refusedClient() balancer.Key {
-	if l.ClientKey != 0 && l.current.asked {
+	if l.ClientKey != 0 && l.current.connectSent {
 		return l.ClientKey
 	}
 	return balancer.KeyOfAddr(l.From.Addr())
 }
 
-// isBlameOpen reports whether either the endpoint or the client may have caused a failure, so that it takes another endpoint or a probe to
-// find out. That is so if the endpoint accepted the connection and then did not serve the client, unless the cause is known to be this host or
-// the client.
-func isBlameOpen(err error) bool {
+// isCauseAmbiguous reports whether either the endpoint or the client may have caused a failure. That is so if the endpoint accepted the
+// connection and then did not serve the client, unless the cause is known to be this host or the client.
+func isCauseAmbiguous(err error) bool {
 	if dial.IsLocal(err) {
 		return false
 	}
@@ -91,7 +91,7 @@ func isDueToClient(d *Declined) bool {
 // isClientGone reports whether the client has closed its connection or has stopped answering.
 func isClientGone(err error) bool { return err == ErrClientLeft || err == ErrClientSilent }
 
-// hasAnswered reports whether an endpoint failed by an answer of its own, so that it is done with the client.
+// hasAnswered reports whether the attempt failed because of the endpoint's response, such as a refusal, and not for the lack of one.
 func hasAnswered(err error) bool {
 	_, refused := errors.AsType[*Declined](err)
 	_, notUpgraded := errors.AsType[*ws.StatusError](err)

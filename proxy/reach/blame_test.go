@@ -23,13 +23,13 @@ func TestALateRefusalCountsOnlyIfOthersServedMeanwhile(t *testing.T) {
 		stalled bool
 	}{{15 * time.Second, true}, {time.Millisecond, false}} {
 		a := suspect{err: refused, waited: c.waited}
-		if a.compare(&next); a.stalled != c.stalled {
-			t.Errorf("after %v: stalled %v, want %v", c.waited, a.stalled, c.stalled)
+		if a.checkForStall(&next); a.clusterStalled != c.stalled {
+			t.Errorf("after %v: stalled %v, want %v", c.waited, a.clusterStalled, c.stalled)
 		}
 	}
 	next.Answered(time.Millisecond)
 	a := suspect{err: refused, waited: 15 * time.Second}
-	if a.compare(&next); a.stalled {
+	if a.checkForStall(&next); a.clusterStalled {
 		t.Error("not blamed though another endpoint served meanwhile")
 	}
 }
@@ -44,7 +44,7 @@ func TestANodeThatClosesAClientButAcceptsOthersIsNotBlamed(t *testing.T) {
 			if acceptsOthers {
 				lease.LoginAccepted(0)
 			}
-			l := Login{Connect: connect, ClientKey: client + 1, current: attempt{lease: lease, asked: true}}
+			l := Login{Connect: connect, ClientKey: client + 1, current: attempt{lease: lease, connectSent: true}}
 			l.blameOrDefer(closedEarly(io.EOF), 0)
 			l.suspects[0].settle(true)
 		}

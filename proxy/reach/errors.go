@@ -18,17 +18,17 @@ var (
 )
 
 var (
-	errNoConnack = errors.New("no CONNACK")
-	errSilent    = fmt.Errorf("%w in time", errNoConnack)
-	errClosed    = fmt.Errorf("%w, it closed the connection", errNoConnack)
-	errNoUpgrade = errors.New("no WebSocket")
-	errNoSession = errors.New("has not found the session of a client that moves live")
-	errEjected   = errors.New("ejected before it answered CONNECT")
+	errNoConnack      = errors.New("no CONNACK")
+	errConnackTimeout = fmt.Errorf("%w in time", errNoConnack)
+	errClosed         = fmt.Errorf("%w, it closed the connection", errNoConnack)
+	errNoUpgrade      = errors.New("no WebSocket")
+	errNoSession      = errors.New("has not found the session of a client that moves live")
+	errEjected        = errors.New("ejected before it answered CONNECT")
 )
 
-// Declined is the error of an endpoint whose CONNACK refuses the client in a way that another endpoint may not.
+// Declined is the error for a CONNACK that refuses the client, if another endpoint might still accept it.
 type Declined struct {
-	Level, Code byte
+	Level, Code byte // The protocol level, and the reason code of the CONNACK.
 	Response    []byte
 }
 
@@ -63,8 +63,8 @@ func (e *Error) Explain() refused.Explanation {
 	return refused.Explanation{What: who + " could not serve the client: " + balancer.Describe(e.err), Remedy: remedyFor(e.err)}
 }
 
-// next returns the error after one more endpoint has failed. e is nil for the first one.
-func (e *Error) next(l *balancer.Lease, err error) *Error {
+// withFailure returns the error after one more endpoint has failed. e is nil for the first one.
+func (e *Error) withFailure(l *balancer.Lease, err error) *Error {
 	n := &Error{upstream: l.Upstream(), addr: l.Addr(), err: err, tried: 1, alike: true}
 	if e != nil {
 		n.tried = e.tried + 1
@@ -77,7 +77,7 @@ func remedyFor(err error) string {
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "check that EMQX is running and listens on this address"
-	case errors.Is(err, errSilent), errors.Is(err, errEjected):
+	case errors.Is(err, errConnackTimeout), errors.Is(err, errEjected):
 		return "check whether EMQX is waiting for a database or a hook server"
 	case errors.Is(err, errNoUpgrade) && !dial.IsTimeout(err):
 		return "check that the endpoint is EMQX's WebSocket port (usually 8083, not 1883), that it is below its max_connections, and that " +

@@ -27,14 +27,14 @@ import (
 )
 
 const (
-	// StaleAfter is the time after which to check whether an MQTT client still waits. It may have given up and
-	// connected again, and its old CONNECT would close the new connection (MQTT-3.1.4-3).
+	// StaleAfter is how long a CONNECT may be delayed before mqedge checks that its client still waits. The client may have given up and
+	// connected again, and its old CONNECT would then close the new connection (MQTT-3.1.4-3).
 	StaleAfter = 100 * time.Millisecond
-	// moreTries is how long, in addition to [Login].Timeout, other endpoints are tried.
-	moreTries = 5 * time.Second
+	// retryGrace is how long, in addition to [Login].Timeout, a login may begin further attempts.
+	retryGrace = 5 * time.Second
 )
 
-// Caller runs a login, in a coroutine of an event loop or in a goroutine.
+// Caller is the code that runs a login, in a coroutine of an event loop or in a goroutine.
 type Caller interface {
 	// Open connects to an address, as [dial.Dialer.Open] does.
 	Open(d *dial.Dialer, addr string, header []byte) (c dial.Conn, unsent []byte, err error)
@@ -62,35 +62,35 @@ type Login struct {
 	Upstream balancer.Picker
 	Search   balancer.Search
 	Dialer   *dial.Dialer
-	Header   []byte // The PROXY header, if any. Its spare capacity is used for what is sent with it.
+	Header   []byte // The PROXY header, if any. Run may append to it, to send it in one write with the next bytes.
 
-	Timeout     time.Duration // How long each endpoint may take to respond. No attempt begins later than 5 s after that time.
-	MaxTimeout  time.Duration // If it is longer, it replaces Timeout while no other endpoint would be faster.
+	Timeout     time.Duration // How long each endpoint may take to respond. It also limits retries; see retryGrace.
+	MaxTimeout  time.Duration // Timeout is extended up to this while no other endpoint would be faster.
 	OneEndpoint bool          // No other endpoint is tried after one that has been sent anything.
 
 	Upgrade       Upgrade        // nil without WebSocket
 	From          netip.AddrPort // The client's address.
 	WebSocketPort int            // 0 means the port in the endpoint's address.
 
-	// Without Connect, an endpoint is reached as soon as it has accepted the connection, and the rest of this group is not used.
+	// These are for MQTT. Without Connect they are not used, and Run succeeds as soon as an endpoint has accepted the connection.
 	Connect     []byte // The CONNECT packet, in frames if there is an Upgrade.
 	Level       byte   // The protocol level in Connect.
-	Translated  []byte // Connect in MQTT 5, for the endpoints that treat both alike. It may be nil.
+	Translated  []byte // Connect translated to MQTT 5, or nil. See [Login.try].
 	Client      Client
-	Takeover    Takeover     // nil unless the client is connected to another endpoint.
-	ClientKey   balancer.Key // Identifies a client that chose its own id, and is 0 for others. They are told apart by From.
+	Takeover    Takeover     // nil except in a live move.
+	ClientKey   balancer.Key // Identifies a client that chose its own id. If it is 0, From identifies the client.
 	MaxResponse int          // The maximum size of CONNACK in bytes.
 	Buffer      []byte       // Receives the response if it is large enough. It may be nil.
 
 	current        attempt
 	began          time.Time     // When the first attempt began.
-	overtime       time.Duration // How long a response was awaited beyond Timeout.
+	extension      time.Duration // How long a response was awaited beyond Timeout.
 	started        time.Time     // When the current attempt began.
-	suspects       []suspect
+	suspects       []suspect     // Failed attempts for which the blame is not decided yet.
 	failed         []accesslog.Attempt
 	authenticating bool // The client has got an AUTH packet, so no other endpoint can serve it.
 
-	// The dialler of the current attempt, and what it consults. As local variables they would be allocated for every connection.
+	// The dialler of the current attempt, and its watch. As local variables they would be allocated for every connection.
 	watched dial.Dialer
 	watch   balancer.Watch
 }
@@ -111,8 +111,8 @@ func (e *Endpoint) Release() {
 	e.Lease.Done(balancer.Broken)
 }
 
-// Run tries endpoints until one accepts the connection, and has responded if there is a CONNECT. The error is an [*Error] if all that were
-// tried have failed. Otherwise it is [balancer.ErrNoEndpoint], [ErrCanceled], [ErrClientLeft] or [ErrClientSilent].
+// Run tries endpoints until one accepts the connection and, if there is a CONNECT, responds to it. The error is an [*Error] if all that
+// were tried have failed. Otherwise it is [balancer.ErrNoEndpoint], [ErrCanceled], [ErrClientLeft] or [ErrClientSilent].
 func (l *Login) Run() (Endpoint, Response, error) {
 	l.Search.Harmless = l.Takeover != nil // A live move continues with the next endpoint.
 	l.Search.NoRetry = len(l.Connect) == 0 || l.OneEndpoint || l.Search.Tries == 1
@@ -150,13 +150,13 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 	for !l.Caller.Canceled() {
 		lease, err := l.Search.Next(l.Upstream)
 		switch {
-		case err != nil && last != nil: // The failure of the last endpoint says more than that none is left.
+		case err != nil && last != nil: // The last endpoint's error is more useful than ErrNoEndpoint.
 			return Endpoint{}, Response{}, last
 		case err != nil:
 			return Endpoint{}, Response{}, err
 		}
 		for i := range l.suspects {
-			l.suspects[i].compare(&lease)
+			l.suspects[i].checkForStall(&lease)
 		}
 		*a = attempt{lease: lease, login: l}
 		l.started = time.Now()
@@ -165,12 +165,14 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 			return a.commit(), r, nil
 		}
 		lasted := time.Since(l.started)
-		l.failed = append(l.failed, accesslog.Attempt{Addr: lease.Addr(), Name: lease.Name(), Node: lease.Node(), ConnectTime: a.took, Failed: true, Lasted: lasted})
+		l.failed = append(l.failed, accesslog.Attempt{
+			Addr: lease.Addr(), Name: lease.Name(), Node: lease.Node(), ConnectTime: a.connectTime, Failed: true, Lasted: lasted,
+		})
 		if isClientGone(err) || err == ErrCanceled {
 			a.lease.Done(balancer.Broken)
 			return Endpoint{}, Response{}, err
 		}
-		last = last.next(&lease, err)
+		last = last.withFailure(&lease, err)
 		l.Search.Failed(&lease, err)
 		l.blameOrDefer(err, lasted)
 		if !l.mayTryAnother(err) {
@@ -190,7 +192,7 @@ func (l *Login) mayTryAnother(err error) bool {
 	return !l.isTooLateForAnother() && !dial.IsExhausted(err)
 }
 
-// Frame returns a packet as the endpoints expect it.
+// Frame wraps a packet in a WebSocket frame if the login uses WebSocket, and otherwise returns it unchanged.
 func (l *Login) Frame(packet []byte) []byte {
 	if l.Upgrade != nil {
 		return ws.AppendClientFrame(nil, packet)
@@ -210,7 +212,7 @@ func (l *Login) logIn(connect []byte, level byte) (Response, error) {
 	if err := l.connect(&l.watched, addr); err != nil {
 		return Response{}, err
 	}
-	a.lease.Established(a.took)
+	a.lease.Established(a.connectTime)
 	r, err := l.awaitConnack()
 	if err != nil && err != errNoSession {
 		a.abandon(err)
@@ -218,8 +220,8 @@ func (l *Login) logIn(connect []byte, level byte) (Response, error) {
 	return r, err
 }
 
-// address returns where to connect in the current attempt. What happens at an endpoint's WebSocket port says nothing about its MQTT port, so
-// address marks the lease then.
+// address returns where to connect in the current attempt. If that is a separate WebSocket port, it tells the lease, because failures there
+// say nothing about the endpoint's MQTT port.
 func (l *Login) address() string {
 	lease := &l.current.lease
 	if l.Upgrade == nil {
@@ -237,7 +239,7 @@ func (l *Login) address() string {
 func (l *Login) connect(d *dial.Dialer, addr string) error {
 	a := &l.current
 	start := time.Now()
-	defer func() { a.took = time.Since(start) - a.held }()
+	defer func() { a.connectTime = time.Since(start) - a.holdTime }()
 	conn, unsent, err := l.Caller.Open(d, addr, l.Header)
 	a.conn = conn
 	if err != nil {
@@ -258,7 +260,7 @@ func (l *Login) connect(d *dial.Dialer, addr string) error {
 		}
 	}
 	if l.isConnectStale() {
-		a.conn.Close() // The endpoint has nothing to act on.
+		a.conn.Close() // No reset is needed, because CONNECT was not sent.
 		return ErrClientLeft
 	}
 	if err := a.sendConnect(unsent); err != nil {

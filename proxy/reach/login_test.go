@@ -140,7 +140,7 @@ func TestTheLastResponseIsKeptForTheClientIfAllEndpointsDecline(t *testing.T) {
 func TestAnEndpointThatDoesNotRespondInTimeIsReset(t *testing.T) {
 	l, _, ended := newLogin(t, nil)
 	l.Timeout = 1
-	if _, _, err := l.Run(); !errors.Is(err, errSilent) {
+	if _, _, err := l.Run(); !errors.Is(err, errConnackTimeout) {
 		t.Errorf("got %v", err)
 	}
 	if err := <-ended; !errors.Is(err, syscall.ECONNRESET) {

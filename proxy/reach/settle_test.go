@@ -18,7 +18,7 @@ func bringToBrink(t *testing.T, pool *balancer.Pool) {
 	for _, m := range pool.Members() {
 		lease, err := pool.Take(m.ID)
 		must.Succeed(t, err)
-		lease.RefusedTo(earlierClient, errSilent)
+		lease.RefusedTo(earlierClient, errConnackTimeout)
 	}
 }
 
@@ -91,7 +91,7 @@ func TestAnEndpointIsNotEjectedForARefusalWhileItsClusterStalled(t *testing.T) {
 	id := pool.Members()[0].ID
 	lease, err := pool.Take(id)
 	must.Succeed(t, err)
-	s := suspect{lease: lease, client: thisClient, err: &Declined{Level: mqtt.Level311, Code: 3}, stalled: true}
+	s := suspect{lease: lease, client: thisClient, err: &Declined{Level: mqtt.Level311, Code: 3}, clusterStalled: true}
 	s.settle(true)
 	if !pool.InUse(id) {
 		t.Error("the endpoint is ejected")

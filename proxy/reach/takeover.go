@@ -10,19 +10,21 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// Takeover is a live move: the client has a session on another endpoint, and an endpoint that does not find it has failed.
+// Takeover is the live move for which a [Login] runs: the client stays connected to mqedge, while its CONNECT is sent to another node to
+// take its session over. An endpoint that does not find the session has failed. Package livemove implements this interface.
 type Takeover interface {
 	// Hold is called before each CONNECT. It waits until the session may be taken over, or else returns false, which ends the search.
 	Hold() bool
-	// Failed reports a CONNECT that has not taken the session over, as [takeover.Move.Failed] expects it. leftEmpty means that the endpoint keeps
-	// an empty session.
+	// Failed reports a CONNECT that has not taken the session over; see [takeover.Move.Failed]. leftEmpty means that the CONNECT has
+	// created an empty session on the endpoint, which could not be discarded.
 	Failed(why takeover.Reason, addr string, leftEmpty bool)
 	// CleanConnect returns the CONNECT that discards the client's session, framed like [Login].Connect. It returns nil if the client has gone,
-	// because that could hit its next connection.
+	// because that CONNECT could then close the client's next connection.
 	CleanConnect() []byte
 }
 
-// takeOver is try for a live move. Each CONNECT that may have reached the endpoint and has not taken the session over is reported to the move.
+// takeOver makes one attempt of a live move. It calls [Takeover].Failed if CONNECT may have reached the endpoint, but has not taken the
+// session over.
 func (l *Login) takeOver() (Response, error) {
 	a := &l.current
 	if a.lease.LastResort() { // An ejected or impaired endpoint is not worth trying, because this client has a working one.
@@ -34,7 +36,7 @@ func (l *Login) takeOver() (Response, error) {
 		a.abandon(err)
 	}
 	switch {
-	case err == nil, !a.asked:
+	case err == nil, !a.connectSent:
 		return r, err
 	case err == errNoSession:
 		return r, l.undoEmptyLogin(r)
@@ -52,7 +54,7 @@ func (l *Login) undoEmptyLogin(r Response) error {
 		discarded = l.discard(a.lease)
 	}
 	l.Takeover.Failed(takeover.SessionMissing, a.lease.Addr(), !discarded)
-	if !l.Takeover.Hold() { // If the session has ended, the endpoint is right.
+	if !l.Takeover.Hold() { // The session may really have ended meanwhile, so do not blame the endpoint.
 		return ErrCanceled
 	}
 	return errNoSession
@@ -61,74 +63,76 @@ func (l *Login) undoEmptyLogin(r Response) error {
 // reportFailedTakeover tells the move why the endpoint has not accepted CONNECT. It returns the error of the attempt, which is ErrCanceled if
 // the caller has caused the failure.
 func (l *Login) reportFailedTakeover(err error) error {
-	why := takeover.TimedOut
+	reason := takeover.TimedOut
 	switch {
 	case hasAnswered(err):
-		why = takeover.Refused
+		reason = takeover.Refused
 	case err == ErrClientLeft:
-		why = takeover.Closing
+		reason = takeover.Closing
 	case l.Client.Left() && l.Caller.Canceled(): // The caller has reset the connection.
 		err = ErrCanceled
 	case errors.Is(err, errClosed):
-		why = takeover.NewNodeClosed
+		reason = takeover.NewNodeClosed
 	case errors.Is(err, mqtt.ErrNotConnack):
-		why = takeover.UnexpectedPacket
+		reason = takeover.UnexpectedPacket
 	}
-	l.Takeover.Failed(why, l.current.lease.Addr(), false)
+	l.Takeover.Failed(reason, l.current.lease.Addr(), false)
 	return err
 }
 
-// hold returns nil when CONNECT may be sent.
+// hold waits in [Takeover].Hold, and returns nil when CONNECT may be sent.
 func (l *Login) hold() error {
 	a := &l.current
 	start := time.Now()
 	ready := l.Takeover.Hold()
-	a.held = time.Since(start)
+	a.holdTime = time.Since(start)
 	switch {
 	case !ready:
 		return ErrCanceled
-	case a.conn.PeerClosed(): // A full node does that. Without a CONNECT it is certain that no takeover has begun.
+	case a.conn.PeerClosed(): // A full node closes at once. Failing before CONNECT makes it certain that no takeover has begun.
 		return errClosed
 	}
 	return a.conn.SetWriteDeadline(time.Now().Add(l.Timeout))
 }
 
-// discard ends the empty session that a login has made, or else the client would later be told that its session is present.
-func (l *Login) discard(at balancer.Lease) bool {
+// discard ends the empty session that a login has created, by a clean login and a logout, and reports whether that worked. Otherwise the
+// client would later be told that its session is present.
+func (l *Login) discard(lease balancer.Lease) bool {
 	connect := l.Takeover.CleanConnect()
 	if connect == nil {
 		return false
 	}
-	visitor, r, accepted := l.visit(at, connect)
+	extra, r, accepted := l.extraLogin(lease, connect)
 	if accepted {
-		visitor.logOut(r)
+		extra.logOut(r)
 	}
 	return accepted
 }
 
-// PublishWill logs in at the endpoint of a lease that the caller holds, and closes without DISCONNECT. resumes says whether the client would ask
-// for its session again.
-func (l *Login) PublishWill(at balancer.Lease, resumes bool) {
-	visitor, r, accepted := l.visit(at, l.Connect)
+// PublishWill makes the broker publish the will of a client that was lost during a live move. It logs in at the endpoint of a lease that
+// the caller holds, and closes without DISCONNECT. resumes says whether the client asks for its session when it connects.
+func (l *Login) PublishWill(lease balancer.Lease, resumes bool) {
+	extra, r, accepted := l.extraLogin(lease, l.Connect)
 	if !accepted {
 		return
 	}
-	c := &visitor.current.conn
+	c := &extra.current.conn
 	defer c.Close()
 	madeEmptySession := resumes && !r.SessionPresent
-	if madeEmptySession { // A DISCONNECT that ends the session would lose the will. A clean login publishes it.
+	if madeEmptySession { // End that session by a clean login, which publishes the will. A DISCONNECT would discard the will.
 		c.SetDeadline(time.Now().Add(logoutTimeout))
 		c.CloseWrite()
 		io.Copy(io.Discard, c)
-		l.discard(at)
+		l.discard(lease)
 	}
 }
 
-// visit logs in at one endpoint without judging it. If the endpoint accepts, the caller has to close the connection of the returned Login.
-func (l Login) visit(at balancer.Lease, connect []byte) (_ *Login, r Response, accepted bool) {
+// extraLogin logs in at one endpoint with a copy of l, without affecting the endpoint's health. If the endpoint accepts, the caller has to
+// close the connection of the returned copy.
+func (l Login) extraLogin(lease balancer.Lease, connect []byte) (_ *Login, r Response, accepted bool) {
 	l.Takeover = nil
 	l.began = time.Now()
-	l.current = attempt{lease: at, login: &l, connect: connect, level: l.Level}
+	l.current = attempt{lease: lease, login: &l, connect: connect, level: l.Level}
 	err := l.connect(l.Dialer, l.address())
 	if err != nil {
 		return nil, r, false

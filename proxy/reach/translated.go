@@ -13,8 +13,9 @@ import (
 // logoutTimeout is how long an endpoint may take to close after a DISCONNECT.
 const logoutTimeout = time.Second
 
-// try logs in at the endpoint of the current attempt. If there is a translated CONNECT, that is sent first,
-// unless the endpoint is known to rule it out. The client's own CONNECT follows if the translation may be what has failed.
+// try logs in at the endpoint of the current attempt. An MQTT 3 client may have a CONNECT that is translated to MQTT 5, so that it can
+// move live later. That CONNECT is sent first, unless the endpoint is known not to support it. If the translation may have caused a
+// failure, try repeats the login with the client's own CONNECT.
 func (l *Login) try() (Response, error) {
 	a := &l.current
 	if l.Takeover != nil {
@@ -40,8 +41,8 @@ func (l *Login) try() (Response, error) {
 	return r, err
 }
 
-// rulesOutTranslation reports whether the response to a translated CONNECT states that the endpoint lacks MQTT 5, or sets a keepalive that the
-// client cannot be told.
+// rulesOutTranslation reports whether the response to a translated CONNECT states that the endpoint lacks MQTT 5, or sets a Server Keep
+// Alive, which an MQTT 3 client cannot be told.
 func (l *Login) rulesOutTranslation(r Response) bool {
 	if r.ReasonCode != 0 {
 		return translate.RefusesVersion(r.ReasonCode)
@@ -53,17 +54,17 @@ func (l *Login) rulesOutTranslation(r Response) bool {
 // mayBeDueToTranslation reports whether a translated login has failed in a way that the client's own CONNECT might avoid.
 func (l *Login) mayBeDueToTranslation(r Response, err error) bool {
 	if err == nil {
-		// Only the endpoint knows what it makes of the packet that the client has really sent.
+		// The endpoint has rejected the packet itself, but may accept the original.
 		return translate.RefusesPacket(r.ReasonCode)
 	}
-	// Some brokers close the connection for a version that they do not know. EMQX closes it while it boots or is full, and a second
-	// connection would only add to its load.
+	// Some brokers close the connection for a version that they do not know. But EMQX also closes it while it boots or is full, so do not
+	// add a second connection to the load of an endpoint that is known to speak MQTT 5.
 	speaksLevel5 := l.current.lease.Translation() == balancer.Translated
 	return errors.Is(err, errClosed) && !speaksLevel5
 }
 
-// fallBack logs in at the same endpoint with the client's own CONNECT. Later clients are affected only if the endpoint has stated that it rules
-// out translation. A close or an unspecific refusal may have any cause, and clients that are not translated cannot move live.
+// fallBack logs in at the same endpoint with the client's own CONNECT. It turns translation off for later clients only if the endpoint has
+// explicitly ruled it out. A close or an unspecific refusal may have any cause, and clients that are not translated cannot move live.
 func (l *Login) fallBack(ruledOut bool) (Response, error) {
 	a := &l.current
 	*a = attempt{lease: a.lease, login: l}
@@ -89,6 +90,6 @@ func (l *Login) logOut(r Response) {
 	}
 	a.conn.SetDeadline(time.Now().Add(logoutTimeout))
 	if _, err := a.Write(l.Frame(packet)); err == nil {
-		io.Copy(io.Discard, a.conn) // Otherwise the next login could take this connection over.
+		io.Copy(io.Discard, a.conn) // Wait for the close, or the next login could take this connection over.
 	}
 }

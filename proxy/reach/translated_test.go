@@ -148,7 +148,7 @@ func TestATimeoutDoesNotEndTranslation(t *testing.T) {
 	e := newScriptedEndpoint(t, staysSilent)
 	l := e.login()
 	l.Timeout = time.Nanosecond
-	if _, err := runAndClose(l); !errors.Is(err, errSilent) {
+	if _, err := runAndClose(l); !errors.Is(err, errConnackTimeout) {
 		t.Fatalf("got %v", err)
 	}
 	lease, err := e.pool.Take(e.pool.Members()[0].ID)

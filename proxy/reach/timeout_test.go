@@ -18,7 +18,7 @@ func hangAt(t *testing.T, lease balancer.Lease, l *Login) {
 	defer endpoint.Close()
 	l.Client = new(caller)
 	l.current = attempt{conn: dial.Conn{Conn: conn}, lease: lease, login: l, connect: connect}
-	if _, err := l.awaitConnack(); err != errSilent {
+	if _, err := l.awaitConnack(); err != errConnackTimeout {
 		t.Errorf("the wait ended with %v", err)
 	}
 }
@@ -66,7 +66,7 @@ func TestALoginWaitsLongerOnlyIfNoOtherEndpointWouldBeFaster(t *testing.T) {
 				if waited := time.Since(start); waited != c.want {
 					t.Errorf("it waited for %v, want %v", waited, c.want)
 				}
-				if got, want := l.mayTryAnother(errSilent), c.want < longest; got != want {
+				if got, want := l.mayTryAnother(errConnackTimeout), c.want < longest; got != want {
 					t.Errorf("it may try another endpoint: %v, want %v", got, want)
 				}
 			})
