@@ -26,8 +26,7 @@ func Available() int {
 	return countPorts(string(bounds), string(reserved))
 }
 
-// countPorts counts the ports of a range, "32768	60999", that are not among the
-// reserved, "8080,9100-9110".
+// countPorts counts the ports in bounds, such as "32768 60999", that are not in reserved, such as "8080,9100-9110".
 func countPorts(bounds, reserved string) int {
 	r, ok := portset.ParseRange(bounds)
 	if !ok {

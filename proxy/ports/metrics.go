@@ -11,8 +11,7 @@ var (
 
 type collector struct{ sets func() map[string]*Set }
 
-// NewCollector returns a collector over the sets that the function returns at the
-// time of each scrape, by upstream.
+// NewCollector returns a collector for the use of source ports. At each scrape it calls sets, which returns the [Set] of each upstream.
 func NewCollector(sets func() map[string]*Set) prometheus.Collector { return collector{sets} }
 
 func (c collector) Describe(out chan<- *prometheus.Desc) {

@@ -17,32 +17,32 @@ var (
 	ErrFamily = errors.New("no source address is of this endpoint's family")
 )
 
-// failedPause is how long a pair is not used after the kernel found no port for it. Each such search tries all ports
-// of the range, some 30,000.
+// failedPause is how long a pair is not used after the kernel has found no port for it. Such a failure is expensive, because the kernel
+// tries all ports of the range, some 30,000.
 const failedPause = time.Second
 
-// Set is the set of source addresses of an upstream, with their use. Its methods, and those of [Use], may be called
-// concurrently.
+// Set holds the source addresses of an upstream, and counts the ports that each of them uses for each endpoint. Its methods, and those of
+// [Use], may be called concurrently.
 type Set struct {
 	mu        sync.Mutex
 	sources   []netip.Addr
-	ports     int // of each pair
+	ports     int // how many ports each pair may use
 	endpoints map[netip.AddrPort]*endpoint
 }
 
 type endpoint struct {
-	pairs []*pair // the configured sources, in order; then removed ones that are still in use
-	taken bool    // since the last sweep
+	pairs   []*pair // the configured sources, in order; then removed ones that are still in use
+	dialled bool    // it was dialled since the last sweep
 }
 
-// pair is a source and an endpoint.
+// pair counts the connections from one source address to one endpoint. Each pair can use the host's whole range of ports.
 type pair struct {
 	set         *Set
 	source      netip.Addr
 	endpoint    netip.AddrPort
 	used        int
-	configured  bool
-	failed      error // of the latest that the kernel had no port for
+	configured  bool  // false if the source is not among the set's sources, but still has connections
+	lastErr     error // from the latest [Use.Failed]
 	failedUntil time.Time
 }
 
@@ -55,12 +55,12 @@ func (s *Set) Configure(sources []netip.Addr, ports int) {
 	defer s.mu.Unlock()
 	s.sources, s.ports = slices.Clone(sources), ports
 	for to, e := range s.endpoints {
-		s.arrange(e, to)
+		s.rebuildPairs(e, to)
 	}
 }
 
-// arrange updates the pairs of e, the endpoint at to, to the configured sources.
-func (s *Set) arrange(e *endpoint, to netip.AddrPort) {
+// rebuildPairs gives e, the endpoint with the address to, one pair for each configured source. It keeps other pairs that are in use.
+func (s *Set) rebuildPairs(e *endpoint, to netip.AddrPort) {
 	old := e.pairs
 	e.pairs = make([]*pair, 0, len(s.sources))
 	for _, source := range s.sources {
@@ -79,7 +79,7 @@ func (s *Set) arrange(e *endpoint, to netip.AddrPort) {
 	}
 }
 
-// Use is a port of a source that is used by a connection. The zero Use has none. Call Release on one copy only.
+// Use is one connection's reservation of a port at a source address. The zero Use reserves nothing. Call Release on one copy only.
 type Use struct{ pair *pair }
 
 // Take reserves a port for a connection to an endpoint, at the source address of its family with the fewest
@@ -93,16 +93,16 @@ func (s *Set) Take(to netip.AddrPort, now time.Time) (Use, error) {
 	}
 	e := s.endpoint(to)
 	var best *pair
-	var failed error
-	fits := false
+	var lastErr error
+	familyMatches := false
 	for _, p := range e.pairs {
 		if !p.configured || p.source.Is4() != to.Addr().Is4() {
 			continue
 		}
-		fits = true
+		familyMatches = true
 		switch {
 		case now.Before(p.failedUntil):
-			failed = p.failed
+			lastErr = p.lastErr
 		case p.used < s.ports && (best == nil || p.used < best.used):
 			best = p
 		}
@@ -111,28 +111,28 @@ func (s *Set) Take(to netip.AddrPort, now time.Time) (Use, error) {
 	case best != nil:
 		best.used++
 		return Use{best}, nil
-	case !fits:
+	case !familyMatches:
 		return Use{}, ErrFamily
-	case failed != nil:
-		return Use{}, fmt.Errorf("%w: %w", ErrNone, failed)
+	case lastErr != nil:
+		return Use{}, fmt.Errorf("%w: %w", ErrNone, lastErr)
 	}
 	return Use{}, ErrNone
 }
 
-// endpoint returns what is known of the endpoint at to. s.mu is held.
+// endpoint returns the entry for an address, and creates it if necessary. s.mu is held.
 func (s *Set) endpoint(to netip.AddrPort) *endpoint {
 	e := s.endpoints[to]
 	if e == nil {
 		s.sweep()
 		e = new(endpoint)
-		s.arrange(e, to)
+		s.rebuildPairs(e, to)
 		s.endpoints[to] = e
 	}
-	e.taken = true
+	e.dialled = true
 	return e
 }
 
-// Adopt counts a port that a connection of another process uses, also if source is not one of the set.
+// Adopt counts the port of a connection that the previous process has handed over, even if source is not in the set.
 func (s *Set) Adopt(source netip.Addr, to netip.AddrPort) Use {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -174,14 +174,14 @@ func (u *Use) Release() {
 	u.pair = nil
 }
 
-// Failed releases a use for which the kernel had no port or address, as err says. The pair is not used for a second.
+// Failed is Release for a connect for which the kernel had no port or address. Take then skips this source for this endpoint for a second.
 func (u *Use) Failed(err error, now time.Time) {
 	if u.pair == nil {
 		return
 	}
 	s := u.pair.set
 	s.mu.Lock()
-	u.pair.failed, u.pair.failedUntil = err, now.Add(failedPause)
+	u.pair.lastErr, u.pair.failedUntil = err, now.Add(failedPause)
 	s.mu.Unlock()
 	u.Release()
 }
@@ -193,7 +193,7 @@ type Pair struct {
 	Used     int // ports in use
 }
 
-// Pairs returns the pairs in use, and those of endpoints that were dialled since the call before the last one.
+// Pairs returns the pairs of the endpoints that have connections or were dialled recently, for the metrics. It forgets the other endpoints.
 func (s *Set) Pairs() []Pair {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -212,14 +212,14 @@ func (s *Set) Pairs() []Pair {
 	return out
 }
 
-// sweep removes endpoints without connections that were not dialled since the last call, because names resolve to
-// other addresses in time. Calling it before an endpoint is added limits their number.
+// sweep removes the endpoints that have no connections and were not dialled since the last sweep. It also runs before an endpoint is added,
+// so that the map does not grow when host names resolve to new addresses.
 func (s *Set) sweep() {
 	for to, e := range s.endpoints {
-		if !e.taken && !slices.ContainsFunc(e.pairs, func(p *pair) bool { return p.used > 0 }) {
+		if !e.dialled && !slices.ContainsFunc(e.pairs, func(p *pair) bool { return p.used > 0 }) {
 			delete(s.endpoints, to)
 		}
-		e.taken = false
+		e.dialled = false
 	}
 }
 
