@@ -2,11 +2,12 @@ package budget
 
 import "time"
 
-// ConnectionMemory is the maximum memory of a connection until it is relayed, with both of its sockets. 34 KiB of that are free again after the
-// TLS handshake.
+// ConnectionMemory is the maximum memory that a connection needs until it is relayed, including both of its sockets. 34 KiB of that are
+// free again after the TLS handshake.
 const ConnectionMemory = 48 << 10
 
-// Clients says who connects to a listening socket.
+// Clients says who connects to a listening socket. That decides how much of the reserve for EMQX's hooks its connections may use; see
+// [Budget.ReserveForHooks].
 type Clients uint8
 
 const (
@@ -14,7 +15,7 @@ const (
 	NoHooks Clients = iota
 	// Calls are gRPC connections that are not known to be for hooks. They get a quarter of the reserve.
 	Calls
-	// SomeHooks may or may not speak gRPC. If nothing else is free, they get three quarters of the reserve until their protocol is known.
+	// SomeHooks may or may not speak gRPC. If nothing else is free, they get 3/4 of the reserve until their protocol is known.
 	SomeHooks
 	// OnlyHooks get the whole reserve.
 	OnlyHooks
@@ -23,15 +24,16 @@ const (
 )
 
 const (
-	// answerAfter is how long no connection must have fitted before health checks are answered, at the expense of the clients that wait in the
-	// same queue. A burst of handshakes or garbage takes less.
-	answerAfter = 500 * time.Millisecond
-	// The bounds of how many connections may have [OnlyToAnswer]. They are within the files that edge/limits leaves out of its measurements.
+	// minShortage is how long no connection must have fitted before connections get [OnlyToAnswer]. Answering health checks means refusing
+	// the clients that wait in the same accept queue, so a brief burst of handshakes or of garbage on the heap must not cause it.
+	minShortage = 500 * time.Millisecond
+	// The limit on connections with [OnlyToAnswer] is the capacity in connections divided by answeringDivisor, within these bounds. Their
+	// files fit into the margin that edge/limits leaves out of its measurements.
 	answeringDivisor           = 64
 	minAnswering, maxAnswering = 8, 64
 )
 
-// cost returns what a new connection is charged. gRPC connections have none of their own to an endpoint.
+// cost returns what a new connection is charged. It needs a second file for its endpoint, except with gRPC, which shares those connections.
 func (c Clients) cost() Amount {
 	if c == Calls || c == OnlyHooks {
 		return Amount{ConnectionMemory, 1}
@@ -47,13 +49,13 @@ const (
 	Wait Admission = iota
 	// Admitted means that it may be accepted.
 	Admitted
-	// OnlyIfHook means that it may be accepted, but must be refused if it turns out not to be for hooks while the budget is [Budget.Full].
+	// OnlyIfHook means that it may be accepted, but must be refused if it does not speak gRPC and the budget is still [Budget.Full].
 	OnlyIfHook
-	// OnlyToAnswer means that it may be accepted to be told of the shortage. [Budget.Answered] must be called when it is closed.
+	// OnlyToAnswer means that it may be accepted only to get a 503 or a refusal. Call [Budget.Answered] when it is closed.
 	OnlyToAnswer
 )
 
-// Waiter waits until it may accept a connection. It must be comparable.
+// Waiter is the acceptor of a listening socket, which waits for capacity. It must be comparable.
 type Waiter interface {
 	// Wake must not block.
 	Wake()
@@ -66,7 +68,7 @@ func (b *Budget) Admit(c Clients, w Waiter) Admission {
 	a := b.admission(c)
 	if a == Wait {
 		b.waitingFor[w] = c
-		b.want()
+		b.requestMeasurement()
 	}
 	return a
 }
@@ -83,7 +85,7 @@ func (b *Budget) Accepted(c Clients) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.accepted = b.accepted.plus(c.cost())
-	b.wantIfStale()
+	b.requestIfStale()
 }
 
 // Answering is called instead of Accepted for a connection with [OnlyToAnswer].
@@ -104,7 +106,8 @@ func (b *Budget) Answered() {
 	}
 }
 
-// noteShortage is called after each measurement. Connections that are only answered must not prolong the shortage.
+// noteShortage updates fullSince and inShortage after each measurement. It ignores the connections with OnlyToAnswer, which would otherwise
+// prolong the shortage.
 func (b *Budget) noteShortage(now time.Time) {
 	cost := NoHooks.cost()
 	fits := b.freeForClients().plus(Amount{b.answering * cost.Memory, b.answering * cost.Files}).covers(cost)
@@ -114,7 +117,7 @@ func (b *Budget) noteShortage(now time.Time) {
 	case b.fullSince.IsZero():
 		b.fullSince = now
 	}
-	b.short = !fits && now.Sub(b.fullSince) >= answerAfter
+	b.inShortage = !fits && now.Sub(b.fullSince) >= minShortage
 }
 
 // answeringLimit returns how many connections may have OnlyToAnswer.
@@ -123,13 +126,14 @@ func (b *Budget) answeringLimit() int64 {
 	return min(max(min(limit.Files, limit.Memory/ConnectionMemory)/answeringDivisor, minAnswering), maxAnswering)
 }
 
-// AddStarting changes the number of connections that are being set up. Measurements add their full cost, because they may still need it.
+// AddStarting changes the number of connections that are being set up. Update subtracts their full cost from the measured free amount,
+// because they may still need it.
 func (b *Budget) AddStarting(n int) { b.starting.Add(int64(n)) }
 
 // Starting returns how many connections are being set up; most of them are in a handshake.
 func (b *Budget) Starting() int { return int(b.starting.Load()) }
 
-// Exhausted reports whether the connection of another client would have to wait now.
+// Exhausted reports whether a new connection of an ordinary client would have to wait now.
 func (b *Budget) Exhausted() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -158,11 +162,13 @@ func (b *Budget) full() bool {
 func (b *Budget) admission(c Clients) Admission {
 	free, cost := b.free(Connection), c.cost()
 	switch {
-	case b.freeForClients().covers(cost), c == Calls && free.plus(b.reserve().quarters(1)).covers(cost), c == OnlyHooks && b.free(Hook).covers(cost):
+	case b.freeForClients().covers(cost),
+		c == Calls && free.plus(b.reserve().quarters(1)).covers(cost),
+		c == OnlyHooks && b.free(Hook).covers(cost):
 		return Admitted
 	case c == SomeHooks && b.full() && free.plus(b.reserve().quarters(3)).covers(cost):
 		return OnlyIfHook
-	case c == SomeChecks && b.short && b.answering < b.answeringLimit():
+	case c == SomeChecks && b.inShortage && b.answering < b.answeringLimit():
 		return OnlyToAnswer
 	}
 	return Wait

@@ -22,7 +22,7 @@ func TestALastingShortageAdmitsAFewConnectionsForHealthChecks(t *testing.T) {
 		if b.Admit(SomeChecks, w) != Wait {
 			t.Fatal("a short burst does not make clients wait")
 		}
-		time.Sleep(answerAfter)
+		time.Sleep(minShortage)
 		if measure(0); w.woken != 1 || b.Admit(NoHooks, new(countingWaiter)) != Wait {
 			t.Fatalf("woken %d times, or a listener without checks may accept", w.woken)
 		}

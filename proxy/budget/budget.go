@@ -12,7 +12,7 @@ import (
 // Unlimited is the amount of a resource that has no limit. Sums of a few of them do not overflow.
 const Unlimited = 1 << 56
 
-// ErrUsedUp is the error of work that was refused for the budget.
+// ErrUsedUp is the error of work that was refused because it did not fit into the budget.
 var ErrUsedUp = errors.New("the budget for memory and open files is used up; raise the limits of the process, or spread the load over more edges")
 
 // Measurement is the state of the process at one moment.
@@ -22,34 +22,35 @@ type Measurement struct {
 	Free Amount
 	// Sockets is the memory of the kernel's socket buffers, if it counts against the limit.
 	Sockets int64
-	// Shared says that another process, with a budget of its own, has the same memory.
+	// Shared means that another process with its own budget is under the same memory limit, as during an upgrade.
 	Shared bool
 }
 
-// Budget is what a process may still use. Its methods may be called concurrently.
+// Budget is the memory and the open files that a process may still use: what the latest [Measurement] found free, minus what has been
+// charged since. Its methods may be called concurrently.
 type Budget struct {
 	wanted   chan struct{}
-	starting atomic.Int64
-	setAside atomic.Int64
+	starting atomic.Int64 // see AddStarting
+	setAside atomic.Int64 // see SetAside
 	refused  [Uses]atomic.Uint64
 
-	mu         sync.Mutex
-	measured   Measurement // Free is less the connections that were starting when it began
-	held       [Uses]Amount
-	total      Amount    // of held
-	totalThen  Amount    // when the measurement began
-	accepted   Amount    // since the measurement began
-	passed     int64     // bytes written to sockets since the measurement
-	fullSince  time.Time // when a measurement first found that no connection fits; zero if one does
-	short      bool      // that has lasted for answerAfter
-	answering  int64     // connections with OnlyToAnswer
-	expected   int64     // connections that the previous process has not handed over yet
-	hookUsers  int
-	waitingFor map[Waiter]Clients
-	queue      []*queued
-	caches     map[Cache]int // with the number of their charges
+	mu                 sync.Mutex
+	measured           Measurement  // its Free is reduced by the cost of the connections that were being set up
+	held               [Uses]Amount // the current charges
+	total              Amount       // the sum of held
+	totalAtMeasurement Amount       // total when the measurement began
+	accepted           Amount       // charges that have no Release, such as new connections, since the measurement began
+	written            int64        // bytes written to sockets since the measurement
+	fullSince          time.Time    // when a measurement first found that no connection fits; zero if one does
+	inShortage         bool         // no connection has fitted for minShortage
+	answering          int64        // connections with OnlyToAnswer
+	expected           int64        // connections that the previous process has not handed over yet
+	hookUsers          int          // callers of ReserveForHooks
+	waitingFor         map[Waiter]Clients
+	queue              []*queued     // see Await
+	caches             map[Cache]int // how many charges each cache holds
 
-	configuration, file int64 // see KeepForChanges
+	configurationMemory, largestFileMemory int64 // see KeepForChanges
 }
 
 // New returns a budget that is unlimited until [Budget.Update].
@@ -65,15 +66,15 @@ func New() *Budget {
 // a lock, and counts in full what is charged meanwhile. It returns what is left for the connections of clients. Calls must not overlap.
 func (b *Budget) Update(measure func() Measurement) (left Amount) {
 	b.mu.Lock()
-	total, accepted, passed, starting := b.total, b.accepted, b.passed, b.starting.Load()
+	total, accepted, written, starting := b.total, b.accepted, b.written, b.starting.Load()
 	b.mu.Unlock()
 	m := measure()
 
 	b.mu.Lock()
 	m.Free = m.Free.minus(Amount{starting * ConnectionMemory, starting}) // each may still open its file to an endpoint
-	b.measured, b.totalThen = m, total
+	b.measured, b.totalAtMeasurement = m, total
 	b.accepted = b.accepted.minus(accepted) // the measurement may have missed those that were accepted meanwhile
-	b.passed -= passed
+	b.written -= written
 	b.grantQueued()
 	b.noteShortage(time.Now())
 	left = b.freeForClients()
@@ -85,7 +86,7 @@ func (b *Budget) Update(measure func() Measurement) (left Amount) {
 	return left
 }
 
-// Wanted receives a value when the last measurement may be out of date: something did not fit, or much was charged since.
+// Wanted receives a value when a new measurement is needed: something did not fit, or much was charged since the last one.
 func (b *Budget) Wanted() <-chan struct{} { return b.wanted }
 
 // ReserveForHooks makes clients leave a reserve until release is called. There is one reserve for all callers.
@@ -94,7 +95,7 @@ func (b *Budget) ReserveForHooks() (release func()) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.hookUsers += n
-		b.want()
+		b.requestMeasurement()
 	}
 	add(1)
 	return func() { add(-1) }
@@ -103,14 +104,14 @@ func (b *Budget) ReserveForHooks() (release func()) {
 // Take charges cost if it fits, and reports whether it does. The caller calls [Budget.Release] with the same cost later.
 func (b *Budget) Take(u Use, cost Amount) bool { return b.take(u, cost, 4) }
 
-// TakeSpare is like Take, but leaves u a part of its share. It is for peers that hold much already, so that others still get something.
+// TakeSpare is like Take, but stops at three quarters of u's share. It is for peers that already hold much, so that others get the rest.
 func (b *Budget) TakeSpare(u Use, cost Amount) bool { return b.take(u, cost, 3) }
 
 func (b *Budget) take(u Use, cost Amount, quarters int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.fits(u, cost, quarters) {
-		b.want()
+		b.requestMeasurement()
 		return false
 	}
 	b.add(u, cost)
@@ -127,8 +128,8 @@ func (b *Budget) Force(u Use, cost Amount) {
 // Release ends a charge.
 func (b *Budget) Release(u Use, cost Amount) { b.Force(u, Amount{}.minus(cost)) }
 
-// SetAside keeps n more bytes of the free memory from all uses, or returns them if n is negative. It is for the part of a charge that will be
-// needed later, which no measurement can find.
+// SetAside withholds n more bytes of the free memory from all uses, or returns them if n is negative. It is for memory that is charged but
+// will be filled only later, such as an empty buffer, which a measurement would count as free.
 func (b *Budget) SetAside(n int64) { b.setAside.Add(n) }
 
 // Scarce reports whether u has used up its share of memory.
@@ -138,7 +139,7 @@ func (b *Budget) Scarce(u Use) bool {
 	return b.scarce(u)
 }
 
-// CountRefusal counts work that was refused or slowed down for the budget, for operators.
+// CountRefusal counts work that was refused or slowed down because it did not fit, for [Budget.Stats].
 func (b *Budget) CountRefusal(u Use) { b.refused[u].Add(1) }
 
 // Stats are the state of one use.
@@ -157,8 +158,9 @@ func (b *Budget) Stats() (all [Uses]Stats) {
 	return all
 }
 
-// charged returns what was charged since the measurement. Releases of older charges do not count, because their memory is garbage at first.
-func (b *Budget) charged() Amount { return b.accepted.plus(b.total.growthSince(b.totalThen)) }
+// charged returns what was charged since the measurement. Releases of older charges do not reduce it, because their memory stays in use
+// until the next garbage collection.
+func (b *Budget) charged() Amount { return b.accepted.plus(b.total.growthSince(b.totalAtMeasurement)) }
 
 func (b *Budget) reserve() Amount {
 	if b.hookUsers == 0 {
@@ -172,21 +174,23 @@ func (b *Budget) free(u Use) Amount { return b.measuredFree(u).minus(b.charged()
 
 // measuredFree is like free, but without the charges since the measurement.
 func (b *Budget) measuredFree(u Use) Amount {
-	return b.measured.Free.minus(u.leaves(b.measured.Limit, b.reserve())).minus(Amount{Memory: b.setAside.Load()})
+	return b.measured.Free.minus(u.mustLeave(b.measured.Limit, b.reserve())).minus(Amount{Memory: b.setAside.Load()})
 }
 
-// fits reports whether u stays within so many quarters of its share.
+// fits reports whether u, with cost added, stays within the given number of quarters of its share; see [Use.share].
 func (b *Budget) fits(u Use, cost Amount, quarters int64) bool {
 	held := b.held[u].plus(cost)
 	if u == Hook && cost.Files == 0 && held.Memory <= b.measured.Limit.Memory/overdraftDivisor/2 {
-		return true // even if memory that nobody could refuse has taken the reserve
+		return true // Hooks always get this minimum, even if allocations that could not be refused have used up the reserve.
 	}
 	share := u.share(b.free(u).minus(cost)).quarters(quarters)
 	if b.measured.Shared {
 		share.Memory /= 2
 	}
-	if u == Backlog { // the kernel's part of the backlogs, as measured and at worst since then; it leaves no garbage
-		held.Memory += (b.measured.Sockets + b.passed) / 4
+	if u == Backlog {
+		// Add the kernel's socket buffers: as measured, plus at worst all that was written since. They count only a quarter, because the
+		// share of backlogs is small to allow for garbage, and the kernel's buffers leave none.
+		held.Memory += (b.measured.Sockets + b.written) / 4
 	}
 	return (cost.Memory == 0 || held.Memory <= share.Memory) && (cost.Files == 0 || held.Files <= share.Files)
 }
@@ -196,18 +200,18 @@ func (b *Budget) scarce(u Use) bool { return !b.fits(u, Amount{Memory: 1}, 4) }
 func (b *Budget) add(u Use, cost Amount) {
 	b.held[u], b.total = b.held[u].plus(cost), b.total.plus(cost)
 	if cost.Memory > 0 || cost.Files > 0 {
-		b.wantIfStale()
+		b.requestIfStale()
 	}
 }
 
-// wantIfStale asks for a measurement once a quarter of what was free may be gone.
-func (b *Budget) wantIfStale() {
+// requestIfStale requests a measurement once a quarter of what was free may be gone.
+func (b *Budget) requestIfStale() {
 	used, free := b.charged(), b.measured.Free
-	if used.Memory+b.passed > max(free.Memory, b.measured.Limit.Memory/overdraftDivisor)/4 || used.Files > max(free.Files, 0)/4 {
-		b.want()
+	if used.Memory+b.written > max(free.Memory, b.measured.Limit.Memory/overdraftDivisor)/4 || used.Files > max(free.Files, 0)/4 {
+		b.requestMeasurement()
 	}
 }
 
-func (b *Budget) want() {
+func (b *Budget) requestMeasurement() {
 	beat.Wake(b.wanted)
 }

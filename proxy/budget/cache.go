@@ -7,11 +7,11 @@ import (
 
 // Cache holds charges for things that no work needs at the moment, such as idle connections to endpoints.
 type Cache interface {
-	// Drop releases them.
+	// Drop empties the cache, and releases its charges.
 	Drop()
 }
 
-// AddCache says that c holds one more charge, and RemoveCache that it holds one less.
+// AddCache records that c holds one more charge, so that [Budget.DropCaches] finds c.
 func (b *Budget) AddCache(c Cache) { b.countCache(c, 1) }
 
 // RemoveCache undoes one [Budget.AddCache].
@@ -25,7 +25,7 @@ func (b *Budget) countCache(c Cache, n int) {
 	}
 }
 
-// DropCaches makes room for work that does not fit.
+// DropCaches empties all caches. Call it when work does not fit, and then try again.
 func (b *Budget) DropCaches() {
 	b.mu.Lock()
 	caches := slices.Collect(maps.Keys(b.caches))
@@ -35,8 +35,8 @@ func (b *Budget) DropCaches() {
 	}
 }
 
-// CanSpare reports whether n more bytes may be kept only to save time. That must leave half of the limit free for clients, because such
-// memory takes seconds to release, and neither a reconnect storm nor an upgrade should have to wait for it.
+// CanSpare reports whether an optimisation may keep n more bytes. Half of the limit must stay free for clients, because such memory takes
+// seconds to release, and neither a reconnect storm nor an upgrade should have to wait for it.
 func (b *Budget) CanSpare(n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -1,26 +1,27 @@
 package budget
 
+// The headroom is the memory that new connections must leave free, so that a changed configuration, list or CRL can still be parsed.
 const (
-	// maxHeadroomDivisor gives the largest part of the limit that clients leave for changes, so that a huge file does not lock them out.
+	// It is at most 1/4 of the memory limit, so that a huge file does not lock clients out.
 	maxHeadroomDivisor = 4
-	// A file that is small today may be large tomorrow, so clients leave at least a part of the limit for it.
+	// A small list may grow, so it gets at least 1/32 of the limit or 32 MiB, whichever is less.
 	minHeadroomDivisor = 32
-	maxMinHeadroom     = 32 << 20
+	minHeadroomCap     = 32 << 20
 )
 
-// KeepForChanges makes new connections leave memory for parsing the configuration and the largest of its files, in bytes. The latter is 0
-// if it names none. Without that, an edge that is full of idle clients could never block one of them.
+// KeepForChanges sizes the headroom. The arguments are the bytes needed to parse the configuration, and to parse the largest file that it
+// names, or 0 if it names none. Without headroom, an edge that is full of idle clients could never read a list that blocks one of them.
 func (b *Budget) KeepForChanges(configuration, file int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.configuration != configuration || b.file != file {
-		b.configuration, b.file = configuration, file
-		b.want()
+	if b.configurationMemory != configuration || b.largestFileMemory != file {
+		b.configurationMemory, b.largestFileMemory = configuration, file
+		b.requestMeasurement()
 	}
 }
 
 // TakeForChange charges the memory for parsing a file if it fits, and reports whether it does. Like [Budget.Accepted], the charge ends with
-// the first measurement that begins later. A change may use the same overdraft as a backlog, but not the reserve for hooks.
+// the first measurement that begins later. It may go as far beyond the free memory as a [Backlog] may, but not into the reserve for hooks.
 func (b *Budget) TakeForChange(n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -28,17 +29,17 @@ func (b *Budget) TakeForChange(n int64) bool {
 		return false
 	}
 	b.accepted.Memory += n
-	b.want()
+	b.requestMeasurement()
 	return true
 }
 
-// Expect makes new connections leave the open files for n connections that an upgrade will bring. Otherwise clients that have waited for a
-// full process would take the place of those that are connected. The upgrade has checked the memory before it began.
+// Expect makes new connections leave enough open files for the n connections that the previous process will hand over in an upgrade.
+// Otherwise clients from the accept queue could crowd out connected clients. The upgrade has checked the memory before it began.
 func (b *Budget) Expect(n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.expected = int64(n)
-	b.want()
+	b.requestMeasurement()
 }
 
 // Adopted charges the files of a connection that has come from the previous process, like [Budget.Accepted].
@@ -47,15 +48,15 @@ func (b *Budget) Adopted() {
 	defer b.mu.Unlock()
 	b.expected = max(b.expected-1, 0)
 	b.accepted.Files += NoHooks.cost().Files
-	b.wantIfStale()
+	b.requestIfStale()
 }
 
-// headroom returns what new connections leave for changed files and for an upgrade.
+// headroom returns the memory for changed files, and the open files of [Budget.Expect].
 func (b *Budget) headroom() Amount {
-	limit, need := b.measured.Limit.Memory, b.configuration+b.file
+	limit, need := b.measured.Limit.Memory, b.configurationMemory+b.largestFileMemory
 	need += need / 4 // Files tend to grow, and so does the memory of clients after they were accepted.
-	if b.file > 0 {
-		need = max(need, b.configuration+min(limit/minHeadroomDivisor, maxMinHeadroom))
+	if b.largestFileMemory > 0 {
+		need = max(need, b.configurationMemory+min(limit/minHeadroomDivisor, minHeadroomCap))
 	}
 	return Amount{Memory: min(need, limit/maxHeadroomDivisor), Files: b.expected * NoHooks.cost().Files}
 }

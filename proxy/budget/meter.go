@@ -1,19 +1,20 @@
 package budget
 
 const (
-	// meterStep is how much a meter charges ahead, and half of what it may keep unused.
+	// meterStep is how many bytes a meter charges in advance. It keeps at most twice as many unused.
 	meterStep = 32 << 10
-	// passedStep is how many bytes pass before a meter tells the budget.
-	passedStep = 256 << 10
+	// writtenStep is how many bytes [Meter.Pass] collects before it reports them to the budget.
+	writtenStep = 256 << 10
 )
 
-// Meter charges the memory of one use in steps, so that most charges are an addition without a lock. It must not be used concurrently.
+// Meter is an event loop's local account with the [Budget], for the memory of one [Use]. It charges the budget in advance and in large
+// steps, so that most charges are an addition without a lock. It must not be used concurrently.
 type Meter struct {
 	budget  *Budget
 	use     Use
-	used    int64
-	charged int64 // to the budget; at least used
-	passed  int64
+	used    int64 // bytes in use
+	charged int64 // bytes charged to the budget; at least used
+	written int64 // bytes of Pass that the budget does not know yet
 	scarce  bool
 }
 
@@ -37,17 +38,17 @@ func (m *Meter) Take(n int) bool {
 func (m *Meter) Add(n int) {
 	m.used += int64(n)
 	switch {
-	case m.used <= m.charged && m.charged-m.used <= 2*meterStep:
-	case m.scarce: // Take would hand out what is charged ahead
+	case m.used <= m.charged && m.charged-m.used <= 2*meterStep: // The advance is still within bounds.
+	case m.scarce: // Keep no advance, because Take would hand it out.
 		m.update(m.used)
 	default:
 		m.update(m.used + meterStep)
 	}
 }
 
-// Pass reports that n bytes were given to sockets. The kernel may have to keep them, which only a measurement can tell.
+// Pass reports that n bytes were written to sockets. The kernel may still be buffering them, which only the next measurement shows.
 func (m *Meter) Pass(n int) {
-	if m.passed += int64(n); m.passed >= passedStep {
+	if m.written += int64(n); m.written >= writtenStep {
 		m.update(m.charged)
 	}
 }
@@ -58,20 +59,21 @@ func (m *Meter) Scarce() bool { return m.scarce }
 // CountRefusal calls [Budget.CountRefusal] for the meter's use.
 func (m *Meter) CountRefusal() { m.budget.CountRefusal(m.use) }
 
-// Settle returns what was charged ahead, and brings Scarce up to date.
+// Settle gives the advance back to the budget, and brings Scarce up to date.
 func (m *Meter) Settle() { m.update(m.used) }
 
-// Settled reports whether nothing is charged ahead.
+// Settled reports whether nothing is charged in advance.
 func (m *Meter) Settled() bool { return m.charged == m.used }
 
+// update sets the meter's charge to the budget, reports the written bytes, and refreshes scarce.
 func (m *Meter) update(charged int64) {
 	b := m.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.add(m.use, Amount{Memory: charged - m.charged})
-	if m.passed > 0 && b.measured.Limit.Memory < Unlimited {
-		b.passed += m.passed
-		b.wantIfStale()
+	if m.written > 0 && b.measured.Limit.Memory < Unlimited {
+		b.written += m.written
+		b.requestIfStale()
 	}
-	m.charged, m.passed, m.scarce = charged, 0, b.scarce(m.use)
+	m.charged, m.written, m.scarce = charged, 0, b.scarce(m.use)
 }

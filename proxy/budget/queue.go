@@ -5,16 +5,17 @@ import (
 	"slices"
 )
 
-// queued is a request that waits for capacity.
+// queued is an HTTP request that waits for capacity.
 type queued struct {
 	cost    Amount
 	granted chan struct{} // closed when cost is charged
 }
 
-// Await charges cost to [Request] as soon as a measurement finds capacity for it, and reports whether that was before ctx ended. It is for a
-// charge that [Budget.Take] has refused: in a burst the estimates add up to more than is really used, and requests soon end.
+// Await waits until a measurement finds capacity for cost, and charges it to [Request]. It returns false if ctx ends first. Call it after
+// [Budget.Take] has refused the charge. Waiting is worthwhile, because charges are high estimates until they are measured, and because
+// requests soon end.
 //
-// It fails at once if too many wait, because each of them keeps a connection that other clients could use.
+// It fails at once if too many requests wait, because each of them keeps a connection that other clients could use.
 func (b *Budget) Await(ctx context.Context, cost Amount) bool {
 	q := b.enqueue(cost)
 	if q == nil {
@@ -34,7 +35,8 @@ func (b *Budget) Await(ctx context.Context, cost Amount) bool {
 	return i < 0 // it was granted meanwhile
 }
 
-// enqueue returns nil if the queue is full. Its length follows the measurement alone, since the charges after that are what it waits out.
+// enqueue returns nil if the queue is full. The limit ignores the charges since the last measurement, because requests queue precisely to
+// wait until those are replaced by the next measurement.
 func (b *Budget) enqueue(cost Amount) *queued {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -44,7 +46,7 @@ func (b *Budget) enqueue(cost Amount) *queued {
 	}
 	q := &queued{cost, make(chan struct{})}
 	b.queue = append(b.queue, q)
-	b.want()
+	b.requestMeasurement()
 	return q
 }
 
@@ -52,7 +54,7 @@ func (b *Budget) enqueue(cost Amount) *queued {
 func (b *Budget) grantQueued() {
 	b.queue = slices.DeleteFunc(b.queue, func(q *queued) bool {
 		if !b.fits(Request, q.cost, 4) {
-			b.want()
+			b.requestMeasurement()
 			return false
 		}
 		b.add(Request, q.cost)

@@ -1,6 +1,6 @@
 package budget
 
-// Use is what memory and files are needed for.
+// Use is a purpose for which memory and open files are charged to the [Budget]. Each use has its own limit.
 type Use uint8
 
 const (
@@ -8,7 +8,7 @@ const (
 	Connection Use = iota
 	// Request is an HTTP request, or a connection to an HTTP endpoint.
 	Request
-	// Backlog is what is kept because a peer has not taken it yet.
+	// Backlog is data that is buffered because a slow peer has not read it yet.
 	Backlog
 	// Call is the buffers of a gRPC call.
 	Call
@@ -47,15 +47,15 @@ func (a Amount) covers(cost Amount) bool {
 	return (cost.Memory == 0 || cost.Memory <= a.Memory) && (cost.Files == 0 || cost.Files <= a.Files)
 }
 
-// The reserve for hooks. An EMQX node has eight connections for each hook server.
+// The reserve for EMQX's hook calls is a fraction of each limit, up to a maximum. An EMQX node has eight connections for each hook server.
 const (
 	reserveMemoryDivisor = 16
 	maxReserveMemory     = 64 << 20
 	reserveFilesDivisor  = 8
 	maxReserveFiles      = 512
 
-	// overdraftDivisor gives the part of the limit that requests, backlogs and hooks may use beyond what was measured as free. Without it
-	// the clients would get nothing once their connections have filled the process, nor would hooks that a reload adds then.
+	// Requests, backlogs and hooks may use an overdraft of 1/32 of the limit beyond what was measured as free. Otherwise, once connections
+	// have filled the process, nothing would be left for their traffic, or for a hook upstream that a reload adds.
 	overdraftDivisor  = 32
 	maxOverdraftFiles = 128 // half of what edge/limits leaves out of its measurements
 )
@@ -65,15 +65,15 @@ func reserveOf(limit Amount) Amount {
 	return Amount{min(limit.Memory/reserveMemoryDivisor, maxReserveMemory), min(limit.Files/reserveFilesDivisor, maxReserveFiles)}
 }
 
-// leaves returns how much u must leave free.
-func (u Use) leaves(limit, reserve Amount) Amount {
+// mustLeave returns how much of the measured free amount u may not use. It is negative if u may use more than is free.
+func (u Use) mustLeave(limit, reserve Amount) Amount {
 	overdraft := Amount{limit.Memory / overdraftDivisor, min(limit.Files/overdraftDivisor, maxOverdraftFiles)}
 	switch u {
 	case Request:
 		return reserve.minus(overdraft)
 	case Backlog:
 		return reserve.minus(Amount{Memory: overdraft.Memory})
-	case Call: // its share keeps it to a third of the reserve
+	case Call: // Calls may use the reserve's memory, but their share limits them to a third of it.
 		return Amount{Files: reserve.quarters(2).Files}
 	case Notification:
 		return reserve.quarters(2)
@@ -83,9 +83,12 @@ func (u Use) leaves(limit, reserve Amount) Amount {
 	return reserve
 }
 
-// share returns how much u may hold while free is left. What requests hold is missing from free already, as measured or set aside, so they
-// leave a quarter. Other shares of memory do not exceed what is free, because memory that is charged may be used later, or may not be known
-// to be in use until the next garbage collection. Buffers that come and go get less, since they leave garbage.
+// share returns the maximum that u may hold, as a multiple of what is still free. A factor of 3 lets it take three quarters of what would
+// be free without it.
+//
+// That factor is safe for files, and for the memory of requests, which is always either measured or set aside. Other memory gets a factor
+// of at most 1, because a measurement can miss it: it may be filled later, or be seen only after the next garbage collection. Short-lived
+// buffers get less, since they leave garbage.
 func (u Use) share(free Amount) Amount {
 	s := Amount{free.Memory, 3 * free.Files}
 	switch u {
