@@ -5,9 +5,9 @@ import (
 	"math/bits"
 )
 
-// hashes is a set that keeps only a 64-bit hash of each value, so that a million values take 10 MB whatever their length. The seed is random
-// and secret, so another value is taken for one of a million with a probability of 1 in 18 trillion, even if a client chooses it.
-// The zero value is empty.
+// hashes is the set of strings behind [Patterns] and [Networks]. It keeps only a 64-bit hash of each value, so that a million values take
+// 10 MB whatever their length. With a million values, the chance of a false match is 1 in 18 trillion. The seed is random and secret, so a
+// client cannot choose a value that collides. The zero value is empty.
 type hashes struct {
 	seed  maphash.Seed
 	slots []uint64 // Open addressing with linear probing; 0 is a free slot.
@@ -20,7 +20,7 @@ func slotsFor(n int) int { return n + n/4 + 1 }
 // MemoryFor returns the bytes that [Patterns] or [Networks] need for n values if Grow is called first. See also [PatternMemory].
 func MemoryFor(n int) int64 { return 8 * int64(slotsFor(n)) }
 
-// grow makes capacity for n values in all.
+// grow makes capacity for a total of n values.
 func (h *hashes) grow(n int) {
 	old := h.slots
 	if slotsFor(n) <= len(old) {
@@ -37,7 +37,7 @@ func (h *hashes) grow(n int) {
 	}
 }
 
-// add adds a value. Values of different kinds are different.
+// add adds a value. kind is a namespace: the same value with another kind is a different element.
 func (h *hashes) add(kind uint64, value string) {
 	if slotsFor(h.count+1) > len(h.slots) {
 		h.grow(2*h.count + 1)
@@ -60,7 +60,7 @@ func (h *hashes) hash(kind uint64, value string) uint64 {
 
 // slot returns the slot with the hash, or the free one where it belongs.
 func (h *hashes) slot(hash uint64) *uint64 {
-	i, _ := bits.Mul64(hash, uint64(len(h.slots)))
+	i, _ := bits.Mul64(hash, uint64(len(h.slots))) // The high word is an index, without a division.
 	for h.slots[i] != 0 && h.slots[i] != hash {
 		if i++; i == uint64(len(h.slots)) {
 			i = 0

@@ -2,13 +2,14 @@ package route
 
 import "net/netip"
 
-// Networks matches addresses. The zero value matches nothing. It looks up an address once for each length of a prefix, because lists can be long.
+// Networks matches IP addresses against a list of CIDR ranges. The zero value matches nothing. Lists can be long, so a match takes one hash
+// lookup for each distinct prefix length, instead of one comparison for each range.
 type Networks struct {
 	prefixes hashes
-	lengths  [2][]int // of IPv4 and of IPv6
+	lengths  [2][]int // the distinct prefix lengths, for IPv4 and for IPv6
 }
 
-// NewNetworks returns a matcher for a list of ranges, which have no bits beyond their masks.
+// NewNetworks returns a matcher for a list of ranges, whose host bits must be zero.
 func NewNetworks(list []netip.Prefix) *Networks {
 	n := new(Networks)
 	for _, p := range list {
@@ -17,7 +18,7 @@ func NewNetworks(list []netip.Prefix) *Networks {
 	return n
 }
 
-// Grow makes capacity for so many ranges in all.
+// Grow makes capacity for this total number of ranges.
 func (n *Networks) Grow(ranges int) { n.prefixes.grow(ranges) }
 
 // Add adds a range. It must not be called while n is in use.
@@ -27,12 +28,12 @@ func (n *Networks) Add(p netip.Prefix) {
 	*lengths = withLength(*lengths, p.Bits())
 }
 
-// Match reports whether one of the ranges has the address.
+// Match reports whether one of the ranges contains the address.
 func (n *Networks) Match(a netip.Addr) bool {
 	return a.IsValid() && n.Covers(netip.PrefixFrom(a.WithZone(""), a.BitLen())) // prefixes have no zone
 }
 
-// Covers reports whether one of the ranges has all addresses of p.
+// Covers reports whether one of the ranges contains all addresses of p.
 func (n *Networks) Covers(p netip.Prefix) bool {
 	for _, bits := range n.lengths[family(p.Addr())] {
 		wider, err := p.Addr().Prefix(bits)
@@ -43,7 +44,7 @@ func (n *Networks) Covers(p netip.Prefix) bool {
 	return false
 }
 
-// kindOf tells ranges apart whose addresses have the same 16 bytes.
+// kindOf encodes the prefix length and the IP version, to distinguish ranges whose addresses have the same 16 bytes.
 func kindOf(p netip.Prefix) uint64 { return uint64(2*p.Bits() + family(p.Addr())) }
 
 func family(a netip.Addr) int {

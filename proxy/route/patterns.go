@@ -6,14 +6,15 @@ import (
 	"strings"
 )
 
-// Patterns matches texts. "*" in a pattern stands for any number of characters. The zero value matches nothing.
+// Patterns matches strings, such as client ids, against a list of patterns in which "*" stands for any number of characters. The zero value
+// matches nothing.
 //
-// Exact names, and those with one "*" at an end, are found without comparing each, because lists can be long.
+// Lists can be long, so exact names, and patterns with one "*" at an end, are looked up in a hash set.
 type Patterns struct {
-	any                bool       // "*" is one of them
-	texts              hashes     // exact names, prefixes and suffixes
-	prefixes, suffixes []int      // their different lengths
-	others             [][]string // the parts between the "*"
+	matchesAll                   bool       // one pattern is just "*"
+	texts                        hashes     // exact names, prefixes and suffixes
+	prefixLengths, suffixLengths []int      // the distinct lengths of the prefixes and suffixes in texts
+	others                       [][]string // all other patterns, each split at "*"
 }
 
 // The kinds of texts.
@@ -32,7 +33,7 @@ func NewPatterns(list []string) *Patterns {
 	return p
 }
 
-// PathPatterns returns patterns for paths of HTTP. A path without "*" stands for a directory: /mqtt for /mqtt and /mqtt/x, but not for /mqttx.
+// PathPatterns converts HTTP paths to patterns. A path without "*" is a directory: /mqtt matches /mqtt and /mqtt/x, but not /mqttx.
 func PathPatterns(paths []string) []string {
 	var patterns []string
 	for _, path := range paths {
@@ -50,11 +51,12 @@ func PatternMemory(pattern []byte) int64 {
 	if stars == 0 || stars == 1 && (pattern[0] == '*' || pattern[len(pattern)-1] == '*') {
 		return 0
 	}
-	const part, entry = 16, 3 * 24 // The list of entries is copied when it grows.
+	// A part is a string header. An entry of Patterns.others is a slice header, counted three times because growing copies the list.
+	const part, entry = 16, 3 * 24
 	return int64(len(pattern)+(stars+1)*part)*5/4 + entry
 }
 
-// Grow makes capacity for n patterns in all.
+// Grow makes capacity for a total of n patterns.
 func (p *Patterns) Grow(n int) { p.texts.grow(n) }
 
 // Add adds a pattern. It must not be called while p is in use.
@@ -64,13 +66,13 @@ func (p *Patterns) Add(pattern string) {
 	case first < 0:
 		p.texts.add(exactText, pattern)
 	case strings.Trim(pattern, "*") == "":
-		p.any = true
+		p.matchesAll = true
 	case first == len(pattern)-1:
 		p.texts.add(prefixText, pattern[:first])
-		p.prefixes = withLength(p.prefixes, first)
+		p.prefixLengths = withLength(p.prefixLengths, first)
 	case strings.LastIndexByte(pattern, '*') == 0:
 		p.texts.add(suffixText, pattern[1:])
-		p.suffixes = withLength(p.suffixes, len(pattern)-1)
+		p.suffixLengths = withLength(p.suffixLengths, len(pattern)-1)
 	default:
 		p.others = append(p.others, strings.Split(pattern, "*"))
 	}
@@ -85,15 +87,15 @@ func withLength(lengths []int, n int) []int {
 
 // Match reports whether one of the patterns matches s. If s is a pattern itself, it reports whether one of them matches all that s does.
 func (p *Patterns) Match(s string) bool {
-	if p.any || p.texts.has(exactText, s) {
+	if p.matchesAll || p.texts.has(exactText, s) {
 		return true
 	}
-	for _, n := range p.prefixes {
+	for _, n := range p.prefixLengths {
 		if n <= len(s) && p.texts.has(prefixText, s[:n]) {
 			return true
 		}
 	}
-	for _, n := range p.suffixes {
+	for _, n := range p.suffixLengths {
 		if n <= len(s) && p.texts.has(suffixText, s[len(s)-n:]) {
 			return true
 		}
@@ -109,7 +111,7 @@ func matches(parts []string, s string) bool {
 	}
 	last := len(parts) - 1
 	for _, part := range parts[1:last] {
-		_, after, found := strings.Cut(rest, part) // the first occurrence leaves the most for the others
+		_, after, found := strings.Cut(rest, part) // The first occurrence leaves the longest rest, so no backtracking is needed.
 		if !found {
 			return false
 		}

@@ -6,7 +6,8 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 )
 
-// Share is a part of all clients, in thousandths of a percent.
+// Share is the part of the clients that a [Rule] applies to, in thousandths of a percent. The zero value means that the rule has no share
+// and so applies to all clients. That is why 0 % needs the special value [None].
 type Share uint32
 
 const (
@@ -14,7 +15,7 @@ const (
 	None Share = math.MaxUint32 // no client
 )
 
-// ShareOf returns the share for a number of thousandths of a percent. Unlike in the zero value, 0 means no client.
+// ShareOf returns the share for a number of thousandths of a percent. For 0 it returns None.
 func ShareOf(thousandths int) Share {
 	if thousandths == 0 {
 		return None
@@ -33,7 +34,7 @@ func (s Share) Thousandths() int {
 	return int(s)
 }
 
-// Percent returns the share in percent, as it counts in a [Rule].
+// Percent returns the share in percent.
 func (s Share) Percent() float64 {
 	switch s {
 	case 0:
@@ -44,7 +45,7 @@ func (s Share) Percent() float64 {
 	return float64(s) / float64(All/100)
 }
 
-// span is the part of all clients from one position to another. Its zero value has all of them.
+// span is the range of [position] values that a rule's share covers, excluding to. The zero span covers all clients.
 type span struct{ from, to Share }
 
 func (s span) has(c *Client) bool {
@@ -55,8 +56,8 @@ func (s span) has(c *Client) bool {
 	return at >= s.from && at < s.to
 }
 
-// position places a client by its id among all others. It is the same on every edge, and in every version: otherwise an upgrade would move clients. Clients
-// without an id stand where their address does.
+// position hashes a client's id, or its address if it has no id, to a number from 0 to All-1. The result must be the same on every edge and
+// in every version, or an upgrade would move clients.
 func position(c *Client) Share {
 	key := c.ClientID
 	if key == "" {

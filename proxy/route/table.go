@@ -10,8 +10,8 @@ import (
 type Client struct {
 	Protocol   string
 	Source     netip.Addr
-	ServerName string // of the TLS handshake
-	CommonName string // of the verified certificate
+	ServerName string // from the TLS handshake (SNI)
+	CommonName string // from the verified client certificate
 	ClientID   string // MQTT
 	Username   string // MQTT
 	Host, Path string // HTTP, without port and query
@@ -22,44 +22,45 @@ type Condition[T any] interface {
 	Match(value T) bool
 }
 
-// Rule sends the clients that meet all of its conditions to one place. A nil or empty condition is met by all.
+// Rule is the conditions of one route. A client matches if it meets all of them. A nil or empty condition is met by all clients.
 type Rule struct {
 	Protocols  []string // the client has one of them
 	Source     Condition[netip.Addr]
-	ServerName Condition[string] // as HostName writes it
+	ServerName Condition[string] // normalised by HostName
 	CommonName Condition[string]
 	ClientID   Condition[string]
 	Username   Condition[string]
-	Host       Condition[string] // as HostName writes it
+	Host       Condition[string] // normalised by HostName
 	Path       Condition[string]
-	Share      Share  // 0 = all, whatever the other shares are; None = nobody
-	Group      string // the shares of rules of one group add up in order
+	Share      Share  // the part of the matching clients that the rule applies to; 0 = all; None = nobody
+	Group      string // rules with the same Group get consecutive, disjoint shares; see NewTable
 }
 
-// Table has the rules of a listener.
+// Table holds the rules of a listener, in the order in which they are tried.
 type Table struct {
 	rules        []Rule
-	shares       []span // of the rules
-	splits       bool   // some rule has a share
-	hosts, paths bool   // some rule has such a condition
+	shares       []span // for each rule, the clients that its share covers
+	hasShares    bool   // some rule has a share
+	hosts, paths bool   // some rule has a condition on the host, or on the path
 }
 
-// NewTable returns a table of these rules, which must not change any more. In a group, the shares 10 % and 20 % are the positions from 0 to 10 % and from 10 to
-// 30 %, so that nobody goes back when the last one is raised.
+// NewTable returns a table of these rules, which must not change any more. Each client is hashed to a [position] between 0 and 100 %. In a
+// group, the shares 10 % and 20 % cover the positions from 0 to 10 % and from 10 to 30 %. So raising the last share only adds clients to
+// it, and takes none from the other shares.
 func NewTable(rules []Rule) *Table {
 	t := &Table{rules: rules, shares: make([]span, len(rules))}
-	ends := make(map[string]Share) // of the positions that are taken, by group
+	ends := make(map[string]Share) // where the next share of each group begins
 	for i, r := range rules {
 		t.hosts, t.paths = t.hosts || r.Host != nil, t.paths || r.Path != nil
 		switch r.Share {
 		case 0:
 		case All:
-			t.shares[i], t.splits = span{0, All}, true
+			t.shares[i], t.hasShares = span{0, All}, true
 		case None:
-			t.shares[i], t.splits = span{All, All}, true
+			t.shares[i], t.hasShares = span{All, All}, true
 		default:
 			end := ends[r.Group]
-			t.shares[i], t.splits = span{end, end + r.Share}, true
+			t.shares[i], t.hasShares = span{end, end + r.Share}, true
 			ends[r.Group] = end + r.Share
 		}
 	}
@@ -75,14 +76,14 @@ func (t *Table) WithShares(shares []Share) *Table {
 	return NewTable(rules)
 }
 
-// Splits reports whether a share decides where the client goes. All is a share, too, unlike 0.
+// Splits reports whether a share decides where the client goes: the first rule whose conditions it meets has a Share other than 0.
 func (t *Table) Splits(c *Client) bool {
-	if !t.splits {
+	if !t.hasShares {
 		return false
 	}
-	known := c.lower()
+	client := c.normalised()
 	for i := range t.rules {
-		if t.rules[i].meets(&known) {
+		if t.rules[i].meets(&client) {
 			return t.shares[i].to != 0
 		}
 	}
@@ -98,21 +99,21 @@ func (t *Table) ReadsPaths() bool { return t.paths }
 // ReadsRequests reports whether some rule has a condition on the host or the path.
 func (t *Table) ReadsRequests() bool { return t.hosts || t.paths }
 
-// Candidates returns the results that Find can have for the requests of a connection, whose hosts and paths are not known yet. With
-// anySource their addresses are not known either.
+// Candidates returns every result that Find can have for the HTTP requests of a connection, whose hosts and paths are not known yet. With
+// anySource, their source addresses are not known either, as behind a load balancer.
 func (t *Table) Candidates(c *Client, anySource bool) []int {
 	var found []int
-	known := c.lower()
+	client := c.normalised()
 	for i, r := range t.rules {
-		certain := r.Host == nil && r.Path == nil && (!anySource || r.Source == nil && t.shares[i].to == 0)
+		matchesEveryRequest := r.Host == nil && r.Path == nil && (!anySource || r.Source == nil && t.shares[i].to == 0)
 		r.Host, r.Path = nil, nil
 		if anySource {
 			r.Source = nil
 		}
-		if !r.meets(&known) || !anySource && !t.shares[i].has(&known) {
+		if !r.meets(&client) || !anySource && !t.shares[i].has(&client) {
 			continue
 		}
-		if found = append(found, i); certain {
+		if found = append(found, i); matchesEveryRequest {
 			return found
 		}
 	}
@@ -121,24 +122,24 @@ func (t *Table) Candidates(c *Client, anySource bool) []int {
 
 // Find returns the index of the first rule that the client meets, or -1.
 func (t *Table) Find(c *Client) int {
-	known := c.lower()
+	client := c.normalised()
 	for i := range t.rules {
-		if t.rules[i].meets(&known) && t.shares[i].has(&known) {
+		if t.rules[i].meets(&client) && t.shares[i].has(&client) {
 			return i
 		}
 	}
 	return -1
 }
 
-// FindAnyName is Find for a client whose id and user name are not known yet. Of the rules that depend on them, as shares do, it meets those
-// that are wanted.
-func (t *Table) FindAnyName(c *Client, wanted func(rule int) bool) int {
-	known := c.lower()
+// FindAnyName is Find for a client whose id and user name are not known yet. If a rule depends on them, by a condition or by its share,
+// assumeMatch decides whether they count as matching.
+func (t *Table) FindAnyName(c *Client, assumeMatch func(rule int) bool) int {
+	client := c.normalised()
 	for i, r := range t.rules {
 		share := t.shares[i]
-		certain := r.ClientID == nil && r.Username == nil && (share.to == 0 || share == span{0, All})
+		independentOfNames := r.ClientID == nil && r.Username == nil && (share.to == 0 || share == span{0, All})
 		r.ClientID, r.Username = nil, nil
-		if r.meets(&known) && (certain || r.Share != None && wanted(i)) {
+		if r.meets(&client) && (independentOfNames || r.Share != None && assumeMatch(i)) {
 			return i
 		}
 	}
@@ -148,21 +149,21 @@ func (t *Table) FindAnyName(c *Client, wanted func(rule int) bool) int {
 // MeetsByPath reports whether a rule has a condition on the path, and the client meets all its conditions. The rule's share does not matter.
 func (t *Table) MeetsByPath(rule int, c *Client) bool {
 	r := &t.rules[rule]
-	return r.Path != nil && r.meets(new(c.lower()))
+	return r.Path != nil && r.meets(new(c.normalised()))
 }
 
 // MeetsAllButServerName reports whether a rule has a condition on the server name, and the client meets its other conditions and its share.
 func (t *Table) MeetsAllButServerName(rule int, c *Client) bool {
-	others, known := t.rules[rule], c.lower()
+	others, client := t.rules[rule], c.normalised()
 	others.ServerName = nil
-	return t.rules[rule].ServerName != nil && others.meets(&known) && t.shares[rule].has(&known)
+	return t.rules[rule].ServerName != nil && others.meets(&client) && t.shares[rule].has(&client)
 }
 
-// lower returns the client with the names of hosts as [HostName] writes them.
-func (c *Client) lower() Client {
-	known := *c
-	known.ServerName, known.Host = HostName(c.ServerName), HostName(c.Host)
-	return known
+// normalised returns a copy of the client with [HostName] applied to its host names.
+func (c *Client) normalised() Client {
+	client := *c
+	client.ServerName, client.Host = HostName(c.ServerName), HostName(c.Host)
+	return client
 }
 
 func (r *Rule) meets(c *Client) bool {
@@ -176,13 +177,12 @@ func (r *Rule) meets(c *Client) bool {
 		meets(r.Path, c.Path)
 }
 
-// meets reports whether a text meets a condition. A client without the text meets none.
+// meets reports whether a text meets a condition. An empty text meets only a nil condition.
 func meets(set Condition[string], text string) bool {
 	return set == nil || text != "" && set.Match(text)
 }
 
-// HostName returns the one spelling in which the names of hosts, and patterns for them, are compared: in lower case, without the
-// dot of the DNS root, and IPv6 addresses as in RFC 5952.
+// HostName normalises a host name or a pattern for comparison: lower case, no trailing dot, and IPv6 addresses as in RFC 5952.
 func HostName(name string) string {
 	if strings.Contains(name, ":") {
 		if a, err := netip.ParseAddr(name); err == nil {
