@@ -16,7 +16,7 @@ import (
 // maxGroups bounds the memory of a count, because clients choose their user names.
 const maxGroups = 1 << 15
 
-// By is what the clients of a group have in common.
+// By is the property by which [Count] groups clients, as in "mqedge connections --by username".
 type By string
 
 // The values of [By]. They are part of the API.
@@ -29,27 +29,27 @@ const (
 	ByReason      By = "reason"
 )
 
-// Counts has the largest groups of some clients. Every number in it is exact.
+// Counts is the result of [Count]: the largest groups, with their exact sizes.
 type Counts struct {
 	By     By      `json:"by"`
 	Total  int     `json:"total"`  // All clients, including those of groups that are not listed.
 	Groups []Group `json:"groups"` // The largest first.
-	// MaxUnlisted is a size that no group exceeds which is not listed. It is 0 if all groups are listed.
+	// MaxUnlisted is an upper bound on the size of any group that is not listed. It is 0 if all groups are listed.
 	MaxUnlisted int `json:"max_unlisted"`
 }
 
-// Group is the clients with one value.
+// Group counts the clients that have the same value of the property.
 type Group struct {
 	Value    string `json:"value"`                  // It is empty for the clients that have none.
-	Bytes    []byte `json:"value_base64,omitempty"` // It is set if Value is not UTF-8, which JSON cannot have.
+	Bytes    []byte `json:"value_base64,omitempty"` // The raw Value if it is not UTF-8, which JSON cannot represent.
 	Count    int    `json:"count"`
-	Attempts uint64 `json:"attempts,omitempty"` // Of refused clients.
+	Attempts uint64 `json:"attempts,omitempty"` // How often refused clients have tried to connect.
 	// Nodes has the node of an endpoint, if that is known. There are several if upstreams use one endpoint name for different nodes.
 	Nodes []string `json:"nodes,omitempty"`
 }
 
-// tally is the size of a group during a count.
-type tally struct {
+// groupSize is the size of a group during a count.
+type groupSize struct {
 	count    int
 	attempts uint64
 }
@@ -76,7 +76,7 @@ func ParseBy(text string, refused bool) (By, error) {
 func Count(clients iter.Seq[*Client], by By, limit int) Counts {
 	var c Counts
 	switch by {
-	case ByNetwork: // A text would cost an allocation for each client.
+	case ByNetwork: // Count by prefix, because a string would cost an allocation for each client.
 		c = count(clients, func(c *Client) netip.Prefix { return admit.NetworkOf(c.Address) }, netip.Prefix.String, limit)
 	case ByEndpoint:
 		c = countEndpoints(clients, limit)
@@ -124,17 +124,17 @@ func countEndpoints(clients iter.Seq[*Client], limit int) Counts {
 	return counts
 }
 
-// count uses the algorithm of Misra and Gries. Whenever the table is full, a round takes one client from every group, and so frees the
-// places of the smallest. A group that has more clients than there were rounds cannot lose its place for good. A second pass then counts
-// the remaining groups exactly.
+// count finds the largest groups in bounded memory, with the algorithm of Misra and Gries. If a new key finds the table full, a round
+// decrements every count, and deletes the groups that reach 0. So a group with more clients than there were rounds is in the table at the
+// end. If there were any rounds, a second pass counts the remaining groups exactly.
 func count[K comparable](clients iter.Seq[*Client], keyOf func(*Client) K, text func(K) string, limit int) Counts {
-	table := make(map[K]tally)
+	table := make(map[K]groupSize)
 	total, rounds := 0, 0
 	for c := range clients {
 		total++
 		key := keyOf(c)
 		if t, known := table[key]; known || len(table) < maxGroups {
-			table[key] = tally{t.count + 1, t.attempts + c.Attempts}
+			table[key] = groupSize{t.count + 1, t.attempts + c.Attempts}
 			continue
 		}
 		rounds++
@@ -166,18 +166,18 @@ func count[K comparable](clients iter.Seq[*Client], keyOf func(*Client) K, text 
 	return Counts{Total: total, Groups: groups, MaxUnlisted: rounds}
 }
 
-// recount counts the groups that the table has from the beginning, and returns the number of all clients.
-func recount[K comparable](clients iter.Seq[*Client], keyOf func(*Client) K, table map[K]tally) (total int) {
+// recount counts the groups in the table again from zero, and returns the number of all clients.
+func recount[K comparable](clients iter.Seq[*Client], keyOf func(*Client) K, table map[K]groupSize) (total int) {
 	for key := range table {
-		table[key] = tally{}
+		table[key] = groupSize{}
 	}
 	for c := range clients {
 		total++
 		key := keyOf(c)
 		if t, known := table[key]; known {
-			table[key] = tally{t.count + 1, t.attempts + c.Attempts}
+			table[key] = groupSize{t.count + 1, t.attempts + c.Attempts}
 		}
 	}
-	maps.DeleteFunc(table, func(_ K, t tally) bool { return t.count == 0 }) // Their clients have left since the first pass.
+	maps.DeleteFunc(table, func(_ K, t groupSize) bool { return t.count == 0 }) // Their clients have left since the first pass.
 	return total
 }

@@ -14,7 +14,7 @@ import (
 // NoTLS is the TLS version of a client without TLS.
 const NoTLS = "none"
 
-// Client is what filters compare of a client. Fields that are not known are empty, so the zero value belongs to no group.
+// Client holds the properties of a connected or refused client that a [Filter] compares and [Count] groups by. Unknown fields are empty.
 type Client struct {
 	ClientID, Username, MQTTVersion string // From its CONNECT packet.
 	Unidentified                    bool   // It may be an MQTT client, but its CONNECT packet was not read.
@@ -39,20 +39,20 @@ type Filter struct {
 	MQTTVersion    string
 	Network        netip.Prefix
 	Identity       string
-	TLSVersion     string // Such as 1.2, or none or unknown.
-	TLSCipher      string // A part of its name, in upper case.
+	TLSVersion     string // Such as "1.2", "none" or "unknown".
+	TLSCipher      string // A substring of the cipher's name, in upper case.
 	Listener       string
 	Protocol       string
 	Upstream       string
-	Endpoint       string // Its address, name, node or host.
+	Endpoint       string // The endpoint's address, name, node or host.
 
-	// Unidentified selects the clients that have this mark. It has no parameter.
+	// Unidentified selects only clients with [Client].Unidentified. It has no query parameter; see [Filter.Undecided].
 	Unidentified bool
 }
 
-// Parse reads the parameters of a filter. It ignores others, and those that are empty.
+// Parse reads a filter from the query parameters of an API request. It ignores parameters that are unknown or empty.
 func Parse(q url.Values) (f Filter, err error) {
-	for name, field := range f.texts() {
+	for name, field := range f.stringFields() {
 		*field = q.Get(name)
 	}
 	f.TLSCipher = strings.ToUpper(f.TLSCipher)
@@ -70,9 +70,9 @@ func Parse(q url.Values) (f Filter, err error) {
 }
 
 // ParseStrictly is Parse for uses in which an ignored parameter would select too many clients. It refuses parameters that are empty or
-// repeated, and those that belong neither to a filter nor to others.
-func ParseStrictly(q url.Values, others ...string) (Filter, error) {
-	known := slices.AppendSeq(append([]string{"address"}, others...), maps.Keys(new(Filter).texts()))
+// repeated, and unknown parameters unless they are in allowed.
+func ParseStrictly(q url.Values, allowed ...string) (Filter, error) {
+	known := slices.AppendSeq(append([]string{"address"}, allowed...), maps.Keys(new(Filter).stringFields()))
 	slices.Sort(known)
 	for _, name := range slices.Sorted(maps.Keys(q)) {
 		switch {
@@ -109,11 +109,11 @@ func ParseNetwork(text string) (netip.Prefix, error) {
 	}
 	address, err := netip.ParseAddr(text)
 	if err != nil {
-		both, err := netip.ParseAddrPort(text)
+		addrPort, err := netip.ParseAddrPort(text)
 		if err != nil {
 			return netip.Prefix{}, fmt.Errorf("%.50q is not an IP address: write an address or a network, such as 10.0.0.7 or 10.0.0.0/24", text)
 		}
-		address = both.Addr()
+		address = addrPort.Addr()
 	}
 	address = address.Unmap().WithZone("")
 	return netip.PrefixFrom(address, address.BitLen()), nil
@@ -143,7 +143,7 @@ func (f Filter) Undecided() Filter {
 // Query returns the parameters from which [Parse] makes the filter.
 func (f Filter) Query() url.Values {
 	q := make(url.Values)
-	for name, field := range f.texts() {
+	for name, field := range f.stringFields() {
 		if *field != "" {
 			q.Set(name, *field)
 		}
@@ -154,8 +154,8 @@ func (f Filter) Query() url.Values {
 	return q
 }
 
-// texts returns the text fields by the names of their parameters.
-func (f *Filter) texts() map[string]*string {
+// stringFields returns pointers to the string fields, by the names of their query parameters.
+func (f *Filter) stringFields() map[string]*string {
 	return map[string]*string{
 		"client_id": &f.ClientID, "client_id_prefix": &f.ClientIDPrefix, "username": &f.Username, "mqtt_version": &f.MQTTVersion,
 		"identity": &f.Identity, "tls_version": &f.TLSVersion, "tls_cipher": &f.TLSCipher,
