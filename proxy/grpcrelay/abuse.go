@@ -2,7 +2,8 @@ package grpcrelay
 
 import "time"
 
-// abuse counts frames that cost time but serve no call. The counts restart every abuseWindow.
+// abuse counts a client's frames that cost CPU time but serve no call, so that a flood closes the connection. The counts restart every
+// abuseWindow.
 type abuse struct {
 	since   int64
 	resets  int
@@ -18,8 +19,7 @@ const (
 	uselessPerUseful = 10
 )
 
-// countUselessFrame counts PING, SETTINGS, PRIORITY, empty DATA, WINDOW_UPDATE, unknown frames, and frames on closed
-// streams.
+// countUselessFrame counts a frame that serves no call, such as PING, SETTINGS, empty DATA, WINDOW_UPDATE, or a frame on a closed stream.
 func (cl *Client) countUselessFrame() error {
 	a := &cl.abuse
 	if a.useless++; a.useless > maxUselessFrames+uselessPerUseful*a.useful {
@@ -28,7 +28,6 @@ func (cl *Client) countUselessFrame() error {
 	return nil
 }
 
-// countReset counts streams that ended with RST_STREAM.
 func (cl *Client) countReset() error {
 	if cl.abuse.resets++; cl.abuse.resets > cl.group.o.MaxResets {
 		return connError{codeEnhanceYourCalm, "too many streams were reset"}
@@ -36,14 +35,14 @@ func (cl *Client) countReset() error {
 	return nil
 }
 
-// sweep runs about once a second.
+// sweep runs about once a second, to check timeouts and restart the abuse counts.
 func (cl *Client) sweep() {
 	now := cl.group.now()
 	switch {
 	case cl.closed:
-	case !cl.gotSettings && now-cl.opened > int64(settingsTimeout):
+	case !cl.gotSettings && now-cl.openedAt > int64(settingsTimeout):
 		cl.fail(connError{codeSettingsTimeout, "no connection preface and SETTINGS were received"})
-	case cl.drain == drainGoAwaySent && now > cl.drainBy:
+	case cl.drain == drainGoAwaySent && now > cl.drainDeadline:
 		cl.drain = drainClosing
 		cl.drainStep()
 	}

@@ -59,8 +59,8 @@ func benchmarkUnary(b *testing.B, whole bool, batch int) {
 		g.Flush()
 		id, pid = id+uint32(2*batch), pid+uint32(2*batch)
 	}
-	if cl.closed || p.closed || cl.calls != 0 || len(p.streams) != 0 {
-		b.Fatal("calls did not end", cl.closed, p.closed, cl.calls)
+	if cl.closed || p.closed || cl.activeCalls != 0 || len(p.streams) != 0 {
+		b.Fatal("calls did not end", cl.closed, p.closed, cl.activeCalls)
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*batch), "ns/call")
 }

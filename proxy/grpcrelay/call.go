@@ -10,56 +10,56 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// Call is a call of a client, or one made by [Provider.Call]. The handler may use it from Handler.Call to Handler.Ended.
+// Call is one gRPC request with its response. It comes from a client, or is an [OwnCall], which mqedge makes itself. The [Handler] may use
+// it from Handler.Call until Handler.Ended.
 type Call struct {
 	// Data is for the handler.
 	Data any
 
 	group     *Group
-	client    *Client // nil: made by Provider.Call
-	done      func(Response)
+	client    *Client        // nil in an OwnCall
+	done      func(Response) // OwnCall.Done
 	id        uint32
 	header    *Header
 	startedAt int64
-	charged   int  // to the budget, until the call is recycled
-	essential bool // is charged to the reserve for hooks
+	charged   int  // Bytes charged to the memory budget, until the call is recycled.
+	essential bool // The charge is in the budget's reserve for hooks.
 
-	// Of its Admission.
+	// Copied from the call's Admission.
 	destination any
-	source      netip.Addr // The Source of its Admission.
+	source      netip.Addr
 	release     func()
 
-	// The request. body holds what was not sent yet or is kept for another attempt. It starts at offset base.
-	body         []byte
-	base         int64
-	credited     int64 // offset up to which the client's window was returned
-	missingBytes int64 // according to content-length; -1: unknown
-	recvWindow   int64
-	consumed     int64
-	requestEnded bool
-	buffered     bool
-	replayable   bool // body has the request from its beginning
-	announced    bool // the handler knows the call
-	refused      status
+	// The request. body holds the bytes that are unsent, or kept for a retry. Offsets count from the start of the request.
+	body           []byte
+	bodyOffset     int64
+	returnedOffset int64 // The client's flow-control window was returned up to this offset.
+	missingBytes   int64 // Bytes still to come according to content-length; -1 if unknown.
+	recvWindow     int64
+	consumed       int64 // Bytes not yet returned with WINDOW_UPDATE.
+	requestEnded   bool
+	buffered       bool
+	replayable     bool   // body has the request from its beginning
+	dispatched     bool   // Handler.Call has been called, or is not needed.
+	refusal        status // Its text is "" unless the call is over a limit.
 
-	forwards [2]*forward
+	forwards [2]*forward // The attempts in flight. Only a buffered call can have two.
 
 	// The response.
-	response     []byte // its part from responseSent on waits to be sent
-	responseSent int
-	sendWindow   int64
-	trailers     trailers
-	answered     bool // it is decided what the client gets
-	headersSent  bool
-	ended        bool
-	expired      bool
-	stallTimed   bool // The deadline is not the client's, but that of startStallTimer.
-	handled      bool // the handler has decided in the current callback
-	waiting      bool
-	// Of the forward of a call made by Provider.Call.
-	unprocessed bool
+	response       []byte // response[responseSent:] waits to be sent.
+	responseSent   int
+	sendWindow     int64
+	trailers       trailers
+	answered       bool // The final status is decided, but may still be unsent.
+	headersSent    bool
+	ended          bool // The response was sent completely, or the call was cancelled.
+	expired        bool
+	stallTimed     bool // The deadline is not the client's, but that of startStallTimer.
+	handlerDecided bool // The handler has responded, forwarded or called Hold in the current callback.
+	waiting        bool // in conn.waiting
+	unprocessed    bool // Outcome.Unprocessed of an OwnCall.
 
-	deadline, timerAt int64 // in the time of the group; 0: none
+	deadline, timerAt int64 // In nanoseconds, like Group.now; 0 means none.
 	timer             timer
 }
 
@@ -67,7 +67,7 @@ type Call struct {
 type trailers struct {
 	ready     bool
 	plainHTTP bool    // not gRPC: END_STREAM is on the last DATA frame
-	header    *Header // from the provider; nil: use status
+	header    *Header // The trailer fields. If nil, they are made from status.
 	status    status
 }
 
@@ -85,13 +85,12 @@ const prefixSize = 5
 // Method returns the path: /package.Service/Method.
 func (c *Call) Method() string { return c.header.path }
 
-// Header returns the header of the request. It may be kept after the call.
+// Header returns the request's header. It may be kept after the call.
 func (c *Call) Header() *Header { return c.header }
 
-// Client returns the connection of the call.
 func (c *Call) Client() *Client { return c.client }
 
-// Buffered reports whether the request is complete and available from Message.
+// Buffered reports whether Options.Buffered has selected the call, so that Message returns its request.
 func (c *Call) Buffered() bool { return c.buffered }
 
 // Message returns the message of a buffered call, without its prefix. It is valid until the call ends.
@@ -104,7 +103,7 @@ func (c *Call) Message() []byte {
 
 // Refused returns why a buffered call is over a limit, or "". Such a call cannot be forwarded, and Message returns only
 // its beginning.
-func (c *Call) Refused() string { return c.refused.text }
+func (c *Call) Refused() string { return c.refusal.text }
 
 // Compressed reports whether Message is compressed, as grpc-encoding says.
 func (c *Call) Compressed() bool { return c.buffered && len(c.body) > 0 && c.body[0] != 0 }
@@ -114,13 +113,13 @@ func (c *Call) TimeLeft() (time.Duration, bool) {
 	return time.Duration(c.deadline - c.group.now()), c.deadline != 0
 }
 
-// Now returns the time of the current turn, which saves reading the clock for each call.
+// Now returns the time that is cached for this iteration of the event loop, which saves reading the clock.
 func (c *Call) Now() time.Time { return c.group.start.Add(time.Duration(c.group.now())) }
 
 // Took returns the time since the call began.
 func (c *Call) Took() time.Duration { return time.Duration(c.group.now() - c.startedAt) }
 
-// InFlight returns the number of forwards in flight.
+// InFlight returns to how many providers the call is being forwarded: 0, 1 or 2.
 func (c *Call) InFlight() int {
 	n := 0
 	for _, f := range c.forwards {
@@ -131,11 +130,10 @@ func (c *Call) InFlight() int {
 	return n
 }
 
-// Answered reports whether it is decided what the client gets.
+// Answered reports whether it is too late to choose a response: a response is decided or has begun, or the call has ended.
 func (c *Call) Answered() bool { return c.answered || c.headersSent || c.ended }
 
-// SetTimer has Handler.TimerExpired called after d, unless the call ends earlier. It replaces the previous timer; 0
-// removes it.
+// SetTimer schedules Handler.TimerExpired after d, unless the call ends earlier. It replaces the previous timer; 0 removes it.
 func (c *Call) SetTimer(d time.Duration) {
 	if c.ended {
 		return
@@ -147,18 +145,18 @@ func (c *Call) SetTimer(d time.Duration) {
 	c.schedule()
 }
 
-// Hold, called from Handler.Forwarded, leaves the decision for later.
-func (c *Call) Hold() { c.handled = true }
+// Hold, called from Handler.Forwarded, keeps the outcome from being sent to the client. The handler then responds or forwards later.
+func (c *Call) Hold() { c.handlerDecided = true }
 
 // Reply responds with status OK and one message, which must not be compressed and may be empty. It does nothing if the
 // call was answered.
 func (c *Call) Reply(message []byte) {
-	c.handled = true
+	c.handlerDecided = true
 	if c.Answered() {
 		return
 	}
 	if c.client == nil {
-		c.endOwn(Response{Message: message})
+		c.finishOwnCall(Response{Message: message})
 		return
 	}
 	c.answered = true
@@ -168,7 +166,7 @@ func (c *Call) Reply(message []byte) {
 	binary.BigEndian.PutUint32(prefix[1:], uint32(len(message)))
 	c.response = append(append(c.response[:0], prefix[:]...), message...)
 	c.responseSent = 0
-	c.recharge()
+	c.updateCharge()
 	c.client.responseBytes += len(c.response)
 	c.trailers = trailers{ready: true, header: okTrailers}
 	c.pump(false)
@@ -177,19 +175,19 @@ func (c *Call) Reply(message []byte) {
 // Fail responds with a status. OK becomes INTERNAL, because a unary response needs a message. It does nothing if the
 // call was answered.
 func (c *Call) Fail(code codes.Code, text string) {
-	c.handled = true
+	c.handlerDecided = true
 	if c.Answered() {
 		return
 	}
 	if code == codes.OK {
 		code = codes.Internal
 	}
-	c.end(status{code, text}, nil)
+	c.respondWithStatus(status{code, text}, nil)
 }
 
-// Abort ends the call with a status, even if its response has begun. It does nothing if the end of the response is decided.
+// Abort ends the call with a status, even if its response has begun. It does nothing if the final status is decided.
 func (c *Call) Abort(code codes.Code, text string) {
-	c.handled = true
+	c.handlerDecided = true
 	if !c.answered && !c.ended {
 		c.abort(status{code, text})
 	}
@@ -200,13 +198,13 @@ var (
 	okTrailers     = &Header{fields: []hpack.HeaderField{{Name: "grpc-status", Value: "0"}}, shared: true}
 )
 
-// end ends the call with a status, which is that of header if that is not nil. Every failure comes here, whether it is our own or
-// a provider's. The response is trailers-only unless a header was sent or is needed.
-func (c *Call) end(s status, header *Header) {
+// respondWithStatus responds with the provider's trailers in header, or with s if header is nil. It handles all failures, mqedge's and
+// the providers'. The response is trailers-only, unless a response header was sent already or Options.NeedsHeader asks for it.
+func (c *Call) respondWithStatus(s status, header *Header) {
 	c.answered = true
 	c.cancelForwards(status{codes.Canceled, "the call was answered"})
 	if c.client == nil {
-		c.endOwn(Response{Code: s.code, Text: s.text, Unprocessed: c.unprocessed})
+		c.finishOwnCall(Response{Code: s.code, Text: s.text, Unprocessed: c.unprocessed})
 		return
 	}
 	if c.header.needsHeader && !c.headersSent {
@@ -216,27 +214,26 @@ func (c *Call) end(s status, header *Header) {
 	c.pump(false)
 }
 
-// abort ends a call whose response may have begun, and drops what is queued of it.
+// abort drops the unsent part of the response, and responds with s.
 func (c *Call) abort(s status) {
 	if c.waiting {
 		c.client.dequeue(c)
 	}
 	c.client.responseBytes -= len(c.response) - c.responseSent
 	c.response, c.responseSent = c.response[:0], 0
-	c.end(s, nil)
+	c.respondWithStatus(s, nil)
 }
 
-// sendHeaders sends the header of a response.
 func (c *Call) sendHeaders(h *Header) {
 	cl := c.client
 	c.headersSent = true
 	at := cl.beginHeaders()
-	cl.out = cl.enc.block(cl.out, blockKey{header: h, form: formResponse})
+	cl.out = cl.enc.appendBlock(cl.out, blockKey{header: h, form: formResponse})
 	cl.out = endHeaders(cl.out, at, cl.maxFrame, c.id, 0)
 }
 
-// pump sends as much of the response as the windows allow, and then its trailers.
-func (c *Call) pump(one bool) {
+// pump sends as much of the response as flow control allows, and then its trailers. oneFrame limits it to one DATA frame.
+func (c *Call) pump(oneFrame bool) {
 	cl := c.client
 	if c.ended || c.waiting {
 		return
@@ -257,18 +254,18 @@ func (c *Call) pump(one bool) {
 		if c.trailers.plainHTTP && n == len(c.response)-c.responseSent {
 			flags = flagEndStream
 		}
-		cl.data(c.id, c.response[c.responseSent:c.responseSent+n], flags)
+		cl.sendData(c.id, c.response[c.responseSent:c.responseSent+n], flags)
 		cl.abuse.useful++
 		c.responseSent += n
 		c.sendWindow -= int64(n)
 		cl.responseBytes -= n
-		if c.stallTimed { // The wheel finds the later deadline when the earlier one is due.
+		if c.stallTimed { // handleTimer reschedules the call when the old deadline is due.
 			c.deadline = c.group.now() + int64(c.group.o.StallTimeout)
 		}
 		if f := c.forwards[0]; f != nil && !c.buffered {
-			f.credit(n)
+			f.returnWindow(n)
 		}
-		if one && c.responseSent < len(c.response) {
+		if oneFrame && c.responseSent < len(c.response) {
 			cl.enqueue(c)
 			return
 		}
@@ -279,7 +276,7 @@ func (c *Call) pump(one bool) {
 	}
 }
 
-// startStallTimer bounds how long the client may read nothing of a complete response.
+// startStallTimer applies Options.StallTimeout to a call without a deadline whose complete response waits for the client.
 func (c *Call) startStallTimer() {
 	if c.answered && c.deadline == 0 {
 		c.stallTimed = true
@@ -297,11 +294,11 @@ func (c *Call) sendTrailers() {
 	at := cl.beginHeaders()
 	switch {
 	case c.trailers.header == nil:
-		cl.out = cl.enc.status(cl.out, !c.headersSent, c.trailers.status)
+		cl.out = cl.enc.appendStatus(cl.out, !c.headersSent, c.trailers.status)
 	case c.headersSent:
-		cl.out = cl.enc.block(cl.out, blockKey{header: c.trailers.header, form: formTrailers})
+		cl.out = cl.enc.appendBlock(cl.out, blockKey{header: c.trailers.header, form: formTrailers})
 	default:
-		cl.out = cl.enc.block(cl.out, blockKey{header: c.trailers.header, form: formTrailersOnly})
+		cl.out = cl.enc.appendBlock(cl.out, blockKey{header: c.trailers.header, form: formTrailersOnly})
 	}
 	cl.out = endHeaders(cl.out, at, cl.maxFrame, c.id, flagEndStream)
 	code := c.trailers.status.code
@@ -313,7 +310,7 @@ func (c *Call) sendTrailers() {
 
 func (c *Call) setWaiting(w bool) { c.waiting = w }
 
-// finish ends a call for any reason.
+// finish releases a client's call and notifies the handler, once the response is sent or the call is cancelled.
 func (c *Call) finish(e End) {
 	if c.ended {
 		return
@@ -326,15 +323,15 @@ func (c *Call) finish(e End) {
 	}
 	cl.requestBytes -= len(c.body)
 	if !c.buffered {
-		cl.credit(int(c.base + int64(len(c.body)) - c.credited))
+		cl.returnWindow(int(c.bodyOffset + int64(len(c.body)) - c.returnedOffset))
 	}
 	cl.responseBytes -= len(c.response) - c.responseSent
 	c.response, c.responseSent = c.response[:0], 0
-	cl.calls--
+	cl.activeCalls--
 	if c.release != nil {
 		c.release()
 	}
-	if c.announced {
+	if c.dispatched {
 		e.Took = c.Took()
 		c.group.o.Handler.Ended(c, e)
 	} else {
@@ -347,7 +344,8 @@ func (c *Call) finish(e End) {
 	cl.removeStream(c, closedByBoth)
 }
 
-const lateDataTime = 10 * time.Second
+// lateDataTimeout is how long a client may go on sending its request after the response is complete.
+const lateDataTimeout = 10 * time.Second
 
 // cancel ends the call after its stream was removed: the client has reset it, or is gone.
 func (c *Call) cancel() {

@@ -140,7 +140,7 @@ func TestWhateverAProviderDoesWrongIsATrailersOnlyStatus(t *testing.T) {
 				t.Errorf("outcome is %+v", o)
 			}
 			if h.ends != 1 || !cl.Idle() || cl.requestBytes != 0 || cl.responseBytes != 0 {
-				t.Errorf("left over: %d ends, %d calls", h.ends, cl.calls)
+				t.Errorf("left over: %d ends, %d calls", h.ends, cl.activeCalls)
 			}
 		})
 	}

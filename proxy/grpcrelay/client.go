@@ -7,30 +7,32 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// Client is the connection of a client, with us as the HTTP/2 server. The event loop calls Receive, Resume and Ended.
+// Client is a connection from a gRPC client, with mqedge as the HTTP/2 server. Each of its streams is a [Call]. The event loop calls
+// Receive, Resume and Ended. Times are in nanoseconds, like Group.now.
 type Client struct {
 	conn
-	gate            Gate             // nil: all calls pass
-	streams         map[uint32]*Call // including those that only wait for the client's END_STREAM
-	lastID          uint32           // highest stream ID
-	prefaceReceived int              // bytes of the connection preface
-	opened          int64
-	idleSince       int64 // since when no stream is open
-	calls           int   // calls in progress
-	requestBytes    int   // buffered
-	responseBytes   int   // buffered
+	gate            Gate             // If nil, all calls are admitted.
+	streams         map[uint32]*Call // Includes ended calls that still wait for the client's END_STREAM.
+	highestStreamID uint32
+	prefaceReceived int // bytes of the connection preface
+	openedAt        int64
+	idleSince       int64 // When the last open stream was closed.
+	activeCalls     int
+	requestBytes    int // Buffered by all calls together, like responseBytes.
+	responseBytes   int
 	drain           drainState
-	drainBy         int64
+	drainDeadline   int64
 	abuse           abuse
-	recent          [64]recentStream
-	recentAt        int
+	recentlyClosed  [64]closedStream // A ring buffer; closedCount selects the next entry.
+	closedCount     int
 
+	// For a handover to the next process; see handover.go.
 	held      heldFrames
-	streaming bool          // a call that may never end prevents a handover
-	late      time.Duration // how long the frame that is being handled was held back
+	streaming bool          // A call that may never end is open.
+	heldDelay time.Duration // How long the current frame was held back. It shortens a new call's deadline.
 }
 
-// Client adds the connection of a client to the group.
+// Client adds a client's connection to the group.
 func (g *Group) Client(w Writer) *Client {
 	cl := g.newClient(w)
 	cl.announceStreamWindow()
@@ -41,7 +43,7 @@ func (g *Group) Client(w Writer) *Client {
 }
 
 func (g *Group) newClient(w Writer) *Client {
-	cl := &Client{streams: make(map[uint32]*Call), opened: g.now()}
+	cl := &Client{streams: make(map[uint32]*Call), openedAt: g.now()}
 	cl.conn.open(g, w, cl)
 	g.clients[cl] = struct{}{}
 	return cl
@@ -126,11 +128,11 @@ func (cl *Client) handleHeaders(f frame) error {
 	if f.id%2 == 0 {
 		return connError{codeProtocol, "the stream ID of a client is even"}
 	}
-	end := f.flags&flagEndStream != 0
+	endStream := f.flags&flagEndStream != 0
 	if c := cl.streams[f.id]; c != nil {
-		return cl.handleTrailers(c, h, end)
+		return cl.handleTrailers(c, h, endStream)
 	}
-	if f.id <= cl.lastID {
+	if f.id <= cl.highestStreamID {
 		switch cl.closeReasonOf(f.id) {
 		case closedByUs:
 			return cl.countUselessFrame()
@@ -141,33 +143,33 @@ func (cl *Client) handleHeaders(f frame) error {
 		}
 		return connError{codeProtocol, "the stream ID is lower than a previous one"}
 	}
-	cl.lastID = f.id
+	cl.highestStreamID = f.id
 	cl.abuse.useful++
-	if why := h.requestError(); why != "" {
-		return streamError{f.id, codeProtocol, why}
+	if problem := h.requestError(); problem != "" {
+		return streamError{f.id, codeProtocol, problem}
 	}
-	if end && h.contentLength > 0 {
+	if endStream && h.contentLength > 0 {
 		return streamError{f.id, codeProtocol, "the length of the body differs from content-length"}
 	}
 	if len(cl.streams) >= 2*cl.group.o.MaxCalls {
 		return connError{codeEnhanceYourCalm, "there are too many streams"}
 	}
-	cl.begin(f.id, h, end)
+	cl.startCall(f.id, h, endStream)
 	return nil
 }
 
-// begin starts a call.
-func (cl *Client) begin(id uint32, h *Header, end bool) {
+// startCall makes the call for a new stream. The handler gets a streamed call at once, and a buffered call when its request is complete.
+func (cl *Client) startCall(id uint32, h *Header, endStream bool) {
 	g := cl.group
-	c := reuse(&g.calls)
+	c := reuse(&g.spareCalls)
 	c.group, c.client, c.id, c.header, c.startedAt = g, cl, id, h, g.now()
 	c.missingBytes, c.recvWindow, c.sendWindow = h.contentLength, int64(g.o.StreamWindow), cl.initialWindow
-	c.requestEnded, c.replayable = end, true
+	c.requestEnded, c.replayable = endStream, true
 	cl.streams[id] = c
-	cl.calls++
-	fits := c.take(c.size())
+	cl.activeCalls++
+	fits := c.tryCharge(c.memorySize())
 	if !fits {
-		c.recharge()
+		c.updateCharge()
 	}
 	if h.buffered == bufferingUnknown {
 		h.buffered, h.needsHeader = bufferingNo, g.o.NeedsHeader != nil && g.o.NeedsHeader(h.path)
@@ -178,13 +180,13 @@ func (cl *Client) begin(id uint32, h *Header, end bool) {
 	switch {
 	case h.tooLarge:
 		cl.reportTooLarge(h.authority, h.path)
-		c.end(status{codes.ResourceExhausted, "the header is too large"}, nil)
+		c.respondWithStatus(status{codes.ResourceExhausted, "the header is too large"}, nil)
 		return
-	case h.method != "POST" || !h.grpc || h.path[0] != '/':
+	case h.method != "POST" || !h.isGRPC || h.path[0] != '/':
 		cl.refuseHTTP(c)
 		return
 	case h.unsupported != "":
-		c.end(status{codes.Internal, h.unsupported}, nil)
+		c.respondWithStatus(status{codes.Internal, h.unsupported}, nil)
 		return
 	}
 	if !c.admit() {
@@ -193,30 +195,31 @@ func (cl *Client) begin(id uint32, h *Header, end bool) {
 	c.buffered = h.buffered == bufferingYes && c.destination == nil
 	switch {
 	case len(cl.streams) > g.o.MaxCalls:
-		c.refused = status{codes.ResourceExhausted, "this connection has too many calls"}
+		c.refusal = status{codes.ResourceExhausted, "this connection has too many calls"}
 	case !fits:
-		c.refused = c.refuseForBudget()
+		c.refusal = c.refuseForBudget()
 	}
-	if c.refused.text != "" && (!c.buffered || end) {
-		c.end(c.refused, nil)
+	// The handler may respond to a refused buffered call, so bufferRequest passes that call on with its first DATA frame.
+	if c.refusal.text != "" && (!c.buffered || endStream) {
+		c.respondWithStatus(c.refusal, nil)
 		return
 	}
 	if h.hasTimeout || c.buffered {
-		d := g.o.Timeout
+		timeout := g.o.Timeout
 		if h.hasTimeout {
-			d = h.timeout
+			timeout = h.timeout
 		}
 		if c.buffered {
-			d -= min(g.o.Margin, d/10)
+			timeout -= min(g.o.Margin, timeout/10)
 		}
-		c.deadline = max(c.startedAt+int64(d-cl.late), 1)
+		c.deadline = max(c.startedAt+int64(timeout-cl.heldDelay), 1) // 0 would mean no deadline.
 		g.wheel.put(c, c.deadline)
 	}
 	switch {
 	case !c.buffered:
-		c.announced = true
+		c.dispatched = true
 		g.o.Handler.Call(c)
-	case end:
+	case endStream:
 		c.bufferRequest(nil, true)
 	}
 }
@@ -228,11 +231,11 @@ func (cl *Client) refuseHTTP(c *Call) {
 	code := 415
 	if c.header.method != "POST" {
 		code = 405
-	} else if c.header.grpc {
+	} else if c.header.isGRPC {
 		code = 404
 	}
 	at := cl.beginHeaders()
-	cl.out = cl.enc.httpStatus(cl.out, code)
+	cl.out = cl.enc.appendHTTPStatus(cl.out, code)
 	c.answered, c.headersSent = true, true
 	c.trailers = trailers{ready: true, plainHTTP: true}
 	if c.header.method == "HEAD" {
@@ -246,12 +249,12 @@ func (cl *Client) refuseHTTP(c *Call) {
 	c.pump(false)
 }
 
-// handleTrailers ends a request. gRPC has no trailers in requests.
-func (cl *Client) handleTrailers(c *Call, h *Header, end bool) error {
+// handleTrailers ends a request. The fields are dropped, because gRPC has no trailers in requests.
+func (cl *Client) handleTrailers(c *Call, h *Header, endStream bool) error {
 	switch {
 	case c.requestEnded:
 		return streamError{c.id, codeStreamClosed, "HEADERS after the end of the request"}
-	case !end || h.pseudo != 0 || h.malformed != "":
+	case !endStream || h.pseudoBits != 0 || h.malformed != "":
 		return streamError{c.id, codeProtocol, "the trailers of a request are malformed"}
 	case c.missingBytes > 0:
 		return streamError{c.id, codeProtocol, "the length of the body differs from content-length"}
@@ -261,7 +264,7 @@ func (cl *Client) handleTrailers(c *Call, h *Header, end bool) error {
 }
 
 func (cl *Client) handleData(f frame) error {
-	if f.id == 0 || f.id > cl.lastID || f.id%2 == 0 {
+	if f.id == 0 || f.id > cl.highestStreamID || f.id%2 == 0 {
 		return connError{codeProtocol, "DATA on an idle stream"}
 	}
 	size := len(f.body)
@@ -271,33 +274,33 @@ func (cl *Client) handleData(f frame) error {
 	if err := f.unpad(); err != nil {
 		return err
 	}
-	cl.credit(size - len(f.body))
-	c, end := cl.streams[f.id], f.flags&flagEndStream != 0
+	cl.returnWindow(size - len(f.body)) // the padding
+	c, endStream := cl.streams[f.id], f.flags&flagEndStream != 0
 	if c == nil || c.requestEnded {
-		cl.credit(len(f.body))
+		cl.returnWindow(len(f.body))
 		if c == nil && cl.closeReasonOf(f.id) == closedByUs {
 			return cl.countUselessFrame()
 		}
 		return streamError{f.id, codeStreamClosed, "DATA on a closed stream"}
 	}
 	if c.recvWindow -= int64(size); c.recvWindow < 0 {
-		cl.credit(len(f.body))
+		cl.returnWindow(len(f.body))
 		return streamError{f.id, codeFlowControl, "DATA exceeds the window of the stream"}
 	}
 	c.consumed += int64(size - len(f.body))
 	if len(f.body) > 0 {
 		cl.abuse.useful++
-	} else if !end {
+	} else if !endStream {
 		return cl.countUselessFrame()
 	}
-	return c.handleData(f.body, end)
+	return c.handleData(f.body, endStream)
 }
 
 func (cl *Client) handleReset(f frame) error {
 	switch {
 	case len(f.body) != 4:
 		return connError{codeFrameSize, "RST_STREAM must have 4 bytes"}
-	case f.id == 0 || f.id > cl.lastID || f.id%2 == 0:
+	case f.id == 0 || f.id > cl.highestStreamID || f.id%2 == 0:
 		return connError{codeProtocol, "RST_STREAM on an idle stream"}
 	}
 	if c := cl.streams[f.id]; c != nil {
@@ -308,7 +311,7 @@ func (cl *Client) handleReset(f frame) error {
 }
 
 func (cl *Client) handleWindowUpdate(f frame) error {
-	if f.id > cl.lastID || f.id != 0 && f.id%2 == 0 {
+	if f.id > cl.highestStreamID || f.id != 0 && f.id%2 == 0 {
 		return connError{codeProtocol, "WINDOW_UPDATE on an idle stream"}
 	}
 	if f.id != 0 {
@@ -326,19 +329,19 @@ func (cl *Client) handleWindowUpdate(f frame) error {
 	return cl.countUselessFrame()
 }
 
-func (cl *Client) settings(key uint16, value uint32) error {
+func (cl *Client) applySetting(key uint16, value uint32) error {
 	if key != settingInitialWindowSize {
 		return nil
 	}
-	more := int64(value) - cl.initialWindow
+	delta := int64(value) - cl.initialWindow
 	cl.initialWindow = int64(value)
 	for _, c := range cl.streams {
-		if c.sendWindow += more; c.sendWindow > maxWindow {
+		if c.sendWindow += delta; c.sendWindow > maxWindow {
 			return connError{codeFlowControl, "the window of a stream overflows"}
 		}
 	}
-	cl.windowGrew = cl.windowGrew || more > 0
+	cl.windowGrew = cl.windowGrew || delta > 0
 	return nil
 }
 
-func (cl *Client) lastStreamID() uint32 { return cl.lastID }
+func (cl *Client) lastStreamID() uint32 { return cl.highestStreamID }

@@ -18,7 +18,7 @@ func TestTheDecodersCacheDoesNotChangeTheResult(t *testing.T) {
 	for round := range 50 {
 		var block bytes.Buffer
 		enc := hpack.NewEncoder(&block)
-		known := intern{}
+		known := internedHeaders{}
 		cached, plain := newDecoder(16<<10, &known), hpack.NewDecoder(tableSize, nil)
 		for n := range 300 {
 			block.Reset()
@@ -52,7 +52,7 @@ func TestTheDecodersCacheDoesNotChangeTheResult(t *testing.T) {
 }
 
 func TestHeadersThatRepeatAreOne(t *testing.T) {
-	known := intern{}
+	known := internedHeaders{}
 	var block bytes.Buffer
 	enc := hpack.NewEncoder(&block)
 	fields := func() []byte {
@@ -83,7 +83,7 @@ func TestHeadersThatRepeatAreOne(t *testing.T) {
 
 // A malformed header can contain what looks like the fields of another.
 func TestAMalformedHeaderIsNotTakenForAnother(t *testing.T) {
-	known := intern{}
+	known := internedHeaders{}
 	literal := func(name, value string) []byte {
 		return appendText(appendText([]byte{0}, name), value)
 	}
@@ -111,18 +111,18 @@ func TestWhatTheEncoderWritesIsReadAsItWas(t *testing.T) {
 		for range 400 {
 			if r.IntN(50) == 0 {
 				n := uint32(r.IntN(2 * tableSize))
-				enc.limit(n)
+				enc.setMaxSize(n)
 				if r.IntN(2) == 0 {
-					enc.limit(n / 2)
-					enc.limit(n)
+					enc.setMaxSize(n / 2)
+					enc.setMaxSize(n)
 				}
 			}
 			h := heads[r.IntN(1+r.IntN(len(heads)))]
 			form := blockForm(r.IntN(5))
 			key := blockKey{header: h, path: h.path, authority: fmt.Sprint("host", r.IntN(2)), form: form}
-			b := enc.block(nil, key)
+			b := enc.appendBlock(nil, key)
 			if form <= formRequestTLS {
-				b = enc.timeout(b, 5*time.Second)
+				b = enc.appendTimeoutField(b, 5*time.Second)
 			}
 			fields, err := dec.DecodeFull(b)
 			if err != nil {

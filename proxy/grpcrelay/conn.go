@@ -16,65 +16,69 @@ type Writer interface {
 	Close()
 }
 
-// conn is the part of an HTTP/2 connection that both roles share.
+// conn is the part of an HTTP/2 connection that [Client] and [Provider] share. Frames are appended to out, and [Group.Flush] writes them
+// all at once.
 type conn struct {
 	group  *Group
 	writer Writer
-	peer   peer
+	role   role
 	enc    encoder
 	dec    decoder
 
 	partial   []byte           // an incomplete frame
-	intercept func(frame) bool // gets each frame first, and reports whether it has taken it; nil except before a handover
+	intercept func(frame) bool // Client.hold while a handover is prepared, otherwise nil.
 
 	out            []byte // frames for the next flush
 	flushed        uint64 // bytes given to writer
-	backlog        int    // of writer, when last read
+	backlog        int    // The latest result of writer.Backlog.
 	controlReplies int    // acknowledgements of SETTINGS and PING since the backlog was empty
 	dirty          bool   // in Group.dirty
-	closing        bool   // with the next flush
+	closing        bool   // The next flush closes the writer.
 	closed         bool   // nothing is received or sent any more
 	ended          bool   // the event loop called Ended
 	err            error  // why it is closed
-	gotSettings    bool   // the peer's first SETTINGS
-	pinged         bool   // a PING is not acknowledged
-	onPingAck      func() // called with the acknowledgement
-	waiting        []sender
-	waitHead       int
+	gotSettings    bool
+	awaitsPingAck  bool
+	onPingAck      func()
 
-	sendWindow    int64 // of the connection, granted by the peer
-	initialWindow int64 // of new streams, granted by the peer
+	waiting  []sender // waiting[waitHead:] is the queue of streams that wait for sendCapacity.
+	waitHead int
+
+	// Flow control, in bytes.
+	sendWindow    int64 // The connection's window, granted by the peer.
+	initialWindow int64 // The window of new streams, granted by the peer.
 	windowGrew    bool  // initialWindow grew, so open streams may send
-	maxFrame      int   // of the peer
-	recvWindow    int64 // of the connection, granted to the peer
+	maxFrame      int   // The largest frame payload that is sent.
+	recvWindow    int64 // The connection's window, granted to the peer.
 	consumed      int64 // received, but not yet returned with WINDOW_UPDATE
 
-	blockID    uint32 // stream of a header block that CONTINUATION frames continue; 0: none
-	blockFlags uint8
-	blockParts int
-	block      []byte
+	// An incomplete header block, which CONTINUATION frames will continue.
+	blockStreamID uint32 // 0 if there is no such block.
+	blockFlags    uint8
+	continuations int
+	block         []byte
 }
 
-// peer is the role of a conn: [Client] or [Provider].
-type peer interface {
+// role is the [Client] or [Provider] that embeds a conn, and manages its streams.
+type role interface {
 	handleFrame(f frame) error
-	settings(key uint16, value uint32) error
+	applySetting(key uint16, value uint32) error
 	closeStreams()        // ends all streams when the connection is closed
 	lastStreamID() uint32 // for GOAWAY: the last stream that was processed
 	streamFailed(e streamError)
 }
 
-// sender is a stream that waits until its connection can send more.
+// sender is a stream with DATA to send: a [Call] with its response, or a [forward] with its request.
 type sender interface {
-	// pump sends what it can, or a single frame if one is set.
-	pump(one bool)
+	// pump sends as much as flow control allows, or only one DATA frame.
+	pump(oneFrame bool)
 	setWaiting(bool)
 }
 
-func (c *conn) open(g *Group, w Writer, p peer) {
+func (c *conn) open(g *Group, w Writer, r role) {
 	*c = conn{
-		group: g, writer: w, peer: p,
-		enc: newEncoder(), dec: newDecoder(g.o.MaxHeaderList, &g.known),
+		group: g, writer: w, role: r,
+		enc: newEncoder(), dec: newDecoder(g.o.MaxHeaderList, &g.interned),
 		sendWindow: initialWindow, initialWindow: initialWindow, maxFrame: maxFrame,
 		recvWindow: int64(g.o.ConnWindow),
 	}
@@ -83,7 +87,7 @@ func (c *conn) open(g *Group, w Writer, p peer) {
 // markDirty includes c in the next flush. Call it before appending to out.
 func (c *conn) markDirty() {
 	if c.out == nil {
-		c.out = c.group.buffer()
+		c.out = c.group.takeBuffer()
 	}
 	if !c.dirty {
 		c.dirty = true
@@ -98,7 +102,7 @@ func (c *conn) flush() {
 		c.flushed += uint64(len(c.out))
 		c.backlog = c.writer.Backlog()
 	}
-	c.group.release(c.out)
+	c.group.releaseBuffer(c.out)
 	c.out = nil
 	if c.backlog == 0 {
 		c.controlReplies = 0
@@ -144,7 +148,6 @@ func (c *conn) enqueue(s sender) {
 	c.waiting = append(c.waiting, s)
 }
 
-// dequeue removes a stream that has ended.
 func (c *conn) dequeue(s sender) {
 	s.setWaiting(false)
 	for i := c.waitHead; i < len(c.waiting); i++ {
@@ -155,13 +158,13 @@ func (c *conn) dequeue(s sender) {
 	}
 }
 
-// pumpWaiting lets the waiting streams send one frame each, in turn.
+// pumpWaiting lets the waiting streams send round-robin, one frame at a time, while the connection has capacity.
 func (c *conn) pumpWaiting() {
 	for c.waitHead < len(c.waiting) && c.sendCapacity() > 0 {
 		s := c.waiting[c.waitHead]
 		c.waiting[c.waitHead] = nil
 		c.waitHead++
-		if c.waitHead > 64 && c.waitHead > len(c.waiting)/2 {
+		if mostlyEmpty := c.waitHead > 64 && c.waitHead > len(c.waiting)/2; mostlyEmpty {
 			n := copy(c.waiting, c.waiting[c.waitHead:])
 			clear(c.waiting[n:])
 			c.waiting, c.waitHead = c.waiting[:n], 0
@@ -181,15 +184,14 @@ func (c *conn) beginHeaders() (start int) {
 	return len(c.out) - frameHeaderSize
 }
 
-// data appends a DATA frame and reduces the connection's window.
-func (c *conn) data(id uint32, b []byte, flags uint8) {
+func (c *conn) sendData(id uint32, b []byte, flags uint8) {
 	c.markDirty()
 	c.out = append(appendFrameHeader(c.out, len(b), frameData, flags, id), b...)
 	c.sendWindow -= int64(len(b))
 }
 
-// credit returns n bytes to the peer's window of the connection, in steps of a quarter of the window.
-func (c *conn) credit(n int) {
+// returnWindow lets the peer send n more bytes on the connection. WINDOW_UPDATE is delayed until a quarter of the window has accumulated.
+func (c *conn) returnWindow(n int) {
 	c.consumed += int64(n)
 	if c.consumed >= int64(c.group.o.ConnWindow)/4 && !c.closed {
 		c.markDirty()
@@ -199,7 +201,7 @@ func (c *conn) credit(n int) {
 	}
 }
 
-func (c *conn) reset(id uint32, code errorCode) {
+func (c *conn) sendReset(id uint32, code errorCode) {
 	if !c.closed {
 		c.markDirty()
 		c.out = appendReset(c.out, id, code)
@@ -216,7 +218,7 @@ func (c *conn) fail(err error) {
 		ce = connError{codeInternal, err.Error()}
 	}
 	c.markDirty()
-	c.out = appendGoAway(c.out, c.peer.lastStreamID(), ce.code, ce.why)
+	c.out = appendGoAway(c.out, c.role.lastStreamID(), ce.code, ce.text)
 	c.closeAfterFlush(err)
 }
 
@@ -232,9 +234,9 @@ func (c *conn) teardown(err error) {
 		c.err = errClosed
 	}
 	c.closed = true
-	c.group.release(c.partial)
+	c.group.releaseBuffer(c.partial)
 	c.partial, c.block, c.waiting, c.waitHead = nil, nil, nil, 0
-	c.peer.closeStreams()
+	c.role.closeStreams()
 }
 
 // Ended is called by the event loop when the connection has ended for any reason. Its writer is not used any more.
@@ -255,11 +257,12 @@ func (c *conn) Err() error { return c.err }
 
 var errClosed = errors.New("grpcrelay: the connection was closed")
 
-// sentTo reports whether the queued byte at this offset was, or may still be, written to the socket.
-func (c *conn) sentTo(offset uint64) bool {
+// mayHaveSent reports whether the byte at this outputOffset was, or may still be, written to the socket.
+func (c *conn) mayHaveSent(offset uint64) bool {
 	return !c.ended || offset < c.flushed-uint64(c.backlog)
 }
 
-func (c *conn) offset() uint64 { return c.flushed + uint64(len(c.out)) }
+func (c *conn) outputOffset() uint64 { return c.flushed + uint64(len(c.out)) }
 
+// settingsTimeout limits the wait for the peer's first SETTINGS.
 const settingsTimeout = 10 * time.Second

@@ -2,7 +2,7 @@ package grpcrelay
 
 import "encoding/binary"
 
-// SETTINGS, PING and header blocks are handled in the same way for both roles.
+// SETTINGS, PING and header blocks are handled alike for clients and providers, and then passed to c.role: the [Client] or the [Provider].
 
 func (c *conn) handleSettings(f frame) error {
 	switch {
@@ -14,28 +14,28 @@ func (c *conn) handleSettings(f frame) error {
 		return connError{codeFrameSize, "the length of SETTINGS is not a multiple of 6"}
 	}
 	if f.flags&flagAck != 0 {
-		return c.peer.handleFrame(f)
+		return c.role.handleFrame(f)
 	}
 	for b := f.body; len(b) > 0; b = b[6:] {
 		key, value := binary.BigEndian.Uint16(b), binary.BigEndian.Uint32(b[2:])
 		switch key {
 		case settingHeaderTableSize:
-			c.enc.limit(value)
+			c.enc.setMaxSize(value)
 		case settingEnablePush:
 			if value > 1 {
 				return connError{codeProtocol, "SETTINGS_ENABLE_PUSH is neither 0 nor 1"}
 			}
 		case settingMaxFrameSize:
-			if value < maxFrame || value > maxFrameSize {
+			if value < maxFrame || value > maxFrameSizeSetting {
 				return connError{codeProtocol, "SETTINGS_MAX_FRAME_SIZE is out of range"}
 			}
-			// Larger frames than the minimum would let one stream hold up others.
+			// The value is not used, because frames larger than the minimum would let one stream hold up others.
 		case settingInitialWindowSize:
 			if value > maxWindow {
 				return connError{codeFlowControl, "SETTINGS_INITIAL_WINDOW_SIZE is out of range"}
 			}
 		}
-		if err := c.peer.settings(key, value); err != nil {
+		if err := c.role.applySetting(key, value); err != nil {
 			return err
 		}
 	}
@@ -44,7 +44,7 @@ func (c *conn) handleSettings(f frame) error {
 		return err
 	}
 	c.out = appendFrameHeader(c.out, 0, frameSettings, flagAck, 0)
-	return c.peer.handleFrame(f)
+	return c.role.handleFrame(f)
 }
 
 func (c *conn) handlePing(f frame) error {
@@ -59,17 +59,17 @@ func (c *conn) handlePing(f frame) error {
 			return err
 		}
 		c.out = append(appendFrameHeader(c.out, 8, framePing, flagAck, 0), f.body...)
-	} else if c.pinged {
-		c.pinged = false
+	} else if c.awaitsPingAck {
+		c.awaitsPingAck = false
 		if done := c.onPingAck; done != nil {
 			c.onPingAck = nil
 			done()
 		}
 	}
-	return c.peer.handleFrame(f)
+	return c.role.handleFrame(f)
 }
 
-// beginReply is called before acknowledging a frame. It fails if the peer does not read the acknowledgements.
+// beginReply must be called before acknowledging a frame. It fails if the peer does not read the acknowledgements.
 func (c *conn) beginReply() error {
 	if c.controlReplies++; c.backlog > 0 && c.controlReplies > maxControlReplies {
 		return connError{codeEnhanceYourCalm, "the peer does not read acknowledgements"}
@@ -82,7 +82,7 @@ const maxControlReplies = 1000
 
 // ping sends a PING. done, if not nil, is called with its acknowledgement.
 func (c *conn) ping(done func()) {
-	c.pinged, c.onPingAck = true, done
+	c.awaitsPingAck, c.onPingAck = true, done
 	c.markDirty()
 	c.out = append(appendFrameHeader(c.out, 8, framePing, 0, 0), "mqedge\x00\x01"...)
 }
@@ -95,7 +95,7 @@ func (c *conn) handleHeaderBlock(f frame) error {
 	if f.kind == frameHeaders {
 		if err := f.unpad(); err != nil {
 			if se, ok := err.(streamError); ok && f.flags&flagEndHeaders != 0 {
-				// The block may still change the dynamic table.
+				// Only the stream fails, so the block must still be decoded: it may change HPACK's dynamic table.
 				if _, err := c.dec.decode(f.body); err != nil {
 					return err
 				}
@@ -104,26 +104,26 @@ func (c *conn) handleHeaderBlock(f frame) error {
 			return connError{codeProtocol, err.Error()}
 		}
 		if f.flags&flagEndHeaders != 0 {
-			return c.peer.handleFrame(f)
+			return c.role.handleFrame(f)
 		}
-		c.blockID, c.blockFlags, c.blockParts = f.id, f.flags, 0
+		c.blockStreamID, c.blockFlags, c.continuations = f.id, f.flags, 0
 		c.block = append(c.block[:0], f.body...)
 		return nil
 	}
-	if c.blockID == 0 {
+	if c.blockStreamID == 0 {
 		return connError{codeProtocol, "CONTINUATION without HEADERS"}
 	}
-	if len(c.block)+len(f.body) > blockLimit {
+	if len(c.block)+len(f.body) > maxBlockSize {
 		return errBlockTooLarge
 	}
-	if c.blockParts++; c.blockParts > blockParts {
+	if c.continuations++; c.continuations > maxContinuations {
 		return connError{codeEnhanceYourCalm, "a header block has too many frames"}
 	}
 	c.block = append(c.block, f.body...)
 	if f.flags&flagEndHeaders == 0 {
 		return nil
 	}
-	whole := frame{kind: frameHeaders, flags: c.blockFlags | flagEndHeaders, id: c.blockID, body: c.block}
-	c.blockID, c.block = 0, nil
-	return c.peer.handleFrame(whole)
+	whole := frame{kind: frameHeaders, flags: c.blockFlags | flagEndHeaders, id: c.blockStreamID, body: c.block}
+	c.blockStreamID, c.block = 0, nil
+	return c.role.handleFrame(whole)
 }

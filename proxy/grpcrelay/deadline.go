@@ -6,14 +6,14 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// wheel is a timer wheel for calls, with slots of one tick. Later times than the last slot are scheduled again on the
-// way.
+// wheel is a timer wheel for the deadlines and timers of calls. Each slot covers one wheelTick. A time beyond the wheel's range goes into
+// the farthest slot, and is rescheduled when that slot is due.
 type wheel struct {
-	tick int64
+	tick int64             // the last tick that was handled
 	slot [wheelSlots]*Call // doubly linked lists
 }
 
-// timer is the place of a call on the wheel.
+// timer is a call's entry in the list of a slot.
 type timer struct {
 	next, prev *Call
 	slot       int32
@@ -54,7 +54,7 @@ func (w *wheel) remove(c *Call) {
 	*t = timer{}
 }
 
-// advance handles the calls that are due, one at a time, because handling one may end others.
+// advance handles the calls that are due. It unlinks one at a time, because handling a call may end other calls.
 func (w *wheel) advance(now int64) {
 	to := now / wheelTick
 	for from := max(w.tick+1, to-wheelSlots+1); from <= to; from++ {
@@ -80,13 +80,12 @@ func (c *Call) schedule() {
 	c.group.wheel.put(c, at)
 }
 
-// handleTimer handles everything that is due for a call.
+// handleTimer handles the call's deadline or the handler's timer if it is due, and otherwise reschedules the call.
 func (c *Call) handleTimer(now int64) {
-	if c.ended {
+	if c.ended { // The deadline is now the limit for the rest of the request; see awaitLateData.
 		if now < c.deadline {
 			c.group.wheel.put(c, c.deadline)
 		} else if c.client != nil {
-			// The response is complete, and the client still sends.
 			c.client.endUnfinishedRequest(c)
 		}
 		return
@@ -115,13 +114,13 @@ func (c *Call) expire() {
 		c.abort(s)
 		return
 	}
-	if c.client != nil && c.announced && !c.answered && !c.ended {
+	if handlerMayRespond := c.client != nil && c.dispatched && !c.answered && !c.ended; handlerMayRespond {
 		c.group.o.Handler.DeadlineExceeded(c)
 	}
 	if !c.ended && !c.answered {
-		c.end(s, nil)
+		c.respondWithStatus(s, nil)
 	} else if !c.ended && c.headersSent {
-		c.deadline = c.group.now() + int64(time.Second) // for the client to read the response
+		c.deadline = c.group.now() + int64(time.Second) // The client gets a second to read the handler's response.
 		c.schedule()
 	}
 }

@@ -6,29 +6,29 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// decoder decodes the header blocks of one peer.
+// decoder decodes the HPACK header blocks (RFC 7541) that arrive on one connection.
 //
 // The same bytes mean the same fields as long as the dynamic table does not change. So blocks that do not change the
 // table are cached, and the cache is cleared when a block changes it. EMQX's blocks repeat: nearly all of them are found
 // in the cache.
 type decoder struct {
-	hpack  *hpack.Decoder
-	blocks map[string]*Header
-	known  *intern
-	header *Header // being decoded
-	key    []byte  // its fields
-	size   int
-	limit  int
+	hpack    *hpack.Decoder
+	cache    map[string]*Header
+	interned *internedHeaders
+	header   *Header // The header that is being decoded.
+	key      []byte  // Its fields, concatenated as the key for interned.
+	size     int     // Its size so far.
+	limit    int     // Options.MaxHeaderList
 }
 
-// intern shares equal headers between connections, so that their encodings are cached once.
-type intern map[string]*Header
+// internedHeaders gives equal headers of all connections the same *Header, so that an encoder caches a single block for them.
+type internedHeaders map[string]*Header
 
-func (in intern) get(key []byte, h *Header) *Header {
+func (in internedHeaders) get(key []byte, h *Header) *Header {
 	if same := in[string(key)]; same != nil {
 		return same
 	}
-	if len(in) >= internKept {
+	if len(in) >= maxInterned {
 		clear(in)
 	}
 	in[string(key)] = h
@@ -36,12 +36,12 @@ func (in intern) get(key []byte, h *Header) *Header {
 }
 
 const (
-	tableSize     = 4096 // default of RFC 7541
-	blocksKept    = 256  // per connection
-	internKept    = 4096
-	blockKeptSize = 512
-	blockLimit    = 64 << 10 // encoded, of all frames
-	blockParts    = 64       // CONTINUATION frames of one block
+	tableSize          = 4096 // default of RFC 7541
+	maxCachedBlocks    = 256  // per decoder or encoder
+	maxInterned        = 4096
+	maxCachedBlockSize = 512
+	maxBlockSize       = 64 << 10 // encoded, in all its frames together
+	maxContinuations   = 64       // per block
 )
 
 // A header that is too large to be decoded ends its connection, because the dynamic table is then undefined.
@@ -50,17 +50,19 @@ var (
 	errFieldTooLarge = connError{codeCompression, "a header field is too large"}
 )
 
-func newDecoder(limit int, known *intern) decoder { return decoder{limit: limit, known: known} }
+func newDecoder(limit int, interned *internedHeaders) decoder {
+	return decoder{limit: limit, interned: interned}
+}
 
 // decode decodes a complete block. After an error the connection must be closed, because the dynamic table is undefined.
 func (d *decoder) decode(block []byte) (*Header, error) {
-	if h := d.blocks[string(block)]; h != nil {
+	if h := d.cache[string(block)]; h != nil {
 		return h, nil
 	}
 	if d.hpack == nil {
 		d.hpack = hpack.NewDecoder(tableSize, d.add)
-		d.hpack.SetMaxStringLength(blockLimit)
-		d.blocks = make(map[string]*Header)
+		d.hpack.SetMaxStringLength(maxBlockSize)
+		d.cache = make(map[string]*Header)
 	}
 	h := &Header{contentLength: -1, grpcStatus: -1}
 	d.header, d.size, d.key = h, 0, d.key[:0]
@@ -76,18 +78,18 @@ func (d *decoder) decode(block []byte) (*Header, error) {
 		return nil, connError{codeCompression, "the header block is invalid: " + err.Error()}
 	}
 	if changesTable(block) {
-		clear(d.blocks)
+		clear(d.cache)
 		return h, nil
 	}
-	if len(block) <= blockKeptSize {
-		if len(d.blocks) >= blocksKept {
-			clear(d.blocks)
+	if len(block) <= maxCachedBlockSize {
+		if len(d.cache) >= maxCachedBlocks {
+			clear(d.cache)
 		}
 		h.shared = true
-		if h.malformed == "" && !h.tooLarge { // otherwise the key may be ambiguous
-			h = d.known.get(d.key, h)
+		if h.malformed == "" && !h.tooLarge { // Otherwise different headers could have the same key.
+			h = d.interned.get(d.key, h)
 		}
-		d.blocks[string(block)] = h
+		d.cache[string(block)] = h
 	}
 	return h, nil
 }
@@ -122,8 +124,8 @@ func (d *decoder) table() (entries []hpack.HeaderField) {
 	}
 }
 
-// restore fills the table of a new decoder with the result of table. If the peer has reduced the size of its table, this one
-// keeps old entries for longer, which does not change the index of any other.
+// restore fills the dynamic table of a new decoder with the result of table. If the peer has reduced its table's size, old entries stay
+// longer here, which does not change the indexes of newer entries.
 func (d *decoder) restore(entries []hpack.HeaderField) error {
 	var block []byte
 	for _, f := range slices.Backward(entries) {
@@ -137,14 +139,14 @@ func (d *decoder) restore(entries []hpack.HeaderField) error {
 func changesTable(b []byte) bool {
 	for len(b) > 0 {
 		switch c := b[0]; {
-		case c&0x80 != 0:
-			_, b = skipInt(b, 7)
+		case c&0x80 != 0: // indexed field
+			_, b = readInt(b, 7)
 		case c&0xe0 != 0: // literal with incremental indexing, or size update
 			return true
-		default:
-			var name int
-			name, b = skipInt(b, 4)
-			if name == 0 {
+		default: // literal without indexing
+			var nameIndex int
+			nameIndex, b = readInt(b, 4)
+			if nameIndex == 0 {
 				b = skipString(b)
 			}
 			b = skipString(b)
@@ -153,7 +155,8 @@ func changesTable(b []byte) bool {
 	return false
 }
 
-func skipInt(b []byte, bits int) (int, []byte) {
+// readInt decodes an integer with a prefix of that many bits (RFC 7541, section 5.1), and returns the rest of b.
+func readInt(b []byte, bits int) (int, []byte) {
 	if len(b) == 0 {
 		return 0, nil
 	}
@@ -175,6 +178,6 @@ func skipInt(b []byte, bits int) (int, []byte) {
 }
 
 func skipString(b []byte) []byte {
-	n, b := skipInt(b, 7)
+	n, b := readInt(b, 7)
 	return b[min(n, len(b)):]
 }

@@ -2,23 +2,23 @@ package grpcrelay
 
 import "time"
 
+// drainState is how far the graceful close of a client's connection has come.
 type drainState uint8
 
 const (
 	notDraining        drainState = iota
-	drainAwaitingPause            // GOAWAY is sent as soon as no call is open
-	drainGoAwaySent               // calls that the client sent before it got GOAWAY are served
-	drainClosing
+	drainAwaitingPause            // GOAWAY will be sent in the next pause between calls.
+	drainGoAwaySent               // Waiting until the client acknowledges the PING that follows GOAWAY.
+	drainClosing                  // The connection is closed as soon as no call is open.
 )
 
 const (
-	// firstCallWait is how long a new connection may take until its first call. EMQX connects only when it has one to
-	// make.
+	// firstCallWait is how long a drain waits for the first call of a new connection. EMQX connects only when it has a call to make.
 	firstCallWait = int64(time.Second)
-	// pause is how long a connection must be idle before it is closed. EMQX calls several hooks for a client, each right
-	// after the previous response, and loses a call that crosses the close.
-	pause = int64(20 * time.Millisecond)
-	// maxPauseWait bounds the wait for a pause. Then any idle moment will do.
+	// minPause is how long a connection must be idle before it is closed. EMQX calls several hooks for a client, each right after the
+	// previous response, and loses a call that it sends while the connection is being closed.
+	minPause = int64(20 * time.Millisecond)
+	// maxPauseWait limits the wait for such a pause. After that, GOAWAY is sent as soon as no call is open.
 	maxPauseWait = int64(time.Second)
 )
 
@@ -26,21 +26,23 @@ const (
 // calls if it gets GOAWAY earlier.
 func (cl *Client) Drain() {
 	if cl.drain == notDraining && !cl.closed {
-		cl.drain, cl.drainBy = drainAwaitingPause, cl.group.now()+maxPauseWait
+		cl.drain, cl.drainDeadline = drainAwaitingPause, cl.group.now()+maxPauseWait
 		cl.group.draining[cl] = struct{}{}
 		cl.drainStep()
 	}
 }
 
-// drainStep sends GOAWAY and a PING to an idle client, and closes the connection after the acknowledgement. Calls that
-// crossed the GOAWAY are served first.
+// drainStep advances the drain if no call is open. It first sends GOAWAY and a PING, and closes the connection after the acknowledgement.
+// Calls that the client has sent before it got GOAWAY are still served.
 func (cl *Client) drainStep() {
 	if cl.closed || len(cl.streams) > 0 {
 		return
 	}
 	switch now := cl.group.now(); cl.drain {
 	case drainAwaitingPause:
-		if cl.lastID == 0 && now-cl.opened < firstCallWait || cl.lastID > 0 && now-cl.idleSince < pause && now < cl.drainBy {
+		awaitsFirstCall := cl.highestStreamID == 0 && now-cl.openedAt < firstCallWait
+		awaitsPause := cl.highestStreamID > 0 && now-cl.idleSince < minPause && now < cl.drainDeadline
+		if awaitsFirstCall || awaitsPause {
 			return // Tick tries again
 		}
 		delete(cl.group.draining, cl)
@@ -50,9 +52,9 @@ func (cl *Client) drainStep() {
 	}
 }
 
-// announceClose sends GOAWAY, and a PING whose acknowledgement shows that the client has seen it. No call may be open.
+// announceClose sends GOAWAY, and a PING whose acknowledgement shows that the client has seen GOAWAY. No call may be open.
 func (cl *Client) announceClose(now int64) {
-	cl.drain, cl.drainBy = drainGoAwaySent, now+int64(2*time.Second)
+	cl.drain, cl.drainDeadline = drainGoAwaySent, now+int64(2*time.Second)
 	cl.markDirty()
 	cl.out = appendGoAway(cl.out, maxStreamID, codeNoError, "")
 	cl.ping(func() {

@@ -7,20 +7,19 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// encoder encodes header blocks for one peer: RFC 7541. It does not use Huffman codes, which cost more time than they
-// save.
+// encoder encodes the HPACK header blocks (RFC 7541) of one connection. It does not use Huffman codes, which cost more time than they save.
 //
-// Only fields whose values repeat enter the dynamic table, so that unique values do not evict them. A block that did
-// not change the table is cached.
+// Only fields whose values repeat enter the dynamic table, so that unique values do not evict them. A block that did not change the table
+// is cached until the table changes.
 type encoder struct {
-	index  map[pair]uint64 // numbers of the entries
-	table  []pair          // oldest first
-	first  uint64          // number of table[0]
-	size   uint32
-	max    uint32
-	resize bool   // the next block must announce max, after lowest
-	lowest uint32 // since the last block
-	blocks map[cacheKey]cachedBlock
+	index         map[pair]uint64 // The sequence number of each entry. Unlike an HPACK index, it never changes.
+	table         []pair          // The dynamic table, oldest first.
+	firstNumber   uint64          // The sequence number of table[0].
+	size          uint32          // in bytes
+	maxSize       uint32
+	resize        bool   // The next block must announce maxSize.
+	lowestMaxSize uint32 // The lowest maxSize since the last block.
+	cache         map[cacheKey]cachedBlock
 }
 
 type pair struct{ name, value string }
@@ -32,7 +31,7 @@ type blockKey struct {
 	form            blockForm
 }
 
-// cacheKey finds a cached block. Path and authority rarely differ for it, so only the latest block is cached.
+// cacheKey omits path and authority, which rarely vary for one header. Only the block with the latest values is cached.
 type cacheKey struct {
 	header *Header
 	form   blockForm
@@ -66,16 +65,15 @@ const (
 	staticCount       = 61
 )
 
-func newEncoder() encoder { return encoder{max: tableSize} }
+func newEncoder() encoder { return encoder{maxSize: tableSize} }
 
-// block appends the header block for key.
-func (e *encoder) block(b []byte, key blockKey) []byte {
-	if c, ok := e.blocks[cacheKey{key.header, key.form}]; ok && c.path == key.path && c.authority == key.authority {
+func (e *encoder) appendBlock(b []byte, key blockKey) []byte {
+	if c, ok := e.cache[cacheKey{key.header, key.form}]; ok && c.path == key.path && c.authority == key.authority {
 		return append(b, c.block...)
 	}
 	cacheable := key.header.shared && !e.resize
-	known, start := e.first+uint64(len(e.table)), len(b)
-	b = e.begin(b)
+	nextNumber, start := e.firstNumber+uint64(len(e.table)), len(b)
+	b = e.appendSizeUpdate(b)
 	h := key.header
 	switch key.form {
 	case formRequest, formRequestTLS:
@@ -85,54 +83,55 @@ func (e *encoder) block(b []byte, key blockKey) []byte {
 		} else {
 			b = append(b, 0x80|staticHTTP)
 		}
-		b = e.field(b, ":path", key.path, false)
-		b = e.field(b, ":authority", key.authority, false)
-		b = e.field(b, "te", "trailers", false)
+		b = e.appendField(b, ":path", key.path, false)
+		b = e.appendField(b, ":authority", key.authority, false)
+		b = e.appendField(b, "te", "trailers", false)
 	case formResponse:
 		b = append(b, 0x80|static200)
 	case formTrailersOnly:
 		b = append(b, 0x80|static200)
 		if !hasField(h.fields, "content-type") {
-			b = e.field(b, "content-type", grpcContent, false)
+			b = e.appendField(b, "content-type", grpcContent, false)
 		}
 	}
 	for i := range h.fields {
-		// A provider's trailers-only response has a content-type, which does not belong into trailers that follow a header.
-		if f := &h.fields[i]; key.form != formTrailers || h.pseudo == 0 || f.Name != "content-type" {
-			b = e.field(b, f.Name, f.Value, f.Sensitive)
+		// Skip the content-type of a provider's trailers-only response (pseudoBits != 0) if it is sent as trailers after a header.
+		if f := &h.fields[i]; key.form != formTrailers || h.pseudoBits == 0 || f.Name != "content-type" {
+			b = e.appendField(b, f.Name, f.Value, f.Sensitive)
 		}
 	}
-	if cacheable && e.first+uint64(len(e.table)) == known && len(b)-start <= blockKeptSize {
-		if e.blocks == nil || len(e.blocks) >= blocksKept {
-			e.blocks = make(map[cacheKey]cachedBlock)
+	tableUnchanged := e.firstNumber+uint64(len(e.table)) == nextNumber
+	if cacheable && tableUnchanged && len(b)-start <= maxCachedBlockSize {
+		if e.cache == nil || len(e.cache) >= maxCachedBlocks {
+			e.cache = make(map[cacheKey]cachedBlock)
 		}
-		e.blocks[cacheKey{key.header, key.form}] = cachedBlock{key.path, key.authority, append([]byte(nil), b[start:]...)}
+		e.cache[cacheKey{key.header, key.form}] = cachedBlock{key.path, key.authority, append([]byte(nil), b[start:]...)}
 	}
 	return b
 }
 
-// status appends trailers with a status of the relay, or a trailers-only response if only is set.
-func (e *encoder) status(b []byte, only bool, s status) []byte {
-	b = e.begin(b)
-	if only {
+// appendStatus appends trailers for a status that mqedge has chosen. With trailersOnly, the block is a whole response.
+func (e *encoder) appendStatus(b []byte, trailersOnly bool, s status) []byte {
+	b = e.appendSizeUpdate(b)
+	if trailersOnly {
 		b = append(b, 0x80|static200)
-		b = e.field(b, "content-type", grpcContent, false)
+		b = e.appendField(b, "content-type", grpcContent, false)
 	}
-	b = e.field(b, "grpc-status", codeText(s.code), false)
+	b = e.appendField(b, "grpc-status", codeText(s.code), false)
 	if s.text != "" {
-		b = e.field(b, "grpc-message", escapeMessage(s.text), false)
+		b = e.appendField(b, "grpc-message", escapeMessage(s.text), false)
 	}
 	return b
 }
 
-// httpStatus appends the header of a response that is not gRPC.
-func (e *encoder) httpStatus(b []byte, code int) []byte {
-	b = e.begin(b)
-	return e.field(b, ":status", strconv.Itoa(code), false)
+// appendHTTPStatus appends the header of a response that is not gRPC.
+func (e *encoder) appendHTTPStatus(b []byte, code int) []byte {
+	b = e.appendSizeUpdate(b)
+	return e.appendField(b, ":status", strconv.Itoa(code), false)
 }
 
-// timeout appends grpc-timeout. Its value differs in every call, so it does not enter the table.
-func (*encoder) timeout(b []byte, d time.Duration) []byte {
+// appendTimeoutField appends grpc-timeout. Its value differs in every call, so it does not enter the table.
+func (*encoder) appendTimeoutField(b []byte, d time.Duration) []byte {
 	const name = "grpc-timeout"
 	b = append(b, 0, byte(len(name)))
 	b = append(b, name...)
@@ -142,60 +141,62 @@ func (*encoder) timeout(b []byte, d time.Duration) []byte {
 	return b
 }
 
-// begin announces a change of the table size, which must come first in a block. If the size was smaller in between, both
+// appendSizeUpdate announces a change of the table size, which must come first in a block. If the size was smaller in between, both
 // sizes must be announced: RFC 7541, section 4.2. The smaller one is announced as 0, because some decoders accept a
 // second change only with an empty table.
-func (e *encoder) begin(b []byte) []byte {
+func (e *encoder) appendSizeUpdate(b []byte) []byte {
 	if !e.resize {
 		return b
 	}
 	e.resize = false
-	if e.lowest < e.max {
+	if e.lowestMaxSize < e.maxSize {
 		e.evict(0)
-		b = append(b, 0x20)
+		b = append(b, 0x20) // size update to 0
 	}
-	return appendInt(b, 0x20, 5, uint64(e.max))
+	return appendInt(b, 0x20, 5, uint64(e.maxSize))
 }
 
-// limit applies the table size that the peer allows.
-func (e *encoder) limit(n uint32) {
+// setMaxSize applies the table size that the peer allows.
+func (e *encoder) setMaxSize(n uint32) {
 	n = min(n, tableSize)
-	if n == e.max && !e.resize {
+	if n == e.maxSize && !e.resize {
 		return
 	}
-	if !e.resize || n < e.lowest {
-		e.lowest = n
+	if !e.resize || n < e.lowestMaxSize {
+		e.lowestMaxSize = n
 	}
-	e.max, e.resize = n, true
+	e.maxSize, e.resize = n, true
 	e.evict(n)
-	clear(e.blocks)
+	clear(e.cache)
 }
 
-func (e *encoder) field(b []byte, name, value string, sensitive bool) []byte {
+// appendField appends a field in one of the representations of RFC 7541, section 6: indexed (0x80), a literal that enters the table (0x40),
+// a literal that does not (0x00), or a literal that must never be indexed (0x10).
+func (e *encoder) appendField(b []byte, name, value string, sensitive bool) []byte {
 	if sensitive || !repeats(name, value) {
-		first := byte(0)
+		flags := byte(0)
 		if sensitive {
-			first = 0x10
+			flags = 0x10
 		}
-		return appendText(e.name(b, first, 4, name), value)
+		return appendText(e.appendName(b, flags, 4, name), value)
 	}
 	p := pair{name, value}
 	if n, ok := e.index[p]; ok {
-		return appendInt(b, 0x80, 7, staticCount+e.first+uint64(len(e.table))-n)
+		return appendInt(b, 0x80, 7, staticCount+e.firstNumber+uint64(len(e.table))-n)
 	}
 	size := hpack.HeaderField{Name: name, Value: value}.Size()
-	if size > e.max {
-		return appendText(e.name(b, 0, 4, name), value)
+	if size > e.maxSize {
+		return appendText(e.appendName(b, 0, 4, name), value)
 	}
-	b = appendText(e.name(b, 0x40, 6, name), value)
-	e.evict(e.max - size)
+	b = appendText(e.appendName(b, 0x40, 6, name), value)
+	e.evict(e.maxSize - size)
 	if e.index == nil {
 		e.index = make(map[pair]uint64)
 	}
-	e.index[p] = e.first + uint64(len(e.table))
+	e.index[p] = e.firstNumber + uint64(len(e.table))
 	e.table = append(e.table, p)
 	e.size += size
-	clear(e.blocks)
+	clear(e.cache)
 	return b
 }
 
@@ -209,25 +210,25 @@ func (e *encoder) evict(size uint32) {
 		n++
 	}
 	if n > 0 {
-		e.first += uint64(n)
+		e.firstNumber += uint64(n)
 		e.table = append(e.table[:0], e.table[n:]...)
 	}
 }
 
-func (*encoder) name(b []byte, first byte, bits int, name string) []byte {
+func (*encoder) appendName(b []byte, flags byte, prefixBits int, name string) []byte {
 	switch name {
 	case ":authority":
-		return appendInt(b, first, bits, staticAuthority)
+		return appendInt(b, flags, prefixBits, staticAuthority)
 	case ":path":
-		return appendInt(b, first, bits, staticPath)
+		return appendInt(b, flags, prefixBits, staticPath)
 	case ":status":
-		return appendInt(b, first, bits, static200)
+		return appendInt(b, flags, prefixBits, static200)
 	case "content-type":
-		return appendInt(b, first, bits, staticContentType)
+		return appendInt(b, flags, prefixBits, staticContentType)
 	case "user-agent":
-		return appendInt(b, first, bits, staticUserAgent)
+		return appendInt(b, flags, prefixBits, staticUserAgent)
 	}
-	return appendText(append(b, first), name)
+	return appendText(append(b, flags), name)
 }
 
 // repeats reports whether a field is likely to be sent again.
@@ -242,12 +243,13 @@ func repeats(name, value string) bool {
 	return false
 }
 
-func appendInt(b []byte, first byte, bits int, n uint64) []byte {
-	prefixMax := uint64(1)<<bits - 1
+// appendInt appends n as in RFC 7541, section 5.1. n begins in the low prefixBits bits of the first byte, and flags has the other bits.
+func appendInt(b []byte, flags byte, prefixBits int, n uint64) []byte {
+	prefixMax := uint64(1)<<prefixBits - 1
 	if n < prefixMax {
-		return append(b, first|byte(n))
+		return append(b, flags|byte(n))
 	}
-	b = append(b, first|byte(prefixMax))
+	b = append(b, flags|byte(prefixMax))
 	for n -= prefixMax; n >= 0x80; n >>= 7 {
 		b = append(b, 0x80|byte(n))
 	}

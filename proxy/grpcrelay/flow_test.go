@@ -69,7 +69,7 @@ func flowRound(t *testing.T, r *rand.Rand) {
 	var sent [2][streams]int
 	for turn := 0; ; turn++ {
 		if turn > 200000 {
-			t.Fatalf("no end: %d calls, %+v", cl.calls, sent)
+			t.Fatalf("no end: %d calls, %+v", cl.activeCalls, sent)
 		}
 		finished := true
 		for s, side := range sides {

@@ -9,36 +9,35 @@ import (
 
 // ForwardOptions change the forwarded request. The zero value forwards it unchanged.
 type ForwardOptions struct {
-	Path string // replaces the client's
+	Path string // Replaces the client's path, unless it is "".
 	Data any    // returned in Outcome
 }
 
-// forward is one attempt: a stream to a provider.
+// forward is one attempt to have a [Call] answered: an HTTP/2 stream to a provider (a gRPC server). response.go reads its response.
 type forward struct {
 	call         *Call
 	provider     *Provider
 	data         any
 	id           uint32
 	startedAt    int64
-	toldDeadline int64 // sent to the provider as grpc-timeout; 0: none
-	offset       uint64
+	sentDeadline int64  // The deadline that grpc-timeout gave the provider, or 0.
+	offset       uint64 // Where the request begins in the connection's output.
 
-	sent         int64 // offset in the request
+	sent         int64 // How many bytes of the request were sent.
 	sendWindow   int64
 	requestEnded bool // END_STREAM was sent
-	waiting      bool
+	waiting      bool // in conn.waiting
 
-	header        *Header
-	response      []byte // of a buffered call
+	header        *Header // The response header; nil until it arrives.
+	response      []byte  // Collected only for a buffered call.
 	recvWindow    int64
-	consumed      int64
-	responseEnded bool // END_STREAM came, or the stream is reset
+	consumed      int64 // Bytes not yet returned with WINDOW_UPDATE.
+	responseEnded bool  // END_STREAM came, or the stream is reset
 	ended         bool
 }
 
-// Forward sends the call to a provider. A buffered call may be forwarded to a second provider while the first has not
-// responded; the first valid response wins. Other calls can be forwarded again only while the request is kept from its
-// beginning.
+// Forward sends the call to a provider. A buffered call may be forwarded to a second provider while the first has not responded; the first
+// valid response wins. A streamed call can be retried only while its whole request is still in memory (Options.RetryBuffer).
 func (c *Call) Forward(p *Provider, o ForwardOptions) error {
 	slot := 0
 	switch {
@@ -46,7 +45,7 @@ func (c *Call) Forward(p *Provider, o ForwardOptions) error {
 		return ErrCallEnded
 	case p.FreeStreams() == 0:
 		return ErrNotReady
-	case c.base > 0 || c.refused.text != "":
+	case c.bodyOffset > 0 || c.refusal.text != "":
 		return ErrRequestDropped
 	case c.forwards[0] != nil:
 		if slot = 1; !c.buffered || c.forwards[1] != nil {
@@ -54,13 +53,13 @@ func (c *Call) Forward(p *Provider, o ForwardOptions) error {
 		}
 	}
 	g := c.group
-	f := reuse(&g.forwards)
+	f := reuse(&g.spareForwards)
 	f.call, f.provider, f.data, f.startedAt = c, p, o.Data, g.now()
 	f.sendWindow, f.recvWindow = p.initialWindow, int64(g.o.StreamWindow)/2
 	c.forwards[slot] = f
-	c.handled = true
+	c.handlerDecided = true
 	p.add(f)
-	f.toldDeadline = c.deadline
+	f.sentDeadline = c.deadline
 	f.start(o)
 	f.pump(false)
 	return nil
@@ -79,11 +78,11 @@ func (f *forward) start(o ForwardOptions) {
 	if p.o.TLS {
 		key.form = formRequestTLS
 	}
-	f.offset = p.offset()
+	f.offset = p.outputOffset()
 	at := p.beginHeaders()
-	p.out = p.enc.block(p.out, key)
-	if f.toldDeadline != 0 {
-		p.out = p.enc.timeout(p.out, time.Duration(f.toldDeadline-f.startedAt))
+	p.out = p.enc.appendBlock(p.out, key)
+	if f.sentDeadline != 0 {
+		p.out = p.enc.appendTimeoutField(p.out, time.Duration(f.sentDeadline-f.startedAt))
 	}
 	var flags uint8
 	if c.requestEnded && len(c.body) == 0 {
@@ -92,14 +91,14 @@ func (f *forward) start(o ForwardOptions) {
 	p.out = endHeaders(p.out, at, p.maxFrame, f.id, flags)
 }
 
-// pump sends as much of the request as the windows allow.
-func (f *forward) pump(one bool) {
+// pump sends as much of the request as flow control allows. oneFrame limits it to one DATA frame.
+func (f *forward) pump(oneFrame bool) {
 	c, p := f.call, f.provider
 	if f.ended || f.waiting {
 		return
 	}
 	for !f.requestEnded {
-		left := int(c.base + int64(len(c.body)) - f.sent)
+		left := int(c.bodyOffset + int64(len(c.body)) - f.sent)
 		if left == 0 && !c.requestEnded {
 			return
 		}
@@ -119,12 +118,12 @@ func (f *forward) pump(one bool) {
 		if n == left && c.requestEnded {
 			flags, f.requestEnded = flagEndStream, true
 		}
-		at := f.sent - c.base
-		p.data(f.id, c.body[at:at+int64(n)], flags)
+		at := f.sent - c.bodyOffset
+		p.sendData(f.id, c.body[at:at+int64(n)], flags)
 		f.sent += int64(n)
 		f.sendWindow -= int64(n)
 		c.requestSent(f)
-		if one && n < left {
+		if oneFrame && n < left {
 			p.enqueue(f)
 			return
 		}
@@ -133,8 +132,8 @@ func (f *forward) pump(one bool) {
 
 func (f *forward) setWaiting(w bool) { f.waiting = w }
 
-// credit returns n bytes to the provider's window of the stream.
-func (f *forward) credit(n int) {
+// returnWindow lets the provider send n more bytes on the stream. Small amounts are batched into one WINDOW_UPDATE.
+func (f *forward) returnWindow(n int) {
 	f.consumed += int64(n)
 	if f.responseEnded || f.consumed < int64(f.call.group.o.StreamWindow)/8 || f.provider.closed {
 		return
@@ -145,25 +144,26 @@ func (f *forward) credit(n int) {
 	f.consumed = 0
 }
 
-// fail ends a forward whose response cannot be used.
+// fail ends a forward whose response is unusable.
 func (f *forward) fail(s status, code errorCode) {
 	f.cancel(code, Outcome{Code: s.code, Text: s.text})
 }
 
-// cancel resets the stream.
+// cancel resets the stream, and finishes the forward.
 func (f *forward) cancel(code errorCode, o Outcome) {
 	if f.ended {
 		return
 	}
 	if !f.responseEnded || !f.requestEnded {
-		f.provider.reset(f.id, code)
+		f.provider.sendReset(f.id, code)
 	}
 	f.responseEnded, f.requestEnded = true, true
 	f.finish(o, nil)
 }
 
-// finish ends a forward for any reason. h has the provider's status, if there is one.
-func (f *forward) finish(o Outcome, h *Header) {
+// finish ends a forward, and reports o to the handler. Unless the handler decides otherwise, the client then gets the result.
+// providerTrailers may be nil.
+func (f *forward) finish(o Outcome, providerTrailers *Header) {
 	if f.ended {
 		return
 	}
@@ -171,7 +171,7 @@ func (f *forward) finish(o Outcome, h *Header) {
 	f.ended = true
 	delete(p.streams, f.id)
 	if !f.requestEnded {
-		p.reset(f.id, codeNoError)
+		p.sendReset(f.id, codeNoError)
 	}
 	if f.waiting {
 		p.dequeue(f)
@@ -181,13 +181,13 @@ func (f *forward) finish(o Outcome, h *Header) {
 	} else {
 		c.forwards[1] = nil
 	}
-	passing := c.headersSent && !c.answered
+	streamingResponse := c.headersSent && !c.answered
 	o.Provider, o.Data = p, f.data
 	o.ResponseStarted = c.headersSent
-	o.Sent = p.sentTo(f.offset)
+	o.Sent = p.mayHaveSent(f.offset)
 	o.Unprocessed = o.Unprocessed || !o.Sent
 	o.Took = time.Duration(c.group.now() - f.startedAt)
-	c.handled = false
+	c.handlerDecided = false
 	if c.client != nil {
 		c.group.o.Handler.Forwarded(c, o)
 	} else {
@@ -196,35 +196,35 @@ func (f *forward) finish(o Outcome, h *Header) {
 	}
 	switch {
 	case c.ended || c.answered:
-	case passing && o.Cancelled:
-	case passing && h == nil:
+	case streamingResponse && o.Cancelled: // The canceller also ends the call.
+	case streamingResponse && providerTrailers == nil:
 		c.abort(status{o.Code, o.Text})
-	case passing:
-		c.end(status{o.Code, o.Text}, h)
-	case c.handled || o.Cancelled:
+	case streamingResponse:
+		c.respondWithStatus(status{o.Code, o.Text}, providerTrailers)
+	case c.handlerDecided || o.Cancelled:
 	case o.Code == codes.OK && c.buffered:
-		c.passResponse(f, h)
+		c.passResponse(f, providerTrailers)
 	case o.Code == codes.OK: // trailers-only, of a stream without responses
-		c.end(status{}, h)
-	case c.forwards[0] == nil && c.forwards[1] == nil:
-		c.end(status{o.Code, o.Text}, h)
+		c.respondWithStatus(status{}, providerTrailers)
+	case c.forwards[0] == nil && c.forwards[1] == nil: // A failure, and no other attempt can still succeed.
+		c.respondWithStatus(status{o.Code, o.Text}, providerTrailers)
 	}
-	c.recharge()
-	c.group.deadForwards = append(c.group.deadForwards, f)
-	p.forwardEnded()
+	c.updateCharge()
+	c.group.endedForwards = append(c.group.endedForwards, f)
+	p.capacityFreed()
 }
 
 // passResponse sends the response of a buffered call to the client.
-func (c *Call) passResponse(f *forward, h *Header) {
+func (c *Call) passResponse(f *forward, providerTrailers *Header) {
 	c.answered = true
 	c.cancelForwards(status{codes.Canceled, "another endpoint answered first"})
 	if c.client == nil {
-		c.endOwn(Response{Message: f.response[prefixSize:]})
+		c.finishOwnCall(Response{Message: f.response[prefixSize:]})
 		return
 	}
 	c.sendHeaders(f.header)
 	c.response, f.response, c.responseSent = f.response, c.response, 0
 	c.client.responseBytes += len(c.response)
-	c.trailers = trailers{ready: true, header: h}
+	c.trailers = trailers{ready: true, header: providerTrailers}
 	c.pump(false)
 }

@@ -2,7 +2,7 @@ package grpcrelay
 
 import "encoding/binary"
 
-// Frame types: RFC 9113, section 6.
+// frameType is the type of an HTTP/2 frame: RFC 9113, section 6.
 type frameType uint8
 
 const (
@@ -35,16 +35,16 @@ const (
 )
 
 const (
-	preface         = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
-	frameHeaderSize = 9
-	maxFrame        = 16384 // the minimum that every peer must accept, and our own limit
-	maxFrameSize    = 1<<24 - 1
-	maxWindow       = 1<<31 - 1
-	maxStreamID     = 1<<31 - 1
-	initialWindow   = 65535 // before any SETTINGS or WINDOW_UPDATE
+	preface             = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
+	frameHeaderSize     = 9
+	maxFrame            = 16384 // the minimum that every peer must accept, and our own limit
+	maxFrameSizeSetting = 1<<24 - 1
+	maxWindow           = 1<<31 - 1
+	maxStreamID         = 1<<31 - 1
+	initialWindow       = 65535 // before any SETTINGS or WINDOW_UPDATE
 )
 
-// frame is a complete frame. Its body is valid until the next one.
+// frame is a complete received frame. Its body is valid only until the next frame is parsed.
 type frame struct {
 	kind  frameType
 	flags uint8
@@ -75,18 +75,18 @@ const (
 // connError closes a connection, streamError resets one stream.
 type connError struct {
 	code errorCode
-	why  string
+	text string
 }
 
-func (e connError) Error() string { return e.why }
+func (e connError) Error() string { return e.text }
 
 type streamError struct {
 	id   uint32
 	code errorCode
-	why  string
+	text string
 }
 
-func (e streamError) Error() string { return e.why }
+func (e streamError) Error() string { return e.text }
 
 func frameLength(b []byte) int { return int(b[0])<<16 | int(b[1])<<8 | int(b[2]) }
 
@@ -116,9 +116,9 @@ func (f *frame) unpad() error {
 		if len(f.body) < 5 {
 			return connError{codeFrameSize, "HEADERS is too short for its priority"}
 		}
-		on := binary.BigEndian.Uint32(f.body) & maxStreamID
+		dependsOn := binary.BigEndian.Uint32(f.body) & maxStreamID
 		f.body = f.body[5:]
-		if on == f.id {
+		if dependsOn == f.id {
 			return streamError{f.id, codeProtocol, "a stream depends on itself"}
 		}
 	}
@@ -140,11 +140,11 @@ func appendWindowUpdate(b []byte, id uint32, n int64) []byte {
 	return binary.BigEndian.AppendUint32(b, uint32(n))
 }
 
-func appendGoAway(b []byte, last uint32, code errorCode, why string) []byte {
-	b = appendFrameHeader(b, 8+len(why), frameGoAway, 0, 0)
-	b = binary.BigEndian.AppendUint32(b, last)
+func appendGoAway(b []byte, lastStreamID uint32, code errorCode, debugData string) []byte {
+	b = appendFrameHeader(b, 8+len(debugData), frameGoAway, 0, 0)
+	b = binary.BigEndian.AppendUint32(b, lastStreamID)
 	b = binary.BigEndian.AppendUint32(b, uint32(code))
-	return append(b, why...)
+	return append(b, debugData...)
 }
 
 func appendSetting(b []byte, key uint16, value uint32) []byte {

@@ -121,8 +121,8 @@ func (l *ledger) settle(client *end, cl *Client, ends [2]*end) {
 	if have := cl.recvWindow + cl.consumed; !wasClosed && have != int64(client.g.o.ConnWindow) {
 		l.t.Fatalf("of the connection's window %d are left", have)
 	}
-	if len(l.calls) != 0 || cl.requestBytes != 0 || cl.responseBytes != 0 || cl.calls != 0 || len(cl.streams) != 0 {
-		l.t.Fatalf("left over: %d calls, %d held, %d buffered, %d live, %d streams", len(l.calls), cl.requestBytes, cl.responseBytes, cl.calls, len(cl.streams))
+	if len(l.calls) != 0 || cl.requestBytes != 0 || cl.responseBytes != 0 || cl.activeCalls != 0 || len(cl.streams) != 0 {
+		l.t.Fatalf("left over: %d calls, %d held, %d buffered, %d live, %d streams", len(l.calls), cl.requestBytes, cl.responseBytes, cl.activeCalls, len(cl.streams))
 	}
 	for i, p := range l.provider {
 		if len(p.streams) != 0 || p.waitHead != len(p.waiting) {

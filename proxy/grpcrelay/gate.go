@@ -11,9 +11,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/forwarded"
 )
 
-// Gate decides about the calls of one client connection before the handler gets them.
+// Gate makes the access decision for each call of one client connection, before the [Handler] gets the call.
 type Gate interface {
-	// Admit is called for each call, as an event of the group. It must not call the group.
+	// Admit is called for each call, in the event loop that drives the [Group]. It must not call the group.
 	Admit(h *Header) Admission
 	// HeaderTooLarge is called instead of Admit, under the same rules, for a call that was refused for the size of its header.
 	// authority and path are empty if they are not known.
@@ -25,10 +25,10 @@ type Admission struct {
 	// Code, unless it is OK, refuses the call with that status and Text.
 	Code codes.Code
 	Text string
-	// ForwardedFor is what the provider gets as x-forwarded-for if a trusted load balancer has sent the call. If it is "", the
-	// provider gets none of the fields in which proxies describe clients.
+	// ForwardedFor is the provider's x-forwarded-for if a trusted load balancer has sent the call. If it is "", the provider gets no
+	// proxy fields (x-forwarded-*, x-real-*, forwarded) at all.
 	ForwardedFor string
-	// Edits change the metadata after that, and Path, unless it is "", replaces the path.
+	// Edits change the metadata, after ForwardedFor was applied. Path, unless it is "", replaces the path.
 	Edits forwarded.Edits
 	Path  string
 	// Destination is for the handler, if the call is for another upstream; see [Call.Destination]. Such a call is not buffered.
@@ -39,16 +39,16 @@ type Admission struct {
 	Release func()
 }
 
-// SetGate sets the gate for all later calls. Without one, calls pass as they come.
+// SetGate sets the gate for all later calls. Without a gate, all calls are admitted unchanged.
 func (cl *Client) SetGate(g Gate) { cl.gate = g }
 
-// Destination returns that of the call's [Admission], or nil.
+// Destination returns Admission.Destination, or nil.
 func (c *Call) Destination() any { return c.destination }
 
-// Source returns that of the call's [Admission]. It is zero without a gate.
+// Source returns Admission.Source. It is zero without a gate.
 func (c *Call) Source() netip.Addr { return c.source }
 
-// admit asks the gate. It returns false if the call has ended.
+// admit asks the gate, and applies its changes to the header. It returns false if the gate has refused the call.
 func (c *Call) admit() bool {
 	if c.client.gate == nil {
 		return true
@@ -56,11 +56,11 @@ func (c *Call) admit() bool {
 	a := c.client.gate.Admit(c.header)
 	c.destination, c.source, c.release = a.Destination, a.Source, a.Release
 	if a.Code != codes.OK {
-		c.end(status{a.Code, a.Text}, nil)
+		c.respondWithStatus(status{a.Code, a.Text}, nil)
 		return false
 	}
-	if c.header.forwarded || a.ForwardedFor != "" {
-		c.header = c.header.forwardedFor(a.ForwardedFor)
+	if c.header.hasProxyFields || a.ForwardedFor != "" {
+		c.header = c.header.withForwardedFor(a.ForwardedFor)
 	}
 	if len(a.Edits) > 0 || a.Path != "" {
 		c.header = c.header.edited(a.Edits, a.Path)
@@ -68,15 +68,14 @@ func (c *Call) admit() bool {
 	return true
 }
 
-// reportTooLarge tells the gate of a header that is too large.
 func (cl *Client) reportTooLarge(authority, path string) {
 	if cl.gate != nil {
 		cl.gate.HeaderTooLarge(authority, path)
 	}
 }
 
-// Repeats reports whether the header is small, and later calls with the same fields will probably have the same *Header. A gate can then
-// remember its decision by the pointer.
+// Repeats reports whether a gate can use h as the key for caching its decision: the header is small, and later calls with the same fields
+// will probably have the same *Header.
 func (h *Header) Repeats() bool {
 	const small = 1 << 10
 	return h.shared && h.size <= small
@@ -85,7 +84,7 @@ func (h *Header) Repeats() bool {
 // Authority returns the host of a request, with its port.
 func (h *Header) Authority() string { return h.authority }
 
-// Forwarded returns the fields of a request that name its client.
+// Forwarded returns the request's x-forwarded-for and forwarded fields.
 func (h *Header) Forwarded() (f forwarded.Fields) {
 	for _, field := range h.fields {
 		f.Add(field.Name, field.Value)
@@ -93,8 +92,8 @@ func (h *Header) Forwarded() (f forwarded.Fields) {
 	return f
 }
 
-// forwardedFor returns a copy with the fields that the provider may get; see Admission.ForwardedFor.
-func (h *Header) forwardedFor(chain string) *Header {
+// withForwardedFor returns a copy of h with the proxy fields that Admission.ForwardedFor describes. chain begins with the client's address.
+func (h *Header) withForwardedFor(chain string) *Header {
 	out := *h
 	out.shared = false
 	out.fields = slices.DeleteFunc(slices.Clone(h.fields), func(f hpack.HeaderField) bool {
@@ -112,7 +111,7 @@ func (h *Header) forwardedFor(chain string) *Header {
 	return &out
 }
 
-// With returns a header that has these fields, which is h itself if it has them already. The names must be lower case.
+// With returns a copy of h with these fields set, or h itself if it has them already. The names must be lower case.
 func (h *Header) With(fields forwarded.Edits) *Header {
 	for _, f := range fields {
 		if h.Value(f.Name) != f.Value {

@@ -2,28 +2,29 @@ package grpcrelay
 
 import "time"
 
-// Group forwards calls between the connections of clients and those to providers. It must not be used concurrently.
+// Group forwards calls from client connections to provider (gRPC server) connections. One event loop drives it, and it must not be used
+// concurrently. A turn is one iteration of that loop, and ends with [Group.Flush].
 type Group struct {
 	o         Options
 	start     time.Time
-	time      int64 // of this turn, in nanoseconds since start; 0: not read yet
+	turnTime  int64 // The cache of now; 0 until this turn has read the clock.
 	lastSweep int64
 	stats     Stats
 	meters    meters
 	wheel     wheel
-	dirty     []*conn
-	known     intern
+	dirty     []*conn // Connections with output for the next Flush.
+	interned  internedHeaders
 	clients   map[*Client]struct{}
-	draining  map[*Client]struct{} // those that wait for a pause before they close
-	handovers map[*Client]struct{} // those that prepare their handover to the next process
+	draining  map[*Client]struct{} // Clients that wait for a pause between calls, to be closed.
+	handovers map[*Client]struct{} // Clients that prepare their handover to the next process.
 	aged      agedClients
 	providers map[*Provider]struct{}
 
-	buffers      [][]byte
-	calls        []*Call // for reuse
-	forwards     []*forward
-	deadCalls    []*Call // for reuse after the next flush
-	deadForwards []*forward
+	spareBuffers  [][]byte
+	spareCalls    []*Call
+	spareForwards []*forward
+	endedCalls    []*Call // They become spares in the next Flush, like endedForwards.
+	endedForwards []*forward
 }
 
 // Stats counts events that the handler does not see.
@@ -33,7 +34,7 @@ type Stats struct {
 	Faults    uint64 // client connections closed for an error or for abuse
 }
 
-// Stats returns the counts since the group was made.
+// Stats returns the counts since NewGroup.
 func (g *Group) Stats() Stats { return g.stats }
 
 // NewGroup makes an empty group. It starts nothing.
@@ -41,24 +42,24 @@ func NewGroup(o Options) *Group {
 	o = o.withDefaults()
 	return &Group{
 		o: o, start: time.Now(), meters: newMeters(o.Budget),
-		known: make(intern), clients: make(map[*Client]struct{}), draining: make(map[*Client]struct{}), providers: make(map[*Provider]struct{}),
+		interned: make(internedHeaders), clients: make(map[*Client]struct{}), draining: make(map[*Client]struct{}), providers: make(map[*Provider]struct{}),
 		handovers: make(map[*Client]struct{}), aged: agedClients{since: make(map[*Client]int64)},
 	}
 }
 
 // LimitMessages replaces Options.MaxRequest and MaxResponse for new messages. It makes sure that a client connection can
-// buffer at least two of them.
+// buffer at least two such messages.
 func (g *Group) LimitMessages(size int) {
 	g.o.MaxRequest, g.o.MaxResponse = size, size
 	g.o.MaxRequestBytes, g.o.MaxResponseBytes = max(g.o.MaxRequestBytes, 2*size), max(g.o.MaxResponseBytes, 2*size)
 }
 
-// now returns the time of this turn. It is read once a turn, and only if it is needed.
+// now returns the time of this turn, in nanoseconds since g.start. The clock is read at most once a turn.
 func (g *Group) now() int64 {
-	if g.time == 0 {
-		g.time = int64(time.Since(g.start))
+	if g.turnTime == 0 {
+		g.turnTime = int64(time.Since(g.start))
 	}
-	return g.time
+	return g.turnTime
 }
 
 // Flush ends a turn of the event loop. The loop must call it after any other methods of the group and its connections.
@@ -69,20 +70,20 @@ func (g *Group) Flush() {
 		if flushed == len(g.dirty) {
 			break
 		}
-		for ; flushed < len(g.dirty); flushed++ { // may end calls, which is work for the handler and for other connections
+		for ; flushed < len(g.dirty); flushed++ { // A flush may end calls, which gives the handler work and makes g.dirty grow.
 			g.dirty[flushed].flush()
 		}
 	}
 	clear(g.dirty)
 	g.dirty = g.dirty[:0]
 	g.recycle()
-	g.time = 0
+	g.turnTime = 0
 }
 
-// Tick handles deadlines and liveness. While the group is Busy, call it more often than Options.Margin, or the status of
+// Tick handles deadlines, drains and pings. While the group is Busy, call it more often than Options.Margin, or the status of
 // buffered calls may arrive too late. Otherwise once a second is enough.
 func (g *Group) Tick(now time.Time) {
-	g.time = max(g.time, int64(now.Sub(g.start)))
+	g.turnTime = max(g.turnTime, int64(now.Sub(g.start)))
 	g.wheel.advance(g.now())
 	g.meters.settle()
 	for c := range g.draining {
@@ -92,8 +93,8 @@ func (g *Group) Tick(now time.Time) {
 		c.handoverStep()
 	}
 	g.aged.retireOne(g.now())
-	const each = int64(time.Second)
-	if g.now()-g.lastSweep < each {
+	const sweepInterval = int64(time.Second)
+	if g.now()-g.lastSweep < sweepInterval {
 		return
 	}
 	g.lastSweep = g.now()
@@ -108,17 +109,17 @@ func (g *Group) Tick(now time.Time) {
 	}
 }
 
-// Busy reports whether anything depends on precise ticks.
+// Busy reports whether [Group.Tick] must be called often: calls are in progress, or a connection waits for an idle moment.
 func (g *Group) Busy() bool {
 	awaitsIdleClient := len(g.draining) > 0 || len(g.handovers) > 0 || len(g.aged.since) > 0
 	return awaitsIdleClient || g.Calls() > 0
 }
 
-// Calls returns the number of calls in progress, including those of Provider.Call.
+// Calls returns the number of calls in progress, including each [OwnCall].
 func (g *Group) Calls() int {
 	n := 0
 	for c := range g.clients {
-		n += c.calls
+		n += c.activeCalls
 	}
 	for p := range g.providers {
 		n += p.ownCalls
@@ -126,27 +127,28 @@ func (g *Group) Calls() int {
 	return n
 }
 
+// Limits of what is kept for reuse.
 const (
-	buffersKept    = 64
-	bufferSize     = 4 << 10
-	bufferKeptSize = 512 << 10
-	objectsKept    = 4096
-	bodyKeptSize   = 4 << 10
+	maxSpareBuffers    = 64
+	bufferSize         = 4 << 10
+	maxSpareBufferSize = 512 << 10
+	maxSpareObjects    = 4096 // for calls, and again for forwards
+	maxSpareBodySize   = 4 << 10
 )
 
-// buffer returns an empty buffer. An idle connection has none.
-func (g *Group) buffer() []byte {
-	if n := len(g.buffers); n > 0 {
-		b := g.buffers[n-1]
-		g.buffers = g.buffers[:n-1]
+// takeBuffer returns an empty buffer. Connections borrow their buffers, so that an idle connection holds none.
+func (g *Group) takeBuffer() []byte {
+	if n := len(g.spareBuffers); n > 0 {
+		b := g.spareBuffers[n-1]
+		g.spareBuffers = g.spareBuffers[:n-1]
 		return b
 	}
 	return make([]byte, 0, bufferSize)
 }
 
-func (g *Group) release(b []byte) {
-	if cap(b) > 0 && cap(b) <= g.keptBufferSize() && len(g.buffers) < buffersKept {
-		g.buffers = append(g.buffers, b[:0])
+func (g *Group) releaseBuffer(b []byte) {
+	if cap(b) > 0 && cap(b) <= g.spareBufferSizeLimit() && len(g.spareBuffers) < maxSpareBuffers {
+		g.spareBuffers = append(g.spareBuffers, b[:0])
 	}
 }
 
@@ -161,30 +163,29 @@ func reuse[T any](spares *[]*T) *T {
 	return spare
 }
 
-// recycle makes calls and forwards available for reuse. It waits for the end of the turn because callers may still use
-// them.
+// recycle makes ended calls and forwards available for reuse. Until the end of the turn, callers may still use them.
 func (g *Group) recycle() {
-	for i, c := range g.deadCalls {
+	for i, c := range g.endedCalls {
 		c.meter().Add(-c.charged)
-		*c = Call{body: keep(c.body), response: keep(c.response)}
-		if len(g.calls) < objectsKept {
-			g.calls = append(g.calls, c)
+		*c = Call{body: reusableBody(c.body), response: reusableBody(c.response)}
+		if len(g.spareCalls) < maxSpareObjects {
+			g.spareCalls = append(g.spareCalls, c)
 		}
-		g.deadCalls[i] = nil
+		g.endedCalls[i] = nil
 	}
-	g.deadCalls = g.deadCalls[:0]
-	for i, f := range g.deadForwards {
-		*f = forward{response: keep(f.response)}
-		if len(g.forwards) < objectsKept {
-			g.forwards = append(g.forwards, f)
+	g.endedCalls = g.endedCalls[:0]
+	for i, f := range g.endedForwards {
+		*f = forward{response: reusableBody(f.response)}
+		if len(g.spareForwards) < maxSpareObjects {
+			g.spareForwards = append(g.spareForwards, f)
 		}
-		g.deadForwards[i] = nil
+		g.endedForwards[i] = nil
 	}
-	g.deadForwards = g.deadForwards[:0]
+	g.endedForwards = g.endedForwards[:0]
 }
 
-func keep(b []byte) []byte {
-	if cap(b) > bodyKeptSize {
+func reusableBody(b []byte) []byte {
+	if cap(b) > maxSpareBodySize {
 		return nil
 	}
 	return b[:0]

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// A client's connection is handed over to the next process at a moment without open calls. A busy connection has no such moment, so
-// the frames of new calls are held back, undecoded, while the open calls finish. The other process handles them first.
+// In an upgrade, a client's connection is handed over to the next process at a moment without open calls. A busy connection has no such
+// moment, so the frames of new calls are held back, undecoded, while the open calls finish. The next process handles these frames first.
 
 // SavedClient is the HTTP/2 state of a connection without open calls. Fields are only ever added, because the other process
 // may be another version.
@@ -56,10 +56,10 @@ const (
 const (
 	// maxHold bounds how long new calls wait for an open call with a deadline.
 	maxHold = 2500 * time.Millisecond
-	// streamAfter is the age at which a call without a near deadline is taken for a stream that may never end.
+	// streamAfter is the age at which a call counts as a stream that may never end, unless its timeout is at most maxAwaitedTimeout.
 	streamAfter = time.Second
-	// nearDeadline is the longest timeout of a call whose end is worth waiting for.
-	nearDeadline = time.Minute
+	// maxAwaitedTimeout is the longest timeout of a call whose end is worth waiting for.
+	maxAwaitedTimeout = time.Minute
 	// maxHeldBytes bounds the frames that are held back for one connection.
 	maxHeldBytes = 4 << 20
 )
@@ -67,10 +67,10 @@ const (
 // heldFrames are the frames of new calls that wait for a handover.
 type heldFrames struct {
 	frames []byte
-	since  int64 // when the first one came
+	since  int64 // when the first frame arrived
 }
 
-// PrepareHandover holds back new calls, so that the open ones finish and [Client.HandoverState] becomes HandoverReady. It lasts until
+// PrepareHandover holds back new calls, so that open calls finish and [Client.HandoverState] becomes HandoverReady. It lasts until
 // CancelHandover or HandedOver. While an open call is slow, new calls are served as usual, because they would miss their deadlines.
 func (cl *Client) PrepareHandover() {
 	if !cl.closed {
@@ -93,18 +93,18 @@ func (cl *Client) CancelHandover() {
 
 // HandedOver forgets a connection that another process serves from now on. Nothing is sent.
 func (cl *Client) HandedOver() {
-	cl.drain = drainClosing // the client has not closed it
+	cl.drain = drainClosing // So that ClosedByPeer is false.
 	cl.Ended(errHandedOver)
 }
 
 var errHandedOver = errors.New("grpcrelay: the connection was handed over to another process")
 
-// HandoverState is called after [Group.Flush].
+// HandoverState reports whether the connection can be handed over. Call it after [Group.Flush], because unsent output prevents that.
 func (cl *Client) HandoverState() HandoverState {
 	switch {
 	case cl.closed || cl.drain != notDraining:
 		return HandoverClosing
-	case len(cl.streams) == 0 && cl.blockID == 0 && len(cl.out) == 0:
+	case len(cl.streams) == 0 && cl.blockStreamID == 0 && len(cl.out) == 0:
 		return HandoverReady
 	case cl.streaming:
 		return HandoverStreaming
@@ -118,8 +118,8 @@ func (cl *Client) handoverStep() {
 	cl.streaming = false
 	for _, c := range cl.streams {
 		age := time.Duration(cl.group.now() - c.startedAt)
-		if timeout := time.Duration(c.deadline - c.startedAt); c.deadline != 0 && timeout <= nearDeadline {
-			// A new call that waits for this one, and then takes as long itself, must still meet the same deadline.
+		if timeout := time.Duration(c.deadline - c.startedAt); c.deadline != 0 && timeout <= maxAwaitedTimeout {
+			// A new call may wait for this call, and then take as long itself. So each may take just under half of the timeout.
 			slow = slow || age > min(timeout*9/20, maxHold)
 		} else if age > streamAfter {
 			slow, cl.streaming = true, true
@@ -132,13 +132,13 @@ func (cl *Client) handoverStep() {
 	}
 }
 
-// hold keeps a frame of a new call, and reports whether it did. Open calls still get their frames.
+// hold holds back f if it belongs to a new call, and reports whether it did. Open calls still get their frames.
 func (cl *Client) hold(f frame) bool {
 	switch {
-	case cl.blockID != 0: // a header block that began before must be completed
+	case cl.blockStreamID != 0: // a header block that began before must be completed
 		return false
-	case f.id <= cl.lastID:
-		if f.kind == frameHeaders { // header blocks must be decoded in order
+	case f.id <= cl.highestStreamID:
+		if f.kind == frameHeaders { // HPACK blocks must be decoded in order, so the held blocks go first.
 			cl.stopHolding()
 		}
 		return false
@@ -155,7 +155,7 @@ func (cl *Client) hold(f frame) bool {
 // stopHolding handles the frames that were held back.
 func (cl *Client) stopHolding() {
 	b := cl.held.frames
-	cl.late = cl.heldFor()
+	cl.heldDelay = cl.heldFor()
 	cl.intercept, cl.held = nil, heldFrames{}
 	for len(b) > 0 && !cl.closed {
 		n := frameHeaderSize + frameLength(b)
@@ -164,7 +164,7 @@ func (cl *Client) stopHolding() {
 		}
 		b = b[n:]
 	}
-	cl.late = 0
+	cl.heldDelay = 0
 }
 
 func (cl *Client) heldFor() time.Duration {
@@ -177,14 +177,14 @@ func (cl *Client) heldFor() time.Duration {
 // Save returns the state of a connection that is HandoverReady. The connection must not receive anything until CancelHandover or HandedOver.
 func (cl *Client) Save() SavedClient {
 	s := SavedClient{
-		Preface: cl.prefaceReceived, GotSettings: cl.gotSettings, LastStreamID: cl.lastID,
+		Preface: cl.prefaceReceived, GotSettings: cl.gotSettings, LastStreamID: cl.highestStreamID,
 		SendWindow: cl.sendWindow, SendStreamWindow: cl.initialWindow,
 		RecvWindow: cl.recvWindow, RecvStreamWindow: cl.group.o.StreamWindow, Consumed: cl.consumed,
-		DecoderTable: cl.dec.table(), EncoderSize: cl.enc.max, EncoderResize: cl.enc.resize, EncoderLowest: cl.enc.lowest,
+		DecoderTable: cl.dec.table(), EncoderSize: cl.enc.maxSize, EncoderResize: cl.enc.resize, EncoderLowest: cl.enc.lowestMaxSize,
 		Input: slices.Concat(cl.held.frames, cl.partial), HeldFor: cl.heldFor(),
 	}
-	for i := max(cl.recentAt-len(cl.recent), 0); i < cl.recentAt; i++ {
-		r := cl.recent[i%len(cl.recent)]
+	for i := max(cl.closedCount-len(cl.recentlyClosed), 0); i < cl.closedCount; i++ {
+		r := cl.recentlyClosed[i%len(cl.recentlyClosed)]
 		s.Closed = append(s.Closed, SavedStream{r.id, uint8(r.reason)})
 	}
 	return s
@@ -193,9 +193,9 @@ func (cl *Client) Save() SavedClient {
 // RestoreClient adds a connection that another process has saved. Set its gate, and then call [Client.Continue].
 func (g *Group) RestoreClient(w Writer, s SavedClient) *Client {
 	cl := g.newClient(w)
-	cl.prefaceReceived, cl.gotSettings, cl.lastID, cl.idleSince = s.Preface, s.GotSettings, s.LastStreamID, g.now()
+	cl.prefaceReceived, cl.gotSettings, cl.highestStreamID, cl.idleSince = s.Preface, s.GotSettings, s.LastStreamID, g.now()
 	cl.sendWindow, cl.initialWindow, cl.recvWindow, cl.consumed = s.SendWindow, s.SendStreamWindow, s.RecvWindow, s.Consumed
-	cl.enc.max, cl.enc.resize, cl.enc.lowest = s.EncoderSize, s.EncoderResize, s.EncoderLowest
+	cl.enc.maxSize, cl.enc.resize, cl.enc.lowestMaxSize = s.EncoderSize, s.EncoderResize, s.EncoderLowest
 	for _, r := range s.Closed {
 		cl.recordClosed(r.ID, closeReason(r.Reason))
 	}
@@ -211,11 +211,11 @@ func (g *Group) RestoreClient(w Writer, s SavedClient) *Client {
 	return cl
 }
 
-// Continue handles what the other process had received. The time that calls have waited there counts towards their deadlines.
+// Continue handles the input that the previous process has left. The time that calls have waited there counts towards their deadlines.
 func (cl *Client) Continue(s SavedClient) {
-	cl.late = s.HeldFor
+	cl.heldDelay = s.HeldFor
 	cl.Receive(s.Input)
-	cl.late = 0
+	cl.heldDelay = 0
 }
 
 // SavedHeader is the header of a request, for [NewHeader] in another process.
@@ -224,5 +224,5 @@ type SavedHeader struct {
 	Fields []hpack.HeaderField
 }
 
-// Save returns what an own call sends of the header.
+// Save returns the parts of the header that an [OwnCall] needs.
 func (h *Header) Save() SavedHeader { return SavedHeader{h.path, h.fields} }

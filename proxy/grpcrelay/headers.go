@@ -12,29 +12,30 @@ import (
 	"github.com/mqedge/mqedge/proxy/forwarded"
 )
 
-// Header is an immutable header block. All connections of a group share one Header for equal blocks that repeat.
+// Header is a decoded HTTP/2 header block: of a request, a response or trailers. Its fields never change. All connections of a group share
+// one Header for equal blocks that repeat.
 type Header struct {
 	method, path, authority string
 	fields                  []hpack.HeaderField // without pseudo-header and hop-by-hop fields
 	timeout                 time.Duration       // from grpc-timeout
 	hasTimeout              bool
 	status                  int // HTTP status
-	grpcStatus              int // -1: none
+	grpcStatus              int // -1 if absent
 	grpcMessage             string
-	contentLength           int64 // -1: none
-	grpc                    bool  // according to content-type
-	compressed              bool  // according to grpc-accept-encoding, the response may be compressed
+	contentLength           int64 // -1 if absent
+	isGRPC                  bool  // from content-type
+	acceptsCompression      bool  // from grpc-accept-encoding
 
-	size        int // of the fields, as in RFC 7541 section 4.1
-	pseudo      uint8
-	regular     bool   // a field that is not a pseudo-header came
-	forwarded   bool   // it has fields in which proxies describe clients
-	shared      bool   // the block repeats, so its encoding is worth caching
-	tooLarge    bool   // and truncated
-	malformed   string // why the request is malformed
-	unsupported string // why a well-formed request cannot be served
-	buffered    buffering
-	needsHeader bool // caches the result of Options.NeedsHeader, once buffered is known
+	size            int    // The size of all fields, as in RFC 7541 section 4.1.
+	pseudoBits      uint8  // The pseudo-header fields that are present: pseudoMethod and so on.
+	hasRegularField bool   // not a pseudo-header
+	hasProxyFields  bool   // such as x-forwarded-for
+	shared          bool   // the block repeats, so its encoding is worth caching
+	tooLarge        bool   // It exceeds Options.MaxHeaderList, and the excess fields were dropped.
+	malformed       string // why the block is malformed, or ""
+	unsupported     string // why a well-formed request cannot be served, or ""
+	buffered        buffering
+	needsHeader     bool // caches the result of Options.NeedsHeader, once buffered is known
 }
 
 // buffering caches the result of Options.Buffered.
@@ -58,9 +59,9 @@ const (
 )
 
 // NewHeader makes a header for [Provider.Call], which may be used for any number of calls. Names must be lower case, and
-// values of -bin fields base64.
+// the values of -bin fields must be in base64.
 func NewHeader(path string, fields ...hpack.HeaderField) *Header {
-	h := &Header{method: "POST", path: path, contentLength: -1, grpcStatus: -1, grpc: true, shared: true}
+	h := &Header{method: "POST", path: path, contentLength: -1, grpcStatus: -1, isGRPC: true, shared: true}
 	if !hasField(fields, "content-type") {
 		h.fields = append(h.fields, hpack.HeaderField{Name: "content-type", Value: grpcContent})
 	}
@@ -87,13 +88,13 @@ func hasField(fields []hpack.HeaderField, name string) bool {
 	return slices.ContainsFunc(fields, func(f hpack.HeaderField) bool { return f.Name == name })
 }
 
-// add adds a decoded field: RFC 9113, sections 8.2 and 8.3.
+// add validates and parses a decoded field: RFC 9113, sections 8.2 and 8.3.
 func (h *Header) add(f hpack.HeaderField) {
 	if strings.HasPrefix(f.Name, ":") {
 		h.addPseudo(f)
 		return
 	}
-	h.regular = true
+	h.hasRegularField = true
 	f.Value = strings.Trim(f.Value, " \t") // RFC 9113 forbids this space, but gRPC libraries send it, for example in grpc-message
 	if !validName(f.Name) || !validValue(f.Value) {
 		h.malformed = "a header field has invalid characters"
@@ -129,9 +130,9 @@ func (h *Header) add(f hpack.HeaderField) {
 		h.timeout, h.hasTimeout = d, true
 		return // the encoder sends the time that is left
 	case "content-type":
-		h.grpc = isGRPC(f.Value)
+		h.isGRPC = isGRPC(f.Value)
 	case "grpc-accept-encoding":
-		h.compressed = f.Value != "" && f.Value != "identity"
+		h.acceptsCompression = f.Value != "" && f.Value != "identity"
 	case "grpc-status":
 		n, err := strconv.ParseUint(f.Value, 10, 16)
 		if err != nil || n > lastCode {
@@ -142,7 +143,7 @@ func (h *Header) add(f hpack.HeaderField) {
 	case "grpc-message":
 		h.grpcMessage = f.Value
 	}
-	h.forwarded = h.forwarded || forwarded.Reserved(f.Name)
+	h.hasProxyFields = h.hasProxyFields || forwarded.Reserved(f.Name)
 	h.fields = append(h.fields, f)
 }
 
@@ -168,14 +169,14 @@ func (h *Header) addPseudo(f hpack.HeaderField) {
 		return
 	}
 	switch {
-	case h.pseudo&bit != 0:
+	case h.pseudoBits&bit != 0:
 		h.malformed = "a pseudo-header field is repeated"
-	case h.regular:
+	case h.hasRegularField:
 		h.malformed = "a pseudo-header field follows a regular one"
 	case !validValue(f.Value):
 		h.malformed = "a pseudo-header field has invalid characters"
 	}
-	h.pseudo |= bit
+	h.pseudoBits |= bit
 }
 
 // requestError returns why a request is malformed, or "".
@@ -185,9 +186,9 @@ func (h *Header) requestError() string {
 		return h.malformed
 	case h.tooLarge:
 		return "" // the missing fields may have been truncated
-	case h.pseudo&^pseudoRequest != 0:
+	case h.pseudoBits&^pseudoRequest != 0:
 		return "a request has a pseudo-header field that is valid only in responses"
-	case h.pseudo&pseudoNeeded != pseudoNeeded || h.path == "":
+	case h.pseudoBits&pseudoNeeded != pseudoNeeded || h.path == "":
 		return "a request lacks :method, :scheme or :path"
 	}
 	return ""
@@ -252,7 +253,7 @@ func parseTimeout(s string) (time.Duration, bool) {
 	return time.Duration(n) * unit, true
 }
 
-// appendTimeout encodes d as grpc-timeout in at most eight digits, rounded down to milliseconds from 1 ms on.
+// appendTimeout encodes d as grpc-timeout in at most eight digits, rounded down. It is at least 1 µs.
 func appendTimeout(b []byte, d time.Duration) []byte {
 	switch {
 	case d < time.Millisecond:

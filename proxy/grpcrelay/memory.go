@@ -7,29 +7,29 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// How a group keeps its calls within the budget. A call that does not fit gets a status. Holding back the window of a connection instead
-// would also hold up its calls that do fit.
+// Calls are charged to the process's memory [budget.Budget]. A call that does not fit gets RESOURCE_EXHAUSTED, because backpressure would
+// also hold up the calls that do fit. Memory for a purpose is "scarce" while that purpose has used up its share of the budget.
 
 const (
 	// callOverhead is the memory of a call without its buffers and its header: the call, a forward, and the handler's state.
 	callOverhead = 1 << 10
 	// smallResponse is the size up to which a response is never refused.
 	smallResponse = 1 << 10
-	// maxAhead is by how many times a buffer may exceed what was received, if the prefix announces as much.
-	maxAhead = 8
+	// maxOverallocation is how many times larger than its content a buffer may be. extend allocates ahead for a message of known length.
+	maxOverallocation = 8
 
-	// While backlogs are scarce, these replace Options.SendBuffer, and Options.MaxBacklog for clients.
+	// While memory for unsent output (budget.Backlog) is scarce, these replace Options.SendBuffer and, for clients, Options.MaxBacklog.
 	scarceSendBuffer = maxFrame
 	scarceMaxBacklog = 1 << 20
-	// scarceLateStreams is how many ended calls of a client may wait for the end of their request while calls are scarce. EMQX has a few.
+	// scarceLateStreams is how many ended calls of a client may be in awaitLateData while memory for calls is scarce. EMQX has a few.
 	scarceLateStreams = 1024
 )
 
-// meters are what a group has charged.
+// meters charge a group's memory to the budget.
 type meters struct {
 	calls     budget.Meter
-	essential budget.Meter // calls that Options.Essential selects, once the others do not fit
-	backlogs  budget.Meter // only for its Scarce: the event loop charges the backlogs of connections
+	essential budget.Meter // The reserve for hooks, for Options.Essential calls that do not fit otherwise.
+	backlogs  budget.Meter // Only its Scarce method is used. The event loop charges unsent output.
 }
 
 func newMeters(b *budget.Budget) meters {
@@ -49,8 +49,7 @@ func (c *Call) meter() *budget.Meter {
 	return &c.group.meters.calls
 }
 
-// size returns the memory that the call holds.
-func (c *Call) size() int {
+func (c *Call) memorySize() int {
 	n := callOverhead + cap(c.body) + cap(c.response)
 	if !c.header.shared {
 		n += c.header.size
@@ -63,15 +62,15 @@ func (c *Call) size() int {
 	return n
 }
 
-// recharge charges what the call holds now, whether it fits or not.
-func (c *Call) recharge() {
-	size := c.size()
+// updateCharge charges what the call holds now, whether it fits or not.
+func (c *Call) updateCharge() {
+	size := c.memorySize()
 	c.meter().Add(size - c.charged)
 	c.charged = size
 }
 
-// take charges n more bytes, and reports whether they fit.
-func (c *Call) take(n int) bool {
+// tryCharge charges n more bytes if they fit, and reports whether they do. An essential call falls back to the reserve for hooks.
+func (c *Call) tryCharge(n int) bool {
 	g := c.group
 	if c.meter().Take(n) {
 		c.charged += n
@@ -86,8 +85,9 @@ func (c *Call) take(n int) bool {
 	return false
 }
 
-// extend appends b to one of the call's buffers, unless the budget has no room for it. Up to a size of granted it always has.
-func (c *Call) extend(buffer *[]byte, b []byte, granted int) bool {
+// extend appends b to one of the call's buffers. It returns false if the buffer would have to grow beyond guaranteedSize, and the budget
+// has no capacity for that.
+func (c *Call) extend(buffer *[]byte, b []byte, guaranteedSize int) bool {
 	old := *buffer
 	need := len(old) + len(b)
 	if need <= cap(old) {
@@ -96,13 +96,13 @@ func (c *Call) extend(buffer *[]byte, b []byte, granted int) bool {
 	}
 	size := max(need, 2*cap(old))
 	if announced := announcedSize(old, b); c.buffered && announced >= need {
-		size = min(announced, maxAhead*need)
+		size = min(announced, maxOverallocation*need)
 	}
-	if size > granted && !c.take(size-cap(old)) {
+	if size > guaranteedSize && !c.tryCharge(size-cap(old)) {
 		return false
 	}
 	*buffer = append(append(make([]byte, 0, size), old...), b...)
-	c.recharge()
+	c.updateCharge()
 	return true
 }
 
@@ -117,7 +117,6 @@ func announcedSize(old, b []byte) int {
 	return prefixSize + int(min(binary.BigEndian.Uint32(b[1:]), 1<<30))
 }
 
-// refuseForBudget counts the refusal, and returns its status.
 func (c *Call) refuseForBudget() status {
 	c.meter().CountRefusal()
 	return status{codes.ResourceExhausted, "the proxy has no memory left for this call"}
@@ -132,23 +131,24 @@ func (f *forward) failForBudget() {
 // shrink replaces large buffers that hold little, so that a stream does not keep the memory of its busiest moment.
 func (c *Call) shrink() {
 	for _, b := range [...]*[]byte{&c.body, &c.response} {
-		if cap(*b) > max(bodyKeptSize, maxAhead*len(*b)) {
+		if cap(*b) > max(maxSpareBodySize, maxOverallocation*len(*b)) {
 			*b = append([]byte(nil), *b...)
 		}
 	}
-	c.recharge()
+	c.updateCharge()
 }
 
-// awaitLateData keeps only as much of an ended call as is needed to drop the rest of its request. RST_STREAM would make EMQX lose calls.
+// awaitLateData keeps the stream of an ended call open while the client still sends its request, because RST_STREAM would make EMQX lose
+// calls. That data is dropped, so the call's buffers and header are freed.
 func (c *Call) awaitLateData() {
 	cl := c.client
 	c.body, c.header = c.body[:0], responseHeader // the client's header may be large
 	c.shrink()
-	if c.meter().Scarce() && len(cl.streams)-cl.calls > scarceLateStreams {
+	if c.meter().Scarce() && len(cl.streams)-cl.activeCalls > scarceLateStreams {
 		cl.endUnfinishedRequest(c)
 		return
 	}
-	c.deadline = c.group.now() + int64(lateDataTime)
+	c.deadline = c.group.now() + int64(lateDataTimeout)
 	c.group.wheel.put(c, c.deadline)
 }
 
@@ -160,17 +160,16 @@ func (g *Group) sendBuffer() int {
 	return g.o.SendBuffer
 }
 
-// keptBufferSize returns the size of the largest buffer that is kept for reuse.
-func (g *Group) keptBufferSize() int {
+func (g *Group) spareBufferSizeLimit() int {
 	if g.meters.calls.Scarce() || g.meters.backlogs.Scarce() {
 		return scarceSendBuffer
 	}
-	return bufferKeptSize
+	return maxSpareBufferSize
 }
 
-// dropSpares frees what is kept for reuse. That is not charged, and after a flood it could keep memory short for ever. A busy group allocates
-// it again once a second, which costs next to nothing.
-func (g *Group) dropSpares() { g.buffers, g.calls, g.forwards = nil, nil, nil }
+// dropSpares frees the objects that are kept for reuse. They are not charged, so after a flood they could keep memory short for ever. It
+// runs once a second; allocating them again costs a busy group next to nothing.
+func (g *Group) dropSpares() { g.spareBuffers, g.spareCalls, g.spareForwards = nil, nil, nil }
 
 // sweepMemory runs about once a second.
 func (cl *Client) sweepMemory() {

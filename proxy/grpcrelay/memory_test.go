@@ -165,7 +165,7 @@ func TestAGroupKeepsNoBuffersAfterAFlood(t *testing.T) {
 	}
 	provider.send()
 	client.pass(time.Second)
-	if g := client.g; len(g.buffers)+len(g.calls)+len(g.forwards) != 0 {
-		t.Errorf("it keeps %d buffers, %d calls and %d forwards", len(g.buffers), len(g.calls), len(g.forwards))
+	if g := client.g; len(g.spareBuffers)+len(g.spareCalls)+len(g.spareForwards) != 0 {
+		t.Errorf("it keeps %d buffers, %d calls and %d forwards", len(g.spareBuffers), len(g.spareCalls), len(g.spareForwards))
 	}
 }

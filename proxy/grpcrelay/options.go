@@ -7,26 +7,25 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// Options of a group. Fields that are zero get the default given in their comment.
+// Options configure a [Group]. Fields that are zero get the default given in their comment.
 type Options struct {
-	// Handler decides where calls go.
 	Handler Handler
 
-	// Budget is charged for calls and their buffers. Those that do not fit are treated like those over MaxRequestBytes. Nil: no bounds.
+	// Budget is charged for the memory of calls. A call that does not fit is treated as if it exceeded MaxRequestBytes. Nil: no limit.
 	Budget *budget.Budget
-	// Essential tells which methods may use the budget's reserve for hooks when there is no other room. Nil: none.
+	// Essential tells which methods may use the budget's reserve for hooks when other memory is used up. Nil: none.
 	Essential func(path string) bool
-	// NeedsHeader tells which methods get a response header even if they fail. It is asked with the path that the client sent. Other
-	// methods get a trailers-only response, without which gRPC clients do not retry. Nil: none.
+	// NeedsHeader tells, by the path that the client sent, which methods get a response header even if they fail. Other methods fail with a
+	// trailers-only response, which gRPC clients need in order to retry. Nil: none.
 	NeedsHeader func(path string) bool
 
 	// Buffered tells for which methods the group buffers requests and responses. The handler gets such a call when its
 	// request is complete, and the client gets either a complete valid response or a status. The methods must be unary.
-	// Nil: none. The result is remembered for requests with the same header.
+	// Nil: none. The result is cached for requests with the same header.
 	Buffered func(path string) bool
-	// MaxRequest and MaxResponse bound the buffered messages, including their prefix. Default 4 MiB each. A larger
-	// response counts as a failure of the provider. The handler can still respond to a larger request, and to one over
-	// MaxCalls or MaxRequestBytes; see Call.Refused. Otherwise the client gets RESOURCE_EXHAUSTED.
+	// MaxRequest and MaxResponse bound the buffered messages, including their prefix. Default 4 MiB each. A larger response counts as a
+	// failure of the provider. The handler can still respond to a request that exceeds MaxRequest, MaxCalls or MaxRequestBytes; see
+	// Call.Refused. If it does not, the client gets RESOURCE_EXHAUSTED.
 	MaxRequest, MaxResponse int
 	// Margin is how long before the client's deadline a buffered call ends, so that the status arrives in time. It is at
 	// most a tenth of the deadline. Default 50 ms.
@@ -34,7 +33,7 @@ type Options struct {
 	// Timeout is for buffered calls without a deadline. Default 30 s.
 	Timeout time.Duration
 
-	// RetryBuffer is how many bytes of other requests are kept for another attempt. Default 64 KiB; negative: none.
+	// RetryBuffer is how many bytes of a streamed request are kept for a retry. Default 64 KiB; negative: none.
 	RetryBuffer int
 	// MaxCalls bounds the calls of a client connection. More get RESOURCE_EXHAUSTED. Default 16384.
 	MaxCalls int
@@ -46,8 +45,8 @@ type Options struct {
 	StreamWindow, ConnWindow int
 	// SendBuffer is how much DATA is queued beyond what the socket takes. Then streams wait. Default 256 KiB.
 	SendBuffer int
-	// MaxBacklog bounds what is queued for a peer that does not read. Then its connection is closed. A provider gets no
-	// more calls from a quarter of it on. Default 16 MiB.
+	// MaxBacklog bounds what is queued for a peer that does not read. Beyond it, the connection is closed. A provider
+	// gets no new calls once a quarter of it is reached. Default 16 MiB.
 	MaxBacklog int
 	// MaxHeaderList bounds a header list: RFC 9113, section 6.5.2. Default 16 KiB.
 	MaxHeaderList int
@@ -55,7 +54,7 @@ type Options struct {
 	StallTimeout time.Duration
 
 	// MaxResets bounds the streams that a client may reset in ten seconds. Default twice MaxCalls, so that it can cancel
-	// all its calls, and their repetitions.
+	// all its calls, and their retries.
 	MaxResets int
 	// PingAfter is how long a provider with calls in flight may be silent before it is pinged. PingTimeout is how long
 	// the acknowledgement may take before the connection gets no new calls. Default 10 s each.
@@ -63,59 +62,57 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	set(&o.Budget, budget.New())
-	set(&o.MaxRequest, 4<<20)
-	set(&o.MaxResponse, 4<<20)
-	set(&o.Margin, 50*time.Millisecond)
-	set(&o.Timeout, 30*time.Second)
-	set(&o.RetryBuffer, 64<<10)
-	set(&o.MaxCalls, 16384)
-	set(&o.MaxRequestBytes, 32<<20)
-	set(&o.MaxResponseBytes, 32<<20)
-	set(&o.StreamWindow, 1<<20)
-	set(&o.ConnWindow, 16<<20)
-	set(&o.SendBuffer, 256<<10)
-	set(&o.MaxBacklog, 16<<20)
-	set(&o.MaxHeaderList, 16<<10)
-	set(&o.StallTimeout, 60*time.Second)
-	set(&o.MaxResets, 2*o.MaxCalls)
-	set(&o.PingAfter, 10*time.Second)
-	set(&o.PingTimeout, 10*time.Second)
+	setDefault(&o.Budget, budget.New())
+	setDefault(&o.MaxRequest, 4<<20)
+	setDefault(&o.MaxResponse, 4<<20)
+	setDefault(&o.Margin, 50*time.Millisecond)
+	setDefault(&o.Timeout, 30*time.Second)
+	setDefault(&o.RetryBuffer, 64<<10)
+	setDefault(&o.MaxCalls, 16384)
+	setDefault(&o.MaxRequestBytes, 32<<20)
+	setDefault(&o.MaxResponseBytes, 32<<20)
+	setDefault(&o.StreamWindow, 1<<20)
+	setDefault(&o.ConnWindow, 16<<20)
+	setDefault(&o.SendBuffer, 256<<10)
+	setDefault(&o.MaxBacklog, 16<<20)
+	setDefault(&o.MaxHeaderList, 16<<10)
+	setDefault(&o.StallTimeout, 60*time.Second)
+	setDefault(&o.MaxResets, 2*o.MaxCalls)
+	setDefault(&o.PingAfter, 10*time.Second)
+	setDefault(&o.PingTimeout, 10*time.Second)
 	o.StreamWindow = max(o.StreamWindow, initialWindow)
 	o.ConnWindow = max(o.ConnWindow, initialWindow)
 	return o
 }
 
-func set[T comparable](p *T, value T) {
+func setDefault[T comparable](p *T, value T) {
 	var zero T
 	if *p == zero {
 		*p = value
 	}
 }
 
-// Handler decides where calls go. The group calls it from Receive, Ended, Tick, Flush and the methods of calls, so it
-// may be called while it calls the group. It may call anything of the group except Flush and Tick.
+// Handler decides where calls go. The group calls it from Receive, Ended, Tick, Flush and the methods of [Call], so it must be reentrant.
+// It may call any method of the group except Flush and Tick.
 type Handler interface {
 	// Call is called for each new call. The handler must call Forward, Reply or Fail for it, now or later. Otherwise the
 	// call ends at its deadline.
 	Call(c *Call)
-	// Forwarded is called once for the end of each forward. If the client has no response yet, the handler may call
-	// Forward again, Reply, Fail or Hold. If it calls none of them, the client gets a response with status OK, and a
-	// failure if no other forward is in flight.
+	// Forwarded is called once at the end of each attempt that Call.Forward has started. If the client has no response yet, the handler may
+	// call Forward again, Reply, Fail or Hold. Otherwise the client gets the outcome, but a failure only if no attempt is in flight.
 	Forwarded(c *Call, o Outcome)
 	// TimerExpired is called at the time given to Call.SetTimer.
 	TimerExpired(c *Call)
 	// DeadlineExceeded is called when a call reaches its deadline without a response. Its forwards have ended. The
 	// handler may call Reply or Fail. Otherwise the client gets DEADLINE_EXCEEDED.
 	DeadlineExceeded(c *Call)
-	// Ended is called once at the end of every call that Call got. c must not be used afterwards.
+	// Ended is called once at the end of every call that was passed to Call. c must not be used afterwards.
 	Ended(c *Call, e End)
-	// EndTurn is called at the end of each turn of the event loop, before the connections are flushed. Work that events
-	// share belongs here.
+	// EndTurn is called at the end of each iteration of the event loop, before the connections are flushed. Use it for batched work.
 	EndTurn()
 }
 
-// Outcome is the end of a forward.
+// Outcome is the result of a forward, which is one attempt to have a provider answer a call.
 type Outcome struct {
 	Provider *Provider
 	Data     any // from ForwardOptions
@@ -146,7 +143,7 @@ type Outcome struct {
 	Took       time.Duration
 }
 
-// End is the end of a call.
+// End says how a call has ended.
 type End struct {
 	Code      codes.Code // sent to the client
 	Cancelled bool       // by the client, or because its connection was lost

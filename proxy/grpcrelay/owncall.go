@@ -7,22 +7,22 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// OwnCall is a unary call that the relay itself makes.
+// OwnCall is a unary call that mqedge itself makes to a provider, without a client that waits for the response.
 type OwnCall struct {
-	Header  *Header // from NewHeader, or of a client's call
-	Path    string  // replaces that of Header
-	Message []byte  // is copied
-	Timeout time.Duration
+	Header  *Header       // From NewHeader or Call.Header.
+	Path    string        // Replaces the path in Header, unless it is "".
+	Message []byte        // Provider.Call copies it.
+	Timeout time.Duration // 0 means none.
 	// Done, if not nil, is called once, unless Provider.Call returned an error.
 	Done func(Response)
 }
 
-// Response to an OwnCall. Message is set if Code is OK, and valid until Done returns.
+// Response is the result of an OwnCall. Message is set if Code is OK, and valid until Done returns.
 type Response struct {
 	Code    codes.Code
 	Text    string
 	Message []byte
-	// Unprocessed: see Outcome.
+	// Unprocessed means that the provider has certainly not processed the call.
 	Unprocessed bool
 	Took        time.Duration
 }
@@ -33,13 +33,13 @@ func (p *Provider) Call(o OwnCall) error {
 	if p.FreeStreams() == 0 {
 		return ErrNotReady
 	}
-	c := reuse(&g.calls)
+	c := reuse(&g.spareCalls)
 	c.group, c.header, c.startedAt, c.done = g, o.Header, g.now(), o.Done
-	c.buffered, c.replayable, c.announced, c.requestEnded, c.missingBytes = true, true, true, true, -1
+	c.buffered, c.replayable, c.dispatched, c.requestEnded, c.missingBytes = true, true, true, true, -1
 	var prefix [prefixSize]byte
 	binary.BigEndian.PutUint32(prefix[1:], uint32(len(o.Message)))
 	c.body = append(append(c.body[:0], prefix[:]...), o.Message...)
-	c.recharge() // the caller has decided that the message is worth its memory
+	c.updateCharge() // Even beyond the budget: the caller has already decided to keep the message.
 	if o.Timeout > 0 {
 		c.deadline = g.now() + int64(o.Timeout)
 	}
@@ -47,16 +47,15 @@ func (p *Provider) Call(o OwnCall) error {
 	return c.Forward(p, ForwardOptions{Path: o.Path})
 }
 
-// endOwn ends a call made by Provider.Call.
-func (c *Call) endOwn(a Response) {
+func (c *Call) finishOwnCall(response Response) {
 	if c.ended {
 		return
 	}
 	c.ended, c.answered = true, true
 	c.group.wheel.remove(c)
-	a.Took = c.Took()
+	response.Took = c.Took()
 	if c.done != nil {
-		c.done(a)
+		c.done(response)
 	}
-	c.group.deadCalls = append(c.group.deadCalls, c)
+	c.group.endedCalls = append(c.group.endedCalls, c)
 }

@@ -8,29 +8,30 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// Provider is a connection to a provider, with us as the HTTP/2 client. The event loop calls Receive, Resume and Ended.
+// Provider is a connection to a gRPC server, with mqedge as the HTTP/2 client. Each of its streams is a [forward] of a call. The event loop
+// calls Receive, Resume and Ended. Times are in nanoseconds, like Group.now.
 type Provider struct {
 	conn
 	o          ProviderOptions
 	streams    map[uint32]*forward
-	ownCalls   int // of Provider.Call
+	ownCalls   int // How many streams belong to an OwnCall.
 	nextID     uint32
 	maxStreams uint32
-	opened     int64
+	openedAt   int64
 	draining   bool // takes no new calls, after GOAWAY or Drain
 	gotGoAway  bool
-	wasFull    bool // FreeStreams has returned 0
+	wasFull    bool // FreeStreams has returned 0, so Changed must report the next free stream.
 
 	lastReceived int64
 	pingAt       int64
-	pings        int  // since the last frame of a response
+	pings        int  // PINGs sent since the last frame of a response.
 	unresponsive bool // see Unresponsive
 }
 
 // ProviderOptions configure a connection to a provider.
 type ProviderOptions struct {
-	TLS       bool   // for the :scheme of requests
-	Authority string // the :authority of requests; "": that of the client's request
+	TLS       bool   // The connection uses TLS, so the :scheme of requests is https.
+	Authority string // Replaces the client's :authority, unless it is "".
 	// Rewrite, if not nil, returns the header and the path with which a call is sent, including each [OwnCall].
 	Rewrite func(h *Header, path string) (*Header, string)
 	// Changed is called when the connection becomes ready, stops taking calls or is closed, and when it has free streams
@@ -44,15 +45,15 @@ var ErrGoAway = errors.New("grpcrelay: the connection was closed with GOAWAY")
 // ErrUnresponsive describes a connection that is [Provider.Unresponsive].
 var ErrUnresponsive = errors.New("the endpoint did not acknowledge a PING")
 
-// maxPingWait is how long open calls wait for a provider that does not acknowledge a PING. A single-threaded server cannot while it
-// computes. With the silence before the PING, it has the 60 s of nginx's grpc_read_timeout.
+// maxPingWait is how long open calls wait for a provider that does not acknowledge a PING. It is long, because a single-threaded server
+// cannot do so while it computes. Together with the default PingAfter, it equals the 60 s of nginx's grpc_read_timeout.
 const maxPingWait = 50 * time.Second
 
 // Provider adds a dialled connection to the group.
 func (g *Group) Provider(w Writer, o ProviderOptions) *Provider {
 	p := &Provider{
 		o: o, streams: make(map[uint32]*forward), nextID: 1, maxStreams: maxStreamID,
-		opened: g.now(), lastReceived: g.now(),
+		openedAt: g.now(), lastReceived: g.now(),
 	}
 	p.conn.open(g, w, p)
 	g.providers[p] = struct{}{}
@@ -67,13 +68,13 @@ func (g *Group) Provider(w Writer, o ProviderOptions) *Provider {
 	return p
 }
 
-// Ready reports whether the connection takes calls, while it has FreeStreams.
+// Ready reports whether the connection is established and not closing. To take a call, it also needs FreeStreams.
 func (p *Provider) Ready() bool {
 	return p.gotSettings && !p.closed && !p.draining
 }
 
-// FreeStreams returns how many more calls the provider accepts on this connection: by its MAX_CONCURRENT_STREAMS, and
-// none while it does not read.
+// FreeStreams returns how many more calls the provider's MAX_CONCURRENT_STREAMS allows on this connection. It is 0 if the connection is not
+// Ready, or if the provider has left much output unread.
 func (p *Provider) FreeStreams() int {
 	if !p.Ready() {
 		return 0
@@ -138,8 +139,8 @@ func (p *Provider) add(f *forward) {
 	}
 }
 
-// forwardEnded is called when a stream may be free again.
-func (p *Provider) forwardEnded() {
+// capacityFreed is called when a stream has ended or the backlog has shrunk.
+func (p *Provider) capacityFreed() {
 	if p.wasFull && len(p.streams) < int(p.maxStreams) && p.backlog < p.group.o.MaxBacklog/4 && p.Ready() {
 		p.wasFull = false
 		p.changed()
@@ -147,10 +148,10 @@ func (p *Provider) forwardEnded() {
 	p.closeIfIdle()
 }
 
-// Resume is called by the event loop when the writer's backlog has shrunk.
+// Resume is called when the writer's backlog has shrunk.
 func (p *Provider) Resume() {
 	p.conn.Resume()
-	p.forwardEnded()
+	p.capacityFreed()
 }
 
 // Receive handles bytes from the provider. It does not keep b.
@@ -158,7 +159,7 @@ func (p *Provider) Receive(b []byte) {
 	if p.closed {
 		return
 	}
-	if !p.hasSent() && len(b) > 0 {
+	if !p.hasReceivedBytes() && len(b) > 0 {
 		if err := p.checkFirstByte(b[0]); err != nil {
 			p.fail(err)
 			return
@@ -166,7 +167,7 @@ func (p *Provider) Receive(b []byte) {
 	}
 	p.conn.Receive(b)
 	p.lastReceived = p.group.now()
-	p.pinged = false
+	p.awaitsPingAck = false // Any bytes show that the provider is alive.
 }
 
 func (p *Provider) handleFrame(f frame) error {
@@ -227,7 +228,7 @@ func (p *Provider) handleData(f frame) error {
 	}
 	// Return the connection's window at once, so that one client that does not read does not hold up the others.
 	// Options.MaxResponseBytes and the windows of streams bound the memory.
-	p.credit(size)
+	p.returnWindow(size)
 	s, err := p.stream(f)
 	if s == nil {
 		return err
@@ -247,7 +248,7 @@ func (p *Provider) handleReset(f frame) error {
 	}
 	code := errorCode(binary.BigEndian.Uint32(f.body))
 	st := fromReset(code)
-	if code == codeCancel && s.toldDeadline != 0 && p.group.now()+wheelTick >= s.toldDeadline {
+	if code == codeCancel && s.sentDeadline != 0 && p.group.now()+wheelTick >= s.sentDeadline {
 		st.code = codes.DeadlineExceeded
 	}
 	s.responseEnded, s.requestEnded = true, true // the stream is closed, so it cannot be reset
@@ -278,14 +279,14 @@ func (p *Provider) handleGoAway(f frame) error {
 	if f.id != 0 || len(f.body) < 8 {
 		return connError{codeProtocol, "GOAWAY is malformed"}
 	}
-	last := binary.BigEndian.Uint32(f.body) & maxStreamID
+	lastProcessed := binary.BigEndian.Uint32(f.body) & maxStreamID
 	first := !p.draining
 	p.draining, p.gotGoAway = true, true
 	if first {
 		p.changed()
 	}
 	for _, s := range inOrder(p.streams) {
-		if s.id > last {
+		if s.id > lastProcessed {
 			s.responseEnded, s.requestEnded = true, true
 			s.finish(Outcome{Code: codes.Unavailable, Text: "the endpoint is closing the connection (GOAWAY)", Unprocessed: true}, nil)
 		}
@@ -294,19 +295,19 @@ func (p *Provider) handleGoAway(f frame) error {
 	return nil
 }
 
-func (p *Provider) settings(key uint16, value uint32) error {
+func (p *Provider) applySetting(key uint16, value uint32) error {
 	switch key {
 	case settingMaxConcurrentStreams:
 		p.maxStreams = min(value, maxStreamID)
 	case settingInitialWindowSize:
-		more := int64(value) - p.initialWindow
+		delta := int64(value) - p.initialWindow
 		p.initialWindow = int64(value)
 		for _, s := range p.streams {
-			if s.sendWindow += more; s.sendWindow > maxWindow {
+			if s.sendWindow += delta; s.sendWindow > maxWindow {
 				return connError{codeFlowControl, "the window of a stream overflows"}
 			}
 		}
-		p.windowGrew = p.windowGrew || more > 0
+		p.windowGrew = p.windowGrew || delta > 0
 	}
 	return nil
 }
@@ -314,7 +315,7 @@ func (p *Provider) settings(key uint16, value uint32) error {
 // streamFailed resets a stream after a protocol error of the provider.
 func (p *Provider) streamFailed(e streamError) {
 	if f := p.streams[e.id]; f != nil {
-		f.fail(status{codes.Internal, "the endpoint violated HTTP/2: " + e.why}, e.code)
+		f.fail(status{codes.Internal, "the endpoint violated HTTP/2: " + e.text}, e.code)
 	}
 }
 
@@ -330,23 +331,25 @@ func (p *Provider) closeStreams() {
 	p.changed()
 }
 
-// sweep runs about once a second. It pings a silent provider that has calls. grpc-go's server closes connections that
-// get more than two pings without any progress, so the third waits.
+// sweep runs about once a second. It pings a provider that is silent although it has calls. grpc-go's server closes a connection after
+// more than two quick PINGs without a response in between, so further PINGs are rare.
 func (p *Provider) sweep() {
-	now, quiet := p.group.now(), int64(p.group.o.PingAfter)
+	now, pingAfter := p.group.now(), int64(p.group.o.PingAfter)
 	if p.closed {
 		return
 	}
-	const third = int64(5*time.Minute + 10*time.Second)
+	const rarePingInterval = int64(5*time.Minute + 10*time.Second)
+	silent := len(p.streams) > 0 && now-p.lastReceived > pingAfter
+	mayPing := p.pings < 2 || now-p.pingAt > rarePingInterval
 	switch {
-	case !p.gotSettings && now-p.opened > int64(settingsTimeout):
+	case !p.gotSettings && now-p.openedAt > int64(settingsTimeout):
 		p.fail(connError{codeSettingsTimeout, "the endpoint sent no SETTINGS"})
-	case p.pinged && now-p.pingAt > int64(maxPingWait):
+	case p.awaitsPingAck && now-p.pingAt > int64(maxPingWait):
 		p.fail(connError{codeNoError, ErrUnresponsive.Error()})
-	case p.pinged && now-p.pingAt > int64(p.group.o.PingTimeout):
+	case p.awaitsPingAck && now-p.pingAt > int64(p.group.o.PingTimeout):
 		p.unresponsive = true
 		p.Drain()
-	case p.gotSettings && !p.pinged && len(p.streams) > 0 && now-p.lastReceived > quiet && (p.pings < 2 || now-p.pingAt > third):
+	case p.gotSettings && !p.awaitsPingAck && silent && mayPing:
 		p.pings++
 		p.pingAt = now
 		p.ping(nil)

@@ -20,7 +20,7 @@ func (c *conn) receive(b []byte) error {
 	for len(b) > 0 && !c.closed {
 		if c.partial == nil {
 			if len(b) < frameHeaderSize {
-				c.partial = append(c.group.buffer(), b...)
+				c.partial = append(c.group.takeBuffer(), b...)
 				return nil
 			}
 			n := frameHeaderSize + frameLength(b)
@@ -28,7 +28,7 @@ func (c *conn) receive(b []byte) error {
 				return connError{codeFrameSize, "a frame is larger than 16 KiB"}
 			}
 			if len(b) < n {
-				c.partial = append(c.group.buffer(), b...)
+				c.partial = append(c.group.takeBuffer(), b...)
 				return nil
 			}
 			if err := c.receiveFrame(parseFrame(b[:n:n])); err != nil {
@@ -59,7 +59,7 @@ func (c *conn) receive(b []byte) error {
 		whole := c.partial
 		c.partial = nil
 		err := c.receiveFrame(parseFrame(whole))
-		c.group.release(whole)
+		c.group.releaseBuffer(whole)
 		if err != nil {
 			return err
 		}
@@ -75,7 +75,7 @@ func (c *conn) receiveFrame(f frame) error {
 	if c.intercept != nil && c.gotSettings && (c.intercept(f) || c.closed) {
 		return nil
 	}
-	if c.blockID != 0 && (f.kind != frameContinuation || f.id != c.blockID) {
+	if c.blockStreamID != 0 && (f.kind != frameContinuation || f.id != c.blockStreamID) {
 		return connError{codeProtocol, "expected a CONTINUATION frame"}
 	}
 	if !c.gotSettings && (f.kind != frameSettings || f.flags&flagAck != 0) {
@@ -83,14 +83,14 @@ func (c *conn) receiveFrame(f frame) error {
 	}
 	err := c.dispatch(f)
 	if se, ok := err.(streamError); ok {
-		c.peer.streamFailed(se)
+		c.role.streamFailed(se)
 		return nil
 	}
 	return err
 }
 
 // dispatch handles the frames that work the same way on both kinds of connections, such as SETTINGS and PING. It passes the other frames to
-// c.peer, which is the [Client] or the [Provider].
+// c.role, which is the [Client] or the [Provider].
 func (c *conn) dispatch(f frame) error {
 	switch f.kind {
 	case frameSettings:
@@ -105,7 +105,7 @@ func (c *conn) dispatch(f frame) error {
 		}
 		n := int64(binary.BigEndian.Uint32(f.body) & maxWindow)
 		if f.id != 0 {
-			return c.peer.handleFrame(f)
+			return c.role.handleFrame(f)
 		}
 		if n == 0 {
 			return connError{codeProtocol, "the increment of WINDOW_UPDATE is 0"}
@@ -114,9 +114,9 @@ func (c *conn) dispatch(f frame) error {
 			return connError{codeFlowControl, "the window of the connection overflows"}
 		}
 		c.pumpWaiting()
-		return c.peer.handleFrame(f)
+		return c.role.handleFrame(f)
 	case frameHeaders, frameContinuation:
 		return c.handleHeaderBlock(f)
 	}
-	return c.peer.handleFrame(f)
+	return c.role.handleFrame(f)
 }

@@ -6,14 +6,17 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// handleHeaders handles a header block of the response.
-func (f *forward) handleHeaders(h *Header, end bool) {
-	if f.responseEnded = end; h.malformed != "" || h.tooLarge {
+// A [forward] is one attempt of a call, and receives the provider's response. It collects and validates the response to a buffered call,
+// and passes any other response on to the client as it arrives.
+
+// handleHeaders handles the response header, the trailers, or a trailers-only response.
+func (f *forward) handleHeaders(h *Header, endStream bool) {
+	if f.responseEnded = endStream; h.malformed != "" || h.tooLarge {
 		f.fail(status{codes.Internal, "the endpoint's response header is malformed or too large: " + h.malformed}, codeProtocol)
 		return
 	}
 	if f.header != nil {
-		if !end || h.pseudo != 0 {
+		if !endStream || h.pseudoBits != 0 {
 			f.fail(status{codes.Internal, "the endpoint's trailers are malformed"}, codeProtocol)
 			return
 		}
@@ -21,19 +24,19 @@ func (f *forward) handleHeaders(h *Header, end bool) {
 		return
 	}
 	switch {
-	case h.pseudo != pseudoStatus:
+	case h.pseudoBits != pseudoStatus:
 		f.fail(status{codes.Internal, "the endpoint's response header is malformed"}, codeProtocol)
 	case h.status < 200:
-		if end {
+		if endStream {
 			f.fail(status{codes.Internal, "the endpoint ended the response with an interim (1xx) status"}, codeProtocol)
 		}
-	case end && h.grpcStatus >= 0 && (h.grpc || h.status == 200):
+	case endStream && h.grpcStatus >= 0 && (h.isGRPC || h.status == 200): // trailers-only
 		f.handleTrailers(h)
 	case h.status != 200:
 		f.fail(fromHTTP(h.status), codeCancel)
-	case !h.grpc:
+	case !h.isGRPC:
 		f.fail(status{codes.Unknown, "the endpoint's response is not gRPC: content-type " + h.Value("content-type")}, codeCancel)
-	case end:
+	case endStream:
 		f.fail(status{codes.Unknown, "the endpoint's response has no grpc-status"}, codeCancel)
 	default:
 		f.header = h
@@ -45,9 +48,9 @@ func (f *forward) handleHeaders(h *Header, end bool) {
 }
 
 // handleData handles a DATA frame; size includes its padding.
-func (f *forward) handleData(b []byte, size int, end bool) {
+func (f *forward) handleData(b []byte, size int, endStream bool) {
 	c := f.call
-	f.responseEnded = end
+	f.responseEnded = endStream
 	if f.recvWindow -= int64(size); f.recvWindow < 0 {
 		f.fail(status{codes.Internal, "the endpoint exceeded the flow-control window"}, codeFlowControl)
 		return
@@ -61,17 +64,18 @@ func (f *forward) handleData(b []byte, size int, end bool) {
 			f.fail(status{codes.ResourceExhausted, "the response is too large"}, codeCancel)
 			return
 		}
-		// Hooks that change a message return it. If requests could take all the room for that, no call would succeed under load.
+		// A response about as large as its request is never refused, because hooks that change an MQTT message return it. Under load,
+		// requests could otherwise take all the memory, and no call would succeed.
 		if !c.extend(&f.response, b, len(c.body)+smallResponse) {
 			f.failForBudget()
 			return
 		}
-		f.credit(size)
+		f.returnWindow(size)
 	default:
-		f.credit(size - len(b))
+		f.returnWindow(size - len(b)) // Only the padding. The rest is returned when it is sent to the client.
 		c.passData(f, b)
 	}
-	if end && !f.ended {
+	if endStream && !f.ended {
 		f.fail(status{codes.Internal, "the endpoint's response has no trailers"}, codeCancel)
 	}
 }
@@ -79,11 +83,12 @@ func (f *forward) handleData(b []byte, size int, end bool) {
 // passData sends a part of a response to the client, or queues it.
 func (c *Call) passData(f *forward, b []byte) {
 	cl := c.client
+	// Fast path: nothing is queued before b, and the windows allow all of it.
 	if n := len(b); n > 0 && len(c.response) == 0 && !c.waiting && int64(n) <= c.sendWindow && n <= cl.sendCapacity() {
-		cl.data(c.id, b, 0)
+		cl.sendData(c.id, b, 0)
 		cl.abuse.useful++
 		c.sendWindow -= int64(n)
-		f.credit(n)
+		f.returnWindow(n)
 		return
 	}
 	if cl.responseBytes+len(b) > c.group.o.MaxResponseBytes {
@@ -96,13 +101,12 @@ func (c *Call) passData(f *forward, b []byte) {
 	}
 	cl.responseBytes += len(b)
 	c.pump(false)
-	if c.responseSent > 64<<10 && c.responseSent > len(c.response)/2 {
+	if mostlySent := c.responseSent > 64<<10 && c.responseSent > len(c.response)/2; mostlySent {
 		n := copy(c.response, c.response[c.responseSent:])
 		c.response, c.responseSent = c.response[:n], 0
 	}
 }
 
-// handleTrailers handles the end of a response.
 func (f *forward) handleTrailers(h *Header) {
 	c := f.call
 	if h.grpcStatus < 0 {
@@ -114,8 +118,8 @@ func (f *forward) handleTrailers(h *Header) {
 	if o.Code != codes.OK {
 		o.Text = unescapeMessage(h.grpcMessage)
 	} else if c.buffered {
-		if why := f.responseError(); why != "" {
-			f.fail(status{codes.Internal, why}, codeCancel)
+		if problem := f.responseError(); problem != "" {
+			f.fail(status{codes.Internal, problem}, codeCancel)
 			return
 		}
 		o.Message, o.Compressed = f.response[prefixSize:], f.response[0] != 0
@@ -131,7 +135,7 @@ func (f *forward) responseError() string {
 		return "the endpoint's response has no message"
 	case uint32(len(b)-prefixSize) != binary.BigEndian.Uint32(b[1:]):
 		return "the endpoint's response does not consist of exactly one message"
-	case b[0] > 1 || b[0] == 1 && !f.call.header.compressed:
+	case b[0] > 1 || b[0] == 1 && !f.call.header.acceptsCompression: // b[0] is the compressed flag.
 		return "the endpoint's response is compressed, but the client does not accept compression"
 	}
 	return ""

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// status ends a call.
+// status is a gRPC status: grpc-status and grpc-message.
 type status struct {
 	code codes.Code
 	text string

@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// recentStream remembers how a stream was closed, because that decides what late frames mean.
-type recentStream struct {
+// closedStream records how a client's stream was closed. That decides whether a late frame on the stream is ignored or an error
+// (RFC 9113, section 5.1).
+type closedStream struct {
 	id     uint32
 	reason closeReason
 }
@@ -14,10 +15,10 @@ type recentStream struct {
 type closeReason uint8
 
 const (
-	neverOpen closeReason = iota
-	closedByBoth
-	closedByPeer
-	closedByUs
+	neverOpen    closeReason = iota // or closed too long ago
+	closedByBoth                    // END_STREAM in both directions
+	closedByPeer                    // RST_STREAM from the client
+	closedByUs                      // RST_STREAM from mqedge
 )
 
 // inOrder returns a copy of the streams of a connection, sorted by their IDs, for loops that end streams.
@@ -37,10 +38,10 @@ func (cl *Client) streamFailed(e streamError) {
 		c.cancel()
 	}
 	if e.id%2 == 1 {
-		cl.lastID = max(cl.lastID, e.id)
+		cl.highestStreamID = max(cl.highestStreamID, e.id)
 	}
 	cl.recordClosed(e.id, closedByUs)
-	cl.reset(e.id, e.code)
+	cl.sendReset(e.id, e.code)
 	if err := cl.countReset(); err != nil {
 		cl.fail(err)
 	}
@@ -48,38 +49,38 @@ func (cl *Client) streamFailed(e streamError) {
 
 // endUnfinishedRequest resets a stream whose response is complete while the client still sends.
 func (cl *Client) endUnfinishedRequest(c *Call) {
-	cl.reset(c.id, codeNoError)
+	cl.sendReset(c.id, codeNoError)
 	cl.removeStream(c, closedByUs)
 }
 
-// removeStream removes a stream that is closed on both sides.
-func (cl *Client) removeStream(c *Call, how closeReason) {
+func (cl *Client) removeStream(c *Call, reason closeReason) {
 	if cl.streams[c.id] != c {
 		return
 	}
 	delete(cl.streams, c.id)
-	cl.recordClosed(c.id, how)
+	cl.recordClosed(c.id, reason)
 	cl.group.wheel.remove(c)
-	cl.group.deadCalls = append(cl.group.deadCalls, c)
+	cl.group.endedCalls = append(cl.group.endedCalls, c)
 	if len(cl.streams) == 0 {
 		cl.idleSince = cl.group.now()
 		cl.drainStep()
 	}
 }
 
-func (cl *Client) recordClosed(id uint32, how closeReason) {
-	cl.recent[cl.recentAt%len(cl.recent)] = recentStream{id, how}
-	cl.recentAt++
+func (cl *Client) recordClosed(id uint32, reason closeReason) {
+	cl.recentlyClosed[cl.closedCount%len(cl.recentlyClosed)] = closedStream{id, reason}
+	cl.closedCount++
 }
 
+// closeReasonOf returns how a stream was closed. If it has several entries, the highest reason counts.
 func (cl *Client) closeReasonOf(id uint32) closeReason {
-	how := neverOpen
-	for _, r := range cl.recent {
+	reason := neverOpen
+	for _, r := range cl.recentlyClosed {
 		if r.id == id {
-			how = max(how, r.reason)
+			reason = max(reason, r.reason)
 		}
 	}
-	return how
+	return reason
 }
 
 func (cl *Client) closeStreams() {
