@@ -9,32 +9,32 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// Measurements find a buffer only when data has filled it, and by then it is too late to refuse anything. So the memory for buffers is set
-// aside until they are filled, or until it is known that they will not be.
+// The memory budget measures how much memory is free. A buffer shows up there only once data has filled it, which is too late to refuse the
+// request. So a request sets aside the memory for its buffers ([budget.Budget.SetAside]) until they are filled, or certainly will not be.
 
 const (
 	// recordSize is the payload of a full TLS record.
 	recordSize = 16 << 10
-	// bulkSize is how many bytes must move at once before the buffers on their way count as filled.
+	// bulkSize is the size of a read or write from which the buffers of that direction count as filled.
 	bulkSize = 8 << 10
 )
 
-// aside is memory that is set aside. Its methods may be called concurrently.
-type aside struct{ bytes atomic.Int64 }
+// asideMemory tracks an amount that is set aside in the budget. Its methods may be called concurrently.
+type asideMemory struct{ bytes atomic.Int64 }
 
 // set replaces the amount.
-func (a *aside) set(b *budget.Budget, n int64) {
-	if before := a.bytes.Swap(n); before != n {
-		b.SetAside(n - before)
+func (a *asideMemory) set(b *budget.Budget, n int64) {
+	if previous := a.bytes.Swap(n); previous != n {
+		b.SetAside(n - previous)
 	}
 }
 
-func (a *aside) clear(b *budget.Budget) { a.set(b, 0) }
+func (a *asideMemory) clear(b *budget.Budget) { a.set(b, 0) }
 
 // bufferSizes is how much memory a request may fill later.
 type bufferSizes struct {
-	wire     int64 // to read the body from the connection, also if the request is refused
-	body     int64 // to pass the body on
+	read     int64 // To read the request body from the client, even if the request is refused.
+	body     int64 // To forward the request body.
 	response int64
 }
 
@@ -45,17 +45,18 @@ func (x *exchange) bufferSizes() bufferSizes {
 	}
 	s := bufferSizes{body: min(length, copySize), response: copySize}
 	if x.conn.client.HTTP2 {
-		s.wire, s.body = min(length, maxFrameSize), s.body+min(length, freeUpload)
+		s.read, s.body = min(length, maxFrameSize), s.body+min(length, freeUpload)
 	}
 	if x.client.Secure() {
-		s.wire += 4 * min(length, recordSize) // as read, collected and decrypted, with the slack of those buffers
+		s.read += 4 * min(length, recordSize) // A record as read, collected and decrypted, plus those buffers' slack.
 		s.response += recordSize
 	}
 	return s
 }
 
-// upgradeBuffers is called when the connection is upgraded. From then on [upgradedBody.copy] charges its buffers, but not those of TLS.
-func (x *exchange) upgradeBuffers() {
+// adjustChargeForUpgrade releases the response's copy buffer when the connection becomes a WebSocket, because [upgradedBody.copy] charges
+// its own buffers. It does not charge TLS buffers, so memory is set aside for them.
+func (x *exchange) adjustChargeForUpgrade() {
 	b := x.conn.server.budget
 	x.shrinkCharge(copySize)
 	x.responseAside.clear(b)
@@ -67,10 +68,10 @@ func (x *exchange) upgradeBuffers() {
 // responseBuffers implements httputil.BufferPool for one response.
 type responseBuffers struct {
 	exchange *exchange
-	large    *buffers
+	large    *bufferPool
 }
 
-// Get is called when the head of the response is known.
+// Get is called when the head of the response is known. An event stream is mostly idle, so it gets a small buffer and a smaller charge.
 func (b responseBuffers) Get() []byte {
 	x := b.exchange
 	if !isEventStream(x.Header()) {

@@ -6,13 +6,13 @@ import (
 	"sync/atomic"
 )
 
-// body is the body of a request.
+// body wraps the body of a client's request. It counts the bytes, and reports each read to the request's stall timeout and memory budget.
 type body struct {
 	io.ReadCloser
-	exchange *exchange
-	size     atomic.Uint64 // bytes read
-	complete atomic.Bool
-	failed   atomic.Pointer[error] // why it could not be read to its end
+	exchange  *exchange
+	bytesRead atomic.Uint64
+	complete  atomic.Bool
+	readErr   atomic.Pointer[error]
 }
 
 func (b *body) Read(p []byte) (int, error) {
@@ -23,13 +23,13 @@ func (b *body) read(p []byte) (int, error) {
 	stall := &b.exchange.stall
 	stall.begin(reading)
 	n, err := b.ReadCloser.Read(p)
-	b.size.Add(uint64(n))
+	b.bytesRead.Add(uint64(n))
 	b.exchange.bodyRead(n, err == io.EOF)
 	switch {
 	case err == io.EOF:
 		b.complete.Store(true)
 	case err != nil:
-		b.failed.Store(&err)
+		b.readErr.Store(&err)
 	}
 	stall.end(reading)
 	if err == io.EOF {
@@ -38,7 +38,7 @@ func (b *body) read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close can wait for the client, because net/http reads the rest of an HTTP/1 body.
+// Close counts as a read for the stall timeout, because net/http then reads the rest of an HTTP/1 body.
 func (b *body) Close() error {
 	b.exchange.stall.begin(reading)
 	defer b.exchange.stall.end(reading)

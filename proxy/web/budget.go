@@ -13,9 +13,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// How requests are kept within the budget. A request is charged until its handler ends, which for an upgraded connection is when that
-// ends. A connection to an endpoint is charged until it is closed, because it may outlive the request that dialled it. Idle ones are
-// closed when a request does not fit.
+// This file charges HTTP requests to the process's [budget.Budget] of memory and open files. A request is charged until its handler ends,
+// which for a WebSocket is when the connection ends. A connection to an endpoint is charged until it is closed, because it may outlive the
+// request that dialled it. Idle connections to endpoints are closed when a request does not fit.
 
 const (
 	// requestMemory is the stack of a handler, and the state of net/http.
@@ -23,7 +23,7 @@ const (
 	// endpointMemory is the goroutines and buffers of a connection to an endpoint, and tlsMemory what crypto/tls adds.
 	endpointMemory = 32 << 10
 	tlsMemory      = 48 << 10
-	// headCopies is how often the head of a request is in memory: as received, parsed, and on its way to the endpoint.
+	// headCopies is how many copies of a request's head are in memory: as received, parsed, and on its way to the endpoint.
 	headCopies = 3
 	// freeHead is how much of an HTTP/1 head may arrive before it is charged. The buffer of the connection has that size.
 	freeHead = 4 << 10
@@ -35,21 +35,22 @@ const (
 
 	retryAfter = "1" // seconds
 
-	// fewRequests is how many parallel requests of one connection may use the whole share. A flood thus leaves capacity for other clients.
+	// fewRequests is how many parallel requests of one connection may use the budget's whole share for requests. Further requests leave
+	// part of it free, so that a flood leaves capacity for other clients.
 	fewRequests = 8
-	// maxQueued is how long a request may wait for capacity, and then for its connection to an endpoint.
-	maxQueued = 3 * time.Second
-	// refusalTimeout is how long the refusal of a head may take.
+	// maxBudgetWait limits each wait for the budget: for the request itself, and again for its connection to an endpoint.
+	maxBudgetWait = 3 * time.Second
+	// refusalTimeout is the write timeout in refuseHead.
 	refusalTimeout = time.Second
 )
 
-// take charges cost for the request. If it does not fit, the request waits for capacity, unless its connection has many others or its last
-// one was refused: an HTTP/2 connection is hardly read while its requests wait.
-func (x *exchange) take(cost budget.Amount) bool {
+// takeOrWait charges cost, and reports whether it fits. It waits for capacity, unless the connection has many requests or its previous
+// request was refused, because waiting requests stop an HTTP/2 connection from being read.
+func (x *exchange) takeOrWait(cost budget.Amount) bool {
 	c := x.conn
 	b := c.server.budget
 	take := b.Take
-	if x.parallel {
+	if x.manyParallel {
 		take = b.TakeSpare
 	}
 	if take(budget.Request, cost) {
@@ -57,46 +58,46 @@ func (x *exchange) take(cost budget.Amount) bool {
 	}
 	b.DropCaches()
 	fits := take(budget.Request, cost)
-	if !fits && !x.parallel && !c.overBudget.Load() {
-		ctx, cancel := context.WithTimeout(x.request.Context(), maxQueued)
+	if !fits && !x.manyParallel && !c.overBudget.Load() {
+		ctx, cancel := context.WithTimeout(x.request.Context(), maxBudgetWait)
 		defer cancel()
 		fits = b.Await(ctx, cost)
 	}
 	return fits
 }
 
-// charge charges the request, and reports whether it fits. [exchange.release] must follow in any case.
+// charge charges the request's estimated memory, and reports whether it fits. [exchange.release] must follow in any case.
 func (x *exchange) charge() bool {
 	c, b := x.conn, x.conn.server.budget
-	x.parallel = c.users.Load()-1 > fewRequests
-	later := x.bufferSizes()
-	cost := requestMemory + headCopies*int64(headSize(x.request)) + later.wire + later.body + later.response
-	if c.client.HTTP2 { // it is read on after a refusal
-		c.uploads.expect(later.wire)
+	x.manyParallel = c.refs.Load()-1 > fewRequests // One reference is the connection's own.
+	buffers := x.bufferSizes()
+	cost := requestMemory + headCopies*int64(headSize(x.request)) + buffers.read + buffers.body + buffers.response
+	if c.client.HTTP2 { // The connection is still read after a refusal, so its read buffers may fill in any case.
+		c.uploads.setAside(buffers.read)
 	} else {
-		later.body += later.wire
+		buffers.body += buffers.read
 	}
-	if !x.take(budget.Amount{Memory: cost}) {
+	if !x.takeOrWait(budget.Amount{Memory: cost}) {
 		return false
 	}
 	x.charged = cost
-	x.bodyAside.set(b, later.body)
-	x.responseAside.set(b, later.response)
-	c.streams.leave()
+	x.bodyAside.set(b, buffers.body)
+	x.responseAside.set(b, buffers.response)
+	c.streams.handlerAccounted()
 	return true
 }
 
-// shrinkCharge releases n bytes of the charge. Only the handler may call it.
+// shrinkCharge releases n bytes. Only the handler may call it.
 func (x *exchange) shrinkCharge(n int64) {
 	x.charged -= n
 	x.conn.server.budget.Release(budget.Request, budget.Amount{Memory: n})
 }
 
-// bodyRead is called after each read of n bytes of the body.
+// bodyRead is called after each read of n bytes of the body. It releases what was set aside for buffers that are now filled or not needed.
 func (x *exchange) bodyRead(n int, complete bool) {
 	if complete || n >= bulkSize {
 		x.bodyAside.clear(x.conn.server.budget)
-		x.conn.uploads.expectNothing()
+		x.conn.uploads.clearAside()
 	}
 }
 
@@ -105,7 +106,7 @@ func (x *exchange) release() {
 	c := x.conn
 	c.overBudget.Store(errors.Is(x.err, budget.ErrUsedUp))
 	if x.charged == 0 {
-		c.streams.leave()
+		c.streams.handlerAccounted()
 		return
 	}
 	x.bodyAside.clear(c.server.budget)
@@ -113,8 +114,8 @@ func (x *exchange) release() {
 	x.shrinkCharge(x.charged)
 }
 
-// flushOwnResponse sends an HTTP/2 response of mqedge's own within the handler. Otherwise net/http would wait for the client after it, in a
-// goroutine that neither the budget nor the connection's streamGate knows of.
+// flushOwnResponse flushes an HTTP/2 response that mqedge has made itself, while the handler still runs. Otherwise net/http would wait for
+// a slow client afterwards, in a goroutine that neither the budget nor the connection's streamGate counts.
 func (x *exchange) flushOwnResponse() {
 	if x.conn.client.HTTP2 && x.reason != "" {
 		http.NewResponseController(x.ResponseWriter).Flush()
@@ -122,7 +123,7 @@ func (x *exchange) flushOwnResponse() {
 }
 
 func headSize(r *http.Request) int {
-	const perField = 64 // in a map
+	const perField = 64 // bytes of overhead in the map
 	n := len(r.RequestURI)
 	for name, values := range r.Header {
 		for _, v := range values {
@@ -132,7 +133,6 @@ func headSize(r *http.Request) int {
 	return n
 }
 
-// endpointCost returns what a connection to an endpoint is charged.
 func (t *transport) endpointCost() budget.Amount {
 	if t.Dialer.TLS != nil {
 		return budget.Amount{Memory: endpointMemory + tlsMemory, Files: 1}
@@ -143,7 +143,7 @@ func (t *transport) endpointCost() budget.Amount {
 // dialCharged connects to an endpoint, if the budget has capacity for the connection.
 func (t *transport) dialCharged(ctx context.Context, a *attempt, addr string, header []byte) (*endpointConn, error) {
 	cost, b := t.endpointCost(), a.exchange.conn.server.budget
-	if !a.exchange.take(cost) {
+	if !a.exchange.takeOrWait(cost) {
 		return nil, budget.ErrUsedUp
 	}
 	b.AddCache(t)
@@ -160,33 +160,32 @@ func (t *transport) dialCharged(ctx context.Context, a *attempt, addr string, he
 	return newEndpointConn(conn, a.exchange.conn.server.guard, release), nil
 }
 
-// Drop implements [budget.Cache].
+// Drop implements [budget.Cache]: the budget calls it to free memory and files.
 func (t *transport) Drop() { t.http.CloseIdleConnections() }
 
-// refuseForBudget answers a request that does not fit.
 func (x *exchange) refuseForBudget() {
 	c := x.conn
-	if x.request.Context().Err() != nil { // while it waited
+	if x.request.Context().Err() != nil { // The request was cancelled while it waited for capacity.
 		x.refuse(x.failureOf(x.request.Context().Err()))
 		return
 	}
 	c.server.budget.CountRefusal(budget.Request)
 	x.Header().Set("Retry-After", retryAfter)
 	if !c.client.HTTP2 {
-		c.closeAfterResponse() // its file may be what is missing
+		c.closeAfterResponse() // This frees a file descriptor, which may be what the budget lacks.
 		x.refuse(Failure{http.StatusServiceUnavailable, reason.LocalLimit, "the proxy is overloaded", budget.ErrUsedUp})
 		return
 	}
-	if alone := c.users.Load() == 2; alone && x.request.ContentLength != 0 {
-		c.closeAfterResponse() // the body fills buffers that last as long as the connection
+	if onlyRequest := c.refs.Load() == 2; onlyRequest && x.request.ContentLength != 0 {
+		c.closeAfterResponse() // The body would fill buffers that last as long as the connection.
 	}
 	x.reason, x.err = reason.LocalLimit, budget.ErrUsedUp
 	x.body.ReadCloser.Close()                    // drops what was received
-	x.WriteHeader(http.StatusServiceUnavailable) // a body would have to wait for a window
+	x.WriteHeader(http.StatusServiceUnavailable) // No body, which would have to wait for flow control.
 }
 
-// chargeHead is called when n bytes have come, and reports whether they fit. net/http collects the head of an HTTP/1 request before there is
-// a handler that could be charged.
+// chargeHead charges n received bytes if they belong to the head of an HTTP/1 request, and reports whether they fit. net/http buffers the
+// head before it starts the handler, which charges the rest.
 func (c *Conn) chargeHead(n int) bool {
 	if c.client.HTTP2 {
 		return true
@@ -196,31 +195,32 @@ func (c *Conn) chargeHead(n int) bool {
 	if c.handled || c.closed {
 		return true
 	}
-	more := headCost(c.head+n) - headCost(c.head)
+	more := headCost(c.headBytes+n) - headCost(c.headBytes)
 	if more > 0 && !c.server.budget.Take(budget.Request, budget.Amount{Memory: more}) {
 		return false
 	}
-	c.head += n
+	c.headBytes += n
 	return true
 }
 
-// refuseHead answers an HTTP/1 request whose head does not fit. It returns an error that makes net/http close the connection in silence.
+// refuseHead answers an HTTP/1 request whose head does not fit. It returns an error that makes net/http close the connection without a
+// response.
 func (c *Conn) refuseHead() error {
 	c.server.budget.CountRefusal(budget.Request)
 	c.rejected(http.StatusServiceUnavailable, reason.LocalLimit, budget.ErrUsedUp)
 	c.client.Conn.SetWriteDeadline(time.Now().Add(refusalTimeout))
 	io.WriteString(c.client.Conn, "HTTP/1.1 503 Service Unavailable\r\nRetry-After: "+retryAfter+"\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
 	relay.Linger(c.client.Conn)
-	c.hangUp()
+	c.closeNow()
 	return &net.OpError{Op: "read", Err: budget.ErrUsedUp}
 }
 
-// releaseHead is called with c.mu held when a request reaches its handler, and when the connection is closed.
+// releaseHead undoes chargeHead when a request reaches its handler, or the connection is closed. The caller holds c.mu.
 func (c *Conn) releaseHead() {
-	if cost := headCost(c.head); cost > 0 {
+	if cost := headCost(c.headBytes); cost > 0 {
 		c.server.budget.Release(budget.Request, budget.Amount{Memory: cost})
 	}
-	c.head = 0
+	c.headBytes = 0
 }
 
 func headCost(received int) int64 { return headCopies * int64(max(received-freeHead, 0)) }

@@ -147,7 +147,7 @@ func TestRequestsBeyondTheBudgetGet503AndTheEndpointIsNotBlamed(t *testing.T) {
 	for name, free := range map[string]budget.Amount{"memory": {Memory: 4 << 20, Files: 1000}, "files": {Memory: 1 << 30, Files: 32}} {
 		for _, http2 := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, HTTP/2 %v", name, http2), func(t *testing.T) {
-				t.Parallel() // the refusal takes maxQueued
+				t.Parallel() // the refusal takes maxBudgetWait
 				r := newBudgetRig(t, free)
 				served, refusal := holdUntilRefused(t, r.client(t, http2))
 				if served < 10 || served > 30 || refusal.StatusCode != 503 || refusal.Header.Get("Retry-After") == "" || refusal.Close == http2 {
@@ -258,7 +258,7 @@ func TestRequestsThatGetNoHandlerDoNotBlockAnHTTP2Connection(t *testing.T) {
 		}
 		g, began := newStreamGate(newUploads(budget.New())), time.Now()
 		for input.Len() > 0 {
-			g.pass(input.Next(7))
+			g.throttle(input.Next(7))
 		}
 		if took := time.Since(began); took != 2*handlerDelay {
 			t.Errorf("they took %v", took)

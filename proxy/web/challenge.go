@@ -8,23 +8,23 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// challengePath is where a CA asks for a token (RFC 8555 section 8.3).
+// challengePath is the path prefix of ACME's HTTP-01 challenge (RFC 8555 section 8.3).
 const challengePath = "/.well-known/acme-challenge/"
 
-// answerChallenge answers a CA, and reports whether it has. Another program may have ordered a certificate too, so unknown tokens are
-// requests like others.
+// answerChallenge responds to the request if it is an ACME challenge for mqedge, and reports whether it did. A request with an unknown
+// token is handled like any other request, because another program may have ordered a certificate too.
 func (x *exchange) answerChallenge() bool {
-	token, is := strings.CutPrefix(x.request.URL.Path, challengePath)
-	if !is || x.serving.Challenge == nil || x.request.Method != http.MethodGet {
+	token, isChallenge := strings.CutPrefix(x.request.URL.Path, challengePath)
+	if !isChallenge || x.settings.Challenge == nil || x.request.Method != http.MethodGet {
 		return false
 	}
-	answer, known := x.serving.Challenge(token)
+	response, known := x.settings.Challenge(token)
 	if !known {
 		return false
 	}
 	x.reason = reason.Challenge
 	x.Header().Set("Content-Type", "application/octet-stream")
 	x.Header().Set("Cache-Control", "no-store")
-	io.WriteString(x, answer)
+	io.WriteString(x, response)
 	return true
 }

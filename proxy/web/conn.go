@@ -17,7 +17,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// Client is a connection on which requests come.
+// Client is an accepted connection, as it is passed to [Server.Serve].
 type Client struct {
 	Conn     net.Conn // reads and writes may overlap; the server owns it
 	HTTP2    bool
@@ -25,13 +25,13 @@ type Client struct {
 	Owner    Owner
 }
 
-// Owner is who has accepted a connection, and knows its client. Its methods may be called concurrently.
+// Owner has accepted a connection. It makes the access decisions, and writes the access log. Its methods may be called concurrently.
 type Owner interface {
 	// Begun is called once: when the first request has come, or before Done if there was none.
 	Begun()
 	// Decide is called for each request, except for health checks and ACME challenges.
 	Decide(r *http.Request) Action
-	// Log writes the line for a request. It adds what is known of the connection. err is for operators; nil for none.
+	// Log writes the access log line for a request, and adds what is known of the connection. err is for operators, and may be nil.
 	Log(r accesslog.Record, err error)
 	// Done is called once, when the connection is closed and no request is in progress.
 	Done(relay.Result)
@@ -44,13 +44,13 @@ type Action struct {
 	Upstream *Upstream
 	Redirect Redirect
 	Refusal  *Failure
-	Take     Take   // the connection is for something else than HTTP from this request on
+	Take     Take   // takes the connection away from the HTTP server, starting with this request
 	Release  func() // called at the end of the request; may be nil
 
 	RedirectPort int // for ToTLSPort; 0 means the default port of https
 }
 
-// Redirect says to which port a request is redirected with https. Zero means that it is not.
+// Redirect says to which port a request is redirected with https. Zero means no redirect.
 type Redirect int
 
 // Kinds of redirects.
@@ -59,7 +59,8 @@ const (
 	ToSamePort
 )
 
-// Conn is a client's connection. Its methods may be called concurrently.
+// Conn is a client's connection while net/http serves it. It tracks the connection's state, so that it can be closed gracefully, and
+// reports its end to the [Owner]. Its methods may be called concurrently.
 type Conn struct {
 	client      Client
 	server      *Server
@@ -67,32 +68,32 @@ type Conn struct {
 	http2       *http.Server // serves only this connection; nil for HTTP/1
 
 	fromClient, toClient atomic.Uint64
-	lastActive           atomic.Int64 // when bytes last moved on an upgraded connection, in Unix nanoseconds
-	users                atomic.Int32 // the connection itself, and its requests
-	begun                atomic.Bool
-	firstRequest         atomic.Pointer[time.Timer] // HTTP/2: calls noFirstRequest
+	lastActive           atomic.Int64               // when bytes last moved on an upgraded connection, in Unix nanoseconds
+	refs                 atomic.Int32               // one for the open connection, and one for each request in progress
+	begun                atomic.Bool                // Owner.Begun was called
+	firstRequestTimer    atomic.Pointer[time.Timer] // HTTP/2: calls noFirstRequest
 	frames               *frameWatcher              // nil for HTTP/1
 	streams              *streamGate                // nil for HTTP/1
 	uploads              *uploads                   // nil for HTTP/1
-	unread               atomic.Bool                // HTTP/1: the last response came before the end of its request
-	overBudget           atomic.Bool                // the request that ended last did not fit
+	mustLinger           atomic.Bool                // HTTP/1: the last response came before the end of its request; see wire.Close
+	overBudget           atomic.Bool                // the previous request was refused for lack of memory or files
 
-	mu        sync.Mutex
-	state     http.ConnState
-	idle      bool          // no request is in progress or arriving
-	handled   bool          // HTTP/1: the handler has got the current request
-	closing   bool          // it ends after the current request
-	announced bool          // a response has told the client so
-	idleWait  time.Duration // until then, how long it waits for another request while it is idle
-	closed    bool
-	upgraded  bool         // it speaks another protocol with an endpoint
-	reason    relay.Reason // why it ended; the first counts
-	lease     balancer.Lease
-	request   *http.Request         // the request with which it was upgraded
-	endless   map[*Endless]struct{} // nil until there is one
-	next      Successor             // nil while it carries requests
-	overdue   *time.Timer           // of closeAfter
-	head      int                   // HTTP/1: the bytes that came since the last request
+	mu             sync.Mutex
+	state          http.ConnState
+	idle           bool          // no request is in progress or arriving
+	handled        bool          // HTTP/1: the current request has reached the handler, or was logged as rejected
+	closing        bool          // the connection ends after the current request
+	closeAnnounced bool          // a response had "Connection: close"
+	idleWait       time.Duration // how long a closing connection stays open while idle, unless closeAnnounced
+	closed         bool
+	upgraded       bool         // the connection is a WebSocket to an endpoint
+	reason         relay.Reason // why the connection ended; the first reason counts
+	lease          balancer.Lease
+	upgradeRequest *http.Request         // nil unless upgraded
+	endless        map[*Endless]struct{} // responses in progress without a length
+	successor      Successor             // nil unless the connection has left the HTTP server
+	closeTimer     *time.Timer           // set by closeAfter
+	headBytes      int                   // HTTP/1: received bytes of the next request's head
 }
 
 // Bytes implements [relay.Pair].
@@ -101,17 +102,16 @@ func (c *Conn) Bytes() (fromClient, toClient uint64) { return c.fromClient.Load(
 // Close implements [relay.Pair].
 func (c *Conn) Close(why relay.Reason) {
 	c.setReason(why)
-	go c.hangUp() // it may take a moment to send close_notify
+	go c.closeNow() // it may take a moment to send close_notify
 }
 
-// CloseGracefully implements [relay.Pair]. A request in progress is answered first, and the answer tells the client that
-// the connection ends. A client that has not been told may be sending its next request, so an idle connection waits up to
-// maxWait for one. An upgraded connection is closed at once.
+// CloseGracefully implements [relay.Pair]. A request in progress is answered first, with "Connection: close". The client of an idle
+// connection may just be sending its next request, so that connection waits up to maxWait for it. An upgraded connection is closed at once.
 func (c *Conn) CloseGracefully(why relay.Reason, _ []byte, maxWait time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.next != nil {
-		c.next.CloseGracefully(why, nil, maxWait)
+	if c.successor != nil {
+		c.successor.CloseGracefully(why, nil, maxWait)
 		return
 	}
 	c.reason = cmp.Or(c.reason, why)
@@ -123,16 +123,16 @@ func (c *Conn) CloseGracefully(why relay.Reason, _ []byte, maxWait time.Duration
 	case c.http2 != nil:
 		go c.goAway()
 	case c.upgraded, c.idle && maxWait <= 0:
-		go c.hangUp()
+		go c.closeNow()
 	case c.idle:
 		time.AfterFunc(maxWait, c.closeIdle)
 	}
 }
 
-// goAway ends a connection with HTTP/2 after the requests in progress. The client repeats those that came too late.
+// goAway sends GOAWAY, which ends an HTTP/2 connection after the requests in progress. The client retries requests that came too late.
 func (c *Conn) goAway() {
 	ctx, cancel := context.WithCancel(context.Background())
-	cancel() // do not wait for the end
+	cancel() // so that Shutdown does not block
 	c.http2.Shutdown(ctx)
 }
 
@@ -141,22 +141,21 @@ func (c *Conn) closeIdle() {
 	idle := c.idle
 	c.mu.Unlock()
 	if idle {
-		c.hangUp()
+		c.closeNow()
 	}
 }
 
-// CloseWhenIdle closes the connection gracefully, unless it no longer carries requests.
+// CloseWhenIdle closes the connection gracefully, unless it was upgraded or has left the HTTP server.
 func (c *Conn) CloseWhenIdle(why relay.Reason) {
 	c.mu.Lock()
-	upgraded := c.upgraded || c.next != nil
+	upgraded := c.upgraded || c.successor != nil
 	c.mu.Unlock()
 	if !upgraded {
 		c.CloseGracefully(why, nil, 0)
 	}
 }
 
-// Lease returns the lease of the endpoint that served the latest request, or is serving it. upgraded means that the
-// connection belongs to that endpoint.
+// Lease returns the balancer's lease on the endpoint of the latest request. upgraded means that the connection is tied to that endpoint.
 func (c *Conn) Lease() (l balancer.Lease, upgraded bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -167,7 +166,7 @@ func (c *Conn) Lease() (l balancer.Lease, upgraded bool) {
 func (c *Conn) Upgrade() *http.Request {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.request
+	return c.upgradeRequest
 }
 
 func (c *Conn) setLease(l balancer.Lease) {
@@ -176,30 +175,30 @@ func (c *Conn) setLease(l balancer.Lease) {
 	c.mu.Unlock()
 }
 
-// changed is called when net/http reports a new state.
-func (c *Conn) changed(state http.ConnState) {
+// stateChanged is net/http's ConnState hook. It closes a closing HTTP/1 connection that has become idle.
+func (c *Conn) stateChanged(state http.ConnState) {
 	c.mu.Lock()
 	c.state, c.idle = state, state == http.StateIdle
 	c.handled = c.handled && !c.idle
 	if c.idle { // net/http has read the rest of a short body.
-		c.unread.Store(false)
+		c.mustLinger.Store(false)
 	}
-	end := c.idle && c.closing && c.http2 == nil
-	if end && !c.announced && c.idleWait > 0 { // the close came after the head of the last response
-		end = false
+	mustClose := c.idle && c.closing && c.http2 == nil
+	if mustClose && !c.closeAnnounced && c.idleWait > 0 { // It was too late for "Connection: close", so another request may come.
+		mustClose = false
 		time.AfterFunc(c.idleWait, c.closeIdle)
 	}
 	c.mu.Unlock()
-	if end {
-		c.hangUp()
+	if mustClose {
+		c.closeNow()
 	}
 }
 
-// announceClose reports whether the current response is the last, which the caller must then tell the client.
+// announceClose reports whether the current response is the last. If so, the caller must send "Connection: close".
 func (c *Conn) announceClose() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.announced = c.closing
+	c.closeAnnounced = c.closing
 	return c.closing
 }
 
@@ -210,16 +209,15 @@ func (c *Conn) closeAfterResponse() {
 	c.closing = true
 }
 
-// closeAfter closes the connection unless it has ended by then.
 func (c *Conn) closeAfter(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.closed {
-		c.overdue = time.AfterFunc(d, func() { c.hangUp() })
+		c.closeTimer = time.AfterFunc(d, func() { c.closeNow() })
 	}
 }
 
-// setReason returns the reason that counts, which is the first.
+// setReason records why the connection ends, unless a reason is already set. It returns the recorded reason.
 func (c *Conn) setReason(why relay.Reason) relay.Reason {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -227,48 +225,48 @@ func (c *Conn) setReason(why relay.Reason) relay.Reason {
 	return c.reason
 }
 
-// upgrade is called when the connection no longer carries requests.
+// upgrade is called when r has turned the connection into a WebSocket.
 func (c *Conn) upgrade(r *http.Request) {
 	c.lastActive.Store(time.Now().UnixNano())
 	c.mu.Lock()
-	c.upgraded, c.request = true, r
-	end := c.closing
+	c.upgraded, c.upgradeRequest = true, r
+	closing := c.closing
 	c.mu.Unlock()
-	if end {
-		c.hangUp()
+	if closing {
+		c.closeNow()
 	}
 }
 
-// hangUp closes the connection.
-func (c *Conn) hangUp() error {
+// closeNow closes the connection, or its successor if it has one.
+func (c *Conn) closeNow() error {
 	c.mu.Lock()
-	closed, next, why := c.closed, c.next, c.reason
+	closed, successor, why := c.closed, c.successor, c.reason
 	c.closed = true
 	c.releaseHead()
-	if c.overdue != nil {
-		c.overdue.Stop()
+	if c.closeTimer != nil {
+		c.closeTimer.Stop()
 	}
 	c.mu.Unlock()
 	c.uploads.close()
 	switch {
-	case next != nil:
-		next.Close(why)
+	case successor != nil:
+		successor.Close(why)
 		return nil
 	case closed:
 		return net.ErrClosed
 	}
 	err := panics.ErrRecovered
 	c.server.guard.Run(inConnection, func() { err = c.client.Conn.Close() })
-	c.leave()
+	c.unref()
 	return err
 }
 
-// begin ends the wait for the first request. It reports whether that was still awaited.
-func (c *Conn) begin() bool {
+// markBegun ends the wait for the first request, and calls Owner.Begun. It returns false if that has happened before.
+func (c *Conn) markBegun() bool {
 	if c.begun.Load() || c.begun.Swap(true) {
 		return false
 	}
-	if t := c.firstRequest.Load(); t != nil {
+	if t := c.firstRequestTimer.Load(); t != nil {
 		t.Stop()
 	}
 	c.client.Owner.Begun()
@@ -277,31 +275,31 @@ func (c *Conn) begin() bool {
 
 // noFirstRequest closes an HTTP/2 connection that has brought no request in time. net/http would give it the idle timeout.
 func (c *Conn) noFirstRequest() {
-	if c.begin() {
+	if c.markBegun() {
 		c.rejected(http.StatusRequestTimeout, reason.ClientTimeout, nil)
 		c.Close(relay.IdleTimeout)
 	}
 }
 
-// enter is called at the start of a request. It returns false if the connection is closed: net/http may start the handler of
-// an HTTP/2 request after that.
-func (c *Conn) enter() bool {
+// beginRequest takes a reference for a request. It returns false if the connection is closed, because net/http may start the handler of an
+// HTTP/2 request even then.
+func (c *Conn) beginRequest() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.closed {
 		c.handled = true
 		c.releaseHead()
-		c.users.Add(1)
+		c.refs.Add(1)
 	}
 	return !c.closed
 }
 
-// leave is called when the connection is closed, and at the end of each request.
-func (c *Conn) leave() {
-	if c.users.Add(-1) > 0 {
+// unref drops the reference of a request that has ended, or of the closed connection. The last call reports Owner.Done.
+func (c *Conn) unref() {
+	if c.refs.Add(-1) > 0 {
 		return
 	}
-	c.begin()
+	c.markBegun()
 	why := c.setReason(relay.ClientClosed)
 	from, to := c.Bytes()
 	c.client.Owner.Done(relay.Result{Reason: why, FromClient: from, ToClient: to})

@@ -6,14 +6,14 @@ import (
 	"net"
 )
 
-// halfCloser is a connection to which ReverseProxy can pass on the end of the endpoint's stream.
+// halfCloser has CloseWrite, with which ReverseProxy passes on the endpoint's half-close.
 type halfCloser interface {
 	net.Conn
 	CloseWrite() error
 }
 
-// upgradedClient is a client's connection after the status 101. It begins with the client's first frame, even if the client has sent that
-// frame without waiting for the status, or has sent surplus empty lines after its request.
+// upgradedClient is a client's connection after a WebSocket upgrade. Read begins with the client's first frame, even if the client has sent
+// that frame without waiting for status 101, or has sent surplus empty lines after its request.
 type upgradedClient struct {
 	halfCloser
 	early       []byte // What net/http has read beyond the request.

@@ -11,24 +11,24 @@ import (
 	"time"
 )
 
-// minFinish is the minimum time that a response gets to finish by itself before it is cut. Most responses without a length are ordinary ones.
-const minFinish = 5 * time.Second
+// minGrace is the minimum time that [Endless.Close] gives a response to finish, because most responses without a length do end soon.
+const minGrace = 5 * time.Second
 
-// Endless is a response in progress that has no Content-Length, and so may never end. Its methods may be called concurrently, also after
-// it has ended.
+// Endless is a response in progress that has no Content-Length, and so may never end, such as server-sent events. It can be closed by
+// itself, for example to drain its endpoint. Its methods may be called concurrently, also after it has ended.
 type Endless struct {
 	Request            *http.Request // read-only
 	Since              time.Time     // when the request came
 	Upstream, Endpoint string        // the name of the upstream, and the address of the endpoint
 
-	body   *answerBody
-	events bool               // it is an event stream
-	cancel context.CancelFunc // ends the request to the endpoint
+	body          *responseBody
+	isEventStream bool               // text/event-stream
+	cancel        context.CancelFunc // ends the request to the endpoint
 
 	mu     sync.Mutex
-	reason string      // of the first Close
+	reason string      // from the first Close, for the access log
 	timer  *time.Timer // calls cut
-	due    time.Time   // of the timer
+	due    time.Time   // when timer fires
 	wasCut bool
 	ended  bool
 }
@@ -40,10 +40,11 @@ func (c *Conn) Endless() []*Endless {
 	return slices.Collect(maps.Keys(c.endless))
 }
 
-// Close ends the response, and leaves the connection open. An event stream ends at once and without an error, so that its client asks
-// again. Any other response may finish within the given time, or minFinish. Then it is cut, in a way that the client notices.
+// Close ends the response, and leaves the client's connection open. An event stream ends at once and without an error, so that its client
+// asks again. Any other response gets the given time to finish, but at least minGrace. Then it is aborted, so that the client sees an
+// error.
 func (e *Endless) Close(why string, within time.Duration) {
-	if within = max(within, minFinish); e.events {
+	if within = max(within, minGrace); e.isEventStream {
 		within = 0
 	}
 	e.mu.Lock()
@@ -65,7 +66,8 @@ func (e *Endless) Closing() bool {
 	return e.ended || e.timer != nil
 }
 
-// cut closes the connection to the endpoint. It ends the lease itself, because the handler may be waiting for a client that does not read.
+// cut closes the connection to the endpoint. It also releases the balancer's lease on the endpoint, because the handler, which usually does
+// that, may be waiting for a client that does not read.
 func (e *Endless) cut() {
 	e.mu.Lock()
 	e.wasCut = true
@@ -84,16 +86,16 @@ func (e *Endless) cutReason() string {
 	return e.reason
 }
 
-// watchEndless lists a response with its connection if it has no length. cancel ends the request to the endpoint.
+// watchEndless adds a response without a length to [Conn.Endless]. cancel ends the request to the endpoint.
 func (x *exchange) watchEndless(r *http.Response, cancel context.CancelFunc) {
-	body, ok := r.Body.(*answerBody) // That of an upgrade has another type.
+	body, ok := r.Body.(*responseBody) // The body of an upgrade has another type.
 	if !ok || r.ContentLength >= 0 {
 		return
 	}
 	mediaType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	e := &Endless{
 		Request: x.request, Since: x.began, Upstream: body.lease.Upstream(), Endpoint: body.lease.Addr(),
-		body: body, events: mediaType == "text/event-stream", cancel: cancel,
+		body: body, isEventStream: mediaType == "text/event-stream", cancel: cancel,
 	}
 	r.Body = endlessBody{e, x}
 	x.conn.mu.Lock()
@@ -104,7 +106,7 @@ func (x *exchange) watchEndless(r *http.Response, cancel context.CancelFunc) {
 	x.conn.endless[e] = struct{}{}
 }
 
-// endlessBody is the body of an Endless as the handler reads it.
+// endlessBody wraps the body of an Endless for ReverseProxy. After a cut, it replaces the read error as [Endless.Close] describes.
 type endlessBody struct {
 	response *Endless
 	exchange *exchange
@@ -120,7 +122,7 @@ func (b endlessBody) Read(p []byte) (int, error) {
 		return n, err
 	}
 	b.exchange.reason = why
-	if b.response.events {
+	if b.response.isEventStream {
 		return n, io.EOF // The client discards an incomplete event (HTML Living Standard, "Interpreting an event stream").
 	}
 	return n, context.Canceled // ReverseProxy aborts the response, and does not log this error.

@@ -11,19 +11,19 @@ import (
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 
-// minWait is how long a client must have waited before its leaving means that it gave up. A client that leaves sooner
-// may not want a response, and its request should still arrive.
-const minWait = time.Second
+// minWaitForReset is how long a client must have waited before its disconnect means that it gave up on the response. A client that
+// disconnects sooner may not want a response at all, so its request should still be delivered.
+const minWaitForReset = time.Second
 
-// endpointConn is a connection to an endpoint. If net/http closes it while a request is unanswered, it is reset, so
-// that an endpoint that hung does not act on a request that the client may have repeated since.
+// endpointConn is a connection to an endpoint. If net/http closes it while a request is unanswered, it gets a TCP reset. An endpoint that
+// hung then does not act on a request that the client may have retried since.
 type endpointConn struct {
 	*dial.Conn
-	guard      *panics.Guard
-	unanswered atomic.Pointer[unanswered] // nil from the first byte of the response on
-	afterHead  atomic.Bool                // the last read may have ended with the head of a response
-	closing    sync.Once
-	release    func() // ends its charge to the budget
+	guard        *panics.Guard
+	unanswered   atomic.Pointer[unanswered] // nil from the first byte of the response on
+	readOnlyHead atomic.Bool                // the last read may have brought a response's head without any of its body
+	closeOnce    sync.Once
+	release      func() // releases the connection's charge to the memory budget
 
 	allRead    chan struct{} // is closed by endReading, when nothing more will be read
 	endReading func()
@@ -40,8 +40,8 @@ type unanswered struct {
 	since   time.Time
 }
 
-// await is called before a request is sent.
-func (c *endpointConn) await(request context.Context) {
+// markUnanswered must be called before a request is sent.
+func (c *endpointConn) markUnanswered(request context.Context) {
 	c.unanswered.Store(&unanswered{request, time.Now()})
 }
 
@@ -59,13 +59,13 @@ func (c *endpointConn) read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	if n > 0 {
 		c.unanswered.Store(nil)
-		c.afterHead.Store(mayEndHead(p[:n]))
+		c.readOnlyHead.Store(mayEndHead(p[:n]))
 	}
 	return n, err
 }
 
-// Write reports an error only when all that the endpoint has sent was read. An endpoint may refuse an upload and close the connection, and
-// net/http would drop that response for the error.
+// Write delays an error until everything that the endpoint has sent was read. An endpoint may refuse an upload with a response and close
+// the connection, and net/http would discard that response if it saw the write error first.
 func (c *endpointConn) Write(p []byte) (n int, err error) {
 	if !c.guard.Run(inEndpoint, func() { n, err = c.Conn.Write(p) }) {
 		return 0, panics.ErrRecovered
@@ -82,10 +82,10 @@ func mayEndHead(p []byte) bool {
 }
 
 func (c *endpointConn) Close() (err error) {
-	c.closing.Do(func() {
+	c.closeOnce.Do(func() {
 		defer c.release()
 		c.endReading()
-		if u := c.unanswered.Load(); u != nil && (u.request.Err() == nil || time.Since(u.since) >= minWait) {
+		if u := c.unanswered.Load(); u != nil && (u.request.Err() == nil || time.Since(u.since) >= minWaitForReset) {
 			err = c.Reset()
 			return
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// statusClientGone is how nginx logs requests whose client did not wait for the answer.
+// statusClientGone is how nginx logs requests whose client did not wait for the response.
 const statusClientGone = 499
 
 var errNotRead = errors.New("the endpoint did not read from the request body within idle_timeout")
@@ -29,10 +29,10 @@ type Failure struct {
 	Err    error  // for operators; may be nil
 }
 
-// failureOf explains an error of [Upstream.RoundTrip].
+// failureOf chooses the status and the reason for an error of [Upstream.RoundTrip].
 func (x *exchange) failureOf(err error) Failure {
-	_, dialled := errors.AsType[*dialError](err)
-	unread := x.body.failed.Load()
+	_, dialFailed := errors.AsType[*dialError](err)
+	bodyErr := x.body.readErr.Load()
 	switch stalled := x.stall.reason(); {
 	case stalled == reason.UpstreamTimeout:
 		return Failure{http.StatusGatewayTimeout, stalled, "the server did not read the request in time", errNotRead}
@@ -42,13 +42,13 @@ func (x *exchange) failureOf(err error) Failure {
 		return Failure{http.StatusInternalServerError, reason.InternalError, "the proxy has run into a bug", err}
 	case x.request.Context().Err() != nil:
 		return Failure{statusClientGone, reason.ClientGone, "", err}
-	case unread != nil:
+	case bodyErr != nil:
 		return Failure{http.StatusBadRequest, reason.BadRequest, "the request body is incomplete or malformed", err}
 	case errors.Is(err, balancer.ErrNoEndpoint):
 		return Failure{http.StatusServiceUnavailable, reason.NoEndpoint, "no server is available", err}
-	case dialled && dial.IsLimit(err):
+	case dialFailed && dial.IsLimit(err):
 		return Failure{http.StatusInternalServerError, reason.LocalLimit, "the proxy has reached a resource limit", err}
-	case dialled:
+	case dialFailed:
 		return Failure{http.StatusBadGateway, reason.UpstreamFailed, "no server could be reached", err}
 	case dial.IsTimeout(err):
 		return Failure{http.StatusGatewayTimeout, reason.UpstreamTimeout, "the server did not answer in time", err}

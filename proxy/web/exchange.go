@@ -24,15 +24,15 @@ import (
 // and the progress of the response, whether an endpoint or mqedge itself responds.
 type exchange struct {
 	http.ResponseWriter
-	conn    *Conn
-	request *http.Request
-	serving *serving
-	body    body
-	began   time.Time
+	conn     *Conn
+	request  *http.Request
+	settings *activeSettings
+	body     body
+	began    time.Time
 
 	charged                  int64 // The memory that the request has charged to the budget, in bytes.
-	parallel                 bool  // The connection had many requests in progress; see fewRequests.
-	bodyAside, responseAside aside
+	manyParallel             bool  // The connection had more than fewRequests in progress.
+	bodyAside, responseAside asideMemory
 
 	stall    stall
 	client   access.Client // Zero until the access decision is made.
@@ -59,65 +59,66 @@ type exchangeKey struct{}
 // ServeHTTP implements [http.Handler]. It forwards the request to an endpoint or responds itself, and then logs the request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	conn := r.Context().Value(connKey{}).(*Conn)
-	if !conn.enter() {
+	if !conn.beginRequest() {
 		panic(http.ErrAbortHandler)
 	}
 	defer func() { s.abortAfter(recover()) }()
-	defer conn.leave()
-	conn.begin()
-	x := &exchange{ResponseWriter: w, conn: conn, request: r, serving: s.current.Load(), began: time.Now()}
+	defer conn.unref()
+	conn.markBegun()
+	x := &exchange{ResponseWriter: w, conn: conn, request: r, settings: s.current.Load(), began: time.Now()}
 	x.body = body{ReadCloser: r.Body, exchange: x}
-	conn.streams.enter()
+	conn.streams.handlerStarted()
 	defer x.release()
 	defer func() { x.end(recover()) }()
-	x.answer()
+	x.handle()
 }
 
 // abortAfter reports a panic that has happened while a request was ending, for example in [exchange.end], and aborts the response. net/http
-// would mention that panic only at the debug level. problem is the result of recover.
-func (s *Server) abortAfter(problem any) {
-	if problem == nil {
+// would mention that panic only at the debug level. panicValue is the result of recover.
+func (s *Server) abortAfter(panicValue any) {
+	if panicValue == nil {
 		return
 	}
-	if problem != http.ErrAbortHandler {
-		s.guard.Report(inRequest, problem)
+	if panicValue != http.ErrAbortHandler {
+		s.guard.Report(inRequest, panicValue)
 	}
 	panic(http.ErrAbortHandler)
 }
 
-// end finishes and logs the request when the handler returns or panics. problem is the result of recover.
-func (x *exchange) end(problem any) {
+// end finishes and logs the request when the handler returns or panics. panicValue is the result of recover.
+func (x *exchange) end(panicValue any) {
 	if x.passedOn {
 		return
 	}
-	if problem != nil && problem != http.ErrAbortHandler {
-		x.conn.server.guard.Report(inRequest, problem)
+	if panicValue != nil && panicValue != http.ErrAbortHandler {
+		x.conn.server.guard.Report(inRequest, panicValue)
 		x.reason, x.err = reason.InternalError, panics.ErrRecovered
 		x.abandonEndpoint()
 	}
-	if problem != nil && x.reason == "" {
-		x.cutOff()
+	if panicValue != nil && x.reason == "" {
+		x.recordAbortReason()
 	}
 	if !x.upgraded {
-		x.boundRest()
-		x.conn.unread.Store(problem == nil && !x.conn.client.HTTP2 && x.body.unfinished() && x.reason != reason.ClientTimeout)
+		x.limitCleanup()
+		// If the client may still be sending the body, the close must linger; see wire.Close.
+		x.conn.mustLinger.Store(panicValue == nil && !x.conn.client.HTTP2 && x.body.unfinished() && x.reason != reason.ClientTimeout)
 	}
 	x.log()
-	if problem != nil {
+	if panicValue != nil {
 		panic(http.ErrAbortHandler) // Abort, so that the client does not take a partial response for a complete response.
 	}
 	x.flushOwnResponse()
 }
 
-// boundRest sets deadlines for the work that net/http does after the handler has returned, because a client could delay that work forever.
-// With HTTP/1, net/http reads the rest of the request body, which may never come. With HTTP/2, net/http still has to send a response that
-// mqedge has made itself, and the client may never grant the flow control window for it.
-func (x *exchange) boundRest() {
+// limitCleanup sets deadlines for the work that net/http does after the handler has returned, because a client could delay that work
+// forever. With HTTP/1, net/http reads the rest of the request body, which may never come. With HTTP/2, net/http still has to send a
+// response that mqedge has made itself, and the client may never grant the flow control window for it.
+func (x *exchange) limitCleanup() {
 	control, until := http.NewResponseController(x.ResponseWriter), time.Now().Add(x.conn.idleTimeout)
 	switch {
 	case x.conn.client.HTTP2 && x.reason != "":
 		control.SetWriteDeadline(until)
-	case !x.conn.client.HTTP2 && x.body.unfinished() && x.body.failed.Load() == nil:
+	case !x.conn.client.HTTP2 && x.body.unfinished() && x.body.readErr.Load() == nil:
 		control.SetReadDeadline(until)
 		// net/http clears the read deadline if it has to interrupt a read that is still waiting to forward the body. The connection ends
 		// after this response in any case, so a timer closes it.
@@ -127,42 +128,42 @@ func (x *exchange) boundRest() {
 	}
 }
 
-// answer gets the access decision and forwards the request. mqedge responds itself to health checks, ACME challenges, and requests that it
+// handle gets the access decision and forwards the request. mqedge responds itself to health checks, ACME challenges, and requests that it
 // refuses or redirects.
-func (x *exchange) answer() {
+func (x *exchange) handle() {
 	r := x.request
 	dropUpgradeOffers(r.Header)
 	completeUpgrade(r.Header)
-	if x.serving.isHealthCheck(r) {
+	if x.settings.isHealthCheck(r) {
 		x.answerHealthCheck()
 		return
 	}
 	if x.answerChallenge() {
 		return
 	}
-	v := x.conn.client.Owner.Decide(r)
-	if x.client, x.outgoing = v.Client, v.Outgoing; v.Release != nil {
-		defer v.Release()
+	action := x.conn.client.Owner.Decide(r)
+	if x.client, x.outgoing = action.Client, action.Outgoing; action.Release != nil {
+		defer action.Release()
 	}
 	switch target := Target(r); {
-	case v.Take == nil && !x.charge():
+	case action.Take == nil && !x.charge():
 		x.refuseForBudget()
-	case v.Refusal != nil:
-		x.refuse(*v.Refusal)
+	case action.Refusal != nil:
+		x.refuse(*action.Refusal)
 	case r.Method == http.MethodConnect:
 		x.refuse(Failure{http.StatusMethodNotAllowed, reason.BadRequest, "the CONNECT method is not supported", nil})
 	case !strings.HasPrefix(target, "/") && (target != "*" || r.Method != http.MethodOptions):
 		x.refuse(Failure{http.StatusBadRequest, reason.BadRequest, errTarget.Error(), errTarget})
-	case v.Take != nil:
-		x.passOn(v.Take)
-	case v.Redirect == ToSamePort:
+	case action.Take != nil:
+		x.passOn(action.Take)
+	case action.Redirect == ToSamePort:
 		x.redirect(r.Host)
-	case v.Redirect == ToTLSPort:
-		x.redirect(withPort(r.Host, v.RedirectPort))
-	case v.Outgoing.AddSlash != "" && r.Header.Get("Upgrade") == "": // WebSocket clients do not follow redirects.
+	case action.Redirect == ToTLSPort:
+		x.redirect(withPort(r.Host, action.RedirectPort))
+	case action.Outgoing.AddSlash != "" && r.Header.Get("Upgrade") == "": // WebSocket clients do not follow redirects.
 		x.addSlash()
 	default:
-		x.forward(v.Upstream)
+		x.forward(action.Upstream)
 	}
 }
 
@@ -237,7 +238,7 @@ func (x *exchange) sendTo(location string, status int) {
 // connection would go on checking the previous process.
 func (x *exchange) answerHealthCheck() {
 	status := http.StatusOK
-	if !x.serving.Ready() {
+	if !x.settings.Ready() {
 		status = http.StatusServiceUnavailable
 	}
 	x.reason = reason.HealthCheck
@@ -262,8 +263,8 @@ func (x *exchange) refuse(f Failure) {
 	io.WriteString(x, text)
 }
 
-// cutOff records why a response was not completed after it had begun: it stalled, the client left, or the endpoint broke off.
-func (x *exchange) cutOff() {
+// recordAbortReason records why a response was not completed after it had begun: it stalled, the client left, or the endpoint broke off.
+func (x *exchange) recordAbortReason() {
 	switch x.reason = x.stall.reason(); {
 	case x.reason != "":
 	case x.request.Context().Err() != nil:
@@ -338,7 +339,7 @@ func (x *exchange) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	client := withEarlyBytes(conn.(*wire), buffered.Reader)
 	received, sent := x.conn.Bytes()
 	x.upgradedFrom = [2]uint64{received - uint64(len(client.early)), sent}
-	x.upgradeBuffers()
+	x.adjustChargeForUpgrade()
 	x.conn.upgrade(x.request)
 	return client, buffered, nil
 }
@@ -348,7 +349,7 @@ func (x *exchange) log() {
 	x.conn.server.Count(x.status)
 	path, _, _ := strings.Cut(Target(x.request), "?")
 	r := accesslog.Record{
-		Status: x.status, Reason: x.reason, SessionTime: time.Since(x.began), BytesSent: x.sent, BytesReceived: x.body.size.Load(),
+		Status: x.status, Reason: x.reason, SessionTime: time.Since(x.began), BytesSent: x.sent, BytesReceived: x.body.bytesRead.Load(),
 		ForwardedAddr: x.client.Named().Addr(), Attempts: x.attempts,
 		Method: x.request.Method, Host: x.request.Host, Path: path, HTTPVersion: x.request.Proto, AnswerTime: x.answeredIn,
 	}

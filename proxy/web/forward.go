@@ -17,7 +17,7 @@ import (
 // copySize is the size of the buffers for bodies.
 const copySize = 32 << 10
 
-// idleCopySize is that for event streams and upgraded connections, which are idle most of the time.
+// idleCopySize is the buffer size for event streams and upgraded connections, which are idle most of the time.
 const idleCopySize = 2 << 10
 
 // forward sends the request to an endpoint, and its response to the client.
@@ -29,14 +29,14 @@ func (x *exchange) forward(u *Upstream) {
 	x.request = x.request.WithContext(ctx)
 	if x.request.Body != http.NoBody {
 		x.request.Body = &x.body
-		x.duplex = true // else net/http drops the rest of an HTTP/1 body when the response begins
+		x.duplex = true // Without full duplex, net/http drops the rest of an HTTP/1 body when the response begins
 		http.NewResponseController(x.ResponseWriter).EnableFullDuplex()
 	}
 	p := httputil.ReverseProxy{
 		Transport:  u,
 		Rewrite:    x.rewrite,
 		BufferPool: responseBuffers{x, &u.buffers},
-		ErrorLog:   x.conn.server.errors,
+		ErrorLog:   x.conn.server.errorLog,
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
 			if x.upgraded { // the connection is closed already
 				x.err = err
@@ -50,7 +50,7 @@ func (x *exchange) forward(u *Upstream) {
 		},
 	}
 	p.ModifyResponse = func(r *http.Response) error {
-		x.relocate(r, u)
+		x.rewriteLocation(r, u)
 		x.watchEndless(r, cancel)
 		if x.flushWrites = x.headNeedsNoFlush(r); !x.flushWrites {
 			p.FlushInterval = -1
@@ -60,16 +60,17 @@ func (x *exchange) forward(u *Upstream) {
 	p.ServeHTTP(x, x.request)
 }
 
-// headNeedsNoFlush reports whether the head of a response can leave with the first part of the body, or with the end of the handler,
-// without waiting for the endpoint. ReverseProxy flushes a head in another goroutine, and mostly with a write of its own.
+// headNeedsNoFlush reports whether the head of a response can be sent together with the body, because the body is empty or has begun to
+// arrive. That usually saves a write: with FlushInterval, ReverseProxy flushes the head separately, from another goroutine.
 func (x *exchange) headNeedsNoFlush(r *http.Response) bool {
 	if r.ContentLength < 0 || x.duplex && x.body.unfinished() {
 		return false
 	}
-	return r.ContentLength == 0 || !x.endpoint.afterHead.Load()
+	return r.ContentLength == 0 || !x.endpoint.readOnlyHead.Load()
 }
 
-// rewrite tells the endpoint who the client is. What the request says about that counts only from a trusted peer.
+// rewrite makes the request for the endpoint. It sets the X-Forwarded-* fields, and applies the route's changes. Such fields in the
+// client's request are used only if it comes from a trusted load balancer.
 func (x *exchange) rewrite(r *httputil.ProxyRequest) {
 	r.Out.URL = urlOf(cmp.Or(x.outgoing.Target, Target(r.In)))
 	h, edits := r.Out.Header, x.outgoing.Edits
@@ -82,7 +83,7 @@ func (x *exchange) rewrite(r *httputil.ProxyRequest) {
 	h.Set(forwarded.For, x.client.ForwardedFor())
 	h.Set("X-Forwarded-Proto", scheme)
 	h.Set("X-Forwarded-Host", host)
-	if h[forwarded.RealIP] != nil { // a load balancer that does not write it passes on the client's
+	if h[forwarded.RealIP] != nil { // Overwrite it: a load balancer that does not set it passes on whatever the client has sent.
 		h.Set(forwarded.RealIP, x.client.Addr().Addr().String())
 	}
 	maps.DeleteFunc(h, func(name string, _ []string) bool { return edits.Replace(name) })
@@ -92,9 +93,10 @@ func (x *exchange) rewrite(r *httputil.ProxyRequest) {
 	r.Out.Host = edits.Host(r.Out.Host)
 }
 
-// relocate keeps a redirect of the endpoint within a route that has changed the path or the host. The client may not be able to reach the
-// host that the endpoint was given. A redirect to another scheme stays, because the client would otherwise get it again and again.
-func (x *exchange) relocate(r *http.Response, u *Upstream) {
+// rewriteLocation adapts the Location of an endpoint's redirect if the route has changed the path or the host. The client may not be able
+// to reach the host that the endpoint was given. A redirect to another scheme is left alone, because rewriting it would cause a redirect
+// loop.
+func (x *exchange) rewriteLocation(r *http.Response, u *Upstream) {
 	location := r.Header.Get("Location")
 	switch {
 	case location == "":
@@ -112,14 +114,13 @@ func (x *exchange) relocate(r *http.Response, u *Upstream) {
 	}
 }
 
-// buffers keeps buffers of copySize for reuse.
-type buffers struct{ pool sync.Pool }
+type bufferPool struct{ pool sync.Pool }
 
-func (b *buffers) Get() []byte {
+func (b *bufferPool) Get() []byte {
 	if p, ok := b.pool.Get().(*[copySize]byte); ok {
 		return p[:]
 	}
 	return make([]byte, copySize)
 }
 
-func (b *buffers) Put(p []byte) { b.pool.Put((*[copySize]byte)(p)) }
+func (b *bufferPool) Put(p []byte) { b.pool.Put((*[copySize]byte)(p)) }

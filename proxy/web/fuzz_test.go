@@ -100,7 +100,7 @@ func FuzzStreamGate(f *testing.F) {
 		g := newStreamGate(u)
 		g.uncharged = make(chan struct{}, len(slices.Concat(pieces...))) // No request has to wait for a handler.
 		for _, piece := range pieces {
-			g.pass(piece)
+			g.throttle(piece)
 		}
 		return progress{len(g.uncharged), g.skip, g.lastStream, u.buffered}
 	}

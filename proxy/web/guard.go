@@ -8,7 +8,7 @@ import (
 // net/http recovers the panics of a handler. But it also calls this package from goroutines of its own, where a panic would end the process:
 // to read and write HTTP/2 frames, to send a body, to flush a response, and to copy an upgraded connection.
 
-// These say in the log where a panic has happened.
+// These texts say in the log where a panic has happened.
 const (
 	inConnection = "an HTTP connection"
 	inRequest    = "an HTTP request"
@@ -23,7 +23,7 @@ func (c *Conn) guardedIO(f func() (int, error)) (n int, err error) {
 	return n, err
 }
 
-// guarded calls f, and reports whether it has returned. After a panic it closes the connection.
+// guarded calls f. If f panics, guarded closes the connection and returns false.
 func (c *Conn) guarded(f func()) bool {
 	if c.server.guard.Run(inConnection, f) {
 		return true

@@ -22,7 +22,7 @@ import (
 
 // rejected counts and logs a request that never reached the handler. Its method, host and path are unknown.
 func (c *Conn) rejected(status int, reason string, err error) {
-	c.begin()
+	c.markBegun()
 	c.server.Count(status)
 	c.client.Owner.Log(accesslog.Record{Status: status, Reason: reason}, err)
 }
@@ -34,13 +34,13 @@ func (c *Conn) watchOutput(p []byte) {
 		return
 	}
 	c.mu.Lock()
-	own := !c.handled
+	fromNetHTTP := !c.handled
 	c.handled = true
 	c.mu.Unlock()
-	if !own {
+	if !fromNetHTTP {
 		return
 	}
-	c.unread.Store(true)
+	c.mustLinger.Store(true)
 	// The status line is, for example, "HTTP/1.1 400 Bad Request: missing required Host header".
 	line, _, _ := strings.Cut(string(p[:min(len(p), 200)]), "\r")
 	if parts := strings.SplitN(line, " ", 3); len(parts) == 3 {

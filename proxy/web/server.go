@@ -13,37 +13,36 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// MaxHead is how many bytes the head of a request may have, less what net/http adds.
+// MaxHead is the size limit for the head of a request, in bytes. net/http allows a little more.
 const MaxHead = 64 << 10
 
-// Settings of a [Server]. They apply to all later requests, also on connections that exist already. The timeouts apply
-// to later connections.
+// Settings configure a [Server]. New timeouts apply only to later connections. The other settings apply to all later requests.
 type Settings struct {
 	HeaderTimeout time.Duration // until the head of a request is complete
-	IdleTimeout   time.Duration // between requests, and for a body or an upgraded connection that stops
+	IdleTimeout   time.Duration // between requests, and for a body or a WebSocket without progress
 
-	HealthPath string      // where load balancers ask for the health; "" = nowhere
-	Ready      func() bool // the answer to them
-	// Challenge returns the answer to a CA that asks for a token; nil = none.
+	HealthPath string      // The path of load balancers' health checks, or "" for none.
+	Ready      func() bool // Decides whether a health check passes.
+	// Challenge returns the response to an ACME HTTP-01 challenge. It may be nil.
 	Challenge func(token string) (answer string, ok bool)
 }
 
-// Server answers the requests of a listener.
+// Server serves the HTTP requests of one listener with net/http. It gets each accepted connection through [Server.Serve].
 type Server struct {
 	budget   *budget.Budget
 	guard    *panics.Guard
-	errors   *log.Logger // for net/http, which reports mistakes of clients
-	current  atomic.Pointer[serving]
+	errorLog *log.Logger // for net/http, which reports mistakes of clients
+	current  atomic.Pointer[activeSettings]
 	requests [6]atomic.Uint64 // by the first digit of the status
 }
 
-// serving is what depends on the settings.
-type serving struct {
+// activeSettings are the settings, with the net/http server for HTTP/1 that was made from them.
+type activeSettings struct {
 	Settings
 	http1 *http.Server
 }
 
-// isHealthCheck is true for all requests for the path but the handshake of a WebSocket, which may have the same path.
+// isHealthCheck reports whether r asks for HealthPath. A WebSocket handshake may have the same path, and does not count.
 func (s *Settings) isHealthCheck(r *http.Request) bool {
 	switch r.Method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions:
@@ -54,20 +53,20 @@ func (s *Settings) isHealthCheck(r *http.Request) bool {
 
 // NewServer returns a server without settings. It must not get connections before [Server.Configure].
 func NewServer(logger *slog.Logger, b *budget.Budget, guard *panics.Guard) *Server {
-	return &Server{budget: b, guard: guard, errors: slog.NewLogLogger(logger.Handler(), slog.LevelDebug)}
+	return &Server{budget: b, guard: guard, errorLog: slog.NewLogLogger(logger.Handler(), slog.LevelDebug)}
 }
 
 // Configure replaces the settings.
 func (s *Server) Configure(settings Settings) {
-	now := &serving{settings, s.newHTTP(&settings)}
-	now.http1.Protocols.SetHTTP1(true)
-	s.current.Store(now)
+	current := &activeSettings{settings, s.newHTTP(&settings)}
+	current.http1.Protocols.SetHTTP1(true)
+	s.current.Store(current)
 }
 
-// newHTTP2 returns a server for one connection, which its Shutdown ends gracefully.
+// newHTTP2 returns a server for a single connection, so that its Shutdown can end just that connection gracefully.
 func (s *Server) newHTTP2(settings *Settings) *http.Server {
 	server := s.newHTTP(settings)
-	server.Protocols.SetUnencryptedHTTP2(true) // net/http does not see the TLS under the connections that it gets
+	server.Protocols.SetUnencryptedHTTP2(true) // TLS is terminated before net/http gets the connection.
 	server.HTTP2 = &http.HTTP2Config{
 		SendPingTimeout: settings.IdleTimeout, WriteByteTimeout: settings.IdleTimeout,
 		MaxConcurrentStreams: maxStreams, MaxReadFrameSize: maxFrameSize, MaxReceiveBufferPerConnection: receiveWindow, MaxReceiveBufferPerStream: receiveWindow,
@@ -79,31 +78,31 @@ func (s *Server) newHTTP(settings *Settings) *http.Server {
 	return &http.Server{
 		Handler: s, Protocols: new(http.Protocols), MaxHeaderBytes: MaxHead, DisableGeneralOptionsHandler: true,
 		ReadHeaderTimeout: settings.HeaderTimeout, IdleTimeout: settings.IdleTimeout,
-		ErrorLog:  s.errors,
-		ConnState: func(c net.Conn, state http.ConnState) { c.(*wire).changed(state) },
+		ErrorLog:  s.errorLog,
+		ConnState: func(c net.Conn, state http.ConnState) { c.(*wire).stateChanged(state) },
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			return context.WithValue(ctx, connKey{}, c.(*wire).of)
+			return context.WithValue(ctx, connKey{}, c.(*wire).parent)
 		},
 	}
 }
 
-// Serve answers the requests on a connection until it ends. It does not block.
+// Serve starts to serve the requests on a connection, and returns at once.
 func (s *Server) Serve(client Client) *Conn {
-	now := s.current.Load()
-	c := &Conn{client: client, server: s, idleTimeout: now.IdleTimeout}
-	c.users.Store(1)
-	server := now.http1
+	current := s.current.Load()
+	c := &Conn{client: client, server: s, idleTimeout: current.IdleTimeout}
+	c.refs.Store(1)
+	server := current.http1
 	if client.HTTP2 {
-		server = s.newHTTP2(&now.Settings)
+		server = s.newHTTP2(&current.Settings)
 		c.http2, c.uploads = server, newUploads(s.budget)
 		c.frames, c.streams = newFrameWatcher(c.rejected, c.uploads.granted), newStreamGate(c.uploads)
-		c.firstRequest.Store(time.AfterFunc(now.HeaderTimeout, c.noFirstRequest))
+		c.firstRequestTimer.Store(time.AfterFunc(current.HeaderTimeout, c.noFirstRequest))
 	}
-	l := &single{&wire{client.Conn, c}}
+	l := &singleListener{&wire{client.Conn, c}}
 	go func() {
 		server.Serve(l)
-		if l.conn != nil { // it was closed before
-			c.hangUp()
+		if l.conn != nil { // The server was shut down before it accepted the connection.
+			c.closeNow()
 		}
 	}()
 	return c
@@ -126,10 +125,10 @@ func (s *Server) Requests() (byDigit [6]uint64) {
 
 type connKey struct{}
 
-// single is a listener with one connection. net/http serves it, and stops accepting.
-type single struct{ conn *wire }
+// singleListener accepts one connection, and then fails. That makes net/http's Serve return, while the connection is still served.
+type singleListener struct{ conn *wire }
 
-func (l *single) Accept() (net.Conn, error) {
+func (l *singleListener) Accept() (net.Conn, error) {
 	if c := l.conn; c != nil {
 		l.conn = nil
 		return c, nil
@@ -137,5 +136,5 @@ func (l *single) Accept() (net.Conn, error) {
 	return nil, net.ErrClosed
 }
 
-func (l *single) Close() error   { return nil }
-func (l *single) Addr() net.Addr { return nil }
+func (l *singleListener) Close() error   { return nil }
+func (l *singleListener) Addr() net.Addr { return nil }

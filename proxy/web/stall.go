@@ -17,16 +17,16 @@ import (
 // The timer pauses between the end of the request and the head of the response, because response_timeout limits that wait. The timer never
 // runs before watch or after stop.
 type stall struct {
-	mu         sync.Mutex
-	timeout    time.Duration
-	control    *http.ResponseController // Nil before watch and after stop. net/http forbids its use after the handler.
-	cancel     context.CancelFunc
-	timer      *time.Timer
-	running    bool // The timer is running.
-	response   bool // The response has begun.
-	lastActive time.Time
-	waits      [2]int // The number of reads and writes that are waiting for the client, by direction.
-	why        string // The reason for the access log, once the request has been ended.
+	mu          sync.Mutex
+	timeout     time.Duration
+	control     *http.ResponseController // Nil before watch and after stop. net/http forbids its use after the handler.
+	cancel      context.CancelFunc
+	timer       *time.Timer
+	running     bool // The timer is running.
+	response    bool // The response has begun.
+	lastActive  time.Time
+	waits       [2]int // The number of reads and writes that are waiting for the client, by direction.
+	stallReason string // The reason for the access log, once the request has been ended.
 }
 
 // direction says whether the server reads the request body or writes the response body.
@@ -85,7 +85,7 @@ func (s *stall) responding() {
 func (s *stall) reason() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.why
+	return s.stallReason
 }
 
 // run starts the timer, unless it is running already. The caller holds s.mu.
@@ -122,6 +122,6 @@ func (s *stall) check() {
 		why = reason.ClientTimeout
 		s.control.SetWriteDeadline(past)
 	}
-	s.why = cmp.Or(s.why, why)
+	s.stallReason = cmp.Or(s.stallReason, why)
 	s.cancel()
 }

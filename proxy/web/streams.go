@@ -8,8 +8,8 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// net/http starts a goroutine for each HTTP/2 request as fast as it can read them, and each holds memory before its handler can charge or
-// refuse it. So a connection is not read further while it has a few requests that are not charged.
+// net/http starts a goroutine for each HTTP/2 request as fast as it can read them. Each goroutine holds memory before its handler can
+// charge the request to the memory budget, or refuse it. So reading from a connection pauses while it has maxUncharged such requests.
 
 const (
 	maxUncharged = 2
@@ -17,15 +17,15 @@ const (
 	handlerDelay = 250 * time.Millisecond
 )
 
-// streamGate slows down the requests and the uploads of an HTTP/2 connection. A nil gate does nothing.
+// streamGate applies backpressure to the requests and the uploads of an HTTP/2 connection. A nil gate does nothing.
 type streamGate struct {
-	uncharged chan struct{} // has a value for each such request
-	handlers  atomic.Int32  // that run without a charge
+	uncharged chan struct{} // A semaphore with one token for each uncharged request.
+	handlers  atomic.Int32  // Running handlers that have not charged their request.
 	uploads   *uploads
 
 	// Only the reader of the connection uses these:
-	header     []byte // of the next frame, as far as it has come
-	skip       int    // bytes before it
+	header     []byte // The header of the next frame, as far as it has arrived.
+	skip       int    // How many bytes are still to come before that header.
 	lastStream uint32
 }
 
@@ -33,8 +33,8 @@ func newStreamGate(u *uploads) *streamGate {
 	return &streamGate{uncharged: make(chan struct{}, maxUncharged), uploads: u, skip: len(http2.ClientPreface)}
 }
 
-// pass is called with all bytes from the client before net/http gets them. It may wait.
-func (g *streamGate) pass(p []byte) {
+// throttle must get all bytes from the client before net/http does. It blocks at a new request or a DATA frame that exceeds the limits.
+func (g *streamGate) throttle(p []byte) {
 	for g != nil && len(p) > g.skip {
 		p = p[g.skip:]
 		n := min(frameHeader-len(g.header), len(p))
@@ -45,7 +45,7 @@ func (g *streamGate) pass(p []byte) {
 		switch kind := http2.FrameType(g.header[3]); {
 		case kind == http2.FrameHeaders && stream > g.lastStream:
 			g.lastStream = stream
-			g.awaitTurn()
+			g.acquireToken()
 		case kind == http2.FrameData:
 			g.uploads.await(length)
 		}
@@ -56,8 +56,9 @@ func (g *streamGate) pass(p []byte) {
 	}
 }
 
-// awaitTurn waits until there may be another request. A refusal that the client does not read delays it until the connection closes.
-func (g *streamGate) awaitTurn() {
+// acquireToken waits until another uncharged request is allowed. A handler whose refusal the client does not read keeps its token until the
+// connection closes.
+func (g *streamGate) acquireToken() {
 	for {
 		select {
 		case g.uncharged <- struct{}{}:
@@ -68,14 +69,15 @@ func (g *streamGate) awaitTurn() {
 		case g.uncharged <- struct{}{}:
 			return
 		case <-time.After(handlerDelay):
-			for g.handlers.Load() == 0 && g.free() {
+			// If no handler runs, the tokens belong to requests that net/http has rejected.
+			for g.handlers.Load() == 0 && g.releaseToken() {
 			}
 		}
 	}
 }
 
-// free removes a request from those that are not charged, and reports whether there was one.
-func (g *streamGate) free() bool {
+// releaseToken returns false if no token was held.
+func (g *streamGate) releaseToken() bool {
 	select {
 	case <-g.uncharged:
 		return true
@@ -84,17 +86,16 @@ func (g *streamGate) free() bool {
 	}
 }
 
-// enter is called when a handler starts.
-func (g *streamGate) enter() {
+func (g *streamGate) handlerStarted() {
 	if g != nil {
 		g.handlers.Add(1)
 	}
 }
 
-// leave is called when a handler has charged its request, or ends without that.
-func (g *streamGate) leave() {
+// handlerAccounted is called when a handler has charged its request, or ends without a charge.
+func (g *streamGate) handlerAccounted() {
 	if g != nil {
 		g.handlers.Add(-1)
-		g.free()
+		g.releaseToken()
 	}
 }

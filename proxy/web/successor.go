@@ -12,20 +12,20 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// Take continues with a connection whose latest request is not for HTTP. It gets what is to be read before the rest of the
-// connection: the request, and what has come after it. It must not block. After an error the connection is closed.
+// Take takes a connection away from the HTTP server, because its latest request begins another protocol, such as MQTT over WebSocket.
+// unread has the request and the bytes that were read after it. Take must not block. After an error the connection is closed.
 type Take func(unread []byte) (Successor, error)
 
-// Successor is what has become of a connection. Its methods are those of [relay.Pair].
+// Successor serves a connection after [Take]. The [Conn] passes closes on to it. Its methods are those of [relay.Pair].
 type Successor interface {
 	Close(why relay.Reason)
 	CloseGracefully(why relay.Reason, final []byte, maxWait time.Duration)
 }
 
-// passOn gives the connection to take. Then the request has no line in the access log, because the successor has one.
+// passOn gives the connection to take. If that succeeds, the request is not logged, because the successor writes its own line.
 func (x *exchange) passOn(take Take) {
 	_, buffered, err := http.NewResponseController(x.ResponseWriter).Hijack()
-	if err != nil { // HTTP/2
+	if err != nil { // HTTP/2 cannot be hijacked.
 		x.refuse(Failure{http.StatusBadRequest, reason.BadRequest, "this request requires HTTP/1.1", err})
 		return
 	}
@@ -39,7 +39,7 @@ func (x *exchange) passOn(take Take) {
 	if !errors.Is(err, net.ErrClosed) {
 		x.status, x.reason, x.err = http.StatusInternalServerError, reason.LocalLimit, err
 	}
-	x.conn.hangUp()
+	x.conn.closeNow()
 }
 
 // replaceBy lets a successor continue with the connection. If the connection is already closing, the successor is closed too.
@@ -49,18 +49,18 @@ func (c *Conn) replaceBy(take func() (Successor, error)) error {
 	if c.closed {
 		return net.ErrClosed
 	}
-	next, err := take()
+	successor, err := take()
 	if err != nil {
 		return err
 	}
-	c.closed, c.next = true, next
+	c.closed, c.successor = true, successor
 	if c.closing {
-		next.CloseGracefully(c.reason, nil, 0)
+		successor.CloseGracefully(c.reason, nil, 0)
 	}
 	return nil
 }
 
-// headOf returns the head of a request as it came, but for the order and the case of the fields.
+// headOf reconstructs the head of a request. Only the order and the case of the fields may differ from the original.
 func headOf(r *http.Request) []byte {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "%s %s %s\r\nHost: %s\r\n", r.Method, r.RequestURI, r.Proto, r.Host)

@@ -10,8 +10,8 @@ import (
 
 var errTarget = errors.New("the target of the request is neither a path nor a URL")
 
-// Target returns the path and the query of a request exactly as the client has encoded them. Of a URL, it removes the scheme and
-// the host (RFC 9112 section 3.2.2). Any other target is returned as it is, and is not forwarded.
+// Target returns the path and the query of a request exactly as the client has encoded them. If the target is an absolute URL, the scheme
+// and the host are removed (RFC 9112 section 3.2.2). Any other target is returned as it is.
 func Target(r *http.Request) string {
 	target := r.RequestURI
 	if strings.HasPrefix(target, "/") || r.URL.Host == "" || r.URL.Opaque != "" {
@@ -24,11 +24,11 @@ func Target(r *http.Request) string {
 	return "/"
 }
 
-// urlOf returns a URL, as yet without a host, for which net/http writes this target. With the parsed path it would encode
-// characters such as | anew, and decode %2F at the same time.
+// urlOf returns a URL without a host, for which net/http sends exactly this target. It uses Opaque, because net/http would re-encode a
+// parsed path that has characters such as |, and decode %2F at the same time.
 func urlOf(target string) *url.URL {
 	path, query, hasQuery := strings.Cut(target, "?")
-	u := &url.URL{Scheme: "http", Opaque: path, RawQuery: query, ForceQuery: hasQuery} // also with TLS, which is below
+	u := &url.URL{Scheme: "http", Opaque: path, RawQuery: query, ForceQuery: hasQuery} // Never https: the dialler adds TLS.
 	if strings.HasPrefix(path, "//") {
 		// net/http would put the scheme in front of such an opaque path. As a raw path it must be valid, so characters that RFC 3986
 		// forbids are encoded here, and only these.

@@ -8,13 +8,13 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// upgradedBody is a connection to an endpoint that has agreed to speak another protocol. It copies both directions for ReverseProxy, which
-// would keep two large buffers for a connection that is idle most of the time.
+// upgradedBody is the body of a 101 response, which is the WebSocket connection to the endpoint. ReverseProxy's io.Copy calls its WriteTo
+// and ReadFrom. Without them, io.Copy would keep two large buffers for a connection that is idle most of the time.
 type upgradedBody struct {
-	answerBody
+	responseBody
 	io.Writer
 	conn    *Conn
-	buffers *buffers
+	buffers *bufferPool
 }
 
 // WriteTo copies from the endpoint to the client.
@@ -27,7 +27,7 @@ func (b *upgradedBody) ReadFrom(client io.Reader) (int64, error) {
 	return b.guardedCopy(b.Writer, client)
 }
 
-// CloseWrite is called by ReverseProxy.
+// CloseWrite passes on the client's half-close.
 func (b *upgradedBody) CloseWrite() error {
 	if half, ok := b.ReadCloser.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
@@ -43,30 +43,30 @@ func (b *upgradedBody) guardedCopy(to io.Writer, from io.Reader) (copied int64, 
 	return copied, err
 }
 
-// copy is like [io.Copy]. It has a large buffer only while much data arrives and the budget has capacity.
+// copy is like [io.Copy]. It switches to a large buffer only while reads fill the small buffer, and the memory budget has capacity.
 func (b *upgradedBody) copy(to io.Writer, from io.Reader) (copied int64, err error) {
 	memory := b.conn.server.budget
 	small, cost := make([]byte, idleCopySize), budget.Amount{Memory: copySize}
-	pass := func(buffer []byte) (more bool) {
+	copyOnce := func(buffer []byte) (more bool) {
 		var n int
 		if n, err = from.Read(buffer); n > 0 {
-			written, failed := to.Write(buffer[:n])
-			if copied += int64(written); failed != nil {
-				err = failed
+			written, writeErr := to.Write(buffer[:n])
+			if copied += int64(written); writeErr != nil {
+				err = writeErr
 			}
 		}
 		return err == nil && n >= idleCopySize
 	}
-	passBulk := func() {
+	copyBulk := func() {
 		defer memory.Release(budget.Backlog, cost)
 		large := b.buffers.Get()
-		for pass(large) && !memory.Scarce(budget.Backlog) {
+		for copyOnce(large) && !memory.Scarce(budget.Backlog) {
 		}
 		b.buffers.Put(large)
 	}
 	for err == nil {
-		if pass(small) && memory.Take(budget.Backlog, cost) {
-			passBulk()
+		if copyOnce(small) && memory.Take(budget.Backlog, cost) {
+			copyBulk()
 		}
 	}
 	if err == io.EOF {

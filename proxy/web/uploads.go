@@ -8,53 +8,53 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// net/http buffers the request bodies of an HTTP/2 connection until the endpoints take them, up to the connection's window. It returns the
-// window to the client for each byte that leaves that buffer, so the frames in both directions tell how much is in it.
+// net/http buffers the request bodies of an HTTP/2 connection until the endpoints take them, up to the connection's flow-control window. It
+// returns the window for each byte that leaves that buffer. So the buffer holds the DATA bytes received, minus the WINDOW_UPDATEs sent.
 
 const (
-	// freeUpload may always be buffered, so that uploads continue at the pace of their endpoints. It is part of the charge of a request. It
-	// has capacity for a frame, and for the 4 KiB of window that net/http does not return by themselves.
+	// freeUpload is how many bytes may always be buffered, so that uploads continue at the pace of their endpoints. The request's own
+	// charge includes it. It covers a frame, and the 4 KiB that net/http collects before it sends a WINDOW_UPDATE.
 	freeUpload = maxFrameSize + 8<<10
 	// uploadRetry is how often a connection that waits asks the budget again.
 	uploadRetry = 250 * time.Millisecond
 )
 
-// uploads charges the buffered bodies of an HTTP/2 connection as a backlog.
+// uploads charges the buffered request bodies of an HTTP/2 connection to the memory budget, as [budget.Backlog].
 type uploads struct {
 	budget  *budget.Budget
-	changed chan struct{} // has a value if fewer bytes are buffered, or the connection is closed
+	changed chan struct{} // Wakes await when fewer bytes are buffered, or the connection is closed.
 
-	mu       sync.Mutex
-	wire     aside // for the buffers with which the connection is read
-	buffered int64
-	opened   bool // the first update of the window was sent, which only gives it its size
-	closed   bool
+	mu           sync.Mutex
+	readBuffers  asideMemory // Set aside until a body has filled the connection's read buffers.
+	buffered     int64
+	windowOpened bool // The first WINDOW_UPDATE was sent. It only sets the window's size, and frees nothing.
+	closed       bool
 }
 
 func newUploads(b *budget.Budget) *uploads {
 	return &uploads{budget: b, changed: make(chan struct{}, 1)}
 }
 
-// expect sets n bytes aside for reading a body, unless more are set aside already.
-func (u *uploads) expect(n int64) {
+// setAside sets n bytes aside for reading a body, unless more are set aside already.
+func (u *uploads) setAside(n int64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if !u.closed {
-		u.wire.set(u.budget, max(n, u.wire.bytes.Load()))
+		u.readBuffers.set(u.budget, max(n, u.readBuffers.bytes.Load()))
 	}
 }
 
-// expectNothing undoes expect. u may be nil.
-func (u *uploads) expectNothing() {
+// clearAside undoes setAside. u may be nil.
+func (u *uploads) clearAside() {
 	if u != nil {
-		u.wire.clear(u.budget)
+		u.readBuffers.clear(u.budget)
 	}
 }
 
 // await is called before net/http gets a DATA frame of n bytes. It waits until they fit.
 func (u *uploads) await(n int) {
 	if n >= bulkSize {
-		u.expectNothing()
+		u.clearAside()
 	}
 	if u.take(n) {
 		return
@@ -86,10 +86,10 @@ func (u *uploads) take(n int) bool {
 func (u *uploads) granted(n int) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.opened {
+	if u.windowOpened {
 		u.shrinkTo(max(u.buffered-int64(n), 0))
 	}
-	u.opened = true
+	u.windowOpened = true
 }
 
 // close ends the charge. u may be nil.
@@ -100,7 +100,7 @@ func (u *uploads) close() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.closed = true
-	u.expectNothing()
+	u.clearAside()
 	u.shrinkTo(0)
 }
 

@@ -20,29 +20,28 @@ import (
 )
 
 const (
-	// keepIdle is how long a connection to an endpoint waits for another request. Node.js closes them after 5 s, and most
-	// other servers later. A request that meets the close is lost if it cannot be repeated.
-	keepIdle = 4 * time.Second
-	// maxIdle is how many such connections there are for each endpoint. With fewer than the requests in progress, connections are
-	// closed and opened all the time.
-	maxIdle = 1024
-	// continueWithin is how long an endpoint may take to ask for a body, if the client wants to be asked.
-	continueWithin = time.Second
+	// idleConnTimeout is how long an idle connection to an endpoint is kept. Node.js closes idle connections after 5 s, and most other
+	// servers later. A request that races with the server's close is lost if it cannot be retried.
+	idleConnTimeout = 4 * time.Second
+	// maxIdleConns is per endpoint. With fewer than the requests in progress, connections would be closed and opened all the time.
+	maxIdleConns = 1024
+	// expectContinueTimeout is how long a request with "Expect: 100-continue" waits for the endpoint before its body is sent.
+	expectContinueTimeout = time.Second
 )
 
 // UpstreamSettings say how endpoints are reached. They apply to later requests.
 type UpstreamSettings struct {
 	Dialer        dial.Dialer   // if it sends a PROXY header, each request has its own connection
-	AnswerTimeout time.Duration // from the end of the request to the head of the answer; 0 = no limit
+	AnswerTimeout time.Duration // from the end of the request to the head of the response; 0 = no limit
 	Tries         int           // different endpoints tried for one request; 0 = all
-	HashKey       string        // by what the pool keeps clients together: source_ip, source_net or sni; "" = nothing
+	HashKey       string        // what the balancer hashes on: source_ip, source_net or sni; "" = nothing
 }
 
 // Upstream forwards requests to the endpoints of a pool.
 type Upstream struct {
 	pool    balancer.Picker
 	current atomic.Pointer[transport]
-	buffers buffers
+	buffers bufferPool
 }
 
 type transport struct {
@@ -60,13 +59,13 @@ func (u *Upstream) Configure(s UpstreamSettings) {
 		DialContext:           t.dial,
 		DisableCompression:    true, // pass on what the endpoint sends
 		DisableKeepAlives:     s.Dialer.Proxy != 0,
-		MaxIdleConnsPerHost:   maxIdle,
-		IdleConnTimeout:       keepIdle,
+		MaxIdleConnsPerHost:   maxIdleConns,
+		IdleConnTimeout:       idleConnTimeout,
 		ResponseHeaderTimeout: s.AnswerTimeout,
-		ExpectContinueTimeout: continueWithin,
+		ExpectContinueTimeout: expectContinueTimeout,
 	}
-	if before := u.current.Swap(t); before != nil {
-		before.http.CloseIdleConnections()
+	if previous := u.current.Swap(t); previous != nil {
+		previous.http.CloseIdleConnections()
 	}
 }
 
@@ -79,11 +78,12 @@ func (u *Upstream) Close() {
 
 type attemptKey struct{}
 
-// attempt is what the dialler reports of a request's attempt. It may still run when the request has another connection.
+// attempt is one try to send a request to an endpoint. It reaches transport.dial through the context. That dial may still be running after
+// net/http has given the request another connection.
 type attempt struct {
-	exchange *exchange
-	watch    balancer.Watch
-	took     atomic.Int64 // to connect; 0 if no new connection was needed
+	exchange    *exchange
+	watch       balancer.Watch // Decides how long the dial waits for a silent endpoint.
+	connectTime atomic.Int64   // A time.Duration; 0 if no new connection was needed.
 }
 
 // dial is called by net/http.
@@ -101,35 +101,35 @@ func (t *transport) dial(ctx context.Context, _, addr string) (net.Conn, error) 
 	if err != nil {
 		return nil, &dialError{err}
 	}
-	a.took.Store(int64(time.Since(began)))
+	a.connectTime.Store(int64(time.Since(began)))
 	return conn, nil
 }
 
-// RoundTrip sends a request to one endpoint after the other, until one answers. A request that an endpoint may have seen
-// goes to another one only if it changes nothing.
+// RoundTrip tries one endpoint after the other, until one responds. A request that an endpoint may have seen is retried only if it has a
+// safe method and no body, and has not timed out.
 func (u *Upstream) RoundTrip(r *http.Request) (*http.Response, error) {
 	x := r.Context().Value(exchangeKey{}).(*exchange)
 	t := u.current.Load()
-	search := balancer.Search{Key: x.key(t.HashKey), Tries: t.Tries}
-	var last error
+	search := balancer.Search{Key: x.hashKey(t.HashKey), Tries: t.Tries}
+	var lastErr error
 	for {
 		lease, err := search.Next(u.pool)
 		if err != nil {
-			if last != nil {
-				err = last
+			if lastErr != nil {
+				err = lastErr
 			}
 			return nil, err
 		}
 		x.lease = &lease
-		answer, err := t.try(r, &attempt{exchange: x, watch: search.Watch(&lease)}, &lease)
+		response, err := t.try(r, &attempt{exchange: x, watch: search.Watch(&lease)}, &lease)
 		if err == nil {
-			x.response = u.newAnswerBody(x, answer.Body, &lease)
-			answer.Body = x.response
-			return answer, nil
+			x.response = u.newResponseBody(x, response.Body, &lease)
+			response.Body = x.response
+			return response, nil
 		}
-		last = err
+		lastErr = err
 		search.Failed(&lease, err)
-		if r.Context().Err() != nil || !isRepeatable(r, err) {
+		if r.Context().Err() != nil || !isRetryable(r, err) {
 			return nil, err
 		}
 	}
@@ -145,65 +145,66 @@ func (x *exchange) abandonEndpoint() {
 	}
 }
 
-// isRepeatable reports whether another endpoint may get the request after err.
-func isRepeatable(r *http.Request, err error) bool {
+// isRetryable reports whether another endpoint may get the request after err.
+func isRetryable(r *http.Request, err error) bool {
 	if _, unsent := errors.AsType[*dialError](err); unsent {
-		return !errors.Is(err, budget.ErrUsedUp) // it has waited already, and all endpoints cost the same
+		return !errors.Is(err, budget.ErrUsedUp) // The request has already waited for the budget, and all endpoints cost the same.
 	}
 	safe := []string{http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace} // RFC 9110 section 9.2.1
 	return r.Body == nil && slices.Contains(safe, r.Method) && !dial.IsTimeout(err)
 }
 
-// try sends the request to the endpoint of a lease, which it ends if there is an error.
+// try sends the request to the endpoint that the balancer has leased. After an error, it ends the lease.
 func (t *transport) try(r *http.Request, a *attempt, lease *balancer.Lease) (*http.Response, error) {
 	x := a.exchange
 	ctx := context.WithValue(r.Context(), attemptKey{}, a)
 	out := r.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
 		x.endpoint = got.Conn.(*endpointConn)
-		x.endpoint.await(r.Context())
+		x.endpoint.markUnanswered(r.Context())
 	}}))
 	to := *r.URL
 	to.Host = lease.Addr()
 	out.URL = &to
 	if r.Body != nil {
-		out.Body = io.NopCloser(r.Body) // another attempt may need it, and ReverseProxy closes it
+		out.Body = io.NopCloser(r.Body) // A retry may need the body. ReverseProxy closes it in the end.
 	}
 	x.conn.setLease(*lease)
 	began := time.Now()
-	answer, err := t.http.RoundTrip(out)
-	connected := time.Duration(a.took.Load())
-	x.attempts = append(x.attempts, accesslog.Attempt{Addr: lease.Addr(), Name: lease.Name(), Node: lease.Node(), ConnectTime: connected, Failed: err != nil})
-	if connected > 0 {
-		lease.Established(connected)
+	response, err := t.http.RoundTrip(out)
+	connectTime := time.Duration(a.connectTime.Load())
+	x.attempts = append(x.attempts, accesslog.Attempt{Addr: lease.Addr(), Name: lease.Name(), Node: lease.Node(), ConnectTime: connectTime, Failed: err != nil})
+	if connectTime > 0 {
+		lease.Established(connectTime)
 	}
 	if err != nil {
-		lease.DoneError(x.outcomeOf(lease, err, connected > 0), err)
+		lease.DoneError(x.outcomeOf(lease, err, connectTime > 0), err)
 		return nil, err
 	}
 	x.answeredIn = time.Since(x.began)
 	lease.Answered(time.Since(began))
-	return answer, nil
+	return response, nil
 }
 
-// outcomeOf returns what an error says about the endpoint. fresh means that the connection was made for this request.
+// outcomeOf returns what an error says about the endpoint's health; Broken says nothing. fresh means that the connection was dialled for
+// this request.
 func (x *exchange) outcomeOf(lease *balancer.Lease, err error, fresh bool) balancer.Outcome {
-	_, dialled := errors.AsType[*dialError](err)
+	_, dialFailed := errors.AsType[*dialError](err)
 	switch {
-	case x.request.Context().Err() != nil, x.body.failed.Load() != nil, errors.Is(err, panics.ErrRecovered):
+	case x.request.Context().Err() != nil, x.body.readErr.Load() != nil, errors.Is(err, panics.ErrRecovered):
 		return balancer.Broken
-	case dialled:
+	case dialFailed:
 		return dial.Outcome(err)
-	case dial.IsTimeout(err): // this request may just take long
+	case dial.IsTimeout(err): // This request may just be slow, so only ask for a probe.
 		lease.Suspect()
 		return balancer.Broken
-	case !fresh: // the endpoint closed it just before it got the request
+	case !fresh: // The endpoint has closed the idle connection just before it got the request.
 		return balancer.Broken
 	}
 	return balancer.Unserved
 }
 
-// key returns the key by which the pool keeps clients together.
-func (x *exchange) key(by string) balancer.Key {
+// hashKey returns the client's key for hash balancing. by is UpstreamSettings.HashKey.
+func (x *exchange) hashKey(by string) balancer.Key {
 	switch {
 	case by == "":
 		return 0
@@ -215,23 +216,23 @@ func (x *exchange) key(by string) balancer.Key {
 	return balancer.KeyOf(x.client.Addr().Addr().String())
 }
 
-// answerBody ends the lease when the answer has been read.
-type answerBody struct {
+// responseBody ends the lease on the endpoint when the body is closed.
+type responseBody struct {
 	io.ReadCloser
 	once  sync.Once
 	lease *balancer.Lease
 }
 
-func (b *answerBody) Close() error {
+func (b *responseBody) Close() error {
 	b.endLease()
 	return b.ReadCloser.Close()
 }
 
-func (b *answerBody) endLease() { b.once.Do(func() { b.lease.Done(balancer.Served) }) }
+func (b *responseBody) endLease() { b.once.Do(func() { b.lease.Done(balancer.Served) }) }
 
-func (u *Upstream) newAnswerBody(x *exchange, b io.ReadCloser, lease *balancer.Lease) io.ReadCloser {
+func (u *Upstream) newResponseBody(x *exchange, b io.ReadCloser, lease *balancer.Lease) io.ReadCloser {
 	if w, ok := b.(io.Writer); ok {
-		return &upgradedBody{answerBody: answerBody{ReadCloser: b, lease: lease}, Writer: w, conn: x.conn, buffers: &u.buffers}
+		return &upgradedBody{responseBody: responseBody{ReadCloser: b, lease: lease}, Writer: w, conn: x.conn, buffers: &u.buffers}
 	}
-	return &answerBody{ReadCloser: b, lease: lease}
+	return &responseBody{ReadCloser: b, lease: lease}
 }

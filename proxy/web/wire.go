@@ -11,22 +11,23 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// wire is a client's connection as net/http sees it. It counts bytes, and ends a connection on which nothing moves.
+// wire wraps a client's net.Conn for net/http, so that its [Conn] sees every read and write. It counts bytes, applies the idle timeout and
+// the memory budget, and recovers panics.
 type wire struct {
 	net.Conn
-	of *Conn
+	parent *Conn
 }
 
 func (w *wire) Read(p []byte) (int, error) {
-	return w.of.guardedIO(func() (int, error) { return w.read(p) })
+	return w.parent.guardedIO(func() (int, error) { return w.read(p) })
 }
 
 func (w *wire) Write(p []byte) (int, error) {
-	return w.of.guardedIO(func() (int, error) { return w.write(p) })
+	return w.parent.guardedIO(func() (int, error) { return w.write(p) })
 }
 
 func (w *wire) read(p []byte) (int, error) {
-	c := w.of
+	c := w.parent
 	for {
 		upgraded := c.lastActive.Load() != 0
 		if upgraded {
@@ -38,12 +39,12 @@ func (w *wire) read(p []byte) (int, error) {
 			if c.received(n); !c.chargeHead(n) {
 				return 0, c.refuseHead()
 			}
-			c.streams.pass(p[:n])
+			c.streams.throttle(p[:n])
 		case !dial.IsTimeout(err):
 		case !upgraded:
 			c.timedOut()
 		case time.Since(time.Unix(0, c.lastActive.Load())) < c.idleTimeout:
-			continue // the endpoint has sent something
+			continue // The WebSocket is not idle, because the endpoint has sent something.
 		default:
 			c.setReason(relay.IdleTimeout)
 		}
@@ -52,7 +53,7 @@ func (w *wire) read(p []byte) (int, error) {
 }
 
 func (w *wire) write(p []byte) (int, error) {
-	c := w.of
+	c := w.parent
 	c.watchOutput(p)
 	w.limitWrite()
 	n, err := w.Conn.Write(p)
@@ -67,45 +68,44 @@ func (w *wire) write(p []byte) (int, error) {
 	return n, err
 }
 
-// limitWrite bounds the wait for a client that does not read. Ending the output needs it too, because TLS sends an alert then.
+// limitWrite sets the write deadline, for a client that does not read. A half-close needs it too, because TLS then sends close_notify.
 func (w *wire) limitWrite() {
-	w.Conn.SetWriteDeadline(time.Now().Add(w.of.idleTimeout))
+	w.Conn.SetWriteDeadline(time.Now().Add(w.parent.idleTimeout))
 }
 
-// CloseWrite ends what the client receives.
 func (w *wire) CloseWrite() error {
 	half, ok := w.Conn.(interface{ CloseWrite() error })
 	if !ok {
 		return errors.ErrUnsupported
 	}
-	_, err := w.of.guardedIO(func() (int, error) {
+	_, err := w.parent.guardedIO(func() (int, error) {
 		w.limitWrite()
 		return 0, half.CloseWrite()
 	})
 	return err
 }
 
-// Close is called by net/http when it has sent all responses. Others call hangUp, which also ends the lingering.
+// Close is called by net/http when it has sent all responses. If the client may still be sending a request, Close first lingers, because a
+// TCP reset could destroy the response. Other code calls closeNow, which also ends the lingering.
 func (w *wire) Close() error {
-	if w.of.unread.Load() {
-		w.of.guarded(func() {
+	if w.parent.mustLinger.Load() {
+		w.parent.guarded(func() {
 			w.limitWrite()
 			relay.Linger(w.Conn)
 		})
 	}
-	return w.of.hangUp()
+	return w.parent.closeNow()
 }
 
-// changed is called by net/http.
-func (w *wire) changed(state http.ConnState) {
-	w.of.guarded(func() { w.of.changed(state) })
+func (w *wire) stateChanged(state http.ConnState) {
+	w.parent.guarded(func() { w.parent.stateChanged(state) })
 }
 
 func (c *Conn) received(n int) {
 	c.fromClient.Add(uint64(n))
 	c.client.Counters.FromClient.Add(uint64(n))
 	c.touch()
-	if !c.client.HTTP2 { // there it may be a frame that belongs to no request
+	if !c.client.HTTP2 { // With HTTP/2, the bytes may be a frame that belongs to no request.
 		c.mu.Lock()
 		c.idle = false
 		c.mu.Unlock()
@@ -119,17 +119,18 @@ func (c *Conn) touch() {
 	}
 }
 
-// timedOut is called when a read has reached its deadline. During a request, net/http interrupts reads in this way.
+// timedOut is called when a read has reached its deadline. It logs status 408 if the head of an HTTP/1 request is incomplete. It does
+// nothing during a request, because net/http then uses deadlines to interrupt reads.
 func (c *Conn) timedOut() {
 	c.mu.Lock()
-	waiting := c.state == http.StateNew || c.state == http.StateIdle
-	begun := waiting && !c.idle && !c.client.HTTP2 && !c.handled
-	c.handled = c.handled || begun // in the middle of a line net/http still answers 400, which is not another request
+	awaitsRequest := c.state == http.StateNew || c.state == http.StateIdle
+	headIncomplete := awaitsRequest && !c.idle && !c.client.HTTP2 && !c.handled
+	c.handled = c.handled || headIncomplete // net/http answers a partial line with 400, which must not be logged as well.
 	c.mu.Unlock()
-	if waiting {
+	if awaitsRequest {
 		c.setReason(relay.IdleTimeout)
 	}
-	if begun {
+	if headIncomplete {
 		c.rejected(http.StatusRequestTimeout, reason.ClientTimeout, nil)
 	}
 }

@@ -80,8 +80,8 @@ func TestAHalfCloseWaitsOneIdleTimeoutForAClientThatDoesNotRead(t *testing.T) {
 		w := quietWire(t, alerting{ours})
 		began := time.Now()
 		err := w.CloseWrite()
-		if took := time.Since(began); !errors.Is(err, os.ErrDeadlineExceeded) || took != w.of.idleTimeout {
-			t.Errorf("CloseWrite returned %v after %v, want a timeout after %v", err, took, w.of.idleTimeout)
+		if took := time.Since(began); !errors.Is(err, os.ErrDeadlineExceeded) || took != w.parent.idleTimeout {
+			t.Errorf("CloseWrite returned %v after %v, want a timeout after %v", err, took, w.parent.idleTimeout)
 		}
 	})
 }
