@@ -13,8 +13,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/forwarded"
 )
 
-// maxAnswer limits an endpoint's answer, without what follows it.
-const maxAnswer = 16 << 10
+// This file has the HTTP responses of the WebSocket handshake: it writes the response to a client, and checks the response of an endpoint.
+
+// maxResponseHead limits the head of an endpoint's response, in bytes.
+const maxResponseHead = 16 << 10
 
 // StatusError is returned if an endpoint refused an upgrade.
 type StatusError struct{ Status int }
@@ -30,18 +32,17 @@ func (e *StatusError) Error() string {
 	return text
 }
 
-// AppendAccept appends the answer that accepts the upgrade (RFC 6455 section 4.2.2).
+// AppendAccept appends the response that accepts the upgrade (RFC 6455 section 4.2.2).
 func (u *Upgrade) AppendAccept(dst []byte) []byte {
 	dst = append(dst, "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"...)
-	dst = appendField(dst, "Sec-WebSocket-Accept", accept(u.key))
-	if u.Protocol != "" { // a client closes the connection if it did not offer the answer (RFC 6455 section 4.1)
+	dst = appendField(dst, "Sec-WebSocket-Accept", acceptValue(u.key))
+	if u.Protocol != "" { // A client closes the connection if it gets a subprotocol that it did not offer (RFC 6455 section 4.1)
 		dst = appendField(dst, "Sec-WebSocket-Protocol", u.Protocol)
 	}
 	return append(dst, "\r\n"...)
 }
 
-// AppendRefusal appends an answer that refuses an upgrade and ends the HTTP connection; text must be one line of
-// ASCII.
+// AppendRefusal appends a response that refuses an upgrade and ends the HTTP connection. text must be one line of ASCII.
 func AppendRefusal(dst []byte, status int, text string) []byte {
 	dst = fmt.Appendf(dst, "HTTP/1.1 %d %s\r\n", status, http.StatusText(status))
 	switch status {
@@ -55,39 +56,38 @@ func AppendRefusal(dst []byte, status int, text string) []byte {
 	return fmt.Appendf(dst, "Content-Type: text/plain\r\nContent-Length: %d\r\n\r\n%s\n", len(text)+1, text)
 }
 
-// NewKey returns a key for one call of [Upgrade.AppendRequest].
+// NewKey returns a random Sec-WebSocket-Key for one call of [Upgrade.AppendRequest].
 func NewKey() string {
 	var b [16]byte
 	rand.Read(b[:])
 	return base64.StdEncoding.EncodeToString(b[:])
 }
 
-// Rewrite changes the request for an endpoint. An empty target leaves the client's.
+// Rewrite changes the request for an endpoint. If target is "", the client's path and query are kept.
 func (u *Upgrade) Rewrite(target string, edits forwarded.Edits) { u.newTarget, u.edits = target, edits }
 
-// ReadAccepted reads an endpoint's answer to a request with key, and checks it according to RFC 6455 section 4.1. It
-// returns the bytes after the answer, which are for [ReadConnack] or the client. It returns a *StatusError if the
-// endpoint refused.
+// ReadAccepted reads an endpoint's response to a request with key, and checks it according to RFC 6455 section 4.1. It returns the bytes
+// after the response, which are for [ReadConnack] or the client. It returns a *StatusError if the endpoint refused.
 func ReadAccepted(r io.Reader, key string) ([]byte, error) {
-	h, rest, err := readHead(r, maxAnswer, checkStatusLine)
+	h, rest, err := readHead(r, maxResponseHead, checkStatusLine)
 	switch err.(type) {
 	case nil:
 	case errHead, errLimit:
-		return nil, wrong("%w", err)
+		return nil, invalidResponse("%w", err)
 	default:
 		return nil, err
 	}
-	if !h.lists("Upgrade", "websocket") || !h.lists("Connection", "upgrade") {
-		return nil, wrong("it does not upgrade the connection to WebSocket")
+	if !h.listContains("Upgrade", "websocket") || !h.listContains("Connection", "upgrade") {
+		return nil, invalidResponse("it does not upgrade the connection to WebSocket")
 	}
-	if a, ok := h.only("Sec-WebSocket-Accept"); !ok || a != accept(key) {
-		return nil, wrong("Sec-WebSocket-Accept does not match the key")
+	if a, ok := h.single("Sec-WebSocket-Accept"); !ok || a != acceptValue(key) {
+		return nil, invalidResponse("Sec-WebSocket-Accept does not match the key")
 	}
 	if h.has("Sec-WebSocket-Extensions") {
-		return nil, wrong("it selects extensions that were not offered")
+		return nil, invalidResponse("it selects extensions that were not offered")
 	}
-	if p, ok := h.only("Sec-WebSocket-Protocol"); !ok || p != protocol { // MQTT-6.0.0-4
-		return nil, wrong("the sub-protocol is not %s", protocol)
+	if p, ok := h.single("Sec-WebSocket-Protocol"); !ok || p != protocol { // MQTT-6.0.0-4
+		return nil, invalidResponse("the sub-protocol is not %s", protocol)
 	}
 	return rest, nil
 }
@@ -96,7 +96,7 @@ func checkStatusLine(line []byte, whole bool) error {
 	const version = "HTTP/1.1 "
 	n := min(len(line), len(version))
 	if string(line[:n]) != version[:n] {
-		return wrong("not HTTP/1.1: %w", guess(line))
+		return invalidResponse("not HTTP/1.1: %w", guessProtocol(line))
 	}
 	if !whole {
 		return nil
@@ -108,19 +108,19 @@ func checkStatusLine(line []byte, whole bool) error {
 	}
 	switch {
 	case status < 100:
-		return wrong("no HTTP status")
+		return invalidResponse("no HTTP status")
 	case status != http.StatusSwitchingProtocols:
 		return &StatusError{Status: status}
 	}
 	return nil
 }
 
-func wrong(format string, args ...any) error {
+func invalidResponse(format string, args ...any) error {
 	return fmt.Errorf("invalid response from the endpoint to the WebSocket upgrade: "+format, args...)
 }
 
-// accept returns the value of Sec-WebSocket-Accept for a key (RFC 6455 section 4.2.2, item 5.4).
-func accept(key string) string {
+// acceptValue returns the value of Sec-WebSocket-Accept for a key (RFC 6455 section 4.2.2, item 5.4).
+func acceptValue(key string) string {
 	// SHA-1 panics with GODEBUG=fips140=only. The handshake does not use it for security.
 	var sum [sha1.Size]byte
 	fips140.WithoutEnforcement(func() { sum = sha1.Sum([]byte(key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11")) })

@@ -51,7 +51,7 @@ func TestAnEndpointThatDoesNotAcceptIsNotBelieved(t *testing.T) {
 		{"another upgrade", accepted("websocket", "h2c"), "does not upgrade"},
 		{"no upgrade", accepted("connection", "x"), "does not upgrade"},
 		{"a broken field", accepted("server:", "server"), "not a valid field"},
-		{"no end", accepted("server:", "server: "+strings.Repeat("x", maxAnswer)), "16384"},
+		{"no end", accepted("server:", "server: "+strings.Repeat("x", maxResponseHead)), "16384"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			r := io.MultiReader(strings.NewReader(tt.in), iotest.ErrReader(errors.New("it waits for more")))

@@ -13,27 +13,25 @@ import (
 // ErrClosed is returned if a close frame came before the packet was complete.
 var ErrClosed = errors.New("the WebSocket was closed before the first packet was complete")
 
-// overhead is how many bytes, in addition to the first packet, may be frame headers and pings. A client that sends
+// maxFrameOverhead is how many bytes of frame headers and pings may come in addition to the limit for the first packet. A client that sends
 // each byte in a frame of its own needs six times the size of the packet.
-const overhead = 1 << 10
+const maxFrameOverhead = 1 << 10
 
-// ReadConnect reads a client's frames until a CONNECT packet of at most limit bytes is complete; it may span several
-// frames. rest is what ReadRequest read after the request; ReadConnect takes ownership of it. It returns all bytes
-// from the first frame on, to be forwarded unchanged. They may end within a frame, and the endpoint answers pings among
-// them. Empty lines before the first frame are dropped.
+// ReadConnect reads a client's frames until a CONNECT packet of at most limit bytes is complete; it may span several frames. rest is what
+// ReadRequest has read after the request, and ReadConnect takes ownership of it.
 //
-// Errors of package mqtt concern the packet, those of this package the frames; [CloseCode] returns the close code for
-// the client. The frames may exceed limit by 1 KiB.
+// It also returns all received bytes from the first frame on, to be forwarded unchanged. They may end within a frame. Pings among them are
+// left for the endpoint to answer. [CloseCode] turns an error into the close code for the client.
 func ReadConnect(r io.Reader, rest []byte, limit int) (mqtt.Connect, []byte, error) {
-	p := payloadReader{src: r, raw: rest, limit: limit + overhead, frames: frames{flags: masked}}
+	p := payloadReader{src: r, raw: rest, limit: limit + maxFrameOverhead, frames: frameParser{flags: masked}}
 	c, _, err := mqtt.ReadConnect(&p, nil, limit)
 	return c, p.raw, err
 }
 
-// ReadConnack is like ReadConnect, for the frames of an endpoint and its CONNACK to a client of that level. rest
-// comes from ReadAccepted. The returned bytes are for the client.
+// ReadConnack is like ReadConnect, for an endpoint's frames with its CONNACK. level is the client's MQTT protocol level, and rest comes
+// from ReadAccepted. The returned bytes are for the client.
 func ReadConnack(r io.Reader, rest []byte, level byte, limit int) (mqtt.Connack, []byte, error) {
-	p := payloadReader{src: r, raw: rest, limit: limit + overhead}
+	p := payloadReader{src: r, raw: rest, limit: limit + maxFrameOverhead}
 	c, _, err := mqtt.ReadConnack(&p, nil, level, limit)
 	return c, p.raw, err
 }
@@ -53,25 +51,25 @@ func CloseCode(err error) uint16 {
 	return ClosePolicyViolation
 }
 
-// payloadReader reads the payload of messages, and keeps all received bytes.
+// payloadReader reads the unmasked payload of the frames in src, and keeps all received bytes in raw.
 type payloadReader struct {
 	src    io.Reader
 	raw    []byte
-	seen   int // of raw
-	limit  int // of raw
-	frames frames
+	parsed int // raw[:parsed] has been through frames
+	limit  int // the maximum length of raw
+	frames frameParser
 }
 
 func (r *payloadReader) Read(p []byte) (int, error) {
 	for {
-		if beforeFirstFrame := r.seen == 0; beforeFirstFrame {
+		if beforeFirstFrame := r.parsed == 0; beforeFirstFrame {
 			r.dropEmptyLines()
 		}
-		for r.seen < len(r.raw) {
-			part := r.raw[r.seen:]
+		for r.parsed < len(r.raw) {
+			part := r.raw[r.parsed:]
 			part = part[:min(len(part), len(p))] // so that its payload fits into p
 			payload, left := r.frames.next(part)
-			r.seen += len(part) - len(left)
+			r.parsed += len(part) - len(left)
 			if r.frames.broken() {
 				return 0, r.frames.err()
 			}
@@ -107,7 +105,7 @@ func (r *payloadReader) receive() error {
 	r.raw = r.raw[:len(r.raw)+n]
 	switch {
 	case n > 0:
-		return nil // the error will be returned again
+		return nil // The next Read returns the error again.
 	case err == io.EOF && len(r.raw) > 0:
 		return io.ErrUnexpectedEOF
 	}

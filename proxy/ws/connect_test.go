@@ -108,7 +108,7 @@ func TestWhatIsNoConnectInFramesHasACloseCode(t *testing.T) {
 		if tt.want != nil && !errors.Is(err, tt.want) || CloseCode(err) != tt.code {
 			t.Errorf("%s: %v, code %d", tt.name, err, CloseCode(err))
 		}
-		if len(raw) > 1000+overhead || !strings.HasPrefix(tt.in, string(raw)) {
+		if len(raw) > 1000+maxFrameOverhead || !strings.HasPrefix(tt.in, string(raw)) {
 			t.Errorf("%s: %d bytes came", tt.name, len(raw))
 		}
 	}
@@ -181,7 +181,7 @@ func FuzzReadConnect(f *testing.F) {
 		n := min(int(rest), len(b))
 		c, raw, err := ReadConnect(bytes.NewReader(b[n:]), bytes.Clone(b[:n]), limit)
 		frames := bytes.TrimLeft(b, "\r\n")
-		if !bytes.HasPrefix(frames, raw) || len(raw) > max(limit+overhead, n) {
+		if !bytes.HasPrefix(frames, raw) || len(raw) > max(limit+maxFrameOverhead, n) {
 			t.Fatalf("%q came of %q", raw, b)
 		}
 		for _, pieces := range testfuzz.Readers(b) {

@@ -5,23 +5,23 @@ import (
 	"slices"
 )
 
-// Decoder extracts the payload from the frames of one side. It must start between two messages.
+// Decoder extracts the payload from the frames of one side of a WebSocket, for code that has to read or change the MQTT packets, such as a
+// live move or a health check. It must start between two messages.
 type Decoder struct {
-	frames  frames
+	frames  frameParser
 	partial []byte // the header or the control frame that is not complete yet
 	wasOpen bool   // a fragmented message was incomplete when partial began
 }
 
 // NewDecoder returns a decoder for the frames of a client, or else for those of a server.
-func NewDecoder(ofClient bool) *Decoder {
-	if ofClient {
-		return &Decoder{frames: frames{flags: masked}}
+func NewDecoder(fromClient bool) *Decoder {
+	if fromClient {
+		return &Decoder{frames: frameParser{flags: masked}}
 	}
 	return new(Decoder)
 }
 
-// Decode returns the payload in the next bytes, and the pong frames that their sender must get. ok is false after a close frame or an
-// invalid frame.
+// Decode returns the payload in p, and the pong frames that answer the pings in p. ok is false after a close frame or an invalid frame.
 func (d *Decoder) Decode(p []byte) (payload, pongs []byte, ok bool) {
 	for len(p) > 0 && d.frames.state < closed {
 		var control []byte
@@ -32,13 +32,13 @@ func (d *Decoder) Decode(p []byte) (payload, pongs []byte, ok bool) {
 	return payload, pongs, d.frames.state < closed
 }
 
-// Rewrite appends the next bytes of a client to dst, with their payload replaced by the result of edit. Control frames keep their place. From an
-// invalid frame on, everything is passed on unchanged, so that the receiver sees the fault.
+// Rewrite appends p, the next bytes of a client, to dst. Their payload is replaced by the result of edit, in new frames. Control frames
+// keep their position. From an invalid frame on, everything is passed on unchanged, so that the receiver sees the fault.
 func (d *Decoder) Rewrite(dst, p []byte, edit func(payload []byte) []byte) []byte {
 	var payload, control []byte
 	for len(p) > 0 && d.frames.state < closed {
 		payload, control, p = d.next(payload, p)
-		if len(control) == 0 && len(p) > 0 && d.frames.state < closed {
+		if collectMore := len(control) == 0 && len(p) > 0 && d.frames.state < closed; collectMore {
 			continue
 		}
 		if edited := edit(payload); len(edited) > 0 {
@@ -52,8 +52,8 @@ func (d *Decoder) Rewrite(dst, p []byte, edit func(payload []byte) []byte) []byt
 	return append(dst, p...)
 }
 
-// next reads a part of a message and appends it to payload, or else reads one byte. It returns a control frame that ends with that byte, which is
-// valid until the next call, and the rest of p.
+// next consumes the start of p, and returns the rest. If that is message data, next appends it to payload. Otherwise it consumes one byte
+// of a header or a control frame. controlFrame is the control frame that this byte completes, if any; it is valid until the next call.
 func (d *Decoder) next(payload, p []byte) (_, controlFrame, rest []byte) {
 	f := &d.frames
 	if f.messageLeft() > 0 {
@@ -61,11 +61,12 @@ func (d *Decoder) next(payload, p []byte) (_, controlFrame, rest []byte) {
 		return payload, nil, rest
 	}
 	if len(d.partial) == 0 {
-		d.wasOpen = f.flags&open != 0
+		d.wasOpen = f.flags&messageOpen != 0
 	}
 	d.partial = append(d.partial, p[0])
 	f.next(p[:1])
-	if f.state == closed || f.state == inPayload && (f.flags&control == 0 || f.left == 0) {
+	partialComplete := f.state == closed || f.state == inPayload && (f.flags&control == 0 || f.left == 0)
+	if partialComplete {
 		if f.flags&control != 0 {
 			controlFrame = d.partial
 		}
@@ -84,13 +85,15 @@ func (d *Decoder) appendPong(dst, ping []byte) []byte {
 	return appendServerPong(dst, data)
 }
 
-// Remainder returns what a receiver that is between two messages must get, so that the bytes which were not decoded can follow unchanged.
+// Remainder lets the caller stop decoding, even in the middle of a frame, and forward all further bytes unchanged. It returns what a
+// receiver that is between two messages must get first: a header for the rest of the current message, and any incomplete header or control
+// frame.
 func (d *Decoder) Remainder() []byte {
 	f := &d.frames
 	if f.state >= closed {
 		return nil
 	}
-	first, left, isOpen := byte(opBinary), f.left, f.flags&open != 0
+	first, left, isOpen := byte(opBinary), f.left, f.flags&messageOpen != 0
 	if len(d.partial) > 0 {
 		left, isOpen = 0, d.wasOpen
 	}
@@ -101,10 +104,10 @@ func (d *Decoder) Remainder() []byte {
 		first |= isFinal
 	}
 	var key [4]byte
-	for i := range key { // The mask continues where it was.
-		key[i] = f.key[(int(f.at)+i)&3]
+	for i := range key { // Rotate the key, so that it fits the next byte of the payload.
+		key[i] = f.key[(int(f.keyIndex)+i)&3]
 	}
-	h := appendHeader(nil, first, left, key)
+	h := appendClientHeader(nil, first, left, key)
 	if f.flags&masked == 0 {
 		h = h[:len(h)-len(key)]
 		h[1] &^= isMasked
@@ -112,13 +115,13 @@ func (d *Decoder) Remainder() []byte {
 	return append(h, d.partial...)
 }
 
-// AppendClientFrame appends a message to a server.
+// AppendClientFrame appends a masked binary frame, as a client sends it.
 func AppendClientFrame(dst, payload []byte) []byte { return appendMasked(dst, opBinary, payload) }
 
 func appendMasked(dst []byte, opcode byte, payload []byte) []byte {
 	var key [4]byte
 	rand.Read(key[:])
-	dst = slices.Grow(appendHeader(dst, isFinal|opcode, uint64(len(payload)), key), len(payload))
+	dst = slices.Grow(appendClientHeader(dst, isFinal|opcode, uint64(len(payload)), key), len(payload))
 	for i, c := range payload {
 		dst = append(dst, c^key[i&3])
 	}

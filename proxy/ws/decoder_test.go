@@ -10,7 +10,7 @@ import (
 func decoderFrames(ofClient bool) (stream, payload []byte) {
 	add := func(first byte, data []byte) {
 		key := [4]byte{1, 2, 3, byte(len(stream))}
-		h := appendHeader(nil, first, uint64(len(data)), key)
+		h := appendClientHeader(nil, first, uint64(len(data)), key)
 		if !ofClient {
 			h, key = h[:len(h)-4], [4]byte{}
 			h[1] &^= isMasked

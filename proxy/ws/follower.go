@@ -2,7 +2,7 @@ package ws
 
 import "github.com/mqedge/mqedge/proxy/mqtt"
 
-// Observer reads the packets in the frames together with a [Follower].
+// Observer is shown the MQTT bytes that a [Follower] finds in the frames, so that it need not parse the frames again.
 type Observer interface {
 	// ClientSkippable returns how many of the client's next bytes the observer need not see.
 	ClientSkippable() int
@@ -24,14 +24,13 @@ type Unmasked struct {
 // Bytes returns the part of the payload.
 func (u *Unmasked) Bytes() []byte { return u.buf[:u.n] }
 
-// Follower is [mqtt.Follower] for packets in WebSocket frames. Its methods mean the same, but bytes include the frame
-// headers. It must be shown both directions from their first frames on: the client's from those that [ReadConnect]
-// returns, the server's from those that [ReadConnack] returns or that follow [ReadAccepted]. The zero value is ready
-// for use.
+// Follower tracks the frame and packet boundaries of a relayed WebSocket without changing it, so that mqedge can insert a frame of its own.
+// Its methods are those of [mqtt.Follower], but the bytes include the frame headers. The zero value is ready for use.
 //
-// Invalid frames also make a stream impossible to follow.
+// It must be shown both directions from their first frames on. These are the bytes that [ReadConnect] returns, and the bytes that
+// [ReadConnack] returns or that follow [ReadAccepted]. After an invalid frame, a direction cannot be followed any more.
 type Follower struct {
-	client, server frames
+	client, server frameParser
 	packets        mqtt.Follower
 }
 
@@ -40,18 +39,18 @@ func (f *Follower) Packets() *mqtt.Follower { return &f.packets }
 
 // ClosedByServer reports whether the server has sent a close frame, and the client has answered with its own.
 func (f *Follower) ClosedByServer() bool {
-	return f.client.state == closed && f.client.flags&answering != 0
+	return f.client.state == closed && f.client.flags&answersClose != 0
 }
 
-// FromClient is shown the next bytes from the client. It returns how many message headers end in them, and false if
-// that stream cannot be followed any more.
+// FromClient is shown the next bytes from the client. It returns how many PUBLISH headers end in them, and false if that stream cannot be
+// followed any more.
 func (f *Follower) FromClient(p []byte) (messages int, ok bool) { return f.ObserveClient(p, nil) }
 
 // ObserveClient is FromClient, and also shows the packets to o unless that is nil.
 func (f *Follower) ObserveClient(p []byte, o Observer) (messages int, ok bool) {
 	f.client.flags |= masked
 	if f.server.state == closed && f.client.state != closed {
-		f.client.flags |= answering
+		f.client.flags |= answersClose
 	}
 	var plain Unmasked
 	for len(p) > 0 {
@@ -74,8 +73,8 @@ func (f *Follower) ObserveClient(p []byte, o Observer) (messages int, ok bool) {
 			if o != nil {
 				o.FromClient(plain)
 			}
-			began, ok := f.packets.FromClient(plain.Bytes())
-			messages += began
+			count, ok := f.packets.FromClient(plain.Bytes())
+			messages += count
 			if !ok {
 				return messages, false
 			}
@@ -99,8 +98,8 @@ func (f *Follower) ObserveServer(p []byte, o Observer) (messages int, ok bool) {
 		if o != nil {
 			o.FromServer(payload)
 		}
-		began, ok := f.packets.FromServer(payload)
-		messages += began
+		count, ok := f.packets.FromServer(payload)
+		messages += count
 		if !ok {
 			return messages, false
 		}
@@ -136,7 +135,7 @@ func (f *Follower) AtServerBoundary() bool {
 	return f.server.atBoundary() && f.packets.AtServerBoundary()
 }
 
-// AtClientBoundary reports whether the last packet from the client is complete, and the message that it came in.
+// AtClientBoundary reports whether the client's last packet and its WebSocket message are both complete.
 func (f *Follower) AtClientBoundary() bool {
 	return f.client.atBoundary() && f.packets.AtClientBoundary()
 }

@@ -44,7 +44,7 @@ func mask(frame string) string {
 }
 
 // follow shows b to f in pieces of at most step bytes and returns the payload of messages.
-func follow(f *frames, b string, step int) string {
+func follow(f *frameParser, b string, step int) string {
 	var out []byte
 	for len(b) > 0 {
 		piece := []byte(b[:min(step, len(b))])
@@ -82,7 +82,7 @@ func TestFramesGiveTheirMessagesHoweverTheyAreCut(t *testing.T) {
 	} {
 		for _, fromClient := range []bool{false, true} {
 			for _, step := range []int{1, 2, 3, 7, 1 << 20} {
-				var f frames
+				var f frameParser
 				in := strings.Join(tt.in, "")
 				if fromClient {
 					f.flags, in = masked, ""
@@ -120,7 +120,7 @@ func TestBrokenFramesAreKnownByTheirHeader(t *testing.T) {
 		{"65535 in eight bytes", "\x82\x7f\x00\x00\x00\x00\x00\x00\xff\xff", false, "shortest"},
 		{"2^63", "\x82\x7f\x80\x00\x00\x00\x00\x00\x00\x00", false, "shortest"},
 	} {
-		f := frames{}
+		f := frameParser{}
 		if tt.fromClient {
 			f.flags = masked
 		}
@@ -146,7 +146,7 @@ func TestAMessageMayGoOnlyBetweenMessages(t *testing.T) {
 	in := frame(0x82, "ab") + frame(0x02, "c") + frame(0x89, "p") + frame(0x80, "") + frame(0x8a, "p") + frame(0x88, "")
 	//      header, payload   -, then in fragments  ping within      the last      pong: between   then never
 	want := "nnnY" + "nnn" + "nnn" + "nY" + "nnY" + "nn"
-	var f frames
+	var f frameParser
 	if !f.atBoundary() {
 		t.Error("not at the start")
 	}
@@ -168,7 +168,7 @@ func TestAMessageMayGoOnlyBetweenMessages(t *testing.T) {
 }
 
 func TestFollowingADirectionTakesSixteenBytes(t *testing.T) {
-	if n := unsafe.Sizeof(frames{}); n > 16 {
+	if n := unsafe.Sizeof(frameParser{}); n > 16 {
 		t.Errorf("%d bytes", n)
 	}
 }
@@ -189,7 +189,7 @@ func FuzzFrames(f *testing.F) {
 	f.Add([]byte(mask(frame(0x02, "abc"))+mask(frame(0x89, ""))+mask(frame(0x80, "d"))), true, uint8(3))
 	f.Add([]byte(frame(0x82, strings.Repeat("x", 300))+frame(0x88, "\x03\xe8")), false, uint8(1))
 	testfuzz.Fuzz(f, func(t *testing.T, b []byte, fromClient bool, step uint8) {
-		var whole, pieces frames
+		var whole, pieces frameParser
 		if fromClient {
 			whole.flags, pieces.flags = masked, masked
 		}

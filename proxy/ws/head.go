@@ -8,14 +8,13 @@ import (
 	"strings"
 )
 
-// maxFields limits the header fields of a request or an answer, because they need more memory than bytes on the wire.
-// Browsers send about fifteen.
+// maxFields limits the number of header fields, because a parsed field needs more memory than its bytes. Browsers send about fifteen.
 const maxFields = 128
 
 // head is an HTTP/1.1 message without its body (RFC 9112 section 2).
 type head struct {
-	start  string
-	fields []field
+	startLine string
+	fields    []field
 }
 
 type field struct{ name, value string }
@@ -29,24 +28,23 @@ type (
 func (e errHead) Error() string  { return string(e) }
 func (e errLimit) Error() string { return string(e) }
 
-// readHead reads a head of at most limit bytes, and returns the bytes after it. It calls start with the first line,
-// or the part of it that has arrived, so that other protocols are detected at once. whole means that the line is
-// complete.
-func readHead(r io.Reader, limit int, start func(line []byte, whole bool) error) (head, []byte, error) {
+// readHead reads a head of at most limit bytes, and returns the bytes after it. It calls checkFirstLine after each read until the first
+// line is whole, so that another protocol is detected at once.
+func readHead(r io.Reader, limit int, checkFirstLine func(line []byte, whole bool) error) (head, []byte, error) {
 	buf := make([]byte, 0, min(1024, limit))
-	started := false
+	firstLineChecked := false
 	for {
 		n, err := r.Read(buf[len(buf):cap(buf)])
-		looked := len(buf)
+		searched := len(buf)
 		buf = buf[:len(buf)+n]
-		if n > 0 && !started {
+		if n > 0 && !firstLineChecked {
 			line, whole := firstLine(buf)
-			if err := start(line, whole); err != nil {
+			if err := checkFirstLine(line, whole); err != nil {
 				return head{}, nil, err
 			}
-			started = whole
+			firstLineChecked = whole
 		}
-		if end, found := endOfHead(buf, looked); found {
+		if end, found := endOfHead(buf, searched); found {
 			h, err := parseHead(string(buf[:end]))
 			return h, buf[end:], err
 		}
@@ -112,8 +110,8 @@ func parseHead(s string) (head, error) {
 		if !isText(line) {
 			return head{}, errHead("the HTTP header contains a control character")
 		}
-		if h.start == "" {
-			h.start = line
+		if h.startLine == "" {
+			h.startLine = line
 			continue
 		}
 		name, value, found := strings.Cut(line, ":")
@@ -128,8 +126,8 @@ func parseHead(s string) (head, error) {
 	return h, nil
 }
 
-// only returns the value of a field. ok is false unless the field occurs exactly once.
-func (h *head) only(name string) (value string, ok bool) {
+// single returns the value of a field. ok is false unless the field occurs exactly once.
+func (h *head) single(name string) (value string, ok bool) {
 	n := 0
 	for _, f := range h.fields {
 		if strings.EqualFold(f.name, name) {
@@ -160,7 +158,7 @@ func (h *head) list(name string) []string {
 	return out
 }
 
-func (h *head) lists(name, element string) bool {
+func (h *head) listContains(name, element string) bool {
 	return containsFold(h.list(name), element)
 }
 

@@ -10,8 +10,7 @@ import (
 // ErrHealthCheck is returned for the health check of a load balancer. Answer it with [AppendHealth].
 var ErrHealthCheck = errors.New("the request is a load balancer's health check")
 
-// isHealthCheck reports whether a request line asks for the health at path. HAProxy does so with OPTIONS and HTTP/1.0 by
-// default.
+// isHealthCheck reports whether a request line is a GET, HEAD or OPTIONS of path. HAProxy checks with OPTIONS and HTTP/1.0 by default.
 func isHealthCheck(line, path string) bool {
 	parts := strings.Split(line, " ")
 	if path == "" || len(parts) != 3 {
@@ -27,8 +26,8 @@ func isHealthCheck(line, path string) bool {
 	return target == path && isHTTP1(parts[2])
 }
 
-// AppendHealth appends the answer to a health check, which ends the HTTP connection: 200 if clients should come here,
-// else 503. The next check opens another connection, which the next process may get after an upgrade.
+// AppendHealth appends the response to a health check: 200 if ready, and otherwise 503. It ends the HTTP connection, so that after an
+// upgrade of mqedge the next check reaches the new process.
 func AppendHealth(dst []byte, ready bool) []byte {
 	status := http.StatusOK
 	if !ready {

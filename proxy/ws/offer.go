@@ -7,7 +7,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// Offer is what a request says about MQTT.
+// Offer says whether an HTTP request asks for MQTT over WebSocket. A listener that serves both MQTT and HTTP tells them apart by it.
 type Offer byte
 
 const (

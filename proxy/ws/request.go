@@ -10,10 +10,11 @@ import (
 
 const forwardedPort = "X-Forwarded-Port"
 
-// Request is the request for an endpoint without its key and the client's address. Many clients have equal ones. It may contain secrets. It
-// moves to other processes, so fields are only added.
+// Request is a template of the upgrade request for an endpoint, kept for connecting the client to another endpoint later. It lacks the key
+// and the client's address, so many clients have equal templates. It may contain secrets. Fields may only be added, because an upgrade of
+// mqedge passes it to the next process.
 type Request struct {
-	Head, Tail    string // what comes before and after the missing fields
+	Head, Tail    string // the text before and after the missing fields
 	Address, Port bool   // whether the client's address and port are sent
 }
 
@@ -24,9 +25,9 @@ func (u *Upgrade) Request() Request {
 	return r
 }
 
-// AppendRequest appends the request for an endpoint: the client's own, with another key and without extensions.
-// X-Forwarded-For and X-Forwarded-Port contain the address of client, as far as it is known. What the client sent in
-// them is removed, because EMQX uses them as the client's address if there is no PROXY header.
+// AppendRequest appends the request for an endpoint: the client's request, with another key and without extensions. X-Forwarded-For and
+// X-Forwarded-Port contain client, as far as it is known. The client's own values for these fields are removed, because EMQX takes them
+// for the client's address if there is no PROXY header.
 func (u *Upgrade) AppendRequest(dst []byte, key string, client netip.AddrPort) []byte {
 	return u.appendTail(u.addressFields().AppendRequest(u.appendHead(dst), key, client))
 }
@@ -44,6 +45,7 @@ func (r Request) AppendRequest(dst []byte, key string, client netip.AddrPort) []
 	return append(dst, r.Tail...)
 }
 
+// addressFields returns a Request with only Address and Port set. Each is false if a configured header replaces that field.
 func (u *Upgrade) addressFields() Request {
 	return Request{Address: !u.edits.Replace(forwarded.For), Port: !u.edits.Replace(forwardedPort)}
 }

@@ -2,21 +2,21 @@ package ws
 
 import "github.com/mqedge/mqedge/proxy/mqtt"
 
-// SavedFollower is a [Follower] on its way to another process, which may have an older or newer version. So fields are
-// only added, and keep their meaning.
+// SavedFollower is the state of a [Follower], which an upgrade of mqedge passes to the next process. That process may have an older or
+// newer version, so fields are only added, and keep their meaning.
 type SavedFollower struct {
 	Client, Server SavedFrames
 	Packets        mqtt.SavedFollower
 }
 
-// SavedFrames is the position in the frames of one side.
+// SavedFrames is the state of the frameParser of one direction.
 type SavedFrames struct {
 	State uint8   // what the next byte is
-	Flags uint8   // of the side, its message and the frame
-	Need  uint8   // missing bytes of the header field that State names
+	Flags uint8   // see the flags in frames.go
+	Need  uint8   // bytes still missing of the length or the key
 	At    uint8   // position in Key
-	Key   [4]byte // mask of the frame
-	Left  uint64  // bytes of the payload to come, or its length as far as it is read
+	Key   [4]byte // the frame's masking key
+	Left  uint64  // payload bytes still to come; within a header, the length as far as it is read
 }
 
 // SavedDecoder is like [SavedFollower] for a [Decoder].
@@ -44,7 +44,7 @@ func (t *Terminator) Save() *SavedTerminator {
 	}
 }
 
-// Restore returns a Terminator that goes on where the saved one was.
+// Restore returns a Terminator with the saved state.
 func (s *SavedTerminator) Restore() *Terminator {
 	return &Terminator{
 		client: s.Client.restore(), control: s.Control, head: s.Head, pongs: s.Pongs,
@@ -55,7 +55,7 @@ func (s *SavedTerminator) Restore() *Terminator {
 // Save returns the state of d. It shares memory with d.
 func (d *Decoder) Save() SavedDecoder { return SavedDecoder{d.frames.save(), d.partial, d.wasOpen} }
 
-// Restore returns a Decoder that goes on where the saved one was.
+// Restore returns a Decoder with the saved state.
 func (s *SavedDecoder) Restore() *Decoder { return &Decoder{s.Frames.restore(), s.Partial, s.WasOpen} }
 
 // Save returns the state of f.
@@ -63,22 +63,22 @@ func (f *Follower) Save() SavedFollower {
 	return SavedFollower{Client: f.client.save(), Server: f.server.save(), Packets: f.packets.Save()}
 }
 
-// RestoreFollower returns a Follower that goes on where the saved one was.
+// RestoreFollower returns a Follower with the saved state.
 func RestoreFollower(s SavedFollower) *Follower {
 	return &Follower{client: s.Client.restore(), server: s.Server.restore(), packets: *mqtt.RestoreFollower(s.Packets)}
 }
 
-func (f *frames) save() SavedFrames {
-	return SavedFrames{State: uint8(f.state), Flags: f.flags, Need: f.need, At: f.at, Key: f.key, Left: f.left}
+func (f *frameParser) save() SavedFrames {
+	return SavedFrames{State: uint8(f.state), Flags: f.flags, Need: f.need, At: f.keyIndex, Key: f.key, Left: f.left}
 }
 
-func (s SavedFrames) restore() frames {
-	f := frames{
+func (s SavedFrames) restore() frameParser {
+	f := frameParser{
 		state: min(state(s.State), brokenClose), // a state that this version does not know is broken
-		flags: s.Flags, need: s.Need, at: s.At, key: s.Key, left: s.Left,
+		flags: s.Flags, need: s.Need, keyIndex: s.At, key: s.Key, left: s.Left,
 	}
 	outsideKey := f.need == 0 || int(f.need) > len(f.key)
-	if f.state == inKey && outsideKey { // No version saves that, and the next byte would have no place in the key.
+	if f.state == inKey && outsideKey { // No version saves that, and the next byte would be stored outside the key.
 		f.state = brokenMask
 	}
 	return f

@@ -2,46 +2,48 @@ package ws
 
 import "encoding/binary"
 
-// Split separates the first n bytes of a client's messages from what follows them. b has its frames, which [ReadConnect] has
-// checked, and at least those n bytes. first is made a complete message, because servers such as EMQX read nothing of a
-// fragmented one before its end; what follows begins another. The last frame of b need not be complete.
+// Split cuts a client's frames after n bytes of payload, to separate CONNECT from what follows it. [ReadConnect] must have checked b, which
+// must hold at least these n bytes. The last frame of b need not be complete.
+//
+// Frame headers are changed or added so that first ends a WebSocket message and rest begins a new message. Servers such as EMQX read
+// nothing of a fragmented message before its end.
 func Split(b []byte, n int) (first, rest []byte) {
 	left := uint64(n)
 	for start := 0; ; {
-		size, length, key := header(b[start:])
-		payload, final := start+size, b[start]&isFinal
+		size, length, key := parseClientHeader(b[start:])
+		payloadStart, final := start+size, b[start]&isFinal
 		switch {
 		case b[start]&0x08 != 0: // a control frame
-			start = payload + int(length)
-		case left > length:
+			start = payloadStart + int(length)
+		case left > length: // The cut is in a later frame.
 			left -= length
-			start = payload + int(length)
-		case left == length && final != 0:
-			end := payload + int(length)
+			start = payloadStart + int(length)
+		case left == length && final != 0: // The cut is between two messages.
+			end := payloadStart + int(length)
 			return b[:end:end], b[end:]
-		case left == length:
-			end := payload + int(length)
-			first = appendHeader(b[:end:end], isFinal|opContinuation, 0, key)
-			return first, append(appendHeader(nil, opBinary, 0, key), b[end:]...)
-		default:
-			end := payload + int(left)
-			first = appendHeader(b[:start:start], b[start]|isFinal, left, key)
-			first = append(first, b[payload:end]...)
-			for i := range key { // the mask goes on where it was
-				key[i] = b[payload-4+(int(left&3)+i)&3]
+		case left == length: // The cut is between two fragments. Empty frames end the message and begin the next.
+			end := payloadStart + int(length)
+			first = appendClientHeader(b[:end:end], isFinal|opContinuation, 0, key)
+			return first, append(appendClientHeader(nil, opBinary, 0, key), b[end:]...)
+		default: // The cut is inside this frame, which becomes two frames.
+			end := payloadStart + int(left)
+			first = appendClientHeader(b[:start:start], b[start]|isFinal, left, key)
+			first = append(first, b[payloadStart:end]...)
+			for i := range key { // Rotate the masking key, so that it fits the first byte after the cut.
+				key[i] = b[payloadStart-4+(int(left&3)+i)&3]
 			}
-			return first, append(appendHeader(nil, final|opBinary, length-left, key), b[end:]...)
+			return first, append(appendClientHeader(nil, final|opBinary, length-left, key), b[end:]...)
 		}
 	}
 }
 
 const (
 	isFinal  = 0x80 // in the first byte of a frame
-	isMasked = 0x80 // in the second
+	isMasked = 0x80 // in the second byte
 )
 
-// header returns the size of the header of a client's frame, and what it says.
-func header(b []byte) (size int, length uint64, key [4]byte) {
+// parseClientHeader returns the size of the frame header at the start of b, the payload's length, and the masking key.
+func parseClientHeader(b []byte) (size int, length uint64, key [4]byte) {
 	size, length = 2, uint64(b[1]&0x7f)
 	switch length {
 	case 126:
@@ -52,7 +54,7 @@ func header(b []byte) (size int, length uint64, key [4]byte) {
 	return size + 4, length, [4]byte(b[size:])
 }
 
-func appendHeader(dst []byte, first byte, length uint64, key [4]byte) []byte {
+func appendClientHeader(dst []byte, first byte, length uint64, key [4]byte) []byte {
 	dst = append(dst, first)
 	switch {
 	case length < 126:
@@ -65,9 +67,9 @@ func appendHeader(dst []byte, first byte, length uint64, key [4]byte) []byte {
 	return append(dst, key[:]...)
 }
 
-// NextByte returns the first byte of a client's next message, or false if b has only control frames.
+// NextByte returns the first byte of message data in a client's frames, unmasked. ok is false if b has no such data.
 func NextByte(b []byte) (next byte, ok bool) {
-	f := frames{flags: masked}
+	f := frameParser{flags: masked}
 	for len(b) > 0 {
 		var payload []byte
 		if payload, b = f.next(b); len(payload) > 0 {

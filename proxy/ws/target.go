@@ -8,8 +8,8 @@ import (
 // splitTarget splits the target of a request into the path with its query and, if it is an absolute URL, the host with
 // its port (RFC 9112 section 3.2). ok is false if it is neither a path nor such a URL.
 //
-// Paho Python and Paho C do not percent-encode the target. So the query may have bytes beyond ASCII, which no route reads. A "#" and all
-// that follows it is dropped, as EMQX does, so that the routes and the endpoint see the same path.
+// The query may have bytes beyond ASCII, because Paho Python and Paho C do not percent-encode the target, and no route reads the query. A
+// "#" and all that follows it is dropped, as EMQX does, so that the routes and the endpoint see the same path.
 func splitTarget(target string) (host, path string, ok bool) {
 	if strings.ContainsFunc(target, isSpaceOrControl) {
 		return "", "", false

@@ -25,7 +25,7 @@ const (
 //
 // It is not safe for concurrent use.
 type Terminator struct {
-	client  frames
+	client  frameParser
 	control []byte // The payload of the client's current control frame, as far as it has come.
 
 	head  []byte // The beginning of a packet for the client, while its length is incomplete.
@@ -38,7 +38,7 @@ type Terminator struct {
 }
 
 // NewTerminator returns a Terminator that begins at the client's first frame.
-func NewTerminator() *Terminator { return &Terminator{client: frames{flags: masked}} }
+func NewTerminator() *Terminator { return &Terminator{client: frameParser{flags: masked}} }
 
 // FromClient appends to dst the MQTT bytes that the client's next bytes carry. Frames and packets may end anywhere in p. FromClient returns
 // the same error as [Terminator.Err]. After a close frame or an invalid frame, the result still has the bytes that preceded that frame.
@@ -47,11 +47,11 @@ func (t *Terminator) FromClient(dst, p []byte) ([]byte, error) {
 	for len(p) > 0 && f.state < closed {
 		switch {
 		case f.state != inPayload:
-			f.header(p[0])
+			f.parseHeaderByte(p[0])
 			p = p[1:]
 		case f.left == 0:
 			t.opcode = p[0] & opcodeBits
-			f.header(p[0])
+			f.parseHeaderByte(p[0])
 			p = p[1:]
 		case f.flags&control != 0:
 			t.control, p = f.appendPayload(t.control, p)
@@ -119,9 +119,9 @@ func (t *Terminator) Buffered() int { return cap(t.control) + cap(t.head) + cap(
 // length is known, beginFrame keeps all of p in t.head, and t.left stays 0.
 func (t *Terminator) beginFrame(dst, p []byte) ([]byte, error) {
 	var space [maxFixedHeader]byte
-	known := copy(space[:], t.head)
-	known += copy(space[known:], p)
-	_, size, err := mqtt.Sizes(space[:known])
+	n := copy(space[:], t.head)
+	n += copy(space[n:], p)
+	_, size, err := mqtt.Sizes(space[:n])
 	if err == mqtt.ErrIncomplete {
 		t.head = append(t.head, p...)
 		return dst, nil
@@ -172,13 +172,13 @@ func (t *Terminator) answerControlFrame() {
 		}
 		t.pongs = appendServerPong(t.pongs, payload)
 	case opClose:
-		t.closeCode = answerClose(payload)
+		t.closeCode = closeCodeFor(payload)
 	}
 }
 
-// answerClose returns the code that answers a close frame with this payload. If the payload is valid, that is the client's own code, which a
+// closeCodeFor returns the code that answers a close frame with this payload. For a valid payload, that is the client's own code, which a
 // browser reports to its page (RFC 6455 sections 5.5.1 and 7.1.5).
-func answerClose(payload []byte) uint16 {
+func closeCodeFor(payload []byte) uint16 {
 	switch {
 	case len(payload) == 0:
 		return CloseNormal

@@ -19,23 +19,22 @@ const MaxUpgrade = 16 << 10
 // protocol is the sub-protocol of MQTT (MQTT 5.0 section 6, MQTT-6.0.0-3).
 const protocol = "mqtt"
 
-// Upgrade is a client's request to use WebSocket. It is needed until an endpoint has accepted, and refers to a few
-// hundred bytes.
+// Upgrade is a client's parsed request to use WebSocket. It is needed until an endpoint has accepted, and holds a few hundred bytes.
 type Upgrade struct {
 	Target    string // path and query
 	Host      string
 	Protocol  string           // the first offered sub-protocol that is MQTT; "" if the client offers none
-	Forwarded forwarded.Fields // what the request says about its client; the endpoint does not get them
-	key       string
-	fields    []field // to be sent to the endpoint
-	newTarget string
+	Forwarded forwarded.Fields // X-Forwarded-For and Forwarded; the endpoint does not get them
+	key       string           // the client's Sec-WebSocket-Key
+	fields    []field          // to be sent to the endpoint
+	newTarget string           // set by Rewrite, like edits
 	edits     forwarded.Edits
 }
 
 // RefusalError is returned for requests that are not valid for MQTT. Its text is one line of ASCII without anything
 // that the client sent, so it can be used for [AppendRefusal].
 type RefusalError struct {
-	Status int // of HTTP: 400, 405, 426 or 431
+	Status int // 400, 405, 426 or 431
 	err    error
 }
 
@@ -53,7 +52,7 @@ func refused(status int, format string, args ...any) error {
 // request could hide a field or bypass a route. A client may also offer no subprotocol, although MQTT-6.0.0-3 requires one. A client that
 // offers only other subprotocols is refused.
 //
-// A GET or HEAD of healthPath that is not the handshake of a WebSocket returns [ErrHealthCheck]; "" means that there are no such checks.
+// A GET, HEAD or OPTIONS of healthPath returns [ErrHealthCheck], unless it is a WebSocket handshake. An empty healthPath disables that.
 func ReadRequest(r io.Reader, limit int, healthPath string) (Upgrade, []byte, error) {
 	h, rest, err := readHead(r, limit, func(line []byte, whole bool) error {
 		if whole && isHealthCheck(string(line), healthPath) {
@@ -70,10 +69,10 @@ func ReadRequest(r io.Reader, limit int, healthPath string) (Upgrade, []byte, er
 	default:
 		return Upgrade{}, nil, err
 	}
-	if isHealthCheck(h.start, healthPath) && (!h.lists("Upgrade", "websocket") || !h.has("Sec-WebSocket-Key")) {
+	if isHealthCheck(h.startLine, healthPath) && (!h.listContains("Upgrade", "websocket") || !h.has("Sec-WebSocket-Key")) {
 		return Upgrade{}, nil, ErrHealthCheck
 	}
-	if err := checkRequestLine([]byte(h.start), true); err != nil { // an upgrade at the path of health checks
+	if err := checkRequestLine([]byte(h.startLine), true); err != nil { // The check above has skipped an upgrade at healthPath.
 		return Upgrade{}, nil, err
 	}
 	u, err := h.upgrade()
@@ -85,12 +84,12 @@ func ReadRequest(r io.Reader, limit int, healthPath string) (Upgrade, []byte, er
 
 // checkRequestLine refuses everything but a GET of HTTP/1, as early as possible.
 func checkRequestLine(line []byte, whole bool) error {
-	for i, c := range line {
+	for i, c := range line { // The method must consist of at most 16 capital letters.
 		if c == ' ' && i > 0 {
 			break
 		}
 		if c < 'A' || c > 'Z' || i == 16 {
-			return refused(http.StatusBadRequest, "not an HTTP request: %w", guessRequest(line))
+			return refused(http.StatusBadRequest, "not an HTTP request: %w", guessClientProtocol(line))
 		}
 	}
 	if !whole {
@@ -121,14 +120,14 @@ func isKnownVersion(version string) bool { return version == "13" || version == 
 func (h *head) upgrade() (Upgrade, error) {
 	var u Upgrade
 	const bad, upgradeRequired = http.StatusBadRequest, http.StatusUpgradeRequired
-	length, once := h.only("Content-Length")
+	length, once := h.single("Content-Length")
 	if h.has("Transfer-Encoding") || h.has("Content-Length") && (!once || length != "0") {
 		return u, refused(bad, "a WebSocket upgrade request must not have a body")
 	}
 	var ok bool
-	u.Host, ok = h.only("Host")
-	host, path, _ := splitTarget(strings.Split(h.start, " ")[1])
-	if host != "" { // it replaces the field (RFC 9112 section 3.2.2), which some devices then omit
+	u.Host, ok = h.single("Host")
+	host, path, _ := splitTarget(strings.Split(h.startLine, " ")[1])
+	if host != "" { // The host of a URL replaces the Host field (RFC 9112 section 3.2.2), which some devices then omit.
 		u.Host, ok = host, ok || !h.has("Host")
 	}
 	if !ok {
@@ -136,14 +135,14 @@ func (h *head) upgrade() (Upgrade, error) {
 	}
 	u.Target = path
 	// The Connection field is not checked, because an nginx in front replaces it with "close" by default.
-	if !h.lists("Upgrade", "websocket") {
+	if !h.listContains("Upgrade", "websocket") {
 		return u, refused(upgradeRequired, "this listener serves MQTT over WebSocket: the request must have the header Upgrade: websocket")
 	}
-	if v, ok := h.only("Sec-WebSocket-Version"); !ok || !isKnownVersion(v) {
+	if v, ok := h.single("Sec-WebSocket-Version"); !ok || !isKnownVersion(v) {
 		return u, refused(upgradeRequired, "Sec-WebSocket-Version must be 13")
 	}
 	// The key is only hashed, so its form does not matter. Paho Java 1.1.0 encodes 15 bytes instead of 16.
-	if u.key, ok = h.only("Sec-WebSocket-Key"); !ok || u.key == "" {
+	if u.key, ok = h.single("Sec-WebSocket-Key"); !ok || u.key == "" {
 		return u, refused(bad, "the request must have exactly one Sec-WebSocket-Key header")
 	}
 	if offered := h.list("Sec-WebSocket-Protocol"); len(offered) > 0 {
@@ -153,7 +152,7 @@ func (h *head) upgrade() (Upgrade, error) {
 		}
 		u.Protocol = offered[i]
 	}
-	u.fields = h.endToEnd()
+	u.fields = h.fieldsForEndpoint()
 	for _, f := range h.fields {
 		u.Forwarded.Add(f.name, f.value)
 	}
@@ -171,18 +170,16 @@ func isMQTT(name string) bool {
 	return false
 }
 
-// endToEnd returns the fields that are sent to the endpoint.
-func (h *head) endToEnd() []field {
-	hops := h.list("Connection")
+func (h *head) fieldsForEndpoint() []field {
+	hopByHop := h.list("Connection")
 	return slices.DeleteFunc(slices.Clone(h.fields), func(f field) bool {
-		return isOurs(strings.ToLower(f.name)) || containsFold(hops, f.name)
+		return isNeverForwarded(strings.ToLower(f.name)) || containsFold(hopByHop, f.name)
 	})
 }
 
-// isOurs reports whether a field, in lower case, is never sent to the endpoint: because it is for one hop (RFC 9110
-// section 7.6.1), because AppendRequest writes its own, or because it would tell the endpoint the client's address.
-// EMQX trusts the leftmost X-Forwarded-For.
-func isOurs(name string) bool {
+// isNeverForwarded reports whether a field, in lower case, is kept from the endpoint: because it is hop-by-hop (RFC 9110 section 7.6.1),
+// because AppendRequest writes it, or because it could fake the client's address. EMQX trusts the leftmost X-Forwarded-For.
+func isNeverForwarded(name string) bool {
 	switch name {
 	case "host", "connection", "upgrade", "keep-alive", "te", "trailer", "transfer-encoding", "content-length",
 		"proxy-connection", "proxy-authorization", "expect":
@@ -191,16 +188,16 @@ func isOurs(name string) bool {
 	return strings.HasPrefix(name, "sec-websocket-") || forwarded.Reserved(name)
 }
 
-// guessRequest is guess for what a client has sent. Only there can a carriage return be the beginning of a PROXY header.
-func guessRequest(b []byte) error {
+// guessClientProtocol is like guessProtocol, but also detects a PROXY v2 header, which only the client's side can send.
+func guessClientProtocol(b []byte) error {
 	if b[0] == '\r' {
 		return proxyheader.ErrUnexpected
 	}
-	return guess(b)
+	return guessProtocol(b)
 }
 
-// guess describes what a stream that is not HTTP seems to be, to help operators.
-func guess(b []byte) error {
+// guessProtocol describes what a stream that is not HTTP seems to be, to help operators.
+func guessProtocol(b []byte) error {
 	switch {
 	case b[0] == 0x10:
 		return errors.New("it looks like MQTT without WebSocket")
