@@ -5,11 +5,12 @@ import (
 	"strings"
 )
 
-// Calls is the part of the changes to an upstream's gRPC calls that needs no client. The zero value changes nothing.
+// Calls has the configured changes to an upstream's gRPC calls that do not depend on a client: constant header fields, such as a token, and
+// a path prefix. So they can also be applied to calls that have no client. The zero value changes nothing.
 type Calls struct {
-	Own     Edits  // for the calls that mqedge makes itself
-	Common  Edits  // those of Own that every listener and route to the upstream makes
-	AddPath string // It is encoded, and has no slash at the end.
+	Own     Edits  // For the calls that mqedge makes itself.
+	Common  Edits  // The edits in Own that all listeners and routes to the upstream share. They apply to every call.
+	AddPath string // The path prefix, percent-encoded and without a trailing slash.
 }
 
 // Equal reports whether both make the same changes.
@@ -17,8 +18,8 @@ func (c Calls) Equal(other Calls) bool {
 	return c.AddPath == other.AddPath && slices.Equal(c.Own, other.Own) && slices.Equal(c.Common, other.Common)
 }
 
-// Redact removes the tokens in the headers from a text, because a server may quote the one that it rejects. Short words such as Bearer
-// stay, as they would match everywhere.
+// Redact removes the configured header values from text, because a server's error may quote a token that it rejects. Short words such as
+// Bearer stay, as they would match everywhere.
 func (c Calls) Redact(text string) string {
 	const minLength = 7
 	for _, edit := range c.Own {

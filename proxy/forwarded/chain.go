@@ -9,7 +9,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// Errors of [Fields.Chain]. With both, the client may have written the fields itself.
+// Errors of [Fields.Chain]. In both cases, the client may have forged the fields.
 var (
 	errMalformed     = errors.New("the Forwarded header is malformed")
 	errContradictory = errors.New("X-Forwarded-For and Forwarded name different clients: configure the load balancer to remove the header that it does not set")
@@ -18,7 +18,7 @@ var (
 // Chain is the client of a request, followed by the trusted proxies that the request has passed. A port is 0 if it is unknown.
 type Chain []netip.AddrPort
 
-// Client returns the zero value if the chain is empty.
+// Client returns the first address, or the zero value if the chain is empty.
 func (c Chain) Client() netip.AddrPort {
 	if len(c) == 0 {
 		return netip.AddrPort{}
@@ -29,13 +29,14 @@ func (c Chain) Client() netip.AddrPort {
 // Chain finds the client: the last address that is not trusted, or the first if all are trusted. Addresses before it are dropped,
 // because the client may have made them up. Call Chain only if the request comes from a trusted proxy.
 //
-// A proxy may not know or not tell whom it serves. Then its own address counts if another proxy names it. Otherwise the chain is empty.
+// A proxy may give its client as "unknown", or hide the address. That proxy then counts as the client, if a later proxy names it.
+// Otherwise the chain is empty.
 func (f Fields) Chain(trusted func(netip.Addr) bool) (Chain, error) {
-	old, standard := parser{trusted: trusted}, parser{trusted: trusted}
+	xff, standard := parser{trusted: trusted}, parser{trusted: trusted}
 	for _, value := range f.XForwardedFor {
 		for element := range strings.SplitSeq(value, ",") {
 			if element = strings.Trim(element, " \t"); element != "" {
-				old.add(parseNode(strings.Trim(element, `"`)))
+				xff.add(parseHop(strings.Trim(element, `"`)))
 			}
 		}
 	}
@@ -45,37 +46,37 @@ func (f Fields) Chain(trusted func(netip.Addr) bool) (Chain, error) {
 		}
 	}
 	switch {
-	case !old.seen:
+	case !xff.hasHops:
 		return standard.chain, nil
-	case standard.seen && standard.chain.Client().Addr() != old.chain.Client().Addr():
-		return nil, errContradictory // proxies write one of the two, and pass on the other as it came
+	case standard.hasHops && standard.chain.Client().Addr() != xff.chain.Client().Addr():
+		return nil, errContradictory // Proxies write one of the two fields, and pass on the other unchecked.
 	}
-	return old.chain, nil
+	return xff.chain, nil
 }
 
-// parser builds a chain from the nodes that a request has passed, in their order.
+// parser builds a chain from the hops in one field, from left to right.
 type parser struct {
 	trusted func(netip.Addr) bool
-	seen    bool
+	hasHops bool
 	chain   Chain
 }
 
-// add adds a node; it is not valid if its address is unknown.
-func (p *parser) add(node netip.AddrPort) {
-	p.seen = true
-	if !node.IsValid() || !p.trusted(node.Addr()) {
+// add adds a hop, which is the zero value if its address is unknown. An unknown or untrusted hop discards the earlier hops.
+func (p *parser) add(hop netip.AddrPort) {
+	p.hasHops = true
+	if !hop.IsValid() || !p.trusted(hop.Addr()) {
 		p.chain = p.chain[:0]
 	}
-	if node.IsValid() {
-		p.chain = append(p.chain, node)
+	if hop.IsValid() {
+		p.chain = append(p.chain, hop)
 	}
 }
 
-// addForwarded adds the nodes in a value of Forwarded (RFC 7239 section 4). It returns false if the value is malformed:
-// with an open quote a client could hide what a proxy has appended.
+// addForwarded adds the hops in a value of Forwarded (RFC 7239 section 4). Commas separate the hops, and semicolons the pairs of one hop.
+// It returns false if the value is malformed, because with an unclosed quote a client could hide what a proxy has appended.
 func (p *parser) addForwarded(value string) bool {
-	var node netip.AddrPort
-	named, empty := false, true
+	var hop netip.AddrPort
+	hasFor, empty := false, true
 	for rest := value; ; {
 		name, text, after, ok := cutPair(rest)
 		if !ok {
@@ -83,29 +84,28 @@ func (p *parser) addForwarded(value string) bool {
 		}
 		empty = empty && name == ""
 		if strings.EqualFold(name, "for") {
-			if named {
+			if hasFor {
 				return false
 			}
-			node, named = parseNode(text), true
+			hop, hasFor = parseHop(text), true
 		}
 		if after != "" && after[0] == ';' {
 			rest = after[1:]
 			continue
 		}
 		if !empty {
-			p.add(node)
+			p.add(hop)
 		}
 		if after == "" {
 			return true
 		}
-		node, named, empty = netip.AddrPort{}, false, true
+		hop, hasFor, empty = netip.AddrPort{}, false, true
 		rest = after[1:]
 	}
 }
 
-// cutPair cuts name=value from the start of s, or nothing if there is only space. after is empty or begins with the
-// separator, a semicolon or a comma. A value without quotes may have colons and brackets, which some proxies do not
-// quote.
+// cutPair cuts name=value from the start of s; name is "" for an empty pair. after is empty, or begins with a semicolon or a comma. A value
+// without quotes may have colons and brackets, which some proxies do not quote.
 func cutPair(s string) (name, value, after string, ok bool) {
 	s = strings.TrimLeft(s, " \t")
 	if s == "" || s[0] == ';' || s[0] == ',' {
@@ -144,9 +144,9 @@ func endOfQuoted(s string) int {
 	return -1
 }
 
-// parseNode parses an address with or without a port (RFC 7239 section 6). It returns the zero value for "unknown" and
+// parseHop parses an address with or without a port (RFC 7239 section 6). It returns the zero value for "unknown" and
 // for names that proxies use to hide an address.
-func parseNode(s string) netip.AddrPort {
+func parseHop(s string) netip.AddrPort {
 	host, port := s, ""
 	if strings.HasPrefix(s, "[") {
 		host, port, _ = strings.Cut(s[1:], "]")

@@ -16,7 +16,7 @@ const (
 // Fields are the values of the fields that name a client, in the order of the request.
 type Fields struct{ XForwardedFor, Forwarded []string }
 
-// Add adds a field of a request, if it is one of the two.
+// Add adds a field of a request if it is X-Forwarded-For or Forwarded.
 func (f *Fields) Add(name, value string) {
 	switch {
 	case strings.EqualFold(name, For):
@@ -26,21 +26,22 @@ func (f *Fields) Add(name, value string) {
 	}
 }
 
-// Reserved reports whether applications take a field for the word of a proxy, so that a client must not be able to set it.
+// Reserved reports whether applications trust a field to come from a proxy, so that a client must not be able to set it.
 // Names are compared as in [SameName].
 func Reserved(name string) bool {
 	return strings.EqualFold(name, "forwarded") || SameName(name, "x-forwarded") ||
 		hasPrefix(name, "x-forwarded-") || hasPrefix(name, "x-real-")
 }
 
-// Passes reports whether an endpoint may get a field of a request. A trusted proxy may send reserved fields, except for those that
-// name the client, which mqedge writes itself, and spellings with other punctuation than hyphens, which proxies pass on from clients unchecked.
+// Passes reports whether an endpoint may get a field of a request. [Reserved] fields pass only from a trusted proxy, with two exceptions.
+// X-Forwarded-For and Forwarded never pass, because mqedge names the client itself. Nor do spellings such as X_Real_IP, because proxies
+// pass them on from clients unchecked.
 func Passes(name string, trusted bool) bool {
 	return !Reserved(name) || trusted && !strings.EqualFold(name, For) && !strings.EqualFold(name, "Forwarded") &&
 		!strings.ContainsFunc(name, func(c rune) bool { return c != '-' && !isAlphanumeric(c) })
 }
 
-// SameName reports whether applications may take two fields for the same one. Case is ignored, and all punctuation counts as a
+// SameName reports whether applications may treat two field names as equal. Case is ignored, and all punctuation counts as a
 // hyphen, because CGI and its successors turn it into underscores.
 func SameName(a, b string) bool { return len(a) == len(b) && hasPrefix(a, b) }
 

@@ -50,7 +50,7 @@ type part struct {
 	variable Variable
 }
 
-// ParseRule returns the rule that sets a field to a value with $variables, in which $$ stands for $. An empty value removes the
+// ParseRule returns the rule that sets a field to value. The value may contain $variables, and $$ stands for $. An empty value removes the
 // field. Errors do not quote the value, which may be a secret.
 func ParseRule(name, value string) (Rule, error) {
 	switch {
@@ -104,7 +104,7 @@ func (r Rule) MayBeSecret() bool {
 	return slices.ContainsFunc(r.parts, func(p part) bool { return strings.ContainsFunc(p.text, isAlphanumeric) })
 }
 
-// Constant returns the edit of the rule, and whether that is the same for all requests. If not, only its name is valid.
+// Constant returns the edit of the rule, and whether it is the same for all requests. If not, only edit.Name is valid.
 func (r Rule) Constant() (edit Edit, constant bool) {
 	constant = !slices.ContainsFunc(r.parts, func(p part) bool { return p.variable != "" })
 	return r.Expand(func(Variable) string { return "" }), constant
@@ -139,17 +139,17 @@ func (e Edit) IsHost() bool { return strings.EqualFold(e.Name, "Host") }
 // Edits are the changes to the header fields of one request.
 type Edits []Edit
 
-// Replace reports whether a field must be removed from the request.
+// Replace reports whether an edit replaces or removes the field, so that the request's own value must be dropped.
 func (e Edits) Replace(name string) bool {
 	return slices.ContainsFunc(e, func(edit Edit) bool { return SameName(edit.Name, name) })
 }
 
-// Host returns the host for the endpoint: that of an edit, or else the request's own.
-func (e Edits) Host(own string) string {
+// Host returns the host for the endpoint: the value of a Host edit, or else requestHost.
+func (e Edits) Host(requestHost string) string {
 	if i := slices.IndexFunc(e, Edit.IsHost); i >= 0 && e[i].Value != "" {
 		return e[i].Value
 	}
-	return own
+	return requestHost
 }
 
 // Added yields the fields that must be added to the request, except for the host.
@@ -161,7 +161,7 @@ func (e Edits) Added(yield func(name, value string) bool) {
 	}
 }
 
-// belongsToProtocol reports whether a field frames a request, or is for one hop only (RFC 9110 section 7.6.1).
+// belongsToProtocol reports whether a field is hop-by-hop (RFC 9110 section 7.6.1), or controls HTTP framing, WebSocket or gRPC.
 func belongsToProtocol(name string) bool {
 	switch strings.ToLower(name) {
 	case "connection", "upgrade", "keep-alive", "proxy-connection", "te", "trailer", "transfer-encoding", "content-length", "expect":
