@@ -6,10 +6,10 @@ import (
 	"strconv"
 )
 
-// Append appends the header in version 1 or 2. Version 1 says nothing about TLS.
+// Append appends the PROXY header in version 1 or 2. Version 1 says nothing about TLS.
 //
-// Every connection needs a header, so this package writes it straight into dst. The library would need up to 18 allocations. Tests compare
-// the bytes with those of the library.
+// Every connection needs a header, so Append writes it straight into dst. The library go-proxyproto would need up to 18 allocations. Tests
+// compare the bytes with the library's.
 func (h *Header) Append(dst []byte, version byte) []byte {
 	source, destination := sameFamily(h.Source, h.Destination)
 	if version == 1 {
@@ -32,7 +32,7 @@ func appendHeaderV1(dst []byte, source, destination netip.AddrPort) []byte {
 
 // appendHeaderV2 appends a header as in section 2.2. Both addresses must be of the same family.
 func appendHeaderV2(dst []byte, source, destination netip.AddrPort, names *TLS) []byte {
-	const proxy, tcp4, tcp6 = 0x21, 0x11, 0x21 // version 2 with the command; family with the transport
+	const proxy, tcp4, tcp6 = 0x21, 0x11, 0x21 // version 2 with the command PROXY; TCP over IPv4; TCP over IPv6
 	family := byte(tcp6)
 	if source.Addr().Is4() {
 		family = tcp4

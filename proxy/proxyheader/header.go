@@ -12,7 +12,7 @@ const (
 	signatureV2 = "\r\n\r\n\x00\r\nQUIT\n"
 )
 
-// Header is what a header says about a client. It is zero for a connection of the peer itself, such as a health check (section 2.2).
+// Header is what a PROXY header says about a client. It is zero for a load balancer's own connection, such as a health check (section 2.2).
 type Header struct {
 	Source      netip.AddrPort // the client
 	Destination netip.AddrPort // the address that the client dialled

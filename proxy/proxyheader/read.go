@@ -20,7 +20,7 @@ const (
 
 var errNotProxyHeader = errors.New("the peer is in proxy_protocol.trust, but its connection does not begin with a PROXY header")
 
-// Read reads a header, which may come in pieces, and returns the bytes after it.
+// Read reads a PROXY header of either version, and also returns the bytes that it has read after the header.
 func Read(r io.Reader) (Header, []byte, error) {
 	raw, rest, err := readHeader(r)
 	if err != nil || raw.Command.IsLocal() {
@@ -37,10 +37,10 @@ func Read(r io.Reader) (Header, []byte, error) {
 	return h, rest, nil
 }
 
-// ErrUnexpected describes a header where the listener expects something else.
+// ErrUnexpected describes a PROXY header from a peer that the listener does not expect to send one.
 var ErrUnexpected = errors.New("it looks like a PROXY protocol header from a peer that is not in proxy_protocol.trust")
 
-// Resembles reports whether a stream that starts with b has at least five bytes of a header, which is as many as TLS reads at first.
+// Resembles is like [Begins], but five matching bytes are enough. That is all that crypto/tls reports of a stream that is not TLS.
 func Resembles(b []byte) bool {
 	begins, known := Begins(b)
 	return begins || !known && len(b) >= 5
@@ -56,19 +56,19 @@ func Begins(b []byte) (begins, known bool) {
 
 func unmap(ap netip.AddrPort) netip.AddrPort { return netip.AddrPortFrom(ap.Addr().Unmap(), ap.Port()) }
 
-// readHeader reads no more than the bounded size of a header before the library parses it.
+// readHeader reads a complete header within the size limits, and only then lets the library parse it.
 func readHeader(r io.Reader) (*proxyproto.Header, []byte, error) {
 	buf := make([]byte, 0, 512)
 	for {
 		n, err := r.Read(buf[len(buf):cap(buf)])
 		buf = buf[:len(buf)+n]
-		size, herr := headerSize(buf)
-		if herr != nil {
-			return nil, nil, herr
+		size, headerErr := headerSize(buf)
+		if headerErr != nil {
+			return nil, nil, headerErr
 		}
 		if size > 0 && len(buf) >= size {
-			h, herr := proxyproto.Read(bufio.NewReader(bytes.NewReader(inOneFamily(buf[:size]))))
-			return h, buf[size:], herr
+			h, headerErr := proxyproto.Read(bufio.NewReader(bytes.NewReader(inOneFamily(buf[:size]))))
+			return h, buf[size:], headerErr
 		}
 		if err != nil {
 			return nil, nil, err
@@ -79,8 +79,8 @@ func readHeader(r io.Reader) (*proxyproto.Header, []byte, error) {
 	}
 }
 
-// inOneFamily rewrites a v1 header with one IPv4 and one IPv6 address as one for IPv6, and returns any other header as it is. Section 2.1
-// forbids such a header. nginx sends and accepts it, because its realip module replaces only the address of the client.
+// inOneFamily rewrites a v1 header with one IPv4 and one IPv6 address to use IPv6 for both, and returns any other header as it is. Section
+// 2.1 forbids mixed families, but nginx sends and accepts them, because its realip module replaces only the address of the client.
 func inOneFamily(header []byte) []byte {
 	mayHaveIPv6 := bytes.HasPrefix(header, []byte(signatureV1)) && bytes.ContainsRune(header, ':')
 	if !mayHaveIPv6 {

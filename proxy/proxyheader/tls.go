@@ -9,17 +9,17 @@ import (
 	"github.com/pires/go-proxyproto/tlvparse"
 )
 
-// TLS is what a header says about the client's TLS connection, in the extensions of section 2.2.1 that EMQX understands: ALPN,
-// AUTHORITY (the server name) and SSL.
+// TLS is what a PROXY v2 header says about the client's TLS connection, in the extensions (TLVs) of section 2.2.1 that EMQX understands:
+// ALPN, AUTHORITY (the server name) and SSL.
 type TLS struct {
 	ALPN, ServerName string
 	Version          string // as OpenSSL names it; "" unless the client is known to use TLS
 	Cipher           string
-	CommonName       string // of a verified certificate
+	CommonName       string // from the client's certificate; "" unless Verified
 	Verified         bool   // the client sent a certificate, and it was verified
 }
 
-// readTLS reads the extensions. If they do not say whether the client uses TLS, there may still be a server name.
+// readTLS reads the extensions. ALPN and the server name are valid without an SSL extension, but not if it says that the client has no TLS.
 func readTLS(tlvs []proxyproto.TLV) (names TLS) {
 	for _, tlv := range tlvs {
 		switch tlv.Type {
@@ -41,7 +41,7 @@ func readTLS(tlvs []proxyproto.TLV) (names TLS) {
 // did not verify is ignored.
 func (n *TLS) readSSL(value []byte) {
 	const certificate = tlvparse.PP2_BITFIELD_CLIENT_CERT_CONN | tlvparse.PP2_BITFIELD_CLIENT_CERT_SESS
-	n.Version = "TLS" // if it does not say which
+	n.Version = "TLS" // in case the extension names no version
 	n.Verified = value[0]&certificate != 0 && binary.BigEndian.Uint32(value[1:]) == 0
 	inner, err := proxyproto.SplitTLVs(value[5:])
 	if err != nil {
@@ -63,7 +63,7 @@ func (n *TLS) readSSL(value []byte) {
 }
 
 // appendTLVs appends the extensions for an endpoint. EMQX uses the common name as user name without checking the verify
-// field, so an unverified one is never sent.
+// field, so an unverified name is never sent.
 func (n *TLS) appendTLVs(dst []byte) []byte {
 	dst = appendText(dst, proxyproto.PP2_TYPE_ALPN, n.ALPN)
 	dst = appendText(dst, proxyproto.PP2_TYPE_AUTHORITY, n.ServerName)
@@ -86,8 +86,8 @@ func (n *TLS) appendTLVs(dst []byte) []byte {
 	return dst
 }
 
-// appendText appends an extension with the printable characters of text, unless there are none. EMQX closes connections over control
-// characters.
+// appendText appends an extension with the printable characters of text, unless there are none. EMQX closes the connection if it
+// gets control characters.
 func appendText(dst []byte, kind proxyproto.PP2Type, text string) []byte {
 	text = printable(text)
 	if text == "" {
@@ -98,7 +98,7 @@ func appendText(dst []byte, kind proxyproto.PP2Type, text string) []byte {
 	return append(dst, text...)
 }
 
-// maxTLVText limits each text, so that the header fits into one segment whatever a certificate says.
+// maxTLVText limits each text, so that the header fits into one TCP segment whatever a certificate says.
 const maxTLVText = 255
 
 // printable removes the control characters of s. It returns "" if the rest is too long.
@@ -110,7 +110,7 @@ func printable(s string) string {
 		return r
 	}, s)
 	if len(s) > maxTLVText {
-		return "" // if truncated, EMQX could take two names for one user
+		return "" // Truncating could make two common names the same EMQX user.
 	}
 	return s
 }
