@@ -1,8 +1,8 @@
 package mqtt
 
-// AppendConnack appends the CONNACK that refuses a client of that level with code, a reason code of MQTT 5.0. Before
-// 5.0 the return code is "Not authorized" for [Banned] and [NotAuthorized], and otherwise "Server unavailable". The connection must be
-// closed after it (MQTT 5.0 section 3.2.2.2).
+// AppendConnack appends a CONNACK that refuses a client of the given protocol level. code is a reason code of MQTT 5.0. An older client
+// gets the return code "Not authorized" for [Banned] and [NotAuthorized], and otherwise "Server unavailable". The connection must be
+// closed after the CONNACK (MQTT 5.0 section 3.2.2.2).
 func AppendConnack(dst []byte, level, code byte) []byte {
 	switch {
 	case level == Level5:
@@ -13,8 +13,8 @@ func AppendConnack(dst []byte, level, code byte) []byte {
 	return append(dst, connackType, 2, 0, returnServerUnavailable)
 }
 
-// AppendConnack appends the CONNACK that refuses the client. Below 5.0 it is that of MQTT-3.1.2-2, above that of MQTT 5.0
-// section 3.1.2.2.
+// AppendConnack appends the CONNACK that refuses the client's unknown protocol level. A level below 5 gets the format of MQTT 3.1.1
+// (MQTT-3.1.2-2), and a higher level gets that of MQTT 5.0 (section 3.1.2.2).
 func (e *LevelError) AppendConnack(dst []byte) []byte {
 	if e.Level <= Level5 {
 		return append(dst, connackType, 2, 0, returnUnacceptableVersion)

@@ -1,31 +1,31 @@
 package mqtt
 
-// boundary follows one direction of an MQTT stream and knows where its packets end. The zero value is ready at the
-// start of any packet. It reads the fixed headers (MQTT 5.0 section 2.1), and of PUBREC and DISCONNECT the reason code.
+// boundary tracks where packets end in one direction of an MQTT stream, for a [Follower]. The zero value is at the start of a packet.
+// It parses only the fixed headers (MQTT 5.0 section 2.1), and the reason codes of PUBREC and DISCONNECT.
 type boundary struct {
-	left  uint32 // bytes of the body to come; within a header, the length as far as it is read
+	left  uint32 // Remaining bytes of the body. Within a fixed header, the part of the length decoded so far.
 	state state
-	first byte // of the current packet: its type and flags
-	code  byte // of the latest DISCONNECT
+	first byte // The first byte of the current packet: its type and flags.
+	code  byte // The reason code of the latest DISCONNECT.
 }
 
-// state is also part of [SavedStream], so the values must not change.
+// state says what the next byte is. It is saved in [SavedStream] during an upgrade, so the values must not change.
 type state uint8
 
 const (
-	inBody    state = iota // or between packets, if left is 0
-	inLength1              // the next byte of a header is the first of its length
+	inBody    state = iota // In a body, or between two packets if left is 0.
+	inLength1              // The first byte of the Remaining Length field.
 	inLength2
 	inLength3
 	inLength4
-	beforeCode3 // in the body of a PUBREC, 3 bytes before the end of its reason code
+	beforeCode3 // In a PUBREC, with 3 bytes left to parse: the packet identifier and the reason code.
 	beforeCode2
 	beforeCode1
-	lost
+	lost                 // Packet boundaries are unknown from now on.
 	beforeDisconnectCode // It is saved as inBody, because older versions do not know it.
 )
 
-// skip accounts for n bytes that were not shown, at most skippable. With more the stream is lost.
+// skip advances by n bytes without parsing them. If n exceeds skippable, the state becomes lost.
 func (b *boundary) skip(n int) {
 	if n < 0 || n > b.skippable() {
 		b.state = lost
@@ -34,7 +34,7 @@ func (b *boundary) skip(n int) {
 	b.left -= uint32(n)
 }
 
-// skippable returns how many of the next bytes need not be shown, all of them of the current packet.
+// skippable returns how many of the next bytes need no parsing. It never goes beyond the current packet.
 func (b *boundary) skippable() int {
 	if b.state != inBody {
 		return 0
@@ -45,13 +45,12 @@ func (b *boundary) skippable() int {
 // atBoundary reports whether another packet may be inserted here.
 func (b *boundary) atBoundary() bool { return b.state == inBody && b.left == 0 }
 
-// isLost reports whether the stream broke the rules. Where its packets end is not known from then on.
 func (b *boundary) isLost() bool { return b.state == lost }
 
 // header reads the header of a packet, or as much of it as p has, and returns the rest of p. b.state is inBody once
 // the header is complete.
 func (b *boundary) header(p []byte) []byte {
-	if b.state == inBody && len(p) >= 2 && p[1] < 0x80 { // nearly all
+	if b.state == inBody && len(p) >= 2 && p[1] < 0x80 { // Fast path: a complete header with a one-byte length.
 		b.first, b.left = p[0], uint32(p[1])
 		return p[2:]
 	}

@@ -29,8 +29,7 @@ const (
 	returnNotAuthorized       = 5
 )
 
-// Retryable reports whether another endpoint may accept the CONNECT that this
-// one answered with code.
+// Retryable reports whether another endpoint may accept a CONNECT that one endpoint has refused with this CONNACK code.
 func Retryable(level, code byte) bool {
 	if level != Level5 {
 		return code == returnServerUnavailable

@@ -7,17 +7,17 @@ import (
 	"strings"
 )
 
-// Connack has the fields of a CONNACK packet that an edge needs. Before 5.0 only the first two exist.
+// Connack has the fields of a CONNACK packet that an edge needs. Before 5.0 only ReasonCode and SessionPresent exist.
 type Connack struct {
 	ReasonCode     byte // the return code before 5.0; see CodeName
 	SessionPresent bool
 
-	ServerKeepAlive    uint16 // seconds; replaces the client's own if HasServerKeepAlive; 0 means none
+	ServerKeepAlive    uint16 // In seconds; 0 means none. It overrides the client's value if HasServerKeepAlive.
 	HasServerKeepAlive bool
 	AssignedClientID   string // "" if the client chose its id
 	ServerReference    string // "" when there is none
 
-	SessionExpiry    uint32 // seconds; replaces the client's own if HasSessionExpiry
+	SessionExpiry    uint32 // In seconds. It overrides the client's value if HasSessionExpiry.
 	HasSessionExpiry bool
 }
 
@@ -35,10 +35,9 @@ const (
 	authType    = 0xf0
 )
 
-// ParseConnack parses a CONNACK packet at the start of b, the answer to a CONNECT of that level, and returns its
-// length; more packets may follow. It returns ErrTooLarge for a packet of more than max bytes, and ErrIncomplete if
-// the packet is not complete. Servers that do not know 5.0 refuse with a CONNACK of 3.1.1, which is accepted at every
-// level.
+// ParseConnack parses the CONNACK packet at the start of b, and returns its length; more packets may follow. level is the protocol level
+// of the CONNECT. It returns ErrTooLarge for a packet of more than max bytes, and ErrIncomplete if the packet is not complete. Servers
+// that do not know 5.0 refuse with a CONNACK of 3.1.1, so that format is accepted at every level.
 func ParseConnack(b []byte, level byte, max int) (Connack, int, error) {
 	var c Connack
 	switch {
@@ -74,9 +73,9 @@ func ParseConnack(b []byte, level byte, max int) (Connack, int, error) {
 	return c, size, nil
 }
 
-// ReadConnack reads from r until a complete CONNACK packet of at most max bytes has arrived, the answer to a CONNECT
-// of that level. It returns all bytes that it read, also with an error: the packet and what followed it. They are in
-// buf if it is large enough; buf may be nil. io.EOF means that the endpoint closed without sending anything.
+// ReadConnack reads from r until [ParseConnack] has a complete packet. It returns all bytes that it read, even after an error: the packet
+// and what followed it. They are in buf if it is large enough; buf may be nil. io.EOF means that the endpoint closed without sending
+// anything.
 func ReadConnack(r io.Reader, buf []byte, level byte, max int) (Connack, []byte, error) {
 	var c Connack
 	b, err := readFirst(r, buf, func(b []byte) (err error) {
@@ -106,7 +105,7 @@ var errTwice = errors.New("the property appears twice")
 
 func (r *reader) connackProperty(id byte, c *Connack) (err error) {
 	switch id {
-	case 0x24, 0x25, 0x28, 0x29, 0x2a: // maximum QoS and what is available
+	case 0x24, 0x25, 0x28, 0x29, 0x2a: // maximum QoS, and the four "available" flags
 		_, err = r.byte()
 	case 0x21, 0x22: // receive maximum, topic alias maximum
 		_, err = r.uint16()
@@ -121,11 +120,11 @@ func (r *reader) connackProperty(id byte, c *Connack) (err error) {
 		if _, err = r.bytes(); err == nil {
 			_, err = r.bytes()
 		}
-	case 0x12:
+	case 0x12: // assigned client identifier
 		err = r.stringOnce(&c.AssignedClientID)
-	case 0x1c:
+	case 0x1c: // server reference
 		err = r.stringOnce(&c.ServerReference)
-	case 0x13:
+	case 0x13: // server keep alive
 		if c.HasServerKeepAlive {
 			return errTwice
 		}

@@ -24,7 +24,7 @@ type Connect struct {
 	KeepAlive  uint16 // seconds; 0 means none
 	ClientID   string
 	Username   string // "" if there is none
-	Size       int    // of the packet in bytes
+	Size       int    // packet size in bytes
 
 	SessionExpiry uint32 // seconds for which the session outlives the connection; only with 5.0
 }
@@ -58,7 +58,7 @@ var (
 	ErrTooLarge = errors.New("the packet is larger than allowed")
 	// ErrNotConnect is returned if the bytes do not begin with a CONNECT of MQTT.
 	ErrNotConnect = errors.New("the first packet is not CONNECT")
-	// ErrMalformed is returned if a CONNECT packet does not show clearly who its client is.
+	// ErrMalformed is returned for an invalid length field, or a CONNECT whose fields cannot be read unambiguously.
 	ErrMalformed = errors.New("malformed CONNECT packet")
 )
 
@@ -77,7 +77,7 @@ func (e *LevelError) Unwrap() error { return ErrMalformed }
 // packet type 1 with the reserved flags 0 (MQTT 5.0 section 2.1)
 const connectType = 0x10
 
-// tlsHandshake begins a TLS connection (RFC 8446 section 5.1). It would be a CONNECT with QoS 3.
+// tlsHandshake is the first byte of a TLS connection (RFC 8446 section 5.1). As MQTT, it would be a CONNECT with the flags of QoS 3.
 const tlsHandshake = 0x16
 
 // BeginsConnect reports whether a byte can be the first of a CONNECT. MQTT 3.1 and EMQX ignore its flags.
@@ -87,15 +87,15 @@ func BeginsConnect(first byte) bool { return first&0xf0 == connectType && first 
 // ErrTooLarge for a packet of more than max bytes, and ErrIncomplete if the packet is not complete. Errors in an
 // incomplete packet are returned as soon as they can be seen.
 //
-// Brokers accept many packets that violate the specification, so they decide about these. ParseConnect only refuses a packet in
-// which a broker might find another client id or user name than it does, because routes and bans depend on them.
+// Brokers accept many packets that violate the specification, so ParseConnect leaves that decision to the broker. It only refuses a
+// packet from which a broker might read a different client id or user name, because routes and blocks depend on those fields.
 func ParseConnect(b []byte, max int) (Connect, int, error) {
 	var c Connect
 	if len(b) == 0 {
 		return c, 0, ErrIncomplete
 	}
 	if !BeginsConnect(b[0]) {
-		return c, 0, fmt.Errorf("%w: %w", ErrNotConnect, guess(b))
+		return c, 0, fmt.Errorf("%w: %w", ErrNotConnect, guessProtocol(b))
 	}
 	length, n, err := varint(b[1:])
 	if err != nil {
@@ -106,16 +106,16 @@ func ParseConnect(b []byte, max int) (Connect, int, error) {
 		return c, 0, fmt.Errorf("%w: %d bytes exceed the maximum of %d", ErrTooLarge, size, max)
 	}
 	r := reader{b: b[1+n : min(len(b), size)]}
-	whole := len(b) >= size
+	complete := len(b) >= size
 	c, err = r.connect()
 	switch {
-	case err == errShort && whole:
+	case err == errShort && complete:
 		return Connect{}, 0, fmt.Errorf("%w: a field is longer than the packet", ErrMalformed)
 	case err == errShort:
 		return Connect{}, 0, ErrIncomplete
 	case err != nil:
 		return Connect{}, 0, err
-	case !whole:
+	case !complete:
 		return Connect{}, 0, ErrIncomplete
 	}
 	c.Size = size
@@ -145,12 +145,12 @@ func (r *reader) connect() (Connect, error) {
 	if err != nil {
 		return c, err
 	}
-	// Bridges of mosquitto set the highest bit of the level, and EMQX ignores the four highest.
+	// Mosquitto's bridges set the highest bit of the level, and EMQX ignores the four highest bits.
 	c.Level = level & 0x0f
 	switch {
 	case string(name) != "MQTT" && string(name) != "MQIsdp":
 		return c, fmt.Errorf("%w: protocol name is not MQTT", ErrNotConnect)
-	case c.Version() == "": // The level determines where the client id is.
+	case c.Version() == "": // With an unknown level, the position of the client id is unknown too.
 		return c, &LevelError{Protocol: string(name), Level: level &^ 0x80}
 	}
 	flags, err := r.byte()
@@ -202,17 +202,17 @@ func (r *reader) username(hasWill bool, level byte) (string, error) {
 	return string(name), err
 }
 
-// guess describes what a stream that is not MQTT seems to be, to help operators.
-func guess(b []byte) error {
-	starts := func(s string) bool {
+// guessProtocol describes what a stream that is not MQTT seems to be, to help operators.
+func guessProtocol(b []byte) error {
+	mayStartWith := func(s string) bool {
 		return len(b) >= min(len(s), 3) && string(b[:min(len(b), len(s))]) == s[:min(len(b), len(s))]
 	}
 	switch {
-	case starts("PROXY "), starts("\r\n\r\n\x00\r\nQUIT\n"):
+	case mayStartWith("PROXY "), mayStartWith("\r\n\r\n\x00\r\nQUIT\n"):
 		return proxyheader.ErrUnexpected
 	case b[0] == tlsHandshake && (len(b) == 1 || b[1] == 0x03):
 		return errors.New("it looks like TLS on a listener without tls")
-	case starts("GET "), starts("POST "), starts("HEAD "), starts("OPTIONS "):
+	case mayStartWith("GET "), mayStartWith("POST "), mayStartWith("HEAD "), mayStartWith("OPTIONS "):
 		return errors.New("it looks like HTTP")
 	}
 	return fmt.Errorf("it begins with %#02x", b[0])

@@ -6,7 +6,7 @@ const (
 	SessionTakenOver = 0x8e
 )
 
-// Sender is a side of a connection.
+// Sender is the side of a connection that has sent a packet or has closed.
 type Sender byte
 
 const (
@@ -15,7 +15,7 @@ const (
 	Broker
 )
 
-// String returns the name in the access log, the metrics and the API. That of Nobody is empty.
+// String returns the name in the access log, the metrics and the API. It is "" for Nobody.
 func (s Sender) String() string { return [...]string{"", "client", "broker"}[s] }
 
 // Disconnect is a DISCONNECT packet. The zero value means that there was none.
@@ -32,8 +32,8 @@ func (d Disconnect) Name() string {
 	return CodeName(Level5, d.Code)
 }
 
-// Disconnect returns the DISCONNECT with which a side has ended its stream. If both have, it is the server's, because some clients respond
-// to that with their own.
+// Disconnect returns the DISCONNECT with which a side has ended its stream. If both sides have sent one, it returns the server's, because
+// some clients respond to a DISCONNECT with their own.
 func (f *Follower) Disconnect() Disconnect {
 	switch {
 	case f.ServerLeft():

@@ -29,7 +29,7 @@ type ConnectFields struct {
 	ClientID       []byte
 	WillProperties Properties
 
-	first    byte
+	first    byte   // packet type and flags
 	protocol []byte // name and level, as the client sent them
 	rest     []byte // will topic, will payload, user name and password
 }
@@ -103,7 +103,8 @@ func (f *ConnectFields) split(body []byte) error {
 // Bridge reports whether the client says that it is a broker.
 func (f *ConnectFields) Bridge() bool { return f.protocol[len(f.protocol)-1]&bridgeBit != 0 }
 
-// ToLevel5 makes a CONNECT of MQTT 3.1 or 3.1.1 one of MQTT 5.0. It returns false for a packet that a broker might accept only after that change.
+// ToLevel5 converts a CONNECT of MQTT 3.1 or 3.1.1 to MQTT 5.0. It changes nothing and returns false if the packet is invalid in its own
+// version, such as a password without a user name, because the conversion could make a broker accept it.
 func (f *ConnectFields) ToLevel5() bool {
 	last := len(f.protocol) - 1
 	name, level := string(f.protocol[2:last]), f.protocol[last]&^bridgeBit
@@ -120,8 +121,8 @@ func (f *ConnectFields) ToLevel5() bool {
 	return true
 }
 
-// Append appends the packet. It makes no garbage for a short one, because garbage between the small objects of long-lived connections
-// keeps their pages from being released.
+// Append appends the encoded packet. It needs no temporary heap allocation for a short packet, because garbage between the small objects
+// of long-lived connections keeps their memory pages from being released.
 func (f *ConnectFields) Append(dst []byte) []byte {
 	body := append(make([]byte, 0, 512), f.protocol...)
 	body = binary.BigEndian.AppendUint16(append(body, f.Flags), f.KeepAlive)
@@ -150,7 +151,7 @@ func ConnackProperties(b []byte) (Properties, error) {
 	return r.validProperties()
 }
 
-// SplitDisconnect returns the fields in the body of a DISCONNECT of MQTT 5.0, which may omit them (section 3.14.2).
+// SplitDisconnect parses the body of a DISCONNECT of MQTT 5.0. Both fields are optional (section 3.14.2). ok is false if it is malformed.
 func SplitDisconnect(body []byte) (code byte, properties Properties, ok bool) {
 	r := reader{body}
 	code, _ = r.byte()
@@ -161,7 +162,7 @@ func SplitDisconnect(body []byte) (code byte, properties Properties, ok bool) {
 	return code, properties, err == nil && len(r.b) == 0
 }
 
-// AppendDisconnectWith is the inverse of [SplitDisconnect], for a whole packet.
+// AppendDisconnectWith appends a whole DISCONNECT packet of MQTT 5.0 with this reason code and these properties.
 func AppendDisconnectWith(dst []byte, code byte, properties Properties) []byte {
 	return appendPacket(dst, DisconnectType, appendSized([]byte{code}, properties))
 }

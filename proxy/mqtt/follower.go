@@ -8,32 +8,29 @@ const (
 	pubcomp = 7
 )
 
-// Follower follows both directions of an MQTT connection, to find a moment at which it can be closed without
-// truncating anything: between two packets from the server, without an unfinished QoS 2 exchange. It also counts
-// messages, which are PUBLISH packets. The zero value can start before or after CONNECT and CONNACK.
+// Follower tracks both directions of an MQTT connection, to find a moment at which it can be closed without truncating anything: between
+// two packets from the server, without an unfinished QoS 2 exchange. It also counts messages, which are PUBLISH packets. The relay passes
+// it the relayed bytes. The zero value can start before or after CONNECT and CONNACK.
 //
-// It counts exchanges without their packet identifiers, so it is correct if both ends follow the specification:
+// It counts exchanges without their packet identifiers, so it is correct only if both ends follow the specification:
 //
-//   - An exchange begins with a PUBLISH and ends with PUBCOMP, or with a PUBREC
-//     of a reason code from 0x80.
-//   - One that was begun on an earlier connection counts from its first packet
-//     on this one. That is a PUBLISH with DUP before the first one without, or a
-//     PUBREL for which no PUBREC came before.
-//   - Any other PUBLISH with DUP repeats one that was counted. Only clients and
-//     servers before 5.0 send such.
+//   - An exchange begins with a PUBLISH, and ends with a PUBCOMP, or with a PUBREC whose reason code is 0x80 or higher.
+//   - An exchange that began on an earlier connection counts from its first packet on this connection. That packet is either a PUBLISH
+//     with DUP that precedes every PUBLISH without DUP, or a PUBREL that follows no PUBREC.
+//   - Any other PUBLISH with DUP is a retransmission, and is not counted again. Only peers before 5.0 send these.
 //
-// An exchange that an end never finishes stays open, so callers need a deadline. If a peer repeats an answer without
-// need, an exchange may count as finished too early. Then it is interrupted, as by any loss of the connection, and
-// continues after the next CONNECT if there is a session.
+// An exchange that a peer never finishes stays open, so callers need a deadline. If a peer needlessly repeats an acknowledgement, an
+// exchange may count as finished too early. A close then interrupts it, as any loss of the connection would, and it continues after the
+// next CONNECT if there is a session.
 //
-// Follower knows only what it was shown. Bytes in sockets and buffers may begin an exchange.
+// Bytes that are still in sockets and buffers may begin an exchange that the Follower does not know yet.
 type Follower struct {
 	client, server         boundary  // packets from the client and from the server
 	fromClient, fromServer exchanges // by the sender of the message
 }
 
-// FromClient is shown the next bytes from the client. It returns how many message headers end in them, and false if
-// that stream cannot be followed any more.
+// FromClient parses the next bytes from the client. It returns how many PUBLISH packets have the end of their fixed header in p. ok is
+// false if the stream cannot be followed any more.
 func (f *Follower) FromClient(p []byte) (messages int, ok bool) {
 	return f.client.follow(p, &f.fromClient, &f.fromServer)
 }
@@ -43,10 +40,10 @@ func (f *Follower) FromServer(p []byte) (messages int, ok bool) {
 	return f.server.follow(p, &f.fromServer, &f.fromClient)
 }
 
-// ClientSkippable returns how many of the next bytes from the client need not be shown.
+// ClientSkippable returns how many of the next bytes from the client need not be passed to FromClient.
 func (f *Follower) ClientSkippable() int { return f.client.skippable() }
 
-// SkipClient accounts for n bytes from the client that were not shown, at most ClientSkippable.
+// SkipClient advances by n bytes from the client without parsing them. n must not exceed ClientSkippable.
 func (f *Follower) SkipClient(n int) { f.client.skip(n) }
 
 // ServerSkippable is like ClientSkippable, for bytes from the server.
@@ -73,11 +70,11 @@ func (f *Follower) QoS2Open() bool {
 	return f.fromClient.open > 0 || f.fromServer.open > 0 || f.client.isLost() || f.server.isLost()
 }
 
-// follow reads the next bytes of a stream. It counts messages, and updates the exchanges of the sender and those of
-// the other side that the sender answers.
+// follow parses the next bytes of a stream, and counts its messages. own has the exchanges of the messages that this side publishes, and
+// other those of the messages that it acknowledges.
 func (b *boundary) follow(p []byte, own, other *exchanges) (messages int, ok bool) {
 	for b.state != lost {
-		if b.state >= beforeCode3 {
+		if b.state >= beforeCode3 { // A reason code is due.
 			if p = b.reasonCode(p, other); len(p) == 0 {
 				break
 			}
@@ -97,11 +94,11 @@ func (b *boundary) follow(p []byte, own, other *exchanges) (messages int, ok boo
 		switch b.first >> 4 {
 		case publish:
 			messages++
-			if b.first>>1&3 == 2 {
+			if b.first>>1&3 == 2 { // QoS 2; 0x08 is DUP.
 				own.published(b.first&0x08 != 0)
 			}
 		case pubrec:
-			if b.left >= 3 { // identifier and reason code, which is missing before 5.0 and may be for success
+			if b.left >= 3 { // A reason code follows the identifier. There is none before 5.0, and 5.0 may omit it for success.
 				b.state = beforeCode3
 			} else {
 				other.received(0)
@@ -152,13 +149,14 @@ func (b *boundary) pubrecCode(p []byte, other *exchanges) []byte {
 type exchanges struct {
 	open       uint16 // unfinished exchanges; stays at its maximum once reached
 	unreleased uint8  // PUBRECs without a PUBREL yet; stays at its maximum once reached
-	fresh      bool   // a PUBLISH without DUP was seen
+	sawNonDup  bool   // a PUBLISH without DUP was seen
 }
 
+// published counts a PUBLISH, received a PUBREC, and released a PUBREL, by the rules in [Follower].
 func (e *exchanges) published(dup bool) {
 	if !dup {
-		e.fresh = true
-	} else if e.fresh {
+		e.sawNonDup = true
+	} else if e.sawNonDup {
 		return
 	}
 	e.begin()

@@ -27,7 +27,7 @@ const (
 	SharedAvailable         Property = 0x2a
 )
 
-// Layout describes the value of the property: an integer of size bytes, or that many strings, each with two bytes of length. Both are 0
+// Layout describes the value of the property: either an integer of size bytes, or a number of length-prefixed strings. Both results are 0
 // for an unknown property, and for the Subscription Identifier, which a client's CONNECT and PUBLISH never contain.
 func (id Property) Layout() (size, strings int) {
 	switch id {
@@ -74,7 +74,7 @@ func (p Properties) Without(id Property) Properties {
 	return slices.Concat(p[:start], p[end:])
 }
 
-// With returns a copy in which a property of four bytes has the value.
+// With returns a copy in which id is set to value. id must be a four-byte integer property.
 func (p Properties) With(id Property, value uint32) Properties {
 	return binary.BigEndian.AppendUint32(append(p.Without(id), byte(id)), value)
 }

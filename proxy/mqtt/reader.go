@@ -7,8 +7,8 @@ import (
 	"io"
 )
 
-// readFirst reads from r until parse returns something other than ErrIncomplete, and returns all bytes, in buf if it
-// is large enough. io.EOF means that there were none.
+// readFirst reads the first packet of a connection: it reads from r until parse returns something other than ErrIncomplete. It returns
+// all bytes read, in buf if that is large enough. io.EOF means that no bytes arrived.
 func readFirst(r io.Reader, buf []byte, parse func([]byte) error) ([]byte, error) {
 	if buf = buf[:0]; cap(buf) == 0 {
 		buf = make([]byte, 0, 512)
@@ -17,11 +17,11 @@ func readFirst(r io.Reader, buf []byte, parse func([]byte) error) ([]byte, error
 		n, err := r.Read(buf[len(buf):cap(buf)])
 		buf = buf[:len(buf)+n]
 		if n > 0 {
-			if verdict := parse(buf); verdict != ErrIncomplete {
-				return buf, verdict
+			if parseErr := parse(buf); parseErr != ErrIncomplete {
+				return buf, parseErr
 			}
 			if len(buf) == cap(buf) {
-				buf = append(buf, 0)[:len(buf)]
+				buf = append(buf, 0)[:len(buf)] // Grow the capacity.
 			}
 		}
 		if err == io.EOF && len(buf) > 0 {

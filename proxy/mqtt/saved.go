@@ -1,7 +1,7 @@
 package mqtt
 
-// SavedFollower is a [Follower] on its way to another process, which may have an older or newer version. So fields are
-// only added, and keep their meaning.
+// SavedFollower is the state of a [Follower] in the handover of an upgrade. The other process may have an older or newer version, so
+// fields are only added, and keep their meaning.
 type SavedFollower struct {
 	Client, Server         SavedStream    // packets from the client and from the server
 	FromClient, FromServer SavedExchanges // by the sender of the message
@@ -9,9 +9,9 @@ type SavedFollower struct {
 
 // SavedStream is the position in the packets of one side.
 type SavedStream struct {
-	State uint8  // what the next byte is
-	First byte   // of the current packet
-	Left  uint32 // bytes of its body to come, or its length as far as it is read
+	State uint8  // A [state], which says what the next byte is.
+	First byte   // The first byte of the current packet.
+	Left  uint32 // Remaining bytes of the body. Within a fixed header, the part of the length decoded so far.
 }
 
 // SavedExchanges counts the unfinished QoS 2 exchanges of the messages from one side.
@@ -25,12 +25,12 @@ type SavedExchanges struct {
 func (f *Follower) Save() SavedFollower {
 	return SavedFollower{
 		Client: f.client.save(), Server: f.server.save(),
-		FromClient: SavedExchanges{f.fromClient.open, f.fromClient.unreleased, f.fromClient.fresh},
-		FromServer: SavedExchanges{f.fromServer.open, f.fromServer.unreleased, f.fromServer.fresh},
+		FromClient: SavedExchanges{f.fromClient.open, f.fromClient.unreleased, f.fromClient.sawNonDup},
+		FromServer: SavedExchanges{f.fromServer.open, f.fromServer.unreleased, f.fromServer.sawNonDup},
 	}
 }
 
-// RestoreFollower returns a Follower that goes on where the saved one was.
+// RestoreFollower returns a Follower that continues from the saved state.
 func RestoreFollower(s SavedFollower) *Follower {
 	return &Follower{
 		client: s.Client.restore(), server: s.Server.restore(),
@@ -47,5 +47,5 @@ func (b *boundary) save() SavedStream {
 }
 
 func (s SavedStream) restore() boundary {
-	return boundary{state: min(state(s.State), lost), first: s.First, left: s.Left} // a state that this version does not know is lost
+	return boundary{state: min(state(s.State), lost), first: s.First, left: s.Left} // An unknown state becomes lost.
 }
