@@ -9,8 +9,8 @@ import (
 // addedWillDelay is the will delay in seconds that keeps a takeover from publishing the will. Any value above 0 does that.
 const addedWillDelay = 1
 
-// Classify returns what keeps the client that sent this CONNECT from moving, or None. webSocket says whether the node is reached over
-// WebSocket. Classify does not allocate.
+// Classify returns why the client that sent this CONNECT can never move live (its obstacle), or None. webSocket says whether the node is
+// reached over WebSocket. Classify does not allocate.
 func Classify(connect []byte, webSocket bool) Reason {
 	f, err := mqtt.SplitConnect(connect)
 	if err != nil {
@@ -19,7 +19,7 @@ func Classify(connect []byte, webSocket bool) Reason {
 	if obstacle := classify(&f); obstacle != None {
 		return obstacle
 	}
-	// When a WebSocket connection closes and ends its session, EMQX drops a will that has a delay. So none may be added.
+	// When a WebSocket connection closes and ends its session, EMQX drops a will that has a delay. So no delay may be added.
 	if webSocket && hasUndelayedWill(&f) {
 		return WillWithoutDelay
 	}
@@ -29,8 +29,8 @@ func Classify(connect []byte, webSocket bool) Reason {
 // classify returns the first obstacle in a CONNECT that applies whatever the transport is, or None.
 func classify(f *mqtt.ConnectFields) Reason {
 	beforeMQTT5 := f.Level != mqtt.Level5
-	// Before MQTT 5, one flag both discards the previous session and ends the new one with its connection. A takeover has to clear
-	// it, so the session would outlive the client. Discarding it afterwards could hit the device's next connection.
+	// Before MQTT 5, one flag both discards the previous session and ends the new session with its connection. A takeover has to clear
+	// the flag, so the session would outlive the client. Discarding the session afterwards could disconnect the device's next connection.
 	cleanSession := beforeMQTT5 && f.Flags&mqtt.CleanStartFlag != 0
 	switch {
 	case f.Level == mqtt.Level31: // Its CONNACK has no Session Present.
@@ -61,9 +61,9 @@ func mayAddWillDelay(f *mqtt.ConnectFields) bool {
 	return f.Level == mqtt.Level5 && f.Properties.Int(mqtt.SessionExpiry, 0) == 0
 }
 
-// Prepare returns the first CONNECT as it must be sent for the client to move later. That is connect itself, unless its will needs a
-// delay. The will is still published as soon as the client is lost, because the session ends then (MQTT 5.0 section 3.1.3.2.2).
-// Prepare is only for clients in which [Classify] has found no obstacle.
+// Prepare returns the CONNECT to send to the client's first node, so that the client can move later. It adds a will delay if that is
+// needed, and otherwise returns connect itself. If the client is lost, the will is still published at once, because the session ends then
+// (MQTT 5.0 section 3.1.3.2.2). Prepare is only for clients in which [Classify] has found no obstacle.
 func Prepare(connect []byte) []byte {
 	f, err := mqtt.SplitConnect(connect)
 	if err != nil {
@@ -83,7 +83,7 @@ type terms struct {
 	Will          bool
 	KeepAlive     uint32
 	SessionExpiry uint32
-	Limits        [8]uint32 // A higher value allows the client more.
+	Limits        [8]uint32 // The CONNACK properties listed in newTerms. A higher value is more permissive.
 }
 
 // receiveMaximumIndex is the position of Receive Maximum in terms.Limits.
@@ -108,8 +108,8 @@ func newTerms(connect *mqtt.ConnectFields, connack mqtt.Properties) terms {
 	}
 }
 
-// honours reports whether a client that keeps to the agreed terms also keeps to t. Receive Maximum is left out: EMQX states it from 5.6 on,
-// but does not enforce it.
+// honours reports whether a new node with the terms t can serve a client that relies on the agreed terms: no limit is stricter, and the
+// keepalive and session expiry are equal. Receive Maximum is ignored: EMQX sends it from 5.6 on, but does not enforce it.
 func (t terms) honours(agreed terms) bool {
 	for i, limit := range t.Limits {
 		stricter := limit < agreed.Limits[i]

@@ -2,7 +2,9 @@ package takeover
 
 import "github.com/mqedge/mqedge/proxy/mqtt"
 
-// resume finishes the move with a node that serves the client from now on.
+// This file has the ways in which a [Move] finishes: the client continues with the new node, returns to the old node, or is disconnected.
+
+// resume finishes the move. It sends the client's held packets to the node that serves the client from now on.
 func (m *Move) resume(node Peer, result Result) {
 	m.deliver(m.in[node])
 	m.release(node)
@@ -10,9 +12,10 @@ func (m *Move) resume(node Peer, result Result) {
 	m.phase = finished
 }
 
-// goBack gives the client back to the old node. It waits for that node's PINGRESPs, to keep them from the client. The connection ends instead if
-// the old node has closed or does not respond, or if a takeover may have begun, after which EMQX delivers nothing more.
-func (m *Move) goBack() {
+// returnToOld gives the client back to the old node. It first waits for the responses to the Move's own PINGREQs, which the client must
+// not see. It ends the connection instead if the old node has closed or does not respond, or if a takeover may have begun, because the old
+// node then delivers no more messages.
+func (m *Move) returnToOld() {
 	if m.closed[Old] {
 		m.endWithoutOld()
 		return
@@ -30,7 +33,7 @@ func (m *Move) goBack() {
 
 // awaitOld waits a limited time for the old node's PINGRESPs. If that node is sure to have the session, it serves the client meanwhile.
 func (m *Move) awaitOld() {
-	if m.ticks >= returnPatience {
+	if m.ticks >= returnTimeoutTicks {
 		m.end(m.result.Reason)
 		return
 	}
@@ -39,7 +42,8 @@ func (m *Move) awaitOld() {
 	}
 }
 
-// endWithoutOld ends a client that no new node has taken and whose old connection has closed. It chooses the reason that explains this best.
+// endWithoutOld ends the connection when no new node has accepted the client and the old connection has closed. It picks the most
+// informative reason.
 func (m *Move) endWithoutOld() {
 	reason := m.result.Reason
 	switch {
@@ -48,7 +52,7 @@ func (m *Move) endWithoutOld() {
 	case m.takeoverEndedSession():
 		m.maybeTakenOver = true
 		m.end(SessionEnded)
-	case reason == SessionMissing: // The login that has found no session may be why the old node has closed.
+	case reason == SessionMissing: // The login that found no session may have made the old node close.
 		m.end(reason)
 	case reason == PacketTooLarge, reason == UnexpectedPacket: // The Move itself has stopped reading the old node.
 		m.end(reason)
@@ -57,17 +61,18 @@ func (m *Move) endWithoutOld() {
 	}
 }
 
-// takeoverEndedSession reports whether a new node has found no session because its own takeover has ended it. That can happen to a session that
-// does not outlive its connection.
+// takeoverEndedSession reports whether a new node found no session because the takeover itself ended the session. EMQX 6 does that if the
+// session expiry is 0.
 func (m *Move) takeoverEndedSession() bool {
 	if m.result.Reason != SessionMissing {
 		return false
 	}
-	return m.oldSaidTakenOver && m.session.terms.Value().SessionExpiry == 0
+	return m.oldReportedTakeover && m.session.terms.Value().SessionExpiry == 0
 }
 
-// fail ends a connection that no node can serve any more. If the new node may have died, the will is rescued first. The client stays
-// connected until then, so that the CONNECT for that cannot take over its next connection.
+// fail ends a connection that no node can serve any more. If the new node may have died with the only copy of the will, the caller must
+// first log in once more to get the will published; see [Move.WantsRescue]. The client stays connected until then, because otherwise it
+// could reconnect, and that login would take over its new connection.
 func (m *Move) fail(reason Reason, newMayHaveDied bool) {
 	willAtRisk := newMayHaveDied && m.willIsDue()
 	if !willAtRisk {
@@ -86,16 +91,16 @@ func (m *Move) willIsDue() bool { return m.session.hasWill() && m.heldDisconnect
 // end finishes the move and the client's connection.
 func (m *Move) end(reason Reason) {
 	if m.maybeTakenOver {
-		// Either node may have the session, so the client's packets are lost, as on any broken connection. Both nodes must hear of
-		// a DISCONNECT, however, or one of them would publish the will.
+		// Either node may have the session, so the client's held packets are dropped, as on any broken connection. A DISCONNECT, however,
+		// must go to both nodes, or one of them would publish the will.
 		packet := m.heldDisconnect()
 		m.out[Old] = append(m.out[Old], packet...)
 		m.out[New] = append(m.out[New], packet...)
 	} else {
 		m.release(Old)
 	}
-	// A client that hears of a takeover concludes that its id is used twice, and may not reconnect.
-	takenOverByMove := m.maybeTakenOver && m.oldSaidTakenOver
+	// A client that gets the DISCONNECT "Session taken over" concludes that its id is used twice, and may not reconnect.
+	takenOverByMove := m.maybeTakenOver && m.oldReportedTakeover
 	if takenOverByMove {
 		m.nodeDisconnect = nil
 	}

@@ -463,7 +463,7 @@ func TestTheModelNoticesInjectedFaults(t *testing.T) {
 		"a ping too many awaited":  {fault{begin: func(s *Session) { s.pings++ }}, "extra PINGRESP"},
 		"every repetition dropped": {fault{event: assumeDelivered}, "for the client was lost"},
 		"client not held back":     {during(holding, releaseWholePacket), "cannot use"},
-		"old node's tail dropped":  {during(draining, func(m *Move) { m.closed[Old], m.oldSaidTakenOver = true, true }), "lost"},
+		"old node's tail dropped":  {during(draining, func(m *Move) { m.closed[Old], m.oldReportedTakeover = true, true }), "lost"},
 		"will not rescued":         {during(rescuing, func(m *Move) { m.end(NewNodeClosed) }), "will was lost"},
 		"login abandoned":          {fault{impatient: true}, "outstanding"},
 		"stays on unknown outcome": {during(returning, func(m *Move) { m.maybeTakenOver = false }), "delivers nothing"},

@@ -30,18 +30,21 @@ type Result struct {
 }
 
 const (
-	// maxHeld is how many bytes of a peer are read ahead while they have to wait.
+	// maxHeld is how many bytes are buffered from a peer whose packets cannot be processed yet.
 	maxHeld = 64 << 10
 	// maxPacket bounds a node's packet, which is passed on only when it is complete. EMQX allows 1 MiB by default.
 	maxPacket = 16 << 20
 )
 
-// Move is one attempt to move a client. The caller logs in at other nodes, each time when Ready allows it, and reports each login with Failed or
-// Accepted. If none is accepted, it calls GiveUp. A Move does not finish before that, so a client is never released while a CONNECT is
-// outstanding. The caller reports all other events with Receive, Closed and Tick. After each call it writes the Output of all peers, and
-// looks at WantsRescue and Result. Write errors need not be reported.
+// Move is the state machine for one attempt to move a client to another node. It does no I/O, and holds back the client's packets until it
+// has finished. The caller drives it:
 //
-// A Move shows the bytes that it passes on to its Session. It is not safe for concurrent use.
+//   - Whenever Ready allows it, the caller logs in at another node, and reports the result with Failed or Accepted. If no node accepts, it
+//     calls GiveUp. The Move does not finish before that, so the client is never released while a CONNECT is in flight.
+//   - It reports all other events with Receive, Closed and Tick. Write errors need not be reported.
+//   - After each call it writes the Output of all peers, and checks WantsRescue and Result.
+//
+// A Move keeps its [Session] up to date with the bytes that it passes on. It is not safe for concurrent use.
 type Move struct {
 	session *Session
 	phase   phase
@@ -50,30 +53,31 @@ type Move struct {
 	in, out [3][]byte // by Peer
 	closed  [3]bool
 
-	ticks       int    // The ticks since the present wait began.
-	stalls      int    // The ticks in that time that did not count, because the client was slow.
-	ownPings    int    // The PINGRESPs that the old node owes the Move.
-	clientPings uint16 // The PINGRESPs that the old node owes the client. They come before those for the Move.
-	clientHeard bool   // The client has sent something since the last tick.
-	oldHeard    bool   // The old node has sent something since the last tick.
+	ticks        int    // Calls of Tick since the current wait began.
+	stalledTicks int    // Calls of Stall in the wait for the old node.
+	ownPings     int    // The Move's own PINGREQs that the old node has not responded to.
+	clientPings  uint16 // The same for the client's PINGREQs. Their responses arrive first.
+	clientSent   bool   // The client has sent something since the last tick.
+	oldSent      bool   // The old node has sent something since the last tick.
 
-	failure          Reason // The most informative reason among the failed logins.
-	maybeTakenOver   bool   // A new node may have begun a takeover, so either node may have the session.
-	newNodeDied      bool   // A node has got CONNECT and has closed without a response.
-	nodeDisconnect   []byte // A node's DISCONNECT, which the client gets only if its connection ends.
-	oldSaidTakenOver bool   // nodeDisconnect is the old node's, and says that the session was taken over.
-	closingBefore    bool   // A DISCONNECT may have passed before the move.
+	failure             Reason // The most informative reason among the failed logins.
+	maybeTakenOver      bool   // A new node may have begun a takeover, so either node may have the session.
+	newNodeDied         bool   // A node has got CONNECT and has closed without a response.
+	nodeDisconnect      []byte // A node's DISCONNECT, which the client gets only if its connection ends.
+	oldReportedTakeover bool   // nodeDisconnect is the old node's, and says that the session was taken over.
+	wasClosing          bool   // A DISCONNECT may have been relayed before the move began.
 }
 
 // Begin starts a move. Both directions may be in the middle of a packet.
 func (s *Session) Begin() *Move {
-	m := &Move{session: s, closingBefore: s.Obstacle() == Closing}
+	m := &Move{session: s, wasClosing: s.Obstacle() == Closing}
 	m.run()
 	return m
 }
 
-// Ready reports whether it is decided if a CONNECT may be sent now, and the reason if it may not. A CONNECT may be sent if both the client and
-// the old node are still there, and that node has processed everything that it was sent.
+// Ready reports whether the caller may send a CONNECT to a new node now. If decided is false, the caller must ask again after the next
+// event. Otherwise obstacle says why it may not, or is None: the client and the old node are still connected, and the old node has
+// processed everything that it was sent.
 func (m *Move) Ready() (obstacle Reason, decided bool) {
 	switch {
 	case m.closed[Old]:
@@ -86,18 +90,18 @@ func (m *Move) Ready() (obstacle Reason, decided bool) {
 		return None, true
 	case m.ticks >= Patience:
 		return OldNodeSilent, true
-	case m.ticks+m.stalls >= Patience:
+	case m.ticks+m.stalledTicks >= Patience:
 		return SlowClient, true
 	}
 	return None, false
 }
 
-// Failed reports that a node has got the CONNECT and does not serve the client. The caller has closed that connection. With Refused and
-// SessionMissing, the node has responded and keeps nothing of the client. All other reasons leave open what it has done.
+// Failed reports that a node was sent the CONNECT and has not taken the client. The caller has closed that connection. With Refused and
+// SessionMissing, the node has responded and has not taken the session over. With any other reason, it may have begun a takeover.
 func (m *Move) Failed(why Reason) {
-	// The move reports a missing session above all, then the first login with an unknown outcome, and otherwise the latest refusal.
-	earlierSaysMore := m.failure == SessionMissing || m.maybeTakenOver
-	if why == SessionMissing || !earlierSaysMore {
+	// The reported reason is, by priority: a missing session, the first login with an unknown outcome, the latest refusal.
+	keepEarlier := m.failure == SessionMissing || m.maybeTakenOver
+	if why == SessionMissing || !keepEarlier {
 		m.failure = why
 	}
 	outcomeKnown := why == Refused || why == SessionMissing // Authentication precedes the takeover.
@@ -120,7 +124,7 @@ func (m *Move) Accepted() {
 	m.maybeTakenOver = true
 }
 
-// GiveUp reports that no further login will be tried. The reason counts only if none has failed.
+// GiveUp reports that no further login will be tried. why is used only if no login has failed.
 func (m *Move) GiveUp(why Reason) {
 	m.result.Reason = cmp.Or(m.result.Reason, m.failure, why)
 	m.phase = returning
@@ -136,15 +140,15 @@ func (m *Move) End() {
 
 // Receive reports bytes from a peer, in pieces of any size. It copies them.
 func (m *Move) Receive(from Peer, p []byte) {
-	if !m.listensTo(from) {
+	if !m.acceptsInput(from) {
 		return
 	}
 	m.in[from] = append(m.in[from], p...)
 	switch from {
 	case Client:
-		m.clientHeard = true
+		m.clientSent = true
 	case Old:
-		m.oldHeard = true
+		m.oldSent = true
 	}
 	m.run()
 }
@@ -158,23 +162,23 @@ func (m *Move) Closed(p Peer) {
 
 // Tick reports that about half a second has passed, which is shorter than any keepalive.
 func (m *Move) Tick() {
-	// The PINGRESP of a node that is still sending is behind those bytes. A client that is served meanwhile can wait for it, so only
-	// an unbroken silence counts.
-	servedByOld := m.phase == returning && !m.maybeTakenOver && m.oldHeard
+	// While the old node is still sending, its PINGRESP is queued behind that data. If the node serves the client meanwhile, waiting does
+	// no harm, so any data restarts the timeout.
+	servedByOld := m.phase == returning && !m.maybeTakenOver && m.oldSent
 	if servedByOld {
 		m.ticks = 0
 	} else {
 		m.ticks++
 	}
-	m.oldHeard = false
+	m.oldSent = false
 	m.keepAlive()
 	m.run()
 }
 
-// Stall is Tick for a time in which the caller has stopped reading from the nodes, because the client is slow to take what they have sent. That
-// time does not count against a node.
+// Stall replaces Tick while the caller has stopped reading from the nodes because of backpressure from a slow client. That time does not
+// count towards a node's timeout.
 func (m *Move) Stall() {
-	m.stalls++
+	m.stalledTicks++
 	m.keepAlive()
 	m.run()
 }
@@ -188,7 +192,7 @@ func (m *Move) Output(to Peer) []byte {
 
 // Reads reports whether the caller should read from a peer now. Obeying it bounds the memory of the Move.
 func (m *Move) Reads(p Peer) bool {
-	if !m.listensTo(p) {
+	if !m.acceptsInput(p) {
 		return false
 	}
 	return m.consumesPacketsOf(p) || len(m.in[p]) < maxHeld
@@ -198,14 +202,14 @@ func (m *Move) Reads(p Peer) bool {
 // with the same CONNECT, closes that connection so that the will is published, and calls End.
 func (m *Move) WantsRescue() bool { return m.phase == rescuing }
 
-// SlowClientStays reports whether the move was given up before any CONNECT, for lack of a PINGRESP that the client has held up. Socket buffers
-// hide a slow client until they are full, so this can turn out after Ready has blamed the old node.
+// SlowClientStays reports whether the move was given up before any CONNECT, because a slow client has delayed the old node's PINGRESP.
+// Socket buffers hide a slow client until they are full, so this can become true after Ready has returned OldNodeSilent.
 func (m *Move) SlowClientStays() bool {
 	lackedPingresp := m.result.Reason == SlowClient || m.result.Reason == OldNodeSilent // A failed login would have left its own reason.
-	return m.phase == returning && lackedPingresp && m.stalls > 0
+	return m.phase == returning && lackedPingresp && m.stalledTicks > 0
 }
 
-// Deserted reports whether the client has closed during a login, and has left nothing that a node should get.
+// Deserted reports whether the client has closed during a login, and none of its bytes still have to be delivered to a node.
 func (m *Move) Deserted() bool {
 	leftNothing := m.closed[Client] && len(m.in[Client]) == 0
 	return m.phase == holding && leftNothing
@@ -214,15 +218,15 @@ func (m *Move) Deserted() bool {
 // Result returns the result, and whether the move has finished. The last Output must still be written.
 func (m *Move) Result() (Result, bool) { return m.result, m.phase == finished }
 
-// MayDisconnect reports whether the caller may send the client a DISCONNECT after the outcome Ended. It may not if the client has
-// received one, or only a part of a packet.
+// MayDisconnect reports whether the caller may send the client a DISCONNECT after the outcome Ended. It may not if the client has already
+// received a DISCONNECT, or has received only a part of a packet.
 func (m *Move) MayDisconnect() bool {
-	mayHaveOne := m.nodeDisconnect != nil || m.closingBefore
-	return m.session.atBoundary(server) && !mayHaveOne
+	mayHaveDisconnect := m.nodeDisconnect != nil || m.wasClosing
+	return m.session.atBoundary(server) && !mayHaveDisconnect
 }
 
-// listensTo reports whether further bytes of a peer are of any use.
-func (m *Move) listensTo(p Peer) bool { return m.phase != finished && !m.closed[p] }
+// acceptsInput reports whether further bytes of a peer are of any use.
+func (m *Move) acceptsInput(p Peer) bool { return m.phase != finished && !m.closed[p] }
 
 // consumesPacketsOf reports whether the packets of a peer are handled as soon as they are complete. Otherwise they pile up.
 func (m *Move) consumesPacketsOf(p Peer) bool {

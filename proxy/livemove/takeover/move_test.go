@@ -118,7 +118,7 @@ func TestAClientThatStaysDoesNotWaitForANodeThatHasStoppedSending(t *testing.T) 
 	m.GiveUp(Unreachable)
 	m.Receive(Old, packet(0x30, str("t"), []byte{0}))
 	m.Tick()
-	for range returnPatience {
+	for range returnTimeoutTicks {
 		m.Tick()
 	}
 	wantResult(t, m, Result{Ended, Refused})

@@ -8,30 +8,32 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// phase says what a Move waits for.
+// phase is the state of a [Move]. A successful move goes from pausing to replaying, and then to finished. From the phase holding on, the
+// client is held: its packets are buffered instead of forwarded.
 type phase uint8
 
 const (
-	pausing   phase = iota // the end of the client's current packet
-	holding                // the old node's PINGRESP, and then the caller's logins
-	accepted               // the bytes of the new node's CONNACK
-	draining               // the end of the old connection
-	replaying              // the new node's PINGRESP
+	pausing   phase = iota // Waits for the end of the client's current packet.
+	holding                // Waits for the old node's PINGRESP, and then for the caller's logins at other nodes.
+	accepted               // Waits for the bytes of the new node's CONNACK.
+	draining               // Waits for the old connection to end.
+	replaying              // Waits for the new node's PINGRESP, which follows its retransmissions.
 
-	returning // no node has taken the client: the old node's PINGRESPs
-	rescuing  // the caller's login with the will
+	returning // No node has taken the client. Waits for the old node's PINGRESPs.
+	rescuing  // Waits while the caller gets the will published; see [Move.WantsRescue].
 
 	finished
 )
 
-// Patience is how many ticks a Move waits for the old node before it gives up. It waits longer where giving up ends the connection.
+// Patience is the timeout for the old node's PINGRESP before a login, in calls of [Move.Tick]. The other timeouts are longer, because they
+// end the client's connection.
 const Patience = 6
 
 const (
-	// newNodePatience is how many ticks a takeover may take after the new node has accepted the client.
-	newNodePatience = 2 * Patience
-	// returnPatience is how many ticks a client that is to stay waits for the old node's PINGRESPs.
-	returnPatience = 3 * Patience
+	// newNodeTimeoutTicks is how many ticks a takeover may take after the new node has accepted the client.
+	newNodeTimeoutTicks = 2 * Patience
+	// returnTimeoutTicks is how many ticks a client that is to stay waits for the old node's PINGRESPs.
+	returnTimeoutTicks = 3 * Patience
 )
 
 // Reason codes of DISCONNECT (MQTT 5.0 section 3.14.2.1).
@@ -40,13 +42,13 @@ const (
 	sessionTakenOver    = 0x8e
 )
 
-// run does everything that the events so far allow. It goes on until a phase has to wait.
+// run advances through the phases until one has to wait for another event.
 func (m *Move) run() {
 	for m.phase != finished {
-		before := m.phase
+		previous := m.phase
 		m.readOld()
 		m.step()
-		if m.phase == before {
+		if m.phase == previous {
 			return
 		}
 	}
@@ -64,7 +66,7 @@ func (m *Move) step() {
 	case replaying:
 		m.replay()
 	case returning:
-		m.goBack()
+		m.returnToOld()
 	}
 }
 
@@ -82,22 +84,22 @@ func (m *Move) pause() {
 	m.pingOld()
 }
 
-// pingOld sends the old node a PINGREQ whose response is kept from the client. A new wait begins, unless a response is still outstanding.
+// pingOld sends the old node a PINGREQ whose response the client will not see. The timeout restarts, unless a ping is still in flight.
 func (m *Move) pingOld() {
 	if m.ownPings == 0 {
-		m.ticks, m.stalls = 0, 0
+		m.ticks, m.stalledTicks = 0, 0
 	}
 	m.ownPings++
 	m.out[Old] = append(m.out[Old], mqtt.PingreqType, 0)
 }
 
-// keepAlive keeps the client and the old node from giving each other up while the client is held. A PINGREQ does not change the session, so
-// it does no harm in a takeover. The old node gets none for a silent client.
+// keepAlive prevents keepalive timeouts on both sides while the client is held. It pings the old node on behalf of a client that is still
+// active, and responds to the client's pings. A PINGREQ does not change the session, so it does no harm in a takeover.
 func (m *Move) keepAlive() {
 	if m.phase == holding && m.clientSeemsAlive() {
 		m.pingOld()
 	}
-	m.clientHeard = false
+	m.clientSent = false
 	if m.mayRespondToPings() {
 		m.respondToPings()
 	}
@@ -108,7 +110,7 @@ func (m *Move) clientSeemsAlive() bool {
 	if m.closed[Client] {
 		return false
 	}
-	return m.clientHeard || !m.Reads(Client)
+	return m.clientSent || !m.Reads(Client)
 }
 
 // mayRespondToPings reports whether the Move may respond to the client's PINGREQs in place of a node. Both directions must be between two
@@ -159,24 +161,24 @@ func (m *Move) readOld() {
 		switch packet[0] >> 4 {
 		case disconnect:
 			m.nodeDisconnect = packet
-			m.oldSaidTakenOver = disconnectCode(body) == sessionTakenOver
+			m.oldReportedTakeover = disconnectCode(body) == sessionTakenOver
 			m.ignoreOld()
 		case pingresp:
-			m.assignPingresp(packet)
+			m.routePingresp(packet)
 		default:
 			m.deliver(packet)
 		}
 	}
 }
 
-// ignoreOld treats the old connection as closed, and drops what has not been used of it.
+// ignoreOld treats the old connection as closed, and drops its unprocessed bytes.
 func (m *Move) ignoreOld() {
 	m.in[Old] = nil
 	m.closed[Old] = true
 }
 
-// assignPingresp gives a PINGRESP of the old node to whoever has sent the oldest open PINGREQ, the client or the Move.
-func (m *Move) assignPingresp(packet []byte) {
+// routePingresp gives a PINGRESP of the old node to whoever has sent the oldest open PINGREQ, the client or the Move.
+func (m *Move) routePingresp(packet []byte) {
 	switch {
 	case m.ownPings == 0:
 		m.deliver(packet)
@@ -196,7 +198,7 @@ func disconnectCode(body []byte) byte {
 	return body[0]
 }
 
-// compareTerms reads the new node's CONNACK, and ends the connection if that node does not honour what the client was told by its first one.
+// compareTerms reads the new node's CONNACK, and ends the connection if its limits or timeouts conflict with the client's first CONNACK.
 func (m *Move) compareTerms() {
 	packet, _, problem := m.nextPacket(New)
 	if packet == nil {
@@ -214,13 +216,13 @@ func (m *Move) compareTerms() {
 	m.phase = draining
 }
 
-// drain waits for the end of the old connection. The move goes on only if the takeover has ended it, and no harm was done.
+// drain waits for the end of the old connection. The move continues only if that connection has ended cleanly.
 func (m *Move) drain() {
 	if !m.closed[Old] {
 		m.awaitNew(None) // EMQX 5.10 and 6 send CONNACK before they end the old connection.
 		return
 	}
-	if !m.oldEndedHarmlessly() {
+	if !m.oldEndedCleanly() {
 		m.fail(cmp.Or(m.result.Reason, OldNodeClosed), m.closed[New])
 		return
 	}
@@ -229,14 +231,14 @@ func (m *Move) drain() {
 	m.phase = replaying
 }
 
-// oldEndedHarmlessly reports whether the client can go on with the new node after the way in which the old connection has ended.
-func (m *Move) oldEndedHarmlessly() bool {
+// oldEndedCleanly reports whether the old connection has ended in a way that lets the client continue with the new node.
+func (m *Move) oldEndedCleanly() bool {
 	switch {
 	case m.result.Reason != None: // The old node has sent a packet that could not be passed on.
 		return false
 	case !m.session.atBoundary(server): // The client has only a part of a packet.
 		return false
-	case m.oldSaidTakenOver:
+	case m.oldReportedTakeover:
 		return true
 	case m.nodeDisconnect != nil: // The old node has ended the connection for a reason of its own.
 		return false
@@ -245,7 +247,7 @@ func (m *Move) oldEndedHarmlessly() bool {
 	return !m.session.hasWill()
 }
 
-// replay passes on what the new node repeats of the session. The move has succeeded when that node's PINGRESP follows.
+// replay passes on the messages that the new node retransmits after the takeover. The move has succeeded when its PINGRESP follows.
 func (m *Move) replay() {
 	for m.phase == replaying {
 		packet, body, problem := m.nextPacket(New)
@@ -256,7 +258,7 @@ func (m *Move) replay() {
 		switch packet[0] >> 4 {
 		case publish:
 			m.deliverOnce(packet, body)
-		case pubrel: // The old node responded to every PUBREC before its PINGRESP, so the client has this one.
+		case pubrel: // The old node responded to every PUBREC before its PINGRESP, so the client already has this PUBREL.
 		case pingresp:
 			if m.closed[New] {
 				continue // The node cannot serve the client, but its DISCONNECT may follow.
@@ -264,7 +266,7 @@ func (m *Move) replay() {
 			m.resume(New, Result{Outcome: Moved})
 		case disconnect:
 			m.nodeDisconnect = packet
-			m.oldSaidTakenOver = false
+			m.oldReportedTakeover = false
 			m.end(NewNodeClosed)
 		default:
 			m.fail(UnexpectedPacket, m.closed[New])
@@ -272,8 +274,8 @@ func (m *Move) replay() {
 	}
 }
 
-// deliverOnce passes on a PUBLISH of the new node, unless it repeats one that the client has. A repeated message is new to the client
-// if the old connection lost its last bytes.
+// deliverOnce passes on a PUBLISH of the new node, unless it is a retransmission of a message that the client already has. The client may
+// lack the original if the old connection lost its last bytes. It then gets the message without the DUP flag.
 func (m *Move) deliverOnce(packet, body []byte) {
 	repeated := packet[0]&dupFlag != 0 && hasPacketID(packet[0])
 	if !repeated {
@@ -285,7 +287,7 @@ func (m *Move) deliverOnce(packet, body []byte) {
 		m.fail(UnexpectedPacket, m.closed[New])
 		return
 	}
-	if m.session.awaits(id) {
+	if m.session.isUnacked(id) {
 		return
 	}
 	packet[0] &^= dupFlag
@@ -304,14 +306,14 @@ func packetID(body []byte) (uint16, bool) {
 	return binary.BigEndian.Uint16(body[start:]), true
 }
 
-// awaitNew fails the move if there is no point in waiting for the new node.
+// awaitNew keeps waiting for the new node, unless there is a problem with its packet, it has closed, or the timeout has passed.
 func (m *Move) awaitNew(problem Reason) {
 	switch {
 	case problem != None:
 		m.fail(problem, m.closed[New])
 	case m.closed[New]:
 		m.fail(NewNodeClosed, true)
-	case m.ticks >= newNodePatience:
+	case m.ticks >= newNodeTimeoutTicks:
 		m.fail(TimedOut, true)
 	}
 }
@@ -342,7 +344,7 @@ func (m *Move) completePacket(from, to Peer, sender side) {
 	m.in[from] = m.in[from][n:]
 }
 
-// deliver sends bytes to the client, and shows them to the session.
+// deliver sends bytes to the client, and updates the session.
 func (m *Move) deliver(p []byte) {
 	m.session.FromServer(p)
 	m.out[Client] = append(m.out[Client], p...)

@@ -6,7 +6,7 @@ type Reason uint8
 const (
 	None Reason = iota
 
-	// Obstacles, which are known before a move.
+	// Obstacles: properties of the client or its connection that rule out a live move before one begins.
 	CleanSession
 	CleanSessionWithWill
 	WillWithoutDelay
@@ -30,8 +30,8 @@ const (
 	SessionEnded
 	OldNodeSilent
 
-	NotTranslated // It is an obstacle.
-	SlowClient
+	NotTranslated // An obstacle that was added later.
+	SlowClient    // A failure that was added later.
 )
 
 var reasons = [...]struct{ name, text string }{

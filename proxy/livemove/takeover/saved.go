@@ -7,8 +7,8 @@ import (
 	"unique"
 )
 
-// saved is a [Session] on its way to another process, which may have an older or newer version. So fields are only added, and keep
-// their meaning.
+// saved is the state of a [Session] in the handover of an upgrade. The other process may have an older or newer version, so fields are
+// only added, and keep their meaning.
 type saved struct {
 	Connect          []byte
 	Terms            terms
@@ -19,7 +19,7 @@ type saved struct {
 	Obstacle         Reason
 }
 
-// isUsable reports whether this version can move such a client, and knows the saved obstacle and steps. A newer version may have more of them.
+// isUsable reports whether this version can move such a client, and knows the saved Reason and parser steps. A newer version may have more.
 func (v *saved) isUsable() bool {
 	canMove := Classify(v.Connect, false) == None
 	knownObstacle := int(v.Obstacle) < len(reasons)
@@ -36,7 +36,7 @@ func (s *Session) Save() []byte {
 	return b
 }
 
-// Restore makes a zero Session go on where the saved one was. It returns false if this version cannot read b.
+// Restore initialises a zero Session from the result of [Session.Save]. It returns false if this version cannot read b.
 func (s *Session) Restore(b []byte) bool {
 	var v saved
 	if json.Unmarshal(b, &v) != nil || !v.isUsable() {
@@ -47,7 +47,7 @@ func (s *Session) Restore(b []byte) bool {
 	s.level = v.Terms.Level
 	s.runStart, s.runLen = v.RunStart, v.RunLen
 	s.pings = v.Pings
-	s.block(v.Obstacle)
+	s.setObstacle(v.Obstacle)
 	s.setPosition(client, v.Client)
 	s.setPosition(server, v.Server)
 	for _, id := range v.Strays {

@@ -8,17 +8,18 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// Session is what must be known about a connection to move it. It has to be shown all bytes that are relayed, starting at a packet
-// boundary; CONNECT and CONNACK may be among them. Only Obstacle is safe for concurrent use.
+// Session tracks what a live move needs to know about a connection: the CONNECT, the packet boundaries, and the unacknowledged messages and
+// pings. All relayed bytes must be passed to it, starting at a packet boundary; CONNECT and CONNACK may be among them. Only Obstacle is
+// safe for concurrent use.
 //
-// Every idle connection has one, so the fields are arranged to fit into 48 bytes.
+// Every idle connection has a Session, so the fields are arranged to fit into 48 bytes.
 type Session struct {
-	connect  string // for the next node; it contains the password
+	connect  string // The CONNECT for the next node. It contains the password.
 	terms    unique.Handle[terms]
 	overflow *overflow // nil while it would be empty
 
-	// The identifiers of the messages that the client was sent and has not responded to. Brokers count upwards and clients respond in
-	// order, so nearly always they form one run.
+	// The packet identifiers of the messages that the client has not acknowledged yet. Brokers count upwards and clients acknowledge in
+	// order, so the identifiers nearly always form one consecutive range, the run. Any others are strays, and are kept in overflow.
 	runStart, runLen uint16
 
 	obstacle atomic.Uint32 // a Reason
@@ -28,14 +29,14 @@ type Session struct {
 
 // overflow is the part of a Session that an idle connection does not need.
 type overflow struct {
-	streams [2]stream           // by side; zero between packets
-	strays  map[uint16]struct{} // identifiers outside the run
+	streams [2]stream           // The parser state, by side. It is zero between packets.
+	strays  map[uint16]struct{} // Unacknowledged identifiers outside the run.
 }
 
 func (o *overflow) isEmpty() bool { return o.streams == [2]stream{} && len(o.strays) == 0 }
 
-// Init makes a zero Session that of a client, given its CONNECT and the CONNACK that it received. If the client can never move, it
-// returns the reason. The node must have been sent what [Prepare] returned.
+// Init initialises a zero Session from a client's CONNECT and the CONNACK that it received. If the client can never move, it returns the
+// reason. The node must have been sent what [Prepare] returned.
 func (s *Session) Init(connect, connack []byte) Reason {
 	f, err := mqtt.SplitConnect(Prepare(connect))
 	if err != nil {
@@ -58,7 +59,7 @@ func (s *Session) Init(connect, connack []byte) Reason {
 		return UnknownClientID
 	}
 	f.Flags &^= mqtt.CleanStartFlag
-	// The next node must not use topic aliases, because it could define one in a repeated message that the client never sees.
+	// The next node must not use topic aliases, because it could define one in a retransmission that the move drops.
 	f.Properties = f.Properties.Without(mqtt.TopicAliasMaximum)
 	s.connect = string(f.Append(make([]byte, 0, 512)))
 	s.terms = unique.Make(newTerms(&f, properties))
@@ -92,16 +93,16 @@ func (s *Session) CleanConnect() []byte {
 // String keeps the password out of anything that prints a Session.
 func (s *Session) String() string { return "takeover.Session" }
 
-// FromClient is shown the next bytes from the client.
-func (s *Session) FromClient(p []byte) { s.show(client, p) }
+// FromClient parses the next bytes from the client.
+func (s *Session) FromClient(p []byte) { s.followAll(client, p) }
 
-// FromServer is shown the next bytes from the server.
-func (s *Session) FromServer(p []byte) { s.show(server, p) }
+// FromServer parses the next bytes from the server.
+func (s *Session) FromServer(p []byte) { s.followAll(server, p) }
 
-// ClientSkippable returns how many of the next bytes from the client need not be shown.
+// ClientSkippable returns how many of the next bytes from the client need not be passed to FromClient.
 func (s *Session) ClientSkippable() int { return s.position(client).skippable() }
 
-// SkipClient accounts for n bytes from the client that were not shown. More than ClientSkippable is an obstacle.
+// SkipClient advances by n bytes from the client without parsing them. If n exceeds ClientSkippable, the client can no longer move.
 func (s *Session) SkipClient(n int) { s.skip(client, n) }
 
 // ServerSkippable is like ClientSkippable, for bytes from the server.
@@ -112,8 +113,8 @@ func (s *Session) SkipServer(n int) { s.skip(server, n) }
 
 func (s *Session) hasWill() bool { return s.terms.Value().Will }
 
-// show follows the next bytes of one side, packet by packet.
-func (s *Session) show(from side, p []byte) {
+// followAll parses the next bytes of one side, packet by packet.
+func (s *Session) followAll(from side, p []byte) {
 	st := s.position(from)
 	for len(p) > 0 {
 		p = p[s.follow(from, &st, p):]
@@ -126,7 +127,7 @@ func (s *Session) skip(from side, n int) {
 	st := s.position(from)
 	switch {
 	case n > st.skippable():
-		s.block(Malformed)
+		s.setObstacle(Malformed)
 		st.Step = lost
 	case n > 0 && st.Step != lost:
 		st.advance(n)
@@ -146,7 +147,7 @@ func (s *Session) atBoundary(from side) bool { return s.position(from).Step == f
 // setPosition stores a position, and frees the overflow if nothing in it is needed any more.
 func (s *Session) setPosition(from side, st stream) {
 	if st.Step != firstByte {
-		s.grow().streams[from] = st
+		s.ensureOverflow().streams[from] = st
 		return
 	}
 	if s.overflow == nil {
@@ -158,26 +159,28 @@ func (s *Session) setPosition(from side, st stream) {
 	}
 }
 
-// grow returns the overflow, which it allocates if there is none.
-func (s *Session) grow() *overflow {
+// ensureOverflow returns the overflow, which it allocates if there is none.
+func (s *Session) ensureOverflow() *overflow {
 	if s.overflow == nil {
 		s.overflow = &overflow{}
 	}
 	return s.overflow
 }
 
-// block records an obstacle, unless there is one already.
-func (s *Session) block(obstacle Reason) { s.obstacle.CompareAndSwap(uint32(None), uint32(obstacle)) }
+// setObstacle records an obstacle, unless there is one already.
+func (s *Session) setObstacle(obstacle Reason) {
+	s.obstacle.CompareAndSwap(uint32(None), uint32(obstacle))
+}
 
-// began notes the first byte of a packet. A DISCONNECT of either side is an obstacle, and the client's open PINGREQs are counted.
-func (s *Session) began(from side, first byte) {
+// notePacketStart handles the first byte of a packet. A DISCONNECT from either side rules out a move, and the client's pings are counted.
+func (s *Session) notePacketStart(from side, first byte) {
 	switch kind := first >> 4; {
 	case kind == disconnect:
-		s.block(Closing)
+		s.setObstacle(Closing)
 	case kind == pingreq && from == client:
 		s.pings++
 		if s.pings == math.MaxUint16 {
-			s.block(Malformed)
+			s.setObstacle(Malformed)
 		}
 	case kind == pingresp && from == server:
 		if s.pings > 0 {
@@ -193,10 +196,10 @@ func (s *Session) strays() map[uint16]struct{} {
 	return s.overflow.strays
 }
 
-// awaits reports whether the client has the message with this identifier, and has not responded to it.
-func (s *Session) awaits(id uint16) bool {
-	_, stray := s.strays()[id]
-	return stray || s.inRun(id)
+// isUnacked reports whether the client was sent the message with this identifier, and has not acknowledged it.
+func (s *Session) isUnacked(id uint16) bool {
+	_, isStray := s.strays()[id]
+	return isStray || s.inRun(id)
 }
 
 // inRun reports whether an identifier is part of the run, which may wrap around.
@@ -205,7 +208,7 @@ func (s *Session) inRun(id uint16) bool { return id-s.runStart < s.runLen }
 // delivered notes that the client was sent the message with this identifier. The identifier begins or extends the run if it can, and is a stray
 // otherwise.
 func (s *Session) delivered(id uint16) {
-	if s.awaits(id) { // The message is repeated.
+	if s.isUnacked(id) { // The message is repeated.
 		return
 	}
 	extendsRun := id == s.runStart+s.runLen && s.runLen < math.MaxUint16
@@ -219,7 +222,7 @@ func (s *Session) delivered(id uint16) {
 	}
 }
 
-// acknowledged notes that the client has responded to the message with this identifier. Those before it in the run become strays.
+// acknowledged notes the client's PUBACK or PUBREC for this identifier. Earlier identifiers of the run become strays.
 func (s *Session) acknowledged(id uint16) {
 	if !s.inRun(id) {
 		delete(s.strays(), id)
@@ -238,7 +241,7 @@ func (s *Session) dropFirstOfRun() {
 }
 
 func (s *Session) addStray(id uint16) {
-	o := s.grow()
+	o := s.ensureOverflow()
 	if o.strays == nil {
 		o.strays = map[uint16]struct{}{}
 	}

@@ -34,22 +34,23 @@ const (
 	server
 )
 
-// stream is the position in the packets of one direction. It reads only packet identifiers and the identifiers of a client's PUBLISH
-// properties, and buffers nothing. The fields are exported because they are saved for an upgrade.
+// stream is the state of an incremental MQTT parser for one direction of a [Session]. The parser buffers nothing, and looks only for packet
+// boundaries, packet identifiers, and topic aliases in a client's PUBLISH. The fields are exported because they are saved for an upgrade.
 type stream struct {
-	Left       uint32 // bytes of the packet to come; within the fixed header, the length as far as it is read
-	Properties uint32 // the value of Left at which the properties end; within their length, that length as far as it is read
-	Value      uint16 // the two-byte integer that is being read, or the bytes of a field that remain to be skipped
+	Left       uint32 // Remaining bytes of the packet. Within the fixed header, the part of the length decoded so far.
+	Properties uint32 // The value that Left will have at the end of the properties. Within their length field, the part decoded so far.
+	Value      uint16 // The two-byte integer that is being read, or the remaining bytes of a field that is being skipped.
 	First      byte   // The first byte of the packet.
 	Step       step
 }
 
-// step says what the next byte is. The values are saved for an upgrade, so they must not change.
+// step says what the next byte is. High and Low are the two bytes of a packet identifier, or of the length of a string. The values are
+// saved for an upgrade, so they must not change.
 type step uint8
 
 const (
 	firstByte step = iota
-	length1
+	length1        // The first byte of the Remaining Length field.
 	length2
 	length3
 	length4
@@ -64,13 +65,13 @@ const (
 	propertiesLength3
 	propertiesLength4
 	propertyID
-	keyHigh // The high byte of the length of a user property's key.
+	keyHigh // Only a user property has a key.
 	keyLow
 	key
 	valueHigh
 	valueLow
 	value
-	lost
+	lost // Packet boundaries are unknown from now on.
 )
 
 // skippable returns how many of the next bytes are of no interest.
@@ -90,11 +91,11 @@ func (st stream) skippable() int {
 func (st *stream) advance(n int) {
 	st.Left -= uint32(n)
 	st.Value -= uint16(n)
-	st.settle()
+	st.nextStepIfDone()
 }
 
-// settle moves on to the next step if the packet or a skipped field has ended.
-func (st *stream) settle() {
+// nextStepIfDone moves on to the next step if the packet or a skipped field has ended.
+func (st *stream) nextStepIfDone() {
 	switch {
 	case st.Left == 0:
 		st.Step = firstByte
@@ -112,7 +113,7 @@ func (st *stream) settle() {
 	}
 }
 
-// follow reads p as far as the end of one packet, and returns how many bytes that were.
+// follow parses p up to the end of the current packet at most, and returns the number of bytes consumed.
 func (s *Session) follow(from side, st *stream, p []byte) int {
 	for i := 0; i < len(p); {
 		switch st.Step {
@@ -120,7 +121,7 @@ func (s *Session) follow(from side, st *stream, p []byte) int {
 			return len(p)
 		case firstByte:
 			*st = stream{First: p[i], Step: length1}
-			s.began(from, st.First)
+			s.notePacketStart(from, st.First)
 			i++
 		case length1, length2, length3, length4:
 			s.readLength(from, st, p[i])
@@ -132,7 +133,7 @@ func (s *Session) follow(from side, st *stream, p []byte) int {
 		default:
 			st.Left--
 			s.readField(from, st, p[i])
-			st.settle()
+			st.nextStepIfDone()
 			i++
 		}
 		if st.Step == firstByte {
@@ -148,7 +149,7 @@ func (s *Session) readLength(from side, st *stream, b byte) {
 	continues := b >= 0x80
 	switch {
 	case continues && st.Step == length4: // A length has at most four bytes.
-		s.block(Malformed)
+		s.setObstacle(Malformed)
 		st.Step = lost
 	case continues:
 		st.Step++
@@ -162,7 +163,7 @@ func (s *Session) readLength(from side, st *stream, b byte) {
 }
 
 // firstStepOfClient returns the step after the fixed header of a client's packet. A PUBLISH of MQTT 5 is searched for a topic alias, and
-// the response to a message is read for its identifier.
+// a PUBACK or PUBREC is read for its identifier.
 func firstStepOfClient(first, level byte) step {
 	switch kind := first >> 4; {
 	case kind == publish && level == mqtt.Level5:
@@ -173,8 +174,7 @@ func firstStepOfClient(first, level byte) step {
 	return remainder
 }
 
-// firstStepOfServer returns the step after the fixed header of a server's packet. Only a message that needs a response is read, for its
-// identifier.
+// firstStepOfServer returns the step after the fixed header of a server's packet. Only a PUBLISH of QoS 1 or 2 is read, for its identifier.
 func firstStepOfServer(first byte) step {
 	needsResponse := first>>4 == publish && hasPacketID(first)
 	if needsResponse {
@@ -219,21 +219,21 @@ func (s *Session) readPropertiesLength(st *stream, b byte) {
 	exceedsPacket := st.Properties > st.Left
 	switch {
 	case exceedsPacket, tooManyBytes:
-		s.block(Malformed)
+		s.setObstacle(Malformed)
 		st.Step = remainder
 	case continues:
 		st.Step++
 	default:
 		st.Properties = st.Left - st.Properties
-		st.Step = value // As after a value, settle looks whether a property follows.
+		st.Step = value // Pretend that a value has ended, so that nextStepIfDone checks whether a property follows.
 	}
 }
 
-// readPropertyID decides how the value of a property in a client's PUBLISH is skipped. A topic alias or an unknown property is an obstacle.
+// readPropertyID decides how to skip the value of a property in a client's PUBLISH. A topic alias or an unknown property rules out a move.
 func (s *Session) readPropertyID(st *stream, id mqtt.Property) {
 	switch size, strings := id.Layout(); {
 	case id == mqtt.TopicAlias: // Aliases belong to the connection, so the next node would not know them.
-		s.block(TopicAliases)
+		s.setObstacle(TopicAliases)
 		st.Step = remainder
 	case size > 0:
 		st.Value = uint16(size)
@@ -243,7 +243,7 @@ func (s *Session) readPropertyID(st *stream, id mqtt.Property) {
 	case strings == 2:
 		st.Step = keyHigh
 	default:
-		s.block(Malformed)
+		s.setObstacle(Malformed)
 		st.Step = remainder
 	}
 }
