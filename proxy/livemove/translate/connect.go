@@ -5,17 +5,18 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// Settings are those of an upstream's live_move. The times are in seconds. The zero value changes nothing.
+// Settings are the keys of an upstream's live_move section. They say how a client's CONNECT is changed so that the client can move live.
+// The times are in seconds. The zero value changes nothing.
 type Settings struct {
-	Grace     uint32 // The minimum of session expiry and will delay. Without it nothing is changed.
-	Translate bool   // Clients before MQTT 5 may be translated.
-	// SessionExpiry is how long EMQX keeps the persistent sessions of clients before MQTT 5. Without it, they are not translated.
+	Grace     uint32 // Session expiry and will delay are raised to at least this value. 0 turns off all changes.
+	Translate bool   // MQTT 3 clients may be presented to the endpoint as MQTT 5 clients.
+	// SessionExpiry is how long EMQX keeps the persistent sessions of MQTT 3 clients. If it is 0, such clients are not translated.
 	SessionExpiry uint32
-	// KeepZeroExpiry exempts the sessions that end with their connections from the grace. EMQX before 6 hands them over without it.
+	// KeepZeroExpiry leaves a session expiry of 0 unchanged. EMQX before 6 can take such a session over without the grace.
 	KeepZeroExpiry bool
 }
 
-// Client is what decides whether [Settings] change a client. The times are in seconds, and are 0 before MQTT 5.
+// Client has the properties that decide whether [Settings] change a client. The times are in seconds, and are 0 before MQTT 5.
 type Client struct {
 	Level        byte // The protocol level.
 	CleanStart   bool
@@ -26,7 +27,7 @@ type Client struct {
 	WebSocket    bool
 }
 
-// Changes reports whether the settings change a client so that it can move live. They do not if it can move as it is, or could not move anyway.
+// Changes reports whether the settings change a client's CONNECT. They do not if it can move live as it is, or could not move anyway.
 func (s Settings) Changes(c Client) bool {
 	if s.Grace == 0 {
 		return false
@@ -75,8 +76,8 @@ func (s Settings) Prepare(connect []byte, webSocket bool) ([]byte, *Translator) 
 	return f.Append(nil), t
 }
 
-// translates reports whether a client before MQTT 5 is presented as one of MQTT 5. A clean session always needs that. A persistent one needs it
-// with a will or with MQTT 3.1, and gets it only if the settings say how long the session is to last.
+// translates reports whether an MQTT 3 client is presented as an MQTT 5 client. A client with a clean session cannot move otherwise. A
+// client with a persistent session needs translation only if it has a will or uses MQTT 3.1, and gets it only if SessionExpiry is set.
 func (s Settings) translates(c Client) bool {
 	if !s.Translate || c.WebSocket {
 		return false

@@ -2,8 +2,9 @@ package translate
 
 import "github.com/mqedge/mqedge/proxy/mqtt"
 
-// disconnect translates a client's DISCONNECT. It passes unchanged, unless it would end the grace early.
-func (t *Translator) disconnect(dst []byte, h *header) []byte {
+// translateDisconnect appends the translation of a client's DISCONNECT, once the packet is complete. mqedge has raised the session expiry
+// in CONNECT to a minimum, the grace, and a DISCONNECT can lower it again. The packet passes unchanged unless mustKeepGrace forbids that.
+func (t *Translator) translateDisconnect(dst []byte, h *header) []byte {
 	if t.Translates() && h.left() > 0 { // Only MQTT 5 has a body here.
 		h.malformed = true
 		return dst
@@ -21,14 +22,15 @@ func (t *Translator) disconnect(dst []byte, h *header) []byte {
 	return mqtt.AppendDisconnectWith(dst, code, properties.With(mqtt.SessionExpiry, t.terms.Grace))
 }
 
-// mustKeepGrace reports whether a DISCONNECT lowers the session expiry below the grace, and EMQX would therefore lose something that it keeps
-// for a direct client. When the expiry falls to 0, it drops the unfinished messages of shared subscriptions, and a will that has a delay.
+// mustKeepGrace reports whether a DISCONNECT that lowers the session expiry below the grace must be overridden. When the expiry falls to 0,
+// EMQX drops a delayed will, and the unacknowledged messages of shared subscriptions. That is acceptable only if the client wants no will
+// and really lowers its own expiry, because it would then lose the same messages without mqedge.
 func (t *Translator) mustKeepGrace(code byte, properties mqtt.Properties) bool {
 	expiry := properties.Int(mqtt.SessionExpiry, t.terms.Grace)
 	if expiry >= t.terms.Grace {
 		return false
 	}
-	wantsWill := code != 0
+	wantsWill := code != 0 // Only a normal disconnection discards the will.
 	lowersOwnExpiry := expiry < t.terms.Expiry
 	return wantsWill || !lowersOwnExpiry
 }

@@ -2,13 +2,14 @@ package translate
 
 import "io"
 
-// fromServer translates the header of an endpoint's packet for a client before MQTT 5. It drops properties, and the reason codes that the
-// client's version lacks. That version has no DISCONNECT from the server, so one ends the stream.
+// fromServer appends the MQTT 3 form of the header of an endpoint's MQTT 5 packet, and sets how many of the following bytes are dropped and
+// copied. It appends nothing while h is incomplete. Properties are dropped, and so are the reason codes that MQTT 3 lacks. MQTT 3 has no
+// DISCONNECT from the server, so that packet ends the stream with io.EOF.
 func (t *Translator) fromServer(dst []byte, h *header) ([]byte, error) {
 	d := &t.down
 	switch kind := h.bytes[0] >> 4; kind {
 	case publish:
-		if h.topicAndID() {
+		if h.skipTopicAndID() {
 			dst = d.dropProperties(dst, h, false)
 		}
 	case suback:
@@ -17,7 +18,7 @@ func (t *Translator) fromServer(dst []byte, h *header) ([]byte, error) {
 		}
 	case puback, pubrec, pubrel, pubcomp, unsuback:
 		if h.skip(packetIDSize) {
-			dst = h.append(dst, packetIDSize, h.at)
+			dst = h.appendWithLength(dst, packetIDSize, h.pos)
 			d.Drop = uint32(h.left())
 		}
 	case connack:
@@ -27,10 +28,10 @@ func (t *Translator) fromServer(dst []byte, h *header) ([]byte, error) {
 			d.Drop = uint32(h.left())
 		}
 	case pingresp:
-		dst = h.append(dst, 0, h.at)
+		dst = h.appendWithLength(dst, 0, h.pos)
 		d.Drop = uint32(h.left())
 	case disconnect:
-		if h.left() == 0 || h.skip(1) { // The follower must see the reason code before the stream ends.
+		if h.left() == 0 || h.skip(1) { // Wait for the reason code, so that mqtt.Follower can record it before the stream ends.
 			return dst, io.EOF
 		}
 	default:
@@ -39,11 +40,11 @@ func (t *Translator) fromServer(dst []byte, h *header) ([]byte, error) {
 	return dst, nil
 }
 
-// dropProperties appends the fields that were read, if the length of the properties is complete too. The properties are then dropped, and the rest
-// of the packet is copied. codes says whether that rest consists of the reason codes of a SUBACK.
+// dropProperties reads the length of the properties, appends the fields before them, and sets d to drop the properties and copy the rest
+// of the packet. It appends nothing while that length is incomplete. codes says whether the rest is the reason codes of a SUBACK.
 func (d *direction) dropProperties(dst []byte, h *header, codes bool) []byte {
-	fieldsEnd := h.at
-	properties := h.length()
+	fieldsEnd := h.pos
+	properties := h.readVarint()
 	if !h.complete() {
 		return dst
 	}
@@ -55,10 +56,10 @@ func (d *direction) dropProperties(dst []byte, h *header, codes bool) []byte {
 	d.Drop = uint32(properties)
 	d.Copy = uint32(rest)
 	d.Codes = codes
-	return h.append(dst, fieldsEnd-h.body+rest, fieldsEnd)
+	return h.appendWithLength(dst, fieldsEnd-h.body+rest, fieldsEnd)
 }
 
-// simplifyCodes replaces the reasons for which subscriptions have failed with the only one of MQTT 3.1.1 (section 3.9.3).
+// simplifyCodes replaces each failure code of a SUBACK with 0x80, the only failure code of MQTT 3.1.1 (section 3.9.3).
 func simplifyCodes(codes []byte) {
 	for i, code := range codes {
 		codes[i] = min(code, 0x80)
@@ -101,13 +102,13 @@ func RefusesVersion(code byte) bool {
 	return code == returnUnacceptableVersion || code == unsupportedVersion
 }
 
-// RefusesPacket reports whether the code of a CONNACK may be about the form of the CONNECT, and not about its client. EMQX responds with
-// Packet Too Large to every CONNECT of MQTT 5 that it cannot parse, where older versions of MQTT get only a close.
+// RefusesPacket reports whether the code of a CONNACK may mean that the CONNECT is malformed, rather than that the client is refused. EMQX
+// responds with Packet Too Large to every MQTT 5 CONNECT that it cannot parse. With MQTT 3, it just closes the connection.
 func RefusesPacket(code byte) bool {
 	return code == packetTooLarge || ReturnCode(code) == returnUnacceptableVersion
 }
 
-// ReturnCode returns what EMQX tells a client before MQTT 5 in place of a CONNACK's reason code.
+// ReturnCode maps the reason code of an MQTT 5 CONNACK to the return code of MQTT 3, as EMQX does.
 func ReturnCode(code byte) byte {
 	switch {
 	case code < firstFailure: // This is success, or the refusal of a broker that does not know MQTT 5.

@@ -2,7 +2,8 @@ package translate
 
 import "github.com/mqedge/mqedge/proxy/ws"
 
-// Saved is a [Translator] on its way to another process, which may have a newer version. So fields are only added, and keep their meaning.
+// Saved is the state of a [Translator] in the handover of an upgrade. The other process may have a newer version, so fields are only added,
+// and keep their meaning.
 type Saved struct {
 	Up, Down direction
 	Terms    terms
@@ -18,7 +19,7 @@ func (t *Translator) Save() *Saved {
 	return s
 }
 
-// Restore returns a translator that goes on where the saved one was.
+// Restore returns a translator that continues from the saved state.
 func (s *Saved) Restore() *Translator {
 	t := &Translator{up: s.Up, down: s.Down, terms: s.Terms}
 	if s.Frames != nil {

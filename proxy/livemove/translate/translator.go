@@ -10,7 +10,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// MaxHeld is the size of the largest header: the fixed one, a topic, a packet identifier and the length of the properties.
+// MaxHeld is the most that is buffered in one direction. It is the size of the largest header, which in this package means all fields
+// before the properties: the fixed header, a topic, a packet identifier and the length of the properties.
 const MaxHeld = 5 + 2 + 65535 + 2 + 4
 
 // packetIDSize is the size of a packet identifier.
@@ -36,16 +37,17 @@ const (
 	auth        = 15
 )
 
-// Translator rewrites the bytes of one connection after the client's CONNECT. It is not safe for concurrent use.
+// Translator rewrites the bytes of one connection after the client's CONNECT, mainly between a client's MQTT 3 and the endpoint's MQTT 5.
+// It is not safe for concurrent use.
 type Translator struct {
-	up, down direction
+	up, down direction // From the client, and from the endpoint.
 	terms    terms
 	frames   *ws.Decoder // It decodes the client's frames, and is nil without WebSocket.
 }
 
 // terms are what is remembered of CONNECT.
 type terms struct {
-	Grace  uint32 // It is 0 if the session is exempt.
+	Grace  uint32 // The minimum session expiry in seconds; see [Settings]. It is 0 if the expiry was not raised to a minimum.
 	Expiry uint32 // The session expiry that the client would have without the grace.
 	Level  byte   // The client's protocol level.
 	Bridge bool
@@ -53,10 +55,10 @@ type terms struct {
 
 // direction is the position in the packets of one sender. The fields are exported because they are saved for an upgrade.
 type direction struct {
-	Held    []byte // The beginning of a header.
+	Held    []byte // An incomplete header.
 	Drop    uint32 // How many of the next bytes are dropped.
 	Copy    uint32 // How many bytes after the dropped ones are passed on.
-	Filters uint32 // The bytes of a SUBSCRIBE that follow.
+	Filters uint32 // The remaining bytes of a SUBSCRIBE's topic filters, which are translated one by one.
 	Codes   bool   // The bytes to pass on are the reason codes of a SUBACK.
 	Ended   bool   // Nothing more is passed on.
 }
@@ -67,8 +69,8 @@ func (t *Translator) Translates() bool { return t.terms.Level != mqtt.Level5 }
 // HasGrace reports whether the endpoint keeps the session after the connection, whatever the client has asked for.
 func (t *Translator) HasGrace() bool { return t.terms.Grace > 0 }
 
-// FromClient appends to dst what the endpoint gets for the next bytes of the client. After an error, that is what came before the fault, and
-// later bytes are dropped.
+// FromClient appends the translation of the client's next bytes to dst. After an error, out has the translation up to the malformed packet,
+// and all later bytes are dropped.
 func (t *Translator) FromClient(dst, p []byte) (out []byte, err error) {
 	if t.frames == nil {
 		return t.rewrite(&t.up, dst, p)
@@ -111,7 +113,7 @@ func (t *Translator) rewrite(d *direction, dst, p []byte) (_ []byte, err error) 
 				simplifyCodes(dst[len(dst)-used:])
 			}
 		case len(d.Held) == 0:
-			dst, used, err = t.header(d, dst, p)
+			dst, used, err = t.translateHeader(d, dst, p)
 			if incomplete := used > len(p); incomplete {
 				d.Held = append(d.Held, p...)
 				used = len(p)
@@ -129,7 +131,7 @@ func (t *Translator) rewrite(d *direction, dst, p []byte) (_ []byte, err error) 
 func (t *Translator) completeHeader(d *direction, dst, p []byte) (_ []byte, taken int, err error) {
 	for {
 		var need int
-		dst, need, err = t.header(d, dst, d.Held)
+		dst, need, err = t.translateHeader(d, dst, d.Held)
 		if need <= len(d.Held) {
 			d.Held = nil // An idle connection holds no buffer.
 			return dst, taken, err
@@ -143,16 +145,16 @@ func (t *Translator) completeHeader(d *direction, dst, p []byte) (_ []byte, take
 	}
 }
 
-// header appends the translation of the header at the start of b, sets what happens to the bytes after it, and returns its size. If b is too
-// short, it changes nothing, and returns a size beyond b that the header has at least.
-func (t *Translator) header(d *direction, dst, b []byte) (_ []byte, size int, err error) {
+// translateHeader appends the translation of the header at the start of b, sets d.Drop and d.Copy for the bytes after it, and returns its
+// size. If b is too short, it changes nothing, and size is greater than len(b): the number of bytes needed to get further.
+func (t *Translator) translateHeader(d *direction, dst, b []byte) (_ []byte, size int, err error) {
 	if d.Filters > 0 {
-		return t.filter(dst, b)
+		return t.translateFilter(dst, b)
 	}
-	h := header{bytes: b, at: 1, end: MaxHeld}
-	length := h.length()
-	h.body = h.at
-	h.end = h.at + length
+	h := header{bytes: b, pos: 1, end: MaxHeld}
+	length := h.readVarint()
+	h.body = h.pos
+	h.end = h.pos + length
 	if h.complete() {
 		if d == &t.up {
 			dst = t.fromClient(dst, &h)
@@ -166,45 +168,45 @@ func (t *Translator) header(d *direction, dst, b []byte) (_ []byte, size int, er
 	case err == io.EOF:
 		return dst, 0, err
 	}
-	return dst, h.at, nil
+	return dst, h.pos, nil
 }
 
-// header reads the fields at the start of a packet. Once it is not complete, further reads do nothing.
+// header is a cursor over the fields at the start of a packet. Once a read has run out of bytes or has failed, further reads do nothing.
 type header struct {
-	bytes     []byte // They may end before or after the packet.
-	at        int    // The end of the fields that were read. It may be beyond bytes.
-	body, end int    // Where the fixed header and the packet end.
+	bytes     []byte // The input, which may be shorter or longer than the packet.
+	pos       int    // The end of the fields that were read. It exceeds len(bytes) if the last field is incomplete.
+	body, end int    // The offsets at which the packet's body begins and ends.
 	malformed bool
 }
 
 // complete reports whether all fields that were read are valid and within the bytes.
-func (h *header) complete() bool { return !h.malformed && h.at <= len(h.bytes) }
+func (h *header) complete() bool { return !h.malformed && h.pos <= len(h.bytes) }
 
 // left returns the number of bytes of the packet that have not been read.
-func (h *header) left() int { return h.end - h.at }
+func (h *header) left() int { return h.end - h.pos }
 
 // skip reads n bytes, and reports whether they are there. Reading beyond the end of the packet makes it malformed.
 func (h *header) skip(n int) bool {
 	if h.complete() {
 		h.malformed = n > h.left()
-		h.at += n
+		h.pos += n
 	}
 	return h.complete()
 }
 
-// text skips a string (MQTT 5.0 section 1.5.4).
-func (h *header) text() bool {
+// skipString skips a string (MQTT 5.0 section 1.5.4).
+func (h *header) skipString() bool {
 	if !h.skip(2) {
 		return false
 	}
-	length := binary.BigEndian.Uint16(h.bytes[h.at-2:])
+	length := binary.BigEndian.Uint16(h.bytes[h.pos-2:])
 	return h.skip(int(length))
 }
 
-// length reads a variable byte integer (MQTT 5.0 section 1.5.5).
-func (h *header) length() (value int) {
+// readVarint reads a variable byte integer (MQTT 5.0 section 1.5.5).
+func (h *header) readVarint() (value int) {
 	for shift := 0; h.skip(1); shift += 7 {
-		b := h.bytes[h.at-1]
+		b := h.bytes[h.pos-1]
 		value |= int(b&0x7f) << shift
 		if b < 0x80 {
 			break
@@ -214,10 +216,10 @@ func (h *header) length() (value int) {
 	return value
 }
 
-// topicAndID reads the fields of a PUBLISH that precede its properties, and reports whether they are there. With QoS 0 there is no identifier.
-func (h *header) topicAndID() bool {
+// skipTopicAndID reads the fields of a PUBLISH that precede its properties, and reports whether they are complete. QoS 0 has no identifier.
+func (h *header) skipTopicAndID() bool {
 	const qosFlags = 0x06
-	if !h.text() {
+	if !h.skipString() {
 		return false
 	}
 	if h.bytes[0]&qosFlags == 0 {
@@ -226,8 +228,8 @@ func (h *header) topicAndID() bool {
 	return h.skip(packetIDSize)
 }
 
-// append appends the fixed header with another length, and the fields up to a position.
-func (h *header) append(dst []byte, length, upTo int) []byte {
+// appendWithLength appends the fixed header with a new Remaining Length, and then the body up to the offset upTo.
+func (h *header) appendWithLength(dst []byte, length, upTo int) []byte {
 	dst = binary.AppendUvarint(append(dst, h.bytes[0]), uint64(length))
 	return append(dst, h.bytes[h.body:upTo]...)
 }

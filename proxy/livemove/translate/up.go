@@ -6,29 +6,30 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// Subscription options that MQTT 3.1.1 lacks (MQTT 5.0 section 3.8.3.1). EMQX ignores them for older clients, and sets the second for bridges.
+// Subscription options that MQTT 3.1.1 lacks (MQTT 5.0 section 3.8.3.1). EMQX ignores these bits for older clients, but sets
+// retainAsPublished for bridges. translateFilter does the same.
 const noLocal, retainAsPublished = 0x04, 0x08
 
-// fromClient translates the header of a client's packet. Before MQTT 5, the packets that must have properties in MQTT 5 get empty ones. All
-// others pass unchanged, except for some DISCONNECTs.
+// fromClient appends the translation of the header of a client's packet. An MQTT 3 client's PUBLISH, SUBSCRIBE and UNSUBSCRIBE get the
+// empty properties that MQTT 5 requires. All other packets pass unchanged, except for some DISCONNECTs.
 func (t *Translator) fromClient(dst []byte, h *header) []byte {
 	kind := h.bytes[0] >> 4
 	if kind == disconnect {
-		return t.disconnect(dst, h)
+		return t.translateDisconnect(dst, h)
 	}
 	if !t.Translates() {
 		return t.passUnchanged(dst, h)
 	}
 	switch kind {
 	case publish:
-		h.topicAndID()
-		return insertProperties(dst, h, &t.up.Copy)
+		h.skipTopicAndID()
+		return insertEmptyProperties(dst, h, &t.up.Copy)
 	case unsubscribe:
 		h.skip(packetIDSize)
-		return insertProperties(dst, h, &t.up.Copy)
+		return insertEmptyProperties(dst, h, &t.up.Copy)
 	case subscribe:
 		h.skip(packetIDSize)
-		return insertProperties(dst, h, &t.up.Filters)
+		return insertEmptyProperties(dst, h, &t.up.Filters)
 	}
 	if invalidBeforeMQTT5(kind, h.left()) {
 		h.malformed = true
@@ -37,8 +38,8 @@ func (t *Translator) fromClient(dst []byte, h *header) []byte {
 	return t.passUnchanged(dst, h)
 }
 
-// invalidBeforeMQTT5 reports whether an older client must not send a packet of this type and length, although an endpoint that takes it for a
-// client of MQTT 5 might accept it. These are AUTH, and acknowledgements that consist of anything but a packet identifier.
+// invalidBeforeMQTT5 reports whether a packet of this type and length is invalid in MQTT 3, although the endpoint, which expects MQTT 5,
+// might accept it. That applies to AUTH, and to acknowledgements that are not exactly a packet identifier.
 func invalidBeforeMQTT5(kind byte, length int) bool {
 	switch kind {
 	case auth:
@@ -52,11 +53,12 @@ func invalidBeforeMQTT5(kind byte, length int) bool {
 // passUnchanged appends what was read of a client's packet, and lets the rest of the packet follow as it is.
 func (t *Translator) passUnchanged(dst []byte, h *header) []byte {
 	t.up.Copy = uint32(h.left())
-	return append(dst, h.bytes[:h.at]...)
+	return append(dst, h.bytes[:h.pos]...)
 }
 
-// insertProperties appends the fields that were read, if they are complete, and empty properties. It stores the size of the rest of the packet.
-func insertProperties(dst []byte, h *header, rest *uint32) []byte {
+// insertEmptyProperties appends the fields that h has read, followed by empty properties, and stores the number of remaining bytes of the
+// packet in *rest. It appends nothing while h is incomplete.
+func insertEmptyProperties(dst []byte, h *header, rest *uint32) []byte {
 	length := h.end - h.body + 1 // Empty properties take one byte.
 	if length > mqtt.MaxLength {
 		h.malformed = true
@@ -65,24 +67,24 @@ func insertProperties(dst []byte, h *header, rest *uint32) []byte {
 		return dst
 	}
 	*rest = uint32(h.left())
-	return append(h.append(dst, length, h.at), 0)
+	return append(h.appendWithLength(dst, length, h.pos), 0)
 }
 
-// filter is [Translator.header] for the next topic filter of a SUBSCRIBE.
-func (t *Translator) filter(dst, b []byte) (_ []byte, size int, err error) {
+// translateFilter appends the next topic filter of a SUBSCRIBE with adjusted options. The results are as for [Translator.translateHeader].
+func (t *Translator) translateFilter(dst, b []byte) (_ []byte, size int, err error) {
 	h := header{bytes: b, end: int(t.up.Filters)}
-	complete := h.text() && h.skip(1) // The filter is followed by one byte of options.
+	complete := h.skipString() && h.skip(1) // The filter is followed by one byte of options.
 	if complete {
-		options := b[h.at-1] &^ (noLocal | retainAsPublished)
+		options := b[h.pos-1] &^ (noLocal | retainAsPublished)
 		if t.terms.Bridge {
 			options |= retainAsPublished
 		}
-		dst = append(dst, b[:h.at-1]...)
+		dst = append(dst, b[:h.pos-1]...)
 		dst = append(dst, options)
 		t.up.Filters = uint32(h.left())
 	}
 	if h.malformed {
 		return dst, 0, fmt.Errorf("%w of type %d", ErrMalformed, subscribe)
 	}
-	return dst, h.at, nil
+	return dst, h.pos, nil
 }
