@@ -2,23 +2,23 @@ package livemove
 
 import "time"
 
-// backpressure follows a client that is slow to take what the nodes send. The driver stops reading from them then, so their responses are
-// late through no fault of theirs.
+// backpressure tracks a client that reads slowly during a live move. While the client's send backlog is full, the [driver] stops reading
+// from the nodes. Their responses are then late, and that time must not count towards their timeouts.
 type backpressure struct {
-	paused bool      // The nodes have been paused since the last call of delayedNodes.
-	alive  time.Time // When the client last had capacity, or sent anything.
+	paused     bool      // The nodes have been paused since the last call of delayedNodes.
+	lastActive time.Time // When the client's backlog last had capacity, or the client last sent anything.
 
-	read             uint64 // How much the client had sent at the time alive.
-	readWithCapacity uint64 // How much it had sent when it last had capacity.
+	readWhenActive   uint64 // Bytes read from the client by lastActive.
+	readWithCapacity uint64 // Bytes read from the client when its backlog last had capacity.
 }
 
-// observe is called whenever the driver decides whether to read from the nodes. A client is alive if it takes what it is sent, or sends anything.
+// observe updates the state. The driver calls it whenever it decides whether to read from the nodes.
 func (p *backpressure) observe(client *leg) {
 	hasCapacity := !client.isFull()
-	hasSent := client.read != p.read
+	hasSent := client.read != p.readWhenActive
 	if hasCapacity || hasSent {
-		p.alive = time.Now()
-		p.read = client.read
+		p.lastActive = time.Now()
+		p.readWhenActive = client.read
 	}
 	if hasCapacity {
 		p.readWithCapacity = client.read
@@ -27,19 +27,19 @@ func (p *backpressure) observe(client *leg) {
 	}
 }
 
-// delayedNodes reports whether the client has held up the nodes since the previous call. A client that has shown no sign of life for its idle
-// timeout gets no more time. An idle timeout of 0 means none.
+// delayedNodes reports whether the client has made the driver pause the nodes since the previous call, so that their timeouts are to be
+// extended. It returns false once the client has been inactive for its idle timeout. An idle timeout of 0 means none.
 func (p *backpressure) delayedNodes(idle time.Duration) bool {
 	if !p.paused {
 		return false
 	}
 	p.paused = false
-	timedOut := idle != 0 && time.Since(p.alive) >= idle
+	timedOut := idle != 0 && time.Since(p.lastActive) >= idle
 	return !timedOut
 }
 
-// floods reports whether a client that takes nothing has sent so much that it must be paused too, because the move responds to its pings. Until
-// then its pings and acknowledgements have to pass, or its node would give it up.
-func (p *backpressure) floods(client *leg) bool {
+// isFlooding reports whether a client with a full backlog has sent so much that it must be paused too, because the responses to its pings
+// add to that backlog. Below this limit its pings and acknowledgements must still be read, or its node would time it out.
+func (p *backpressure) isFlooding(client *leg) bool {
 	return client.read-p.readWithCapacity > maxLegBacklog
 }

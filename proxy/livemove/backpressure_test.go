@@ -15,7 +15,7 @@ func (fullStream) Backlog() int { return maxLegBacklog + 1 }
 
 func TestAClientThatTakesNothingGetsTimeUntilItsIdleTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p, client := backpressure{alive: time.Now()}, &leg{stream: fullStream{}}
+		p, client := backpressure{lastActive: time.Now()}, &leg{stream: fullStream{}}
 		getsTimeAfter := func(d, idle time.Duration) bool {
 			time.Sleep(d)
 			p.observe(client)

@@ -23,8 +23,11 @@ const (
 	over
 )
 
-// driver runs a [takeover.Move] on three streams. All its methods are events of one group of the relay. Streams only collect what they
-// receive; step does the rest at the end of each turn.
+// driver does the I/O of a live move. It runs the state machine, a [takeover.Move], on three streams (legs): the client, the old node and
+// the new node. The logins at other nodes block, so a separate goroutine does them, the [search].
+//
+// The driver's methods run as events of one [relay.Group], and so never overlap. The legs only buffer what they receive. step processes
+// those bytes at the end of each iteration of the event loop.
 type driver struct {
 	*Move
 	group    relay.Group
@@ -34,8 +37,8 @@ type driver struct {
 	began    time.Time
 	deadline time.Time // When the current stage times out, or the state machine gets its next tick.
 
-	ready    chan<- string // Set while the search waits. It gets why no CONNECT may be sent, or "".
-	rescue   chan struct{} // Closed when the search is to publish the will.
+	ready    chan<- string // Set while the search waits for permission to send CONNECT; see notifySearch.
+	rescue   chan struct{} // Closed to make the search publish the will; see [takeover.Move.WantsRescue].
 	rescuing bool          // rescue has been closed.
 
 	searchEnded bool // No login is outstanding, and none will begin.
@@ -54,20 +57,20 @@ type Error takeover.Reason
 
 func (e Error) Error() string { return "the live move failed: " + takeover.Reason(e).Text() }
 
-// startDriver takes over a detached pair that can be split.
+// startDriver takes over the sockets of a detached pair, the relayed client and its endpoint. detached.CanSplit must be true.
 func startDriver(m *Move, detached *relay.Detached) *driver {
-	d := &driver{Move: m, began: time.Now(), pressure: backpressure{alive: time.Now()}, rescue: make(chan struct{})}
+	d := &driver{Move: m, began: time.Now(), pressure: backpressure{lastActive: time.Now()}, rescue: make(chan struct{})}
 	for peer := range d.legs {
 		d.legs[peer] = d.newLeg(takeover.Peer(peer))
 	}
 	d.server = d.legs[takeover.Old]
 	d.group = m.options.Relay.NewGroup(relay.GroupOptions{Loop: detached.Saved.Loop, Turn: func() { d.guard(d.step) }, Tick: func() {}})
 	d.saved = detached.Split(d.group, d.legs[takeover.Client].begin, d.server.begin)
-	d.do(func() { d.enter(aligning) })
+	d.post(func() { d.enter(aligning) })
 	return d
 }
 
-// add gives the group the endpoint that has taken the session over. It is called from outside the group.
+// add makes a leg of the endpoint that has taken the session over. It is called from outside the group.
 func (d *driver) add(e *reach.Endpoint) error {
 	return d.group.Add(e.Conn, func(s relay.Stream) relay.Handler {
 		l := d.legs[takeover.New]
@@ -81,8 +84,8 @@ func (d *driver) add(e *reach.Endpoint) error {
 	})
 }
 
-// do runs f as an event of the group, unless the move has been abandoned by then. It may be called from outside the group.
-func (d *driver) do(f func()) {
+// post runs f as an event of the group, unless the move has been abandoned by then. It may be called from outside the group.
+func (d *driver) post(f func()) {
 	d.group.Do(func() {
 		if !d.abandoned {
 			d.guard(f)
@@ -128,7 +131,7 @@ func (d *driver) stop() {
 	d.deadline = time.Time{}
 }
 
-// enter begins a stage, or restarts its time. While the state machine runs, the deadline is that of its next tick.
+// enter begins a stage, or restarts its timeout. While the state machine runs, the deadline is that of its next tick.
 func (d *driver) enter(s stage) {
 	timeout := d.options.StageTimeout
 	if s == moving {
@@ -138,9 +141,9 @@ func (d *driver) enter(s stage) {
 	d.deadline = time.Now().Add(timeout)
 }
 
-func (d *driver) overdue() bool { return time.Now().After(d.deadline) }
+func (d *driver) pastDeadline() bool { return time.Now().After(d.deadline) }
 
-// step does the work of the present stage, and of each further stage that the driver enters by that.
+// step does the work of the current stage. If that enters a later stage, it continues with that stage.
 func (d *driver) step() {
 	if d.stage == starting || d.stage == over {
 		return
@@ -160,7 +163,7 @@ func (d *driver) step() {
 	}
 }
 
-// align relays each direction up to the end of its current packet, and with WebSocket of its message. It pauses a direction that is there.
+// align relays each direction up to the end of its current packet, or with WebSocket of its current message, and then pauses it.
 func (d *driver) align() {
 	client := d.legs[takeover.Client]
 	follower := d.follower
@@ -183,7 +186,7 @@ func (d *driver) beginIfAligned() {
 	case aligned:
 		d.machine = d.follower.session.Begin()
 		d.enter(moving)
-	case d.overdue():
+	case d.pastDeadline():
 		d.notifySearch(served.MidPacket)
 	}
 }
@@ -219,14 +222,14 @@ func (d *driver) rejoin() {
 	d.leave(pair)
 }
 
-// awaitJoin goes on relaying while the streams cannot be joined. When the time is up, the connection ends, unless a slow client has kept the
-// endpoint from being read.
+// awaitJoin keeps relaying while the streams cannot be joined. At the deadline the connection ends, unless backpressure from a slow client
+// has caused the delay.
 func (d *driver) awaitJoin() {
 	client := d.legs[takeover.Client]
 	switch {
-	case d.overdue() && d.pressure.delayedNodes(d.saved.Idle):
+	case d.pastDeadline() && d.pressure.delayedNodes(d.saved.Idle):
 		d.enter(rejoining)
-	case d.overdue():
+	case d.pastDeadline():
 		d.closeAll()
 	default:
 		d.pressure.observe(client)
@@ -235,7 +238,7 @@ func (d *driver) awaitJoin() {
 	}
 }
 
-// counts returns the state of the pair with what has passed during the move.
+// counts returns the saved state of the pair, with its byte counts and the client's silence brought up to date.
 func (d *driver) counts() relay.Saved {
 	client := d.legs[takeover.Client]
 	s := d.saved
@@ -268,17 +271,17 @@ func (d *driver) closeAll() {
 	d.enter(ending)
 }
 
-// causeOfEnd returns why the connection ends: because the client or else its endpoint has closed, because a close was requested, or for the
-// reason of the move.
+// causeOfEnd returns why the connection ends. In order of priority: the client has closed, its endpoint has closed, a close was requested,
+// or else [Options].Reason.
 func (d *driver) causeOfEnd() relay.Result {
 	if client := d.legs[takeover.Client]; client.closed {
-		return client.ending(relay.ClientClosed, relay.ClientReset)
+		return client.endResult(relay.ClientClosed, relay.ClientReset)
 	}
 	if d.server.closed {
-		return d.server.ending(relay.UpstreamClosed, relay.UpstreamReset)
+		return d.server.endResult(relay.UpstreamClosed, relay.UpstreamReset)
 	}
 	end := d.end
-	end.Reason = cmp.Or(d.firstClose().why, d.options.Reason)
+	end.Reason = cmp.Or(d.firstClose().reason, d.options.Reason)
 	return end
 }
 
@@ -288,7 +291,7 @@ func (d *driver) awaitEnd() {
 	if !bothClosed {
 		return
 	}
-	// The client must not be released while a login is outstanding. The state machine sees to that, unless it has been abandoned.
+	// The connection must not be reported as done while a login is in flight. The state machine ensures that, unless it was abandoned.
 	loginMayBeOutstanding := d.abandoned && !d.searchEnded
 	if loginMayBeOutstanding {
 		return
@@ -300,8 +303,8 @@ func (d *driver) awaitEnd() {
 	d.leave(nil)
 }
 
-// leave finishes the move. pair is nil if the connection has ended. The client's silence is reported only if the state machine has run, whose
-// PINGREQs restart the endpoint's keepalive.
+// leave finishes the move. pair is nil if the connection has ended. If the state machine has run, its pings have restarted the endpoint's
+// keepalive timer. leave then reports how long the client has been silent, so that the caller can enforce the keepalive itself.
 func (d *driver) leave(pair relay.Pair) {
 	d.stage = over
 	d.group.Release()

@@ -16,18 +16,19 @@ type Packets interface {
 	AtClientBoundary() bool
 }
 
-// Follower is what a connection keeps so that its client can move live. It is the follower of the connection's pair, so other connections
-// need no field for it.
+// Follower wraps a connection's [Packets], and also keeps what a live move needs to log the client in at another node. It is stored as the
+// [relay.Follower] of the connection's pair, so connections that cannot move need no field for it.
 type Follower struct {
 	packets Packets
-	session takeover.Session // It contains the password. As an object of its own it would take more memory than its size.
+	session takeover.Session // It contains the password. It is not a pointer, because a separate allocation would take more memory.
 	opening unique.Handle[Opening]
 }
 
-// Opening is what an endpoint gets before CONNECT. A [Follower] leaves out what the connection knows anyway, so that most clients share one.
+// Opening is what an endpoint is sent before CONNECT: the PROXY header and the WebSocket request. A [Follower] interns it. So that most
+// clients share one value, it omits the client's address and common name, which the connection knows anyway.
 type Opening struct {
 	Header    proxyheader.Header // without Source
-	OwnName   bool               // the common name is missing from Header, and is that of the connection
+	OwnName   bool               // The common name was removed from Header; use [Options].CommonName.
 	WebSocket ws.Request         // zero without WebSocket
 }
 
@@ -36,14 +37,14 @@ func (o *Opening) AppendProxyHeader(dst []byte, version byte) []byte {
 	return o.Header.Append(dst, version)
 }
 
-// Saved is a [Follower] in a handover, without its packets. It contains the password.
+// Saved is the state of a [Follower] in the handover of an upgrade, without its [Packets]. It contains the password.
 type Saved struct {
 	Session []byte
 	Opening Opening
 }
 
-// Follow returns the follower of a client whose endpoint has responded to connect with connack. If the client can never move, it returns
-// packets and the reason.
+// Follow wraps packets in a [Follower], for a client whose endpoint has responded to connect with connack. commonName is the name in the
+// client's certificate. If the client can never move, Follow returns packets itself, and the reason.
 func Follow(packets Packets, connect, connack []byte, o Opening, commonName string) (Packets, takeover.Reason) {
 	f := &Follower{packets: packets}
 	if obstacle := f.session.Init(connect, connack); obstacle != takeover.None {
@@ -58,7 +59,7 @@ func Follow(packets Packets, connect, connack []byte, o Opening, commonName stri
 	return f, takeover.None
 }
 
-// Restore returns the follower of an adopted connection. If this version cannot read s, the result is packets.
+// Restore wraps packets in the saved [Follower]. If this version cannot read s, it returns packets itself.
 func (s *Saved) Restore(packets Packets) Packets {
 	f := &Follower{packets: packets, opening: unique.Make(s.Opening)}
 	if !f.session.Restore(s.Session) {
@@ -67,7 +68,8 @@ func (s *Saved) Restore(packets Packets) Packets {
 	return f
 }
 
-// Unwrap returns the packets of a [Follower] and the follower. It returns any other f with nil. It looks through [Rewriters.Around].
+// Unwrap removes the wrappers that [Rewriters.Around] and [Follow] have added to f. It returns the innermost follower, and the [Follower],
+// which is nil if there was none.
 func Unwrap(f relay.Follower) (relay.Follower, *Follower) {
 	if r, ok := f.(*relay.Rewriting); ok {
 		f = r.Follower
@@ -128,7 +130,7 @@ func (f *Follower) AtServerBoundary() bool { return f.packets.AtServerBoundary()
 
 func (f *Follower) QoS2Open() bool { return f.packets.QoS2Open() }
 
-// sessionObserver shows a session the packets in WebSocket frames. It is a [ws.Observer].
+// sessionObserver passes the payload of WebSocket frames to a session. It is a [ws.Observer].
 type sessionObserver struct{ *takeover.Session }
 
 func (o sessionObserver) FromClient(u ws.Unmasked) { o.Session.FromClient(u.Bytes()) }

@@ -16,8 +16,8 @@ import (
 // The follower and the state machine of a move therefore see only what the endpoint sees. Rewriters implements [relay.Rewriter] and
 // [relay.Replier]. With the zero value all bytes pass unchanged.
 type Rewriters struct {
-	Terminator *ws.Terminator        // nil unless the client's WebSocket ends in mqedge
-	Translator *translate.Translator // nil unless the endpoint gets other packets than the client sends
+	Terminator *ws.Terminator        // nil unless mqedge terminates the client's WebSocket
+	Translator *translate.Translator // nil unless mqedge changes the client's MQTT packets
 }
 
 // RewritersOf returns the rewriters of a follower that [Rewriters.Around] has made, and the zero value for any other follower.
@@ -33,7 +33,8 @@ func RewritersOf(f relay.Follower) Rewriters {
 	return Rewriters{}
 }
 
-// Around returns the follower for the pair of the client. It adds only what the client needs, because there may be a million pairs.
+// Around wraps packets in the rewriters, and returns the follower to give to the relay. It uses the smallest wrapper that suffices, because
+// there may be a million connections.
 func (r Rewriters) Around(packets Packets) relay.Follower {
 	switch {
 	case r.Terminator != nil:
@@ -101,8 +102,8 @@ func (r Rewriters) Finish(final []byte) []byte {
 // chain passes p through two functions that append their output, and appends the result to dst. The output of the first function is kept in
 // the spare capacity of dst, so that a message needs no allocation and a connection needs no buffer.
 func chain(dst, p []byte, first, second func(dst, p []byte) ([]byte, error)) ([]byte, error) {
-	between, firstErr := first(dst, p)
-	both, secondErr := second(between, between[len(dst):])
+	intermediate, firstErr := first(dst, p)
+	both, secondErr := second(intermediate, intermediate[len(dst):])
 	// The second function has seen only bytes that came before the first one's error, so its own error is the earlier one.
-	return append(dst, both[len(between):]...), cmp.Or(secondErr, firstErr)
+	return append(dst, both[len(intermediate):]...), cmp.Or(secondErr, firstErr)
 }

@@ -15,16 +15,17 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// search is the part of a move that blocks: its logins. It implements [reach.Caller], [reach.Client] and [reach.Takeover]. The driver does not
-// release the client before the search has told it that no login is outstanding.
+// search is the blocking part of a live move: it logs the client in at other endpoints, in its own goroutine. The [driver] meanwhile holds
+// back the client's packets in the event loop, and does not release them until the search has reported that no login is in flight. search
+// implements [reach.Caller], [reach.Client] and [reach.Takeover].
 type search struct {
 	*Move
 	driver      *driver     // nil before the first Hold
 	obstacle    string      // Why Hold has ended the search.
-	cancelReset func() bool // Keeps the end of the context from resetting the latest connection. It returns false if it comes too late.
+	cancelReset func() bool // Stops s.ctx from resetting the latest connection. It returns false if the reset has already begun.
 }
 
-// prepareLogin completes the login of the options, so that an endpoint is sent what the client's first one got. The present endpoint is skipped.
+// prepareLogin fills in Options.Login with the client's PROXY header, WebSocket request and CONNECT, and excludes the current endpoint.
 func (s *search) prepareLogin() {
 	login := &s.options.Login
 	opening := s.follower.opening.Value()
@@ -62,7 +63,7 @@ func (s *search) run() {
 		return
 	}
 	if err != nil {
-		d.do(func() { d.giveUp(s.reasonFor(err)) })
+		d.post(func() { d.giveUp(s.reasonFor(err)) })
 	} else {
 		s.passToDriver(&next, &response)
 	}
@@ -82,11 +83,11 @@ func (s *search) endAfterPanic() {
 		s.finish(served.MoveResult{Outcome: served.Ended, Reason: served.InternalError}, s.pair, 0)
 		return
 	}
-	d.do(d.abandon)
+	d.post(d.abandon)
 	d.group.Do(d.stop)
 }
 
-// passToDriver gives the driver the endpoint that has accepted the client. If the end of the move has reset that connection, or
+// passToDriver gives the driver the endpoint that has accepted the client. If canceling the move has reset that connection, or
 // the driver cannot take it, the login counts as timed out.
 func (s *search) passToDriver(next *reach.Endpoint, r *reach.Response) {
 	d := s.driver
@@ -99,7 +100,7 @@ func (s *search) passToDriver(next *reach.Endpoint, r *reach.Response) {
 	next.Conn.Close()
 	next.Release()
 	s.Failed(takeover.TimedOut, "", false)
-	d.do(func() { d.giveUp(takeover.TimedOut.String()) })
+	d.post(func() { d.giveUp(takeover.TimedOut.String()) })
 }
 
 // reasonFor returns why the client stays after a search that has ended with err.
@@ -116,13 +117,13 @@ func (s *search) reasonFor(err error) string {
 	return takeover.Unreachable.String()
 }
 
-// Open connects to an endpoint. The end of the move resets that connection, and no longer the previous one.
+// Open connects to an endpoint. From now on, canceling the move resets this connection instead of the previous one.
 func (s *search) Open(d *dial.Dialer, addr string, header []byte) (dial.Conn, []byte, error) {
 	c, err := d.DialFor(s.ctx, s.options.Relay, addr, header)
 	if err != nil {
 		return dial.Conn{}, nil, err
 	}
-	if d.Timeout > 0 { // The deadline limits the request for a WebSocket.
+	if d.Timeout > 0 { // The deadline limits the WebSocket handshake.
 		c.SetDeadline(time.Now().Add(d.Timeout))
 	}
 	if s.cancelReset != nil {
@@ -133,7 +134,7 @@ func (s *search) Open(d *dial.Dialer, addr string, header []byte) (dial.Conn, []
 }
 
 // Canceled reports whether a close of the connection was requested.
-func (s *search) Canceled() bool { return s.firstClose().why != "" }
+func (s *search) Canceled() bool { return s.firstClose().reason != "" }
 
 // Left reports whether nobody needs the login any more, because the client has gone or the move has ended.
 func (s *search) Left() bool { return s.deserted.Load() || s.ctx.Err() != nil }
@@ -141,7 +142,7 @@ func (s *search) Left() bool { return s.deserted.Load() || s.ctx.Err() != nil }
 // Authenticate fails, because the client's CONNECT has no authentication method.
 func (s *search) Authenticate(io.ReadWriter, []byte) error { return mqtt.ErrNotConnack }
 
-// Hold waits until the driver holds the client, and reports whether CONNECT may be sent. Its first call takes the pair apart.
+// Hold waits until the driver holds back the client's packets, and reports whether CONNECT may be sent. Its first call starts the driver.
 func (s *search) Hold() bool {
 	if s.driver == nil && !s.Canceled() {
 		s.driver, s.obstacle = s.split()
@@ -151,7 +152,7 @@ func (s *search) Hold() bool {
 		return false
 	}
 	ready := make(chan string, 1)
-	d.do(func() { d.ready = ready })
+	d.post(func() { d.ready = ready })
 	select {
 	case s.obstacle = <-ready:
 	case <-s.ctx.Done():
@@ -159,11 +160,11 @@ func (s *search) Hold() bool {
 	return s.obstacle == "" && !s.Canceled()
 }
 
-// Failed tells the driver that an endpoint has got CONNECT and does not serve the client. Of the endpoints that have not found the session, the
-// result names the first on which an empty session is left, or else the latest.
+// Failed tells the driver that an endpoint was sent CONNECT and has not taken the client. If several endpoints do not find the session, the
+// move's result names the first one that is left with an empty session, or else the latest one.
 func (s *search) Failed(why takeover.Reason, addr string, leftEmpty bool) {
 	d := s.driver
-	d.do(func() {
+	d.post(func() {
 		d.machine.Failed(why)
 		if why == takeover.SessionMissing && !d.result.LeftEmpty {
 			d.result.Endpoint = addr
@@ -172,7 +173,8 @@ func (s *search) Failed(why takeover.Reason, addr string, leftEmpty bool) {
 	})
 }
 
-// CleanConnect returns the CONNECT that discards an empty session. It returns nil if the client has gone, whose next connection that could hit.
+// CleanConnect returns the CONNECT that discards the empty session which a failed login has created. It returns nil if the client has gone,
+// because the client may have reconnected, and this CONNECT would then disconnect it.
 func (s *search) CleanConnect() []byte {
 	if s.clientGone.Load() {
 		return nil
