@@ -21,13 +21,13 @@ const (
 	// ChallengeUnanswered means that the endpoint was unreachable, too slow, full or busy. That says nothing about passwords, but a later
 	// challenge may.
 	ChallengeUnanswered ChallengeResult = "unanswered"
-	// ChallengeUnsuitable means that the login has failed for a reason that a later challenge would meet too. For example, the endpoint
+	// ChallengeUnsuitable means that the login has failed for a reason that a retry would not change. For example, the endpoint
 	// does not speak MQTT 5, demands another method of authentication, or has banned the edge's address.
 	ChallengeUnsuitable ChallengeResult = "unsuitable"
 )
 
-// Challenge is a login that no broker that checks passwords can accept, because its user name and password are random. It uses MQTT 5,
-// in which a refusal of the credentials has its own reason codes. A clean session leaves nothing behind if the broker does accept it.
+// Challenge tests whether an endpoint checks passwords at all, by logging in with a random user name and password. It uses MQTT 5, in which
+// a refusal of the credentials has its own reason codes. A clean session leaves nothing behind if the broker accepts the login.
 type Challenge struct {
 	Dialer    dial.Dialer
 	WebSocket bool

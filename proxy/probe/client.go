@@ -36,23 +36,24 @@ type Login struct {
 	Topics                       []string // The client subscribes to them.
 	Gate                         *Gate    // It may be nil.
 
-	// Only a test takeover asks for more than a clean session.
+	// Only SurvivesTakeover and TrySubscription ask for more than a clean session.
 	resume        bool
 	sessionExpiry uint32
 }
 
-// Client is an MQTT client that stays connected, with a clean session and QoS 0. It must publish at least once a minute. One goroutine may
-// receive while another one publishes and subscribes.
+// Client is a minimal MQTT client for the delivery check, which sends test messages between nodes. It stays connected, with a clean session
+// and QoS 0. It sends no pings, so the caller must publish at least once a minute. One goroutine may receive while another one publishes
+// and subscribes.
 type Client struct {
 	conn *conn
 	r    *bufio.Reader
 	w    io.Writer
 
-	packetID       uint16 // Of the latest SUBSCRIBE.
+	packetID       uint16 // The identifier of the latest SUBSCRIBE.
 	sessionPresent bool
 }
 
-// Open connects, logs in and subscribes. The context must have a deadline, and only limits that.
+// Open connects, logs in and subscribes. The context must have a deadline, and has no effect after Open has returned.
 func (l Login) Open(ctx context.Context, addr string) (*Client, error) {
 	c, err := connect(ctx, l.Dialer, addr)
 	switch {
@@ -70,13 +71,13 @@ func (l Login) Open(ctx context.Context, addr string) (*Client, error) {
 	}
 	switch {
 	case dial.IsTimeout(err):
-		c.release()
+		c.detachContext()
 		c.Reset()
 		return nil, err
 	case err != nil:
 		c.hangUp()
 		return nil, err
-	case !c.release():
+	case !c.detachContext(): // The context has just ended, and has expired the connection's deadline.
 		c.Reset()
 		return nil, ctx.Err()
 	}
@@ -91,7 +92,7 @@ func (l Login) open(c *conn, addr string) (*Client, error) {
 	if l.WebSocket {
 		var err error
 		if stream, err = upgrade(c, addr); err != nil {
-			return nil, missing("WebSocket at "+webSocketPath, err)
+			return nil, noResponse("WebSocket at "+webSocketPath, err)
 		}
 	}
 	leave, err := l.Gate.enter(c)
@@ -112,16 +113,16 @@ func (l Login) logIn(c *conn, stream io.ReadWriter) (*Client, error) {
 		return nil, err
 	}
 	if _, err := stream.Write(packet); err != nil {
-		return nil, missing("CONNACK", err)
+		return nil, noResponse("CONNACK", err)
 	}
-	answer, err := readConnack(client.r, mqtt.Level5)
+	response, err := readConnack(client.r, mqtt.Level5)
 	if err != nil {
 		return nil, err
 	}
-	if !answer.accepted() {
-		return nil, loginRefused(answer)
+	if !response.accepted() {
+		return nil, loginRefused(response)
 	}
-	client.sessionPresent = answer.present
+	client.sessionPresent = response.sessionPresent
 	return client, nil
 }
 
@@ -140,7 +141,7 @@ func (loginRefused) Unwrap() error { return ErrRefused }
 
 func (c *Client) subscribeAndWait(topics []string) error {
 	if _, err := c.w.Write(c.subscriptions(topics)); err != nil {
-		return missing("SUBACK", err)
+		return noResponse("SUBACK", err)
 	}
 	for range topics {
 		if _, err := c.next(mqtt.SubackType); err != nil {
@@ -172,7 +173,7 @@ func (c *Client) send(packets []byte) {
 	}
 }
 
-// Receive returns the topic of the next message. It waits until the dialler's TCP options find the endpoint dead.
+// Receive returns the topic of the next message. It has no timeout: only the dialler's TCP options detect a dead endpoint.
 func (c *Client) Receive() (topic string, err error) {
 	body, err := c.next(mqtt.PublishType)
 	if err != nil {
@@ -184,12 +185,12 @@ func (c *Client) Receive() (topic string, err error) {
 // next returns the body of the next packet of a kind. It skips others, such as retained messages of an automatic subscription.
 func (c *Client) next(kind byte) (body []byte, err error) {
 	for {
-		packet, body, err := mqtt.ReadPacket(c.r, maxAnswer)
+		packet, body, err := mqtt.ReadPacket(c.r, maxMQTTResponse)
 		switch {
 		case err != nil && kind == mqtt.SubackType:
-			return nil, missing("SUBACK", err)
+			return nil, noResponse("SUBACK", err)
 		case err != nil:
-			return nil, reason(err)
+			return nil, bareError(err)
 		case packet[0] == mqtt.SubackType && refusesSubscription(body):
 			return nil, subscriptionRefused(body[len(body)-1])
 		case packet[0]&0xf0 == kind:
@@ -211,7 +212,7 @@ func (code subscriptionRefused) Error() string {
 func refusesSubscription(body []byte) bool { return len(body) > 0 && body[len(body)-1] >= 0x80 }
 
 // Interrupt makes Receive fail. Any goroutine may call it.
-func (c *Client) Interrupt() { c.conn.SetReadDeadline(past) }
+func (c *Client) Interrupt() { c.conn.SetReadDeadline(pastDeadline) }
 
 // Close disconnects. No other method may be running.
 func (c *Client) Close() {
@@ -222,7 +223,7 @@ func (c *Client) Close() {
 	c.conn.Close()
 }
 
-// webSocket is the stream of bytes in the messages of a connection. It does not answer pings, which EMQX does not send.
+// webSocket is an io.ReadWriter for the payload of a WebSocket connection. It does not answer pings, which EMQX does not send.
 type webSocket struct {
 	conn    *conn
 	decoder *ws.Decoder

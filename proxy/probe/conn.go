@@ -13,20 +13,20 @@ import (
 )
 
 const (
-	maxProbe      = 10 * time.Second       // if the context has no deadline
-	closeTimeout  = 250 * time.Millisecond // for the endpoint to close its side
-	maxAfterClose = 4 << 10                // bytes read in that time
+	maxProbeTime  = 10 * time.Second       // The timeout of a probe whose context has no deadline.
+	closeTimeout  = 250 * time.Millisecond // How long to wait for the endpoint to close its side.
+	maxAfterClose = 4 << 10                // The maximum number of bytes to discard in that time.
 )
 
-// past is a deadline that ends all pending operations.
-var past = time.Unix(1, 0)
+// pastDeadline is a deadline that ends all pending operations.
+var pastDeadline = time.Unix(1, 0)
 
-// conn is a connection whose operations end when the context of the probe does.
+// conn is a probe's connection. When the probe's context ends, its reads and writes fail with a timeout.
 type conn struct {
 	*dial.Conn
-	dialer  dial.Dialer
-	ctx     context.Context
-	release func() bool
+	dialer        dial.Dialer
+	ctx           context.Context
+	detachContext func() bool // Stops watching ctx. It returns false if ctx has already ended.
 }
 
 // withDeadline gives ctx a deadline if it has none.
@@ -34,7 +34,7 @@ func withDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeout(ctx, maxProbe)
+	return context.WithTimeout(ctx, maxProbeTime)
 }
 
 // connect makes the TCP connection. It requires a context with a deadline.
@@ -44,24 +44,24 @@ func connect(ctx context.Context, d dial.Dialer, addr string) (*conn, error) {
 		return nil, err
 	}
 	tcp := c.Conn
-	return &conn{Conn: c, dialer: d, ctx: ctx, release: context.AfterFunc(ctx, func() { tcp.SetDeadline(past) })}, nil
+	return &conn{Conn: c, dialer: d, ctx: ctx, detachContext: context.AfterFunc(ctx, func() { tcp.SetDeadline(pastDeadline) })}, nil
 }
 
-// start sends the PROXY header and performs the TLS handshake, as far as the dialler has them.
+// start sends the PROXY header and performs the TLS handshake, if the dialler is configured for them.
 func (c *conn) start() error {
 	err := c.dialer.Start(c.Conn, c.proxyHeader())
 	if handshake, ok := errors.AsType[*dial.HandshakeError](err); ok {
-		return missing("TLS handshake", handshake.Err)
+		return noResponse("TLS handshake", handshake.Err)
 	}
 	if err != nil {
-		return endsAtOnce(err)
+		return closedImmediately(err)
 	}
 	return nil
 }
 
 // staysOpen returns an error if the endpoint closes the connection within this time, unless it has sent something before.
 func (c *conn) staysOpen(within time.Duration) error {
-	if !c.allow(within) {
+	if !c.setTimeout(within) {
 		return c.ctx.Err()
 	}
 	if _, err := c.Read(make([]byte, 1)); err != nil && !os.IsTimeout(err) {
@@ -70,34 +70,34 @@ func (c *conn) staysOpen(within time.Duration) error {
 	return c.ctx.Err()
 }
 
-// hangUp closes the connection without a reset: it waits until the endpoint has closed its side too, or has had time to do so.
+// hangUp closes the connection without a reset: it half-closes, and waits up to closeTimeout for the endpoint to close its side.
 func (c *conn) hangUp() {
-	defer c.release()
+	defer c.detachContext()
 	defer c.Close()
-	if !c.allow(closeTimeout) {
+	if !c.setTimeout(closeTimeout) {
 		return
 	}
 	c.CloseWrite()
 	io.CopyN(io.Discard, c, maxAfterClose)
 }
 
-// allow sets the deadline of the following operations, at most to the end of the probe. It returns false if the probe has ended.
-func (c *conn) allow(d time.Duration) bool {
+// setTimeout sets the connection's deadline to d from now, but no later than the probe's deadline. It returns false if the probe has ended.
+func (c *conn) setTimeout(d time.Duration) bool {
 	deadline, _ := c.ctx.Deadline()
 	if t := time.Now().Add(d); t.Before(deadline) {
 		deadline = t
 	}
 	c.SetDeadline(deadline)
-	if c.ctx.Err() != nil { // checked last: the probe may have ended just before its deadline was replaced
-		c.SetDeadline(past)
+	if c.ctx.Err() != nil { // Checked last, because SetDeadline may just have overwritten the pastDeadline that the context's end had set.
+		c.SetDeadline(pastDeadline)
 		return false
 	}
 	return true
 }
 
-// unknownV1 is the header of version 1 that tells the endpoint to use the connection's own addresses. It has the maximum length
-// (section 2.1 of the specification), because an MQTT listener that expects no header parses it as a packet of 84 bytes, and closes only
-// after these. A header with the addresses would be too short for that.
+// unknownV1 is the PROXY v1 header that tells the endpoint to use the connection's own addresses. It has the maximum length (section 2.1
+// of the specification). An MQTT listener that expects no header takes "PR" for the start of a packet of 84 bytes, and closes only when all
+// of them have arrived. A header with real addresses would be too short for that.
 const unknownV1 = "PROXY UNKNOWN ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff 65535 65535\r\n"
 
 // proxyHeader returns the PROXY header, which is empty for version 0. In version 2 it is that of a client, with the addresses of this

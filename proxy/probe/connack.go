@@ -10,36 +10,36 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// connack is an endpoint's answer to CONNECT.
+// connack is an endpoint's response to a probe's CONNECT.
 type connack struct {
-	code  byte
-	level byte // of the answer; a broker that does not know MQTT 5.0 refuses it in 3.1.1
-	asked byte // level of the CONNECT
+	code         byte
+	level        byte // The protocol level of the response. A broker that does not know MQTT 5.0 refuses it with a CONNACK of 3.1.1.
+	connectLevel byte // The protocol level of the CONNECT.
 
-	present bool // Session Present
+	sessionPresent bool
 }
 
-func readConnack(r *bufio.Reader, asked byte) (connack, error) {
+func readConnack(r *bufio.Reader, connectLevel byte) (connack, error) {
 	first, err := r.Peek(1)
 	if err != nil {
-		return connack{}, missing("CONNACK", err)
+		return connack{}, noResponse("CONNACK", err)
 	}
-	if _, _, err := mqtt.ParseConnack(first, asked, maxAnswer); err != mqtt.ErrIncomplete {
-		return connack{}, err // it is no CONNACK, and may be no packet to wait for
+	if _, _, err := mqtt.ParseConnack(first, connectLevel, maxMQTTResponse); err != mqtt.ErrIncomplete {
+		return connack{}, err // The first byte rules out a CONNACK. This may not be MQTT, so do not wait for a whole packet.
 	}
-	packet, _, err := mqtt.ReadPacket(r, maxAnswer)
+	packet, _, err := mqtt.ReadPacket(r, maxMQTTResponse)
 	if err != nil {
-		return connack{}, missing("CONNACK", err)
+		return connack{}, noResponse("CONNACK", err)
 	}
-	answer, _, err := mqtt.ParseConnack(packet, asked, maxAnswer)
+	parsed, _, err := mqtt.ParseConnack(packet, connectLevel, maxMQTTResponse)
 	if err != nil {
 		return connack{}, err
 	}
-	level := asked
-	if len(packet) == 4 {
+	level := connectLevel
+	if len(packet) == 4 { // A CONNACK of MQTT 5.0 is longer, because it has properties.
 		level = mqtt.Level311
 	}
-	return connack{code: answer.ReasonCode, level: level, asked: asked, present: answer.SessionPresent}, nil
+	return connack{code: parsed.ReasonCode, level: level, connectLevel: connectLevel, sessionPresent: parsed.SessionPresent}, nil
 }
 
 func (a connack) accepted() bool { return a.code == 0 }
@@ -49,7 +49,7 @@ func (a connack) malformed() bool {
 	if a.level == mqtt.Level5 {
 		return a.code >= 0x80 && a.code <= 0x83
 	}
-	return a.code == 1 && a.asked == mqtt.Level311 // EMQX's return code for all of the above
+	return a.code == 1 && a.connectLevel == mqtt.Level311 // In 3.1.1, EMQX maps 0x80 to 0x83 to "unacceptable protocol version".
 }
 
 // rejectsLevel reports whether the endpoint says that it does not know this version of MQTT.
@@ -57,14 +57,15 @@ func (a connack) rejectsLevel() bool {
 	return a.code == 0x84 || a.code == 1 && a.level == mqtt.Level311
 }
 
-// refusal returns nil if the endpoint refused the probe for a reason that is not its own state.
-func (a connack) refusal() error {
-	if a.failsLogin() {
+// healthError turns a CONNACK that refuses the probe into the result of the health check. It returns nil if the refusal is about the probe
+// itself, such as its credentials, and so says nothing against the endpoint's health.
+func (a connack) healthError() error {
+	if a.isAuthFailure() {
 		return nil
 	}
 	if a.level == mqtt.Level311 {
 		switch {
-		case a.code == 1 && a.asked == mqtt.Level5: // it only knows 3.1.1
+		case a.code == 1 && a.connectLevel == mqtt.Level5: // it only knows 3.1.1
 			return nil
 		case a.code == 2: // identifier rejected
 			return nil
@@ -72,9 +73,9 @@ func (a connack) refusal() error {
 		return fmt.Errorf("answers CONNECT with %d %s", a.code, strings.ToLower(mqtt.CodeName(a.level, a.code)))
 	}
 	switch a.code {
-	case 0x84, 0x85: // version, client id
+	case 0x84, 0x85: // unsupported protocol version, invalid client id
 		return nil
-	case mqtt.ServerBusy, mqtt.QuotaExceeded: // EMQX's answer to a client that reconnects too fast, and over the quota of a tenant or licence
+	case mqtt.ServerBusy, mqtt.QuotaExceeded: // EMQX sends these if a client reconnects too fast, or exceeds a tenant's or licence's quota
 		return nil
 	case mqtt.UseAnotherServer, mqtt.ServerMoved:
 		return balancer.Draining{Reason: "answers CONNECT with " + reasonCode(a.code)}
@@ -100,7 +101,7 @@ func reasonCode(code byte) string {
 	name := strings.ToLower(mqtt.CodeName(mqtt.Level5, code))
 	switch {
 	case code == 0x00:
-		name = "normal disconnection" // in a CONNACK it is no failure
+		name = "normal disconnection" // Only a DISCONNECT gets here with 0, because a CONNACK with 0 is a success.
 	case code == 0x8e:
 		name += ", because another edge probes with the same client id"
 	case !mqtt.IsKnownReasonCode(code): // The name has the number already.

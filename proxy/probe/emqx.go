@@ -21,17 +21,17 @@ const (
 	statusPath       = "/status"
 
 	maxBody       = 4 << 10
-	maxStatusOnly = 1024 // addresses
+	maxStatusOnly = 1024 // The maximum size of EMQX.statusOnly.
 )
 
-// EMQX asks the HTTP API of the node whether it accepts clients (availability_check) or, if it has no such API, whether it runs (/status).
-// It remembers which API an address has until /status fails. The zero value is ready to use. It must not be copied.
+// EMQX is a health check that asks a node's HTTP API whether the node accepts clients (availability_check). If the node lacks that API, the
+// check only asks whether it runs (/status), and keeps doing so until /status fails. The zero value is ready to use. It must not be copied.
 type EMQX struct {
-	Port   int    // of the dashboard; 0 = 18083. EMQX 4 has /status on 8081
-	Path   string // of availability_check; "" is that of EMQX 5 and later
+	Port   int    // The dashboard's port; 0 means 18083. EMQX 4 has /status on 8081.
+	Path   string // The path of availability_check; "" means the path in EMQX 5 and later.
 	Dialer dial.Dialer
 
-	Authorization string // The value of that header, which availability_check requires before EMQX 5.4; "" is none.
+	Authorization string // The Authorization header, if any. availability_check requires it before EMQX 5.4.
 
 	mu         sync.Mutex
 	statusOnly map[string]bool // addresses without availability_check
@@ -43,26 +43,26 @@ var errNoSuchAPI = errors.New("no availability_check")
 func (e *EMQX) Probe(ctx context.Context, addr string) error {
 	ctx, cancel := withDeadline(ctx)
 	defer cancel()
-	return result(ctx, e.probe(ctx, addr))
+	return probeResult(ctx, e.probe(ctx, addr))
 }
 
 func (e *EMQX) probe(ctx context.Context, addr string) error {
 	api := HTTP{Port: cmp.Or(e.Port, dashboardPort), Dialer: e.Dialer, Authorization: e.Authorization}
 	if !e.hasOnlyStatus(addr) {
-		if err := api.get(ctx, addr, cmp.Or(e.Path, availabilityPath), judgeAvailability); err != errNoSuchAPI {
+		if err := api.get(ctx, addr, cmp.Or(e.Path, availabilityPath), checkAvailability); err != errNoSuchAPI {
 			return err
 		}
 	}
-	err := api.get(ctx, addr, statusPath, judgeStatus)
+	err := api.get(ctx, addr, statusPath, checkStatus)
 	e.remember(addr, err == nil)
 	return err
 }
 
-// Inherit copies what a prober that e replaces has learned, so that no node logs another warning about a missing API.
-func (e *EMQX) Inherit(before *EMQX) {
-	before.mu.Lock()
-	statusOnly := maps.Clone(before.statusOnly)
-	before.mu.Unlock()
+// Inherit copies from the prober that e replaces which nodes lack availability_check, so that they do not log another warning about it.
+func (e *EMQX) Inherit(previous *EMQX) {
+	previous.mu.Lock()
+	statusOnly := maps.Clone(previous.statusOnly)
+	previous.mu.Unlock()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.statusOnly = statusOnly
@@ -81,13 +81,13 @@ func (e *EMQX) remember(addr string, statusOnly bool) {
 		delete(e.statusOnly, addr)
 		return
 	}
-	if e.statusOnly == nil || len(e.statusOnly) >= maxStatusOnly { // addresses change, and nobody reports which are gone
+	if e.statusOnly == nil || len(e.statusOnly) >= maxStatusOnly { // Nothing else removes the addresses of nodes that are gone.
 		e.statusOnly = make(map[string]bool)
 	}
 	e.statusOnly[addr] = true
 }
 
-func judgeAvailability(path string, r *http.Response) error {
+func checkAvailability(path string, r *http.Response) error {
 	switch r.StatusCode {
 	case http.StatusOK:
 		return nil
@@ -96,19 +96,19 @@ func judgeAvailability(path string, r *http.Response) error {
 		return errNoSuchAPI
 	case http.StatusServiceUnavailable:
 		if r.Header.Get("Retry-After") != "" && !strings.Contains(body(r), "NODE_EVACUATING") {
-			return fmt.Errorf("%w: EMQX is starting", unexpected(path, r))
+			return fmt.Errorf("%w: EMQX is starting", unexpectedStatus(path, r))
 		}
 		return balancer.Draining{Reason: "EMQX is evacuating, rebalancing or purging this node"}
 	}
-	return unexpected(path, r)
+	return unexpectedStatus(path, r)
 }
 
-func judgeStatus(path string, r *http.Response) error {
+func checkStatus(path string, r *http.Response) error {
 	switch text := body(r); {
 	case r.StatusCode == http.StatusNotFound:
-		return fmt.Errorf("%w: is this the port of EMQX's dashboard (of its management API in EMQX 4)?", unexpected(path, r))
+		return fmt.Errorf("%w: is this the port of EMQX's dashboard (of its management API in EMQX 4)?", unexpectedStatus(path, r))
 	case r.StatusCode != http.StatusOK:
-		return unexpected(path, r)
+		return unexpectedStatus(path, r)
 	case !strings.Contains(text, "is running"): // EMQX 5.0.0 answers 200 in any state
 		return fmt.Errorf("the response to GET %s does not say that EMQX is running", path)
 	}

@@ -13,25 +13,25 @@ import (
 
 var errClosed = errors.New("the endpoint closed the connection")
 
-// missing returns the error for a response that did not arrive.
-func missing(what string, err error) error {
-	return fmt.Errorf("no %s: %w", what, reason(err))
+// noResponse returns the error for a response that did not arrive.
+func noResponse(what string, err error) error {
+	return fmt.Errorf("no %s: %w", what, bareError(err))
 }
 
-// reason returns err without the addresses, which the reader knows already.
-func reason(err error) error {
-	var inOperation *net.OpError
+// bareError shortens a network error for operators. It removes the addresses, which they know already, and replaces EOF with errClosed.
+func bareError(err error) error {
+	var opErr *net.OpError
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return errClosed
-	case errors.As(err, &inOperation):
-		return inOperation.Err
+	case errors.As(err, &opErr):
+		return opErr.Err
 	}
 	return err
 }
 
-// result returns what a probe reports for err. If the context was canceled, err is only a consequence of that.
-func result(ctx context.Context, err error) error {
+// probeResult returns what a probe reports for err. If the context was canceled, err is only a consequence of that.
+func probeResult(ctx context.Context, err error) error {
 	switch {
 	case err == nil:
 		return nil
@@ -45,8 +45,8 @@ func result(ctx context.Context, err error) error {
 
 func isClosed(err error) bool { return errors.Is(err, errClosed) || dial.IsClosedByPeer(err) }
 
-// beforeResponse marks the failure of a connection on which nothing has arrived, if the endpoint has closed it.
-func beforeResponse(err error) error {
+// markUnanswered marks err as a [balancer.ErrUnanswered] if the endpoint has closed the connection. Use it only if no response has arrived.
+func markUnanswered(err error) error {
 	if isClosed(err) {
 		return dial.Unanswered(err)
 	}

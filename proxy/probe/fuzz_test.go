@@ -30,9 +30,9 @@ func FuzzConnack(f *testing.F) {
 			asked = 5
 		}
 		source := bytes.NewReader(b)
-		a, err := readConnack(bufio.NewReader(io.LimitReader(source, maxAnswer)), asked)
+		a, err := readConnack(bufio.NewReader(io.LimitReader(source, maxMQTTResponse)), asked)
 		for _, pieces := range testfuzz.Readers(b) {
-			split, splitErr := readConnack(bufio.NewReader(io.LimitReader(pieces, maxAnswer)), asked)
+			split, splitErr := readConnack(bufio.NewReader(io.LimitReader(pieces, maxMQTTResponse)), asked)
 			if split != a || fmt.Sprint(splitErr) != fmt.Sprint(err) {
 				t.Fatalf("in pieces %+v, %v; whole %+v, %v", split, splitErr, a, err)
 			}
@@ -43,7 +43,7 @@ func FuzzConnack(f *testing.F) {
 		if b[0] != 0x20 || a.level > asked {
 			t.Fatalf("% x is taken for a CONNACK of level %d", b, a.level)
 		}
-		refusal := a.refusal()
+		refusal := a.healthError()
 		if a.accepted() && a.malformed() {
 			t.Fatalf("%+v is both accepted and malformed", a)
 		}
@@ -89,7 +89,7 @@ func FuzzResponse(f *testing.F) {
 		f.Fatal(err)
 	}
 	testfuzz.Fuzz(f, func(t *testing.T, b []byte) {
-		for _, judge := range []func(string, *http.Response) error{judgeAvailability, judgeStatus} {
+		for _, judge := range []func(string, *http.Response) error{checkAvailability, checkStatus} {
 			response, err := readResponse(bufio.NewReader(bytes.NewReader(b)), request)
 			if err != nil {
 				return

@@ -11,8 +11,8 @@ import (
 // ErrSpared is part of the error for a login that a [Gate] has not let through.
 var ErrSpared = errors.New("no further login is tried at this host")
 
-// Gate allows one failed login for each host, because brokers and tools such as fail2ban ban an address after a few. It lets the logins at
-// a host through one by one, and none after a failure. A host is an IP address, by whatever name it was reached.
+// Gate limits probes to one failed login for each host, because brokers and tools such as fail2ban ban an address after a few. It
+// serialises the logins at a host, and allows none after a failure. Hosts are identified by IP address, not by name.
 //
 // The zero value is ready to use, and nil lets everything through. It is safe for concurrent use.
 type Gate struct {
@@ -21,7 +21,7 @@ type Gate struct {
 }
 
 type hostGate struct {
-	turn    chan struct{} // It has an item during a login, and guards failure.
+	lock    chan struct{} // A mutex that can be awaited with a context. It is held during a login, and guards failure.
 	failure error
 }
 
@@ -32,18 +32,18 @@ func (g *Gate) enter(c *conn) (leave func(failure error), err error) {
 	}
 	host := g.host(c.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap())
 	select {
-	case host.turn <- struct{}{}:
+	case host.lock <- struct{}{}:
 	case <-c.ctx.Done():
 		return nil, c.ctx.Err()
 	}
 	if failure := host.failure; failure != nil {
-		<-host.turn
-		// The failure is only quoted, because it says nothing about the state of this connection.
+		<-host.lock
+		// The failure is not wrapped, because it says nothing about the state of this connection.
 		return nil, fmt.Errorf("%w after one has failed (%s)", ErrSpared, failure.Error())
 	}
 	return func(failure error) {
 		host.failure = failure
-		<-host.turn
+		<-host.lock
 	}, nil
 }
 
@@ -54,7 +54,7 @@ func (g *Gate) host(ip netip.Addr) *hostGate {
 		g.hosts = make(map[netip.Addr]*hostGate)
 	}
 	if g.hosts[ip] == nil {
-		g.hosts[ip] = &hostGate{turn: make(chan struct{}, 1)}
+		g.hosts[ip] = &hostGate{lock: make(chan struct{}, 1)}
 	}
 	return g.hosts[ip]
 }

@@ -18,18 +18,18 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// GRPC asks grpc.health.v1 about the server as a whole. A server without that service is alive if it answers so, which takes a working
-// connection.
+// GRPC is a health check that calls grpc.health.v1 for the server as a whole. The status Unimplemented counts as alive too, because it
+// shows that the connection works.
 type GRPC struct {
 	Dialer    dial.Dialer
-	AnyStatus bool // every answer except NOT_SERVING is alive: the server has another purpose
+	AnyStatus bool // Any response except NOT_SERVING counts as alive. It is for servers that may not offer a health service.
 }
 
 // Probe implements [balancer.Prober].
 func (p GRPC) Probe(ctx context.Context, addr string) error {
 	ctx, cancel := withDeadline(ctx)
 	defer cancel()
-	return result(ctx, p.probe(ctx, addr))
+	return probeResult(ctx, p.probe(ctx, addr))
 }
 
 func (p GRPC) probe(ctx context.Context, addr string) error {
@@ -37,7 +37,7 @@ func (p GRPC) probe(ctx context.Context, addr string) error {
 	if err != nil {
 		return err
 	}
-	defer conn.release()
+	defer conn.detachContext()
 	defer conn.Close()
 	if err := conn.start(); err != nil {
 		return err
@@ -47,20 +47,20 @@ func (p GRPC) probe(ctx context.Context, addr string) error {
 		return err
 	}
 	defer c.Close()
-	calls, answer := p.Dialer.Calls, new(grpc_health_v1.HealthCheckResponse)
-	err = c.Invoke(ctx, calls.AddPath+grpc_health_v1.Health_Check_FullMethodName, &grpc_health_v1.HealthCheckRequest{}, answer,
+	calls, response := p.Dialer.Calls, new(grpc_health_v1.HealthCheckResponse)
+	err = c.Invoke(ctx, calls.AddPath+grpc_health_v1.Health_Check_FullMethodName, &grpc_health_v1.HealthCheckRequest{}, response,
 		grpc.PerRPCCredentials(callHeaders(calls.Own)))
 	s := status.Convert(err)
 	switch s.Code() {
 	case codes.OK:
-		serving := answer.Status
+		serving := response.Status
 		if serving == grpc_health_v1.HealthCheckResponse_SERVING || p.AnyStatus && serving != grpc_health_v1.HealthCheckResponse_NOT_SERVING {
 			return nil
 		}
 		return fmt.Errorf("grpc.health.v1 reports %v", serving)
 	case codes.Unimplemented:
 		return nil
-	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled:
+	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled: // These fail even with AnyStatus.
 	default:
 		if p.AnyStatus {
 			return nil
@@ -77,17 +77,18 @@ func (p GRPC) clientOver(c *conn, addr string) (*grpc.ClientConn, error) {
 	}
 	stream := c.Conn.Conn
 	var used atomic.Bool
-	once := func(context.Context, string) (net.Conn, error) {
+	dialOnce := func(context.Context, string) (net.Conn, error) {
 		if used.Swap(true) {
 			return nil, errClosed
 		}
 		return stream, nil
 	}
-	return grpc.NewClient("passthrough:///"+addr, grpc.WithContextDialer(once), grpc.WithTransportCredentials(security),
+	return grpc.NewClient("passthrough:///"+addr, grpc.WithContextDialer(dialOnce), grpc.WithTransportCredentials(security),
 		grpc.WithAuthority(p.Dialer.AuthorityOf(addr)), grpc.WithUserAgent("mqedge-probe"), grpc.WithDisableServiceConfig(), grpc.WithNoProxy())
 }
 
-// callHeaders adds headers to a call. As metadata, grpc-go would refuse some names and values that forwarded calls can have.
+// callHeaders adds the upstream's configured headers to the health call. It poses as per-RPC credentials, because in ordinary metadata
+// grpc-go would reject some names and values that mqedge can add to forwarded calls.
 type callHeaders forwarded.Edits
 
 func (h callHeaders) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
@@ -104,7 +105,7 @@ func (h callHeaders) GetRequestMetadata(context.Context, ...string) (map[string]
 func (callHeaders) RequireTransportSecurity() bool { return false }
 
 // handshakeDone tells grpc-go that a connection has TLS already, so that its requests get the right scheme. The dialler has made the
-// handshake, so a probe accepts the same peers as calls do. grpc-go's own handshake would refuse those without ALPN.
+// handshake, so a probe accepts the same peers as calls do. grpc-go's own handshake would refuse a peer without ALPN.
 type handshakeDone struct {
 	credentials.TransportCredentials
 }

@@ -10,52 +10,54 @@ import (
 )
 
 const (
-	// remember311 is how long an endpoint is spared MQTT 5.0, which old brokers log as an error.
-	remember311 = 10 * time.Minute
-	// remember5 is how long after its last CONNACK of MQTT 5.0 a closed connection is a fault of the endpoint, and no sign of its age.
-	remember5 = time.Minute
+	// level311TTL is how long an endpoint that has needed MQTT 3.1.1 is not probed with 5.0, which old brokers log as an error.
+	level311TTL = 10 * time.Minute
+	// level5TTL is how long an endpoint is known to speak MQTT 5.0 after such a CONNACK. In that time, a closed connection counts as a
+	// failure, and causes no fallback to 3.1.1.
+	level5TTL = time.Minute
 )
 
-// negotiate connects with the newest version of MQTT that the endpoint speaks.
+// negotiate probes with MQTT 5.0, falls back to 3.1.1 if the endpoint does not seem to speak 5.0, and caches the level that works.
 //
-// A full EMQX closes connections just as an old broker does, so it can be mistaken for one. In 3.1.1 it has only one code for being busy,
-// evacuating and failing. A failure in 3.1.1 therefore makes the probe start again with 5.0.
+// An EMQX at its connection limit closes connections just as an old broker does, so it can be mistaken for one. In 3.1.1 it has only one
+// return code for being busy, evacuating and failing. A failure in 3.1.1 therefore makes the probe start again with 5.0.
 func (m MQTT) negotiate(ctx context.Context, addr string) attempt {
 	if m.Level != 0 {
 		return m.try(ctx, addr, m.Level)
 	}
-	known := m.Memory.levels.of(addr)
-	if known == mqtt.Level311 {
-		old := m.try(ctx, addr, mqtt.Level311)
-		if old.err != nil {
-			m.Memory.levels.forget(addr)
+	cachedLevel := m.Memory.levels.get(addr)
+	if cachedLevel == mqtt.Level311 {
+		with311 := m.try(ctx, addr, mqtt.Level311)
+		if with311.err != nil {
+			m.Memory.levels.delete(addr)
 		}
-		if old.err == nil || isDial(old.err) || errors.Is(old.err, os.ErrDeadlineExceeded) {
-			return old
+		if with311.err == nil || isDialError(with311.err) || errors.Is(with311.err, os.ErrDeadlineExceeded) {
+			return with311
 		}
 	}
-	first := m.try(ctx, addr, mqtt.Level5)
+	with5 := m.try(ctx, addr, mqtt.Level5)
+	closedLikeOldBroker := !with5.parsed && isClosed(with5.err) && cachedLevel != mqtt.Level5
 	switch {
-	case first.answer.rejectsLevel(), !first.parsed && isClosed(first.err) && known != mqtt.Level5:
-		return m.fallBack(ctx, addr, first)
-	case first.answer.level == mqtt.Level5:
-		m.Memory.levels.remember(addr, mqtt.Level5, remember5)
-	case isDial(first.err): // Another broker may take the address.
-		m.Memory.levels.forget(addr)
+	case with5.response.rejectsLevel(), closedLikeOldBroker:
+		return m.fallBack(ctx, addr, with5)
+	case with5.response.level == mqtt.Level5:
+		m.Memory.levels.set(addr, mqtt.Level5, level5TTL)
+	case isDialError(with5.err): // Another broker may take the address.
+		m.Memory.levels.delete(addr)
 	}
-	return first
+	return with5
 }
 
-// fallBack tries 3.1.1 after a first attempt with MQTT 5.0.
-func (m MQTT) fallBack(ctx context.Context, addr string, first attempt) attempt {
-	old := m.try(ctx, addr, mqtt.Level311)
+// fallBack tries 3.1.1 after an attempt with MQTT 5.0, and returns the more informative of the two attempts.
+func (m MQTT) fallBack(ctx context.Context, addr string, with5 attempt) attempt {
+	with311 := m.try(ctx, addr, mqtt.Level311)
 	switch {
-	case old.err == nil:
-		m.Memory.levels.remember(addr, mqtt.Level311, remember311)
-	case old.answer.rejectsLevel(): // It may speak only 3.1.
-		return first
-	case errors.Is(old.err, os.ErrDeadlineExceeded) && first.err != nil: // The first attempt may have used up the time.
-		return first
+	case with311.err == nil:
+		m.Memory.levels.set(addr, mqtt.Level311, level311TTL)
+	case with311.response.rejectsLevel(): // The endpoint may speak only 3.1.
+		return with5
+	case errors.Is(with311.err, os.ErrDeadlineExceeded) && with5.err != nil: // The first attempt may have used up the time.
+		return with5
 	}
-	return old
+	return with311
 }

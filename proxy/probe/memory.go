@@ -6,20 +6,20 @@ import (
 	"time"
 )
 
-// sweepInterval is how often expired entries are removed. Addresses change, and nobody reports which are gone.
+// sweepInterval is how often expired entries are removed. Nothing else removes the entries of endpoints that are gone.
 const sweepInterval = 10 * time.Minute
 
 // Memory is what the probes of [MQTT] have learned about endpoints. The zero value is ready to use. It is safe for concurrent use.
 type Memory struct {
-	levels byAddress[byte] // The version of MQTT that an endpoint speaks.
-	logins byAddress[loginState]
+	levels ttlCache[byte]       // The version of MQTT that an endpoint speaks.
+	logins ttlCache[loginState] // Which kind of probe to send to an endpoint if there are no credentials.
 }
 
-// byAddress keeps a value for each endpoint, for a limited time.
-type byAddress[T any] struct {
-	mu    sync.Mutex
-	known map[string]expiring[T]
-	swept time.Time
+// ttlCache keeps a value for each endpoint address, for a limited time.
+type ttlCache[T any] struct {
+	mu        sync.Mutex
+	entries   map[string]expiring[T]
+	lastSweep time.Time
 }
 
 type expiring[T any] struct {
@@ -27,32 +27,32 @@ type expiring[T any] struct {
 	until time.Time
 }
 
-// of returns the value of an endpoint, or the zero value if it has none.
-func (b *byAddress[T]) of(addr string) (value T) {
+// get returns the value of an endpoint, or the zero value if it has none.
+func (b *ttlCache[T]) get(addr string) (value T) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if k := b.known[addr]; time.Now().Before(k.until) {
+	if k := b.entries[addr]; time.Now().Before(k.until) {
 		return k.value
 	}
 	return value
 }
 
-func (b *byAddress[T]) remember(addr string, value T, period time.Duration) {
+func (b *ttlCache[T]) set(addr string, value T, period time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := time.Now()
-	if b.known == nil {
-		b.known = make(map[string]expiring[T])
+	if b.entries == nil {
+		b.entries = make(map[string]expiring[T])
 	}
-	if now.Sub(b.swept) > sweepInterval {
-		maps.DeleteFunc(b.known, func(_ string, k expiring[T]) bool { return !now.Before(k.until) })
-		b.swept = now
+	if now.Sub(b.lastSweep) > sweepInterval {
+		maps.DeleteFunc(b.entries, func(_ string, k expiring[T]) bool { return !now.Before(k.until) })
+		b.lastSweep = now
 	}
-	b.known[addr] = expiring[T]{value, now.Add(period)}
+	b.entries[addr] = expiring[T]{value, now.Add(period)}
 }
 
-func (b *byAddress[T]) forget(addr string) {
+func (b *ttlCache[T]) delete(addr string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	delete(b.known, addr)
+	delete(b.entries, addr)
 }

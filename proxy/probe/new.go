@@ -5,11 +5,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 
-// Options describe a health check as the configuration file or the labels of a container do.
+// Options describe a health check, from the configuration file or the labels of a container.
 type Options struct {
 	Type   string      // tcp, mqtt, http, grpc or emqx
 	Dialer dial.Dialer // It reaches the endpoint as clients do.
-	Port   int         // 0 means the endpoint's port, or with emqx that of the dashboard.
+	Port   int         // 0 means the endpoint's port, or with emqx the dashboard's default port.
 
 	Path, Authorization          string  // For http and emqx.
 	ClientID, Username, Password string  // For mqtt.
@@ -37,8 +37,8 @@ func New(o Options) balancer.Prober {
 		return AtPort{Port: o.Port, Prober: GRPC{Dialer: d}}
 	case "emqx":
 		p := &EMQX{Dialer: d.Plain(), Path: o.Path, Port: o.Port, Authorization: o.Authorization}
-		if before, ok := o.Replaces.(*EMQX); ok {
-			p.Inherit(before)
+		if previous, ok := o.Replaces.(*EMQX); ok {
+			p.Inherit(previous)
 		}
 		return p
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 
-// AtPort probes another port of the endpoint's host, unless it is 0.
+// AtPort runs a prober against another port of the endpoint's host. Port 0 means the endpoint's own port.
 type AtPort struct {
 	Port int
 	balancer.Prober

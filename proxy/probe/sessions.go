@@ -6,8 +6,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// KeepsNoSessions reports whether an endpoint accepts the same client twice, and has no session for it the second time. It is false after any
-// failure. The session that it asks for expires within seconds.
+// KeepsNoSessions reports whether a broker lacks persistent sessions. It logs in twice with the same client id, and returns true if the
+// second CONNACK has no Session Present. It returns false after any failure. The test session expires within seconds.
 func (m MQTT) KeepsNoSessions(ctx context.Context, addr string) bool {
 	ctx, cancel := withDeadline(ctx)
 	defer cancel()
@@ -16,18 +16,18 @@ func (m MQTT) KeepsNoSessions(ctx context.Context, addr string) bool {
 	if err != nil {
 		return false
 	}
-	var answer connack
+	var response connack
 	m.Level, m.SkipPing = mqtt.Level5, true
 	for range 2 {
-		if _, err := m.exchange(ctx, addr, packet, &answer); err != nil || !answer.accepted() { // A refused password is no error.
+		if _, err := m.exchange(ctx, addr, packet, &response); err != nil || !response.accepted() { // exchange returns nil for a refused password.
 			return false
 		}
 	}
-	return !answer.present
+	return !response.sessionPresent
 }
 
-// SurvivesTakeover reports whether a session with this expiry, in seconds, passes from an open connection to a second one, which may be to
-// another address. The context must have a deadline.
+// SurvivesTakeover logs in at from, and then with the same client id at to, and reports whether the second login finds the session. expiry
+// is the session expiry in seconds. The context must have a deadline.
 func (l Login) SurvivesTakeover(ctx context.Context, from, to string, expiry uint32) (bool, error) {
 	l.sessionExpiry = expiry
 	first, err := l.Open(ctx, from)
@@ -44,10 +44,10 @@ func (l Login) SurvivesTakeover(ctx context.Context, from, to string, expiry uin
 	return second.sessionPresent, nil
 }
 
-// ErrNoSharing is the response of a broker that does not support shared subscriptions for a session. An ACL refuses with another code.
+// ErrNoSharing is the SUBACK code "Shared Subscriptions not supported". A refusal by an ACL has another code.
 const ErrNoSharing = subscriptionRefused(0x9e)
 
-// TrySubscription subscribes in a new session with this expiry, in seconds, and disconnects. The context must have a deadline.
+// TrySubscription logs in, subscribes to filter and disconnects. expiry is the session expiry in seconds. The context must have a deadline.
 func (l Login) TrySubscription(ctx context.Context, addr, filter string, expiry uint32) error {
 	l.sessionExpiry, l.Topics = expiry, []string{filter}
 	client, err := l.Open(ctx, addr)

@@ -25,7 +25,7 @@ func (p TCP) Probe(ctx context.Context, addr string) error {
 	defer cancel()
 	c, err := p.open(ctx, addr)
 	if err != nil {
-		return result(ctx, beforeResponse(err))
+		return probeResult(ctx, markUnanswered(err))
 	}
 	c.hangUp()
 	return nil
@@ -50,11 +50,11 @@ func (p TCP) prepare(c *conn) error {
 		return err
 	}
 	if err := c.staysOpen(settleTime); err != nil {
-		return endsAtOnce(err)
+		return closedImmediately(err)
 	}
 	return nil
 }
 
-func endsAtOnce(err error) error {
-	return fmt.Errorf("accepts connections but closes them immediately, possibly because it has reached a limit: %w", reason(err))
+func closedImmediately(err error) error {
+	return fmt.Errorf("accepts connections but closes them immediately, possibly because it has reached a limit: %w", bareError(err))
 }
