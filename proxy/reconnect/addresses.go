@@ -14,52 +14,54 @@ const (
 	addressThreshold = 50
 	// shortTime is the duration below which a connection is short.
 	shortTime = 10 * time.Second
-	// maxOverlap allows for noticing the end of a device's connection after the start of its next one.
+	// maxOverlap is how far two connections of one device may overlap, because mqedge may notice an end after the next start.
 	maxOverlap = 250 * time.Millisecond
 )
 
-// Address has made many short connections in a row, each with a new client id or none. Many devices behind a NAT that each connect
-// rarely look the same, so an address is only listed, and never counts in [Tracker.Active].
+// Address is a client address that has made many short connections in a row, each with a new client id or none. That suggests one device
+// that makes up its ids. But many devices behind a NAT that each connect rarely look the same, so an address is only listed in a [Report],
+// and never counts in [Tracker.Active].
 type Address struct {
-	Origin           // of one of the connections
+	Origin           // taken from one of the connections
 	Count  uint64    `json:"count"`      // such connections since First
 	First  time.Time `json:"first_time"` // when the first of them ended
 	Time   time.Time `json:"time"`       // when the latest one ended
 }
 
-// addressTable follows the addresses of a process. The zero value is empty and ready.
+// addressTable finds such addresses in two stages. Each address first gets only a small counter. When that is full, it gets an
+// addressRecord. The zero value is empty and ready.
 type addressTable [shards]addressShard
 
 type addressShard struct {
 	mu       sync.Mutex
 	counters *counters // nil until a short connection ends
 	keys     [recordsPerShard]uint64
-	records  [recordsPerShard]*addressRecord // with these keys; nil if unused
+	records  [recordsPerShard]*addressRecord // records[i] belongs to keys[i]; nil if unused
 }
 
 type addressRecord struct {
 	Address
-	ordinary    uint64 // connections that lasted, or whose client id was known
-	windowStart time.Time
-	inWindow    int       // the part of Count since windowStart
-	reported    time.Time // when it was last at the threshold
+	ordinary        uint64 // connections that were not short, or whose client id had been seen before
+	windowStart     time.Time
+	inWindow        int // the part of Count since windowStart
+	lastAtThreshold time.Time
 }
 
-// add counts a connection. hasNewID says that its client id has had no other recently.
+// add counts a connection. hasNewID says that no other connection with its client id was counted recently.
 func (t *addressTable) add(c *Connection, hasNewID bool) {
 	bytes := c.Address.As16()
 	key := xxhash.Sum64(bytes[:])
-	isSuspect := hasNewID && c.End.Sub(c.Start) < shortTime
+	isShortWithNewID := hasNewID && c.End.Sub(c.Start) < shortTime
 	s := &t[key%shards]
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.find(key, c.End)
 	switch {
-	case r != nil && isSuspect:
+	case r != nil && isShortWithNewID:
 		r.add(c)
 	case r != nil:
 		r.ordinary++
-	case isSuspect:
+	case isShortWithNewID:
 		s.count(key, c)
 	}
 }
@@ -105,12 +107,12 @@ func (s *addressShard) count(key uint64, c *Connection) {
 		return
 	}
 	r := &addressRecord{Address: Address{Origin: c.Origin, Count: maxCount, First: first}, windowStart: first, inWindow: maxCount}
-	r.Username, r.CommonName = ownCopy(c.Username), ownCopy(c.CommonName)
+	r.Username, r.CommonName = clonePrefix(c.Username), clonePrefix(c.CommonName)
 	r.add(c)
 	s.keys[at], s.records[at] = key, r
 }
 
-// add counts a short connection with a new id, unless it was open together with the previous one, as those of several devices are.
+// add counts a short connection with a new id. It ignores a connection that overlaps the previous one, which suggests several devices.
 func (r *addressRecord) add(c *Connection) {
 	if r.Time.After(c.Start.Add(maxOverlap)) {
 		return
@@ -122,18 +124,20 @@ func (r *addressRecord) add(c *Connection) {
 	r.Count++
 	r.inWindow++
 	if r.inWindow >= addressThreshold {
-		r.reported = c.End
+		r.lastAtThreshold = c.End
 	}
 }
 
-func (r *addressRecord) wasAtThreshold(now time.Time) bool { return now.Sub(r.reported) < Retention }
+func (r *addressRecord) wasAtThreshold(now time.Time) bool {
+	return now.Sub(r.lastAtThreshold) < Retention
+}
 
-// isListed is false for an address with many ordinary connections, which is that of a fleet.
+// isListed reports whether the address belongs in a [Report]. It does not if it also has many ordinary connections, as a whole fleet would.
 func (r *addressRecord) isListed(now time.Time) bool {
 	return r.wasAtThreshold(now) && r.Count > 2*r.ordinary
 }
 
-// isUnused reports whether the record is nil, or has had the time to reach the threshold and has not been there recently.
+// isUnused reports whether the record may be replaced: it is nil, or is older than a Window and has not reached the threshold recently.
 func (r *addressRecord) isUnused(now time.Time) bool {
 	return r == nil || !r.wasAtThreshold(now) && now.Sub(r.First) >= Window
 }

@@ -8,19 +8,19 @@ import (
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
-// Diagnose adds the verdict about a shared client id to its history, unless that has a diagnosis. The history cannot recognize
-// takeovers itself, because in MQTT 3 the broker only closes the connection.
+// Diagnose sets the diagnosis of a client's history if r shows that several devices share the client id, unless there is a diagnosis
+// already. Package device cannot recognise takeovers itself, because in MQTT 3 the broker closes the connection without a reason.
 func (r Report) Diagnose(history *device.Report) {
 	for _, c := range r.Clients {
-		if c.Pattern == SharedID && history.Diagnosis == "" && c.accountsFor(history.Events) {
+		if c.Pattern == SharedID && history.Diagnosis == "" && c.explainsMostEnds(history.Events) {
 			history.Diagnosis = c.Explanation
 		}
 	}
 }
 
-// accountsFor reports whether most of the ends among the events may be takeovers that c has counted. A client id stays listed for the
-// [Retention], and its connections may have ended for other reasons since.
-func (c *Client) accountsFor(events []device.Event) bool {
+// explainsMostEnds reports whether most of the connections that ended in events may be takeovers that c has counted. A client id stays
+// listed for the [Retention], so later connections may have ended for other reasons.
+func (c *Client) explainsMostEnds(events []device.Event) bool {
 	var ends, counted int
 	for _, e := range events {
 		if e.Kind != device.Ended {
@@ -34,7 +34,8 @@ func (c *Client) accountsFor(events []device.Event) bool {
 	return 2*counted > ends
 }
 
-// explainCause replaces the general explanation of the pattern if the connections, which are sorted by their start, show a cause.
+// explainCause replaces the general explanation of c's pattern with a specific one, if most connections were lost in the same way, or were
+// ended by the broker with the same reason code. The connections are sorted by their start.
 func (c *Client) explainCause(connections []Connection) {
 	if c.Pattern == SharedID {
 		return
@@ -61,7 +62,7 @@ func (c *Client) explainCause(connections []Connection) {
 	}
 }
 
-// rulesOutTakeover reports whether the broker has given another reason than a newer connection.
+// rulesOutTakeover reports whether the broker's DISCONNECT gave a reason other than "Session taken over".
 func (c *Connection) rulesOutTakeover() bool {
 	return c.BrokerCode != 0 && c.BrokerCode != mqtt.SessionTakenOver
 }

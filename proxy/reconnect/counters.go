@@ -3,31 +3,32 @@ package reconnect
 import "time"
 
 const (
-	// maxCount is how many connections of a client id are only counted. A device that connects once a minute stays below it, and so never
-	// needs a [Record].
+	// maxCount is the value at which a counter is full, so that the next connection creates a [Record]. A device that connects once a
+	// minute never fills its counter.
 	maxCount = 6
 
 	countBits = 3
 	countMask = 1<<countBits - 1
 
-	bucketSize      = 8   // counters, which fill one cache line
+	bucketSize      = 8   // 8 counters fill one cache line
 	bucketsPerShard = 512 // at most 2 MiB and 262,144 counters in all shards
 )
 
-// counter counts the connections of one client id in a [Window]. The zero value is unused.
+// counter counts the connections of one key, the hash of a client id or an address, in a [Window]. The zero value is unused.
 type counter struct {
-	tagAndCount uint32 // bits of the key, and the count in the lowest countBits
+	tagAndCount uint32 // the tag, which is the high bits of the key, and the count in the lowest countBits
 	first       uint32 // when the first of the connections ended, in Unix seconds
 }
 
-// bucket has the most recently used counter first. The least recently used one is replaced whatever its count is, because otherwise a storm
-// in which every device connects twice would leave no place for a new client id.
+// bucket is an LRU list, with the most recently used counter first. The last counter is evicted whatever its count is. Otherwise a
+// reconnect storm in which every device connects twice would leave no space for a new client id.
 type bucket [bucketSize]counter
 
-// counters is the first stage of a shard. The zero value is empty.
+// counters is a hash table of limited size that cheaply counts recent connections. It is the first stage of a [Tracker]'s shard: only a key
+// whose counter is full gets a detailed record. The zero value is empty.
 //
-// A bucket gets its memory when it is first used. In a table of the full size, a few thousand client ids would be scattered over all its
-// pages, and each page would cost memory and two page faults: one for the first read, and one for the first write.
+// Buckets are allocated on first use. In a table of the full size, a few thousand client ids would be scattered over all its pages, and
+// each page would cost memory and two page faults: one for the first read, and one for the first write.
 type counters struct {
 	positions [bucketsPerShard]uint16 // For each bucket, its index in used plus one, or 0 if it was never used.
 	used      []bucket
@@ -53,7 +54,8 @@ func (cs *counters) add(key uint64, now time.Time) (first time.Time, earlier int
 	}
 	c := b[at]
 	// The difference is signed, because event loops may report their connections slightly out of order.
-	if age := time.Duration(int32(seconds-c.first)) * time.Second; c.tagAndCount&^countMask != tag || age.Abs() >= Window {
+	age := time.Duration(int32(seconds-c.first)) * time.Second
+	if otherKey := c.tagAndCount&^countMask != tag; otherKey || age.Abs() >= Window {
 		c = counter{tag, seconds}
 	}
 	earlier = int(c.tagAndCount & countMask)

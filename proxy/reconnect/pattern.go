@@ -11,14 +11,14 @@ type Pattern string
 const (
 	SharedID       Pattern = "shared_id"        // New connections displace the open ones, and their origins alternate.
 	Takeover       Pattern = "takeover"         // New connections displace the open ones, but nothing shows that there are two devices.
-	ClosedByBroker Pattern = "closed_by_broker" // The broker ends them, although this edge has no newer connection.
-	ClosedByClient Pattern = "closed_by_client" // The client ends them, or falls silent.
+	ClosedByBroker Pattern = "closed_by_broker" // The broker ends the connections, although this edge has no newer one.
+	ClosedByClient Pattern = "closed_by_client" // The client ends the connections, or falls silent.
 )
 
-// patternOf judges connections, which are sorted by their start.
+// patternOf classifies the connections of one client id, which are sorted by their start.
 func patternOf(connections []Connection) Pattern {
 	judged := connections[:len(connections)-1] // The successor of the last one has not ended yet.
-	var byBroker, displaced int
+	var byBroker, takeovers int
 	for i, c := range judged {
 		if !c.ByBroker {
 			continue
@@ -26,13 +26,13 @@ func patternOf(connections []Connection) Pattern {
 		byBroker++
 		// A broker closes the old connection when it gets the CONNECT of the new one (MQTT-3.1.4-3), so the two overlap.
 		if connections[i+1].Start.Before(c.End) && !c.rulesOutTakeover() {
-			displaced++
+			takeovers++
 		}
 	}
 	switch {
 	case byBroker == 0 || 2*byBroker < len(judged):
 		return ClosedByClient
-	case 2*displaced < byBroker:
+	case 2*takeovers < byBroker:
 		return ClosedByBroker
 	case originsAlternate(connections):
 		return SharedID
@@ -40,7 +40,8 @@ func patternOf(connections []Connection) Pattern {
 	return Takeover
 }
 
-// originsAlternate looks at each property separately, because a user name may contain a token that is new for every connection.
+// originsAlternate reports whether the connections seem to come from several devices in turn. It checks each property of [Origin]
+// separately, because a user name may contain a token that is new for every connection.
 func originsAlternate(all []Connection) bool {
 	return alternates(all, func(o Origin) any { return o.Address }) ||
 		alternates(all, func(o Origin) any { return o.CommonName }) ||

@@ -37,25 +37,27 @@ type Connection struct {
 	device.Loss
 }
 
-// Record has the latest connections of a client id in one upstream. Its JSON is part of the handover state, so fields keep their meaning.
+// Record has the latest connections of a client id in one upstream. The [Tracker] creates it once the id has reconnected several times.
+// Its JSON is part of the handover state, so fields keep their meaning.
 type Record struct {
-	Key      uint64       `json:"key"`
+	Key      uint64       `json:"key"` // the hash of the client id and the upstream
 	Upstream string       `json:"upstream"`
 	ID       []byte       `json:"id"`       // the first maxID bytes
 	First    time.Time    `json:"first"`    // when the first counted connection ended
 	Count    uint64       `json:"count"`    // connections since then
 	Recent   []Connection `json:"recent"`   // in the order of their ends; never empty
-	Reported time.Time    `json:"reported"` // when it was last at the Threshold; zero if it never was
+	Reported time.Time    `json:"reported"` // when it last had Threshold ends within the Window; zero if never
 }
 
+// add appends a connection, and updates Reported if the latest Threshold connections have ended within the Window.
 func (r *Record) add(c Connection) {
-	c.Username, c.CommonName = ownCopy(c.Username), ownCopy(c.CommonName)
+	c.Username, c.CommonName = clonePrefix(c.Username), clonePrefix(c.CommonName)
 	if len(r.Recent) == maxRecent {
 		r.Recent = slices.Delete(r.Recent, 0, 1)
 	}
 	r.Recent = append(r.Recent, c)
 	r.Count++
-	oldest := r.First // which includes the connections that only the first stage has seen
+	oldest := r.First // This covers the connections that were only counted, before the record existed.
 	if len(r.Recent) >= Threshold {
 		oldest = r.Recent[len(r.Recent)-Threshold].End
 	}
@@ -64,10 +66,10 @@ func (r *Record) add(c Connection) {
 	}
 }
 
-// ownCopy returns the beginning of a name. It is a copy, because the name may be a small part of a large string.
-func ownCopy(name string) string { return strings.Clone(name[:min(len(name), maxName)]) }
+// clonePrefix copies at most maxName bytes of a name. A substring could keep a large string alive.
+func clonePrefix(name string) string { return strings.Clone(name[:min(len(name), maxName)]) }
 
-func cutID(id string) string { return id[:min(len(id), maxID)] }
+func truncateID(id string) string { return id[:min(len(id), maxID)] }
 
 func (r *Record) lastEnd() time.Time { return r.Recent[len(r.Recent)-1].End }
 
@@ -77,7 +79,7 @@ func (r *Record) isActive(now time.Time) bool { return now.Sub(r.Reported) < Win
 // isListed reports whether the client id is part of a [Report].
 func (r *Record) isListed(now time.Time) bool { return now.Sub(r.Reported) < Retention }
 
-// isIdle reports whether the client id has had the time to reach the Threshold, and is not at it.
+// isIdle reports whether the record is older than a Window and is not active, so that it may be replaced.
 func (r *Record) isIdle(now time.Time) bool { return !r.isActive(now) && now.Sub(r.First) >= Window }
 
 // isExpired reports whether the record has nothing that is still reported or counted.

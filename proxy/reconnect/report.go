@@ -10,11 +10,11 @@ import (
 
 // Report lists the client ids that have reconnected unusually often within the [Retention].
 type Report struct {
-	Total      int      `json:"total"`      // client ids that match
+	Total      int      `json:"total"`      // the number of client ids that were found
 	Incomplete bool     `json:"incomplete"` // Within the Window, more client ids reconnected often than the tracker has records.
 	Clients    []Client `json:"clients"`    // active ones first, then by pattern and by count; never nil
 
-	// Addresses have many short connections with changing ids, the most first. A report for one client id has none.
+	// Addresses have made many short connections with changing ids. The highest count is first. A report for one client id has none.
 	Addresses      []Address `json:"addresses,omitempty"`
 	TotalAddresses int       `json:"total_addresses,omitempty"`
 }
@@ -22,7 +22,7 @@ type Report struct {
 // Client is a client id that has reconnected unusually often in one upstream.
 type Client struct {
 	ClientID    string    `json:"client_id"`                  // any bytes; the first 256 of a longer id
-	IDBytes     []byte    `json:"client_id_base64,omitempty"` // if ClientID is not UTF-8, which JSON cannot have
+	IDBytes     []byte    `json:"client_id_base64,omitempty"` // set if ClientID is not UTF-8, which a JSON string cannot carry
 	Upstream    string    `json:"upstream"`
 	Active      bool      `json:"active"`     // It was at the Threshold within the Window.
 	Count       uint64    `json:"count"`      // connections that have ended since First
@@ -33,13 +33,13 @@ type Client struct {
 	Sources     []Source  `json:"sources"`     // The origins of the latest connections, the most frequent first.
 
 	Nodes       []string `json:"nodes,omitempty"`                // The nodes on which the latest connections ended, sorted.
-	SameSilence float64  `json:"same_silence_seconds,omitempty"` // The latest connections were all idle, and lost after this silence.
+	SameSilence float64  `json:"same_silence_seconds,omitempty"` // Set if the latest connections were all lost after this many idle seconds.
 }
 
 // Source is an origin of the latest connections of a client id.
 type Source struct {
 	Origin
-	Connections int `json:"connections"` // among the latest 16
+	Connections int `json:"connections"` // how many of the latest 16 had this origin
 }
 
 // ID returns the client id as the client sent it.
@@ -50,15 +50,15 @@ func (c *Client) ID() string {
 	return c.ClientID
 }
 
-// Report returns the clients with this id, or all if it is empty.
+// Report lists the frequently reconnecting clients with this id, or all of them if clientID is empty.
 func (t *Tracker) Report(clientID string, now time.Time) Report {
 	var found []Record
-	missed := t.each(func(r *Record) {
-		if r.isListed(now) && (clientID == "" || cutID(clientID) == string(r.ID)) {
+	lastOverflow := t.each(func(r *Record) {
+		if r.isListed(now) && (clientID == "" || truncateID(clientID) == string(r.ID)) {
 			found = append(found, r.clone()) // The analysis must not keep an event loop waiting for the lock.
 		}
 	})
-	report := Report{Total: len(found), Incomplete: now.Sub(missed) < Window, Clients: make([]Client, len(found))}
+	report := Report{Total: len(found), Incomplete: now.Sub(lastOverflow) < Window, Clients: make([]Client, len(found))}
 	upstreams := make(map[string][]string) // by client id
 	for _, r := range found {
 		upstreams[string(r.ID)] = append(upstreams[string(r.ID)], r.Upstream)
@@ -75,7 +75,7 @@ func (t *Tracker) Report(clientID string, now time.Time) Report {
 	return report
 }
 
-// describe analyses a copy of a record, whose order it changes. The same client id is also reported for otherUpstreams.
+// describe analyses a record. It reorders r.Recent, so r must be a copy. otherUpstreams are those in which the same id is also reported.
 func (r *Record) describe(now time.Time, otherUpstreams []string) Client {
 	c := Client{ClientID: string(r.ID), Upstream: r.Upstream, Active: r.isActive(now), Count: r.Count, First: r.First, Time: r.lastEnd()}
 	if !utf8.Valid(r.ID) {

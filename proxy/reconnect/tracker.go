@@ -21,23 +21,24 @@ const (
 	recordsPerShard = 16
 )
 
-// Tracker follows the client ids of a process. The zero value is empty and ready. Its methods may be called concurrently.
+// Tracker finds the client ids that reconnect unusually often. Each id first gets only a small counter. When that reaches maxCount, the id
+// gets a [Record] of its latest connections. The zero value is empty and ready. Its methods may be called concurrently.
 type Tracker struct {
 	shards    [shards]shard
 	addresses addressTable
 }
 
 type shard struct {
-	mu       sync.Mutex
-	counters *counters // nil until a connection ends
-	keys     [recordsPerShard]uint64
-	records  [recordsPerShard]*Record // with these keys; nil if unused
-	missed   time.Time                // when a client id last got no record, or lost one that was in use
+	mu           sync.Mutex
+	counters     *counters // nil until a connection ends
+	keys         [recordsPerShard]uint64
+	records      [recordsPerShard]*Record // records[i] belongs to keys[i]; nil if unused
+	lastOverflow time.Time                // when a client id last needed a record while all were in use
 }
 
-// Ended counts a connection. The same client id in two upstreams is two clients, because they may be different clusters. Ended does not
-// block, keeps no reference to its arguments except for upstream, Listener and Version, and allocates only while its counters grow and for
-// frequent reconnects.
+// Ended counts a connection that has ended, unless it lasted for a whole Window. The same client id in two upstreams is two clients,
+// because they may be different clusters. Ended does not block, keeps no reference to its arguments except for upstream, Listener, Version
+// and Node, and allocates only while its counters grow and for frequent reconnects.
 func (t *Tracker) Ended(upstream, clientID string, c Connection) {
 	if c.End.Sub(c.Start) >= Window {
 		return
@@ -46,12 +47,12 @@ func (t *Tracker) Ended(upstream, clientID string, c Connection) {
 	if clientID != "" {
 		earlier = t.countID(upstream, clientID, c)
 	}
-	if earlier < maxCount { // An id that loops is reported itself, and says nothing about the others at its address.
+	if earlier < maxCount { // An id in a reconnect loop is reported by itself, and must not affect its address.
 		t.addresses.add(&c, earlier == 0)
 	}
 }
 
-// countID counts a connection of a client id, and returns how many it has had recently, up to maxCount.
+// countID counts a connection of a client id, and returns the number of its recent connections before this one, up to maxCount.
 func (t *Tracker) countID(upstream, clientID string, c Connection) int {
 	key := xxhash.Sum64String(clientID) ^ bits.RotateLeft64(xxhash.Sum64String(upstream), 1)
 	s := &t.shards[key%shards]
@@ -71,11 +72,11 @@ func (t *Tracker) countID(upstream, clientID string, c Connection) int {
 	if earlier < maxCount {
 		return earlier
 	}
-	at := s.place(c.End, c.ByBroker)
+	at := s.indexForNew(c.End, c.ByBroker)
 	if at < 0 {
 		return maxCount
 	}
-	r := &Record{Key: key, Upstream: upstream, ID: []byte(cutID(clientID)), First: first, Count: maxCount}
+	r := &Record{Key: key, Upstream: upstream, ID: []byte(truncateID(clientID)), First: first, Count: maxCount}
 	r.add(c)
 	s.keys[at], s.records[at] = key, r
 	return maxCount
@@ -114,8 +115,8 @@ func (t *Tracker) Restore(saved []Record, now time.Time) {
 	}
 }
 
-// each calls f with every record, while its shard is locked. It returns when a client id was last missed.
-func (t *Tracker) each(f func(*Record)) (missed time.Time) {
+// each calls f with every record, while its shard is locked. It returns the latest lastOverflow of all shards.
+func (t *Tracker) each(f func(*Record)) (lastOverflow time.Time) {
 	for i := range t.shards {
 		s := &t.shards[i]
 		s.mu.Lock()
@@ -124,12 +125,12 @@ func (t *Tracker) each(f func(*Record)) (missed time.Time) {
 				f(r)
 			}
 		}
-		if s.missed.After(missed) {
-			missed = s.missed
+		if s.lastOverflow.After(lastOverflow) {
+			lastOverflow = s.lastOverflow
 		}
 		s.mu.Unlock()
 	}
-	return missed
+	return lastOverflow
 }
 
 func (s *shard) restore(r *Record, now time.Time) {
@@ -137,7 +138,7 @@ func (s *shard) restore(r *Record, now time.Time) {
 	defer s.mu.Unlock()
 	at := s.find(r.Key)
 	if at < 0 {
-		at = s.place(now, r.hasEndByBroker())
+		at = s.indexForNew(now, r.hasEndByBroker())
 	} else if s.records[at].Count > r.Count {
 		return
 	}
@@ -156,9 +157,10 @@ func (s *shard) find(key uint64) int {
 	return -1
 }
 
-// place returns the index for a new record, or -1. Records that are in use stay, because if they displaced each other, none would reach
-// the Threshold. The exception is for a client that the broker has disconnected: a fleet in a crash loop must not hide a shared id.
-func (s *shard) place(now time.Time, byBroker bool) int {
+// indexForNew returns the index for a new record, or -1 if all records are in use. These are not evicted, because if records evicted each
+// other, none would reach the Threshold. The exception: a client that the broker has disconnected (byBroker) may evict a record without
+// such an end, so that a fleet in a crash loop cannot hide a shared id.
+func (s *shard) indexForNew(now time.Time, byBroker bool) int {
 	idle := -1
 	for i, r := range s.records {
 		switch {
@@ -171,7 +173,7 @@ func (s *shard) place(now time.Time, byBroker bool) int {
 	if idle >= 0 {
 		return idle
 	}
-	s.missed = now
+	s.lastOverflow = now
 	if !byBroker {
 		return -1
 	}
