@@ -9,27 +9,27 @@ type Attempt struct {
 	Failure *Failure // nil if the client is served.
 }
 
-// Client has hashes of what is known about who connects.
+// Client identifies who connects, by hashes of its name and addresses.
 type Client struct {
-	Name    uint64 // Of its client id or the name in its certificate, or 0.
+	Name    uint64 // The hash of its client id or of the name in its certificate. It is 0 if neither is known.
 	Address uint64
-	Peer    uint64 // Of the address that the connection comes from, which may be a load balancer's. It may be 0.
+	Peer    uint64 // The hash of the TCP peer's address, which may be a load balancer's. It may be 0.
 	Port    uint16
 }
 
 func (c Client) identity() uint64 { return cmp.Or(c.Name, c.Address) }
 
-// Place is how far an attempt has come. What it has not reached is empty.
+// Place is the upstream and the endpoint that an attempt has reached. A field is empty if the attempt has failed earlier.
 type Place struct{ Upstream, Endpoint string }
 
 // Failure is why an attempt has failed.
 type Failure struct {
 	Reason       string // As in the access log.
-	What, Remedy string // Failures with the same reason and remedy have the same cause.
+	What, Remedy string // Texts for the operator. Failures with the same Reason and Remedy count as one cause.
 	Doubt        Doubt
 }
 
-// Doubt says what else may look like a failure.
+// Doubt says why a failure may not be a device's failed login.
 type Doubt uint8
 
 const (

@@ -6,32 +6,35 @@ import (
 )
 
 const (
-	// period is the unit in which the size of a fleet is remembered. It counts for between one and two periods.
+	// period is how often History.Fleet is rotated. So the size of a fleet is remembered for between one and two periods.
 	period = 15 * time.Minute
 	// deadConnectionTime is how long the old connection of a device that already fails may still be open.
 	deadConnectionTime = 5 * time.Minute
 
-	// The lead of failed over served attempts stays within these bounds, so that only the latest attempts count.
+	// History.Lead is clamped to these bounds, so that only the latest attempts count.
 	minLead, maxLead = -5, 10
-	// minFailures is the lead from which a single device is reported, if the fleet is missing.
+	// minFailures is the History.Lead from which even a single failing device is reported, if the fleet is missing.
 	minFailures = 5
 
-	// A lockout needs as many failing devices as the fleet has, within these bounds. In a large fleet, fewer may fail in a row by chance.
+	// A lockout needs as many failing devices as the fleet has, clamped to these bounds. In a large fleet, fewer than maxLockedOut may fail
+	// in a row by chance.
 	minLockedOut, maxLockedOut = 2, 5
-	// Many clients are 1 % of those that are served, within these bounds. The upper one fits into a [Log].
+	// Failing clients are "many" from 1 % of the connected clients, clamped to these bounds. maxMany clients fit into a [Log]. minFleet is
+	// also the smallest number of lost connections that counts as a lost fleet.
 	minFleet, maxMany = 10, 1000
 )
 
-// Level is how bad the logins of a subject are. The values are part of the handover.
+// Level is the severity of the login failures at a [Subject]. The values are part of the handover state.
 type Level int
 
 const (
 	Fine      Level = iota
-	Refusing        // Most attempts fail, but that has not cost the subject its fleet.
+	Refusing        // Most attempts fail, but there is no sign that the fleet is locked out.
 	LockedOut       // Most attempts fail, and the fleet is missing.
 )
 
-// History is what a judge remembers of a subject. It is passed to the next process in an upgrade.
+// History is what a [Judge] remembers about the logins at one subject: a listener, an upstream or an endpoint. The subject's fleet is the
+// devices that it normally serves, measured by its recent peak of connections. The History is passed to the next process in an upgrade.
 type History struct {
 	Subject
 	Level     Level   `json:"level,omitempty"`
@@ -46,9 +49,9 @@ type History struct {
 	WholeAt   time.Time `json:"whole_at,omitzero"`  // When nearly all of the fleet was last connected.
 	ServedAt  time.Time `json:"served_at,omitzero"` // The latest login that was served.
 	FineAt    time.Time `json:"fine_at,omitzero"`   // When the level was last Fine.
-	Lead      int       `json:"lead,omitempty"`     // Positive if most of the latest attempts have failed.
+	Lead      int       `json:"lead,omitempty"`     // Failed minus served attempts, clamped to minLead and maxLead.
 
-	quietSince time.Time // Since when the failures no longer justify the level. It is zero while they do.
+	pausedSince time.Time // When the failures stopped justifying the level, without any client being served. Otherwise zero.
 }
 
 // Fleet is what a subject has served in a period.
@@ -72,7 +75,7 @@ func (h *History) mostFail() bool { return h.Lead > 0 }
 // isMissingFleet reports whether at least half of the recent peak is gone. That also holds if the subject has never served anybody.
 func (h *History) isMissingFleet() bool { return h.Connected <= h.Peak()/2 }
 
-// observe adds what has happened since the previous call.
+// observe records the current number of connections, and the attempts since the previous call.
 func (h *History) observe(connected int, t Tally, now time.Time) {
 	periodIsOver := now.Sub(h.Began) >= period
 	if periodIsOver && h.Level == Fine { // An outage must not become the normal state.
@@ -90,27 +93,28 @@ func (h *History) observe(connected int, t Tally, now time.Time) {
 	h.Lead = min(max(h.Lead+t.Failed-t.Served, minLead), maxLead)
 }
 
-// judge sets the level. It falls if a client was served or blocked, and otherwise only as [History.outlastsPause] allows.
+// judge sets the level from the failing clients. The level falls at once if a client was served or blocked. If the attempts have merely
+// paused, [History.keepsLevelDuringPause] decides.
 func (h *History) judge(all failures, t Tally, now time.Time) {
-	if h.hasGotMovedClients() {
+	if h.recoveredByLiveMoves() {
 		h.Level = Fine
 		h.Lead = 0
 	}
 	level := Fine
 	var failing failures
-	// A lockout may last although most attempts succeed: a few backends may log in more often than the fleet still tries.
+	// A lockout may last although most attempts succeed: a few backend services may log in more often than the fleet retries.
 	if h.mostFail() || h.Level == LockedOut {
-		failing = h.credible(all, now)
+		failing = h.likelyDevices(all, now)
 		level = h.levelOf(failing)
 	}
 	hasProgress := t.Served+t.Blocked > 0
 	if level < h.Level && !hasProgress {
-		h.quietSince = cmp.Or(h.quietSince, now)
-		if h.outlastsPause(now.Sub(h.quietSince)) {
+		h.pausedSince = cmp.Or(h.pausedSince, now)
+		if h.keepsLevelDuringPause(now.Sub(h.pausedSince)) {
 			return
 		}
 	}
-	h.quietSince = time.Time{}
+	h.pausedSince = time.Time{}
 	h.Level = level
 	if level == Fine {
 		h.Clients = 0
@@ -124,15 +128,16 @@ func (h *History) judge(all failures, t Tally, now time.Time) {
 	h.Cause = failing.cause()
 }
 
-// outlastsPause reports whether the level stays although the attempts have paused. Devices that are locked out try less and less often, so
-// it does if the subject had a fleet. A standby edge, however, would wait forever for the login that ends its trouble.
-func (h *History) outlastsPause(pause time.Duration) bool {
+// keepsLevelDuringPause reports whether the level stays although the attempts have paused. If the subject had a fleet, it stays, because
+// locked-out devices back off. Otherwise it expires, because a standby edge may never see a successful login that would reset it.
+func (h *History) keepsLevelDuringPause(pause time.Duration) bool {
 	hadFleet := h.Peak() > 0 || h.logins() > 0
-	return hadFleet || pause < memory
+	return hadFleet || pause < failureRetention
 }
 
-// hasGotMovedClients reports whether an endpoint that was locked out serves clients again. Those that have moved live are in no log.
-func (h *History) hasGotMovedClients() bool {
+// recoveredByLiveMoves reports whether an endpoint that was locked out has clients again. It goes by the number of connections, because
+// clients that arrive by a live move appear in no [Log].
+func (h *History) recoveredByLiveMoves() bool {
 	if !h.isEndpoint() || h.Level != LockedOut {
 		return false
 	}
@@ -142,7 +147,7 @@ func (h *History) hasGotMovedClients() bool {
 // levelOf returns the level that these failing clients justify. Without a lockout, a subject is refusing if most attempts fail, and either
 // its fleet is missing while a device keeps failing, or many clients fail.
 func (h *History) levelOf(failing failures) Level {
-	if h.locksOutFleet(failing) || h.locksOutVisitors(failing) {
+	if h.locksOutFleet(failing) || h.locksOutBriefClients(failing) {
 		return LockedOut
 	}
 	if !h.mostFail() {
@@ -159,35 +164,36 @@ func (h *History) levelOf(failing failures) Level {
 	return Fine
 }
 
-// locksOutFleet reports whether the fleet is missing, and the failures explain why. Otherwise it may be asleep, or have gone to another
-// edge. They explain it if enough devices have begun to fail since the latest success, or if half as many fail as the fleet had.
+// locksOutFleet reports whether the fleet is missing because its logins fail, rather than because it is asleep or has gone to another
+// edge. That is assumed if enough devices have begun to fail since the latest success, or if half as many fail as the fleet had.
 func (h *History) locksOutFleet(failing failures) bool {
 	if !h.isMissingFleet() {
 		return false
 	}
 	// Clients that already failed while the fleet was served are not part of it.
 	sinceLastSuccess := failing.since(later(h.WholeAt, h.ServedAt))
-	nobodyGetsIn := sinceLastSuccess.devices() >= h.enoughForLockout()
+	allFail := sinceLastSuccess.devices() >= h.enoughForLockout()
 	ofFleet := failing.since(h.WholeAt.Add(-deadConnectionTime))
 	halfOfFleet := min(h.Peak()/2, maxMany)
-	lostOnesFail := h.lost() >= minFleet && ofFleet.devices() >= halfOfFleet
-	return nobodyGetsIn || lostOnesFail
+	halfOfFleetFails := h.lost() >= minFleet && ofFleet.devices() >= halfOfFleet
+	return allFail || halfOfFleetFails
 }
 
-// locksOutVisitors reports whether a fleet that connects only for a moment is locked out. Its connections are not missed, because there
-// were few at any time. It is locked out if at least as many visitors have begun to fail since the latest login as clients stay connected.
-func (h *History) locksOutVisitors(failing failures) bool {
-	if h.isEndpoint() { // Visitors get in at another endpoint.
+// locksOutBriefClients detects the lockout of devices that connect only briefly. Few of them are connected at any time, so the number of
+// connections hardly drops. They count as locked out if both their recent logins, and the devices that have begun to fail since the latest
+// login, are at least as many as the connected clients, and at least minFleet.
+func (h *History) locksOutBriefClients(failing failures) bool {
+	if h.isEndpoint() { // Such clients get in at another endpoint.
 		return false
 	}
-	visits := h.logins() - h.Peak()
-	lockedOut := min(visits, failing.since(h.ServedAt).devices())
+	briefLogins := h.logins() - h.Peak()
+	lockedOut := min(briefLogins, failing.since(h.ServedAt).devices())
 	return lockedOut >= max(h.Connected, minFleet)
 }
 
 // enoughForLockout returns how many devices must fail, without a success in between, to show that nobody gets in.
 func (h *History) enoughForLockout() int {
-	if h.isEndpoint() { // An empty endpoint is the first choice of every device with a wrong password.
+	if h.isEndpoint() { // The balancer prefers an empty endpoint, so that endpoint gets every device with a wrong password.
 		return maxLockedOut
 	}
 	devices := h.Peak()

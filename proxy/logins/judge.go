@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// lastingTime is how long a listener or an upstream must be in trouble until the failures at the subjects behind it are put down to that.
-// Before, its trouble may still pass, because failures are known sooner than successes.
-const lastingTime = 10 * time.Second
+// coverDelay is how long a listener or an upstream must have been failing before the subjects behind it are reset to [Fine]. Until then it
+// may be a false alarm, because failures are known sooner than successes.
+const coverDelay = 10 * time.Second
 
 // Subject is a listener, an upstream, or an endpoint with its upstream.
 type Subject struct {
@@ -19,14 +19,17 @@ type Subject struct {
 func (s Subject) isListener() bool { return s.Listener != "" }
 func (s Subject) isEndpoint() bool { return s.Endpoint != "" }
 
-// Judge applies one rule to all subjects. The zero value knows none.
+// Judge finds the subjects at which logins fail, and keeps a [History] for each subject. The zero value is ready to use.
+//
+// Clients reach an endpoint through a listener and an upstream, so one fault can show at all three. The outer subject then covers the inner
+// ones (see isCovered), and only the outer subject is reported.
 type Judge struct {
 	histories map[Subject]*History
 }
 
-// Update takes the reports of the listeners, by name, and the connections of the subjects that are in service. It forgets other subjects.
-// It returns those that are not [Fine], except for any that a wider one covers.
-func (j *Judge) Update(reports map[string]Report, connected map[Subject]int, now time.Time) (troubled []History) {
+// Update takes the reports of the listeners, by name, and the number of connections of each subject that is in service. It forgets other
+// subjects. It returns the subjects that are not [Fine] and are themselves to blame.
+func (j *Judge) Update(reports map[string]Report, connected map[Subject]int, now time.Time) (affected []History) {
 	tallies, through := talliesOf(reports)
 	failing := failuresOf(reports)
 	j.track(connected, now)
@@ -35,9 +38,9 @@ func (j *Judge) Update(reports map[string]Report, connected map[Subject]int, now
 		h.Through = cmp.Or(through[s], h.Through)
 		h.judge(failing[s], tallies[s], now)
 	}
-	troubled = j.troubled(now)
-	j.acquitCovered(now)
-	return troubled
+	affected = j.toReport(now)
+	j.resetCovered(now)
+	return affected
 }
 
 // track keeps a history for each of these subjects, and for no other.
@@ -53,9 +56,8 @@ func (j *Judge) track(connected map[Subject]int, now time.Time) {
 	j.histories = histories
 }
 
-// troubled returns the subjects whose trouble is their own. No wider subject may be as bad, and an endpoint is blamed only if the other
-// endpoints of its upstream succeed.
-func (j *Judge) troubled(now time.Time) (all []History) {
+// toReport returns the failing subjects that are not covered. An endpoint is included only if the other endpoints of its upstream succeed.
+func (j *Judge) toReport(now time.Time) (all []History) {
 	for _, h := range j.histories {
 		if h.Level == Fine || j.isCovered(h, now) {
 			continue
@@ -68,12 +70,12 @@ func (j *Judge) troubled(now time.Time) (all []History) {
 	return all
 }
 
-// acquitCovered forgets the trouble of the subjects that a wider one has covered for lastingTime. The failures are not their own, so they
-// must not count once the wider trouble ends.
-func (j *Judge) acquitCovered(now time.Time) {
+// resetCovered resets the subjects that have been covered for coverDelay to Fine. They did not cause their failures, so they must not be
+// reported when the outer subject recovers.
+func (j *Judge) resetCovered(now time.Time) {
 	var covered []*History // They are changed afterwards, because an upstream that is covered may itself cover its endpoints.
 	for _, h := range j.histories {
-		if h.Level != Fine && j.isCovered(h, now.Add(-lastingTime)) {
+		if h.Level != Fine && j.isCovered(h, now.Add(-coverDelay)) {
 			covered = append(covered, h)
 		}
 	}
@@ -83,8 +85,7 @@ func (j *Judge) acquitCovered(now time.Time) {
 	}
 }
 
-// isCovered reports whether a subject through which clients reach this one is at least as bad, and has been in trouble since the given
-// time or longer. Clients reach an upstream through a listener, and an endpoint through both.
+// isCovered reports whether an outer subject, through which clients reach h, has at least h's level and has not been Fine after since.
 func (j *Judge) isCovered(h *History, since time.Time) bool {
 	covers := func(s Subject) bool {
 		wider := j.histories[s]
@@ -152,8 +153,8 @@ func talliesOf(reports map[string]Report) (tallies map[Subject]Tally, through ma
 	return tallies, through
 }
 
-// failuresOf returns the failing clients of each subject. A client that another endpoint has served since counts only against the
-// endpoint at which it failed.
+// failuresOf returns the failing clients of each subject. A client that another endpoint has served since its failure counts only against
+// the endpoint at which it failed.
 func failuresOf(reports map[string]Report) map[Subject]failures {
 	failing := make(map[Subject]failures)
 	for listener, r := range reports {

@@ -71,7 +71,7 @@ func TestALockoutLastsUntilTheFleetIsServedAgain(t *testing.T) {
 	s := newSite()
 	s.connected = 0
 	wantLockout(t, s.refuse(1, fleetSize))
-	wantLockout(t, s.update(2*memory))
+	wantLockout(t, s.update(2*failureRetention))
 	wantFine(t, s.serveFleet())
 }
 

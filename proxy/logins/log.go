@@ -11,20 +11,21 @@ import (
 const (
 	// settleTime is how long a connection must last until its client counts as served.
 	settleTime = 2 * time.Second
-	// memory is how long a client counts as failing after its latest attempt. It exceeds the longest backoff of common libraries.
-	memory = 30 * time.Minute
-	// maxEntries bounds each table of a log. A full one keeps a sample.
+	// failureRetention is how long a client counts as failing after its latest attempt. It exceeds the longest backoff of common libraries.
+	failureRetention = 30 * time.Minute
+	// maxEntries bounds each map of a [Log]. A full map evicts random entries, and so keeps a sample.
 	maxEntries = 4096
 )
 
-// Log has the logins of a listener. The zero value is empty. It is safe for concurrent use.
+// Log records the recent logins at one listener: how many were served or have failed, and which clients are failing. Package proxy writes
+// to it, and a [Judge] reads its [Report]. The zero value is empty. It is safe for concurrent use.
 type Log struct {
-	mu        sync.Mutex
-	tallies   map[Place]Tally
-	unsettled map[uint64]login   // By connection.
-	failing   map[uint64]Failing // By identity.
-	served    map[uint64]uint64  // By address: one of 64 bits for each client that was served from there.
-	names     map[uint64]bool    // Of the clients that were served.
+	mu          sync.Mutex
+	tallies     map[Place]Tally
+	unsettled   map[uint64]login   // Connections younger than settleTime, by connection id.
+	failing     map[uint64]Failing // By [Client.identity].
+	servedBits  map[uint64]uint64  // By address. Each served client sets one of the 64 bits, which estimates their number.
+	servedNames map[uint64]bool
 }
 
 type login struct {
@@ -33,7 +34,7 @@ type login struct {
 }
 
 // hasLasted reports whether the connection is old enough for its result to be final.
-func (one login) hasLasted(now time.Time) bool { return now.Sub(one.at) >= settleTime }
+func (entry login) hasLasted(now time.Time) bool { return now.Sub(entry.at) >= settleTime }
 
 // Report is what a log knows at one moment.
 type Report struct {
@@ -44,15 +45,15 @@ type Report struct {
 // Tally counts the attempts since the previous report.
 type Tally struct {
 	Served, Failed int
-	Blocked        int       // Failing clients that an operator has shut out.
+	Blocked        int       // Failing clients that an operator has blocked.
 	ServedAt       time.Time // When the latest of the served clients logged in.
 	Unsettled      int       // Open connections that are refused, or too young to count as served.
 }
 
-// Failing is a client whose latest attempt has failed. Without a name, it stands for all such clients of its address.
+// Failing is a client whose latest attempt has failed. If its name is unknown, the entry stands for all nameless clients at its address.
 type Failing struct {
-	Attempt       // The latest one.
-	Since, Latest time.Time
+	Attempt                 // The latest one.
+	Since, Latest time.Time // The first and the latest failure.
 	Attempts      int
 	Elsewhere     bool // Another endpoint has served it since.
 	WasServed     bool // A client with its name has been served.
@@ -80,7 +81,8 @@ func (l *Log) Block(c Client) {
 	put(&l.tallies, f.Place, t)
 }
 
-// Begin records an attempt that has a connection to an endpoint. Unless it has failed, its result is open until that has lasted or ended.
+// Begin records an attempt that has reached an endpoint. A failure counts at once. Otherwise the attempt stays unsettled until the
+// connection has lasted for settleTime, or has ended.
 func (l *Log) Begin(connection uint64, a Attempt, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -94,39 +96,40 @@ func (l *Log) Begin(connection uint64, a Attempt, now time.Time) {
 	put(&l.unsettled, connection, login{a, now})
 }
 
-// Cancel forgets a connection whose result is recorded otherwise.
+// Cancel is called instead of End for a connection whose failure Begin has already recorded.
 func (l *Log) Cancel(connection uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.unsettled, connection)
 }
 
-// End records the end of a connection that its endpoint had accepted. The failure applies if the connection has not lasted, and may be nil.
+// End records the end of a connection that its endpoint had accepted. failure may be nil, and counts only if the connection has ended
+// within settleTime.
 func (l *Log) End(connection uint64, c Client, failure *Failure, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	one, open := l.unsettled[connection]
+	entry, open := l.unsettled[connection]
 	if !open {
 		l.noteServed(c) // It may have logged in at the previous process.
 		return
 	}
 	delete(l.unsettled, connection)
-	if !one.hasLasted(now) {
-		one.Failure = failure
+	if !entry.hasLasted(now) {
+		entry.Failure = failure
 	}
-	l.record(one)
+	l.record(entry)
 }
 
-// Report returns the failing clients, and takes the tallies. Call it every few seconds.
+// Report returns the failing clients, and returns and resets the tallies. Call it every few seconds.
 func (l *Log) Report(now time.Time) Report {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.settle(now)
-	maps.DeleteFunc(l.failing, func(_ uint64, f Failing) bool { return now.Sub(f.Latest) >= memory })
+	maps.DeleteFunc(l.failing, func(_ uint64, f Failing) bool { return now.Sub(f.Latest) >= failureRetention })
 	r := Report{Tallies: l.tallies, Failing: make([]Failing, 0, len(l.failing))}
 	l.tallies = nil
 	for _, f := range l.failing {
-		f.WasServed = l.names[f.Client.Name]
+		f.WasServed = l.servedNames[f.Client.Name]
 		f.Neighbours = l.servedFrom(f.Client.Address)
 		r.Failing = append(r.Failing, f)
 	}
@@ -135,45 +138,45 @@ func (l *Log) Report(now time.Time) Report {
 
 // settle counts the connections that have lasted as served, and the others as unsettled. It needs l.mu, as do the following methods.
 func (l *Log) settle(now time.Time) {
-	for connection, one := range l.unsettled {
-		if !one.hasLasted(now) {
-			t := l.tallies[one.Place]
+	for connection, entry := range l.unsettled {
+		if !entry.hasLasted(now) {
+			t := l.tallies[entry.Place]
 			t.Unsettled++
-			put(&l.tallies, one.Place, t)
+			put(&l.tallies, entry.Place, t)
 			continue
 		}
 		delete(l.unsettled, connection)
-		if one.Failure == nil { // Begin has recorded a failure already.
-			l.record(one)
+		if entry.Failure == nil { // Begin has recorded a failure already.
+			l.record(entry)
 		}
 	}
 }
 
 // record counts an attempt whose result is known.
-func (l *Log) record(one login) {
-	t := l.tallies[one.Place]
-	if one.Failure != nil {
+func (l *Log) record(entry login) {
+	t := l.tallies[entry.Place]
+	if entry.Failure != nil {
 		t.Failed++
-		l.noteFailing(one)
+		l.noteFailing(entry)
 	} else {
 		t.Served++
-		t.ServedAt = later(t.ServedAt, one.at)
-		l.noteServed(one.Client)
-		l.noteRecovery(one)
+		t.ServedAt = later(t.ServedAt, entry.at)
+		l.noteServed(entry.Client)
+		l.noteRecovery(entry)
 	}
-	put(&l.tallies, one.Place, t)
+	put(&l.tallies, entry.Place, t)
 }
 
-// noteFailing adds an attempt to the failures of its client. They begin anew if the client has been served since the previous one.
-func (l *Log) noteFailing(one login) {
-	f, known := l.failing[one.Client.identity()]
+// noteFailing adds an attempt to its client's entry. The entry restarts if the client has been served since its previous failure.
+func (l *Log) noteFailing(entry login) {
+	f, known := l.failing[entry.Client.identity()]
 	if !known || f.Elsewhere {
-		f = Failing{Since: one.at}
+		f = Failing{Since: entry.at}
 	}
-	f.Attempt = one.Attempt
-	f.Latest = one.at
+	f.Attempt = entry.Attempt
+	f.Latest = entry.at
 	f.Attempts++
-	put(&l.failing, one.Client.identity(), f)
+	put(&l.failing, entry.Client.identity(), f)
 }
 
 // noteServed remembers the client's name, and sets its bit for its address and that of its load balancer. Clients without a name are
@@ -182,26 +185,26 @@ func (l *Log) noteServed(c Client) {
 	device := uint64(c.Port)
 	if c.Name != 0 {
 		device = c.Name
-		put(&l.names, c.Name, true)
+		put(&l.servedNames, c.Name, true)
 	}
 	for _, address := range [...]uint64{c.Address, c.Peer} {
 		if address != 0 {
-			put(&l.served, address, l.served[address]|1<<(device%64))
+			put(&l.servedBits, address, l.servedBits[address]|1<<(device%64))
 		}
 	}
 }
 
 // noteRecovery ends the failures of a client that is served, including those from before its name was known.
-func (l *Log) noteRecovery(one login) {
-	for _, identity := range [...]uint64{one.Client.Name, one.Client.Address} {
+func (l *Log) noteRecovery(entry login) {
+	for _, identity := range [...]uint64{entry.Client.Name, entry.Client.Address} {
 		f, found := l.failing[identity]
 		if !found {
 			continue
 		}
 		sharedAddress := f.Client.Name == 0 && l.servedFrom(identity) > 1
-		failedAtOtherEndpoint := f.Place.Endpoint != "" && f.Place != one.Place
+		failedAtOtherEndpoint := f.Place.Endpoint != "" && f.Place != entry.Place
 		switch {
-		case sharedAddress && f.Attempts > 1: // The failures may be those of its neighbours, so only half of them are forgotten.
+		case sharedAddress && f.Attempts > 1: // Other clients at the address may have caused the failures, so forget only half.
 			f.Attempts /= 2
 			l.failing[identity] = f
 		case failedAtOtherEndpoint: // That still counts against the other endpoint.
@@ -215,14 +218,14 @@ func (l *Log) noteRecovery(one login) {
 
 // servedFrom returns about how many clients have been served from an address. If all bits are set, it may be any number.
 func (l *Log) servedFrom(address uint64) int {
-	n := bits.OnesCount64(l.served[address])
+	n := bits.OnesCount64(l.servedBits[address])
 	if n == 64 {
 		return math.MaxInt32
 	}
 	return n
 }
 
-// put sets an entry of a table, which may be nil. A full table loses a random entry.
+// put sets an entry of a map, which it allocates if necessary. Beyond maxEntries, it evicts a random entry.
 func put[K comparable, V any](table *map[K]V, key K, value V) {
 	if *table == nil {
 		*table = make(map[K]V)

@@ -45,8 +45,8 @@ func TestAClientFailsUntilItIsServedBlockedOrSilent(t *testing.T) {
 		after   time.Duration
 		failing int
 	}{
-		"pauses":     {func(*Log) {}, memory - time.Second, 1},
-		"is silent":  {func(*Log) {}, memory, 0},
+		"pauses":     {func(*Log) {}, failureRetention - time.Second, 1},
+		"is silent":  {func(*Log) {}, failureRetention, 0},
 		"is blocked": {func(l *Log) { l.Block(device(1)) }, time.Minute, 0},
 		"is served":  {func(l *Log) { l.Begin(1, Attempt{Client: device(1), Place: atBroker}, noon) }, time.Minute, 0},
 	} {

@@ -25,7 +25,7 @@ func TestWhichFailingClientsAreTakenForDevices(t *testing.T) {
 		"a few scanners that keep trying": {clients: minPersistent - 1, attempts: 3, over: time.Minute, doubt: MayBeScanner},
 		"a crowd":                         {clients: minCrowd, attempts: 1, want: minCrowd},
 		"less than a crowd":               {clients: minCrowd - 1, attempts: 1},
-		"a former crowd":                  {clients: minCrowd, attempts: 1, silent: crowdWithin},
+		"a former crowd":                  {clients: minCrowd, attempts: 1, silent: crowdWindow},
 		"a crowd beside the fleet":        {clients: minCrowd, attempts: 1, connected: 100},
 		"thousands beside the fleet":      {clients: maxMany, attempts: 1, connected: 100, want: maxMany},
 		"a short exchange of a lost one":  {clients: 1, attempts: 1, doubt: MayBeComplete, wasServed: true, want: 1},
@@ -39,7 +39,7 @@ func TestWhichFailingClientsAreTakenForDevices(t *testing.T) {
 			})
 		}
 		h := History{Connected: test.connected, Fleet: [2]Fleet{{Peak: 100}}}
-		if got := len(h.credible(all, noon.Add(test.silent))); got != test.want {
+		if got := len(h.likelyDevices(all, noon.Add(test.silent))); got != test.want {
 			t.Errorf("%s: %d are taken for devices, want %d", name, got, test.want)
 		}
 	}

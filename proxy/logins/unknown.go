@@ -1,0 +1,107 @@
+package logins
+
+import (
+	"slices"
+	"time"
+)
+
+// This file separates real devices from scanners among the failing clients, so that scanners raise no alarm. A client is unknown if neither
+// its address nor its name has been served. An unknown client counts as a device only if it keeps trying, or if many appear together (a
+// crowd), because scanners do neither. The fleet is the set of devices that were recently connected; see [History].
+
+const (
+	// A client keeps trying if it has made persistentAttempts attempts that span persistentFor.
+	persistentAttempts = 3
+	persistentFor      = 15 * time.Second
+	persistentWithin   = 3 * time.Minute // The latest attempt must be younger than this. Common libraries pause for up to two minutes.
+	// minPersistent is how many unknown clients must keep trying before failures with a [Doubt] count.
+	minPersistent = 5
+
+	// While the fleet is missing, minCrowd unknown clients that appear within crowdWindow are a crowd.
+	minCrowd    = 24
+	crowdWindow = 15 * time.Minute
+)
+
+// likelyDevices returns the failing clients that are probably devices: those that were served before, keep trying, or are part of a crowd.
+func (h *History) likelyDevices(all failures, now time.Time) (devices failures) {
+	var unknown, doubtful failures
+	for _, f := range all {
+		switch {
+		case f.looksComplete(h.lost()):
+			continue
+		case f.Failure.Doubt == NoDoubt && f.isKnown():
+			devices = append(devices, f)
+		case f.Failure.Doubt == NoDoubt:
+			unknown = append(unknown, f)
+		case f.isKnown():
+			// A scanner may share the address of a load balancer with devices, so count no more clients than connections were lost.
+			limited := *f
+			limited.Neighbours = min(f.Neighbours, max(h.lost(), 1))
+			devices = append(devices, &limited)
+		case failures{f}.keepTrying(now):
+			doubtful = append(doubtful, f)
+		}
+	}
+	if len(doubtful) >= minPersistent {
+		devices = append(devices, doubtful...)
+	}
+	return append(devices, h.likelyNewDevices(unknown, now)...)
+}
+
+// likelyNewDevices returns the unknown clients that keep trying or are part of a crowd. It first looks at each address separately, because
+// a device may make up a name for each attempt, and because a scanner that tries many names must not make the other scanners count.
+func (h *History) likelyNewDevices(unknown failures, now time.Time) (devices failures) {
+	windowStart := now.Add(-crowdWindow)
+	var others failures
+	for _, sameAddress := range unknown.byAddress() {
+		if sameAddress.keepTrying(now) || h.isCrowd(sameAddress.since(windowStart).clients()) {
+			devices = append(devices, sameAddress...)
+		} else {
+			others = append(others, sameAddress...)
+		}
+	}
+	if h.isCrowd(others.since(windowStart).devices()) {
+		return unknown
+	}
+	return devices
+}
+
+// isCrowd reports whether this many unknown clients count as devices. From maxMany on they always do, because thousands of clients evict
+// each other from the [Log], which then no longer knows who was served or keeps trying.
+func (h *History) isCrowd(unknownClients int) bool {
+	if h.isMissingFleet() {
+		return unknownClients >= minCrowd
+	}
+	return unknownClients >= maxMany
+}
+
+// isKnown reports whether the client's name or address has been served.
+func (f *Failing) isKnown() bool { return f.WasServed || f.Neighbours > 0 }
+
+// looksComplete reports whether a [MayBeComplete] failure counts as the normal end of a short exchange. It is a real failure only if at
+// least minFleet connections were lost, and the client has been served before.
+func (f *Failing) looksComplete(lost int) bool {
+	usedToStay := lost >= minFleet && f.isKnown()
+	return f.Failure.Doubt == MayBeComplete && !usedToStay
+}
+
+// keepTrying reports whether these clients together have tried several times over a while, and have not given up. all must not be empty.
+func (all failures) keepTrying(now time.Time) bool {
+	first := slices.MinFunc(all, func(a, b *Failing) int { return a.Since.Compare(b.Since) }).Since
+	var latest time.Time
+	attempts := 0
+	for _, f := range all {
+		latest = later(latest, f.Latest)
+		attempts += f.Attempts
+	}
+	keptTrying := attempts >= persistentAttempts && latest.Sub(first) >= persistentFor
+	return keptTrying && now.Sub(latest) < persistentWithin
+}
+
+func (all failures) byAddress() map[uint64]failures {
+	groups := make(map[uint64]failures)
+	for _, f := range all {
+		groups[f.Client.Address] = append(groups[f.Client.Address], f)
+	}
+	return groups
+}
