@@ -8,7 +8,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// End is the end of an accepted client's stay on a node.
+// End describes how an accepted client has left a node: its connection has ended, or it has moved live to another node.
 type End struct {
 	Labels
 	Time       time.Time
@@ -23,7 +23,7 @@ type End struct {
 	MQTT3      bool // The broker has spoken MQTT 3, in which it cannot send DISCONNECT. It is false for translated clients.
 }
 
-// Labels are the texts of an [End]. Clients do not choose them, so many ends share the same ones.
+// Labels are the strings of an [End]. Clients do not choose them, so there are few combinations, and the [History] interns them.
 type Labels struct {
 	Listener string `json:"listener"`
 	Upstream string `json:"upstream"`

@@ -6,7 +6,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
-// explain returns what has happened and what helps. Each is empty unless the evidence is clear.
+// explain describes for an operator why the connection has ended, and suggests a remedy. Each result is empty unless the evidence is clear.
 func (e *End) explain() (what, remedy string) {
 	switch {
 	case e.Moved:

@@ -19,16 +19,17 @@ const (
 	maxPerID   = 10
 )
 
-// History has the latest ends of all client ids of a process. The zero value is empty and ready. Its methods may be called concurrently.
+// History remembers how the latest connections of each client id have ended. It is a hash table of limited size, whose buckets evict old
+// entries. The zero value is empty and ready. Its methods may be called concurrently.
 type History struct {
 	buckets [buckets]bucket
 }
 
 // bucket has the entries of the client ids that hash to it.
 type bucket struct {
-	mu      sync.Mutex
-	entries []entry // The oldest is first.
-	evicted int64   // The time of the latest entry that was dropped because the bucket was full.
+	mu            sync.Mutex
+	entries       []entry // The oldest is first.
+	latestEvicted int64   // The time of the newest entry that was evicted because the bucket was full, in Unix nanoseconds.
 }
 
 // entry is an [End] in 64 bytes. It has only a hash of the client id, so that long ids take no more memory.
@@ -59,26 +60,27 @@ func (h *History) Add(clientID string, e End) {
 	b.entries = append(b.entries, packed)
 }
 
-// find returns the ends of a client id, the latest first, and a time after which none is missing.
+// find returns the ends of a client id, the latest first. The list is complete for the time after since.
 func (h *History) find(clientID string) (ends []End, since time.Time) {
 	key := xxhash.Sum64String(clientID)
 	b := &h.buckets[key%buckets]
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	complete := b.evicted
+	completeSince := b.latestEvicted
 	for _, e := range slices.Backward(b.entries) {
 		if e.key != key {
 			continue
 		}
 		ends = append(ends, e.unpack())
 		if len(ends) == maxPerID {
-			complete = max(complete, e.time)
+			completeSince = max(completeSince, e.time)
 		}
 	}
-	return ends, time.Unix(0, complete)
+	return ends, time.Unix(0, completeSince)
 }
 
-// evictFor drops an entry if the next one needs its place. A device in a loop replaces its own entries, even if it has random client ids.
+// evictFor makes room for next. A client id keeps at most maxPerID entries. A full bucket evicts its oldest entry, or the oldest entry of
+// next's address if that address fills half the bucket. So a device in a reconnect loop evicts its own entries, even with random ids.
 func (b *bucket) evictFor(next *entry) {
 	if oldest, n := b.count(func(e *entry) bool { return e.key == next.key }); n == maxPerID {
 		b.entries = slices.Delete(b.entries, oldest, oldest+1)
@@ -90,7 +92,7 @@ func (b *bucket) evictFor(next *entry) {
 	if oldest, n := b.count(func(e *entry) bool { return e.address == next.address }); n >= bucketSize/2 {
 		victim = oldest
 	}
-	b.evicted = max(b.evicted, b.entries[victim].time)
+	b.latestEvicted = max(b.latestEvicted, b.entries[victim].time)
 	b.entries = slices.Delete(b.entries, victim, victim+1)
 }
 

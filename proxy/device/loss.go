@@ -12,12 +12,12 @@ import (
 const (
 	minRepeats   = 3                       // So many connections in a row must be lost in the same way.
 	minSilence   = 1500 * time.Millisecond // No idle timeout is shorter.
-	minTolerance = 500 * time.Millisecond  // Silences are the same if they differ by this, or by a tenth.
+	minTolerance = 500 * time.Millisecond  // Two silences count as equal if they differ by at most this, or by a tenth.
 	maxFlowPause = 10 * time.Second        // After a longer pause, data is not flowing any more.
 )
 
-// Loss describes a connection that ended while its client was silent. The zero value stands for any other end. Its JSON is part of the
-// handover state.
+// Loss describes a lost connection: one that ended after the client had sent nothing for a while. The zero value stands for any other
+// end. Its JSON is part of the handover state.
 type Loss struct {
 	Silence         time.Duration `json:"lost_after,omitempty"`
 	MissedKeepAlive bool          `json:"missed_keepalive,omitempty"`
@@ -34,7 +34,7 @@ func WasReceiving(res relay.Result) bool {
 func (e *End) Loss() Loss {
 	d := e.Disconnect
 	hasOtherCause := d.Sender != mqtt.Nobody && d.Code != mqtt.SessionTakenOver && d.Code != mqtt.KeepAliveTimeout
-	// If the device connects again before its keepalive expires, the broker ends the old connection in a takeover.
+	// The broker need not report a missed keepalive: if the device reconnects first, the old connection ends in a takeover.
 	pingIsOverdue := e.KeepAlive > 0 && e.Silence >= time.Duration(e.KeepAlive)*time.Second
 	brokerMissedPing := e.By == mqtt.Broker && (pingIsOverdue || d.Code == mqtt.KeepAliveTimeout)
 	switch {
@@ -48,8 +48,8 @@ func (e *End) Loss() Loss {
 	return Loss{}
 }
 
-// RepeatedLoss returns how a device keeps losing its connection, if it does. It takes the losses of its connections, the latest first.
-// Those that resemble each other must be the latest ones, and the majority. The result is idle only if all of them were.
+// RepeatedLoss reports whether a device keeps losing its connection in the same way, and returns a summary of those losses. losses has one
+// entry for each connection, the latest first. The similar losses must be the latest ones, at least minRepeats, and the majority.
 func RepeatedLoss(losses []Loss) (repeated Loss, found bool) {
 	repeats := 0
 	for _, l := range losses {
@@ -67,11 +67,11 @@ func RepeatedLoss(losses []Loss) (repeated Loss, found bool) {
 	return repeated, true
 }
 
-// WasIdle reports whether the connection carried nothing, and no keepalive accounts for the length of the silence.
+// WasIdle reports whether the connection was lost while no data was flowing, and not because of a missed keepalive.
 func (l Loss) WasIdle() bool { return !l.MissedKeepAlive && !l.Receiving }
 
-// Explain lists the possible causes for a result of [RepeatedLoss]. A NAT is always among them, because it forgets a connection without
-// telling anybody. That shows only later, when a ping does not arrive or a message is answered with a reset.
+// Explain lists the possible causes for a result of [RepeatedLoss]. A NAT is always among them, because it drops a connection silently.
+// That shows only later, when a ping does not arrive or a message is answered with a reset.
 func (l Loss) Explain() string {
 	const remedyForNAT = "To rule that out, lower the listener's tcp.keepalive or the device's keepalive."
 	switch {

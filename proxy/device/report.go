@@ -45,7 +45,7 @@ type Event struct {
 	Edge string `json:"edge,omitempty"` // Only a search on all edges sets it.
 }
 
-// Report returns the history of a client id together with its refusals, of which the latest is first. began is when h was created.
+// Report returns the history of a client id, merged with its refusals. refusals must have the latest first. began is when h was created.
 func (h *History) Report(clientID string, refusals []refused.Entry, began time.Time) Report {
 	ends, since := h.find(clientID)
 	if since.Before(began) {
@@ -55,7 +55,7 @@ func (h *History) Report(clientID string, refusals []refused.Entry, began time.T
 	var losses []Loss
 	for _, e := range ends {
 		r.Events = append(r.Events, e.event())
-		if saysSomethingAboutDevice := e.By != mqtt.Nobody || e.Reason == reason.KeepAlive; saysSomethingAboutDevice {
+		if notCausedByEdge := e.By != mqtt.Nobody || e.Reason == reason.KeepAlive; notCausedByEdge {
 			losses = append(losses, e.Loss())
 		}
 	}
@@ -81,7 +81,7 @@ func (e *End) event() Event {
 	return event
 }
 
-// refusalEvents never returns nil.
+// refusalEvents converts the latest maxPerID refusals to events. It never returns nil.
 func refusalEvents(refusals []refused.Entry) []Event {
 	events := []Event{}
 	for _, e := range refusals {
