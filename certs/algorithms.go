@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// Words that stand for several cipher suites.
+// Keywords that stand for groups of cipher suites.
 const (
-	DefaultSuites = "default" // The secure ones, which crypto/tls enables by default.
-	LegacySuites  = "legacy"  // Those that only OpenSSL enables by default: CBC with SHA-256, and RSA key exchange.
+	DefaultSuites = "default" // The secure suites, which crypto/tls enables by default.
+	LegacySuites  = "legacy"  // The suites that only OpenSSL enables by default: CBC with SHA-256, and RSA key exchange.
 )
 
-// CipherSuites returns the suites for TLS 1.2 and older that IANA names and the words above stand for. It ignores other names.
+// CipherSuites returns the IDs of the named suites for TLS 1.2 and older. A name is an IANA name or a keyword; others are ignored.
 func CipherSuites(names ...string) []uint16 {
 	var ids []uint16
 	for _, suite := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
@@ -28,7 +28,7 @@ func CipherSuites(names ...string) []uint16 {
 	return ids
 }
 
-// brokenSuites use RC4 and 3DES, which OpenSSL leaves out, too.
+// brokenSuites use RC4 or 3DES. OpenSSL disables them too, so no keyword includes them.
 var brokenSuites = []uint16{
 	tls.TLS_RSA_WITH_RC4_128_SHA, tls.TLS_ECDHE_ECDSA_WITH_RC4_128_SHA, tls.TLS_ECDHE_RSA_WITH_RC4_128_SHA,
 	tls.TLS_RSA_WITH_3DES_EDE_CBC_SHA, tls.TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA,

@@ -8,8 +8,8 @@ import (
 
 // Limits in bytes for the names of the client CAs, which crypto/tls sends to every client.
 const (
-	maxCANamesSize      = 16000 // fits into one record, beyond which small TLS libraries fail
-	maxCANamesSizeInTLS = 65000 // fits into the extensions of a CertificateRequest (RFC 8446, section 4.3.2)
+	maxCANamesSize      = 16000 // Fits into one TLS record. Small TLS libraries fail with more.
+	maxCANamesSizeInTLS = 65000 // Fits into the extensions of a CertificateRequest (RFC 8446, section 4.3.2).
 )
 
 // authorities are the CAs of one file.
@@ -40,8 +40,9 @@ func (a *authorities) namesSize() int {
 	return size
 }
 
-// needVerifier reports whether a [verifier] has to replace crypto/tls for these client CAs. crypto/tls cannot verify clients without naming
-// all CAs, and it cannot tell that the key of a CA is why a client fails. In FIPS mode it has to verify, because it restricts the chains.
+// needVerifier reports whether a [verifier] has to replace the verification of crypto/tls for these client CAs. That is so if their names
+// are too long, because crypto/tls always sends them all, or if a CA has an RSA-PSS key, which crypto/tls only reports as an unknown CA.
+// In FIPS mode crypto/tls must do the verification, because it enforces the FIPS restrictions on chains.
 func (a *authorities) needVerifier() bool {
 	hasPSSKey := func(ca *x509.Certificate) bool { return checkPSS(ca) != nil }
 	return !fips140.Enabled() && (a.namesSize() > maxCANamesSize || slices.ContainsFunc(a.certs, hasPSSKey))

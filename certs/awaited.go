@@ -8,11 +8,11 @@ import (
 	"slices"
 )
 
-// ChallengeProtocol is the only protocol that a CA offers when it asks for the answer to a challenge (RFC 8737 section 4).
+// ChallengeProtocol is the only ALPN protocol that an ACME CA offers when it validates a tls-alpn-01 challenge (RFC 8737 section 4).
 const ChallengeProtocol = "acme-tls/1"
 
-// present returns the certificates that can be loaded now. An awaited one is replaced by its interim one, or left out.
-func (s *Store) present(pairs []KeyPair) (present []KeyPair) {
+// loadablePairs returns the key pairs to load now. A pair that ACME has yet to issue is replaced by its [KeyPair].Interim, or left out.
+func (s *Store) loadablePairs(pairs []KeyPair) (loadable []KeyPair) {
 	for _, p := range pairs {
 		if s.awaits(p) {
 			p = KeyPair{CertFile: p.Interim, KeyFile: p.Interim}
@@ -20,26 +20,29 @@ func (s *Store) present(pairs []KeyPair) (present []KeyPair) {
 				continue
 			}
 		}
-		present = append(present, p)
+		loadable = append(loadable, p)
 	}
-	return present
+	return loadable
 }
 
-// awaits reports whether a certificate does not exist yet. One that was in use must not go: its absence is an error, and it stays in use.
+// awaits reports whether the store still waits for a certificate's file to appear. It is false once the certificate has been in use, so
+// that deleting the file fails the reload, and the loaded certificate stays in use.
 func (s *Store) awaits(p KeyPair) bool {
-	if !p.Awaited || s.reloader != nil && slices.ContainsFunc(s.current.Load().chains, func(c presented) bool { return c.leaf.CertFile == p.CertFile }) {
+	opened := s.reloader != nil
+	isFromFile := func(c presentedChain) bool { return c.leaf.CertFile == p.CertFile }
+	if !p.Awaited || opened && slices.ContainsFunc(s.current.Load().chains, isFromFile) {
 		return false
 	}
 	_, err := os.Stat(p.CertFile)
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-func asksForAnswer(hello *tls.ClientHelloInfo) bool {
+func isChallenge(hello *tls.ClientHelloInfo) bool {
 	return len(hello.SupportedProtos) == 1 && hello.SupportedProtos[0] == ChallengeProtocol
 }
 
-// answerTo returns the configuration for a CA, which has no client certificate.
-func answerTo(hello *tls.ClientHelloInfo, find func(string) *tls.Certificate) (*tls.Config, error) {
+// challengeConfig returns the configuration that answers a tls-alpn-01 challenge. It requests no client certificate, since the CA has none.
+func challengeConfig(hello *tls.ClientHelloInfo, find func(string) *tls.Certificate) (*tls.Config, error) {
 	answer := find(hello.ServerName)
 	if answer == nil {
 		return nil, ErrNoAnswer

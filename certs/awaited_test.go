@@ -18,7 +18,7 @@ func TestAnAwaitedCertificateIsUsedAsSoonAsItExists(t *testing.T) {
 	authority, files := testcert.NewCA(t), newFolder(t)
 	file := files.file("both.pem")
 	store := open(t, Options{Certificates: []KeyPair{{CertFile: file, KeyFile: file, Awaited: true}}}, nil)
-	store.poll = 5 * time.Millisecond
+	store.pollInterval = 5 * time.Millisecond
 	defer start(t, store)()
 	as := client(t, authority, KeyPair{})
 	c := connect(t, store.ServerConfig(), as)

@@ -14,7 +14,8 @@ const (
 	crlCostFactor = 3 // The text, the DER in it, and the serial numbers while they are sorted.
 )
 
-// LoadCAs is [ReadCertificates] for a file that may be large or have many users. files may be nil. The result must not be modified.
+// LoadCAs is [ReadCertificates] through a cache, for a file that is large or used in many places. files may be nil. The result is shared,
+// and must not be modified.
 func LoadCAs(files *filecache.Cache, name string) ([]*x509.Certificate, error) {
 	cas, err := loadAuthorities(files, name)
 	if err != nil {
@@ -23,7 +24,8 @@ func LoadCAs(files *filecache.Cache, name string) ([]*x509.Certificate, error) {
 	return cas.certs, nil
 }
 
-// LoadCRLs is [ReadCRLs] with the CAs of a file. A store with the same cache shares the result, which must not be modified.
+// LoadCRLs is [ReadCRLs] through a cache, with the CAs of caFile. The result is shared, and must not be modified. If caFile cannot be
+// loaded, LoadCRLs only checks that the CRLs can be parsed, and returns no lists.
 func LoadCRLs(files *filecache.Cache, name, caFile string) ([]CRLStatus, error) {
 	cas, err := loadAuthorities(files, caFile)
 	if err != nil {
@@ -48,6 +50,7 @@ func loadRevocations(files *filecache.Cache, name string, cas *authorities) (*re
 	return loadFile(files, key, string(cas.digest()), crlCostFactor, func(f file) (*revocations, error) { return f.revocations(cas.certs) })
 }
 
+// loadFile parses a file, or returns the cached result if neither the file nor depends has changed. It first reserves memory for parsing.
 func loadFile[T any](files *filecache.Cache, key filecache.Key, depends string, costFactor int64, parse func(file) (T, error)) (T, error) {
 	return filecache.Load(files, key, filecache.Parser[T]{Open: openFile, Depends: depends, Parse: func(s *filecache.Source) (none T, err error) {
 		if err := s.Reserve(costFactor * s.Size); err != nil {

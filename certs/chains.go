@@ -22,23 +22,26 @@ type Chains struct {
 
 // issuer is the part of [Chains] that the clients of one CA share.
 type issuer struct {
-	der  string // The issuer's name, and then a SEQUENCE for each chain with the serial number and issuer of each CA.
-	keys string // The [keyID] of each of these CAs, or of the client if its own certificate is in the CA file. Older versions have none.
+	// der is the name of the leaf's issuer, followed by one SEQUENCE per chain with the serial number and issuer name of each CA.
+	der string
+	// keys concatenates the [keyID] of each of these CAs, or has the leaf's if the leaf itself is in the CA file. It is empty if an older
+	// mqedge has handed the connection over.
+	keys string
 }
 
-// Issuer is equal for the clients of one CA.
+// Issuer identifies the CAs above a client's certificate. It is comparable, and equal for the clients of one CA.
 type Issuer struct{ handle unique.Handle[issuer] }
 
-// Issuer returns what the client has in common with others.
+// Issuer returns the chains without the client's serial number.
 func (c *Chains) Issuer() Issuer { return Issuer{c.issuer} }
 
-// DependsOn reports whether a CA is part of the chains, or may be because an older version has not kept their keys.
+// DependsOn reports whether the expiring CA is part of the chains. It is also true if the keys of the chains are unknown.
 func (i Issuer) DependsOn(ca Expiry) bool {
 	keys := i.handle.Value().keys
 	return keys == "" || strings.Contains(keys, string(ca.key[:]))
 }
 
-// SavedChains are [Chains] on their way to another process, which may have another version. So the encodings must not change.
+// SavedChains are [Chains] in the handover state of an upgrade. The new process may be another version, so the encodings must not change.
 type SavedChains struct{ Serial, Issuer, Keys []byte }
 
 // Save returns nil if c is nil.
@@ -76,11 +79,11 @@ func (s *Store) Chains(cs tls.ConnectionState) (*Chains, error) {
 type Handshake struct {
 	Version  uint16
 	Verified bool    // The client has sent a certificate.
-	Chains   *Chains // May be nil even then, if the connection comes from an older version.
+	Chains   *Chains // May be nil despite Verified, if an older mqedge has handed the connection over.
 }
 
-// Admits returns an error if a client that repeated its handshake now would be refused, for a reason other than a CRL or an expiry. What
-// is not known of the handshake counts for the client. It takes no lock, and does not allocate.
+// Admits returns an error if a client that repeated its handshake now would be refused, for a reason other than a CRL or an expiry. Where
+// the chains or their keys are unknown, the client is admitted. Admits takes no lock, and does not allocate.
 func (s *Store) Admits(h Handshake) error {
 	m := s.current.Load()
 	switch {
@@ -131,7 +134,8 @@ func (s *Store) CRLVersion() uint64 {
 	return s.Version()
 }
 
-// verifiedChains returns the chains of a client with a certificate. If the rule has a verifier, crypto/tls knows only those from a ticket.
+// verifiedChains returns the verified chains of a client with a certificate. If the rule has its own verifier, crypto/tls has chains only
+// for a resumed session, so after a full handshake the certificate is verified again.
 func (r *clientRule) verifiedChains(cs tls.ConnectionState) ([][]*x509.Certificate, error) {
 	switch {
 	case len(cs.VerifiedChains) > 0:
@@ -142,7 +146,7 @@ func (r *clientRule) verifiedChains(cs tls.ConnectionState) ([][]*x509.Certifica
 	return r.verifier.verify(cs.PeerCertificates, "", time.Now())
 }
 
-// encodeChains needs at least one chain. All begin with the same certificate.
+// encodeChains converts verified chains to [Chains]. There must be at least one chain, and all must begin with the same leaf.
 func encodeChains(chains [][]*x509.Certificate) (*Chains, error) {
 	leaf := chains[0][0]
 	saved := SavedChains{Serial: encodeSerial(leaf.SerialNumber), Issuer: slices.Clone(leaf.RawIssuer)}
@@ -156,7 +160,7 @@ func encodeChains(chains [][]*x509.Certificate) (*Chains, error) {
 			return nil, err
 		}
 		saved.Issuer = append(saved.Issuer, encoded...)
-		for _, cert := range chain[min(1, len(chain)-1):] {
+		for _, cert := range chain[min(1, len(chain)-1):] { // The CAs, or the leaf if it is alone.
 			key := keyOf(cert)
 			saved.Keys = append(saved.Keys, key[:]...)
 		}
@@ -164,9 +168,9 @@ func encodeChains(chains [][]*x509.Certificate) (*Chains, error) {
 	return saved.Restore(), nil
 }
 
-// revokes needs a rule with CRLs.
+// revokes reports whether every chain contains a revoked certificate. The rule must have CRLs.
 func (r *clientRule) revokes(c *Chains) bool {
-	serial, chains := decodeInteger([]byte(c.serial)), r.issuers.of(c.issuer)
+	serial, chains := decodeInteger([]byte(c.serial)), r.issuers.chainsOf(c.issuer)
 	for _, chain := range chains {
 		leaf := chain[0]
 		if leaf.serial = serial; r.revoked.firstRevoked(leaf, chain[1:]) < 0 {
@@ -176,31 +180,31 @@ func (r *clientRule) revokes(c *Chains) bool {
 	return len(chains) > 0
 }
 
-// decodedIssuers remembers the results of [issuer.decode], because making names canonical takes so long that a million connections would
-// need seconds.
+// decodedIssuers caches the results of [issuer.decode], because making names canonical is so slow that checking a million connections
+// would take seconds.
 type decodedIssuers struct {
-	mu sync.Mutex
-	by map[unique.Handle[issuer]][][]certificateID
+	mu       sync.Mutex
+	byIssuer map[unique.Handle[issuer]][][]certificateID
 }
 
 // maxDecodedIssuers limits the map, because each device may have a CA of its own.
 const maxDecodedIssuers = 4096
 
-func (d *decodedIssuers) of(h unique.Handle[issuer]) [][]certificateID {
+func (d *decodedIssuers) chainsOf(h unique.Handle[issuer]) [][]certificateID {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	chains, known := d.by[h]
+	chains, known := d.byIssuer[h]
 	if known {
 		return chains
 	}
-	if d.by == nil || len(d.by) >= maxDecodedIssuers {
-		d.by = make(map[unique.Handle[issuer]][][]certificateID)
+	if d.byIssuer == nil || len(d.byIssuer) >= maxDecodedIssuers {
+		d.byIssuer = make(map[unique.Handle[issuer]][][]certificateID)
 	}
-	d.by[h] = h.Value().decode()
-	return d.by[h]
+	d.byIssuer[h] = h.Value().decode()
+	return d.byIssuer[h]
 }
 
-// decode returns the chains that no other one continues. Their leaves have no serial number.
+// decode returns the chains, except those that are a prefix of another chain. Their leaves have no serial number.
 func (i issuer) decode() [][]certificateID {
 	name, lists, _ := readElement([]byte(i.der))
 	var chains [][]certificateID
@@ -215,10 +219,10 @@ func (i issuer) decode() [][]certificateID {
 		}
 		chains = append(chains, chain)
 	}
-	return slices.DeleteFunc(slices.Clone(chains), func(chain []certificateID) bool { return isContinued(chain, chains) })
+	return slices.DeleteFunc(slices.Clone(chains), func(chain []certificateID) bool { return isPrefixOfAnother(chain, chains) })
 }
 
-// decodeInteger returns a result of encodeSerial as in [serials], or "" if it is malformed.
+// decodeInteger converts a DER INTEGER to the form in which [serials] stores it. It returns "" if der is malformed.
 func decodeInteger(der []byte) string {
 	serial, _, ok := readTagged(der, tagInteger)
 	if !ok || len(serial.body) == 0 {
@@ -228,6 +232,6 @@ func decodeInteger(der []byte) string {
 }
 
 func encodeSerial(n *big.Int) []byte {
-	der, _ := asn1.Marshal(n) // has no error for numbers
+	der, _ := asn1.Marshal(n) // never fails for a number
 	return der
 }

@@ -11,7 +11,7 @@ import (
 // chooser selects the certificate for a handshake. It is immutable.
 type chooser struct {
 	exact    map[string][]*tls.Certificate // by name in lower case
-	wildcard map[string][]*tls.Certificate // *.example.com by example.com
+	wildcard map[string][]*tls.Certificate // by parent domain: *.example.com is under example.com
 	fallback []*tls.Certificate            // the first certificate and those sharing its first name
 }
 
@@ -20,7 +20,7 @@ func newChooser(all []*tls.Certificate) *chooser {
 	c := &chooser{exact: map[string][]*tls.Certificate{}, wildcard: map[string][]*tls.Certificate{}}
 	for _, cert := range all {
 		for _, name := range names(cert.Leaf) {
-			group, key := c.group(name)
+			group, key := c.mapFor(name)
 			if !slices.Contains(group[key], cert) {
 				group[key] = append(group[key], cert)
 			}
@@ -33,13 +33,14 @@ func newChooser(all []*tls.Certificate) *chooser {
 	}
 	c.fallback = all[:1]
 	if first := names(all[0].Leaf); len(first) > 0 {
-		group, key := c.group(first[0])
+		group, key := c.mapFor(first[0])
 		c.fallback = group[key]
 	}
 	return c
 }
 
-func (c *chooser) group(name string) (map[string][]*tls.Certificate, string) {
+// mapFor returns the map and the key under which a certificate with this name belongs.
+func (c *chooser) mapFor(name string) (map[string][]*tls.Certificate, string) {
 	name = strings.ToLower(name)
 	if rest, ok := strings.CutPrefix(name, "*."); ok {
 		return c.wildcard, rest
@@ -47,7 +48,7 @@ func (c *chooser) group(name string) (map[string][]*tls.Certificate, string) {
 	return c.exact, name
 }
 
-// names returns the names of the SANs, or the common name if there are no SANs at all.
+// names returns the DNS names among the SANs, or the common name if there are no SANs at all.
 func names(leaf *x509.Certificate) []string {
 	if len(leaf.DNSNames)+len(leaf.IPAddresses)+len(leaf.EmailAddresses)+len(leaf.URIs) == 0 && leaf.Subject.CommonName != "" {
 		return []string{leaf.Subject.CommonName}
@@ -72,7 +73,7 @@ func (c *chooser) candidates(serverName string) [3][]*tls.Certificate {
 	return [...][]*tls.Certificate{c.exact[name], c.wildcard[parent], c.fallback}
 }
 
-// hasName reports whether a certificate has a server name, exactly or by a wildcard.
+// hasName reports whether any certificate covers the server name, exactly or by a wildcard.
 func (c *chooser) hasName(serverName string) bool {
 	groups := c.candidates(serverName)
 	exact, wildcard := groups[0], groups[1]
@@ -91,7 +92,7 @@ func (c *chooser) prefers(serverName string, cert *tls.Certificate) bool {
 
 // choose implements tls.Config.GetCertificate.
 func (c *chooser) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	// The maps match the name, and the fallback does not have to match.
+	// Keep SupportsCertificate from checking the name: the maps have matched it already, and the fallback need not match.
 	nameless := *hello
 	nameless.ServerName = ""
 
@@ -109,7 +110,7 @@ func (c *chooser) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return best, nil // the client supports none, and crypto/tls sends the proper alert
 }
 
-// Covers reports whether a certificate has a server name itself, and whether it has a wildcard for it.
+// Covers reports whether a certificate lists the server name exactly, and whether it has a wildcard that matches the name.
 func Covers(leaf *x509.Certificate, serverName string) (exactly, byWildcard bool) {
 	groups := newChooser([]*tls.Certificate{{Leaf: leaf}}).candidates(serverName)
 	return len(groups[0]) > 0, len(groups[1]) > 0

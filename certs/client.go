@@ -13,7 +13,7 @@ import (
 	"github.com/mqedge/mqedge/internal/filecache"
 )
 
-// clientSessions limits the sessions that a ClientStore remembers. There is one for each server name.
+// clientSessions is the size of a ClientStore's TLS session cache, which holds one session for each server name.
 const clientSessions = 256
 
 // ClientOptions are the settings of a [ClientStore]. With the zero value, the system's CAs verify servers, and no client certificate is
@@ -28,7 +28,7 @@ type ClientOptions struct {
 	// GODEBUG=x509negativeserial=1.
 	Legacy bool
 
-	// Files parses CAFile. It may be nil.
+	// Files caches the parsed CAFile. It may be nil.
 	Files *filecache.Cache
 }
 
@@ -38,13 +38,14 @@ type ClientStore struct {
 	*reloader[clientMaterial]
 }
 
+// clientMaterial is the result of loading all files of a [ClientStore].
 type clientMaterial struct {
 	cas      *authorities // nil: the system's
 	rule     *endpointRule
 	cert     *tls.Certificate // nil: none
 	sessions tls.ClientSessionCache
 
-	chain      presented // The chain that cert begins.
+	chain      presentedChain // Describes cert for Status.
 	caExpiries Expiries
 }
 
@@ -84,8 +85,8 @@ func (s *ClientStore) ClientConfig(serverName string) *tls.Config {
 	return config
 }
 
-// clientCertificate sends the certificate even if the server names other CAs: then the server's error says more than if there was no
-// certificate.
+// clientCertificate returns the certificate even if the server asks for other CAs, because the server's error is then more helpful than
+// if it got no certificate.
 func (s *ClientStore) clientCertificate(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 	return s.current.Load().cert, nil
 }
@@ -111,7 +112,7 @@ func (s *ClientStore) Status() Status {
 	if s.options.Legacy {
 		status.Exceptions = []string{legacyException}
 	}
-	s.complete(&status)
+	s.fillStatus(&status)
 	return status
 }
 
@@ -119,7 +120,7 @@ func (s *ClientStore) pair() KeyPair {
 	return KeyPair{CertFile: s.options.CertFile, KeyFile: s.options.KeyFile}
 }
 
-// load also creates a new session cache: a resumed session would still use the old certificate.
+// load reads all files. It starts an empty session cache, because a resumed session would still use the old certificate.
 func (s *ClientStore) load(log *slog.Logger) (*clientMaterial, error) {
 	m := &clientMaterial{sessions: tls.NewLRUClientSessionCache(clientSessions)}
 	var err error
@@ -133,8 +134,8 @@ func (s *ClientStore) load(log *slog.Logger) (*clientMaterial, error) {
 		if m.cert, err = s.pair().loadForHandshakes(log); err != nil {
 			return nil, err
 		}
-		m.chain = describe(s.pair(), m.cert, true)
-		s.warnOfLostUsage(m.cert, log)
+		m.chain = newPresentedChain(s.pair(), m.cert, true)
+		s.warnIfNotForClients(m.cert, log)
 	}
 	m.rule = &endpointRule{legacy: s.options.Legacy, commonName: s.options.ServerName != ""}
 	if (m.rule.legacy || m.rule.commonName) && !fips140.Enabled() {
@@ -143,8 +144,9 @@ func (s *ClientStore) load(log *slog.Logger) (*clientMaterial, error) {
 	return m, nil
 }
 
-// warnOfLostUsage covers a renewed file, which takes effect without a check of the configuration. That check reports the first file.
-func (s *ClientStore) warnOfLostUsage(cert *tls.Certificate, log *slog.Logger) {
+// warnIfNotForClients warns if a renewed certificate does not allow client authentication. It skips the first load, for which the check of
+// the configuration has already warned.
+func (s *ClientStore) warnIfNotForClients(cert *tls.Certificate, log *slog.Logger) {
 	if opening := s.reloader == nil; opening {
 		return
 	}

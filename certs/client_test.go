@@ -66,7 +66,7 @@ func TestNewClientFilesApplyToNewConnectionsAndEndOldSessions(t *testing.T) {
 	server := open(t, m.o, nil).ServerConfig()
 	device := m.putPair("device", m.device)
 	dial := openClient(t, ClientOptions{CAFile: m.file("ca.pem"), CertFile: device.CertFile, KeyFile: device.KeyFile})
-	dial.poll = 5 * time.Millisecond
+	dial.pollInterval = 5 * time.Millisecond
 	defer start(t, dial)()
 	connect(t, server, dial.ClientConfig("edge.example")).ok(t)
 

@@ -17,9 +17,10 @@ var errMalformed = errors.New("malformed")
 // A list applies to the certificates of the CA that has signed it, and not to those of another CA with the same name (RFC 5280, section
 // 6.3.3). Several lists of one CA are merged.
 type revocations struct {
-	byIssuer map[string]map[keyID]*serials       // by the canonical name and the key of the CA
-	inFile   map[certificateID]*x509.Certificate // for a CA of the client CA file: itself if it is revoked, or the revoked CA above it
-	lists    []CRLStatus
+	byIssuer map[string]map[keyID]*serials // by the canonical name and the key of the CA
+	// revokedCAs maps each CA of the client CA file that is revoked, or is below a revoked CA, to the revoked certificate.
+	revokedCAs map[certificateID]*x509.Certificate
+	lists      []CRLStatus
 }
 
 // ReadCRLs describes the lists of a file in PEM or DER. Each has to be signed by one of the CAs. If cas is nil, the lists are only parsed.
@@ -39,8 +40,8 @@ func ReadCRLs(name string, cas []*x509.Certificate) ([]CRLStatus, error) {
 	return r.lists, nil
 }
 
-// UncoveredNamesake returns a CA without a list that has the name of a CA whose list revokes something, or nil. If that is one CA with a new
-// key, its operator may expect the list to apply to both.
+// UncoveredNamesake returns a CA that has signed no CRL, although another CA with the same name has signed a non-empty CRL, or nil. The
+// two may be one CA with a new key, whose operator wrongly expects the CRL to apply to both.
 func UncoveredNamesake(lists []CRLStatus, cas []*x509.Certificate) *x509.Certificate {
 	for _, ca := range cas {
 		name, key := ca.Subject.String(), keyOf(ca)
@@ -57,11 +58,11 @@ func (f file) revocations(cas []*x509.Certificate) (*revocations, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &revocations{byIssuer: map[string]map[keyID]*serials{}, inFile: map[certificateID]*x509.Certificate{}}
+	r := &revocations{byIssuer: map[string]map[keyID]*serials{}, revokedCAs: map[certificateID]*x509.Certificate{}}
 	named := bySubject(cas)
 	for _, list := range lists {
 		candidates := named[string(canonicalName(list.RawIssuer))]
-		if len(candidates) == 0 { // The text of a name also ignores the order of its attributes.
+		if len(candidates) == 0 { // Compare the names as text, which also ignores the order of their attributes.
 			candidates = slices.DeleteFunc(slices.Clone(cas), func(ca *x509.Certificate) bool { return ca.Subject.String() != list.Issuer.String() })
 		}
 		if err := r.add(list, candidates); err != nil {
@@ -75,9 +76,9 @@ func (f file) revocations(cas []*x509.Certificate) (*revocations, error) {
 	}
 	h := newHierarchy(cas)
 	for _, ca := range cas {
-		if revoked := h.revokedFrom(ca, r); revoked != nil {
-			id := idOf(ca)
-			r.inFile[id], r.inFile[certificateID{issuer: id.issuer, serial: id.serial}] = revoked, revoked // with and without a known key
+		if revoked := h.revokedAtOrAbove(ca, r); revoked != nil {
+			id := idOf(ca) // Also stored without its key, which the chains from tickets and from older versions may lack.
+			r.revokedCAs[id], r.revokedCAs[certificateID{issuer: id.issuer, serial: id.serial}] = revoked, revoked
 		}
 	}
 	return r, nil
@@ -85,7 +86,7 @@ func (f file) revocations(cas []*x509.Certificate) (*revocations, error) {
 
 // crls returns the lists of the file, at least one.
 func (f file) crls() ([]*crl, error) {
-	if err := f.binary(revocationList); err != nil {
+	if err := f.checkBinaryFormat(revocationList); err != nil {
 		return nil, err
 	}
 	if len(f.data) > 0 && f.data[0] == tagSequence && !bytes.Contains(f.data, []byte(pemBegin)) {
@@ -105,7 +106,7 @@ func (f file) crls() ([]*crl, error) {
 		}
 	}
 	if len(lists) == 0 {
-		return nil, f.without(revocationList, blocks)
+		return nil, f.missingKindError(revocationList, blocks)
 	}
 	return lists, nil
 }
@@ -152,19 +153,19 @@ func (r *revocations) add(list *crl, cas []*x509.Certificate) error {
 	return nil
 }
 
-// verify requires one chain without a revoked certificate, including the CAs. A chain that another one continues does not count, because
-// it may end just below a revoked CA.
+// verify returns an error unless some chain has no revoked certificate, including the CAs. A chain that is a prefix of another chain does
+// not count, because it may end just below a revoked CA.
 func (r *revocations) verify(chains [][]*x509.Certificate) error {
 	err, ids := errors.New("client certificate was not verified"), idsOf(chains)
 	for i, chain := range ids {
-		if isContinued(chain, ids) {
+		if isPrefixOfAnother(chain, ids) {
 			continue
 		}
 		at := r.firstRevoked(chain[0], chain[1:])
 		if at < 0 {
 			return nil
 		}
-		revoked := cmp.Or(r.inFile[chain[at]], chains[i][at])
+		revoked := cmp.Or(r.revokedCAs[chain[at]], chains[i][at])
 		err = fmt.Errorf("%w: %s, serial %x, issued by %s", ErrRevoked, revoked.Subject, revoked.SerialNumber, revoked.Issuer)
 	}
 	return err
@@ -174,7 +175,7 @@ func (r *revocations) verify(chains [][]*x509.Certificate) error {
 func (r *revocations) firstRevoked(leaf certificateID, cas []certificateID) int {
 	for at, id := 0, leaf; ; at, id = at+1, cas[at] {
 		switch last := at == len(cas); {
-		case r.inFile[id] != nil, !last && r.listed(id, cas[at].key):
+		case r.revokedCAs[id] != nil, !last && r.listed(id, cas[at].key):
 			return at
 		case last:
 			return -1
@@ -199,13 +200,13 @@ func (r *revocations) listed(id certificateID, issuer keyID) bool {
 // crl is a list whose entries are not decoded. x509.ParseRevocationList allocates about half a kilobyte for each, which is too much for a
 // list with a million entries.
 type crl struct {
-	*x509.RevocationList        // without entries
+	*x509.RevocationList        // without the entries
 	entries              []byte // the contents of revokedCertificates
-	at                   string // its place in the file
+	at                   string // The position in the file, for error messages.
 }
 
-// parseCRL parses the first list in der and returns the rest. crypto/x509 parses everything except the entries: it gets the list without
-// them and with the only version that it reads, and the original bytes to verify the signature.
+// parseCRL parses the first list in der and returns the rest. It cuts the entries out, and lets crypto/x509 parse the remainder as version
+// 2, the only version that it reads. It then puts the original signed bytes back, so that the signature can be verified.
 func parseCRL(der []byte) (list *crl, rest []byte, err error) {
 	outer, rest, ok := readTagged(der, tagSequence)
 	if !ok {
@@ -225,7 +226,7 @@ func parseCRL(der []byte) (list *crl, rest []byte, err error) {
 		}
 	}
 	fields := body
-	for range 3 {
+	for range 3 { // Skip signature, issuer and thisUpdate.
 		if _, fields, ok = readElement(fields); !ok {
 			return nil, nil, errMalformed
 		}
@@ -278,8 +279,8 @@ func (l *crl) signer(cas []*x509.Certificate) (*x509.Certificate, error) {
 func (l *crl) checkExtensions() error {
 	for _, extension := range l.Extensions {
 		switch id := extension.Id.String(); {
-		case !extension.Critical || id == "2.5.29.28":
-		case id == "2.5.29.27":
+		case !extension.Critical || id == "2.5.29.28": // issuingDistributionPoint
+		case id == "2.5.29.27": // deltaCRLIndicator
 			return errors.New("delta CRLs are not supported: use a complete CRL")
 		default:
 			return fmt.Errorf("critical extension %s is not supported", id)
@@ -324,7 +325,7 @@ func anyCritical(extensions []byte) bool {
 		if !ok {
 			return true
 		}
-		if _, _, ok := readTagged(value, tagBoolean); ok { // present only where it is not the default, false
+		if _, _, ok := readTagged(value, tagBoolean); ok { // DER omits the critical flag unless it is true.
 			return true
 		}
 		extensions = rest

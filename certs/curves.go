@@ -15,8 +15,8 @@ type UnlistedCurve struct {
 	InCA bool   // The key belongs to a CA in the chain, and not to the server's own certificate.
 }
 
-// FindUnlistedCurve returns the first curve of a chain that a client with P-256 has not listed, or nil. It also returns nil for a client
-// that could not use a P-256 certificate either, because the curve is not that client's problem. version is the handshake's TLS version.
+// FindUnlistedCurve helps to explain a failed handshake. It returns the first curve in the server's chain that the client has not listed,
+// or nil. It returns nil if the client could not use P-256 either, because the curve is then not the cause. version is the TLS version.
 func FindUnlistedCurve(hello *tls.ClientHelloInfo, version uint16, chain [][]byte) *UnlistedCurve {
 	// Before TLS 1.2, a client lists no signature algorithms.
 	verifiesP256 := len(hello.SignatureSchemes) == 0 || slices.Contains(hello.SignatureSchemes, tls.ECDSAWithP256AndSHA256)
@@ -35,9 +35,9 @@ func FindUnlistedCurve(hello *tls.ClientHelloInfo, version uint16, chain [][]byt
 	return nil
 }
 
-// omitsCurve reports whether a client has listed P-256, but not a larger curve. Up to TLS 1.2, the groups say which curves a certificate may
-// have (RFC 8422 section 5.1). In TLS 1.3, the signature algorithms say so (RFC 8446 section 4.2.3). The groups still count there, because
-// TLS 1.2 uses the same number for "ECDSA with SHA-384", so a library may list the algorithm although it has only the hash.
+// omitsCurve reports whether a client with P-256 has not listed the given larger curve. Up to TLS 1.2, the supported groups say which
+// curves a certificate may have (RFC 8422 section 5.1). In TLS 1.3, the signature algorithms say so (RFC 8446 section 4.2.3). The groups
+// are checked there too: in TLS 1.2 the same algorithm number means "ECDSA with SHA-384", so a library may list it without having P-384.
 func omitsCurve(hello *tls.ClientHelloInfo, version uint16, curve elliptic.Curve) bool {
 	var group tls.CurveID
 	var scheme tls.SignatureScheme

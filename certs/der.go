@@ -2,7 +2,7 @@ package certs
 
 import "encoding/asn1"
 
-// Identifier octets.
+// ASN.1 tags, as the first byte of a DER value.
 const (
 	tagBoolean         = 0x01
 	tagInteger         = 0x02
@@ -15,7 +15,7 @@ const (
 // element is a DER value. Its slices share memory with the input.
 type element struct {
 	tag        byte
-	full, body []byte
+	full, body []byte // with and without the tag and length
 }
 
 // readElement reads the first value of der, with any tag. It supports tags of one octet and lengths of up to four octets.
@@ -59,6 +59,7 @@ func readElements(der []byte) (all []element) {
 	return all
 }
 
+// sequence wraps body in a DER SEQUENCE.
 func sequence(body []byte) ([]byte, error) {
 	return asn1.Marshal(asn1.RawValue{Tag: asn1.TagSequence, IsCompound: true, Bytes: body})
 }

@@ -6,10 +6,10 @@ import "errors"
 // one that crypto/tls can send here.
 var ErrRevoked = errors.New("client certificate revoked")
 
-// ErrNoCertificate is the handshake error of a store whose certificates are all awaited. The client gets the alert internal_error.
+// ErrNoCertificate is the handshake error of a store for which ACME has issued no certificate yet. The client gets internal_error.
 var ErrNoCertificate = errors.New("there is no certificate yet")
 
-// ErrNoAnswer is the handshake error for a CA that asks for a name without a challenge.
+// ErrNoAnswer is the handshake error if an ACME CA validates a name for which this edge has no pending challenge.
 var ErrNoAnswer = errors.New("a CA is validating a challenge that this edge does not know: another edge may have ordered the certificate without sharing the challenge")
 
 // ErrOrder is wrapped by the error of [KeyPair.Load] if the key belongs to a later certificate of the chain.

@@ -9,17 +9,17 @@ import (
 )
 
 const (
-	// maxExpiriesOfFile limits what is reported of one file, because each device may have a CA of its own.
+	// maxExpiriesOfFile limits the expiries that are reported for one file, because each device may have a CA of its own.
 	maxExpiriesOfFile = 10
 
-	// maxPrivateCAs tells the CAs of an upstream from a copy of the system's roots, of which an endpoint needs only one.
+	// An upstream's file with more than maxPrivateCAs is taken for a copy of the system's roots, of which an endpoint needs only one.
 	maxPrivateCAs = 50
 )
 
-// Expiries are those of one file, the earliest first.
+// Expiries lists when the certificates or CRLs of one file expire, the earliest first.
 //
 // Files often contain certificates that nobody needs any more, and mqedge cannot know which. Such a doubtful certificate is reported like
-// any other until it has been expired for three weeks. After that, it is obsolete.
+// any other until it has been expired for three weeks. After that, it is obsolete and no longer reported.
 type Expiries []Expiry
 
 // ChainExpiries returns the expiries of a chain that mqedge presents, which begins with the leaf. Every peer needs the leaf and the
@@ -27,30 +27,33 @@ type Expiries []Expiry
 func ChainExpiries(file string, chain []*x509.Certificate, upstream bool) Expiries {
 	leaf := chain[0]
 	all := Expiries{expiryOf(Certificate, file, leaf, upstream)}
-	for _, ca := range withoutRenewed(chain[1:]) {
+	for _, ca := range mergeRenewed(chain[1:]) {
 		e := expiryOf(Intermediate, file, ca, upstream)
-		if !bytes.Equal(canonicalName(ca.RawSubject), canonicalName(leaf.RawIssuer)) || bytes.Equal(ca.RawSubject, ca.RawIssuer) {
-			e.obsolete = e.End().Add(soonPeriod)
+		issuedLeaf := bytes.Equal(canonicalName(ca.RawSubject), canonicalName(leaf.RawIssuer))
+		isRoot := bytes.Equal(ca.RawSubject, ca.RawIssuer)
+		if !issuedLeaf || isRoot {
+			e.obsoleteAt = e.End().Add(soonPeriod)
 		}
 		all = append(all, e)
 	}
 	return all.sorted()
 }
 
-// CAExpiries returns the expiries of a file of CAs, which mqedge accepts for a grace after they expire. All but the last are doubtful.
+// CAExpiries returns the expiries of a file of CAs. grace is how long mqedge still accepts an expired CA. All CAs but the last to expire
+// are doubtful.
 func CAExpiries(file string, cas []*x509.Certificate, grace time.Duration, upstream bool) Expiries {
 	var all Expiries
-	for _, ca := range withoutRenewed(cas) {
+	for _, ca := range mergeRenewed(cas) {
 		e := expiryOf(CA, file, ca, upstream)
 		e.key, e.grace = keyOf(ca), grace
-		e.obsolete = e.End().Add(soonPeriod)
+		e.obsoleteAt = e.End().Add(soonPeriod)
 		all = append(all, e)
 	}
 	if len(all) == 0 {
 		return nil
 	}
 	last := len(all) - 1
-	all.sorted()[last].obsolete = time.Time{}
+	all.sorted()[last].obsoleteAt = time.Time{}
 	if upstream && len(all) > maxPrivateCAs {
 		return all[last:]
 	}
@@ -59,10 +62,10 @@ func CAExpiries(file string, cas []*x509.Certificate, grace time.Duration, upstr
 
 // CRLExpiries returns the expiry of the latest list of each issuer. A list is obsolete once its issuer is no longer accepted.
 func CRLExpiries(file string, lists []CRLStatus, cas []*x509.Certificate, grace time.Duration) Expiries {
-	accepted := map[keyID]time.Time{}
+	acceptedUntil := map[keyID]time.Time{}
 	for _, ca := range cas {
-		if key, end := keyOf(ca), ca.NotAfter.Add(grace); end.After(accepted[key]) {
-			accepted[key] = end
+		if key, end := keyOf(ca), ca.NotAfter.Add(grace); end.After(acceptedUntil[key]) {
+			acceptedUntil[key] = end
 		}
 	}
 	latest := map[keyID]CRLStatus{}
@@ -73,12 +76,12 @@ func CRLExpiries(file string, lists []CRLStatus, cas []*x509.Certificate, grace 
 	}
 	var all Expiries
 	for key, list := range latest {
-		all = append(all, Expiry{What: CRL, File: file, Subject: list.Issuer, NotBefore: list.ThisUpdate, NotAfter: list.NextUpdate, obsolete: accepted[key]})
+		all = append(all, Expiry{What: CRL, File: file, Subject: list.Issuer, NotBefore: list.ThisUpdate, NotAfter: list.NextUpdate, obsoleteAt: acceptedUntil[key]})
 	}
 	return all.sorted()
 }
 
-// Relevant returns the earliest few that are not obsolete. The caller owns the result.
+// Relevant returns the earliest few expiries that are not obsolete. The caller owns the result.
 func (all Expiries) Relevant(now time.Time) []Expiry {
 	var relevant []Expiry
 	for _, e := range all {
@@ -100,8 +103,8 @@ func expiryOf(what What, file string, cert *x509.Certificate, upstream bool) Exp
 	return Expiry{What: what, File: file, Subject: cert.Subject.String(), NotBefore: cert.NotBefore, NotAfter: cert.NotAfter, Upstream: upstream}
 }
 
-// withoutRenewed returns one certificate for each name and key: a copy that is valid from the first beginning to the last end.
-func withoutRenewed(cas []*x509.Certificate) []*x509.Certificate {
+// mergeRenewed merges the certificates that have the same name and key into one copy, from the earliest NotBefore to the latest NotAfter.
+func mergeRenewed(cas []*x509.Certificate) []*x509.Certificate {
 	var distinct []*x509.Certificate
 	byIdentity := map[string]*x509.Certificate{}
 	for _, ca := range cas {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// The rule for everything that expires. Each period is also limited to a fraction of the lifetime, so that short-lived certificates and daily
-// CRLs that are renewed in time cause no warning. ACME clients renew when a third of the lifetime is left.
+// An expiry is [Soon] or [Urgent] when less than the period is left, and also less than 1/fraction of the lifetime. The fraction keeps
+// short-lived certificates and daily CRLs that are renewed in time from causing a warning. ACME clients renew when a third is left.
 const (
 	soonPeriod, soonFraction     = 21 * 24 * time.Hour, 4
 	urgentPeriod, urgentFraction = 2 * 24 * time.Hour, 20
@@ -42,10 +42,10 @@ type Expiry struct {
 	NotAfter  time.Time // for a CRL, its nextUpdate
 	Upstream  bool      // it is used for connections to endpoints, and not for clients
 
-	key      keyID         // of a CA
-	required bool          // it is the last client CA to expire, and every client needs a certificate
-	grace    time.Duration // how long mqedge accepts a CA after NotAfter
-	obsolete time.Time     // from when on nobody is assumed to depend on it; zero: never
+	key        keyID         // Set only for a CA.
+	required   bool          // it is the last client CA to expire, and every client needs a certificate
+	grace      time.Duration // how long mqedge accepts a CA after NotAfter
+	obsoleteAt time.Time     // after this time it is no longer reported, since probably nobody needs it; zero: never
 }
 
 // End returns when the validity ends. It is later than NotAfter for a client CA with [Options].ExpiryGrace.
@@ -58,8 +58,8 @@ func (e Expiry) Check(now time.Time) (urgency Urgency, message, remedy string) {
 	switch {
 	case e.isObsolete(now):
 		return Fine, "", ""
-	case e.isEarly(now):
-		return Urgent, fmt.Sprintf("%s is not valid before %s; until then, %s", e.name(), moment(e.NotBefore), e.effect()),
+	case e.isNotYetValid(now):
+		return Urgent, fmt.Sprintf("%s is not valid before %s; until then, %s", e.name(), formatTime(e.NotBefore), e.effect()),
 			"check the clock of this host, or use the previous certificate until then"
 	case left < min(urgentPeriod, life/urgentFraction):
 		urgency = Urgent
@@ -76,25 +76,28 @@ func (e Expiry) Check(now time.Time) (urgency Urgency, message, remedy string) {
 	return urgency, e.message(now), e.remedy()
 }
 
-// Essential is false for a client CA that the clients may be able to do without.
+// Essential reports whether connections are certain to depend on the expiring item. It is false for a client CA that may be unused.
 func (e Expiry) Essential() bool { return e.What != CA || e.Upstream || e.required }
 
-func (e Expiry) isObsolete(now time.Time) bool { return !e.obsolete.IsZero() && now.After(e.obsolete) }
+func (e Expiry) isObsolete(now time.Time) bool {
+	return !e.obsoleteAt.IsZero() && now.After(e.obsoleteAt)
+}
 
-// isEarly reports whether every peer needs a certificate that is not valid yet. CAs are often distributed in advance.
-func (e Expiry) isEarly(now time.Time) bool {
-	return now.Before(e.NotBefore) && (e.What == Certificate || e.What == Intermediate) && e.obsolete.IsZero()
+// isNotYetValid reports whether a certificate that every peer needs is not valid yet. Trusted CAs do not count, because they are often
+// distributed in advance.
+func (e Expiry) isNotYetValid(now time.Time) bool {
+	return now.Before(e.NotBefore) && (e.What == Certificate || e.What == Intermediate) && e.obsoleteAt.IsZero()
 }
 
 func (e Expiry) message(now time.Time) string {
-	ends, link := "expires", "; from then on, "
+	verb, conjunction := "expires", "; from then on, "
 	if now.After(e.End()) {
-		ends, link = "expired", ", so "
+		verb, conjunction = "expired", ", so "
 	}
 	if e.grace > 0 {
-		return fmt.Sprintf("tls.client_expiry_grace for %s %s on %s%s%s", e.name(), ends, moment(e.End()), link, e.effect())
+		return fmt.Sprintf("tls.client_expiry_grace for %s %s on %s%s%s", e.name(), verb, formatTime(e.End()), conjunction, e.effect())
 	}
-	return fmt.Sprintf("%s %s on %s%s%s", e.name(), ends, moment(e.End()), link, e.effect())
+	return fmt.Sprintf("%s %s on %s%s%s", e.name(), verb, formatTime(e.End()), conjunction, e.effect())
 }
 
 func (e Expiry) name() string {
@@ -118,7 +121,7 @@ func (e Expiry) effect() string {
 		return "later revocations are unknown, although the list stays in use"
 	case e.What == CA:
 		return peers + " with its certificates are refused"
-	case e.obsolete.IsZero():
+	case e.obsoleteAt.IsZero():
 		return peers + " reject the certificate"
 	}
 	return peers + " that depend on it reject the chain"
@@ -132,10 +135,10 @@ func (e Expiry) remedy() string {
 		return "fetch a current list from the CA"
 	case e.What == CA:
 		return "add the CA's renewed certificate to the file, or remove the CA if none of its certificates is in use"
-	case e.obsolete.IsZero():
+	case e.obsoleteAt.IsZero():
 		return "replace it in the file with the CA's renewed certificate, or get a new chain from the CA"
 	}
 	return "replace it in the file with the CA's renewed certificate, or remove it if it is a root or a cross-signature that nobody needs"
 }
 
-func moment(t time.Time) string { return t.UTC().Format("2006-01-02 at 15:04 UTC") }
+func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 at 15:04 UTC") }

@@ -22,7 +22,7 @@ func Explain(err error) error {
 	return err
 }
 
-// Remedy returns what [Explain] adds to an error, or "". It is one of a few texts.
+// Remedy returns the advice that [Explain] adds to an error, or "". The advice comes from a small fixed set of texts.
 func Remedy(err error) string {
 	if listed, ok := errors.AsType[*suiteListError](err); ok {
 		return listed.remedy(Remedy(listed.error))
@@ -63,30 +63,30 @@ func remedyForCertificates(err error) string {
 	return ""
 }
 
-// remedyForSuites returns what helps a client with these cipher suites, in hexadecimal. Go's own suites of TLS 1.3 are only among them if the
-// listener does not have that version.
+// remedyForSuites returns the advice for a client that has no cipher suite in common with the listener. offered has the client's suite IDs
+// in hexadecimal. Go's TLS 1.3 suites are ignored, because they only appear here if the listener has TLS 1.3 turned off.
 func remedyForSuites(offered []string) string {
-	among := func(suites []*tls.CipherSuite) bool {
+	offersAnyOf := func(suites []*tls.CipherSuite) bool {
 		return slices.ContainsFunc(suites, func(s *tls.CipherSuite) bool {
 			return s.SupportedVersions[0] != tls.VersionTLS13 && slices.Contains(offered, strconv.FormatUint(uint64(s.ID), 16))
 		})
 	}
-	within := func(ranges [][2]uint64) bool {
+	offersAnyIn := func(ranges [][2]uint64) bool {
 		return slices.ContainsFunc(offered, func(hex string) bool {
 			id, _ := strconv.ParseUint(hex, 16, 16) // 0 is in no range
 			return slices.ContainsFunc(ranges, func(r [2]uint64) bool { return r[0] <= id && id <= r[1] })
 		})
 	}
 	switch {
-	case among(tls.CipherSuites()):
+	case offersAnyOf(tls.CipherSuites()):
 		return "the client needs another type of certificate (RSA or ECDSA), supports only SHA-1 signatures, or supports none of Go's elliptic curves: " +
 			"tls.legacy adds cipher suites that need neither signatures nor curves, but they require an RSA certificate; " +
 			"add an ECDSA certificate only if no device has pinned the RSA one and all trust the new CA"
-	case among(tls.InsecureCipherSuites()):
+	case offersAnyOf(tls.InsecureCipherSuites()):
 		return "the client offers only outdated cipher suites: enable tls.legacy, or list one of them in tls.cipher_suites; most of them need an RSA certificate"
-	case within(pskSuites):
+	case offersAnyIn(pskSuites):
 		return "the client uses a pre-shared key (TLS-PSK), which Go does not support: give it a certificate, or " + remedyPassThrough
-	case within(ccmSuites):
+	case offersAnyIn(ccmSuites):
 		return "the client uses AES-CCM, which Go does not support: enable AES-GCM in it, or " + remedyPassThrough
 	}
 	return "Go supports none of the client's cipher suites (for example, none with DHE key exchange): keep nginx or HAProxy for this client"
@@ -115,6 +115,7 @@ const (
 	remedyKeyType      = "the client needs another type of certificate (RSA, or ECDSA on another curve), or " + remedySignature
 )
 
+// remedies maps phrases in the errors of crypto/tls and crypto/x509 to advice. The first match wins.
 var remedies = []struct {
 	phrase tlserror.Phrase
 	remedy string

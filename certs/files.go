@@ -27,7 +27,7 @@ func ReadCertificates(name string) ([]*x509.Certificate, error) {
 }
 
 func (f file) certificates() ([]*x509.Certificate, error) {
-	if err := f.binary(certificate); err != nil {
+	if err := f.checkBinaryFormat(certificate); err != nil {
 		return nil, err
 	}
 	blocks, err := f.blocks()
@@ -51,9 +51,9 @@ func (f file) certificates() ([]*x509.Certificate, error) {
 		}
 	}
 	if len(certs) == 0 {
-		return nil, f.without(certificate, blocks)
+		return nil, f.missingKindError(certificate, blocks)
 	}
-	if i := damaged(certs); i >= 0 {
+	if i := indexOfDamaged(certs); i >= 0 {
 		return nil, fmt.Errorf("%s %v has an invalid signature, so it or its CA's certificate is damaged: copy both again", f.name, places[i])
 	}
 	return certs, nil
@@ -71,7 +71,7 @@ func ReadKey(name string) error {
 
 // privateKey returns the first key of the file.
 func (f file) privateKey() (*pem.Block, error) {
-	if err := f.binary(privateKey); err != nil {
+	if err := f.checkBinaryFormat(privateKey); err != nil {
 		return nil, err
 	}
 	blocks, err := f.blocks()
@@ -86,10 +86,10 @@ func (f file) privateKey() (*pem.Block, error) {
 			return b.Block, f.checkKeyForm(b.Bytes)
 		}
 	}
-	return nil, f.without(privateKey, blocks)
+	return nil, f.missingKindError(privateKey, blocks)
 }
 
-// Load reads the chain and its key, and checks that they match. Leaf is set.
+// Load reads the chain and its key, and checks that they match. The result has its Leaf set.
 func (p KeyPair) Load() (*tls.Certificate, error) {
 	cert, key := file{"the certificate in memory", p.CertPEM}, file{"the key in memory", p.KeyPEM}
 	if p.CertFile != "" || p.KeyFile != "" {
@@ -119,7 +119,7 @@ func (p KeyPair) Load() (*tls.Certificate, error) {
 	if err == nil {
 		return pair, nil
 	}
-	for i := range chain[1:] {
+	for i := range chain[1:] { // Is the chain in the wrong order?
 		if _, err := joinPair(chain[i+1:], private); err == nil {
 			return nil, fmt.Errorf("%s begins with the certificate of %q, but %s is the key of certificate number %d in that file: %w",
 				cert.name, chain[0].Subject, key.name, i+2, ErrOrder)
@@ -148,7 +148,7 @@ func (p KeyPair) loadForHandshakes(log *slog.Logger) (*tls.Certificate, error) {
 	return cert, nil
 }
 
-// joinPair passes the parsed blocks to crypto/tls, so that it does not parse the files differently.
+// joinPair builds a tls.Certificate. It encodes the parsed blocks again, so that crypto/tls cannot read the files differently.
 func joinPair(chain []*x509.Certificate, key *pem.Block) (*tls.Certificate, error) {
 	var text bytes.Buffer
 	for _, cert := range chain {

@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// keyID is the beginning of the hash of a certificate's canonical name and public key. It tells CAs with the same name apart. The zero value
-// means that the key is not known, because a session ticket or the handover state of an older version does not have it.
+// keyID is a truncated hash of a certificate's canonical subject and public key. It distinguishes CAs with the same name. The zero value
+// means that the key is unknown, because the certificate comes from a session ticket or from the handover state of an older version.
 type keyID [16]byte
 
 func keyOf(cert *x509.Certificate) keyID {
@@ -19,7 +19,7 @@ func keyOf(cert *x509.Certificate) keyID {
 	return keyID(sum[:len(keyID{})])
 }
 
-// certificateID identifies a certificate by the canonical name of its issuer, by its serial number as in [serials], and by its own key.
+// certificateID identifies a certificate by the canonical name of its issuer, its serial number ([serialBytes]), and its own key.
 type certificateID struct {
 	issuer, serial string
 	key            keyID
@@ -39,17 +39,17 @@ func idsOf(chains [][]*x509.Certificate) [][]certificateID {
 	return ids
 }
 
-// hierarchy has the issuers of each CA of a file, as far as they are in that file. A root has none. A CA has several if the certificate of its
-// issuer was renewed or cross-signed.
+// hierarchy maps each CA of a file to its issuers in the same file. A root has none. A CA has several issuers if its issuer's certificate
+// was renewed or cross-signed.
 //
-// crypto/x509 ends a chain at any CA of the file, so verified chains do not show the CAs above it.
+// CRL checks need it because crypto/x509 ends a chain at any CA of the file, so a verified chain may not show a revoked CA further up.
 type hierarchy map[*x509.Certificate][]*x509.Certificate
 
 func newHierarchy(cas []*x509.Certificate) hierarchy {
 	h, named := hierarchy{}, bySubject(cas)
 	for _, ca := range cas {
 		for _, issuer := range named[string(canonicalName(ca.RawIssuer))] {
-			if !wrongSignature(ca, issuer) {
+			if !hasWrongSignature(ca, issuer) {
 				h[ca] = append(h[ca], issuer)
 			}
 		}
@@ -60,14 +60,15 @@ func newHierarchy(cas []*x509.Certificate) hierarchy {
 	return h
 }
 
-// revokedFrom returns ca if it is revoked, or else a revoked CA above it. It returns nil if a path without one leads to a root.
-func (h hierarchy) revokedFrom(ca *x509.Certificate, r *revocations) *x509.Certificate {
+// revokedAtOrAbove returns ca if it is revoked, or else a revoked CA above it. It returns nil if some path to a root has no revoked CA.
+func (h hierarchy) revokedAtOrAbove(ca *x509.Certificate, r *revocations) *x509.Certificate {
 	var revoked *x509.Certificate
 	reached := []*x509.Certificate{ca}
 	for i := 0; i < len(reached); i++ {
 		cert := reached[i]
 		id, issuers := idOf(cert), h[cert]
-		if r.listed(id, id.key) || slices.ContainsFunc(issuers, func(issuer *x509.Certificate) bool { return r.listed(id, keyOf(issuer)) }) {
+		revokedBy := func(issuer *x509.Certificate) bool { return r.listed(id, keyOf(issuer)) }
+		if revokedItself := r.listed(id, id.key); revokedItself || slices.ContainsFunc(issuers, revokedBy) {
 			revoked = cert
 			continue
 		}
@@ -83,8 +84,8 @@ func (h hierarchy) revokedFrom(ca *x509.Certificate, r *revocations) *x509.Certi
 	return revoked
 }
 
-// isContinued reports whether another chain begins with all certificates of this one and goes on to higher CAs.
-func isContinued(chain []certificateID, chains [][]certificateID) bool {
+// isPrefixOfAnother reports whether another chain begins with all certificates of this one and goes on to higher CAs.
+func isPrefixOfAnother(chain []certificateID, chains [][]certificateID) bool {
 	return slices.ContainsFunc(chains, func(other []certificateID) bool {
 		return len(other) > len(chain) && slices.Equal(chain, other[:len(chain)])
 	})

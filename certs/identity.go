@@ -14,8 +14,8 @@ import (
 	"unicode/utf8"
 )
 
-// Identity is the field of a client's certificate that names the client. The zero value stands for the last common name, whatever it is. All
-// others need exactly one value, which an endpoint can get unchanged.
+// Identity is the field of a client's certificate that names the client. The zero value takes the last common name without any check. With
+// any other Identity, the field must have exactly one value, which can be passed to an endpoint unchanged.
 type Identity string
 
 // The fields, by their names in the configuration.
@@ -54,13 +54,14 @@ func (id Identity) Of(cert *x509.Certificate) (string, error) {
 	case len(values[0]) > MaxIdentity:
 		return "", fmt.Errorf("the certificate's %s has %d bytes, which exceeds the maximum of %d", id, len(values[0]), MaxIdentity)
 	case strings.ContainsFunc(values[0], func(r rune) bool { return unicode.IsControl(r) || r == utf8.RuneError }):
-		// A PROXY header would leave them out, and two clients could get the same name.
+		// A PROXY header would omit such characters, and two clients could get the same name.
 		return "", fmt.Errorf("the certificate's %s has a control character or is not UTF-8", id)
 	}
 	return values[0], nil
 }
 
-// needsTicketEntry reports whether the field is one that the summary of a certificate in a ticket lacks.
+// needsTicketEntry reports whether a session ticket must store the identity separately. A ticket keeps only the subject, serial number and
+// dates of a certificate; see [compactTickets].
 func (id Identity) needsTicketEntry() bool {
 	return id == SHA256 || id == SANURI || id == SANDNS || id == SANEmail
 }
@@ -91,7 +92,7 @@ func (id Identity) values(cert *x509.Certificate) []string {
 
 func commonNames(cert *x509.Certificate) (names []string) {
 	for _, attribute := range cert.Subject.Names {
-		if name, ok := attribute.Value.(string); ok && attribute.Type.Equal(asn1.ObjectIdentifier{2, 5, 4, 3}) {
+		if name, ok := attribute.Value.(string); ok && attribute.Type.Equal(asn1.ObjectIdentifier{2, 5, 4, 3}) { // commonName
 			names = append(names, name)
 		}
 	}
@@ -112,7 +113,7 @@ func formatSerial(n *big.Int) string {
 // alternativeNames returns the names of one kind as they were issued. crypto/x509 has only parsed URIs, which it would print differently.
 func alternativeNames(cert *x509.Certificate, tag byte) (names []string) {
 	for _, extension := range cert.Extensions {
-		if !extension.Id.Equal(asn1.ObjectIdentifier{2, 5, 29, 17}) {
+		if !extension.Id.Equal(asn1.ObjectIdentifier{2, 5, 29, 17}) { // subjectAltName
 			continue
 		}
 		list, _, _ := readElement(extension.Value)
@@ -128,13 +129,13 @@ func alternativeNames(cert *x509.Certificate, tag byte) (names []string) {
 // entryPrefix returns the prefix of the entry in SessionState.Extra that has the value of this field.
 func (id Identity) entryPrefix() []byte { return []byte("mqedge identity " + id + " ") }
 
-// addTo stores the identity of a certificate in the entries of a session, if the session would lose it otherwise.
+// addTo appends the certificate's identity to the Extra entries of a session, if the ticket would lose it otherwise.
 func (id Identity) addTo(entries [][]byte, cert *x509.Certificate) [][]byte {
 	if !id.needsTicketEntry() {
 		return entries
 	}
 	value, err := id.Of(cert)
-	if err != nil { // The next handshake is a full one, which finds the same error.
+	if err != nil { // Without the entry the session cannot resume, and the next full handshake finds the same error.
 		return entries
 	}
 	return append(entries, append(id.entryPrefix(), value...))

@@ -10,8 +10,8 @@ import (
 // CheckIssuer returns an error with a remedy if a server's certificate names a URL for its issuer, and the chain lacks that issuer. Browsers
 // fetch it from there, so such a file seems to work, but devices do not. The URL is never fetched.
 //
-// A root need not be sent, and nothing in a certificate says whether its issuer is one. So the roots among known count as present, and the
-// error mentions the others. The CAs in the chain are not examined, because the last one usually names the URL of a root.
+// A root need not be sent, but a certificate does not say whether its issuer is a root. So an issuer that is a root in known is accepted,
+// and the error says to ignore it for any other root. Only the leaf is checked, because the last CA usually names the URL of a root.
 func CheckIssuer(file string, chain, known []*x509.Certificate) error {
 	if len(chain) == 0 || len(chain[0].IssuingCertificateURL) == 0 {
 		return nil
@@ -27,7 +27,7 @@ func CheckIssuer(file string, chain, known []*x509.Certificate) error {
 		file, leaf.Issuer, leaf.IssuingCertificateURL[0])
 }
 
-// namesAsIssuer reports whether the issuer of a certificate has the name of a CA.
+// namesAsIssuer reports whether the issuer of cert equals the subject of ca.
 func namesAsIssuer(cert, ca *x509.Certificate) bool {
 	return bytes.Equal(canonicalName(cert.RawIssuer), canonicalName(ca.RawSubject))
 }

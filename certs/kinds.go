@@ -13,7 +13,7 @@ import (
 
 const byteOrderMark = "\ufeff"
 
-// kind is the expected content of a file.
+// kind is the expected content of a file. The functions below recognise other content, so that an error can say how to fix the file.
 type kind int
 
 const (
@@ -32,7 +32,7 @@ func (f file) text() (file, error) {
 		return file{}, fmt.Errorf("%s mixes UTF-16 and UTF-8: recreate the file in one encoding", f.name)
 	}
 	f.data = textfile.Decode(f.data)
-	if bytes.Contains(f.data, []byte(byteOrderMark)) { // A CRL can be too large for a needless copy.
+	if bytes.Contains(f.data, []byte(byteOrderMark)) { // ReplaceAll always copies, and a CRL can be large.
 		f.data = bytes.ReplaceAll(f.data, []byte(byteOrderMark), nil)
 	}
 	return f, nil
@@ -51,8 +51,8 @@ func (f file) checkText() error {
 		f.name, bytes.Count(f.data[:zero], []byte("\n"))+1)
 }
 
-// without returns the error for a file without a block of the required kind, though it may contain others.
-func (f file) without(want kind, others []block) error {
+// missingKindError returns the error for a file without a PEM block of the wanted kind. others are the blocks that it has instead.
+func (f file) missingKindError(want kind, others []block) error {
 	if len(bytes.TrimSpace(f.data)) == 0 {
 		return fmt.Errorf("%s is empty: it must contain a %v in PEM format", f.name, want)
 	}
@@ -60,46 +60,46 @@ func (f file) without(want kind, others []block) error {
 		begin := [...]string{"-----BEGIN CERTIFICATE-----", "-----BEGIN PRIVATE KEY-----", "-----BEGIN X509 CRL-----, or DER"}[want]
 		return fmt.Errorf("%s contains no %v: expected %s", f.name, want, begin)
 	}
-	is, remedy := fmt.Sprintf("%q", others[0].Type), "configure a file that contains one"
+	found, remedy := fmt.Sprintf("%q", others[0].Type), "configure a file that contains one"
 	switch label := others[0].Type; {
 	case label == "CERTIFICATE":
-		is = "a certificate"
+		found = "a certificate"
 	case strings.HasSuffix(label, "PRIVATE KEY"):
-		is = "a private key"
+		found = "a private key"
 	case label == "X509 CRL":
-		is = "a CRL"
+		found = "a CRL"
 	case label == "CERTIFICATE REQUEST":
-		is, remedy = "a certificate request", "send it to the CA, and configure the certificate that the CA returns"
+		found, remedy = "a certificate request", "send it to the CA, and configure the certificate that the CA returns"
 	case (label == "PKCS7" || label == "CMS") && want != privateKey:
-		is, remedy = "PKCS#7", "convert it with openssl pkcs7 -print_certs "+inAndOut(f.name, ".pem")
+		found, remedy = "PKCS#7", "convert it with openssl pkcs7 -print_certs "+inAndOut(f.name, ".pem")
 	}
-	return fmt.Errorf("%s contains %s but no %v: %s", f.name, is, want, remedy)
+	return fmt.Errorf("%s contains %s but no %v: %s", f.name, found, want, remedy)
 }
 
-// binary returns an error for a file in a known binary format, with the command that converts it to PEM. Only a CRL may be DER.
-func (f file) binary(want kind) error {
+// checkBinaryFormat returns an error for a file in a known binary format, with the command that converts it to PEM. Only a CRL may be DER.
+func (f file) checkBinaryFormat(want kind) error {
 	if len(f.data) == 0 || f.data[0] != tagSequence {
 		return nil
 	}
-	is, command, suffix := "", "", ".pem"
-	switch holds, known := kindOfDER(f.data); {
-	case known && holds != want:
-		return fmt.Errorf("%s is a %v in DER, not a %v: configure a file that contains one", f.name, holds, want)
+	format, command, suffix := "", "", ".pem"
+	switch found, known := kindOfDER(f.data); {
+	case known && found != want:
+		return fmt.Errorf("%s is a %v in DER, not a %v: configure a file that contains one", f.name, found, want)
 	case known && want == revocationList:
-		return nil // which may be DER
+		return nil
 	case known:
-		is = "a " + holds.String() + " in DER"
-		command = [...]string{"x509", "pkey"}[holds] + " -inform DER"
+		format = "a " + found.String() + " in DER"
+		command = [...]string{"x509", "pkey"}[found] + " -inform DER"
 	case isPKCS12(f.data) && want != revocationList:
-		is = "a PKCS#12 file"
+		format = "a PKCS#12 file"
 		command = [...]string{"pkcs12 -nokeys", "pkcs12 -nocerts -nodes"}[want]
-		suffix = [...]string{".cert.pem", ".key.pem"}[want] // both come from the same file
+		suffix = [...]string{".cert.pem", ".key.pem"}[want] // The certificate and the key come from the same file.
 	case isPKCS7(f.data) && want != privateKey:
-		is, command = "PKCS#7 in DER", "pkcs7 -inform DER -print_certs"
+		format, command = "PKCS#7 in DER", "pkcs7 -inform DER -print_certs"
 	default:
 		return nil
 	}
-	return fmt.Errorf("%s is %s, but must be PEM: convert it with openssl %s %s", f.name, is, command, inAndOut(f.name, suffix))
+	return fmt.Errorf("%s is %s, but must be PEM: convert it with openssl %s %s", f.name, format, command, inAndOut(f.name, suffix))
 }
 
 // inAndOut returns the options with which openssl reads a file, and writes the result beside it under a name with the suffix. The names are
@@ -119,10 +119,10 @@ func kindOfDER(der []byte) (k kind, known bool) {
 }
 
 func isPrivateKey(der []byte) bool {
-	_, pkcs8 := x509.ParsePKCS8PrivateKey(der)
-	_, pkcs1 := x509.ParsePKCS1PrivateKey(der)
-	_, ec := x509.ParseECPrivateKey(der)
-	return pkcs8 == nil || pkcs1 == nil || ec == nil
+	_, pkcs8Err := x509.ParsePKCS8PrivateKey(der)
+	_, pkcs1Err := x509.ParsePKCS1PrivateKey(der)
+	_, ecErr := x509.ParseECPrivateKey(der)
+	return pkcs8Err == nil || pkcs1Err == nil || ecErr == nil
 }
 
 // isPKCS12 detects a PFX (RFC 7292, section 4) by its version, which is 3, and the sequence that follows.

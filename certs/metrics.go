@@ -14,7 +14,7 @@ var (
 		"How urgently a certificate in use, or its chain, needs renewal: 0 if no action is needed, 1 for a warning, and 2 if the expiry is critically close.", []string{"certificate"}, nil)
 	earliestDesc = prometheus.NewDesc("mqedge_tls_expiry_seconds",
 		"Time until the first of the certificates, intermediates, CAs or CRLs in a file expires. Negative once one of them has expired.", []string{"kind", "file"}, nil)
-	staleDesc = prometheus.NewDesc("mqedge_certificate_reload_failed",
+	reloadFailedDesc = prometheus.NewDesc("mqedge_certificate_reload_failed",
 		"1 if the TLS files of a listener or upstream have changed, and mqedge cannot load the new files. The previous files stay in use.", []string{"kind", "name"}, nil)
 )
 
@@ -22,8 +22,7 @@ type collector struct {
 	inUse func() (listeners, upstreams []Status)
 }
 
-// NewCollector returns a collector over the stores whose state the function returns
-// at the time of each scrape.
+// NewCollector returns a collector of the certificate metrics. It calls inUse at each scrape to get the status of the current stores.
 func NewCollector(inUse func() (listeners, upstreams []Status)) prometheus.Collector {
 	return collector{inUse}
 }
@@ -32,7 +31,7 @@ func (c collector) Describe(out chan<- *prometheus.Desc) {
 	out <- expiryDesc
 	out <- urgencyDesc
 	out <- earliestDesc
-	out <- staleDesc
+	out <- reloadFailedDesc
 }
 
 func (c collector) Collect(out chan<- prometheus.Metric) {
@@ -46,7 +45,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		if s.Error != "" {
 			failed = 1
 		}
-		out <- prometheus.MustNewConstMetric(staleDesc, prometheus.GaugeValue, failed, kind, s.Name)
+		out <- prometheus.MustNewConstMetric(reloadFailedDesc, prometheus.GaugeValue, failed, kind, s.Name)
 		for _, e := range s.Expiries {
 			at := series{string(e.What), cmp.Or(e.File, s.Name)}
 			if end, known := earliest[at]; !known || e.End().Before(end) {

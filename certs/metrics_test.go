@@ -71,7 +71,7 @@ func TestTheExportedUrgencyGoesByTheLifetime(t *testing.T) {
 		now := time.Now()
 		expiry := Expiry{What: Certificate, NotBefore: now.Add(c.left - c.life), NotAfter: now.Add(c.left)}
 		status := Status{Name: "a"}
-		status.addChain(presented{expiries: Expiries{expiry}}, now)
+		status.addChain(presentedChain{expiries: Expiries{expiry}}, now)
 		want := fmt.Sprintf(`
 # HELP mqedge_certificate_urgency How urgently a certificate in use, or its chain, needs renewal: 0 if no action is needed, 1 for a warning, and 2 if the expiry is critically close.
 # TYPE mqedge_certificate_urgency gauge

@@ -16,14 +16,14 @@ type Options struct {
 	// an ECDSA one is preferred if the client supports it.
 	Certificates []KeyPair
 
-	MinVersion, MaxVersion uint16        // zero: TLS 1.2 and the newest one
+	MinVersion, MaxVersion uint16        // zero: TLS 1.2 and the newest version
 	CipherSuites           []uint16      // up to TLS 1.2; those of TLS 1.3 are not configurable
 	Curves                 []tls.CurveID // The groups for key exchange.
 	ALPN                   []string      // in order of preference; a client that only offers others is refused
-	AcceptUnknownALPN      bool          // instead, treat such a client as one that offers none
+	AcceptUnknownALPN      bool          // accept a client that only offers other protocols, as if it offered none
 
-	// Challenge returns the certificate that answers the question of a CA for a server name (RFC 8737), or nil. It must not block.
-	// Nil: such questions are treated like other handshakes.
+	// Challenge returns the certificate that answers an ACME tls-alpn-01 challenge for a server name (RFC 8737), or nil. It must not block.
+	// If Challenge is nil, a CA's handshakes are treated like any others.
 	Challenge func(serverName string) *tls.Certificate
 
 	ClientAuth    ClientAuth
@@ -33,12 +33,13 @@ type Options struct {
 	// Identity is the field of client certificates that session tickets have to keep.
 	Identity Identity
 
-	// ExpiryGrace is how long a client certificate is accepted after it has expired, or a CA in its chain.
+	// ExpiryGrace is how long a client certificate is still accepted after it, or a CA in its chain, has expired.
 	ExpiryGrace time.Duration
 
-	// Legacy accepts what OpenSSL accepts and crypto/tls rejects: cipher suites with CBC and SHA-256 or with RSA key exchange, unless
-	// CipherSuites is set, and client certificates that name their issuer in another string type, have only a hardware name in a critical
-	// subject alternative name, are signed with SHA-1 or have a negative serial number. The last needs GODEBUG=x509negativeserial=1.
+	// Legacy accepts what OpenSSL accepts and crypto/tls rejects:
+	//   - cipher suites with CBC and SHA-256 or with RSA key exchange, unless CipherSuites is set
+	//   - client certificates that name their issuer in another string type, have only a hardware name in a critical subject alternative
+	//     name, are signed with SHA-1, or have a negative serial number (which needs GODEBUG=x509negativeserial=1)
 	Legacy bool
 
 	// NoTickets turns session tickets off, and with them all resumption.
@@ -49,7 +50,7 @@ type Options struct {
 	// those of other processes. The first secret encrypts tickets, all decrypt them. Open creates the file if it does not exist.
 	TicketKeysFile string
 
-	// Files parses ClientCAFile and ClientCRLFile. It may be nil.
+	// Files caches the parsed ClientCAFile and ClientCRLFile. It may be nil.
 	Files *filecache.Cache
 }
 
@@ -58,7 +59,7 @@ type KeyPair struct {
 	CertFile, KeyFile string // PEM; watched
 	CertPEM, KeyPEM   []byte // used when CertFile and KeyFile are empty
 
-	// Awaited means that CertFile may not exist yet. It is used as soon as it does.
+	// Awaited means that CertFile may not exist yet, because ACME has still to issue it. It is used as soon as it appears.
 	Awaited bool
 	// Interim is a file with a certificate and its key, which is used while CertFile is awaited; "": none.
 	Interim string
@@ -113,7 +114,7 @@ func (o Options) check() error {
 	return checkFIPS(o.Legacy || o.ExpiryGrace > 0)
 }
 
-// exceptions describes what is accepted although it is insecure.
+// exceptions describes the insecure things that the options accept, for [Status].
 func (o Options) exceptions() []string {
 	var all []string
 	if o.Legacy {
@@ -133,7 +134,6 @@ func (o Options) files() []string {
 	return append(files, o.ClientCAFile, o.ClientCRLFile, o.TicketKeysFile)
 }
 
-// knowsNone reports whether a client offers protocols, but none of ours.
-func (o Options) knowsNone(offered []string) bool {
+func (o Options) offersOnlyUnknownALPN(offered []string) bool {
 	return len(offered) > 0 && !slices.ContainsFunc(offered, func(name string) bool { return slices.Contains(o.ALPN, name) })
 }

@@ -7,17 +7,17 @@ import (
 	"time"
 )
 
-// errNegativeSerial is that of crypto/x509, which reports it only if GODEBUG does not contain x509negativeserial=1. The setting is for the
-// whole process, so stores without legacy check it themselves.
+// errNegativeSerial copies the error of crypto/x509 that GODEBUG=x509negativeserial=1 turns off. That setting applies to the whole process,
+// so a store without Legacy has to reject negative serial numbers itself.
 var errNegativeSerial = errors.New("x509: negative serial number")
 
 // clientRule verifies client certificates beyond what crypto/tls does.
 type clientRule struct {
 	legacy   bool
 	verifier *verifier      // nil: crypto/tls verifies
-	revoked  *revocations   // nil: none
+	revoked  *revocations   // nil without a CRL file
 	keys     map[keyID]bool // The keys of the client CAs.
-	issuers  decodedIssuers // Those of open connections, for revoked.
+	issuers  decodedIssuers // For checking open connections against the CRLs.
 }
 
 // trusts reports whether a client CA has that key. r may be nil.
@@ -32,7 +32,8 @@ func (r *clientRule) verify(cs tls.ConnectionState) error {
 		return err
 	}
 	chains := cs.VerifiedChains
-	if r.verifier != nil && (!cs.DidResume || len(chains) == 0) { // otherwise they are from a ticket of sessions
+	chainsFromTicket := cs.DidResume && len(chains) > 0 // They were verified when the ticket was issued.
+	if r.verifier != nil && !chainsFromTicket {
 		var err error
 		if chains, err = r.verifier.verify(cs.PeerCertificates, "", time.Now()); err != nil {
 			return &tls.CertificateVerificationError{UnverifiedCertificates: cs.PeerCertificates, Err: err}
@@ -44,7 +45,7 @@ func (r *clientRule) verify(cs tls.ConnectionState) error {
 	return r.revoked.verify(chains)
 }
 
-// grace is for how long certificates are accepted after their expiry.
+// grace returns how long certificates are accepted after their expiry.
 func (r *clientRule) grace() time.Duration {
 	if r.verifier == nil {
 		return 0
@@ -52,6 +53,7 @@ func (r *clientRule) grace() time.Duration {
 	return r.verifier.grace
 }
 
+// checkSerials rejects negative serial numbers, unless legacy is set.
 func checkSerials(certs []*x509.Certificate, legacy bool) error {
 	for _, cert := range certs {
 		if !legacy && cert.SerialNumber.Sign() < 0 {
@@ -65,19 +67,19 @@ func checkSerials(certs []*x509.Certificate, legacy bool) error {
 type endpointRule struct {
 	legacy     bool
 	verifier   *verifier // nil: crypto/tls verifies
-	commonName bool      // accept it in place of a subject alternative name
+	commonName bool      // accept the common name in place of a subject alternative name
 }
 
-// applyTo makes the rule that of a configuration for one connection.
+// applyTo installs the rule in the configuration of one connection.
 func (r *endpointRule) applyTo(config *tls.Config) {
 	name := config.ServerName
 	verifier := r.verifier
-	if name == "" { // crypto/tls refuses that
+	if name == "" { // Leave InsecureSkipVerify off, so that crypto/tls refuses the missing name.
 		verifier = nil
 	}
 	config.InsecureSkipVerify = verifier != nil // because VerifyConnection verifies
 	config.VerifyConnection = func(cs tls.ConnectionState) error {
-		if cs.DidResume { // then it was verified for the session, and crypto/tls has checked that it has not expired
+		if cs.DidResume { // The certificate was verified in the full handshake, and crypto/tls has checked its expiry.
 			return nil
 		}
 		if err := checkSerials(cs.PeerCertificates, r.legacy); err != nil || verifier == nil {

@@ -22,7 +22,7 @@ type block struct {
 	at place
 }
 
-// place is a block's first line and its number in the file, both from 1, and its label.
+// place locates a block for error messages: its first line, its number in the file (both from 1), and its label.
 type place struct {
 	line, number int
 	label        string
@@ -45,11 +45,11 @@ func (f file) blocks() ([]block, error) {
 	var blocks []block
 	r := &blockReader{file: f}
 	for r.next() {
-		at, err := r.between(len(blocks) + 1)
+		at, err := r.checkOutsideBlock(len(blocks) + 1)
 		if err != nil {
 			return nil, err
 		}
-		if at.line == 0 {
+		if at.line == 0 { // No block begins in this line.
 			continue
 		}
 		b, err := r.block(at)
@@ -65,7 +65,7 @@ func (f file) blocks() ([]block, error) {
 type blockReader struct {
 	file
 	line  int    // number of the current line, from 1
-	start int    // its offset
+	start int    // the offset of the current line
 	end   int    // the offset of the next line
 	text  []byte // the current line, without white space at its end
 }
@@ -83,12 +83,13 @@ func (r *blockReader) next() bool {
 	return true
 }
 
-// between checks a line outside blocks. If a block begins in it, the result is the place of this block.
-func (r *blockReader) between(number int) (place, error) {
+// checkOutsideBlock checks the current line, which is not inside a block. It returns the place of the block that begins in the line, or
+// the zero place. number is the number that this block would have.
+func (r *blockReader) checkOutsideBlock(number int) (place, error) {
 	kind, label := markerOf(r.text)
-	cut := r.end == len(r.data) && len(r.text) > 0 && bytes.HasPrefix([]byte(pemBegin), r.text)
+	truncatedMarker := r.end == len(r.data) && len(r.text) > 0 && bytes.HasPrefix([]byte(pemBegin), r.text)
 	switch {
-	case kind == brokenMarker || cut:
+	case kind == brokenMarker || truncatedMarker:
 		return place{}, r.brokenMarker(number)
 	case kind == endMarker:
 		return place{}, fmt.Errorf("%s line %d: -----END %s----- without its -----BEGIN line: copy the file again", r.name, r.line, label)
@@ -141,6 +142,7 @@ func usualLabel(label string) string {
 	return label
 }
 
+// markerKind says whether a line is a marker, which is a -----BEGIN or -----END line.
 type markerKind int
 
 const (
@@ -150,14 +152,14 @@ const (
 	brokenMarker // damaged, or not in a line of its own
 )
 
-// labels are words of these letters, as in "X509 CRL" and "PKCS #7 SIGNED DATA".
-const labels = `[A-Z0-9.#]+( [A-Z0-9.#]+)*`
+// labelPattern matches PEM labels such as "X509 CRL" and "PKCS #7 SIGNED DATA".
+const labelPattern = `[A-Z0-9.#]+( [A-Z0-9.#]+)*`
 
 var (
-	goodLabel = regexp.MustCompile(`^` + labels + `$`)
+	goodLabel = regexp.MustCompile(`^` + labelPattern + `$`)
 
 	// goodMarker finds a marker within a line. The rest of the line is never shown, since it can be a part of a key.
-	goodMarker = regexp.MustCompile(`-----(BEGIN|END) ` + labels + `-----`)
+	goodMarker = regexp.MustCompile(`-----(BEGIN|END) ` + labelPattern + `-----`)
 )
 
 // markerOf returns whether a line begins or ends a block, and the label.
@@ -178,7 +180,7 @@ func markerOf(line []byte) (kind markerKind, label string) {
 	return kind, string(rest)
 }
 
-// brokenMarker describes the mistake in the marker of the current line. number is that of the block that it begins or ends.
+// brokenMarker returns an error that says what is wrong with the marker in the current line. number is the number of the marker's block.
 func (r *blockReader) brokenMarker(number int) error {
 	at := fmt.Sprintf("%s line %d", r.name, r.line)
 	found := goodMarker.FindAll(r.text, 2)
@@ -197,8 +199,8 @@ func (r *blockReader) brokenMarker(number int) error {
 	}
 }
 
-// beginsDER reports whether a line looks like the first one of a block, whose -----BEGIN line is then missing or misspelt: in base64, DER of
-// more than 127 bytes begins with MI.
+// beginsDER reports whether a line looks like the first base64 line of a block. Outside a block, that means that the -----BEGIN line is
+// missing or misspelt. In base64, DER of more than 127 bytes begins with MI.
 func beginsDER(line []byte) bool {
 	return len(line) >= 60 && bytes.HasPrefix(line, []byte("MI")) && !bytes.ContainsFunc(line, func(r rune) bool {
 		return !('A' <= r && r <= 'Z' || 'a' <= r && r <= 'z' || '0' <= r && r <= '9' || r == '+' || r == '/')

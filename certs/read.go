@@ -8,8 +8,8 @@ import (
 	"github.com/mqedge/mqedge/internal/permission"
 )
 
-// maxFile is well above the size of a CRL with a million entries (about 40 MiB). It prevents that a wrong path exhausts the memory.
-const maxFile = 256 << 20
+// maxFileSize is well above the size of a CRL with a million entries (about 40 MiB). It keeps a wrong path from exhausting memory.
+const maxFileSize = 256 << 20
 
 // file is a file with its content. Errors about it begin with its name and end with a remedy.
 type file struct {
@@ -31,14 +31,14 @@ func readFile(name string) (file, error) {
 }
 
 func openFile(name string) (*os.File, error) {
-	info, err := os.Stat(name) // first, since opening a pipe would block until it has a writer
+	info, err := os.Stat(name) // Stat comes first, since opening a pipe would block until it has a writer
 	switch {
 	case err != nil:
 		return nil, unreadable(name, err)
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("cannot read %s: it is not a regular file", name)
-	case info.Size() > maxFile:
-		return nil, fmt.Errorf("cannot read %s: it is larger than %d MiB: check the path", name, maxFile>>20)
+	case info.Size() > maxFileSize:
+		return nil, fmt.Errorf("cannot read %s: it is larger than %d MiB: check the path", name, maxFileSize>>20)
 	}
 	f, err := os.Open(name)
 	if err != nil {

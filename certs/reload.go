@@ -10,35 +10,35 @@ import (
 	"github.com/mqedge/mqedge/internal/watch"
 )
 
-// reloader keeps the latest successful result of load, and calls it again when a file changes.
+// reloader keeps the latest successful result of load, and calls load again when a file changes. [Store] and [ClientStore] embed it.
 type reloader[M any] struct {
-	name    string
-	log     *slog.Logger
-	watcher *watch.Watcher // only used by newReloader and run
-	load    func(*slog.Logger) (*M, error)
-	poll    time.Duration
+	name         string
+	log          *slog.Logger
+	watcher      *watch.Watcher // only used by newReloader and run
+	load         func(*slog.Logger) (*M, error)
+	pollInterval time.Duration
 
 	current atomic.Pointer[M]
-	loads   atomic.Uint64 // counts the changes of current, after each
+	loads   atomic.Uint64 // Incremented after each change of current.
 
-	mu       sync.Mutex
-	loadedAt time.Time
-	broken   error // the error of the latest load
-	since    time.Time
+	mu           sync.Mutex
+	loadedAt     time.Time
+	loadErr      error // The reported error while the files cannot be loaded, or nil.
+	failingSince time.Time
 }
 
 func newReloader[M any](name string, log *slog.Logger, files []string, load func(*slog.Logger) (*M, error)) (*reloader[M], error) {
-	r := &reloader[M]{name: name, log: log, watcher: watch.New(files...), load: load, poll: watch.PollInterval}
+	r := &reloader[M]{name: name, log: log, watcher: watch.New(files...), load: load, pollInterval: watch.PollInterval}
 	if err := r.watcher.Refresh(r.replace); err != nil {
 		return nil, err
 	}
 	return r, nil
 }
 
-// run polls until ctx ends, and calls each after every poll. Invalid files are not reported at once: copying may take a while, and a key is
-// often written after its certificate.
-func (r *reloader[M]) run(ctx context.Context, each func(now time.Time)) {
-	r.watcher.Run(ctx, watch.Options{Load: r.reload, Report: r.report, Tick: each, Settle: true, Interval: r.poll})
+// run polls the files until ctx ends. afterPoll may be nil. Invalid files are only reported after a retry, because copying may take a
+// while, and a key is often written after its certificate.
+func (r *reloader[M]) run(ctx context.Context, afterPoll func(now time.Time)) {
+	r.watcher.Run(ctx, watch.Options{Load: r.reload, Report: r.report, Tick: afterPoll, Settle: true, Interval: r.pollInterval})
 }
 
 // replace replaces the current result unless load returns an error.
@@ -51,17 +51,17 @@ func (r *reloader[M]) replace() error {
 	r.loads.Add(1)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.broken, r.since, r.loadedAt = nil, time.Time{}, time.Now()
+	r.loadErr, r.failingSince, r.loadedAt = nil, time.Time{}, time.Now()
 	return nil
 }
 
 // reload is replace with a line in the log.
 func (r *reloader[M]) reload() error {
-	before := r.failure()
+	previousErr := r.failure()
 	if err := r.replace(); err != nil {
 		return err
 	}
-	if before != nil {
+	if previousErr != nil {
 		r.log.Info("TLS files are valid again and in use", "name", r.name)
 	} else {
 		r.log.Info("changed TLS files are in use", "name", r.name)
@@ -73,24 +73,24 @@ func (r *reloader[M]) report(err error) {
 	r.log.Error("changed TLS files cannot be used; the previous files stay in use", "name", r.name, "error", err)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.broken == nil {
-		r.since = time.Now()
+	if r.loadErr == nil {
+		r.failingSince = time.Now()
 	}
-	r.broken = err
+	r.loadErr = err
 }
 
 func (r *reloader[M]) failure() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.broken
+	return r.loadErr
 }
 
-// complete sets the fields of the status that the reloader knows.
-func (r *reloader[M]) complete(s *Status) {
+// fillStatus sets the fields of the status that the reloader knows.
+func (r *reloader[M]) fillStatus(s *Status) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s.Name, s.LoadedAt, s.ErrorSince = r.name, r.loadedAt, r.since
-	if r.broken != nil {
-		s.Error = r.broken.Error()
+	s.Name, s.LoadedAt, s.ErrorSince = r.name, r.loadedAt, r.failingSince
+	if r.loadErr != nil {
+		s.Error = r.loadErr.Error()
 	}
 }

@@ -63,7 +63,7 @@ func TestAKubernetesSymlinkSwapReachesNewHandshakesAndNoLiveConnection(t *testin
 	files := newFolder(t)
 	publish(files, "..2026_1", before)
 	store := open(t, Options{Certificates: []KeyPair{{CertFile: files.file("tls.crt"), KeyFile: files.file("tls.key")}}}, nil)
-	store.poll = 5 * time.Millisecond
+	store.pollInterval = 5 * time.Millisecond
 	defer start(t, store)()
 
 	config := store.ServerConfig()

@@ -19,17 +19,18 @@ import (
 
 const (
 	secretSize    = 32
-	maxSecrets    = 4 // each is four more keys to try a ticket with
+	maxSecrets    = 4 // Each secret adds four keys that are tried on a ticket.
 	secretsRemedy = "write one secret per line, at most 4; generate each with openssl rand -base64 32"
 )
 
-// secrets are the content of a file of secrets. The first encrypts tickets, all decrypt them.
+// secrets are the content of [Options].TicketKeysFile. Keys from the first secret encrypt session tickets, and keys from all decrypt them.
 //
 // The keys only depend on a secret and the number of 12-hour periods since the Unix epoch, so all processes that have the file derive the
 // same ones. A key encrypts for 12 hours and decrypts for 24 more. It also decrypts during the 12 hours before, because the clock of another
 // host may be ahead. With synchronised clocks a ticket is valid for 24 to 36 hours.
 type secrets [][]byte
 
+// at implements [ticketKeys].
 func (s secrets) at(now time.Time) ([][32]byte, uint64) {
 	current := now.Unix() / int64(defaultRotation/time.Second)
 	var keys [][32]byte
@@ -38,7 +39,7 @@ func (s secrets) at(now time.Time) ([][32]byte, uint64) {
 			keys = append(keys, derive(secret, period))
 		}
 	}
-	return keys, uint64(current) + 1 // 0 means that there are no keys
+	return keys, uint64(current) + 1 // Generation 0 would mean that no keys are set.
 }
 
 func derive(secret []byte, period int64) [32]byte {
@@ -53,7 +54,7 @@ func deriveFor(secret []byte, purpose string) [32]byte {
 	return [32]byte(key)
 }
 
-// CheckTicketKeys checks a file of secrets, without creating it.
+// CheckTicketKeys checks a file for [Options].TicketKeysFile, without creating it.
 func CheckTicketKeys(name string) error {
 	_, err := loadSecrets(name)
 	return err
@@ -88,14 +89,14 @@ func createSecrets(name string) error {
 	if _, err := os.Stat(name); !errors.Is(err, fs.ErrNotExist) {
 		return nil // if it is invalid, loading it returns the reason
 	}
-	if err := publishSecret(name); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := writeNewSecret(name); err != nil && !errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("cannot create %s for ticket keys: %w: create a directory that mqedge's user can write to, or create the file with openssl rand -base64 32",
 			name, fileerror.Cause(err))
 	}
 	return nil
 }
 
-func publishSecret(file string) error {
+func writeNewSecret(file string) error {
 	secret := make([]byte, secretSize)
 	rand.Read(secret) // never fails: see crypto/rand
 	return atomicfile.Create(file, []byte(base64.StdEncoding.EncodeToString(secret)+"\n"))

@@ -137,7 +137,7 @@ func TestATicketOfAFileIsGoodForTwoPeriodsMoreAndForAClockThatIsBehind(t *testin
 			config := resuming(t, m.authority, m.device, version)
 			connect(t, reopen(t, m.o).ServerConfig(), config).ok(t)
 			later := reopen(t, m.o)
-			later.maintain(time.Now().Add(periods * 12 * time.Hour))
+			later.refreshTicketKeys(time.Now().Add(periods * 12 * time.Hour))
 			if got := connect(t, later.ServerConfig(), config).ok(t).resumed(); got != want {
 				t.Errorf("%d periods later: resumed: %v", periods, got)
 			}

@@ -7,13 +7,14 @@ import (
 	"sort"
 )
 
-// serials is a set of serial numbers that needs no more memory than their bytes: for each length, the numbers are concatenated and sorted. A
-// map would need about 80 bytes for each.
+// serials is a compact set of revoked serial numbers. For each length, the numbers are sorted and concatenated, so they take only their own
+// bytes. A map would need about 80 bytes for each.
 type serials struct {
 	byLength map[int][]byte
 }
 
-// serialBytes returns the number as in a set.
+// serialBytes returns the form in which [serials] stores a number: big-endian without leading zeros, or, for a negative number, a zero
+// byte followed by the two's complement.
 func serialBytes(n *big.Int) []byte {
 	if n.Sign() >= 0 {
 		return n.Bytes()
@@ -22,7 +23,7 @@ func serialBytes(n *big.Int) []byte {
 	return decodeSerial(encoded.body)
 }
 
-// decodeSerial returns the number as in a set. encoded is the content of an ASN.1 INTEGER, which is at least one octet.
+// decodeSerial is [serialBytes] for the content of an ASN.1 INTEGER, which must not be empty.
 func decodeSerial(encoded []byte) []byte {
 	if encoded[0] < 0x80 {
 		return bytes.TrimLeft(encoded, "\x00")
@@ -30,10 +31,10 @@ func decodeSerial(encoded []byte) []byte {
 	for len(encoded) > 1 && encoded[0] == 0xff && encoded[1] >= 0x80 {
 		encoded = encoded[1:]
 	}
-	return append([]byte{0}, encoded...) // unlike every positive number
+	return append([]byte{0}, encoded...) // No positive number is stored with a leading zero.
 }
 
-// add copies the number. Call compact before has.
+// add copies a number into the set. After the last add, call compact, which sorts the numbers for the binary search in has.
 func (s *serials) add(serial []byte) {
 	s.byLength[len(serial)] = append(s.byLength[len(serial)], serial...)
 }

@@ -12,17 +12,18 @@ import (
 	"golang.org/x/crypto/cryptobyte"
 )
 
-// sessions makes the session tickets of clients with certificates small. crypto/tls puts the certificate and all its CAs into a ticket, which
-// are 4 to 5 KB with RSA-4096. Many devices accept no more than 1.5 KB.
+// compactTickets makes the session tickets of clients with certificates small. crypto/tls puts the certificate and all its CAs into a
+// ticket, which makes 4 to 5 KB with RSA-4096. Many devices accept no more than 1.5 KB.
 //
-// A ticket keeps what a resumed session is checked for: the names, serial numbers and dates of the verified certificates. Nobody else can
-// create a ticket, so no signature is needed again. The client CAs are found by their hash: a ticket is only good for the same ones.
-// An [Identity] from another field of the certificate has an entry of its own.
+// A compact ticket has an entry in SessionState.Extra instead. For a configured client CA, the entry has the CA's hash, so the ticket only
+// works while that CA is configured. For any other certificate, it has a summary of what a resumption checks: subject, serial number and
+// dates. No signature is needed, because nobody else can create a ticket. An [Identity] from another field gets a second entry. On
+// resumption, placeholder certificates are built from the summaries for crypto/tls.
 //
-// Earlier versions do a full handshake when they get such a ticket, because its session has no cipher suite. Their tickets remain valid here.
-type sessions struct {
-	config   *tls.Config // has the ticket keys
-	cas      map[[sha256.Size]byte][]byte
+// The cipher suite also moves into the entry, so earlier versions of mqedge find none and do a full handshake. Their tickets still work.
+type compactTickets struct {
+	config   *tls.Config                  // has the ticket keys
+	cas      map[[sha256.Size]byte][]byte // the DER of each client CA, by its hash
 	rule     *clientRule
 	identity Identity
 }
@@ -30,8 +31,8 @@ type sessions struct {
 // clientEntry is the prefix of the entry in SessionState.Extra, which may have other entries.
 const clientEntry = "mqedge client "
 
-func newSessions(config *tls.Config, cas *authorities, rule *clientRule, identity Identity) *sessions {
-	s := &sessions{config, map[[sha256.Size]byte][]byte{}, rule, identity}
+func newCompactTickets(config *tls.Config, cas *authorities, rule *clientRule, identity Identity) *compactTickets {
+	s := &compactTickets{config, map[[sha256.Size]byte][]byte{}, rule, identity}
 	for _, ca := range cas.certs {
 		s.cas[sha256.Sum256(ca.Raw)] = ca.Raw
 	}
@@ -39,15 +40,15 @@ func newSessions(config *tls.Config, cas *authorities, rule *clientRule, identit
 }
 
 // wrap implements tls.Config.WrapSession.
-func (s *sessions) wrap(cs tls.ConnectionState, session *tls.SessionState) ([]byte, error) {
+func (s *compactTickets) wrap(cs tls.ConnectionState, session *tls.SessionState) ([]byte, error) {
 	if small := s.shrink(cs, session); small != nil {
 		session = small
 	}
 	return s.config.EncryptTicket(cs, session)
 }
 
-// unwrap implements tls.Config.UnwrapSession. Without a session there is a full handshake.
-func (s *sessions) unwrap(ticket []byte, cs tls.ConnectionState) (*tls.SessionState, error) {
+// unwrap implements tls.Config.UnwrapSession. A nil session causes a full handshake.
+func (s *compactTickets) unwrap(ticket []byte, cs tls.ConnectionState) (*tls.SessionState, error) {
 	session, err := s.config.DecryptTicket(ticket, cs)
 	if err != nil || session == nil {
 		return nil, err
@@ -56,7 +57,7 @@ func (s *sessions) unwrap(ticket []byte, cs tls.ConnectionState) (*tls.SessionSt
 }
 
 // shrink returns the session without certificates, or nil if that is not possible.
-func (s *sessions) shrink(cs tls.ConnectionState, session *tls.SessionState) *tls.SessionState {
+func (s *compactTickets) shrink(cs tls.ConnectionState, session *tls.SessionState) *tls.SessionState {
 	if len(cs.PeerCertificates) == 0 {
 		return nil
 	}
@@ -68,11 +69,11 @@ func (s *sessions) shrink(cs tls.ConnectionState, session *tls.SessionState) *tl
 	if err != nil {
 		return nil
 	}
-	entry, err := s.encode(encoded[suiteAt:suiteAt+2], chains)
+	entry, err := s.encode(encoded[suiteOffset:suiteOffset+2], chains)
 	if err != nil {
 		return nil
 	}
-	small := replaceClient(encoded, []byte{0, 0}, make([]byte, 2*3)) // two empty lists
+	small := replaceSuiteAndCerts(encoded, []byte{0, 0}, make([]byte, 2*3)) // No suite, and two empty lists with 3-byte lengths.
 	if small != nil {
 		small.Extra = s.identity.addTo(append(small.Extra, entry), cs.PeerCertificates[0])
 	}
@@ -80,9 +81,9 @@ func (s *sessions) shrink(cs tls.ConnectionState, session *tls.SessionState) *tl
 }
 
 // restore returns the session with its certificates, or nil if it cannot be resumed.
-func (s *sessions) restore(session *tls.SessionState, now time.Time) *tls.SessionState {
+func (s *compactTickets) restore(session *tls.SessionState, now time.Time) *tls.SessionState {
 	i := slices.IndexFunc(session.Extra, func(e []byte) bool { return bytes.HasPrefix(e, []byte(clientEntry)) })
-	if i < 0 {
+	if i < 0 { // not a compact ticket
 		return session
 	}
 	identity, ok := s.identity.takeFrom(session.Extra)
@@ -98,20 +99,20 @@ func (s *sessions) restore(session *tls.SessionState, now time.Time) *tls.Sessio
 	if err != nil {
 		return nil
 	}
-	return replaceClient(encoded, suite, certs)
+	return replaceSuiteAndCerts(encoded, suite, certs)
 }
 
-// encode returns the entry for a session: the cipher suite, whether exceptions were allowed, and for each chain its certificates.
-func (s *sessions) encode(suite []byte, chains [][]*x509.Certificate) ([]byte, error) {
+// encode returns the entry for a session: the cipher suite, legacyFlag, and the hash or summary of each certificate of each chain.
+func (s *compactTickets) encode(suite []byte, chains [][]*x509.Certificate) ([]byte, error) {
 	b := cryptobyte.NewBuilder([]byte(clientEntry))
 	b.AddBytes(suite)
-	b.AddUint8(s.exceptions())
+	b.AddUint8(s.legacyFlag())
 	for _, chain := range chains {
 		b.AddUint16LengthPrefixed(func(b *cryptobyte.Builder) {
 			for _, cert := range chain {
-				short := sha256.Sum256(cert.Raw)
-				id := short[:]
-				if s.cas[short] == nil {
+				hash := sha256.Sum256(cert.Raw)
+				id := hash[:]
+				if s.cas[hash] == nil {
 					var err error
 					if id, err = summarize(cert); err != nil {
 						b.SetError(err)
@@ -125,18 +126,18 @@ func (s *sessions) encode(suite []byte, chains [][]*x509.Certificate) ([]byte, e
 	return b.Bytes()
 }
 
-// exceptions is 1 if the rule accepts signatures that others do not.
-func (s *sessions) exceptions() uint8 {
+// legacyFlag is 1 with [Options].Legacy. A ticket with the flag does not resume on a listener without it.
+func (s *compactTickets) legacyFlag() uint8 {
 	if s.rule.legacy {
 		return 1
 	}
 	return 0
 }
 
-// decode returns the cipher suite and the certificates as in a SessionState. It leaves out chains that are not valid any more.
-func (s *sessions) decode(entry cryptobyte.String, identity []byte, now time.Time) (suite, certs []byte, ok bool) {
-	var exceptions uint8
-	if !entry.ReadBytes(&suite, 2) || !entry.ReadUint8(&exceptions) || exceptions > s.exceptions() {
+// decode reverses encode. It returns the cipher suite and the certificate lists as a SessionState encodes them, without expired chains.
+func (s *compactTickets) decode(entry cryptobyte.String, identity []byte, now time.Time) (suite, certs []byte, ok bool) {
+	var legacyFlag uint8
+	if !entry.ReadBytes(&suite, 2) || !entry.ReadUint8(&legacyFlag) || legacyFlag > s.legacyFlag() {
 		return nil, nil, false
 	}
 	var leaf []byte
@@ -147,7 +148,7 @@ func (s *sessions) decode(entry cryptobyte.String, identity []byte, now time.Tim
 		if !entry.ReadUint16LengthPrefixed(&list) {
 			return nil, nil, false
 		}
-		if chain := s.chain(list, identity, now); len(chain) > 0 {
+		if chain := s.decodeChain(list, identity, now); len(chain) > 0 {
 			leaf, all = chain[0].Raw, append(all, chain)
 			chains.AddUint24LengthPrefixed(func(b *cryptobyte.Builder) {
 				for _, cert := range chain[1:] {
@@ -169,17 +170,17 @@ func (s *sessions) decode(entry cryptobyte.String, identity []byte, now time.Tim
 	return suite, certs, err == nil
 }
 
-// mayBeRevoked reports whether the chains seem revoked although they lack the key of a CA. The CRL may then be that of another CA with the
-// same name, and only a full handshake can tell.
-func (s *sessions) mayBeRevoked(chains [][]*x509.Certificate) bool {
+// mayBeRevoked reports whether the chains appear revoked, but contain a placeholder CA, which has no key. The CRL may then belong to
+// another CA with the same name, and only a full handshake can tell.
+func (s *compactTickets) mayBeRevoked(chains [][]*x509.Certificate) bool {
 	lacksKey := func(chain []*x509.Certificate) bool {
 		return slices.ContainsFunc(chain[1:], func(ca *x509.Certificate) bool { return keyOf(ca) == keyID{} })
 	}
 	return s.rule.revoked != nil && slices.ContainsFunc(chains, lacksKey) && s.rule.revoked.verify(chains) != nil
 }
 
-// chain returns the certificates of a chain, or nil if one is unknown or not valid at this time.
-func (s *sessions) chain(list cryptobyte.String, identity []byte, now time.Time) []*x509.Certificate {
+// decodeChain returns the certificates of a chain, or nil if one is unknown or not valid at this time.
+func (s *compactTickets) decodeChain(list cryptobyte.String, identity []byte, now time.Time) []*x509.Certificate {
 	var ids [][]byte
 	for !list.Empty() {
 		var id cryptobyte.String
@@ -191,7 +192,7 @@ func (s *sessions) chain(list cryptobyte.String, identity []byte, now time.Time)
 	chain := make([]*x509.Certificate, len(ids))
 	var issuer, der []byte
 	for i, id := range slices.Backward(ids) {
-		if len(id) == sha256.Size { // shorter than a summary
+		if len(id) == sha256.Size { // A hash. Every summary is longer.
 			der = s.cas[[sha256.Size]byte(id)]
 		} else {
 			der, _ = fromSummary(id, issuer, identity) // nil if it is malformed
@@ -205,32 +206,32 @@ func (s *sessions) chain(list cryptobyte.String, identity []byte, now time.Time)
 	return chain
 }
 
-// suiteAt is where the encoding of a SessionState has its cipher suite, after the version and the type.
-const suiteAt = 3
+// suiteOffset is where the encoding of a SessionState has its cipher suite, after the version and the type.
+const suiteOffset = 3
 
-// replaceClient returns an encoded session with another cipher suite and other certificates, or nil if this version of crypto/tls encodes
-// sessions in another way than its ticket.go describes.
-func replaceClient(encoded, suite, certs []byte) *tls.SessionState {
+// replaceSuiteAndCerts splices another cipher suite and other certificate lists into an encoded session, and parses the result. It returns
+// nil if the encoding differs from the description in ticket.go of crypto/tls.
+func replaceSuiteAndCerts(encoded, suite, certs []byte) *tls.SessionState {
 	var skipped, chains cryptobyte.String
 	s := cryptobyte.String(encoded)
-	if !s.Skip(suiteAt+2+8) || // the time
+	if !s.Skip(suiteOffset+2+8) || // up to and including created_at
 		!s.ReadUint8LengthPrefixed(&skipped) || // the secret
 		!s.ReadUint24LengthPrefixed(&skipped) || // Extra
-		!s.Skip(2) {
+		!s.Skip(2) { // ext_master_secret and early_data
 		return nil
 	}
-	before := encoded[suiteAt+2 : len(encoded)-len(s)]
-	if !s.ReadUint24LengthPrefixed(&skipped) || !s.ReadUint24LengthPrefixed(&chains) { // skipped are the certificates
+	middle := encoded[suiteOffset+2 : len(encoded)-len(s)]
+	if !s.ReadUint24LengthPrefixed(&skipped) || !s.ReadUint24LengthPrefixed(&chains) { // certificate_list and verified_chains
 		return nil
 	}
-	session, err := tls.ParseSessionState(slices.Concat(encoded[:suiteAt], suite, before, certs, s))
+	session, err := tls.ParseSessionState(slices.Concat(encoded[:suiteOffset], suite, middle, certs, s))
 	if err != nil {
 		return nil
 	}
 	return session
 }
 
-// summarize returns the serial number, the dates and the subject of a certificate. In a chain, the next one has the issuer.
+// summarize returns the serial number, the dates and the subject of a certificate. Its issuer is the next subject in the chain.
 func summarize(cert *x509.Certificate) ([]byte, error) {
 	tbs, _, ok := readTagged(cert.RawTBSCertificate, tagSequence)
 	if !ok {
@@ -251,8 +252,8 @@ func summarize(cert *x509.Certificate) ([]byte, error) {
 	return slices.Concat(parts[0], parts[3], parts[4]), nil
 }
 
-// fromSummary returns a certificate with this summary and issuer. It has no key and no extensions. The client's identity takes the place of the
-// signature, because the certificates are all that crypto/tls passes on from a ticket to the connection.
+// fromSummary returns the DER of a placeholder certificate with this summary and issuer, and without a key or extensions. The client's
+// identity goes into the signature field, because crypto/tls passes only the certificates from a ticket to the connection.
 func fromSummary(summary, issuer, identity []byte) ([]byte, error) {
 	serial, rest, ok := readTagged(summary, tagInteger)
 	if !ok {
@@ -269,7 +270,7 @@ func fromSummary(summary, issuer, identity []byte) ([]byte, error) {
 	return sequence(slices.Concat(tbs, noAlgorithm, signature))
 }
 
-// restoredIdentity returns the identity in a certificate of fromSummary. No client can present such a certificate, because it has no key.
+// restoredIdentity returns the identity in a placeholder from fromSummary. A client cannot present a placeholder, because it has no key.
 func restoredIdentity(cert *x509.Certificate) (identity string, restored bool) {
 	if !bytes.Equal(cert.RawSubjectPublicKeyInfo, noKey) {
 		return "", false
@@ -279,6 +280,7 @@ func restoredIdentity(cert *x509.Certificate) (identity string, restored bool) {
 
 const tagVersion = 0xa0
 
+// Empty DER values for placeholder certificates.
 var (
 	noAlgorithm = []byte{tagSequence, 3, tagOID, 1, 0}
 	noBits      = []byte{0x03, 1, 0}

@@ -132,7 +132,7 @@ func TestASessionEndsWithTheFirstCertificateOfItsChain(t *testing.T) {
 	leaf := pairOf(t, large.device).Leaf
 	for _, grace := range []time.Duration{0, 24 * time.Hour} {
 		rule := &clientRule{verifier: &verifier{grace: grace}}
-		s := newSessions(config, cas, rule, "")
+		s := newCompactTickets(config, cas, rule, "")
 		entry := must.Value(s.encode([]byte{0x13, 1}, [][]*x509.Certificate{{leaf, large.below.Cert, large.root.Cert}}))(t)
 		for after, want := range map[time.Duration]bool{-time.Minute: true, grace - time.Minute: true, grace + time.Minute: false} {
 			if _, _, ok := s.decode(entry[len(clientEntry):], nil, leaf.NotAfter.Add(after)); ok != want {

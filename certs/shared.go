@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// maxShared is how many secrets of one period are used. There is only one unless several processes created one at the same time, or while
-// they were disconnected.
+// maxShared is how many secrets of one period are used. A period has several only if edges created them at the same time, or while they
+// were disconnected.
 const maxShared = 4
 
-// SharedSecret is a secret from which the ticket keys of a period are derived. All processes that have it derive the same keys.
+// SharedSecret is a secret that edges exchange by gossip. They all derive the same session ticket keys for one period from it.
 type SharedSecret struct {
 	Period int64 // see TicketPeriod
 	Value  [32]byte
@@ -36,16 +36,16 @@ func PeriodStart(period int64) time.Time {
 // Set replaces the secrets. If there are several for one period, the first encrypts tickets and the first four decrypt them, so all
 // processes should have them in the same order. Running stores use them within a second.
 func (s *SharedSecrets) Set(secrets []SharedSecret) {
-	if before := s.current.Load(); before != nil && slices.Equal(*before, secrets) {
+	if previous := s.current.Load(); previous != nil && slices.Equal(*previous, secrets) {
 		return
 	}
 	secrets = slices.Clone(secrets)
 	s.current.Store(&secrets)
 }
 
-// sharedKeys returns the keys of a listener for a period, the two before, and the next one, because the clock of another host may be ahead.
-// writes reports whether the first key may encrypt tickets.
-func sharedKeys(secrets []SharedSecret, listener string, period int64) (keys [][32]byte, writes bool) {
+// sharedKeys returns a listener's ticket keys for a period, the two previous periods, and the next period, since another host's clock may
+// be ahead. canEncrypt reports whether the first key belongs to the given period, and so may encrypt tickets.
+func sharedKeys(secrets []SharedSecret, listener string, period int64) (keys [][32]byte, canEncrypt bool) {
 	for _, p := range []int64{period, period - 1, period - oldKeys, period + 1} {
 		count := 0
 		for _, s := range secrets {
@@ -56,8 +56,8 @@ func sharedKeys(secrets []SharedSecret, listener string, period int64) (keys [][
 			keys = append(keys, deriveFor(s.Value[:], strconv.FormatInt(p, 10)+" of "+listener))
 		}
 		if p == period {
-			writes = count > 0
+			canEncrypt = count > 0
 		}
 	}
-	return keys, writes
+	return keys, canEncrypt
 }

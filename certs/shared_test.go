@@ -77,13 +77,13 @@ func TestASharedSecretWritesForItsPeriodAndReadsForTwoMore(t *testing.T) {
 		connect(t, open(t, m.o, NewSharedTickets("mqtts", sharing(secrets...))).ServerConfig(), config).ok(t)
 		for later := range 4 {
 			other := open(t, m.o, NewSharedTickets("mqtts", sharing(secrets...)))
-			other.maintain(now.Add(time.Duration(later) * defaultRotation))
+			other.refreshTicketKeys(now.Add(time.Duration(later) * defaultRotation))
 			if got, want := connect(t, other.ServerConfig(), keep(config)).ok(t).resumed(), later < 3; got != want {
 				t.Errorf("%d periods later: resumed %v", later, got)
 			}
 		}
 		behind := open(t, m.o, NewSharedTickets("mqtts", sharing(secrets...)))
-		behind.maintain(now.Add(-defaultRotation))
+		behind.refreshTicketKeys(now.Add(-defaultRotation))
 		if !connect(t, behind.ServerConfig(), keep(config)).ok(t).resumed() {
 			t.Error("not resumed by one whose clock is behind")
 		}

@@ -6,26 +6,27 @@ import (
 	"errors"
 )
 
-// damaged returns the index of a certificate that was changed after its CA signed it, or -1. It can only check certificates whose CA is in
-// the list.
-func damaged(certs []*x509.Certificate) int {
+// indexOfDamaged returns the index of a certificate that was changed after its CA signed it, or -1. It can only check certificates whose
+// CA is in the list.
+func indexOfDamaged(certs []*x509.Certificate) int {
 	for i, cert := range certs {
-		known, good := false, false
+		hasCA, verified := false, false
 		for _, ca := range certs {
-			if signedBy(cert, ca) {
-				known = true
-				good = good || !wrongSignature(cert, ca)
+			if claimsIssuer(cert, ca) {
+				hasCA = true
+				verified = verified || !hasWrongSignature(cert, ca)
 			}
 		}
-		if known && !good {
+		if hasCA && !verified {
 			return i
 		}
 	}
 	return -1
 }
 
-// signedBy reports whether a certificate names ca as its CA. The name alone is not enough: a CA keeps it when it gets a new key.
-func signedBy(cert, ca *x509.Certificate) bool {
+// claimsIssuer reports whether cert names ca as its issuer, by name and key identifier. The name alone is not enough, because a CA keeps it
+// when it gets a new key. A certificate without that identifier can only be matched with itself.
+func claimsIssuer(cert, ca *x509.Certificate) bool {
 	if !bytes.Equal(cert.RawIssuer, ca.RawSubject) {
 		return false
 	}
@@ -35,8 +36,8 @@ func signedBy(cert, ca *x509.Certificate) bool {
 	return bytes.Equal(cert.AuthorityKeyId, ca.SubjectKeyId)
 }
 
-// wrongSignature ignores signatures that crypto/x509 does not verify, such as those with SHA-1 of old roots.
-func wrongSignature(cert, ca *x509.Certificate) bool {
+// hasWrongSignature reports whether ca has not signed cert. It is false for algorithms that crypto/x509 does not verify, such as MD5.
+func hasWrongSignature(cert, ca *x509.Certificate) bool {
 	err := ca.CheckSignature(cert.SignatureAlgorithm, cert.RawTBSCertificate, cert.Signature)
 	_, insecure := errors.AsType[x509.InsecureAlgorithmError](err)
 	return err != nil && !insecure && !errors.Is(err, x509.ErrUnsupportedAlgorithm)

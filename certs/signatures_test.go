@@ -15,7 +15,7 @@ func TestACertificateThatWasChangedAfterItsCASignedItIsFound(t *testing.T) {
 	below := subordinate(t, root)
 	leaf := pairOf(t, issue(t, below, ca.Leaf{DNSNames: []string{"edge.example"}})).Leaf
 	chain := []*x509.Certificate{leaf, below.Cert, root.Cert}
-	if i := damaged(chain); i >= 0 {
+	if i := indexOfDamaged(chain); i >= 0 {
 		t.Fatalf("number %d of a good chain", i)
 	}
 	for i, cert := range chain {
@@ -23,7 +23,7 @@ func TestACertificateThatWasChangedAfterItsCASignedItIsFound(t *testing.T) {
 		der[len(der)-1] ^= 1 // the end of the signature
 		changed := slices.Clone(chain)
 		changed[i] = must.Value(x509.ParseCertificate(der))(t)
-		if got := damaged(changed); got != i {
+		if got := indexOfDamaged(changed); got != i {
 			t.Errorf("got number %d, want %d", got, i)
 		}
 	}
@@ -33,7 +33,7 @@ func TestACAWithANewKeyAndItsOldNameIsNoDamage(t *testing.T) {
 	before, after := testcert.NewCA(t), testcert.NewCA(t)
 	below := subordinate(t, before)
 	after.Cert.RawSubject, after.Cert.RawIssuer = before.Cert.RawSubject, before.Cert.RawSubject
-	if i := damaged([]*x509.Certificate{below.Cert, after.Cert}); i >= 0 {
+	if i := indexOfDamaged([]*x509.Certificate{below.Cert, after.Cert}); i >= 0 {
 		t.Errorf("number %d", i)
 	}
 }

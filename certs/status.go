@@ -11,26 +11,26 @@ import (
 	"time"
 )
 
-// Status is what a store uses and whether its files are still good.
+// Status describes the certificates, CAs and CRLs that a store uses, and whether its files can still be loaded.
 type Status struct {
 	Name         string              `json:"name"`
 	Certificates []CertificateStatus `json:"certificates"`
-	CAs          int                 `json:"cas"` // those that the peer's certificate may come from; 0: none, or the system's
+	CAs          int                 `json:"cas"` // the number of trusted CAs; 0: none, or the system's
 	CRLs         []CRLStatus         `json:"crls"`
-	Exceptions   []string            `json:"exceptions,omitempty"` // what is accepted although it is insecure
-	LoadedAt     time.Time           `json:"loaded_at"`            // when what is in use was loaded
+	Exceptions   []string            `json:"exceptions,omitempty"` // insecure things that the options accept
+	LoadedAt     time.Time           `json:"loaded_at"`            // the time of the last successful load
 
-	// Expiries has the chains, CAs and CRLs that are in use, without what is obsolete. Most of them are [Fine].
+	// Expiries covers the chains, CAs and CRLs in use, except for obsolete ones; see [Expiries]. Most of them are [Fine].
 	Expiries []Expiry `json:"-"`
 
-	// Error says why the files as they are now cannot be used; what was loaded before them is in use. Empty: all is good.
+	// Error says why the changed files cannot be loaded, or is empty. The previous files then stay in use.
 	Error      string    `json:"error"`
 	ErrorSince time.Time `json:"error_since,omitzero"`
 }
 
 // CertificateStatus describes the leaf of one certificate chain.
 type CertificateStatus struct {
-	CertFile  string    `json:"file"` // empty for one in memory
+	CertFile  string    `json:"file"` // empty for a certificate in memory
 	KeyFile   string    `json:"key_file"`
 	Subject   string    `json:"subject"`
 	Names     []string  `json:"names"` // DNS names, by which it is chosen, and IP addresses
@@ -64,15 +64,15 @@ func (c CRLStatus) expired(now time.Time) bool {
 	return !c.NextUpdate.IsZero() && now.After(c.NextUpdate)
 }
 
-// presented is a chain that a store sends to its peers.
-type presented struct {
+// presentedChain is a chain that a store sends to its peers.
+type presentedChain struct {
 	cert     *tls.Certificate
 	leaf     CertificateStatus
 	expiries Expiries
 }
 
-// addChain adds a chain as it is at a time.
-func (s *Status) addChain(chain presented, now time.Time) {
+// addChain adds a chain's leaf and expiries to the status, with their urgency at the time now.
+func (s *Status) addChain(chain presentedChain, now time.Time) {
 	relevant := chain.expiries.Relevant(now) // never empty, because a leaf does not become obsolete
 	c := chain.leaf
 	c.ChainNotAfter = relevant[0].NotAfter
@@ -83,7 +83,7 @@ func (s *Status) addChain(chain presented, now time.Time) {
 	s.Certificates, s.Expiries = append(s.Certificates, c), append(s.Expiries, relevant...)
 }
 
-func describe(pair KeyPair, cert *tls.Certificate, upstream bool) presented {
+func newPresentedChain(pair KeyPair, cert *tls.Certificate, upstream bool) presentedChain {
 	chain, _ := x509.ParseCertificates(slices.Concat(cert.Certificate...)) // Load has parsed them before.
 	leaf := CertificateStatus{
 		CertFile:  pair.CertFile,
@@ -96,7 +96,7 @@ func describe(pair KeyPair, cert *tls.Certificate, upstream bool) presented {
 		NotAfter:  cert.Leaf.NotAfter,
 		KeyType:   keyType(cert.Leaf.PublicKey),
 	}
-	return presented{cert, leaf, ChainExpiries(pair.CertFile, chain, upstream)}
+	return presentedChain{cert, leaf, ChainExpiries(pair.CertFile, chain, upstream)}
 }
 
 func allNames(leaf *x509.Certificate) []string {

@@ -42,30 +42,30 @@ func Open(name string, o Options, tickets *Tickets, log *slog.Logger) (*Store, e
 		return nil, fmt.Errorf("TLS of %s: %w", name, err)
 	}
 	s.server = &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if o.Challenge != nil && asksForAnswer(hello) {
-			return answerTo(hello, o.Challenge)
+		if o.Challenge != nil && isChallenge(hello) {
+			return challengeConfig(hello, o.Challenge)
 		}
 		config := s.current.Load().configFor(hello)
-		if o.AcceptUnknownALPN && o.knowsNone(hello.SupportedProtos) {
+		if o.AcceptUnknownALPN && o.offersOnlyUnknownALPN(hello.SupportedProtos) {
 			config = config.Clone()
-			config.NextProtos = nil // with names, crypto/tls would refuse the client
+			config.NextProtos = nil // Otherwise crypto/tls would refuse the client.
 		}
 		return config, nil
 	}}
-	s.maintain(time.Now())
+	s.refreshTicketKeys(time.Now())
 	return s, nil
 }
 
 // ServerConfig returns the store's configuration for tls.Server. Each handshake uses the files that are loaded when it begins. All other
 // fields of the configuration are empty, since versions, ALPN and so on are decided for each handshake.
 //
-// A client certificate of a finished handshake is valid, although ConnectionState.VerifiedChains may be empty.
+// After a successful handshake, any client certificate has been verified, although ConnectionState.VerifiedChains may be empty.
 func (s *Store) ServerConfig() *tls.Config { return s.server }
 
 // Run reloads changed files and rotates ticket keys until ctx ends. Then it returns nil. It may be called once. Without Run, the store never
 // changes.
 func (s *Store) Run(ctx context.Context) error {
-	s.run(ctx, s.maintain)
+	s.run(ctx, s.refreshTicketKeys)
 	return nil
 }
 
@@ -75,7 +75,7 @@ func (s *Store) Status() Status {
 	now := time.Now()
 	status := Status{
 		Certificates: []CertificateStatus{},
-		CAs:          m.cas,
+		CAs:          m.caCount,
 		CRLs:         append([]CRLStatus{}, m.crls...), // [] rather than null in JSON
 		Exceptions:   s.options.exceptions(),
 	}
@@ -86,11 +86,11 @@ func (s *Store) Status() Status {
 	for i := range status.CRLs {
 		status.CRLs[i].Expired = status.CRLs[i].expired(now)
 	}
-	s.complete(&status)
+	s.fillStatus(&status)
 	return status
 }
 
-// Invalid returns a certificate that is not valid now, from the chains that clients get for a server name. It returns nil if there is none.
+// Invalid returns an expired or not yet valid certificate from the chains that clients get for a server name, or nil.
 func (s *Store) Invalid(serverName string, now time.Time) *Expiry {
 	m := s.current.Load()
 	for _, chain := range m.chains {
@@ -98,7 +98,7 @@ func (s *Store) Invalid(serverName string, now time.Time) *Expiry {
 			continue
 		}
 		for _, e := range chain.expiries {
-			if !e.isObsolete(now) && (now.After(e.NotAfter) || e.isEarly(now)) {
+			if !e.isObsolete(now) && (now.After(e.NotAfter) || e.isNotYetValid(now)) {
 				return &e
 			}
 		}
@@ -106,8 +106,8 @@ func (s *Store) Invalid(serverName string, now time.Time) *Expiry {
 	return nil
 }
 
-// LacksName reports whether a client has asked for a host name that none of the certificates has. Some clients send an IP address as the
-// name, and those are not judged.
+// LacksName reports whether a client has asked for a host name that none of the certificates has. It is false for an IP address, which some
+// clients send as the name.
 func (s *Store) LacksName(serverName string) bool {
 	chooser := s.current.Load().chooser
 	isHostName := serverName != "" && net.ParseIP(serverName) == nil
@@ -117,50 +117,49 @@ func (s *Store) LacksName(serverName string) bool {
 // AsksForCertificate reports whether clients are asked for a certificate.
 func (s *Store) AsksForCertificate() bool { return s.options.ClientAuth != None }
 
-// UpdateTicketKeys updates the ticket keys of a store that does not run.
-func (s *Store) UpdateTicketKeys() { s.maintain(time.Now()) }
+// UpdateTicketKeys updates the ticket keys at once. Otherwise only Run updates them.
+func (s *Store) UpdateTicketKeys() { s.refreshTicketKeys(time.Now()) }
 
-// Replace warns if s lacks a CRL that the store which it replaces has. before may be nil.
-func (s *Store) Replace(before *Store) {
-	if before == nil || s.options.ClientCRLFile == "" {
+// Replace is called when s replaces the store previous, which may be nil. It only warns if s lacks a CRL that previous has.
+func (s *Store) Replace(previous *Store) {
+	if previous == nil || s.options.ClientCRLFile == "" {
 		return
 	}
-	if issuer, lost := s.current.Load().missingCRL(before.current.Load()); lost {
+	if issuer, lost := s.current.Load().missingCRL(previous.current.Load()); lost {
 		s.log.Warn("the client CRL of a CA was removed, so the certificates that it revoked are now accepted; restore the CRL if this is not intended",
 			"name", s.name, "file", s.options.ClientCRLFile, "issuer", issuer)
 	}
 }
 
-// maintain updates ticket keys.
-func (s *Store) maintain(now time.Time) {
+func (s *Store) refreshTicketKeys(now time.Time) {
 	m := s.current.Load()
 	m.setTicketKeys(m.tickets.at(now))
 }
 
-// material is the result of loading all files. Connections only use config, whose ticket keys may change while it is in use, and
-// clients. The rest is for Open and Run.
+// material is the result of loading all files. Only the ticket keys change afterwards.
 type material struct {
 	config                  *tls.Config
-	unsigned                *tls.Config // for clients for which crypto/tls can sign nothing; nil: config
-	rule                    []byte      // for client certificates; tickets are bound to it
+	rsaKeyExchange          *tls.Config // Replaces config for clients that accept only SHA-1 signatures. May be nil.
+	ticketRule              []byte      // The client_auth mode and the CAs. Ticket keys are derived with it; see bindKeys.
 	clients                 *clientRule // nil without client CAs
 	tickets                 ticketKeys
 	generation              uint64 // of the ticket keys in config
-	chains                  []presented
+	chains                  []presentedChain
 	chooser                 *chooser // nil without a certificate
-	cas                     int      // The number of client CAs.
+	caCount                 int
 	crls                    []CRLStatus
 	caExpiries, crlExpiries Expiries
 }
 
-// ticketKeys returns the keys for a time, the encrypting one first, and a number that changes with them.
+// ticketKeys is a source of session ticket keys. Its method returns the keys for a time, the encrypting key first, and a generation number
+// that changes with them.
 type ticketKeys interface {
 	at(now time.Time) ([][32]byte, uint64)
 }
 
 func (m *material) configFor(hello *tls.ClientHelloInfo) *tls.Config {
-	if m.unsigned != nil && needsSHA1(hello) {
-		return m.unsigned
+	if m.rsaKeyExchange != nil && needsSHA1(hello) {
+		return m.rsaKeyExchange
 	}
 	return m.config
 }
@@ -182,7 +181,7 @@ func (s *Store) load(log *slog.Logger) (*material, error) {
 	case o.Legacy:
 		m.config.CipherSuites = CipherSuites(DefaultSuites, LegacySuites)
 	}
-	if err := m.loadCertificates(s.present(o.Certificates), log); err != nil {
+	if err := m.loadCertificates(s.loadablePairs(o.Certificates), log); err != nil {
 		return nil, err
 	}
 	if err := m.loadClientRule(o); err != nil {
@@ -195,15 +194,15 @@ func (s *Store) load(log *slog.Logger) (*material, error) {
 		}
 	}
 	if o.Legacy && len(o.CipherSuites) == 0 {
-		m.unsigned = m.config.Clone()
-		m.unsigned.CipherSuites = unsignedSuites()
+		m.rsaKeyExchange = m.config.Clone()
+		m.rsaKeyExchange.CipherSuites = rsaKeyExchangeSuites()
 	}
 	if o.TicketKeysFile != "" {
-		read, err := loadSecrets(o.TicketKeysFile)
+		fileSecrets, err := loadSecrets(o.TicketKeysFile)
 		if err != nil {
 			return nil, err
 		}
-		m.tickets = read
+		m.tickets = fileSecrets
 	}
 	m.setTicketKeys(m.tickets.at(time.Now()))
 	return m, nil
@@ -217,7 +216,7 @@ func (m *material) loadCertificates(pairs []KeyPair, log *slog.Logger) error {
 			return err
 		}
 		all[i] = cert
-		m.chains = append(m.chains, describe(pair, cert, false))
+		m.chains = append(m.chains, newPresentedChain(pair, cert, false))
 	}
 	if len(all) == 0 {
 		m.config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, ErrNoCertificate }
@@ -229,7 +228,7 @@ func (m *material) loadCertificates(pairs []KeyPair, log *slog.Logger) error {
 }
 
 func (m *material) loadClientRule(o Options) error {
-	m.rule = []byte{byte(o.ClientAuth)}
+	m.ticketRule = []byte{byte(o.ClientAuth)}
 	if o.ClientCAFile == "" {
 		return nil
 	}
@@ -241,7 +240,7 @@ func (m *material) loadClientRule(o Options) error {
 	for _, ca := range cas.certs {
 		rule.keys[keyOf(ca)] = true
 	}
-	m.cas = len(cas.certs)
+	m.caCount = len(cas.certs)
 	if o.ClientAuth != None {
 		if fips140.Enabled() && cas.namesSize() > maxCANamesSizeInTLS {
 			return fmt.Errorf("%s has too many CAs to list in a TLS handshake, and FIPS mode requires listing them: split the CAs over several listeners", o.ClientCAFile)
@@ -251,20 +250,20 @@ func (m *material) loadClientRule(o Options) error {
 		if last := len(m.caExpiries) - 1; last >= 0 {
 			m.caExpiries[last].required = o.ClientAuth == Require
 		}
-		m.rule = append(m.rule, cas.digest()...)
+		m.ticketRule = append(m.ticketRule, cas.digest()...)
 	}
 	m.clients, m.config.VerifyConnection = rule, rule.verify
 	if o.ClientAuth != None && (o.Legacy || o.ExpiryGrace > 0 || cas.needVerifier()) {
 		rule.verifier = newVerifier(cas, x509.ExtKeyUsageClientAuth, o.Legacy, o.ExpiryGrace)
 		m.config.ClientAuth = o.ClientAuth.unverifiedMode()
-		m.rule = append(m.rule, "verified by mqedge"...)
+		m.ticketRule = append(m.ticketRule, "verified by mqedge"...)
 		if cas.namesSize() > maxCANamesSize {
-			m.config.ClientCAs = nil // now only the source of the names that clients get
+			m.config.ClientCAs = nil // With a verifier, crypto/tls only uses ClientCAs to send their names.
 		}
 	}
 	if o.ClientAuth != None {
-		small := newSessions(m.config, cas, rule, o.Identity)
-		m.config.WrapSession, m.config.UnwrapSession = small.wrap, small.unwrap
+		compact := newCompactTickets(m.config, cas, rule, o.Identity)
+		m.config.WrapSession, m.config.UnwrapSession = compact.wrap, compact.unwrap
 	}
 	if o.ClientCRLFile == "" {
 		return nil
@@ -279,10 +278,10 @@ func (m *material) loadClientRule(o Options) error {
 	return nil
 }
 
-// missingCRL returns the name of a CA that is still trusted but whose CRL is missing, unlike before. A file that was truncated between two
-// lists, or assembled without one of them, is otherwise valid.
-func (m *material) missingCRL(before *material) (issuer string, lost bool) {
-	for _, old := range before.crls {
+// missingCRL returns the name of a CA that is still trusted, but has lost the non-empty CRL that it has in previous. No other check notices
+// a file that was truncated between two lists, or assembled without one of them.
+func (m *material) missingCRL(previous *material) (issuer string, lost bool) {
+	for _, old := range previous.crls {
 		sameIssuer := func(l CRLStatus) bool { return l.signer == old.signer }
 		if old.Entries > 0 && m.clients.trusts(old.signer) && !slices.ContainsFunc(m.crls, sameIssuer) {
 			return old.Issuer, true
@@ -296,14 +295,14 @@ func (m *material) setTicketKeys(keys [][32]byte, generation uint64) {
 		return
 	}
 	m.generation = generation
-	bound := bindKeys(keys, m.rule)
+	bound := bindKeys(keys, m.ticketRule)
 	m.config.SetSessionTicketKeys(bound)
-	if m.unsigned != nil {
-		m.unsigned.SetSessionTicketKeys(bound)
+	if m.rsaKeyExchange != nil {
+		m.rsaKeyExchange.SetSessionTicketKeys(bound)
 	}
 }
 
-// digest does not depend on the order of the CAs.
+// digest identifies the set of CAs, regardless of their order.
 func (a *authorities) digest() []byte {
 	var sums [][]byte
 	for _, cert := range a.certs {

@@ -14,10 +14,10 @@ import (
 // within a relative name, and the text is ASCII. pkix.Name.String differs in order, names and escapes. The result is "" for a malformed name.
 func formatName(der []byte) string {
 	name, _, _ := readElement(der)
-	var relatives []string
-	for _, relative := range slices.Backward(readElements(name.body)) {
+	var rdns []string
+	for _, rdn := range slices.Backward(readElements(name.body)) {
 		var attributes []string
-		for _, attribute := range slices.Backward(readElements(relative.body)) {
+		for _, attribute := range slices.Backward(readElements(rdn.body)) {
 			parts := readElements(attribute.body)
 			var kind x509.OID
 			if len(parts) != 2 || kind.UnmarshalBinary(parts[0].body) != nil {
@@ -26,10 +26,10 @@ func formatName(der []byte) string {
 			attributes = append(attributes, formatAttribute(kind.String(), parts[1]))
 		}
 		if len(attributes) > 0 {
-			relatives = append(relatives, strings.Join(attributes, "+"))
+			rdns = append(rdns, strings.Join(attributes, "+"))
 		}
 	}
-	return strings.Join(relatives, ",")
+	return strings.Join(rdns, ",")
 }
 
 // formatAttribute prints the value in DER if its attribute type or string type is unknown (RFC 2253 section 2.4).
@@ -82,7 +82,7 @@ func escapeAttribute(text string) string {
 }
 
 // attributeNames are the short names that OpenSSL 3 has for the attribute types of X.520, PKCS #9, RFC 1274, RFC 3739, EV certificates and
-// Russian qualified certificates. They are part of identities, so an added name would rename devices.
+// Russian qualified certificates. They appear in a [Subject] identity, so adding a name would change some devices' identities.
 var attributeNames = map[string]string{
 	"2.5.4.3": "CN", "2.5.4.6": "C", "2.5.4.7": "L", "2.5.4.8": "ST", "2.5.4.10": "O", "2.5.4.11": "OU",
 	"1.2.840.113549.1.9.1": "emailAddress", "1.2.840.113549.1.9.2": "unstructuredName", "1.2.840.113549.1.9.3": "contentType",

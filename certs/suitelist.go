@@ -18,8 +18,8 @@ type suiteListError struct {
 
 func (e *suiteListError) Unwrap() error { return e.error }
 
-// WithSuiteList adds to the error of a handshake what [Remedy] must know about tls.cipher_suites. version is the handshake's TLS version.
-// The error is returned as it is if the store has no such list, or if the list cannot be the cause.
+// WithSuiteList wraps the error of a handshake, so that [Remedy] can say which suite to add to tls.cipher_suites. version is the
+// handshake's TLS version. The error is returned unchanged if the store has no such list, or if the list cannot be the cause.
 func (s *Store) WithSuiteList(err error, hello *tls.ClientHelloInfo, version uint16) error {
 	if len(s.options.CipherSuites) == 0 || version == tls.VersionTLS13 {
 		return err
@@ -82,7 +82,7 @@ func (s *Store) couldUseSuite(hello *tls.ClientHelloInfo, suite *tls.CipherSuite
 	if needsSHA1(hello) || !s.sharesCurve(hello) {
 		return false
 	}
-	// A new ClientHelloInfo is judged by the defaults of crypto/tls. So a default suite for the same type of key stands in for the suite.
+	// SupportsCertificate checks a ClientHelloInfo made here against the default suites, so use a default suite for the same key type.
 	standIn := tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256
 	if strings.HasPrefix(suite.Name, "TLS_ECDHE_ECDSA_") {
 		standIn = tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256

@@ -11,7 +11,7 @@ import (
 
 const (
 	defaultRotation = 12 * time.Hour
-	oldKeys         = 2 // still decrypt tickets
+	oldKeys         = 2 // How many previous keys still decrypt tickets.
 )
 
 // Tickets holds the keys that encrypt the session tickets of one listener. Keep one for each listener and pass it to each of its stores.
@@ -20,21 +20,21 @@ const (
 // The newest key encrypts tickets; it and the two before it decrypt them. With the default rotation of 12 hours a ticket is valid for at
 // least 24 hours, and no key is kept for more than 36. The keys are only in memory.
 //
-// With [SharedSecrets], keys derived from those take precedence, for listeners of the same name in all processes that have them. The own
-// keys encrypt while there is no shared secret for the current period, and continue to decrypt.
+// With [SharedSecrets], it also derives shared keys, which are the same for the listeners of this name on all edges. A shared key encrypts
+// if there is one for the current period. Otherwise the listener's own random key does. The own keys always decrypt.
 type Tickets struct {
-	every    time.Duration
+	interval time.Duration
 	listener string
 	shared   *SharedSecrets // nil: none
 
 	mu         sync.Mutex
-	keys       [][32]byte // newest first
+	ownKeys    [][32]byte // newest first
 	rotated    time.Time
-	generation uint64 // changes with the fields below
+	generation uint64 // Incremented whenever allKeys is rebuilt. 0 forces a rebuild.
 
-	secrets *[]SharedSecret // the version of shared that all was made with
-	period  int64           // the period that all was made for
-	all     [][32]byte      // the encrypting one first
+	secrets *[]SharedSecret // the secrets that allKeys was built from
+	period  int64           // the period that allKeys was built for
+	allKeys [][32]byte      // own and shared keys, the encrypting key first
 }
 
 // NewTickets returns keys that are rotated at this interval; zero means 12 hours. Running stores rotate them.
@@ -42,7 +42,7 @@ func NewTickets(every time.Duration) *Tickets {
 	if every <= 0 {
 		every = defaultRotation
 	}
-	return &Tickets{every: every, keys: [][32]byte{newKey()}, rotated: time.Now()}
+	return &Tickets{interval: every, ownKeys: [][32]byte{newKey()}, rotated: time.Now()}
 }
 
 // NewSharedTickets returns the keys of a listener whose sessions also resume in other processes.
@@ -52,13 +52,13 @@ func NewSharedTickets(listener string, shared *SharedSecrets) *Tickets {
 	return t
 }
 
-// TicketKeys are the keys to pass to the next process. They are secret.
+// TicketKeys are the keys that an upgrade passes to the next process. They are secret.
 type TicketKeys struct {
 	Keys    [][]byte  `json:"keys"`
 	Rotated time.Time `json:"rotated"`
 }
 
-// Keys returns the current keys.
+// Keys returns the current keys, including the shared keys. The encrypting key is first.
 func (t *Tickets) Keys() TicketKeys {
 	keys, _ := t.at(time.Now())
 	t.mu.Lock()
@@ -70,7 +70,7 @@ func (t *Tickets) Keys() TicketKeys {
 	return out
 }
 
-// Restore replaces the keys by those of another process. Invalid keys are ignored. Call it before the keys are used.
+// Restore replaces the own keys with the first three valid keys of another process. Call it before the keys are used.
 func (t *Tickets) Restore(k TicketKeys) {
 	var keys [][32]byte
 	for _, key := range k.Keys {
@@ -83,9 +83,9 @@ func (t *Tickets) Restore(k TicketKeys) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.keys, t.generation = keys, 0
+	t.ownKeys, t.generation = keys, 0
 	if now := time.Now(); k.Rotated.Before(now) {
-		t.rotated = now.Add(-now.Sub(k.Rotated))
+		t.rotated = now.Add(-now.Sub(k.Rotated)) // k.Rotated, with a monotonic clock reading
 	}
 }
 
@@ -94,15 +94,15 @@ func (t *Tickets) at(now time.Time) ([][32]byte, uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	rotated := false
-	if due := now.Sub(t.rotated) / t.every; due > 0 {
-		t.rotated = t.rotated.Add(due * t.every)
+	if due := now.Sub(t.rotated) / t.interval; due > 0 {
+		t.rotated = t.rotated.Add(due * t.interval)
 		rotated = true
 		fresh := make([][32]byte, min(due, 1+oldKeys)) // after a long sleep all keys are replaced
 		for i := range fresh {
 			fresh[i] = newKey()
 		}
-		t.keys = slices.Concat(fresh, t.keys)
-		t.keys = t.keys[:min(len(t.keys), 1+oldKeys)]
+		t.ownKeys = slices.Concat(fresh, t.ownKeys)
+		t.ownKeys = t.ownKeys[:min(len(t.ownKeys), 1+oldKeys)]
 	}
 	secrets, period := (*[]SharedSecret)(nil), int64(0)
 	if t.shared != nil {
@@ -110,21 +110,21 @@ func (t *Tickets) at(now time.Time) ([][32]byte, uint64) {
 	}
 	if rotated || t.generation == 0 || secrets != t.secrets || period != t.period {
 		t.generation++
-		t.secrets, t.period, t.all = secrets, period, t.merged(secrets, period)
+		t.secrets, t.period, t.allKeys = secrets, period, t.merged(secrets, period)
 	}
-	return t.all, t.generation
+	return t.allKeys, t.generation
 }
 
 // merged returns the own and the shared keys, the encrypting one first.
 func (t *Tickets) merged(secrets *[]SharedSecret, period int64) [][32]byte {
 	if secrets == nil {
-		return t.keys
+		return t.ownKeys
 	}
-	shared, writes := sharedKeys(*secrets, t.listener, period)
-	if writes {
-		return slices.Concat(shared, t.keys)
+	shared, canEncrypt := sharedKeys(*secrets, t.listener, period)
+	if canEncrypt {
+		return slices.Concat(shared, t.ownKeys)
 	}
-	return slices.Concat(t.keys, shared)
+	return slices.Concat(t.ownKeys, shared)
 }
 
 func newKey() (key [32]byte) {
@@ -132,7 +132,7 @@ func newKey() (key [32]byte) {
 	return key
 }
 
-// bindKeys derives keys that are only the same for configurations with the same rule.
+// bindKeys derives keys from the rule for client certificates, so that a ticket cannot be decrypted under a different rule.
 func bindKeys(keys [][32]byte, rule []byte) [][32]byte {
 	bound := make([][32]byte, len(keys))
 	for i, key := range keys {

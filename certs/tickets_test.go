@@ -160,7 +160,7 @@ func TestATicketIsGoodForTwoRotationsAndNotForThree(t *testing.T) {
 		old := config.ClientSessionCache
 		for rotation := range 3 {
 			now = now.Add(time.Hour)
-			store.maintain(now)
+			store.refreshTicketKeys(now)
 			kept, _ := old.Get("edge.example")
 			config.ClientSessionCache = tls.NewLRUClientSessionCache(1)
 			config.ClientSessionCache.Put("edge.example", kept)

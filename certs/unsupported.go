@@ -21,12 +21,13 @@ var errPSSKey = errors.New("an RSA-PSS key")
 
 const remedyLibreSSL = "or, with the LibreSSL of macOS, create a new key and certificate with -pkeyopt ec_param_enc:named_curve"
 
-// convertECKey returns the command that writes an EC key in the only form that Go reads. LibreSSL cannot find the name of a curve.
+// convertECKey returns the openssl command that writes an EC key in the only form that Go reads. With LibreSSL the command cannot find the
+// curve's name, so remedyLibreSSL gives an alternative.
 func convertECKey(name string) string {
 	return fmt.Sprintf("openssl ec -in %s -param_enc named_curve -conv_form uncompressed -out %s", shellword.Path(name), shellword.Path(name+".new"))
 }
 
-// checkKeyForm explains private keys that OpenSSL reads and for which crypto/tls only says that it failed to parse them.
+// checkKeyForm returns an error with a remedy for the kinds of private key that OpenSSL reads and crypto/tls merely fails to parse.
 func (f file) checkKeyForm(der []byte) error {
 	switch {
 	case isPrivateKey(der):
@@ -44,6 +45,7 @@ func CheckPublicKey(cert *x509.Certificate) error {
 	return Explain(checkPSS(cert))
 }
 
+// checkPSS returns an error if the certificate has an RSA-PSS key.
 func checkPSS(cert *x509.Certificate) error {
 	if cert.PublicKey == nil && bytes.Contains(cert.RawSubjectPublicKeyInfo, []byte(oidRSAPSS)) {
 		return fmt.Errorf("the certificate of %s has %w", cert.Subject, errPSSKey)

@@ -7,7 +7,7 @@ import (
 )
 
 // CheckClientUsage returns an error with a remedy if the extended key usage of a chain excludes client authentication. Servers apply
-// the usage of a CA to what it has signed, so the issuers count too. Other certificates in the file do not.
+// a CA's usage to the certificates below it, so the leaf's issuers are checked too. Unrelated certificates in the file are not.
 func CheckClientUsage(file string, chain []*x509.Certificate) error {
 	for i, cert := range chain {
 		what := "the certificate"

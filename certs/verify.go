@@ -19,24 +19,24 @@ import (
 	"github.com/mqedge/mqedge/internal/tlserror"
 )
 
-// maxPresented limits the certificates of a peer that a verifier looks at, because it compares each with the others.
+// maxPresented limits the length of a peer's chain to which exceptions apply, because each certificate is compared with all others.
 const maxPresented = 10
 
 // verifier verifies the certificates of peers where crypto/tls is too strict. It accepts what crypto/x509 accepts, the harmless
 // differences that [normalize] removes, and the exceptions that its fields allow.
 //
-// crypto/x509 has no settings for exceptions. So the verifier checks signatures and dates itself, and gives crypto/x509 copies of the
-// certificates in which these follow the rules. Everything else, such as key usages, constraints and the length of a chain, remains up to
-// crypto/x509.
+// crypto/x509 has no settings for exceptions. So if it rejects a chain, the verifier tries again with relaxed copies of the certificates.
+// A copy expires later by the grace period. To accept SHA-1, the verifier checks the original signatures itself, and signs the copies with
+// stand-in Ed25519 keys. Everything else, such as key usages, constraints and the length of a chain, remains up to crypto/x509.
 type verifier struct {
-	cas   *x509.CertPool      // nil: the system's
-	list  []*x509.Certificate // The certificates in cas, normalized.
-	usage x509.ExtKeyUsage
-	sha1  bool          // accept signatures with SHA-1; not of the system's CAs, which have none
-	grace time.Duration // accept certificates that expired no longer ago
+	cas           *x509.CertPool      // nil: the system's
+	normalizedCAs []*x509.Certificate // The certificates in cas, normalized.
+	usage         x509.ExtKeyUsage
+	sha1          bool          // accept SHA-1 signatures; ignored with the system's CAs
+	grace         time.Duration // how long expired certificates are still accepted
 
-	secret  []byte         // of stand-ins
-	relaxed *x509.CertPool // the copies of cas
+	secret     []byte         // Stand-in keys are derived from it.
+	relaxedCAs *x509.CertPool // relaxed copies of cas; nil with the system's CAs
 }
 
 // newVerifier returns a verifier for the CAs, which are the system's if cas is nil.
@@ -45,33 +45,33 @@ func newVerifier(cas *authorities, usage x509.ExtKeyUsage, sha1 bool, grace time
 	if cas == nil {
 		return v
 	}
-	v.cas, v.list = cas.pool, normalize(cas.certs)
+	v.cas, v.normalizedCAs = cas.pool, normalize(cas.certs)
 	v.secret = make([]byte, sha256.Size)
 	rand.Read(v.secret) // never fails: see crypto/rand
-	v.relaxed = x509.NewCertPool()
-	for _, ca := range v.list {
-		v.relaxed.AddCert(v.relax(ca, nil))
+	v.relaxedCAs = x509.NewCertPool()
+	for _, ca := range v.normalizedCAs {
+		v.relaxedCAs.AddCert(v.relax(ca, nil))
 	}
 	return v
 }
 
-// verify returns the chains from the first certificate to a CA. They may consist of copies: only use their serial numbers and canonical names. If name
-// is not empty, the first certificate must be for it.
+// verify returns the chains from the leaf to a CA. They may consist of relaxed copies, so use only their serial numbers and canonical
+// names. If name is not empty, the leaf must be valid for that host name.
 func (v *verifier) verify(presented []*x509.Certificate, name string, now time.Time) ([][]*x509.Certificate, error) {
 	chains, err := v.chains(presented, v.cas, name, now)
-	if err == nil || v.relaxed == nil {
+	if err == nil || v.relaxedCAs == nil {
 		return chains, err
 	}
 	if len(presented) > maxPresented {
 		return nil, fmt.Errorf("%w (legacy and client_expiry_grace do not apply to chains of more than %d certificates)", err, maxPresented)
 	}
 	normalized := normalize(presented)
-	issuers := slices.Concat(normalized[1:], v.list)
+	issuers := slices.Concat(normalized[1:], v.normalizedCAs)
 	copies := make([]*x509.Certificate, len(presented))
 	for i, cert := range normalized {
 		copies[i] = v.relax(cert, issuers)
 	}
-	chains, relaxedErr := v.chains(copies, v.relaxed, name, now)
+	chains, relaxedErr := v.chains(copies, v.relaxedCAs, name, now)
 	switch {
 	case relaxedErr == nil:
 		return chains, nil
@@ -108,7 +108,8 @@ func normalize(certs []*x509.Certificate) []*x509.Certificate {
 	return copies
 }
 
-// relax returns a copy that is valid for longer, and signed by a stand-in of the issuer that signed the certificate.
+// relax returns a copy that is valid for the grace period longer. If SHA-1 is accepted, the copy has a stand-in key, and is signed with
+// the stand-in key of whichever of the issuers really signed cert. Without such an issuer, it has no signature.
 func (v *verifier) relax(cert *x509.Certificate, issuers []*x509.Certificate) *x509.Certificate {
 	c := *cert
 	c.NotAfter = c.NotAfter.Add(v.grace)
@@ -127,15 +128,15 @@ func (v *verifier) relax(cert *x509.Certificate, issuers []*x509.Certificate) *x
 	return &c
 }
 
-// standIn returns the key that stands for that of a certificate. Different keys have different stand-ins, so that nobody can sign for a CA of
-// the same name.
+// standIn returns the Ed25519 key that replaces a certificate's key in its copy. It is derived from the real key, so that nobody can
+// impersonate a CA by using its name.
 func (v *verifier) standIn(cert *x509.Certificate) ed25519.PrivateKey {
 	mac := hmac.New(sha256.New, v.secret)
 	mac.Write(cert.RawSubjectPublicKeyInfo)
 	return ed25519.NewKeyFromSeed(mac.Sum(nil))
 }
 
-// explain takes out of an error what is only true of the copies.
+// explain rewrites an error about the relaxed copies, so that it mentions neither stand-in keys nor extended dates.
 func (v *verifier) explain(err error) error {
 	if unknown, ok := errors.AsType[x509.UnknownAuthorityError](err); ok && v.sha1 {
 		return x509.UnknownAuthorityError{Cert: unknown.Cert}
@@ -150,8 +151,8 @@ func (v *verifier) explain(err error) error {
 	return invalid
 }
 
-// withCommonName returns a copy in which the common name is a subject alternative name. As in OpenSSL, it counts only if there is none of its
-// kind: a certificate may have an address or a mail address beside it.
+// withCommonName returns a copy that has the common name as a subject alternative name (SAN). As in OpenSSL, a host name counts only if
+// there is no DNS SAN; IP and email SANs do not matter. A common name that is an IP address counts only if there is no SAN at all.
 func withCommonName(cert *x509.Certificate) *x509.Certificate {
 	hasSAN := slices.ContainsFunc(cert.Extensions, func(e pkix.Extension) bool { return e.Id.Equal(subjectAltName) })
 	name := cert.Subject.CommonName
