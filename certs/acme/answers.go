@@ -10,10 +10,10 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 )
 
-// maxChallenges limits the memory of one source. A certificate has at most 100 names.
+// maxChallenges limits the challenges that are kept for one source. A certificate has at most 100 names.
 const maxChallenges = 200
 
-// Challenge is a question of a CA, with the answer. The answer is public.
+// Challenge is a pending ACME challenge with its answer. The answer is not secret.
 type Challenge struct {
 	Type   string `json:"type"` // tls-alpn-01 or http-01
 	Name   string `json:"name"`
@@ -21,33 +21,33 @@ type Challenge struct {
 	Answer string `json:"answer"` // the key authorization (RFC 8555 section 8.1)
 }
 
-// Answers holds the answers to the challenges of all certificates of this process. The zero value is ready to use.
+// Answers holds the answers to all pending challenges, for the listeners to serve to the CA. The zero value is ready to use.
 type Answers struct {
-	current atomic.Pointer[answers]
+	current atomic.Pointer[answerIndex]
 
 	mu      sync.Mutex
-	sources map[string][]Challenge
+	sources map[string][]Challenge // The key is "peers" for gossip, or "file " and a path in a state directory.
 }
 
-// answers is immutable.
-type answers struct {
+// answerIndex is an immutable index of the challenges of all sources.
+type answerIndex struct {
 	byToken      map[string]string
 	certificates map[Challenge]*tls.Certificate
 	byName       map[string]*tls.Certificate
 }
 
-// HTTP returns what to answer to a request for a token (RFC 8555 section 8.3). It never blocks.
+// HTTP returns the response body for an http-01 token (RFC 8555 section 8.3). It never blocks.
 func (a *Answers) HTTP(token string) (answer string, ok bool) {
-	if now := a.current.Load(); now != nil {
-		answer, ok = now.byToken[token]
+	if index := a.current.Load(); index != nil {
+		answer, ok = index.byToken[token]
 	}
 	return answer, ok
 }
 
 // Certificate returns the certificate for a handshake with the protocol acme-tls/1 (RFC 8737), or nil. It never blocks.
 func (a *Answers) Certificate(name string) *tls.Certificate {
-	if now := a.current.Load(); now != nil {
-		return now.byName[name]
+	if index := a.current.Load(); index != nil {
+		return index.byName[name]
 	}
 	return nil
 }
@@ -70,31 +70,31 @@ func (a *Answers) set(source string, challenges []Challenge) error {
 	return a.rebuild()
 }
 
-// rebuild makes the certificates of new challenges. a.mu is held.
-func (a *Answers) rebuild() (failed error) {
-	before := a.current.Load()
-	now := &answers{byToken: map[string]string{}, certificates: map[Challenge]*tls.Certificate{}, byName: map[string]*tls.Certificate{}}
+// rebuild replaces the index, and creates a certificate for each new tls-alpn-01 challenge. a.mu must be held.
+func (a *Answers) rebuild() (lastErr error) {
+	previous := a.current.Load()
+	index := &answerIndex{byToken: map[string]string{}, certificates: map[Challenge]*tls.Certificate{}, byName: map[string]*tls.Certificate{}}
 	for _, challenges := range a.sources {
 		for _, c := range challenges {
 			if c.Type != acme.ChallengeTypeTLSALPN01 {
-				now.byToken[c.Token] = c.Answer
+				index.byToken[c.Token] = c.Answer
 				continue
 			}
-			var made *tls.Certificate
-			if before != nil {
-				made = before.certificates[c]
+			var cert *tls.Certificate
+			if previous != nil {
+				cert = previous.certificates[c]
 			}
-			if made == nil {
+			if cert == nil {
 				var err error
-				made, err = acmez.TLSALPN01ChallengeCert(acme.Challenge{Identifier: acme.Identifier{Type: "dns", Value: c.Name}, KeyAuthorization: c.Answer})
+				cert, err = acmez.TLSALPN01ChallengeCert(acme.Challenge{Identifier: acme.Identifier{Type: "dns", Value: c.Name}, KeyAuthorization: c.Answer})
 				if err != nil {
-					failed = err
+					lastErr = err
 					continue
 				}
 			}
-			now.certificates[c], now.byName[c.Name] = made, made
+			index.certificates[c], index.byName[c.Name] = cert, cert
 		}
 	}
-	a.current.Store(now)
-	return failed
+	a.current.Store(index)
+	return lastErr
 }

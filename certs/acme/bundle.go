@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// accountLine begins the line of a file that names the account which ordered the certificate. Only that one may say later that an order replaces
-// it (RFC 9773 section 5).
+// accountLine begins the first line of a certificate's file, which names the account that ordered it. Only that account may later mark an
+// order as replacing the certificate (RFC 9773 section 5).
 const accountLine = "# ordered by "
 
 // timeLine begins the second line, which says when the certificate was ordered. The certificate itself does not tell which of two is newer:
@@ -22,7 +22,7 @@ const timeLine = "# ordered at "
 type bundle struct {
 	data    []byte
 	leaf    *x509.Certificate
-	ordered time.Time // In files of released versions it is the start of validity.
+	ordered time.Time // For a file of an earlier version, which has no timeLine, it is leaf.NotBefore.
 }
 
 func parseBundle(data []byte) (*bundle, error) {
@@ -39,7 +39,7 @@ func parseBundle(data []byte) (*bundle, error) {
 	return b, nil
 }
 
-// account returns the URL of the account that ordered the certificate, or "".
+// account returns the URL of the account that ordered the certificate. Without an accountLine, the result is the file's first line.
 func (b *bundle) account() string {
 	line, _, _ := bytes.Cut(b.data, []byte("\n"))
 	account, _ := strings.CutPrefix(string(line), accountLine)

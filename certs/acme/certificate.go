@@ -14,17 +14,17 @@ import (
 )
 
 const (
-	maxPause     = 10 * time.Second // between two looks at the file, which another edge may have renewed
-	busyPause    = 2 * time.Second  // while another one orders
-	orderTimeout = 5 * time.Minute
+	maxCheckInterval = 10 * time.Second // Between two checks of the file, which another edge may have renewed.
+	busyInterval     = 2 * time.Second  // Between two attempts while the lock or the claim is taken.
+	orderTimeout     = 5 * time.Minute
 )
 
-// Peers are the other edges. If they share nothing, every claim succeeds at once.
+// Peers coordinates orders with the other edges, by gossip. Without gossip, every claim succeeds at once.
 type Peers interface {
-	// Claim asks for the right to order a certificate. ok is false while another edge has it. Before it returns, certificates that other edges
-	// already have were given to [Certificate.Accept]. The right ends with release, or after some minutes.
+	// Claim asks for the exclusive right to order a certificate. ok is false while another edge has it. Claim first passes the other edges'
+	// certificates to [Certificate.Accept]. The right ends with release, or after some minutes.
 	Claim(ctx context.Context, id string) (release func(), ok bool)
-	// Answer tells the other edges all current answers for the certificate.
+	// Answer sends the other edges all pending challenges of the certificate.
 	Answer(id string, challenges []Challenge) error
 	// Series returns what any edge has last passed to ShareSeries.
 	Series(id string) Series
@@ -32,53 +32,53 @@ type Peers interface {
 	ShareSeries(id string, s Series)
 }
 
-// Certificate is one certificate that a CA issues. Its methods may be called concurrently.
+// Certificate keeps one certificate's file up to date by ordering from an ACME CA. Its methods may be called concurrently.
 type Certificate struct {
 	options Options
 	id      string
 	answers *Answers
 	peers   Peers
 	log     *slog.Logger
-	look    chan struct{} // Run looks at once
+	wakeup  chan struct{} // Makes Run take its next step at once.
 
 	// These are only used by Run.
-	watcher  *watch.Watcher
-	advice   advice
-	last     *bundle
-	failures int // in a row
-	retryAt  time.Time
-	barred   time.Time // until when the CA wants to be left alone
-	ordered  Series    // as of the last order of this process
-	askedAt  time.Time // The time of the start, or of the last Retry.
-	paused   time.Time // the end of the last pause that was logged
+	watcher          *watch.Watcher
+	advice           advice
+	lastSeen         *bundle   // The current certificate at the previous step.
+	failures         int       // in a row
+	retryAt          time.Time // The end of the backoff after a failure.
+	caRetryAt        time.Time // The end of the CA's Retry-After.
+	ownSeries        Series    // The recent orders, as this process last saved them.
+	retryRequestedAt time.Time // The time of New, or of the last Retry.
+	loggedPauseEnd   time.Time // So that each postponed order is logged once.
 
-	mu      sync.Mutex
-	current *bundle // of the file; nil: none
-	status  Status
-	asked   bool      // for a new attempt
-	deleted time.Time // Certificates that were ordered before then must not return, because the file of one was deleted.
+	mu             sync.Mutex
+	current        *bundle // The content of the file, or nil.
+	status         Status
+	retryRequested bool      // Set by Retry.
+	deletedCutoff  time.Time // Set when the file is deleted, so that peers cannot restore a certificate ordered before this time.
 }
 
 // New returns a certificate that [Certificate.Run] obtains and renews.
 func New(o Options, answers *Answers, peers Peers, log *slog.Logger) *Certificate {
-	c := &Certificate{options: o, id: o.ID(), answers: answers, peers: peers, log: log, look: make(chan struct{}, 1), watcher: watch.New(o.File())}
+	c := &Certificate{options: o, id: o.ID(), answers: answers, peers: peers, log: log, wakeup: make(chan struct{}, 1), watcher: watch.New(o.File())}
 	c.status = Status{File: o.File(), Names: o.Names, Directory: o.Directory, State: Missing}
-	c.askedAt = time.Now()
+	c.retryRequestedAt = time.Now()
 	return c
 }
 
 // ID identifies the certificate on all edges.
 func (c *Certificate) ID() string { return c.id }
 
-// Retry asks the CA again whether to renew, and repeats a failed order as soon as the CA and the limit on orders allow.
+// Retry is called on a reload. It polls the CA's renewal advice again, and repeats a failed order as soon as the rate limits allow.
 func (c *Certificate) Retry() {
 	c.mu.Lock()
-	c.asked = true
+	c.retryRequested = true
 	c.mu.Unlock()
 	c.wake()
 }
 
-func (c *Certificate) wake() { beat.Wake(c.look) }
+func (c *Certificate) wake() { beat.Wake(c.wakeup) }
 
 // Run obtains and renews the certificate until ctx ends.
 func (c *Certificate) Run(ctx context.Context) {
@@ -86,48 +86,48 @@ func (c *Certificate) Run(ctx context.Context) {
 	defer following.Wait()
 	following.Go(func() { c.followAnswers(ctx) })
 	for {
-		pause := max(c.turn(ctx), 0)
+		pause := max(c.step(ctx), 0)
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(pause):
-		case <-c.look:
+		case <-c.wakeup:
 		}
 	}
 }
 
-// turn does what is due, and returns when to look again.
-func (c *Certificate) turn(ctx context.Context) time.Duration {
-	c.read()
+// step orders a certificate if that is due, and returns how long to wait before the next step.
+func (c *Certificate) step(ctx context.Context) time.Duration {
+	c.refresh()
 	c.mu.Lock()
-	current, asked := c.current, c.asked
-	c.asked = false
+	current, retryRequested := c.current, c.retryRequested
+	c.retryRequested = false
 	c.mu.Unlock()
-	if current != c.last || asked {
-		c.last, c.failures, c.retryAt, c.advice = current, 0, c.barred, advice{}
+	if current != c.lastSeen || retryRequested { // Reset the backoff, but still obey the CA's Retry-After.
+		c.lastSeen, c.failures, c.retryAt, c.advice = current, 0, c.caRetryAt, advice{}
 	}
-	if asked {
-		c.askedAt = time.Now()
+	if retryRequested {
+		c.retryRequestedAt = time.Now()
 	}
 	if wait := time.Until(c.schedule(ctx, current)); wait > 0 {
-		return min(wait, maxPause)
+		return min(wait, maxCheckInterval)
 	}
-	release, ok, err := lock(c.options.StateDir)
+	unlock, ok, err := lock(c.options.StateDir)
 	if err != nil {
-		c.failed(err, 0)
+		c.recordFailure(err, 0)
 		return 0
 	}
 	if !ok {
-		return busyPause
+		return busyInterval
 	}
-	defer release()
-	giveBack, ok := c.peers.Claim(ctx, c.id)
+	defer unlock()
+	releaseClaim, ok := c.peers.Claim(ctx, c.id)
 	if !ok {
-		return busyPause
+		return busyInterval
 	}
-	defer giveBack()
-	if c.read(); c.bundle() != current || time.Now().Before(c.nextOrder(current)) {
-		return 0 // another edge was faster
+	defer releaseClaim()
+	if c.refresh(); c.bundle() != current || time.Now().Before(c.nextOrder(current)) {
+		return 0 // Another edge has ordered in the meantime.
 	}
 	c.renew(ctx, current)
 	return 0
@@ -139,13 +139,14 @@ func (c *Certificate) schedule(ctx context.Context, current *bundle) time.Time {
 	if current != nil {
 		c.askWhenToRenew(ctx, current)
 		due = renewal(current.leaf, c.advice.window)
-		if unwanted := c.replaceBefore(); current.ordered.Before(unwanted) {
-			due = unwanted
+		if cutoff := c.replaceBefore(); current.ordered.Before(cutoff) {
+			due = cutoff
 		}
 	}
 	now, pauseEnds := time.Now(), c.nextOrder(current)
-	if now.After(due) && now.After(c.retryAt) && now.Before(pauseEnds) && !pauseEnds.Equal(c.paused) {
-		c.paused = pauseEnds
+	postponed := now.After(due) && now.After(c.retryAt) && now.Before(pauseEnds)
+	if postponed && !pauseEnds.Equal(c.loggedPauseEnd) {
+		c.loggedPauseEnd = pauseEnds
 		c.log.Warn("certificate order postponed, because several orders were placed recently", "names", c.options.Names, "next_try", pauseEnds.Sub(now).Round(time.Second))
 	}
 	at := slices.MaxFunc([]time.Time{due, c.retryAt, pauseEnds}, time.Time.Compare)
@@ -157,45 +158,45 @@ func (c *Certificate) schedule(ctx context.Context, current *bundle) time.Time {
 	return at
 }
 
-// renew orders a certificate and writes it. before is the one that it replaces, or nil.
-func (c *Certificate) renew(ctx context.Context, before *bundle) {
+// renew orders a certificate and writes it. previous is the certificate that it replaces, or nil.
+func (c *Certificate) renew(ctx context.Context, previous *bundle) {
 	if interim := c.options.Interim(); interim != "" {
 		c.log.Info("an earlier certificate stays in use until the CA has issued the new one", "names", c.options.Names, "file", interim)
-	} else if before == nil {
+	} else if previous == nil {
 		c.log.Warn("there is no certificate yet; clients cannot connect with TLS until the CA has issued it", "names", c.options.Names, "authority", c.options.Directory)
 	}
 	c.update(func(s *Status) { s.Ordering = true })
 	defer c.update(func(s *Status) { s.Ordering = false })
-	ordering, cancel := context.WithTimeout(ctx, orderTimeout)
+	orderCtx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
 	o := newOrder(c)
-	made, err := o.obtain(ordering, before)
+	issued, err := o.obtain(orderCtx, previous)
 	if err == nil {
-		err = c.take(made)
+		err = c.install(issued)
 	}
 	if ctx.Err() != nil {
 		return // the process ends
 	}
 	if earlier := c.Status().Error; errors.Is(err, errTooManyOrders) && earlier != "" {
-		err = errors.New(earlier) // It names the cause, which acmez drops when it repeats an order.
+		err = errors.New(earlier) // The earlier error names the cause, which acmez drops when it repeats an order.
 	}
 	if err != nil {
-		c.failed(explain(err), o.client.retryAfter())
+		c.recordFailure(explain(err), o.client.retryAfter())
 		return
 	}
-	c.ordered.Failed = false
-	if err := c.saveSeries(c.ordered); err != nil {
+	c.ownSeries.Failed = false
+	if err := c.saveSeries(c.ownSeries); err != nil {
 		c.log.Warn("cannot record that the certificate order succeeded", "names", c.options.Names, "error", err)
 	}
 	c.update(func(s *Status) { s.Orders++ })
-	c.log.Info("certificate obtained", "names", c.options.Names, "expires", made.leaf.NotAfter, "file", c.options.File())
+	c.log.Info("certificate obtained", "names", c.options.Names, "expires", issued.leaf.NotAfter, "file", c.options.File())
 }
 
-// failed notes an attempt that failed. The next one is not before wait, which the CA has asked for.
-func (c *Certificate) failed(err error, wait time.Duration) {
+// recordFailure logs a failed attempt, and schedules the retry. wait is the CA's Retry-After, or 0.
+func (c *Certificate) recordFailure(err error, wait time.Duration) {
 	c.failures++
-	c.barred = time.Now().Add(wait)
-	wait = max(jittered(retryAfter(c.failures)), wait)
+	c.caRetryAt = time.Now().Add(wait)
+	wait = max(jittered(retryDelay(c.failures)), wait)
 	c.retryAt = time.Now().Add(wait)
 	wait = max(wait, time.Until(c.nextOrder(c.bundle())))
 	c.update(func(s *Status) {
@@ -208,22 +209,22 @@ func (c *Certificate) failed(err error, wait time.Duration) {
 	c.log.Error("certificate not obtained; the order will be retried, and mqedge reload retries it sooner", "names", c.options.Names, "next_try", wait.Round(time.Second), "error", err)
 }
 
-// take writes a certificate to the file, from which the listeners read it.
-func (c *Certificate) take(b *bundle) error {
+// install writes a certificate to the file, from which the listeners read it.
+func (c *Certificate) install(b *bundle) error {
 	if err := b.check(c.options.Names, time.Now()); err != nil {
 		return err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err := replace(c.options.File(), b.data); err != nil {
+	if err := writeAtomically(c.options.File(), b.data); err != nil {
 		return err
 	}
-	c.use(b)
+	c.setCurrent(b)
 	return nil
 }
 
-// use makes b the current certificate, which may be nil. c.mu is held.
-func (c *Certificate) use(b *bundle) {
+// setCurrent sets the current certificate and its status. b may be nil. c.mu must be held.
+func (c *Certificate) setCurrent(b *bundle) {
 	c.current, c.status.State, c.status.Expires = b, Missing, time.Time{}
 	if b != nil {
 		c.status.State, c.status.Expires = Issued, b.leaf.NotAfter
@@ -231,8 +232,8 @@ func (c *Certificate) use(b *bundle) {
 	}
 }
 
-// read reads the file if it has changed or could not be read before. If that fails, the current certificate stays.
-func (c *Certificate) read() {
+// refresh reads the file if it has changed or could not be read before. If that fails, the current certificate stays.
+func (c *Certificate) refresh() {
 	if err := c.watcher.Refresh(c.load); err != nil {
 		c.log.Error("certificate cannot be read", "error", err)
 	}
@@ -245,9 +246,9 @@ func (c *Certificate) load() error {
 	switch {
 	case os.IsNotExist(err):
 		if c.current != nil {
-			c.deleted = c.current.ordered.Add(time.Nanosecond)
+			c.deletedCutoff = c.current.ordered.Add(time.Nanosecond)
 		}
-		c.use(nil)
+		c.setCurrent(nil)
 		return nil
 	case err != nil:
 		return err
@@ -258,7 +259,7 @@ func (c *Certificate) load() error {
 	if err != nil {
 		c.log.Error("certificate cannot be used; ordering a new one", "file", c.options.File(), "error", err)
 	}
-	c.use(b)
+	c.setCurrent(b)
 	return nil
 }
 
@@ -268,5 +269,5 @@ func (c *Certificate) bundle() *bundle {
 	return c.current
 }
 
-// SetPeerAnswers replaces the answers of other edges, for all certificates.
+// SetPeerAnswers replaces the challenges received from other edges, for all certificates.
 func (a *Answers) SetPeerAnswers(challenges []Challenge) error { return a.set("peers", challenges) }

@@ -208,7 +208,7 @@ func TestEdgesWithACommonFolderOrderOnceAndAnswerForEachOther(t *testing.T) {
 	}
 	made, err := newOrder(orders).obtain(t.Context(), nil)
 	must.Succeed(t, err)
-	must.Succeed(t, orders.take(made))
+	must.Succeed(t, orders.install(made))
 	release()
 	if s := asked.await(t, "issued", issued); s.Orders != 0 {
 		t.Errorf("both have ordered: %+v", s)

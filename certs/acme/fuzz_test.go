@@ -43,7 +43,7 @@ func FuzzSeries(f *testing.F) {
 		if pause := s.next(expires, operatorWaits).Sub(s.Last); pause > slices.Max(retryDelays[:]) {
 			t.Errorf("%+v leads to a pause of %v", s, pause)
 		}
-		if next := s.with(expires); next.Count > len(retryDelays)+1 {
+		if next := s.withOrder(expires); next.Count > len(retryDelays)+1 {
 			t.Errorf("%+v is followed by %+v", s, next)
 		}
 	})

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Interim returns the file of a certificate that can serve until [Options.File] exists, or "". It is one of earlier settings that has not
-// expired and is for some of the names. Otherwise adding a name would keep all clients out for as long as the order fails.
+// Interim returns the file of a certificate that can serve until [Options.File] exists, or "". That is an unexpired certificate from
+// earlier settings that covers some of the names. Without it, adding a name would lock all clients out for as long as the order fails.
 func (o Options) Interim() (file string) {
 	if _, err := os.Stat(o.File()); err == nil {
 		return ""
@@ -29,7 +29,8 @@ func (o Options) Interim() (file string) {
 	return file
 }
 
-// rank is nil if a file cannot serve. The CA counts most, since clients may not trust another one, such as that of a first trial.
+// rank scores a file as an interim certificate, or returns nil if it cannot serve. Scores compare element by element: same CA, number of
+// covered names, order time. The CA comes first because clients may not trust another CA, such as a staging CA from a first trial.
 func (o Options) rank(file string) []int64 {
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -39,17 +40,17 @@ func (o Options) rank(file string) []int64 {
 	if err != nil {
 		return nil
 	}
-	var sameAuthority, names int64
+	var sameCA, coveredNames int64
 	for _, name := range o.Names {
 		if b.check([]string{name}, time.Now()) == nil {
-			names++
+			coveredNames++
 		}
 	}
-	if names == 0 {
+	if coveredNames == 0 {
 		return nil
 	}
 	if u, err := url.Parse(o.Directory); err == nil && strings.HasPrefix(b.account(), "https://"+u.Host+"/") {
-		sameAuthority = 1
+		sameCA = 1
 	}
-	return []int64{sameAuthority, names, b.ordered.UnixNano()}
+	return []int64{sameCA, coveredNames, b.ordered.UnixNano()}
 }

@@ -11,7 +11,7 @@ var (
 
 type collector struct{ all func() []Status }
 
-// NewCollector returns a collector over the certificates whose state the function returns at the time of each scrape.
+// NewCollector returns a collector of the ACME metrics. It calls all at each scrape to get the status of the certificates.
 func NewCollector(all func() []Status) prometheus.Collector { return collector{all} }
 
 func (c collector) Describe(out chan<- *prometheus.Desc) {

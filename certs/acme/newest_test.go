@@ -18,7 +18,7 @@ func idle(t *testing.T, o Options) *Certificate {
 
 func (c *Certificate) wantSerial(t *testing.T, want int64) {
 	t.Helper()
-	c.read()
+	c.refresh()
 	if b := c.bundle(); b == nil || b.leaf.SerialNumber.Int64() != want {
 		t.Fatalf("certificate %d is not in use: %+v", want, c.Status())
 	}
@@ -46,9 +46,9 @@ func TestReplacesIsSentOnlyToACAWithRenewalInformation(t *testing.T) {
 func TestTheNewestCertificateWinsAlthoughItExpiresFirst(t *testing.T) {
 	_, o := startFakeCA(t, behaviour{renewalInfo: true})
 	c := idle(t, o)
-	c.turn(t.Context())
+	c.step(t.Context())
 	first, _ := c.Data()
-	c.turn(t.Context())
+	c.step(t.Context())
 	second, _ := c.Data()
 
 	restarted := idle(t, o)
@@ -74,7 +74,7 @@ func TestARenewalIsNewerThanACertificateFromAnEdgeWhoseClockIsAhead(t *testing.T
 func TestAFileOfAReleasedVersionIsAsOldAsItsStartOfValidity(t *testing.T) {
 	_, o := startFakeCA(t, behaviour{})
 	c := idle(t, o)
-	c.turn(t.Context())
+	c.step(t.Context())
 	data, _ := c.Data()
 	b, err := parseBundle(data[bytes.Index(data, []byte("-----BEGIN")):])
 	if must.Succeed(t, err); !b.ordered.Equal(b.leaf.NotBefore) {
@@ -85,11 +85,11 @@ func TestAFileOfAReleasedVersionIsAsOldAsItsStartOfValidity(t *testing.T) {
 func TestAnOperatorReplacesTheKeyOnce(t *testing.T) {
 	ca, o := startFakeCA(t, behaviour{})
 	c := idle(t, o)
-	c.turn(t.Context())
+	c.step(t.Context())
 	stolen := c.bundle()
 
 	requestReplacement(t, o, time.Now().Add(time.Hour))
-	c.turn(t.Context())
+	c.step(t.Context())
 	c.wantSerial(t, 1)
 
 	requestReplacement(t, o, time.Now())
@@ -97,13 +97,13 @@ func TestAnOperatorReplacesTheKeyOnce(t *testing.T) {
 		t.Error("the stolen key is still given to other edges")
 	}
 	c = idle(t, o) // The request lasts through a restart.
-	c.turn(t.Context())
+	c.step(t.Context())
 	must.Succeed(t, c.Accept(stolen.data))
 	c.wantSerial(t, 2)
 	if bytes.Equal(c.bundle().leaf.RawSubjectPublicKeyInfo, stolen.leaf.RawSubjectPublicKeyInfo) {
 		t.Error("the key is the same")
 	}
-	c.turn(t.Context())
+	c.step(t.Context())
 	if s := c.Status(); len(ca.orders()) != 2 || time.Until(s.RenewAt) < 24*time.Hour {
 		t.Errorf("%d orders: %+v", len(ca.orders()), s)
 	}
@@ -112,10 +112,10 @@ func TestAnOperatorReplacesTheKeyOnce(t *testing.T) {
 func TestADeletedCertificateDoesNotComeBackFromAnotherEdge(t *testing.T) {
 	_, o := startFakeCA(t, behaviour{})
 	c := idle(t, o)
-	c.turn(t.Context())
+	c.step(t.Context())
 	stolen, _ := c.Data()
 	must.Succeed(t, os.RemoveAll(o.StateDir))
 	must.Succeed(t, c.Accept(stolen))
-	c.turn(t.Context())
+	c.step(t.Context())
 	c.wantSerial(t, 2)
 }

@@ -10,22 +10,22 @@ import (
 
 // Options describe a certificate and the CA that issues it.
 type Options struct {
-	Names      []string // of hosts, in lower case, at least one
-	Directory  string   // the URL of the CA
+	Names      []string // host names in lower case, at least one
+	Directory  string   // the CA's directory URL
 	CAFile     string   // PEM, the roots that are trusted for that URL; "": the system's
 	Email      string   // "": none
-	AgreeTerms bool     // to the CA's terms of service
-	KeyID      string   // of the external account; "": none
-	MACKey     string   // likewise, in base64url
+	AgreeTerms bool     // agree to the CA's terms of service
+	KeyID      string   // the key id for external account binding (EAB); "": none
+	MACKey     string   // the EAB key, in base64url
 	KeyType    KeyType
-	Challenges []string // the kinds that can be answered: tls-alpn-01, http-01
+	Challenges []string // the types that can be answered: tls-alpn-01, http-01
 	StateDir   string
 }
 
 // KeyType is the type of a certificate's key.
 type KeyType string
 
-// The types of keys that authorities accept.
+// The key types that CAs accept.
 const (
 	ECDSA256 KeyType = "ecdsa_p256"
 	ECDSA384 KeyType = "ecdsa_p384"
@@ -41,13 +41,13 @@ func (o Options) ID() string {
 	return names[0][:min(len(names[0]), maxNameInID)] + "-" + hex.EncodeToString(sum[:4])
 }
 
-// maxNameInID keeps the names of files, and the keys of gossip, within their limits.
+// maxNameInID limits the host name in an ID, so that file names and gossip keys do not get too long.
 const maxNameInID = 100
 
 // File returns the path of the certificate with its key.
 func (o Options) File() string { return o.path(".pem") }
 
-// accountFile returns the path of the account's key. The CA, the address and the external account do not change in an account.
+// accountFile returns the path of the account's key. Each combination of CA, email address and EAB key id has its own account.
 func (o Options) accountFile() string {
 	sum := sha256.Sum256([]byte(strings.Join([]string{o.Directory, o.Email, o.KeyID}, "\n")))
 	return filepath.Join(o.StateDir, "account-"+hex.EncodeToString(sum[:4])+".pem")

@@ -12,13 +12,14 @@ const (
 	burstOrders = 3
 	burstTime   = time.Minute
 
-	// maxClockAhead is how far in the future the last order may be. A later one would stop renewals until the clock has caught up.
+	// A series whose last order is more than maxClockAhead in the future is ignored. It would stop renewals until the clock has caught up.
 	maxClockAhead = 10 * time.Minute
 )
 
 var errTooManyOrders = errors.New("the CA has not accepted or completed any of three orders within a minute")
 
-// Series describes the recent orders of a certificate, by all edges. The zero value means that there were none.
+// Series describes the recent orders of a certificate, by all edges. The pause before the next order grows with Count, to stay within the
+// CA's rate limits. The zero value means that there were no orders.
 type Series struct {
 	Count  int       `json:"count"`
 	First  time.Time `json:"first"`
@@ -31,11 +32,11 @@ func pauseAfter(orders int) time.Duration {
 	if orders < 2 {
 		return 0
 	}
-	return retryAfter(orders - 1)
+	return retryDelay(orders - 1)
 }
 
-// next returns the earliest time of the next order. A pause ends in time to renew a certificate that expires at the given time, if that
-// is not zero. If an operator is waiting, pauses grow only by a minute with each order.
+// next returns the earliest time of the next order. If operatorWaits, the pause grows by only a minute with each order. Otherwise it is cut
+// to two thirds of the time between the last order and expires, but not below the operator's pause. expires is zero without a certificate.
 func (s Series) next(expires time.Time, operatorWaits bool) time.Time {
 	pause := pauseAfter(s.Count)
 	shortest := min(pause, time.Duration(max(s.Count-2, 1))*time.Minute)
@@ -48,8 +49,8 @@ func (s Series) next(expires time.Time, operatorWaits bool) time.Time {
 	return s.Last.Add(pause)
 }
 
-// with returns the series after one more order. An order that comes much later than it had to begins a new series.
-func (s Series) with(now time.Time) Series {
+// withOrder returns the series after one more order. After a gap of twice the next pause (at least 2 minutes), a new series begins.
+func (s Series) withOrder(now time.Time) Series {
 	if now.Sub(s.Last) > 2*max(pauseAfter(s.Count+1), burstTime) {
 		s = Series{First: now}
 	}
@@ -63,8 +64,8 @@ func (c *Certificate) series() Series {
 		saved = Series{} // The next order replaces the file.
 	}
 	var latest Series
-	for _, s := range []Series{c.ordered, saved, c.peers.Series(c.id)} {
-		later := s.Last.After(latest.Last) || s.Last.Equal(latest.Last) && !s.Failed
+	for _, s := range []Series{c.ownSeries, saved, c.peers.Series(c.id)} {
+		later := s.Last.After(latest.Last) || s.Last.Equal(latest.Last) && !s.Failed // An order is saved as failed until it succeeds.
 		if later && time.Until(s.Last) < maxClockAhead {
 			latest = s
 		}
@@ -72,15 +73,15 @@ func (c *Certificate) series() Series {
 	return latest
 }
 
-// saveSeries makes a series known to later processes and to the other edges. The lock of the state directory is held.
+// saveSeries stores a series in the state directory, whose lock must be held, and sends it to the other edges.
 func (c *Certificate) saveSeries(s Series) error {
-	c.ordered = s
+	c.ownSeries = s
 	data, err := json.Marshal(s)
 	if err != nil {
 		return err
 	}
 	c.peers.ShareSeries(c.id, s)
-	return replace(c.options.path(".orders"), data)
+	return writeAtomically(c.options.path(".orders"), data)
 }
 
 // nextOrder returns when the pause after the last order ends. current may be nil.
@@ -90,19 +91,20 @@ func (c *Certificate) nextOrder(current *bundle) time.Time {
 	if current != nil {
 		expires = current.leaf.NotAfter
 	}
-	retries, deleted := s.Failed && c.askedAt.After(s.Last), !s.Failed && current == nil
-	return s.next(expires, retries || deleted || c.replaceBefore().After(s.Last))
+	retryRequested, fileDeleted := s.Failed && c.retryRequestedAt.After(s.Last), !s.Failed && current == nil
+	operatorWaits := retryRequested || fileDeleted || c.replaceBefore().After(s.Last)
+	return s.next(expires, operatorWaits)
 }
 
-// countRepeat counts an order that acmez repeats by itself, with another challenge or after a server error. Later in a series these are
-// not counted, so that each attempt can try all challenges.
+// countRepeat counts an order that acmez repeats by itself, with another challenge or after a server error, and enforces burstOrders.
+// After burstTime, repeats are no longer counted, so that each attempt can try all challenges.
 func (c *Certificate) countRepeat() error {
 	now := time.Now()
 	switch {
-	case now.Sub(c.ordered.First) >= burstTime:
+	case now.Sub(c.ownSeries.First) >= burstTime:
 		return nil
-	case c.ordered.Count >= burstOrders:
+	case c.ownSeries.Count >= burstOrders:
 		return errTooManyOrders
 	}
-	return c.saveSeries(c.ordered.with(now))
+	return c.saveSeries(c.ownSeries.withOrder(now))
 }

@@ -10,10 +10,10 @@ import (
 
 // pauses returns those between ten orders, each of which is placed as early as possible, but not before it is due.
 func pauses(life, due time.Duration, operatorWaits bool) (all []time.Duration) {
-	s := Series{}.with(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
+	s := Series{}.withOrder(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
 	for range 9 {
 		pause := max(s.next(s.Last.Add(life), operatorWaits).Sub(s.Last), due)
-		all, s = append(all, pause), s.with(s.Last.Add(pause))
+		all, s = append(all, pause), s.withOrder(s.Last.Add(pause))
 	}
 	return all
 }
@@ -38,9 +38,9 @@ func TestNeitherReloadsNorRestartsEndThePauseBetweenOrders(t *testing.T) {
 		ca, o := startFakeCA(t, b)
 		began, c := time.Now(), idle(t, o)
 		for range 5 {
-			c.turn(t.Context())
+			c.step(t.Context())
 			c.Retry()
-			c.turn(t.Context())
+			c.step(t.Context())
 			c = idle(t, o)
 		}
 		allowed := 2
@@ -66,7 +66,7 @@ func TestOrdersOfOtherEdgesCountUnlessTheirClockIsFarAhead(t *testing.T) {
 		ca, o := startFakeCA(t, behaviour{})
 		c := idle(t, o)
 		c.peers = busyPeers{series: Series{Count: 3, Last: time.Now().Add(ahead)}}
-		c.turn(t.Context())
+		c.step(t.Context())
 		if n := len(ca.orders()); n != want {
 			t.Errorf("%v ahead: %d orders, want %d", ahead, n, want)
 		}
@@ -77,8 +77,8 @@ func TestOrdersThatTheLibraryRepeatsCountInTheFirstMinute(t *testing.T) {
 	t.Parallel()
 	ca, o := startFakeCA(t, behaviour{orderStatus: http.StatusInternalServerError})
 	c := idle(t, o)
-	c.ordered = Series{Count: 1, First: time.Now().Add(time.Hour), Last: time.Now()} // The first minute outlasts the test.
-	c.turn(t.Context())
+	c.ownSeries = Series{Count: 1, First: time.Now().Add(time.Hour), Last: time.Now()} // The first minute outlasts the test.
+	c.step(t.Context())
 	if n, s := len(ca.orders()), c.Status(); n != 2 || !strings.Contains(s.Error, "three orders") {
 		t.Errorf("%d more orders, want 2: %+v", n, s)
 	}

@@ -16,8 +16,8 @@ func TestAnUnreadableFileKeepsTheCertificateAndIsReadAgain(t *testing.T) {
 	c := New(o, &Answers{}, nil, slog.New(slog.NewTextHandler(&log, nil)))
 	inUse := &bundle{}
 	c.current = inUse
-	c.read()
-	c.read()
+	c.refresh()
+	c.refresh()
 	if attempts := strings.Count(log.String(), "certificate cannot be read"); attempts != 2 || c.bundle() != inUse {
 		t.Errorf("%d attempts, and the certificate is %v", attempts, c.bundle())
 	}

@@ -21,9 +21,9 @@ func TestReplacesIsDroppedOnlyIfTheCARejectsTheOrder(t *testing.T) {
 		t.Run(strconv.Itoa(status), func(t *testing.T) {
 			t.Parallel()
 			ca, o := startFakeCA(t, behaviour{renewalInfo: true, replacesStatus: status})
-			idle(t, o).turn(t.Context())
+			idle(t, o).step(t.Context())
 			restarted := idle(t, o)
-			restarted.turn(t.Context())
+			restarted.step(t.Context())
 			orders, s := ca.orders()[1:], restarted.Status()
 			if orders[0] == "" || slices.Contains(orders, "") != dropped {
 				t.Errorf("the orders replace %q", orders)
@@ -43,7 +43,7 @@ func TestAnOrderWithoutReplacesCountsAndTheNextAttemptHasTheFieldAgain(t *testin
 	ca.mu.Lock()
 	ca.orderStatus = http.StatusBadRequest
 	ca.mu.Unlock()
-	c.ordered = Series{First: time.Now().Add(time.Hour), Last: time.Now()} // The first minute outlasts the test.
+	c.ownSeries = Series{First: time.Now().Add(time.Hour), Last: time.Now()} // The first minute outlasts the test.
 	c.renew(t.Context(), c.bundle())
 	c.renew(t.Context(), c.bundle())
 	orders := ca.orders()[1:]
@@ -59,12 +59,12 @@ func TestLongPebbleRenewsACertificateThatCannotBeReplaced(t *testing.T) {
 	f := startFront(t)
 	a := f.authority(t, nil)
 	c := New(options(t, a, "http-01", "mqtt.example.com"), &f.Answers, alone{}, slog.New(slog.NewTextHandler(t.Output(), nil)))
-	c.turn(t.Context())
+	c.step(t.Context())
 	first := c.bundle()
 	renew := func(what string) {
 		t.Helper()
 		before := c.bundle()
-		c.ordered = Series{First: time.Now(), Last: time.Now()} // Each renewal begins a series.
+		c.ownSeries = Series{First: time.Now(), Last: time.Now()} // Each renewal begins a series.
 		if c.renew(t.Context(), first); c.bundle() == before {
 			t.Fatalf("%s was not renewed: %+v", what, c.Status())
 		}

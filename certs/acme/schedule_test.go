@@ -74,12 +74,12 @@ func TestFailedOrdersStayBelowTheLimitOfLetsEncrypt(t *testing.T) {
 	attempts := 0
 	for passed < time.Hour {
 		attempts++
-		passed += retryAfter(attempts)
+		passed += retryDelay(attempts)
 	}
 	if attempts > 5 {
 		t.Errorf("%d attempts in the first hour", attempts)
 	}
-	if retryAfter(0) != retryAfter(1) || retryAfter(1000) != 6*time.Hour {
+	if retryDelay(0) != retryDelay(1) || retryDelay(1000) != 6*time.Hour {
 		t.Error("the bounds are wrong")
 	}
 }

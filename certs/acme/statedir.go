@@ -14,10 +14,10 @@ import (
 	"github.com/mqedge/mqedge/internal/watch"
 )
 
-const maxAnswers = 1 << 20 // bytes of a file
+const maxAnswersFileSize = 1 << 20 // in bytes
 
-// lock makes this process the only one that orders certificates in the state directory. The kernel releases it if the process dies. ok is false
-// while another one has it.
+// lock takes the state directory's lock, which a process needs to order a certificate. ok is false if the lock is already taken. The kernel
+// releases it if the process dies.
 func lock(dir string) (release func(), ok bool, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, false, unwritable(dir, err)
@@ -42,15 +42,16 @@ func unwritable(dir string, err error) error {
 	return fmt.Errorf("cannot write to the state directory %s: %w: give mqedge's user write permission, or set state_dir", dir, fileerror.Cause(err))
 }
 
-// replace writes a file that only its owner can read, atomically.
-func replace(file string, data []byte) error {
+// writeAtomically writes a file that only its owner can read.
+func writeAtomically(file string, data []byte) error {
 	if err := atomicfile.Write(file, data); err != nil {
 		return unwritable(filepath.Dir(file), err)
 	}
 	return nil
 }
 
-// followAnswers uses the answers that any edge with the same state directory has written to a file, until ctx ends.
+// followAnswers watches the file of pending challenges until ctx ends, so that this edge can answer them for any edge that orders in the
+// same state directory.
 func (c *Certificate) followAnswers(ctx context.Context) {
 	file := c.options.path(".answers")
 	defer c.answers.set("file "+file, nil)
@@ -62,16 +63,16 @@ func (c *Certificate) followAnswers(ctx context.Context) {
 		return c.answers.set("file "+file, challenges)
 	}
 	watcher := watch.New(file)
-	_ = watcher.Refresh(load) // Run repeats and reports a failure.
+	_ = watcher.Refresh(load) // watcher.Run retries and reports a failure.
 	watcher.Run(ctx, watch.Options{Load: load, Atomic: true, Report: func(err error) {
 		c.log.Warn("cannot answer an ACME challenge", "certificate", c.id, "error", err)
 	}})
 }
 
-// readAnswers returns nothing if the file is missing or invalid: the order that the answers are for then fails, and is reported and repeated.
-// An error means that reading again may succeed.
+// readAnswers returns the challenges in a file. A missing or invalid file gives none and no error: the order then fails, and is reported
+// and repeated. An error means that reading again may succeed.
 func readAnswers(file string) (challenges []Challenge, err error) {
-	if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && info.Size() <= maxAnswers {
+	if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && info.Size() <= maxAnswersFileSize {
 		data, err := os.ReadFile(file)
 		if err != nil || json.Unmarshal(data, &challenges) != nil {
 			return nil, err

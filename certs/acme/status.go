@@ -16,16 +16,16 @@ type Status struct {
 	State     string    `json:"state"`
 	Expires   time.Time `json:"expires,omitzero"`
 	RenewAt   time.Time `json:"renew_at,omitzero"`
-	Ordering  bool      `json:"ordering"` // by this edge, now
+	Ordering  bool      `json:"ordering"` // This edge is ordering right now.
 	Orders    uint64    `json:"orders_total"`
 	Failures  uint64    `json:"failures_total"`
 
-	Error      string    `json:"error"` // of the latest order; "" if it succeeded
+	Error      string    `json:"error"` // Why the latest order failed, or "".
 	ErrorSince time.Time `json:"error_since,omitzero"`
 	NextTry    time.Time `json:"next_try,omitzero"`
 }
 
-// Status returns the current status. An error of an order is gone when another edge has obtained the certificate.
+// Status returns the current status. Its Error is also cleared when another edge obtains the certificate.
 func (c *Certificate) Status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
