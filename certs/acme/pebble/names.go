@@ -14,15 +14,16 @@ import (
 	"github.com/mqedge/mqedge/internal/test/must"
 )
 
-// names is a name server over TCP, as Pebble wants it. Every name has one of the addresses, the next one with each question.
-type names struct {
+// dnsServer is the DNS server through which Pebble resolves the names that it validates. It uses TCP, as Pebble requires, and answers every
+// A query with the next of the addresses, round robin.
+type dnsServer struct {
 	net.Listener
 	addresses []string
 	next      atomic.Uint64
 }
 
-func startNames(t testing.TB, addresses []string) *names {
-	n := &names{Listener: must.Value(net.Listen("tcp", "127.0.0.1:0"))(t), addresses: addresses}
+func startDNSServer(t testing.TB, addresses []string) *dnsServer {
+	n := &dnsServer{Listener: must.Value(net.Listen("tcp", "127.0.0.1:0"))(t), addresses: addresses}
 	var serving sync.WaitGroup
 	serving.Go(func() {
 		for {
@@ -32,7 +33,7 @@ func startNames(t testing.TB, addresses []string) *names {
 			}
 			serving.Go(func() {
 				defer conn.Close()
-				n.answer(conn)
+				n.respond(conn)
 			})
 		}
 	})
@@ -43,8 +44,8 @@ func startNames(t testing.TB, addresses []string) *names {
 	return n
 }
 
-// answer answers one question (RFC 1035 section 4.2.2).
-func (n *names) answer(conn net.Conn) {
+// respond answers one query, which has a 2-byte length prefix (RFC 1035 section 4.2.2).
+func (n *dnsServer) respond(conn net.Conn) {
 	var size [2]byte
 	if _, err := io.ReadFull(conn, size[:]); err != nil {
 		return
@@ -63,6 +64,6 @@ func (n *names) answer(conn net.Conn) {
 		}}
 	}
 	if out, err := reply.Pack(); err == nil {
-		conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(out))), out...)) // if Pebble is gone, nobody misses it
+		conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(out))), out...)) // An error only means that Pebble is gone.
 	}
 }

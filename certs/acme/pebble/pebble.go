@@ -31,29 +31,29 @@ import (
 
 // Options say where the CA looks for the answers to its challenges.
 type Options struct {
-	Addresses         []string // every name has them in turn; they must be on loopback
+	Addresses         []string // Every name resolves to these in turn. They must be IPv4 loopback addresses.
 	HTTPPort, TLSPort int
-	Accounts          map[string]string // external accounts, the key in base64url by its id; nil: none are wanted
+	Accounts          map[string]string // Keys for external account binding, in base64url, by id. If nil, no binding is required.
 }
 
 // Authority is a running Pebble. It forgets everything when it stops.
 type Authority struct {
-	Directory string // its URL
-	CAFile    string // the CA of its URL
+	Directory string // The ACME directory URL.
+	CAFile    string // The root that verifies Pebble's HTTPS certificate.
 
 	t               testing.TB
 	program, config string
-	names           *names
+	dns             *dnsServer
 	client          *http.Client
-	management      string
+	management      string // The URL of Pebble's management API.
 
 	process *exec.Cmd
 	output  *testlog.Buffer
 	ended   chan struct{}
 }
 
-// program returns the content of Pebble's executable. It is built once for all tests of a process, which would otherwise each link it, and
-// with an empty build cache also each compile it. With the flags of the Makefile, the standard library is in that cache already.
+// program returns the content of Pebble's executable. It is built once per process, because otherwise every test would link it, and with an
+// empty build cache also compile it. The flags match the Makefile's, so that the cached standard library is reused.
 var program = sync.OnceValues(func() ([]byte, error) {
 	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/mqedge/mqedge").Output()
 	if err != nil {
@@ -94,7 +94,7 @@ func Start(t testing.TB, o Options) *Authority {
 	dir := t.TempDir()
 	root := testcert.NewCA(t)
 	cert, key := testcert.PEM(t, root, ca.Leaf{CommonName: "authority", IPs: []net.IP{net.IPv4(127, 0, 0, 1)}})
-	a := &Authority{t: t, program: filepath.Join(dir, "pebble"), config: filepath.Join(dir, "config.json"), CAFile: filepath.Join(dir, "ca.pem"), names: startNames(t, o.Addresses)}
+	a := &Authority{t: t, program: filepath.Join(dir, "pebble"), config: filepath.Join(dir, "config.json"), CAFile: filepath.Join(dir, "ca.pem"), dns: startDNSServer(t, o.Addresses)}
 	install(t, a.program)
 	must.Succeed(t, os.WriteFile(a.CAFile, root.PEM(), 0o600))
 	must.Succeed(t, os.WriteFile(filepath.Join(dir, "cert.pem"), cert, 0o600))
@@ -123,7 +123,7 @@ func Start(t testing.TB, o Options) *Authority {
 // Run starts the CA again after Stop, at the same address.
 func (a *Authority) Run() {
 	a.t.Helper()
-	a.process = exec.Command(a.program, "-config", a.config, "-dnsserver", a.names.Addr().String())
+	a.process = exec.Command(a.program, "-config", a.config, "-dnsserver", a.dns.Addr().String())
 	a.process.Env = append(os.Environ(), "PEBBLE_VA_NOSLEEP=1", "PEBBLE_AUTHZREUSE=0", "PEBBLE_VA_ALWAYS_VALID=0")
 	a.output, a.ended = new(testlog.Buffer), make(chan struct{})
 	a.process.Stdout, a.process.Stderr = a.output, a.output
@@ -131,7 +131,7 @@ func (a *Authority) Run() {
 	process, ended := a.process, a.ended
 	go func() {
 		defer close(ended)
-		process.Wait() // the exit code is that of the signal
+		process.Wait() // The error only reports the kill by Stop.
 	}()
 	testwait.For(a.t, func() string {
 		_, err := a.get("/roots/0")
@@ -155,7 +155,7 @@ func (a *Authority) Stop() {
 	<-a.ended
 }
 
-// Roots returns the CA that signs the certificates. It is another one after each start.
+// Roots returns the CA that signs the certificates. Pebble creates a new one at each start.
 func (a *Authority) Roots() *x509.CertPool {
 	a.t.Helper()
 	roots := x509.NewCertPool()
@@ -172,11 +172,11 @@ func (a *Authority) WantsRenewal(cert *x509.Certificate) {
 		"Certificate": string(testcert.Encode(cert)), "ARIResponse": window,
 	})
 	must.Succeed(a.t, err)
-	answer, err := a.client.Post(a.management+"/set-renewal-info/", "application/json", bytes.NewReader(request))
+	response, err := a.client.Post(a.management+"/set-renewal-info/", "application/json", bytes.NewReader(request))
 	must.Succeed(a.t, err)
-	answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		a.t.Fatalf("Pebble does not take the window: %s", answer.Status)
+	response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		a.t.Fatalf("Pebble does not take the window: %s", response.Status)
 	}
 }
 
@@ -186,13 +186,13 @@ func (a *Authority) Log() string { return a.output.String() }
 func (a *Authority) get(path string) ([]byte, error) { return a.fetch(a.management + path) }
 
 func (a *Authority) fetch(url string) ([]byte, error) {
-	answer, err := a.client.Get(url)
+	response, err := a.client.Get(url)
 	if err != nil {
 		return nil, err
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s: %s", url, answer.Status)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s: %s", url, response.Status)
 	}
-	return io.ReadAll(answer.Body)
+	return io.ReadAll(response.Body)
 }
