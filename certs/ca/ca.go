@@ -25,13 +25,13 @@ const (
 	backdate = time.Hour // for clocks that are behind
 )
 
-// CA is a root. Cert and Key are for whoever needs a kind of certificate that Issue does not make.
+// CA is a self-signed root. Cert and Key are exported so that callers can sign kinds of certificates that Issue does not make.
 type CA struct {
 	Cert *x509.Certificate
 	Key  crypto.Signer
 }
 
-// Leaf is what a certificate is to say.
+// Leaf describes a certificate to issue.
 type Leaf struct {
 	CommonName string
 	DNSNames   []string
@@ -41,7 +41,7 @@ type Leaf struct {
 	NotAfter   time.Time // zero: in 24 hours
 }
 
-// New makes a CA whose name no other has.
+// New creates a CA with a unique name.
 func New() (*CA, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -68,7 +68,7 @@ func New() (*CA, error) {
 	return &CA{cert, key}, nil
 }
 
-// PEM is the CA's own certificate.
+// PEM returns the CA's own certificate.
 func (ca *CA) PEM() []byte { return encode("CERTIFICATE", ca.Cert.Raw) }
 
 // Issue makes a key and a certificate for it.
@@ -110,7 +110,7 @@ func (ca *CA) Issue(leaf Leaf) (certPEM, keyPEM []byte, err error) {
 	return encode("CERTIFICATE", certDER), encode("PRIVATE KEY", keyDER), nil
 }
 
-// CRL is the list of these serial numbers in PEM, good for 24 hours.
+// CRL returns a revocation list in PEM that revokes these serial numbers, and is valid for 24 hours.
 func (ca *CA) CRL(serials ...*big.Int) ([]byte, error) {
 	now := time.Now()
 	template := &x509.RevocationList{
@@ -136,7 +136,7 @@ func newKey(asRSA bool) (crypto.Signer, error) {
 	return ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 }
 
-// newSerial is positive and 16 bytes long.
+// newSerial returns a random positive number of exactly 16 bytes.
 func newSerial() *big.Int {
 	b := make([]byte, 16)
 	rand.Read(b) // never fails: see crypto/rand
