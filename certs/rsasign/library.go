@@ -24,7 +24,7 @@ type Status struct {
 	Err    error  // why a build with the tag libcrypto cannot use the library
 }
 
-// InUse loads the library if necessary, and returns the result.
+// InUse reports what computes RSA signatures. It loads the library if necessary.
 func InUse() Status { return system().status }
 
 // Wrap returns a key for tls.Certificate that signs with libcrypto. It returns the key itself if that is not an RSA key, or if Go has to
@@ -49,11 +49,13 @@ type library struct {
 // signFunc signs a digest with one key, as crypto.Signer does.
 type signFunc func(digest []byte, opts crypto.SignerOpts) ([]byte, error)
 
+// wrap returns a signer that uses libcrypto, or private itself if Go has to sign.
 func (l *library) wrap(private *rsa.PrivateKey, log *slog.Logger) crypto.Signer {
 	if l.status.Err != nil {
 		l.warn(log, "libcrypto cannot be used; Go computes RSA signatures, which is slower", l.status.Err)
 	}
-	// The binding imports only two primes. crypto/rsa refuses small keys, and both builds must accept the same keys.
+	// The binding only imports keys with two primes. Small keys are left to crypto/rsa, which refuses them, so that builds with and without
+	// libcrypto accept the same keys.
 	if l.importKey == nil || len(private.Primes) != 2 || private.N.BitLen() < minKeyBits {
 		return private
 	}

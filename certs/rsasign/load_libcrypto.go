@@ -13,6 +13,7 @@ import (
 	"github.com/microsoft/go-crypto-openssl/osslsetup"
 )
 
+// load opens libcrypto. If that fails, Go signs, and the result's status says why.
 func load() *library {
 	if err := initialize(); err != nil {
 		return &library{status: Status{Signer: "Go", Err: oneLine(err)}}
@@ -36,8 +37,8 @@ func initialize() (err error) {
 	return nil
 }
 
-// fileName returns the first library that exists, because Init can be tried only once. Without any, it returns the usual name for the
-// error message. deploy/packages/nfpm.yaml depends on the same versions.
+// fileName returns the first version of libcrypto that is installed, because Init can be tried only once. If there is none, it returns the
+// usual name, for the error message. deploy/packages/nfpm.yaml depends on the same versions.
 func fileName() string {
 	names := []string{"libcrypto.so.3", "libcrypto.so.4", "libcrypto.so.1.1"}
 	for _, name := range names {

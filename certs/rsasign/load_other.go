@@ -2,4 +2,5 @@
 
 package rsasign
 
+// load reports that Go computes all RSA signatures, because this build cannot load libcrypto.
 func load() *library { return &library{status: Status{Signer: "Go"}} }
