@@ -8,26 +8,26 @@ import (
 	"github.com/mqedge/mqedge/proxy/proxyheader"
 )
 
-// Client is who a client is, and what an endpoint may be told about it. Only a [Policy] makes one.
+// Client is an identified client: its address and TLS details, which may be passed on to an endpoint. Only a [Policy] makes one.
 type Client struct {
-	peer      Peer
-	forwarder bool
-	chain     forwarded.Chain
+	peer         Peer
+	viaForwarder bool            // The peer is a load balancer in [Policy].TrustForwarded.
+	chain        forwarded.Chain // From that load balancer's X-Forwarded-For or Forwarded.
 }
 
-// Addr returns the client's address: according to a trusted load balancer, or else that of the peer.
+// Addr returns the address that a trusted load balancer has named for the client, or else the peer's address.
 func (c *Client) Addr() netip.AddrPort { return cmp.Or(c.Named(), c.peer.Addr()) }
 
 // Forwarded reports whether the request came from a load balancer that is trusted to name its clients.
-func (c *Client) Forwarded() bool { return c.forwarder }
+func (c *Client) Forwarded() bool { return c.viaForwarder }
 
-// Named returns the address that such a load balancer has named, or the zero value.
+// Named returns the client's address in a trusted load balancer's header fields, or the zero value.
 func (c *Client) Named() netip.AddrPort { return c.chain.Client() }
 
 // CommonName returns the identity in the client's verified certificate, which is its common name by default, or "".
 func (c *Client) CommonName() string { return c.peer.header.TLS.CommonName }
 
-// ServerName returns the name that was asked for in TLS, wherever that ends, or "".
+// ServerName returns the client's TLS server name (SNI), or "". It does not matter who terminates TLS.
 func (c *Client) ServerName() string { return cmp.Or(c.peer.header.TLS.ServerName, c.peer.serverName) }
 
 // Secure reports whether the peer uses TLS.
@@ -64,5 +64,5 @@ func (c *Client) ForwardedFor() string {
 	return string(c.peer.Addr().Addr().WithZone("").AppendTo(b))
 }
 
-// Passes reports whether an endpoint may get a header field of the request as it came.
-func (c *Client) Passes(field string) bool { return forwarded.Passes(field, c.forwarder) }
+// Passes reports whether a header field of the request may be forwarded to an endpoint unchanged.
+func (c *Client) Passes(field string) bool { return forwarded.Passes(field, c.viaForwarder) }

@@ -8,8 +8,8 @@ import (
 
 var errHost = fmt.Errorf("%w: its host is not a single name or address with an optional port", ErrBadRequest)
 
-// hostOf returns the host of a request without its port. It refuses whatever servers could take for different hosts, such as
-// a%2Eb, a@b, "a, b" or a:1:2.
+// hostOf returns a request's Host or :authority without the port. It refuses a value in which different servers could find different
+// hosts, such as a%2Eb, a@b, "a, b" or a:1:2.
 func hostOf(authority string) (string, error) {
 	if strings.Count(authority, ":") > 1 {
 		if _, err := netip.ParseAddr(authority); err == nil {

@@ -2,14 +2,16 @@ package access
 
 import "fmt"
 
-// checkIdentity applies NeedsIdentity, MatchClientID and MatchUsername.
+// checkIdentity applies NeedsIdentity, MatchClientID and MatchUsername to the identity in the client's certificate.
 func (p *Policy[U]) checkIdentity(c *Client, r *Request) error {
 	identity := c.CommonName()
-	compares := (p.MatchClientID || p.MatchUsername) && (r.Protocol == "mqtt" || r.Protocol == "mqtt_ws") && !r.BeforeConnect
+	mustMatchConnect := (p.MatchClientID || p.MatchUsername) && (r.Protocol == "mqtt" || r.Protocol == "mqtt_ws") && !r.BeforeConnect
+	// NeedsIdentity exempts a client without TLS, because all that a TLS listener does with such a client is to redirect it.
+	needsIdentity := mustMatchConnect || p.NeedsIdentity && c.Secure()
 	switch {
-	case identity == "" && (compares || p.NeedsIdentity && c.Secure()): // A TLS listener only redirects clients without TLS.
+	case identity == "" && needsIdentity:
 		return c.missingIdentity()
-	case !compares:
+	case !mustMatchConnect:
 		return nil
 	case p.MatchClientID && r.ClientID != identity:
 		return fmt.Errorf("%w: the client id is not %q", ErrIdentityMismatch, identity)
@@ -22,9 +24,9 @@ func (p *Policy[U]) checkIdentity(c *Client, r *Request) error {
 // missingIdentity returns ErrNoIdentity with its cause.
 func (c *Client) missingIdentity() error {
 	switch {
-	case c.peer.unidentified != nil:
-		return fmt.Errorf("%w: %w", ErrNoIdentity, c.peer.unidentified)
-	case c.forwarder || c.peer.offloaded:
+	case c.peer.identityErr != nil:
+		return fmt.Errorf("%w: %w", ErrNoIdentity, c.peer.identityErr)
+	case c.viaForwarder || c.peer.offloaded:
 		return fmt.Errorf("%w: its load balancer did not report a verified client certificate", ErrNoIdentity)
 	case c.peer.header.TLS.Verified:
 		return fmt.Errorf("%w: the certificate has no common name", ErrNoIdentity)

@@ -7,23 +7,24 @@ import (
 	"strings"
 )
 
-// maxReadings bounds the work for one path. Paths of real clients have a few readings at most.
-const maxReadings = 32
+// maxInterpretations bounds the work for one path. The paths of real clients have only a few.
+const maxInterpretations = 32
 
 var (
 	errPath      = fmt.Errorf("%w: different servers would interpret its path differently", ErrBadRequest)
 	errAboveRoot = fmt.Errorf("%w: its path leads above the root", ErrBadRequest)
 )
 
-// reading is a decoded path that some server takes a target for.
-type reading struct {
+// interpretation is one way in which a web server may normalise and decode a request's path. Servers differ in that, so the routes are
+// checked against every interpretation. Otherwise a path such as /public/..;/admin could bypass the route for /admin.
+type interpretation struct {
 	path     string
-	resolved bool // dot segments were removed
+	resolved bool // Dot segments were removed, and then repeated slashes.
 }
 
-// liberties are the steps that some servers take with a path and others do not, in the order in which they take them. Each returns
-// a path that is still percent-encoded, so that nothing is decoded twice.
-var liberties = [...]func(string) string{
+// optionalSteps are the normalisations that only some servers apply, in the order in which they apply them. Each returns a path that is
+// still percent-encoded, so that nothing is decoded twice.
+var optionalSteps = [...]func(string) string{
 	cutFragment,          // nginx, Cowboy
 	decodeDots,           // most, but not Python's urljoin
 	decodeSlashes,        // nginx, Go
@@ -33,9 +34,9 @@ var liberties = [...]func(string) string{
 	mergeSlashes,         // nginx, Go
 }
 
-// readingsOf returns the usual reading of the path in a target: decoded, and without repeated slashes and dot segments. It also
-// returns all readings that servers are known to have, if there is more than one.
-func readingsOf(target string) (usual string, all []reading, err error) {
+// interpretationsOf returns the usual interpretation of a request target's path: decoded, and without repeated slashes and dot segments.
+// all has the interpretations of every known server. It is nil for a plain path, which has nothing to normalise.
+func interpretationsOf(target string) (usual string, all []interpretation, err error) {
 	raw, _, _ := strings.Cut(target, "?")
 	if !strings.ContainsAny(raw, `%\;#`) && !strings.Contains(raw, "//") && !strings.Contains(raw, "/.") {
 		return raw, nil, nil
@@ -44,23 +45,23 @@ func readingsOf(target string) (usual string, all []reading, err error) {
 		return "", nil, errPath
 	}
 	paths := []string{raw}
-	for _, step := range liberties {
-		for _, p := range paths { // only those that were there before this step
+	for _, step := range optionalSteps {
+		for _, p := range paths { // The range does not include the paths that this step appends.
 			if next := step(p); !slices.Contains(paths, next) {
 				paths = append(paths, next)
 			}
 		}
-		if len(paths) > maxReadings {
+		if len(paths) > maxInterpretations {
 			return "", nil, errPath
 		}
 	}
 	for _, p := range paths {
-		all = append(all, reading{path: decode(p)})
+		all = append(all, interpretation{path: decode(p)})
 		if kept := keepEscapedSlashes(p); kept != p {
-			all = append(all, reading{path: decode(kept)})
+			all = append(all, interpretation{path: decode(kept)})
 		}
 		if short := removeDots(p); short != p {
-			all = append(all, reading{path: decode(short)}, reading{path: decode(mergeSlashes(short)), resolved: true})
+			all = append(all, interpretation{path: decode(short)}, interpretation{path: decode(mergeSlashes(short)), resolved: true})
 		}
 	}
 	return removeDots(mergeSlashes(decode(raw))), all, nil
@@ -111,7 +112,7 @@ func keepEscapedSlashes(p string) string {
 
 func backslashesToSlashes(p string) string { return strings.ReplaceAll(p, `\`, "/") }
 
-// cutAuthority takes the first segment of //a/b for a host.
+// cutAuthority turns //a/b into /b, because a is taken for a host.
 func cutAuthority(p string) string {
 	if !strings.HasPrefix(p, "//") {
 		return p

@@ -14,12 +14,12 @@ type Socket interface {
 
 // Peer is what a connection says about its client before any request. It may be copied.
 type Peer struct {
-	header     proxyheader.Header // without Destination while socket is set
-	socket     Socket
-	offloaded  bool   // header.TLS comes from a load balancer
-	serverName string // of a TLS connection that is passed through
+	header     proxyheader.Header // The addresses and TLS details. Destination is unset until Detach.
+	socket     Socket             // nil after Detach or UseHeader
+	offloaded  bool               // header.TLS comes from a load balancer
+	serverName string             // the SNI, with TLS passthrough
 
-	unidentified error // why its verified certificate has no identity; nil if it has one, or if there is no certificate
+	identityErr error // why its verified certificate has no identity; nil if it has one, or if there is no certificate
 }
 
 // NewPeer returns the peer of a socket.
@@ -33,32 +33,32 @@ func (p *Peer) Addr() netip.AddrPort { return p.header.Source }
 // Offloaded reports whether a load balancer has described the TLS connection in its PROXY header.
 func (p *Peer) Offloaded() bool { return p.offloaded }
 
-// UseHeader takes the word of a peer for which [Policy.SendsHeader] is true. A load balancer that passes TLS through may send
-// only the server name. That is ignored if TLS ends here, because the handshake says more.
-func (p *Peer) UseHeader(h proxyheader.Header, tlsEndsHere bool) {
+// UseHeader adopts the PROXY header of a peer for which [Policy.SendsHeader] is true. With TLS passthrough, a load balancer may send only
+// the server name. That name is ignored if mqedge terminates TLS, because the handshake gives more details.
+func (p *Peer) UseHeader(h proxyheader.Header, terminatesTLS bool) {
 	if !h.Source.IsValid() {
 		return
 	}
-	p.offloaded = h.TLS.Version != "" || h.TLS.ServerName != "" && !tlsEndsHere
+	p.offloaded = h.TLS.Version != "" || h.TLS.ServerName != "" && !terminatesTLS
 	if !p.offloaded {
 		h.TLS = proxyheader.TLS{}
 	}
 	p.header, p.socket = h, nil
 }
 
-// UseTLS adds the result of a handshake with mqedge, unless it was the handshake of a load balancer that has ended the client's TLS.
-// unidentified says why a verified certificate has no identity, and may be nil.
-func (p *Peer) UseTLS(t proxyheader.TLS, unidentified error) {
+// UseTLS adds the result of mqedge's TLS handshake. It does nothing if a load balancer has terminated the client's TLS, because the
+// handshake was then the load balancer's. identityErr says why a verified certificate has no identity, and may be nil.
+func (p *Peer) UseTLS(t proxyheader.TLS, identityErr error) {
 	if !p.offloaded {
-		p.header.TLS, p.unidentified = t, unidentified
+		p.header.TLS, p.identityErr = t, identityErr
 	}
 }
 
-// UseServerName adds the name in a ClientHello that is passed through.
+// UseServerName adds the server name from the ClientHello, with TLS passthrough.
 func (p *Peer) UseServerName(name string) { p.serverName = name }
 
-// Detach makes the peer independent of its socket, for decisions after the setup of the connection. Until then the local address
-// is only looked up for a PROXY header, because that takes a system call.
+// Detach copies the local address from the socket and drops the socket, so that the peer can outlive the setup of the connection. The
+// address is not looked up earlier, because that takes a system call.
 func (p *Peer) Detach() {
 	if p.socket != nil {
 		p.header.Destination, p.socket = unmap(p.socket.Local()), nil
@@ -67,7 +67,8 @@ func (p *Peer) Detach() {
 
 func unmap(ap netip.AddrPort) netip.AddrPort { return netip.AddrPortFrom(ap.Addr().Unmap(), ap.Port()) }
 
-// SavedPeer is a detached peer on its way to another process. Fields are only ever added, because that may be another version.
+// SavedPeer is a detached peer in the handover state of an upgrade. Fields may only be added, because the other process may be another
+// version.
 type SavedPeer struct {
 	Header     proxyheader.Header
 	Offloaded  bool

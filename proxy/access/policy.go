@@ -10,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
-// Reasons for which a client does not pass. Test for them with [errors.Is].
+// Reasons for refusing a client. Test for them with [errors.Is].
 var (
 	ErrDenied           = errors.New("this address is not allowed")
 	ErrBanned           = errors.New("this client is blocked")
@@ -21,24 +21,24 @@ var (
 	ErrBadRequest       = errors.New("the request is ambiguous") // about its client, its host or its path
 )
 
-// Policy has the access rules of a listener. It must not be changed once it is in use, but its conditions may follow files. U is
-// how clients get to an upstream.
+// Policy has the access rules of a listener. It must not be changed once it is in use, although the list files behind its conditions may
+// change. U is the caller's type for an upstream.
 type Policy[U any] struct {
 	// Trust are the peers that must send a PROXY header; a header from any other peer is refused. Nil means that no header is
-	// expected. Then the bytes of TCP are not checked.
+	// expected, and a TCP stream is then not checked for one.
 	Trust []netip.Prefix
 	// TrustForwarded are the load balancers whose requests name the client in X-Forwarded-For or Forwarded.
 	TrustForwarded []netip.Prefix
 
 	Allow, Deny route.Condition[netip.Addr] // addresses of clients; Deny takes precedence. A nil Allow means all, a nil Deny none
-	Unlimited   route.Condition[netip.Addr] // clients to which the limits for one address and for new connections do not apply; nil = none
+	Unlimited   route.Condition[netip.Addr] // clients exempt from the per-address and new-connection limits; nil = none
 
-	// Blocked reports whether an operator has banned a client. What is not known of it is empty. Nil means that none is banned.
+	// Blocked reports whether an operator has blocked a client. Arguments that are unknown are empty. Nil means that nobody is blocked.
 	Blocked func(clientID, username string, address netip.Addr) bool
 
 	// The identity of a client is what [Client.CommonName] returns.
-	NeedsIdentity                bool // TLS clients without one are refused
-	MatchClientID, MatchUsername bool // MQTT clients are refused unless this field of CONNECT equals it
+	NeedsIdentity                bool // TLS clients without an identity are refused
+	MatchClientID, MatchUsername bool // MQTT clients are refused unless this field of CONNECT equals the identity
 
 	// TerminateWebSocket says that the endpoints of MQTT over WebSocket get plain MQTT. They never see the client's path then, so the policy
 	// checks the path in their place.
@@ -52,29 +52,29 @@ type Policy[U any] struct {
 
 // Request is what a client asks for. Fields that its protocol does not have are empty.
 type Request struct {
-	Protocol string // as routes name it
+	Protocol string // as in a route's condition, such as "mqtt" or "mqtt_ws"
 	// Forwarded is nil if the protocol has no header fields. Then no load balancer can name a client, and the peer is the client.
 	Forwarded          *forwarded.Fields
-	Host               string // as it came, with its port
-	Target             string // path and query, as they came
+	Host               string // as received, with its port
+	Target             string // path and query, as received
 	ClientID, Username string
 
-	// BeforeConnect asks where a client would go whose CONNECT has not come yet. Such a decision permits nothing. With AnyName, the client
-	// has whichever id and user name get it to an upstream; otherwise it has none.
+	// BeforeConnect asks where a client would go whose CONNECT has not arrived yet. Such a decision must not be used to admit it. With
+	// AnyName, its client id and user name are assumed to match any route that does not refuse it. Otherwise they are empty.
 	BeforeConnect, AnyName bool
 }
 
 // Decision is the result of [Policy.Decide].
 type Decision[U any] struct {
 	Client     Client
-	Choice     *Choice[U] // the route that the client has met; nil without routes, or if it was refused before them
-	Host, Path string     // as the routes have compared them; "" if no route does
+	Choice     *Choice[U] // the matching route; nil without routes, or if the client was refused before routing
+	Host, Path string     // normalised for the routes; "" if no route has a condition on them
 	Outgoing   Outgoing
 	upstream   *U
-	position   int // of the route for the usual reading of the path
+	position   int // the index of the route that matches the usual [interpretation] of the path
 }
 
-// Precedes reports whether the route of d comes before that of another decision of the same policy. Both must have one.
+// Precedes reports whether the route of d comes before the route of other. Both decisions must be from one policy, and have a route.
 func (d *Decision[U]) Precedes(other *Decision[U]) bool { return d.position < other.position }
 
 // Upstream returns where the client goes. It is nil if the client is refused or redirected.
@@ -83,7 +83,7 @@ func (d *Decision[U]) Upstream() *U { return d.upstream }
 // Redirected reports whether the client's route redirects to https.
 func (d *Decision[U]) Redirected() bool { return d.Choice != nil && d.Choice.Redirect != "" }
 
-// Decide finds out who the client of a request is, and applies allow, deny, the rules for identities, bans and routes. After an error
+// Decide finds out who the client of a request is, and applies allow, deny, the identity rules, blocks and routes. After an error
 // the decision has no upstream, but says who was refused.
 func (p *Policy[U]) Decide(peer *Peer, r *Request) (d Decision[U], err error) {
 	if d.Client, err = p.Identify(peer, r.Forwarded); err != nil {
@@ -102,7 +102,7 @@ func (p *Policy[U]) Decide(peer *Peer, r *Request) (d Decision[U], err error) {
 		return d, ErrUnknownPath
 	}
 	if p.Routes == nil {
-		d.upstream, d.Outgoing.Edits = &p.Route, d.Client.edits(p.Headers, r)
+		d.upstream, d.Outgoing.Edits = &p.Route, d.Client.headerEdits(p.Headers, r)
 		return d, nil
 	}
 	if err := p.Routes.decide(&d, r); err != nil {
@@ -120,12 +120,12 @@ func (p *Policy[U]) Decide(peer *Peer, r *Request) (d Decision[U], err error) {
 	return d, nil
 }
 
-// Identify is the first step of Decide: it finds out who the client is, and applies allow, deny and the bans of networks. It is for
-// refusing a client before its request is complete. fields are as in [Request].
+// Identify is the first step of Decide: it finds out who the client is, and applies allow, deny and the blocks of addresses. Use it to
+// refuse a client before its request is complete. fields is [Request].Forwarded.
 func (p *Policy[U]) Identify(peer *Peer, fields *forwarded.Fields) (c Client, err error) {
 	c.peer = *peer
 	if fields != nil && p.Forwards(peer) {
-		c = behind(peer)
+		c = clientBehind(peer)
 		if c.chain, err = fields.Chain(p.trusts); err != nil {
 			return c, fmt.Errorf("%w: %w", ErrBadRequest, err)
 		}
@@ -133,8 +133,8 @@ func (p *Policy[U]) Identify(peer *Peer, fields *forwarded.Fields) (c Client, er
 	return c, p.checkAddress(c.Addr().Addr())
 }
 
-// Upholds reports whether Decide would repeat each decision by which it has admitted a request of the peer. It applies the rules that follow
-// files or commands. It returns false where the whole decision can change in that way: with routes, and for the clients of a load balancer.
+// Upholds reports whether cached decisions that admitted the peer's requests are still valid. It checks the address again, because list
+// files and blocks change without a reload. With routes, or for a load balancer's clients, more can change, so it always returns false.
 func (p *Policy[U]) Upholds(peer *Peer) bool {
 	if p.Routes != nil || p.Forwards(peer) {
 		return false
@@ -142,7 +142,7 @@ func (p *Policy[U]) Upholds(peer *Peer) bool {
 	return p.checkAddress(peer.Addr().Addr()) == nil
 }
 
-// checkAddress applies allow, deny and the bans of networks.
+// checkAddress applies allow, deny and the blocks of addresses.
 func (p *Policy[U]) checkAddress(client netip.Addr) error {
 	if !p.Allows(client) {
 		return ErrDenied
@@ -153,29 +153,29 @@ func (p *Policy[U]) checkAddress(client netip.Addr) error {
 	return nil
 }
 
-// behind returns an unnamed client of a load balancer. A certificate in the connection is the load balancer's, and says nothing
-// about the client.
-func behind(balancer *Peer) Client {
-	c := Client{peer: *balancer, forwarder: true}
+// clientBehind returns a client behind a load balancer, without an address of its own yet. It drops the connection's certificate, which is
+// the load balancer's and says nothing about the client.
+func clientBehind(balancer *Peer) Client {
+	c := Client{peer: *balancer, viaForwarder: true}
 	c.peer.header.TLS.CommonName, c.peer.header.TLS.Verified = "", false
-	c.peer.unidentified = nil
+	c.peer.identityErr = nil
 	return c
 }
 
-// Reachable returns the upstreams to which Decide can send the requests of a connection, in the order of the routes, with nil for
-// a route that refuses or redirects. With anyClient, the requests may be of any client of the peer. The result is for choosing
-// what serves the connection, and permits nothing.
+// Reachable returns the upstreams to which Decide can send the requests of a connection, in the order of the routes, with nil for a route
+// that refuses or redirects. anyClient means that the peer is a load balancer, whose requests may come from any address. The result is for
+// choosing the connection's handler, and must not be used to admit a request.
 func (p *Policy[U]) Reachable(peer *Peer, protocol string, anyClient bool) []*U {
 	if p.Routes == nil {
 		return []*U{&p.Route}
 	}
 	c := Client{peer: *peer}
 	if anyClient {
-		c = behind(peer)
+		c = clientBehind(peer)
 	}
-	known := c.describe(&Request{Protocol: protocol})
+	known := c.routeClient(&Request{Protocol: protocol})
 	var all []*U
-	for _, i := range p.Routes.Table.Candidates(&known, c.forwarder) {
+	for _, i := range p.Routes.Table.Candidates(&known, c.viaForwarder) {
 		var u *U
 		if choice := &p.Routes.Choices[p.Routes.index(i)]; choice.Upstream != "" {
 			u = choice.Route
@@ -196,12 +196,12 @@ func (p *Policy[U]) Allows(client netip.Addr) bool {
 	return (p.Deny == nil || !p.Deny.Match(client)) && (p.Allow == nil || p.Allow.Match(client))
 }
 
-// Bans reports whether an operator has blocked a client, by what is known of it.
+// Bans reports whether an operator has blocked a client. Pass empty values for what is unknown.
 func (p *Policy[U]) Bans(clientID, username string, address netip.Addr) bool {
 	return p.Blocked != nil && p.Blocked(clientID, username, address)
 }
 
-// Limits reports whether the limits for one address and for new connections apply to a client.
+// Limits reports whether the per-address and new-connection limits apply to a client.
 func (p *Policy[U]) Limits(client netip.Addr) bool {
 	return p.Unlimited == nil || !p.Unlimited.Match(client)
 }

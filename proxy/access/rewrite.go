@@ -11,7 +11,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
-var errMount = fmt.Errorf("%w: its route rewrites the path, so the path must begin exactly with the route's prefix and contain no . or .. segments", ErrBadRequest)
+var errCannotRewrite = fmt.Errorf("%w: its route rewrites the path, so the path must begin exactly with the route's prefix and contain no . or .. segments", ErrBadRequest)
 
 // Rewrite is how a route changes its requests.
 type Rewrite struct {
@@ -19,18 +19,18 @@ type Rewrite struct {
 	// StripPrefixes are decoded paths without a slash at the end. The longest one that a path begins with is removed from it.
 	StripPrefixes []string
 	StripExact    *route.Patterns // decoded paths that are removed as a whole; nil = none
-	AddPath       string          // encoded; it is put in front of what remains
+	AddPath       string          // percent-encoded; prepended to the path after stripping
 }
 
-// Outgoing is how a request differs at the endpoint. Its zero value changes nothing.
+// Outgoing has the changes to make to a request before it is forwarded. Its zero value changes nothing.
 type Outgoing struct {
 	Edits  forwarded.Edits
-	Target string // path and query; "" = as they came
-	// AddSlash is where a browser must be redirected to, or "". The request names the root of an application without the slash at
-	// the end, so relative links would leave the route.
+	Target string // the new path and query; "" = unchanged
+	// AddSlash is where to redirect the client, or "". It is set if the path is a stripped prefix without the trailing slash, such as
+	// /emqx, because a browser would then resolve relative links outside the route.
 	AddSlash string
 
-	stripped, added string // encoded, and without a slash at the end
+	stripped, added string // The removed and the added prefix: percent-encoded, without a trailing slash.
 }
 
 // rewrite sets d.Outgoing for a request whose route leads to an upstream.
@@ -42,11 +42,11 @@ func (p *Policy[U]) rewrite(d *Decision[U], r *Request) (err error) {
 			return err
 		}
 	}
-	d.Outgoing.Edits = d.Client.edits(rules, r)
+	d.Outgoing.Edits = d.Client.headerEdits(rules, r)
 	return nil
 }
 
-// changePath applies the changes of the path. It works on the encoded path, so that escapes such as %2F stay as they are.
+// changePath strips and adds the route's prefixes. It works on the encoded path, so that escapes such as %2F stay as they are.
 func (w *Rewrite) changePath(target string) (Outgoing, error) {
 	strips := len(w.StripPrefixes) > 0 || w.StripExact != nil
 	if !strips && w.AddPath == "" || !strings.HasPrefix(target, "/") {
@@ -68,9 +68,10 @@ func (w *Rewrite) changePath(target string) (Outgoing, error) {
 		rest = "/" + strings.TrimLeft(rest, "/")
 	}
 	if !found || leavesRoot(rest) {
-		return Outgoing{}, errMount
+		return Outgoing{}, errCannotRewrite
 	}
-	if rest == "" && (w.AddPath == "" || w.AddPath != o.added) {
+	endpointRootHasSlash := w.AddPath == "" || w.AddPath != o.added // AddPath is empty, or ends with a slash.
+	if rest == "" && endpointRootHasSlash {
 		rest = "/"
 		if !exact {
 			o.AddSlash = path + "/" + query
@@ -93,15 +94,15 @@ func cutSegments(path, prefix string) (rest string, ok bool) {
 	return path[end:], decode(path[:end]) == prefix
 }
 
-// leavesRoot reports whether some server finds dot segments in a path, or a host at its beginning. The routes have judged the
-// whole path, in which these mean something else than at the endpoint.
+// leavesRoot reports whether some server would find dot segments or a leading //host in the path that remains after stripping. The routes
+// have checked the whole path, in which these mean something else than in the rewritten path.
 func leavesRoot(path string) bool {
-	_, all, err := readingsOf(path)
-	return err != nil || slices.ContainsFunc(all, func(r reading) bool { return r.resolved || strings.HasPrefix(r.path, "//") })
+	_, all, err := interpretationsOf(path)
+	return err != nil || slices.ContainsFunc(all, func(r interpretation) bool { return r.resolved || strings.HasPrefix(r.path, "//") })
 }
 
-// Location translates the Location of a response into the client's view, if the route has changed the path. public is the host that
-// the client has asked for. internal are other names of the endpoint, which the client may not be able to reach.
+// Location reverses the route's change of the path in a response's Location header. public is the host that the client has asked for.
+// internal are the endpoint's own names, which the client may be unable to reach, so they are removed. A URL of another host is unchanged.
 func (o *Outgoing) Location(location, public string, internal ...string) string {
 	u, err := url.Parse(location)
 	if o.Target == "" || err != nil || u.Opaque != "" || u.User != nil {
@@ -120,9 +121,11 @@ func (o *Outgoing) Location(location, public string, internal ...string) string 
 		rest = "/" + strings.TrimPrefix(rest, "/")
 	}
 	if after, ok := cutPath(rest, o.added); ok && strings.HasPrefix(rest, "/") {
-		if _, aware := cutPath(rest, o.stripped); !aware || o.stripped == "" || o.added != "" { // some applications know their prefix
+		// Put the stripped prefix back, unless the application knows its public prefix and has included it.
+		if _, hasPrefix := cutPath(rest, o.stripped); !hasPrefix || o.stripped == "" || o.added != "" {
 			rest = o.stripped + after
 		}
+		// A browser would read // or /\ as the start of a host name.
 		if rest = "/" + strings.TrimPrefix(rest, "/"); !strings.HasPrefix(rest, "//") && !strings.HasPrefix(rest, `/\`) {
 			return origin + rest
 		}
@@ -136,8 +139,8 @@ func cutPath(reference, prefix string) (string, bool) {
 	return rest, ok && (rest == "" || strings.IndexByte("/?#", rest[0]) >= 0)
 }
 
-// edits applies rules to a request of the client.
-func (c *Client) edits(rules []forwarded.Rule, r *Request) forwarded.Edits {
+// headerEdits expands the variables in the header rules for a request of the client.
+func (c *Client) headerEdits(rules []forwarded.Rule, r *Request) forwarded.Edits {
 	if r.Target == "" { // The protocol has no header fields.
 		return nil
 	}
@@ -155,7 +158,7 @@ func (c *Client) variable(v forwarded.Variable, r *Request) string {
 	case forwarded.RemoteAddr:
 		return c.Addr().Addr().WithZone("").String()
 	case forwarded.RemotePort:
-		if port := c.Addr().Port(); port != 0 { // load balancers rarely name it
+		if port := c.Addr().Port(); port != 0 { // Load balancers rarely forward the port.
 			return strconv.Itoa(int(port))
 		}
 	case forwarded.ServerAddr:

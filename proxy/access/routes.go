@@ -10,22 +10,22 @@ import (
 // Routes are the routes of a listener.
 type Routes[U any] struct {
 	Table *route.Table
-	// Choices belong to the rules of Table, in the same order. One more is for clients that meet no rule.
+	// Choices has one entry for each rule of Table, in the same order, and a last entry for clients that match no rule.
 	Choices []Choice[U]
-	// PassedThrough says that rules compare the server name of a TLS connection that does not end here.
+	// PassedThrough means TLS passthrough with rules on the server name, which must then be read from the ClientHello.
 	PassedThrough bool
 }
 
-// Choice is what happens to the clients that meet one rule.
+// Choice is what happens to the clients that match one rule: they go to an upstream, are redirected, or are refused.
 type Choice[U any] struct {
-	Name     string // its conditions, unique in the listener; "" for clients that meet no rule
-	Kind     string // the keys of its conditions, for the metrics, which have no names of clients
-	Upstream string // its name; "" = refuse or redirect
-	Redirect string // where requests are redirected to: "https", or ""
-	OnlyHTTP bool   // it names the protocol http, and so leaves MQTT over WebSocket to later routes
-	Share    route.Share
-	Route    *U
-	Rewrite  *Rewrite // nil if the route does not change requests itself
+	Name     string      // the rule's conditions as text, unique in the listener; "" for clients that match no rule
+	Kind     string      // only the keys of the conditions, for metric labels, which must not name clients
+	Upstream string      // the upstream's name; "" = refuse or redirect
+	Redirect string      // where requests are redirected to: "https", or ""
+	OnlyHTTP bool        // the rule has protocol: http, and so leaves MQTT over WebSocket to later routes
+	Share    route.Share // the part of the clients that the rule takes
+	Route    *U          // the upstream itself
+	Rewrite  *Rewrite    // nil if the route does not change requests itself
 }
 
 // WithShares returns the same routes with other shares, one for each rule.
@@ -37,7 +37,7 @@ func (r *Routes[U]) WithShares(shares []route.Share) *Routes[U] {
 	return out
 }
 
-// ChoiceOf returns the route for a client that is served already, with the host and the path of its [Decision].
+// ChoiceOf returns the route that a connected client would get now. c must have the host and the path from the client's [Decision].
 func (r *Routes[U]) ChoiceOf(c *route.Client) *Choice[U] { return &r.Choices[r.find(c, false)] }
 
 // find returns the index into Choices for a client. anyName is as in [Request].
@@ -58,7 +58,7 @@ func (r *Routes[U]) index(found int) int {
 
 // decide sets the choice, the host and the path of d.
 func (r *Routes[U]) decide(d *Decision[U], request *Request) (err error) {
-	c := d.Client.describe(request)
+	c := d.Client.routeClient(request)
 	if r.Table.ReadsHosts() {
 		if c.Host, err = hostOf(request.Host); err != nil {
 			return err
@@ -69,7 +69,7 @@ func (r *Routes[U]) decide(d *Decision[U], request *Request) (err error) {
 		d.Choice, d.Host = &r.Choices[d.position], c.Host
 		return nil
 	}
-	usual, others, err := readingsOf(request.Target)
+	usual, others, err := interpretationsOf(request.Target)
 	if err != nil {
 		return err
 	}
@@ -83,17 +83,17 @@ func (r *Routes[U]) decide(d *Decision[U], request *Request) (err error) {
 	return err
 }
 
-// findPath returns the route for a path. The endpoint gets the path as it came, and mqedge cannot know how it reads it. So the
-// usual reading chooses the upstream only if no other one gets around a route. first is the result of find for the usual one.
-func (r *Routes[U]) findPath(find func(path string) int, first int, usual string, others []reading) (_ *Choice[U], err error) {
-	chosen := &r.Choices[first]
+// findPath returns the route for a path. The endpoint gets the path unchanged, and mqedge cannot know which [interpretation] it will use.
+// So the route of the usual interpretation, at usualIndex, applies only if no other interpretation is refused or redirected, or conflicts.
+func (r *Routes[U]) findPath(find func(path string) int, usualIndex int, usual string, others []interpretation) (_ *Choice[U], err error) {
+	chosen := &r.Choices[usualIndex]
 	if chosen.refuses() {
 		return chosen, nil
 	}
-	// Many servers ignore a slash at the end. That counts only for routes that come before, because routes that permit some paths
-	// and refuse the rest name one of the two spellings.
+	// Many servers ignore a trailing slash, so a refusal of the other spelling counts too. Only earlier routes count, because a list that
+	// permits some paths and then refuses the rest names only one spelling.
 	refusedEarlier := func(path string) *Choice[U] {
-		if i := find(toggleSlash(path)); i < first && r.Choices[i].refuses() {
+		if i := find(toggleSlash(path)); i < usualIndex && r.Choices[i].refuses() {
 			return &r.Choices[i]
 		}
 		return nil
@@ -108,8 +108,11 @@ func (r *Routes[U]) findPath(find func(path string) int, first int, usual string
 			return choice, nil
 		case choice.Upstream == "": // a redirect reaches no endpoint
 			chosen, err = choice, nil
-		case chosen.Upstream != "" && (choice.Upstream != chosen.Upstream || choice.Rewrite != chosen.Rewrite) && (other.resolved || i < first):
-			err = errPath
+		case chosen.Upstream != "":
+			differs := choice.Upstream != chosen.Upstream || choice.Rewrite != chosen.Rewrite
+			if differs && (other.resolved || i < usualIndex) { // A later route conflicts only if dot segments lead there.
+				err = errPath
+			}
 		}
 	}
 	if err != nil {
@@ -120,8 +123,8 @@ func (r *Routes[U]) findPath(find func(path string) int, first int, usual string
 
 func (c *Choice[U]) refuses() bool { return c.Upstream == "" && c.Redirect == "" }
 
-// describe returns what rules compare, except for host and path.
-func (c *Client) describe(r *Request) route.Client {
+// routeClient returns the values that rules compare, except for host and path.
+func (c *Client) routeClient(r *Request) route.Client {
 	return route.Client{
 		Protocol: r.Protocol, Source: c.Addr().Addr(), ServerName: c.ServerName(), CommonName: c.CommonName(),
 		ClientID: r.ClientID, Username: r.Username,

@@ -79,7 +79,7 @@ func TestTheUsualReadingOfAPath(t *testing.T) {
 	for target, want := range map[string]string{
 		"/%6dqtt?a=/..": "/mqtt", "//mqtt//": "/mqtt/", "/a/b/..": "/a/", "/..": "/", "/.a": "/.a", "/%zz?a": "/%zz", "/a%2": "/a%2", "/a%2F": "/a/",
 	} {
-		if got, _, err := readingsOf(target); err != nil || got != want {
+		if got, _, err := interpretationsOf(target); err != nil || got != want {
 			t.Errorf("%s: %q, %v, want %q", target, got, err, want)
 		}
 	}

@@ -21,21 +21,21 @@ func (p *Policy[U]) servesPath(c *Client, r *Request) bool {
 	if strings.TrimSuffix(path, "/") == mqttPath { // EMQX ignores a slash at the end.
 		return true
 	}
-	return p.Routes != nil && p.Routes.namePath(c, r)
+	return p.Routes != nil && p.Routes.hasRouteForPath(c, r)
 }
 
-// namePath reports whether a route with an upstream names the client's path. The client must meet the route's other conditions too, or a path
-// that is meant for a few clients would admit everybody.
+// hasRouteForPath reports whether a route with an upstream names the client's path. The client must match the route's other conditions
+// too, or a path that is meant for a few clients would admit everybody.
 //
 // A route such as `path: /` also covers /mqtt. If an earlier route refuses the client at /mqtt, the wider route is no way around that refusal.
-func (r *Routes[U]) namePath(client *Client, request *Request) bool {
-	asked := client.describe(request)
-	asked.Host, _ = hostOf(request.Host)          // An ambiguous host is empty, and meets no condition.
-	asked.Path, _, _ = readingsOf(request.Target) // The same holds for an ambiguous path.
+func (r *Routes[U]) hasRouteForPath(client *Client, request *Request) bool {
+	asked := client.routeClient(request)
+	asked.Host, _ = hostOf(request.Host)                 // An ambiguous host is empty, and matches no condition.
+	asked.Path, _, _ = interpretationsOf(request.Target) // The same holds for an ambiguous path.
 	atMQTT := asked
 	atMQTT.Path = mqttPath
 	refusedAtMQTT := r.Choices[r.find(&atMQTT, false)].refuses()
-	for rule := range len(r.Choices) - 1 { // The last choice is for clients that meet no rule.
+	for rule := range len(r.Choices) - 1 { // The last choice is for clients that match no rule.
 		namesPath := r.Choices[rule].Upstream != "" && r.Table.MeetsByPath(rule, &asked)
 		bypassesRefusal := refusedAtMQTT && r.Table.MeetsByPath(rule, &atMQTT)
 		if namesPath && !bypassesRefusal {
