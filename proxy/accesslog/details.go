@@ -18,8 +18,8 @@ const (
 	NeedUpstreamTimes
 )
 
-// Details are the facts about a connection that nothing but the access log uses. They are handed over in upgrades, so fields are only added,
-// and keep their meaning. Zero values mean "unknown".
+// Details are the properties of a connection that only the access log uses. They are handed over in upgrades, so fields may only be added,
+// and must keep their meaning. Zero values mean "unknown".
 type Details struct {
 	Local       netip.AddrPort // NeedLocal: the address that accepted the connection.
 	Destination netip.AddrPort // NeedProxyHeader: the address that the client dialled, according to the PROXY header.
@@ -33,13 +33,13 @@ type Details struct {
 	Subject, Issuer, Serial, Fingerprint string
 	NotBefore, NotAfter                  time.Time
 
-	// NeedClientHello: what a TLS client that is passed through asks for.
+	// NeedClientHello: from the client's ClientHello, with TLS passthrough.
 	HelloServerName, HelloVersion string
 	HelloALPN                     string // separated by commas
 
 	// NeedUpstreamTimes: for the first endpoint that served the client.
 	UpstreamAfter time.Duration // From the accept to the start of that attempt.
-	FirstByteTime time.Duration // From then to the CONNACK.
+	FirstByteTime time.Duration // From the start of that attempt to the CONNACK.
 }
 
 // Needs reports whether the format of the log prints any of these groups.

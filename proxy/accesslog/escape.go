@@ -23,7 +23,7 @@ func escapeText(dst []byte, from int) []byte {
 		}
 		dst = append(dst, '\\', 'x', hexDigits[c>>4], hexDigits[c&0xf])
 	}
-	return dropBefore(dst, from, end)
+	return dropRaw(dst, from, end)
 }
 
 func plainText(c byte) bool {
@@ -51,11 +51,11 @@ func escapeJSON(dst []byte, from int) []byte {
 		}
 		i += size
 	}
-	return dropBefore(dst, from, end)
+	return dropRaw(dst, from, end)
 }
 
-// dropBefore removes dst[from:end], the raw value before the escaped one, so that no second buffer is needed.
-func dropBefore(dst []byte, from, end int) []byte {
+// dropRaw removes the raw value dst[from:end]. The escape functions append the escaped value after it, so that they need no second buffer.
+func dropRaw(dst []byte, from, end int) []byte {
 	n := copy(dst[from:], dst[end:])
 	return dst[:from+n]
 }

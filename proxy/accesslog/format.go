@@ -14,22 +14,24 @@ const nginxBasic = "$remote_addr [$time_local] $protocol $status $bytes_sent $by
 
 // Format formats records as lines. It is immutable and may be used concurrently.
 type Format struct {
-	asJSON bool
-	ops    []op
-	tail   string
-	escape func(dst []byte, from int) []byte
-	empty  string // printed for variables without a value
-	needs  Need
+	asJSON   bool
+	segments []segment
+	tail     string // the text after the last variable
+	escape   func(dst []byte, from int) []byte
+	empty    string // printed for variables without a value
+	needs    Need
 }
 
-type op struct {
-	literal string // precedes the variable
+// segment is a variable of a template, with the literal text before it.
+type segment struct {
+	literal string
 	value   appender
 }
 
-// Compile parses a format: "json" (an object with each of the main variables that has a value), "nginx" (the format in nginx's
-// documentation), or a template of nginx with $name and ${name}. A template may begin with nginx's parameter
-// "escape=json " or "escape=default ".
+// Compile parses a format, which is one of:
+//   - "json": an object with each of the main variables that has a value
+//   - "nginx": the format in nginx's documentation
+//   - a template with $name and ${name}, which may begin with nginx's parameter "escape=json " or "escape=default "
 func Compile(format string) (*Format, error) {
 	switch format {
 	case "json":
@@ -69,11 +71,11 @@ func Compile(format string) (*Format, error) {
 		if i < 0 {
 			return nil, unknownVariable(name)
 		}
-		f.ops = append(f.ops, op{literal: literal, value: known[i].text})
+		f.segments = append(f.segments, segment{literal: literal, value: known[i].text})
 		f.needs |= known[i].needs
 		rest = remaining
 	}
-	if len(f.ops) == 0 {
+	if len(f.segments) == 0 {
 		return nil, fmt.Errorf("format %.40q has no variable: write json, nginx, or a template such as %q", format, "$remote_addr $status")
 	}
 	return f, nil
@@ -84,10 +86,10 @@ func (f *Format) Append(dst []byte, r *Record) []byte {
 	if f.asJSON {
 		return appendJSON(dst, r)
 	}
-	for i := range f.ops {
-		dst = append(dst, f.ops[i].literal...)
+	for i := range f.segments {
+		dst = append(dst, f.segments[i].literal...)
 		from := len(dst)
-		dst = f.ops[i].value(dst, r)
+		dst = f.segments[i].value(dst, r)
 		if len(dst) == from {
 			dst = append(dst, f.empty...)
 			continue
@@ -97,10 +99,11 @@ func (f *Format) Append(dst []byte, r *Record) []byte {
 	return append(dst, f.tail...)
 }
 
+// appendJSON appends the main variables as an object. If a variable appends no value, its key is removed again.
 func appendJSON(dst []byte, r *Record) []byte {
 	dst = append(dst, '{')
-	for i := range variables {
-		v := &variables[i]
+	for i := range mainVariables {
+		v := &mainVariables[i]
 		start := len(dst)
 		dst = append(dst, '"')
 		dst = append(dst, v.name...)
@@ -148,6 +151,7 @@ func cutName(s string) (name, rest string, err error) {
 	return s[:n], s[n:], nil
 }
 
+// unknownVariable returns an error that suggests the closest variable, if one is within three edits.
 func unknownVariable(name string) error {
 	best, distance := "", 4
 	for _, known := range Variables() {

@@ -143,7 +143,7 @@ func TestJSONHasEveryVariableWithNumbersAsNumbers(t *testing.T) {
 	if err := json.Unmarshal([]byte(got), &fields); err != nil {
 		t.Fatal(err)
 	}
-	for _, v := range variables {
+	for _, v := range mainVariables {
 		if _, ok := fields[v.name]; !ok {
 			t.Errorf("%s is missing", v.name)
 		}

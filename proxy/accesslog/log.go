@@ -20,15 +20,15 @@ import (
 
 const (
 	defaultBuffer = 1 << 20
-	// fullBatch is how many bytes are written without waiting for more, unless half the buffer is less.
+	// fullBatch is how many buffered bytes make the writer write at once. With a small buffer, half the buffer does.
 	fullBatch = 64 << 10
 )
 
 // Options configure a Log. Only Format is required.
 type Options struct {
 	Format  *Format
-	Buffer  int          // bytes of lines that may wait to be written, and as much again while writing; 0 = 1 MiB
-	MaxLine int          // bytes of a line, to which texts from clients are shortened; 0 = no limit
+	Buffer  int          // max bytes waiting to be written; the batch being written may be as large again; 0 = 1 MiB
+	MaxLine int          // max bytes of a line; texts from clients are shortened to fit; 0 = no limit
 	Logger  *slog.Logger // logs lost lines; nil = slog.Default()
 }
 
@@ -36,34 +36,35 @@ type Options struct {
 //
 // A nil *Log is a disabled log: all methods do nothing.
 type Log struct {
-	path    string
-	isFile  bool // path can be opened again
-	onDisk  bool // path was a regular file at first, unlike a pipe or a terminal
-	format  *Format
-	logger  *slog.Logger
-	bound   int
-	maxLine int
+	path        string
+	canReopen   bool // path names a file or a pipe, and not standard output
+	onDisk      bool // path was a regular file at first, unlike a pipe or a terminal
+	format      *Format
+	logger      *slog.Logger
+	maxBuffered int
+	maxLine     int
 
-	flushWithin time.Duration // how long Run may take to write the rest
-	retryAfter  time.Duration // pause after a failed write
-	reportEvery time.Duration
+	flushTimeout   time.Duration // how long Run may take to write the remaining lines when it ends
+	retryInterval  time.Duration // pause after a failed write
+	reportInterval time.Duration
 
-	reopened, keptUp problem.Latest
+	reopenErr   problem.Latest // The result of the latest Reopen.
+	overflowErr problem.Latest // errSlow while lines are lost because the buffer is full.
 
 	written, lost atomic.Uint64
 	lines         chan struct{}      // signals that lines are waiting; capacity 1
 	batchFull     chan struct{}      // signals that a full batch is waiting
-	urgent        chan struct{}      // signals that next is set, or that Flush waits
+	urgent        chan struct{}      // signals that nextOut is set, or that Flush waits
 	flushes       chan chan struct{} // The writer closes each of these after its next attempt to write.
 
-	mu        sync.Mutex // never held during a system call
-	waiting   []byte     // complete lines that the writer has not taken yet
-	out       io.WriteCloser
-	next      io.WriteCloser // from Reopen; replaces out after the first upTo bytes of waiting
-	upTo      int
-	writeErr  error // error of the last write
-	recentErr error // The latest write error since the last report.
-	closed    bool
+	mu           sync.Mutex // never held during a system call
+	waiting      []byte     // complete lines that the writer has not taken yet
+	out          io.WriteCloser
+	nextOut      io.WriteCloser // The file that Reopen has opened, until it replaces out.
+	oldFileBytes int            // While nextOut is set, how many bytes of waiting still belong in out.
+	writeErr     error          // error of the last write
+	recentErr    error          // The latest write error since the last report.
+	closed       bool
 }
 
 // Open opens path for appending: a file or a named pipe, "-" for standard output, "" for none, which returns a nil
@@ -77,9 +78,9 @@ func Open(path string, o Options) (*Log, error) {
 		return nil, err
 	}
 	l := New(path, out, o)
-	l.isFile = path != "-"
+	l.canReopen = path != "-"
 	if info, err := out.Stat(); err == nil {
-		l.onDisk = l.isFile && info.Mode().IsRegular()
+		l.onDisk = l.canReopen && info.Mode().IsRegular()
 	}
 	return l, nil
 }
@@ -93,8 +94,8 @@ func New(name string, out io.WriteCloser, o Options) *Log {
 		o.Logger = slog.Default()
 	}
 	return &Log{
-		path: name, format: o.Format, logger: o.Logger, bound: o.Buffer, maxLine: o.MaxLine, out: out,
-		flushWithin: 2 * time.Second, retryAfter: time.Second, reportEvery: 10 * time.Second,
+		path: name, format: o.Format, logger: o.Logger, maxBuffered: o.Buffer, maxLine: o.MaxLine, out: out,
+		flushTimeout: 2 * time.Second, retryInterval: time.Second, reportInterval: 10 * time.Second,
 		lines: make(chan struct{}, 1), batchFull: make(chan struct{}, 1), urgent: make(chan struct{}, 1),
 		flushes: make(chan chan struct{}, 1),
 	}
@@ -106,18 +107,18 @@ func (l *Log) Log(r *Record) {
 		return
 	}
 	l.mu.Lock()
-	before := len(l.waiting)
+	oldLen := len(l.waiting)
 	l.waiting = append(l.format.appendWithin(l.waiting, r, l.maxLine), '\n')
-	if len(l.waiting) > l.bound || l.closed {
-		l.waiting = l.waiting[:before]
+	if len(l.waiting) > l.maxBuffered || l.closed {
+		l.waiting = l.waiting[:oldLen]
 		l.mu.Unlock()
 		l.lost.Add(1)
 		return
 	}
-	batch := min(fullBatch, l.bound/2)
-	batchFull := before <= batch && len(l.waiting) > batch
+	batch := min(fullBatch, l.maxBuffered/2)
+	batchFull := oldLen <= batch && len(l.waiting) > batch
 	l.mu.Unlock()
-	if before == 0 { // The writer takes further lines together with the first.
+	if oldLen == 0 { // The writer takes further lines together with the first.
 		beat.Wake(l.lines)
 	}
 	if batchFull {
@@ -125,7 +126,7 @@ func (l *Log) Log(r *Record) {
 	}
 }
 
-// Flush has the buffered lines written now, and waits for that until ctx ends. It is for a process that exits without ending Run.
+// Flush writes the buffered lines now, and waits until that is done or ctx ends. It is for a process that exits without ending Run.
 func (l *Log) Flush(ctx context.Context) {
 	if l == nil {
 		return
@@ -171,31 +172,31 @@ func (l *Log) Problem() error {
 		return problem.Caused(problem.LogFailing, subject, "the access log cannot be written", err)
 	}
 	return cmp.Or(
-		l.reopened.Err(problem.LogFailing, subject, "the access log could not be reopened, so lines still go to the previous file"),
-		l.keptUp.Err(problem.LogFailing, subject, "the access log loses lines"),
+		l.reopenErr.Err(problem.LogFailing, subject, "the access log could not be reopened, so lines still go to the previous file"),
+		l.overflowErr.Err(problem.LogFailing, subject, "the access log loses lines"),
 	)
 }
 
 // Reopen opens the path again, after a rotation has moved the file. Earlier lines go to the old file, later ones to
 // the new one. It does not wait for the writer. On error the old file stays in use.
 func (l *Log) Reopen() error {
-	if l == nil || !l.isFile {
+	if l == nil || !l.canReopen {
 		return nil
 	}
 	f, err := openFile(l.path)
-	if l.reopened.Set(err) != nil {
+	if l.reopenErr.Set(err) != nil {
 		return fmt.Errorf("cannot reopen the access log: %w; lines still go to the previously opened file", err)
 	}
 	l.mu.Lock()
-	superseded := l.next
+	superseded := l.nextOut
 	if l.closed {
 		superseded = f
 	} else {
-		l.next, l.upTo = f, len(l.waiting)
+		l.nextOut, l.oldFileBytes = f, len(l.waiting)
 	}
 	l.mu.Unlock()
 	if superseded != nil {
-		_ = superseded.Close() // it is empty
+		_ = superseded.Close() // Nothing was written to it.
 	}
 	beat.Wake(l.urgent)
 	return nil
@@ -221,7 +222,7 @@ func (l *Log) Close() {
 		return
 	}
 	l.closed = true
-	out, next := l.out, l.next
+	out, next := l.out, l.nextOut
 	l.lost.Add(countLines(l.waiting))
 	l.waiting = nil
 	l.mu.Unlock()

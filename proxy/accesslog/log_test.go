@@ -234,7 +234,7 @@ func TestALogThatIsNeverRunClosesItsFilesAndCountsItsLines(t *testing.T) {
 	if err := l.Reopen(); err != nil {
 		t.Fatal(err)
 	}
-	out, next := l.out, l.next
+	out, next := l.out, l.nextOut
 	l.Close()
 	l.Close()
 	if err := l.Reopen(); err != nil {

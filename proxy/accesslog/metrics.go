@@ -7,8 +7,7 @@ var linesDesc = prometheus.NewDesc("mqedge_access_log_lines_total",
 
 type collector struct{ log func() *Log }
 
-// NewCollector returns a collector over the log that the function returns at the
-// time of each scrape, if any.
+// NewCollector returns a collector of the line counts. It calls log at each scrape to get the current log, which may be nil.
 func NewCollector(log func() *Log) prometheus.Collector { return collector{log} }
 
 func (c collector) Describe(out chan<- *prometheus.Desc) { out <- linesDesc }

@@ -44,7 +44,7 @@ var templateVariables = [...]variable{
 
 	upstreamTime("upstream_first_byte_time", func(*Attempt) time.Duration { return 0 }, func(r *Record) time.Duration { return r.Details.FirstByteTime }),
 	upstreamTime("upstream_session_time", func(a *Attempt) time.Duration { return a.Lasted }, func(r *Record) time.Duration {
-		return max(r.SessionTime-r.Details.UpstreamAfter, 1)
+		return max(r.SessionTime-r.Details.UpstreamAfter, 1) // 0 would print "-".
 	}),
 }
 
@@ -56,7 +56,7 @@ var (
 	})
 )
 
-// detail is a variable that has no value in a record without details.
+// detail returns a variable that reads [Record].Details, and has no value if Details is nil.
 func detail(name string, needs Need, text appender) variable {
 	return variable{name: name, needs: needs, text: func(dst []byte, r *Record) []byte {
 		if r.Details == nil {
@@ -70,16 +70,17 @@ func detailText(name string, needs Need, field func(*Details) string) variable {
 	return detail(name, needs, func(dst []byte, r *Record) []byte { return append(dst, field(r.Details)...) })
 }
 
-// upstreamTime is a duration for each endpoint that was tried; 0 means that there is none. The endpoints of live moves have none.
+// upstreamTime returns a variable with one duration for each endpoint that was tried. served gives it for the first endpoint that served
+// the client, and failed for the others. 0 is printed as "-", which is what the endpoints after a live move get.
 func upstreamTime(name string, failed func(*Attempt) time.Duration, served func(*Record) time.Duration) variable {
 	return detail(name, NeedUpstreamTimes, func(dst []byte, r *Record) []byte {
 		if r.Details.UpstreamAfter == 0 {
 			return dst
 		}
-		first := slices.IndexFunc(r.Attempts, func(a Attempt) bool { return !a.Failed })
+		firstServed := slices.IndexFunc(r.Attempts, func(a Attempt) bool { return !a.Failed })
 		return appendAttempts(dst, r, func(dst []byte, a *Attempt) []byte {
 			d := failed(a)
-			if first >= 0 && a == &r.Attempts[first] {
+			if firstServed >= 0 && a == &r.Attempts[firstServed] {
 				d = served(r)
 			}
 			if d == 0 {
@@ -90,6 +91,7 @@ func upstreamTime(name string, failed func(*Attempt) time.Duration, served func(
 	})
 }
 
+// appendReused prints "r" for a resumed TLS session and "." for a new one, as nginx does.
 func appendReused(dst []byte, r *Record) []byte {
 	switch {
 	case r.TLSProtocol == "":

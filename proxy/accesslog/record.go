@@ -6,7 +6,7 @@ import (
 )
 
 // Record is what is known of a connection or an HTTP request when it ends. Zero values mean "unknown" and are omitted, except for
-// Status, the byte counts, the times and, if MQTTVersion is set, MQTTKeepalive.
+// Status, ConnackCode, the byte counts, the times, MQTTKeepalive if MQTTVersion is set, and DisconnectCode if DisconnectBy is set.
 type Record struct {
 	// RemoteAddr is the peer of the TCP connection, which may be a load balancer.
 	RemoteAddr netip.AddrPort
@@ -16,7 +16,7 @@ type Record struct {
 	// ForwardedAddr is the client according to X-Forwarded-For or Forwarded from a trusted peer.
 	ForwardedAddr netip.Addr
 
-	Time        time.Time // of the end; printed in its own time zone
+	Time        time.Time // when it ended; printed in its own time zone
 	SessionTime time.Duration
 	Listener    string
 	ID          uint64   // The number of the connection within its listener.
@@ -51,12 +51,12 @@ type Record struct {
 	DisconnectBy   string // client or broker, if one of them sent DISCONNECT
 	DisconnectCode byte   // The reason code in that packet.
 
-	// Of an HTTP request, which has a record of its own:
+	// Only in the record of an HTTP request:
 	Method      string
 	Host        string
 	Path        string        // without the query, which may have secrets
 	HTTPVersion string        // HTTP/1.1
-	AnswerTime  time.Duration // until the head of the endpoint's answer; 0 = there was none
+	AnswerTime  time.Duration // until the endpoint's response header; 0 = there was none
 }
 
 // Attempt is an endpoint that was tried for a connection.
@@ -66,8 +66,8 @@ type Attempt struct {
 	Node        string `json:",omitempty"` // "" if it is not known
 	ConnectTime time.Duration
 	Failed      bool          // it did not serve the connection; "-" is printed as the connect time
-	Lasted      time.Duration `json:",omitempty"` // until it failed; 0 = unknown
+	Lasted      time.Duration `json:",omitempty"` // how long it took to fail; 0 = unknown
 
-	// The bytes to and from an endpoint that served the connection until its client moved to the next one.
+	// The bytes to and from this endpoint. They are set only if a live move has taken the client to the next endpoint.
 	BytesSent, BytesReceived uint64 `json:",omitempty"`
 }

@@ -9,9 +9,8 @@ import (
 
 var errSlow = errors.New("lines are produced faster than they can be written")
 
-// Run writes lines until ctx ends. Then it writes the rest within two seconds, closes the file and returns. It is
-// called once. Only a write that cannot be interrupted (standard output is a pipe whose reader is stuck) may outlive
-// it, in a goroutine that ends with the write.
+// Run writes lines until ctx ends. Then it writes the rest within two seconds, closes the file and returns. Call it only once. If a write
+// cannot be interrupted, because standard output is a pipe whose reader is stuck, the writer's goroutine outlives Run until the write ends.
 func (l *Log) Run(ctx context.Context) {
 	if l == nil {
 		<-ctx.Done()
@@ -25,7 +24,7 @@ func (l *Log) Run(ctx context.Context) {
 	}()
 
 	// Report from here, since the writer may be stuck in a write.
-	ticker := time.NewTicker(l.reportEvery)
+	ticker := time.NewTicker(l.reportInterval)
 	defer ticker.Stop()
 	var reported uint64
 	for running := true; running; {
@@ -39,29 +38,29 @@ func (l *Log) Run(ctx context.Context) {
 
 	select {
 	case <-ended:
-	case <-time.After(l.flushWithin):
+	case <-time.After(l.flushTimeout):
 	}
 	l.Close()
 	l.report(reported)
 }
 
-// report logs lines that were lost since the given count, and write errors. It returns the new count.
-func (l *Log) report(before uint64) uint64 {
+// report logs a warning if writes are failing, or if more lines are lost than already reported. It returns the new total of lost lines.
+func (l *Log) report(reported uint64) uint64 {
 	lost := l.lost.Load()
 	l.mu.Lock()
 	failing, cause := l.writeErr != nil, cmp.Or(l.writeErr, l.recentErr) // The disk may have been full until a moment ago.
 	l.recentErr = nil
 	l.mu.Unlock()
-	if lost == before && !failing {
-		l.keptUp.Set(nil)
-		return before
+	if lost == reported && !failing {
+		l.overflowErr.Set(nil)
+		return reported
 	}
 	if cause == nil {
-		cause = l.keptUp.Set(errSlow)
+		cause = l.overflowErr.Set(errSlow)
 	} else {
-		l.keptUp.Set(nil)
+		l.overflowErr.Set(nil)
 	}
 	l.logger.Warn("access log lines are being lost or delayed; traffic is not affected",
-		"path", l.path, "lost", lost-before, "lost_total", lost, "cause", cause)
+		"path", l.path, "lost", lost-reported, "lost_total", lost, "cause", cause)
 	return lost
 }

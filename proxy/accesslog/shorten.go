@@ -30,6 +30,6 @@ func (r *Record) shortened(size int) *Record {
 	for _, text := range texts {
 		*text = safetext.Shorten(*text, size)
 	}
-	short.Attempts = r.Attempts[max(len(r.Attempts)-size/minText, 0):] // The last one has served the client.
+	short.Attempts = r.Attempts[max(len(r.Attempts)-size/minText, 0):] // Keep the latest attempts, since the last one served the client.
 	return &short
 }

@@ -11,6 +11,7 @@ import (
 // appender appends a value of r to dst, unescaped, or nothing if r does not have it.
 type appender func(dst []byte, r *Record) []byte
 
+// variable is a $name of a template, or a field of a JSON line.
 type variable struct {
 	name   string
 	text   appender // as nginx prints it
@@ -18,8 +19,8 @@ type variable struct {
 	needs  Need
 }
 
-// variables has the order of the fields in JSON.
-var variables = [...]variable{
+// mainVariables are the fields of a JSON line, in order. Templates can also use [templateVariables].
+var mainVariables = [...]variable{
 	{name: "remote_addr", text: func(dst []byte, r *Record) []byte { return appendAddr(dst, r.RemoteAddr.Addr()) }},
 	number("remote_port", appendRemotePort),
 	{name: "proxy_protocol_addr", text: func(dst []byte, r *Record) []byte { return appendAddr(dst, r.ProxyProtocolAddr) }},
@@ -66,13 +67,14 @@ func Variables() []string {
 	return names
 }
 
-func allVariables() []variable { return slices.Concat(variables[:], templateVariables[:]) }
+func allVariables() []variable { return slices.Concat(mainVariables[:], templateVariables[:]) }
 
 func number(name string, a appender) variable {
 	return variable{name: name, text: a, number: a}
 }
 
-// perAttempt is a count that nginx prints once for every endpoint tried. The last one has what the others leave of the total.
+// perAttempt returns a variable for a byte count. As in nginx, a template prints one count for each endpoint tried; the last count is the
+// remainder of the total. JSON has only the total.
 func perAttempt(name string, total func(*Record) uint64, part func(*Attempt) uint64) variable {
 	return variable{
 		name: name,
@@ -97,7 +99,7 @@ func perAttempt(name string, total func(*Record) uint64, part func(*Attempt) uin
 	}
 }
 
-// appendAddr prints an IPv4 client of a dual-stack socket as IPv4, and no zone: it is a name of this host's alone.
+// appendAddr prints an IPv4 client of a dual-stack socket as IPv4, and omits the zone, which only has a meaning on this host.
 func appendAddr(dst []byte, a netip.Addr) []byte {
 	if !a.IsValid() {
 		return dst
@@ -146,7 +148,7 @@ func appendConnectTimes(dst []byte, r *Record) []byte {
 	})
 }
 
-// appendLastConnectTime prints the time of the endpoint that served: one field of one type, whatever was tried before.
+// appendLastConnectTime prints only the time of the last endpoint, unless it failed, so that the JSON field is always a single number.
 func appendLastConnectTime(dst []byte, r *Record) []byte {
 	n := len(r.Attempts)
 	if n == 0 || r.Attempts[n-1].Failed {

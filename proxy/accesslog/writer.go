@@ -6,23 +6,24 @@ import (
 	"time"
 )
 
-// After a write, lines gather for briefGather. Once steadyAfter writes have followed each other without a pause of steadyGather, the lines
-// of a file gather for up to that long. So somebody who tries a few connections sees each line promptly.
+// After a write, the writer collects lines for shortBatchDelay, so that somebody who tries a few connections sees each line promptly. Under
+// steady load it collects them for up to longBatchDelay, if the log is a regular file. Steady load means writesUntilLongDelay writes
+// without a pause of longBatchDelay.
 const (
-	briefGather  = 50 * time.Millisecond
-	steadyGather = time.Second
-	steadyAfter  = 20
+	shortBatchDelay      = 50 * time.Millisecond
+	longBatchDelay       = time.Second
+	writesUntilLongDelay = 20
 )
 
-// writer writes the lines, in one goroutine. Its batch and Log.waiting are a double buffer.
+// writer moves the lines from a [Log] to its file, in the goroutine that [Log.Run] starts. Its batch and Log.waiting are a double buffer.
 type writer struct {
-	log   *Log
-	batch []byte // taken from the log
-	rest  []byte // part of batch that was not written yet
-	half  bool   // rest begins within a line
+	log       *Log
+	batch     []byte // the lines taken from Log.waiting
+	unwritten []byte // part of batch that was not written yet
+	midLine   bool   // unwritten begins in the middle of a line
 
-	wroteAt time.Time
-	inARow  int // The number of writes since the last pause.
+	wroteAt           time.Time
+	consecutiveWrites int // The number of writes since the last pause.
 }
 
 // run writes lines until ctx ends, and then tries once more. After an error it keeps the lines and tries again later.
@@ -31,28 +32,28 @@ func (w *writer) run(ctx context.Context) {
 		isLast := ctx.Err() != nil // This comes first, so that the last flush has every line from before the end.
 		if w.flush() {
 			w.wroteAt = time.Now()
-			w.inARow++
+			w.consecutiveWrites++
 		}
-		w.answerFlush()
+		w.serveFlush()
 		if isLast {
-			w.log.lost.Add(countLines(w.rest))
+			w.log.lost.Add(countLines(w.unwritten))
 			return
 		}
-		if len(w.rest) == 0 {
+		if len(w.unwritten) == 0 {
 			w.waitForLines(ctx)
 			continue
 		}
 		// New lines do not cause another attempt, because the disk may be full.
 		select {
-		case <-time.After(w.log.retryAfter):
+		case <-time.After(w.log.retryInterval):
 		case <-w.log.urgent:
 		case <-ctx.Done():
 		}
 	}
 }
 
-// answerFlush serves a call of [Log.Flush], if one waits. Its lines may have come after the previous write.
-func (w *writer) answerFlush() {
+// serveFlush serves a call of [Log.Flush], if one waits. Its lines may have come after the previous write.
+func (w *writer) serveFlush() {
 	select {
 	case flushed := <-w.log.flushes:
 		w.flush()
@@ -73,8 +74,8 @@ func (w *writer) waitForLines(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	if time.Since(w.wroteAt) >= steadyGather {
-		w.inARow = 0
+	if time.Since(w.wroteAt) >= longBatchDelay {
+		w.consecutiveWrites = 0
 	}
 	left := time.Until(w.nextWrite())
 	if left <= 0 {
@@ -88,38 +89,39 @@ func (w *writer) waitForLines(ctx context.Context) {
 	}
 }
 
-// nextWrite returns until when lines gather. That is soon for standard output, pipes and syslog, where a line gets the timestamp of its
-// write. A steady file is written at full seconds, because the process wakes up then anyway; see package beat.
+// nextWrite returns until when lines are collected. Standard output, pipes and syslog always get the short delay, because there a line gets
+// the timestamp of its write. The long delay ends at a full second, when the process wakes up anyway; see package beat.
 func (w *writer) nextWrite() time.Time {
-	if w.log.onDisk && w.inARow >= steadyAfter {
-		sinceFullSecond := w.wroteAt.Sub(w.wroteAt.Truncate(steadyGather)) // Unlike Truncate, Add keeps the monotonic reading.
-		return w.wroteAt.Add(steadyGather - sinceFullSecond)
+	if w.log.onDisk && w.consecutiveWrites >= writesUntilLongDelay {
+		sinceFullSecond := w.wroteAt.Sub(w.wroteAt.Truncate(longBatchDelay)) // Unlike Truncate, Add keeps the monotonic reading.
+		return w.wroteAt.Add(longBatchDelay - sinceFullSecond)
 	}
-	return w.wroteAt.Add(briefGather)
+	return w.wroteAt.Add(shortBatchDelay)
 }
 
 // flush writes until nothing is waiting or a write fails. It reports whether anything was written.
 func (w *writer) flush() (wrote bool) {
 	for {
-		w.put()
-		refused := len(w.rest) > 0
-		switched := w.log.switchFile(refused)
-		if refused && !switched {
+		w.writeBatch()
+		writeFailed := len(w.unwritten) > 0
+		switched := w.log.switchFile(writeFailed)
+		if writeFailed && !switched {
 			return wrote
 		}
-		if refused {
-			w.dropHalfLine()
+		if writeFailed {
+			w.dropPartialLine()
 			continue
 		}
-		if !w.take() {
+		if !w.takeBatch() {
 			return wrote
 		}
 		wrote = true
 	}
 }
 
-func (w *writer) put() {
-	if len(w.rest) == 0 {
+// writeBatch makes one attempt to write the unwritten part of the batch, and records the error.
+func (w *writer) writeBatch() {
+	if len(w.unwritten) == 0 {
 		return
 	}
 	l := w.log
@@ -127,11 +129,11 @@ func (w *writer) put() {
 	out := l.out
 	l.mu.Unlock()
 
-	n, err := out.Write(w.rest)
+	n, err := out.Write(w.unwritten)
 	if n > 0 {
-		w.half = w.rest[n-1] != '\n'
-		l.written.Add(countLines(w.rest[:n]))
-		w.rest = w.rest[n:]
+		w.midLine = w.unwritten[n-1] != '\n'
+		l.written.Add(countLines(w.unwritten[:n]))
+		w.unwritten = w.unwritten[n:]
 	}
 
 	l.mu.Lock()
@@ -142,40 +144,41 @@ func (w *writer) put() {
 	l.mu.Unlock()
 }
 
-// take moves the waiting lines to batch. Lines from before a Reopen are taken separately.
-func (w *writer) take() bool {
+// takeBatch moves the waiting lines to batch, and reports whether there were any. After a Reopen, it takes only the old file's lines.
+func (w *writer) takeBatch() bool {
 	l := w.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := len(l.waiting)
-	if l.next != nil {
-		n, l.upTo = l.upTo, 0
+	if l.nextOut != nil {
+		n, l.oldFileBytes = l.oldFileBytes, 0
 	}
 	later := append(w.batch[:0], l.waiting[n:]...)
 	w.batch, l.waiting = l.waiting[:n], later
-	w.rest = w.batch
+	w.unwritten = w.batch
 	return n > 0
 }
 
-// dropHalfLine removes the rest of a line whose beginning is in the old file.
-func (w *writer) dropHalfLine() {
-	if !w.half {
+// dropPartialLine removes the rest of a line whose beginning is in the old file.
+func (w *writer) dropPartialLine() {
+	if !w.midLine {
 		return
 	}
-	w.rest = w.rest[bytes.IndexByte(w.rest, '\n')+1:]
-	w.half = false
+	w.unwritten = w.unwritten[bytes.IndexByte(w.unwritten, '\n')+1:]
+	w.midLine = false
 	w.log.lost.Add(1)
 }
 
-// switchFile switches to the file of Reopen, once the old file has all earlier lines, or a write to it has failed.
-func (l *Log) switchFile(refused bool) bool {
+// switchFile switches to the file that Reopen has opened, once the old file has all earlier lines or a write to it has failed. It reports
+// whether it has switched.
+func (l *Log) switchFile(writeFailed bool) bool {
 	l.mu.Lock()
-	if l.next == nil || l.upTo > 0 && !refused {
+	if l.nextOut == nil || l.oldFileBytes > 0 && !writeFailed {
 		l.mu.Unlock()
 		return false
 	}
 	old := l.out
-	l.out, l.next, l.upTo = l.next, nil, 0
+	l.out, l.nextOut, l.oldFileBytes = l.nextOut, nil, 0
 	l.mu.Unlock()
 	_ = old.Close() // all writes were checked
 	return true

@@ -118,7 +118,7 @@ func TestAFullDiskIsAProblemOnlyWhileItIsFull(t *testing.T) {
 			t.Errorf("the problem is %v after %d lost lines", err, l.Lost())
 		}
 		d.makeRoom(1 << 20)
-		<-time.After(l.reportEvery + time.Second) // The report of the lost lines must not blame the speed.
+		<-time.After(l.reportInterval + time.Second) // The report of the lost lines must not blame the speed.
 		if err := l.Problem(); err != nil {
 			t.Errorf("the problem remains: %v", err)
 		}
@@ -188,9 +188,9 @@ func TestOnlySteadyLinesAreWrittenToAFileOnceASecond(t *testing.T) {
 		run(t, l)
 		for range 2 {
 			before := d.count()
-			trickle(l, steadyAfter)
-			if n := d.count() - before; n != steadyAfter {
-				t.Errorf("writes for %d lines after a quiet time = %d, want one for each", steadyAfter, n)
+			trickle(l, writesUntilLongDelay)
+			if n := d.count() - before; n != writesUntilLongDelay {
+				t.Errorf("writes for %d lines after a quiet time = %d, want one for each", writesUntilLongDelay, n)
 			}
 			before = d.count()
 			trickle(l, 100)
@@ -208,7 +208,7 @@ func TestSteadyLinesAreWrittenAtFullSeconds(t *testing.T) {
 		l := openAs(t, t.TempDir()+"/access.log", d, Options{})
 		run(t, l)
 		<-time.After(430 * time.Millisecond)
-		trickle(l, steadyAfter+30)
+		trickle(l, writesUntilLongDelay+30)
 		before := d.count()
 		fullSecond := time.Now().Truncate(time.Second).Add(time.Second)
 		for _, step := range []struct {
@@ -239,7 +239,7 @@ func TestSteadyLinesDoNotWaitForADevice(t *testing.T) {
 func TestGatheredLinesAreWrittenAtOnceInAStopOrARotation(t *testing.T) {
 	for _, event := range []string{"stop", "forced stop", "rotation"} {
 		synctest.Test(t, func(t *testing.T) {
-			const lines = steadyAfter + 5
+			const lines = writesUntilLongDelay + 5
 			d := &disk{room: 1 << 20}
 			l := openAs(t, t.TempDir()+"/access.log", d, Options{})
 			stop := run(t, l)
@@ -374,7 +374,7 @@ func TestABlockedPipeNeverBlocksTrafficNorTheEnd(t *testing.T) {
 				t.Fatal(err)
 			}
 			l := openOn(t, os.NewFile(uintptr(p[1]), "writer"), Options{Buffer: 10 << 10})
-			l.flushWithin = 50 * time.Millisecond
+			l.flushTimeout = 50 * time.Millisecond
 			stop := run(t, l)
 
 			for range 20000 {
