@@ -16,6 +16,7 @@ func Write(path string, data []byte) error { return publish(path, data, os.Renam
 // Create is like Write, but fails with [fs.ErrExist] if the file exists, even if another process has only just created it.
 func Create(path string, data []byte) error { return publish(path, data, os.Link) }
 
+// publish writes data to a temporary file beside path, and calls install to give the file its real name.
 func publish(path string, data []byte, install func(temp, path string) error) error {
 	dir := filepath.Dir(path)
 	temp, err := os.CreateTemp(dir, ".mqedge-*") // with mode 0600
@@ -38,13 +39,13 @@ func publish(path string, data []byte, install func(temp, path string) error) er
 	return nil
 }
 
-// syncAndClose closes f and returns the first error, beginning with that of an earlier step.
+// syncAndClose closes f, and syncs it first unless err, from an earlier step, is set. It returns the first error.
 func syncAndClose(f *os.File, err error) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	if closing := f.Close(); err == nil {
-		err = closing
+	if closeErr := f.Close(); err == nil {
+		err = closeErr
 	}
 	return err
 }
