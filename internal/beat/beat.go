@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// Until returns the time until the clock shows a multiple of the interval. It skips one that is very near, so that a caller who was woken a
-// little early does not run twice.
+// Until returns the time until the clock shows a multiple of the interval. It skips a multiple that is less than interval/8 away, so that a
+// caller that was woken a little early does not run twice.
 func Until(interval time.Duration) time.Duration {
 	now := time.Now()
 	return now.Add(interval + interval/8).Truncate(interval).Sub(now)
@@ -30,17 +30,17 @@ func After(interval time.Duration) <-chan time.Time { return time.After(Until(in
 // IdleInterval is the interval of work that can wait while nothing happens.
 const IdleInterval = 2 * time.Second
 
-// Pacer ticks quickly while something happens, and otherwise at the [IdleInterval].
+// Pacer is a ticker with two speeds. It ticks at its quick interval as long as ticks are requested, and otherwise at [IdleInterval].
 type Pacer struct {
 	quick         time.Duration
 	tickRequested atomic.Bool
 	woken         chan struct{}
 }
 
-// NewPacer returns an idle pacer with its quick interval.
+// NewPacer returns an idle pacer.
 func NewPacer(quick time.Duration) *Pacer { return &Pacer{quick: quick, woken: make(chan struct{}, 1)} }
 
-// RequestTick makes a tick follow within the quick interval. It may be called from anywhere, and costs almost nothing if it is repeated.
+// RequestTick makes a tick follow within the quick interval. Any goroutine may call it, and repeated calls cost almost nothing.
 func (p *Pacer) RequestTick() {
 	if p.tickRequested.Load() || p.tickRequested.Swap(true) {
 		return

@@ -15,8 +15,8 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// Wake signals the loop that receives from c, and never blocks. With a buffer of one, signals that arrive while the loop is busy wake
-// it once.
+// Wake signals the loop that receives from c, and never blocks. If c has a buffer of one, all signals that arrive while the loop is
+// busy wake it once.
 func Wake(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
