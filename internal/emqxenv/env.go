@@ -54,7 +54,7 @@ func (e Env) ManualRPCPort() int {
 // keyword returns a value that is not case-sensitive, in lower case.
 func (e Env) keyword(name string) string { return strings.ToLower(e.Value(name)) }
 
-// NodeNumber returns the number at the end of a node's name, before the @.
+// NodeNumber returns the number before the @ in a node's name, such as 2 for emqx2@host, or 0. Like EMQX, it takes it modulo 60000.
 func NodeNumber(node string) int {
 	name, _, _ := strings.Cut(node, "@")
 	digits := name[len(strings.TrimRight(name, "0123456789")):]

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Listener is what the environment says about one listener.
+// Listener is an EMQX listener, as far as the environment variables configure it.
 type Listener struct {
 	Port          int        // 0 if Bind has no valid port
 	IP            netip.Addr // the zero value stands for all addresses
@@ -18,11 +18,11 @@ type Listener struct {
 	ProxyProtocol string // "on", "off", or "" if no variable sets it
 }
 
-// Settings within a HOCON object.
+// These patterns find a setting in a variable whose value is a whole HOCON object, such as {bind = "0.0.0.0:1883", enable = false}.
 var (
-	bindIn  = regexp.MustCompile(`(?i)(?:^|[{,\s"])bind"?\s*[:=]\s*("[^"]*"|[^",\s}]+)`)
-	offIn   = regexp.MustCompile(`(?i)(?:^|[{,\s"])enabled?"?\s*[:=]\s*"?false`)
-	proxyIn = regexp.MustCompile(`(?i)(?:^|[{,\s"])proxy_protocol"?\s*[:=]\s*"?(true|false)`)
+	bindPattern          = regexp.MustCompile(`(?i)(?:^|[{,\s"])bind"?\s*[:=]\s*("[^"]*"|[^",\s}]+)`)
+	disabledPattern      = regexp.MustCompile(`(?i)(?:^|[{,\s"])enabled?"?\s*[:=]\s*"?false`)
+	proxyProtocolPattern = regexp.MustCompile(`(?i)(?:^|[{,\s"])proxy_protocol"?\s*[:=]\s*"?(true|false)`)
 )
 
 // Listener reads a listener of EMQX 5 and later, such as EMQX_LISTENERS__TCP__DEFAULT. It is configured by one variable for each setting,
@@ -30,21 +30,21 @@ var (
 func (e Env) Listener(variable string, defaultPort int) Listener {
 	object := e[variable]
 	bind, from := e[variable+"__BIND"], variable+"__BIND"
-	if m := bindIn.FindStringSubmatch(object); bind == "" && m != nil {
+	if m := bindPattern.FindStringSubmatch(object); bind == "" && m != nil {
 		bind, from = m[1], variable
 	}
 	l := Listener{Port: defaultPort}
 	if bind != "" || defaultPort == 0 {
 		l = parseBind(bind, from)
 	}
-	l.Off = offIn.MatchString(object)
+	l.Off = disabledPattern.MatchString(object)
 	for _, setting := range []string{"__ENABLE", "__ENABLED"} {
 		if v := e.keyword(variable + setting); v != "" {
 			l.Off = v == "false"
 		}
 	}
 	proxy := e.keyword(variable + "__PROXY_PROTOCOL")
-	if m := proxyIn.FindStringSubmatch(object); proxy == "" && m != nil {
+	if m := proxyProtocolPattern.FindStringSubmatch(object); proxy == "" && m != nil {
 		proxy = strings.ToLower(m[1])
 	}
 	l.ProxyProtocol = onOrOff(proxy)
@@ -75,7 +75,7 @@ func (e Env) ListenerNames(section string) []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// ConfiguredPorts returns the ports that variables of any version of EMQX set for enabled listeners, each with its listener.
+// ConfiguredPorts returns, by port, the enabled listeners whose address is set by a variable of its own. It covers all versions of EMQX.
 func (e Env) ConfiguredPorts() map[int]Listener {
 	ports := make(map[int]Listener)
 	for _, name := range slices.Sorted(maps.Keys(e)) {
