@@ -19,14 +19,14 @@ import (
 	"github.com/mqedge/mqedge/internal/watch"
 )
 
-// smallChange is how much a reload or a changed file may need without asking. So a small configuration can always be corrected.
+// smallChange is how many bytes a reload or a changed file may use without a reservation. So a small configuration can always be corrected.
 const smallChange = 1 << 20
 
-// Memory is the budget of the process.
+// Memory is the memory budget of the process, which parsing shares with the clients' connections.
 type Memory interface {
 	// Reserve charges n bytes that are about to be allocated, or returns why they do not fit.
 	Reserve(n int64) error
-	// KeepFree makes clients leave memory for parsing the configuration and the largest of its files. The latter is 0 if it names none.
+	// KeepFree withholds from new clients the bytes that parsing the configuration and its largest file needs. file is 0 if there is none.
 	KeepFree(configuration, file int64)
 }
 
@@ -34,10 +34,10 @@ type Memory interface {
 type Cache struct {
 	memory Memory // nil: no limit
 
-	mu            sync.Mutex // It is held while a file is parsed, so that only one at a time needs memory.
-	entries       map[Key]*entry
-	configuration int64   // What parsing the configuration needs.
-	reload        *reload // nil between reloads
+	mu                sync.Mutex // Also held during parsing, so that only one file at a time needs memory.
+	entries           map[Key]*entry
+	configurationCost int64   // The bytes that parsing the configuration needs.
+	reload            *reload // nil between reloads
 }
 
 // Key is a file and the way in which it is parsed.
@@ -47,7 +47,7 @@ type Key struct{ File, Format string }
 type Parser[T any] struct {
 	// Open opens a regular file, and refuses one that is too large.
 	Open func(name string) (*os.File, error)
-	// Depends identifies what the result depends on besides the content. The file is parsed again when it changes.
+	// Depends identifies other inputs of Parse, such as the CAs that a CRL is checked against. The file is parsed again when it changes.
 	Depends string
 	// Parse calls [Source.Reserve] before it allocates much. Its result is shared, so nobody may modify it.
 	Parse func(*Source) (T, error)
@@ -55,7 +55,7 @@ type Parser[T any] struct {
 
 type entry struct {
 	parsed  *result // nil until the file has been parsed
-	cost    int64   // What the latest content needs, also if it was postponed.
+	cost    int64   // The bytes that parsing the latest content needs, even if that was postponed.
 	inForce bool    // The configuration in force names the file.
 }
 
@@ -67,15 +67,16 @@ type result struct {
 	err     error
 }
 
-// reload is what is known while a configuration is checked and applied.
+// reload is the state of a call of [Cache.Reload].
 type reload struct {
-	read      map[Key]reading // The files that it names.
+	read      map[Key]fileCheck // The files that the new configuration names.
 	reserved  int64
 	postponed bool
 }
 
-// reading is how a file was found during a reload. Thousands of routes may name it.
-type reading struct {
+// fileCheck is the outcome of loading a file during a reload. Thousands of routes may name the same file, so later loads reuse the outcome
+// instead of hashing the file again.
+type fileCheck struct {
 	info    os.FileInfo
 	depends string
 	err     error
@@ -84,8 +85,8 @@ type reading struct {
 // New returns an empty cache. If memory is nil, nothing is postponed.
 func New(memory Memory) *Cache { return &Cache{memory: memory, entries: map[Key]*entry{}} }
 
-// Load returns the result of parsing a file, which may be an earlier one for the same content. With an error that wraps
-// [watch.ErrPostponed], it returns the value for the previous content, if there is one.
+// Load parses a file, or returns the cached result if the content is unchanged. With an error that wraps [watch.ErrPostponed], it returns
+// the value for the previous content, if there is one.
 func Load[T any](c *Cache, key Key, p Parser[T]) (T, error) {
 	if c == nil {
 		c = New(nil)
@@ -108,17 +109,17 @@ func Load[T any](c *Cache, key Key, p Parser[T]) (T, error) {
 	if err != nil {
 		return value, unreadable(f, err)
 	}
-	var r reading
+	var check fileCheck
 	if c.reload != nil {
-		r = c.reload.read[key]
+		check = c.reload.read[key]
 	}
-	if !watch.Unchanged(r.info, info) || r.depends != p.Depends {
-		r = reading{info, p.Depends, c.refresh(e, f, info.Size(), p.Depends, func(s *Source) (any, error) { return p.Parse(s) })}
+	if !watch.Unchanged(check.info, info) || check.depends != p.Depends {
+		check = fileCheck{info, p.Depends, c.refresh(e, f, info.Size(), p.Depends, func(s *Source) (any, error) { return p.Parse(s) })}
 	}
 	if c.reload != nil {
-		c.reload.read[key] = r
+		c.reload.read[key] = check
 	}
-	err = r.err
+	err = check.err
 	if e.parsed != nil && (err == nil || errors.Is(err, watch.ErrPostponed)) {
 		value, _ = e.parsed.value.(T)
 	}
@@ -128,7 +129,8 @@ func Load[T any](c *Cache, key Key, p Parser[T]) (T, error) {
 	return value, e.parsed.err
 }
 
-// refresh makes e.parsed the result for the content of f, or returns why it cannot.
+// refresh parses f into e.parsed, unless that is up to date. It fails if f cannot be read or memory is short. An error in the content is
+// not returned, but cached in e.parsed.
 func (c *Cache) refresh(e *entry, f *os.File, size int64, depends string, parse func(*Source) (any, error)) (err error) {
 	s := &Source{file: f, cache: c}
 	if s.Version, err = versionOf(f, size); err != nil {
@@ -136,8 +138,8 @@ func (c *Cache) refresh(e *entry, f *os.File, size int64, depends string, parse 
 	}
 	if e.parsed == nil || e.parsed.depends != depends || e.parsed.version != s.Version {
 		value, err := parse(s)
-		if e.cost = s.reserved; s.failed != nil {
-			return s.failed
+		if e.cost = s.reserved; s.err != nil {
+			return s.err
 		}
 		if after, _ := versionOf(f, s.Size); after != s.Version {
 			return unreadable(f, errors.New("it was rewritten while it was read: try again"))
@@ -148,10 +150,10 @@ func (c *Cache) refresh(e *entry, f *os.File, size int64, depends string, parse 
 	return nil
 }
 
-// Reload calls apply, which checks a configuration and reports whether it has put it in force. Then it forgets the files that the
-// configuration in force does not name. It reports whether something was postponed meanwhile. Calls must not overlap.
+// Reload calls apply, which checks a configuration and reports whether it has put it in force. Then Reload evicts the files that the
+// configuration in force does not name. It reports whether a reservation has failed meanwhile. Calls must not overlap.
 func (c *Cache) Reload(apply func() (inForce bool)) (postponed bool) {
-	r := &reload{read: map[Key]reading{}}
+	r := &reload{read: map[Key]fileCheck{}}
 	c.mu.Lock()
 	c.reload = r
 	c.mu.Unlock()
@@ -168,7 +170,7 @@ func (c *Cache) Reload(apply func() (inForce bool)) (postponed bool) {
 		switch {
 		case e.inForce:
 		case named && r.postponed:
-			e.parsed = nil // Its cost stays, so that clients make way for the next attempt.
+			e.parsed = nil // The entry's cost stays, so that memory is kept free for the retry.
 		default:
 			delete(c.entries, key)
 		}
@@ -177,7 +179,7 @@ func (c *Cache) Reload(apply func() (inForce bool)) (postponed bool) {
 	return r.postponed
 }
 
-// ReserveConfiguration is [Source.Reserve] for the configuration file. That is parsed for every reload, because its values also come from
+// ReserveConfiguration is [Source.Reserve] for the configuration file. That file is never cached, because some of its values come from
 // other files.
 func (c *Cache) ReserveConfiguration(n int64) error {
 	if c == nil {
@@ -185,18 +187,18 @@ func (c *Cache) ReserveConfiguration(n int64) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.configuration = n
+	c.configurationCost = n
 	return c.reserve(n)
 }
 
-// ReserveComponents charges the memory for the listeners, upstreams and endpoints that a reload adds. They are only made once, so clients
-// leave memory for them only while they are postponed.
+// ReserveComponents charges the memory for the listeners, upstreams and endpoints that a reload adds. Later reloads will not need this
+// memory again, so it is kept free only if the reservation fails.
 func (c *Cache) ReserveComponents(n int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	err := c.reserve(n)
 	if err != nil {
-		c.configuration += n
+		c.configurationCost += n
 	}
 	return err
 }
@@ -221,12 +223,12 @@ func (c *Cache) reserve(n int64) error {
 }
 
 func (c *Cache) keepFree() {
-	if c.memory == nil || c.reload != nil { // The end of the reload does it once for all files.
+	if c.memory == nil || c.reload != nil { // Reload calls keepFree once at its end.
 		return
 	}
 	var largest int64
 	for _, e := range c.entries {
-		largest = max(largest, e.cost, 1)
+		largest = max(largest, e.cost, 1) // 0 would mean that there is no file.
 	}
-	c.memory.KeepFree(c.configuration, largest)
+	c.memory.KeepFree(c.configurationCost, largest)
 }

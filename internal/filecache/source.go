@@ -9,26 +9,26 @@ import (
 	"github.com/mqedge/mqedge/internal/fileerror"
 )
 
-// Version identifies the content of a file. The time of its modification would not: tools preserve it, and rewrite files without a change.
+// Version identifies the content of a file. The modification time would not do: tools preserve it, or rewrite files without a change.
 type Version struct {
 	Size   int64             `json:"size"`
 	Digest [sha256.Size]byte `json:"digest"`
 }
 
-// Source is the content of a file while it is parsed.
+// Source is the open file that a [Parser] reads from and reserves its memory with.
 type Source struct {
 	Version
 
 	file     *os.File
 	cache    *Cache
 	reserved int64
-	failed   error // It is no fault of the content, so the result is not kept.
+	err      error // A failed read or reservation. The content is not at fault, so the result is not cached.
 }
 
 // VersionOf returns the version of a file with this content.
 func VersionOf(data []byte) Version { return Version{int64(len(data)), sha256.Sum256(data)} }
 
-// Begins reports whether the file with this name begins with the content that v identifies.
+// Begins reports whether the content that v identifies is a prefix of the named file.
 func (v Version) Begins(name string) bool {
 	f, err := os.Open(name)
 	if err != nil {
@@ -39,7 +39,7 @@ func (v Version) Begins(name string) bool {
 	return err == nil && prefix == v
 }
 
-// versionOf returns the version of at most size bytes. What is appended meanwhile belongs to the next version.
+// versionOf hashes the first size bytes of f. Bytes that are appended meanwhile belong to the next version.
 func versionOf(f *os.File, size int64) (Version, error) {
 	hash := sha256.New()
 	n, err := io.Copy(hash, io.LimitReader(io.NewSectionReader(f, 0, size), size)) // The limit keeps the buffer small for small files.
@@ -53,18 +53,18 @@ func versionOf(f *os.File, size int64) (Version, error) {
 func (s *Source) ReadAt(p []byte, offset int64) (int, error) {
 	n, err := s.file.ReadAt(p, offset)
 	if err != nil && err != io.EOF {
-		s.failed = unreadable(s.file, err)
+		s.err = unreadable(s.file, err)
 	}
 	return n, err
 }
 
-// Reserve charges the maximum memory that parsing needs, including its result. After an error, the parser must return at once.
+// Reserve charges n bytes to the memory budget: the peak that parsing needs, including its result. After an error, the parser must return.
 func (s *Source) Reserve(n int64) error {
 	s.reserved += n
 	if err := s.cache.reserve(n); err != nil {
-		s.failed = fmt.Errorf("reading %s is %w", s.file.Name(), err)
+		s.err = fmt.Errorf("reading %s is %w", s.file.Name(), err)
 	}
-	return s.failed
+	return s.err
 }
 
 func unreadable(f *os.File, err error) error {
