@@ -19,8 +19,8 @@ const Advisory = "GO-2026-6617"
 // Rebuild is a command that builds mqedge with go.mod's toolchain, whichever Go is installed.
 const Rebuild = "GOTOOLCHAIN=go1.27.3 make build"
 
-// HasHTTP2Crash reports whether a version of Go, written as by [runtime.Version], has the fault of [Advisory]. It returns false for a development
-// build that names no version.
+// HasHTTP2Crash reports whether a version of Go, written as by [runtime.Version], has the bug of [Advisory]. It returns false for a
+// development build that names no version.
 func HasHTTP2Crash(goVersion string) bool {
 	name, _, _ := strings.Cut(goVersion, " ") // Experiments may follow, as in "go1.26.8 X:boringcrypto".
 	if !version.IsValid(name) {
