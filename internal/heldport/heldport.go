@@ -17,7 +17,7 @@ type Port struct {
 }
 
 // Listen listens on a TCP address. When Close returns, the address refuses connections, and another server can listen on it. The socket
-// must not be passed to another process, because Close ends it there too.
+// must not be passed to another process, because Close shuts it down there too.
 func Listen(addr string) (net.Listener, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {

@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Hold holds the port of addr, or a free one if that is 0. It fails if the port is in use or already held.
+// Hold reserves the port of addr, or a free port if that is 0. It fails if the port is in use or already held.
 //
-// It binds a socket that never listens. A server that asks for the port by its number gets it with SO_REUSEADDR, which servers set.
+// It binds a socket that never listens. A server can still bind the port by its number, because servers set SO_REUSEADDR.
 func Hold(addr netip.AddrPort) (Port, error) {
 	ip, port := addr.Addr(), int(addr.Port())
 	family, address := unix.AF_INET6, unix.Sockaddr(&unix.SockaddrInet6{Addr: ip.As16(), Port: port})
@@ -22,16 +22,16 @@ func Hold(addr netip.AddrPort) (Port, error) {
 	if err != nil {
 		return Port{}, os.NewSyscallError("socket", err)
 	}
-	release := sync.OnceFunc(func() { _ = unix.Close(fd) }) // Nothing was written.
-	if port, err = bindAlone(fd, address); err != nil {
+	release := sync.OnceFunc(func() { _ = unix.Close(fd) })
+	if port, err = bindExclusively(fd, address); err != nil {
 		release()
 		return Port{}, fmt.Errorf("hold %v: %w", addr, err)
 	}
 	return Port{netip.AddrPortFrom(ip, uint16(port)), release}, nil
 }
 
-// bindAlone sets SO_REUSEADDR only after the bind, so that two holders cannot have the same port.
-func bindAlone(fd int, address unix.Sockaddr) (port int, err error) {
+// bindExclusively sets SO_REUSEADDR only after the bind, so that two holders cannot have the same port.
+func bindExclusively(fd int, address unix.Sockaddr) (port int, err error) {
 	if err := unix.Bind(fd, address); err != nil {
 		return 0, err
 	}
@@ -48,15 +48,15 @@ func bindAlone(fd int, address unix.Sockaddr) (port int, err error) {
 	}
 }
 
-// Close also shuts the socket down, which ends the listening for all copies of it. It does that last and through a copy of its own, so
-// that Accept returns net.ErrClosed.
+// Close also calls shutdown(2), which stops the listening even if a forked child still has the socket. It does so after the close, through
+// a duplicate descriptor, so that a blocked Accept returns net.ErrClosed.
 func (l listener) Close() error {
-	copied, err := l.File()
+	duplicate, err := l.File()
 	if err != nil { // The listener is closed already, or the process has no file descriptor left.
 		return l.TCPListener.Close()
 	}
-	defer copied.Close()
+	defer duplicate.Close()
 	err = l.TCPListener.Close()
-	_ = unix.Shutdown(int(copied.Fd()), unix.SHUT_RD) // It fails only if a concurrent Close was first.
+	_ = unix.Shutdown(int(duplicate.Fd()), unix.SHUT_RD) // It fails only if a concurrent Close was first.
 	return err
 }
