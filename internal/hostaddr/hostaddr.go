@@ -48,8 +48,8 @@ func OfInterface(i net.Interface) []netip.Addr {
 	return ipsOf(addresses)
 }
 
-// IsOwn reports whether ip belongs to a host whose interfaces have the addresses own. Every loopback address does, although an interface
-// usually lists only 127.0.0.1 and ::1. Any other address must be in the list as it is, which excludes wildcards and zones.
+// IsOwn reports whether ip is a loopback address or is in own, a list from this package. All loopback addresses count, although an
+// interface usually lists only 127.0.0.1 and ::1. The comparison is exact, so a wildcard or an address with a zone is not in the list.
 func IsOwn(ip netip.Addr, own []netip.Addr) bool { return ip.IsLoopback() || slices.Contains(own, ip) }
 
 func ipsOf(addresses []net.Addr) (ips []netip.Addr) {
