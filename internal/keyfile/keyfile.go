@@ -15,7 +15,7 @@ type Limits struct {
 	MaxKeys int
 }
 
-// Messages has a caller's wording of each error. No message receives the text of a line, because errors are logged.
+// Messages has the caller's wording of each error. No message gets the text of a line, because errors are logged and keys are secret.
 type Messages struct {
 	NotBase64 string // A format for the line number.
 	WrongSize string // A format for the line number and the size of the key.
@@ -28,7 +28,7 @@ type Messages struct {
 func GossipLimits() Limits { return Limits{Sizes: []int{16, 24, 32}, MaxKeys: 8} }
 
 // Parse returns the keys in the order of their lines, or the first error. It ignores blank lines and white space around a key. A file
-// without keys is an error. The text must already be decoded, as package textfile does.
+// without keys is an error. The text must be UTF-8, as package textfile returns it.
 func Parse(text []byte, limits Limits, messages Messages) ([][]byte, error) {
 	var keys [][]byte
 	number := 0
