@@ -10,7 +10,7 @@ func Compare(a, b string) int {
 	return cmp.Or(strings.Compare(padded(a), padded(b)), strings.Compare(a, b))
 }
 
-// padded gives all numbers in a name the same length.
+// padded pads each number in a name to ten digits with leading zeros.
 func padded(name string) string {
 	const zeros = "0000000000"
 	var out strings.Builder
