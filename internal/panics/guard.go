@@ -16,8 +16,8 @@ import (
 	"time"
 )
 
-// logInterval is the minimum time between two log lines for the same bug. A client may run into it at each attempt, and a stack takes some
-// kilobytes.
+// logInterval is the minimum time between two log lines for the same bug. A client may trigger the bug at each reconnect, and a stack trace
+// takes some kilobytes.
 const logInterval = time.Minute
 
 // ErrRecovered is the error of an operation that has panicked.
@@ -30,15 +30,15 @@ type Guard struct {
 
 	mu      sync.Mutex
 	history History
-	logged  map[string]time.Time // By the interrupted functions, so the code bounds its size and not the clients.
+	logged  map[string]time.Time // When each bug was last logged. The keys are call stacks, so clients cannot inflate the map.
 }
 
 // History describes the panics that a guard has recovered.
 type History struct {
 	Count  uint64
-	Latest time.Time // It is zero if there was none.
-	Place  string    // Where the latest one happened.
-	Value  string    // What it said.
+	Latest time.Time // Zero if there was no panic.
+	Place  string    // Where the latest panic happened, as given to [Guard.Run].
+	Value  string    // The value of the latest panic.
 }
 
 // NewGuard returns a guard that has recovered nothing yet.
@@ -56,8 +56,8 @@ func (g *Guard) Run(place string, f func()) (returned bool) {
 	return true
 }
 
-// Report is for code that calls recover itself. It must be called by the deferred function, while the stack of the panic still exists. It
-// ends the process if the panic must not be recovered, and does nothing for a nil value.
+// Report logs and counts a panic for code that calls recover itself. Call it from the deferred function, while the panic's stack still
+// exists. It ends the process if the panic has interrupted shared code, and does nothing for a nil value.
 func (g *Guard) Report(place string, value any) {
 	if value == nil {
 		return
@@ -72,7 +72,7 @@ func (g *Guard) Report(place string, value any) {
 	}
 	now := time.Now()
 	g.count(place, text, now)
-	if g.isDue(strings.Join(functions, " ")+place, now) {
+	if g.shouldLog(strings.Join(functions, " ")+place, now) {
 		g.log.Error("recovered from a panic and closed the connection; please report this bug", "place", place, "panic", text, "stack", stack)
 	}
 }
@@ -93,8 +93,8 @@ func (g *Guard) count(place, value string, now time.Time) {
 	g.history = History{Count: g.history.Count + 1, Latest: now, Place: place, Value: value}
 }
 
-// isDue reports whether a bug is to be logged now, and then remembers that it was.
-func (g *Guard) isDue(bug string, now time.Time) bool {
+// shouldLog reports whether a bug is to be logged now, and then remembers that it was.
+func (g *Guard) shouldLog(bug string, now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if now.Sub(g.logged[bug]) < logInterval {
@@ -104,7 +104,7 @@ func (g *Guard) isDue(bug string, now time.Time) bool {
 	return true
 }
 
-// endProcess does not return. It panics in a new goroutine, because net/http would recover a panic of this one.
+// endProcess crashes the process. It panics in a new goroutine, because net/http would recover a panic in the calling goroutine.
 func endProcess(text, stack string) {
 	go func() { panic(text + "\n\n" + stack) }()
 	select {}

@@ -9,35 +9,35 @@ import (
 const (
 	module      = "github.com/mqedge/mqedge/"
 	runFunction = module + "internal/panics.(*Guard).Run"
-	// maxFrames is several times the depth of the deepest stack, that of a TLS handshake.
+	// maxFrames is several times the depth of the deepest stack, which is in a TLS handshake.
 	maxFrames = 256
 )
 
-// scope says whose state a function changes.
+// scope says whose state a function changes. A [Guard] recovers a panic only if it has interrupted no shared function.
 type scope uint8
 
 const (
-	// own functions change only the state of one connection. They may read what is shared and constant, and add to atomic counters.
-	own scope = iota
+	// perConnection functions change only the state of one connection. They may read shared constant data, and add to atomic counters.
+	perConnection scope = iota
 	// shared functions change the state of several connections, or pass sockets from one owner to another.
 	shared
 )
 
-// scopes has the beginnings of function names, without the module. The longest one that matches decides. A function of this module that
-// matches none is shared, so a new package is safe without an entry. This map is never changed.
+// scopes maps prefixes of function names, without the module path, to their scope. The longest matching prefix wins. A function of this
+// module that matches none is shared, so a new package is safe without an entry. The map is read-only.
 var scopes = map[string]scope{
-	"balancer.(*Search).": own,
+	"balancer.(*Search).": perConnection,
 
-	"certs.":                   own,
+	"certs.":                   perConnection,
 	"certs.(*decodedIssuers).": shared,
 	"certs.(*reloader[...]).":  shared,
 	"certs.(*Tickets).":        shared,
 
-	"internal/keyfile.":  own,
-	"internal/safetext.": own,
-	"internal/tlserror.": own,
+	"internal/keyfile.":  perConnection,
+	"internal/safetext.": perConnection,
+	"internal/tlserror.": perConnection,
 
-	"proxy.":                    own,
+	"proxy.":                    perConnection,
 	"proxy.(*addressCounts).":   shared,
 	"proxy.(*awaitedClient).":   shared,
 	"proxy.(*awaitedList).":     shared,
@@ -53,29 +53,29 @@ var scopes = map[string]scope{
 
 	"proxy.(*requests).continueWithMQTT": shared,
 
-	"proxy/access.":             own,
-	"proxy/forwarded.":          own,
-	"proxy/mqtt.":               own,
-	"proxy/proxyheader.":        own,
-	"proxy/reach.":              own,
-	"proxy/route.":              own,
-	"proxy/sniff.":              own,
-	"proxy/livemove/takeover.":  own,
-	"proxy/livemove/translate.": own,
-	"proxy/web.":                own,
-	"proxy/ws.":                 own,
+	"proxy/access.":             perConnection,
+	"proxy/forwarded.":          perConnection,
+	"proxy/mqtt.":               perConnection,
+	"proxy/proxyheader.":        perConnection,
+	"proxy/reach.":              perConnection,
+	"proxy/route.":              perConnection,
+	"proxy/sniff.":              perConnection,
+	"proxy/livemove/takeover.":  perConnection,
+	"proxy/livemove/translate.": perConnection,
+	"proxy/web.":                perConnection,
+	"proxy/ws.":                 perConnection,
 
-	"proxy/dial.(*Dialer).AppendHeader": own,
+	"proxy/dial.(*Dialer).AppendHeader": perConnection,
 
-	"proxy/livemove.":                   own,
+	"proxy/livemove.":                   perConnection,
 	"proxy/livemove.(*driver).awaitEnd": shared,
 	"proxy/livemove.(*driver).leave":    shared,
 	"proxy/livemove.(*Move).":           shared,
 
-	"proxy/refused.":            own,
+	"proxy/refused.":            perConnection,
 	"proxy/refused.(*History).": shared,
 
-	"proxy/relay.":                   own,
+	"proxy/relay.":                   perConnection,
 	"proxy/relay.(*Acceptor).":       shared,
 	"proxy/relay.(*coroutine).":      shared,
 	"proxy/relay.(*loop).":           shared,
@@ -85,18 +85,18 @@ var scopes = map[string]scope{
 	"proxy/relay.(*portableGroup).":  shared,
 	"proxy/relay.(*portableGroups).": shared,
 	"proxy/relay.(*Relay).":          shared,
-	"proxy/relay.(*Relay).Handshake": own,
+	"proxy/relay.(*Relay).Handshake": perConnection,
 	"proxy/relay.(*rests).":          shared,
 	"proxy/relay.(*socket).forget":   shared,
 	"proxy/relay.(*wheel[...]).":     shared,
-	"proxy/relay/record.":            own,
+	"proxy/relay/record.":            perConnection,
 }
 
 // scopeOf returns the scope of a function, given by its name in a stack trace. Libraries are trusted to survive a panic, as net/http does.
 func scopeOf(function string) scope {
 	name, ours := strings.CutPrefix(function, module)
 	if !ours {
-		return own
+		return perConnection
 	}
 	for end := len(name); end > 0; end-- {
 		if s, listed := scopes[name[:end]]; listed {
@@ -116,8 +116,8 @@ func firstShared(functions []string) string {
 	return ""
 }
 
-// interrupted returns the functions that the current panic has interrupted, the innermost first. Under [Guard.Run] they end before the
-// function that was given to it, for which its caller vouches.
+// interrupted returns the functions that the current panic has interrupted, the innermost first. It omits the function that was passed to
+// [Guard.Run] and its callers, because the caller of Run has declared that function safe to recover.
 func interrupted() (functions []string) {
 	var callers [maxFrames]uintptr
 	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers[:])])
@@ -126,7 +126,7 @@ func interrupted() (functions []string) {
 		frame, more = frames.Next()
 		functions = append(functions, frame.Function)
 	}
-	functions = functions[slices.Index(functions, "runtime.gopanic")+1:] // The frames above that one handle the panic.
+	functions = functions[slices.Index(functions, "runtime.gopanic")+1:] // Drop the frames that are handling the panic.
 	if run := slices.Index(functions, runFunction); run > 0 {
 		return functions[:run-1]
 	}

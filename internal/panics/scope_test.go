@@ -23,7 +23,7 @@ var ownLocks = []string{
 func TestEveryLockIsSharedUnlessItBelongsToOneConnection(t *testing.T) {
 	_, locked := declarations(t)
 	for _, name := range locked {
-		isOwn := scopeOf(module+name+".method") == own
+		isOwn := scopeOf(module+name+".method") == perConnection
 		if isOwn != slices.Contains(ownLocks, name) {
 			t.Errorf("%s has a lock: list it either as shared in scopes, or in ownLocks", name)
 		}
@@ -44,10 +44,10 @@ func TestEveryScopeNamesCodeThatExists(t *testing.T) {
 
 func TestTheLongestMatchDecidesAndUnknownCodeIsShared(t *testing.T) {
 	for function, want := range map[string]scope{
-		"crypto/tls.(*Conn).Handshake":                  own,
-		module + "proxy.(*setup).steps":                 own,
+		"crypto/tls.(*Conn).Handshake":                  perConnection,
+		module + "proxy.(*setup).steps":                 perConnection,
 		module + "proxy.(*conn).serve.func1":            shared,
-		module + "proxy/relay.(*Relay).Handshake":       own,
+		module + "proxy/relay.(*Relay).Handshake":       perConnection,
 		module + "proxy/relay.(*Relay).Add":             shared,
 		module + "proxy/budget.(*Budget).Take":          shared,
 		module + "proxy/newpackage.(*Anything).Unknown": shared,
