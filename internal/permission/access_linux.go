@@ -8,7 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lacks reports whether the kernel denies the account a right to the file itself, whatever the directories above it permit.
+// lacks reports whether the kernel denies the account a right to the file itself. It calls access(2) on a thread with the account's ids,
+// through /proc/self/fd so that the parent directories do not count. It returns false if it cannot find out.
 func (a Account) lacks(path string, right Right) bool {
 	fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -17,7 +18,7 @@ func (a Account) lacks(path string, right Right) bool {
 	defer unix.Close(fd)
 	denied := make(chan bool)
 	go func() {
-		runtime.LockOSThread() // It is never unlocked, so no other goroutine gets the changed thread.
+		runtime.LockOSThread() // Never unlocked, so the thread with the changed ids ends with this goroutine.
 		if a.applyToThread() != nil {
 			denied <- false
 			return

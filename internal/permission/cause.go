@@ -15,7 +15,7 @@ import (
 // Cause is [fileerror.Cause] for a file that this process cannot read. If a permission is missing, it adds the remedy.
 func Cause(name string, err error) error {
 	if errors.Is(err, fs.ErrPermission) {
-		if path, info := obstacle(name); info != nil {
+		if path, info := findObstacle(name); info != nil {
 			text, command := unreadable(path, info).Explain(self())
 			return fmt.Errorf("permission denied: %s%s", text, command)
 		}
@@ -30,10 +30,10 @@ func unreadable(path string, info fs.FileInfo) Obstacle {
 	return Obstacle{path, info, Read}
 }
 
-// obstacle returns the file or directory that this process has no permission for. It follows links, because the directory may be on the path of
-// their target, as with certbot's live and archive.
-func obstacle(path string) (string, fs.FileInfo) {
-	for range 100 { // links may form a circle
+// findObstacle returns the file or directory that denies this process access to path, or a nil FileInfo. It follows symlinks, because the
+// directory may be above a link's target, as with certbot's live/ and archive/.
+func findObstacle(path string) (string, fs.FileInfo) {
+	for range 100 { // Symlinks may form a loop.
 		info, err := os.Lstat(path)
 		switch {
 		case errors.Is(err, fs.ErrPermission) && filepath.Dir(path) != path:

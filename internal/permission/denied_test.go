@@ -62,10 +62,10 @@ func TestTheObstacleIsLookedForThroughLinks(t *testing.T) {
 	}
 	key := dir + "/archive/key"
 	must.Succeed(t, os.WriteFile(key, nil, 0o600))
-	if path, info := obstacle(dir + "/key"); info == nil || !os.SameFile(info, must.Value(os.Stat(key))(t)) {
+	if path, info := findObstacle(dir + "/key"); info == nil || !os.SameFile(info, must.Value(os.Stat(key))(t)) {
 		t.Errorf("got %s", path)
 	}
-	if path, info := obstacle(dir + "/loop"); info != nil {
+	if path, info := findObstacle(dir + "/loop"); info != nil {
 		t.Errorf("a link to itself leads to %s", path)
 	}
 }

@@ -29,7 +29,7 @@ type Obstacle struct {
 }
 
 // Obstacles returns everything that keeps the account from using an existing path, the outermost directory first. The kernel decides, so
-// ACLs count. Only root can ask it for another user, and only on Linux. Otherwise the result is empty.
+// ACLs count. The result is empty unless the caller is root on Linux.
 func (a Account) Obstacles(path string, right Right) []Obstacle {
 	target, err := filepath.EvalSymlinks(path)
 	if err != nil || a.WritesAll {
@@ -44,7 +44,7 @@ func (a Account) Obstacles(path string, right Right) []Obstacle {
 			found = append(found, Obstacle{path, info, right})
 		}
 	}
-	// A link may lead through other directories, as with certbot's live and archive.
+	// A symlink's target may have other parents, as with certbot's live/ and archive/.
 	dirs := append(parents(path), parents(target)...)
 	slices.Sort(dirs)
 	for _, dir := range slices.Compact(dirs) {
