@@ -55,10 +55,11 @@ func Parse(text string) Set {
 			s = append(s, Range{int(low), int(high)})
 		}
 	}
-	return s.normal()
+	return s.normalised()
 }
 
-func (s Set) normal() Set {
+// normalised sorts the ranges, and merges those that overlap or touch.
+func (s Set) normalised() Set {
 	slices.SortFunc(s, func(a, b Range) int { return a.Low - b.Low })
 	var out Set
 	for _, r := range s {
@@ -82,7 +83,7 @@ func (s Set) With(ports ...int) Set {
 	for _, p := range ports {
 		out = append(out, Range{p, p})
 	}
-	return out.normal()
+	return out.normalised()
 }
 
 // Within returns how many ports of the set are in r.
