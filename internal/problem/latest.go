@@ -12,7 +12,7 @@ func (l *Latest) Set(err error) error {
 	return err
 }
 
-// Err returns nil if the latest attempt succeeded. Otherwise it returns a [Problem], as from [Caused].
+// Err returns nil if the latest attempt succeeded. Otherwise it returns the [Problem] that [Caused] makes of the arguments and the error.
 func (l *Latest) Err(kind Kind, subject, effect string) error {
 	if err := l.err.Load(); err != nil && *err != nil {
 		return Caused(kind, subject, effect, *err)

@@ -4,8 +4,8 @@ package problem
 
 import "time"
 
-// RestartAdvice is in the error of each reload or upgrade whose cause a restart does not have. The list of problems searches for these words,
-// because the error of an upgrade comes from another process, as text.
+// RestartAdvice must be in the error of a reload or upgrade that has failed for a cause that a restart would avoid. Package edge/problems
+// searches for these words, because the error of an upgrade comes from another process, as text.
 const RestartAdvice = "restart mqedge"
 
 // Severity is how urgent a problem is.
@@ -22,17 +22,17 @@ const (
 // with [errors.Join].
 type Problem struct {
 	Kind     Kind      `json:"kind"`
-	Severity Severity  `json:"severity"` // That of the kind.
-	Subject  string    `json:"subject"`  // It begins with edge, listener, upstream, endpoint, node, certificate or gossip.
-	Since    time.Time `json:"since"`    // It is zero until the problem is in the list.
+	Severity Severity  `json:"severity"` // Always Kind.Severity().
+	Subject  string    `json:"subject"`  // What is affected. It begins with edge, listener, upstream, endpoint, node, certificate or gossip.
+	Since    time.Time `json:"since"`    // Zero until package edge/problems lists the problem.
 	Message  string    `json:"message"`  // It can be understood without the subject, and may change while the problem lasts.
 	Remedy   string    `json:"remedy"`
 
 	Node string `json:"node,omitempty"` // The node that the subject is or belongs to, if it has a name.
 
-	// A kind that often affects many nodes at once has these two, so that a [Group] can show them in one line.
-	Name  string `json:"name,omitempty"`  // A short name of the subject: that of its node, if possible.
-	Cause string `json:"cause,omitempty"` // The message without what differs between the subjects. It follows a list of names.
+	// Name and Cause are set for kinds that often affect many nodes at once, so that a [Group] can show the problems in one line.
+	Name  string `json:"name,omitempty"`  // A short name of the subject, preferably its node's name.
+	Cause string `json:"cause,omitempty"` // The part of the message that all subjects share. It follows a list of names.
 
 	err error
 }
@@ -74,7 +74,7 @@ func (p Problem) Error() string {
 	return p.Message + "; " + p.Remedy
 }
 
-// In returns the problems that an error consists of. It must be nil, a [Problem], or joined from such errors.
+// In returns the problems that err consists of. err must be nil, a [Problem], or joined from such errors.
 func In(err error) (all []Problem) {
 	switch err := err.(type) { //nolint:errorlint // Every part is needed, not only the first.
 	case Problem:

@@ -1,7 +1,7 @@
 package problem
 
-// These functions return the subjects that several packages use. They must be spelled alike, because a drain silences the problems of an
-// endpoint or a node by their subject.
+// These functions build a [Problem].Subject, which names what is affected. All packages must spell it alike, because draining an endpoint
+// or a node silences the problems with that subject.
 
 // ListenerSubject returns the subject of a problem of a listener.
 func ListenerSubject(name string) string { return "listener " + name }
