@@ -6,14 +6,15 @@ const (
 	// maxClockSkew is how far ahead the clock of another writer may be.
 	maxClockSkew = 24 * time.Hour
 
-	// soon is the remaining time below which a restored record does not wait for the clock to be set.
-	soon = 5 * time.Minute
+	// endsSoon is the remaining lifetime below which [clock.rebaseIfEnding] moves a record's end to the local clock.
+	endsSoon = 5 * time.Minute
 )
 
-// clock makes stamps. It keeps restored stamps that are far ahead of the time apart from the others, because either the time or those
-// stamps may be wrong. In the second case, other members would refuse every record that follows them.
+// clock is the hybrid logical clock that makes the stamps by which records are ordered. "Ahead" means more than maxClockSkew ahead of the
+// local time. A restored stamp (one that an earlier process saved) may be ahead, because either it or the local time is wrong. Such a stamp
+// does not advance the clock, or other members might refuse every later write.
 type clock struct {
-	shared   uint64 // The highest stamp that other members will accept.
+	shared   uint64 // The highest observed stamp that other members will accept.
 	restored uint64 // The highest stamp that was restored.
 }
 
@@ -24,35 +25,35 @@ func (c *clock) next(after uint64, now time.Time) uint64 {
 
 // observe notes a stamp that was written, received or restored.
 func (c *clock) observe(stamp uint64, now time.Time) {
-	followsShared := stamp == c.shared+1 // Such a stamp is ahead if the time has been set back.
-	if followsShared || !isAhead(stamp, now) {
+	isNextInSequence := stamp == c.shared+1 // Stamps must keep rising even if the local time has been set back.
+	if isNextInSequence || !isAhead(stamp, now) {
 		c.shared = max(c.shared, stamp)
 	}
 }
 
-// isBehind reports whether the time is much earlier than that of the restored records.
+// isBehind reports whether the local time is more than maxClockSkew behind the latest restored record.
 func (c *clock) isBehind(now time.Time) bool { return isAhead(c.restored, now) }
 
-// admits reports whether the stamp of another member is plausible for a record that is known here with the given stamp, or else 0.
-// A restored record that is ahead of the time can be replaced by one that is about as far ahead.
-func (c *clock) admits(stamp, known uint64, now time.Time) bool {
-	if isAhead(known, now) && !isAhead(stamp, timeOf(c.restored)) {
+// admits reports whether a stamp from another member is plausible. stored is the stamp of this store's version of the record, or 0.
+// A stamp may be ahead only if the stored stamp is ahead too, and then by at most maxClockSkew beyond the latest restored stamp.
+func (c *clock) admits(stamp, stored uint64, now time.Time) bool {
+	if isAhead(stored, now) && !isAhead(stamp, timeOf(c.restored)) {
 		return true
 	}
 	return !isAhead(stamp, now)
 }
 
-// endingOnTime returns a restored record. If that had ended when it was saved, or was about to, it does so now too, and not only when the
-// time has caught up. Other records keep their times, which are right as soon as the clock is set.
-func (c *clock) endingOnTime(r Record, now time.Time) Record {
+// rebaseIfEnding adjusts a restored record whose stamp is ahead, because it would otherwise last until the local time has caught up. An end
+// that was past or near at the latest restored stamp keeps that distance from now. Later ends stay, and are right once the clock is set.
+func (c *clock) rebaseIfEnding(r Record, now time.Time) Record {
 	if !isAhead(r.Stamp, now) {
 		return r
 	}
 	shifted := func(end time.Time) time.Time {
-		left := end.Sub(timeOf(c.restored))
-		byClockOfStamp := end.After(timeOf(r.Stamp)) // Otherwise the record was written while the clock was already behind.
-		if byClockOfStamp && left < soon {
-			return now.Add(left)
+		remaining := end.Sub(timeOf(c.restored))
+		sameClockAsStamp := end.After(timeOf(r.Stamp)) // Otherwise the record was written while the clock was already behind.
+		if sameClockAsStamp && remaining < endsSoon {
+			return now.Add(remaining)
 		}
 		return end
 	}
@@ -60,8 +61,8 @@ func (c *clock) endingOnTime(r Record, now time.Time) Record {
 	return r
 }
 
-// ClockStep returns by how much the host's clock has been set forward between two results of [time.Now], or of additions to them. It is 0
-// for other times, and for less than a second.
+// ClockStep returns by how much the host's wall clock was set forward (or back, if negative) between two times, in whole seconds. It is 0
+// unless both times have a monotonic reading, that is, unless they derive from [time.Now].
 func ClockStep(from, to time.Time) time.Duration {
 	byWallClock := to.Round(0).Sub(from.Round(0))
 	return (byWallClock - to.Sub(from)).Truncate(time.Second)

@@ -9,9 +9,9 @@ import (
 	"unicode/utf8"
 )
 
-// The limits of one record. Those of shared records are part of the gossip protocol.
+// The limits of one record, in bytes. The limits of shared records are part of the gossip protocol.
 const (
-	MaxName        = 128 // bytes of a kind or an owner
+	MaxName        = 128 // For Kind and Owner.
 	MaxSharedKey   = 256
 	MaxSharedValue = 512
 	MaxLocalKey    = 4 << 10
@@ -21,15 +21,16 @@ const (
 	MaxSharedLifetime = 30 * 24 * time.Hour
 )
 
-// Record is an entry of the store. Local, Kind and Key identify it; Stamp and Owner identify its version.
+// Record is an entry of the store, such as an operator's drain command. It is either local or shared with the other gossip members. Local,
+// Kind and Key identify it; Stamp and Owner identify its version.
 type Record struct {
 	Kind, Key  string
 	Local      bool      // Local records are a separate namespace that gossip never carries.
 	Value      []byte    // The store and its readers share the bytes, so do not change them.
 	Owner      string    // The member that wrote the record.
-	Stamp      uint64    // Milliseconds since the epoch << 16 | a counter.
+	Stamp      uint64    // Orders the versions: Unix milliseconds << 16 | a counter.
 	Until      time.Time // The record applies until then.
-	Remembered time.Time // The record is kept until then, so that an older one cannot return. It is at least Until.
+	Remembered time.Time // The record is kept until then, so that an older version cannot return. It is at least Until.
 	Deleted    bool
 	Secret     bool // A secret is never written to a file or sent without encryption.
 }
@@ -47,10 +48,10 @@ func (r Record) SameVersion(other Record) bool {
 	return r.Stamp == other.Stamp && r.Owner == other.Owner
 }
 
-// Written returns about when the record was written, by the fastest clock that its writer had heard of.
+// Written returns roughly when the record was written. The result is too late if the writer had seen stamps from a fast clock.
 func (r Record) Written() time.Time { return timeOf(r.Stamp) }
 
-// Host returns the owner's host name, which is its member name without the time of its start.
+// Host returns the owner's host name. A member's name has the form HOST~STARTTIME.
 func (r Record) Host() string {
 	if i := strings.LastIndexByte(r.Owner, '~'); i >= 0 {
 		return r.Owner[:i]
@@ -58,7 +59,7 @@ func (r Record) Host() string {
 	return r.Owner
 }
 
-// merged returns the result of merging two records with the same identity.
+// merged returns the later of two versions of a record, with the later Remembered. If both are the same version, the later Until wins.
 func merged(a, b Record) Record {
 	if b.After(a) {
 		a, b = b, a
@@ -93,7 +94,7 @@ func (r Record) check() error {
 
 func (r Record) size() int { return len(r.Key) + len(r.Value) }
 
-// printable is as strict as the decoder of gossip messages, which rejects a whole message for one other character.
+// printable is as strict as the decoder of gossip messages, which rejects a whole message for one unprintable character.
 func printable(s string) bool {
 	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
 }

@@ -31,12 +31,13 @@ type savedRecord struct {
 	Secret     bool      `json:"secret,omitempty"`
 }
 
-// Snapshot returns all remembered records as JSON. Secrets are included only on request, for the process that replaces this one.
-func (s *Store) Snapshot(now time.Time, secrets bool) []byte {
+// Snapshot returns all remembered records as JSON, for the state file or for the next process in an upgrade. Only an upgrade may ask for
+// the secrets too.
+func (s *Store) Snapshot(now time.Time, withSecrets bool) []byte {
 	all, _ := s.Since(0, now)
 	saved := snapshot{Format: snapshotFormat, Records: make([]savedRecord, 0, len(all))}
 	for _, r := range all {
-		if secrets || !r.Secret {
+		if withSecrets || !r.Secret {
 			r.Until, r.Remembered = encodable(r.Until, now), encodable(r.Remembered, now)
 			saved.Records = append(saved.Records, savedRecord(r))
 		}
@@ -45,8 +46,8 @@ func (s *Store) Snapshot(now time.Time, secrets bool) []byte {
 	return data
 }
 
-// encodable returns t in UTC, limited to the years that JSON can express. If the clock has been set since t was computed, the result
-// is by the new clock, so that the record keeps its remaining time.
+// encodable returns t in UTC, limited to the years that JSON can express. If the wall clock has been set since t was computed, t is shifted
+// by the same step, so that the record keeps its remaining lifetime.
 func encodable(t, now time.Time) time.Time {
 	if t = t.Add(ClockStep(t, now)).UTC(); t.Year() > maxYear {
 		return time.Date(maxYear, time.December, 31, 0, 0, 0, 0, time.UTC)
@@ -54,7 +55,7 @@ func encodable(t, now time.Time) time.Time {
 	return later(t, time.Time{})
 }
 
-// Restore is [Store.Keep] for the records of a snapshot. If the snapshot cannot be read, nothing changes.
+// Restore decodes a snapshot, and passes its records to [Store.Keep]. If the snapshot cannot be decoded, nothing changes.
 func (s *Store) Restore(data []byte, now time.Time) error {
 	var saved snapshot
 	if err := json.Unmarshal(data, &saved); err != nil {
@@ -70,8 +71,8 @@ func (s *Store) Restore(data []byte, now time.Time) error {
 	return s.Keep(list, now)
 }
 
-// Keep merges records that an earlier process of this edge has saved. Their stamps may be ahead of the time, because a host can start
-// before its clock is set. If some records are refused, the others are merged, and the error describes the first refusal.
+// Keep merges records that an earlier process of this edge has saved. Their stamps may be in the future, because a host can start before
+// its clock is set. If some records are refused, the others are merged, and the error describes the first refusal.
 func (s *Store) Keep(list []Record, now time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,22 +81,22 @@ func (s *Store) Keep(list []Record, now time.Time) error {
 			s.clock.restored = max(s.clock.restored, r.Stamp)
 		}
 	}
-	var first error
+	var firstErr error
 	refused := 0
 	for _, r := range list {
 		err := checkSaved(r)
 		if err == nil {
-			_, err = s.merge(s.clock.endingOnTime(r, now), now)
+			_, err = s.merge(s.clock.rebaseIfEnding(r, now), now)
 		}
 		if err != nil {
-			if refused++; first == nil {
-				first = fmt.Errorf("the %.40s record %.60q: %w", r.Kind, r.Key, err)
+			if refused++; firstErr == nil {
+				firstErr = fmt.Errorf("the %.40s record %.60q: %w", r.Kind, r.Key, err)
 			}
 		}
 	}
-	s.restoredAt = s.revision
-	if first != nil {
-		return fmt.Errorf("%d of %d records were rejected, for example %w", refused, len(list), first)
+	s.restoredRevision = s.revision
+	if firstErr != nil {
+		return fmt.Errorf("%d of %d records were rejected, for example %w", refused, len(list), firstErr)
 	}
 	return nil
 }
@@ -107,7 +108,7 @@ func checkSaved(r Record) error {
 	return r.check()
 }
 
-// Behind returns how far the time is behind the latest restored record, if that is more than a day, and otherwise 0.
+// Behind returns how far the local clock is behind the latest restored record, if that is more than a day, and otherwise 0.
 func (s *Store) Behind(now time.Time) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -117,15 +118,15 @@ func (s *Store) Behind(now time.Time) time.Duration {
 	return timeOf(s.clock.restored).Sub(now)
 }
 
-// AwaitsClock reports whether the remaining time of a record is unknown, because it was restored and the time is still far behind. Another
-// member that received it would keep it in force for too long. That does not matter for a deletion.
+// AwaitsClock reports whether r was restored and the local clock is still [Store.Behind], so that r's remaining lifetime would be
+// overestimated. Do not gossip r yet, because other members would keep it in force for too long. It is false for a deletion.
 func (s *Store) AwaitsClock(r Record, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r.Deleted || !s.clock.isBehind(now) {
 		return false
 	}
-	isRestored := s.table(r.Local).kinds[r.Kind][r.Key].revision <= s.restoredAt
-	byLaterClock := isAhead(r.Stamp, now) || r.Until.After(timeOf(s.clock.restored))
-	return isRestored && byLaterClock
+	isRestored := s.table(r.Local).kinds[r.Kind][r.Key].revision <= s.restoredRevision
+	writtenByLaterClock := isAhead(r.Stamp, now) || r.Until.After(timeOf(s.clock.restored))
+	return isRestored && writtenByLaterClock
 }

@@ -12,19 +12,21 @@ import (
 	"github.com/mqedge/mqedge/internal/beat"
 )
 
-// unknownDeletionMemory is how long a deletion is remembered if neither the caller nor a replaced record gives a time. The deleted record
-// may still be in transit.
-const unknownDeletionMemory = time.Hour
+// defaultTombstoneTTL is how long a deletion is remembered if neither the caller nor a replaced record gives a time. The deleted record may
+// still be on its way to this member.
+const defaultTombstoneTTL = time.Hour
 
-// Store holds the latest record of every kind and key. It is safe for concurrent use.
+// Store holds the latest version of every record, ordered by stamps from a logical clock. Shared records are gossiped to the other members,
+// and local records are not. A record that is deleted or has ended is still "remembered" for a while, so that an older version cannot
+// return. A Store is safe for concurrent use.
 type Store struct {
-	mu            sync.Mutex
-	owner         string
-	clock         clock
-	revision      uint64 // counts changes
-	restoredAt    uint64 // The revision after the latest restored record.
-	shared, local table
-	subscribers   []*subscriber
+	mu               sync.Mutex
+	owner            string
+	clock            clock
+	revision         uint64 // Incremented by every change.
+	restoredRevision uint64 // The revision after the latest restored record.
+	shared, local    table
+	subscribers      []*subscriber
 }
 
 type subscriber struct {
@@ -42,19 +44,20 @@ func (s *Store) SetOwner(name string) {
 	s.owner = name
 }
 
-// Write stores r as the latest version of its key, with a new stamp and this store's owner, and returns what it stored. It does so even
-// for the deletion of a record that is unknown or already deleted, because another member may have a later version than this one knows.
-// The stamp is also later than r.Stamp, by which a caller overrides a record with another key.
-// Remembered is raised to Until and to that of the replaced record. After an error, which names the limit, nothing has changed.
+// Write stores r as the latest version of its key, with a new stamp and this store's owner, and returns what it stored. It even stores the
+// deletion of a record that is unknown or already deleted, because another member may have a later version.
+//
+// The new stamp is also later than r.Stamp, so a caller can set r.Stamp to order r after a record with another key. r is remembered at
+// least until r.Until, and as long as the version that it replaces. After an error, which names the exceeded limit, nothing has changed.
 func (s *Store) Write(r Record, now time.Time) (Record, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r.Owner, r.Stamp = s.owner, s.clock.next(max(r.Stamp, s.knownStamp(r, now)), now)
+	r.Owner, r.Stamp = s.owner, s.clock.next(max(r.Stamp, s.storedStamp(r, now)), now)
 	r.Value = bytes.Clone(r.Value)
-	before, _ := s.table(r.Local).get(r.Kind, r.Key, now)
-	r.Remembered = later(later(r.Remembered, r.Until), before.Remembered)
+	previous, _ := s.table(r.Local).get(r.Kind, r.Key, now)
+	r.Remembered = later(later(r.Remembered, r.Until), previous.Remembered)
 	if r.Deleted && !now.Before(r.Remembered) {
-		r.Remembered = now.Add(unknownDeletionMemory)
+		r.Remembered = now.Add(defaultTombstoneTTL)
 	}
 	err := r.check()
 	if err == nil && !r.Local && r.Until.Sub(now) > MaxSharedLifetime {
@@ -84,14 +87,14 @@ func (s *Store) Accept(r Record, now time.Time) (changed bool, err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.clock.admits(r.Stamp, s.knownStamp(r, now), now) {
+	if !s.clock.admits(r.Stamp, s.storedStamp(r, now), now) {
 		return false, ErrClock
 	}
 	return s.merge(r, now)
 }
 
-// knownStamp returns the higher stamp of the shared and the local record with the kind and key of r, or 0. s.mu is held.
-func (s *Store) knownStamp(r Record, now time.Time) uint64 {
+// storedStamp returns the higher stamp of the shared and the local record with the kind and key of r, or 0. s.mu is held.
+func (s *Store) storedStamp(r Record, now time.Time) uint64 {
 	shared, _ := s.shared.get(r.Kind, r.Key, now)
 	local, _ := s.local.get(r.Kind, r.Key, now)
 	return max(shared.Stamp, local.Stamp)
@@ -103,9 +106,9 @@ func (s *Store) merge(r Record, now time.Time) (changed bool, err error) {
 	if r.Remembered = later(r.Remembered, r.Until); !now.Before(r.Remembered) {
 		return false, nil
 	}
-	if before, known := s.table(r.Local).get(r.Kind, r.Key, now); known {
-		r = merged(before, r)
-		if r.SameVersion(before) && r.Until.Equal(before.Until) && r.Remembered.Equal(before.Remembered) {
+	if previous, known := s.table(r.Local).get(r.Kind, r.Key, now); known {
+		r = merged(previous, r)
+		if r.SameVersion(previous) && r.Until.Equal(previous.Until) && r.Remembered.Equal(previous.Remembered) {
 			return false, nil
 		}
 	}
@@ -195,7 +198,7 @@ func (s *Store) Subscribe(kinds ...string) (changed <-chan struct{}, stop func()
 	}
 }
 
-// ForgetShared removes all shared records without leaving deletions. It is for a process that joins a different cluster.
+// ForgetShared removes all shared records without remembering them as deleted. It is for a process that joins a different cluster.
 func (s *Store) ForgetShared() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -249,6 +252,7 @@ func appendChanged(list []Record, entries map[string]entry, revision uint64, now
 	return list
 }
 
+// compare orders records by kind and key, and a shared record before a local one.
 func compare(a, b Record) int {
 	switch c := cmp.Or(strings.Compare(a.Kind, b.Kind), strings.Compare(a.Key, b.Key)); {
 	case c != 0 || a.Local == b.Local:

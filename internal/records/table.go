@@ -8,31 +8,32 @@ import (
 	"time"
 )
 
-// The limits of a table. They count only records that apply. Those of the shared table are part of the gossip protocol.
+// The limits of a table. They count only records that are in force. For the shared table they are part of the gossip protocol.
 const (
 	MaxRecords = 16384
 	MaxOfKind  = 4096    // One kind must not take the capacity of all others.
-	maxBytes   = 4 << 20 // of all keys and values
+	maxBytes   = 4 << 20 // The sum of all keys and values.
 )
 
-// maxEnded bounds the memory for records that are deleted or have ended. Beyond it some are forgotten, and nothing is refused.
+// maxEnded limits the records that are deleted or have ended, and are kept only so that older versions cannot return. Beyond it, some of
+// them are forgotten early, and no write is refused.
 const maxEnded = 16384
 
 // table holds either the shared or the local records. Each has its own limits, so that other members cannot crowd out local records.
 type table struct {
-	kinds map[string]map[string]entry
-	// These describe the entries that are not marked as ended.
-	ofKind       map[string]int
+	kinds map[string]map[string]entry // By kind, then by key.
+	// These fields count only the entries that are not marked as ended.
+	countByKind  map[string]int
 	count, bytes int
 
-	ended      int
+	ended      int       // The number of entries that are marked as ended.
 	nextExpiry time.Time // No record ends or is forgotten before then.
 }
 
 type entry struct {
 	Record
-	revision uint64 // of the store, when this entry last changed
-	ended    bool   // It no longer applied when the table last looked at it.
+	revision uint64 // The store's revision when this entry last changed.
+	ended    bool   // The record was deleted or past its Until at the latest put or expire.
 }
 
 // get returns a record that is still remembered.
@@ -45,9 +46,9 @@ func (t *table) get(kind, key string, now time.Time) (Record, bool) {
 
 // put stores an entry in place of the one with the same kind and key. The error is ErrFull.
 func (t *table) put(e entry, now time.Time) error {
-	if e.ended = !e.Applies(now); !e.ended && t.fits(e.Record) != nil {
+	if e.ended = !e.Applies(now); !e.ended && t.checkLimits(e.Record) != nil {
 		t.expire(now)
-		if err := t.fits(e.Record); err != nil {
+		if err := t.checkLimits(e.Record); err != nil {
 			return err
 		}
 	}
@@ -61,17 +62,18 @@ func (t *table) put(e entry, now time.Time) error {
 	return nil
 }
 
-func (t *table) fits(r Record) error {
-	before, known := t.kinds[r.Kind][r.Key]
-	if known = known && !before.ended; !known {
-		before = entry{}
+// checkLimits returns an error that wraps ErrFull if storing r would exceed a limit.
+func (t *table) checkLimits(r Record) error {
+	previous, replaces := t.kinds[r.Kind][r.Key]
+	if replaces = replaces && !previous.ended; !replaces {
+		previous = entry{}
 	}
 	switch {
-	case !known && t.ofKind[r.Kind] >= MaxOfKind:
+	case !replaces && t.countByKind[r.Kind] >= MaxOfKind:
 		return fmt.Errorf("%w: it holds the maximum of %d records of this kind", ErrFull, MaxOfKind)
-	case !known && t.count >= MaxRecords:
+	case !replaces && t.count >= MaxRecords:
 		return fmt.Errorf("%w: it holds the maximum of %d records", ErrFull, MaxRecords)
-	case t.bytes+r.size()-before.size() > maxBytes:
+	case t.bytes+r.size()-previous.size() > maxBytes:
 		return fmt.Errorf("%w: its keys and values would exceed the maximum of %d bytes", ErrFull, maxBytes)
 	}
 	return nil
@@ -80,36 +82,36 @@ func (t *table) fits(r Record) error {
 // set stores an entry without regard to the limits.
 func (t *table) set(e entry) {
 	if t.kinds == nil {
-		t.kinds, t.ofKind = make(map[string]map[string]entry), make(map[string]int)
+		t.kinds, t.countByKind = make(map[string]map[string]entry), make(map[string]int)
 	}
 	if t.kinds[e.Kind] == nil {
 		t.kinds[e.Kind] = make(map[string]entry)
 	}
-	if before, known := t.kinds[e.Kind][e.Key]; known {
-		t.tally(before, -1)
+	if previous, known := t.kinds[e.Kind][e.Key]; known {
+		t.updateCounts(previous, -1)
 	}
 	t.kinds[e.Kind][e.Key] = e
-	t.tally(e, 1)
+	t.updateCounts(e, 1)
 	if e.due().Before(t.nextExpiry) {
 		t.nextExpiry = e.due()
 	}
 }
 
 func (t *table) remove(e entry) {
-	t.tally(e, -1)
+	t.updateCounts(e, -1)
 	if delete(t.kinds[e.Kind], e.Key); len(t.kinds[e.Kind]) == 0 {
 		delete(t.kinds, e.Kind)
-		delete(t.ofKind, e.Kind)
+		delete(t.countByKind, e.Kind)
 	}
 }
 
-// tally adds an entry to the counts, or subtracts it if sign is -1.
-func (t *table) tally(e entry, sign int) {
+// updateCounts adds an entry to the counts, or subtracts it if sign is -1.
+func (t *table) updateCounts(e entry, sign int) {
 	if e.ended {
 		t.ended += sign
 		return
 	}
-	t.ofKind[e.Kind] += sign
+	t.countByKind[e.Kind] += sign
 	t.count += sign
 	t.bytes += sign * e.size()
 }
@@ -122,7 +124,7 @@ func (e entry) due() time.Time {
 	return e.Until
 }
 
-// expire marks the records that have ended, and frees those that are no longer remembered.
+// expire marks the records that have ended, and frees the records that are no longer remembered.
 func (t *table) expire(now time.Time) {
 	if now.Before(t.nextExpiry) {
 		return
@@ -145,11 +147,11 @@ func (t *table) expire(now time.Time) {
 	}
 }
 
-// forgetEnded frees ended records of the kind that has the most, so that a flood of one kind does not harm the others. It takes those that
-// would be forgotten soonest, because the others have replaced records that last longer. It takes many at once, because it has to sort.
+// forgetEnded frees ended records of the kind that has the most, so that a flood of one kind does not harm the others. It frees the records
+// with the earliest Remembered, which protect against an older version for the shortest time. A call frees 1/16, to amortise the sort.
 func (t *table) forgetEnded() {
 	kind := slices.MaxFunc(slices.Collect(maps.Keys(t.kinds)), func(a, b string) int {
-		return cmp.Compare(len(t.kinds[a])-t.ofKind[a], len(t.kinds[b])-t.ofKind[b])
+		return cmp.Compare(len(t.kinds[a])-t.countByKind[a], len(t.kinds[b])-t.countByKind[b])
 	})
 	ended := slices.DeleteFunc(slices.Collect(maps.Values(t.kinds[kind])), func(e entry) bool { return !e.ended })
 	slices.SortFunc(ended, func(a, b entry) int { return a.Remembered.Compare(b.Remembered) })
