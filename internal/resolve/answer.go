@@ -7,16 +7,17 @@ import (
 	"slices"
 )
 
-// answer is what is known about a host. It decides what the results of queries change.
+// answer is what a [Name] knows about its host: the addresses that all lookups so far have produced. A lookup tries several candidates,
+// which are the absolute names from the search list of resolv.conf, with one query for each address family.
 type answer struct {
-	host     string
-	addrs    []netip.Addr
-	err      error           // Why addrs are missing or may be out of date.
-	origin   string          // The candidate that addrs belong to, if that is known.
-	failures [families]error // The result of the last query of each family that has ended.
+	host         string
+	addrs        []netip.Addr
+	err          error              // Why addrs are missing or may be out of date.
+	resolvedName string             // The candidate that addrs belong to, if that is known.
+	failures     [numFamilies]error // For each family, the error of the latest finished query.
 }
 
-// update applies the results that the candidates have so far. It returns false, and changes nothing, if it needs more results.
+// update takes the addresses of the first candidate that has any. It returns false, and changes nothing, if it must wait for more queries.
 func (a *answer) update(tried []candidate) bool {
 	i := slices.IndexFunc(tried, candidate.hasAddresses)
 	if i < 0 {
@@ -27,21 +28,21 @@ func (a *answer) update(tried []candidate) bool {
 		return true
 	}
 	found := tried[i]
-	if found.name != a.origin && slices.ContainsFunc(tried[:i], found.mustWaitFor) {
+	if found.name != a.resolvedName && slices.ContainsFunc(tried[:i], found.mustWaitFor) {
 		return false
 	}
 	a.merge(found)
 	return true
 }
 
-// merge takes the addresses of each family that was answered, and keeps those of the other.
+// merge takes c's addresses for each family whose query was answered. A family whose query is pending or has failed keeps its addresses.
 func (a *answer) merge(c candidate) {
-	if isOtherHost := a.origin != "" && a.origin != c.name; isOtherHost {
+	if isOtherHost := a.resolvedName != "" && a.resolvedName != c.name; isOtherHost {
 		a.addrs = nil
 	}
-	a.origin, a.err = c.name, nil
-	var next [families][]netip.Addr
-	for f := range families {
+	a.resolvedName, a.err = c.name, nil
+	var next [numFamilies][]netip.Addr
+	for f := range numFamilies {
 		q := c.queries[f]
 		if q.ended {
 			a.failures[f] = q.err
@@ -57,25 +58,27 @@ func (a *answer) merge(c candidate) {
 	a.addrs = interleave(next)
 }
 
-// endsSearch reports whether the candidates after c are irrelevant. A failure does not lead to another host while the known one may exist.
+// endsSearch reports whether the candidates after c are irrelevant. They are if c has addresses, or if c is the known host and a family
+// with known addresses has no answer. So a DNS failure does not lead to a different host further down the search list.
 func (a *answer) endsSearch(c candidate) bool {
-	for f := range families {
+	for f := range numFamilies {
 		unconfirmed := len(f.filter(a.addrs)) > 0 && !c.queries[f].answered()
-		if c.name == a.origin && unconfirmed {
+		if c.name == a.resolvedName && unconfirmed {
 			return true
 		}
 	}
 	return c.hasAddresses()
 }
 
-// mayBeGone reports whether c is the known host, and an open query has yet to show whether it still exists.
+// mayBeGone reports whether c is the known host, and a pending query has yet to show whether it still exists.
 func (a *answer) mayBeGone(c candidate) bool {
 	return a.endsSearch(c) && !c.hasAddresses() && c.isPending()
 }
 
-// failure returns why no candidate has addresses. The errors of unrelated search domains only count if the search got no further.
+// failure returns why no candidate has addresses. It prefers the errors for the known candidate and for the plain host name. Errors from
+// other search domains count only if neither name was tried.
 func (a *answer) failure(tried []candidate) error {
-	isUnrelated := func(c candidate) bool { return c.name != a.origin && c.name != a.host && c.name != a.host+"." }
+	isUnrelated := func(c candidate) bool { return c.name != a.resolvedName && c.name != a.host && c.name != a.host+"." }
 	if related := slices.DeleteFunc(slices.Clone(tried), isUnrelated); len(related) > 0 {
 		tried = related
 	}
@@ -87,9 +90,9 @@ func (a *answer) failure(tried []candidate) error {
 	return &net.DNSError{Err: "no such host", Name: a.host, IsNotFound: true}
 }
 
-// interleave alternates between the families, so that an unreachable one delays a connection only once (RFC 8305 section 4). IPv4 comes
-// first, because EMQX listens only there by default.
-func interleave(byFamily [families][]netip.Addr) (all []netip.Addr) {
+// interleave alternates between the families, so that an unreachable family delays a connection only once (RFC 8305 section 4). IPv4
+// comes first, because EMQX listens only on IPv4 by default.
+func interleave(byFamily [numFamilies][]netip.Addr) (all []netip.Addr) {
 	for i := range max(len(byFamily[ipv4]), len(byFamily[ipv6])) {
 		for _, ips := range byFamily {
 			if i < len(ips) {

@@ -7,16 +7,16 @@ import (
 	"slices"
 )
 
-// family is an address family. It is the index of the arrays that have an element for each.
+// family is an address family, and an index into arrays of length numFamilies.
 type family int
 
 const (
 	ipv4 family = iota
 	ipv6
-	families
+	numFamilies
 )
 
-func (f family) network() string { return [families]string{"ip4", "ip6"}[f] }
+func (f family) network() string { return [numFamilies]string{"ip4", "ip6"}[f] }
 
 // filter returns the addresses of this family.
 func (f family) filter(ips []netip.Addr) []netip.Addr {
@@ -38,10 +38,10 @@ type query struct {
 
 func (q *query) answered() bool { return q.ended && q.err == nil }
 
-// candidate is one of the absolute names that a host name can stand for, with its queries.
+// candidate is one of the absolute names that the search list of resolv.conf makes of a host name, with its A and AAAA queries.
 type candidate struct {
 	name    string
-	queries [families]*query
+	queries [numFamilies]*query
 }
 
 func (c candidate) anyQuery(is func(*query) bool) bool { return slices.ContainsFunc(c.queries[:], is) }
@@ -54,10 +54,10 @@ func (c candidate) isAwaited() bool {
 	return c.anyQuery(func(q *query) bool { return !q.ended && !q.overdue })
 }
 
-// mustWaitFor reports whether an earlier candidate may still turn out to be the host. An open query only counts if the server has answered
-// for the same family here. Otherwise it seems to ignore that family.
+// mustWaitFor reports whether a candidate that precedes c in the search list may still turn out to be the host. Its pending query counts
+// only if the DNS server has answered c's query for the same family. Otherwise the server seems to ignore that family.
 func (c candidate) mustWaitFor(earlier candidate) bool {
-	for f := range families {
+	for f := range numFamilies {
 		if !earlier.queries[f].ended && c.queries[f].answered() {
 			return true
 		}
@@ -65,7 +65,8 @@ func (c candidate) mustWaitFor(earlier candidate) bool {
 	return false
 }
 
-// meansNoAddress reports whether an error of package net states that there is no address of a family. An AddrError does so for /etc/hosts.
+// meansNoAddress reports whether an error of package net states that the host has no address of the requested family. For a host in
+// /etc/hosts, that error is an AddrError.
 func meansNoAddress(err error) bool {
 	if dnsError, ok := errors.AsType[*net.DNSError](err); ok {
 		return dnsError.IsNotFound

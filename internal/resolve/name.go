@@ -13,7 +13,7 @@ import (
 const (
 	// familyWait is how long a lookup waits for the second family after the first.
 	familyWait = 100 * time.Millisecond
-	// lateWait is how long after the first addresses of a name [Name.AwaitLate] waits for the others.
+	// lateWait is how long [Name.AwaitLate] may wait for the slower family, counted from the lookup that found the first addresses.
 	lateWait = 2 * time.Second
 	// queryTimeout limits one query. It leaves time for the third server of resolv.conf.
 	queryTimeout = 15 * time.Second
@@ -26,10 +26,11 @@ type QueryFunc func(ctx context.Context, network, host string) ([]netip.Addr, er
 type Options struct {
 	Query  QueryFunc    // The default is the system's resolver.
 	Known  []netip.Addr // The addresses from before a reload or an upgrade.
-	OnLate func()       // It is called when a query ends after its lookup, so that [Name.Current] may have changed.
+	OnLate func()       // Called when a query ends after Lookup has returned, since [Name.Current] may have changed.
 }
 
-// Name is a host name with its last known addresses. Only one Lookup or Close may run at a time; the other methods may be called at any time.
+// Name is a host name with its last known addresses. It queries the two address families, IPv4 and IPv6, separately. Only one Lookup or
+// Close may run at a time; the other methods may be called at any time.
 type Name struct {
 	o      Options
 	search func(host string) (fixed []netip.Addr, names []string)
@@ -40,10 +41,10 @@ type Name struct {
 
 	mu        sync.Mutex
 	answer    answer
-	open      map[question]*query // A question is not repeated while it is open, which bounds sockets and goroutines.
+	pending   map[question]*query // A pending question is not sent again, which bounds sockets and goroutines.
 	progress  chan struct{}       // It is closed and replaced whenever a query ends.
-	latest    []candidate         // Those of the last lookup. It is nil during a lookup.
-	lateUntil time.Time
+	lastTried []candidate         // The candidates of the previous lookup, for late results. It is nil during a lookup.
+	lateUntil time.Time           // The deadline of AwaitLate.
 }
 
 // New returns a name that has to be closed. The host may also be an IP address.
@@ -53,13 +54,13 @@ func New(host string, o Options) *Name {
 	}
 	n := &Name{
 		o: o, search: searchSystem, answer: answer{host: host, addrs: unmapped(o.Known)},
-		open: make(map[question]*query), progress: make(chan struct{}),
+		pending: make(map[question]*query), progress: make(chan struct{}),
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	return n
 }
 
-// Close cancels the open queries, and returns when they have ended.
+// Close cancels the pending queries, and returns when they have ended.
 func (n *Name) Close() {
 	n.cancel()
 	n.running.Wait()
@@ -74,38 +75,38 @@ func (n *Name) Current() ([]netip.Addr, error) {
 }
 
 // Lookup queries both families and returns the same as [Name.Current]. When one family has addresses, it waits only briefly for the other.
-// Open queries continue after it has returned, and their results still count.
+// Pending queries continue after it has returned, and update the addresses when they end.
 func (n *Name) Lookup(ctx context.Context) ([]netip.Addr, error) {
 	host := n.answer.host
 	fixed, names := n.search(host)
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.latest = nil
+	n.lastTried = nil
 	if len(fixed) > 0 {
 		n.answer.addrs, n.answer.err = fixed, nil
 		return fixed, nil
 	}
-	isFirst := len(n.answer.addrs) == 0
+	hadNoAddresses := len(n.answer.addrs) == 0
 	tried := n.try(ctx, names)
 	if !n.await(ctx, func() bool { return n.answer.update(tried) }) {
 		n.answer.err = &net.DNSError{Name: host, Err: ctx.Err().Error(), UnwrapErr: ctx.Err(), IsTimeout: true}
 	}
-	n.latest = tried
-	if isFirst {
+	n.lastTried = tried
+	if hadNoAddresses {
 		n.lateUntil = time.Now().Add(lateWait)
 	}
 	return n.answer.addrs, n.answer.err
 }
 
-// AwaitLate is for callers to whom the first addresses of a name are not enough. It waits a while for the slower family, and returns all
-// addresses. It does not wait if the name has been known for longer, so a family that is never answered costs time only once.
+// AwaitLate waits for the family that was too slow for Lookup, and returns all addresses. It waits only within lateWait of the lookup that
+// found the first addresses, so a family that is never answered costs time only once.
 func (n *Name) AwaitLate(ctx context.Context) []netip.Addr {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	ctx, cancel := context.WithDeadline(ctx, n.lateUntil)
 	defer cancel()
-	open := slices.Collect(maps.Values(n.open))
-	for _, q := range open {
+	pending := slices.Collect(maps.Values(n.pending))
+	for _, q := range pending {
 		n.await(ctx, func() bool { return q.ended })
 	}
 	return n.answer.addrs
@@ -115,17 +116,17 @@ func (n *Name) AwaitLate(ctx context.Context) []netip.Addr {
 func (n *Name) ExpectsLate() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return len(n.open) > 0 && time.Now().Before(n.lateUntil)
+	return len(n.pending) > 0 && time.Now().Before(n.lateUntil)
 }
 
-// try queries one name after the other until the host is found. It needs n.mu.
+// try queries the absolute names from the search list in order, until the host is found. n.mu is held.
 func (n *Name) try(ctx context.Context, names []string) (tried []candidate) {
-	inherited := maps.Clone(n.open) // These may end before it is their turn, and their results must not be lost.
+	earlierQueries := maps.Clone(n.pending) // A query of an earlier lookup may end before the loop reaches its name. Keep its result.
 	for _, name := range names {
 		c := candidate{name: name}
-		for f := range families {
+		for f := range numFamilies {
 			key := question{name, f}
-			if c.queries[f] = inherited[key]; c.queries[f] == nil {
+			if c.queries[f] = earlierQueries[key]; c.queries[f] == nil {
 				c.queries[f] = n.start(key)
 			}
 		}
@@ -133,7 +134,7 @@ func (n *Name) try(ctx context.Context, names []string) (tried []candidate) {
 		if !n.await(ctx, c.hasResult) {
 			break
 		}
-		n.awaitSecond(ctx, c)
+		n.awaitSecondFamily(ctx, c)
 		n.await(ctx, func() bool { return !n.answer.mayBeGone(c) })
 		if slices.ContainsFunc(tried, n.answer.endsSearch) {
 			break
@@ -142,8 +143,8 @@ func (n *Name) try(ctx context.Context, names []string) (tried []candidate) {
 	return tried
 }
 
-// awaitSecond waits briefly for the second family, but only once for the same query. It needs n.mu.
-func (n *Name) awaitSecond(ctx context.Context, c candidate) {
+// awaitSecondFamily waits briefly for the second family, but only once for the same query. n.mu is held.
+func (n *Name) awaitSecondFamily(ctx context.Context, c candidate) {
 	ctx, cancel := context.WithTimeout(ctx, familyWait)
 	defer cancel()
 	n.await(ctx, func() bool { return !c.isAwaited() })
@@ -152,7 +153,7 @@ func (n *Name) awaitSecond(ctx context.Context, c candidate) {
 	}
 }
 
-// await waits until done returns true, or returns false when ctx ends. It needs n.mu, and releases it while it waits.
+// await waits until done returns true, or returns false when ctx ends. n.mu is held, but released during the wait.
 func (n *Name) await(ctx context.Context, done func() bool) bool {
 	for !done() {
 		if ctx.Err() != nil {
@@ -169,10 +170,10 @@ func (n *Name) await(ctx context.Context, done func() bool) bool {
 	return true
 }
 
-// start begins a query. It needs n.mu.
+// start begins a query. n.mu is held.
 func (n *Name) start(key question) *query {
 	q := new(query)
-	n.open[key] = q
+	n.pending[key] = q
 	n.running.Go(func() {
 		ctx, cancel := context.WithTimeout(n.ctx, queryTimeout)
 		defer cancel()
@@ -187,16 +188,16 @@ func (n *Name) start(key question) *query {
 	return q
 }
 
-// finish stores the result of a query. It reports whether it has also updated the answer, because no lookup is there to do so.
+// finish stores the result of a query. If no lookup is running, it also updates n.answer, and reports whether it has done so.
 func (n *Name) finish(key question, addrs []netip.Addr, err error) (late bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	*n.open[key] = query{ended: true, addrs: addrs, err: err}
-	delete(n.open, key)
+	*n.pending[key] = query{ended: true, addrs: addrs, err: err}
+	delete(n.pending, key)
 	close(n.progress)
 	n.progress = make(chan struct{})
-	if n.latest == nil || n.ctx.Err() != nil {
+	if n.lastTried == nil || n.ctx.Err() != nil {
 		return false
 	}
-	return n.answer.update(n.latest)
+	return n.answer.update(n.lastTried)
 }

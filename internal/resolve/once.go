@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// minAttempt is the time that an address gets even if there are many, as in package net.
-const minAttempt = 2 * time.Second
+// minDialTimeout is the minimum timeout for one address, however many addresses share the deadline. Package net has the same minimum.
+const minDialTimeout = 2 * time.Second
 
-// Addresses returns at least one address of a host, or an error. If only one family is answered, it returns its addresses after two seconds,
-// or when ctx ends.
+// Addresses returns at least one address of a host, or an error. If the DNS answers for only IPv4 or IPv6, it waits for the other family
+// for two seconds, or until ctx ends.
 func Addresses(ctx context.Context, host string) ([]netip.Addr, error) {
 	return Refresh(ctx, host, nil)
 }
@@ -25,17 +25,17 @@ func Refresh(ctx context.Context, host string, known []netip.Addr) ([]netip.Addr
 	if addrs, err := name.Lookup(ctx); len(addrs) == 0 {
 		return nil, err
 	}
-	name.lateUntil = time.Now().Add(lateWait) // There is no later lookup that could use a late response.
+	name.lateUntil = time.Now().Add(lateWait) // Wait even if addresses were known, because no later lookup could use a late response.
 	return name.AwaitLate(ctx), nil
 }
 
-// Dialer replaces [net.Dialer] for servers other than endpoints.
+// Dialer is like [net.Dialer], but resolves host names with a [Name]. It is not for endpoints, which package proxy/dial connects to.
 type Dialer struct {
 	Timeout time.Duration // It includes the lookup. 0 means none.
 	Query   QueryFunc     // The default is the system's resolver.
 }
 
-// DialContext connects to the first address of a host that accepts.
+// DialContext tries the addresses of a host until one accepts. Addresses that the DNS delivers late are tried last.
 func (d Dialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	if d.Timeout > 0 {
 		var cancel context.CancelFunc
@@ -65,17 +65,17 @@ func (d Dialer) DialContext(ctx context.Context, network, address string) (net.C
 
 // dialEach tries the addresses in order, each with a share of the remaining time. If all fail, it returns the first error.
 func dialEach(ctx context.Context, network string, ips []netip.Addr, port string) (net.Conn, error) {
-	var failed error
+	var firstErr error
 	for i, ip := range ips {
 		var dialer net.Dialer
 		if deadline, ok := ctx.Deadline(); ok {
-			dialer.Timeout = max(time.Until(deadline)/time.Duration(len(ips)-i), minAttempt)
+			dialer.Timeout = max(time.Until(deadline)/time.Duration(len(ips)-i), minDialTimeout)
 		}
 		conn, err := dialer.DialContext(ctx, network, net.JoinHostPort(ip.String(), port))
 		if err == nil {
 			return conn, nil
 		}
-		failed = cmp.Or(failed, err)
+		firstErr = cmp.Or(firstErr, err)
 	}
-	return nil, failed
+	return nil, firstErr
 }

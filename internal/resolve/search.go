@@ -12,9 +12,9 @@ import (
 )
 
 // searchSystem returns the addresses of an IP literal or of a name in /etc/hosts. For other hosts it returns the absolute names to query,
-// in the order of the search list. If each family went through that list on its own, the two could end at different hosts.
+// in the order of resolv.conf's search list. If IPv4 and IPv6 lookups each went through that list, they could end at different hosts.
 //
-// Package net does not export the list. A lookup that sends nothing reveals it, so that no system file has to be parsed here.
+// Package net does not export the list. A dry run that records the queries instead of sending them reveals it, without parsing any file.
 func searchSystem(host string) (fixed []netip.Addr, names []string) {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return []netip.Addr{ip.Unmap()}, nil
