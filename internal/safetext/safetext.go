@@ -12,8 +12,8 @@ import (
 // ellipsis is ASCII, because the access log would escape any other character.
 const ellipsis = "..."
 
-// Shorten returns s if it has at most size bytes. Otherwise it replaces the middle of s by "...", between characters. The end is kept
-// because messages often end with the reason. A size below 3 counts as 3.
+// Shorten returns s if it has at most size bytes. Otherwise it replaces the middle of s by "...", without splitting a character. The end
+// is kept because messages often end with the reason. A size below 3 counts as 3.
 func Shorten(s string, size int) string {
 	if len(s) <= size {
 		return s
@@ -35,7 +35,7 @@ func Hidden(r rune) bool {
 	return r > '~' && (unicode.IsControl(r) || unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp))
 }
 
-// AppendEscape appends a character as JSON's \uXXXX, or as a pair of those.
+// AppendEscape appends a character as JSON's \uXXXX, or as a surrogate pair.
 func AppendEscape(dst []byte, r rune) []byte {
 	const digits = "0123456789ABCDEF"
 	if high, low := utf16.EncodeRune(r); high != utf8.RuneError {
@@ -44,7 +44,7 @@ func AppendEscape(dst []byte, r rune) []byte {
 	return append(dst, '\\', 'u', digits[r>>12], digits[r>>8&0xf], digits[r>>4&0xf], digits[r&0xf])
 }
 
-// JSON returns a document with the same meaning in which [Hidden] characters are escaped. It may be the argument itself.
+// JSON escapes the [Hidden] characters in a JSON document. If there are none, it returns the argument itself.
 func JSON(document []byte) []byte {
 	if !bytes.ContainsFunc(document, Hidden) {
 		return document
