@@ -8,8 +8,7 @@ import (
 // Client is what a node knows of a connected MQTT client.
 type Client struct {
 	ID string
-	// Addr is the source address in the PROXY header, or that of the TCP peer if there is no header or it has no
-	// addresses.
+	// Addr is the source address in the PROXY header. If there is no such address, it is the TCP peer's address.
 	Addr netip.AddrPort
 
 	ProxyVersion     int            // 1 or 2; 0 without a header
@@ -56,7 +55,7 @@ func (k EventKind) String() string {
 	}
 }
 
-// Event is a change of a connection.
+// Event reports to Options.OnEvent that a client has connected, has disconnected or was refused.
 type Event struct {
 	Kind   EventKind
 	Client Client

@@ -10,32 +10,32 @@ import (
 
 // Cluster has the sessions and the retained messages of all its nodes.
 type Cluster struct {
-	// EditPayloads is a message.publish hook. It may be set before the first node starts.
+	// EditPayloads, if set before the first node starts, rewrites every payload, as a message.publish hook can.
 	EditPayloads func([]byte) []byte
 
-	mu           sync.Mutex
-	faultChanged sync.Cond
-	sessions     map[string][]*session      // By client id. An id has several if a node is alone.
-	retained     map[string]retainedMessage // By topic.
-	sharedTurns  map[string]int             // The messages of each shared subscription since its latest member joined.
+	mu             sync.Mutex
+	faultChanged   sync.Cond
+	sessions       map[string][]*session      // By client id. A node with the fault Alone may have its own session for an id.
+	retained       map[string]retainedMessage // By topic.
+	sharedCounters map[string]int             // The round-robin counter of each shared subscription. A SUBSCRIBE resets it.
 }
 
 // NewCluster returns a cluster without nodes.
 func NewCluster() *Cluster {
-	c := &Cluster{sessions: make(map[string][]*session), retained: make(map[string]retainedMessage), sharedTurns: make(map[string]int)}
+	c := &Cluster{sessions: make(map[string][]*session), retained: make(map[string]retainedMessage), sharedCounters: make(map[string]int)}
 	c.faultChanged.L = &c.mu
 	return c
 }
 
-// open gives an authenticated connection its session and its CONNACK.
-func (c *Cluster) open(conn *conn, connect packets.Packet) {
+// openSession gives an authenticated connection its session and its CONNACK.
+func (c *Cluster) openSession(conn *conn, connect packets.Packet) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	id := conn.client.ID
 	s := c.findSession(id, conn.node)
 	present := false
 	if s != nil {
-		present = c.displace(s, connect.Connect.Clean)
+		present = c.takeOver(s, connect.Connect.Clean)
 	}
 	if !present {
 		s = newSession(id)
@@ -46,14 +46,14 @@ func (c *Cluster) open(conn *conn, connect packets.Packet) {
 	s.resume()
 }
 
-// closed is called when nothing more can be read from a connection. It returns why the connection has ended, which is nil after the
-// client's DISCONNECT.
-func (c *Cluster) closed(conn *conn, readErr error) error {
+// connClosed cleans up when nothing more can be read from a connection. It returns why the connection has ended, or nil after the client's
+// DISCONNECT.
+func (c *Cluster) connClosed(conn *conn, readErr error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	conn.close(readErr)
 	if conn.session != nil && !conn.node.killed() { // A killed node publishes no wills.
-		c.offline(conn.session)
+		c.goOffline(conn.session)
 	}
 	return conn.cause
 }
@@ -79,8 +79,9 @@ func (c *Cluster) allSessions(yield func(*session) bool) {
 	}
 }
 
-// displace ends the previous connection of a session, and reports whether the session goes on. The node that has the session decides.
-func (c *Cluster) displace(s *session, cleanStart bool) (present bool) {
+// takeOver ends the previous connection of a session, and reports whether the session continues. The behaviour depends on the version of
+// the node that has the session.
+func (c *Cluster) takeOver(s *session, cleanStart bool) (present bool) {
 	version := s.node.opts.Version
 	if s.conn != nil {
 		s.conn.disconnect(packets.ErrSessionTakenOver)
@@ -91,7 +92,7 @@ func (c *Cluster) displace(s *session, cleanStart bool) (present bool) {
 	s.detach()
 	endsWithConnection := s.expiry == 0 && version == EMQX63
 	if cleanStart || endsWithConnection {
-		c.end(s)
+		c.endSession(s)
 		return false
 	}
 	if s.willDelay == 0 {
@@ -100,18 +101,18 @@ func (c *Cluster) displace(s *session, cleanStart bool) (present bool) {
 	return true
 }
 
-// offline ends the connection of a session.
-func (c *Cluster) offline(s *session) {
+// goOffline handles the end of a session's connection: it publishes the will and ends the session, at once or with timers.
+func (c *Cluster) goOffline(s *session) {
 	endsWithWebSocket := s.expiry == 0 && s.conn.socket.transport == overWebSocket
 	if endsWithWebSocket && s.willDelay > 0 {
 		s.will = nil // EMQX loses it.
 	}
 	s.detach()
 	if s.expiry == 0 {
-		c.end(s)
+		c.endSession(s)
 		return
 	}
-	c.after(s, s.expiry, c.end)
+	c.after(s, s.expiry, c.endSession)
 	if s.willDelay == 0 {
 		c.publishWill(s)
 	} else {
@@ -119,7 +120,7 @@ func (c *Cluster) offline(s *session) {
 	}
 }
 
-// after calls f unless the session is resumed or ended first.
+// after calls f after d, unless the session is resumed or ended first.
 func (c *Cluster) after(s *session, d time.Duration, f func(*session)) {
 	var t *time.Timer
 	t = time.AfterFunc(d, func() {
@@ -132,8 +133,8 @@ func (c *Cluster) after(s *session, d time.Duration, f func(*session)) {
 	s.timers = append(s.timers, t)
 }
 
-// end removes a session, publishes its will, and passes on the messages of its shared subscriptions.
-func (c *Cluster) end(s *session) {
+// endSession removes a session, publishes its will, and passes on the messages of its shared subscriptions.
+func (c *Cluster) endSession(s *session) {
 	s.detach()
 	// The slice is copied, because allSessions may be ranging over it.
 	others := slices.DeleteFunc(slices.Clone(c.sessions[s.id]), func(other *session) bool { return other == s })
@@ -158,7 +159,7 @@ func (c *Cluster) dropSessionsOf(n *Node) {
 	for s := range c.allSessions {
 		if s.node == n {
 			s.will = nil
-			c.end(s)
+			c.endSession(s)
 		}
 	}
 }

@@ -30,16 +30,16 @@ type conn struct {
 	keepAlive time.Duration // 0 is none.
 	window    int           // How many messages may be unacknowledged.
 
-	// The lock of the cluster guards the remaining fields.
+	// Cluster.mu guards the remaining fields.
 	aliases map[uint16]string
-	session *session // nil once the session has left the connection.
+	session *session // nil once the session has been detached, as by a takeover.
 	unsent  []*packets.Packet
-	changed sync.Cond // It tells the writer about unsent and closed.
+	changed sync.Cond // Wakes the writing goroutine when unsent or closed changes.
 	closed  bool
 	cause   error // Why the connection was closed; nil after the client's DISCONNECT.
 }
 
-// newConn assigns an id to a client that has none.
+// newConn returns the connection for an accepted CONNECT. A client without an id gets a random id.
 func newConn(s *socket, connect packets.Packet) *conn {
 	c := &conn{node: s.node, socket: s, client: s.identity(), aliases: make(map[uint16]string)}
 	c.changed.L = &c.node.cluster.mu
@@ -87,8 +87,8 @@ func (c *conn) resolveAlias(publish packets.Packet) string {
 	return c.aliases[alias]
 }
 
-// write sends the packets of the connection, and closes it after the last one.
-func (c *conn) write(stream io.WriteCloser) {
+// writeLoop writes the queued packets until the connection is closed and its queue is empty. Then it closes the stream.
+func (c *conn) writeLoop(stream io.WriteCloser) {
 	defer stream.Close()
 	for pk := c.awaitUnsent(); pk != nil; pk = c.awaitUnsent() {
 		c.node.awaitRunning()
@@ -113,7 +113,7 @@ func (c *conn) awaitUnsent() *packets.Packet {
 	return pk
 }
 
-// send closes the connection of a client that does not read, as EMQX's force_shutdown does.
+// send queues a packet. If the queue is full because the client does not read, it closes the connection, as EMQX's force_shutdown does.
 func (c *conn) send(pk packets.Packet) {
 	if c.closed {
 		return

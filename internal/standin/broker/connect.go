@@ -63,13 +63,13 @@ func validWillFlags(p packets.ConnectParams) bool {
 	return p.WillQos == 0 && !p.WillRetain
 }
 
-// hasTrailingBytes reports whether a CONNECT is complete without its last byte. The library does not say how much it has read.
+// hasTrailingBytes reports whether a CONNECT still decodes without its last byte. The library does not report how much it has read.
 func hasTrailingBytes(body []byte) bool {
 	pk := codec.New(packets.Connect, 0)
 	return pk.ConnectDecode(body[:len(body)-1]) == nil
 }
 
-// validate returns the code that refuses a CONNECT whoever has sent it, or 0 (emqx_packet.erl).
+// validate returns the CONNACK code that refuses an invalid CONNECT before authentication, or 0. It follows EMQX's emqx_packet.erl.
 func validate(connect packets.Packet) byte {
 	p := connect.Connect
 	byVersion := func(mqtt5, older packets.Code) byte {

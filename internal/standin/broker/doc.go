@@ -4,11 +4,11 @@
 //
 // # Connections
 //
-// Each connection passes the same steps: accept, PROXY header (if required), TLS (if configured), WebSocket upgrade (on that port), MQTT.
+// Each connection takes the same steps: accept, PROXY header (if required), TLS (if configured), WebSocket upgrade (on that port), MQTT.
 // PROXY headers are handled as strictly as by EMQX, so an edge that works with this broker works with EMQX:
 //
 //   - With [Options.ProxyProtocol] every connection needs a header, v1 or v2, whole or in pieces. Without one it is closed after 3 s, or
-//     at once if what came ends in a line feed. LOCAL without an address block, UNSPEC, UNIX and datagram headers, malformed TLVs and
+//     as soon as a line feed arrives. LOCAL without an address block, UNSPEC, UNIX and datagram headers, malformed TLVs and
 //     control characters in names are refused.
 //   - Without that option a header is garbage to the MQTT parser.
 //

@@ -2,19 +2,20 @@ package broker
 
 import "time"
 
-// Fault is what is wrong with a node.
+// Fault is a failure of an EMQX node that [Node.SetFault] simulates.
 type Fault int
 
 const (
-	// Healthy is the absence of a fault. A node that was alone joins the cluster, which disconnects its clients and ends its sessions.
+	// Healthy is the absence of a fault.
 	Healthy Fault = iota
-	// Alone is a node that is not part of the cluster. It has its own sessions, and its messages stay on it.
+	// Alone is a node that is not part of the cluster. It has its own sessions, and its messages stay on it. When the fault ends, the node
+	// joins the cluster, which disconnects the node's clients and ends its sessions.
 	Alone
 	// NotDelivering is a node whose RPC port is blocked. Sessions move to and from it, but messages do not, although they are acknowledged.
 	NotDelivering
 	// Full is a node at max_connections. It closes each new connection at once.
 	Full
-	// Hung is a node whose process does not run. Its kernel accepts connections, and it reads and sends nothing until it has another fault.
+	// Hung is a node whose process does not run. Its kernel accepts connections, but it reads and sends nothing.
 	Hung
 )
 
@@ -44,13 +45,13 @@ func (n *Node) awaitRunning() Fault {
 	return n.fault
 }
 
-// sharesSessions reports whether a client of one node can take over a session on the other. The lock of the cluster is held.
+// sharesSessions reports whether a client of one node can take over a session on the other. Cluster.mu is held.
 func (n *Node) sharesSessions(other *Node) bool {
 	bothJoined := n.fault != Alone && other.fault != Alone
 	return n == other || bothJoined
 }
 
-// deliversTo reports whether messages that are published on the node reach the other. The lock of the cluster is held.
+// deliversTo reports whether messages that are published on the node reach the other. Cluster.mu is held.
 func (n *Node) deliversTo(other *Node) bool {
 	if n == other {
 		return true

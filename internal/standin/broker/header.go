@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	maxV1Line = 107 // PROXY protocol, section 2.1
-	v2Prefix  = 16  // signature, command, family, length; section 2.2
+	maxV1Line = 107 // In bytes; PROXY protocol, section 2.1.
+	v2Prefix  = 16  // The bytes of signature, command, family and length; section 2.2.
 )
 
 var (
@@ -27,7 +27,7 @@ var (
 	errControlChar = errors.New("control character in a name of the PROXY header: EMQX 6.2 closes the connection")
 )
 
-// header has the fields of a PROXY header that [Client] shows.
+// header has the fields of a PROXY header that a node reports in [Client].
 type header struct {
 	version             int
 	source, destination netip.AddrPort
@@ -63,7 +63,7 @@ func readHeader(r *bufio.Reader) (header, error) {
 	if err != nil {
 		return header{}, fmt.Errorf("PROXY header: %w", err)
 	}
-	return reduce(raw)
+	return convertHeader(raw)
 }
 
 // bufferLine waits until r's buffer has a line feed, or more bytes than a v1 line may have.
@@ -96,7 +96,7 @@ func checkV2(prefix []byte) error {
 	return nil
 }
 
-func reduce(raw *proxyproto.Header) (header, error) {
+func convertHeader(raw *proxyproto.Header) (header, error) {
 	h := header{version: int(raw.Version)}
 	if raw.Command.IsLocal() {
 		return h, nil
@@ -130,7 +130,7 @@ func reduce(raw *proxyproto.Header) (header, error) {
 	return h, nil
 }
 
-// addrPort returns a's address, unmapped, or an invalid one.
+// addrPort returns a's address, unmapped, or the zero value if a is not a TCP address.
 func addrPort(a net.Addr) netip.AddrPort {
 	tcp, ok := a.(*net.TCPAddr)
 	if !ok {

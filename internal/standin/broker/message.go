@@ -23,8 +23,8 @@ type message struct {
 	payload    []byte
 	qos        byte
 	retain     bool
-	properties *packets.Properties // Those that subscribers get; nil is none.
-	shared     string              // The shared subscription by which a session gets it, if any.
+	properties *packets.Properties // The properties that are forwarded to subscribers, or nil.
+	shared     string              // The shared subscription through which it is delivered, or "".
 }
 
 // retainedMessage is the latest message of a topic with the retain flag.
@@ -36,7 +36,7 @@ type retainedMessage struct {
 func messageOf(publish packets.Packet) message {
 	return message{
 		topic: publish.TopicName, payload: publish.Payload, qos: publish.FixedHeader.Qos, retain: publish.FixedHeader.Retain,
-		properties: forwarded(publish.Properties), shared: publish.Origin,
+		properties: forwardedProperties(publish.Properties), shared: publish.Origin,
 	}
 }
 
@@ -45,11 +45,11 @@ func willOf(p packets.ConnectParams) *message {
 	if !p.WillFlag {
 		return nil
 	}
-	return &message{topic: p.WillTopic, payload: p.WillPayload, qos: p.WillQos, retain: p.WillRetain, properties: forwarded(p.WillProperties)}
+	return &message{topic: p.WillTopic, payload: p.WillPayload, qos: p.WillQos, retain: p.WillRetain, properties: forwardedProperties(p.WillProperties)}
 }
 
-// forwarded returns the properties that a broker passes on unchanged (MQTT 5.0 section 3.3.2.3).
-func forwarded(p packets.Properties) *packets.Properties {
+// forwardedProperties returns the properties that a broker passes on unchanged (MQTT 5.0 section 3.3.2.3).
+func forwardedProperties(p packets.Properties) *packets.Properties {
 	return &packets.Properties{
 		PayloadFormat: p.PayloadFormat, PayloadFormatFlag: p.PayloadFormatFlag, ContentType: p.ContentType,
 		ResponseTopic: p.ResponseTopic, CorrelationData: p.CorrelationData, User: p.User,
@@ -63,7 +63,7 @@ func (m message) packet() packets.Packet {
 	pk.Payload = m.payload
 	pk.FixedHeader.Qos = m.qos
 	pk.FixedHeader.Retain = m.retain
-	pk.Origin = m.shared // The field is not encoded.
+	pk.Origin = m.shared // Origin is not encoded. It lets messageOf restore the field from an in-flight packet.
 	if m.properties != nil {
 		pk.Properties = *m.properties
 		pk.Mods.AllowResponseInfo = true // Otherwise the library omits the response topic and the correlation data.

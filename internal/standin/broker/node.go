@@ -18,19 +18,19 @@ import (
 // acceptPause is the pause of the accept loop after an error.
 const acceptPause = 100 * time.Millisecond
 
-// Node is a running node. Its methods may be called concurrently.
+// Node is a running stand-in for an EMQX node. Its methods may be called concurrently.
 type Node struct {
 	cluster *Cluster
 	opts    Options
 	tcp     net.Listener
 	ws      net.Listener    // nil without Options.WebSocketAddr.
-	ctx     context.Context // It ends when the node is killed.
+	ctx     context.Context // Cancelled by Close, which kills the node.
 	cancel  context.CancelFunc
 	running sync.WaitGroup // The accept loops and the connections.
 
 	connections atomic.Int64
 	loginDelay  atomic.Int64
-	fault       Fault // The lock of the cluster guards it.
+	fault       Fault // Guarded by cluster.mu.
 }
 
 // Start starts a node that is a cluster of its own. It accepts connections when Start returns. End it with Close.

@@ -11,15 +11,15 @@ import (
 	"github.com/mochi-mqtt/server/v2/packets"
 )
 
-// Version is the EMQX that a node behaves as. The nodes of a cluster may differ, as they do during a rolling upgrade.
+// Version is the version of EMQX that a node imitates. The nodes of a cluster may differ, as they do during a rolling upgrade.
 type Version int
 
 const (
-	// EMQX58 is the default, which the comment of the package describes.
+	// EMQX58 is the default, which the package comment describes.
 	EMQX58 Version = iota
-	// EMQX44 publishes no will when a new connection displaces one of its clients, and its CONNACK has no Receive Maximum.
+	// EMQX44 publishes no will when a new connection takes over one of its clients, and its CONNACK has no Receive Maximum.
 	EMQX44
-	// EMQX63 does not hand over a session that ends with its connection. It ends that session and publishes its will.
+	// EMQX63 allows no takeover of a session with expiry 0. It ends that session and publishes its will.
 	EMQX63
 )
 
@@ -44,7 +44,7 @@ type Options struct {
 	// and is called concurrently. Without it all clients are accepted.
 	Authenticate func(ctx context.Context, connect packets.Packet, client net.Addr) byte
 
-	// Authorize returns the code with which a subscription is refused, or 0. It must not block or call the node. Without it all are accepted.
+	// Authorize returns the code with which a subscription is refused, or 0. It must not block or call the node. If nil, all are accepted.
 	Authorize func(client Client, filter string) byte
 
 	// OnEvent is called from the goroutine of the connection, so concurrently. It must not call Close. It is not called after Close has

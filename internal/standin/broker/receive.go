@@ -18,13 +18,13 @@ func (c *Cluster) receive(conn *conn, pk packets.Packet) *Message {
 	case packets.Publish:
 		return c.receivePublish(s, pk)
 	case packets.Puback, packets.Pubrec, packets.Pubcomp:
-		s.acknowledged(kind, pk.PacketID)
+		s.receiveAck(kind, pk.PacketID)
 	case packets.Pubrel:
-		s.released(pk.PacketID)
+		s.receivePubrel(pk.PacketID)
 	case packets.Subscribe:
 		s.subscribe(pk)
 		for _, f := range pk.Filters {
-			c.share(f.Filter)
+			c.registerShared(f.Filter)
 		}
 		c.sendRetained(s, pk.Filters)
 	case packets.Unsubscribe:
@@ -39,7 +39,7 @@ func (c *Cluster) receive(conn *conn, pk packets.Packet) *Message {
 	return nil
 }
 
-// receivePublish routes and acknowledges a message. It returns nil for an invalid one, and for the repetition of one with QoS 2.
+// receivePublish routes and acknowledges a message. It returns nil for an invalid message, and for a QoS 2 duplicate.
 func (c *Cluster) receivePublish(s *session, pk packets.Packet) *Message {
 	m := messageOf(pk)
 	m.topic = s.conn.resolveAlias(pk)
@@ -65,20 +65,20 @@ func (c *Cluster) receivePublish(s *session, pk packets.Packet) *Message {
 // receiveDisconnect ends the connection of a session. A normal DISCONNECT clears the will. EMQX also loses a delayed will if the
 // DISCONNECT lowers the session's expiry to 0.
 func (c *Cluster) receiveDisconnect(s *session, pk packets.Packet) {
-	before := s.expiry
+	previousExpiry := s.expiry
 	if pk.Properties.SessionExpiryIntervalFlag {
 		s.expiry = seconds(pk.Properties.SessionExpiryInterval)
 	}
-	loweredToZero := before > 0 && s.expiry == 0
+	loweredToZero := previousExpiry > 0 && s.expiry == 0
 	losesWill := loweredToZero && s.willDelay > 0
 	if pk.ReasonCode == 0 || losesWill {
 		s.will = nil
 	}
 	s.conn.close(nil)
-	c.offline(s)
+	c.goOffline(s)
 }
 
 func (c *Cluster) protocolError(s *session) {
 	s.conn.disconnect(packets.ErrProtocolViolation)
-	c.offline(s)
+	c.goOffline(s)
 }

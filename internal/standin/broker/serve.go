@@ -29,15 +29,15 @@ var (
 // serve serves a connection, and reports its end.
 func (n *Node) serve(s *socket) {
 	stop := context.AfterFunc(n.ctx, func() { _ = s.Close() })
-	end := n.steps(s)
+	endEvent := n.runConnection(s)
 	stop()
 	_ = s.Close()
 	n.connections.Add(-1)
-	n.emit(end)
+	n.emit(endEvent)
 }
 
-// steps is the life of a connection. It returns the event for its end.
-func (n *Node) steps(s *socket) Event {
+// runConnection handles a connection from its PROXY header to its last packet. It returns the Refused or Disconnected event.
+func (n *Node) runConnection(s *socket) Event {
 	refused := func(err error) Event { return Event{Kind: Refused, Client: s.identity(), Err: err} }
 	if n.awaitRunning() == Full {
 		return refused(errFull)
@@ -50,7 +50,7 @@ func (n *Node) steps(s *socket) Event {
 	r := bufio.NewReader(stream)
 	connect, err := readConnect(s, r)
 	if errors.Is(err, errMalformed) && connect.ProtocolVersion == 5 {
-		refuse(stream, 5, packets.ErrPacketTooLarge.Code) // EMQX has this code for every error of its parser.
+		refuse(stream, 5, packets.ErrPacketTooLarge.Code) // EMQX sends this code for every error of its parser.
 	}
 	if err != nil {
 		return refused(err)
@@ -63,10 +63,10 @@ func (n *Node) steps(s *socket) Event {
 	n.emit(Event{Kind: Connected, Client: c.client})
 	var writing sync.WaitGroup
 	defer writing.Wait()
-	writing.Go(func() { c.write(stream) })
-	n.cluster.open(c, connect)
+	writing.Go(func() { c.writeLoop(stream) })
+	n.cluster.openSession(c, connect)
 	readErr := n.readPackets(c, r)
-	cause := n.cluster.closed(c, readErr)
+	cause := n.cluster.connClosed(c, readErr)
 	_ = s.SetWriteDeadline(time.Now().Add(flushTimeout))
 	return Event{Kind: Disconnected, Client: c.client, Err: cause}
 }

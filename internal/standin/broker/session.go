@@ -16,7 +16,7 @@ const maxQueued = 50_000
 
 var errSessionDropped = errors.New("the node has dropped its sessions")
 
-// session is the state of a client id. The lock of the cluster guards it.
+// session is the MQTT session of a client id. Cluster.mu guards it.
 type session struct {
 	id     string
 	node   *Node // The node of the latest connection.
@@ -30,8 +30,8 @@ type session struct {
 	subscriptions map[string]byte  // The maximum QoS, by topic filter.
 	queue         []message        // Messages that have not been sent.
 	inflight      []packets.Packet // Unacknowledged PUBLISH and PUBREL packets.
-	lastID        uint16
-	awaitingRel   map[uint16]bool // The client's QoS 2 messages between PUBREC and PUBREL.
+	lastID        uint16           // The latest packet identifier.
+	awaitingRel   map[uint16]bool  // The client's QoS 2 messages between PUBREC and PUBREL.
 }
 
 func newSession(id string) *session {
@@ -87,7 +87,7 @@ func (s *session) flush() {
 	}
 }
 
-// resume sends a new connection what the previous one has not acknowledged.
+// resume resends the unacknowledged packets on a new connection, and then sends the queued messages.
 func (s *session) resume() {
 	for _, pk := range s.inflight {
 		pk.FixedHeader.Dup = pk.FixedHeader.Type == packets.Publish
@@ -96,26 +96,25 @@ func (s *session) resume() {
 	s.flush()
 }
 
-// acknowledged handles PUBACK, PUBREC and PUBCOMP.
-func (s *session) acknowledged(kind byte, id uint16) {
+// receiveAck handles PUBACK, PUBREC and PUBCOMP.
+func (s *session) receiveAck(kind byte, id uint16) {
 	i := slices.IndexFunc(s.inflight, func(pk packets.Packet) bool { return pk.PacketID == id })
-	released := i >= 0 && s.inflight[i].FixedHeader.Type == packets.Pubrel
+	pubrelSent := i >= 0 && s.inflight[i].FixedHeader.Type == packets.Pubrel
 	switch {
 	case kind == packets.Pubrec && i < 0:
 		s.conn.reply(packets.Pubrel, id, packets.ErrPacketIdentifierNotFound)
-	case kind == packets.Pubrec && released:
+	case kind == packets.Pubrec && pubrelSent:
 		s.conn.reply(packets.Pubrel, id, packets.ErrPacketIdentifierInUse)
 	case kind == packets.Pubrec:
 		s.inflight[i] = codec.New(packets.Pubrel, id)
 		s.conn.send(s.inflight[i])
-	case i >= 0 && released == (kind == packets.Pubcomp):
+	case i >= 0 && pubrelSent == (kind == packets.Pubcomp): // PUBACK completes a PUBLISH, and PUBCOMP a PUBREL.
 		s.inflight = slices.Delete(s.inflight, i, i+1)
 		s.flush()
 	}
 }
 
-// released handles PUBREL.
-func (s *session) released(id uint16) {
+func (s *session) receivePubrel(id uint16) {
 	code := packets.CodeSuccess
 	if !s.awaitingRel[id] {
 		code = packets.ErrPacketIdentifierNotFound
@@ -153,7 +152,7 @@ func (s *session) unsubscribe(pk packets.Packet) {
 // detach separates the session from its connection and stops its timers.
 func (s *session) detach() {
 	if s.conn != nil {
-		s.conn.close(errSessionDropped) // In all other cases the connection is closed already, with its own cause.
+		s.conn.close(errSessionDropped) // Unless the node drops its sessions, the connection is closed already and keeps its cause.
 		s.conn.session = nil
 		s.conn = nil
 	}

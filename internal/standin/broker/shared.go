@@ -18,7 +18,7 @@ func sharedFilter(subscription string) (filter string, shared bool) {
 
 // routeShared delivers a message once for each shared subscription that matches, and reports whether any session has got it.
 func (c *Cluster) routeShared(from *Node, m message) (delivered bool) {
-	for subscription := range c.sharedTurns {
+	for subscription := range c.sharedCounters {
 		filter, _ := sharedFilter(subscription)
 		m.shared = subscription
 		if matches(filter, m.topic) && c.deliverToMember(from, m) {
@@ -28,10 +28,10 @@ func (c *Cluster) routeShared(from *Node, m message) (delivered bool) {
 	return delivered
 }
 
-// share registers a subscription if it is a shared one.
-func (c *Cluster) share(subscription string) {
+// registerShared restarts the round robin of a shared subscription, and ignores other subscriptions.
+func (c *Cluster) registerShared(subscription string) {
 	if _, shared := sharedFilter(subscription); shared {
-		c.sharedTurns[subscription] = 0
+		c.sharedCounters[subscription] = 0
 	}
 }
 
@@ -48,14 +48,14 @@ func (c *Cluster) deliverToMember(from *Node, m message) bool {
 		return false
 	}
 	slices.SortFunc(members, func(x, y *session) int { return cmp.Compare(x.id, y.id) })
-	next := members[c.sharedTurns[m.shared]%len(members)]
-	c.sharedTurns[m.shared]++
+	next := members[c.sharedCounters[m.shared]%len(members)]
+	c.sharedCounters[m.shared]++
 	next.deliver(m, next.subscriptions[m.shared])
 	return true
 }
 
-// redispatch gives the other members what an ended session has left of its shared subscriptions: the unacknowledged messages with QoS 1,
-// and the queued ones with QoS 1 or 2.
+// redispatch passes an ended session's unfinished messages from shared subscriptions to the other members: the in-flight messages with
+// QoS 1, and the queued messages with QoS 1 or 2.
 func (c *Cluster) redispatch(ended *session) {
 	if ended.node.killed() {
 		return

@@ -20,7 +20,7 @@ const (
 	overWebSocket
 )
 
-// socket is an accepted TCP connection. The goroutine that serves it reads its PROXY header, not the accept loop.
+// socket is an accepted TCP connection, below TLS and WebSocket. Its own goroutine reads its PROXY header, so the accept loop never waits.
 type socket struct {
 	net.Conn
 	r         *bufio.Reader
@@ -46,7 +46,7 @@ func (s *socket) Write(b []byte) (int, error) {
 // RemoteAddr returns the client's address according to the PROXY header.
 func (s *socket) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(s.clientAddr()) }
 
-// open passes the PROXY header, TLS and the WebSocket upgrade, as far as the port has them, and returns the stream of MQTT packets.
+// open handles the PROXY header, TLS and the WebSocket upgrade, if the port has them, and returns the stream of MQTT packets.
 func (s *socket) open() (io.ReadWriteCloser, error) {
 	opts := &s.node.opts
 	if opts.ProxyProtocol {
@@ -64,8 +64,8 @@ func (s *socket) open() (io.ReadWriteCloser, error) {
 	return c, nil
 }
 
-// readProxyHeader reads the PROXY header. Without one the connection is kept until the timeout or a line feed, as by
-// most listeners of EMQX.
+// readProxyHeader reads the PROXY header. If it is missing, the error comes only at the timeout or after a line feed, as with most of
+// EMQX's listeners.
 func (s *socket) readProxyHeader(o *Options) error {
 	if err := s.SetReadDeadline(time.Now().Add(o.ProxyTimeout)); err != nil {
 		return err

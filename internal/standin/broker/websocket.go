@@ -14,7 +14,7 @@ import (
 	"github.com/mqedge/mqedge/internal/standin/codec"
 )
 
-// upgrade performs the WebSocket handshake for any path and origin, and returns the stream of MQTT packets. Whatever else arrives gets an
+// upgrade performs the WebSocket handshake for any path and origin, and returns the stream of MQTT packets. Any other input gets an
 // HTTP error.
 func upgrade(c net.Conn) (io.ReadWriteCloser, error) {
 	if err := c.SetReadDeadline(time.Now().Add(connectTimeout)); err != nil {
@@ -40,7 +40,7 @@ func upgrade(c net.Conn) (io.ReadWriteCloser, error) {
 	return codec.WebSocket(ws), nil
 }
 
-// isConnectionError reports whether a read has failed because the connection has ended or timed out, and not for what has arrived.
+// isConnectionError reports whether a read has failed because the connection has ended or timed out, and not because of bad input.
 func isConnectionError(err error) bool {
 	_, failed := errors.AsType[*net.OpError](err)
 	return failed || errors.Is(err, io.EOF)
