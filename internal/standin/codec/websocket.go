@@ -7,7 +7,7 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// WebSocket returns the stream of bytes in the messages of a connection. Each write is one binary message.
+// WebSocket adapts a WebSocket connection to a byte stream. Each write is one binary message.
 func WebSocket(c *websocket.Conn) io.ReadWriteCloser { return &stream{Conn: c} }
 
 type stream struct {
