@@ -78,7 +78,7 @@ func TestANodeIsAnsweredWellAndTheProviderKnowsItsClients(t *testing.T) {
 			t.Errorf("%+v", r)
 		}
 	}
-	if want := []string{loaded, authenticate, connected, publish}; !slices.Equal(methods, want) {
+	if want := []string{onProviderLoaded, onClientAuthenticate, onClientConnected, onMessagePublish}; !slices.Equal(methods, want) {
 		t.Errorf("calls %q, want %q", methods, want)
 	}
 	h := p.Received()
@@ -118,18 +118,18 @@ func TestAProviderThatWasKilledComesBackOnItsAddressAndKnowsNothing(t *testing.T
 }
 
 func TestANodeTakesNoAnswerThatIsNotWhatItShouldBe(t *testing.T) {
-	other := text(text(nil, 1, "node"), 6, "another payload")
+	other := appendBytes(appendBytes(nil, 1, "node"), 6, "another payload")
 	for name, test := range map[string]struct {
 		answer []byte
 		call   func(*Node)
 		want   string
 	}{
-		"a hook is missing":         {text(nil, 1, text(nil, 1, "message.publish")), (*Node).Load, "not the hooks"},
+		"a hook is missing":         {appendBytes(nil, 1, appendBytes(nil, 1, "message.publish")), (*Node).Load, "not the hooks"},
 		"no hooks":                  {nil, (*Node).Load, "not the hooks"},
-		"refused":                   {number(number(nil, typeField, stopAndReturn), boolField, 0), connects, "not accepted"},
-		"nobody decides":            {number(nil, typeField, ignore), connects, "not accepted"},
+		"refused":                   {appendVarint(appendVarint(nil, typeField, stopAndReturn), boolField, 0), connects, "not accepted"},
+		"nobody decides":            {appendVarint(nil, typeField, ignore), connects, "not accepted"},
 		"a message that is empty":   {nil, publishes, "came back changed"},
-		"a message that is another": {text(number(nil, typeField, stopAndReturn), messageField, other), publishes, "came back changed"},
+		"a message that is another": {appendBytes(appendVarint(nil, typeField, stopAndReturn), messageField, other), publishes, "came back changed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, all := startNode(t, impostor(t, func(grpc.ServerStream) ([]byte, error) { return test.answer, nil }))
@@ -145,7 +145,7 @@ func connects(n *Node)  { n.Connected("client") }
 func publishes(n *Node) { n.Published("client", "topic", []byte("payload"), 1) }
 
 func TestAMessageThatNobodyHadAnOpinionOfIsIgnored(t *testing.T) {
-	n, all := startNode(t, impostor(t, func(grpc.ServerStream) ([]byte, error) { return number(nil, typeField, ignore), nil }))
+	n, all := startNode(t, impostor(t, func(grpc.ServerStream) ([]byte, error) { return appendVarint(nil, typeField, ignore), nil }))
 	publishes(n)
 	if r := (*all)[0]; r.Err != nil || !r.Ignored {
 		t.Errorf("%+v", r)
@@ -189,23 +189,23 @@ func TestAHookThatIsNotRegisteredIsNotServed(t *testing.T) {
 
 func FuzzAnyRequestIsAnsweredAndAnyAnswerRead(f *testing.F) {
 	f.Add([]byte(nil))
-	f.Add(text(nil, 1, text(text(nil, 1, "node"), 2, "client")))
+	f.Add(appendBytes(nil, 1, appendBytes(appendBytes(nil, 1, "node"), 2, "client")))
 	f.Add([]byte{0x0a, 0x7f})
 	f.Add([]byte{0x08, 0x02, 0x18, 0x01, 0x0d, 1, 2, 3, 4})
 	testfuzz.Fuzz(f, func(t *testing.T, b []byte) {
 		p := &Provider{received: Received{Nodes: make(map[string]int), Clients: make(map[string]time.Time)}}
-		for _, method := range []string{loaded, authenticate, connected, publish} {
-			answer, err := p.answer(method, b, time.Now())
+		for _, method := range []string{onProviderLoaded, onClientAuthenticate, onClientConnected, onMessagePublish} {
+			answer, err := p.respond(method, b, time.Now())
 			if err != nil {
 				t.Fatal(err)
 			}
-			if method == publish {
-				if kind, _, message := valued(answer); kind != stopAndReturn || string(message) != string(within(b, 1)) {
+			if method == onMessagePublish {
+				if kind, _, message := parseValuedResponse(answer); kind != stopAndReturn || string(message) != string(nestedField(b, 1)) {
 					t.Errorf("%x came back as %x", b, answer)
 				}
 			}
 		}
-		registers(b)
-		valued(b)
+		registersExpectedHooks(b)
+		parseValuedResponse(b)
 	})
 }

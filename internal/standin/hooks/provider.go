@@ -14,7 +14,7 @@ import (
 	"github.com/mqedge/mqedge/internal/heldport"
 )
 
-// Provider is a running hook server. Its methods may be called concurrently.
+// Provider is a running hook server that accepts every client and message. Its methods may be called concurrently.
 type Provider struct {
 	server *grpc.Server
 	addr   string
@@ -26,8 +26,8 @@ type Provider struct {
 
 // Received is what a provider has received since it started.
 type Received struct {
-	Calls   int                  // without OnProviderLoaded
-	Early   int                  // of Calls: those that came before their node's OnProviderLoaded
+	Calls   int                  // All calls except OnProviderLoaded.
+	Early   int                  // How many of the Calls came before their node's OnProviderLoaded.
 	Nodes   map[string]int       // how many times each node's OnProviderLoaded came
 	Clients map[string]time.Time // when each client's latest call came
 }
@@ -46,7 +46,7 @@ func StartProvider(addr string) (*Provider, error) {
 	p.server = grpc.NewServer(grpc.ForceServerCodec(codec{}), grpc.UnknownServiceHandler(p.serve))
 	go func() {
 		defer close(p.ended)
-		_ = p.server.Serve(l) // returns after Stop, or if it cannot accept; nobody can reach it in both cases
+		_ = p.server.Serve(l) // Whatever the error, the server is now unreachable.
 	}()
 	return p, nil
 }
@@ -58,9 +58,9 @@ func (p *Provider) Addr() string { return p.addr }
 func (p *Provider) Received() Received {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	h := p.received
-	h.Nodes, h.Clients = maps.Clone(h.Nodes), maps.Clone(h.Clients)
-	return h
+	snapshot := p.received
+	snapshot.Nodes, snapshot.Clients = maps.Clone(snapshot.Nodes), maps.Clone(snapshot.Clients)
+	return snapshot
 }
 
 // Kill ends the provider at once, and interrupts its calls. When it returns the address is free. Further calls do
@@ -76,37 +76,37 @@ func (p *Provider) serve(_ any, stream grpc.ServerStream) error {
 	if err := stream.RecvMsg(&request); err != nil {
 		return err
 	}
-	answer, err := p.answer(strings.TrimPrefix(path, service), request, time.Now())
+	response, err := p.respond(strings.TrimPrefix(path, service), request, time.Now())
 	if err != nil {
 		return err
 	}
-	return stream.SendMsg(&answer)
+	return stream.SendMsg(&response)
 }
 
-func (p *Provider) answer(method string, request []byte, now time.Time) ([]byte, error) {
+func (p *Provider) respond(method string, request []byte, now time.Time) ([]byte, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if method == loaded {
-		p.received.Nodes[string(within(request, 2, 1))]++ // RequestMeta.node
+	if method == onProviderLoaded {
+		p.received.Nodes[string(nestedField(request, 2, 1))]++ // RequestMeta.node
 		return loadedResponse(), nil
 	}
-	// ClientInfo has clientid as its field 2, Message has from as its field 4; node is field 1 of both.
-	var answer []byte
-	client := within(request, 1, 2)
+	// Field 1 of the request is a ClientInfo (1: node, 2: clientid) or a Message (1: node, 4: from). See EMQX's exhook.proto.
+	var response []byte
+	client := nestedField(request, 1, 2)
 	switch method {
-	case authenticate:
-		answer = number(number(nil, typeField, stopAndReturn), boolField, 1)
-	case connected:
-	case publish:
-		client = within(request, 1, 4)
-		answer = text(number(nil, typeField, stopAndReturn), messageField, within(request, 1))
+	case onClientAuthenticate:
+		response = appendVarint(appendVarint(nil, typeField, stopAndReturn), boolField, 1)
+	case onClientConnected:
+	case onMessagePublish:
+		client = nestedField(request, 1, 4)
+		response = appendBytes(appendVarint(nil, typeField, stopAndReturn), messageField, nestedField(request, 1))
 	default:
 		return nil, status.Errorf(codes.Unimplemented, "%s is not registered here", method)
 	}
 	p.received.Calls++
-	if p.received.Nodes[string(within(request, 1, 1))] == 0 {
+	if p.received.Nodes[string(nestedField(request, 1, 1))] == 0 {
 		p.received.Early++
 	}
 	p.received.Clients[string(client)] = now
-	return answer, nil
+	return response, nil
 }

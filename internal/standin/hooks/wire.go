@@ -7,20 +7,22 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
+// This file encodes and decodes the few protobuf messages of EMQX's exhook.proto that the stand-ins need, without generated code.
+
 // service is the prefix of the methods.
 const service = "/emqx.exhook.v2.HookProvider/"
 
 const (
-	loaded       = "OnProviderLoaded"
-	authenticate = "OnClientAuthenticate"
-	connected    = "OnClientConnected"
-	publish      = "OnMessagePublish"
+	onProviderLoaded     = "OnProviderLoaded"
+	onClientAuthenticate = "OnClientAuthenticate"
+	onClientConnected    = "OnClientConnected"
+	onMessagePublish     = "OnMessagePublish"
 )
 
 // registered are the names of the hooks that a provider registers.
 var registered = [...]string{"client.authenticate", "client.connected", "message.publish"}
 
-// Types and fields of a ValuedResponse.
+// The values of a ValuedResponse's type, and its field numbers.
 const (
 	ignore, stopAndReturn = 1, 2
 
@@ -39,26 +41,25 @@ func (codec) Unmarshal(b []byte, v any) error {
 
 func (codec) Name() string { return "proto" }
 
-// text appends a field with a length.
-func text[T string | []byte](b []byte, number protowire.Number, value T) []byte {
+// appendBytes appends a length-delimited field: a string, bytes or a nested message.
+func appendBytes[T string | []byte](b []byte, number protowire.Number, value T) []byte {
 	b = protowire.AppendTag(b, number, protowire.BytesType)
 	b = protowire.AppendVarint(b, uint64(len(value)))
 	return append(b, value...)
 }
 
-// number appends a numeric field.
-func number(b []byte, field protowire.Number, value uint64) []byte {
+func appendVarint(b []byte, field protowire.Number, value uint64) []byte {
 	b = protowire.AppendTag(b, field, protowire.VarintType)
 	return protowire.AppendVarint(b, value)
 }
 
-// within returns a nested field, or nil if there is none.
-func within(message []byte, numbers ...protowire.Number) []byte {
+// nestedField follows a path of field numbers into nested messages, and returns the value at its end, or nil.
+func nestedField(message []byte, numbers ...protowire.Number) []byte {
 	for _, number := range numbers {
 		var found []byte
 		for f := range fields(message) {
 			if f.number == number {
-				found = f.value
+				found = f.bytes
 			}
 		}
 		message = found
@@ -66,35 +67,35 @@ func within(message []byte, numbers ...protowire.Number) []byte {
 	return message
 }
 
-// field is a field of a message. value is empty for numbers.
+// field is a field of a message. Its wire type decides whether bytes or varint is set.
 type field struct {
 	number protowire.Number
-	value  []byte
-	count  uint64 // for numbers
+	bytes  []byte
+	varint uint64
 }
 
 // fields iterates over the fields of a message, up to the first malformed one.
 func fields(message []byte) func(yield func(field) bool) {
 	return func(yield func(field) bool) {
 		for len(message) > 0 {
-			number, kind, tag := protowire.ConsumeTag(message)
-			if tag < 0 {
+			number, kind, tagSize := protowire.ConsumeTag(message)
+			if tagSize < 0 {
 				return
 			}
 			f := field{number: number}
 			var size int
 			switch kind {
 			case protowire.BytesType:
-				f.value, size = protowire.ConsumeBytes(message[tag:])
+				f.bytes, size = protowire.ConsumeBytes(message[tagSize:])
 			case protowire.VarintType:
-				f.count, size = protowire.ConsumeVarint(message[tag:])
+				f.varint, size = protowire.ConsumeVarint(message[tagSize:])
 			default:
-				size = protowire.ConsumeFieldValue(number, kind, message[tag:])
+				size = protowire.ConsumeFieldValue(number, kind, message[tagSize:])
 			}
 			if size < 0 || !yield(f) {
 				return
 			}
-			message = message[tag+size:]
+			message = message[tagSize+size:]
 		}
 	}
 }
@@ -103,32 +104,31 @@ func fields(message []byte) func(yield func(field) bool) {
 func loadedResponse() []byte {
 	var b []byte
 	for _, name := range registered {
-		b = text(b, 1, text(nil, 1, name))
+		b = appendBytes(b, 1, appendBytes(nil, 1, name))
 	}
 	return b
 }
 
-// registers reports whether a LoadedResponse registers exactly these hooks.
-func registers(answer []byte) bool {
+// registersExpectedHooks reports whether a LoadedResponse lists exactly the hooks in registered.
+func registersExpectedHooks(response []byte) bool {
 	var names []string
-	for f := range fields(answer) {
-		names = append(names, string(within(f.value, 1)))
+	for f := range fields(response) {
+		names = append(names, string(nestedField(f.bytes, 1)))
 	}
 	slices.Sort(names)
 	return slices.Equal(names, registered[:])
 }
 
-// valued parses a ValuedResponse.
-func valued(answer []byte) (kind uint64, yes bool, message []byte) {
-	for f := range fields(answer) {
+func parseValuedResponse(response []byte) (kind uint64, boolResult bool, message []byte) {
+	for f := range fields(response) {
 		switch f.number {
 		case typeField:
-			kind = f.count
+			kind = f.varint
 		case boolField:
-			yes = f.count == 1
+			boolResult = f.varint == 1
 		case messageField:
-			message = f.value
+			message = f.bytes
 		}
 	}
-	return kind, yes, message
+	return kind, boolResult, message
 }
