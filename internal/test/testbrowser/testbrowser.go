@@ -19,7 +19,7 @@ const startTimeout = 10 * time.Minute
 const unusedFeatures = "Translate,BackForwardCache,RenderDocument,SpareRendererForSitePerProcess,OriginKeyedProcessesByDefault," +
 	"ProactivelySwapBrowsingInstance,WebUIOmniboxPopup,WebUIOmniboxAimPopup,InitialWebUI,PreloadTopChromeWebUI"
 
-// Start runs a browser until the test ends, and returns the context of its tab. It also states that the test needs Chromium.
+// Start runs a browser until the test ends, and returns the context of its tab. Without Chromium, [testneed.Program] ends the test.
 func Start(t testing.TB, more ...chromedp.ExecAllocatorOption) context.Context {
 	t.Helper()
 	options := []chromedp.ExecAllocatorOption{
@@ -35,7 +35,7 @@ func Start(t testing.TB, more ...chromedp.ExecAllocatorOption) context.Context {
 	allocator, endAllocator := chromedp.NewExecAllocator(context.Background(), options...)
 	tab, endTab := chromedp.NewContext(allocator)
 	t.Cleanup(func() {
-		_ = chromedp.Cancel(tab) // It waits for the end of the browser.
+		_ = chromedp.Cancel(tab) // Waits until the browser has exited.
 		endTab()
 		endAllocator()
 	})
