@@ -71,7 +71,7 @@ func variantsOf(input []byte) []variant {
 	}
 }
 
-// callWithVariants calls a target, whose first argument is the test, until it fails.
+// callWithVariants calls target with the original arguments, and then with each variant until the test fails. arguments[0] is the test.
 func callWithVariants(target reflect.Value, arguments []reflect.Value) {
 	t := arguments[0].Interface().(*testing.T)
 	call(target, arguments)
