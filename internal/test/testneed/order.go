@@ -6,34 +6,34 @@ import (
 	"testing"
 )
 
-// The keys of these sets are removed when their test ends.
+// A test must declare its needs (see [Feature]) before it starts a program. These sets enforce that. A key is removed when its test ends.
 var (
-	started sync.Map // The names of the tests that have started a program.
-	stated  sync.Map // Each [statement] that was made in time.
+	started  sync.Map // The names of the tests that have started a program.
+	declared sync.Map // Each [declaration] that was made in time.
 )
 
-// statement says that a test has stated a need.
-type statement struct{ test, need string }
+type declaration struct{ test, need string }
 
-// Started notes that a test has started a program. If the test states a new need after that, it fails on every host. Otherwise only hosts
-// that lack the need would end the test halfway, and its author would not see what that leaves behind.
+// Started records that a test has started a program. If the test declares a new need after that, it fails on every host. Otherwise it would
+// be skipped halfway, but only on hosts that lack the need, so its author would not see what it leaves behind.
 func Started(t testing.TB) {
 	started.Store(t.Name(), true)
 	t.Cleanup(func() { started.Delete(t.Name()) })
 }
 
-// stateInTime notes a need, and reports whether it comes in time. A helper may repeat what the test or one of its parents has stated.
-func stateInTime(t testing.TB, need string) bool {
+// declareInTime records a need, and returns false if the test has already called [Started]. Repeating a need that the test or one of its
+// parents has declared is always allowed.
+func declareInTime(t testing.TB, need string) bool {
 	for test := t.Name(); test != "."; test = path.Dir(test) {
-		if _, repeated := stated.Load(statement{test, need}); repeated {
+		if _, repeated := declared.Load(declaration{test, need}); repeated {
 			return true
 		}
 	}
 	if _, late := started.Load(t.Name()); late {
 		return false
 	}
-	s := statement{t.Name(), need}
-	stated.Store(s, true)
-	t.Cleanup(func() { stated.Delete(s) })
+	d := declaration{t.Name(), need}
+	declared.Store(d, true)
+	t.Cleanup(func() { declared.Delete(d) })
 	return true
 }

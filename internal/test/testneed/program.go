@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// Program returns the path of a program. Other names of the same program may follow the first, which is the name of the need. It ends the
-// test as [Feature] does if none is installed, or if the installed version lacks what the tests use.
+// Program returns the path of a program, which may also be installed under otherNames. It skips or fails the test, as [Feature] does for
+// name, if the program is missing or its version lacks what the tests use.
 func Program(t testing.TB, name string, otherNames ...string) (path string) {
 	t.Helper()
 	Feature(t, name, func() (err error) {
@@ -46,7 +46,7 @@ func find(names []string) (string, error) {
 	return "", errors.New("not installed, see `make tools`")
 }
 
-// checkVersion recognises the common variants of a program that the tests cannot use.
+// checkVersion returns an error for the common variants of a program that the tests cannot use.
 func checkVersion(name, path string) error {
 	switch name {
 	case "openssl": // macOS has LibreSSL under this name. Like OpenSSL 1, it lacks options such as req -CA.

@@ -1,5 +1,5 @@
 // Package testneed decides what happens to a test when the host lacks something that the test needs. It is the only place that skips
-// tests, so that no test is skipped unnoticed. A test states its needs before it starts anything; see [Started].
+// tests, so that no test is skipped unnoticed. A test declares its needs before it starts anything; see [Started].
 //
 // These environment variables control it:
 //
@@ -7,7 +7,7 @@
 //   - MQEDGE_TEST_WITHOUT lists, separated by commas, the needs that are switched off, such as "nginx,namespaces". Their tests are skipped
 //     whatever the host has, even with CI=true. "all" switches every need off.
 //   - MQEDGE_TEST_LONG=1 makes soaks and simulations run at their full size; see [Long].
-//   - MQEDGE_TEST_LOOPS imitates a host with so many cores; see [Loops].
+//   - MQEDGE_TEST_LOOPS imitates a host with that number of cores; see [Loops].
 package testneed
 
 import (
@@ -23,11 +23,11 @@ import (
 // SkipPrefix begins the message of every skipped test. The name of the need follows, and after a colon the details.
 const SkipPrefix = "NOT TESTED: "
 
-// Feature ends a test unless the host has something. The name is the word that stands for it in MQEDGE_TEST_WITHOUT. check returns why the
-// host lacks it, and is not called if the need is switched off.
+// Feature declares a need, and skips or fails the test if check returns why the host lacks it. name stands for the need in
+// MQEDGE_TEST_WITHOUT. If the need is switched off there, check is not called.
 func Feature(t testing.TB, name string, check func() error) {
 	t.Helper()
-	if !stateInTime(t, name) {
+	if !declareInTime(t, name) {
 		t.Fatalf("the test states that it needs %s after it has started a program: state it at the beginning of the test", name)
 		return
 	}
@@ -57,7 +57,7 @@ func IPv6(t testing.TB) {
 	})
 }
 
-// Linux ends a test on other systems. The feature is what only Linux has, such as "/proc". Unlike a need, it cannot be switched off.
+// Linux skips a test on other systems. feature names what only Linux has, such as "/proc". Unlike a need, it cannot be switched off.
 func Linux(t testing.TB, feature string) {
 	t.Helper()
 	if runtime.GOOS != "linux" {
@@ -71,7 +71,7 @@ func LoopbackAddresses(t testing.TB) {
 	Linux(t, "loopback addresses other than 127.0.0.1")
 }
 
-// Skip skips and reports a test for a reason that is no failure in CI either, for example that it cannot work with the race detector.
+// Skip skips a test even in CI, for example because it cannot work with the race detector.
 func Skip(t testing.TB, why string) {
 	t.Helper()
 	oneLine := strings.Join(strings.Fields(why), " ")
@@ -79,10 +79,10 @@ func Skip(t testing.TB, why string) {
 }
 
 // Long reports whether soaks and simulations run at their full size. Otherwise they run a sample, so that `make test` stays quick. Such a
-// test has Soak or Simulat in its name, by which `make test-long` selects it.
+// test has "Soak" or "Simulat" in its name, by which `make test-long` selects it.
 func Long() bool { return os.Getenv("MQEDGE_TEST_LONG") != "" }
 
-// Loops returns the number of event loops for a test that must pass with any number: MQEDGE_TEST_LOOPS, or else the usual one.
+// Loops returns the number of event loops for a test that must pass with any number: MQEDGE_TEST_LOOPS, or else usual.
 func Loops(usual int) int {
 	if n, err := strconv.Atoi(os.Getenv("MQEDGE_TEST_LOOPS")); err == nil {
 		return n
