@@ -2,7 +2,7 @@
 //
 // The kernel may give a closed port to any process at once, and the tests of several packages run at the same time. So a test that
 // expects a closed port to refuse connections, or that listens on it later, has to reserve the port. A server in the test's own process
-// must also use [Listen] or [ListenAt], because a listener of package net stays open for a moment while another test starts a program.
+// must also use [Listen] or [ListenAt], because a child that another test forks keeps a plain listener open until its exec.
 package testport
 
 import (
@@ -25,7 +25,7 @@ const (
 	firstWithUDP = 23000
 )
 
-// reservations has the netip.AddrPort of each current reservation of this process as a key.
+// reservations is the set of the netip.AddrPorts that this process has currently reserved.
 var reservations sync.Map
 
 // Reserve returns a TCP address on 127.0.0.1 that stays reserved until the end of the test. Connections to it are refused, unless the test
@@ -46,8 +46,8 @@ func ReserveAt(t testing.TB, ip string) netip.AddrPort {
 	}
 }
 
-// ReserveWithUDP is Reserve for a server that uses its port for both TCP and UDP. A UDP port cannot be held for another socket, so the
-// port is one that the kernel never chooses, and the reservation for TCP keeps other tests away from it.
+// ReserveWithUDP is Reserve for a server that uses its port for both TCP and UDP. A UDP port cannot be held for another socket. So the port
+// is taken from below the ephemeral range, and its TCP reservation keeps other tests away from it.
 func ReserveWithUDP(t testing.TB) string {
 	t.Helper()
 	var err error
@@ -64,8 +64,8 @@ func ReserveWithUDP(t testing.TB) string {
 	return ""
 }
 
-// Reserved replaces port 0 in a TCP address by a reserved port. It fails the test if the address has a port that the kernel has chosen
-// and that no test has reserved, because another socket could have taken that port.
+// Reserved returns a TCP address that is safe to listen on, replacing port 0 by a reserved port. It fails the test for an ephemeral port
+// that no test has reserved, because another socket could have taken that port.
 func Reserved(t testing.TB, address string) string {
 	t.Helper()
 	addr := must.Value(netip.ParseAddrPort(address))(t)
@@ -119,7 +119,7 @@ func isReserved(port uint16) bool {
 	return false
 }
 
-// suggestsProtocol reports whether a port ends like one of EMQX's. The importers would then guess a protocol from it.
+// suggestsProtocol reports whether a port ends like an EMQX port, as 41883 does. `mqedge import` would guess a protocol from such a port.
 func suggestsProtocol(port uint16) bool {
 	return slices.Contains([]uint16{1883, 8883, 8083, 8084}, port%10000)
 }
