@@ -24,7 +24,7 @@ import (
 	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
-// These are the beginnings of the names of the tests that run only on request.
+// The name prefixes of the tests that run only on request.
 var (
 	longTests    = []string{"TestLong", "TestCompat"}
 	specialTests = []string{"TestDocker", "TestLibcrypto"}
@@ -42,7 +42,7 @@ type Selection struct {
 	slow []string
 }
 
-// Of returns the selection from a package's tests. Each argument in slow is the beginning of the names of tests that -short leaves out.
+// Of returns the selection from a package's tests. slow has the name prefixes of further tests that -short excludes.
 // A package needs such a TestMain if it has slow tests, or tests that run only on request:
 //
 //	func TestMain(m *testing.M) { testselect.Of(m, "TestUnderLoad").Run() }
@@ -53,18 +53,18 @@ func (s Selection) Run() int {
 	if !flag.Parsed() {
 		flag.Parse()
 	}
-	asked := request{
+	requested := request{
 		short:      testing.Short(),
 		long:       testneed.Long(),
 		namesTests: flag.Lookup("test.run").Value.String() != "",
 	}
 	var patterns []string
-	for _, prefix := range asked.leavesOut(s.slow) {
+	for _, prefix := range requested.excludedPrefixes(s.slow) {
 		patterns = append(patterns, "^"+prefix)
 	}
-	if own := flag.Lookup("test.skip").Value.String(); own != "" {
+	if userPattern := flag.Lookup("test.skip").Value.String(); userPattern != "" {
 		// The developer's pattern comes last, because Go uses the first alternative that matches, even if that one skips only a subtest.
-		patterns = append(patterns, own)
+		patterns = append(patterns, userPattern)
 	}
 	flag.Set("test.skip", strings.Join(patterns, "|"))
 	return s.all.Run()
@@ -77,8 +77,8 @@ type request struct {
 	namesTests bool // The command line has -run.
 }
 
-// leavesOut returns the beginnings of the names of the tests that must not run.
-func (r request) leavesOut(slow []string) []string {
+// excludedPrefixes returns the name prefixes of the tests that must not run.
+func (r request) excludedPrefixes(slow []string) []string {
 	switch {
 	case r.short:
 		return slices.Concat(longTests, specialTests, slow)
