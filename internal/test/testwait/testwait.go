@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Patience is how long a test waits for something that must happen. It is long enough for an overloaded host with the race detector.
+// Patience is the timeout for something that must happen. It is long enough for an overloaded host with the race detector.
 // Only a test that fails waits that long.
 const Patience = time.Minute
 
@@ -25,7 +25,7 @@ func Until(t testing.TB, what string, done func() bool) {
 	})
 }
 
-// For waits until check returns no complaint. If the time runs out, the last complaint is the message of the failure.
+// For waits until check returns "". Otherwise check returns what is still wrong, which becomes the failure's message after [Patience].
 func For(t testing.TB, check func() (complaint string)) {
 	t.Helper()
 	Within(t, Patience, check)
@@ -36,13 +36,13 @@ func Within(t testing.TB, limit time.Duration, check func() (complaint string)) 
 	t.Helper()
 	began := time.Now()
 	for interval := time.Millisecond; ; interval = min(2*interval, maxInterval) {
-		// Only an attempt that begins after the limit may fail the test, because the host may stall during an earlier one.
-		last := time.Since(began) > limit
+		// Only an attempt that begins after the limit may fail the test, because the host may have stalled during an earlier attempt.
+		isLastAttempt := time.Since(began) > limit
 		complaint := check()
 		if complaint == "" {
 			return time.Since(began)
 		}
-		if last {
+		if isLastAttempt {
 			t.Fatalf("after %v: %s", limit, complaint)
 			return time.Since(began)
 		}
