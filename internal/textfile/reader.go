@@ -9,10 +9,11 @@ import (
 	"unicode/utf8"
 )
 
-// NewReader returns the text of a file as UTF-8 without holding all of it, and its [UTF16Order]. Byte order marks and line ends stay.
+// NewReader returns a reader that converts a UTF-16 file to UTF-8 while streaming it, and the file's [UTF16Order]. Any other file is read
+// as it is, and its order is nil. Unlike [Decode], the reader keeps byte order marks and line ends.
 func NewReader(file io.ReaderAt, size int64) (io.Reader, binary.ByteOrder) {
 	var first [2]byte
-	n, _ := file.ReadAt(first[:], 0) // The reader meets an error again.
+	n, _ := file.ReadAt(first[:], 0) // The first Read will return the error.
 	text, order := io.NewSectionReader(file, 0, size), UTF16Order(first[:n])
 	if order == nil || size%2 != 0 {
 		return text, nil
@@ -23,7 +24,7 @@ func NewReader(file io.ReaderAt, size int64) (io.Reader, binary.ByteOrder) {
 type utf16Reader struct {
 	units   *bufio.Reader
 	order   binary.ByteOrder
-	pending []byte // The rest of a character that did not fit.
+	pending []byte // The UTF-8 bytes of a character that did not fit into the previous Read.
 	buffer  [utf8.UTFMax]byte
 }
 

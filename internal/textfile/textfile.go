@@ -15,8 +15,7 @@ func Read(name string) ([]byte, error) {
 	return Decode(data), err
 }
 
-// Decode returns the text of a file as UTF-8 without a byte order mark, and with line feeds. Editors also save UTF-16, and some end lines with
-// carriage returns alone. Other text is returned as it is.
+// Decode converts UTF-16 to UTF-8, and removes a byte order mark. In a text without any LF, it replaces each CR by LF. CRLF stays.
 func Decode(data []byte) []byte {
 	if order := UTF16Order(data); order != nil {
 		units := make([]uint16, 0, len(data)/2)
@@ -32,8 +31,8 @@ func Decode(data []byte) []byte {
 	return data
 }
 
-// UTF16Order returns the byte order of UTF-16, or nil for other text. Without a byte order mark, the first character decides: it is
-// expected to be in ASCII, and not NUL.
+// UTF16Order returns the byte order of UTF-16 data, or nil for other text. Without a byte order mark, it assumes that the first character
+// is ASCII, and looks at which of its two bytes is zero.
 func UTF16Order(data []byte) binary.ByteOrder {
 	switch {
 	case len(data) < 2 || len(data)%2 != 0:
