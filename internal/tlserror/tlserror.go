@@ -52,10 +52,10 @@ const (
 	NegativeSerial         Phrase = "negative serial number"
 	OnlyCommonName         Phrase = "relies on legacy Common Name"
 	UnparsableKey          Phrase = "failed to parse private key"
-	KeyMismatch            Phrase = "does not match" // The private key is not that of the certificate.
+	KeyMismatch            Phrase = "does not match" // The private key does not belong to the certificate.
 )
 
-// Text is the text of an error that comes from crypto/tls or crypto/x509, or that wraps such an error.
+// Text is the message of an error that comes from crypto/tls or crypto/x509, or that wraps such an error.
 type Text string
 
 // Of returns the text of an error. It is empty for nil.
@@ -93,8 +93,8 @@ func (t Text) WithVersionNames() string {
 	return strings.NewReplacer("300", "SSL 3.0", "301", "TLS 1.0", "302", "TLS 1.1", "303", "TLS 1.2", "304", "TLS 1.3").Replace(string(t))
 }
 
-// IsNotYetValid reports whether an error with the reason [x509.Expired] is about a certificate whose validity has not begun. That reason
-// stands for both ends of the validity.
+// IsNotYetValid reports whether an error with the reason [x509.Expired] is about a certificate that is not valid yet. crypto/x509 uses that
+// reason for both cases.
 func IsNotYetValid(err x509.CertificateInvalidError) bool {
 	return strings.Contains(err.Detail, "before")
 }
