@@ -24,7 +24,7 @@ const (
 	// RetryInterval is how soon a failed load is repeated. Some causes end without a change to a file, such as a lack of file descriptors.
 	RetryInterval = 3 * time.Second
 
-	// A load that takes long is repeated less often, so that a large invalid file costs at most 1 % of a CPU.
+	// The retry delay is retryCostFactor times the duration of a slow load, so that a large invalid file costs only about 1 % of a CPU.
 	retryCostFactor  = 100
 	maxRetryInterval = time.Minute
 
@@ -35,19 +35,19 @@ const (
 // ErrUnfinished is returned by a load that suspects that a file is still being written. The load is repeated at each poll, and is not reported.
 var ErrUnfinished = errors.New("another process may still be writing the file")
 
-// ErrPostponed is wrapped by the error of a load for which there is no memory at the moment. The load is repeated sooner than others.
+// ErrPostponed is wrapped by the error of a load for which there is no memory at the moment. See [RetryDelay].
 var ErrPostponed = errors.New("postponed for lack of memory")
 
 // Options tell [Watcher.Run] what to do. Only Load is required.
 type Options struct {
 	// Load reads the files and puts their content in use. After an error, the previous content must stay in use.
 	Load func() error
-	// Report gets the error of a failed load, unless it is the same as that of the attempt before.
+	// Report gets the error of a failed load, unless it repeats the previous report.
 	Report func(error)
 	// Tick is called after every poll.
 	Tick func(now time.Time)
 
-	// Settle postpones the report until a retry has failed as well. It is for files that only fit together once all of them are written.
+	// Settle postpones the report until a retry has failed too. It is for files that are only valid together, like a certificate and key.
 	Settle bool
 	// Atomic means that the files are only replaced by renaming, so they are loaded without waiting for a poll that finds no further change.
 	Atomic bool
@@ -59,9 +59,9 @@ type Options struct {
 
 // Watcher remembers the state of files at the time they were loaded. It is not safe for concurrent use.
 type Watcher struct {
-	files  []string
-	tried  state // Taken before the latest load, so that a change during the load is noticed. It is nil before the first load.
-	failed bool
+	files      []string
+	atLastLoad state // From just before the latest load, so that a change during the load is noticed. It is nil before the first load.
+	failed     bool
 }
 
 // New returns a watcher of files that have not been loaded yet. Empty names are ignored.
@@ -71,49 +71,52 @@ func New(files ...string) *Watcher {
 
 // Refresh calls load and returns its error, unless the files are unchanged since a successful load.
 func (w *Watcher) Refresh(load func() error) error {
-	now := stateOf(w.files)
-	if !w.failed && now.equal(w.tried) {
+	current := stateOf(w.files)
+	if !w.failed && current.equal(w.atLastLoad) {
 		return nil
 	}
 	err := load()
-	w.tried, w.failed = now, err != nil
+	w.atLastLoad, w.failed = current, err != nil
 	return err
 }
 
 // Run loads the files whenever they have changed and after a failure, until ctx ends.
 func (w *Watcher) Run(ctx context.Context, o Options) {
-	previous, stableAt, changedAt := w.tried, time.Now(), time.Now()
+	previous, lastCompleteAt, changedAt := w.atLastLoad, time.Now(), time.Now()
 	var retryAt time.Time
-	var reported string
+	var lastReported string
 	for beat.Sleep(ctx, beat.Until(cmp.Or(o.Interval, PollInterval))) {
-		now, seen := time.Now(), stateOf(w.files)
-		quiet := seen.equal(previous)
-		if !quiet {
+		now, current := time.Now(), stateOf(w.files)
+		sameAsLastPoll := current.equal(previous)
+		if !sameAsLastPoll {
 			changedAt = now
 		}
-		if (o.Atomic || quiet || now.Sub(stableAt) >= maxChanging) && now.Sub(changedAt) >= o.Stable {
-			stableAt = now
-			if changed := !seen.equal(w.tried); changed || w.failed && !now.Before(retryAt) {
+		assumeComplete := o.Atomic || sameAsLastPoll || now.Sub(lastCompleteAt) >= maxChanging
+		if assumeComplete && now.Sub(changedAt) >= o.Stable {
+			lastCompleteAt = now
+			retryDue := w.failed && !now.Before(retryAt)
+			if changed := !current.equal(w.atLastLoad); changed || retryDue {
 				err := w.Refresh(o.Load)
 				retryAt = now.Add(RetryDelay(err, time.Since(now)))
 				switch {
 				case err == nil:
-					reported = ""
-				case errors.Is(err, ErrUnfinished), o.Settle && changed, o.Report == nil:
-				case err.Error() != reported:
-					reported = err.Error()
+					lastReported = ""
+				case errors.Is(err, ErrUnfinished), o.Settle && changed, o.Report == nil: // Nothing is reported.
+				case err.Error() != lastReported:
+					lastReported = err.Error()
 					o.Report(err)
 				}
 			}
 		}
-		previous = seen
+		previous = current
 		if o.Tick != nil {
 			o.Tick(now)
 		}
 	}
 }
 
-// RetryDelay returns when to repeat a load that has failed after it took so long.
+// RetryDelay returns how long to wait before retrying a load that has failed with err. The delay grows with took, the duration of that
+// load, but only a tenth as fast for [ErrPostponed].
 func RetryDelay(err error, took time.Duration) time.Duration {
 	if errors.Is(err, ErrUnfinished) {
 		return 0
@@ -124,7 +127,7 @@ func RetryDelay(err error, took time.Duration) time.Duration {
 	return min(max(RetryInterval, retryCostFactor*took), maxRetryInterval)
 }
 
-// state describes files; nil stands for a missing one.
+// state has an element for each watched file, which is nil if the file is missing.
 type state []os.FileInfo
 
 // stateOf follows symlinks.
@@ -140,8 +143,8 @@ func stateOf(files []string) state {
 
 func (s state) equal(other state) bool { return other != nil && slices.EqualFunc(s, other, Unchanged) }
 
-// Unchanged compares device, inode, size, modification time and mode, since a missing permission may have been the problem. Nil stands for
-// a missing file.
+// Unchanged reports whether a and b have the same device, inode, size, modification time and mode. The mode counts because a chmod may
+// repair a failed load. Nil stands for a missing file.
 func Unchanged(a, b os.FileInfo) bool {
 	if a == nil || b == nil {
 		return a == nil && b == nil
