@@ -11,29 +11,30 @@ import (
 	"github.com/mqedge/mqedge/proxy/group"
 )
 
-// Entry is a client that was not served, with all of its attempts that ended for the same reason. The details are those of the latest.
+// Entry is a refused client in the [History], with all of its attempts that ended for the same reason. The details describe the latest
+// attempt.
 type Entry struct {
-	Time       time.Time  `json:"time"`       // of the latest attempt
-	First      time.Time  `json:"first_time"` // of the first one
-	Count      uint64     `json:"count"`      // attempts
+	Time       time.Time  `json:"time"`       // The latest attempt.
+	First      time.Time  `json:"first_time"` // The first attempt.
+	Count      uint64     `json:"count"`      // The number of attempts.
 	Listener   string     `json:"listener"`
-	Protocol   string     `json:"protocol"` // as far as it is known; "" with auto
+	Protocol   string     `json:"protocol"` // "" if a listener with protocol auto had not detected it.
 	Address    netip.Addr `json:"address"`
-	ClientID   string     `json:"client_id"`                  // MQTT; any bytes
-	IDBytes    []byte     `json:"client_id_base64,omitempty"` // if ClientID is not UTF-8, which JSON cannot have
-	Username   string     `json:"username"`                   // MQTT
-	CommonName string     `json:"common_name"`                // of the client's certificate, also of one that was not accepted
-	ServerName string     `json:"server_name"`                // that the client asked for
-	TLSVersion string     `json:"tls_version"`                // such as 1.2; the newest that it offers if none was agreed on; "" without TLS
-	Reason     string     `json:"reason"`                     // as in the access log
-	Error      string     `json:"error"`                      // the reason in plain words
-	Remedy     string     `json:"remedy"`                     // what helps; "" if that is not known
+	ClientID   string     `json:"client_id"`                  // From CONNECT. It may contain any bytes.
+	IDBytes    []byte     `json:"client_id_base64,omitempty"` // Set if ClientID is not UTF-8, which a JSON string cannot hold.
+	Username   string     `json:"username"`                   // From CONNECT.
+	CommonName string     `json:"common_name"`                // From the client's certificate, even if that was rejected.
+	ServerName string     `json:"server_name"`                // The client's SNI.
+	TLSVersion string     `json:"tls_version"`                // Such as 1.2: the agreed or else the newest offered version; "" without TLS.
+	Reason     string     `json:"reason"`                     // As in the access log.
+	Error      string     `json:"error"`                      // The reason in plain words.
+	Remedy     string     `json:"remedy"`                     // "" if no remedy is known.
 
-	// Older versions do not report these. Each is empty if the client did not get that far.
+	// Older versions of mqedge do not report these fields. Each is empty if the client did not get that far.
 	MQTTVersion  string `json:"mqtt_version"`
 	TLSCipher    string `json:"tls_cipher"`
 	Upstream     string `json:"upstream"` // It is not known for HTTP requests and gRPC calls.
-	Endpoint     string `json:"endpoint"` // The last one that was tried.
+	Endpoint     string `json:"endpoint"` // The last endpoint that was tried.
 	EndpointName string `json:"endpoint_name,omitempty"`
 	Node         string `json:"endpoint_node,omitempty"`
 }
@@ -46,7 +47,7 @@ func (e *Entry) ID() string {
 	return e.ClientID
 }
 
-// Traits returns what filters compare of the client.
+// Traits returns the client's attributes in the form that a [group.Filter] matches.
 func (e *Entry) Traits() *group.Client {
 	return &group.Client{
 		ClientID: e.ID(), Username: e.Username, MQTTVersion: e.MQTTVersion, Unidentified: e.ID() == "" && e.Username == "",
@@ -56,24 +57,25 @@ func (e *Entry) Traits() *group.Client {
 	}
 }
 
-// Bounds in bytes for what clients choose, so that they cannot use up the memory.
+// Maximum lengths in bytes of the texts that clients control, so that clients cannot use up the memory.
 const (
 	maxName = 256
 	maxText = 1024
 )
 
-// bound shortens the texts, and copies them, because they may be a small part of a large string.
-func (e *Entry) bound() {
+// truncate limits the lengths of the texts. It also clones them, because a substring would keep a large string in memory.
+func (e *Entry) truncate() {
 	id := e.ID()
-	e.ClientID, e.IDBytes = strings.Clone(cut(id)), nil
+	e.ClientID, e.IDBytes = strings.Clone(cutName(id)), nil
 	if !utf8.ValidString(e.ClientID) {
 		e.IDBytes = []byte(e.ClientID)
 	}
-	e.CommonName = strings.Clone(cut(e.CommonName))
+	e.CommonName = strings.Clone(cutName(e.CommonName))
 	e.setDetails(e)
 }
 
-// setDetails sets what may differ between the attempts of a client. Texts are only copied if they are new, or belong to e itself.
+// setDetails copies from latest the fields that may differ between a client's attempts. An unchanged text is not cloned again, unless
+// latest is e itself, as in [Entry.truncate].
 func (e *Entry) setDetails(latest *Entry) {
 	set := func(field *string, text string) {
 		if e == latest || *field != text {
@@ -83,13 +85,12 @@ func (e *Entry) setDetails(latest *Entry) {
 	e.Time, e.TLSVersion, e.Protocol = latest.Time, latest.TLSVersion, latest.Protocol
 	e.MQTTVersion, e.TLSCipher = latest.MQTTVersion, latest.TLSCipher
 	e.Upstream, e.Endpoint, e.EndpointName, e.Node = latest.Upstream, latest.Endpoint, latest.EndpointName, latest.Node
-	set(&e.Username, cut(latest.Username))
-	set(&e.ServerName, cut(latest.ServerName))
-	set(&e.Error, safetext.Shorten(latest.Error, maxText)) // A long path must not push out the reason after it.
+	set(&e.Username, cutName(latest.Username))
+	set(&e.ServerName, cutName(latest.ServerName))
+	set(&e.Error, safetext.Shorten(latest.Error, maxText)) // Keeps the end, where the reason follows a request's path.
 }
 
-// cut returns the beginning of a name.
-func cut(name string) string { return name[:min(len(name), maxName)] }
+func cutName(name string) string { return name[:min(len(name), maxName)] }
 
 // Filter selects entries. Zero fields match all.
 type Filter struct {
@@ -98,9 +99,9 @@ type Filter struct {
 	Since  time.Time
 }
 
-// bound shortens the names as those of entries are.
-func (f *Filter) bound() {
-	f.ClientID, f.ClientIDPrefix, f.Username, f.Identity = cut(f.ClientID), cut(f.ClientIDPrefix), cut(f.Username), cut(f.Identity)
+// truncate cuts the filter's names to the same length as the names in entries, so that long names still match.
+func (f *Filter) truncate() {
+	f.ClientID, f.ClientIDPrefix, f.Username, f.Identity = cutName(f.ClientID), cutName(f.ClientIDPrefix), cutName(f.Username), cutName(f.Identity)
 }
 
 func (f *Filter) matches(e *Entry) bool {

@@ -6,8 +6,9 @@ import (
 	"net/netip"
 )
 
-// evictionQueue orders the entries of one kind. The oldest is evicted first, unless one address has more than a quarter of the entries, and
-// loses its own oldest. That may be a device that makes up a client id for each attempt, but a large fleet behind a NAT looks the same.
+// evictionQueue decides which entry of one kind a full [History] drops. That is the oldest entry, unless one address has more than a
+// quarter of the entries, in which case it is that address's oldest entry. Such an address may be a device that makes up a client id for
+// each attempt. The threshold is that high because a large fleet behind a NAT looks the same.
 type evictionQueue struct {
 	entries   list.List // of *queuedEntry, the latest last
 	byAddress map[netip.Addr]*source
@@ -23,7 +24,7 @@ type queuedEntry struct {
 // source has the entries of one address.
 type source struct {
 	entries list.List // of *queuedEntry, the latest last; never empty
-	index   int       // in the heap
+	index   int       // The position in the sourceHeap.
 }
 
 func oldestOf(entries *list.List) *queuedEntry { return entries.Front().Value.(*queuedEntry) }
@@ -55,7 +56,7 @@ func (q *evictionQueue) refresh(e *queuedEntry) {
 func (q *evictionQueue) evict() *queuedEntry {
 	e := oldestOf(&q.entries)
 	largest := &q.sources[0].entries
-	if floods := 4*largest.Len() > q.size(); floods {
+	if oneAddressFloods := 4*largest.Len() > q.size(); oneAddressFloods {
 		e = oldestOf(largest)
 	}
 	q.remove(e)

@@ -15,8 +15,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// Explanation says in plain words why a client was not served, and what an operator can do. The remedy is one of a few texts, since
-// refusals with the same one are of one kind; see [History].
+// Explanation says in plain words why a client was not served, and what an operator can do. Remedy must be one of a few fixed texts,
+// because [History] groups refusals by their remedy.
 type Explanation struct{ What, Remedy string }
 
 func (x Explanation) String() string {
@@ -28,21 +28,20 @@ func (x Explanation) String() string {
 
 // Facts are what an explanation needs in addition to the reason and the error.
 type Facts struct {
-	InDeny                              bool // the client's address is in deny
+	InDeny                              bool // The client's address is in the listener's deny list.
 	MaxConnections, MaxConnectionsPerIP int
-	TLSVersion                          uint16 // the newest that the client has offered; 0 if that is not known
+	TLSVersion                          uint16 // The agreed version, or else the newest that the client has offered; 0 if unknown.
 	Progress                            Progress
 
-	// These are known only for a client that may have rejected the server's certificate.
-	Invalid   *certs.Expiry        // A certificate in its chain that is not valid now, or nil.
+	// These fields are set only for a client that may have rejected the server's certificate.
+	Invalid   *certs.Expiry        // A certificate in the server's chain that is not valid now, or nil.
 	LacksName bool                 // No certificate has the name that the client asked for.
-	Curve     *certs.UnlistedCurve // A curve in its chain that the client has not listed, or nil.
+	Curve     *certs.UnlistedCurve // A curve in the server's chain that the client has not listed, or nil.
 }
 
-// Progress is how far a client had come.
+// Progress is how far a client had come when its connection ended.
 type Progress int
 
-// The steps of a client's progress.
 const (
 	SentNothing Progress = iota
 	InHandshake
@@ -52,7 +51,7 @@ const (
 	Waiting // in a queue, or for an endpoint
 )
 
-// Explain explains a refusal for a reason of package reason. err has the details, and may be nil.
+// Explain explains a refusal. why is a constant of package reason. err has the details, and may be nil.
 func Explain(why string, err error, f Facts) Explanation {
 	text := Text(why, err)
 	switch why {
@@ -92,7 +91,7 @@ func Explain(why string, err error, f Facts) Explanation {
 	case reason.TLSFailed:
 		return explainTLS(err, f)
 	case reason.Revoked:
-		return revoked
+		return clientCertRevoked
 	case reason.TLSOutdated:
 		return Explanation{text, "the client can connect again if it meets the new TLS settings; restore them if the change was not intended"}
 	case reason.TLSRequired:
@@ -114,7 +113,7 @@ func Explain(why string, err error, f Facts) Explanation {
 	case reason.ClientTimeout:
 		return Explanation{"the client connected, but sent no complete request in time", "check the client's protocol and network, or raise handshake_timeout"}
 	case reason.ClientGone:
-		return explainGone(f, text)
+		return explainClientGone(f, text)
 	case reason.NoRoute:
 		return explainNoRoute(err)
 	case reason.InternalError:
@@ -165,7 +164,7 @@ func RejectsServer(err error) bool {
 	return text.Has(tlserror.BadRecordMAC) || text.IsCertificateAlert()
 }
 
-// Text returns the details of a refusal, or its reason in words if there are none.
+// Text returns the message of err, or the reason with spaces instead of underscores if err is nil.
 func Text(why string, err error) string {
 	if err == nil {
 		return strings.ReplaceAll(why, "_", " ")
@@ -179,8 +178,8 @@ const (
 	RemedyNoEndpoint = "run mqedge status to see why"
 )
 
-// PointsToStatus reports whether a remedy only sends the operator to mqedge status. It takes a text, because an upgrade passes on the
-// remedy for failing logins as one.
+// PointsToStatus reports whether a remedy only sends the operator to mqedge status. It compares texts, because an upgrade passes the remedy
+// for failing logins to the next process as text.
 func PointsToStatus(remedy string) bool {
 	return remedy == RemedySeeStatus || remedy == RemedyNoEndpoint
 }
@@ -204,8 +203,8 @@ func explainMalformed(err error) Explanation {
 	return Explanation{Text(reason.MalformedConnect, err), "update the client's MQTT library"}
 }
 
-// explainGone explains why a client may have closed its connection.
-func explainGone(f Facts, text string) Explanation {
+// explainClientGone explains why a client may have closed its connection.
+func explainClientGone(f Facts, text string) Explanation {
 	const giveTime = "if it gives up too early, give it more time to connect"
 	switch f.Progress {
 	case Waiting:

@@ -16,7 +16,7 @@ func ConnackName(level, code byte) string {
 	return mqtt.CodeName(level, code)
 }
 
-// ExplainConnack explains a CONNACK with which an endpoint refused the client.
+// ExplainConnack explains a CONNACK with which an endpoint refused the client. who names that endpoint in the text.
 func ExplainConnack(who string, level, code byte) Explanation {
 	name := ConnackName(level, code)
 	return Explanation{fmt.Sprintf("%s refused with '%s'", who, name), remedyForConnack(name)}

@@ -15,8 +15,9 @@ const (
 		"or enable the curve in the client"
 )
 
-// failedOverCurve reports whether the curve of the server's own certificate is known to have ended a handshake.
-func failedOverCurve(text tlserror.Text, f Facts) bool {
+// failedBecauseOfCurve reports whether a handshake is known to have failed because the client lacks the elliptic curve of the server's leaf
+// certificate.
+func failedBecauseOfCurve(text tlserror.Text, f Facts) bool {
 	switch {
 	case f.Curve == nil || f.Curve.InCA:
 		return false
@@ -28,13 +29,13 @@ func failedOverCurve(text tlserror.Text, f Facts) bool {
 	return text.Has(tlserror.PeerIllegalParameter) || text.Has(tlserror.PeerUnsupportedCertificate)
 }
 
-// explainCurve explains a handshake for which [failedOverCurve] is true.
+// explainCurve explains a handshake for which [failedBecauseOfCurve] is true.
 func explainCurve(curve *certs.UnlistedCurve) Explanation {
 	return Explanation{fmt.Sprintf("the client cannot use the server's ECDSA %[1]s certificate: it supports P-256, but not %[1]s", curve.Name), remedyP256}
 }
 
-// withPossibleCurve adds an unlisted curve to an explanation, as one of two possible causes. Mbed TLS sends the alert "bad certificate" if
-// it was built without the curve, but GnuTLS sends the same alert for an unknown CA.
+// withPossibleCurve adds a second possible cause to x: a curve in the server's chain that the ClientHello did not list. The alert is
+// ambiguous: Mbed TLS sends "bad certificate" if it was built without the curve, and GnuTLS sends it for an unknown CA.
 func withPossibleCurve(x Explanation, curve *certs.UnlistedCurve) Explanation {
 	if curve == nil {
 		return x

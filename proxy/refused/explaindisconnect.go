@@ -7,7 +7,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// ExplainDisconnect explains the code of a DISCONNECT that an endpoint has sent.
+// ExplainDisconnect explains the code of a DISCONNECT that an endpoint has sent. who names that endpoint in the text.
 func ExplainDisconnect(who string, code byte) Explanation {
 	name := mqtt.Disconnect{Code: code}.Name()
 	return Explanation{fmt.Sprintf("%s disconnected the client with '%s'", who, name), remedyForDisconnect(name)}

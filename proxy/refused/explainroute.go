@@ -33,7 +33,7 @@ func (e NoServerName) explain() Explanation {
 	return Explanation{"the client sent no server name (SNI)" + needed, remedySNI}
 }
 
-// explainNoRoute takes a [NoServerName], an error that names the path of a WebSocket client, or nil.
+// explainNoRoute explains why no route admits a connection. err is a [NoServerName], an error that names a WebSocket client's path, or nil.
 func explainNoRoute(err error) Explanation {
 	const what = "the client matches no route, or matches a route that refuses it"
 	if missing, ok := errors.AsType[NoServerName](err); ok {

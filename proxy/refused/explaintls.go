@@ -15,7 +15,7 @@ import (
 // explainTLS explains a handshake that failed.
 func explainTLS(err error, f Facts) Explanation {
 	if errors.Is(err, certs.ErrRevoked) {
-		return revoked
+		return clientCertRevoked
 	}
 	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return explainCertificate(bad, time.Now())
@@ -28,21 +28,21 @@ func explainTLS(err error, f Facts) Explanation {
 		}
 		return Explanation{tls.VersionName(offered) + " is not accepted", remedy}
 	}
-	if failedOverCurve(text, f) {
+	if failedBecauseOfCurve(text, f) {
 		return explainCurve(f.Curve)
 	}
 	for _, e := range handshakeErrors {
 		if !text.Has(e.phrase) {
 			continue
 		}
-		rejectsCertificate := e.Explanation == untrusted || e.Explanation == outdated
+		rejectsCertificate := e.Explanation == serverCertUntrusted || e.Explanation == serverCertExpired
 		switch {
 		case rejectsCertificate && f.Invalid != nil:
 			return explainInvalid("the client rejected the server's certificate", f.Invalid)
-		case e.Explanation == untrusted && f.Curve != nil: // Distrust is then only one of the possible causes.
+		case e.Explanation == serverCertUntrusted && f.Curve != nil: // Distrust is then only one of the possible causes.
 			return explainRejection(Explanation{"the client rejected the server's certificate", remedyUntrusted}, f)
-		case e.Explanation == untrusted:
-			return explainRejection(untrusted, f)
+		case e.Explanation == serverCertUntrusted:
+			return explainRejection(serverCertUntrusted, f)
 		}
 		return e.Explanation
 	}
@@ -54,8 +54,8 @@ func explainTLS(err error, f Facts) Explanation {
 	return Explanation{"the TLS handshake failed: " + strings.TrimPrefix(cause, "tls: "), remedy}
 }
 
-// explainRejection adds what is known to be wrong with the server's certificate to the explanation for a client that may have rejected it.
-// A missing name keeps the remedy, because many devices do not compare names.
+// explainRejection adds the known defects of the server's certificate to x, which explains a client that may have rejected it. A missing
+// server name does not change the remedy, because many devices do not check the name.
 func explainRejection(x Explanation, f Facts) Explanation {
 	switch {
 	case f.Invalid != nil:
@@ -66,7 +66,7 @@ func explainRejection(x Explanation, f Facts) Explanation {
 	return withPossibleCurve(x, f.Curve)
 }
 
-// explainInvalid explains what a client did with a chain that is known not to be valid.
+// explainInvalid blames an event, such as a rejection by the client, on a certificate in the server's chain that is not valid now.
 func explainInvalid(event string, invalid *certs.Expiry) Explanation {
 	_, message, remedy := invalid.Check(time.Now())
 	return Explanation{event + ": " + message, remedy}
@@ -75,29 +75,29 @@ func explainInvalid(event string, invalid *certs.Expiry) Explanation {
 const remedyUnknownCA = "add that CA, or give the client another certificate. If the CA is already listed, the certificate may encode the CA's name " +
 	"with another ASN.1 string type, which tls.legacy accepts"
 
-var revoked = Explanation{"the client's certificate is revoked by tls.client_crl_file", "give the client a new certificate"}
+var clientCertRevoked = Explanation{"the client's certificate is revoked by tls.client_crl_file", "give the client a new certificate"}
 
 const (
 	remedyUntrusted = "give the client the CA, put the whole chain into cert_file, check that the certificate has the name it connects to, and check the client's clock"
 	remedyMayReject = "unless this is a health check or a scan, the client has probably rejected the server's certificate: " + remedyUntrusted
 )
 
-var untrusted = Explanation{"the client does not trust the server's certificate", remedyUntrusted}
+var serverCertUntrusted = Explanation{"the client does not trust the server's certificate", remedyUntrusted}
 
-var outdated = Explanation{
+var serverCertExpired = Explanation{
 	"the client says that the server's certificate has expired",
 	"correct the client's clock, or check the dates of the CA certificates in cert_file and in the client",
 }
 
-// handshakeErrors are errors of crypto/tls, and alerts that clients send.
+// handshakeErrors explains errors of crypto/tls, and alerts that clients send. The first match wins.
 var handshakeErrors = []struct {
 	phrase tlserror.Phrase
 	Explanation
 }{
-	{tlserror.PeerUnknownCertificate, untrusted},
-	{tlserror.PeerBadCertificate, untrusted},
-	{tlserror.BadRecordMAC, untrusted},
-	{tlserror.PeerExpiredCertificate, outdated},
+	{tlserror.PeerUnknownCertificate, serverCertUntrusted},
+	{tlserror.PeerBadCertificate, serverCertUntrusted},
+	{tlserror.BadRecordMAC, serverCertUntrusted},
+	{tlserror.PeerExpiredCertificate, serverCertExpired},
 	{tlserror.NotTLS, Explanation{"the client does not use TLS, which this listener requires", "turn on TLS in the client, or let it connect to a port without TLS"}},
 	{tlserror.NoClientCertificate, Explanation{"the client has no certificate, which tls.client_auth requires", certs.RemedyNoCertificate}},
 	{tlserror.ClientProtocolsUnknown, Explanation{"the client offers only application protocols (ALPN) that the listener does not have", "add one of the client's protocols to tls.alpn"}},
@@ -125,7 +125,7 @@ func explainCertificate(bad *tls.CertificateVerificationError, now time.Time) Ex
 		return Explanation{"the client's certificate was issued" + issuer + ", which is not in tls.client_ca_file", remedyUnknownCA}
 	}
 	invalid, ok := errors.AsType[x509.CertificateInvalidError](bad.Err)
-	if ok && invalid.Reason == x509.Expired && now.After(invalid.Cert.NotAfter) { // The client's own certificates are valid.
+	if ok && invalid.Reason == x509.Expired && now.After(invalid.Cert.NotAfter) { // The loop above has ruled out the certificates that the client sent.
 		return Explanation{
 			fmt.Sprintf("the CA %q in tls.client_ca_file has expired", invalid.Cert.Subject.CommonName),
 			"add the CA's renewed certificate to the file, or set tls.client_expiry_grace",

@@ -10,58 +10,60 @@ import (
 // maxEntries limits the history. An entry takes about half a KiB, and at most 3 KiB.
 const maxEntries = 1000
 
-// History keeps the latest entries. If it is full, an entry of the most frequent kind is evicted, so that many refusals of one
-// kind displace no others. The zero value is empty and ready. Its methods may be called concurrently.
+// History keeps the latest refused clients. If it is full, an entry of the most frequent [kind] is evicted, so that a flood of one kind
+// displaces no other kind. The zero value is empty and ready. Its methods may be called concurrently.
 type History struct {
 	mu      sync.Mutex
 	entries map[key]*queuedEntry
-	kinds   map[kind]*evictionQueue // none is empty
+	kinds   map[kind]*evictionQueue // No queue is empty.
 }
 
-// kind is the same for refusals that the same remedy prevents.
+// kind groups the refusals that have the same reason and remedy.
 type kind struct{ reason, remedy string }
 
+// key identifies an entry: one client and one kind of refusal.
 type key struct {
 	kind
-	address  netip.Addr
-	id, name string
+	address        netip.Addr
+	id, commonName string
 }
 
 func (e *Entry) kind() kind { return kind{e.Reason, e.Remedy} }
 
 func (e *Entry) key() key {
-	return key{e.kind(), e.Address, cut(e.ID()), cut(e.CommonName)}
+	return key{e.kind(), e.Address, cutName(e.ID()), cutName(e.CommonName)}
 }
 
-// Add adds an attempt, or an entry of another history. The remedy must be one of a few texts.
+// Add records one attempt if e.Count is 0, and otherwise merges an entry of another history. The remedy must be one of a few fixed texts,
+// because it defines the kind.
 func (h *History) Add(e Entry) {
 	if e.Count == 0 {
 		e.First, e.Count = e.Time, 1
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if known := h.entries[e.key()]; known != nil {
-		h.repeat(known, &e)
+	if existing := h.entries[e.key()]; existing != nil {
+		h.merge(existing, &e)
 		return
 	}
 	if h.entries == nil {
 		h.entries, h.kinds = make(map[key]*queuedEntry), make(map[kind]*evictionQueue)
 	}
-	var own *queuedEntry
+	var added *queuedEntry
 	if len(h.entries) < maxEntries {
-		own = new(queuedEntry)
+		added = new(queuedEntry)
 	} else {
-		own = h.makeRoom()
+		added = h.evictOne()
 	}
-	own.Entry = e
-	own.bound()
-	of := h.kinds[own.kind()]
-	if of == nil {
-		of = newEvictionQueue()
-		h.kinds[own.kind()] = of
+	added.Entry = e
+	added.truncate()
+	queue := h.kinds[added.kind()]
+	if queue == nil {
+		queue = newEvictionQueue()
+		h.kinds[added.kind()] = queue
 	}
-	of.add(own)
-	h.entries[own.key()] = own
+	queue.add(added)
+	h.entries[added.key()] = added
 }
 
 // Restore adds what [History.Find] has returned in the previous process. It begins with the oldest entry, because entries are evicted in
@@ -72,8 +74,8 @@ func (h *History) Restore(entries []Entry) {
 	}
 }
 
-// repeat adds an attempt to the entry of its client.
-func (h *History) repeat(old *queuedEntry, e *Entry) {
+// merge adds the attempts of e to the existing entry of the same client.
+func (h *History) merge(old *queuedEntry, e *Entry) {
 	old.Count += e.Count
 	if e.First.Before(old.First) {
 		old.First = e.First
@@ -85,17 +87,17 @@ func (h *History) repeat(old *queuedEntry, e *Entry) {
 	h.kinds[old.kind()].refresh(old)
 }
 
-// makeRoom removes an entry of the kind with the most, and returns it.
-func (h *History) makeRoom() *queuedEntry {
-	var most *evictionQueue
+// evictOne removes an entry of the kind that has the most entries, and returns it for reuse.
+func (h *History) evictOne() *queuedEntry {
+	var largest *evictionQueue
 	for _, q := range h.kinds {
-		if most == nil || q.size() > most.size() {
-			most = q
+		if largest == nil || q.size() > largest.size() {
+			largest = q
 		}
 	}
-	oldest := most.evict()
+	oldest := largest.evict()
 	delete(h.entries, oldest.key())
-	if most.size() == 0 {
+	if largest.size() == 0 {
 		delete(h.kinds, oldest.kind())
 	}
 	return oldest
@@ -103,7 +105,7 @@ func (h *History) makeRoom() *queuedEntry {
 
 // Find returns the entries that match, the latest first.
 func (h *History) Find(f Filter) []Entry {
-	f.bound()
+	f.truncate()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var found []Entry
