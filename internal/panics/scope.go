@@ -86,7 +86,7 @@ var scopes = map[string]scope{
 	"proxy/relay.(*portableGroups).": shared,
 	"proxy/relay.(*Relay).":          shared,
 	"proxy/relay.(*Relay).Handshake": perConnection,
-	"proxy/relay.(*rests).":          shared,
+	"proxy/relay.(*waitBackoff).":    shared,
 	"proxy/relay.(*socket).forget":   shared,
 	"proxy/relay.(*wheel[...]).":     shared,
 	"proxy/relay/record.":            perConnection,

@@ -39,20 +39,20 @@ type turnRate struct {
 }
 
 // countTurn counts a turn at a tick. It returns the turns in that tick or in the previous tick, whichever had more.
-func (p *turnRate) countTurn(now int64) (turns int) {
+func (r *turnRate) countTurn(now int64) (turns int) {
 	switch now {
-	case p.tick:
-	case p.tick + 1:
-		*p = turnRate{tick: now, previous: p.current}
+	case r.tick:
+	case r.tick + 1:
+		*r = turnRate{tick: now, previous: r.current}
 	default:
-		*p = turnRate{tick: now}
+		*r = turnRate{tick: now}
 	}
-	p.current++
-	return max(p.current, p.previous)
+	r.current++
+	return max(r.current, r.previous)
 }
 
-// rests schedules the backoffs, for all loops of a relay together. Its times are durations since the relay began.
-type rests struct {
+// waitBackoff schedules the backoffs, for all loops of a relay together. Its times are durations since the relay began.
+type waitBackoff struct {
 	until          atomic.Int64 // The end of the latest backoff.
 	suspendedUntil atomic.Int64
 
@@ -61,34 +61,34 @@ type rests struct {
 }
 
 // waitsDirectly reports whether a loop with so many turns in a tick should wait directly.
-func (r *rests) waitsDirectly(turns int, now time.Duration) bool {
+func (b *waitBackoff) waitsDirectly(turns int, now time.Duration) bool {
 	if turns >= alwaysDirectTurns {
 		return true
 	}
-	if r.suspended(now) {
+	if b.suspended(now) {
 		return turns >= busyTurns
 	}
-	return turns >= minDirectTurns && !r.backingOff(now)
+	return turns >= minDirectTurns && !b.backingOff(now)
 }
 
 // interrupted begins a backoff, because the runtime has interrupted a direct wait.
-func (r *rests) interrupted(now time.Duration) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.suspended(now) || r.backingOff(now) {
+func (b *waitBackoff) interrupted(now time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.suspended(now) || b.backingOff(now) {
 		return
 	}
-	r.failures++
-	if uninterrupted := now - time.Duration(r.until.Load()); uninterrupted >= minUninterrupted {
-		r.failures = 0
+	b.failures++
+	if uninterrupted := now - time.Duration(b.until.Load()); uninterrupted >= minUninterrupted {
+		b.failures = 0
 	}
-	if r.failures >= maxFailedBackoffs {
-		r.suspendedUntil.Store(int64(now + backoffSuspension))
+	if b.failures >= maxFailedBackoffs {
+		b.suspendedUntil.Store(int64(now + backoffSuspension))
 		return
 	}
-	r.until.Store(int64(now + backoffTime))
+	b.until.Store(int64(now + backoffTime))
 }
 
-func (r *rests) backingOff(now time.Duration) bool { return int64(now) < r.until.Load() }
+func (b *waitBackoff) backingOff(now time.Duration) bool { return int64(now) < b.until.Load() }
 
-func (r *rests) suspended(now time.Duration) bool { return int64(now) < r.suspendedUntil.Load() }
+func (b *waitBackoff) suspended(now time.Duration) bool { return int64(now) < b.suspendedUntil.Load() }

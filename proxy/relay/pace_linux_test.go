@@ -26,7 +26,7 @@ func TestALoopKeepsItsPaceForOneTick(t *testing.T) {
 }
 
 // fewestDirectTurns returns the turns in a tick from which a loop waits directly.
-func fewestDirectTurns(r *rests, now time.Duration) (turns int) {
+func fewestDirectTurns(r *waitBackoff, now time.Duration) (turns int) {
 	for !r.waitsDirectly(turns, now) {
 		turns++
 	}
@@ -35,7 +35,7 @@ func fewestDirectTurns(r *rests, now time.Duration) (turns int) {
 
 func TestAllButRestlessLoopsRestAfterAnInterruption(t *testing.T) {
 	t.Parallel()
-	var r rests
+	var r waitBackoff
 	if got := fewestDirectTurns(&r, time.Second); got != minDirectTurns {
 		t.Errorf("before an interruption, loops wait directly from %d turns, want %d", got, minDirectTurns)
 	}
@@ -52,7 +52,7 @@ func TestAllButRestlessLoopsRestAfterAnInterruption(t *testing.T) {
 func TestLoopsHardlyRestIfTheInterruptionsNeverEnd(t *testing.T) {
 	t.Parallel()
 	const milliseconds = 60_000
-	var r rests
+	var r waitBackoff
 	var suspended, nextInterruption time.Duration
 	for now := time.Duration(0); now < milliseconds*time.Millisecond; now += time.Millisecond {
 		if r.backingOff(now) {
@@ -72,7 +72,7 @@ func TestLoopsHardlyRestIfTheInterruptionsNeverEnd(t *testing.T) {
 
 func TestRestsGoOnIfSomeBringPeace(t *testing.T) {
 	t.Parallel()
-	var r rests
+	var r waitBackoff
 	now := time.Second
 	for i := range 100 {
 		if r.interrupted(now); !r.backingOff(now) {
