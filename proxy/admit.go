@@ -9,13 +9,13 @@ import (
 )
 
 // Admission decides whether a new connection may proceed, before it costs a TLS handshake. The client must pass allow and deny, acquire a
-// slot in each limit on concurrent connections (limiter.go), and wait for ConnectRate (pace.go). If a limit is full, a slow client
-// (slow.go) is closed to reclaim its slot (reclaim.go).
+// slot in each limit on concurrent connections (limiter.go), and wait for ConnectRate (pace.go). A limit of n connections has n slots. If
+// all are taken, a client that is too slow with its handshake or login (slow.go) is closed to reclaim its slot (reclaim.go).
 
-// admit runs the steps of admission. If the peer is a load balancer that names the client in a request, it skips the steps that need the
-// client's address; see [setup.admitForwarded]. After an error, [setup.refuse] releases the slots that were acquired.
+// admit runs the steps of admission. If the peer is a load balancer that names the client in X-Forwarded-For, admit skips the steps that
+// need the client's address; see [setup.admitForwarded]. After an error, [setup.refuse] releases the slots that were acquired.
 func (s *setup) admit() error {
-	if s.resumed { // An HTTP connection is upgrading to MQTT over WebSocket. It was admitted before, and still has its other slots.
+	if s.fromHTTP { // An HTTP connection is upgrading to MQTT over WebSocket. It was admitted before, and still has its other slots.
 		return s.admitHalfOpen()
 	}
 	if err := s.admitToListener(); err != nil {
@@ -24,7 +24,7 @@ func (s *setup) admit() error {
 	if err := s.readProxyHeader(); err != nil {
 		return err
 	}
-	if s.forwards = s.isForwarder(); !s.forwards {
+	if s.viaForwarder = s.isForwarder(); !s.viaForwarder {
 		if err := s.admitClient(nil); err != nil {
 			return err
 		}
@@ -32,7 +32,7 @@ func (s *setup) admit() error {
 	if err := s.admitHalfOpen(); err != nil {
 		return err
 	}
-	if err := s.refuseProxyHeader(); err != nil || s.forwards {
+	if err := s.refuseProxyHeader(); err != nil || s.viaForwarder {
 		return err
 	}
 	return s.waitForConnectRate()
@@ -42,7 +42,7 @@ func (s *setup) admit() error {
 // gRPC do not use it, because each request may name another client. There, each request in progress counts towards MaxConnectionsPerIP
 // (decide.go), and ConnectRate does not apply.
 func (s *setup) admitForwarded(fields *forwarded.Fields) error {
-	if !s.forwards {
+	if !s.viaForwarder {
 		return nil
 	}
 	if err := s.admitClient(fields); err != nil {
@@ -81,13 +81,14 @@ func (s *setup) admitClient(fields *forwarded.Fields) error {
 		return err
 	}
 	limitApplies := s.settings.MaxConnectionsPerIP != 0 && s.settings.Limits(s.client.realAddr().Addr())
-	needsSlot := limitApplies && s.countedIn&perIPLimit == 0 // A resumed connection may have one already.
+	needsSlot := limitApplies && s.countedIn&perIPLimit == 0 // With s.fromHTTP, it may have the slot already.
 	if needsSlot && !s.acquireSlot(perIPLimit) {
 		return &refusal{reason: reason.MaxPerIP, status: 503, overLimit: true}
 	}
 	return nil
 }
 
+// admitHalfOpen applies MaxHalfOpen, which limits the connections that are still in their handshake or login.
 func (s *setup) admitHalfOpen() error {
 	if !s.acquireSlot(halfOpenLimit) {
 		// The refusal does not set overLimit, so [setup.readBeforeRefusing] does not keep the connection half-open to tell the client why.
@@ -157,9 +158,9 @@ func (s *setup) waitForConnectRate() error {
 // conclude from such a close that the client has left.
 func (s *setup) mayHalfClose() bool { return s.client.protocol().opaque && s.settings.TLS == nil }
 
-// checkReserve protects the part of the budget that is reserved for EMQX's ExHook connections, on which all other clients depend. A
-// connection may be accepted from that reserve before its protocol is known, so this check runs after its first message. If that shows that
-// it makes no gRPC calls, and the budget is still full, it is refused.
+// checkReserve protects the memory and open files that are reserved for EMQX's ExHook connections (gRPC), on which all logins depend. A
+// connection may be accepted from that reserve before its protocol is known, so this check runs after its first message. It refuses such a
+// connection if it is not gRPC and the budget is still full.
 func (s *setup) checkReserve() error {
 	b := s.listener.relay.Budget()
 	if s.stream.tcp.Admission() != budget.OnlyIfHook || s.client.protocol().calls || !b.Full() {

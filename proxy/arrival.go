@@ -7,8 +7,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// arrival is an accepted connection whose [setup] has not begun. It can already be listed and closed. In a reconnect storm, thousands of
-// connections queue for their TLS handshakes, so the much larger setup is allocated only when the relay starts to work on a connection.
+// arrival is an accepted connection whose [setup] (admission, TLS handshake, login) has not begun. It can already be listed and closed.
+// In a reconnect storm, thousands of connections queue for their TLS handshakes. To save memory, the much larger setup is allocated only
+// when the relay starts to work on a connection.
 type arrival struct {
 	conn    *conn
 	pending pendingPair

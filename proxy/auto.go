@@ -20,7 +20,7 @@ const firstRequestWait = 2 * time.Second
 
 // autoHandler is the [handler] of listeners with protocol auto. It detects the client's protocol, and then switches to that protocol's
 // handler.
-type autoHandler struct{ silent }
+type autoHandler struct{ refusesSilently }
 
 func (h autoHandler) read(s *setup) error {
 	p, err := h.detect(s)

@@ -30,7 +30,8 @@ func (s *Settings) asksForMQTT(peer *access.Peer, r *http.Request) bool {
 	request.AnyName = offer == ws.OffersMQTT || !httpRouteApplies
 	asMQTT, _ := s.Decide(peer, request)
 	to := asMQTT.Upstream()
-	return to != nil && to.Upstream != nil && (!httpRouteApplies || asMQTT.Precedes(&asHTTP))
+	leadsToBroker := to != nil && to.Upstream != nil
+	return leadsToBroker && (!httpRouteApplies || asMQTT.Precedes(&asHTTP))
 }
 
 // offerOf returns what a request's WebSocket subprotocols say about MQTT. Only listeners with [Auto] look at them.

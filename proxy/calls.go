@@ -12,17 +12,18 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// callGate makes the access decision for each call on one gRPC connection. It implements [grpcrelay.Gate], and so runs in the event loop.
+// callGate decides for each call on one gRPC connection whether it is allowed, and which upstream gets it. It implements [grpcrelay.Gate],
+// and so runs in the event loop.
 type callGate struct {
 	sender
 	conn         *conn
-	carrier      Calls // The upstream that carries the connection. It passes calls for other upstreams on.
+	carrier      Calls // The upstream that reads the connection. If a call is routed to another upstream, it passes the call on.
 	routeCounted bool  // The route's statistics have counted the connection, so they do not count each call.
 
 	cache callCache
 }
 
-// callsPair is the conn.pair of a gRPC connection. It gives access to the gate, which knows the peer.
+// callsPair is the [relay.Pair] of a gRPC connection. It adds the gate, so that other code can look up the peer.
 type callsPair struct {
 	relay.Pair
 	gate *callGate
@@ -30,14 +31,14 @@ type callsPair struct {
 
 // serve calls add, which gives the connection to g.carrier. The connection counts in Listener.grpcConns until it ends.
 func (g *callGate) serve(add func(done func(relay.Result)) (relay.Pair, error)) (relay.Pair, error) {
-	callers := &g.conn.listener.grpcConns
-	callers.Add(1)
+	grpcConns := &g.conn.listener.grpcConns
+	grpcConns.Add(1)
 	pair, err := add(func(res relay.Result) {
-		callers.Add(-1)
+		grpcConns.Add(-1)
 		g.conn.done(res)
 	})
 	if err != nil {
-		callers.Add(-1)
+		grpcConns.Add(-1)
 		return nil, err
 	}
 	return &callsPair{pair, g}, nil
@@ -70,9 +71,9 @@ func (g *callGate) decide(s *Settings, h *grpcrelay.Header) grpcrelay.Admission 
 	request := &access.Request{Protocol: string(GRPC), Forwarded: &fields, Host: h.Authority(), Target: h.Path()}
 	d, release, refused := g.conn.listener.decideRequest(s, &g.sender, request)
 	closeReason := g.reasonToReconnect(s, &d.Client, refused)
-	mustReconnect := closeReason != "" && g.mayForceReconnect(h.Path(), refused)
-	if mustReconnect && !g.conn.closing.Swap(true) {
-		go g.conn.closeGracefully(closeReason, 0) // The close calls the upstream, which a gate must not do synchronously.
+	forcesReconnect := closeReason != "" && g.mayForceReconnect(h.Path(), refused)
+	if forcesReconnect && !g.conn.closing.Swap(true) {
+		go g.conn.closeGracefully(closeReason, 0) // Closing calls back into the carrier, which Admit must not do synchronously.
 	}
 	if !g.routeCounted {
 		g.conn.listener.routed.add(d.Choice)

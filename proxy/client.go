@@ -120,7 +120,7 @@ func (c *client) tls() *tlsInfo {
 
 // cipher returns the cipher suite of the client's own TLS connection, or 0 unless mqedge terminates that connection.
 func (c *client) cipher() uint16 {
-	if c.extra.reported != nil { // It is the cipher of a load balancer.
+	if c.extra.reported != nil { // extra.tls then describes the load balancer's connection, if any.
 		return 0
 	}
 	return c.extra.tls.cipher
@@ -268,6 +268,7 @@ func packExpiry(seconds uint32) uint16 { return uint16(min(seconds, noExpiry)) }
 
 func (packed *packedConnect) assigned() bool { return packed.flags&assignedID != 0 }
 
+// expiresAfter returns how long the session outlives the connection, or 0 if no end is known.
 func (packed *packedConnect) expiresAfter() time.Duration {
 	if packed.expiry == noExpiry {
 		return 0
@@ -275,6 +276,7 @@ func (packed *packedConnect) expiresAfter() time.Duration {
 	return time.Duration(packed.expiry) * time.Second
 }
 
+// chosenID returns the client id, or "" if the endpoint has assigned it.
 func (packed *packedConnect) chosenID() string {
 	if packed.assigned() {
 		return ""
@@ -310,16 +312,16 @@ type tlsExtras struct {
 // maxTLSExtras limits the map, because clients choose the server names. A full map is cleared, and connections keep their extras.
 const maxTLSExtras = 256
 
-func (e *tlsExtras) intern(t tlsInfo) *extra {
+func (e *tlsExtras) intern(info tlsInfo) *extra {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	x := e.byInfo[t]
+	x := e.byInfo[info]
 	if x == nil {
 		if e.byInfo == nil || len(e.byInfo) >= maxTLSExtras {
 			e.byInfo = make(map[tlsInfo]*extra)
 		}
-		x = &extra{tls: t}
-		e.byInfo[t] = x
+		x = &extra{tls: info}
+		e.byInfo[info] = x
 	}
 	return x
 }

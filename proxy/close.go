@@ -11,8 +11,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// qos2Wait is the minimum time that a graceful close waits for an open QoS 2 exchange if the client is only rebalanced or rerouted, so that
-// nothing is wrong with its endpoint.
+// qos2Wait is the minimum time that a graceful close waits for an open QoS 2 exchange if the client is rebalanced or rerouted. Its endpoint
+// still works then, so there is no hurry.
 const qos2Wait = 10 * time.Second
 
 // qos2WaitAtShutdown is the same minimum for a shutdown. It is shorter, because one silent client delays the restart for all others, and
@@ -68,7 +68,7 @@ func (c *conn) closeKicked(maxWait time.Duration) {
 	c.closeSoon(reason.Kicked, maxWait)
 }
 
-// closeSoon is like closeGracefully, but closes a client at once if it is neither served nor has got its CONNACK.
+// closeSoon is like closeGracefully, but closes at once if the connection is still being set up and has got no CONNACK.
 func (c *conn) closeSoon(why string, maxWait time.Duration) {
 	if !c.closeBefore(phaseConnackSent, why) {
 		c.closeGracefully(why, maxWait)

@@ -12,15 +12,18 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// conn is one client connection, from its accept to its line in the access log. A million of them may stay open for days, so conn has only
-// what a served connection needs. Until the client is served, a [setup] holds all other state, and copies its results to the conn.
+// conn is one client connection, from its accept to its line in the access log. It is "served" once its sockets belong to the relay, the
+// HTTP server or a gRPC upstream. A million conns may stay open for days, so conn has only what a served connection needs. Until then, a
+// [setup] holds all other state, and copies its results to the conn.
 type conn struct {
 	listener     *Listener
 	next, prev   *conn // links in the listener's [table]
 	id           uint64
 	acceptOffset time.Duration // the time of the accept, relative to listener.created
-	packets      mqtt.Follower // Unused if the endpoint speaks WebSocket. As a separate allocation it would take three times its size.
-	closing      atomic.Bool   // The connection is being closed, has ended, or was handed over to another process.
+	// packets tracks the MQTT packet boundaries, unless the endpoint speaks WebSocket. It is not a pointer, because a separate allocation
+	// would take three times its size.
+	packets mqtt.Follower
+	closing atomic.Bool // The connection is being closed, has ended, or was handed over to another process.
 
 	// mu guards the remaining fields. Once the connection is served, client and the byte counts are constant and may be read without mu,
 	// and only the code that ends the connection uses countedIn. A live move changes endpoint, but never after the connection has ended.
@@ -31,7 +34,7 @@ type conn struct {
 	routedByShare bool            // a route with a share (a percentage of clients) decides the client's upstream, or once did
 	setupBytesIn  uint32          // from the client
 	setupBytesOut uint32          // to the client
-	pair          relay.Pair      // The relayed sockets. Never nil: it is a [pendingPair] in the setup, and the move during a live move.
+	pair          relay.Pair      // The relayed sockets; never nil. A [pendingPair] or a running live move may stand in for them.
 	client        client
 	endpoint      endpointLink
 }
@@ -93,7 +96,7 @@ func (c *conn) finishRefused(rec accesslog.Record) {
 func (c *conn) done(res relay.Result) {
 	outcome := balancer.Served
 	if res.Reason == relay.UpstreamReset || c.client.connackCode > 0 {
-		outcome = balancer.Broken
+		outcome = balancer.Broken // This counts neither for nor against the endpoint's health.
 	}
 	c.release(outcome)
 	why, status := c.countEnd(res)

@@ -124,7 +124,8 @@ func (c *conn) matches(f *group.Filter) bool {
 	return f.Matches(&traits)
 }
 
-// traits is like [conn.Traits], but a load balancer's HTTP and gRPC connections keep its own address, as in [Connection].
+// traits returns the values that filters match on. Unlike in [conn.Traits], a load balancer's HTTP or gRPC connection has the load
+// balancer's own address, as in [Connection].
 func (c *conn) traits() group.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -162,8 +163,8 @@ func (c *conn) snapshot() Connection {
 	}
 	d.Obstacle = c.obstacle()
 	lacksMoveLive := c.client.protocol().mqtt() && c.phase >= phaseServed && c.liveRoute() == nil
-	// TerminateChanged takes precedence. Changing websocket.terminate usually gives the listener another upstream, so no route leads to the
-	// client's upstream any more, and lacksMoveLive is true even if that upstream has move: live.
+	// Changing websocket.terminate usually gives the listener another upstream. No route leads to the client's upstream then, so
+	// lacksMoveLive is true even if that upstream has move: live. TerminateChanged is the real obstacle in that case, and is kept.
 	if lacksMoveLive && d.Obstacle != served.TerminateChanged {
 		d.Obstacle = served.NotEnabled
 	}

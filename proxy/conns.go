@@ -10,6 +10,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
+// This file implements most of [served.Conn], through which drains, rebalances and kicks examine the open connections.
+
 // Conns returns the open connections, and the HTTP responses that may never end. Entries that begin during the iteration may be missed, and
 // entries that have just ended may be included. No lock is held while the loop body runs.
 func (l *Listener) Conns() iter.Seq[served.Conn] {
@@ -29,7 +31,7 @@ func (l *Listener) Conns() iter.Seq[served.Conn] {
 // [oneEndpoint] for all other protocols. The methods are called with conn.mu held.
 type traffic interface {
 	// lease returns the lease of the latest endpoint. dedicated means that this endpoint serves the whole connection, not just one request.
-	lease() (l balancer.Lease, own bool)
+	lease() (l balancer.Lease, dedicated bool)
 	// destination implements [served.Conn].Destination for a connection with a dedicated endpoint, under the given settings.
 	destination(s *Settings) (upstream string, routedByShare bool)
 	// responses returns the responses in progress that may never end.
@@ -79,6 +81,7 @@ func (c *conn) Traits() group.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	t := c.traitsLocked()
+	// A load balancer's connection carries many clients' requests, so it has no client address, unless it was upgraded for one client.
 	switch p := c.pair.(type) {
 	case *requests:
 		if address, isForwarder := p.forwardedAddr(p.Upgrade()); isForwarder {
@@ -169,8 +172,8 @@ func (t oneEndpoint) destination(s *Settings) (upstream string, routedByShare bo
 	if choice := s.Routes.ChoiceOf(&client); choice.Upstream != "" && choice.Route.Upstream != nil {
 		upstream = choice.Upstream
 	}
-	// routedByShare is never cleared. Removing a route with a share also changes that share, but afterwards the routes cannot tell which
-	// clients the share applied to.
+	// routedByShare says that a route with a share (a percentage of clients) has applied to the client. It is never cleared: removing such
+	// a route also changes its share, but afterwards the routes cannot tell which clients it applied to.
 	c.routedByShare = c.routedByShare || s.Routes.Table.Splits(&client)
 	return upstream, c.routedByShare
 }

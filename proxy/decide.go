@@ -12,8 +12,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// decide gets the access decision for an MQTT or TCP connection, which has one upstream for all its life. It uses the listener's current
-// settings. If the client is allowed, decide prepares s.login, which will connect to an endpoint.
+// decide asks package access whether an MQTT or TCP client is allowed, and which upstream it gets for the life of its connection. It uses
+// the listener's current settings. If the client is allowed, decide prepares s.login, which will connect to an endpoint.
 func (s *setup) decide(r *access.Request) error {
 	s.renewSettings()
 	if refused := s.settings.checkHandshake(s.client.extra); refused != nil {
@@ -111,8 +111,8 @@ func (s *Settings) handshakeRules() handshakeRules {
 	return handshakeRules{s.Identity, s.Certificates != nil && s.Certificates.AsksForCertificate()}
 }
 
-// detachSender returns the sender of an HTTP or gRPC connection. If the peer is a load balancer that names its clients, the connection no
-// longer shows the load balancer's certificate as the client's.
+// detachSender returns the sender of an HTTP or gRPC connection. If the peer is a load balancer that names its clients, detachSender also
+// stops logs and the admin API from showing the load balancer's certificate as the client's.
 func (s *setup) detachSender() sender {
 	if s.isForwarder() {
 		client, _ := s.settings.Identify(&s.peer, new(forwarded.Fields)) // Each request gets its own decision, and its own error.

@@ -28,8 +28,8 @@ func (s *setup) editDetails(group accesslog.Need) *accesslog.Details {
 	return d
 }
 
-func (s *setup) keepLocal() {
-	if s.resumed { // The connection's first setup has done this.
+func (s *setup) keepLocalAddr() {
+	if s.fromHTTP { // The connection's first setup has done this.
 		return
 	}
 	if d := s.editDetails(accesslog.NeedLocal); d != nil {

@@ -12,10 +12,12 @@ import (
 
 // refusal is the error for a connection, request or call that is not served.
 type refusal struct {
-	reason    string // A constant of package reason, because it is a metric label. If mqedge has closed the connection, [setup.refuse] sets it.
-	status    int    // an HTTP-style status for the access log, as in nginx
-	err       error  // details for operators; may be nil
-	overLimit bool   // The client is over a limit, and should be told so; see [setup.readBeforeRefusing].
+	// reason is a constant of package reason, because it is a metric label. It may be left empty if mqedge is closing the connection,
+	// because [setup.refuse] then uses the reason of that close.
+	reason    string
+	status    int   // an HTTP-style status for the access log, as in nginx
+	err       error // details for operators; may be nil
+	overLimit bool  // The client is over a limit, and should be told so; see [setup.readBeforeRefusing].
 
 	commonName string // from the client's certificate, if the handshake has failed
 }

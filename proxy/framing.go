@@ -16,7 +16,7 @@ type framing interface {
 	// must point to a zero value.
 	newFollower(spare *mqtt.Follower) livemove.Packets
 	// packets strips any framing from b, which is the start of the client's stream if fromClient is set, and otherwise of the endpoint's.
-	packets(b []byte, ofClient bool) []byte
+	packets(b []byte, fromClient bool) []byte
 	// frameFirst frames a CONNECT packet for the endpoint.
 	frameFirst(packet []byte) []byte
 	// frameLast frames the last packet for the client. packet may be nil. A WebSocket also gets a close frame with closeCode.

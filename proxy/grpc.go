@@ -15,7 +15,7 @@ import (
 
 // grpcHandler passes each gRPC connection to one upstream, which then reads the calls on that connection. The upstream also gets a
 // [callGate], which makes the access decision for each call before the upstream forwards the call.
-type grpcHandler struct{ silent }
+type grpcHandler struct{ refusesSilently }
 
 func (grpcHandler) read(s *setup) error {
 	first, err := s.stream.peekPreface(s.settings.HandshakeTimeout)

@@ -18,8 +18,8 @@ import (
 // handshake performs the TLS handshake, if the listener has TLS. Afterwards s.stream.conn is the TLS connection.
 func (s *setup) handshake() error {
 	settings, stream, p := s.settings, s.stream.tcp, s.client.protocol()
-	// A resumed setup continues an HTTP connection, whose handshake is done.
-	if settings.TLS == nil || s.resumed || p.name == Auto && beginsWithoutTLS(s) {
+	// With fromHTTP, the handshake was done before the connection's HTTP requests.
+	if settings.TLS == nil || s.fromHTTP || p.name == Auto && beginsWithoutTLS(s) {
 		return nil
 	}
 	start := time.Now()
@@ -36,9 +36,9 @@ func (s *setup) handshake() error {
 	if settings.StdRecords {
 		stream.UseStdRecords()
 	}
-	s.stream.awaited.begin()
+	s.stream.clientWait.begin()
 	secure, state, err := s.listener.relay.Handshake(stream, settings.TLS, beforeFullHandshake)
-	s.stream.awaited.end()
+	s.stream.clientWait.end()
 	if gate.refused != nil {
 		return gate.refused
 	}
@@ -141,9 +141,9 @@ type handshakeGate struct {
 func (g *handshakeGate) wait() error {
 	s, began, err := g.setup, time.Now(), errTooMany
 	if !s.refusing { // A client that will be refused anyway must not use up a token, so it fails with errTooMany.
-		s.stream.awaited.end()
+		s.stream.clientWait.end()
 		err = s.listener.handshakePacer.wait(s.stream.tcp, s.client.realAddr().Addr(), false)
-		s.stream.awaited.begin()
+		s.stream.clientWait.begin()
 	}
 	g.waited = time.Since(began)
 	if err != nil {

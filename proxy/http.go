@@ -39,7 +39,7 @@ func (h *httpHandler) read(s *setup) (err error) {
 func (h *httpHandler) serve(s *setup) error {
 	r := &requests{conn: s.conn, sender: s.detachSender(), redirect: h.redirect}
 	if h.redirect {
-		r.handshake = nil
+		r.handshake = nil // There was no TLS handshake to check against the settings.
 	}
 	s.stream.conn.SetDeadline(time.Time{})
 	netConn, err := relay.Independent(s.stream.conn)
@@ -50,8 +50,8 @@ func (h *httpHandler) serve(s *setup) error {
 	s.stream.tcp.SetOptions(s.settings.TCP)
 	r.netConn = netConn
 	if h.http2 {
-		r.awaited = new(s.stream.awaited)
-		r.awaited.begin()
+		r.clientWait = new(s.stream.clientWait)
+		r.clientWait.begin()
 	}
 	// The connection counts towards MaxHalfOpen until its first request. An HTTP/2 client may send that only after the server's SETTINGS
 	// frame, so r takes the slot over, and releases it in Begun.

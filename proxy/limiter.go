@@ -16,7 +16,7 @@ const (
 
 // slots describes what a connection holds or needs: one slot in each of some limits. A limit of n connections has n slots.
 //
-// The zero value names no limit. As a need, it stands for memory and an open file, which closing any connection frees.
+// The zero value names no limit. It is what a connection needs if it lacks only memory or an open file, which closing any connection frees.
 type slots struct {
 	limits  limitSet
 	address netip.Addr // Each address has its own slots in perIPLimit. Without that limit, the address is zero.

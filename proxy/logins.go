@@ -48,8 +48,8 @@ func (s *setup) recordRelayedLogin() {
 
 // recordRefusedLogin records a refusal as a failed login. It skips refusals that an operator has asked for, and probable health checks. A
 // client that shows no sign of being a device is marked as a possible port scanner.
-func (s *setup) recordRefusedLogin(r *refusal, x refused.Explanation, f refused.Facts) {
-	looksLikeDevice := f.Progress >= refused.SentConnect || r.commonName != "" || reason.ForOperators(r.reason) || refused.RejectsServer(r.err)
+func (s *setup) recordRefusedLogin(r *refusal, explanation refused.Explanation, facts refused.Facts) {
+	looksLikeDevice := facts.Progress >= refused.SentConnect || r.commonName != "" || reason.ForOperators(r.reason) || refused.RejectsServer(r.err)
 	switch r.reason {
 	case reason.Blocked:
 		s.listener.logins.Block(s.client.forLogins())
@@ -57,24 +57,24 @@ func (s *setup) recordRefusedLogin(r *refusal, x refused.Explanation, f refused.
 	case reason.Kicked, reason.Revoked, reason.Shutdown:
 		return
 	case reason.Denied:
-		if f.InDeny {
+		if facts.InDeny {
 			return
 		}
 	case reason.ClientGone:
 		// A device that rejects the certificate after the handshake looks like a health check that only performs the handshake.
-		mayBeHealthCheck := f.Progress == refused.SentNothing || f.Progress == refused.AfterHandshake
+		mayBeHealthCheck := facts.Progress == refused.SentNothing || facts.Progress == refused.AfterHandshake
 		if mayBeHealthCheck {
 			return
 		}
 		if failed := s.login.Failed(); len(failed) > 0 { // If most clients give up, the endpoint is to blame, so name it.
-			x = refused.Explanation{What: "the client gave up waiting for " + failed[len(failed)-1].Addr, Remedy: "check whether that endpoint hangs, or what it waits for"}
+			explanation = refused.Explanation{What: "the client gave up waiting for " + failed[len(failed)-1].Addr, Remedy: "check whether that endpoint hangs, or what it waits for"}
 		}
 	}
 	if refused.IsProxyMismatch(r.reason, r.err) {
 		looksLikeDevice = true
-		x.Remedy = "make the PROXY protocol of the load balancer agree with proxy_protocol.trust of the listener"
+		explanation.Remedy = "make the PROXY protocol of the load balancer agree with proxy_protocol.trust of the listener"
 	}
-	a := s.loginAttempt(&logins.Failure{Reason: r.reason, What: x.What, Remedy: x.Remedy})
+	a := s.loginAttempt(&logins.Failure{Reason: r.reason, What: explanation.What, Remedy: explanation.Remedy})
 	if !looksLikeDevice {
 		a.Failure.Doubt = logins.MayBeScanner
 	}
@@ -85,7 +85,7 @@ func (s *setup) recordRefusedLogin(r *refusal, x refused.Explanation, f refused.
 
 func (c *conn) recordLoginEnd(res relay.Result) {
 	if c.client.connackCode > 0 {
-		c.listener.logins.Cancel(c.id)
+		c.listener.logins.Cancel(c.id) // recordRelayedLogin has already recorded the failure.
 		return
 	}
 	c.listener.logins.End(c.id, c.client.forLogins(), c.loginFailure(res), time.Now())

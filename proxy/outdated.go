@@ -40,8 +40,8 @@ func (from *sender) reasonToReconnect(s *Settings, client *access.Client, refuse
 	return ""
 }
 
-// mayForceReconnect reports whether a gRPC connection that needs a new handshake may be closed. It may not if it carries EMQX's hooks and
-// the handshake would fail, because EMQX then does not reconnect until its exhook is restarted. Left open, the connection works again once
+// mayForceReconnect reports whether a gRPC connection that needs a new handshake may be closed. A connection for EMQX's hooks must stay
+// open if the new handshake would fail, because EMQX then does not reconnect until its exhook is restarted. Left open, it works again once
 // the settings are restored. The handshake is expected to fail if the call is refused although EMQX was asked for a certificate.
 func (from *sender) mayForceReconnect(path string, refused *refusal) bool {
 	return !isHookCall(path) || refused == nil || !from.certRequested

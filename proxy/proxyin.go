@@ -20,10 +20,10 @@ func (s *setup) readProxyHeader() error {
 	}
 	s.stream.tcp.SetReadDeadline(time.Now().Add(s.settings.ProxyTimeout))
 	defer s.stream.tcp.SetReadDeadline(time.Time{})
-	s.stream.awaited.begin()
+	s.stream.clientWait.begin()
 	h, rest, err := proxyheader.Read(s.stream.tcp)
-	s.stream.awaited.end()
-	s.stream.awaited.headerSize = s.stream.tcp.Received() - len(rest)
+	s.stream.clientWait.end()
+	s.stream.clientWait.headerSize = s.stream.tcp.Received() - len(rest)
 	s.stream.tcp.Unread(rest)
 	switch {
 	case dial.IsTimeout(err):

@@ -153,6 +153,7 @@ func (s *setup) explain(r *refusal, f refused.Facts) refused.Explanation {
 	return refused.Explain(r.reason, r.err, f)
 }
 
+// facts collects what package refused needs to explain a refusal to operators.
 func (s *setup) facts(r *refusal) refused.Facts {
 	f, t := s.settings.facts(s.client.realAddr().Addr()), s.client.tls()
 	f.Progress = s.progress(r)
@@ -169,6 +170,7 @@ func (s *setup) facts(r *refusal) refused.Facts {
 	return f
 }
 
+// progress returns how far the client had come when it was refused.
 func (s *setup) progress(r *refusal) refused.Progress {
 	t := s.client.tls()
 	beganHandshake := s.settings.TLS != nil && t != nil
@@ -181,7 +183,7 @@ func (s *setup) progress(r *refusal) refused.Progress {
 		return refused.InHandshake
 	case s.stream.bytesIn > 0 && (s.settings.TLS == nil || t != nil):
 		return refused.InFirstPacket
-	case beganHandshake && !s.resumed:
+	case beganHandshake && !s.fromHTTP:
 		return refused.AfterHandshake
 	}
 	return refused.SentNothing

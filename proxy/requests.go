@@ -20,29 +20,30 @@ import (
 // request announces the close. Without the wait, a request that is already on its way would be lost. [EndIdle] does not wait.
 const nextRequestWait = 5 * time.Second
 
-// requests represents a connection while the HTTP server of package web serves it. It is that connection's conn.pair. It implements
+// requests represents a connection while the HTTP server of package web serves it, and is that connection's [relay.Pair]. It implements
 // [web.Owner], through which the server gets a decision for each request, and [traffic].
 type requests struct {
 	*web.Conn
 	sender
-	conn     *conn
-	netConn  net.Conn       // The socket outside the event loop, from [relay.Independent].
-	redirect bool           // the client sends HTTP where TLS is required
-	halfOpen bool           // It holds a slot in halfOpenLimit until Begun.
-	awaited  *awaitedClient // It lets the [reclaimer] close an HTTP/2 client that sends no request. It is nil after Begun.
+	conn       *conn
+	netConn    net.Conn       // The socket outside the event loop, from [relay.Independent].
+	redirect   bool           // the client sends HTTP where TLS is required
+	halfOpen   bool           // It holds a slot in halfOpenLimit until Begun.
+	clientWait *awaitedClient // It lets the [reclaimer] close an HTTP/2 client that sends no request. It is nil after Begun.
 }
 
 // Begun is called when the first request has arrived, or before Done if there was none.
 func (c *requests) Begun() {
-	if c.awaited != nil {
-		c.awaited.end()
-		c.awaited = nil
+	if c.clientWait != nil {
+		c.clientWait.end()
+		c.clientWait = nil
 	}
 	if c.halfOpen {
 		c.conn.listener.limiter.release(slots{limits: halfOpenLimit})
 	}
 }
 
+// Decide tells the HTTP server whether to forward, redirect or refuse a request, or to give the connection back for MQTT over WebSocket.
 func (c *requests) Decide(r *http.Request) web.Action {
 	s := c.conn.listener.settings.Load() // a reload applies to the next request
 	if !c.redirect && s.asksForMQTT(&c.peer, r) {
@@ -134,10 +135,10 @@ func (c *requests) continueWithMQTT(unread []byte) (web.Successor, error) {
 	}
 	previous := c.conn
 	s := newSetup(newArrival(previous.listener, tcp))
-	s.stream.conn, s.peer, s.resumed = client, c.peer, true
+	s.stream.conn, s.peer, s.fromHTTP = client, c.peer, true
 	s.client, s.countedIn, previous.countedIn = previous.client, previous.countedIn, 0
 	s.setProtocol(MQTTOverWebSocket)
-	s.forwards = s.isForwarder()
+	s.viaForwarder = s.isForwarder()
 	next := successor{s.conn}
 	previous.countServed(-1)
 	previous.unregister()

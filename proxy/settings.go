@@ -81,7 +81,7 @@ type Settings struct {
 	TCP              relay.TCP      // for connections from clients; applied by [Socket.Assign]
 	CallerTCP        relay.TCP      // It replaces TCP once a connection turns out to be for gRPC.
 	TLS              *tls.Config    // nil = plain TCP from clients
-	Certificates     *certs.Store   // supplies the field TLS; its rules, such as CRLs, also apply to open connections; may be nil
+	Certificates     *certs.Store   // the source of the TLS configuration; its CRLs and other rules also apply to open connections; may be nil
 	ClientsVerified  bool           // the TLS configuration verifies all client certificates itself, so VerifiedChains may be empty
 	Identity         certs.Identity // the field of a client certificate that is used instead of its common name (tls.identity)
 	MaxRecordSize    int            // The maximum payload of TLS records to clients; 0 means the default of the relay.
@@ -163,9 +163,9 @@ func (s *Settings) facts(client netip.Addr) refused.Facts {
 	return refused.Facts{InDeny: s.Deny != nil && s.Deny.Match(client), MaxConnections: s.MaxConnections, MaxConnectionsPerIP: s.MaxConnectionsPerIP}
 }
 
-// grpcUpstreamFor returns the upstream that carries a peer's gRPC connection, or nil if no route leads its calls anywhere. perCall means
-// that the route can differ from call to call. The carrier then has to pass some calls on to other upstreams, so it is taken from the last
-// reachable route, which is the most general. forwarder says that the peer is a load balancer that names its clients.
+// grpcUpstreamFor returns the carrier, which is the upstream that reads a peer's gRPC connection. It is nil if no route leads the peer's
+// calls anywhere. perCall means that the route can differ from call to call. The carrier then has to pass some calls on to other upstreams,
+// so the last reachable route, the most general, supplies it. forwarder says that the peer is a load balancer that names its clients.
 func (s *Settings) grpcUpstreamFor(peer *access.Peer, forwarder bool) (carrier Calls, perCall bool) {
 	reachable := s.Reachable(peer, string(GRPC), forwarder)
 	for _, r := range reachable {

@@ -44,10 +44,10 @@ type setup struct {
 
 	reclaimed slots // The slots of the last slow client that was closed to make room for this connection.
 
-	resumed    bool // The connection was admitted earlier, and has carried HTTP requests before this setup.
-	headerRead bool // The PROXY header has been read, if the connection has one.
-	forwards   bool // The peer is a load balancer, so the limits apply to the clients whose requests it forwards.
-	refusing   bool // The client will be refused. Its first message is read only so that it can be answered.
+	fromHTTP     bool // The connection was admitted earlier, and has carried HTTP requests before this setup.
+	headerRead   bool // The PROXY header has been read, if the connection has one.
+	viaForwarder bool // The peer is a load balancer, so the limits apply to the clients whose requests it forwards.
+	refusing     bool // The client will be refused. Its first message is read only so that it can be answered.
 }
 
 // handler performs the steps of a setup that depend on the protocol. Each implementation has its own file, such as mqtt.go or http.go.
@@ -61,10 +61,10 @@ type handler interface {
 	answer(s *setup, r *refusal) []byte
 }
 
-// silent is embedded by handlers whose protocol has no way to tell a client why it is refused.
-type silent struct{}
+// refusesSilently is embedded by handlers whose protocol has no way to tell a client why it is refused.
+type refusesSilently struct{}
 
-func (silent) answer(*setup, *refusal) []byte { return nil }
+func (refusesSilently) answer(*setup, *refusal) []byte { return nil }
 
 // newSetup returns the setup of a new connection. Setups come from a pool, because a discarded setup would leave a gap between the
 // long-lived objects of the connections. Such gaps would waste half of that memory.
@@ -77,7 +77,7 @@ func newSetup(a *arrival) *setup {
 	s.listener, s.settings, s.peer = l, l.settings.Load(), access.NewPeer(tcp)
 	s.conn, s.pending = a.conn, &a.pending
 	s.stream.conn, s.stream.tcp, s.stream.counters = tcp, tcp, &l.bytes
-	s.stream.awaited = awaitedClient{reclaimer: &l.reclaimer, setup: s, conn: s.conn, tcp: tcp}
+	s.stream.clientWait = awaitedClient{reclaimer: &l.reclaimer, setup: s, conn: s.conn, tcp: tcp}
 	s.client = newClient(s.peer.Addr())
 	s.setProtocol(s.settings.Protocol)
 	return s
@@ -110,7 +110,7 @@ func (s *setup) endAfterPanic() {
 		s.conn.closeNow(reason.InternalError)
 		return
 	}
-	s.stream.awaited.end()
+	s.stream.clientWait.end()
 	s.login.Abandon()
 	s.refuse(&refusal{reason: reason.InternalError, status: 500, err: panics.ErrRecovered})
 }
@@ -118,8 +118,8 @@ func (s *setup) endAfterPanic() {
 // steps leads a connection of any protocol through its setup: admit the client, perform the TLS handshake, read the first message, and
 // serve the client. If steps returns an error, the caller refuses the connection.
 func (s *setup) steps() error {
-	s.keepLocal()
-	if s.stream.tcp.Admission() == budget.OnlyToAnswer {
+	s.keepLocalAddr()
+	if s.stream.tcp.Admission() == budget.OnlyToAnswer { // Memory or open files are exhausted.
 		return s.answerShortage()
 	}
 	if err := s.admit(); err != nil {
@@ -191,8 +191,8 @@ func (s *setup) serve(add func() (relay.Pair, error)) error {
 	if err != nil {
 		s.listener.logins.Cancel(s.conn.id)
 	}
-	// A CONNACK that refuses the client is relayed too, but that client is not served. A resumed connection was counted earlier.
-	if err == nil && s.client.connackCode <= 0 && !s.resumed {
+	// A CONNACK that refuses the client is relayed too, but that client is not served. With fromHTTP, it was counted earlier.
+	if err == nil && s.client.connackCode <= 0 && !s.fromHTTP {
 		s.listener.served.Add(1)
 	}
 	return err

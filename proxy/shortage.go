@@ -10,8 +10,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// While memory or open files are exhausted, a few connections at a time are still accepted, so that a load balancer's health check gets a
-// response. The check waits in the kernel's accept queue behind all other clients, so each connection gets only short timeouts.
+// While memory or open files are exhausted, a listener with a health path still accepts a few connections at a time, so that a load
+// balancer's health check gets a response. The check waits in the kernel's accept queue behind all other clients, so each connection gets
+// only short timeouts.
 const (
 	// shortageFirstByteTimeout suffices at any distance, because the first bytes follow the TCP handshake at once.
 	shortageFirstByteTimeout = 100 * time.Millisecond

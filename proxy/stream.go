@@ -17,13 +17,15 @@ const setupWriteTimeout = 2 * time.Second
 
 // clientStream is a client's socket during its [setup]. It counts the bytes of the setup, which the relay never sees.
 type clientStream struct {
-	conn     net.Conn // tcp, or the TLS connection over tcp
-	tcp      *relay.Conn
-	counters *relay.Counters
-	awaited  awaitedClient
+	conn       net.Conn // tcp, or the TLS connection over tcp
+	tcp        *relay.Conn
+	counters   *relay.Counters
+	clientWait awaitedClient
 
 	bytesIn, bytesOut uint32
-	scratch           [768]byte // Used in turn by peek, for the outgoing PROXY header, and for the packets after CONNECT once no other endpoint can be tried.
+	// scratch is used first by peek, then for the outgoing PROXY header. Once no other endpoint can be tried, it is reused for the packets
+	// after CONNECT.
+	scratch [768]byte
 }
 
 func (s *clientStream) receive(buf []byte, until time.Time) ([]byte, error) {
@@ -78,8 +80,8 @@ func (s *clientStream) peek(timeout time.Duration, enough func([]byte) bool) ([]
 		s.conn.SetReadDeadline(time.Now().Add(timeout))
 		defer s.conn.SetReadDeadline(time.Time{})
 	}
-	s.awaited.begin()
-	defer s.awaited.end()
+	s.clientWait.begin()
+	defer s.clientWait.end()
 	buf := s.scratch[:0]
 	for {
 		n, err := s.conn.Read(buf[len(buf):cap(buf)])

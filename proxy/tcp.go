@@ -16,7 +16,7 @@ import (
 const maxClientHello = 64 << 10
 
 // tcpHandler serves listeners with protocol tcp, which relay the client's bytes without interpreting them.
-type tcpHandler struct{ silent }
+type tcpHandler struct{ refusesSilently }
 
 // read finds the server name (SNI) in the ClientHello, if the listener passes TLS through and its routes match on that name. Otherwise read
 // waits for nothing, because the client may expect the server to speak first. A client that does not begin with TLS has no server name.

@@ -13,10 +13,11 @@ import (
 )
 
 const (
-	// vanishedAfter is how long a TCP ACK may be overdue: ten rounds. With the time to find the endpoint down, that makes about a minute.
+	// vanishedAfter is how long a TCP ACK may be overdue before the endpoint's host counts as gone, which takes ten rounds of checks. With
+	// the time to detect that the endpoint is down, that makes about a minute.
 	vanishedAfter = 38 * time.Second
-	// fastKeepAlive is the TCP keepalive time while an endpoint is down. Several probes fit into vanishedAfter. It is below half of the
-	// default, and so shorter than any socket's randomised default schedule.
+	// fastKeepAlive is the TCP keepalive time while an endpoint is down. Several probes fit into vanishedAfter. Sockets get a random time
+	// between half and all of the configured one, so this value is below half of the default, in order to replace every such time.
 	fastKeepAlive = 14 * time.Second
 	// A round starts every roundInterval. It visits the connections in batches, so that neither probes nor resets come in one burst.
 	roundInterval, batchesPerRound = 4 * time.Second, 200
