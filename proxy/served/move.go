@@ -20,7 +20,7 @@ const (
 	InternalError = "internal_error" // The move has run into a bug, and the connection was closed.
 )
 
-// These repeat the reasons of package takeover on which callers of [Conn].Move act.
+// These are copies of the reasons in package takeover that callers of [Conn].Move have to tell apart.
 const (
 	Refused        = "refused"         // Every endpoint that got the client's CONNECT has refused it.
 	Unreachable    = "unreachable"     // No endpoint has got the client's CONNECT.
@@ -75,8 +75,8 @@ const (
 	Ended                     // Its connection has ended.
 )
 
-// MoveResult is the result of [Conn].Move. If an endpoint fails, the move tries the next endpoint, so Reason is set only if no endpoint has
-// accepted the client.
+// MoveResult is the result of [Conn].Move. If an endpoint fails, that counts against the endpoint, and the move tries the next endpoint. So
+// Reason is set only if no endpoint has accepted the client.
 type MoveResult struct {
 	Outcome  MoveOutcome
 	Reason   string // Why the client did not move; empty if it did.
