@@ -26,7 +26,7 @@ const (
 	hpackTableSize   = 4096
 )
 
-// maxStart is how many bytes [StartOf] wants at most. A client may fill its first flow-control window of 64 KiB before its SETTINGS ACK.
+// maxStart is the longest stream that [StartOf] accepts. A client may fill its first flow-control window of 64 KiB before its SETTINGS ACK.
 const maxStart = 128 << 10
 
 // PrefaceComplete reports whether b has the preface of HTTP/2, or enough to show that it begins with something else.
