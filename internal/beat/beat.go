@@ -24,7 +24,7 @@ func Last(interval time.Duration) time.Time {
 	return now.Add(-now.Sub(now.Truncate(interval)))
 }
 
-// After is time.After for [Until].
+// After is like [time.After], but fires when the clock next shows a multiple of the interval; see [Until].
 func After(interval time.Duration) <-chan time.Time { return time.After(Until(interval)) }
 
 // IdleInterval is the interval of work that can wait while nothing happens.
@@ -58,7 +58,7 @@ func (p *Pacer) Run(ctx context.Context, tick func()) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-woken:
+		case <-woken: // A tick was requested, so start over with the quick interval.
 		case <-time.After(wait):
 			tick()
 		}
