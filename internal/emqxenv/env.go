@@ -16,7 +16,8 @@ const (
 	RPCDiscoveryVariable = "EMQX_RPC__PORT_DISCOVERY"
 )
 
-// Ports at which EMQX nodes connect to each other (ekka_dist, gen_rpc_helper). A node adds its [NodeNumber] to the first two.
+// Ports at which EMQX nodes connect to each other. A node adds its [NodeNumber] to ClusterPort and RPCPort. See EMQX's ekka_dist.erl and
+// gen_rpc_helper.erl.
 const (
 	ClusterPort   = 4370
 	RPCPort       = 5370
@@ -54,7 +55,7 @@ func (e Env) ManualRPCPort() int {
 // keyword returns a value that is not case-sensitive, in lower case.
 func (e Env) keyword(name string) string { return strings.ToLower(e.Value(name)) }
 
-// NodeNumber returns the number before the @ in a node's name, such as 2 for emqx2@host, or 0. Like EMQX, it takes it modulo 60000.
+// NodeNumber returns the number before the @ in a node's name, such as 2 for emqx2@host, or 0. As in EMQX, the result is modulo 60000.
 func NodeNumber(node string) int {
 	name, _, _ := strings.Cut(node, "@")
 	digits := name[len(strings.TrimRight(name, "0123456789")):]
@@ -65,8 +66,8 @@ func NodeNumber(node string) int {
 	return n
 }
 
-// IsNetworkSetting reports whether a variable only sets the node's name, or an address or port. Other variables may hold a password or
-// the cluster's cookie.
+// IsNetworkSetting reports whether a variable only sets the node's name, an address or a port, or enables something. Other variables may
+// hold a password or the cluster's cookie.
 func IsNetworkSetting(name string) bool {
 	for _, suffix := range []string{"__BIND", "__ENABLE", "__ENABLED", "_SERVER_PORT"} {
 		if strings.HasSuffix(name, suffix) {

@@ -75,7 +75,8 @@ func (e Env) ListenerNames(section string) []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// ConfiguredPorts returns, by port, the enabled listeners whose address is set by a variable of its own. It covers all versions of EMQX.
+// ConfiguredPorts returns, by port, the enabled listeners whose address is set by a __BIND variable, or by a listener variable of EMQX 4.
+// It does not look for addresses in HOCON objects. Its caller, `mqedge doctor`, discards those objects because they may hold passwords.
 func (e Env) ConfiguredPorts() map[int]Listener {
 	ports := make(map[int]Listener)
 	for _, name := range slices.Sorted(maps.Keys(e)) {
@@ -92,7 +93,7 @@ func (e Env) ConfiguredPorts() map[int]Listener {
 	return ports
 }
 
-// isListenerV4 matches EMQX_LISTENER__TCP__EXTERNAL and EMQX_DASHBOARD__LISTENER__HTTP.
+// isListenerV4 matches EMQX 4's variables for addresses, such as EMQX_LISTENER__TCP__EXTERNAL and EMQX_DASHBOARD__LISTENER__HTTP.
 func isListenerV4(name string) bool {
 	parts := strings.Split(name, "__")
 	if len(parts) != 3 {
