@@ -6,7 +6,7 @@
 //   - The same content is parsed only once, however many keys name the file and however often the configuration is reloaded.
 //   - A parser reserves its memory before it starts. If that memory is not free, the change is postponed, and the component that uses the
 //     file keeps the previous content.
-//   - The memory that the next change will probably need is kept free of clients. So an edge that is full of clients can still load a new
+//   - New clients may not use the memory that the next change will probably need. So an edge that is full of clients can still load a new
 //     CRL, for example.
 package filecache
 
@@ -26,7 +26,8 @@ const smallChange = 1 << 20
 type Memory interface {
 	// Reserve charges n bytes that are about to be allocated, or returns why they do not fit.
 	Reserve(n int64) error
-	// KeepFree withholds from new clients the bytes that parsing the configuration and its largest file needs. file is 0 if there is none.
+	// KeepFree withholds memory from new clients: the bytes needed to parse the configuration, and the bytes needed to parse the largest
+	// file that it names. file is 0 if it names no file.
 	KeepFree(configuration, file int64)
 }
 
@@ -53,12 +54,14 @@ type Parser[T any] struct {
 	Parse func(*Source) (T, error)
 }
 
+// entry is the cache's state for one [Key].
 type entry struct {
 	parsed  *result // nil until the file has been parsed
 	cost    int64   // The bytes that parsing the latest content needs, even if that was postponed.
 	inForce bool    // The configuration in force names the file.
 }
 
+// result is what Parser.Parse has returned for one version of a file.
 type result struct {
 	version Version
 	depends string
@@ -69,9 +72,9 @@ type result struct {
 
 // reload is the state of a call of [Cache.Reload].
 type reload struct {
-	read      map[Key]fileCheck // The files that the new configuration names.
-	reserved  int64
-	postponed bool
+	files     map[Key]fileCheck // The files that the new configuration names.
+	reserved  int64             // The sum of this reload's reservations, in bytes.
+	postponed bool              // A reservation has failed.
 }
 
 // fileCheck is the outcome of loading a file during a reload. Thousands of routes may name the same file, so later loads reuse the outcome
@@ -111,13 +114,13 @@ func Load[T any](c *Cache, key Key, p Parser[T]) (T, error) {
 	}
 	var check fileCheck
 	if c.reload != nil {
-		check = c.reload.read[key]
+		check = c.reload.files[key]
 	}
 	if !watch.Unchanged(check.info, info) || check.depends != p.Depends {
 		check = fileCheck{info, p.Depends, c.refresh(e, f, info.Size(), p.Depends, func(s *Source) (any, error) { return p.Parse(s) })}
 	}
 	if c.reload != nil {
-		c.reload.read[key] = check
+		c.reload.files[key] = check
 	}
 	err = check.err
 	if e.parsed != nil && (err == nil || errors.Is(err, watch.ErrPostponed)) {
@@ -153,7 +156,7 @@ func (c *Cache) refresh(e *entry, f *os.File, size int64, depends string, parse 
 // Reload calls apply, which checks a configuration and reports whether it has put it in force. Then Reload evicts the files that the
 // configuration in force does not name. It reports whether a reservation has failed meanwhile. Calls must not overlap.
 func (c *Cache) Reload(apply func() (inForce bool)) (postponed bool) {
-	r := &reload{read: map[Key]fileCheck{}}
+	r := &reload{files: map[Key]fileCheck{}}
 	c.mu.Lock()
 	c.reload = r
 	c.mu.Unlock()
@@ -163,7 +166,7 @@ func (c *Cache) Reload(apply func() (inForce bool)) (postponed bool) {
 	defer c.mu.Unlock()
 	c.reload = nil
 	for key, e := range c.entries {
-		_, named := r.read[key]
+		_, named := r.files[key]
 		if applied {
 			e.inForce = named
 		}
@@ -203,6 +206,7 @@ func (c *Cache) ReserveComponents(n int64) error {
 	return err
 }
 
+// reserve charges n bytes to the memory budget, unless the change is small. The error wraps [watch.ErrPostponed]. c.mu is held.
 func (c *Cache) reserve(n int64) error {
 	total := n
 	if c.reload != nil {

@@ -15,7 +15,7 @@ type Version struct {
 	Digest [sha256.Size]byte `json:"digest"`
 }
 
-// Source is the open file that a [Parser] reads from and reserves its memory with.
+// Source is the open file that [Load] passes to a [Parser]. The parser calls Reserve, and then reads the content with ReadAt.
 type Source struct {
 	Version
 
@@ -58,7 +58,8 @@ func (s *Source) ReadAt(p []byte, offset int64) (int, error) {
 	return n, err
 }
 
-// Reserve charges n bytes to the memory budget: the peak that parsing needs, including its result. After an error, the parser must return.
+// Reserve charges n bytes to the process's memory budget. n is the peak that parsing needs, including its result. If the bytes are not
+// free, Reserve fails, and the parser must return at once.
 func (s *Source) Reserve(n int64) error {
 	s.reserved += n
 	if err := s.cache.reserve(n); err != nil {
