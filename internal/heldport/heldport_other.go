@@ -7,8 +7,8 @@ import (
 	"net/netip"
 )
 
-// Hold only finds a free port, or checks that the port of addr is free. Other systems do not let a server listen on a port that another
-// socket holds.
+// Hold only finds a free port, or checks that the port of addr is free. It cannot reserve the port, because only Linux lets a server
+// listen on a port that another socket holds.
 func Hold(addr netip.AddrPort) (Port, error) {
 	l, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(addr))
 	if err != nil {
