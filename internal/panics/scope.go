@@ -92,7 +92,8 @@ var scopes = map[string]scope{
 	"proxy/relay/record.":            perConnection,
 }
 
-// scopeOf returns the scope of a function, given by its name in a stack trace. Libraries are trusted to survive a panic, as net/http does.
+// scopeOf returns the scope of a function, given by its name in a stack trace. Functions outside this module count as perConnection: like
+// net/http, mqedge trusts libraries to survive a panic.
 func scopeOf(function string) scope {
 	name, ours := strings.CutPrefix(function, module)
 	if !ours {
