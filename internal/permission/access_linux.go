@@ -29,7 +29,7 @@ func (a Account) lacks(path string, right Right) bool {
 	return <-denied
 }
 
-// applyToThread sets the groups and the real ids, by which access(2) decides. Go's wrappers for the ids would change all threads.
+// applyToThread gives only this thread the account's groups and real ids, which access(2) checks. unix.Setresuid would change all threads.
 func (a Account) applyToThread() error {
 	const unchanged = ^uintptr(0)
 	if err := unix.Setgroups(a.Groups); err != nil {

@@ -8,11 +8,11 @@ import (
 const (
 	imageUser = 65532 // USER in the Dockerfile
 
-	// The range of DynamicUser= in systemd.exec(5). No file should belong to these numbers, because they can change at every start.
+	// The ids that systemd allocates for DynamicUser=. They can change at every start, so no file should belong to them.
 	minDynamicUser, maxDynamicUser = 61184, 65519
 )
 
-// AnyDynamicUser stands for the user and the group that systemd will allocate for a service.
+// AnyDynamicUser is a placeholder for the user id and the group id that systemd will allocate for a service.
 const AnyDynamicUser = minDynamicUser
 
 // servicePattern finds the name of a service in /proc/PID/cgroup.

@@ -12,18 +12,18 @@ import (
 	"github.com/mqedge/mqedge/internal/fileerror"
 )
 
-// Cause is [fileerror.Cause] for a file that this process cannot read. If a permission is missing, it adds the remedy.
+// Cause shortens the error of reading a file, as [fileerror.Cause] does. If a permission is missing, it adds the remedy.
 func Cause(name string, err error) error {
 	if errors.Is(err, fs.ErrPermission) {
 		if path, info := findObstacle(name); info != nil {
-			text, command := unreadable(path, info).Explain(self())
+			text, command := obstacleToReading(path, info).Explain(self())
 			return fmt.Errorf("permission denied: %s%s", text, command)
 		}
 	}
 	return fileerror.Cause(err)
 }
 
-func unreadable(path string, info fs.FileInfo) Obstacle {
+func obstacleToReading(path string, info fs.FileInfo) Obstacle {
 	if info.IsDir() {
 		return Obstacle{path, info, Search}
 	}

@@ -43,7 +43,7 @@ func TestAMissingPermissionIsReportedWithTheOwnerAndARemedy(t *testing.T) {
 		{"/k", shared, maxDynamicUser, ": add SupplementaryGroups=700002 to [Service] with systemctl edit mqedge, and restart"},
 		{"/root", owned{mode: fs.ModeDir}, me, "hides /root: move the file to /etc/mqedge"},
 	} {
-		text, command := unreadable(test.path, test.info).Explain(Account{UID: test.user, GID: test.user})
+		text, command := obstacleToReading(test.path, test.info).Explain(Account{UID: test.user, GID: test.user})
 		if got := text + command; !strings.HasSuffix(got, test.want) {
 			t.Errorf("got  %s\nwant %s", got, test.want)
 		}

@@ -36,7 +36,7 @@ func (a Account) Obstacles(path string, right Right) []Obstacle {
 		return nil
 	}
 	var found []Obstacle
-	try := func(path string, right Right) {
+	check := func(path string, right Right) {
 		if a.ReadsAll && right&Write == 0 {
 			return
 		}
@@ -48,9 +48,9 @@ func (a Account) Obstacles(path string, right Right) []Obstacle {
 	dirs := append(parents(path), parents(target)...)
 	slices.Sort(dirs)
 	for _, dir := range slices.Compact(dirs) {
-		try(dir, Search)
+		check(dir, Search)
 	}
-	try(target, right)
+	check(target, right)
 	return found
 }
 
