@@ -14,15 +14,15 @@ import (
 type Range struct{ Low, High int }
 
 // Has reports whether the port is in the range.
-func (s Range) Has(port int) bool { return s.Low <= port && port <= s.High }
+func (r Range) Has(port int) bool { return r.Low <= port && port <= r.High }
 
 // Size returns the number of ports.
-func (s Range) Size() int { return s.High - s.Low + 1 }
+func (r Range) Size() int { return r.High - r.Low + 1 }
 
 // Free returns the number of ports that are not reserved.
-func (s Range) Free(reserved Set) int { return s.Size() - reserved.Within(s) }
+func (r Range) Free(reserved Set) int { return r.Size() - reserved.Within(r) }
 
-func (s Range) String() string { return fmt.Sprintf("%d to %d", s.Low, s.High) }
+func (r Range) String() string { return fmt.Sprintf("%d to %d", r.Low, r.High) }
 
 // ParseRange parses net.ipv4.ip_local_port_range.
 func ParseRange(text string) (Range, bool) {
