@@ -4,8 +4,8 @@ package problem
 
 import "time"
 
-// RestartAdvice must be in the error of a reload or upgrade that has failed for a cause that a restart would avoid. Package edge/problems
-// searches for these words, because the error of an upgrade comes from another process, as text.
+// RestartAdvice must be part of the error of a failed reload or upgrade if a restart would succeed. Package edge/problems searches for
+// these words to choose the remedy, because the error of an upgrade comes from another process, as text.
 const RestartAdvice = "restart mqedge"
 
 // Severity is how urgent a problem is.
@@ -30,9 +30,9 @@ type Problem struct {
 
 	Node string `json:"node,omitempty"` // The node that the subject is or belongs to, if it has a name.
 
-	// Name and Cause are set for kinds that often affect many nodes at once, so that a [Group] can show the problems in one line.
+	// Name and Cause are set for kinds that often affect many nodes at once, so that a [Group] can show them as "node1, node2: CAUSE".
 	Name  string `json:"name,omitempty"`  // A short name of the subject, preferably its node's name.
-	Cause string `json:"cause,omitempty"` // The part of the message that all subjects share. It follows a list of names.
+	Cause string `json:"cause,omitempty"` // The part of the message that all subjects share.
 
 	err error
 }
