@@ -10,47 +10,53 @@ const (
 	endsSoon = 5 * time.Minute
 )
 
-// clock is the hybrid logical clock that makes the stamps by which records are ordered. "Ahead" means more than maxClockSkew ahead of the
-// local time. A restored stamp (one that an earlier process saved) may be ahead, because either it or the local time is wrong. Such a stamp
-// does not advance the clock, or other members might refuse every later write.
+// clock is a hybrid logical clock. It makes the stamps that order the versions of a record. A stamp is Unix milliseconds << 16 | a counter.
+//
+// In this file, a stamp is "ahead" if it is more than maxClockSkew after the local time. A restored stamp, which an earlier process has
+// saved, can be ahead: either that process's time was wrong, or the local time is wrong now. Such a stamp does not advance the clock,
+// because the other gossip members might then refuse every later write.
 type clock struct {
-	shared   uint64 // The highest observed stamp that other members will accept.
-	restored uint64 // The highest stamp that was restored.
+	highest         uint64 // The highest observed stamp that other members will accept.
+	highestRestored uint64 // The highest stamp that was restored.
 }
 
-// next returns the stamp of a write that must be later than after.
+// next returns the stamp for a new write. It is higher than after.
 func (c *clock) next(after uint64, now time.Time) uint64 {
-	return max(after+1, c.shared+1, stampAt(now))
+	return max(after+1, c.highest+1, stampAt(now))
 }
 
-// observe notes a stamp that was written, received or restored.
+// observe advances the clock to a stamp that was written, received or restored, unless that stamp is ahead.
 func (c *clock) observe(stamp uint64, now time.Time) {
-	isNextInSequence := stamp == c.shared+1 // Stamps must keep rising even if the local time has been set back.
+	isNextInSequence := stamp == c.highest+1 // An exception, so that stamps keep rising after the local time has been set back.
 	if isNextInSequence || !isAhead(stamp, now) {
-		c.shared = max(c.shared, stamp)
+		c.highest = max(c.highest, stamp)
 	}
 }
 
 // isBehind reports whether the local time is more than maxClockSkew behind the latest restored record.
-func (c *clock) isBehind(now time.Time) bool { return isAhead(c.restored, now) }
+func (c *clock) isBehind(now time.Time) bool { return isAhead(c.highestRestored, now) }
 
 // admits reports whether a stamp from another member is plausible. stored is the stamp of this store's version of the record, or 0.
-// A stamp may be ahead only if the stored stamp is ahead too, and then by at most maxClockSkew beyond the latest restored stamp.
+// A stamp that is ahead is refused, except that a stored version which is ahead too must stay replaceable. The limit is then measured
+// from the highest restored stamp instead of the local time.
 func (c *clock) admits(stamp, stored uint64, now time.Time) bool {
-	if isAhead(stored, now) && !isAhead(stamp, timeOf(c.restored)) {
+	if isAhead(stored, now) && !isAhead(stamp, timeOf(c.highestRestored)) {
 		return true
 	}
 	return !isAhead(stamp, now)
 }
 
-// rebaseIfEnding adjusts a restored record whose stamp is ahead, because it would otherwise last until the local time has caught up. An end
-// that was past or near at the latest restored stamp keeps that distance from now. Later ends stay, and are right once the clock is set.
+// rebaseIfEnding moves Until and Remembered of a restored record to the local time, if its stamp is ahead and they are past or near.
+//
+// For example, a host stops at noon and restarts with its clock at 1970. A record that had one minute left at noon (by the highest
+// restored stamp) now ends one minute from now, and not decades later. A record that had an hour left is unchanged, so that it ends at
+// the right time once the clock is set.
 func (c *clock) rebaseIfEnding(r Record, now time.Time) Record {
 	if !isAhead(r.Stamp, now) {
 		return r
 	}
 	shifted := func(end time.Time) time.Time {
-		remaining := end.Sub(timeOf(c.restored))
+		remaining := end.Sub(timeOf(c.highestRestored))
 		sameClockAsStamp := end.After(timeOf(r.Stamp)) // Otherwise the record was written while the clock was already behind.
 		if sameClockAsStamp && remaining < endsSoon {
 			return now.Add(remaining)

@@ -31,8 +31,8 @@ type savedRecord struct {
 	Secret     bool      `json:"secret,omitempty"`
 }
 
-// Snapshot returns all remembered records as JSON, for the state file or for the next process in an upgrade. Only an upgrade may ask for
-// the secrets too.
+// Snapshot returns all records as JSON, including the ended and deleted records that the store still remembers. It is for the state file
+// and for the next process in an upgrade. Only an upgrade may set withSecrets.
 func (s *Store) Snapshot(now time.Time, withSecrets bool) []byte {
 	all, _ := s.Since(0, now)
 	saved := snapshot{Format: snapshotFormat, Records: make([]savedRecord, 0, len(all))}
@@ -78,7 +78,7 @@ func (s *Store) Keep(list []Record, now time.Time) error {
 	defer s.mu.Unlock()
 	for _, r := range list {
 		if checkSaved(r) == nil {
-			s.clock.restored = max(s.clock.restored, r.Stamp)
+			s.clock.highestRestored = max(s.clock.highestRestored, r.Stamp)
 		}
 	}
 	var firstErr error
@@ -115,11 +115,12 @@ func (s *Store) Behind(now time.Time) time.Duration {
 	if !s.clock.isBehind(now) {
 		return 0
 	}
-	return timeOf(s.clock.restored).Sub(now)
+	return timeOf(s.clock.highestRestored).Sub(now)
 }
 
-// AwaitsClock reports whether r was restored and the local clock is still [Store.Behind], so that r's remaining lifetime would be
-// overestimated. Do not gossip r yet, because other members would keep it in force for too long. It is false for a deletion.
+// AwaitsClock reports whether r must not be gossiped until the local clock has been set. That is so while the local clock is
+// [Store.Behind], if r was restored with times from the later clock. r's remaining lifetime would be overestimated, so other members would
+// keep it in force for too long. A deletion never has to wait.
 func (s *Store) AwaitsClock(r Record, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -127,6 +128,6 @@ func (s *Store) AwaitsClock(r Record, now time.Time) bool {
 		return false
 	}
 	isRestored := s.table(r.Local).kinds[r.Kind][r.Key].revision <= s.restoredRevision
-	writtenByLaterClock := isAhead(r.Stamp, now) || r.Until.After(timeOf(s.clock.restored))
-	return isRestored && writtenByLaterClock
+	usesLaterClock := isAhead(r.Stamp, now) || r.Until.After(timeOf(s.clock.highestRestored))
+	return isRestored && usesLaterClock
 }

@@ -47,8 +47,8 @@ func (s *Store) SetOwner(name string) {
 // Write stores r as the latest version of its key, with a new stamp and this store's owner, and returns what it stored. It even stores the
 // deletion of a record that is unknown or already deleted, because another member may have a later version.
 //
-// The new stamp is also later than r.Stamp, so a caller can set r.Stamp to order r after a record with another key. r is remembered at
-// least until r.Until, and as long as the version that it replaces. After an error, which names the exceeded limit, nothing has changed.
+// The new stamp is also later than r.Stamp. So a caller can override a record with another key by passing that record's stamp. The store
+// remembers r at least until r.Until, and as long as the version that it replaces. If r exceeds a limit, nothing changes.
 func (s *Store) Write(r Record, now time.Time) (Record, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -243,6 +243,7 @@ func (s *Store) notify(kind string) {
 	}
 }
 
+// appendChanged appends the records that have changed after revision and are still remembered.
 func appendChanged(list []Record, entries map[string]entry, revision uint64, now time.Time) []Record {
 	for _, e := range entries {
 		if e.revision > revision && now.Before(e.Remembered) {

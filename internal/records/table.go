@@ -19,7 +19,8 @@ const (
 // them are forgotten early, and no write is refused.
 const maxEnded = 16384
 
-// table holds either the shared or the local records. Each has its own limits, so that other members cannot crowd out local records.
+// table holds either the shared (gossiped) or the local records of a [Store]. Each table has its own limits, so that other gossip members
+// cannot crowd out local records. A record is in force until its Until, is then "ended", and is freed at its Remembered.
 type table struct {
 	kinds map[string]map[string]entry // By kind, then by key.
 	// These fields count only the entries that are not marked as ended.
@@ -47,7 +48,7 @@ func (t *table) get(kind, key string, now time.Time) (Record, bool) {
 // put stores an entry in place of the one with the same kind and key. The error is ErrFull.
 func (t *table) put(e entry, now time.Time) error {
 	if e.ended = !e.Applies(now); !e.ended && t.checkLimits(e.Record) != nil {
-		t.expire(now)
+		t.expire(now) // Records that have ended meanwhile may free enough capacity.
 		if err := t.checkLimits(e.Record); err != nil {
 			return err
 		}
@@ -92,8 +93,8 @@ func (t *table) set(e entry) {
 	}
 	t.kinds[e.Kind][e.Key] = e
 	t.updateCounts(e, 1)
-	if e.due().Before(t.nextExpiry) {
-		t.nextExpiry = e.due()
+	if e.nextCheck().Before(t.nextExpiry) {
+		t.nextExpiry = e.nextCheck()
 	}
 }
 
@@ -116,8 +117,8 @@ func (t *table) updateCounts(e entry, sign int) {
 	t.bytes += sign * e.size()
 }
 
-// due returns when expire next has to look at the entry.
-func (e entry) due() time.Time {
+// nextCheck returns when expire next has to look at the entry.
+func (e entry) nextCheck() time.Time {
 	if e.ended {
 		return e.Remembered
 	}
@@ -140,15 +141,15 @@ func (t *table) expire(now time.Time) {
 				e.ended = true
 				t.set(e)
 			}
-			if t.nextExpiry.IsZero() || e.due().Before(t.nextExpiry) {
-				t.nextExpiry = e.due()
+			if t.nextExpiry.IsZero() || e.nextCheck().Before(t.nextExpiry) {
+				t.nextExpiry = e.nextCheck()
 			}
 		}
 	}
 }
 
 // forgetEnded frees ended records of the kind that has the most, so that a flood of one kind does not harm the others. It frees the records
-// with the earliest Remembered, which protect against an older version for the shortest time. A call frees 1/16, to amortise the sort.
+// that would be forgotten soonest anyway. Each call frees a sixteenth of them, to amortise the sort.
 func (t *table) forgetEnded() {
 	kind := slices.MaxFunc(slices.Collect(maps.Keys(t.kinds)), func(a, b string) int {
 		return cmp.Compare(len(t.kinds[a])-t.countByKind[a], len(t.kinds[b])-t.countByKind[b])
