@@ -7,8 +7,10 @@ import (
 	"slices"
 )
 
-// answer is what a [Name] knows about its host: the addresses that all lookups so far have produced. A lookup tries several candidates,
-// which are the absolute names from the search list of resolv.conf, with one query for each address family.
+// answer is what a [Name] knows about its host from all lookups so far.
+//
+// A lookup tries several candidates: the absolute names from the search list of resolv.conf, such as "emqx.example.com." and "emqx." for
+// the host "emqx". Each candidate has one query for each address family, IPv4 and IPv6.
 type answer struct {
 	host         string
 	addrs        []netip.Addr
@@ -29,7 +31,7 @@ func (a *answer) update(tried []candidate) bool {
 	}
 	found := tried[i]
 	if found.name != a.resolvedName && slices.ContainsFunc(tried[:i], found.mustWaitFor) {
-		return false
+		return false // An earlier candidate takes precedence, and may still get addresses.
 	}
 	a.merge(found)
 	return true
@@ -58,8 +60,8 @@ func (a *answer) merge(c candidate) {
 	a.addrs = interleave(next)
 }
 
-// endsSearch reports whether the candidates after c are irrelevant. They are if c has addresses, or if c is the known host and a family
-// with known addresses has no answer. So a DNS failure does not lead to a different host further down the search list.
+// endsSearch reports whether the candidates after c can be skipped. They can if c has addresses. They also can if c is a.resolvedName, and
+// the query for a family with known addresses is pending or has failed. So a DNS failure does not lead to a different host.
 func (a *answer) endsSearch(c candidate) bool {
 	for f := range numFamilies {
 		unconfirmed := len(f.filter(a.addrs)) > 0 && !c.queries[f].answered()
@@ -70,12 +72,12 @@ func (a *answer) endsSearch(c candidate) bool {
 	return c.hasAddresses()
 }
 
-// mayBeGone reports whether c is the known host, and a pending query has yet to show whether it still exists.
+// mayBeGone reports whether c is a.resolvedName, and a pending query has yet to show whether that name still exists.
 func (a *answer) mayBeGone(c candidate) bool {
 	return a.endsSearch(c) && !c.hasAddresses() && c.isPending()
 }
 
-// failure returns why no candidate has addresses. It prefers the errors for the known candidate and for the plain host name. Errors from
+// failure returns why no candidate has addresses. It prefers the errors for a.resolvedName and for the plain host name. Errors from
 // other search domains count only if neither name was tried.
 func (a *answer) failure(tried []candidate) error {
 	isUnrelated := func(c candidate) bool { return c.name != a.resolvedName && c.name != a.host && c.name != a.host+"." }

@@ -23,6 +23,7 @@ func (f family) filter(ips []netip.Addr) []netip.Addr {
 	return slices.DeleteFunc(slices.Clone(ips), func(ip netip.Addr) bool { return ip.Is6() != (f == ipv6) })
 }
 
+// question is a DNS question: the A or AAAA records of an absolute name.
 type question struct {
 	name   string
 	family family
@@ -36,6 +37,7 @@ type query struct {
 	err     error // It is nil if the server states that there are no addresses.
 }
 
+// answered reports whether the DNS server has responded, either with addresses or that there are none.
 func (q *query) answered() bool { return q.ended && q.err == nil }
 
 // candidate is one of the absolute names that the search list of resolv.conf makes of a host name, with its A and AAAA queries.
@@ -45,17 +47,17 @@ type candidate struct {
 }
 
 func (c candidate) anyQuery(is func(*query) bool) bool { return slices.ContainsFunc(c.queries[:], is) }
-func (c candidate) hasResult() bool                    { return c.anyQuery(func(q *query) bool { return q.ended }) }
+func (c candidate) anyEnded() bool                     { return c.anyQuery(func(q *query) bool { return q.ended }) }
 func (c candidate) hasAddresses() bool {
 	return c.anyQuery(func(q *query) bool { return len(q.addrs) > 0 })
 }
 func (c candidate) isPending() bool { return c.anyQuery(func(q *query) bool { return !q.ended }) }
-func (c candidate) isAwaited() bool {
+func (c candidate) isWorthAwaiting() bool {
 	return c.anyQuery(func(q *query) bool { return !q.ended && !q.overdue })
 }
 
-// mustWaitFor reports whether a candidate that precedes c in the search list may still turn out to be the host. Its pending query counts
-// only if the DNS server has answered c's query for the same family. Otherwise the server seems to ignore that family.
+// mustWaitFor reports whether c's addresses cannot be used yet, because earlier precedes c in the search list and has a pending query.
+// That query counts only if c's query for the same family was answered. Otherwise the DNS server seems to ignore that family.
 func (c candidate) mustWaitFor(earlier candidate) bool {
 	for f := range numFamilies {
 		if !earlier.queries[f].ended && c.queries[f].answered() {

@@ -15,7 +15,7 @@ const (
 	familyWait = 100 * time.Millisecond
 	// lateWait is how long [Name.AwaitLate] may wait for the slower family, counted from the lookup that found the first addresses.
 	lateWait = 2 * time.Second
-	// queryTimeout limits one query. It leaves time for the third server of resolv.conf.
+	// queryTimeout limits one query. It is long enough for the resolver to fall back to the third name server of resolv.conf.
 	queryTimeout = 15 * time.Second
 )
 
@@ -33,7 +33,7 @@ type Options struct {
 // Close may run at a time; the other methods may be called at any time.
 type Name struct {
 	o      Options
-	search func(host string) (fixed []netip.Addr, names []string)
+	search func(host string) (fixed []netip.Addr, names []string) // Normally [searchSystem].
 
 	ctx     context.Context // Close cancels it.
 	cancel  context.CancelFunc
@@ -87,7 +87,7 @@ func (n *Name) Lookup(ctx context.Context) ([]netip.Addr, error) {
 		return fixed, nil
 	}
 	hadNoAddresses := len(n.answer.addrs) == 0
-	tried := n.try(ctx, names)
+	tried := n.tryCandidates(ctx, names)
 	if !n.await(ctx, func() bool { return n.answer.update(tried) }) {
 		n.answer.err = &net.DNSError{Name: host, Err: ctx.Err().Error(), UnwrapErr: ctx.Err(), IsTimeout: true}
 	}
@@ -119,19 +119,19 @@ func (n *Name) ExpectsLate() bool {
 	return len(n.pending) > 0 && time.Now().Before(n.lateUntil)
 }
 
-// try queries the absolute names from the search list in order, until the host is found. n.mu is held.
-func (n *Name) try(ctx context.Context, names []string) (tried []candidate) {
+// tryCandidates queries the absolute names from the search list in order, until the host is found. n.mu is held.
+func (n *Name) tryCandidates(ctx context.Context, names []string) (tried []candidate) {
 	earlierQueries := maps.Clone(n.pending) // A query of an earlier lookup may end before the loop reaches its name. Keep its result.
 	for _, name := range names {
 		c := candidate{name: name}
 		for f := range numFamilies {
 			key := question{name, f}
 			if c.queries[f] = earlierQueries[key]; c.queries[f] == nil {
-				c.queries[f] = n.start(key)
+				c.queries[f] = n.startQuery(key)
 			}
 		}
 		tried = append(tried, c)
-		if !n.await(ctx, c.hasResult) {
+		if !n.await(ctx, c.anyEnded) {
 			break
 		}
 		n.awaitSecondFamily(ctx, c)
@@ -143,11 +143,11 @@ func (n *Name) try(ctx context.Context, names []string) (tried []candidate) {
 	return tried
 }
 
-// awaitSecondFamily waits briefly for the second family, but only once for the same query. n.mu is held.
+// awaitSecondFamily waits up to familyWait for c's slower query, unless an earlier lookup has already waited for it. n.mu is held.
 func (n *Name) awaitSecondFamily(ctx context.Context, c candidate) {
 	ctx, cancel := context.WithTimeout(ctx, familyWait)
 	defer cancel()
-	n.await(ctx, func() bool { return !c.isAwaited() })
+	n.await(ctx, func() bool { return !c.isWorthAwaiting() })
 	for _, q := range c.queries {
 		q.overdue = !q.ended
 	}
@@ -170,8 +170,8 @@ func (n *Name) await(ctx context.Context, done func() bool) bool {
 	return true
 }
 
-// start begins a query. n.mu is held.
-func (n *Name) start(key question) *query {
+// startQuery runs a query in a new goroutine. n.mu is held.
+func (n *Name) startQuery(key question) *query {
 	q := new(query)
 	n.pending[key] = q
 	n.running.Go(func() {
@@ -181,15 +181,15 @@ func (n *Name) start(key question) *query {
 		if meansNoAddress(err) {
 			err = nil
 		}
-		if late := n.finish(key, unmapped(addrs), err); late && n.o.OnLate != nil {
+		if late := n.finishQuery(key, unmapped(addrs), err); late && n.o.OnLate != nil {
 			n.o.OnLate()
 		}
 	})
 	return q
 }
 
-// finish stores the result of a query. If no lookup is running, it also updates n.answer, and reports whether it has done so.
-func (n *Name) finish(key question, addrs []netip.Addr, err error) (late bool) {
+// finishQuery stores the result of a query. If no lookup is running, it also updates n.answer, and reports whether it has done so.
+func (n *Name) finishQuery(key question, addrs []netip.Addr, err error) (late bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	*n.pending[key] = query{ended: true, addrs: addrs, err: err}

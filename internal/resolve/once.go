@@ -18,7 +18,7 @@ func Addresses(ctx context.Context, host string) ([]netip.Addr, error) {
 	return Refresh(ctx, host, nil)
 }
 
-// Refresh is like [Addresses], but a family that fails keeps its known addresses.
+// Refresh is like [Addresses], but if the query for IPv4 or IPv6 fails, it returns that family's addresses from known instead.
 func Refresh(ctx context.Context, host string, known []netip.Addr) ([]netip.Addr, error) {
 	name := New(host, Options{Known: known})
 	defer name.Close()
@@ -48,19 +48,19 @@ func (d Dialer) DialContext(ctx context.Context, network, address string) (net.C
 	}
 	name := New(host, Options{Query: d.Query})
 	defer name.Close()
-	first, err := name.Lookup(ctx)
+	earlyAddrs, err := name.Lookup(ctx)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
-	conn, err := dialEach(ctx, network, first, port)
+	conn, err := dialEach(ctx, network, earlyAddrs, port)
 	if err == nil {
 		return conn, nil
 	}
-	late := slices.DeleteFunc(slices.Clone(name.AwaitLate(ctx)), func(ip netip.Addr) bool { return slices.Contains(first, ip) })
-	if len(late) == 0 {
+	lateAddrs := slices.DeleteFunc(slices.Clone(name.AwaitLate(ctx)), func(ip netip.Addr) bool { return slices.Contains(earlyAddrs, ip) })
+	if len(lateAddrs) == 0 {
 		return nil, err
 	}
-	return dialEach(ctx, network, late, port)
+	return dialEach(ctx, network, lateAddrs, port)
 }
 
 // dialEach tries the addresses in order, each with a share of the remaining time. If all fail, it returns the first error.

@@ -12,9 +12,10 @@ import (
 )
 
 // searchSystem returns the addresses of an IP literal or of a name in /etc/hosts. For other hosts it returns the absolute names to query,
-// in the order of resolv.conf's search list. If IPv4 and IPv6 lookups each went through that list, they could end at different hosts.
+// in the order of resolv.conf's search list. [Name] walks that list itself, because separate IPv4 and IPv6 lookups could stop at different
+// names, and so mix the addresses of two hosts.
 //
-// Package net does not export the list. A dry run that records the queries instead of sending them reveals it, without parsing any file.
+// Package net does not export the list. So this function does a dry run of a lookup, which records the queries instead of sending them.
 func searchSystem(host string) (fixed []netip.Addr, names []string) {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return []netip.Addr{ip.Unmap()}, nil
