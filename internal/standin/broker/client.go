@@ -13,7 +13,7 @@ type Client struct {
 
 	ProxyVersion     int            // 1 or 2; 0 without a header
 	ProxySource      netip.AddrPort // invalid if the header has no addresses
-	ProxyDestination netip.AddrPort // likewise
+	ProxyDestination netip.AddrPort // invalid if ProxySource is
 	TLVs             TLVs
 
 	Username        string

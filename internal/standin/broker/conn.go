@@ -24,15 +24,15 @@ var errNotReading = errors.New("the client does not read its packets")
 
 // conn is a connection whose CONNECT was accepted.
 type conn struct {
-	node      *Node
-	socket    *socket
-	client    Client
-	keepAlive time.Duration // 0 is none.
-	window    int           // How many messages may be unacknowledged.
+	node           *Node
+	socket         *socket
+	client         Client
+	keepAlive      time.Duration // 0 is none.
+	receiveMaximum int           // How many messages may be unacknowledged.
 
 	// Cluster.mu guards the remaining fields.
-	aliases map[uint16]string
-	session *session // nil once the session has been detached, as by a takeover.
+	aliases map[uint16]string // The client's topic aliases.
+	session *session          // nil once the session has been detached, as by a takeover.
 	unsent  []*packets.Packet
 	changed sync.Cond // Wakes the writing goroutine when unsent or closed changes.
 	closed  bool
@@ -61,7 +61,7 @@ func newConn(s *socket, connect packets.Packet) *conn {
 		keepAlive = cmp.Or(c.node.opts.ServerKeepAlive, keepAlive)
 	}
 	c.keepAlive = seconds(uint32(keepAlive))
-	c.window = int(min(cmp.Or(connect.Properties.ReceiveMaximum, maxInflight), maxInflight))
+	c.receiveMaximum = int(min(cmp.Or(connect.Properties.ReceiveMaximum, maxInflight), maxInflight))
 	return c
 }
 

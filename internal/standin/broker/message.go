@@ -63,7 +63,7 @@ func (m message) packet() packets.Packet {
 	pk.Payload = m.payload
 	pk.FixedHeader.Qos = m.qos
 	pk.FixedHeader.Retain = m.retain
-	pk.Origin = m.shared // Origin is not encoded. It lets messageOf restore the field from an in-flight packet.
+	pk.Origin = m.shared // Origin is never sent. It lets messageOf restore m.shared from an in-flight packet.
 	if m.properties != nil {
 		pk.Properties = *m.properties
 		pk.Mods.AllowResponseInfo = true // Otherwise the library omits the response topic and the correlation data.

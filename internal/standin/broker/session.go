@@ -75,7 +75,7 @@ func (s *session) deliver(m message, maxQoS byte) {
 
 // flush sends queued messages while the client's receive maximum allows it.
 func (s *session) flush() {
-	for s.conn != nil && len(s.queue) > 0 && len(s.inflight) < s.conn.window {
+	for s.conn != nil && len(s.queue) > 0 && len(s.inflight) < s.conn.receiveMaximum {
 		pk := s.queue[0].packet()
 		s.queue = s.queue[1:]
 		if pk.FixedHeader.Qos > 0 {

@@ -28,7 +28,7 @@ func (c *Cluster) routeShared(from *Node, m message) (delivered bool) {
 	return delivered
 }
 
-// registerShared restarts the round robin of a shared subscription, and ignores other subscriptions.
+// registerShared makes a shared subscription known to routeShared, and restarts its round robin. It ignores other subscriptions.
 func (c *Cluster) registerShared(subscription string) {
 	if _, shared := sharedFilter(subscription); shared {
 		c.sharedCounters[subscription] = 0
