@@ -62,6 +62,7 @@ func Write(w io.Writer, version byte, pk packets.Packet) error {
 	return err
 }
 
+// methods are the library's decoder and encoder for one packet's type.
 type methods struct {
 	decode func([]byte) error
 	encode func(*bytes.Buffer) error
