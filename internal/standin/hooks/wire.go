@@ -22,14 +22,14 @@ const (
 // registered are the names of the hooks that a provider registers.
 var registered = [...]string{"client.authenticate", "client.connected", "message.publish"}
 
-// The values of a ValuedResponse's type, and its field numbers.
+// A ValuedResponse is the response to a hook that decides something. These are the values of its type field, and its field numbers.
 const (
 	ignore, stopAndReturn = 1, 2
 
 	typeField, boolField, messageField = 1, 3, 4
 )
 
-// codec passes messages as encoded bytes.
+// codec is a gRPC codec that passes messages through as encoded bytes.
 type codec struct{}
 
 func (codec) Marshal(v any) ([]byte, error) { return *v.(*[]byte), nil }
