@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// A test must declare its needs (see [Feature]) before it starts a program. These sets enforce that. A key is removed when its test ends.
+// A need is something that a test requires of the host, such as nginx or IPv6. A test must declare its needs with [Feature] before it
+// starts a program. These sets enforce that. A key is removed when its test ends.
 var (
 	started  sync.Map // The names of the tests that have started a program.
 	declared sync.Map // Each [declaration] that was made in time.
@@ -14,8 +15,8 @@ var (
 
 type declaration struct{ test, need string }
 
-// Started records that a test has started a program. If the test declares a new need after that, it fails on every host. Otherwise it would
-// be skipped halfway, but only on hosts that lack the need, so its author would not see what it leaves behind.
+// Started records that a test has started a program. If the test declares a new need after that, it fails on every host. Without this
+// rule, a host that lacks the need would skip the test halfway, and the test's author would never see what that leaves behind.
 func Started(t testing.TB) {
 	started.Store(t.Name(), true)
 	t.Cleanup(func() { started.Delete(t.Name()) })

@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// Program returns the path of a program, which may also be installed under otherNames. It skips or fails the test, as [Feature] does for
-// name, if the program is missing or its version lacks what the tests use.
+// Program returns the path of a program, which may also be installed under otherNames. If the program is missing or its version is
+// unsuitable, Program skips or fails the test, as [Feature] does.
 func Program(t testing.TB, name string, otherNames ...string) (path string) {
 	t.Helper()
 	Feature(t, name, func() (err error) {
