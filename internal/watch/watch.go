@@ -47,9 +47,9 @@ type Options struct {
 	// Tick is called after every poll.
 	Tick func(now time.Time)
 
-	// Settle postpones the report until a retry has failed too. It is for files that are only valid together, like a certificate and key.
+	// Settle delays Report until a retry has failed too. It is for files that are only valid together, like a certificate and its key.
 	Settle bool
-	// Atomic means that the files are only replaced by renaming, so they are loaded without waiting for a poll that finds no further change.
+	// Atomic means that the files are only replaced by renaming. They are never half written, so they are loaded at the first poll.
 	Atomic bool
 	// Stable is how long the files must stay unchanged before they are loaded. With it, files that keep changing are never loaded.
 	Stable time.Duration
@@ -80,7 +80,8 @@ func (w *Watcher) Refresh(load func() error) error {
 	return err
 }
 
-// Run loads the files whenever they have changed and after a failure, until ctx ends.
+// Run polls the files until ctx ends. It loads them when they have changed, and retries after a failure. A changed file may be half
+// written, so Run normally waits until two polls in a row find the same state.
 func (w *Watcher) Run(ctx context.Context, o Options) {
 	previous, lastCompleteAt, changedAt := w.atLastLoad, time.Now(), time.Now()
 	var retryAt time.Time
@@ -115,8 +116,8 @@ func (w *Watcher) Run(ctx context.Context, o Options) {
 	}
 }
 
-// RetryDelay returns how long to wait before retrying a load that has failed with err. The delay grows with took, the duration of that
-// load, but only a tenth as fast for [ErrPostponed].
+// RetryDelay returns how long to wait before retrying a load that took the given time and failed with err. A slow load waits longer than
+// RetryInterval. After [ErrPostponed], only a tenth of its duration counts, so it is retried sooner.
 func RetryDelay(err error, took time.Duration) time.Duration {
 	if errors.Is(err, ErrUnfinished) {
 		return 0
