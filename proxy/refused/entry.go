@@ -74,8 +74,8 @@ func (e *Entry) truncate() {
 	e.setDetails(e)
 }
 
-// setDetails copies from latest the fields that may differ between a client's attempts. An unchanged text is not cloned again, unless
-// latest is e itself, as in [Entry.truncate].
+// setDetails copies from latest the fields that may differ between a client's attempts. It truncates and clones the texts that clients
+// control, but skips the clone if e has the same text already. [Entry.truncate] passes e itself, which forces the clones.
 func (e *Entry) setDetails(latest *Entry) {
 	set := func(field *string, text string) {
 		if e == latest || *field != text {
@@ -87,7 +87,7 @@ func (e *Entry) setDetails(latest *Entry) {
 	e.Upstream, e.Endpoint, e.EndpointName, e.Node = latest.Upstream, latest.Endpoint, latest.EndpointName, latest.Node
 	set(&e.Username, cutName(latest.Username))
 	set(&e.ServerName, cutName(latest.ServerName))
-	set(&e.Error, safetext.Shorten(latest.Error, maxText)) // Keeps the end, where the reason follows a request's path.
+	set(&e.Error, safetext.Shorten(latest.Error, maxText)) // Cuts the middle, because the reason may follow a long request path.
 }
 
 func cutName(name string) string { return name[:min(len(name), maxName)] }

@@ -6,31 +6,32 @@ import (
 	"net/netip"
 )
 
-// evictionQueue decides which entry of one kind a full [History] drops. That is the oldest entry, unless one address has more than a
-// quarter of the entries, in which case it is that address's oldest entry. Such an address may be a device that makes up a client id for
-// each attempt. The threshold is that high because a large fleet behind a NAT looks the same.
+// evictionQueue holds the entries of one [kind] of refusal, and decides which of them a full [History] drops. Normally that is the oldest.
+//
+// An address that has more than a quarter of the entries loses its own oldest entry instead. It may be a device that makes up a client id
+// for each attempt. The threshold is high because a fleet behind a NAT looks the same.
 type evictionQueue struct {
 	entries   list.List // of *queuedEntry, the latest last
-	byAddress map[netip.Addr]*source
-	sources   sourceHeap
+	byAddress map[netip.Addr]*addressQueue
+	bySize    addressHeap
 }
 
 // queuedEntry is an entry with its positions in an [evictionQueue].
 type queuedEntry struct {
 	Entry
-	inQueue, inSource *list.Element
+	inQueue, inAddressQueue *list.Element
 }
 
-// source has the entries of one address.
-type source struct {
+// addressQueue has the entries of one address.
+type addressQueue struct {
 	entries list.List // of *queuedEntry, the latest last; never empty
-	index   int       // The position in the sourceHeap.
+	index   int       // The position in the addressHeap.
 }
 
 func oldestOf(entries *list.List) *queuedEntry { return entries.Front().Value.(*queuedEntry) }
 
 func newEvictionQueue() *evictionQueue {
-	return &evictionQueue{byAddress: make(map[netip.Addr]*source)}
+	return &evictionQueue{byAddress: make(map[netip.Addr]*addressQueue)}
 }
 
 func (q *evictionQueue) size() int { return q.entries.Len() }
@@ -38,24 +39,24 @@ func (q *evictionQueue) size() int { return q.entries.Len() }
 func (q *evictionQueue) add(e *queuedEntry) {
 	s := q.byAddress[e.Address]
 	if s == nil {
-		s = new(source)
+		s = new(addressQueue)
 		q.byAddress[e.Address] = s
-		heap.Push(&q.sources, s)
+		heap.Push(&q.bySize, s)
 	}
-	e.inQueue, e.inSource = q.entries.PushBack(e), s.entries.PushBack(e)
-	heap.Fix(&q.sources, s.index)
+	e.inQueue, e.inAddressQueue = q.entries.PushBack(e), s.entries.PushBack(e)
+	heap.Fix(&q.bySize, s.index)
 }
 
 // refresh makes an entry the latest.
 func (q *evictionQueue) refresh(e *queuedEntry) {
 	q.entries.MoveToBack(e.inQueue)
-	q.byAddress[e.Address].entries.MoveToBack(e.inSource)
+	q.byAddress[e.Address].entries.MoveToBack(e.inAddressQueue)
 }
 
 // evict removes an entry and returns it. The queue must not be empty.
 func (q *evictionQueue) evict() *queuedEntry {
 	e := oldestOf(&q.entries)
-	largest := &q.sources[0].entries
+	largest := &q.bySize[0].entries
 	if oneAddressFloods := 4*largest.Len() > q.size(); oneAddressFloods {
 		e = oldestOf(largest)
 	}
@@ -66,35 +67,35 @@ func (q *evictionQueue) evict() *queuedEntry {
 func (q *evictionQueue) remove(e *queuedEntry) {
 	s := q.byAddress[e.Address]
 	q.entries.Remove(e.inQueue)
-	s.entries.Remove(e.inSource)
+	s.entries.Remove(e.inAddressQueue)
 	if s.entries.Len() > 0 {
-		heap.Fix(&q.sources, s.index)
+		heap.Fix(&q.bySize, s.index)
 		return
 	}
-	heap.Remove(&q.sources, s.index)
+	heap.Remove(&q.bySize, s.index)
 	delete(q.byAddress, e.Address)
 }
 
-// sourceHeap implements [heap.Interface]. Its first source has the most entries.
-type sourceHeap []*source
+// addressHeap implements [heap.Interface]. Its first queue has the most entries.
+type addressHeap []*addressQueue
 
-func (h *sourceHeap) Len() int { return len(*h) }
+func (h *addressHeap) Len() int { return len(*h) }
 
-func (h *sourceHeap) Less(i, j int) bool { return (*h)[i].entries.Len() > (*h)[j].entries.Len() }
+func (h *addressHeap) Less(i, j int) bool { return (*h)[i].entries.Len() > (*h)[j].entries.Len() }
 
-func (h *sourceHeap) Swap(i, j int) {
+func (h *addressHeap) Swap(i, j int) {
 	all := *h
 	all[i], all[j] = all[j], all[i]
 	all[i].index, all[j].index = i, j
 }
 
-func (h *sourceHeap) Push(value any) {
-	s := value.(*source)
+func (h *addressHeap) Push(value any) {
+	s := value.(*addressQueue)
 	s.index = len(*h)
 	*h = append(*h, s)
 }
 
-func (h *sourceHeap) Pop() any {
+func (h *addressHeap) Pop() any {
 	last := len(*h) - 1
 	s := (*h)[last]
 	(*h)[last] = nil

@@ -48,10 +48,10 @@ const (
 	AfterHandshake // It has finished the TLS handshake, and sent nothing since.
 	InFirstPacket
 	SentConnect
-	Waiting // in a queue, or for an endpoint
+	Waiting // It was waiting in a queue, or for an endpoint.
 )
 
-// Explain explains a refusal. why is a constant of package reason. err has the details, and may be nil.
+// Explain explains why a client was refused. why is a constant from package reason. err has the details, and may be nil.
 func Explain(why string, err error, f Facts) Explanation {
 	text := Text(why, err)
 	switch why {
@@ -126,7 +126,7 @@ func Explain(why string, err error, f Facts) Explanation {
 	return Explanation{What: text}
 }
 
-// ExplainRequest explains why an HTTP request or a gRPC call was not served. err is as for [Explain].
+// ExplainRequest explains why an HTTP request or a gRPC call was not served. err has the details, and may be nil.
 func ExplainRequest(r *accesslog.Record, err error, f Facts) (x Explanation) {
 	switch {
 	case r.Reason == reason.Denied, r.Reason == reason.Blocked, r.Reason == reason.NoIdentity, r.Reason == reason.TLSOutdated, r.Reason == reason.MaxPerIP:

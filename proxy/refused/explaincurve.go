@@ -24,8 +24,8 @@ func failedBecauseOfCurve(text tlserror.Text, f Facts) bool {
 	case f.TLSVersion == tls.VersionTLS13:
 		return text.Has(tlserror.NoCommonSignatureSchemes)
 	}
-	// Before TLS 1.3, crypto/tls sends the certificate anyway. OpenSSL responds with the first alert, and Mbed TLS with the second.
-	// Neither alert is sent for a wrong CA, name or date.
+	// Before TLS 1.3, crypto/tls sends the certificate anyway. OpenSSL then responds with the alert "illegal parameter", and Mbed TLS with
+	// "unsupported certificate". Neither alert is sent for a wrong CA, name or date.
 	return text.Has(tlserror.PeerIllegalParameter) || text.Has(tlserror.PeerUnsupportedCertificate)
 }
 
@@ -34,8 +34,8 @@ func explainCurve(curve *certs.UnlistedCurve) Explanation {
 	return Explanation{fmt.Sprintf("the client cannot use the server's ECDSA %[1]s certificate: it supports P-256, but not %[1]s", curve.Name), remedyP256}
 }
 
-// withPossibleCurve adds a second possible cause to x: a curve in the server's chain that the ClientHello did not list. The alert is
-// ambiguous: Mbed TLS sends "bad certificate" if it was built without the curve, and GnuTLS sends it for an unknown CA.
+// withPossibleCurve adds a second possible cause to x: a curve in the server's chain that the ClientHello did not list. The client's alert
+// cannot decide between the causes. Mbed TLS sends "bad certificate" if it was built without the curve, but GnuTLS does for an unknown CA.
 func withPossibleCurve(x Explanation, curve *certs.UnlistedCurve) Explanation {
 	if curve == nil {
 		return x

@@ -18,7 +18,7 @@ func explainTLS(err error, f Facts) Explanation {
 		return clientCertRevoked
 	}
 	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return explainCertificate(bad, time.Now())
+		return explainClientCertificate(bad, time.Now())
 	}
 	text := tlserror.Of(err)
 	if offered := f.TLSVersion; offered != 0 && text.Has(tlserror.UnsupportedVersions) {
@@ -38,7 +38,7 @@ func explainTLS(err error, f Facts) Explanation {
 		rejectsCertificate := e.Explanation == serverCertUntrusted || e.Explanation == serverCertExpired
 		switch {
 		case rejectsCertificate && f.Invalid != nil:
-			return explainInvalid("the client rejected the server's certificate", f.Invalid)
+			return explainInvalidChain("the client rejected the server's certificate", f.Invalid)
 		case e.Explanation == serverCertUntrusted && f.Curve != nil: // Distrust is then only one of the possible causes.
 			return explainRejection(Explanation{"the client rejected the server's certificate", remedyUntrusted}, f)
 		case e.Explanation == serverCertUntrusted:
@@ -50,24 +50,25 @@ func explainTLS(err error, f Facts) Explanation {
 		return withPossibleCurve(Explanation{"the client ended the TLS handshake: " + alert, "see the client's log"}, f.Curve)
 	}
 	remedy := certs.Remedy(err)
-	cause := strings.TrimSuffix(string(text), " ("+remedy+")") // certs.Explain has added the remedy.
+	cause := strings.TrimSuffix(string(text), " ("+remedy+")") // certs.Explain may have appended the remedy already.
 	return Explanation{"the TLS handshake failed: " + strings.TrimPrefix(cause, "tls: "), remedy}
 }
 
-// explainRejection adds the known defects of the server's certificate to x, which explains a client that may have rejected it. A missing
-// server name does not change the remedy, because many devices do not check the name.
+// explainRejection takes x, the explanation for a client that may have rejected the server's certificate, and adds what is known to be
+// wrong with that certificate. A missing server name does not change the remedy, because many devices do not check the name.
 func explainRejection(x Explanation, f Facts) Explanation {
 	switch {
 	case f.Invalid != nil:
-		return explainInvalid(x.What, f.Invalid)
+		return explainInvalidChain(x.What, f.Invalid)
 	case f.LacksName:
 		x.What += ", and no certificate has the server name that it asked for"
 	}
 	return withPossibleCurve(x, f.Curve)
 }
 
-// explainInvalid blames an event, such as a rejection by the client, on a certificate in the server's chain that is not valid now.
-func explainInvalid(event string, invalid *certs.Expiry) Explanation {
+// explainInvalidChain explains an event, such as a rejection by the client, by a certificate in the server's chain that has expired or is
+// not valid yet.
+func explainInvalidChain(event string, invalid *certs.Expiry) Explanation {
 	_, message, remedy := invalid.Check(time.Now())
 	return Explanation{event + ": " + message, remedy}
 }
@@ -103,8 +104,8 @@ var handshakeErrors = []struct {
 	{tlserror.ClientProtocolsUnknown, Explanation{"the client offers only application protocols (ALPN) that the listener does not have", "add one of the client's protocols to tls.alpn"}},
 }
 
-// explainCertificate explains why a client's certificate was not accepted.
-func explainCertificate(bad *tls.CertificateVerificationError, now time.Time) Explanation {
+// explainClientCertificate explains why a client's certificate was not accepted.
+func explainClientCertificate(bad *tls.CertificateVerificationError, now time.Time) Explanation {
 	for i, cert := range bad.UnverifiedCertificates {
 		whose := "the client's certificate"
 		if i > 0 {

@@ -34,8 +34,8 @@ func (e *Entry) key() key {
 	return key{e.kind(), e.Address, cutName(e.ID()), cutName(e.CommonName)}
 }
 
-// Add records one attempt if e.Count is 0, and otherwise merges an entry of another history. The remedy must be one of a few fixed texts,
-// because it defines the kind.
+// Add records a refusal. e.Count is 0 for a new attempt, and is set for an entry that [History.Restore] passes on. The remedy must be one
+// of a few fixed texts, because it defines the kind.
 func (h *History) Add(e Entry) {
 	if e.Count == 0 {
 		e.First, e.Count = e.Time, 1
@@ -66,8 +66,8 @@ func (h *History) Add(e Entry) {
 	h.entries[added.key()] = added
 }
 
-// Restore adds what [History.Find] has returned in the previous process. It begins with the oldest entry, because entries are evicted in
-// the order in which they were added.
+// Restore adds the entries that [History.Find] has returned in the previous process, before an upgrade. It begins with the oldest entry,
+// because entries are evicted in the order in which they were added.
 func (h *History) Restore(entries []Entry) {
 	for _, e := range slices.Backward(entries) {
 		h.Add(e)
