@@ -14,19 +14,19 @@ import (
 // Acceptor accepts the connections of a listening socket for its relay. With event loops it does so in a coroutine of the first loop, and
 // otherwise with a net.TCPListener.
 type Acceptor struct {
-	relay  *Relay
-	ln     *net.TCPListener // nil with loops
-	listen *Conn            // nil without loops
-	storm  bool             // a reconnect storm: acceptBatch was reached since the queue was last empty; only the loop uses it
+	relay        *Relay
+	ln           *net.TCPListener // nil with loops
+	loopListener *Conn            // nil without loops
+	storm        bool             // a reconnect storm: a whole batch was accepted without emptying the queue; only the loop uses it
 
 	mu                 sync.Mutex
 	running            bool
-	finishing          bool // Close first accepts the queued connections; constant after Close
+	finishing          bool // Finish was called; constant after Close
 	acceptedAfterClose int
 	closed             chan struct{}
 	woken              chan struct{} // capacity 1; only without loops
 	suspended          atomic.Bool
-	clients            atomic.Uint32 // a budget.Clients
+	clients            atomic.Uint32 // the budget.Clients given to Expect
 }
 
 // Acceptor returns an acceptor that takes ownership of ln. Its connections have the TCP_NODELAY option of ln, and the
@@ -41,7 +41,7 @@ func (r *Relay) Acceptor(ln *net.TCPListener) (*Acceptor, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.listen, err = r.listenInLoop(raw)
+	a.loopListener, err = r.listenInLoop(raw)
 	a.ln = nil
 	return a, err
 }
@@ -56,18 +56,18 @@ func (a *Acceptor) Configure(t TCP) error {
 		return nil
 	default:
 	}
-	if a.listen != nil {
-		return t.setOptions(a.listen.socket.fd)
+	if a.loopListener != nil {
+		return t.setOptions(a.loopListener.socket.fd)
 	}
 	raw, err := a.ln.SyscallConn()
 	if err != nil {
 		return err
 	}
-	var failed error
-	if err := raw.Control(func(fd uintptr) { failed = t.setOptions(int(fd)) }); err != nil {
+	var optionsErr error
+	if err := raw.Control(func(fd uintptr) { optionsErr = t.setOptions(int(fd)) }); err != nil {
 		return err
 	}
-	return failed
+	return optionsErr
 }
 
 // File returns a duplicate of the listening socket, for another process. The caller closes it. The error is
@@ -80,8 +80,8 @@ func (a *Acceptor) File() (*os.File, error) {
 		return nil, net.ErrClosed
 	default:
 	}
-	if a.listen != nil {
-		return a.listen.socket.file()
+	if a.loopListener != nil {
+		return a.loopListener.socket.file()
 	}
 	return fileOf(a.ln)
 }
@@ -97,7 +97,7 @@ func (a *Acceptor) Run(f func()) {
 	}
 	a.running = true
 	a.mu.Unlock()
-	if a.listen == nil {
+	if a.loopListener == nil {
 		f()
 		return
 	}
@@ -105,9 +105,9 @@ func (a *Acceptor) Run(f func()) {
 	// Relay.Go counts f as a connection that is being set up. Undo that.
 	a.relay.budget.AddStarting(-1)
 	defer a.relay.budget.AddStarting(1)
-	a.relay.Go(a.listen, func() {
+	a.relay.Go(a.loopListener, func() {
 		f()
-		a.listen.Close()
+		a.loopListener.Close()
 		close(done)
 	})
 	<-done
@@ -120,12 +120,12 @@ func (a *Acceptor) Close() {
 	defer a.mu.Unlock()
 	close(a.closed)
 	switch {
-	case a.listen == nil:
+	case a.loopListener == nil:
 		a.ln.Close()
 	case a.running:
-		a.listen.Abort()
+		a.loopListener.Abort()
 	default:
-		a.listen.Close()
+		a.loopListener.Close()
 	}
 }
 
@@ -157,9 +157,9 @@ func (a *Acceptor) Continue() {
 }
 
 // Accept waits for the next connection, which must be given to [Relay.Go]. The error is net.ErrClosed after Close, or
-// one of accept(2).
+// comes from accept(2).
 func (a *Acceptor) Accept() (*Conn, error) {
-	if a.listen != nil {
+	if a.loopListener != nil {
 		return a.acceptInLoop()
 	}
 	tcp, err := a.ln.AcceptTCP()
@@ -186,8 +186,8 @@ func (a *Acceptor) Accept() (*Conn, error) {
 
 // Pause waits for d. It returns false if Close ended the wait.
 func (a *Acceptor) Pause(d time.Duration) bool {
-	if a.listen != nil {
-		return a.listen.socket.pause(d)
+	if a.loopListener != nil {
+		return a.loopListener.socket.pause(d)
 	}
 	select {
 	case <-a.closed:
@@ -199,8 +199,8 @@ func (a *Acceptor) Pause(d time.Duration) bool {
 
 // park waits for wake. It returns net.ErrClosed after Close, and may also return nil spuriously.
 func (a *Acceptor) park() error {
-	if a.listen != nil {
-		return a.listen.socket.waitForWake()
+	if a.loopListener != nil {
+		return a.loopListener.socket.waitForWake()
 	}
 	select {
 	case <-a.closed:
@@ -211,8 +211,8 @@ func (a *Acceptor) park() error {
 }
 
 func (a *Acceptor) wake() {
-	if a.listen != nil {
-		a.listen.Wake()
+	if a.loopListener != nil {
+		a.loopListener.Wake()
 		return
 	}
 	beat.Wake(a.woken)

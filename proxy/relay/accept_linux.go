@@ -21,13 +21,13 @@ func (r *Relay) listenInLoop(raw syscall.RawConn) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.loops[0].running.Add(1)
-	return &Conn{socket: socket{fd: fd, slot: -1, loop: r.loops[0], bound: onlyAddress(fd)}}, nil
+	r.loops[0].setups.Add(1)
+	return &Conn{socket: socket{fd: fd, slot: -1, loop: r.loops[0], bound: fixedLocalAddress(fd)}}, nil
 }
 
-// onlyAddress returns the local address that all connections of a listening socket have, or nil if they may differ. A transparent
+// fixedLocalAddress returns the local address that all connections of a listening socket have, or nil if they may differ. A transparent
 // socket, which systemd can pass on, also gets connections to other addresses than its own.
-func onlyAddress(fd int) *netip.AddrPort {
+func fixedLocalAddress(fd int) *netip.AddrPort {
 	bound := rawLocal(fd)
 	transparent, err := unix.GetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_TRANSPARENT)
 	if err != nil || transparent != 0 || !bound.IsValid() || bound.Addr().IsUnspecified() {
@@ -38,10 +38,10 @@ func onlyAddress(fd int) *netip.AddrPort {
 
 // acceptInLoop implements [Acceptor.Accept]. After [Acceptor.Finish] it accepts at most one full queue, because clients may keep coming.
 func (a *Acceptor) acceptInLoop() (*Conn, error) {
-	s := &a.listen.socket
+	s := &a.loopListener.socket
 	for {
 		closed := s.coroutine.aborted
-		if closed && (!a.finishing || a.acceptedAfterClose > queueSize(s.fd)) {
+		if closed && (!a.finishing || a.acceptedAfterClose > listenBacklog(s.fd)) {
 			return nil, net.ErrClosed
 		}
 		if s.batch++; s.batch > acceptBatch { // let other coroutines run
@@ -94,8 +94,9 @@ func (s *socket) accept() (fd int, from netip.AddrPort, err error) {
 	return rawAccept(s.fd)
 }
 
-// queueSize returns the backlog of a listening socket, which Linux reports in Sacked (tcp_get_info). The queue holds one connection more.
-func queueSize(fd int) int {
+// listenBacklog returns the backlog of a listening socket, which Linux reports in Sacked (tcp_get_info). The queue can hold backlog+1
+// connections.
+func listenBacklog(fd int) int {
 	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
 	if err != nil {
 		return 0

@@ -38,7 +38,7 @@ func TestAnAcceptorFinishesThoughClientsComeAllTheTime(t *testing.T) {
 	t.Parallel()
 	const queue = 10
 	a := newCounting(t, 1)
-	must.Succeed(t, unix.Listen(a.acceptor.listen.socket.fd, queue))
+	must.Succeed(t, unix.Listen(a.acceptor.loopListener.socket.fd, queue))
 	allow(a.relay, 0)
 	ended := make(chan struct{})
 	go func() {

@@ -23,8 +23,8 @@ func ProbeEndpoints(pairs []Pair, t TCP) []Acks {
 	return acks
 }
 
-// ResetEndpoint ends a pair with [UpstreamReset], as if the kernel had given up on its endpoint. Unacknowledged data is discarded, because it
-// must not arrive after the client has continued elsewhere. ResetEndpoint does not wait.
+// ResetEndpoint ends a pair with [UpstreamReset], as if the kernel had given up on its endpoint. Unacknowledged data is discarded, because
+// it must not arrive after the client has continued elsewhere. ResetEndpoint does not wait.
 func ResetEndpoint(p Pair) {
 	visitEndpoint(p, func(fd int) {
 		unix.SetsockoptLinger(fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
@@ -32,8 +32,8 @@ func ResetEndpoint(p Pair) {
 	}, func() {})
 }
 
-// visitEndpoint calls visit with the socket to the pair's endpoint, unless the relay does not carry the pair at that moment. It calls done in
-// either case. Both may run later, in an event loop.
+// visitEndpoint calls visit with the socket to the pair's endpoint, unless the relay does not carry the pair at that moment. It calls done
+// in either case. Both may run later, in an event loop.
 func visitEndpoint(pair Pair, visit func(fd int), done func()) {
 	switch p := pair.(type) {
 	case *portablePair:
@@ -41,8 +41,8 @@ func visitEndpoint(pair Pair, visit func(fd int), done func()) {
 	case *loopPair:
 		l := p.owner()
 		posted := l.post(message{call: func() {
-			if l.carries(p) {
-				l.startProbes(p) // Postponed keepalive settings would otherwise overwrite those of visit later.
+			if l.isRelaying(p) {
+				l.startProbes(p) // Postponed keepalive settings would otherwise overwrite what visit sets.
 				visit(int(p.sides[upstream].fd))
 			}
 			done()

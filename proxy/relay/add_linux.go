@@ -9,13 +9,13 @@ import (
 
 // addToLoop implements [Relay.Add] for event loops. It takes the sockets from the client c and the endpoint u, and gives them to a loop as
 // a new pair.
-func (r *Relay) addToLoop(c, u end, o Options, done func(Result)) (Pair, error) {
+func (r *Relay) addToLoop(c, u connLayers, o Options, done func(Result)) (Pair, error) {
 	l := r.chooseAfterSetup(c.conn.socket.loop)
 	p := &loopPair{follow: o.Follow}
 	p.pairState = newPairState(o, done)
 	p.window.queue.noteWrite() // the kernel may still hold what the setup wrote to the client
 	m := message{pair: p, postponed: u.conn.socket.postponed.take()}
-	for i, e := range [...]end{c, u} {
+	for i, e := range [...]connLayers{c, u} {
 		fd, err := e.conn.fdForLoop()
 		if err != nil {
 			if i > 0 && c.conn.tcp != nil {
@@ -29,7 +29,7 @@ func (r *Relay) addToLoop(c, u end, o Options, done func(Result)) (Pair, error) 
 	if callerInLoop && u.conn.tcp == nil {
 		m.epollUnchanged = l.inheritSlot(p, [2]*socket{&c.conn.socket, &u.conn.socket})
 	}
-	for i, e := range [...]end{c.switchRecords(), u.switchRecords()} {
+	for i, e := range [...]connLayers{c.switchRecords(), u.switchRecords()} {
 		p.sides[i].tls = e.tlsSide()
 		// crypto/tls may hold decrypted bytes that leftOver cannot see. Setting m.leftOver makes the loop read from it at once.
 		if rest := e.leftOver(); e.std != nil || !rest.isEmpty() {

@@ -83,8 +83,8 @@ func BenchmarkShow(b *testing.B) {
 			guard := panics.NewGuard(slog.Default())
 			b.ReportAllocs()
 			for b.Loop() {
-				guard.Run(inFollower, func() { showFollower(f, nil, client, message) })
-				guard.Run(inFollower, func() { showFollower(f, nil, upstream, message) })
+				guard.Run(followerActivity, func() { showFollower(f, nil, client, message) })
+				guard.Run(followerActivity, func() { showFollower(f, nil, upstream, message) })
 			}
 		})
 	}

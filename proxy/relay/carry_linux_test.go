@@ -30,7 +30,7 @@ func carried(t *testing.T, l *loop, before func(client, server *net.TCPConn)) (p
 		p.sides[i] = side{fd: int32(fd)}
 	}
 	l.relay.active.Add(1)
-	l.carry(&message{pair: p})
+	l.startRelaying(&message{pair: p})
 	t.Cleanup(func() {
 		if !p.finished {
 			p.setReason(ClientClosed, nil)

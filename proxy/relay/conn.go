@@ -258,25 +258,25 @@ func (c *Conn) SetWriteDeadline(t time.Time) error {
 	return c.tcp.SetWriteDeadline(t)
 }
 
-// end is one connection of a pair or a stream, split into its layers. With TLS, one of std and switched is set.
-type end struct {
+// connLayers is one connection of a pair or a stream, split into its layers. With TLS, one of std and switched is set.
+type connLayers struct {
 	conn     *Conn
 	std      *StdTLS // if crypto/tls handles the records
 	switched *TLS    // if package record handles them; only with loops
 }
 
-func newEnd(c net.Conn) (end, bool) {
+func unwrapConn(c net.Conn) (connLayers, bool) {
 	switch c := c.(type) {
 	case *Conn:
-		return end{conn: c}, true
+		return connLayers{conn: c}, true
 	case *TLS:
-		return end{conn: c.Conn, switched: c}, true
+		return connLayers{conn: c.Conn, switched: c}, true
 	case *tls.Conn:
-		return newEnd(&StdTLS{Conn: c, limit: record.MaxPayload})
+		return unwrapConn(&StdTLS{Conn: c, limit: record.MaxPayload})
 	case *StdTLS:
 		if inner, ok := c.NetConn().(*Conn); ok {
-			return end{conn: inner, std: c}, true
+			return connLayers{conn: inner, std: c}, true
 		}
 	}
-	return end{}, false
+	return connLayers{}, false
 }

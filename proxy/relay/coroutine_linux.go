@@ -26,7 +26,7 @@ type coroutine struct {
 	handshakeTurn *handshakeQueue // the queue that has let it run its TLS handshake until it next yields; or nil
 
 	onWheel     timer[*coroutine]
-	deadline    int64 // tick at which the current wait times out; 0 for never
+	deadline    int64 // tick (100 ms) at which the current wait times out; 0 for never
 	idleSince   int64 // tick at which its last setup ended
 	queued      bool  // in loop.runnable
 	aborted     bool
@@ -40,16 +40,16 @@ type coroutine struct {
 }
 
 const (
-	// Connected clients have priority over new ones. So in each turn of the loop, coroutines get half as much time as the other work has
-	// taken, within these bounds. The last coroutine may overrun. A full handshake takes 0.2 ms, with an RSA key 1 ms.
+	// Connected clients have priority over new ones. So in each turn (iteration) of the loop, coroutines get half as much time as the other
+	// work has taken, within these bounds. The last coroutine may overrun. A full handshake takes 0.2 ms, with an RSA key 1 ms.
 	minCoroutineShare = 100 * time.Microsecond
 	maxCoroutineShare = 2 * time.Millisecond
 	// maxIdleCoroutines is how many coroutines a loop keeps for reuse.
 	maxIdleCoroutines = 64
 )
 
-// abort ends the waits of c's coroutine.
-func (l *loop) abort(c *Conn) {
+// abortSetup ends the waits of c's coroutine.
+func (l *loop) abortSetup(c *Conn) {
 	c.socket.aborted = true
 	if w := c.socket.waiting; w != nil {
 		w.resume()
@@ -67,8 +67,8 @@ func (l *loop) outsideDone(c *Conn) {
 	co.makeRunnable()
 }
 
-// start runs f as a coroutine for c.
-func (l *loop) start(c *Conn, f func()) {
+// startCoroutine runs f as a coroutine for c.
+func (l *loop) startCoroutine(c *Conn, f func()) {
 	var co *coroutine
 	if n := len(l.idleCoroutines); n > 0 {
 		co = l.idleCoroutines[n-1]
@@ -99,7 +99,7 @@ func (co *coroutine) body(yield func(struct{}) bool) {
 	}
 }
 
-// end releases what the finished setup was charged, and makes the coroutine available for another connection.
+// end releases the budget that the finished setup has used, and makes the coroutine available for another connection.
 func (co *coroutine) end() {
 	l := co.loop
 	co.conn.socket.coroutine = nil
@@ -109,7 +109,7 @@ func (co *coroutine) end() {
 	}
 	co.received = 0
 	l.coroutines--
-	l.running.Add(-1)
+	l.setups.Add(-1)
 	l.relay.budget.AddStarting(-1)
 	co.idleSince = l.now
 	l.idleCoroutines = append(l.idleCoroutines, co)
@@ -141,7 +141,7 @@ func (co *coroutine) makeRunnable() {
 
 // runCoroutines resumes coroutines until their share of the turn is used up.
 func (l *loop) runCoroutines() {
-	l.giveTurns()
+	l.giveHandshakeTurns()
 	if len(l.runnable) == 0 {
 		return
 	}
@@ -154,24 +154,24 @@ func (l *loop) runCoroutines() {
 		co.queued = false
 		co.next()
 		co.endHandshakeTurn()
-		l.giveTurns()
+		l.giveHandshakeTurns()
 	}
 	l.runnable = slices.Delete(l.runnable, 0, resumed) // This keeps the memory, which the next connections need.
-	l.settingUp += took
+	l.setupTime += took
 	for len(l.idleCoroutines) > maxIdleCoroutines {
-		l.stopIdle()
+		l.stopOldestIdle()
 	}
 }
 
-// stopUnused ends the coroutines that have been idle for idleWakeTicks. It is called once a tick.
-func (l *loop) stopUnused() {
+// stopUnusedCoroutines ends the coroutines that have been idle for idleWakeTicks. It is called once a tick.
+func (l *loop) stopUnusedCoroutines() {
 	for len(l.idleCoroutines) > 0 && l.now-l.idleCoroutines[0].idleSince >= idleWakeTicks {
-		l.stopIdle()
+		l.stopOldestIdle()
 	}
 }
 
-// stopIdle ends the coroutine that has been idle for longest.
-func (l *loop) stopIdle() {
+// stopOldestIdle ends the coroutine that has been idle for longest.
+func (l *loop) stopOldestIdle() {
 	l.idleCoroutines[0].stop()
 	l.idleCoroutines = slices.Delete(l.idleCoroutines, 0, 1)
 }
@@ -193,7 +193,7 @@ func (co *coroutine) wait(deadline int64) error {
 		return err
 	}
 	if co.deadline = deadline; deadline != 0 {
-		co.loop.deadlines.schedule(co, deadline)
+		co.loop.coroutineWheel.schedule(co, deadline)
 	}
 	co.yield(struct{}{})
 	co.deadline = 0

@@ -227,9 +227,9 @@ func TestAbortAtTheEndOfRunOutsideDoesNotWaitAgain(t *testing.T) {
 	c := &Conn{socket: socket{fd: -1, slot: -1, loop: l}}
 	ended := make(chan struct{})
 	r.active.Add(1)
-	l.running.Add(1)
+	l.setups.Add(1)
 	proceed := make(chan struct{})
-	l.start(c, func() {
+	l.startCoroutine(c, func() {
 		c.socket.coroutine.runOutside(func(context.Context) { <-proceed })
 		close(ended)
 	})
@@ -249,6 +249,6 @@ func TestAbortAtTheEndOfRunOutsideDoesNotWaitAgain(t *testing.T) {
 		t.Error("the coroutine waits for ever")
 	}
 	for len(l.idleCoroutines) > 0 {
-		l.stopIdle()
+		l.stopOldestIdle()
 	}
 }

@@ -8,7 +8,7 @@ const (
 	counterParts = 64
 )
 
-// Counters sum the bytes of many pairs, and the messages of those with a Follower.
+// Counters sum the traffic of many relayed connections. Messages are counted only for a [Pair] that has a [Follower].
 type Counters struct {
 	FromClient, ToClient                 Counter
 	MessagesFromClient, MessagesToClient Counter

@@ -25,7 +25,7 @@ func (t *transcript) divide(b []byte) []byte {
 		}
 		d.done = d.maxSize == record.MaxPayload
 	}
-	if t.later != nil || d.done {
+	if t.pendingSwitch != nil || d.done {
 		return b
 	}
 	var out []byte

@@ -51,7 +51,7 @@ func FuzzTranscript(f *testing.F) {
 	f.Add(slices.Concat(header, message, []byte(laterRecords)), uint8(200))
 	testfuzz.Fuzz(f, func(t *testing.T, stream []byte, readSize uint8) {
 		watch := func(pieces ...[]byte) *transcript {
-			seen := &transcript{later: new(laterSwitch)}
+			seen := &transcript{pendingSwitch: new(deferredSwitch)}
 			buffer := make([]byte, int(readSize)+1)
 			for _, piece := range pieces {
 				for len(piece) > 0 {

@@ -5,7 +5,7 @@ import "time"
 // graceTimes limit how long closing a [Pair] or a [Stream] may take. They are not configurable. They are fields instead of constants so
 // that a test on a busy host can lengthen the limits that it does not examine.
 type graceTimes struct {
-	// abort is how long a pair may take to finish its current write after Close.
+	// abort is how long a pair may take to finish its current write after Close. It also limits the last steps of a graceful close.
 	abort time.Duration
 	// backlog replaces abort if a graceful close finds bytes of the client that the endpoint has not accepted yet. An endpoint that is
 	// busy, or limits the client's rate, often pauses for more than a second.

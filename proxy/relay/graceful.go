@@ -26,14 +26,14 @@ type Follower interface {
 	QoS2Open() bool
 }
 
-// inFollower says in the log where a follower or a rewriter has panicked.
-const inFollower = "following or translating the packets of a connection"
+// followerActivity says in the log where a follower or a rewriter has panicked.
+const followerActivity = "following or translating the packets of a connection"
 
 // gracefulClose is a pending [Pair.CloseGracefully]. It first waits for a packet boundary without an open QoS 2 exchange, and after the
 // deadline briefly for any packet boundary.
 type gracefulClose struct {
 	final        []byte
-	deadline     int64 // the tick at which the current phase ends
+	deadline     int64 // the tick (100 ms) at which the current phase ends
 	boundaryOnly bool  // the second phase has begun
 }
 

@@ -28,7 +28,7 @@ func eachPortable(t *testing.T, f func(t *testing.T, g *rig, p *portablePair)) {
 }
 
 // sendDuringPause sends the bytes that make the graceful close due, and lets no write to dst begin until its time has passed.
-func (p *portablePair) sendDuringPause(t *testing.T, from net.Conn, dst end, s string) {
+func (p *portablePair) sendDuringPause(t *testing.T, from net.Conn, dst connLayers, s string) {
 	t.Helper()
 	must.Succeed(t, dst.conn.raw.Write(func(uintptr) bool { // Other writes wait for this function.
 		_, err := io.WriteString(from, s)

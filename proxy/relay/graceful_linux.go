@@ -16,7 +16,7 @@ func (p *loopPair) CloseGracefully(why Reason, final []byte, maxWait time.Durati
 	}
 	p.setReason(why, nil)
 	l := p.loop.Load()
-	l.post(message{pair: p, close: true, graceful: l.relay.newGracefulClose(final, maxWait, l.relay.tick(time.Now()))})
+	l.post(message{pair: p, close: true, graceful: l.relay.newGracefulClose(final, maxWait, l.relay.tickAt(time.Now()))})
 }
 
 // startGraceful closes the pair now if it can, and otherwise at the first moment that it can.
@@ -26,23 +26,23 @@ func (p *loopPair) startGraceful(g *gracefulClose) {
 	}
 	p.setGraceful(g)
 	p.advanceClose()
-	if p.closing != nil {
+	if p.pendingClose != nil {
 		p.owner().wheel.schedule(p, p.nextDeadline())
 	}
 }
 
 func (p *loopPair) setGraceful(g *gracefulClose) {
-	if p.closing != nil {
-		p.closing.shorten(g)
+	if p.pendingClose != nil {
+		p.pendingClose.shorten(g)
 		return
 	}
-	p.closing = g
+	p.pendingClose = g
 }
 
-// guarded calls f, which uses the follower or the rewriter. If that panics, guarded stops the pair, and neither is used again. It does not
-// close the sockets ([loopPair.finish]), because its callers still use the pair.
-func (p *loopPair) guarded(f func()) {
-	if p.owner().relay.options.Guard.Run(inFollower, f) {
+// withRecover calls f, which uses the follower or the rewriter. If that panics, the pair is stopped, and neither is used again. withRecover
+// does not close the sockets ([loopPair.finish]), because its callers still use the pair.
+func (p *loopPair) withRecover(f func()) {
+	if p.owner().relay.options.Guard.Run(followerActivity, f) {
 		return
 	}
 	p.unfollowed = [2]bool{true, true}
@@ -57,7 +57,7 @@ func (p *loopPair) showFollower(i int, b []byte) (passed []byte) {
 	}
 	var messages int
 	var followed bool
-	p.guarded(func() { passed, messages, followed = showFollower(p.follow, p.closing, i, b) })
+	p.withRecover(func() { passed, messages, followed = showFollower(p.follow, p.pendingClose, i, b) })
 	p.unfollowed[i] = !followed
 	p.options.counters.addMessages(partOf(p.owner().index), i, messages)
 	return passed
@@ -68,21 +68,21 @@ func (p *loopPair) skipFollower(i, n int) {
 	switch {
 	case p.follow == nil || p.unfollowed[i]:
 	case i == client:
-		p.guarded(func() { p.follow.SkipClient(n) })
+		p.withRecover(func() { p.follow.SkipClient(n) })
 	default:
-		p.guarded(func() { p.follow.SkipServer(n) })
+		p.withRecover(func() { p.follow.SkipServer(n) })
 	}
 }
 
 // isDue reports whether the follower allows a graceful close now.
 func (p *loopPair) isDue(g *gracefulClose) (due bool) {
-	p.guarded(func() { due = g.due(p.follow) })
+	p.withRecover(func() { due = g.due(p.follow) })
 	return due
 }
 
-// tryClose sends the final packet and ends the client's stream if the pending graceful close is due. Like guarded, it closes no socket.
+// tryClose sends the final packet and ends the client's stream if the pending graceful close is due. Like withRecover, it closes no socket.
 func (p *loopPair) tryClose() {
-	g, s := p.closing, &p.sides[client]
+	g, s := p.pendingClose, &p.sides[client]
 	g.boundaryOnly = g.boundaryOnly || p.sides[upstream].readEnded // without the endpoint, no QoS 2 exchange can finish
 	switch b := s.backlog; {
 	case s.writeEnded || s.closeNotifySent:
@@ -103,14 +103,14 @@ func (p *loopPair) tryClose() {
 
 // checkDeadline handles the deadline of a graceful close. The first deadline ends the wait for QoS 2 exchanges, and the second aborts.
 func (p *loopPair) checkDeadline() {
-	g := p.closing
+	g := p.pendingClose
 	if g.boundaryOnly {
 		p.abort()
 		return
 	}
 	g.stopWaiting(p.owner().now, p.owner().relay.grace.abort)
 	p.advanceClose()
-	if p.closing != nil {
+	if p.pendingClose != nil {
 		p.owner().wheel.schedule(p, p.nextDeadline())
 	}
 }

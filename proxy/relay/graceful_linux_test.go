@@ -210,7 +210,7 @@ func TestTheEndFollowsTheFinalPacketAsSoonAsTheClientAcceptsIt(t *testing.T) {
 // runIn runs f in loop l.
 func (l *loop) runIn(f func()) {
 	l.relay.active.Add(1)
-	l.running.Add(1)
+	l.setups.Add(1)
 	l.post(message{conn: &Conn{socket: socket{fd: -1, slot: -1, loop: l}}, run: f})
 }
 
@@ -222,7 +222,7 @@ func TestAGracefulCloseSurvivesATransferToAnotherLoop(t *testing.T) {
 	from, to := g.relay.loops[0], g.relay.loops[1]
 	from.runIn(func() {
 		p := g.pair.(*loopPair)
-		if p.closing == nil {
+		if p.pendingClose == nil {
 			t.Error("no graceful close waits")
 		}
 		from.transfer(p, to)

@@ -24,7 +24,7 @@ type gracefulState struct {
 
 // CloseGracefully implements Pair.
 func (p *portablePair) CloseGracefully(why Reason, final []byte, maxWait time.Duration) {
-	if p.gracefulState == nil || !p.startGraceful(p.relay.newGracefulClose(final, maxWait, p.relay.tick(time.Now())), why) {
+	if p.gracefulState == nil || !p.startGraceful(p.relay.newGracefulClose(final, maxWait, p.relay.tickAt(time.Now())), why) {
 		p.Close(why)
 		return
 	}
@@ -34,20 +34,20 @@ func (p *portablePair) CloseGracefully(why Reason, final []byte, maxWait time.Du
 // startGraceful closes the pair now or at the first moment that it can. It returns false if nothing can be sent to
 // the client any more.
 func (p *portablePair) startGraceful(g *gracefulClose, why Reason) bool {
-	t := p.gracefulState
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.clientEnding && !t.forwardingEnded {
+	state := p.gracefulState
+	state.mu.Lock()
+	defer state.mu.Unlock()
+	if state.clientEnding && !state.forwardingEnded {
 		return false
 	}
 	p.setReason(why, nil)
 	switch {
-	case t.forwardingEnded:
+	case state.forwardingEnded:
 		return true
-	case t.pending != nil:
-		t.pending.shorten(g)
+	case state.pending != nil:
+		state.pending.shorten(g)
 	default:
-		t.pending = g
+		state.pending = g
 	}
 	p.tryClose()
 	return true
@@ -55,23 +55,23 @@ func (p *portablePair) startGraceful(g *gracefulClose, why Reason) bool {
 
 // tryClose ends the client's stream if a graceful close is due. The caller holds the lock.
 func (p *portablePair) tryClose() {
-	t := p.gracefulState
-	if g := t.pending; g != nil && p.isDue(g) {
-		t.pending, t.final, t.forwardingEnded = nil, g.final, true
-		t.closeBy = time.Now().Add(p.relay.grace.afterFinal(p.fromClient.Load() > p.toUpstream.Load()))
-		p.interrupt(t.closeBy)
+	state := p.gracefulState
+	if g := state.pending; g != nil && p.isDue(g) {
+		state.pending, state.final, state.forwardingEnded = nil, g.final, true
+		state.closeBy = time.Now().Add(p.relay.grace.afterFinal(p.fromClient.Load() > p.toUpstream.Load()))
+		p.interrupt(state.closeBy)
 	}
 }
 
 // isDue reports whether the follower allows a graceful close now. The caller holds the lock.
 func (p *portablePair) isDue(g *gracefulClose) (due bool) {
-	p.guarded(func() { due = g.due(p.gracefulState.follow) })
+	p.withRecover(func() { due = g.due(p.gracefulState.follow) })
 	return due
 }
 
-// guarded calls f, which uses the follower. If that panics, guarded closes the pair. The caller holds the lock.
-func (p *portablePair) guarded(f func()) {
-	if p.relay.options.Guard.Run(inFollower, f) {
+// withRecover calls f, which uses the follower. If that panics, the pair is closed. The caller holds the lock.
+func (p *portablePair) withRecover(f func()) {
+	if p.relay.options.Guard.Run(followerActivity, f) {
 		return
 	}
 	p.setReason(InternalError, panics.ErrRecovered)
@@ -88,19 +88,19 @@ func (p *portablePair) giveUp() {
 
 // showFollower passes what a side sent to the follower, and returns the part of it to forward.
 func (p *portablePair) showFollower(from int, b []byte) (passed []byte) {
-	t := p.gracefulState
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.forwardingEnded {
+	state := p.gracefulState
+	state.mu.Lock()
+	defer state.mu.Unlock()
+	if state.forwardingEnded {
 		return nil
 	}
-	if t.unfollowed[from] {
+	if state.unfollowed[from] {
 		passed = b
 	} else {
 		var messages int
 		var followed bool
-		p.guarded(func() { passed, messages, followed = showFollower(t.follow, t.pending, from, b) })
-		t.unfollowed[from] = !followed
+		p.withRecover(func() { passed, messages, followed = showFollower(state.follow, state.pending, from, b) })
+		state.unfollowed[from] = !followed
 		p.options.counters.addMessages(sharedPart, from, messages)
 	}
 	p.tryClose()
@@ -110,25 +110,25 @@ func (p *portablePair) showFollower(from int, b []byte) (passed []byte) {
 // closeAtEnd is called before f half-closes its destination. If that is the client, it sends the final packet. It reports whether the pair
 // is being closed gracefully.
 func (p *portablePair) closeAtEnd(f *flow) bool {
-	t := p.gracefulState
-	if t == nil {
+	state := p.gracefulState
+	if state == nil {
 		return false
 	}
-	t.mu.Lock()
+	state.mu.Lock()
 	if f.from() == client {
-		defer t.mu.Unlock()
-		return t.forwardingEnded
+		defer state.mu.Unlock()
+		return state.forwardingEnded
 	}
-	if t.pending != nil { // the endpoint has ended, so no QoS 2 exchange can finish
-		t.pending.boundaryOnly = true
-		if p.tryClose(); !t.forwardingEnded {
+	if state.pending != nil { // the endpoint has ended, so no QoS 2 exchange can finish
+		state.pending.boundaryOnly = true
+		if p.tryClose(); !state.forwardingEnded {
 			p.giveUp()
 		}
 	}
-	t.clientEnding = true
-	final, ended := t.final, t.forwardingEnded
-	t.final = nil
-	t.mu.Unlock()
+	state.clientEnding = true
+	final, ended := state.final, state.forwardingEnded
+	state.final = nil
+	state.mu.Unlock()
 	if len(final) > 0 {
 		f.deliver(final)
 	}
@@ -137,10 +137,10 @@ func (p *portablePair) closeAtEnd(f *flow) bool {
 
 // drain reads and drops what src still sends, because closing a socket with unread bytes would reset it.
 func (f *flow) drain() {
-	c, t := f.src.conn, f.pair.gracefulState
-	t.mu.Lock()
-	c.SetReadDeadline(t.closeBy) // under the lock, so that it cannot replace the deadline of a later Close
-	t.mu.Unlock()
+	c, state := f.src.conn, f.pair.gracefulState
+	state.mu.Lock()
+	c.SetReadDeadline(state.closeBy) // under the lock, so that it cannot replace the deadline of a later Close
+	state.mu.Unlock()
 	for {
 		_, err := c.portable.receive()
 		c.portable.release()
@@ -152,13 +152,13 @@ func (f *flow) drain() {
 
 // checkDeadline is called when the deadline of a graceful close may have passed.
 func (p *portablePair) checkDeadline(now int64) {
-	t := p.gracefulState
-	if t == nil {
+	state := p.gracefulState
+	if state == nil {
 		return
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	switch g := t.pending; {
+	state.mu.Lock()
+	defer state.mu.Unlock()
+	switch g := state.pending; {
 	case g == nil || now < g.deadline:
 	case g.boundaryOnly:
 		p.giveUp()
@@ -168,19 +168,19 @@ func (p *portablePair) checkDeadline(now int64) {
 	}
 }
 
-// deadline returns the tick at which the pending graceful close times out, or 0.
-func (t *gracefulState) deadline() int64 {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.pending == nil {
+// deadline returns the tick (100 ms) at which the pending graceful close times out, or 0.
+func (state *gracefulState) deadline() int64 {
+	state.mu.Lock()
+	defer state.mu.Unlock()
+	if state.pending == nil {
 		return 0
 	}
-	return t.pending.deadline
+	return state.pending.deadline
 }
 
 // cancel drops a pending graceful close, because Close was called.
-func (t *gracefulState) cancel() {
-	t.mu.Lock()
-	t.pending, t.clientEnding, t.closeBy = nil, true, time.Now()
-	t.mu.Unlock()
+func (state *gracefulState) cancel() {
+	state.mu.Lock()
+	state.pending, state.clientEnding, state.closeBy = nil, true, time.Now()
+	state.mu.Unlock()
 }

@@ -52,7 +52,7 @@ func (g *loopGroup) Do(f func()) bool { return g.loop.post(message{group: g, run
 
 // Add implements Group.
 func (g *loopGroup) Add(c net.Conn, begin func(Stream) Handler) error {
-	e, ok := newEnd(c)
+	e, ok := unwrapConn(c)
 	if !ok {
 		return errNotRelayConn
 	}
@@ -62,10 +62,10 @@ func (g *loopGroup) Add(c net.Conn, begin func(Stream) Handler) error {
 	}
 	e = e.switchRecords()
 	s := &loopStream{group: g, fd: int32(fd), tls: e.tlsSide()}
-	rest := e.leftOver()
+	unread := e.leftOver()
 	registered := e.conn.releaseTo(g.loop)
 	g.loop.relay.active.Add(1)
-	if !g.Do(func() { s.begin(begin, rest, registered) }) {
+	if !g.Do(func() { s.begin(begin, unread, registered) }) {
 		rawClose(fd)
 		g.loop.relay.active.Done()
 		return net.ErrClosed

@@ -106,7 +106,6 @@ func (r *Relay) Detach(pairs []Pair) []DetachResult {
 	return results
 }
 
-// detachRequest is a request to detach a pair.
 type detachRequest struct {
 	result  *DetachResult
 	pending *sync.WaitGroup
@@ -134,5 +133,5 @@ func ticksToDuration(ticks int64) time.Duration {
 	return time.Duration(min(max(ticks, 0), math.MaxInt32)) * tick
 }
 
-// durationToTicks is the inverse. It clamps invalid values so that no deadline overflows.
+// durationToTicks is the inverse of ticksToDuration. It clamps invalid values so that no deadline overflows.
 func durationToTicks(d time.Duration) int64 { return min(max(int64(d/tick), 0), math.MaxInt32/2) }

@@ -25,8 +25,8 @@ func (r *Relay) detach(pair Pair, d *detachRequest) {
 // detach handles a request to detach a pair. A detached pair gets no epoll events, but still gets messages such as Close.
 func (l *loop) detach(m *message) {
 	p := m.pair
-	if at := p.loop.Load(); at != l { // another loop has the pair now
-		if !at.post(*m) {
+	if owner := p.loop.Load(); owner != l { // another loop has the pair now
+		if !owner.post(*m) {
 			m.detach.done(DetachResult{})
 		}
 		return
@@ -73,7 +73,7 @@ func (p *loopPair) hasUnsavableEnding() bool {
 		return false
 	case e.err != nil:
 		return true
-	case p.closing != nil:
+	case p.pendingClose != nil:
 		return false
 	}
 	for i := range p.sides {
@@ -129,7 +129,7 @@ func (p *loopPair) save() Saved {
 	if e := p.ending.Load(); e != nil {
 		s.Reason = e.reason
 	}
-	if g := p.closing; g != nil {
+	if g := p.pendingClose; g != nil {
 		s.Graceful = &SavedGraceful{Final: g.final, Left: ticksToDuration(g.deadline - now), BoundaryOnly: g.boundaryOnly}
 	}
 	return s
@@ -184,13 +184,13 @@ func (r *Relay) adopt(s Saved, clientFD, upstreamFD int, o Options, done func(Re
 		return nil, err
 	}
 	p.sides[client].fd, p.sides[upstream].fd = int32(clientFD), int32(upstreamFD)
-	r.carryRestored(p, s.Loop)
+	r.assignRestored(p, s.Loop)
 	return p, nil
 }
 
-// carryRestored gives the pair to the loop with its former index, to keep a distribution that the load has led to. A loop at
+// assignRestored gives the pair to the loop with its former index, which preserves how the load has spread the pairs. A loop at
 // [Relay.maxPairsPerLoop] is passed over, because the other process may have had fewer loops, or a version without that limit.
-func (r *Relay) carryRestored(p *loopPair, loop int) {
+func (r *Relay) assignRestored(p *loopPair, loop int) {
 	l := r.prefer(r.loops[uint(loop)%uint(len(r.loops))])
 	l.countPairs(1)
 	r.active.Add(1)
@@ -199,11 +199,11 @@ func (r *Relay) carryRestored(p *loopPair, loop int) {
 
 // restore returns a pair without descriptors.
 func (r *Relay) restore(s Saved, o Options, done func(Result)) (*loopPair, error) {
-	ends := s.Client.Ended || s.Upstream.Ended || s.Graceful != nil
+	isEnding := s.Client.Ended || s.Upstream.Ended || s.Graceful != nil
 	switch {
 	case len(r.loops) == 0:
 		return nil, errNoLoops
-	case ends && s.Reason == "", s.Graceful != nil && o.Follow == nil:
+	case isEnding && s.Reason == "", s.Graceful != nil && o.Follow == nil:
 		return nil, errSaved
 	}
 	p := &loopPair{follow: o.Follow}
@@ -216,15 +216,15 @@ func (r *Relay) restore(s Saved, o Options, done func(Result)) (*loopPair, error
 	p.toUpstream.Store(s.ToUpstream)
 	p.fromUpstream.Store(s.FromUpstream)
 	p.toClient.Store(s.ToClient)
-	if ends {
+	if isEnding {
 		p.setEnding(ending{reason: s.Reason, silence: silences{client: s.Client.Silence, upstream: s.Upstream.Silence}})
 	}
-	now := r.tick(time.Now())
+	now := r.tickAt(time.Now())
 	if s.LingerLeft > 0 {
 		p.lingerUntil = int32(now + max(durationToTicks(s.LingerLeft), 1))
 	}
 	if g := s.Graceful; g != nil {
-		p.closing = &gracefulClose{final: g.Final, deadline: now + durationToTicks(g.Left), boundaryOnly: g.BoundaryOnly}
+		p.pendingClose = &gracefulClose{final: g.Final, deadline: now + durationToTicks(g.Left), boundaryOnly: g.BoundaryOnly}
 	}
 	for i, v := range [...]*SavedSide{&s.Client, &s.Upstream} {
 		if err := p.restoreSide(i, v, now); err != nil {

@@ -150,7 +150,7 @@ func (w *handoverWorld) close() {
 
 // step is one turn of a loop that does not run. It returns whether anything happened.
 func (w *handoverWorld) step(l *loop, wait time.Duration) bool {
-	l.now = l.relay.tick(time.Now())
+	l.now = l.relay.tickAt(time.Now())
 	n := turn(l, wait)
 	l.mu.Lock()
 	n += len(l.inbox) + len(l.moreToRead)
@@ -221,7 +221,7 @@ func (w *handoverWorld) tell(graceful bool) {
 func (w *handoverWorld) transfer() {
 	p := w.current()
 	from := p.loop.Load()
-	if !from.carries(p) {
+	if !from.isRelaying(p) {
 		return
 	}
 	for _, to := range from.relay.loops {
@@ -272,7 +272,7 @@ func (w *handoverWorld) states(p *loopPair) (all []string) {
 		add("half-closed", s.readEnded)
 		add("half-closed by the relay", s.writeEnded)
 	}
-	add("graceful close", p.closing != nil)
+	add("graceful close", p.pendingClose != nil)
 	add("reads to do", p.queued)
 	return all
 }

@@ -59,7 +59,7 @@ func TestPairsOfTheFirstFormatAreUnderstood(t *testing.T) {
 		p, err := r.restore(s, Options{Follow: new(mqtt.Follower)}, func(Result) {})
 		must.Succeed(t, err)
 		p.loop.Store(r.loops[1])
-		r.loops[1].now = r.tick(time.Now())
+		r.loops[1].now = r.tickAt(time.Now())
 		if again := recoded(t, p.save()); !reflect.DeepEqual(again, s) {
 			t.Errorf("restored and saved: %+v, want %+v", again, s)
 		}
@@ -105,7 +105,7 @@ func FuzzAdopt(f *testing.F) {
 		p, err := r.Adopt(s, near[client], near[upstream], o, func(Result) { dones++ })
 		turns := func() {
 			for _, l := range r.loops {
-				l.now = r.tick(time.Now())
+				l.now = r.tickAt(time.Now())
 				l.readInbox()
 				turn(l, 0)
 				l.continueReads()

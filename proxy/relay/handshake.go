@@ -15,10 +15,10 @@ import (
 // secrets collects the secrets of a connection, as its tls.Config.KeyLogWriter. They leave this process only in an upgrade, except for the
 // master secret, which every encrypted session ticket contains.
 type secrets struct {
-	handshake      []byte // secret of TLS 1.3 with which this side encrypts its handshake
-	client, server []byte // traffic secrets of TLS 1.3
-	master         []byte // of TLS 1.2
-	toEndpoint     bool   // This side is the client.
+	handshake      []byte // the TLS 1.3 secret with which this side encrypts its handshake
+	client, server []byte // the TLS 1.3 traffic secrets
+	master         []byte // the TLS 1.2 master secret
+	isClient       bool   // This side is the client.
 
 	offered *tls.SessionState // The session that may be resumed, if any.
 }
@@ -31,7 +31,7 @@ func (s *secrets) Write(line []byte) (int, error) {
 		return len(line), nil
 	}
 	ownHandshake := "SERVER_HANDSHAKE_TRAFFIC_SECRET"
-	if s.toEndpoint {
+	if s.isClient {
 		ownHandshake = "CLIENT_HANDSHAKE_TRAFFIC_SECRET"
 	}
 	switch string(label) {
@@ -89,7 +89,7 @@ func (s *secrets) switchRecords(state tls.ConnectionState, t *transcript, isClie
 	return rec
 }
 
-// transcript collects what package record needs of the bytes of a handshake. It gives crypto/tls at most one record at a
+// transcript observes the bytes of a handshake, and keeps what package record needs. It gives crypto/tls at most one record at a
 // time, so that crypto/tls holds no bytes that follow the handshake.
 type transcript struct {
 	header     [record.HeaderLen]byte
@@ -98,8 +98,8 @@ type transcript struct {
 
 	sent, received   hello
 	lastSentRecord   []byte
-	encryptedRecords int          // received since change_cipher_spec, or since the handshake if later is set
-	later            *laterSwitch // set after the handshake if the record switch has to wait
+	encryptedRecords int             // received since change_cipher_spec, or since the handshake if pendingSwitch is set
+	pendingSwitch    *deferredSwitch // set after the handshake if the record switch has to wait
 
 	hooks   *handshakeHooks // nil if this side is the client
 	secrets *secrets        // nil if they are not collected
@@ -133,7 +133,7 @@ func (t *transcript) read(p, b []byte) int {
 			t.headerRead = 0 // the previous record was empty
 		}
 		n := copy(p, b[:min(len(b), len(t.header)-t.headerRead)])
-		t.later.received(p[:n], t.headerRead == 0)
+		t.pendingSwitch.received(p[:n], t.headerRead == 0)
 		t.headerRead += copy(t.header[t.headerRead:], b[:n])
 		if t.headerRead == len(t.header) {
 			t.bodyLeft = record.BodyLen(t.header[:])
@@ -144,7 +144,7 @@ func (t *transcript) read(p, b []byte) int {
 		return n
 	}
 	n := copy(p, b[:min(len(b), t.bodyLeft)])
-	t.later.received(p[:n], false)
+	t.pendingSwitch.received(p[:n], false)
 	if t.header[0] == typeHandshake {
 		t.received.add(p[:n])
 	}
@@ -156,8 +156,8 @@ func (t *transcript) read(p, b []byte) int {
 
 // wrote notes what crypto/tls sends, which is complete records.
 func (t *transcript) wrote(b []byte) {
-	if t.later != nil {
-		t.later.sent += countRecords(b)
+	if t.pendingSwitch != nil {
+		t.pendingSwitch.sent += countRecords(b)
 		return
 	}
 	if t.sent == nil && len(b) > len(t.header) {

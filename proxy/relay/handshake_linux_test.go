@@ -48,7 +48,7 @@ func TestAnEndpointsRecordsAreSwitchedOnlyIfFinishedWasWrittenLast(t *testing.T)
 	s, state := finished13()
 	for more, want := range []bool{true, false} {
 		written := slices.Concat(sealedRecords(t, s.handshake, 1), sealedRecords(t, s.client, more))
-		if switches := s.switchLater(state, &transcript{lastSentRecord: written}) != nil; switches != want {
+		if switches := s.deferSwitch(state, &transcript{lastSentRecord: written}) != nil; switches != want {
 			t.Errorf("%d records after Finished: switches = %v, want %v", more, switches, want)
 		}
 	}
@@ -82,7 +82,7 @@ func TestEveryKindOfTLS13HandshakeIsSwitched(t *testing.T) {
 				if _, ours := a.conn.(*TLS); !ours {
 					t.Errorf("%s, tickets: %v, round %d: the connection is a %T, want a *TLS", name, tickets, round, a.conn)
 				}
-				toEndpoint, _ := newEnd(meet(t, r, server, client, true, asItIs).conn)
+				toEndpoint, _ := unwrapConn(meet(t, r, server, client, true, asItIs).conn)
 				if toEndpoint.switchRecords().switched == nil {
 					t.Errorf("%s, tickets: %v, round %d: crypto/tls keeps the records to an endpoint", name, tickets, round)
 				}

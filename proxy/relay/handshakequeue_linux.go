@@ -84,8 +84,8 @@ func (all *handshakeQueues) findOrCreate(source handshakeSource) *handshakeQueue
 	return q
 }
 
-// giveTurns gives the turn of each queue to the next connection in that queue, unless the turn is taken or that connection is postponed.
-func (l *loop) giveTurns() {
+// giveHandshakeTurns gives each queue's turn to its next connection, unless the turn is taken or that connection is postponed.
+func (l *loop) giveHandshakeTurns() {
 	l.handshakes = slices.DeleteFunc(l.handshakes, (*handshakeQueue).isUnused)
 	for _, q := range l.handshakes {
 		if q.turnTaken {
@@ -162,7 +162,7 @@ func (w *waitingHandshake) resume() *coroutine {
 	w.remove()
 	s := &w.conn.socket
 	if w.setup != nil {
-		s.loop.start(w.conn, w.setup)
+		s.loop.startCoroutine(w.conn, w.setup)
 	}
 	s.coroutine.makeRunnable()
 	return s.coroutine
@@ -176,17 +176,17 @@ func (co *coroutine) endHandshakeTurn() {
 	}
 }
 
-// startInTurn is like start, but a connection that is expected to begin a handshake first waits for its turn.
-func (l *loop) startInTurn(c *Conn, setup func()) {
+// startOrQueueSetup is like startCoroutine, but a connection that is expected to begin a handshake first waits for its turn.
+func (l *loop) startOrQueueSetup(c *Conn, setup func()) {
 	s := &c.socket
 	waits := s.waitsBeforeSetup()
 	s.expectsHandshake = false // A connection that returns from the netpoller gets another setup, without a handshake.
 	if !waits {
-		l.start(c, setup)
+		l.startCoroutine(c, setup)
 		return
 	}
 	if err := l.register(s, false); err != nil { // The setup gets the same error, and reports it.
-		l.start(c, setup)
+		l.startCoroutine(c, setup)
 		return
 	}
 	q := l.handshakes.findOrCreate(handshakeSource{acceptor: s.acceptor})
@@ -203,8 +203,9 @@ func (s *socket) waitsBeforeSetup() bool {
 	return budget.Clients(s.acceptor.clients.Load()) != budget.SomeHooks
 }
 
-// awaitTurn yields until the coroutine of s has a turn, within the read deadline. It returns io.EOF as soon as the client has left.
-func (s *socket) awaitTurn(http2 bool) error {
+// awaitHandshakeTurn yields until the coroutine of s has a turn or the read deadline passes. It returns io.EOF as soon as the client
+// has left.
+func (s *socket) awaitHandshakeTurn(http2 bool) error {
 	co := s.coroutine
 	defer func() { s.waiting.remove() }()
 	for co.handshakeTurn == nil {

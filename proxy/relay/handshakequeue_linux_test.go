@@ -62,7 +62,7 @@ func (g *stormRig) accept(listener *Acceptor) (*net.TCPConn, *Conn) {
 	g.t.Cleanup(func() { outer.Close() })
 	defer inner.Close()
 	fd := must.Value(duplicate(must.Value(inner.SyscallConn())(g.t)))(g.t)
-	g.loop.running.Add(1)
+	g.loop.setups.Add(1)
 	return outer, &Conn{socket: socket{fd: fd, slot: -1, loop: g.loop, acceptor: listener}}
 }
 
@@ -310,11 +310,11 @@ func TestTheAcceptorDoesNotWaitBehindHandshakes(t *testing.T) {
 			}
 			stopped = true
 		})
-		g.runUntil(func() bool { return a.listen.socket.awaits != 0 })
+		g.runUntil(func() bool { return a.loopListener.socket.awaits != 0 })
 		g.connectDevices("a b c d e")
 		g.during["a"] = func() {
 			dialled(t, addr)
-			g.awaitEvent(a.listen, unix.POLLIN)
+			g.awaitEvent(a.loopListener, unix.POLLIN)
 		}
 		g.expect("a b accepted c e d")
 		g.runUntil(func() bool { return stopped })

@@ -14,7 +14,7 @@ func (g *stormRig) occupy() (release func()) {
 	for range manyCoroutines {
 		c := &Conn{socket: socket{fd: -1, slot: -1, loop: g.loop}}
 		conns = append(conns, c)
-		g.loop.running.Add(1)
+		g.loop.setups.Add(1)
 		g.loop.relay.Go(c, func() {
 			running++
 			c.Park()

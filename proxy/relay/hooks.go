@@ -76,7 +76,7 @@ func (h *handshakeHooks) configFor(hello *tls.ClientHelloInfo) (*tls.Config, err
 func (h *handshakeHooks) awaitTurn(hello *tls.ClientHelloInfo) error {
 	if inLoop := h.conn.tcp == nil; inLoop {
 		offersHTTP2 := slices.Contains(hello.SupportedProtos, "h2")
-		if err := h.conn.socket.awaitTurn(offersHTTP2); err != nil {
+		if err := h.conn.socket.awaitHandshakeTurn(offersHTTP2); err != nil {
 			return err
 		}
 	}
@@ -119,7 +119,7 @@ func (h *handshakeHooks) getCertificate(hello *tls.ClientHelloInfo) (*tls.Certif
 func (h *handshakeHooks) wrapSession(state tls.ConnectionState, session *tls.SessionState) ([]byte, error) {
 	h.conn.ticket.expect(state.Version)
 	if h.secrets != nil && state.Version == tls.VersionTLS12 {
-		h.secrets.addTo(session)
+		h.secrets.addMasterTo(session)
 	}
 	if wrap := h.config.WrapSession; wrap != nil {
 		return wrap(state, session)
@@ -135,7 +135,7 @@ func (h *handshakeHooks) unwrapSession(ticket []byte, state tls.ConnectionState)
 	}
 	session, err := unwrap(ticket, state)
 	if session != nil && h.secrets != nil && state.Version == tls.VersionTLS12 {
-		h.secrets.takeFrom(session)
+		h.secrets.readMasterFrom(session)
 		h.secrets.recoverMaster()
 	}
 	return session, err
@@ -152,7 +152,7 @@ func (h *handshakeHooks) callBeforeFull() error {
 // mayResume reports whether the client could resume a session, according to its ClientHello. If not, beforeFull is called before anything
 // is computed. Otherwise the ticket may still be unknown or forged, so a [hookedKey] calls beforeFull when the private key is used.
 func mayResume(hello *tls.ClientHelloInfo, config *tls.Config) bool {
-	const sessionTicket, preSharedKey = 35, 41 // RFC 5077 and 8446; the first may be empty
+	const sessionTicket, preSharedKey = 35, 41 // RFC 5077 and 8446; a sessionTicket extension may be empty
 	if slices.Contains(hello.Extensions, preSharedKey) {
 		return true
 	}

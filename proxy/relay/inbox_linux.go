@@ -86,9 +86,9 @@ func (l *loop) readInbox() (end bool) {
 			m.group.hadEvent = true
 			m.run()
 		case m.run != nil:
-			l.startInTurn(m.conn, m.run)
+			l.startOrQueueSetup(m.conn, m.run)
 		case m.abort:
-			l.abort(m.conn)
+			l.abortSetup(m.conn)
 		case m.outsideDone:
 			l.outsideDone(m.conn)
 		case m.wake:
@@ -98,7 +98,7 @@ func (l *loop) readInbox() (end bool) {
 		case m.detach != nil:
 			l.detach(m)
 		case !m.close:
-			l.carry(m)
+			l.startRelaying(m)
 		case m.pair.loop.Load() != l:
 			m.pair.loop.Load().post(*m) // another loop has the pair now
 		case m.pair.finished:
@@ -116,10 +116,10 @@ func (l *loop) readInbox() (end bool) {
 	return end && len(l.unhandled) == 0
 }
 
-// carryAdded carries the pairs that coroutines have added in this turn.
-func (l *loop) carryAdded() {
+// startAddedPairs starts relaying the pairs that coroutines have added in this iteration of the loop.
+func (l *loop) startAddedPairs() {
 	for i := range l.added {
-		l.carry(&l.added[i])
+		l.startRelaying(&l.added[i])
 	}
 	clear(l.added)
 	l.added = l.added[:0]

@@ -16,7 +16,7 @@ import (
 // Call Independent from the function given to [Relay.Go]. c is as for [Relay.Add], and afterwards the caller may only close it. After an
 // error c is closed.
 func Independent(c net.Conn) (net.Conn, error) {
-	e, ok := newEnd(c)
+	e, ok := unwrapConn(c)
 	if !ok {
 		return nil, errNotRelayConn
 	}
@@ -44,7 +44,7 @@ func Dependent(c net.Conn, unread []byte) (net.Conn, *Conn, error) {
 		}
 		c = plain
 	}
-	e, ok := newEnd(c)
+	e, ok := unwrapConn(c)
 	if !ok {
 		return nil, nil, errNotRelayConn
 	}

@@ -57,6 +57,6 @@ func (c *Conn) joinLoop() error {
 	c.tcp.Close()
 	c.tcp, c.raw = nil, nil
 	s.fd, s.readDeadline, s.writeDeadline = fd, 0, 0
-	s.loop.running.Add(1) // the coroutine that [Relay.Go] will start
+	s.loop.setups.Add(1) // the coroutine that [Relay.Go] will start
 	return nil
 }

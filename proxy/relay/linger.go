@@ -19,11 +19,11 @@ const (
 // c is a connection that is being set up, or one from [Independent]. Afterwards the caller may only close it. TLS records are not
 // decrypted, so the memory does not depend on what the peer sends.
 func Linger(c net.Conn) {
-	under := c
+	underlying := c
 	if t, ok := c.(*independentTLS); ok {
-		under = t.TLS
+		underlying = t.TLS
 	}
-	e, ok := newEnd(under)
+	e, ok := unwrapConn(underlying)
 	if !ok {
 		return
 	}
@@ -37,8 +37,8 @@ func Linger(c net.Conn) {
 			return err
 		}
 	}
-	for end := time.Now().Add(MaxLinger); time.Now().Before(end); {
-		e.conn.SetReadDeadline(time.Now().Add(min(lingerSilence, time.Until(end))))
+	for deadline := time.Now().Add(MaxLinger); time.Now().Before(deadline); {
+		e.conn.SetReadDeadline(time.Now().Add(min(lingerSilence, time.Until(deadline))))
 		if discard() != nil {
 			return
 		}

@@ -30,7 +30,7 @@ type message struct {
 
 func (*Relay) openLoops(int) error { return nil }
 
-func (r *Relay) addToLoop(c, u end, o Options, done func(Result)) (Pair, error) {
+func (r *Relay) addToLoop(c, u connLayers, o Options, done func(Result)) (Pair, error) {
 	return r.addPortable(c, u, o, done), nil
 }
 
@@ -79,7 +79,7 @@ func (*socket) dial(netip.AddrPort, DialOptions) (*Conn, error) { return nil, er
 func (*socket) discard() error                                  { return errors.ErrUnsupported }
 func (*socket) reset() error                                    { return errors.ErrUnsupported }
 func (*socket) park() error                                     { return errors.ErrUnsupported }
-func (*socket) awaitTurn(bool) error                            { return errors.ErrUnsupported }
+func (*socket) awaitHandshakeTurn(bool) error                   { return errors.ErrUnsupported }
 func (*socket) close() error                                    { return errors.ErrUnsupported }
 func (*socket) acknowledge()                                    {}
 func (*socket) closeWrite() error                               { return errors.ErrUnsupported }

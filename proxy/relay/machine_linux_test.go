@@ -79,7 +79,7 @@ func NewMachine(t testing.TB, loops int, cpu func() time.Duration) *Machine {
 		c := &core{Machine: m, loop: l}
 		l.kernel, m.cores = c, append(m.cores, c)
 	}
-	m.Relay.loops[0].running.Add(1) // the acceptor
+	m.Relay.loops[0].setups.Add(1) // the acceptor
 	return m
 }
 
@@ -109,7 +109,7 @@ func (m *Machine) Connect(n int, add func(loop int)) {
 			c.coroutines = append(c.coroutines, func() {
 				m.calls += setupTime
 				add(r.chooseAfterSetup(c.loop).index)
-				c.loop.running.Add(-1)
+				c.loop.setups.Add(-1)
 				r.budget.AddStarting(-1)
 			})
 		}

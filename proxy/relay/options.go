@@ -41,7 +41,7 @@ const (
 
 // probes is a schedule of keepalive probes, in seconds.
 type probes struct {
-	idle     int // the silence before the first one
+	idle     int // the silence before the first probe
 	interval int
 	count    int // how many may remain unanswered; the kernel ignores it if there is a user timeout
 }
@@ -59,14 +59,14 @@ func (t TCP) jitteredProbes() probes {
 // probes returns a schedule that ends when the peer is to be given up. jitter may shorten a number of seconds.
 func (t TCP) probes(jitter func(longest int) int) probes {
 	idle := jitter(seconds(t.KeepAlive))
-	span := max(seconds(t.maxSilence())-idle, 1)
-	interval := divideUp(span, minProbes)
+	probingTime := max(seconds(t.maxSilence())-idle, 1)
+	interval := divideUp(probingTime, minProbes)
 	// With a user timeout the kernel gives up at the first probe that is due after it (tcp_keepalive_timer), so the interval must divide
-	// the span. Without one, the count makes up for any interval.
+	// probingTime. Without a user timeout any interval works, because the count is chosen to match.
 	if t.UserTimeout == 0 {
-		interval = max(jitter(min(interval, seconds(t.KeepAlive))), divideUp(span, maxProbes))
+		interval = max(jitter(min(interval, seconds(t.KeepAlive))), divideUp(probingTime, maxProbes))
 	}
-	return probes{idle: idle, interval: interval, count: max(divideUp(span, interval), minProbes)}
+	return probes{idle: idle, interval: interval, count: max(divideUp(probingTime, interval), minProbes)}
 }
 
 // maxSilence returns how long a peer that answers no probe is kept.

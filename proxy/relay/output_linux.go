@@ -38,13 +38,13 @@ func (p *loopPair) countSent(s *side, n uint64) {
 	}
 }
 
-// countWritten counts the payload in the backlog as sent, except for the last left bytes.
-func (p *loopPair) countWritten(s *side, left int) {
+// countWritten counts the payload in the backlog as sent, except for its last unsent bytes.
+func (p *loopPair) countWritten(s *side, unsent int) {
 	b := s.backlog
-	if b == nil || b.uncounted <= uint64(left) {
+	if b == nil || b.uncounted <= uint64(unsent) {
 		return
 	}
-	n := b.uncounted - uint64(left)
+	n := b.uncounted - uint64(unsent)
 	b.uncounted -= n
 	p.countSent(s, n)
 }

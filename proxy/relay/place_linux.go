@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// This file decides which event loop carries a connection. A pair is a relayed client with its endpoint, and a tick is 100 ms.
+// This file decides which event loop carries a connection. A pair is a relayed client with its endpoint, a setup is the code that runs for
+// a connection before it is relayed, and a tick is 100 ms.
 //
 // With small messages, most of the CPU time goes into waking up. One loop that is awake anyway carries such messages more cheaply than two
 // loops that sleep in between. So the loops are filled in order: on a calm edge with 3,000 devices, the first loop has 2,048 pairs, the
@@ -19,9 +20,9 @@ import (
 const (
 	// gatherPairs is how many pairs a loop gets before the next loop is used. Sending a message to that many pairs takes about 50 ms.
 	gatherPairs = 2048
-	// coroutinesEach is how many setups may run in a loop before new setups go to the loop with the fewest. The load cannot be used for
-	// this, because it describes the last tick, and so rises too late when many clients connect at once.
-	coroutinesEach = 16
+	// setupsBeforeSpreading is how many setups may run in a loop before new setups go to the loop with the fewest. The load cannot be used
+	// for this, because it describes the last tick, and so rises too late when many clients connect at once.
+	setupsBeforeSpreading = 16
 
 	// A load is the share of a tick that a loop has spent on pairs and streams, in thousandths.
 	spareLoad = 500 // Below this load, a loop takes pairs from other loops.
@@ -38,8 +39,8 @@ const (
 // writes to the surrounding fields in every turn, which would slow those reads down.
 type occupancy struct {
 	_            [cacheLine]byte
-	assigned     atomic.Int32 // The number of pairs, including pairs that are detached or on their way here.
-	running      atomic.Int32 // The number of coroutines that have a connection, or are about to get one.
+	pairCount    atomic.Int32 // The number of pairs, including pairs that are detached or on their way here.
+	setups       atomic.Int32 // The number of coroutines that have a connection, or are about to get one.
 	load         atomic.Int32 // The share of the last tick that was spent on pairs and streams, in thousandths.
 	claimedUntil atomic.Int64 // The first tick at which a full loop may give work to this loop.
 	_            [cacheLine]byte
@@ -47,7 +48,7 @@ type occupancy struct {
 
 // countPairs changes the number of pairs of the loop and of its relay.
 func (l *loop) countPairs(n int32) {
-	l.assigned.Add(n)
+	l.pairCount.Add(n)
 	l.relay.livePairs.Add(int64(n))
 }
 
@@ -57,13 +58,13 @@ func (r *Relay) maxPairsPerLoop() int32 {
 	return max(gatherPairs, int32(r.livePairs.Load()*5/4/int64(len(r.loops))))
 }
 
-// chooseBelow returns the loop that should get more pairs, among the loops whose load is below the given load. That is the first such loop
+// chooseBelow returns the loop that should get more pairs, among the loops whose load is below loadLimit. That is the first such loop
 // with fewer than gatherPairs pairs, or else the loop with the fewest pairs. The result is nil if every loop is too busy or has reached
 // maxPairsPerLoop.
 func (r *Relay) chooseBelow(loadLimit int32) (best *loop) {
 	fewest := r.maxPairsPerLoop()
 	for _, l := range r.loops {
-		switch n := l.assigned.Load(); {
+		switch n := l.pairCount.Load(); {
 		case l.load.Load() >= loadLimit:
 		case n < gatherPairs:
 			return l
@@ -81,7 +82,7 @@ func (r *Relay) choose() *loop {
 	}
 	least, maxPairs := r.loops[0], r.maxPairsPerLoop()
 	for _, l := range r.loops {
-		if l.assigned.Load() < maxPairs && (least.assigned.Load() >= maxPairs || l.load.Load() < least.load.Load()) {
+		if l.pairCount.Load() < maxPairs && (least.pairCount.Load() >= maxPairs || l.load.Load() < least.load.Load()) {
 			least = l
 		}
 	}
@@ -93,14 +94,14 @@ func (r *Relay) choose() *loop {
 // with handshakes.
 func (r *Relay) chooseForCoroutine(storm bool) *loop {
 	l := r.choose()
-	if storm || l.running.Load() >= coroutinesEach {
+	if storm || l.setups.Load() >= setupsBeforeSpreading {
 		for _, other := range r.loops {
-			if other.running.Load() < l.running.Load() {
+			if other.setups.Load() < l.setups.Load() {
 				l = other
 			}
 		}
 	}
-	l.running.Add(1)
+	l.setups.Add(1)
 	return l
 }
 
@@ -115,7 +116,7 @@ func (r *Relay) chooseAfterSetup(l *loop) *loop {
 
 // prefer returns l, or another loop if l has reached maxPairsPerLoop.
 func (r *Relay) prefer(l *loop) *loop {
-	if l.assigned.Load() < r.maxPairsPerLoop() {
+	if l.pairCount.Load() < r.maxPairsPerLoop() {
 		return l
 	}
 	return r.choose()
@@ -124,13 +125,13 @@ func (r *Relay) prefer(l *loop) *loop {
 // shedSurplus transfers idle pairs to a loop with spare capacity, if l exceeds maxPairsPerLoop. It is called once a tick.
 func (l *loop) shedSurplus() {
 	r := l.relay
-	n := l.assigned.Load() - r.maxPairsPerLoop()
+	n := l.pairCount.Load() - r.maxPairsPerLoop()
 	if n <= 0 {
 		return
 	}
 	to := r.chooseBelow(spareLoad)
 	if to != nil && to != l {
-		l.transferSome(min(n, r.maxPairsPerLoop()-to.assigned.Load()), to, l.now-1)
+		l.transferSome(min(n, r.maxPairsPerLoop()-to.pairCount.Load()), to, l.now-1)
 	}
 }
 
@@ -138,7 +139,7 @@ func (l *loop) shedSurplus() {
 // burst would leave a small edge spread over several loops, which costs more wake-ups. It is called once a tick.
 func (l *loop) regather(elapsedTicks int64) {
 	r := l.relay
-	if l.index == 0 || l.assigned.Load() == 0 || r.Live() > gatherPairs || r.totalLoad() >= spareLoad {
+	if l.index == 0 || l.pairCount.Load() == 0 || r.Live() > gatherPairs || r.totalLoad() >= spareLoad {
 		l.calmFor = 0
 		return
 	}
@@ -173,11 +174,11 @@ func (l *loop) transfer(p *loopPair, to *loop) {
 		l.moreToRead = slices.DeleteFunc(l.moreToRead, func(q *loopPair) bool { return q == p })
 	}
 	l.remove(p)
-	l.assigned.Add(-1)
-	to.assigned.Add(1)
+	l.pairCount.Add(-1)
+	to.pairCount.Add(1)
 	to.post(message{pair: p, wasRelayed: true})
 }
 
 func (l *loop) stats() LoopStats {
-	return LoopStats{Pairs: int(l.assigned.Load()), Busy: time.Duration(l.worked.Load())}
+	return LoopStats{Pairs: int(l.pairCount.Load()), Busy: time.Duration(l.worked.Load())}
 }

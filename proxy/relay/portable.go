@@ -24,22 +24,22 @@ type portablePair struct {
 	pairState
 	onWheel          timer[*portablePair]
 	relay            *Relay
-	client, upstream end
+	client, upstream connLayers
 	up, down         flow           // up goes from the client to the upstream, and down goes back.
 	gracefulState    *gracefulState // Nil if the pair cannot be closed gracefully.
 
-	lastClient, lastUpstream atomic.Int64 // The tick at which each side last sent bytes.
+	lastClient, lastUpstream atomic.Int64 // The tick (100 ms) at which each side last sent bytes.
 	lingerUntil              atomic.Int64 // The tick at which a half-closed pair ends, or 0 without such a limit.
 	running                  atomic.Int32 // The number of directions that are still running.
 }
 
-func (r *Relay) addPortable(c, u end, o Options, done func(Result)) *portablePair {
+func (r *Relay) addPortable(c, u connLayers, o Options, done func(Result)) *portablePair {
 	p := &portablePair{relay: r, client: c, upstream: u}
 	p.pairState = newPairState(o, done)
 	now := r.clock.Load()
 	p.lastClient.Store(now)
 	p.lastUpstream.Store(now)
-	for _, e := range []end{c, u} {
+	for _, e := range []connLayers{c, u} {
 		e.conn.relayed = true
 		e.conn.portable = newReceiver(e.conn.raw)
 	}
@@ -82,7 +82,7 @@ func (p *portablePair) Close(why Reason) {
 // interrupt ends reads at once. Writes stop waiting at the given time.
 func (p *portablePair) interrupt(writeBy time.Time) {
 	past := time.Unix(1, 0)
-	for _, e := range []end{p.client, p.upstream} {
+	for _, e := range []connLayers{p.client, p.upstream} {
 		e.conn.SetWriteDeadline(writeBy)
 		e.conn.SetReadDeadline(past)
 	}
@@ -199,7 +199,7 @@ func (r *receiver) release() {
 // flow is one direction of a pair.
 type flow struct {
 	pair         *portablePair
-	src, dst     end
+	src, dst     connLayers
 	lastReceived *atomic.Int64
 	in, out      *atomic.Uint64
 
@@ -233,11 +233,11 @@ func (f *flow) run() {
 		p.setEnding(ending{reason: f.srcBroke, err: err, silence: p.silences()})
 		p.linger(int32(timeoutTicks(p.relay.grace.afterError)))
 	}
-	ended := p.closeAtEnd(f)
+	closingGracefully := p.closeAtEnd(f)
 	if !f.discard {
 		f.dst.closeWrite()
 	}
-	if ended {
+	if closingGracefully {
 		f.drain()
 	}
 }
@@ -283,14 +283,14 @@ func (f *flow) forwardReceived() error {
 		case err == errNoData:
 			return nil
 		case err != nil:
-			return streamEnd(err)
+			return truncationAsEOF(err)
 		}
 	}
 }
 
-// streamEnd treats a FIN without a TLS close_notify as an ordinary end, because many devices end their connections like this. That is safe
-// for MQTT: each packet states its length, so the receiver notices a truncated packet.
-func streamEnd(err error) error {
+// truncationAsEOF treats a FIN without a TLS close_notify as an ordinary end, because many devices end their connections like this. That
+// is safe for MQTT: each packet states its length, so the receiver notices a truncated packet.
+func truncationAsEOF(err error) error {
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return io.EOF
 	}
@@ -352,7 +352,7 @@ func (c *Conn) writeOrTry(p []byte) (int, error) {
 // up the connection.
 func isTimeout(err error) bool { return errors.Is(err, os.ErrDeadlineExceeded) }
 
-func (e end) Write(p []byte) (int, error) {
+func (e connLayers) Write(p []byte) (int, error) {
 	if e.std != nil {
 		return e.std.Write(p)
 	}
@@ -360,7 +360,7 @@ func (e end) Write(p []byte) (int, error) {
 }
 
 // closeWrite ends the stream: with close_notify if there is TLS (RFC 8446 section 6.1), then FIN.
-func (e end) closeWrite() {
+func (e connLayers) closeWrite() {
 	if e.std != nil {
 		e.std.CloseWrite()
 	}
@@ -369,7 +369,7 @@ func (e end) closeWrite() {
 
 // close ends both directions, with a close_notify if there is TLS. If bytes for the peer were dropped, it resets the
 // connection, because after a FIN the peer would take its truncated stream for complete.
-func (e end) close(complete bool) {
+func (e connLayers) close(complete bool) {
 	switch {
 	case !complete:
 		e.conn.Reset()

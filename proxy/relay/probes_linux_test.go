@@ -113,7 +113,7 @@ func TestAPairDoesNotInheritThePostponedProbesOfItsSlot(t *testing.T) {
 	p.inLoop(func(l *loop, pair *loopPair) {
 		l.remove(pair)
 		p.postponeAgain(l, pair) // The free slot now looks like that of a pair which has ended before the sweep.
-		l.carry(&message{pair: pair})
+		l.startRelaying(&message{pair: pair})
 		l.startProbes(pair)
 		if got := optionsOf(t, p.endpoint); got.keepAlive != 0 {
 			t.Errorf("the socket has %+v, want no probes", got)

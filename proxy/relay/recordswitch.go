@@ -7,38 +7,38 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// laterSwitch is the state of a TLS 1.3 connection to an endpoint until the record switch, at which package record takes over from
+// deferredSwitch is the state of a TLS 1.3 connection to an endpoint until the record switch, at which package record takes over from
 // crypto/tls. Session tickets follow the handshake, and only crypto/tls can store them. So the switch waits for the first payload, such as
 // the endpoint's CONNACK.
-type laterSwitch struct {
+type deferredSwitch struct {
 	secrets            record.Secrets
 	sent               uint64 // the number of records sent since the handshake
 	lastReceivedRecord []byte
-	tries              int
+	attempts           int
 }
 
-// maxTries limits the attempts to switch. None can succeed if the endpoint has changed its keys.
-const maxTries = 8
+// maxSwitchAttempts limits the attempts to switch. None can succeed if the endpoint has changed its keys.
+const maxSwitchAttempts = 8
 
-// switchLater returns what the connection needs for a later switch, or nil if crypto/tls has to keep the records.
-func (s *secrets) switchLater(state tls.ConnectionState, t *transcript) *transcript {
+// deferSwitch returns what the connection needs for a later switch, or nil if crypto/tls has to keep the records.
+func (s *secrets) deferSwitch(state tls.ConnectionState, t *transcript) *transcript {
 	if !record.EndsInHandshake(state.CipherSuite, s.handshake, t.lastSentRecord) {
 		return nil // Counting the sent records from zero could repeat a nonce.
 	}
-	return &transcript{later: &laterSwitch{
+	return &transcript{pendingSwitch: &deferredSwitch{
 		secrets: record.Secrets{Suite: state.CipherSuite, Read: s.server, Write: s.client},
 	}}
 }
 
-// received collects the bytes of the latest record. l may be nil.
-func (l *laterSwitch) received(b []byte, beginsRecord bool) {
-	if l == nil {
+// received collects the bytes of the latest record. d may be nil.
+func (d *deferredSwitch) received(b []byte, beginsRecord bool) {
+	if d == nil {
 		return
 	}
 	if beginsRecord {
-		l.lastReceivedRecord = l.lastReceivedRecord[:0]
+		d.lastReceivedRecord = d.lastReceivedRecord[:0]
 	}
-	l.lastReceivedRecord = append(l.lastReceivedRecord, b...)
+	d.lastReceivedRecord = append(d.lastReceivedRecord, b...)
 }
 
 // switchRecords returns the record layer that replaces c's tls.Conn, or nil if the switch is not possible now. After a switch, the tls.Conn
@@ -48,12 +48,12 @@ func (c *Conn) switchRecords() *record.State {
 	if t == nil || t.headerRead > 0 || t.bodyLeft > 0 || t.encryptedRecords == 0 { // inside a record, or before the first
 		return nil
 	}
-	rec, err := record.New(t.later.secrets)
-	if err == nil && rec.ContinueClient(uint64(t.encryptedRecords), t.later.sent, t.later.lastReceivedRecord) {
+	rec, err := record.New(t.pendingSwitch.secrets)
+	if err == nil && rec.ContinueClient(uint64(t.encryptedRecords), t.pendingSwitch.sent, t.pendingSwitch.lastReceivedRecord) {
 		c.handshake = nil
 		return rec
 	}
-	if t.later.tries++; err != nil || t.later.tries == maxTries {
+	if t.pendingSwitch.attempts++; err != nil || t.pendingSwitch.attempts == maxSwitchAttempts {
 		c.handshake = nil // crypto/tls keeps the records
 	}
 	return nil
@@ -61,7 +61,7 @@ func (c *Conn) switchRecords() *record.State {
 
 // switchRecords returns e with its tls.Conn replaced by package record if that is possible now, and otherwise unchanged. After a switch,
 // only the relay may read e.conn.
-func (e end) switchRecords() end {
+func (e connLayers) switchRecords() connLayers {
 	if e.std == nil {
 		return e
 	}
@@ -76,7 +76,7 @@ func (e end) switchRecords() end {
 	if c.unread = unread; err == errNoData {
 		err = nil
 	}
-	return end{conn: c, switched: &TLS{Conn: c, rec: rec, plain: plain, err: err}}
+	return connLayers{conn: c, switched: &TLS{Conn: c, rec: rec, plain: plain, err: err}}
 }
 
 func countRecords(b []byte) (n uint64) {

@@ -198,7 +198,7 @@ func TestSessionsResumeAcrossVersions(t *testing.T) {
 		cached, _ := client.ClientSessionCache.Get(client.ServerName)
 		ticket, _, _ := cached.ResumptionState()
 		var released secrets // Released versions read only the entry.
-		released.takeFrom(must.Value(server.DecryptTicket(ticket, a.state))(t))
+		released.readMasterFrom(must.Value(server.DecryptTicket(ticket, a.state))(t))
 		if hasEntry := released.master != nil; hasEntry != step.ours {
 			t.Errorf("step %d: the new ticket has our entry = %v, want %v", i, hasEntry, step.ours)
 		}

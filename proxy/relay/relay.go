@@ -18,7 +18,8 @@ import (
 // tick is the unit of the relay's timestamps and timeouts. A timestamp is the number of ticks since Relay.began.
 const tick = 100 * time.Millisecond
 
-// idleWakeTicks is the interval of work that can wait. At its multiples, the rest of an idle process wakes up too; see package beat.
+// idleWakeTicks is the interval of periodic work that is not urgent. At its multiples, the rest of an idle process wakes up too; see
+// package beat.
 const idleWakeTicks = int64(beat.IdleInterval / tick)
 
 // Reason says why a pair ended.
@@ -40,9 +41,9 @@ type Options struct {
 	// IdleClient makes only bytes from the client count against Idle, as MQTT 5.0 section 3.1.2.10 requires of a
 	// server.
 	IdleClient bool
-	// Linger limits how long one direction may continue after the other has ended. Zero leaves only Idle, as half-close requires.
+	// Linger limits how long one direction may continue after the other has ended. Zero allows half-close: only Idle applies then.
 	Linger time.Duration
-	// Follow, if not nil, is shown the bytes of both directions before they are sent, in that order.
+	// Follow, if not nil, is shown the bytes of both directions before they are sent, in the order of sending.
 	// [Pair.CloseGracefully] and the counting of messages need it. Only the pair may use it until done is called.
 	Follow Follower
 	// Counters, if not nil, count the bytes as they move. Many pairs may share one.
@@ -52,7 +53,7 @@ type Options struct {
 // Result describes a pair that has ended.
 type Result struct {
 	Reason Reason
-	Err    error // what broke, for ClientReset and UpstreamReset
+	Err    error // what broke, for ClientReset, UpstreamReset and InternalError
 	// ClientSilence is how long the client had sent nothing when a side ended, or else when the pair was closed. Its resolution is 100 ms.
 	ClientSilence time.Duration
 	// UpstreamSilence is the same for the endpoint. It is 0 if bytes were waiting for the client, because backpressure then stops reads.
@@ -127,7 +128,7 @@ type RelayOptions struct {
 func New(o RelayOptions) (*Relay, error) {
 	r := &Relay{options: o, began: beat.Last(beat.IdleInterval), grace: defaultGraceTimes(), budget: budget.New()}
 	r.serverConfig = newServerConfig()
-	r.clock.Store(r.tick(time.Now()))
+	r.clock.Store(r.tickAt(time.Now()))
 	if err := r.openLoops(o.Loops); err != nil {
 		return nil, err
 	}
@@ -160,7 +161,7 @@ func (r *Relay) Run(ctx context.Context) error {
 				t.Reset(watch.check())
 				continue
 			}
-			now := r.tick(time.Now())
+			now := r.tickAt(time.Now())
 			r.clock.Store(now)
 			r.wheel.advance(now)
 			r.groups.tick()
@@ -184,8 +185,8 @@ func (r *Relay) Run(ctx context.Context) error {
 // Guard returns [RelayOptions].Guard, for other code that works for the relay's connections.
 func (r *Relay) Guard() *panics.Guard { return r.options.Guard }
 
-// tick converts a time to the unit of all timestamps and deadlines.
-func (r *Relay) tick(now time.Time) int64 { return int64(now.Sub(r.began) / tick) }
+// tickAt converts a time to the unit of all timestamps and deadlines.
+func (r *Relay) tickAt(now time.Time) int64 { return int64(now.Sub(r.began) / tick) }
 
 // Stuck returns the duration of the longest current turn of any loop, or zero if that is below one second.
 func (r *Relay) Stuck() time.Duration {
@@ -237,8 +238,8 @@ func (r *Relay) Go(c *Conn, f func()) {
 // one with its handshake complete. Add calls done exactly once, from another goroutine, after both are closed; done
 // must not block. If Add returns an error, it has taken neither connection and does not call done.
 func (r *Relay) Add(client, upstream net.Conn, o Options, done func(Result)) (Pair, error) {
-	c, ok := newEnd(client)
-	u, ok2 := newEnd(upstream)
+	c, ok := unwrapConn(client)
+	u, ok2 := unwrapConn(upstream)
 	if !ok || !ok2 {
 		return nil, errNotRelayConn
 	}
@@ -292,8 +293,8 @@ func newPairState(o Options, done func(Result)) pairState {
 }
 
 // Bytes implements Pair.
-func (l *pairState) Bytes() (fromClient, toClient uint64) {
-	return l.fromClient.Load(), l.toClient.Load()
+func (p *pairState) Bytes() (fromClient, toClient uint64) {
+	return p.fromClient.Load(), p.toClient.Load()
 }
 
 // EndedByUpstream reports whether the endpoint of a pair has closed or reset its connection before anything else has ended the pair.
@@ -306,29 +307,29 @@ func EndedByUpstream(p Pair) bool {
 	return e != nil && (e.reason == UpstreamClosed || e.reason == UpstreamReset)
 }
 
-func (l *pairState) firstEnding() *ending { return l.ending.Load() }
+func (p *pairState) firstEnding() *ending { return p.ending.Load() }
 
 // setReason records why the pair ends, unless that is known already.
-func (l *pairState) setReason(why Reason, err error) {
-	l.setEnding(ending{reason: why, err: err, silence: silences{client: unknownSilence}})
+func (p *pairState) setReason(why Reason, err error) {
+	p.setEnding(ending{reason: why, err: err, silence: silences{client: unknownSilence}})
 }
 
-func (l *pairState) setEnding(e ending) {
-	if l.ending.Load() == nil {
-		l.ending.CompareAndSwap(nil, new(e))
+func (p *pairState) setEnding(e ending) {
+	if p.ending.Load() == nil {
+		p.ending.CompareAndSwap(nil, new(e))
 	}
 }
 
 // result returns the Result of a pair that has ended. It uses silence only if the ending has no silences of its own.
-func (l *pairState) result(silence silences) Result {
-	e := l.ending.Load()
+func (p *pairState) result(silence silences) Result {
+	e := p.ending.Load()
 	if e.silence.client != unknownSilence {
 		silence = e.silence
 	}
 	return Result{
 		Reason: e.reason, Err: e.err, ClientSilence: silence.client, UpstreamSilence: silence.upstream,
-		FromClient: l.fromClient.Load(), ToUpstream: l.toUpstream.Load(),
-		FromUpstream: l.fromUpstream.Load(), ToClient: l.toClient.Load(),
+		FromClient: p.fromClient.Load(), ToUpstream: p.toUpstream.Load(),
+		FromUpstream: p.fromUpstream.Load(), ToClient: p.toClient.Load(),
 	}
 }
 
@@ -336,8 +337,8 @@ func (l *pairState) result(silence silences) Result {
 func timeoutTicks(d time.Duration) int64 { return int64((d+tick-1)/tick) + 1 }
 
 // expiryTick returns the tick at which the idle timeout or the linger time ends, or 0 for never. The arguments are ticks too.
-func (l *pairState) expiryTick(lastClient, lastUpstream, lingerUntil int64) int64 {
-	switch idle := int64(l.options.idle); {
+func (p *pairState) expiryTick(lastClient, lastUpstream, lingerUntil int64) int64 {
+	switch idle := int64(p.options.idle); {
 	case idle > 0:
 		return earlier(lingerUntil, max(lastClient, lastUpstream)+idle)
 	case idle < 0:

@@ -17,15 +17,15 @@ import (
 // masterEntry is the prefix of the entry in SessionState.Extra, which may have other entries.
 const masterEntry = "mqedge tls12 "
 
-// addTo adds the master secret to a new session, if it is known.
-func (s *secrets) addTo(session *tls.SessionState) {
+// addMasterTo adds the master secret to a new session, if it is known.
+func (s *secrets) addMasterTo(session *tls.SessionState) {
 	if s.master != nil {
 		session.Extra = append(session.Extra, append([]byte(masterEntry), s.master...))
 	}
 }
 
-// takeFrom gets the master secret from a session that may be resumed. If it is not resumed, the key log replaces the secret.
-func (s *secrets) takeFrom(session *tls.SessionState) {
+// readMasterFrom gets the master secret from a session that may be resumed. If it is not resumed, the key log replaces the secret.
+func (s *secrets) readMasterFrom(session *tls.SessionState) {
 	s.offered = session
 	for _, entry := range session.Extra {
 		if master, ok := bytes.CutPrefix(entry, []byte(masterEntry)); ok {
@@ -34,7 +34,7 @@ func (s *secrets) takeFrom(session *tls.SessionState) {
 	}
 }
 
-// recoverMaster reads the master secret from the offered session, if neither its entry nor the key log had one. Encoding a
+// recoverMaster reads the master secret from the offered session, if neither SessionState.Extra nor the key log had it. Encoding a
 // session takes time, so it is not called for TLS 1.3.
 func (s *secrets) recoverMaster() {
 	if s.master == nil && s.offered != nil {
@@ -65,7 +65,7 @@ type sessionCache struct {
 
 func (c sessionCache) Put(key string, state *tls.ClientSessionState) {
 	if _, session, _ := state.ResumptionState(); session != nil {
-		c.secrets.addTo(session)
+		c.secrets.addMasterTo(session)
 	}
 	c.ClientSessionCache.Put(key, state)
 }
@@ -73,7 +73,7 @@ func (c sessionCache) Put(key string, state *tls.ClientSessionState) {
 func (c sessionCache) Get(key string) (*tls.ClientSessionState, bool) {
 	state, ok := c.ClientSessionCache.Get(key)
 	if _, session, _ := state.ResumptionState(); session != nil {
-		c.secrets.takeFrom(session)
+		c.secrets.readMasterFrom(session)
 	}
 	return state, ok
 }

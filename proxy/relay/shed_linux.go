@@ -79,7 +79,7 @@ func (l *loop) shedWork() {
 	if to == nil {
 		return
 	}
-	maps.DeleteFunc(sample.pairs, func(p *loopPair, _ int) bool { return !l.carries(p) })
+	maps.DeleteFunc(sample.pairs, func(p *loopPair, _ int) bool { return !l.isRelaying(p) })
 	leaving := sample.pairsToShed(to.load.Load())
 	if len(leaving) == 0 || !to.claim(l.now) {
 		l.sample.pairs = make(map[*loopPair]int)

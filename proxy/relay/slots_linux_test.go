@@ -189,7 +189,7 @@ func TestTheLocalAddressIsKnownUnlessTheListenerHasAWildcard(t *testing.T) {
 		fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 		must.Succeed(t, err)
 		must.Succeed(t, rawBind(fd, netip.MustParseAddrPort(bind).Addr()))
-		if got := onlyAddress(fd); (got != nil) != known || known && *got != rawLocal(fd) {
+		if got := fixedLocalAddress(fd); (got != nil) != known || known && *got != rawLocal(fd) {
 			t.Errorf("bound to %s: %v", bind, got)
 		}
 		unix.Close(fd)

@@ -31,7 +31,7 @@ type socket struct {
 	aborted     bool       // Conn.Abort was called
 	batch       int        // of a listening socket: accepts since its coroutine last yielded
 
-	readDeadline, writeDeadline int64 // ticks; 0 means never
+	readDeadline, writeDeadline int64 // in ticks (100 ms); 0 means never
 	peer                        netip.AddrPort
 	bound                       *netip.AddrPort // the local address, if the listening socket determines it; otherwise nil
 	postponed                   postponedProbes // The TCP keepalive settings that a dialled socket still lacks.

@@ -94,9 +94,9 @@ func (p *loopPair) skippable(i int) (n int) {
 	case p.follow == nil || p.unfollowed[i]:
 		return math.MaxInt
 	case i == client:
-		p.guarded(func() { n = p.follow.ClientSkippable() })
+		p.withRecover(func() { n = p.follow.ClientSkippable() })
 	default:
-		p.guarded(func() { n = p.follow.ServerSkippable() })
+		p.withRecover(func() { n = p.follow.ServerSkippable() })
 	}
 	return n
 }

@@ -49,6 +49,6 @@ func (r *Relay) join(streams [2]Stream, saved Saved, o Options, done func(Result
 		side.fd, side.tls, s.fd, s.tls = s.fd, s.tls, -1, nil // The pair owns the socket now, so ending the stream does not close it.
 		s.group.Do(func() { s.closeDetached(ErrReleased) })
 	}
-	r.carryRestored(p, saved.Loop)
+	r.assignRestored(p, saved.Loop)
 	return p
 }

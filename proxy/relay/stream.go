@@ -40,8 +40,8 @@ type Stream interface {
 	// sent sooner. There is no limit, so the writer has to watch Backlog. After Close, or when the connection broke,
 	// b is dropped.
 	Write(b []byte)
-	// Backlog is how many queued bytes the socket has not accepted yet, with TLS partly counted as ciphertext. While it is not 0, a call of
-	// Drained follows, unless the stream ends.
+	// Backlog is how many queued bytes the socket has not accepted yet, with TLS partly counted as ciphertext. In an event loop it is 0
+	// until the socket is full. While it is not 0, a call of Drained follows, unless the stream ends.
 	Backlog() int
 	// Pause stops or resumes reading. Bytes that were already read from the socket may still be received. Further bytes, and the peer's EOF
 	// or reset, are received after Pause(false).

@@ -12,9 +12,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// loopStream implements [Stream] in an event [loop], and belongs to the loop's goroutine. Close and Abort only set flags, so a stream is
-// still usable when a call of its handler returns. The loop closes the socket and calls Ended later, usually at the end of its turn (one
-// iteration).
+// loopStream implements [Stream] in an event [loop], and belongs to the loop's goroutine. Close and Abort leave the socket open, so a
+// stream is still valid when a call of its handler returns. The loop closes the socket and calls Ended later, at the earliest at the end of
+// its turn (one iteration).
 type loopStream struct {
 	group        *loopGroup
 	handler      Handler
@@ -46,7 +46,7 @@ type loopStream struct {
 }
 
 // begin adds s to the loop.
-func (s *loopStream) begin(begin func(Stream) Handler, rest leftOver, registered bool) {
+func (s *loopStream) begin(begin func(Stream) Handler, unread leftOver, registered bool) {
 	l := s.group.loop
 	set := &l.streams
 	s.group.streams++
@@ -74,11 +74,11 @@ func (s *loopStream) begin(begin func(Stream) Handler, rest leftOver, registered
 		return
 	}
 	s.readable = true // bytes may have come before the loop watched the socket
-	if len(rest.plain) > 0 {
-		s.receive(rest.plain)
+	if len(unread.plain) > 0 {
+		s.receive(unread.plain)
 	}
-	if rest.err != nil || len(rest.bytes) > 0 || s.tls != nil {
-		s.handleInput(rest.bytes, rest.err)
+	if unread.err != nil || len(unread.bytes) > 0 || s.tls != nil {
+		s.handleInput(unread.bytes, unread.err)
 	}
 	s.pump()
 }
@@ -215,7 +215,7 @@ func (s *loopStream) openStd(b []byte, readErr error) error {
 			t.switchRecords()
 			return nil
 		case err != nil:
-			return streamEnd(err)
+			return truncationAsEOF(err)
 		}
 	}
 }

@@ -141,11 +141,11 @@ func (g *portableGroup) readInbox() {
 
 // Add implements Group.
 func (g *portableGroup) Add(c net.Conn, begin func(Stream) Handler) error {
-	e, ok := newEnd(c)
+	e, ok := unwrapConn(c)
 	if !ok {
 		return errNotRelayConn
 	}
-	s := &portableStream{group: g, conn: c, end: e}
+	s := &portableStream{group: g, conn: c, layers: e}
 	s.changed.L = &g.mu
 	g.relay.active.Add(1)
 	if !g.Do(func() {
@@ -164,9 +164,9 @@ func (g *portableGroup) Add(c net.Conn, begin func(Stream) Handler) error {
 type portableStream struct {
 	group   *portableGroup
 	handler Handler
-	conn    net.Conn  // as it was added
-	end     end       // conn, unwrapped
-	changed sync.Cond // signals changes of the fields below
+	conn    net.Conn   // as it was added
+	layers  connLayers // conn, unwrapped
+	changed sync.Cond  // signals changes of the fields below
 
 	out      []byte
 	sending  int   // bytes of the current write
@@ -203,7 +203,7 @@ func (s *portableStream) Close() {
 	}
 	s.closed = true
 	s.beginEnding(net.ErrClosed)
-	s.end.conn.SetDeadline(time.Now().Add(s.group.relay.grace.stream))
+	s.layers.conn.SetDeadline(time.Now().Add(s.group.relay.grace.stream))
 }
 
 // Abort implements Stream.
@@ -213,7 +213,7 @@ func (s *portableStream) Abort() {
 	}
 	s.closed = true
 	s.markBroken(net.ErrClosed)
-	s.end.conn.Close()
+	s.layers.conn.Close()
 }
 
 func (s *portableStream) beginEnding(err error) {
@@ -233,7 +233,7 @@ func (s *portableStream) run() {
 	writing.Go(s.write)
 	s.read()
 	writing.Wait()
-	s.end.conn.Close()
+	s.layers.conn.Close()
 	s.group.runEvent(func() {
 		s.finished = true
 		s.handler.Ended(s.err)
@@ -269,15 +269,15 @@ func (s *portableStream) received(b []byte, readErr error) (readOn bool) {
 	if readErr == nil && s.paused && s.broken {
 		readErr = s.err // what the peer sent before is not wanted any more
 	}
-	switch readErr = streamEnd(readErr); {
+	switch readErr = truncationAsEOF(readErr); {
 	case readErr == nil:
 		return true
 	case errors.Is(readErr, io.EOF):
 		s.beginEnding(io.EOF)
-		s.end.conn.SetWriteDeadline(time.Now().Add(s.group.relay.grace.stream))
+		s.layers.conn.SetWriteDeadline(time.Now().Add(s.group.relay.grace.stream))
 	default:
 		s.markBroken(readErr)
-		s.end.conn.Close()
+		s.layers.conn.Close()
 	}
 	return false
 }
@@ -302,7 +302,7 @@ func (s *portableStream) write() {
 		s.sending = 0
 		if err != nil {
 			s.markBroken(err)
-			s.end.conn.SetReadDeadline(time.Now().Add(s.group.relay.grace.afterError))
+			s.layers.conn.SetReadDeadline(time.Now().Add(s.group.relay.grace.afterError))
 			return
 		}
 		if len(s.out) == 0 && s.err == nil {
@@ -315,6 +315,6 @@ func (s *portableStream) write() {
 	}
 	s.shut = true
 	g.mu.Unlock()
-	s.end.closeWrite()
+	s.layers.closeWrite()
 	g.mu.Lock()
 }

@@ -49,7 +49,7 @@ func (l *loop) chargeBuffers(p *loopPair) {
 	}
 }
 
-// releaseBuffers ends the charges of a pair that leaves the loop.
+// releaseBuffers releases the budget's charges for the buffers of a pair that leaves the loop.
 func (l *loop) releaseBuffers(p *loopPair) {
 	if r := p.rewriting(); r != nil {
 		l.charge(&r.charged, 0)
@@ -104,16 +104,16 @@ func (p *loopPair) wholeRecordsSize(s *side) int {
 		return size
 	}
 	// Read a partial record if its rest would never come: at EOF, with an oversized record, or if the receive window may be closed.
-	if err != unix.EAGAIN && (n == 0 || n == len(in) || s.readFully || !receivesMore(int(s.fd))) {
+	if err != unix.EAGAIN && (n == 0 || n == len(in) || s.readFully || !receiveWindowOpen(int(s.fd))) {
 		return max(n, 1)
 	}
 	s.readable = false
 	return 0
 }
 
-// receivesMore reports whether the receive window of a socket is certainly open. A few unread bytes can close it, because they keep the
-// whole buffer in which they came. The kernel closes it only when half of the memory is in use (__tcp_select_window in Linux).
-func receivesMore(fd int) bool {
+// receiveWindowOpen reports whether the receive window of a socket is certainly open. A few unread bytes can close it, because they pin
+// the whole kernel buffer in which they came. Linux closes it only when half of the socket's memory is in use (__tcp_select_window).
+func receiveWindowOpen(fd int) bool {
 	var info struct{ used, limit uint32 } // SK_MEMINFO_RMEM_ALLOC and SK_MEMINFO_RCVBUF
 	size := uint32(unsafe.Sizeof(info))
 	_, _, errno := unix.RawSyscall6(unix.SYS_GETSOCKOPT, uintptr(fd), unix.SOL_SOCKET, unix.SO_MEMINFO,

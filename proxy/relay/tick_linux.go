@@ -26,7 +26,7 @@ func (l *loop) wakeTime() time.Time {
 }
 
 func (l *loop) isEmpty() bool {
-	return len(l.pairs) == len(l.free) && l.running.Load() == 0 && len(l.idleCoroutines) == 0 && len(l.streams.groups) == 0
+	return len(l.pairs) == len(l.free) && l.setups.Load() == 0 && len(l.idleCoroutines) == 0 && len(l.streams.groups) == 0
 }
 
 // nextDue returns the next tick at which something must be done. The sweep can wait for the next multiple of idleWakeTicks.
@@ -36,7 +36,7 @@ func (l *loop) nextDue() int64 {
 		return l.now + 1
 	}
 	untilIdleWake := idleWakeTicks - l.now%idleWakeTicks
-	return earlier(l.now+untilIdleWake, earlier(l.wheel.next(untilIdleWake), l.deadlines.next(untilIdleWake)))
+	return earlier(l.now+untilIdleWake, earlier(l.wheel.next(untilIdleWake), l.coroutineWheel.next(untilIdleWake)))
 }
 
 // beginTick starts the work of the current tick, and of any ticks that were skipped.
@@ -44,15 +44,15 @@ func (l *loop) beginTick() {
 	elapsedTicks := l.now - l.lastTick
 	l.wheelBehind = true
 	l.sweepLeft = sweepShare(len(l.pairs), elapsedTicks)
-	l.deadlines.advance(l.now)
+	l.coroutineWheel.advance(l.now)
 	l.backlogs.Settle()
 	l.tickGroups(elapsedTicks)
-	l.stopUnused()
+	l.stopUnusedCoroutines()
 	// The load is in thousandths. Setting up connections does not count: it has a lower priority and is soon over, but pairs that it had
 	// pushed to other loops would stay there.
-	l.load.Store(int32(max(l.busy-l.settingUp, 0) * 1000 / (time.Duration(elapsedTicks) * tick)))
+	l.load.Store(int32(max(l.busy-l.setupTime, 0) * 1000 / (time.Duration(elapsedTicks) * tick)))
 	l.worked.Add(int64(l.busy))
-	l.busy, l.settingUp, l.lastTick = 0, 0, l.now
+	l.busy, l.setupTime, l.lastTick = 0, 0, l.now
 	l.shedWork()
 	l.shedSurplus()
 	l.regather(elapsedTicks)
@@ -78,7 +78,7 @@ func (l *loop) continueTick() {
 func (l *loop) endOverdue() {
 	batch := takeFirst(&l.overdue, perTurn)
 	for _, p := range batch {
-		if l.carries(p) { // Otherwise it has ended, or gets onto a wheel when it is carried again.
+		if l.isRelaying(p) { // Otherwise it has ended, or gets onto a wheel when it is carried again.
 			p.endIfDue()
 		}
 	}
@@ -94,7 +94,7 @@ func (p *loopPair) endIfDue() {
 		l.wheel.schedule(p, due)
 	case p.lingerUntil != 0 && l.now >= int64(p.lingerUntil):
 		p.finish()
-	case p.closing != nil && l.now >= p.closing.deadline:
+	case p.pendingClose != nil && l.now >= p.pendingClose.deadline:
 		p.checkDeadline()
 	default:
 		p.setReason(IdleTimeout, nil)

@@ -49,7 +49,7 @@ func TestHandshakesDoNotSpreadThePairsOfASmallEdge(t *testing.T) {
 	onMachine(t, 2, func(t *testing.T, m *rigged) {
 		m.trickle(400)
 		m.Pass(tick)
-		m.Relay.loops[0].busy, m.Relay.loops[0].settingUp = tick, tick*9/10
+		m.Relay.loops[0].busy, m.Relay.loops[0].setupTime = tick, tick*9/10
 		m.Pass(2 * tick)
 		m.expectSpread(400, 0)
 	})
@@ -103,7 +103,7 @@ func TestAnEmptyLoopSleepsForGoodOnlyAfterItHasSettled(t *testing.T) {
 	} {
 		onMachine(t, 1, func(t *testing.T, m *rigged) {
 			l := m.Relay.loops[0]
-			l.running.Store(0) // It has no acceptor.
+			l.setups.Store(0) // It has no acceptor.
 			leave(l)
 			if l.wakeTime().IsZero() {
 				t.Errorf("the loop leaves %s behind", name)
@@ -130,8 +130,8 @@ func TestAnIdleCoroutineIsKeptForABeatWithoutWakingItsLoop(t *testing.T) {
 	setUp := func() (used *coroutine) {
 		c := &Conn{socket: socket{fd: -1, slot: -1, loop: l}}
 		r.active.Add(1)
-		l.running.Add(1)
-		l.start(c, func() { used = c.socket.coroutine })
+		l.setups.Add(1)
+		l.startCoroutine(c, func() { used = c.socket.coroutine })
 		l.runCoroutines()
 		return used
 	}

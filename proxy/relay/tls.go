@@ -79,7 +79,7 @@ func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 		std := tls.Client(c, config)
 		return std, c.runHandshake(std, new(transcript))
 	}
-	s := &secrets{toEndpoint: true}
+	s := &secrets{isClient: true}
 	config = config.Clone()
 	config.KeyLogWriter = s
 	if config.ClientSessionCache != nil {
@@ -92,7 +92,7 @@ func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 	}
 	state := std.ConnectionState()
 	if state.Version == tls.VersionTLS13 {
-		c.handshake = s.switchLater(state, t)
+		c.handshake = s.deferSwitch(state, t)
 		return std, nil
 	}
 	s.recoverMaster()

@@ -24,7 +24,7 @@ func newRecordSide(rec *record.State) *tlsSide {
 	return &both.side
 }
 
-func (e end) tlsSide() *tlsSide {
+func (e connLayers) tlsSide() *tlsSide {
 	switch {
 	case e.switched != nil:
 		return newRecordSide(e.switched.rec)
@@ -34,7 +34,7 @@ func (e end) tlsSide() *tlsSide {
 	return nil
 }
 
-func (e end) leftOver() leftOver {
+func (e connLayers) leftOver() leftOver {
 	rest := leftOver{bytes: e.conn.unread}
 	e.conn.unread = nil
 	if e.switched != nil {
@@ -91,12 +91,12 @@ func (p *loopPair) openStd(src *side, i int, b []byte, readErr error) error {
 			t.switchRecords()
 			return nil
 		case err != nil:
-			return streamEnd(err)
+			return truncationAsEOF(err)
 		}
 	}
 }
 
-// switchRecords replaces crypto/tls with package record if that is possible now; see [laterSwitch].
+// switchRecords replaces crypto/tls with package record if that is possible now; see [deferredSwitch].
 func (t *tlsSide) switchRecords() {
 	if rec := t.under.switchRecords(); rec != nil {
 		*t = tlsSide{records: rec}

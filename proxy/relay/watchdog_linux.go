@@ -16,8 +16,8 @@ type watchdog struct {
 	reported []int64 // by loop: the start time of the last turn that was reported
 }
 
-// check calls OnStall once for each stuck turn. It returns when to check again: as soon as another loop can be stuck, or less often while
-// all loops are idle.
+// check calls OnStall once for each stuck turn. It returns when to check again: the earliest time at which another turn can
+// exceed stallAfter, or later while all loops are idle.
 func (w *watchdog) check() (nextCheck time.Duration) {
 	if w.reported == nil {
 		w.reported = make([]int64, len(w.relay.loops))

@@ -23,14 +23,14 @@ type timed[P any] interface {
 	timer() *timer[P]
 	// check is called when an element may be due, with the current tick. It returns the tick of the next check, or 0
 	// for none. It must not call the wheel.
-	check(now int64) (again int64)
+	check(now int64) (nextCheck int64)
 }
 
 // timer is the state of an element. Only the wheel uses it.
 type timer[P any] struct {
 	next, prev      P
 	slot            int32
-	linked, removed bool // It is in a slot's list; it must never be scheduled again.
+	linked, removed bool // A linked element is in a slot's list. A removed element is never scheduled again.
 }
 
 // schedule sets the tick at which p is checked, replacing any previous one. If that tick is distant, the check may come earlier.
@@ -79,7 +79,7 @@ func (w *wheel[P]) unlink(p P) {
 	t.next, t.prev, t.linked = none, none, false
 }
 
-// unschedule removes p from the wheel; it may be put on another.
+// unschedule removes p from the wheel; it may then be scheduled on another wheel.
 func (w *wheel[P]) unschedule(p P) {
 	w.mu.Lock()
 	w.unlink(p)
