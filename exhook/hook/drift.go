@@ -2,7 +2,7 @@ package hook
 
 import "slices"
 
-// Drift is the difference between the hooks that an EMQX node has loaded and the hooks that the providers register now.
+// Drift is the difference between the hooks that an EMQX node has loaded and the hooks that the providers (hook servers) register now.
 type Drift struct {
 	// Unknown hooks are registered by a provider but are not in EMQX's list. EMQX does not call them until it loads the
 	// hooks again, which it does when the exhook is disabled and enabled there.
@@ -12,9 +12,9 @@ type Drift struct {
 }
 
 // Compare compares two results of Merge for the same version: the hooks that EMQX has loaded, and those registered now. A topic filter is
-// no difference if a filter on the other side matches all its topics. Without differences the result is the zero Drift.
-func Compare(known, registered []Spec) Drift {
-	return Drift{Unknown: missingFrom(registered, known), Unserved: missingFrom(known, registered)}
+// not reported if the other side covers it, as "a/#" covers "a/b". Without differences the result is the zero Drift.
+func Compare(loaded, registered []Spec) Drift {
+	return Drift{Unknown: missingFrom(registered, loaded), Unserved: missingFrom(loaded, registered)}
 }
 
 // missingFrom returns the specs of a that b does not cover.
@@ -25,7 +25,7 @@ func missingFrom(a, b []Spec) []Spec {
 		switch {
 		case !ok:
 			missing = append(missing, s)
-		case len(other.Topics) == 0:
+		case len(other.Topics) == 0: // No filter means every topic.
 		case len(s.Topics) == 0:
 			missing = append(missing, s)
 		default:

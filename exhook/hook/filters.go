@@ -10,7 +10,7 @@ import (
 // and safe for concurrent use. The zero value matches every name.
 //
 // "+" matches one level. A final "#" matches any remaining levels, including none. Neither matches a first level that begins with "$".
-// Anywhere else, both are ordinary characters. A filter that begins with "$share/" needs no special case, as no topic name does.
+// In other positions, as in "a+" or "#/a", they are ordinary characters. "$share/" needs no special case, as no topic name begins with it.
 type Filters struct {
 	levels []level // The nodes of a trie. The first is the root.
 }

@@ -119,7 +119,7 @@ func ParseVersion(text string) (Version, bool) {
 	return 0, false
 }
 
-// Named finds a hook that providers can register by its name in a version.
+// Named returns the hook that providers (hook servers) register under this name in a version.
 func Named(v Version, name string) (Hook, bool) {
 	for h := ClientConnect; h < hookCount; h++ {
 		if name == h.Name(v) && h.existsIn(v) {
@@ -131,8 +131,8 @@ func Named(v Version, name string) (Hook, bool) {
 
 // Name returns the name under which providers register the hook in a version.
 func (h Hook) Name(v Version) string {
-	if f := h.properties(); v != V1 || f.nameV1 == "" {
-		return f.name
+	if props := h.properties(); v != V1 || props.nameV1 == "" {
+		return props.name
 	}
 	return h.properties().nameV1
 }

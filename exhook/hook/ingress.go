@@ -20,8 +20,8 @@ func (b Broker) Known(specs []Spec) []Spec {
 	return older
 }
 
-// Complete returns a provider's response to this node's OnProviderLoaded, plus message.ingress from the provider's previous list if the
-// node is too old for that hook. A provider that also works without mqedge omits the hook for such a node, but wants it from newer nodes.
+// Complete returns a hook server's response to this node's OnProviderLoaded. If the node is too old for message.ingress, it adds that hook
+// from the server's previous list. A server that also works without mqedge omits the hook for an old node, but wants it from newer nodes.
 func (b Broker) Complete(response, previous []Spec) []Spec {
 	if _, ingress := splitIngress(response); len(ingress) > 0 || b.knowsIngress() {
 		return response

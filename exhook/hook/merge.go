@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Answer is a provider's response to OnProviderLoaded.
+// Answer is the response of a provider (hook server) to OnProviderLoaded: the hooks that it wants EMQX to call.
 type Answer struct {
 	Provider string // for warnings
 	Specs    []Spec
@@ -70,18 +70,18 @@ func registrations(v Version, a Answer) (hooks [hookCount]registration, warnings
 	return hooks, warnings
 }
 
-func (w *registration) add(other registration) {
-	w.registered = w.registered || other.registered
-	w.allTopics = w.allTopics || other.allTopics
-	w.topics = append(w.topics, other.topics...) // does not change an Answer, as w.topics starts as nil
+func (r *registration) add(other registration) {
+	r.registered = r.registered || other.registered
+	r.allTopics = r.allTopics || other.allTopics
+	r.topics = append(r.topics, other.topics...) // does not change an Answer, as r.topics starts as nil
 }
 
-func (w *registration) sortedTopics() []string {
-	if w.allTopics {
+func (r *registration) sortedTopics() []string {
+	if r.allTopics {
 		return nil
 	}
-	slices.Sort(w.topics)
-	return slices.Compact(w.topics)
+	slices.Sort(r.topics)
+	return slices.Compact(r.topics)
 }
 
 // unknownName explains a name that does not exist in a version.

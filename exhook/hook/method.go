@@ -7,7 +7,7 @@ const (
 	pathMiddle = ".HookProvider/"
 )
 
-// Method is an RPC in one version.
+// Method is an RPC in one version of EMQX's ExHook protocol, such as /emqx.exhook.v2.HookProvider/OnClientConnect.
 type Method struct {
 	Version Version
 	Hook    Hook
@@ -48,8 +48,8 @@ func (m Method) Path() string {
 
 // RPC returns the last part of the path.
 func (m Method) RPC() string {
-	if f := m.Hook.properties(); m.Version != V1 || f.rpcV1 == "" {
-		return f.rpc
+	if props := m.Hook.properties(); m.Version != V1 || props.rpcV1 == "" {
+		return props.rpc
 	}
 	return m.Hook.properties().rpcV1
 }

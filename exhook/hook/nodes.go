@@ -26,11 +26,11 @@ type Broker struct {
 	Description string // "EMQX"
 }
 
-// Loaded is the saved state of an EMQX node: its OnProviderLoaded request, with which it asked which hooks to call, and what came of that.
+// Loaded is the saved state of an EMQX node: its OnProviderLoaded request, which asks for the hooks to call, and whether it has them.
 type Loaded struct {
 	Version Version
 	Broker  Broker
-	Request []byte // forwarded to providers unchanged; read-only
+	Request []byte // forwarded to providers (hook servers) unchanged; read-only
 	Problem string // why the node may run without its hooks; "": it has them
 
 	Since    time.Time  // When this state was last observed, or zero.
@@ -48,7 +48,7 @@ type Nodes struct {
 	all []Loaded // oldest first
 }
 
-// ParseLoaded parses the request of OnProviderLoaded in any version. It returns false if the request is malformed or much larger than EMQX sends it.
+// ParseLoaded parses the request of OnProviderLoaded in any version. It returns false if the request is malformed or implausibly large.
 func ParseLoaded(request []byte) (Broker, bool) {
 	if len(request) > maxLoadedRequest {
 		return Broker{}, false

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Redact removes the values in a request from a text, because a provider may repeat a password in its error. Values of
-// less than three bytes stay, as they would match everywhere.
+// Redact replaces the values from a hook's request wherever they occur in text, because a hook server may repeat a password in its error.
+// Values of less than three bytes stay, as they would match everywhere.
 func Redact(m Method, request []byte, text string) string {
 	const minLength = 3
 	props := m.Hook.properties()

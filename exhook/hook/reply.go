@@ -26,7 +26,7 @@ const (
 	denyPublishHeader = "\x42\x16\x0a\x0dallow_publish\x12\x05false" // Message.headers["allow_publish"] = "false"
 )
 
-// Fallback is the response if no provider gave one.
+// Fallback is the response that the operator has chosen for a call that no provider (hook server) answers.
 type Fallback uint8
 
 const (
@@ -73,8 +73,8 @@ func Neutral(h Hook) (string, bool) {
 //
 // Allow is CONTINUE, so EMQX asks other exhook servers as well. Deny is final. A publish is denied by returning its
 // message with the header allow_publish set to "false". EMQX 4.3 ignores the header and publishes the returned message,
-// so it needs the payload; for other versions payload should be false, to save time.
-func AppendFallback(dst []byte, h Hook, f Fallback, request []byte, payload bool) ([]byte, bool) {
+// so it needs the payload; for other versions withPayload should be false, to save time.
+func AppendFallback(dst []byte, h Hook, f Fallback, request []byte, withPayload bool) ([]byte, bool) {
 	switch {
 	case f == Ignore && h != ProviderUnloaded:
 		answer, ok := Neutral(h)
@@ -89,27 +89,27 @@ func AppendFallback(dst []byte, h Hook, f Fallback, request []byte, payload bool
 	case h == MessageIngress && f == Deny:
 		return append(dst, replyDeny...), true
 	case h == MessagePublish && f == Deny:
-		return appendDenied(dst, request, payload)
+		return appendDenied(dst, request, withPayload)
 	}
 	return dst, false
 }
 
-func appendDenied(dst []byte, request []byte, payload bool) ([]byte, bool) {
+func appendDenied(dst []byte, request []byte, withPayload bool) ([]byte, bool) {
 	size := len(denyPublishHeader)
-	found, ok := eachMessageField(request, payload, func(raw []byte) { size += len(raw) })
+	found, ok := eachMessageField(request, withPayload, func(raw []byte) { size += len(raw) })
 	if !ok || !found {
 		return dst, false
 	}
 	dst = append(dst, replyStop...)
 	dst = protowire.AppendTag(dst, 4, protowire.BytesType) // ValuedResponse.message
 	dst = protowire.AppendVarint(dst, uint64(size))
-	eachMessageField(request, payload, func(raw []byte) { dst = append(dst, raw...) })
+	eachMessageField(request, withPayload, func(raw []byte) { dst = append(dst, raw...) })
 	return append(dst, denyPublishHeader...), true
 }
 
 // eachMessageField visits the fields of the MQTT message in a publish request, and reports whether there is such a message. It skips the
-// headers, of which EMQX reads back only allow_publish, and the payload unless payload is true.
-func eachMessageField(request []byte, payload bool, visit func(raw []byte)) (found, ok bool) {
+// headers, of which EMQX reads back only allow_publish, and the payload unless withPayload is true.
+func eachMessageField(request []byte, withPayload bool, visit func(raw []byte)) (found, ok bool) {
 	for len(request) > 0 {
 		f, rest, ok := nextField(request)
 		if !ok {
@@ -124,7 +124,7 @@ func eachMessageField(request []byte, payload bool, visit func(raw []byte)) (fou
 			if f, b, ok = nextField(b); !ok {
 				return false, false
 			}
-			if f.num != messageHeaders && (payload || f.num != messagePayload) {
+			if f.num != messageHeaders && (withPayload || f.num != messagePayload) {
 				visit(f.raw)
 			}
 		}

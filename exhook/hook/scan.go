@@ -62,7 +62,7 @@ func Scan(m Method, request []byte) (Fields, bool) {
 // sender has the fields that identify the client in ClientInfo, ConnInfo or Message.
 type sender struct{ node, id, topic []byte }
 
-func (p *sender) readClient(b []byte) bool {
+func (s *sender) readClient(b []byte) bool {
 	for len(b) > 0 {
 		f, rest, ok := nextField(b)
 		if !ok {
@@ -74,15 +74,15 @@ func (p *sender) readClient(b []byte) bool {
 		}
 		switch f.num {
 		case clientNode:
-			p.node = f.value
+			s.node = f.value
 		case clientID:
-			p.id = f.value
+			s.id = f.value
 		}
 	}
 	return true
 }
 
-func (p *sender) readMessage(b []byte) bool {
+func (s *sender) readMessage(b []byte) bool {
 	for len(b) > 0 {
 		f, rest, ok := nextField(b)
 		if !ok {
@@ -94,11 +94,11 @@ func (p *sender) readMessage(b []byte) bool {
 		}
 		switch f.num {
 		case messageNode:
-			p.node = f.value
+			s.node = f.value
 		case messageFrom:
-			p.id = f.value
+			s.id = f.value
 		case messageTopic:
-			p.topic = f.value
+			s.topic = f.value
 		case messageHeaders:
 			ok = wellFormed(f.value)
 		}

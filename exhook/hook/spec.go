@@ -14,7 +14,7 @@ const (
 	maxTopics = 100_000
 )
 
-// Spec is a HookSpec: a hook that a provider registers.
+// Spec is ExHook's HookSpec: a hook that a provider (hook server) registers in its response to OnProviderLoaded.
 type Spec struct {
 	Name   string   `json:"name"`
 	Topics []string `json:"topics,omitempty"` // none: every topic; for message hooks only

@@ -21,8 +21,8 @@ const (
 	maxStateSize = 32 << 20 // bytes
 )
 
-// State is the content of the state file: the lists of hooks, and the EMQX nodes. It must survive a restart of mqedge, because a running
-// node does not ask for its hooks (OnProviderLoaded) again.
+// State is the content of the state file: the lists of hooks, and the EMQX nodes. It must survive a restart of mqedge, because EMQX up to
+// 5.8 never asks for its hooks (OnProviderLoaded) again.
 type State struct {
 	Versions map[Version]Answers
 	Nodes    Nodes
@@ -30,7 +30,7 @@ type State struct {
 
 // Answers are the hooks of one version.
 type Answers struct {
-	Merged []Spec `json:"merged"` // registered by all providers
+	Merged []Spec `json:"merged"` // the union of the hooks that the hook servers have registered
 	Known  []Spec `json:"known"`  // last sent to EMQX, which calls them
 }
 
@@ -55,7 +55,7 @@ type stateFile struct {
 	// Ingress has the specs of message.ingress in v3. They are separate because released versions of mqedge reject a file with a
 	// name under Versions that they do not know.
 	Ingress Answers `json:"ingress,omitzero"`
-	// Unloaded is a list of its own, because older versions would send providers the OnProviderLoaded of these nodes.
+	// Unloaded has the nodes that have unloaded their hooks. Under Nodes, older versions of mqedge would replay their OnProviderLoaded.
 	Unloaded []stateNode `json:"unloaded,omitempty"`
 }
 

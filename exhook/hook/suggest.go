@@ -6,7 +6,7 @@ import (
 	"github.com/mqedge/mqedge/internal/editdistance"
 )
 
-// suggest returns the hook that a misspelled name probably means, or "". In a tie, the earlier of versions wins.
+// suggest returns the hook that a misspelled name probably means, or "". In a tie, the version that is listed first wins.
 func suggest(name string, versions []Version) string {
 	const longest = 64
 	if name == "" || len(name) > longest {
