@@ -25,7 +25,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// Carrier serves the client connections of one upstream. The relay releases it once Run has returned and its connections have ended.
+// Carrier serves the client connections of one upstream. The relay keeps it until Run has returned and its connections have ended.
 type Carrier struct {
 	*exhook.Upstream
 	budget    *budget.Budget
@@ -59,7 +59,7 @@ func (c *Carrier) tick() {
 	c.ticking = false
 }
 
-// keepTicking asks for another tick if something has a deadline.
+// keepTicking requests another tick while the group has deadlines to check.
 func (c *Carrier) keepTicking() {
 	if !c.ticking && c.calls.Busy() {
 		c.ticking = true
@@ -110,9 +110,9 @@ func (c *Carrier) notifyIfNoClients() {
 	c.shutdowns = c.shutdowns[:0]
 }
 
-// Add takes ownership of a client's connection, as [relay.Group].Add does, and serves its calls. gate may be nil. If it names a
-// destination, that must be a [Destination]. Transferred bytes are added to counters. done is called once, when the connection is
-// closed, unless it is handed over to the next process; it must not block. The pair is a [relay.StreamPair].
+// Add takes ownership of a client's connection, as [relay.Group].Add does, and serves its calls. gate admits and routes each call, and may
+// be nil. If it names a destination, that must be a [Destination]. Transferred bytes are added to counters. done is called once, when the
+// connection is closed, unless it is handed over to the next process; it must not block. The pair is a [relay.StreamPair].
 func (c *Carrier) Add(client net.Conn, gate grpcrelay.Gate, counters *relay.Counters, done func(relay.Result)) (relay.Pair, error) {
 	d := &downstream{carrier: c, gate: gate, counters: counters, done: done}
 	if err := c.streams.Add(client, func(s relay.Stream) relay.Handler { return d.begin(s) }); err != nil {
@@ -154,10 +154,10 @@ type providerConn struct {
 }
 
 // Drained implements [relay.Handler].
-func (u *providerConn) Drained() { u.Resume() }
+func (p *providerConn) Drained() { p.Resume() }
 
 // Ended implements [relay.Handler].
-func (u *providerConn) Ended(err error) {
-	u.source.Release()
-	u.Provider.Ended(err)
+func (p *providerConn) Ended(err error) {
+	p.source.Release()
+	p.Provider.Ended(err)
 }

@@ -26,7 +26,7 @@ type pendingHandover struct {
 	done     func(*relay.DetachedStream, relay.Stay)
 }
 
-// Detach implements [relay.StreamPair].
+// Detach implements [relay.StreamPair]. done gets the detached connection, or else the reason why it stays in this process.
 func (d *downstream) Detach(within time.Duration, done func(*relay.DetachedStream, relay.Stay)) {
 	c := d.carrier
 	if !c.streams.Do(func() {
