@@ -10,8 +10,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// dispatcher handles each gRPC call from its arrival to its end: it forwards the call to a provider, queues it, or answers it. It is the
-// [grpcrelay.Handler] of an upstream, and belongs to the event loop.
+// dispatcher handles each gRPC call from its arrival to its end: it forwards the call to a provider (gRPC server), queues it, or answers
+// it. It is the [grpcrelay.Handler] of an upstream, and belongs to the event loop.
 type dispatcher struct {
 	rules         *rules
 	log           *eventLog
@@ -30,7 +30,7 @@ type dispatcher struct {
 	lateLogins      lateLogins
 	freeCalls       []*call
 	endedCalls      []*call // They move to freeCalls in EndTurn.
-	scratch         []byte  // Buffer for fallback responses.
+	scratch         []byte  // Buffer for the responses of Hooks.OnFailure.
 	refusalLoggedAt time.Time
 }
 
@@ -45,13 +45,13 @@ type call struct {
 	winnerTook    time.Duration // The duration of the attempt that succeeded.
 	awaitsRecheck bool          // It is queued until a provider has answered OnProviderLoaded again; see recheck.go.
 	exhausted     bool          // It has no retry left, and fails unless the recheck finds an outage.
-	hedged        bool
-	timedOut      bool       // Hooks.Timeout has expired, before the client's own deadline.
-	won           bool       // one attempt succeeded
-	code          codes.Code // With text, the status of the latest failure. OK if there was none.
+	hedged        bool          // A second provider has got the call too.
+	timedOut      bool          // Hooks.Timeout has expired, before the client's own deadline.
+	won           bool          // one attempt succeeded
+	code          codes.Code    // With text, the status of the latest failure. OK if there was none.
 	text          string
 
-	versionCheck versionCheck // It is set while the call waits for a recheck of the version, rather than of an outage.
+	versionCheck versionCheck // Set if the awaited recheck is about the provider's protocol version; see renegotiate.go.
 
 	truncated []byte // The beginning of a request that was too large to keep, or nil.
 
@@ -298,7 +298,8 @@ func (d *dispatcher) Ended(rpc *grpcrelay.Call, e grpcrelay.End) {
 	if c.queued {
 		d.waiting[c.priority].remove(c)
 	}
-	if c.wasQueued && c.hook == hook.None && c.ranOutOfTime(e) { // fail handles hooks, because a fallback hides their expiry from e.
+	// For hooks, fail switches the queue instead, because an expired hook may end with OK from Hooks.OnFailure.
+	if c.wasQueued && c.hook == hook.None && c.ranOutOfTime(e) {
 		d.waiting[c.priority].switchToNewestFirst()
 		d.stats.expiredOthers.Add(1)
 	}

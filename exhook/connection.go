@@ -15,6 +15,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
+// Each provider (gRPC server) has one current HTTP/2 connection. This file dials it, reports the result to the balancer's pool through a
+// lease, and reconnects with backoff. Ending a lease with balancer.Broken does not affect the endpoint's health.
+
 // dialRequest asks [Upstream.Run] to dial a provider, because the event loop must not block.
 type dialRequest struct {
 	provider *provider
@@ -31,7 +34,7 @@ func (s *providerSet) maintain(p *provider, now time.Time) bool {
 		s.connect(p)
 	case !p.ready:
 	case p.settings != s.rules.Settings && p.settings.Authority(p.addr) != s.rules.Authority(p.addr):
-		p.conn.Drain() // another server may answer now, which needs OnProviderLoaded first
+		p.conn.Drain() // The new :authority may lead to another server, which needs OnProviderLoaded first.
 	default:
 		p.settings = s.rules.Settings
 		return true
@@ -75,8 +78,8 @@ func (s *providerSet) connect(p *provider) {
 	}
 }
 
-// maxUrgentBackoff caps the backoff for a provider that no other can replace. Even with a tick of delay before and after it, a provider
-// that is back gets calls within a second.
+// maxUrgentBackoff caps the backoff for a provider that no other can replace. It is short enough that such a provider gets calls within
+// a second of its return, although retries happen only at ticks.
 const maxUrgentBackoff = 400 * time.Millisecond
 
 // shortenBackoff applies maxUrgentBackoff to the provider's next dial and to its retries of OnProviderLoaded.
@@ -143,7 +146,7 @@ func (s *providerSet) connectionChanged(p *provider, conn *grpcrelay.Provider) (
 		delete(s.connections, conn)
 	}
 	switch {
-	case p.conn != conn:
+	case p.conn != conn: // An earlier connection, which only finishes its calls.
 	case conn.Ready():
 		if !p.ready {
 			s.connected(p)
@@ -184,7 +187,7 @@ func (s *providerSet) disconnected(p *provider, conn *grpcrelay.Provider) {
 		p.lease.DoneError(balancer.ConnectFailed, err)
 	case !graceful:
 		if lease, takeErr := s.pool.Take(p.id); takeErr == nil {
-			lease.DoneError(balancer.Unserved, err) // One call may be the cause. If the provider is gone, the next attempt to connect fails.
+			lease.DoneError(balancer.Unserved, err) // Not an ejection: one call may be the cause. If the provider is gone, the next dial fails.
 		}
 	}
 	if graceful {

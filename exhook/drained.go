@@ -2,8 +2,8 @@ package exhook
 
 import "time"
 
-// syncDrains copies from the pool which providers an operator has drained, if the pool has changed. It runs for every pick, and not only at
-// ticks, so that a drain or enable command affects the very next call.
+// syncDrains copies from the balancer's pool which providers (gRPC servers) an operator has drained. It runs whenever a provider is picked,
+// and not only periodically, so that a drain or enable command affects the very next call.
 func (s *providerSet) syncDrains() {
 	changed := s.pool.Changed()
 	if changed == s.poolChanged {
@@ -19,7 +19,8 @@ func (s *providerSet) syncDrains() {
 	}
 }
 
-// enable records the end of a drain. If the provider is unreachable, its outage counts from now, so the backoff is reset too.
+// enable records the end of a drain. If the provider is unreachable, calls wait for it as if it had just disconnected. So its next dial
+// and its retries of OnProviderLoaded are due at once.
 func (p *provider) enable(now time.Time) {
 	p.enabledAt, p.dialAt, p.dialAttempts = now, now, 0
 	for i := range p.loads {

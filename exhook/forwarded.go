@@ -5,9 +5,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// Forwarded implements grpcrelay.Handler. It ends an attempt in three steps: it classifies the outcome, records the result for the
-// provider, and decides what happens to the call. Unless the call is sent again, held or answered here, the relay passes the response or
-// the status on to the client.
+// Forwarded implements grpcrelay.Handler. It ends an attempt to call a provider (gRPC server) in three steps: it classifies the outcome,
+// records the result for the provider, and decides what happens to the call. Unless the call is sent again, held or answered here,
+// grpcrelay passes the response or the status on to the client.
 //
 // Every forwarded call comes through here. The outcome is passed on as a pointer, because copying it measurably slows calls down.
 func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
@@ -16,7 +16,7 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	d.providers.endCall(p, &c.requirements)
 	d.long.unlist(c)
 
-	// A call that no handler has processed is safe to repeat. The relay cannot recognise two such cases. In the first, a provider that is
+	// A call that no handler has processed is safe to repeat. grpcrelay cannot recognise two such cases. In the first, a provider that is
 	// stopping has cancelled the call, as grpcio does before a handler sees it. gRPC does not guarantee that, so Hooks.RetryCancelled can
 	// be turned off. In the second, the provider may lack the protocol version in which it got the call.
 	if o.Abandoned && c.hook != hook.None && d.rules.Hooks.RetryCancelled {
@@ -38,8 +38,8 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	case res.kind == resultOK:
 		c.won, c.winnerTook = true, o.Took // If the call was hedged, classify needs these to judge the other attempt.
 	default:
-		again := d.prepareRetry(c, p, &o, &res)
-		d.retryOrFail(c, res.kind, again, check)
+		mayRetry := d.prepareRetry(c, p, &o, &res)
+		d.retryOrFail(c, res.kind, mayRetry, check)
 	}
 }
 
@@ -62,7 +62,7 @@ func (d *dispatcher) recordAttempt(a *attempt, o *grpcrelay.Outcome, res *result
 
 // prepareRetry reports whether [retry] allows another attempt. It updates the call's counts, the providers that the call must avoid, and
 // the status with which it fails if no attempt succeeds.
-func (d *dispatcher) prepareRetry(c *call, p *provider, o *grpcrelay.Outcome, res *result) (again bool) {
+func (d *dispatcher) prepareRetry(c *call, p *provider, o *grpcrelay.Outcome, res *result) (mayRetry bool) {
 	f := failedSend{cause: causeOf(c.hook, o, res), code: res.code, hook: c.hook, retries: d.rules.Retries}
 	f.failedTrial = p.trial.active && res.failed()
 	if f.cause == causeUnimplemented { // Providers may offer different services, so this status does not become that of the call.
@@ -79,20 +79,21 @@ func (d *dispatcher) prepareRetry(c *call, p *provider, o *grpcrelay.Outcome, re
 }
 
 // retryOrFail decides whether a call waits, is sent again or fails after an unsuccessful attempt.
-func (d *dispatcher) retryOrFail(c *call, kind resultKind, again bool, check versionCheck) {
+func (d *dispatcher) retryOrFail(c *call, kind resultKind, mayRetry bool, check versionCheck) {
 	switch {
 	case kind == resultRejected && d.rules.onFailure[c.hook] == hook.Deny:
 		// A rejection is an error status that blames the request. EMQX publishes a message after any error status, so the fallback "deny"
-		// replaces a rejection too, for any hook. The other fallbacks must not, because UNAUTHENTICATED could then admit a client.
+		// (Hooks.OnFailure) replaces a rejection too, for any hook. The other fallbacks must not, because they could admit a client that
+		// the provider has rejected with UNAUTHENTICATED.
 		d.fail(c, c.code, c.text) // This responds with the fallback.
 	case c.rpc.InFlight() > 0:
 		c.rpc.Hold() // The call was hedged, and its other attempt may still succeed.
-	case again && check.pending():
+	case mayRetry && check.pending():
 		d.awaitVersionCheck(c, check)
-	case again:
+	case mayRetry:
 		d.send(c)
 	case kind == resultRejected, c.hook == hook.None:
-		// The relay sends the status, because a rejection is the provider's decision, and only hooks have a fallback.
+		// grpcrelay sends the status, because a rejection is the provider's decision, and only hooks have a fallback.
 	default:
 		d.giveUp(c)
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // In an upgrade of mqedge, these methods pass an upstream's state and its notifications (early-acknowledged hook calls) from the previous
-// process to the next.
+// process to the next. They also let the next process wait until its providers (gRPC servers) are ready.
 
 // State returns the content of the state file for the next process. It is nil if the upstream does not handle hooks, or
 // if ctx ends first.
@@ -25,7 +25,7 @@ func (u *Upstream) State(ctx context.Context) []byte {
 	return content
 }
 
-// Restore applies a later result of the previous process's [Upstream.State], with the changes since [Options].State.
+// Restore applies a newer [Upstream.State] of the previous process, which kept serving after this process had got [Options].State.
 func (u *Upstream) Restore(state []byte) {
 	if s, err := hook.ParseState(state); err == nil {
 		u.do(func() { u.applyState(s) })
@@ -52,8 +52,8 @@ func (u *Upstream) AddNotifications(batch PassedNotifications) {
 	u.do(func() { u.notifications.addBatch(batch, pending) })
 }
 
-// NodesOf returns the EMQX nodes that were sent the response to OnProviderLoaded on a connection, and have not called a hook since. The
-// next process watches the connection, because a close shows that the response came too late. NodesOf must be called in the event loop.
+// NodesOf returns the EMQX nodes that were sent their list of hooks on a connection, and have not called a hook since. The next process
+// must watch the connection: if such a node closes it, the node has not received the list. NodesOf must be called in the event loop.
 func (u *Upstream) NodesOf(client *grpcrelay.Client) (nodes []hook.Loaded) {
 	for _, n := range u.nodes.all {
 		if n.loadConn == client {

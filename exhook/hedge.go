@@ -6,13 +6,13 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// To hedge is to send a slow authenticate or authorize call to a second provider as well. The first response wins.
+// To hedge is to send a slow authenticate or authorize call to a second provider (hook server) as well. The first response wins.
 
 // hedgeRetry is the interval at which a hedge is tried again while no provider can take it.
 const hedgeRetry = 50 * time.Millisecond
 
-// hedgeDelay returns how long p may take before the call is hedged, or 0 for never. If p is on [trial], the call is hedged even without
-// Hooks.HedgeAfter.
+// hedgeDelay returns how long p may take before the call is hedged, or 0 for never. If p is on [trial] after an ejection, the call is
+// hedged even without Hooks.HedgeAfter.
 func (d *dispatcher) hedgeDelay(c *call, p *provider) time.Duration {
 	if d.rules.hedgeAfter > 0 || !p.trial.active {
 		return d.rules.hedgeAfter
@@ -27,14 +27,14 @@ func (d *dispatcher) hedgeDelay(c *call, p *provider) time.Duration {
 	return delay
 }
 
-// hedge asks a second provider, if a healthy one has spare capacity.
+// hedge sends the call to a second provider and sets c.hedged, if a healthy one is likely to answer sooner.
 func (d *dispatcher) hedge(c *call) {
 	first := &c.attempts[0]
 	if first.call == nil {
 		first = &c.attempts[1]
 	}
 	sentAt := time.Now().Add(first.sentAfter - c.rpc.Took())
-	tried := len(c.tried) // The loop extends c.tried only to keep pick from the unsuitable providers.
+	tried := len(c.tried) // The unsuitable providers are added to c.tried temporarily, so that pick skips them.
 	for _, p := range d.providers.all {
 		if p == first.provider || !p.wouldHaveAnswered(c.hook, time.Since(sentAt)) || !p.takesHedge(sentAt.Add(c.hedgeAfter/2)) {
 			c.tried = append(c.tried, p.id)
@@ -48,14 +48,14 @@ func (d *dispatcher) hedge(c *call) {
 	}
 }
 
-// wouldHaveAnswered reports whether the provider usually needs clearly less than this time for a hook. If a hook is slow everywhere, hedges
-// would double its work, and other processes may need the capacity that seems to be spare.
+// wouldHaveAnswered reports whether the provider's average time for a hook is below two thirds of within. If a hook is slow everywhere,
+// hedges would double its work, and other mqedge processes may need the capacity that seems to be spare.
 func (p *provider) wouldHaveAnswered(h hook.Hook, within time.Duration) bool {
 	return p.paces[h].average*3/2 < within
 }
 
-// takesHedge reports whether the provider is idle, or has spare capacity and has answered a call that was sent after the given time.
-// That shows that it is faster than the first provider. Otherwise a hedge would only double the work.
+// takesHedge reports whether the provider is idle, or else has spare capacity and has overtaken the first provider: it has answered a call
+// that was sent after the given time. A hedge to a provider that is no faster would only double the work.
 func (p *provider) takesHedge(after time.Time) bool {
 	return p.hookCalls == 0 || p.hasSpareCapacity() && p.answeredCallSentAt.After(after)
 }

@@ -9,15 +9,15 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// HookStatus has the call counts of one hook.
+// HookStatus has the call counts of one EMQX hook, such as client.authenticate, for the status API.
 type HookStatus struct {
 	Name         string  `json:"name"`      // The name in EMQX 5, or "other" for calls that are not hooks.
-	Providers    int     `json:"providers"` // How many providers have registered the hook.
+	Providers    int     `json:"providers"` // How many providers (hook servers) have registered the hook.
 	Calls        uint64  `json:"calls"`
 	Errors       uint64  `json:"errors"`        // Calls that ended with a status other than OK.
 	Seconds      float64 `json:"seconds"`       // The total duration of all calls.
 	Fallbacks    uint64  `json:"fallbacks"`     // Calls for which no provider gave a usable response.
-	EarlyQueued  uint64  `json:"early_queued"`  // Calls that were acknowledged early and queued for delivery.
+	EarlyQueued  uint64  `json:"early_queued"`  // Calls that mqedge acknowledged at once (early_ack), and queued for delivery.
 	EarlyDropped uint64  `json:"early_dropped"` // Calls that were acknowledged early and dropped, queued or not.
 }
 

@@ -6,7 +6,8 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// limit is an adaptive concurrency limit. It estimates the load (hook calls in flight) that a provider can take before calls queue there.
+// limit is the adaptive concurrency limit of one provider (hook server). It estimates the load (hook calls in flight) that the provider
+// can take before calls queue there.
 //
 // Slow responses alone do not show a queue, because some calls need more work than others. But a queue delays every call. So the limit
 // looks at a [round] of calls, and takes their smallest delay beyond the [baseline] as the queueing time. That time is proportional to the
@@ -15,9 +16,9 @@ import (
 // A provider can also become slower without a queue, and a queue can be harmless. So the limit is enforced only once the delay does harm:
 // calls expire, and so logins fail or messages pass unfiltered. Until then, no call for which EMQX waits is held back.
 type limit struct {
-	size int
+	size int // The maximum load.
 	// enforced is set while the provider is known to be overloaded. Otherwise size is only the capacity that it has shown so far, which
-	// restricts the work that can wait without harm: hedges and acknowledged notifications.
+	// restricts only work that can wait without harm: hedged calls, and calls that mqedge has already acknowledged to EMQX.
 	enforced  bool
 	neededAt  time.Time // When the limit last held back calls.
 	reducedAt time.Time // When an enforced limit was last reduced.
@@ -30,13 +31,13 @@ type limit struct {
 }
 
 const (
-	initialLimit = 24 // Low enough that a single thread with one second per notification meets deliveryTimeout.
+	initialLimit = 24 // A single-threaded provider that needs a second per call still meets deliveryTimeout.
 	minLimit     = 2
 	// minGrowth is the factor by which the limit stays ahead of a load that causes no queue.
 	minGrowth = 1.25
 	// liftAfter is how long a limit stays enforced without holding back any call.
 	liftAfter = 5 * time.Second
-	// throughputDropFactor is the threshold of throughputFell. Throughput varies less than that by chance, even at a shared provider.
+	// throughputDropFactor is the factor by which throughput must fall to count. It varies less by chance, even at a shared provider.
 	throughputDropFactor = 4
 	// harmlessAfter is how long a delay must have done no harm to count as the provider's normal time.
 	harmlessAfter = 30 * time.Second
@@ -159,7 +160,7 @@ func (l *limit) reduceAfterRefusal(load int) bool {
 	return true
 }
 
-// tick ends a round that has enough calls, and lifts a limit that is no longer needed.
+// tick ends a round that has enough calls, and lifts the limit once holdsBack (it delays or diverts calls) has been false for liftAfter.
 func (l *limit) tick(now time.Time, holdsBack bool) {
 	l.endRound(now)
 	if holdsBack {

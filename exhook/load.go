@@ -49,7 +49,8 @@ const (
 	loadSucceeded
 )
 
-// loadState returns the state of a node's OnProviderLoaded. For an unknown or unloaded node, it summarises all nodes.
+// loadState returns the state of a node's OnProviderLoaded at the provider. An unknown or unloaded node has no state of its own. It counts
+// as loadSucceeded once every other node's call has a result.
 func (p *provider) loadState(n *node) loadState {
 	switch {
 	case n != nil && n.slot >= 0 && n.unloadedAt.IsZero():
@@ -137,12 +138,12 @@ func (l *loader) sendLoad(p *provider, n *node) {
 	}
 }
 
-// call sends a provider the OnProviderLoaded or OnProviderUnloaded of a node.
+// call sends a provider the OnProviderLoaded or OnProviderUnloaded of a node, in the ExHook version that was negotiated with it.
 func (l *loader) call(p *provider, n *node, h hook.Hook, request []byte, done func(grpcrelay.Response)) error {
 	return l.callIn(p, hook.Method{Version: p.versions.calledAs(l.rules.loadedAs(n.version)), Hook: h}, request, done)
 }
 
-// callIn is like call, but does not use the negotiated version.
+// callIn is like call, but in the version of m.
 func (l *loader) callIn(p *provider, m hook.Method, request []byte, done func(grpcrelay.Response)) error {
 	calls := l.rules.Calls
 	return p.conn.Call(grpcrelay.OwnCall{
@@ -224,7 +225,8 @@ func (l *loader) answerReadyLoads() {
 	}
 }
 
-// doneWaiting reports whether EMQX can be answered: the wait is over, or every provider has responded or has long been disconnected.
+// doneWaiting reports whether EMQX can be answered: the wait is over, or every provider has responded or has been disconnected for more
+// than shortWait.
 func (l *loader) doneWaiting(pending *pendingLoad) bool {
 	if len(l.providers.all) == 0 {
 		return pending.waitOver // endpoints may be discovered soon

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// longAfter is how long a call that is not a hook runs at a provider before it is taken for a stream that may never end. On the wire,
-	// a stream does not differ from a slow unary call.
+	// longAfter is how long a call that is not a hook runs at a provider (gRPC server) before it counts as a stream that may never end. On
+	// the wire, a stream does not differ from a slow unary call.
 	longAfter = time.Second
 	// minCloseGrace is the minimum time that such a call gets to finish by itself after Close.
 	minCloseGrace = 5 * time.Second
@@ -63,7 +63,7 @@ func (l *longCall) Destination() (upstream string, routedByShare bool) { return 
 
 func (l *longCall) Misplaced() bool { return false }
 
-// Revoked is false for the same reason as Traits is zero.
+// Revoked is false. A revoked certificate is found on the client's connection instead.
 func (l *longCall) Revoked() bool { return false }
 
 func (l *longCall) Close(_ string, within time.Duration) {
@@ -96,7 +96,7 @@ func (s *longCalls) timerExpired(c *call) {
 	}
 }
 
-// unlist is called at the end of each attempt.
+// unlist removes a call from the list, if it is there, when its attempt at a provider has ended.
 func (s *longCalls) unlist(c *call) {
 	l := c.long
 	if l == nil {

@@ -18,9 +18,9 @@ import (
 type NodeHooks string
 
 const (
-	HooksLoaded      NodeHooks = "loaded"      // it calls them
-	HooksUnconfirmed NodeHooks = "unconfirmed" // it got the response, and has not called a hook since
-	HooksPartial     NodeHooks = "partial"     // some providers' hooks were unknown when it got the response
+	HooksLoaded      NodeHooks = "loaded"      // it calls its hooks
+	HooksUnconfirmed NodeHooks = "unconfirmed" // it was sent the list of hooks, and has not called one since
+	HooksPartial     NodeHooks = "partial"     // its list may lack the hooks of some providers (hook servers)
 	HooksMissing     NodeHooks = "missing"     // it may accept every client
 )
 
@@ -57,7 +57,7 @@ func (r *nodeRegistry) loadEnded(n *node, rpc *grpcrelay.Call, e grpcrelay.End, 
 		r.setHooksMissing(n, noHooks)
 	default:
 		r.setHooks(n, HooksUnconfirmed, "")
-		if n.broker.Node != "" { // A nameless node's later calls have a name, and so could never confirm this entry.
+		if n.broker.Node != "" { // Old EMQX omits its name only in this call, so its hook calls could never confirm a nameless entry.
 			n.loadConn = rpc.Client()
 		}
 	}
@@ -105,8 +105,8 @@ func (r *nodeRegistry) tick(now time.Time) {
 		longUnseen := now.Sub(n.observedAt) > forgetMissingAfter && now.Sub(n.seenRunningAt) > forgetMissingAfter
 		switch {
 		case n.hooks == HooksLoaded && n.lastCallTick == r.ticks-1:
-			// The node has called since the previous tick. That proves only that it had its hooks lateCallWindow ago, because another
-			// process may have got its OnProviderUnloaded since.
+			// The node has called since the previous tick. But calls may still arrive for lateCallWindow after an OnProviderUnloaded,
+			// which another process may have got. So they prove only that the node had its hooks that long ago.
 			if proven := now.Add(-lateCallWindow); proven.After(n.observedAt) {
 				n.observedAt = proven
 			}

@@ -26,7 +26,7 @@ type node struct {
 
 	answeredAt   time.Time   // zero if this process has not answered its OnProviderLoaded
 	sentHooks    []hook.Spec // The list that it last got, perhaps from an earlier process. Empty if unknown.
-	unregistered []*provider // The providers whose hooks were unknown at answeredAt.
+	unregistered []*provider // The providers (hook servers) whose hooks were unknown at answeredAt.
 
 	hooks      NodeHooks
 	problem    string            // why the hooks are missing
@@ -52,10 +52,10 @@ type nodeRegistry struct {
 
 	all          []*node // oldest first
 	byName       [hook.V3 + 1]map[string]*node
-	slots        []bool // in use
+	slots        []bool // Which values of node.slot are in use.
 	labels       nodeLabels
 	ticks        int64
-	hooksChanged bool // a node has lost or regained its hooks in this turn
+	hooksChanged bool // a node has lost or regained its hooks in this turn of the event loop
 }
 
 // maxNodes limits the known nodes. Calls from further nodes are forwarded without an OnProviderLoaded before them.
@@ -71,7 +71,8 @@ func (r *nodeRegistry) findOrAdd(m hook.Method, name, request []byte) (n *node, 
 	case n == nil:
 		n = r.addCaller(m, name, request)
 		return n, n != nil
-	case !n.unloadedAt.IsZero() && time.Since(n.unloadedAt) > lateCallWindow: // It calls again, so it has loaded its hooks through another process.
+	case !n.unloadedAt.IsZero() && time.Since(n.unloadedAt) > lateCallWindow:
+		// The node calls again after an unload, so it has loaded its hooks through another mqedge process.
 		r.missedLoad(n.version)
 		return r.add(n.version, n.broker, n.request), true
 	}
@@ -114,9 +115,9 @@ func (r *nodeRegistry) addCaller(m hook.Method, name, request []byte) *node {
 	return n
 }
 
-// shown returns the nodes for the status. EMQX before 4.3.14 and 4.4.3 omits its name in OnProviderLoaded, but not in other calls, and so
-// appears twice. The nameless entry is skipped once named ones are known, unless its hooks are missing.
-func (r *nodeRegistry) shown() []*node {
+// visible returns the nodes for the status, without the stopped ones. EMQX before 4.3.14 and 4.4.3 omits its name in OnProviderLoaded, but
+// not in its hook calls, and so has two entries. The nameless entry is skipped once named ones are known, unless its hooks are missing.
+func (r *nodeRegistry) visible() []*node {
 	return slices.DeleteFunc(slices.Clone(r.all), func(n *node) bool {
 		return n.stopped || n.broker.Node == "" && n.hooks != HooksMissing && len(r.byName[n.version]) > 1
 	})

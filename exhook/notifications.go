@@ -9,8 +9,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// notificationQueue delivers notifications: hook calls that mqedge has already acknowledged to EMQX (Hooks.EarlyAck). Each MQTT client has
-// its own queue with at most one notification in flight, so they arrive in order. It belongs to the event loop.
+// notificationQueue delivers notifications to the providers (hook servers). A notification is a hook call that mqedge has already
+// acknowledged to EMQX (Hooks.EarlyAck). Each MQTT client has its own queue with at most one notification in flight, so they arrive in
+// order. It belongs to the event loop.
 type notificationQueue struct {
 	rules     *rules
 	stats     *stats
@@ -25,7 +26,7 @@ type notificationQueue struct {
 	bytes        int
 	memory       budget.Meter // is charged for bytes
 	free         []*notification
-	hold         hold
+	hold         hold // Which clients' notifications must wait because of an upgrade.
 	outages      outages
 	progressedAt time.Time // when a notification was last delivered, or was added to an empty queue
 	overflowed   bool      // A new notification was dropped, and no capacity has been freed since.
@@ -75,8 +76,8 @@ type notification struct {
 
 const (
 	maxFreeNotifications = 1024
-	maxKeptMessage       = 4 << 10
-	notificationOverhead = 256 // memory in addition to the message
+	maxKeptMessage       = 4 << 10 // A notification with a larger buffer is not reused.
+	notificationOverhead = 256     // memory in addition to the message
 )
 
 // idle reports whether everything is delivered.
@@ -88,7 +89,7 @@ func (ns *notificationQueue) allSent() bool { return ns.ready.first == nil && le
 // add copies a notification for its delivery, or counts it as dropped if there is no capacity.
 func (ns *notificationQueue) add(header *grpcrelay.Header, m hook.Method, message []byte) {
 	size := len(message) + notificationOverhead
-	full := ns.length >= ns.rules.maxNotifications && !ns.hold.all // Holding them for an upgrade must not cause drops.
+	full := ns.length >= ns.rules.maxNotifications && !ns.hold.all // Waiting for the previous process in an upgrade must not cause drops.
 	if ns.providers.stopping || full || ns.bytes+size > ns.rules.maxNotificationBytes || !ns.chargeBudget(size) {
 		ns.stats.earlyDropped[m.Hook].Add(1)
 		ns.overflowed = true

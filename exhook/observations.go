@@ -14,7 +14,7 @@ type Observation struct {
 	Node, Cluster  string
 	Source         netip.Addr // The address that the node calls from. It is zero if that is unknown.
 	At             time.Time  // When this state was last observed. It is zero if it comes from an older version's state file.
-	LoadedAt       time.Time  // When this process last sent it the hooks of all providers. It is zero if the latest list was partial.
+	LoadedAt       time.Time  // When this process last sent it a list of hooks. It is zero if that list was partial.
 	Missing        bool       // The node has no hooks.
 	Unloaded       bool       // The hooks are missing because it has unloaded them, and not because it failed to load them.
 	Stopped        bool       // It has stopped since it unloaded them; see [Upstream.NodeRuns].
@@ -49,8 +49,8 @@ func (u *Upstream) NodeLoadedElsewhere(o Observation, at time.Time) {
 	u.do(func() { u.nodes.loadedElsewhere(o, at) })
 }
 
-// NodeGotList records that another process has responded to a node's OnProviderLoaded. It has no effect unless the node got the hooks that
-// it would get here, because any other list may belong to another of the node's exhook entries.
+// NodeGotList records that another mqedge process has sent a node its list of hooks. It has no effect unless this upstream would send the
+// same list, because EMQX can have several exhook servers configured, and a different list may come from another of them.
 func (u *Upstream) NodeGotList(o Observation, l Load) {
 	u.do(func() {
 		for _, n := range u.nodes.matching(o) {

@@ -51,7 +51,8 @@ type Settings struct {
 	Calls forwarded.Calls
 	// HashHeader names the metadata field (lower case) that the pool hashes on. For hooks, it hashes on the client id instead.
 	HashHeader string
-	// Retries is how many other providers a failed call may try. Resending an unprocessed hook, or after GOAWAY, does not count.
+	// Retries is how many other providers (gRPC servers) a failed call may try. Some resends do not count, such as for a hook that the
+	// provider has not processed, or for any call that a GOAWAY has left unprocessed; see [retry].
 	Retries int
 	// Hooks enables the handling of ExHook. Nil: all calls are treated alike.
 	Hooks *Hooks
@@ -84,7 +85,7 @@ type Hooks struct {
 	Limits     Limits
 }
 
-// Limits are fixed maximums, which apply in addition to each provider's automatic [limit]. Also, a quarter of a provider's
+// Limits are fixed maximums, which apply in addition to each provider's adaptive [limit]. Also, a quarter of a provider's
 // MAX_CONCURRENT_STREAMS is reserved for authenticate and authorize.
 type Limits struct {
 	// Deciding (authenticate, authorize), Publish (message.publish, message.ingress) and Notifying (the rest) bound the calls in flight
@@ -209,7 +210,7 @@ func (r *rules) loadedAs(v hook.Version) hook.Version {
 type class uint8
 
 const (
-	deciding class = iota
+	deciding class = iota // Unlike hook.Deciding, only authenticate and authorize.
 	publish
 	notifying
 	general // not a hook; has no limit

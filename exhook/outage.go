@@ -8,9 +8,11 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// outages tells why notifications (early-acknowledged hook calls) fail: because the providers can store none (an outage), or because of
-// their content. The status does not show that: grpcio responds with UNKNOWN to every exception. During an outage, failures do not use up a
-// notification's attempts. A hook's outage begins when a notification first fails, and ends when any notification of that hook succeeds.
+// outages guesses why notifications (hook calls that mqedge has already acknowledged to EMQX) fail. Either the hook servers can store
+// none, which is an outage, or a notification's own content is at fault. The status does not show which: Python's grpcio responds with
+// UNKNOWN to every exception. During an outage, failures do not use up a notification's attempts.
+//
+// A hook's outage begins when a notification first fails, and ends when any notification of that hook succeeds.
 type outages struct {
 	byHook      [hookSlots]outage
 	deliveredAt time.Time // The latest success of any hook.
@@ -19,7 +21,7 @@ type outages struct {
 type outage struct {
 	since          time.Time // It is zero if there is no outage.
 	notifications  int       // How many different notifications have failed.
-	gotUnavailable bool      // The latest status was UNAVAILABLE, which clearly blames the provider.
+	gotUnavailable bool      // The latest status was UNAVAILABLE, which clearly blames the hook server.
 }
 
 const (

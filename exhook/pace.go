@@ -9,7 +9,8 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// pace is a provider's recent response time for one hook. Providers are compared hook by hook, because each may get a different mix.
+// pace is the recent response time of a provider (hook server) for one hook. Providers are compared hook by hook, because each may get a
+// different mix.
 type pace struct {
 	average    time.Duration // A moving average, which includes the calls that have expired.
 	answeredAt time.Time
@@ -95,10 +96,10 @@ func (s *providerSet) busyGracePeriod(p *provider) time.Duration {
 	othersOverloaded := slices.ContainsFunc(s.all, func(other *provider) bool {
 		return other != p && (other.limit.enforced || other.limit.delayed())
 	})
-	if othersOverloaded { // Other processes may have filled p, and need a while to reduce their limits.
+	if othersOverloaded { // Other mqedge processes may have overloaded p too, and need a while to reduce their limits.
 		return 15 * time.Second
 	}
-	return 4500 * time.Millisecond // Just below EMQX's default timeout, so that the first timeouts of a provider that hangs already count.
+	return 4500 * time.Millisecond // Just below EMQX's default timeout of 5 s, so that a hung provider's first timeouts already count.
 }
 
 // othersStalled reports whether the other providers have calls too, and none has answered the hook in this time. They probably wait for a

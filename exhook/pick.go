@@ -34,8 +34,8 @@ const (
 	available
 )
 
-// pick chooses a provider and takes a lease of its endpoint. If none is available, it returns the best availability
-// found. With lastResort it takes even an unhealthy provider, unless a healthy one is worth waiting for.
+// pick chooses a provider and takes a lease of its endpoint from the balancer's pool. If none is available, it returns the best
+// availability found. With lastResort it takes even an unhealthy provider, unless a healthy one is worth waiting for.
 func (s *providerSet) pick(need *requirements, lastResort bool) (*provider, balancer.Lease, availability) {
 	s.syncDrains()
 	best := notWanted
@@ -181,8 +181,8 @@ func (s *providerSet) inOutage(need *requirements) bool {
 	})
 }
 
-// availabilityWhileUnready returns busy, so that calls wait, if the provider has connected, disconnected, been rechecked or been enabled
-// within maxWait. Otherwise it returns unavailable.
+// availabilityWhileUnready decides whether calls wait for a provider that cannot take them yet. They do (busy) for maxWait after it has
+// connected, disconnected, been rechecked or been enabled. After that it is unavailable.
 func (p *provider) availabilityWhileUnready(maxWait time.Duration) availability {
 	if min(time.Since(p.readyChangedAt), time.Since(p.recheckedAt), time.Since(p.enabledAt)) < maxWait {
 		return busy
@@ -201,13 +201,13 @@ func (s *providerSet) hasCapacity(prio priority) bool {
 	return false
 }
 
-// atLimit reports whether the provider's automatic limit holds back calls of a priority. A priority below its guaranteed share is exempt.
+// atLimit reports whether the provider's adaptive [limit] holds back calls of a priority. A priority below its guaranteed share is exempt.
 func (p *provider) atLimit(prio priority) bool {
 	applies := p.limit.enforced || prio == priorityAcknowledged
 	return applies && p.hookCalls >= p.limit.size && p.byShareGroup[prio.shareGroup()] >= prio.share(p.limit.size)
 }
 
-// full reports whether a provider is at its limit for such calls.
+// full reports whether a provider has reached any of its limits on such calls in flight.
 func (s *providerSet) full(p *provider, need *requirements) bool {
 	if p.maxCalls > 0 && p.inFlight() >= p.maxCalls {
 		return true

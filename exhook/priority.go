@@ -8,7 +8,7 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// priority names the queue in which a call waits while no provider can take it. [order] says which queue goes first.
+// priority names the queue in which a call waits while no provider (gRPC server) can take it. [order] says which queue goes first.
 type priority uint8
 
 const (
@@ -146,7 +146,8 @@ func (l *lateLogins) expired(client balancer.Key, h hook.Hook) {
 	}
 }
 
-// priorityOf returns the priority of a call that has arrived. A short login can still succeed after its client.connect has expired.
+// priorityOf returns the priority of a call that has arrived. Without longLogins, an authentication is never late, because the login can
+// still succeed after its client.connect has expired.
 func (l *lateLogins) priorityOf(client balancer.Key, h hook.Hook, longLogins bool) priority {
 	step := loginStep{client, h}
 	late := len(l.current)+len(l.previous) > 0 && (l.current[step] || l.previous[step]) // The lengths save two lookups in every call.

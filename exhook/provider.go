@@ -39,23 +39,24 @@ type provider struct {
 	drained   bool      // It is drained manually, so it gets no calls.
 	enabledAt time.Time // When its latest drain ended.
 
-	conn           *grpcrelay.Provider // Nil while disconnected.
+	conn           *grpcrelay.Provider // Nil while disconnected, and after GOAWAY.
 	ready          bool                // conn takes calls
 	nodesLoaded    bool                // Every EMQX node's OnProviderLoaded has succeeded or failed on conn.
 	dialling       bool
 	renewing       bool           // It is reconnecting after GOAWAY, and that attempt is still in progress.
 	used           bool           // conn has carried a call
-	settings       *Settings      // Those with which conn was dialled, or to which maintain last compared it.
-	lease          balancer.Lease // Reports the result of connecting to the pool.
+	settings       *Settings      // The latest settings for which conn is known to be valid; see maintain.
+	lease          balancer.Lease // Tells the pool whether conn became ready.
 	dialTime       time.Duration
 	failedCalls    uint64
 	dialAttempts   int // Since the last stable connection; sets the backoff.
 	dialAt         time.Time
 	readyChangedAt time.Time
-	recheckedAt    time.Time // See [loader.recheck].
+	recheckedAt    time.Time // When it last got OnProviderLoaded again after UNAVAILABLE or UNIMPLEMENTED.
 	err            error     // why it is not connected
 
-	// The results of OnProviderLoaded. loads is reset with the connection. interests and specs, the registered hooks by version, are not.
+	// The results of OnProviderLoaded, with which each EMQX node asks for the provider's hooks. loads is reset with the connection.
+	// interests and specs have the registered hooks by version, and are kept.
 	loads     []load // by node.slot
 	interests [hook.V3 + 1]*hook.Interest
 	specs     [hook.V3 + 1][]hook.Spec
@@ -81,9 +82,9 @@ type provider struct {
 	failuresInRow [hookSlots]uint8
 	lastFailure   callFailure
 	trial         trial
-	trialNode     *node // The node whose OnProviderLoaded is in flight as the trial's first step, or nil.
+	trialNode     *node // The node whose OnProviderLoaded is in flight to test an ejected provider, or nil.
 
-	loggedNoValue [hookSlots]bool // See invalidResponse.
+	loggedNoValue [hookSlots]bool // A response without a value was logged for this hook.
 }
 
 // serves reports whether the provider has registered hooks for the calls of a version, on this connection or an earlier one.
@@ -103,7 +104,7 @@ func (p *provider) addInFlight(need *requirements, change int) {
 	}
 }
 
-// wake has the queued calls and notifications tried again before this turn of the loop ends.
+// wake makes the dispatcher retry its queues before this turn of the event loop ends.
 func (s *providerSet) wake() {
 	s.woken = true
 	s.pacer.RequestTick()

@@ -9,7 +9,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// callQueue has the calls of one priority that wait for a provider, oldest first.
+// callQueue has the calls of one priority that wait for a provider (gRPC server), oldest first.
 type callQueue struct {
 	first, last *call
 	length      int
@@ -66,8 +66,8 @@ func (q *callQueue) remove(c *call) {
 // maxMisses ends a pass over a queue when this many calls in a row have found no provider.
 const maxMisses = 256
 
-// sendWaiting tries to send the queued calls and notifications, by priority. A queue for which no provider has capacity is skipped, unless
-// tryAll is true, as it is at every tick.
+// sendWaiting tries to send the queued calls and notifications, by priority. It skips a queue for which no provider has capacity, and gives
+// up after maxMisses. With tryAll, as at every tick, it skips no queue, and maxMisses applies only to notifications.
 func (d *dispatcher) sendWaiting(tryAll bool) {
 	d.providers.woken = false
 	d.sendShares()
@@ -135,8 +135,8 @@ func (d *dispatcher) waitingCalls() (calls int) {
 	return calls
 }
 
-// ranOutOfTime reports whether its deadline has ended a call that is not a hook. The relay, the provider and the client each have a timer
-// for it. The client's is usually first, and cancels the call.
+// ranOutOfTime reports whether a call that is not a hook has ended because of its deadline. grpcrelay, the provider and the client each
+// have a timer for it. The client's usually fires first and cancels the call, so a cancellation near the deadline counts too.
 func (c *call) ranOutOfTime(e grpcrelay.End) bool {
 	left, hasDeadline := c.rpc.TimeLeft()
 	nearDeadline := hasDeadline && left < e.Took/10

@@ -2,7 +2,7 @@ package exhook
 
 import "time"
 
-// QueueStatus describes the calls of one priority that wait for a provider. Calls in flight are not included.
+// QueueStatus describes the calls of one priority that wait for a provider (gRPC server). Calls in flight are not included.
 type QueueStatus struct {
 	Name          string  `json:"name"`
 	Waiting       int     `json:"waiting"`
@@ -10,7 +10,7 @@ type QueueStatus struct {
 	Failing       bool    `json:"failing"`        // Deliveries fail because of an outage. It is only set for early_ack.
 }
 
-// Acknowledged reports whether the queue has the notifications of early_ack, for which EMQX does not wait.
+// Acknowledged reports whether this is the early_ack queue. It has notifications: hook calls that mqedge has already acknowledged to EMQX.
 func (q QueueStatus) Acknowledged() bool { return q.Name == priorityAcknowledged.String() }
 
 // backlog is the cached status of the early_ack queue.
@@ -48,7 +48,7 @@ func (ns *notificationQueue) backlog(now time.Time, previous backlog) backlog {
 	oldest := now.UnixNano()
 	for _, q := range ns.byClient {
 		n := q.first
-		// An outage counts only while a failed notification is queued. Only a success ends it, so it can outlast all its notifications.
+		// Only a success ends an outage, so it stays active after its notifications were dropped. Hence the check of n.failed.
 		if n.failed && !s.Failing {
 			s.Failing = ns.outages.active(now, n.hook)
 		}

@@ -9,9 +9,10 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// A proxy in front of a provider keeps its connection open while the provider is unreachable, and answers UNAVAILABLE. A running provider
-// can answer the same, so the status alone does not show an outage. Therefore the providers that gave a call this status are rechecked:
-// they get OnProviderLoaded again. If that fails too, it is an outage, and calls wait as they do after a lost connection.
+// A proxy in front of a provider (hook server) keeps its connection open while the provider is unreachable, and answers UNAVAILABLE. A
+// running provider can answer the same, so the status alone does not show an outage. So if a hook whose response EMQX acts on gets this
+// status, the provider is rechecked: it gets OnProviderLoaded, EMQX's request for the list of hooks, again. If that fails too, it is an
+// outage, and calls wait as they do after a lost connection.
 
 // recheckEvery is the minimum time between two rechecks of a provider.
 const recheckEvery = time.Second

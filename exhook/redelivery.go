@@ -48,7 +48,7 @@ func (ns *notificationQueue) handleResponse(n *notification, r grpcrelay.Respons
 	ns.paused = append(ns.paused, n.queue)
 }
 
-// classify decides how a response affects the provider's health.
+// classify decides how a response affects the health of the provider (hook server).
 func (ns *notificationQueue) classify(now time.Time, n *notification, r grpcrelay.Response) result {
 	p := n.provider
 	res := result{kind: resultRejected, code: r.Code, text: r.Text}
@@ -87,7 +87,8 @@ func (ns *notificationQueue) recordFailedSend(now time.Time, n *notification, r 
 	}
 	ns.outages.recordFailure(now, n.hook, r.Code, !n.failed)
 	n.failed = true
-	// After an overflow, failures count even in an outage. Otherwise notifications that can never succeed could fill the queue for ever.
+	// Once the queue has overflowed, failures use up attempts even in an outage. Otherwise notifications that can never succeed could fill
+	// the queue for ever.
 	if ns.outages.active(now, n.hook) && !ns.overflowed {
 		return causeOutage
 	}

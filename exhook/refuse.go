@@ -10,7 +10,7 @@ import (
 )
 
 // refuse answers a hook call that exceeds a size or memory limit (see [grpcrelay.Call.Refused]), of which only the beginning was kept. The
-// call gets its fallback, or is acknowledged and dropped if its hook is in Hooks.EarlyAck. It logs at most one warning a minute.
+// call gets the response of Hooks.OnFailure, or is acknowledged and dropped if its hook is in Hooks.EarlyAck. It logs once a minute.
 func (d *dispatcher) refuse(c *call) {
 	c.hook, c.class = c.method.Hook, classOf(c.method.Hook)
 	c.truncated = hook.RepairTruncated(c.rpc.Message())

@@ -10,8 +10,8 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// registration has, for one protocol version, the hooks that providers have registered and the list that was last sent to EMQX. Both come
-// from responses to OnProviderLoaded, with which an EMQX node asks which hooks to call.
+// registration has, for one protocol version, the hooks that providers (hook servers) have registered and the list that was last sent to
+// EMQX. Both come from responses to OnProviderLoaded, with which an EMQX node asks which hooks to call.
 type registration struct {
 	known       bool        // merged is valid: a provider has registered its hooks, perhaps before a restart.
 	merged      []hook.Spec // The union of all providers' hooks.
@@ -94,7 +94,7 @@ func (t *hookTable) assumeInterests() {
 }
 
 // mayWant reports whether a provider has registered the hook of a call, or is assumed to if it has not registered any yet. A provider that
-// lacks the node's version may want any hook, because earlier releases of mqedge saved the state without such a provider's hooks.
+// lacks the node's version is assumed to want every hook, because a state saved by an earlier mqedge release omits its hooks.
 func (t *hookTable) mayWant(p *provider, need *requirements) bool {
 	if i := p.interests[need.version]; i != nil {
 		return i.Wants(need.hook, need.topic)
@@ -121,7 +121,7 @@ func (t *hookTable) loadedResponse(v hook.Version) ([]hook.Spec, bool) {
 
 // recordResponse records that a node is being sent specs, less the hooks that its EMQX release does not know.
 func (t *hookTable) recordResponse(n *node, specs []hook.Spec, providers []*provider) {
-	n.answeredAt, n.sentHooks, n.unregistered = time.Now(), n.broker.Known(specs), t.withUnknownHooks(t.rules.loadedAs(n.version), providers)
+	n.answeredAt, n.sentHooks, n.unregistered = time.Now(), n.broker.Known(specs), t.unregisteredProviders(t.rules.loadedAs(n.version), providers)
 	if len(n.unregistered) > 0 {
 		t.log.add(slog.LevelWarn, "an EMQX node is loading its hooks before all hook servers have registered theirs; it will not call the missing hooks",
 			"node", n.broker.Node, "endpoints", addresses(n.unregistered))
@@ -152,8 +152,8 @@ func (t *hookTable) forgetLatestResponse(v hook.Version) {
 	t.stateChanged()
 }
 
-// withUnknownHooks returns the providers that have not registered their hooks, or nil if saved or configured hooks stand in for them.
-func (t *hookTable) withUnknownHooks(v hook.Version, providers []*provider) []*provider {
+// unregisteredProviders returns the providers that have not registered their hooks, or nil if saved or configured hooks stand in for them.
+func (t *hookTable) unregisteredProviders(v hook.Version, providers []*provider) []*provider {
 	if t.versions[v].restored || len(t.rules.configuredHooks) > 0 {
 		return nil
 	}
@@ -199,10 +199,10 @@ func (t *hookTable) driftOf(n *node) hook.Drift {
 	return d
 }
 
-// reportDrift logs the registered hooks that EMQX does not know, when they change.
+// reportDrift logs the hooks that providers have registered but nodes have not loaded, when they change.
 func (t *hookTable) reportDrift() {
 	var texts [hook.V3 + 1]string
-	for _, n := range t.nodes.shown() {
+	for _, n := range t.nodes.visible() {
 		if text := hookNames(t.driftOf(n).Unknown); text != "" && !strings.Contains(texts[n.version], text) {
 			texts[n.version] += text + " at " + n.broker.Node + "; "
 		}

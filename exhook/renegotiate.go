@@ -8,10 +8,10 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// Behind a proxy, a provider can be replaced by one of another version while its connection stays open. So UNIMPLEMENTED in response to a
-// hook has two possible meanings: the version has changed, or the provider has registered a hook that it does not implement. To tell them
-// apart, the provider is rechecked, which means that it gets OnProviderLoaded again. The call waits for the result. It fails if the version
-// is confirmed, and is sent again otherwise.
+// Behind a proxy, a provider (hook server) can be replaced by one of another ExHook version while its connection stays open. So
+// UNIMPLEMENTED in response to a hook has two possible meanings: the version has changed, or the provider has registered a hook that it
+// does not implement. To tell them apart, the provider is rechecked: it gets OnProviderLoaded again, which negotiates the version. The call
+// waits for the result. It fails if the version is confirmed, and is sent again otherwise.
 
 // confirmationTime is how long a recheck or a successful call confirms the version. A confirmation must expire, because it may have come
 // from one of the last old servers behind the proxy.

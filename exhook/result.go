@@ -14,10 +14,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// result is the classified outcome of one attempt to call a provider. It decides how the attempt affects the provider's health.
+// result is the classified outcome of one attempt to call a provider (gRPC server). It decides how the provider's health is affected.
 type result struct {
 	kind         resultKind
-	fromProvider bool // The status came from the provider, not from the relay.
+	fromProvider bool // The status came from the provider, not from grpcrelay.
 	code         codes.Code
 	text         string
 	caller       balancer.Key // The client that may have caused the failure, or 0.
@@ -61,14 +61,14 @@ func (d *dispatcher) classify(c *call, p *provider, o *grpcrelay.Outcome) result
 	res := result{kind: resultInconclusive, code: o.Code, text: o.Text, fromProvider: o.FromProvider}
 	switch {
 	case o.Cancelled && c.won:
-		// The call was hedged, and the other attempt has won. That counts against p only if p got the call first.
+		// The call went to two providers (a hedge), and the other has won. That counts against p only if p got the call first.
 		overtaken := o.Took > c.winnerTook && o.Took >= c.hedgeAfter
 		if overtaken && !p.responsive() {
 			res.kind = resultFailed
 		}
 		res.code, res.text = codes.DeadlineExceeded, "a hedged call to another hook server was answered first"
 	case o.FromProvider && o.Code == codes.DeadlineExceeded && c.wasQueued:
-		// The provider's deadline timer may fire before the relay's, although the call has spent its time in the queue.
+		// The provider's deadline timer may fire before grpcrelay's, although the call has spent its time in the queue.
 		res.kind = c.classifyTimeout(o.Took)
 	case !o.FromProvider && (o.Code == codes.DeadlineExceeded || o.Cancelled && c.timedOut):
 		res.kind = c.classifyTimeout(o.Took)
@@ -189,7 +189,8 @@ func (d *dispatcher) fail(c *call, code codes.Code, text string) {
 
 const maxScratch = 64 << 10
 
-// record updates the provider's counters and health with the result of an attempt, and ends the attempt's lease.
+// record updates the provider's counters and health with the result of an attempt, and ends the attempt's lease. The outcome
+// balancer.Broken leaves the health unchanged.
 func (p *provider) record(h hook.Hook, res result, took time.Duration, lease *balancer.Lease) {
 	inRow := &p.failuresInRow[h]
 	switch res.kind {
@@ -236,7 +237,7 @@ func (p *provider) record(h hook.Hook, res result, took time.Duration, lease *ba
 	}
 }
 
-// maxConsecutive is the number of failures in a row, of one hook, from which every further failure counts against a provider.
+// maxConsecutive is how often a hook must fail in a row before failures that may depend on the request count against a provider.
 const maxConsecutive = 3
 
 // failure is a gRPC status as an error for operators. It is formatted only when needed.

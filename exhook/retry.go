@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// maxUnprocessed limits the resends of a call that no provider has processed, in case a provider refuses every call on every
+	// maxUnprocessed limits the resends of a call that no provider (gRPC server) has processed, in case one refuses every call on every
 	// connection. It is high because a burst needs many connections if the provider takes only a few calls on each.
 	maxUnprocessed = 64
 	// maxOutages limits the resends of a call because of an outage. The request itself may be what crashes providers.
@@ -62,8 +62,8 @@ type failedSend struct {
 	cause       cause
 	code        codes.Code
 	hook        hook.Hook // It is None for the calls of other services.
-	early       bool      // The call is an acknowledged notification.
-	failedTrial bool      // The failure counts against a provider that is on trial.
+	early       bool      // The call is a notification: mqedge has already acknowledged it to EMQX.
+	failedTrial bool      // The provider is on [trial] after an ejection, and is at fault.
 	replaceable bool      // Another provider may take the call. It matters for causeRefused and causeUnimplemented.
 	retries     int       // Settings.Retries.
 	providers   int       // The number of providers. It matters for causeOutage.

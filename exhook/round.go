@@ -2,8 +2,8 @@ package exhook
 
 import "time"
 
-// round collects the calls that a provider has finished, for one adjustment of its concurrency [limit]. A call's delay is its time beyond
-// the provider's [baseline]. Its load is the number of hook calls in flight when it was sent.
+// round collects the calls that a provider (hook server) has finished, for one adjustment of its concurrency [limit]. A call's delay is its
+// time beyond the provider's [baseline]. Its load is the number of hook calls in flight when it was sent.
 type round struct {
 	began            time.Time
 	calls            int
@@ -26,7 +26,7 @@ const (
 	// Calls expire in clusters, so a round in which some have expired lasts at least this long to measure their proportion.
 	expiryRoundTime = time.Second
 
-	// toleratedDelay is the normal value of [measurement.tolerance]. Each of a login's up to five calls may be delayed that much.
+	// toleratedDelay is the normal value of [measurement.tolerance]. A login makes up to five calls, and each may be delayed that much.
 	toleratedDelay    = 250 * time.Millisecond
 	minToleratedDelay = 50 * time.Millisecond
 )
@@ -51,6 +51,7 @@ func (r *round) add(now time.Time, s sample, delay time.Duration) {
 	}
 }
 
+// complete reports whether the round has enough calls and time to be measured. enforced is [limit].enforced.
 func (r *round) complete(now time.Time, enforced bool) bool {
 	age := now.Sub(r.began)
 	if enforced && age >= enforcedRoundTime {

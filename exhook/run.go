@@ -46,15 +46,15 @@ func (u *Upstream) Run(ctx context.Context) {
 	writing.Wait()
 }
 
-// tick does the periodic work: it connects providers, runs retries and timeouts, and publishes the status. It runs every 100 ms after a
-// call or a change until the upstream is settled, and otherwise at [beat.IdleInterval].
+// tick does the periodic work: it connects providers (gRPC servers), runs retries and timeouts, and publishes the status. It runs every
+// 100 ms after a call or a change until the upstream is settled, and otherwise at [beat.IdleInterval].
 func (u *Upstream) tick() {
 	now := time.Now()
 	u.group.LimitMessages(u.rules.maxMessage)
 	u.providers.syncEndpoints(now, len(u.nodes.slots))
 	u.providers.syncDrains()
 	for _, p := range u.providers.all {
-		full := p.hookCalls >= p.limit.size // The limit is then at work even without a queue, by diverting calls to other providers.
+		full := p.hookCalls >= p.limit.size // The limit is then needed even if no call is queued, because it diverts calls to other providers.
 		p.limit.tick(now, full || u.dispatcher.hasQueuedHooks())
 		u.loader.sendUnloads(p, now)
 		if u.providers.maintain(p, now) {

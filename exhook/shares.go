@@ -2,15 +2,15 @@ package exhook
 
 import "github.com/mqedge/mqedge/balancer"
 
-// Each queue of calls is guaranteed a share of a provider's calls in flight ([priority.share]), so that higher priorities cannot starve it.
-// A share may exceed the provider's automatic [limit], but not its fixed capacity, which HTTP/2 streams, MaxConnections and [Limits] set.
-// So when capacity is scarce, the queues below their share are served first, before the top queue uses it up.
+// Each queue of calls is guaranteed a share of the calls in flight at a provider (gRPC server), so that higher priorities cannot starve it;
+// see [priority.share]. A call within its share may exceed the provider's adaptive [limit], but not its fixed capacity, which HTTP/2
+// streams, MaxConnections and [Limits] set. So when capacity is scarce, the queues below their share are served before the top queue.
 
 // capacity is how many calls a provider can have in flight, and how many more it can take.
 type capacity struct{ total, free int }
 
-func (p capacity) cappedBy(bound, used int) capacity {
-	return capacity{total: min(p.total, bound), free: min(p.free, bound-used)}
+func (c capacity) cappedBy(bound, used int) capacity {
+	return capacity{total: min(c.total, bound), free: min(c.free, bound-used)}
 }
 
 // capacity returns the fixed capacity of a ready provider for a class of calls.
@@ -25,7 +25,8 @@ func (s *providerSet) capacity(p *provider, c class) capacity {
 	return fixed
 }
 
-// belowShare reports whether a priority has less than its share at a provider whose free capacity the waiting calls could use up.
+// belowShare reports whether a priority has less than its share at a provider. It is false if the provider has no free capacity, or more
+// than the waiting calls could use.
 func (s *providerSet) belowShare(p *provider, prio priority, waiting int) bool {
 	if !p.ready {
 		return false

@@ -37,7 +37,7 @@ func (r *nodeRegistry) saveLastCalls() {
 }
 
 // forgetSilent drops the nodes that have made no call for maxSilence. A node that lacks its hooks stays, because it cannot call them. So
-// does the most recently active node with hooks, because providers register their hooks only in response to a node's OnProviderLoaded.
+// does the most recently active node with hooks, because hook servers register their hooks only in response to a node's OnProviderLoaded.
 func (r *nodeRegistry) forgetSilent(now time.Time) {
 	withHooks := slices.DeleteFunc(slices.Clone(r.all), func(n *node) bool { return n.hooks == HooksMissing })
 	if len(withHooks) == 0 {

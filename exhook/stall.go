@@ -5,10 +5,10 @@ import "time"
 // StallTime is how long calls must wait without any progress until [Status].Stalled is set.
 const StallTime = 30 * time.Second
 
-// stall detects that calls are queued while no call begins or ends at any provider, as when streams fill max_connections. The age of the
-// oldest call would not show that, because clients may give up after a few seconds and retry.
+// stall detects that calls are queued while no call begins or ends at any provider (gRPC server), as when streams fill max_connections.
+// The age of the oldest call would not show that, because clients may give up after a few seconds and retry.
 type stall struct {
-	sent                uint64 // With inFlight, the totals over all providers at the latest progress.
+	sent                uint64 // The calls sent and in flight at all providers, when either number last changed.
 	inFlight            int
 	firstWait, lastWait time.Time // When queued calls were first and last seen since then.
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
-// stateWriter writes the state file for the event loop, which must not wait for the disk.
+// stateWriter writes the state file, which keeps the hooks and the EMQX nodes across a restart. It has its own goroutine, because the event
+// loop must not wait for the disk.
 type stateWriter struct {
 	log     *eventLog
 	unsaved atomic.Pointer[unsavedState]

@@ -74,8 +74,8 @@ type NodeStatus struct {
 // DriftStatus is how the hooks that a node knows of differ from those that providers register.
 type DriftStatus struct {
 	Node     string   `json:"node"`
-	Unknown  []string `json:"unknown"`  // EMQX does not call them: disable and enable the exhook there
-	Unserved []string `json:"unserved"` // no provider wants them: they get the neutral answer
+	Unknown  []string `json:"unknown"`  // Registered, but not loaded by the node. Disable and enable its exhook to load them.
+	Unserved []string `json:"unserved"` // Loaded, but no longer registered. mqedge gives their calls a neutral response.
 }
 
 func (u *Upstream) Status() *Status {
@@ -91,7 +91,7 @@ func newStatus(name string) *Status {
 
 // publishStatus builds a new snapshot for other goroutines. It runs in the event loop.
 func (u *Upstream) publishStatus(now time.Time) {
-	s, nodes := newStatus(u.name), u.nodes.shown()
+	s, nodes := newStatus(u.name), u.nodes.visible()
 	if u.group != nil { // A call can arrive, and change a node's hooks, before the first event of Run.
 		s.Relay = u.group.Stats()
 	}

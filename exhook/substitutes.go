@@ -7,9 +7,10 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// A substitute is a provider that lacks an EMQX node's version of ExHook, but has the compatible one (v2 for v3, or the reverse); see
-// versions.go. It works like a backup server: it gets only the calls that no provider of the node's own version can take. That is decided
-// for each call, so a pool never switches as a whole. A substitute's hooks are kept under the node's version, where calls look them up.
+// A substitute is a provider (hook server) that lacks an EMQX node's version of ExHook, but has the compatible one (v2 for v3, or the
+// reverse); see versions.go. It works like a backup server: it gets only the calls that no provider of the node's own version can take.
+// That is decided for each call, so a pool never switches as a whole. A substitute's hooks are kept under the node's version, where calls
+// look them up.
 
 // implements reports whether the provider takes the calls of a version without conversion.
 func (p *provider) implements(v hook.Version) bool { return p.serves(v) && !p.versions.isSubstitute(v) }

@@ -12,7 +12,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// trial restores a provider that was ejected for failing calls. A health check is no proof that it works again, because gRPC
+// trial restores a provider (hook server) that was ejected for failing calls. A health check is no proof that it works again, because gRPC
 // libraries answer one even if all handlers are stuck. So after a successful probe the provider has to pass these steps:
 //
 //  1. It answers OnProviderLoaded, which needs a handler and concerns no client. That ends its ejection.
@@ -29,7 +29,7 @@ type trial struct {
 const (
 	idempotentTrialCalls = 3  // The calls of step 2.
 	trialCalls           = 10 // The calls of steps 2 and 3 together.
-	// maxIdempotentWait ends step 2 if too few clients log in or are authorized.
+	// maxIdempotentWait ends step 2 if too few idempotent hooks (authenticate and authorize) are called.
 	maxIdempotentWait = 10 * time.Second
 	// minTrialHedge plus twice the provider's latency is the time after which an idempotent hook is also sent to a second provider.
 	minTrialHedge = 200 * time.Millisecond

@@ -9,7 +9,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/grpcrelay"
 )
 
-// unload is an OnProviderUnloaded that mqedge has already answered, and has yet to deliver to one provider.
+// unload is an OnProviderUnloaded, with which an EMQX node announces that it has removed its hooks. mqedge has already answered it, and has
+// yet to deliver it to one provider (hook server).
 //
 // A provider handles calls concurrently, so sending them in order is not enough. The unload waits for the response to the
 // node's previous OnProviderLoaded, and the next OnProviderLoaded waits for the response to the unload.

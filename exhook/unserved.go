@@ -6,16 +6,16 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// unserved returns the hooks in Hooks.Configured whose response EMQX acts on, but that no provider registers. It returns nil until all
-// providers have registered, because the last one may register any hook. Topics are not compared.
+// unserved returns the hooks that the operator has configured and whose response EMQX acts on, but that no provider (hook server) has
+// registered. It returns nil until all providers have registered, because the last one may register any hook. Topics are not compared.
 func (t *hookTable) unserved(nodes []*node) []hook.Hook {
 	var registered, listed []hook.Hook
 	for _, n := range nodes {
-		m := &t.versions[t.rules.loadedAs(n.version)]
-		if !m.complete {
+		reg := &t.versions[t.rules.loadedAs(n.version)]
+		if !reg.complete {
 			return nil
 		}
-		registered = append(registered, decidingHooks(n, m.merged)...)
+		registered = append(registered, decidingHooks(n, reg.merged)...)
 		listed = append(listed, decidingHooks(n, t.rules.configuredHooks)...)
 	}
 	slices.Sort(listed)

@@ -15,11 +15,12 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// Upstream balances gRPC calls across the endpoints of one pool. Its parts do the work, as events of one [grpcrelay.Group] in an event
-// loop. Except for NodesOf and AdoptNodes, its exported methods may be called from any goroutine, but not from within the group.
+// Upstream balances gRPC calls across the endpoints of one pool, which are called providers. Its parts do the work, as events of one
+// [grpcrelay.Group] in an event loop. Except for NodesOf and AdoptNodes, its exported methods may be called from any goroutine, but not
+// from within the group.
 type Upstream struct {
 	name           string
-	hooksAware     bool
+	hooksAware     bool // Settings.Hooks is set, so EMQX's ExHook calls get special handling.
 	loop           Loop
 	budget         *budget.Budget
 	observed       func() // see Options.Observed

@@ -11,8 +11,8 @@ import (
 )
 
 // Versions 2 and 3 of the ExHook protocol are compatible: a call is converted from one to the other by changing only its path. Unless
-// Hooks.CallAs sets the version, it is negotiated with each provider. The provider first gets a node's OnProviderLoaded in the node's own
-// version. If it responds with UNIMPLEMENTED, it gets the request again in the compatible version.
+// Hooks.CallAs sets the version, it is negotiated with each provider (hook server). The provider first gets an EMQX node's OnProviderLoaded
+// in the node's own version. If it responds with UNIMPLEMENTED, it gets the request again in the compatible version.
 //
 // A provider that accepts only the compatible version is called a substitute for the node's version. See substitutes.go for the calls that
 // it gets, and renegotiate.go for how a change of version is noticed.
